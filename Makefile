@@ -49,6 +49,7 @@ release: $(WEB_CHECKED) ## Build reproducible archives, packages, SBOMs and chec
 
 reference: ## Regenerate the generated pages in docs/reference
 	$(GO) test ./node/config ./cmd/rotunda ./metrics ./control/room -count=1 -run '^TestReference$$' -update
+	$(GO) test ./node -count=1 -run '^TestOpenAPIIsCommitted$$' -update
 
 fmt: ## Format the Go code
 	gofmt -w $$(git ls-files '*.go')

@@ -64,7 +64,7 @@ var testOnly = []string{
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "control/caption", "control/lobby", "control/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
+	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
 	"node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/media/audiosocket/pacer", "node/media/ingest", "node/audio/conversation", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
 }
@@ -244,6 +244,9 @@ func TestWhoMayImportWhom(t *testing.T) {
 			if dep == "node" && !hasPrefix(f.dir, "cmd") && !(f.test && f.dir == "node") {
 				t.Errorf("%s imports %s: nothing imports node but cmd", f.name, ip)
 			}
+			if fault := featureRule(f, dep); fault != "" {
+				t.Errorf("%s imports %s: %s", f.name, ip, fault)
+			}
 			if hasPrefix(dep, "cmd") {
 				t.Errorf("%s imports a command", f.name)
 			}
@@ -257,6 +260,50 @@ func TestWhoMayImportWhom(t *testing.T) {
 			if hasPrefix(dep, "sim") && !hasPrefix(f.dir, "sim") && !hasPrefix(f.dir, "cmd") {
 				t.Errorf("%s imports %s: a node is no simulation", f.name, ip)
 			}
+		}
+	}
+}
+
+// featureOf returns the name of the feature that contains a package, or "" for any other package.
+func featureOf(dir string) string {
+	rest, ok := strings.CutPrefix(dir, "node/feature/")
+	if name, _, _ := strings.Cut(rest, "/"); ok && name != "featuretest" {
+		return name
+	}
+	return ""
+}
+
+// featureRule returns why a file may not import the package dep, or "" if it may. Only the list of features, the commands
+// and the tests of whole nodes may import a feature. Features use each other through the interfaces of package feature.
+func featureRule(f source, dep string) string {
+	from, to := featureOf(f.dir), featureOf(dep)
+	switch {
+	case to == "" || to == from:
+	case from != "":
+		return "features use each other only through node/feature/links.go"
+	case filepath.ToSlash(f.name) != "node/features.go" && !hasPrefix(f.dir, "cmd") && !(f.test && f.dir == "node"):
+		return "the core does not import a feature"
+	}
+	return ""
+}
+
+func TestFeatureRule(t *testing.T) {
+	for _, c := range []struct {
+		file, dep string
+		allowed   bool
+	}{
+		{"node/features.go", "node/feature/push", true},
+		{"node/feature/push/routes.go", "node/feature/push/jobs", true},
+		{"node/feature/push/routes.go", "node/feature", true},
+		{"node/services.go", "node/feature/push", false},
+		{"node/rooms/home_test.go", "node/feature/recording/segment", false},
+		{"control/api/api.go", "node/feature/webhook", false},
+		{"node/feature/set.go", "node/feature/webhook", false},
+		{"node/feature/transcript/read.go", "node/feature/recording", false},
+	} {
+		f := source{name: c.file, dir: path.Dir(c.file), test: strings.HasSuffix(c.file, "_test.go")}
+		if fault := featureRule(f, c.dep); (fault == "") != c.allowed {
+			t.Errorf("%s imports %s: got %q, want allowed = %t", c.file, c.dep, fault, c.allowed)
 		}
 	}
 }

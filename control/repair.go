@@ -113,6 +113,9 @@ func (f *follower) repair(ctx context.Context) ([]string, error) {
 	return o.tail.Repair(ctx, c.cfg.Log, u)
 }
 
+// AddStream adds a stream to Config.Streams, which must not be nil. Call it before Run.
+func (c *Control) AddStream(id rotunda.RoomID, repair RepairFunc) { c.cfg.Streams[id] = repair }
+
 // auditStreams periodically checks and repairs the streams that do not belong to a room.
 func (m *maintenance) auditStreams(ctx context.Context) error {
 	return every(ctx, auditEvery, func() {

@@ -37,7 +37,7 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 		r.users[name] = &person{m: m, url: m.urls[0], User: string(c.User), Token: raw}
 		return r.users[name]
 	}
-	signer := m.nodes[0].keys.Load().signer
+	signer := m.nodes[0].settings.Load().keys.signer
 	for _, name := range []string{"banned", "listener", "speaker", "host", "owner", "target"} {
 		mint(name, token.Claims{}, signer.Mint)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"rotunda"
+	"rotunda/node/config"
 )
 
 var updateAccess = flag.Bool("update-access", false, "rewrite testdata/access.txt; review every line that changes")
@@ -122,7 +123,7 @@ func (r *accessRoom) call(t *testing.T, route, caller string) (cell, body string
 
 // logPosition returns the sequence number of the room's last event. It reads the log, because the room list lags behind it.
 func (m *testMesh) logPosition(r *accessRoom) uint64 {
-	state, err := m.nodes[0].control.Load().Newest(m.t.Context(), rotunda.RoomID(r.id))
+	state, err := m.nodes[0].services.Load().control.Newest(m.t.Context(), rotunda.RoomID(r.id))
 	must(m.t, err)
 	return state.Seq
 }
@@ -156,9 +157,9 @@ func (m *testMesh) accessRows(routes []string, visibility, phase string, r *acce
 // TestAccess calls every route as every kind of caller, for public, unlisted and private rooms. It fails if a route has
 // no row in testdata/access.txt.
 func TestAccess(t *testing.T) {
-	m := startNodesWith(t, 1, func(n *Node) {
-		n.cfg.Recording.Allowed, n.cfg.HTTP.Embed, n.logger = true, []string{"*"}, slog.New(slog.DiscardHandler)
-	})
+	m := startNodesWith(t, 1, func(c *config.Config, o *Options) {
+		c.Recording.Allowed, c.HTTP.Embed, o.Logger = true, []string{"*"}, slog.New(slog.DiscardHandler)
+	}, Features()...)
 	routes := publicRoutes(t, m.urls[0])
 	rows := map[[2]string]map[string]string{{"-", "public"}: m.accessRows(routes, "public", "-", m.newAccessRoom("public", "live", false))}
 	visibilities := []string{"public", "unlisted", "private"}

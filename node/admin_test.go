@@ -3,18 +3,12 @@ package node
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"rotunda/control/eventlog"
-	"rotunda/control/eventlog/etcd"
-	"rotunda/node/config"
+	"rotunda/node/logadmin"
 )
 
 // admin asks a node's admin address.
@@ -34,67 +28,6 @@ func (m *testMesh) admin(node int, method, path string, body io.Reader, header .
 	return a.StatusCode, answer
 }
 
-// A backup is as large as the log, so it waits in the data folder: /tmp of a container has 64 MiB.
-func TestBackupsWaitInTheDataFolder(t *testing.T) {
-	n := &Node{cfg: config.Config{Data: filepath.Join(t.TempDir(), "data")}}
-	file, remove, err := n.spool()
-	must(t, err)
-	if in := filepath.Dir(file.Name()); in != n.cfg.Data {
-		t.Errorf("it is in %s, want %s", in, n.cfg.Data)
-	}
-	remove()
-	left, err := os.ReadDir(n.cfg.Data)
-	must(t, err)
-	if len(left) > 0 {
-		t.Errorf("%v is left", left)
-	}
-}
-
-// A backup is whole, however slowly it is read, and although the log drops old decisions meanwhile.
-func TestBackupOverASlowLine(t *testing.T) {
-	t.Parallel()
-	open := func() *etcd.Log {
-		log, err := etcd.Open(t.Context(), etcd.Config{Name: "one", DataDir: t.TempDir()})
-		must(t, err)
-		t.Cleanup(func() { must(t, log.Close()) })
-		return log
-	}
-	log, n, mux := open(), &Node{cfg: config.Config{Data: t.TempDir()}}, http.NewServeMux()
-	n.log.Store(log)
-	n.adminLog(mux)
-	server := httptest.NewServer(mux)
-	defer server.Close()
-	var end eventlog.Position
-	write := func() {
-		t.Helper()
-		var b eventlog.Batch
-		for i := range 10 {
-			b.Records = append(b.Records, eventlog.Record{ID: fmt.Sprint(end.Seq, "-", i), Data: make([]byte, eventlog.DataMax)})
-		}
-		b.After = end
-		var err error
-		end, err = log.Append(t.Context(), "long", b)
-		must(t, err)
-	}
-	for range 40 { // 25 MiB: more than the connection's buffers take
-		write()
-	}
-	want := end
-	answer, err := http.Get(server.URL + "/v1/log/backup")
-	must(t, err)
-	defer answer.Body.Close()
-	write()
-	_, _, err = log.Compact(t.Context())
-	must(t, err)
-	backup, err := io.ReadAll(answer.Body)
-	must(t, err)
-	back := open()
-	must(t, back.Restore(t.Context(), bytes.NewReader(backup)))
-	if got, err := back.Head(t.Context(), "long"); err != nil || got != want {
-		t.Errorf("the backup ends at %v, %v, want %v", got, err, want)
-	}
-}
-
 // A backup of one mesh's log, restored into another mesh, has its rooms; both verify.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
@@ -112,7 +45,7 @@ func TestBackupAndRestore(t *testing.T) {
 			status, answer := m.admin(0, method, "/v1/log/verify", nil)
 			var found bool
 			for line := range bytes.Lines(answer) {
-				var v Verdict
+				var v logadmin.Verdict
 				must(t, json.Unmarshal(line, &v))
 				if v.Error != "" || len(v.Mended) > 0 {
 					t.Errorf("%+v", v)

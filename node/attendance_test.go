@@ -13,13 +13,14 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/node/feature/attendance"
 )
 
 // signedIn returns a user of a node, with a token such as a back end signs.
 func (m *testMesh) signedIn(node int, c token.Claims) *person {
 	c.Issued, c.ID = time.Now().UTC().Truncate(time.Second), rand.Text()
 	c.Expires = c.Issued.Add(time.Hour)
-	raw, err := m.nodes[0].keys.Load().signer.Mint(c)
+	raw, err := m.nodes[0].settings.Load().keys.signer.Mint(c)
 	must(m.t, err)
 	return &person{m: m, url: m.urls[node], User: string(c.User), Token: raw}
 }
@@ -28,7 +29,7 @@ func (m *testMesh) signedIn(node int, c token.Claims) *person {
 // nodes, whether they use WebRTC or the HTTP stream, and the back end is never shown in the room.
 func TestAttendanceAcrossNodes(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, attendance.Feature())
 	var created struct{ ID rotunda.RoomID }
 	m.every(5*askAgain, "the regions have keys", func() bool {
 		status, body := m.signedIn(0, token.Claims{User: "backend", AssignHost: true}).ask("POST", "/rooms", map[string]any{
@@ -58,7 +59,7 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 	rows := func() (rows []eventlog.Row) {
 		m.every(askAgain, "the room's table is readable", func() bool {
 			var err error
-			rows, err = m.nodes[0].log.Load().Table(created.ID).Scan(t.Context(), "", "", eventlog.ScanMax)
+			rows, err = m.nodes[0].services.Load().log.Table(created.ID).Scan(t.Context(), "", "", eventlog.ScanMax)
 			return err == nil
 		})
 		return rows
@@ -69,7 +70,7 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 			if bytes.Contains(r.Value, []byte("Student")) {
 				t.Fatalf("row %s is not encrypted: %s", r.Key, r.Value)
 			}
-			value, err := m.nodes[0].control.Load().OpenRow(created.ID, r.Value)
+			value, err := m.nodes[0].services.Load().control.OpenRow(created.ID, r.Value)
 			must(t, err)
 			stored = append(stored, value...)
 		}
@@ -103,7 +104,7 @@ func TestAttendanceAcrossNodes(t *testing.T) {
 	if want := []string{"grace", "stream", "tabs"}; !slices.Equal(users, want) {
 		t.Errorf("attendees = %v, want %v", users, want)
 	}
-	if _, err := m.nodes[2].control.Load().OpenRow(created.ID, rows()[0].Value); err == nil {
+	if _, err := m.nodes[2].services.Load().control.OpenRow(created.ID, rows()[0].Value); err == nil {
 		t.Error("a node outside the room's regions can read its attendance")
 	}
 	manager.do("DELETE", path, nil, nil, http.StatusNoContent)

@@ -61,7 +61,7 @@ type testSocket struct {
 func (m *testMesh) withToken(node int, c token.Claims) *person {
 	c.Issued, c.ID = time.Now().UTC().Truncate(time.Second), rand.Text()
 	c.Expires = c.Issued.Add(time.Hour)
-	raw, err := m.nodes[0].keys.Load().signer.Mint(c)
+	raw, err := m.nodes[0].settings.Load().keys.signer.Mint(c)
 	must(m.t, err)
 	return &person{m: m, url: m.urls[node], User: string(c.User), Token: raw}
 }

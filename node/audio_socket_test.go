@@ -13,7 +13,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/node/config"
+	"rotunda/node/feature/bots"
+	"rotunda/node/feature/recording"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/rooms"
 )
@@ -48,7 +52,7 @@ func (p *person) hostTone(hertz float64) (room string) {
 
 func TestAudioSocket(t *testing.T) {
 	t.Parallel()
-	m := startNodesWith(t, 3, func(n *Node) { n.cfg.Recording.Allowed = true })
+	m := startNodesWith(t, 3, allowRecording, recording.Feature(), bots.Feature())
 	var g errgroup.Group
 	g.SetLimit(togetherMax)
 	for _, s := range []story{
@@ -59,7 +63,7 @@ func TestAudioSocket(t *testing.T) {
 	}
 	must(t, g.Wait())
 	m.eventually("all sockets are released", func() bool {
-		return !slices.ContainsFunc(m.nodes, func(n *Node) bool { return n.rooms.Load().Sessions().Sockets > 0 })
+		return !slices.ContainsFunc(m.nodes, func(n *Node) bool { return n.services.Load().rooms.Sessions().Sockets > 0 })
 	})
 }
 
@@ -117,7 +121,7 @@ func testSocketPromotion(t *testing.T, m *testMesh) {
 		notes.awaitTones("mix", 440, 1000)
 		agent.awaitTones("mix", 440)
 		m.eventually("the log lists the bot as present on its node", func() bool {
-			p, _ := m.nodes[0].rooms.Load().State(rotunda.RoomID(room)).Participant(rotunda.UserID(user.User))
+			p, _ := m.nodes[0].services.Load().rooms.State(rotunda.RoomID(room)).Participant(rotunda.UserID(user.User))
 			return slices.Contains(p.Nodes, m.nodes[1].cfg.ID)
 		})
 		ada.do("PUT", path+"/participants/"+user.User+"/role", map[string]any{"role": "listener"}, nil, http.StatusOK)
@@ -150,7 +154,7 @@ func testSocketAdmission(t *testing.T, m *testMesh) {
 
 	open := inside.socket(room, "")
 	ada.at(1).do("PUT", "/rooms/"+room+"/lock", nil, nil, http.StatusOK)
-	m.eventually("the socket's node has the lock", func() bool { return m.nodes[1].rooms.Load().State(rotunda.RoomID(room)).Locked() })
+	m.eventually("the socket's node has the lock", func() bool { return m.nodes[1].services.Load().rooms.State(rotunda.RoomID(room)).Locked() })
 	m.guest(1, "Outside").socketRefused(room, "", http.StatusForbidden)
 	again := inside.socket(room, "")
 	m.withToken(0, token.Claims{User: "operator", Operator: true}).do("POST", "/operator/revocations", map[string]any{"user": inside.User}, nil, http.StatusNoContent)
@@ -174,7 +178,7 @@ func testSocketResidency(t *testing.T, m *testMesh) {
 		status, body := ada.ask("POST", "/rooms", map[string]any{"title": "Regional", "regions": []string{"eu-west", "ap-south"}}, time.Now().String())
 		return status == http.StatusCreated && json.Unmarshal(body, &made) == nil
 	})
-	inside := []string{socketURL(m.urls[1], rotunda.RoomID(made.ID)), socketURL(m.urls[2], rotunda.RoomID(made.ID))}
+	inside := []string{api.SocketURL(m.urls[1], rotunda.RoomID(made.ID)), api.SocketURL(m.urls[2], rotunda.RoomID(made.ID))}
 	outside := m.guest(0, "Notes")
 	res, _ := outside.socketRefused(made.ID, "rate=8000", http.StatusTemporaryRedirect)
 	if to, query, _ := strings.Cut(res.Header.Get("Location"), "?"); !slices.Contains(inside, to) || !strings.Contains(query, "rate=8000") {
@@ -236,7 +240,7 @@ func testTapWithoutSocket(t *testing.T, m *testMesh) {
 	room := ada.hostTone(440)
 	ada.at(2).do("PUT", "/rooms/"+room+"/lock", nil, nil, http.StatusOK)
 	var heard atomic.Bool
-	tap, err := m.nodes[2].rooms.Load().OpenTap(t.Context(), rooms.TapRequest{
+	tap, err := m.nodes[2].services.Load().rooms.OpenTap(t.Context(), rooms.TapRequest{
 		Room: rotunda.RoomID(room), Format: audiosocket.Format{Encoding: audiosocket.PCM16, Rate: socketRate}, Receive: audiosocket.ReceiveSpeakers,
 		Sink: func(c *audiosocket.Chunk) {
 			if string(c.User) == ada.User && socketAmplitude(pcmSamples(c.Payload), 440) > 0.2 {
@@ -255,7 +259,7 @@ func testTapWithoutSocket(t *testing.T, m *testMesh) {
 // transcoded sockets does not apply to Opus.
 func TestAudioSocketWhenNodesLeave(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, bots.Feature())
 	room := m.guest(2, "Ada").hostTone(440)
 	agent, listener := m.speakerBot(1, "agent", room), m.guest(0, "Notes")
 	first, notes := agent.speak(room, ""), listener.socket(room, "")
@@ -271,8 +275,8 @@ func TestAudioSocketWhenNodesLeave(t *testing.T) {
 	if status := m.adminDo(1, "POST", "/v1/drain", `{"node":"eu-west-1","deadline":"10m"}`); status != http.StatusAccepted {
 		t.Fatalf("drain: status %d", status)
 	}
-	first.await("the socket is sent to the remaining node", func() bool { return first.reconnect == socketURL(m.urls[0], rotunda.RoomID(room)) })
-	if left := m.nodes[1].remaining(); left.Sockets != 1 {
+	first.await("the socket is sent to the remaining node", func() bool { return first.reconnect == api.SocketURL(m.urls[0], rotunda.RoomID(room)) })
+	if left := m.nodes[1].drain.Remaining(); left.Sockets != 1 {
 		t.Errorf("the drain waits for %+v, want one socket", left)
 	}
 	agent.socketRefused(room, "pin", http.StatusServiceUnavailable)
@@ -280,9 +284,7 @@ func TestAudioSocketWhenNodesLeave(t *testing.T) {
 	first.awaitStop("replaced")
 	notes.awaitTones("mix", 1000)
 
-	limits := *m.nodes[0].limits.Load()
-	limits.TranscodedSockets = 2
-	must(t, m.nodes[0].takeLimits(limits))
+	m.setLimits(0, func(l *config.Limits) { l.TranscodedSockets = 2 })
 	if _, body := listener.socketRefused(room, "", http.StatusServiceUnavailable); !strings.Contains(body, "limits.transcoded_sockets allows 2") {
 		t.Errorf("refused with %s, want the name of the limit", body)
 	}

@@ -17,6 +17,8 @@ import (
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
+	"rotunda/node/config"
+	"rotunda/node/feature/bots"
 	"rotunda/node/internal/cputime"
 )
 
@@ -87,10 +89,8 @@ func TestAudioSocketTiming(t *testing.T) {
 		t.Parallel()
 		rounds = 3
 	}
-	m := startNodes(t, 1)
-	limits := *m.nodes[0].limits.Load()
-	limits.TranscodedSockets = 200
-	must(t, m.nodes[0].takeLimits(limits))
+	m := startNodes(t, 1, bots.Feature())
+	m.setLimits(0, func(l *config.Limits) { l.TranscodedSockets = 200 })
 	m.tell(t, story{"Receiving", func(t *testing.T, m *testMesh) { measureReceiving(t, m, rounds) }})
 	m.tell(t, story{"Sending", func(t *testing.T, m *testMesh) { measureSending(t, m, rounds) }})
 	m.tell(t, story{"CPU", func(t *testing.T, m *testMesh) { measureSocketCPU(t, m, rounds) }})

@@ -16,6 +16,7 @@ import (
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
+	"rotunda/node/feature/recording"
 )
 
 // The tones of the backstage tests, in hertz. No listener may ever hear secretTone.
@@ -110,7 +111,7 @@ func decodeOgg(t *testing.T, b []byte) []float32 {
 
 func TestBackstage(t *testing.T) {
 	t.Parallel()
-	m := startNodesWith(t, 3, func(n *Node) { n.cfg.Recording.Allowed = true })
+	m := startNodesWith(t, 3, allowRecording, recording.Feature())
 	m.tell(t, story{"Abandoned", testAbandonedBackstage})
 	m.tell(t, story{"GoesLive", testBackstageGoesLive})
 }
@@ -217,7 +218,7 @@ func testAbandonedBackstage(t *testing.T, m *testMesh) {
 
 	must(t, microphone.Close(t.Context()))
 	m.eventually("the log lists no connection", func() bool {
-		s, err := m.nodes[0].control.Load().Get(t.Context(), rotunda.RoomID(room))
+		s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(room))
 		must(t, err)
 		if s.Phase != "scheduled" {
 			t.Fatalf("the room is %s, want scheduled", s.Phase)

@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
+	"rotunda/node/feature/bots"
 	"rotunda/node/identity"
 )
 
@@ -29,7 +30,7 @@ func (m *testMesh) botAt(node int, user string) *person {
 // Every node marks the users whose token has the claim "bot", however they are connected.
 func TestBotClaimOnAllNodes(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, bots.Feature())
 	ada := m.guest(0, "Ada")
 	id := ada.createRoom("Bots")
 	ada.follow(id)
@@ -88,7 +89,7 @@ func (p *person) upgradeStatus(id, receive string) int {
 // No socket receives separate voices unless the room can be notified.
 func TestSeparateVoicesNeedANotice(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 2)
+	m := startNodes(t, 2, bots.Feature())
 	ada := m.guest(1, "Ada")
 	id := ada.createRoom("Outage")
 	ada.follow(id)
@@ -104,7 +105,7 @@ func TestSeparateVoicesNeedANotice(t *testing.T) {
 	})
 
 	m.stops[0]()
-	m.eventually("the log is unavailable", func() bool { return !m.nodes[1].control.Load().Available() })
+	m.eventually("the log is unavailable", func() bool { return !m.nodes[1].services.Load().control.Available() })
 	for _, c := range []struct {
 		who     *person
 		receive string

@@ -1,37 +1,37 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
+	"rotunda/control/eventlog/etcd"
+	"rotunda/internal/network"
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
+	"rotunda/node/feature"
 	"rotunda/node/identity"
 	"rotunda/node/identity/acme"
+	"rotunda/node/internal/candidates"
+	"rotunda/node/joins"
+	"rotunda/node/webserver"
 )
 
 // CheckFiles reads the certificate, key, secret and GeoIP files that the configuration names, and returns the problems
 // that would prevent the node from starting.
 func CheckFiles(cfg config.Config) (problems config.Problems) {
-	fail := func(key string, err error) {
-		if err != nil {
-			problems = append(problems, config.Problem{Key: key, Text: strings.TrimPrefix(err.Error(), key+": ")})
-		}
-	}
+	fail := func(key string, err error) { problems = append(problems, config.ProblemOf(key, err)...) }
 	if cfg.HTTP.Cert != "" && cfg.HTTP.Key != "" {
 		_, err := textfile.KeyPair(cfg.HTTP.Cert, cfg.HTTP.Key)
 		fail("http.cert", err)
 	}
 	_, err := openGeoIP(config.GeoIP{File: cfg.GeoIP.File})
 	fail("geoip.file", err)
-	_, err = openBucket(cfg.Recording)
-	fail("recording.store_secret_file", err)
-	problems = append(problems, checkRecognizer(cfg.Captions)...)
-	_, targetProblems := openTargets(cfg.Webhooks)
 	_, brandingProblems := cfg.Branding.Open()
-	problems = slices.Concat(problems, targetProblems, brandingProblems)
+	problems = slices.Concat(problems, feature.Check(Features(), cfg), brandingProblems)
 	if cfg.Log.PasswordFile != "" {
 		_, err := textfile.Line(cfg.Log.PasswordFile)
 		fail("log.password_file", err)
@@ -55,21 +55,21 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	for key, relays := range map[string]config.TURN{
 		"turn.secret_file": {SecretFile: cfg.TURN.SecretFile}, "turn.password_file": {PasswordFile: cfg.TURN.PasswordFile},
 	} {
-		_, err := openRelays(relays)
+		_, err := webserver.OpenRelays(relays)
 		fail(key, err)
 	}
 	if id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()); err == nil && cfg.TLS.Region != "" {
 		_, err := id.LoadRegionKeys(cfg.TLS.Region, time.Now())
 		fail("tls.region", err)
 	}
-	return append(problems, checkIssuers(cfg)...)
+	return append(problems, joins.CheckIssuers(cfg)...)
 }
 
 // CheckPage returns an error if browsers would reject http.cert because it has expired, or if a name of the node has no
 // certificate. The node starts regardless.
 func CheckPage(cfg config.Config) error {
 	if cfg.HTTP.Cert == "" {
-		if host := hostnameOf(cfg.HTTP.PublicURL); host != "" && len(cfg.ACME.Hosts) > 0 && !slices.Contains(cfg.ACME.Hosts, host) {
+		if host := webserver.HostnameOf(cfg.HTTP.PublicURL); host != "" && len(cfg.ACME.Hosts) > 0 && !slices.Contains(cfg.ACME.Hosts, host) {
 			return fmt.Errorf("acme.hosts: add %s, the host of http.public_url, unless a proxy terminates TLS for it", host)
 		}
 		return nil
@@ -82,11 +82,60 @@ func CheckPage(cfg config.Config) error {
 		return fmt.Errorf("http.cert: the certificate expired on %s, so browsers refuse it", end.Format(time.DateOnly))
 	}
 	for _, page := range [][2]string{{"http.url", cfg.HTTP.URL}, {"http.public_url", cfg.HTTP.PublicURL}} {
-		if host := hostnameOf(page[1]); host != "" && !slices.Contains(cfg.ACME.Hosts, host) {
+		if host := webserver.HostnameOf(page[1]); host != "" && !slices.Contains(cfg.ACME.Hosts, host) {
 			if err := pair.Leaf.VerifyHostname(host); err != nil {
 				return fmt.Errorf("http.cert: the certificate does not match %s, so browsers refuse it: %w", page[0], err)
 			}
 		}
+	}
+	return nil
+}
+
+// CheckBranding returns an error if link previews cannot show the configured logo. The node starts regardless.
+func CheckBranding(cfg config.Config) error {
+	if b, _ := cfg.Branding.Open(); b.Logo != nil && b.Raster() == nil {
+		return errors.New("branding.logo is an SVG, so link previews and the podcast cover have no logo: set branding.preview_logo to a PNG file")
+	}
+	return nil
+}
+
+// CheckMedia returns an error if browsers may be unable to reach the media port.
+func CheckMedia(ctx context.Context, cfg config.Config) error {
+	return candidates.Check(ctx, network.System(), cfg)
+}
+
+// CheckSignIn reads the metadata of the identity provider, and returns an error if users would be unable to sign in.
+func CheckSignIn(ctx context.Context, cfg config.Config) error {
+	p, err := openSignIn(cfg.OIDC, network.System(), nil)
+	if p == nil || err != nil {
+		return err
+	}
+	defer p.Close()
+	return p.Check(ctx)
+}
+
+// checkLogTimeout is the timeout of CheckLog's requests.
+const checkLogTimeout = 5 * time.Second
+
+// CheckLog returns an error if log.endpoints names an etcd cluster that this machine cannot use. If etcd denies access,
+// the error is of type config.Problems, because waiting does not help.
+func CheckLog(ctx context.Context, cfg config.Config, logger *slog.Logger) error {
+	if len(cfg.Log.Endpoints) == 0 {
+		return nil
+	}
+	c := etcd.Config{User: cfg.Log.User, PasswordFile: cfg.Log.PasswordFile, Logger: logger}
+	c.Endpoints, c.TLS = externalEtcd(cfg)
+	log, err := etcd.Open(ctx, c)
+	if err != nil {
+		return fmt.Errorf("log.endpoints: %w", err)
+	}
+	defer log.Close()
+	ctx, cancel := context.WithTimeout(ctx, checkLogTimeout)
+	defer cancel()
+	if err := log.CheckAccess(ctx); errors.Is(err, etcd.ErrDenied) {
+		return config.Problems{{Key: "log.user", Text: err.Error()}}
+	} else if err != nil {
+		return fmt.Errorf("log.endpoints: %s", logErrorDetail(err))
 	}
 	return nil
 }

@@ -3,31 +3,41 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
+	"sync/atomic"
 
 	"rotunda"
 	"rotunda/control/audit"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
 	"rotunda/node/config"
+	"rotunda/node/env"
+	"rotunda/node/feature"
+	"rotunda/node/logadmin"
+	"rotunda/node/membership"
 )
+
+// logStart holds what a node learns while it opens the control log.
+type logStart struct {
+	empty atomic.Pointer[bool]   // whether this node's copy of the log had no data; nil if it stores none, or does not know yet
+	waits atomic.Pointer[string] // what the log is waiting for; nil or empty if nothing
+}
 
 // openLog opens the control log. It first records whether the local data directory is empty, because the node announces
 // that to its peers.
-func (n *Node) openLog(ctx context.Context) (*etcd.Log, error) {
+func (n *Node) openLog(ctx context.Context) (env.Log, error) {
+	if n.env.OpenLog != nil {
+		return n.env.OpenLog(ctx)
+	}
 	c := n.logConfig()
 	if len(c.Endpoints) == 0 {
 		empty, err := c.Empty()
 		empty = empty && err == nil // etcd.Open reports any problem with the directory
-		n.begins.Store(&empty)
+		n.logStart.empty.Store(&empty)
 		if len(c.Peers) > 1 {
-			if err := n.awaitUnique(ctx, empty); err != nil {
+			if err := n.unique.Await(ctx, empty); err != nil {
 				return nil, err
 			}
 		}
@@ -41,7 +51,7 @@ func (n *Node) logConfig() etcd.Config {
 		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), AutoStreams: []rotunda.RoomID{audit.Stream, residency.Chain},
 		Join: n.cfg.Log.Join, ListenPeer: n.cfg.Log.ListenPeer, ListenClient: n.cfg.Log.ListenClient,
 		Endpoints: n.cfg.Log.Endpoints, TLS: etcd.TLS{CA: n.cfg.TLS.CA, Cert: n.cfg.TLS.Cert, Key: n.cfg.TLS.Key}, Logger: n.logger,
-		OnWait: func(why string) { n.waits.Store(&why) }, MayCreate: n.bootstrapBlocker, Restricted: n.logAccess(),
+		OnWait: func(why string) { n.logStart.waits.Store(&why) }, MayCreate: n.peers.BootstrapBlocker, Restricted: n.joins.LogAccess(),
 	}
 	if len(c.Endpoints) > 0 {
 		c.Endpoints, c.TLS = externalEtcd(n.cfg)
@@ -77,28 +87,54 @@ func externalEtcd(cfg config.Config) ([]string, etcd.TLS) {
 	return endpoints, files
 }
 
-// checkLogTimeout is the timeout of CheckLog's requests.
-const checkLogTimeout = 5 * time.Second
-
-// CheckLog returns an error if log.endpoints names an etcd cluster that this machine cannot use. If etcd denies access,
-// the error is of type config.Problems, because waiting does not help.
-func CheckLog(ctx context.Context, cfg config.Config, logger *slog.Logger) error {
-	if len(cfg.Log.Endpoints) == 0 {
+// openLogAdmin returns the administration of the log, or nil if the log is not etcd.
+func (n *Node) openLogAdmin(s *services) *logadmin.Admin {
+	log, ok := s.log.(*etcd.Log)
+	if !ok {
 		return nil
 	}
-	c := etcd.Config{User: cfg.Log.User, PasswordFile: cfg.Log.PasswordFile, Logger: logger}
-	c.Endpoints, c.TLS = externalEtcd(cfg)
-	log, err := etcd.Open(ctx, c)
-	if err != nil {
-		return fmt.Errorf("log.endpoints: %w", err)
+	cfg := n.logConfig()
+	return &logadmin.Admin{
+		Node: n.cfg.ID, Dir: n.cfg.Data, External: len(n.cfg.Log.Endpoints) > 0, Log: log, Config: cfg, Control: s.control,
+		AutoStreams: slices.Concat(cfg.AutoStreams, s.features.AutoStreams()), Audit: n.auditAdmin,
 	}
-	defer log.Close()
-	ctx, cancel := context.WithTimeout(ctx, checkLogTimeout)
-	defer cancel()
-	if err := log.CheckAccess(ctx); errors.Is(err, etcd.ErrDenied) {
-		return config.Problems{{Key: "log.user", Text: err.Error()}}
-	} else if err != nil {
-		return fmt.Errorf("log.endpoints: %s", logErrorDetail(err))
+}
+
+// LogMembers implements feature.Node.
+func (n *Node) LogMembers(ctx context.Context) (all []feature.LogMember) {
+	if s := n.services.Load(); s != nil && s.logAdmin != nil && !s.logClosed.Load() {
+		for _, m := range s.logAdmin.Members(ctx) {
+			all = append(all, feature.LogMember(m))
+		}
 	}
-	return nil
+	return all
+}
+
+// logState describes the log for this node's announcements.
+func (n *Node) logState() (state membership.LogState) {
+	if empty := n.logStart.empty.Load(); empty != nil {
+		state.Stored, state.Empty = true, *empty
+	}
+	if s := n.services.Load(); s != nil && !s.logClosed.Load() {
+		state.ID = s.log.ID()
+		state.Rooms = func() int {
+			all := s.control.List("")
+			return len(all.Entries())
+		}
+	}
+	return state
+}
+
+// logAvailable reports whether the control log accepted appends at its last probe.
+func (n *Node) logAvailable() bool {
+	s := n.services.Load()
+	return s != nil && s.control.Available()
+}
+
+// logStorageProblem returns why this node cannot store the log, or "".
+func (n *Node) logStorageProblem() string {
+	if s := n.services.Load(); s != nil && !s.logClosed.Load() {
+		return s.log.StorageProblem()
+	}
+	return ""
 }

@@ -118,7 +118,7 @@ func testOutsideALockedRoom(t *testing.T, m *testMesh) {
 	until(host, "Bob is there", bob)
 	ada.do("PUT", "/rooms/"+id+"/lock", nil, nil, http.StatusOK)
 	m.eventually("Bob's node knows", func() bool {
-		s, err := m.nodes[0].control.Load().Get(t.Context(), rotunda.RoomID(id))
+		s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 		return err == nil && s.Locked()
 	})
 	seen := cyd.follow(id)
@@ -155,7 +155,7 @@ func testBackIntoALockedRoom(t *testing.T, m *testMesh) {
 		})
 		m.eventually("all nodes know", func() bool {
 			return !slices.ContainsFunc(m.nodes, func(n *Node) bool {
-				s, err := n.control.Load().Get(t.Context(), rotunda.RoomID(id))
+				s, err := n.services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 				return err != nil || !s.Passes(rotunda.UserID(bob.User), bob.pass)
 			})
 		})
@@ -239,7 +239,7 @@ func TestStageInTheLog(t *testing.T) {
 	id := ada.createRoom("Where is Ada?")
 	at := func(nodes ...rotunda.NodeID) func() bool {
 		return func() bool {
-			s, err := m.nodes[0].control.Load().Get(t.Context(), rotunda.RoomID(id))
+			s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 			if err != nil {
 				return false
 			}
@@ -251,7 +251,7 @@ func TestStageInTheLog(t *testing.T) {
 	m.eventually("Ada is at her node", at("eu-west-1"))
 	third := 0 // neither home nor standby: she is all that it has to do with the room
 	m.eventually("somebody stands by", func() bool {
-		s, err := m.nodes[0].control.Load().Get(t.Context(), rotunda.RoomID(id))
+		s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 		if err == nil && s.Standby.Node == m.nodes[0].cfg.ID {
 			third = 2
 		}

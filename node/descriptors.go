@@ -17,19 +17,19 @@ const refusalsReportedFor = time.Minute
 // reserveDescriptors wraps a public listener so that it refuses connections when file descriptors run low. The
 // remaining descriptors are reserved for the control log and recordings.
 func (n *Node) reserveDescriptors(l net.Listener, http bool, secure *tls.Config) *fdlimit.Listener {
-	return fdlimit.New(l.(*net.TCPListener), fdlimit.Config{Limit: fdlimit.Limit(), HTTP: http, TLS: secure, Refused: n.noteRefusal})
+	return fdlimit.New(l, fdlimit.Config{Limit: fdlimit.Limit(), HTTP: http, TLS: secure, Refused: n.noteRefusal})
 }
 
 func (n *Node) noteRefusal() {
 	now := time.Now()
-	if last := n.lastRefusal.Swap(&now); last == nil || now.Sub(*last) > refusalsReportedFor {
+	if last := n.sockets.lastRefusal.Swap(&now); last == nil || now.Sub(*last) > refusalsReportedFor {
 		n.logger.Warn(n.descriptorWarning())
 	}
 }
 
 // descriptorWarning returns a warning if a connection was recently refused for lack of file descriptors, or "".
 func (n *Node) descriptorWarning() string {
-	if last := n.lastRefusal.Load(); last == nil || time.Since(*last) > refusalsReportedFor {
+	if last := n.sockets.lastRefusal.Load(); last == nil || time.Since(*last) > refusalsReportedFor {
 		return ""
 	}
 	return fmt.Sprintf("new connections were refused because the limit of %d open files is nearly reached: %s", fdlimit.Limit(), raiseLimitHint)

@@ -12,6 +12,8 @@ import (
 
 	"rotunda"
 	"rotunda/node/client/rtc"
+	"rotunda/node/drain"
+	"rotunda/node/feature"
 )
 
 // adminDo calls a node's admin address.
@@ -187,10 +189,36 @@ func TestDrainOfHome(t *testing.T) {
 
 // homeOf is the room's home as a node knows it; empty: it does not know the room.
 func (m *testMesh) homeOf(node int, id string) rotunda.NodeID {
-	for _, s := range m.nodes[node].control.Load().Rooms() {
+	for _, s := range m.nodes[node].services.Load().control.Rooms() {
 		if string(s.ID) == id {
 			return s.Home
 		}
 	}
 	return ""
+}
+
+// stuckRecording is a drain.Holder with one recording that no other node can take.
+type stuckRecording struct{ steps chan struct{} }
+
+func (stuckRecording) CheckDrain(context.Context, rotunda.NodeID, []rotunda.Member) error { return nil }
+
+func (s stuckRecording) HandOver(time.Time) drain.Step {
+	s.steps <- struct{}{}
+	return func(context.Context, time.Time) (pending, stuck int) { return 0, 1 }
+}
+
+// A node with the only copy of a recording keeps running when the deadline of its drain passes.
+func TestDrainWaitsForRecordings(t *testing.T) {
+	t.Parallel()
+	holder := stuckRecording{make(chan struct{}, 2)}
+	m := startNodes(t, 1, feature.Definition{Name: "stuck", Open: func(*feature.Host) (feature.Feature, error) {
+		return feature.Feature{Provides: holder}, nil
+	}})
+	n := m.nodes[0]
+	must(t, n.drain.Order(t.Context(), drain.Request{Node: n.cfg.ID}, func() {}))
+	<-holder.steps
+	m.eventually("the drain is canceled", func() bool { return !n.drain.Draining() })
+	// The node acts on this second order only if it is still running.
+	must(t, n.drain.Order(t.Context(), drain.Request{Node: n.cfg.ID, Deadline: time.Hour}, func() {}))
+	m.eventually("the node waits for its recording", func() bool { return n.drain.Draining() && n.drain.Remaining().Recordings == 1 })
 }

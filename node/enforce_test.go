@@ -76,7 +76,7 @@ func (e *enforcing) part(origin rotunda.NodeID) []*Node {
 func (e *enforcing) placed() (state *room.State) {
 	e.t.Helper()
 	e.eventually("the room has a home that is up", func() bool {
-		s, err := e.serving[0].control.Load().Get(e.t.Context(), rotunda.RoomID(e.id))
+		s, err := e.serving[0].services.Load().control.Get(e.t.Context(), rotunda.RoomID(e.id))
 		must(e.t, err)
 		state = s
 		return slices.ContainsFunc(e.part(s.Home), func(n *Node) bool { return n.cfg.ID == s.Home })
@@ -123,7 +123,7 @@ func (e *enforcing) marks(p *person, trails []*trail) map[*trail]learned {
 	}
 	for n := range nodes {
 		e.eventually(fmt.Sprintf("%s knows that %s is muted", n.cfg.ID, p.User), func() bool {
-			if s := n.rooms.Load().State(rotunda.RoomID(e.id)); s != nil && !s.Muted(rotunda.UserID(p.User)) { // without one it was the home, and has nothing to do with the room any more
+			if s := n.services.Load().rooms.State(rotunda.RoomID(e.id)); s != nil && !s.Muted(rotunda.UserID(p.User)) { // without one it was the home, and has nothing to do with the room any more
 				return false
 			}
 			for _, t := range trails {
@@ -188,7 +188,7 @@ func (e *enforcing) hear(what string, n int) {
 // the next decision, and not the one before.
 func (e *enforcing) agree(epoch rotunda.Epoch) bool {
 	for _, n := range e.serving {
-		s := n.rooms.Load().State(rotunda.RoomID(e.id))
+		s := n.services.Load().rooms.State(rotunda.RoomID(e.id))
 		if s.Epoch != epoch || slices.ContainsFunc(e.speakers, func(p *person) bool { return s.Muted(rotunda.UserID(p.User)) }) {
 			return false
 		}
@@ -316,7 +316,7 @@ func TestDecisionsAreEnforcedWhereTheyAreKnown(t *testing.T) {
 		if by != e.keeper.cfg.ID {
 			return true
 		}
-		_, _ = e.serving[0].control.Load().Do(t.Context(), rotunda.RoomID(e.id), room.Actor{System: true}, room.HandOver{By: by}) // once somebody stands by
+		_, _ = e.serving[0].services.Load().control.Do(t.Context(), rotunda.RoomID(e.id), room.Actor{System: true}, room.HandOver{By: by}) // once somebody stands by
 		return false
 	})
 	e.keeper = nil
@@ -330,13 +330,15 @@ func TestDecisionsAreEnforcedWhereTheyAreKnown(t *testing.T) {
 		t.Fatal("the log does not come back")
 	}
 	m.eventually("what was decided without the log is in it", func() bool {
-		s, err := keeper.control.Load().Get(t.Context(), rotunda.RoomID(e.id))
+		s, err := keeper.services.Load().control.Get(t.Context(), rotunda.RoomID(e.id))
 		if err != nil {
 			return false
 		}
 		return !slices.ContainsFunc(s.Stage(), func(p room.Participant) bool { return p.Muted == (string(p.User) == ada.User) })
 	})
-	m.eventually("every node has the log again", func() bool { return m.nodes[1].control.Load().Available() && m.nodes[2].control.Load().Available() })
+	m.eventually("every node has the log again", func() bool {
+		return m.nodes[1].services.Load().control.Available() && m.nodes[2].services.Load().control.Available()
+	})
 	e.open()
 	for _, node := range []int{1, 2} {
 		want := float64(rounds+1) * 4

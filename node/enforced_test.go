@@ -68,7 +68,7 @@ func TestOneDecisionIsMeasuredOnce(t *testing.T) {
 		t.Fatal("the log does not come back")
 	}
 	inLog := func() bool {
-		s, err := keeper.control.Load().Get(t.Context(), rotunda.RoomID(id))
+		s, err := keeper.services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 		return err == nil && s.Muted(rotunda.UserID(ada.User))
 	}
 	m.eventually("the decision is in the log", inLog)

@@ -85,7 +85,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 		return status == http.StatusOK && len(heard) > pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-pcm.Rate/2:], tone) > 0.2
 	})
 	m.eventually("somebody stands by, inside", func() bool {
-		s, err := m.nodes[1].control.Load().Get(t.Context(), rotunda.RoomID(made.ID))
+		s, err := m.nodes[1].services.Load().control.Get(t.Context(), rotunda.RoomID(made.ID))
 		return err == nil && s.Standby.Node == "ap-south-1"
 	})
 
@@ -107,7 +107,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 	if in, out := m.counted(0, `rotunda_cascade_frames_total{direction="in"}`), m.counted(0, framesOut); in != 0 || out != 0 {
 		t.Errorf("%v frames went to the node outside, %v from it", in, out)
 	}
-	admin := "http://" + m.nodes[0].admin.Addr().String()
+	admin := "http://" + m.nodes[0].sockets.admin.Addr().String()
 	for _, url := range []string{m.urls[0] + "/v1/rooms", m.urls[0] + "/v1/edges?room=" + made.ID, admin + "/v1/rooms", admin + "/metrics"} {
 		a, err := http.Get(url)
 		must(t, err)

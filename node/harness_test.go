@@ -24,29 +24,32 @@ import (
 	"rotunda/node/client/bench/stall"
 	"rotunda/node/client/rtc"
 	"rotunda/node/config"
+	"rotunda/node/feature"
 	"rotunda/node/identity"
 )
 
 // testMesh is nodes in this process: real sockets, real certificates, a real log.
 type testMesh struct {
-	t     *testing.T
-	nodes []*Node
-	edit  func(*Node) // each, before it runs
-	urls  []string
-	stops []func()     // ends one node and waits for it
-	stall *stall.Watch // of this machine and the disk with the nodes' data
+	t        *testing.T
+	nodes    []*Node
+	edit     func(*config.Config, *Options) // called for each node before it is created
+	urls     []string
+	features []feature.Definition
+	stops    []func()     // ends one node and waits for it
+	stall    *stall.Watch // of this machine and the disk with the nodes' data
 }
 
 var testRegions = []rotunda.Region{"us-east", "eu-west", "ap-south", "sa-east"}
 
-// startNodes runs n nodes, each in a region of its own; the first keeps the control log for all.
-func startNodes(t *testing.T, n int) *testMesh {
+// startNodes runs n nodes, each in a region of its own; the first keeps the control log for all. They have only the given
+// features, so that the core's tests prove that the core needs none.
+func startNodes(t *testing.T, n int, features ...feature.Definition) *testMesh {
 	t.Helper()
-	return startNodesWith(t, n, func(*Node) {})
+	return startNodesWith(t, n, func(*config.Config, *Options) {}, features...)
 }
 
-// startNodesWith is startNodes with nodes that are changed before they run.
-func startNodesWith(t *testing.T, n int, edit func(*Node)) *testMesh {
+// startNodesWith is startNodes with a function that changes each node's configuration and options.
+func startNodesWith(t *testing.T, n int, edit func(*config.Config, *Options), features ...feature.Definition) *testMesh {
 	t.Helper()
 	dir := t.TempDir()
 	ca, err := identity.CreateAuthority(dir, "test", time.Now())
@@ -56,7 +59,7 @@ func startNodesWith(t *testing.T, n int, edit func(*Node)) *testMesh {
 	_, err = identity.CreateSigningKey(filepath.Join(dir, "token.key"), filepath.Join(dir, "token.pub"))
 	must(t, err)
 	client, gossip := freeAddress(t), freeAddress(t)
-	m := &testMesh{t: t, edit: edit, stall: stall.Start(dir)}
+	m := &testMesh{t: t, edit: edit, features: features, stall: stall.Start(dir)}
 	t.Cleanup(func() { m.stall.Stop() })
 	t.Cleanup(func() { // who keeps the log is the last; the others take their leave at once
 		var leaving sync.WaitGroup
@@ -113,10 +116,10 @@ func startNodesWith(t *testing.T, n int, edit func(*Node)) *testMesh {
 func (m *testMesh) start(cfg config.Config) {
 	m.t.Helper()
 	logger := slog.New(slog.NewTextHandler(testWriter{m.t}, &slog.HandlerOptions{Level: slog.LevelInfo}))
-	node, err := New(cfg, Build{Version: "test"}, logger)
+	opts := Options{Build: Build{Version: "test"}, Logger: logger, Features: m.features, IgnoreOverload: true} // two voices are heard on a busy machine too
+	m.edit(&cfg, &opts)
+	node, err := New(cfg, opts)
 	must(m.t, err)
-	node.patient = true // two voices are heard on a busy machine too
-	m.edit(node)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- node.Run(ctx) }()
@@ -134,6 +137,17 @@ func (m *testMesh) start(cfg config.Config) {
 	m.nodes = append(m.nodes, node)
 	m.urls = append(m.urls, cfg.HTTP.URL)
 	m.stops = append(m.stops, stop)
+}
+
+// allowRecording is an argument of startNodesWith.
+func allowRecording(c *config.Config, _ *Options) { c.Recording.Allowed = true }
+
+// setLimits reloads a node with changed limits.
+func (m *testMesh) setLimits(node int, edit func(*config.Limits)) {
+	m.t.Helper()
+	cfg := m.nodes[node].settings.Load().cfg
+	edit(&cfg.Limits)
+	must(m.t, m.nodes[node].Reload(cfg))
 }
 
 // testWriter sends a node's log to the test's, while the test runs.

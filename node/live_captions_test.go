@@ -17,6 +17,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
 	"rotunda/internal/timing"
+	"rotunda/node/feature/captions"
 )
 
 var captionReaders = flag.Int("caption-readers", 50, "the number of readers in TestCaptionLatency")
@@ -127,7 +128,7 @@ func (m *testMesh) callCaptionURL(node int, method, url, text string) (status in
 
 func TestLiveCaptions(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, captions.Feature())
 	ada, bob, eve := m.guest(1, "Ada"), m.guest(2, "Bob"), m.guest(0, "Eve")
 	room := ada.createRoom("Captions")
 	ada.follow(room) // an absent host would lose the role
@@ -200,7 +201,7 @@ func TestLiveCaptions(t *testing.T) {
 // The caption URL of a private room works at every node, and after the room's home has stopped.
 func TestCaptionURLAcrossHomes(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, captions.Feature())
 	ada := m.guest(1, "Ada")
 	var created struct{ ID, URL string }
 	ada.do("POST", "/rooms", map[string]any{"title": "Private", "visibility": "private"}, &created, http.StatusCreated)
@@ -227,7 +228,7 @@ func TestCaptionURLAcrossHomes(t *testing.T) {
 
 	ada.at(0).listen(room, 1) // a room has a standby while it has listeners
 	m.eventually("the room has a standby", func() bool {
-		s, err := m.nodes[0].control.Load().Get(t.Context(), rotunda.RoomID(room))
+		s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(room))
 		return err == nil && s.Standby.Node != ""
 	})
 	m.stops[1]()
@@ -251,7 +252,7 @@ func TestCaptionURLAcrossHomes(t *testing.T) {
 // TestCaptionLatency posts at one node, to a home at a second, and measures the delay to the readers at a third while a
 // listener there receives audio.
 func TestCaptionLatency(t *testing.T) {
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, captions.Feature())
 	ada := m.guest(1, "Ada")
 	room := ada.createRoom("Many readers")
 	ear := m.guest(2, "Bob").listenHere(room, 1)

@@ -1,26 +1,72 @@
 package node
 
 import (
+	"context"
 	"runtime"
 	"time"
 
-	"rotunda/node/internal/cputime"
+	"rotunda"
+	"rotunda/metrics"
 )
 
-// cpuMeter measures how much of the machine this process uses.
+// loadEvery is how often a node reports its load.
+const loadEvery = time.Second
+
+// reportLoad passes the numbers of sessions and of open reports to gossip and the metrics, until ctx ends.
+func (n *Node) reportLoad(ctx context.Context) error {
+	s, cpu := n.services.Load(), cpuMeter{read: n.env.CPU}
+	tick := time.NewTicker(loadEvery)
+	defer tick.Stop()
+	for sampled := time.Now(); ; {
+		open, now := s.rooms.Sessions(), time.Now()
+		listeners := open.Listeners + open.Players + open.Sockets
+		n.metrics.Listeners.Set(float64(listeners))
+		n.metrics.ListenerSeconds.Add(float64(listeners) * now.Sub(sampled).Seconds())
+		sampled = now
+		n.metrics.Transports.With("http").Set(float64(open.Players))
+		n.metrics.Transports.With("websocket").Set(float64(open.Sockets))
+		n.metrics.Transcoded.Set(float64(open.Transcoded))
+		n.metrics.TranscodedLimit.Set(float64(n.socketLimits().Transcoded))
+		n.metrics.Speakers.Set(float64(open.Speakers))
+		n.metrics.ClockSkew.Set(n.mesh.ClockSkew().Seconds())
+		waiting, since := s.people.Waiting()
+		n.metrics.Reports.Set(float64(waiting))
+		n.metrics.ReportAge.Set(age(now, since))
+		size, quota, _ := s.log.Space()
+		n.metrics.LogSize.Set(float64(size))
+		n.metrics.LogSizeMax.Set(float64(quota))
+		n.metrics.LogDiskFull.Set(metrics.Bool(s.log.StorageProblem() != ""))
+		n.mesh.SetLoad(rotunda.Load{Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: cpu.share(now)})
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+	}
+}
+
+// age returns the seconds from since until now. It returns 0 if since is zero or in the future.
+func age(now, since time.Time) float64 {
+	if since.IsZero() {
+		return 0
+	}
+	return max(0, now.Sub(since).Seconds())
+}
+
+// cpuMeter measures how much of the machine the node uses.
 type cpuMeter struct {
+	read func() time.Duration
 	at   time.Time
 	used time.Duration
 }
 
-// share is the part of all cores, 0 to 1, that the process has used since the last call; 0 the first time.
+// share returns the fraction of all cores that the node has used since the last call. The first call returns 0.
 func (m *cpuMeter) share(now time.Time) float32 {
-	used := cputime.CPU()
 	last := *m
-	m.at, m.used = now, used
+	m.at, m.used = now, m.read()
 	if last.at.IsZero() || !now.After(last.at) {
 		return 0
 	}
-	share := float32(used-last.used) / float32(now.Sub(last.at)) / float32(runtime.NumCPU())
+	share := float32(m.used-last.used) / float32(now.Sub(last.at)) / float32(runtime.NumCPU())
 	return min(1, max(0, share))
 }

@@ -1,15 +1,18 @@
 package node
 
 import (
+	"encoding/json"
 	"io"
 	"net/http"
-	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"rotunda"
+	"rotunda/node/config"
 	"rotunda/node/internal/health"
 )
 
@@ -27,24 +30,24 @@ func statusAndBody(t *testing.T, method, url string) (int, string) {
 
 // One node starts with a missing node in its data directory. The other learns of it, and forgets it for both.
 func TestMissingNodeIsSharedAndForgotten(t *testing.T) {
+	t.Parallel() // it waits for a periodic report
 	since := time.Now().Add(-24 * time.Hour)
-	m := startNodesWith(t, 2, func(n *Node) {
-		if n.cfg.IsControl() {
-			must(t, n.saveMembers(health.State{Nodes: []health.Node{{
+	m := startNodesWith(t, 2, func(c *config.Config, _ *Options) {
+		if c.IsControl() {
+			saved, err := json.Marshal(health.State{Nodes: []health.Node{{
 				ID: "gone-1", Region: "ap-south", Addresses: rotunda.Addresses{Cascade: "127.0.0.1:1"}, Seen: since, MissingSince: since, Confirmed: true,
-			}}}))
-			n.loadMembers()
+			}}})
+			must(t, err)
+			must(t, os.MkdirAll(c.Data, 0o700))
+			must(t, os.WriteFile(filepath.Join(c.Data, "members.json"), saved, 0o600))
 		}
 	})
 	lists := func(n *Node) bool {
-		return slices.ContainsFunc(n.Members(), func(m rotunda.Member) bool { return m.ID == "gone-1" && m.State == rotunda.Dead })
+		return slices.ContainsFunc(n.members.List(), func(m rotunda.Member) bool { return m.ID == "gone-1" && m.State == rotunda.Dead })
 	}
-	admin := "http://" + m.nodes[1].admin.Addr().String()
+	admin := "http://" + m.nodes[1].sockets.admin.Addr().String()
 	for path, want := range map[string]string{"/metrics": `rotunda_peer_missing{peer="gone-1",peer_region="ap-south",role="edge"} 1`, "/v1/targets": "gone-1"} {
 		m.eventually(path+" of the second node lists the missing node", func() bool {
-			m.nodes[0].known.mu.Lock()
-			m.nodes[0].known.reportDue = time.Time{} // do not wait for the periodic report
-			m.nodes[0].known.mu.Unlock()
 			_, body := statusAndBody(t, "GET", admin+path)
 			return strings.Contains(body, want)
 		})
@@ -57,27 +60,28 @@ func TestMissingNodeIsSharedAndForgotten(t *testing.T) {
 	m.eventually("both nodes have forgotten it", func() bool { return !lists(m.nodes[0]) && !lists(m.nodes[1]) })
 }
 
-func TestPublicReadiness(t *testing.T) {
-	m := startNodes(t, 1)
-	check := func(base string, want int, reason string) {
-		t.Helper()
-		if status, body := statusAndBody(t, "GET", base+"/readyz"); status != want || !strings.Contains(body, reason) {
-			t.Errorf("/readyz: %d %s, want %d %s", status, body, want, reason)
-		}
-		if status, body := statusAndBody(t, "GET", base+"/"); status != want || !strings.Contains(body, "<html") {
-			t.Errorf("/: %d and %d bytes, want %d and the page", status, len(body), want)
-		}
-	}
-	check(m.urls[0], http.StatusOK, `{"ready":true}`)
-	m.nodes[0].drain.set(order{Until: time.Now().Add(time.Hour)})
-	check(m.urls[0], http.StatusServiceUnavailable, `{"ready":false,"reason":"draining"}`)
-	m.nodes[0].drain.set(order{})
-
+func TestStartIsReportedAfterAGracePeriod(t *testing.T) {
 	starting := &Node{began: time.Now(), ready: make(chan struct{})}
-	server := httptest.NewServer(starting.withReadiness(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html>") })))
-	defer server.Close()
-	check(server.URL, http.StatusServiceUnavailable, `{"ready":false,"reason":"starting"}`)
 	if starting.refusesClients(starting.began) || !starting.refusesClients(starting.began.Add(startGrace)) {
 		t.Errorf("gossip must report a start as not ready from %v on", startGrace)
 	}
+}
+
+func TestPublicReadiness(t *testing.T) {
+	m := startNodes(t, 1)
+	check := func(want int, reason string) {
+		t.Helper()
+		if status, body := statusAndBody(t, "GET", m.urls[0]+"/readyz"); status != want || !strings.Contains(body, reason) {
+			t.Errorf("/readyz: %d %s, want %d %s", status, body, want, reason)
+		}
+		if status, body := statusAndBody(t, "GET", m.urls[0]+"/"); status != want || !strings.Contains(body, "<html") {
+			t.Errorf("/: %d and %d bytes, want %d and the page", status, len(body), want)
+		}
+	}
+	check(http.StatusOK, `{"ready":true}`)
+	ada := m.guest(0, "Ada")
+	ada.sayTone(ada.createRoom("Keeps the drain from finishing"), 440)
+	m.nodes[0].Leave(time.Hour)
+	m.eventually("the node is draining", m.nodes[0].drain.Draining)
+	check(http.StatusServiceUnavailable, `{"ready":false,"reason":"draining"}`)
 }

@@ -10,17 +10,17 @@ import (
 	"testing"
 	"time"
 
-	"rotunda"
-	"rotunda/cascade"
 	"rotunda/control/audit"
 	"rotunda/control/auth/token"
-	"rotunda/control/overview"
+	"rotunda/node/feature/operator"
+	"rotunda/node/feature/operator/overview"
+	"rotunda/node/feature/recording"
 )
 
 // namedOperator returns the operator Olga at a node.
 func (m *testMesh) namedOperator(node int) *person {
 	now := time.Now().UTC().Truncate(time.Second)
-	raw, err := m.nodes[0].keys.Load().signer.Mint(token.Claims{User: "olga", Name: "Olga", Operator: true, ID: rand.Text(), Issued: now, Expires: now.Add(time.Hour)})
+	raw, err := m.nodes[0].settings.Load().keys.signer.Mint(token.Claims{User: "olga", Name: "Olga", Operator: true, ID: rand.Text(), Issued: now, Expires: now.Add(time.Hour)})
 	must(m.t, err)
 	return &person{m: m, url: m.urls[node], User: "olga", Token: raw}
 }
@@ -49,7 +49,7 @@ func wantAudit(olga *person, action, about string) {
 
 func TestOperatorAPI(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, operator.Feature(), recording.Feature())
 	ada, olga := m.guest(1, "Ada"), m.namedOperator(2)
 	room := ada.createRoom("Tides")
 	ada.sayTone(room, 440)
@@ -178,26 +178,6 @@ func testRestrictedRoomStaysInItsRegion(t *testing.T, m *testMesh, olga *person)
 	for _, path := range []string{"/operator/audit", "/operator/reports", "/operator/mesh", "/operator/recordings"} {
 		if _, body := olga.ask("GET", path, nil, ""); strings.Contains(string(body), secret) {
 			t.Errorf("%s reveals the room's content outside its region: %s", path, body)
-		}
-	}
-}
-
-func TestLinkLossCoversRecentPackets(t *testing.T) {
-	var c collector
-	start := time.Unix(1e9, 0)
-	for _, step := range []struct {
-		after      time.Duration
-		sent, lost uint64
-		want       float64
-	}{
-		{0, 10, 5, 0}, // too few packets
-		{lossWindow, 1010, 505, 0.5},
-		{2 * lossWindow, 2010, 505, 0},
-		{2*lossWindow + time.Second, 3010, 705, 0.1},
-	} {
-		links := c.measure(start.Add(step.after), []cascade.LinkStatus{{Peer: rotunda.NodeID("b"), Up: true, Since: start, Sent: step.sent, Lost: step.lost}})
-		if links[0].Loss != step.want {
-			t.Errorf("after %v: loss %v, want %v", step.after, links[0].Loss, step.want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/internal/timing"
 	"rotunda/node/client/rtc"
+	"rotunda/node/feature/operator"
 )
 
 // status calls the API and returns only how it answered.
@@ -120,7 +121,7 @@ func over(e *testListener) bool {
 // was muted or banned meanwhile is so there too; where nobody knows the room, that is said.
 func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 4)
+	m := startNodes(t, 4, operator.Feature())
 	const adaTone = 440.0
 	ada, eve := m.guest(1, "Ada"), m.guest(1, "Eve")
 	room := ada.createRoom("Without a log")
@@ -130,7 +131,7 @@ func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 	m.eventually("Eve hears Ada", func() bool { return eveEar.hasTone(adaTone) })
 	far := 0 // has no part in the room
 	m.eventually("the room has a standby", func() bool {
-		s, _ := m.nodes[1].control.Load().Room(rotunda.RoomID(room))
+		s, _ := m.nodes[1].services.Load().control.Room(rotunda.RoomID(room))
 		for i := 2; i < 4; i++ {
 			if m.nodes[i].cfg.ID != s.Standby {
 				far = i
@@ -143,7 +144,9 @@ func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 	m.stops[0]()
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+eve.User, map[string]any{"ban": true, "reason": "test"}, nil, http.StatusOK)
 	m.eventually("Eve's session is over", func() bool { return over(eveEar) })
-	m.eventually("the nodes know that the log is away", func() bool { return !m.nodes[1].control.Load().Available() && !m.nodes[far].control.Load().Available() })
+	m.eventually("the nodes know that the log is away", func() bool {
+		return !m.nodes[1].services.Load().control.Available() && !m.nodes[far].services.Load().control.Available()
+	})
 	fayEar := fay.listen(room, 1)
 	m.eventually("Fay hears the room at a node that did not have it", func() bool { return fayEar.hasTone(adaTone) })
 	if !fay.view(room).Removed[eve.User].Ban {
@@ -161,7 +164,7 @@ func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 // refused; when the log is back it has what was decided, and nobody who was muted or banned is back.
 func TestLogAway(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, operator.Feature())
 	const adaTone, bobTone = 440.0, 1000.0
 	ada, bob, dan, eve, fay := m.guest(1, "Ada"), m.guest(2, "Bob"), m.guest(1, "Dan"), m.guest(2, "Eve"), m.guest(2, "Fay")
 	room := ada.createRoom("Without a log")
@@ -235,8 +238,8 @@ func TestLogAway(t *testing.T) {
 	})
 	for _, node := range m.nodes[1:] {
 		m.eventually("nothing waits for the log", func() bool {
-			state, err := node.control.Load().Get(t.Context(), rotunda.RoomID(room))
-			return err == nil && node.control.Load().WithOverlay(state) == state && node.control.Load().Available()
+			state, err := node.services.Load().control.Get(t.Context(), rotunda.RoomID(room))
+			return err == nil && node.services.Load().control.WithOverlay(state) == state && node.services.Load().control.Available()
 		})
 	}
 	dropped := m.counted(2, `rotunda_ingest_dropped_total{reason="muted"}`)

@@ -2,55 +2,44 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
-	"rotunda/control/api"
+	"rotunda"
 	"rotunda/control/auth/oidc"
-	"rotunda/control/eventlog"
+	"rotunda/control/auth/token"
 	"rotunda/control/people"
+	"rotunda/internal/network"
 	"rotunda/internal/textfile"
+	"rotunda/internal/wait"
 	"rotunda/node/config"
+	"rotunda/node/internal/floods"
 )
 
 // banSweepEvery is how often a node removes banned users from the rooms that it is the home of.
 const banSweepEvery = 2 * time.Second
 
-// openPeople opens this node's view of the people: who is refused, and what they say and show of themselves.
-func (n *Node) openPeople(log eventlog.Log) (*people.Store, *people.Gallery, error) {
-	store := people.New(people.Config{Log: log, Logger: n.logger, Outage: n.outage("refusals", floodRefusal)})
-	n.onFlood(floodRefusal, store.Heard)
-	pictures, err := people.OpenGallery(people.GalleryConfig{
-		Folder: filepath.Join(n.cfg.Data, "avatars"), Self: n.cfg.ID, Members: n.mesh.Members, Shown: store.Shown,
+// openPeople opens the users' profiles, bans and avatars, and the operator's identity provider.
+func (n *Node) openPeople(s *services) (err error) {
+	s.people = people.New(people.Config{Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal)})
+	s.avatars, err = people.OpenGallery(people.GalleryConfig{
+		Folder: filepath.Join(n.cfg.Data, "avatars"), Self: n.cfg.ID, Members: n.mesh.Members, Shown: s.people.Shown, Network: n.env.Network,
 	})
-	return store, pictures, err
-}
-
-// CheckSignIn says what keeps people from signing in at a node of this configuration: the provider is asked what it is.
-func CheckSignIn(ctx context.Context, cfg config.Config) error {
-	p, err := openSignIn(cfg.OIDC, nil)
-	if p == nil || err != nil {
+	if err != nil {
 		return err
 	}
-	defer p.Close()
-	return p.Check(ctx)
-}
-
-// signIn is the operator's identity provider, asked at once: what is wrong with it is in the log before somebody wants to sign in. nil: there is none.
-func (n *Node) signIn() (*oidc.Provider, error) {
-	p, err := openSignIn(n.cfg.OIDC, n.logger)
-	if p != nil {
-		n.bg.Start(func(ctx context.Context) { _ = p.Check(ctx) }) // it logs what is wrong
+	if s.signIn, err = openSignIn(n.cfg.OIDC, n.env.Network, n.logger); s.signIn != nil {
+		n.tasks.Start(func(ctx context.Context) { _ = s.signIn.Check(ctx) }) // logs any problem before a user tries to sign in
 	}
-	return p, err
+	return err
 }
 
-// openSignIn returns the operator's identity provider; nil: there is none.
-func openSignIn(cfg config.OIDC, logger *slog.Logger) (*oidc.Provider, error) {
+// openSignIn returns the operator's identity provider, or nil if there is none.
+func openSignIn(cfg config.OIDC, n network.Network, logger *slog.Logger) (*oidc.Provider, error) {
 	if cfg.Issuer == "" {
 		return nil, nil
 	}
@@ -63,15 +52,18 @@ func openSignIn(cfg config.OIDC, logger *slog.Logger) (*oidc.Provider, error) {
 	}
 	return oidc.New(oidc.Config{
 		Issuer: cfg.Issuer, ClientID: cfg.ClientID, ClientSecret: strings.TrimSpace(string(secret)), RedirectURL: cfg.RedirectURL, Scopes: cfg.Scopes, Logger: logger,
-		OperatorGroup: cfg.OperatorGroup, GroupsClaim: cfg.GroupsClaim,
+		OperatorGroup: cfg.OperatorGroup, GroupsClaim: cfg.GroupsClaim, Network: n,
 	})
 }
 
-// endRefused ends what those have open whose token is believed no more, as soon as the log says so.
-func (n *Node) endRefused(ctx context.Context, store *people.Store, door *api.API) error {
-	var removing sync.WaitGroup
-	defer removing.Wait()
-	removing.Go(func() { removeBanned(ctx, door) }) // it may wait for the log, which must not delay ending sessions
+// userGone implements control.Config.UserGone.
+func (s *services) userGone(u rotunda.UserID, since time.Time) bool {
+	deleted, _ := s.people.Forgotten(u)
+	return deleted.After(since) || errors.Is(s.people.Refused(token.Claims{User: u}), people.ErrBanned)
+}
+
+// endRefused ends the sessions and streams of users who have lost access, until ctx ends.
+func (s *services) endRefused(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -79,24 +71,19 @@ func (n *Node) endRefused(ctx context.Context, store *people.Store, door *api.AP
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			door.EndUnadmitted(ctx)
-		case <-store.Changed():
-			door.EndRefused()
-			n.rooms.Load().EndRefused()
+			s.api.EndUnadmitted(ctx)
+		case <-s.people.Changed():
+			s.api.EndRefused()
+			s.rooms.EndRefused()
 		}
 	}
 }
 
-// removeBanned periodically removes banned users from stages and queues until ctx ends.
-func removeBanned(ctx context.Context, door *api.API) {
-	tick := time.NewTicker(banSweepEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			door.RemoveBanned(ctx)
-		}
+// removeBanned periodically removes banned users from stages and queues, until ctx ends. It may wait for the log, so it is
+// separate from endRefused.
+func (s *services) removeBanned(ctx context.Context) error {
+	for wait.Sleep(ctx, banSweepEvery) {
+		s.api.RemoveBanned(ctx)
 	}
+	return nil
 }

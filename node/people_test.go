@@ -16,7 +16,7 @@ import (
 func (m *testMesh) operator() *person {
 	m.t.Helper()
 	now := time.Now()
-	raw, err := m.nodes[0].keys.Load().signer.Mint(token.Claims{User: "olga", ID: "op1", Issued: now, Expires: now.Add(time.Hour), Operator: true})
+	raw, err := m.nodes[0].settings.Load().keys.signer.Mint(token.Claims{User: "olga", ID: "op1", Issued: now, Expires: now.Add(time.Hour), Operator: true})
 	must(m.t, err)
 	return &person{m: m, url: m.urls[0], User: "olga", Token: raw}
 }
@@ -32,7 +32,7 @@ func testBannedEverywhere(t *testing.T, m *testMesh) {
 	m.eventually("eve hears", func() bool { return ear.hasTone(440) })
 
 	olga.do("PUT", "/operator/bans/"+eve.User, map[string]any{"reason": "Spam."}, nil, http.StatusNoContent)
-	m.eventually("eve's session is over", func() bool { return m.nodes[1].rooms.Load().Sessions().Listeners == 0 })
+	m.eventually("eve's session is over", func() bool { return m.nodes[1].services.Load().rooms.Sessions().Listeners == 0 })
 	for i := range m.nodes {
 		at := eve.at(i)
 		m.eventually("eve is refused", func() bool {
@@ -53,7 +53,7 @@ func testBannedEverywhere(t *testing.T, m *testMesh) {
 			return m.counted(i, "rotunda_reports") == 1 && m.counted(i, "rotunda_report_age_seconds") > 0
 		})
 	}
-	if m.nodes[0].rooms.Load().Sessions().Speakers != 1 {
+	if m.nodes[0].services.Load().rooms.Sessions().Speakers != 1 {
 		t.Error("ada, who was not banned, is gone too")
 	}
 }

@@ -12,11 +12,9 @@ import (
 // have chosen a node are not.
 func TestGeoIPRedirect(t *testing.T) {
 	const melbourne, paris = "192.0.2.1", "192.0.2.129" // in the sample file
-	locator, err := openGeoIP(config.GeoIP{File: "internal/geo/testdata/sample.mmdb", Regions: []string{string(testRegions[0]) + " DE", string(testRegions[1]) + " AU"}})
-	must(t, err)
-	m := startNodesWith(t, 2, func(n *Node) {
-		n.cfg.HTTP.TrustedProxies = []string{"127.0.0.1"}
-		n.applyGeoIP(locator)
+	m := startNodesWith(t, 2, func(c *config.Config, _ *Options) {
+		c.HTTP.TrustedProxies = []string{"127.0.0.1"}
+		c.GeoIP = config.GeoIP{File: "internal/geo/testdata/sample.mmdb", Regions: []string{string(testRegions[0]) + " DE", string(testRegions[1]) + " AU"}}
 	})
 	ada := m.guest(0, "Ada")
 	room := ada.createRoom("Everywhere")

@@ -9,10 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"rotunda"
 	"rotunda/cascade"
 	"rotunda/internal/timing"
-
-	"rotunda"
 )
 
 // within waits for a condition. It reports a missed timing bound if that took longer than promised, excluding stalls of
@@ -80,7 +79,7 @@ func testWithinTheirTimes(t *testing.T, m *testMesh) {
 		for i := range m.nodes {
 			var v struct{ Title string }
 			eve.at(i).do("GET", "/rooms/"+id, nil, &v, http.StatusOK)
-			s := m.nodes[i].control.Load().Rooms()
+			s := m.nodes[i].services.Load().control.Rooms()
 			if v.Title != "Kept promises" || len(s) != 1 || s[0].Title != v.Title {
 				return false
 			}
@@ -102,7 +101,7 @@ func testWithinTheirTimes(t *testing.T, m *testMesh) {
 		}
 	}
 	m.eventually("the microphone is there", func() bool {
-		s, err := m.nodes[1].control.Load().Get(t.Context(), rotunda.RoomID(id))
+		s, err := m.nodes[1].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 		must(t, err)
 		p, _ := s.Participant(rotunda.UserID(ada.User))
 		return p.Live

@@ -6,14 +6,17 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"rotunda/node/config"
+	"rotunda/node/feature/recording"
 )
 
 // Shared links use the public name, even in a response to a request for the node's own name.
 func TestLinksUsePublicName(t *testing.T) {
 	const public = "https://rooms.example"
-	m := startNodesWith(t, 1, func(n *Node) {
-		n.cfg.HTTP.PublicURL, n.cfg.Recording.Allowed, n.cfg.HTTP.Embed = public, true, []string{"*"}
-	})
+	m := startNodesWith(t, 1, func(c *config.Config, _ *Options) {
+		c.HTTP.PublicURL, c.Recording.Allowed, c.HTTP.Embed = public, true, []string{"*"}
+	}, recording.Feature())
 	own, r := m.urls[0], m.newAccessRoom("public", "ended", true)
 	link := public + "/r/" + r.id
 	for path, wants := range map[string][]string{

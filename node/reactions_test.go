@@ -134,7 +134,7 @@ func (m *testMesh) applaud(id string, ears []*testListener) *applause {
 				came := min(ears[i].count()-from, packets)
 				want := came * reactionsASecond / int(time.Second/rotunda.FrameDuration) / len(m.nodes)
 				for range want - done {
-					node.rooms.Load().React(rotunda.RoomID(id), "", "👏")
+					node.services.Load().rooms.React(rotunda.RoomID(id), "", "👏")
 				}
 				a.add(want - done)
 				done = want

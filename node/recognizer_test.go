@@ -23,6 +23,7 @@ import (
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/config"
+	"rotunda/node/feature/captions"
 )
 
 // The pitches of the test speakers, in hertz. The speech detector accepts both.
@@ -83,11 +84,10 @@ func (f *fakeRecognizer) received(text string) bool {
 
 // startNodes starts nodes that use f with the given settings.
 func (f *fakeRecognizer) startNodes(t *testing.T, count int, c config.Captions) *testMesh {
-	return startNodesWith(t, count, func(n *Node) {
-		c.URL, c.KeyFile = f.url+"/"+string(n.cfg.ID), f.keyFile
-		n.cfg.Captions = c
-		must(t, n.openRecognizer())
-	})
+	return startNodesWith(t, count, func(node *config.Config, _ *Options) {
+		c.URL, c.KeyFile = f.url+"/"+string(node.ID), f.keyFile
+		node.Captions = c
+	}, captions.Feature())
 }
 
 // utterance returns the packets of a short tone and a pause.
@@ -198,7 +198,7 @@ func testRecognizerResidency(t *testing.T, m *testMesh, f *fakeRecognizer) {
 	m.recognizerBackend(2, outside).do("PATCH", "/rooms/"+outside+"/captions/settings", map[string]any{"recognizer": true}, nil, http.StatusConflict)
 	// The switch can be on nevertheless, for example if the home or its configuration has changed since.
 	m.every(askAgain, "the switch is in the log", func() bool {
-		_, err := m.nodes[2].control.Load().Do(t.Context(), rotunda.RoomID(outside), room.Actor{User: rotunda.UserID(host.User)}, room.SetCaptions{Recognizer: new(true)})
+		_, err := m.nodes[2].services.Load().control.Do(t.Context(), rotunda.RoomID(outside), room.Actor{User: rotunda.UserID(host.User)}, room.SetCaptions{Recognizer: new(true)})
 		return err == nil
 	})
 	m.eventually("the home refuses to transcribe the room", func() bool { return m.recognizerRooms("unavailable", 2) == 1 })

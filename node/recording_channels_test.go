@@ -14,6 +14,7 @@ import (
 	"rotunda"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
+	"rotunda/node/feature/recording"
 )
 
 // recordedTones returns the tones of TestRecordedInterpretation that a file contains, ducked or not.
@@ -41,7 +42,7 @@ func recordedTones(p *person, path string) (found []float64) {
 // Ivy interprets Ada, and Joe takes over after Bob has begun to speak. Bob withdraws after the end.
 func TestRecordedInterpretation(t *testing.T) {
 	t.Parallel()
-	m := startNodesWith(t, 1, func(n *Node) { n.cfg.Recording.Allowed = true })
+	m := startNodesWith(t, 1, allowRecording, recording.Feature())
 	n, ada, bob, ivy, joe := m.nodes[0], m.guest(0, "Ada"), m.guest(0, "Bob"), m.guest(0, "Ivy"), m.guest(0, "Joe")
 	id := ada.hostTone(440)
 	path := "/rooms/" + id
@@ -79,7 +80,7 @@ func TestRecordedInterpretation(t *testing.T) {
 	ada.do("PATCH", path+"/recording", map[string]any{"whole": true, "access": "private"}, nil, http.StatusOK)
 	checkRecordedChannelRoutes(t, ada, bob, path)
 
-	s, err := n.control.Load().Get(t.Context(), rotunda.RoomID(id))
+	s, err := n.services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 	must(t, err)
 	interpretationOfBob := func() []string {
 		files, err := filepath.Glob(filepath.Join(n.cfg.Data, "recordings", id, "*", fmt.Sprintf("*_%d[_.]*", s.SSRC(rotunda.UserID(bob.User)))))

@@ -12,6 +12,8 @@ import (
 
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
+	"rotunda/node/config"
+	"rotunda/node/feature/recording"
 )
 
 // testdata/c6622a6 holds a log backup and the recordings directory written by that version: one room with a two-second
@@ -19,20 +21,20 @@ import (
 func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 	t.Parallel()
 	const fixture, id = "testdata/c6622a6", "8ey4s1a2h9pf"
-	m := startNodesWith(t, 1, func(n *Node) {
-		n.cfg.Recording.Allowed, n.cfg.Recording.Keep = true, "50y"
-		must(t, os.CopyFS(filepath.Join(n.cfg.Data, "recordings"), os.DirFS(fixture+"/recordings")))
-	})
+	m := startNodesWith(t, 1, func(c *config.Config, _ *Options) {
+		c.Recording.Allowed, c.Recording.Keep = true, "50y"
+		must(t, os.CopyFS(filepath.Join(c.Data, "recordings"), os.DirFS(fixture+"/recordings")))
+	}, recording.Feature())
 	n := m.nodes[0]
 	admin := func(path string, body []byte) (int, string) {
-		res, err := http.Post("http://"+n.admin.Addr().String()+path, "application/json", bytes.NewReader(body))
+		res, err := http.Post("http://"+n.sockets.admin.Addr().String()+path, "application/json", bytes.NewReader(body))
 		must(t, err)
 		defer res.Body.Close()
 		text, err := io.ReadAll(res.Body)
 		must(t, err)
 		return res.StatusCode, string(text)
 	}
-	m.eventually("the recording is reported as unknown", func() bool { return n.recordings.Load().Stats().Unknown == 1 })
+	m.eventually("the recording is reported as unknown", func() bool { return m.counted(0, "rotunda_recordings_unknown") == 1 })
 	backup, err := os.ReadFile(fixture + "/log.backup")
 	must(t, err)
 	if status, text := admin("/v1/log/restore", backup); status != http.StatusNoContent {
@@ -64,12 +66,4 @@ func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 	if status, text := admin("/v1/drain", []byte(`{"node": "us-east-1"}`)); status != http.StatusConflict || !strings.Contains(text, "--force") {
 		t.Errorf("drain: %d %s, want a refusal", status, text)
 	}
-	n.drain.take(order{Until: n.began})
-	m.eventually("the drain order is processed", func() bool { return len(n.drain.orders) == 0 })
-	// The node acts on this second order only if it refused the first one and is therefore still running.
-	n.drain.take(order{Until: n.began.Add(drainMax)})
-	m.eventually("the node waits for its recording", func() bool {
-		until, _ := n.drain.deadline()
-		return until.After(n.began) && n.remaining().Recordings == 1
-	})
 }

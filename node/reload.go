@@ -1,22 +1,50 @@
 package node
 
 import (
+	"context"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
+	"rotunda/internal/wait"
+	"rotunda/metrics"
 	"rotunda/node/config"
+	"rotunda/node/feature"
 	"rotunda/node/identity"
+	"rotunda/node/internal/geo"
+	"rotunda/node/rooms"
 )
 
+// watchEvery is how often the certificate files are checked for changes.
+const watchEvery = time.Second
+
+// settings are the parts of the configuration that may change while the node runs, with the contents of their files.
+type settings struct {
+	cfg    config.Config
+	keys   keys
+	limits api.Limits
+	geoIP  *geo.Locator // nil: no GeoIP redirects
+}
+
+// keys sign and verify tokens.
+type keys struct {
+	signer  *token.Signer // nil if this node issues no tokens
+	keyring *token.Keyring
+	ids     []string // of the keys in keyring, sorted
+}
+
 // Reload applies the settings of cfg that may change while the node runs, and reads their files again: the web and node
-// certificates, the mesh's CAs, the gossip and token keys, the limits and the GeoIP file. cfg must come from config.Load. Open
-// connections and sessions are not affected. If a file or a setting is invalid, nothing changes.
+// certificates, the mesh's CAs, the gossip and token keys, the limits, the GeoIP file and the features' own. cfg must come
+// from config.Load. Open connections and sessions are not affected. If a file or a setting is invalid, nothing changes.
 func (n *Node) Reload(cfg config.Config) error {
-	n.certificates.mu.Lock()
-	defer n.certificates.mu.Unlock()
-	id, err := n.loadIdentity(cfg.TLS)
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	id, err := n.certs.LoadIdentity(cfg.TLS)
 	if err != nil {
 		return err
 	}
@@ -24,54 +52,132 @@ func (n *Node) Reload(cfg config.Config) error {
 	if err != nil {
 		return fmt.Errorf("gossip.key_file: %w", err)
 	}
-	k, err := loadKeys(cfg.Tokens)
+	next, err := n.loadSettings(cfg)
 	if err != nil {
-		return fmt.Errorf("tokens: %w", err)
+		return err
 	}
-	if k.signer == nil && (n.cfg.Tokens.Guests || n.cfg.OIDC.Issuer != "") {
+	if next.keys.signer == nil && (n.cfg.Tokens.Guests || n.cfg.OIDC.Issuer != "") {
 		if !id.Autoscaled() {
 			return errors.New("tokens.signing_key: cannot be removed while the node runs, because guests and sign-in need it")
 		}
-		k.signer = n.keys.Load().signer // the key is no longer sent, but the renewed certificate must take effect
+		next.keys.signer = n.settings.Load().keys.signer // the key is no longer sent, but the renewed certificate must take effect
 	}
-	if _, err := apiLimits(cfg.Limits); err != nil {
+	if err := n.certs.LoadWeb(cfg.HTTP); err != nil {
 		return err
 	}
-	if _, problems := openTargets(cfg.Webhooks); len(problems) > 0 {
-		return problems
-	}
-	locator, err := openGeoIP(cfg.GeoIP)
-	if err != nil {
-		return err
-	}
-	if n.cfg.HTTP.Cert != "" && cfg.HTTP.Cert != "" { // an open port cannot switch between plain HTTP and TLS
-		if err := n.loadWebCertificate(cfg.HTTP); err != nil {
-			return err
-		}
-	}
-	n.certificates.reloaded = &cfg
-	n.applyGeoIP(locator)
 	if was := n.cfg.TLS; (cfg.TLS.Cert != was.Cert || cfg.TLS.Key != was.Key || cfg.TLS.CA != was.CA) && len(n.cfg.Log.Control)+len(n.cfg.Log.Endpoints) > 0 {
 		n.logger.Warn("the control log keeps using the TLS files that were configured at startup", "cert", was.Cert, "ca", was.CA)
 	}
-	return errors.Join(n.take(id, gossipKeys, k), n.takeLimits(cfg.Limits), n.applyTargets(cfg.Webhooks))
+	return n.apply(id, gossipKeys, next)
 }
 
-// takeLimits makes limits good, for whoever comes next.
-func (n *Node) takeLimits(l config.Limits) error {
-	limits, err := apiLimits(l)
-	if err != nil {
+// apply starts to use what Reload has read and checked.
+func (n *Node) apply(id *identity.Node, gossipKeys [][]byte, next *settings) error {
+	if err := n.certs.ApplyIdentity(id); err != nil {
 		return err
 	}
-	n.limits.Store(&l)
-	n.media.SetMax(l.Listeners, l.Speakers)
-	if door := n.door.Load(); door != nil {
-		return door.SetLimits(limits)
+	if err := n.mesh.SetGossipKeys(gossipKeys); err != nil {
+		return fmt.Errorf("gossip.key_file: %w", err)
+	}
+	n.setSettings(next)
+	if s := n.services.Load(); s != nil {
+		if err := s.apply(next); err != nil {
+			return err
+		}
+	}
+	n.logger.Info("keys in use", "certificate", id.Fingerprint(), "good_until", id.NotAfter().UTC(), "gossip_keys", len(gossipKeys), "token_keys", next.keys.ids)
+	return nil
+}
+
+// apply passes settings to the API and the features.
+func (s *services) apply(next *settings) error {
+	if err := s.api.SetKeys(next.keys.keyring, next.keys.signer); err != nil {
+		return fmt.Errorf("tokens: %w", err)
+	}
+	return errors.Join(s.api.SetLimits(next.limits), s.features.Reload(next.cfg))
+}
+
+// loadSettings reads and checks the settings of a configuration.
+func (n *Node) loadSettings(cfg config.Config) (next *settings, err error) {
+	next = &settings{cfg: cfg}
+	if next.keys, err = loadKeys(cfg.Tokens); err != nil {
+		return nil, fmt.Errorf("tokens: %w", err)
+	}
+	if next.limits, err = apiLimits(cfg.Limits); err != nil {
+		return nil, err
+	}
+	if problems := feature.Check(n.opts.Features, cfg); len(problems) > 0 {
+		return nil, problems
+	}
+	next.geoIP, err = openGeoIP(cfg.GeoIP)
+	return next, err
+}
+
+// setSettings makes settings current for everything but the services.
+func (n *Node) setSettings(next *settings) {
+	n.settings.Store(next)
+	n.media.SetMax(next.cfg.Limits.Listeners, next.cfg.Limits.Speakers)
+	if next.geoIP == nil {
+		return
+	}
+	self := n.self()
+	self.Addresses.Gossip = n.cfg.Gossip.Advertise
+	if _, ok := next.geoIP.Locate(self); !ok {
+		n.logger.Warn("no GeoIP redirects: this node's address is not in geoip.file; add its region to geoip.regions", "region", n.cfg.Region)
+	}
+}
+
+// Reloaded records the result of the last reload in the metrics.
+func (n *Node) Reloaded(err error) {
+	n.metrics.ConfigGood.Set(metrics.Bool(err == nil))
+	if err == nil {
+		n.metrics.ConfigLoaded.Set(metrics.Unix(time.Now()))
+	}
+}
+
+// watchCertificates reloads the certificate files when they change, until ctx ends.
+func (n *Node) watchCertificates(ctx context.Context) error {
+	for wait.Sleep(ctx, watchEvery) {
+		n.reloading.Lock()
+		n.certs.Poll(n.settings.Load().cfg)
+		n.reloading.Unlock()
 	}
 	return nil
 }
 
-// apiLimits are those that the API keeps.
+// socketLimits returns the current limits of audio sockets.
+func (n *Node) socketLimits() rooms.SocketLimits {
+	l := n.settings.Load().cfg.Limits
+	return rooms.SocketLimits{Transcoded: l.TranscodedSockets, Speakers: l.Speakers, Address: l.AddressStreams}
+}
+
+func loadKeys(cfg config.Tokens) (keys, error) {
+	var k keys
+	public := map[string]ed25519.PublicKey{}
+	if cfg.SigningKey != "" {
+		kid, private, err := identity.LoadSigningKey(cfg.SigningKey)
+		if err != nil {
+			return k, err
+		}
+		public[kid] = private.Public().(ed25519.PublicKey)
+		if k.signer, err = token.NewSigner(kid, private); err != nil {
+			return k, err
+		}
+	}
+	for _, file := range cfg.Verify {
+		kid, key, err := identity.LoadVerifyKey(file)
+		if err != nil {
+			return k, err
+		}
+		public[kid] = key
+	}
+	var err error
+	k.ids = slices.Sorted(maps.Keys(public))
+	k.keyring, err = token.NewKeyring(public)
+	return k, err
+}
+
+// apiLimits returns the limits that the API enforces.
 func apiLimits(l config.Limits) (api.Limits, error) {
 	out := api.Limits{Streams: l.AddressStreams, UserStreams: l.UserStreams, StreamsTotal: l.Streams}
 	for _, r := range []struct {
@@ -90,32 +196,18 @@ func apiLimits(l config.Limits) (api.Limits, error) {
 	return out, nil
 }
 
-// take makes what was read from files good. Nothing in it fails that was checked before.
-func (n *Node) take(id *identity.Node, gossipKeys [][]byte, k keys) error {
-	if err := n.applyIdentity(id); err != nil {
-		return err
+// openGeoIP reads the GeoIP file. It returns nil if none is configured.
+func openGeoIP(cfg config.GeoIP) (*geo.Locator, error) {
+	if cfg.File == "" {
+		return nil, nil
 	}
-	if err := n.mesh.SetGossipKeys(gossipKeys); err != nil {
-		return fmt.Errorf("gossip.key_file: %w", err)
-	}
-	n.keys.Store(&k)
-	if door := n.door.Load(); door != nil {
-		if err := door.SetKeys(k.keyring, k.signer); err != nil {
-			return fmt.Errorf("tokens: %w", err)
-		}
-	}
-	n.logger.Info("keys in use", "certificate", id.Fingerprint(), "good_until", id.NotAfter().UTC(), "gossip_keys", len(gossipKeys), "token_keys", k.ids)
-	return nil
-}
-
-// Reloaded tells the metrics how the last reload ended.
-func (n *Node) Reloaded(err error) {
+	regions, err := geo.ParseRegions(cfg.Regions)
 	if err != nil {
-		n.metrics.ConfigGood.Set(0)
-		return
+		return nil, fmt.Errorf("geoip.regions: %w", err)
 	}
-	n.metrics.ConfigGood.Set(1)
-	n.metrics.ConfigLoaded.Set(unix(time.Now()))
+	l, err := geo.Open(cfg.File, regions)
+	if err != nil {
+		return nil, fmt.Errorf("geoip.file: %w", err)
+	}
+	return l, nil
 }
-
-func unix(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 }

@@ -86,7 +86,7 @@ func testRewindARoom(t *testing.T, m *testMesh) {
 	dan.do("POST", "/rooms/"+room+"/requests", nil, nil, http.StatusOK)
 	ada.at(0).do("POST", "/rooms/"+room+"/requests/"+dan.User+"/approve", nil, nil, http.StatusOK)
 	m.eventually("Dan may speak at his node", func() bool {
-		s, err := m.nodes[1].control.Load().Get(t.Context(), rotunda.RoomID(room))
+		s, err := m.nodes[1].services.Load().control.Get(t.Context(), rotunda.RoomID(room))
 		return err == nil && s.CanSpeak(rotunda.UserID(dan.User))
 	})
 	stop := dan.sayTone(room, 1000)

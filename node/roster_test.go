@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/config"
 )
 
 // roster walks through all pages of a room's people.
@@ -90,7 +91,7 @@ func TestRosterOfAllNodes(t *testing.T) {
 // A hand comes down, and an invitation is taken back, when its owner has left the last node; not while they are on any.
 func TestHandsOfThoseWhoLeft(t *testing.T) {
 	t.Parallel()
-	m := startNodesWith(t, 3, func(n *Node) { n.hands = time.Second })
+	m := startNodesWith(t, 3, func(_ *config.Config, o *Options) { o.HandsEvery = time.Second })
 	ada, bob, cyd, dan, eve := m.guest(1, "Ada"), m.guest(0, "Bob"), m.guest(2, "Cyd"), m.guest(2, "Dan"), m.guest(0, "Eve")
 	id := ada.createRoom("Questions")
 	ear := bob.listen(id, 1)
@@ -105,7 +106,7 @@ func TestHandsOfThoseWhoLeft(t *testing.T) {
 		ada.do("POST", "/rooms/"+id+"/invitations", map[string]any{"user": p.User}, nil, http.StatusOK)
 	}
 	waiting := func() (users []string) {
-		s, err := m.nodes[0].control.Load().Get(t.Context(), rotunda.RoomID(id))
+		s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
 		must(t, err)
 		for _, ask := range s.Queue() {
 			users = append(users, string(ask.User))

@@ -9,7 +9,7 @@ import (
 
 // Who scrapes sees metrics and health and nothing else: no room, no member, no backup, no profile, and no order is obeyed.
 func testScrapersGiveNoOrders(t *testing.T, m *testMesh) {
-	at := "http://" + m.nodes[0].metricsListener.Addr().String()
+	at := "http://" + m.nodes[0].sockets.metrics.Addr().String()
 	ask := func(method, path string) (int, string) {
 		t.Helper()
 		q, err := http.NewRequest(method, at+path, strings.NewReader(`{"node":"us-east-1","deadline":"0s"}`))
@@ -36,7 +36,7 @@ func testScrapersGiveNoOrders(t *testing.T, m *testMesh) {
 			t.Errorf("%s: %d %.80q, want 404", call, status, body)
 		}
 	}
-	if _, draining := m.nodes[0].drain.deadline(); draining {
+	if _, draining := m.nodes[0].drain.Deadline(); draining {
 		t.Error("the node obeys who scrapes")
 	}
 	if got := m.adminDo(0, "GET", "/v1/members", ""); got != http.StatusOK {

@@ -1,78 +1,96 @@
 package node
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strconv"
 	"sync/atomic"
 	"time"
 
+	"rotunda/internal/network"
 	"rotunda/node/audio/opus"
-	"rotunda/node/identity"
-	"rotunda/node/internal/cputime"
+	"rotunda/node/internal/candidates"
 	"rotunda/node/media"
+	"rotunda/node/webserver"
 )
 
-// sockets holds the node's TCP listeners.
+// sockets holds the node's TCP listeners, and the addresses of its media port.
 type sockets struct {
-	web, admin      net.Listener
-	metricsListener net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
+	web, admin net.Listener
+	metrics    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
+	joins      net.Listener // admits autoscaled nodes; nil unless autoscale.issuers is set
+	candidates candidates.Addresses
 
 	lastRefusal atomic.Pointer[time.Time] // when a connection was last refused for lack of descriptors; nil: never
 }
 
-func (n *Node) openSockets(id *identity.Node) (err error) {
-	if n.admin, err = net.Listen("tcp", n.cfg.Admin.Listen); err != nil {
+// openSockets opens the TCP listeners and the media server.
+func (n *Node) openSockets() (err error) {
+	s, listen := &n.sockets, n.env.Network.Listen
+	if s.admin, err = listen(n.cfg.Admin.Listen); err != nil {
 		return fmt.Errorf("admin.listen: %w", err)
 	}
 	if n.cfg.Admin.MetricsListen != "" {
-		if n.metricsListener, err = net.Listen("tcp", n.cfg.Admin.MetricsListen); err != nil {
+		if s.metrics, err = listen(n.cfg.Admin.MetricsListen); err != nil {
 			return fmt.Errorf("admin.metrics_listen: %w", err)
 		}
 	}
-	if err := n.listenForJoins(); err != nil {
-		return err
+	if len(n.cfg.Autoscale.Issuers) > 0 {
+		l, err := listen(n.cfg.Autoscale.Address())
+		if err != nil {
+			return fmt.Errorf("autoscale.listen: %w", err)
+		}
+		s.joins = n.reserveDescriptors(l, false, nil)
 	}
-	if n.web, err = net.Listen("tcp", n.cfg.HTTP.Listen); err != nil {
+	if s.web, err = listen(n.cfg.HTTP.Listen); err != nil {
 		return fmt.Errorf("http.listen: %w", err)
 	}
-	socket, streams, err := listenMedia(n.cfg.Media.Listen, n.cfg.SharesPort())
+	return n.openMedia()
+}
+
+func (n *Node) openMedia() error {
+	udp, tcp, err := listenMedia(n.env.Network, n.cfg.Media.Listen, n.cfg.SharesPort())
 	if err != nil {
 		return fmt.Errorf("media.listen: %w", err)
 	}
-	if streams != nil {
-		streams = n.reserveDescriptors(streams, false, nil)
+	if tcp != nil {
+		tcp = n.reserveDescriptors(tcp, false, nil)
 	}
-	n.addresses = mediaAddresses{host: n.cfg.Host, bound: socket.LocalAddr().(*net.UDPAddr).AddrPort()}
-	n.addresses.shared, n.addresses.web = n.cfg.SharesPort(), n.web.Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()
-	_, n.addresses.tlsPort = publicTLS(n.cfg)
-	if n.addresses.advertise, err = advertised(n.cfg.Media.Advertise, n.addresses.bound.Port()); err == nil {
-		n.addresses.local, err = localAddresses()
-	}
+	s := &n.sockets
+	_, tlsPort := webserver.PublicTLS(n.cfg)
+	s.candidates, err = candidates.New(n.env.Network, n.cfg, udp.LocalAddr().(*net.UDPAddr).AddrPort(), tcpAddress(s.web).Addr(), tlsPort)
 	if err == nil {
 		n.media, err = media.New(media.Config{
-			Conn: socket, TCP: streams, Addresses: n.addresses.offered(), CPU: cputime.CPU, Metrics: n.metrics, Logger: n.logger,
+			Conn: udp, TCP: tcp, Addresses: s.candidates.Offered(), CPU: n.env.CPU, Metrics: n.metrics, Logger: n.logger,
 			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() },
 		})
 	}
 	if err != nil {
-		if streams != nil {
-			err = errors.Join(err, streams.Close())
+		if tcp != nil {
+			err = errors.Join(err, tcp.Close())
 		}
-		return errors.Join(fmt.Errorf("media: %w", err), socket.Close())
+		return errors.Join(fmt.Errorf("media: %w", err), udp.Close())
 	}
-	n.media.OfferTCP(n.addresses.offeredTCP())
-	if n.mesh, err = n.openMesh(id); err != nil {
-		return fmt.Errorf("cascade: %w", err)
-	}
+	n.media.OfferTCP(s.candidates.OfferedTCP())
 	return nil
+}
+
+// refreshCandidates keeps the media addresses up to date until ctx ends.
+func (n *Node) refreshCandidates(ctx context.Context) error {
+	if err := candidates.Check(ctx, n.env.Network, n.cfg); err != nil && ctx.Err() == nil {
+		n.logger.Warn("offering only the machine's interface addresses for media", "why", err)
+	}
+	return n.sockets.candidates.Refresh(ctx, n.media, n.logger)
 }
 
 // closeSockets closes the sockets opened by openSockets. It is used if the node fails to start.
 func (n *Node) closeSockets() error {
 	var errs []error
-	for _, l := range []net.Listener{n.admin, n.metricsListener, n.web, n.autoscaling.listener} {
+	for _, l := range []net.Listener{n.sockets.admin, n.sockets.metrics, n.sockets.web, n.sockets.joins} {
 		if l != nil {
 			errs = append(errs, l.Close())
 		}
@@ -83,38 +101,46 @@ func (n *Node) closeSockets() error {
 	return errors.Join(errs...)
 }
 
+// closeJoins closes the port for autoscaled nodes, which has no server if the node stops before it is ready.
+func (s *sockets) closeJoins() {
+	if s.joins != nil {
+		_ = s.joins.Close() // its server may have closed it
+	}
+}
+
+// metricsAddress returns the bound address of the listener that Prometheus should scrape.
+func (s *sockets) metricsAddress() netip.AddrPort { return tcpAddress(cmp.Or(s.metrics, s.admin)) }
+
+func tcpAddress(l net.Listener) netip.AddrPort { return l.Addr().(*net.TCPAddr).AddrPort() }
+
 // socketBuffer is the buffer size requested for UDP sockets, in bytes. It must hold a burst from every session while
 // the reader is busy. The kernel may grant less (net.core.rmem_max).
 const socketBuffer = 4 << 20
 
-func listenUDP(address string) (*net.UDPConn, error) {
-	a, err := net.ResolveUDPAddr("udp", address)
-	if err != nil {
-		return nil, err
+func listenUDP(n network.Network, address string) (net.PacketConn, error) {
+	c, err := n.ListenPacket(address)
+	if udp, ok := c.(*net.UDPConn); ok {
+		err = errors.Join(udp.SetReadBuffer(socketBuffer), udp.SetWriteBuffer(socketBuffer))
 	}
-	c, err := net.ListenUDP("udp", a)
-	if err != nil {
-		return nil, err
-	}
-	return c, errors.Join(c.SetReadBuffer(socketBuffer), c.SetWriteBuffer(socketBuffer))
+	return c, err
 }
 
 // mediaTries bounds the attempts to bind port 0, because a free UDP port may be in use for TCP.
 const mediaTries = 8
 
 // listenMedia opens the media port for UDP and TCP. If the TCP port is shared with HTTP, the listener is nil.
-func listenMedia(address string, shared bool) (*net.UDPConn, net.Listener, error) {
+func listenMedia(n network.Network, address string, shared bool) (net.PacketConn, net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, nil, err
 	}
 	for try := 1; ; try++ {
-		udp, err := listenUDP(address)
+		udp, err := listenUDP(n, address)
 		if err != nil || shared {
 			return udp, nil, err
 		}
 		chosen := udp.LocalAddr().(*net.UDPAddr).Port
-		tcp, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(chosen)))
+		tcp, err := n.Listen(net.JoinHostPort(host, strconv.Itoa(chosen)))
 		if err == nil {
 			return udp, tcp, nil
 		}

@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/node/feature/operator"
 )
 
 // story is a test in rooms of its own that stops no node.
@@ -45,7 +46,7 @@ func (m *testMesh) tell(t *testing.T, s story) {
 
 func TestStoriesAlone(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, operator.Feature())
 	for _, s := range storiesAlone {
 		m.tell(t, s)
 		m.eventually("nobody is left", func() bool {
@@ -61,7 +62,7 @@ func TestStoriesAlone(t *testing.T) {
 
 func TestStoriesTogether(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, operator.Feature())
 	var g errgroup.Group
 	g.SetLimit(togetherMax)
 	for _, s := range storiesTogether {
@@ -75,7 +76,7 @@ func TestStoriesTogether(t *testing.T) {
 // held reports whether a node has anything to do with a room.
 func (m *testMesh) held(id string) bool {
 	for _, n := range m.nodes {
-		if n.rooms.Load().State(rotunda.RoomID(id)) != nil {
+		if n.services.Load().rooms.State(rotunda.RoomID(id)) != nil {
 			return true
 		}
 	}

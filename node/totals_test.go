@@ -21,7 +21,7 @@ func TestTotalsAcrossNodes(t *testing.T) {
 		p.do("POST", "/rooms/"+id+"/reactions", map[string]string{"emoji": "👏"}, nil, http.StatusAccepted)
 	}
 	m.eventually("the host's node has the totals", func() bool {
-		return m.nodes[0].rooms.Load().Totals(rotunda.RoomID(id)) == room.Totals{Attended: 3, Reacted: 1}
+		return m.nodes[0].services.Load().rooms.Totals(rotunda.RoomID(id)) == room.Totals{Attended: 3, Reacted: 1}
 	})
 	ada.do("POST", "/rooms/"+id+"/end", nil, nil, http.StatusOK)
 	var view room.View

@@ -12,6 +12,9 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/node/feature/captions"
+	"rotunda/node/feature/recording"
+	"rotunda/node/feature/transcript"
 )
 
 type testTranscript struct {
@@ -34,7 +37,7 @@ func (t testTranscript) texts() (all []string) {
 // to two of the three regions.
 func TestTranscriptAcrossNodes(t *testing.T) {
 	t.Parallel()
-	m := startNodesWith(t, 3, func(n *Node) { n.cfg.Recording.Allowed = true })
+	m := startNodesWith(t, 3, allowRecording, recording.Feature(), captions.Feature(), transcript.Feature())
 	ada, bob := m.signedIn(0, token.Claims{User: "ada", Name: "Ada"}), m.signedIn(1, token.Claims{User: "bob", Name: "Bob"})
 	var created struct{ ID rotunda.RoomID }
 	m.every(5*askAgain, "the regions have keys", func() bool {
@@ -59,11 +62,11 @@ func TestTranscriptAcrossNodes(t *testing.T) {
 	stored := func() (plain string, rows []eventlog.Row) {
 		m.every(askAgain, "the room's table is readable", func() bool {
 			var err error
-			rows, err = m.nodes[0].log.Load().Table(id).Scan(t.Context(), "", "", eventlog.ScanMax)
+			rows, err = m.nodes[0].services.Load().log.Table(id).Scan(t.Context(), "", "", eventlog.ScanMax)
 			return err == nil
 		})
 		for _, r := range rows {
-			value, err := m.nodes[0].control.Load().OpenRow(id, r.Value)
+			value, err := m.nodes[0].services.Load().control.OpenRow(id, r.Value)
 			must(t, err)
 			plain += string(value)
 		}
@@ -83,7 +86,7 @@ func TestTranscriptAcrossNodes(t *testing.T) {
 	})
 	stop()
 	for _, rows := stored(); len(rows) > 0; rows = rows[1:] {
-		if _, err := m.nodes[2].control.Load().OpenRow(id, rows[0].Value); err == nil || bytes.Contains(rows[0].Value, []byte("Low tide")) {
+		if _, err := m.nodes[2].services.Load().control.OpenRow(id, rows[0].Value); err == nil || bytes.Contains(rows[0].Value, []byte("Low tide")) {
 			t.Errorf("a node outside the room's regions can read row %s", rows[0].Key)
 		}
 	}

@@ -60,20 +60,27 @@ func (h *testEndpoint) receivedAt(what string) (at time.Time) {
 	return h.at[what]
 }
 
+// webhooks returns the endpoints that a node lists on its admin port.
+func (m *testMesh) webhooks(node int) (all []webhook.Status) {
+	m.t.Helper()
+	_, body := m.admin(node, "GET", "/v1/webhooks", nil)
+	must(m.t, json.Unmarshal(body, &all))
+	return all
+}
+
 // Endpoints receive events promptly, whichever node sends them. Events of a room that is restricted to certain regions go
 // only to endpoints configured in those regions.
 func TestWebhooksOfAMesh(t *testing.T) {
 	t.Parallel()
 	inside, outside := newTestEndpoint(t), newTestEndpoint(t)
-	m := startNodesWith(t, 3, func(n *Node) {
-		if n.cfg.Region == "us-east" {
-			must(t, n.applyTargets([]config.Webhook{outside.config()}))
-		} else {
-			must(t, n.applyTargets([]config.Webhook{inside.config()}))
+	m := startNodesWith(t, 3, func(c *config.Config, _ *Options) {
+		c.Webhooks = []config.Webhook{inside.config()}
+		if c.Region == "us-east" {
+			c.Webhooks = []config.Webhook{outside.config()}
 		}
-	})
+	}, webhook.Feature())
 	sender := func(node int, of *testEndpoint) (id rotunda.NodeID) {
-		for _, s := range m.nodes[node].hooks.Load().List() {
+		for _, s := range m.webhooks(node) {
 			if s.URL == of.URL {
 				id = s.Sender
 			}
@@ -130,7 +137,7 @@ func TestEventFeedResumesOnAnotherNode(t *testing.T) {
 	t.Parallel()
 	m := startNodes(t, 3)
 	now := time.Now()
-	raw, err := m.nodes[0].keys.Load().signer.Mint(token.Claims{User: "olga", Operator: true, Issued: now, Expires: now.Add(time.Hour), ID: "j1"})
+	raw, err := m.nodes[0].settings.Load().keys.signer.Mint(token.Claims{User: "olga", Operator: true, Issued: now, Expires: now.Add(time.Hour), ID: "j1"})
 	must(t, err)
 	follow := func(node int, last string) (next func() string, stop func()) {
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -191,13 +198,13 @@ func TestEventFeedResumesOnAnotherNode(t *testing.T) {
 func TestWebhooksReload(t *testing.T) {
 	t.Parallel()
 	h := newTestEndpoint(t)
-	m := startNodes(t, 1)
+	m := startNodes(t, 1, webhook.Feature())
 	n := m.nodes[0]
 	cfg := n.cfg
 	cfg.Webhooks = []config.Webhook{h.config()}
 	must(t, n.Reload(cfg))
-	listed := func() int { return len(n.hooks.Load().List()) }
-	m.eventually("the endpoint has a sender", func() bool { l := n.hooks.Load().List(); return len(l) == 1 && l[0].Sender != "" })
+	listed := func() int { return len(m.webhooks(0)) }
+	m.eventually("the endpoint has a sender", func() bool { l := m.webhooks(0); return len(l) == 1 && l[0].Sender != "" })
 	room := m.guest(0, "Ada").createRoom("Tides")
 	m.eventually("the endpoint has the event", func() bool { return !h.receivedAt("created " + room).IsZero() })
 	must(t, os.WriteFile(h.secret, []byte("no secret"), 0o600))

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/node"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/identity/autoscale"
+	"rotunda/node/joins"
 )
 
 func newJoinTokens(t *terminal) *cobra.Command {
@@ -56,7 +56,7 @@ func newJoinTokensCreate(t *terminal) *cobra.Command {
 			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
 				return usageError{err}
 			}
-			var created node.CreatedJoinToken
+			var created joins.CreatedToken
 			at, request := adminOf(admin), map[string]string{"region": region, "life": d.String(), "note": note}
 			if err := explain(at, at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)); err != nil {
 				return err

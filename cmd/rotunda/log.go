@@ -19,7 +19,7 @@ import (
 
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
-	"rotunda/node"
+	"rotunda/node/logadmin"
 )
 
 func newVerify(t *terminal) *cobra.Command {
@@ -39,8 +39,8 @@ latest events. --mend makes the node repair them immediately. A repair never ove
   rotunda verify --data /var/lib/rotunda   # check the data directory of a stopped node`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			var verdicts []node.Verdict
-			take := func(v node.Verdict) error { verdicts = append(verdicts, v); return nil }
+			var verdicts []logadmin.Verdict
+			take := func(v logadmin.Verdict) error { verdicts = append(verdicts, v); return nil }
 			var err error
 			if data != "" {
 				err = verifyFolder(c.Context(), data, take)
@@ -73,7 +73,7 @@ latest events. --mend makes the node repair them immediately. A repair never ove
 	return c
 }
 
-func (t *terminal) printVerdicts(verdicts []node.Verdict, asJSON bool) error {
+func (t *terminal) printVerdicts(verdicts []logadmin.Verdict, asJSON bool) error {
 	if asJSON {
 		return t.printJSON(verdicts)
 	}
@@ -92,19 +92,19 @@ func (t *terminal) printVerdicts(verdicts []node.Verdict, asJSON bool) error {
 }
 
 // verifyFolder looks into the data folder of a node, or into its log's own.
-func verifyFolder(ctx context.Context, data string, take func(node.Verdict) error) error {
+func verifyFolder(ctx context.Context, data string, take func(logadmin.Verdict) error) error {
 	dir := data
 	if info, err := os.Stat(filepath.Join(data, "log")); err == nil && info.IsDir() {
 		dir = filepath.Join(data, "log")
 	}
-	err := etcd.VerifyDir(ctx, dir, func(r eventlog.Report) error { return take(node.VerdictOf(r)) })
+	err := etcd.VerifyDir(ctx, dir, func(r eventlog.Report) error { return take(logadmin.VerdictOf(r)) })
 	if errors.Is(err, eventlog.ErrBroken) {
 		return nil // the verdicts say so
 	}
 	return err
 }
 
-func verifyNode(ctx context.Context, admin string, mend bool, take func(node.Verdict) error) error {
+func verifyNode(ctx context.Context, admin string, mend bool, take func(logadmin.Verdict) error) error {
 	method := http.MethodGet
 	if mend {
 		method = http.MethodPost
@@ -116,7 +116,7 @@ func verifyNode(ctx context.Context, admin string, mend bool, take func(node.Ver
 	defer body.Close()
 	lines := json.NewDecoder(bufio.NewReader(body))
 	for {
-		var v node.Verdict
+		var v logadmin.Verdict
 		switch err := lines.Decode(&v); {
 		case errors.Is(err, io.EOF):
 			return nil
@@ -168,7 +168,7 @@ keep working, so run it on one control node at a time.`,
 				return err
 			}
 			defer body.Close()
-			var done node.Compacted
+			var done logadmin.Compacted
 			if err := json.NewDecoder(body).Decode(&done); err != nil {
 				return err
 			}

@@ -89,7 +89,7 @@ func newNode(t *terminal) *cobra.Command {
 			var level slog.LevelVar
 			level.Set(levelOf(cfg.LogLevel))
 			log := t.loggerFrom(&level, cfg.LogFormat)
-			n, err := node.New(cfg, node.Build{Version: version, Revision: revision}, log)
+			n, err := node.New(cfg, node.Options{Build: node.Build{Version: version, Revision: revision}, Logger: log, Features: node.Features()})
 			if err != nil {
 				return err
 			}

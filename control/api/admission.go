@@ -16,8 +16,6 @@ import (
 // KeyParameter is the query parameter that carries the key of a private room's invitation link.
 const KeyParameter = "key"
 
-var errUpgrading = errors.New("private rooms need every node of the mesh to run a version that supports them")
-
 type (
 	// AdmissionFields holds the request fields that control who may enter a private room. The type is exported because
 	// the OpenAPI schema omits unexported embedded types.
@@ -40,11 +38,11 @@ func (f *AdmissionFields) command(v *room.Visibility) room.SetAdmission {
 }
 
 func (a *API) registerAdmission() {
-	command(a, operation{
-		id: "setAdmission", method: http.MethodPatch, path: "/v1/rooms/{room}/admission", tag: "Rooms", summary: "Change who can find and enter a room",
-		about: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
-			"works after the room has ended.", operator: true,
-	}, func(in *roomAnd[admissionBody]) (string, room.Command) {
+	Command(a, Operation{
+		ID: "setAdmission", Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms", Summary: "Change who can find and enter a room",
+		About: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
+			"works after the room has ended.", OperatorMay: true,
+	}, func(in *RoomAnd[admissionBody]) (string, room.Command) {
 		return in.Room, in.Body.command(in.Body.Visibility)
 	})
 }
@@ -52,8 +50,8 @@ func (a *API) registerAdmission() {
 // visibilityFor returns the visibility of a new room: the requested value, or else the mesh's default.
 func (a *API) visibilityFor(asked room.Visibility) (room.Visibility, error) {
 	v := cmp.Or(asked, a.cfg.Visibility, room.Public)
-	if v == room.Private && a.cfg.PrivateRooms != nil && !a.cfg.PrivateRooms() {
-		return v, errUpgrading
+	if v == room.Private {
+		return v, a.require(rotunda.CapabilityPrivateRooms, errUpgrading)
 	}
 	return v, nil
 }
@@ -67,10 +65,15 @@ func VisitorOf(ctx context.Context) room.Visitor {
 	return v
 }
 
+// WithVisitor returns a context in which VisitorOf returns v. It is for routes that check access themselves.
+func WithVisitor(ctx context.Context, v room.Visitor) context.Context {
+	return context.WithValue(ctx, visitorKey{}, v)
+}
+
 // Admit is middleware that checks access to a private room. It reads the room ID from the path or the query parameter
 // "room". A caller without access gets the same response whether or not the room exists. Requests for other rooms pass
 // through, because the ID alone shows whether a room is private.
-func (a *API) Admit(next http.Handler) http.Handler {
+func (a *Router) Admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := rotunda.RoomID(r.PathValue("room"))
 		if id == "" {
@@ -90,19 +93,19 @@ func (a *API) Admit(next http.Handler) http.Handler {
 			WriteProblem(w, r, err)
 			return
 		}
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), visitorKey{}, v)))
+		next.ServeHTTP(w, r.WithContext(WithVisitor(r.Context(), v)))
 	})
 }
 
 // visit returns a request's credentials if the private room admits them. Players that cannot send headers put the token in the query.
-func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
+func (a *Router) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 	v := room.Visitor{Key: r.URL.Query().Get(KeyParameter)}
-	if err := allow(a.limits.reads, a.cfg.Now(), a.address(r)); err != nil {
+	if err := allow(a.limits.reads, a.cfg.Now(), a.ClientAddress(r)); err != nil {
 		return v, err
 	}
 	useQueryToken(r)
-	_, pattern := a.mux.Handler(r)
-	if a.purposes[pattern] == forCaptionURL {
+	pattern := a.Pattern(r)
+	if a.purposes[pattern] == ForCaptionURL {
 		return room.Visitor{}, nil
 	}
 	var c token.Claims
@@ -122,11 +125,11 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 		return v, control.ErrUnknownRoom
 	case err != nil:
 		return v, err
-	case a.purposes[pattern] == forWithdrawal && s.HasConsented(v.User): // a user can always withdraw consent
+	case a.purposes[pattern] == ForWithdrawal && s.HasConsented(v.User): // a user can always withdraw consent
 		return v, nil
 	case !s.Admits(v):
 		return v, control.ErrUnknownRoom
-	case v.User != "" && !c.Manages(id) && a.banned(s, v.User):
+	case v.User != "" && !c.Manages(id) && a.Banned(s, v.User):
 		removal, _ := s.Removed(v.User)
 		return v, &room.BanError{Reason: removal.Reason}
 	}
@@ -134,8 +137,8 @@ func (a *API) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
 	return v, nil
 }
 
-// banned reports whether a user is banned from a room, or from all rooms of its host.
-func (a *API) banned(s *room.State, u rotunda.UserID) bool {
+// Banned reports whether a user is banned from a room, or from all rooms of its host.
+func (a *Router) Banned(s *room.State, u rotunda.UserID) bool {
 	return s.Banned(u) || a.cfg.Control.Barred(s.Host, u)
 }
 
@@ -161,7 +164,7 @@ func withoutKey(r *http.Request) *http.Request {
 }
 
 // EndUnadmitted closes the event streams of clients that have lost access to a private room.
-func (a *API) EndUnadmitted(ctx context.Context) {
+func (a *Router) EndUnadmitted(ctx context.Context) {
 	rooms := map[rotunda.RoomID][]*seat{}
 	a.seats.mu.Lock()
 	for t := range a.seats.open {

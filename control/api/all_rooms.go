@@ -90,24 +90,23 @@ func (a *API) registerAllRooms() {
 	schemas := a.huma.OpenAPI().Components.Schemas
 	whole := schemas.Schema(reflect.TypeFor[allRoomsSnapshot](), true, "")
 	change := schemas.Schema(reflect.TypeFor[allRoomsChange](), true, "")
-	a.documentWebhook(change, whole)
-	register(a, operation{
-		id: "followAllRooms", method: http.MethodGet, path: "/v1/events", tag: "Operator", summary: "Stream the events of all rooms",
-		about: "A Server-Sent Events stream of future changes to all rooms. Each event names its room and contains what the room's " +
+	Register(a, Operation{
+		ID: "followAllRooms", Method: http.MethodGet, Path: "/v1/events", Tag: "Operator", Summary: "Stream the events of all rooms",
+		About: "A Server-Sent Events stream of future changes to all rooms. Each event names its room and contains what the room's " +
 			"own stream sends to a client without a token. Webhooks use the same bodies. Each room's events arrive in order. " +
 			"Last-Event-ID resumes without a gap on any node. After a long disconnection, some events may repeat with the same " +
 			"room and seq, and a snapshot of the room replaces events that were compacted. Rooms that are restricted to regions " +
 			"appear only on nodes in those regions. Listener activity is not in the control log and is not included.",
-		user: true, only: true, errors: []int{http.StatusServiceUnavailable},
+		NeedsToken: true, OperatorOnly: true, Errors: []int{http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{"200": {Description: "The event stream. It stays open until the client disconnects.", Content: map[string]*huma.MediaType{"text/event-stream": {
 			Schema: &huma.Schema{Type: huma.TypeArray, Description: "The data of each event. The SSE event name equals the type field.", Items: &huma.Schema{OneOf: []*huma.Schema{change, whole}}},
 		}}}},
 	}, func(ctx context.Context, in *allEventsCall) (*huma.StreamResponse, error) {
-		claims := claimsOf(ctx)
+		claims := ClaimsOf(ctx)
 		return &huma.StreamResponse{Body: func(ctx huma.Context) {
 			r, w := humago.Unwrap(ctx)
 			if err := a.streamAll(w, r, in.LastEventID, claims); err != nil {
-				a.refuse(w, r, err)
+				a.Refuse(w, r, err)
 			}
 		}}, nil
 	})
@@ -124,7 +123,7 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 	}
 	ctx, end := context.WithCancel(r.Context())
 	defer end()
-	seat, err := a.seats.take(a.address(r), who, end)
+	seat, err := a.seats.take(a.ClientAddress(r), who, end)
 	if err != nil {
 		return err
 	}

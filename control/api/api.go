@@ -23,10 +23,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"sync/atomic"
 	"time"
-
-	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda"
 	"rotunda/control"
@@ -36,10 +33,6 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/metrics"
-	"rotunda/node/feature/attendance"
-	"rotunda/node/feature/push"
-	"rotunda/node/feature/transcript"
-	"rotunda/node/feature/webhook"
 )
 
 // Mesh is who this node knows of.
@@ -58,9 +51,9 @@ type Config struct {
 	Creator Creator        // who may open rooms; "": everybody
 	// Visibility is that of new rooms that ask for none; empty: public.
 	Visibility room.Visibility
-	// PrivateRooms reports whether every node of the mesh supports private rooms; nil: they do.
-	PrivateRooms func() bool
-	SignIn       *oidc.Provider // the operator's accounts; nil: nobody signs in here
+	// Supports reports whether every live node of the mesh has a capability; nil: they do.
+	Supports func(rotunda.Capability) bool
+	SignIn   *oidc.Provider // the operator's accounts; nil: nobody signs in here
 	// Stopping is closed when the node is about to stop: whoever reads events is told. nil: never.
 	Stopping <-chan struct{}
 	Self     rotunda.Member // this node; its newest coordinate is taken from Mesh
@@ -73,22 +66,10 @@ type Config struct {
 	Pictures *people.Gallery // nil: nobody has a picture
 	Presence Presence        // nil: listeners are not counted, and reactions go nowhere
 
-	Captions Captions // nil: live captions are unavailable
-	// CaptionRecognizer reports whether the mesh has a speech recognizer for a room; nil: it has none.
-	CaptionRecognizer func(*room.State) bool
-	// InterpretationReady reports whether every live node supports interpretation channels; nil: they do.
-	InterpretationReady func() bool
+	Replay Replay     // nil: nothing can be heard again
+	Audit  *audit.Log // nil: operators' actions go only to Logger
 
-	Replay Replay // nil: nothing can be heard again
-	// Recordings; nil: no room is recorded.
-	Recordings  Recordings
-	Attendance  *attendance.Service // nil: no room keeps attendance
-	Transcripts *transcript.Service // nil: no recording has a transcript
-	Webhooks    *webhook.Hooks      // nil: no endpoints are told what happens
-	Push        *push.Notifier      // nil: following and notifications are unavailable
-
-	Operations Operations // nil: the operator routes for the mesh and its rooms are unavailable
-	Audit      *audit.Log // nil: operators' actions go only to Logger
+	Extensions []Extension // the routes and problem types of the node's features
 
 	GuestLife time.Duration // how long the tokens given out here are good; 0: 12 h
 	Limits    Limits
@@ -120,32 +101,12 @@ type keys struct {
 
 // SetKeys replaces Keyring and Signer. Sessions go on; a token whose key is not in the ring any more opens no other. Where guests
 // come or people sign in there has to be a signer. It may be called concurrently.
-func (a *API) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
+func (a *Router) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
 	if keyring == nil || signer == nil && (a.cfg.Guests || a.cfg.SignIn != nil) {
 		return errors.New("guest access and sign-in require a signing key")
 	}
 	a.keys.Store(&keys{keyring, signer})
 	return nil
-}
-
-// API is the HTTP side of one node.
-type API struct {
-	cfg          Config
-	keys         atomic.Pointer[keys]
-	localKeys    keys // sign and check download tokens if there is no signing key
-	limits       limiters
-	answers      *answers
-	feeds        *feeds
-	groups       *groups
-	seats        *seats
-	countHistory countHistory
-	recentAccess recentAccess
-	untold       atomic.Uint64 // refusals since the last one that the log was told of
-	huma         huma.API
-	mux          *http.ServeMux
-	bodies       map[string]int         // pattern of a call → its longest body, where that is not bodyMax; never changed after New
-	purposes     map[string]purpose     // pattern of a call → the special-purpose token that it accepts; never changed after New
-	openapi      func() ([]byte, error) // the document, encoded on the first request
 }
 
 // New checks the configuration, reporting every problem at once, and makes an API.
@@ -188,41 +149,44 @@ func New(cfg Config) (*API, error) {
 		cfg.Metrics = metrics.Discard()
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	a := &API{
-		cfg:     cfg,
-		limits:  newLimiters(cfg.Limits),
-		answers: newAnswers(),
-		feeds:   &feeds{byRoom: map[rotunda.RoomID]*feed{}},
-		groups:  &groups{byRoom: map[rotunda.RoomID]*group{}},
-		seats: &seats{
-			perAddress: cfg.Limits.Streams, perUser: cfg.Limits.UserStreams, total: cfg.Limits.StreamsTotal, byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{},
-		},
-		mux: http.NewServeMux(), bodies: map[string]int{}, purposes: map[string]purpose{},
-	}
-	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
-	var err error
-	if a.localKeys, err = newLocalKeys(); err != nil {
+	router, err := newRouter(cfg)
+	if err != nil {
 		return nil, err
 	}
+	a := &API{Router: router, feeds: &feeds{byRoom: map[rotunda.RoomID]*feed{}}, groups: &groups{byRoom: map[rotunda.RoomID]*group{}}}
 	a.routes()
 	return a, nil
 }
 
 // CloseStreams ends all event streams and lets no new one begin, so that the server can shut down: readers resume on another
 // node. Hand it to http.Server.RegisterOnShutdown.
-func (a *API) CloseStreams() { a.seats.close() }
+func (a *Router) CloseStreams() { a.seats.close() }
 
 // EndRefused ends the event streams of everybody whose token is believed no more. Call it when people.Store.Changed says
 // that there may be somebody.
-func (a *API) EndRefused() { a.seats.endRefused(a.cfg.People.Refused) }
+func (a *Router) EndRefused() { a.seats.endRefused(a.cfg.People.Refused) }
 
 type claimsKey struct{}
 
-// claimsOf returns the token's claims of a request that was authenticated.
-func claimsOf(ctx context.Context) token.Claims {
+// ClaimsOf returns the token's claims of a request that was authenticated.
+func ClaimsOf(ctx context.Context) token.Claims {
 	c, ok := ctx.Value(claimsKey{}).(token.Claims)
 	if !ok {
 		panic("api: a call that needs a token was registered without asking for one")
 	}
 	return c
+}
+
+// API is the HTTP API of one node: a Router, and the routes of the core.
+type API struct {
+	*Router
+	feeds        *feeds
+	groups       *groups
+	countHistory countHistory
+}
+
+// OptionalClaims returns the claims of the request's token, on a route that does not require one.
+func OptionalClaims(ctx context.Context) (c token.Claims, ok bool) {
+	c, ok = ctx.Value(claimsKey{}).(token.Claims)
+	return c, ok
 }

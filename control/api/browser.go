@@ -34,7 +34,7 @@ const (
 var letters = base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
 
 // requestBase returns the base URL that a request was sent to: the mesh's public URL or this node's own.
-func (a *API) requestBase(ctx context.Context) string {
+func (a accounts) requestBase(ctx context.Context) string {
 	if _, host, ok := strings.Cut(a.cfg.PublicURL, "://"); ok && strings.EqualFold(host, hostOf(ctx)) {
 		return a.cfg.PublicURL
 	}
@@ -43,7 +43,7 @@ func (a *API) requestBase(ctx context.Context) string {
 
 // cookieName returns a cookie's full name. It includes the port, because browsers store cookies by host only (RFC 6265 §8.5)
 // and two nodes may share a host. Under the public URL, all nodes use the same name.
-func (a *API) cookieName(ctx context.Context, name string) string {
+func (a accounts) cookieName(ctx context.Context, name string) string {
 	u, err := url.Parse(a.requestBase(ctx))
 	if err != nil || u.Port() == "" {
 		return name
@@ -53,12 +53,12 @@ func (a *API) cookieName(ctx context.Context, name string) string {
 
 // cookiesNamed returns the cookies of that name in a Cookie header. It skips malformed cookies, which other
 // applications on the same domain may have set.
-func (a *API) cookiesNamed(ctx context.Context, header, name string) []*http.Cookie {
+func (a accounts) cookiesNamed(ctx context.Context, header, name string) []*http.Cookie {
 	return (&http.Request{Header: http.Header{"Cookie": {header}}}).CookiesNamed(a.cookieName(ctx, name))
 }
 
 // browserSecret returns the browser's secret, or "" if it has none.
-func (a *API) browserSecret(ctx context.Context, header string) string {
+func (a accounts) browserSecret(ctx context.Context, header string) string {
 	for _, c := range a.cookiesNamed(ctx, header, browserCookie) {
 		if b, err := hex.DecodeString(c.Value); err == nil && len(b) == browserSize {
 			return c.Value
@@ -67,7 +67,7 @@ func (a *API) browserSecret(ctx context.Context, header string) string {
 	return ""
 }
 
-func (a *API) newSecret() (string, error) {
+func (a accounts) newSecret() (string, error) {
 	var b [browserSize]byte
 	if _, err := io.ReadFull(a.cfg.Rand, b[:]); err != nil {
 		return "", fmt.Errorf("generate random bytes: %w", err)
@@ -76,7 +76,7 @@ func (a *API) newSecret() (string, error) {
 }
 
 // refreshClaims returns the claims of the browser's refresh token. The caller must check for revocation.
-func (a *API) refreshClaims(ctx context.Context, header string) (c token.Claims, ok bool) {
+func (a accounts) refreshClaims(ctx context.Context, header string) (c token.Claims, ok bool) {
 	cookies := a.cookiesNamed(ctx, header, refreshCookie)
 	if len(cookies) == 0 {
 		return c, false
@@ -92,7 +92,7 @@ func guestOf(secret string) rotunda.UserID {
 }
 
 // setCookie returns the Set-Cookie header that stores a guest cookie, or deletes it if value is empty.
-func (a *API) setCookie(ctx context.Context, name, value string) string {
+func (a accounts) setCookie(ctx context.Context, name, value string) string {
 	c := &http.Cookie{
 		Name: a.cookieName(ctx, name), Value: value, Path: "/v1/guests", MaxAge: int(browserLife.Seconds()), HttpOnly: true,
 		SameSite: http.SameSiteStrictMode, Secure: strings.HasPrefix(a.requestBase(ctx), "https://"),

@@ -17,10 +17,10 @@ type Rate struct {
 // bucketsMax is how many callers one limiter tells apart; a bucket takes about 150 bytes.
 const bucketsMax = 1 << 16
 
-// buckets limits many callers to one rate each, in bounded memory. When bucketsMax callers are busy at the same time, those
+// Limiter limits many callers to one rate each, in bounded memory. When bucketsMax callers are busy at the same time, those
 // who are new share one bucket: a flood from very many addresses then slows down newcomers and leaves those already here
 // alone. Safe for concurrent use; time is an argument.
-type buckets struct {
+type Limiter struct {
 	size int
 
 	mu     sync.Mutex // guards what follows
@@ -39,12 +39,12 @@ func newBucket(r Rate) *bucket {
 	return &bucket{limiter: rate.NewLimiter(rate.Limit(r.PerSecond), r.Burst)}
 }
 
-func newBuckets(r Rate, size int) *buckets {
-	return &buckets{rate: r, size: size, byName: map[string]*bucket{}, rest: newBucket(r)}
+func newBuckets(r Rate, size int) *Limiter {
+	return &Limiter{rate: r, size: size, byName: map[string]*bucket{}, rest: newBucket(r)}
 }
 
 // take counts one request of name. wait is 0 when it may pass, else the time until the next one may.
-func (b *buckets) take(now time.Time, name string) (wait time.Duration) {
+func (b *Limiter) take(now time.Time, name string) (wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	k, ok := b.byName[name]
@@ -64,7 +64,7 @@ func (b *buckets) take(now time.Time, name string) (wait time.Duration) {
 }
 
 // setRate replaces the rate. What a caller has left of a larger burst is cut to the new one when they come next.
-func (b *buckets) setRate(r Rate) {
+func (b *Limiter) setRate(r Rate) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.rate = r
@@ -84,7 +84,7 @@ func (k *bucket) tokens(now time.Time, r Rate) float64 {
 
 // sweep throws out the buckets that are full again, which say nothing that a new one would not; at most once a second,
 // because it looks at all of them.
-func (b *buckets) sweep(now time.Time) {
+func (b *Limiter) sweep(now time.Time) {
 	if d := now.Sub(b.swept); d >= 0 && d < time.Second {
 		return
 	}

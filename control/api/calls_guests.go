@@ -80,37 +80,37 @@ type (
 	}
 )
 
-func (a *API) registerGuests() {
+func (a accounts) registerGuests() {
 	const tag = "People"
-	register(a, operation{
-		id: "createGuest", method: http.MethodPost, path: "/v1/guests", tag: tag, summary: "Create a guest",
-		about: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
-			"return the same guest.", status: http.StatusCreated, once: true, rate: a.limits.guests, errors: peopleErrors,
+	Register(a, Operation{
+		ID: "createGuest", Method: http.MethodPost, Path: "/v1/guests", Tag: tag, Summary: "Create a guest",
+		About: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
+			"return the same guest.", Status: http.StatusCreated, once: true, Rate: a.limits.guests, Errors: WriteErrors,
 	}, a.createGuest)
-	register(a, operation{
-		id: "renewGuest", method: http.MethodPost, path: "/v1/guests/token", tag: tag, summary: "Renew a guest's token",
-		about:     "Returns a new token for the guest that the browser's cookies identify. It never creates a guest.",
-		addressed: true, rate: a.limits.guests, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	Register(a, Operation{
+		ID: "renewGuest", Method: http.MethodPost, Path: "/v1/guests/token", Tag: tag, Summary: "Renew a guest's token",
+		About:     "Returns a new token for the guest that the browser's cookies identify. It never creates a guest.",
+		addressed: true, Rate: a.limits.guests, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.renewGuest)
-	register(a, operation{
-		id: "signOutGuest", method: http.MethodDelete, path: "/v1/guests/token", tag: tag, summary: "Sign a guest out of this browser",
-		about:     "Deletes the browser's refresh token, unless the guest is banned from the mesh. Bearer tokens remain valid until they expire.",
-		addressed: true, status: http.StatusNoContent, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	Register(a, Operation{
+		ID: "signOutGuest", Method: http.MethodDelete, Path: "/v1/guests/token", Tag: tag, Summary: "Sign a guest out of this browser",
+		About:     "Deletes the browser's refresh token, unless the guest is banned from the mesh. Bearer tokens remain valid until they expire.",
+		addressed: true, Status: http.StatusNoContent, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.signOutGuest)
-	register(a, operation{
-		id: "createGuestTransfer", method: http.MethodPost, path: "/v1/guests/transfers", tag: tag, summary: "Start signing in on another device",
-		about: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
-			"token and the browser's cookies.", status: http.StatusCreated, user: true, errors: peopleErrors,
+	Register(a, Operation{
+		ID: "createGuestTransfer", Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag, Summary: "Start signing in on another device",
+		About: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
+			"token and the browser's cookies.", Status: http.StatusCreated, NeedsToken: true, Errors: WriteErrors,
 	}, a.createTransfer)
-	register(a, operation{
-		id: "redeemGuestTransfer", method: http.MethodPost, path: "/v1/guests/transfers/redeem", tag: tag, summary: "Sign in with a transfer token",
-		about:     "Signs this browser in as the guest who created the transfer token. Ask the user for confirmation first.",
-		addressed: true, rate: a.limits.signIns, errors: peopleErrors,
+	Register(a, Operation{
+		ID: "redeemGuestTransfer", Method: http.MethodPost, Path: "/v1/guests/transfers/redeem", Tag: tag, Summary: "Sign in with a transfer token",
+		About:     "Signs this browser in as the guest who created the transfer token. Ask the user for confirmation first.",
+		addressed: true, Rate: a.limits.signIns, Errors: WriteErrors,
 	}, a.redeemTransfer)
 }
 
 // guestKeys returns the current keys, or errGuests if guest access is disabled.
-func (a *API) guestKeys() (*keys, error) {
+func (a accounts) guestKeys() (*keys, error) {
 	k := a.keys.Load()
 	if k.signer == nil || !a.cfg.Guests {
 		return nil, errGuests
@@ -131,7 +131,7 @@ func guestName(name string) (string, error) {
 }
 
 // issueGuest returns a bearer token for a guest, and the cookies that keep the browser signed in. secret may be empty.
-func (a *API) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, name, secret string) (*guestAnswer, error) {
+func (a accounts) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, name, secret string) (*guestAnswer, error) {
 	c, err := a.newClaims(user, name)
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (a *API) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, name
 	return out, nil
 }
 
-func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, error) {
+func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, error) {
 	k, err := a.guestKeys()
 	if err != nil {
 		return nil, err
@@ -181,7 +181,7 @@ func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, err
 		return nil, err
 	}
 	if len(in.Body.Avatar) > 0 {
-		if err := allow(a.limits.pictures, a.cfg.Now(), "guest "+addressOf(ctx)); err != nil {
+		if err := allow(a.limits.pictures, a.cfg.Now(), "guest "+AddressOf(ctx)); err != nil {
 			return nil, err
 		}
 		if err := a.showPicture(ctx, token.Claims{User: user}, in.Body.Avatar); err != nil {
@@ -194,7 +194,7 @@ func (a *API) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, err
 
 // touchProfile extends a returning guest's profile, and updates its name, which overrides the name in tokens. It does
 // not create a profile. A failure is only logged, because guests must be able to join while the log is unavailable.
-func (a *API) touchProfile(ctx context.Context, user rotunda.UserID, name string) {
+func (a accounts) touchProfile(ctx context.Context, user rotunda.UserID, name string) {
 	p, ok := a.cfg.People.Profile(user)
 	until, renamed := a.profileEnd(user), p.Name != "" && p.Name != name
 	if !ok || !renamed && until.Sub(p.Until) < profileRefresh || a.cfg.People.Banned(user) {
@@ -210,14 +210,14 @@ func (a *API) touchProfile(ctx context.Context, user rotunda.UserID, name string
 }
 
 // resumeGuest is issueGuest for a guest who has not entered a name. The name in the profile takes precedence.
-func (a *API) resumeGuest(ctx context.Context, k *keys, c token.Claims, secret string) (*guestAnswer, error) {
+func (a accounts) resumeGuest(ctx context.Context, k *keys, c token.Claims, secret string) (*guestAnswer, error) {
 	p, _ := a.cfg.People.Profile(c.User)
 	name := cmp.Or(p.Name, c.Name)
 	a.touchProfile(ctx, c.User, name)
 	return a.issueGuest(ctx, k, c.User, name, secret)
 }
 
-func (a *API) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestResponse, error) {
+func (a accounts) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestResponse, error) {
 	k, err := a.guestKeys()
 	if err != nil {
 		return nil, err
@@ -250,7 +250,7 @@ func (a *API) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestRe
 
 // checkNotBanned returns an error if the browser's refresh token belongs to a banned guest. That token must not be
 // deleted or replaced, because nothing else ties a transferred device to the ban.
-func (a *API) checkNotBanned(ctx context.Context, cookies string) error {
+func (a accounts) checkNotBanned(ctx context.Context, cookies string) error {
 	if c, ok := a.refreshClaims(ctx, cookies); ok {
 		if err := a.cfg.People.Refused(c); !errors.Is(err, people.ErrRevoked) {
 			return err
@@ -259,7 +259,7 @@ func (a *API) checkNotBanned(ctx context.Context, cookies string) error {
 	return nil
 }
 
-func (a *API) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGuestResponse, error) {
+func (a accounts) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGuestResponse, error) {
 	if err := a.checkNotBanned(ctx, in.Cookies); err != nil {
 		return nil, err
 	}
@@ -268,12 +268,12 @@ func (a *API) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGuestRe
 
 // createTransfer requires the cookies as well as the bearer token. Otherwise a leaked bearer token, which expires within
 // hours, could be turned into months of access.
-func (a *API) createTransfer(ctx context.Context, in *cookieCall) (*bodyOf[transferBody], error) {
+func (a accounts) createTransfer(ctx context.Context, in *cookieCall) (*BodyOf[transferBody], error) {
 	k, err := a.guestKeys()
 	if err != nil {
 		return nil, err
 	}
-	who, secret := claimsOf(ctx), a.browserSecret(ctx, in.Cookies)
+	who, secret := ClaimsOf(ctx), a.browserSecret(ctx, in.Cookies)
 	refresh, ok := a.refreshClaims(ctx, in.Cookies)
 	signedIn := ok && refresh.User == who.User && a.cfg.People.Refused(refresh) == nil
 	if !signedIn && (secret == "" || guestOf(secret) != who.User) {
@@ -285,10 +285,10 @@ func (a *API) createTransfer(ctx context.Context, in *cookieCall) (*bodyOf[trans
 	}
 	c.Expires = c.Issued.Add(transferLife).UTC().Truncate(time.Second)
 	raw, err := k.signer.MintGuest(token.Transfer, c)
-	return &bodyOf[transferBody]{transferBody{raw, c.Expires}}, err
+	return &BodyOf[transferBody]{transferBody{raw, c.Expires}}, err
 }
 
-func (a *API) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnswer, error) {
+func (a accounts) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnswer, error) {
 	// Another origin cannot send this type together with credentials, so it cannot sign the browser in (login CSRF).
 	if !strings.HasPrefix(strings.ToLower(in.ContentType), "application/json") {
 		return nil, fmt.Errorf("%w: the Content-Type must be application/json", room.ErrInvalid)

@@ -27,38 +27,38 @@ type (
 func (a *API) registerHandoff() {
 	const tag, all, one = "Rooms", "/v1/rooms/{room}/handoff-requests", "/v1/rooms/{room}/handoff-requests/{user}"
 	refusals := []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
-	register(a, operation{
-		id: "requestHandoff", method: http.MethodPost, path: all, tag: tag, summary: "Ask to send your listeners to a room",
-		about: "The room must be live, public and unlocked. Its host has one minute to answer. A room accepts three requests in " +
+	Register(a, Operation{
+		ID: "requestHandoff", Method: http.MethodPost, Path: all, Tag: tag, Summary: "Ask to send your listeners to a room",
+		About: "The room must be live, public and unlocked. Its host has one minute to answer. A room accepts three requests in " +
 			"ten minutes, and one from each user. Poll getHandoffRequest for the answer, and then call handOff.",
-		user: true, rate: a.limits.reports, errors: refusals,
+		NeedsToken: true, Rate: a.limits.reports, Errors: refusals,
 	}, a.requestHandoff)
-	register(a, operation{
-		id: "getHandoffRequest", method: http.MethodGet, path: one, tag: tag, summary: "Get your handoff request",
-		about: "Returns your most recent request to this room. The room's host and co-hosts find all requests in its handoffRequests field.",
-		user:  true, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+	Register(a, Operation{
+		ID: "getHandoffRequest", Method: http.MethodGet, Path: one, Tag: tag, Summary: "Get your handoff request",
+		About:      "Returns your most recent request to this room. The room's host and co-hosts find all requests in its handoffRequests field.",
+		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.getHandoffRequest)
-	command(a, operation{
-		id: "acceptHandoff", method: http.MethodPost, path: one + "/accept", tag: tag, summary: "Accept a handoff request",
-		about: "The other host then has two minutes to send their listeners. Requires the host role.",
+	Command(a, Operation{
+		ID: "acceptHandoff", Method: http.MethodPost, Path: one + "/accept", Tag: tag, Summary: "Accept a handoff request",
+		About: "The other host then has two minutes to send their listeners. Requires the host role.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.AcceptHandoff{User: in.User} })
-	command(a, operation{
-		id: "declineHandoff", method: http.MethodPost, path: one + "/decline", tag: tag, summary: "Decline a handoff request",
-		about: "The host can decline any request. Other users can cancel their own.",
+	Command(a, Operation{
+		ID: "declineHandoff", Method: http.MethodPost, Path: one + "/decline", Tag: tag, Summary: "Decline a handoff request",
+		About: "The host can decline any request. Other users can cancel their own.",
 	}, func(in *personAnd[*handoffDeclineBody]) (string, room.Command) {
 		return in.Room, room.DeclineHandoff{User: in.User, Block: in.Body != nil && in.Body.Block}
 	})
-	register(a, operation{
-		id: "handOff", method: http.MethodPost, path: "/v1/rooms/{room}/handoff", tag: tag, summary: "End a room and send its listeners to another",
-		about: "Writes the events handed_off and ended, and sets the room's handoff field. Clients should give their user ten " +
+	Register(a, Operation{
+		ID: "handOff", Method: http.MethodPost, Path: "/v1/rooms/{room}/handoff", Tag: tag, Summary: "End a room and send its listeners to another",
+		About: "Writes the events handed_off and ended, and sets the room's handoff field. Clients should give their user ten " +
 			"seconds to decline, and then join the other room as a listener. If the call fails, the room stays live. Requires the " +
 			"host role and an accepted request.",
-		user: true, errors: refusals,
+		NeedsToken: true, Errors: refusals,
 	}, a.handOff)
 }
 
-func (a *API) requestHandoff(ctx context.Context, in *roomAnd[handoffRequestBody]) (*bodyOf[room.HandoffRequest], error) {
-	c, target, from := claimsOf(ctx), rotunda.RoomID(in.Room), in.Body.From
+func (a *API) requestHandoff(ctx context.Context, in *RoomAnd[handoffRequestBody]) (*BodyOf[room.HandoffRequest], error) {
+	c, target, from := ClaimsOf(ctx), rotunda.RoomID(in.Room), in.Body.From
 	if err := c.For(from); err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (a *API) requestHandoff(ctx context.Context, in *roomAnd[handoffRequestBody
 	if err != nil {
 		return nil, err
 	}
-	host, source, err := a.actor(ctx, c, from)
+	host, source, err := a.RoomActor(ctx, c, from)
 	// Admit has checked only the room in the path, so the response must not show whether the source exists.
 	if errors.Is(err, control.ErrUnknownRoom) || err == nil && source.Host != c.User {
 		return nil, fmt.Errorf("from: you are not the host of that room: %w", room.ErrForbidden)
@@ -82,7 +82,7 @@ func (a *API) requestHandoff(ctx context.Context, in *roomAnd[handoffRequestBody
 	if err != nil {
 		return nil, err
 	}
-	actor, s, err := a.actor(ctx, c, target)
+	actor, s, err := a.RoomActor(ctx, c, target)
 	if err != nil {
 		return nil, err
 	}
@@ -92,12 +92,12 @@ func (a *API) requestHandoff(ctx context.Context, in *roomAnd[handoffRequestBody
 	return a.handoffRequest(s, c.User)
 }
 
-func (a *API) getHandoffRequest(ctx context.Context, in *personCall) (*bodyOf[room.HandoffRequest], error) {
-	c, err := a.handoffSender(ctx, claimsOf(ctx))
+func (a *API) getHandoffRequest(ctx context.Context, in *personCall) (*BodyOf[room.HandoffRequest], error) {
+	c, err := a.handoffSender(ctx, ClaimsOf(ctx))
 	if err != nil {
 		return nil, err
 	}
-	actor, s, err := a.actor(ctx, c, rotunda.RoomID(in.Room))
+	actor, s, err := a.RoomActor(ctx, c, rotunda.RoomID(in.Room))
 	switch {
 	case err != nil:
 		return nil, err
@@ -110,18 +110,18 @@ func (a *API) getHandoffRequest(ctx context.Context, in *personCall) (*bodyOf[ro
 }
 
 // handoffRequest returns the response that describes u's request.
-func (a *API) handoffRequest(s *room.State, u rotunda.UserID) (*bodyOf[room.HandoffRequest], error) {
+func (a *API) handoffRequest(s *room.State, u rotunda.UserID) (*BodyOf[room.HandoffRequest], error) {
 	r, ok := s.HandoffRequest(u)
 	if !ok {
 		return nil, fmt.Errorf("you have made no request to this room: %w", room.ErrConflict)
 	}
 	r.Status = r.StatusAt(a.cfg.Now())
-	return &bodyOf[room.HandoffRequest]{Body: r}, nil
+	return &BodyOf[room.HandoffRequest]{Body: r}, nil
 }
 
-func (a *API) handOff(ctx context.Context, in *roomAnd[handoffBody]) (*roomAnswer, error) {
-	c, id, to := claimsOf(ctx), rotunda.RoomID(in.Room), in.Body.To
-	actor, s, err := a.actor(ctx, c, id)
+func (a *API) handOff(ctx context.Context, in *RoomAnd[handoffBody]) (*RoomResponse, error) {
+	c, id, to := ClaimsOf(ctx), rotunda.RoomID(in.Room), in.Body.To
+	actor, s, err := a.RoomActor(ctx, c, id)
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +146,7 @@ func (a *API) handOff(ctx context.Context, in *roomAnd[handoffBody]) (*roomAnswe
 	if s, err = a.cfg.Control.Do(ctx, id, actor, cmd); err != nil {
 		return nil, err
 	}
-	return &roomAnswer{ETag: etag(s.Seq), Body: a.roomBody(s, room.Reader{User: readerOf(c, s)})}, nil
+	return &RoomResponse{ETag: etag(s.Seq), Body: a.roomBody(s, room.Reader{User: ReaderOf(c, s)})}, nil
 }
 
 // otherRoomError converts an error about the room in a request's body, which clients would otherwise attribute to the

@@ -45,18 +45,18 @@ type Host struct {
 
 func (a *API) registerHosts() {
 	const tag = "Profiles"
-	register(a, operation{
-		id: "getHost", method: http.MethodGet, path: "/v1/hosts/{user}", tag: tag, summary: "Get a host's page",
-		about: "Returns a host's profile and up to 100 each of their live rooms, scheduled rooms and replays. Unlisted and private " +
+	Register(a, Operation{
+		ID: "getHost", Method: http.MethodGet, Path: "/v1/hosts/{user}", Tag: tag, Summary: "Get a host's page",
+		About: "Returns a host's profile and up to 100 each of their live rooms, scheduled rooms and replays. Unlisted and private " +
 			"rooms, and rooms that are restricted to regions, are omitted for every caller. A user without public rooms gets the " +
 			"same 404 response as an unknown user.",
-		errors: []int{http.StatusNotFound},
+		Errors: []int{http.StatusNotFound},
 	}, a.getHost)
-	register(a, operation{
-		id: "getHostCalendar", loose: true, method: http.MethodGet, path: "/v1/hosts/{user}/calendar.ics", tag: tag, summary: "Get a host's calendar",
-		about: "Returns the host's scheduled public rooms as an iCalendar feed (RFC 5545). The calendar of a user without public " +
+	Register(a, Operation{
+		ID: "getHostCalendar", IgnoresUnknownQuery: true, Method: http.MethodGet, Path: "/v1/hosts/{user}/calendar.ics", Tag: tag, Summary: "Get a host's calendar",
+		About: "Returns the host's scheduled public rooms as an iCalendar feed (RFC 5545). The calendar of a user without public " +
 			"rooms is empty, so that subscriptions survive a pause.",
-		errors: []int{http.StatusNotModified},
+		Errors: []int{http.StatusNotModified},
 		more:   map[string]*huma.Response{"200": {Description: "The calendar.", Content: map[string]*huma.MediaType{"text/calendar": {}}}},
 	}, a.getHostCalendar)
 }
@@ -91,21 +91,21 @@ func (a *API) Avatar(ctx context.Context, h people.Hash) ([]byte, error) {
 
 func firstRooms(rooms []*lobby.Entry) []*lobby.Entry { return rooms[:min(len(rooms), hostRoomsMax)] }
 
-func (a *API) getHost(_ context.Context, in *hostCall) (*bodyOf[hostBody], error) {
+func (a *API) getHost(_ context.Context, in *hostCall) (*BodyOf[hostBody], error) {
 	h, ok := a.Host(in.User)
 	if !ok {
 		return nil, fmt.Errorf("host: %w", people.ErrUnknown)
 	}
-	q, counts, user := a.asOfNow(lobby.Query{}), a.listenerCounts(), string(h.Person.User)
+	q, counts, user := a.asOfNow(lobby.Query{}), a.ListenerCounts(), string(h.Person.User)
 	list := func(rooms []*lobby.Entry) []listedRoom { return listed(q, firstRooms(rooms), counts) }
 	body := hostBody{
 		Person: h.Person, Live: list(h.Rooms.Live), Upcoming: list(h.Rooms.Upcoming), Replays: list(h.Rooms.Replays),
 		Calendar: "/v1/hosts/" + user + "/calendar.ics",
 	}
-	if a.cfg.Guests && a.cfg.Recordings != nil {
+	if a.cfg.Guests && a.offers.recording != nil {
 		body.Podcast = "/feeds/" + user + ".xml"
 	}
-	return &bodyOf[hostBody]{body}, nil
+	return &BodyOf[hostBody]{body}, nil
 }
 
 func (a *API) getHostCalendar(_ context.Context, in *hostCalendarCall) (*huma.StreamResponse, error) {

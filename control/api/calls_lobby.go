@@ -58,13 +58,13 @@ const (
 )
 
 func (a *API) registerLobby() {
-	register(a, operation{
-		id: "listRooms", method: http.MethodGet, path: "/v1/rooms", tag: "Rooms", summary: "List rooms",
-		about: "Lists the rooms in the lobby. Paging with cursors returns each room that exists throughout exactly once, even while " +
+	Register(a, Operation{
+		ID: "listRooms", Method: http.MethodGet, Path: "/v1/rooms", Tag: "Rooms", Summary: "List rooms",
+		About: "Lists the rooms in the lobby. Paging with cursors returns each room that exists throughout exactly once, even while " +
 			"other rooms are added or removed. Unlisted and private rooms, and rooms that ended locked, appear only with the " +
 			"token of their host or creator, a token for that room, or an operator token. An ended room is listed for a week, and a public " +
 			"replay for as long as its recording is kept.",
-		lenient: true, errors: []int{http.StatusNotModified, http.StatusUnauthorized},
+		lenient: true, Errors: []int{http.StatusNotModified, http.StatusUnauthorized},
 	}, a.listRooms)
 }
 
@@ -77,7 +77,7 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) 
 	if in.Order == agenda {
 		index = *index.Agenda(q)
 	}
-	counts := a.countHistory.at(time.Time{}, a.cfg.Now(), a.listenerCounts)
+	counts := a.countHistory.at(time.Time{}, a.cfg.Now(), a.ListenerCounts)
 	var rooms []*lobby.Entry
 	out := &listResponse{Status: http.StatusOK}
 	if in.Order == suggested && in.State == room.Live {
@@ -86,7 +86,7 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) 
 			return nil, err
 		}
 		if in.Cursor != "" {
-			counts = a.countHistory.at(time.UnixMilli(after.At), a.cfg.Now(), a.listenerCounts)
+			counts = a.countHistory.at(time.UnixMilli(after.At), a.cfg.Now(), a.ListenerCounts)
 		}
 		after.At = counts.when.UnixMilli()
 		var next *lobby.Seen
@@ -101,11 +101,11 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) 
 		}
 		var after, next *lobby.SortKey
 		if ok {
-			after = &lobby.SortKey{Rank: p.rank, ID: rotunda.RoomID(p.id)}
+			after = &lobby.SortKey{Rank: p.Rank, ID: rotunda.RoomID(p.ID)}
 		}
 		rooms, out.Body.Total, next = index.List(q, after, in.Limit)
 		if next != nil {
-			out.Body.NextCursor = place{next.Rank, string(next.ID)}.cursor()
+			out.Body.NextCursor = Place{next.Rank, string(next.ID)}.cursor()
 		}
 	}
 	out.Body.Rooms = listed(q, rooms, counts.listeners)
@@ -145,11 +145,7 @@ func (a *API) lobbyQuery(in *listCall) (lobby.Query, error) {
 
 // asOfNow returns q for the current time, so that it omits expired replays.
 func (a *API) asOfNow(q lobby.Query) lobby.Query {
-	var kept time.Duration
-	if a.cfg.Recordings != nil {
-		kept = a.cfg.Recordings.Kept()
-	}
-	return q.At(a.cfg.Now(), kept)
+	return q.At(a.cfg.Now(), a.offers.recordingKeep())
 }
 
 // nextLink returns the Link header that leads to the page at cursor, or "" if cursor is empty.
@@ -227,7 +223,7 @@ func parseSuggestions(cursor string) (s suggestionsCursor, err error) {
 	return s, nil
 }
 
-func (a *API) listenerCounts() map[rotunda.RoomID]int {
+func (a *Router) ListenerCounts() map[rotunda.RoomID]int {
 	if a.cfg.Presence == nil {
 		return nil
 	}

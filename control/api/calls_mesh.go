@@ -54,49 +54,46 @@ type (
 )
 
 func (a *API) registerMesh() {
-	a.registerGuests()
-	register(a, operation{
-		id: "getDoor", method: http.MethodGet, path: "/v1/door", tag: "People", summary: "Get the sign-in options",
-		about: "Returns whether clients should offer guest access, sign-in, or both.",
-	}, func(context.Context, *struct{}) (*bodyOf[doorBody], error) {
-		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.recordable() == nil,
+	Register(a, Operation{
+		ID: "getDoor", Method: http.MethodGet, Path: "/v1/door", Tag: "People", Summary: "Get the sign-in options",
+		About: "Returns whether clients should offer guest access, sign-in, or both.",
+	}, func(context.Context, *struct{}) (*BodyOf[doorBody], error) {
+		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.CheckRecording() == nil,
 			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL}
-		if a.cfg.Recordings != nil {
-			door.RecordingKeep = int64(a.cfg.Recordings.Kept() / time.Second)
-		}
-		return &bodyOf[doorBody]{door}, nil
+		door.RecordingKeep = int64(a.offers.recordingKeep() / time.Second)
+		return &BodyOf[doorBody]{door}, nil
 	})
 	const tag = "Mesh"
-	register(a, operation{
-		id: "listEdges", method: http.MethodGet, path: "/v1/edges", tag: tag, summary: "List nodes to try",
-		about: "Returns nodes that clients can fail over to, best first: this node's region, then by distance, then by load. Busy " +
+	Register(a, Operation{
+		ID: "listEdges", Method: http.MethodGet, Path: "/v1/edges", Tag: tag, Summary: "List nodes to try",
+		About: "Returns nodes that clients can fail over to, best first: this node's region, then by distance, then by load. Busy " +
 			"nodes come last, and draining nodes are omitted. For a room that is restricted to regions, only nodes in those " +
 			"regions are listed. To find the nearest node, use /v1/edges/regions.",
-		errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
+		Errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
 	}, a.listEdges)
 	a.registerRegionEdges()
-	register(a, operation{
-		id: "listRegions", method: http.MethodGet, path: "/v1/regions", tag: tag, summary: "List the regions that a room can be restricted to",
-		about: "Lists every region that has ever had a node with a region key. A room in a region without a live node becomes " +
+	Register(a, Operation{
+		ID: "listRegions", Method: http.MethodGet, Path: "/v1/regions", Tag: tag, Summary: "List the regions that a room can be restricted to",
+		About: "Lists every region that has ever had a node with a region key. A room in a region without a live node becomes " +
 			"available when a node returns.",
-		errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.listRegions)
-	register(a, operation{
-		id: "ping", method: http.MethodGet, path: "/v1/ping", tag: tag, summary: "Ping the node", about: "Responds immediately, so that clients can measure the round-trip time.",
-		status: http.StatusNoContent,
+	Register(a, Operation{
+		ID: "ping", Method: http.MethodGet, Path: "/v1/ping", Tag: tag, Summary: "Ping the node", About: "Responds immediately, so that clients can measure the round-trip time.",
+		Status: http.StatusNoContent,
 	}, func(context.Context, *struct{}) (*pingAnswer, error) { return &pingAnswer{Timing: "*"}, nil })
-	register(a, operation{
-		id: "getOpenAPI", method: http.MethodGet, path: "/v1/openapi.json", tag: tag, summary: "Get the OpenAPI document",
-		about: "OpenAPI 3.1.",
+	Register(a, Operation{
+		ID: "getOpenAPI", Method: http.MethodGet, Path: "/v1/openapi.json", Tag: tag, Summary: "Get the OpenAPI document",
+		About: "OpenAPI 3.1.",
 		more:  map[string]*huma.Response{"200": {Description: "The document.", Content: map[string]*huma.MediaType{documentType: {}}}},
 	}, a.getOpenAPI)
 }
 
-func (a *API) listEdges(ctx context.Context, in *edgesCall) (*bodyOf[edgesBody], error) {
+func (a *API) listEdges(ctx context.Context, in *edgesCall) (*BodyOf[edgesBody], error) {
 	if in.Room != "" {
 		_, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
 		if outside := new(control.Outside); errors.As(err, &outside) {
-			return &bodyOf[edgesBody]{Body: edgesBody{Edges: a.elsewhereIn(outside.Fence, 0)}}, nil
+			return &BodyOf[edgesBody]{Body: edgesBody{Edges: a.elsewhereIn(outside.Fence, 0)}}, nil
 		}
 		if err != nil {
 			return nil, err
@@ -104,10 +101,10 @@ func (a *API) listEdges(ctx context.Context, in *edgesCall) (*bodyOf[edgesBody],
 	}
 	self, members := a.view()
 	f, _ := a.cfg.Control.Fence(rotunda.RoomID(in.Room))
-	return &bodyOf[edgesBody]{Body: edgesBody{Edges: entriesOf(rankEdges(self, f.Within(members)))}}, nil
+	return &BodyOf[edgesBody]{Body: edgesBody{Edges: entriesOf(rankEdges(self, f.Within(members)))}}, nil
 }
 
-func (a *API) listRegions(ctx context.Context, _ *struct{}) (*bodyOf[regionsBody], error) {
+func (a *API) listRegions(ctx context.Context, _ *struct{}) (*BodyOf[regionsBody], error) {
 	regions, err := a.cfg.Control.Regions(ctx)
 	if err != nil {
 		return nil, err
@@ -122,7 +119,7 @@ func (a *API) listRegions(ctx context.Context, _ *struct{}) (*bodyOf[regionsBody
 		}
 		out.Regions = append(out.Regions, e)
 	}
-	return &bodyOf[regionsBody]{Body: out}, nil
+	return &BodyOf[regionsBody]{Body: out}, nil
 }
 
 // documentType is the media type of the OpenAPI document.

@@ -51,27 +51,27 @@ func (a *API) registerPeople() {
 	const tag, one = "People", "/v1/rooms/{room}/participants/{user}"
 	a.registerRoster(tag)
 	a.registerRewind("Rooms")
-	command(a, operation{
-		id: "setRole", method: http.MethodPut, path: one + "/role", tag: tag, summary: "Change a user's role",
-		about: "The host and co-hosts can assign roles below their own, and the host can transfer the room. Set your own role to " +
+	Command(a, Operation{
+		ID: "setRole", Method: http.MethodPut, Path: one + "/role", Tag: tag, Summary: "Change a user's role",
+		About: "The host and co-hosts can assign roles below their own, and the host can transfer the room. Set your own role to " +
 			"listener to leave the stage.",
 	}, func(in *personAnd[roleBody]) (string, room.Command) {
 		return in.Room, room.SetRole{User: in.User, Role: in.Body.Role}
 	})
-	command(a, operation{
-		id: "mute", method: http.MethodPost, path: one + "/mute", tag: tag, summary: "Mute a user",
-		about: "Users can mute themselves. The host and co-hosts can mute users with a lower role.", operator: true,
-	}, func(in *personAnd[*reasonBody]) (string, room.Command) {
-		return in.Room, room.Mute{User: in.User, Reason: in.Body.text()}
+	Command(a, Operation{
+		ID: "mute", Method: http.MethodPost, Path: one + "/mute", Tag: tag, Summary: "Mute a user",
+		About: "Users can mute themselves. The host and co-hosts can mute users with a lower role.", OperatorMay: true,
+	}, func(in *personAnd[*ReasonBody]) (string, room.Command) {
+		return in.Room, room.Mute{User: in.User, Reason: in.Body.Text()}
 	})
-	command(a, operation{
-		id: "unmute", method: http.MethodDelete, path: one + "/mute", tag: tag, summary: "Unmute yourself",
-		about: "Users can unmute only themselves.",
+	Command(a, Operation{
+		ID: "unmute", Method: http.MethodDelete, Path: one + "/mute", Tag: tag, Summary: "Unmute yourself",
+		About: "Users can unmute only themselves.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unmute{User: in.User} })
-	command(a, operation{
-		id: "remove", method: http.MethodDelete, path: one, tag: tag, summary: "Remove or ban a user",
-		about: "Ends the user's sessions and removes their role and request to speak. The host and co-hosts can remove users with a " +
-			"lower role. The operator can remove anyone.", operator: true,
+	Command(a, Operation{
+		ID: "remove", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Remove or ban a user",
+		About: "Ends the user's sessions and removes their role and request to speak. The host and co-hosts can remove users with a " +
+			"lower role. The operator can remove anyone.", OperatorMay: true,
 	}, func(in *personAnd[*removeBody]) (string, room.Command) {
 		c := room.Remove{User: in.User}
 		if in.Body != nil {
@@ -79,16 +79,16 @@ func (a *API) registerPeople() {
 		}
 		return in.Room, c
 	})
-	command(a, operation{
-		id: "warn", method: http.MethodPost, path: one + "/warn", tag: tag, summary: "Warn a user",
-		about: "The warning is visible to the user, the host and co-hosts, or to everyone if it is public. Reaching " +
-			"policy.warningsMax triggers the policy's sanction. The host and co-hosts can warn users with a lower role.", operator: true,
+	Command(a, Operation{
+		ID: "warn", Method: http.MethodPost, Path: one + "/warn", Tag: tag, Summary: "Warn a user",
+		About: "The warning is visible to the user, the host and co-hosts, or to everyone if it is public. Reaching " +
+			"policy.warningsMax triggers the policy's sanction. The host and co-hosts can warn users with a lower role.", OperatorMay: true,
 	}, func(in *personAnd[warnBody]) (string, room.Command) {
 		return in.Room, room.Warn{User: in.User, Called: in.Body.Name, Reason: in.Body.Reason, Public: in.Body.Public}
 	})
-	command(a, operation{
-		id: "unban", method: http.MethodDelete, path: "/v1/rooms/{room}/bans/{user}", tag: tag, summary: "Lift a ban",
-		about: "Requires the host or co-host role.", operator: true,
+	Command(a, Operation{
+		ID: "unban", Method: http.MethodDelete, Path: "/v1/rooms/{room}/bans/{user}", Tag: tag, Summary: "Lift a ban",
+		About: "Requires the host or co-host role.", OperatorMay: true,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unban{User: in.User} })
 }
 
@@ -97,9 +97,9 @@ func (in *withdrawCall) brief() bool { return in.Brief }
 
 func (a *API) registerRequests() {
 	const tag, all, one = "Requests to speak", "/v1/rooms/{room}/requests", "/v1/rooms/{room}/requests/{user}"
-	command(a, operation{
-		id: "request", method: http.MethodPost, path: all, tag: tag, summary: "Ask to speak",
-		about: "Repeating the request has no effect.",
+	Command(a, Operation{
+		ID: "request", Method: http.MethodPost, Path: all, Tag: tag, Summary: "Ask to speak",
+		About: "Repeating the request has no effect.",
 	}, func(in *requestCall) (string, room.Command) {
 		c := room.Request{}
 		if in.Body != nil {
@@ -107,21 +107,21 @@ func (a *API) registerRequests() {
 		}
 		return in.Room, c
 	})
-	command(a, operation{
-		id: "withdraw", method: http.MethodDelete, path: all, tag: tag, summary: "Withdraw your request to speak",
+	Command(a, Operation{
+		ID: "withdraw", Method: http.MethodDelete, Path: all, Tag: tag, Summary: "Withdraw your request to speak",
 	}, func(in *withdrawCall) (string, room.Command) { return in.Room, room.Withdraw{} })
-	command(a, operation{
-		id: "approve", method: http.MethodPost, path: one + "/approve", tag: tag, summary: "Approve a request to speak",
-		about: "The user joins the stage muted. Requires the host or co-host role.",
+	Command(a, Operation{
+		ID: "approve", Method: http.MethodPost, Path: one + "/approve", Tag: tag, Summary: "Approve a request to speak",
+		About: "The user joins the stage muted. Requires the host or co-host role.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Approve{User: in.User} })
-	command(a, operation{
-		id: "denyAll", method: http.MethodPost, path: "/v1/rooms/{room}/deny-all", tag: tag, summary: "Deny all requests to speak",
-		about: "Requires the host or co-host role.",
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.DenyAll{} })
-	command(a, operation{
-		id: "deny", method: http.MethodPost, path: one + "/deny", tag: tag, summary: "Deny a request to speak",
-		about: "Requires the host or co-host role.",
-	}, func(in *personAnd[*reasonBody]) (string, room.Command) {
-		return in.Room, room.Deny{User: in.User, Reason: in.Body.text()}
+	Command(a, Operation{
+		ID: "denyAll", Method: http.MethodPost, Path: "/v1/rooms/{room}/deny-all", Tag: tag, Summary: "Deny all requests to speak",
+		About: "Requires the host or co-host role.",
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.DenyAll{} })
+	Command(a, Operation{
+		ID: "deny", Method: http.MethodPost, Path: one + "/deny", Tag: tag, Summary: "Deny a request to speak",
+		About: "Requires the host or co-host role.",
+	}, func(in *personAnd[*ReasonBody]) (string, room.Command) {
+		return in.Room, room.Deny{User: in.User, Reason: in.Body.Text()}
 	})
 }

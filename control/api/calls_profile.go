@@ -50,68 +50,67 @@ type (
 		Here        bool   `query:"here" example:"false" doc:"Return the avatar only if this node stores it. Used between nodes."`
 		IfNoneMatch string `header:"If-None-Match" doc:"Avatars are immutable, so any value results in a 304 response."`
 	}
-	emptyAnswer struct{}
+	EmptyResponse struct{}
 )
 
-func (a *API) registerProfiles() {
+func (a accounts) registerProfiles() {
 	const tag, me = "Profiles", "/v1/profile"
-	a.registerHosts()
-	register(a, operation{
-		id: "listPeople", method: http.MethodGet, path: "/v1/people", tag: tag, summary: "Get user profiles",
-		about: "Returns the names, avatars and bios of up to 100 users.",
+	Register(a, Operation{
+		ID: "listPeople", Method: http.MethodGet, Path: "/v1/people", Tag: tag, Summary: "Get user profiles",
+		About: "Returns the names, avatars and bios of up to 100 users.",
 	}, a.listPeople)
-	register(a, operation{
-		id: "getProfile", method: http.MethodGet, path: me, tag: tag, summary: "Get your profile",
-		about: "Returns the identity in the token and the public profile.", user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
-	}, func(ctx context.Context, _ *struct{}) (*bodyOf[meBody], error) { return a.me(claimsOf(ctx)), nil })
-	register(a, operation{
-		id: "editProfile", method: http.MethodPatch, path: me, tag: tag, summary: "Update your profile",
-		about: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit.", user: true, errors: peopleErrors,
-	}, func(ctx context.Context, in *bodyOf[profileBody]) (*bodyOf[meBody], error) {
+	Register(a, Operation{
+		ID: "getProfile", Method: http.MethodGet, Path: me, Tag: tag, Summary: "Get your profile",
+		About: "Returns the identity in the token and the public profile.", NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	}, func(ctx context.Context, _ *struct{}) (*BodyOf[meBody], error) { return a.me(ClaimsOf(ctx)), nil })
+	Register(a, Operation{
+		ID: "editProfile", Method: http.MethodPatch, Path: me, Tag: tag, Summary: "Update your profile",
+		About: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit.", NeedsToken: true, Errors: WriteErrors,
+	}, func(ctx context.Context, in *BodyOf[profileBody]) (*BodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) {
 			assign(&p.Name, in.Body.Name)
 			assign(&p.Bio, in.Body.Bio)
 			assign(&p.Hidden, in.Body.Hidden)
 		})
 	})
-	register(a, operation{
-		id: "forgetProfile", method: http.MethodDelete, path: me, tag: tag, summary: "Delete your profile",
-		about: "Also deletes your audio from all recordings, on all nodes within a minute.",
-		user:  true, status: http.StatusNoContent, errors: peopleErrors,
-	}, func(ctx context.Context, _ *struct{}) (*emptyAnswer, error) {
-		who := claimsOf(ctx).User
-		return &emptyAnswer{}, a.cfg.People.Forget(ctx, who, who)
+	Register(a, Operation{
+		ID: "forgetProfile", Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
+		About:      "Also deletes your audio from all recordings, on all nodes within a minute.",
+		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
+	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
+		who := ClaimsOf(ctx).User
+		return &EmptyResponse{}, a.cfg.People.Forget(ctx, who, who)
 	})
-	register(a, operation{
-		id: "setAvatar", method: http.MethodPut, path: me + "/avatar", tag: tag, summary: "Upload your avatar",
-		about: "Accepts an image of at most 2 MiB and 4 megapixels. It is cropped to a centered square and re-encoded to at most 64 " +
+	Register(a, Operation{
+		ID: "setAvatar", Method: http.MethodPut, Path: me + "/avatar", Tag: tag, Summary: "Upload your avatar",
+		About: "Accepts an image of at most 2 MiB and 4 megapixels. It is cropped to a centered square and re-encoded to at most 64 " +
 			"KiB. Metadata is discarded.",
-		user: true, rate: a.limits.pictures, bodyMax: people.UploadMax, errors: peopleErrors,
+		NeedsToken: true, Rate: a.limits.pictures, bodyMax: people.UploadMax, Errors: WriteErrors,
 	}, a.setAvatar)
-	register(a, operation{
-		id: "removeAvatar", method: http.MethodDelete, path: me + "/avatar", tag: tag, summary: "Delete your avatar", user: true, errors: peopleErrors,
-	}, func(ctx context.Context, _ *struct{}) (*bodyOf[meBody], error) {
+	Register(a, Operation{
+		ID: "removeAvatar", Method: http.MethodDelete, Path: me + "/avatar", Tag: tag, Summary: "Delete your avatar", NeedsToken: true, Errors: WriteErrors,
+	}, func(ctx context.Context, _ *struct{}) (*BodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) { p.Avatar, p.Origin = "", "" })
 	})
-	register(a, operation{
-		id: "signOut", method: http.MethodPost, path: me + "/sign-out", tag: tag, summary: "Sign out everywhere",
-		about: "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
-		user:  true, status: http.StatusNoContent, errors: peopleErrors,
-	}, func(ctx context.Context, _ *struct{}) (*emptyAnswer, error) {
-		who := claimsOf(ctx).User
-		return &emptyAnswer{}, a.cfg.People.SignOut(ctx, who, who)
+	Register(a, Operation{
+		ID: "signOut", Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
+		About:      "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
+		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
+	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
+		who := ClaimsOf(ctx).User
+		return &EmptyResponse{}, a.cfg.People.SignOut(ctx, who, who)
 	})
-	register(a, operation{
-		id: "getAvatar", loose: true, method: http.MethodGet, path: "/v1/avatars/{hash}", tag: tag, summary: "Get an avatar",
-		about: "Returns a square PNG or JPEG image at most 256 pixels wide. Only avatars that a profile uses are served. The node " +
+	Register(a, Operation{
+		ID: "getAvatar", IgnoresUnknownQuery: true, Method: http.MethodGet, Path: "/v1/avatars/{hash}", Tag: tag, Summary: "Get an avatar",
+		About: "Returns a square PNG or JPEG image at most 256 pixels wide. Only avatars that a profile uses are served. The node " +
 			"fetches the image from a peer if necessary.",
-		errors: []int{http.StatusNotFound, http.StatusNotModified, http.StatusServiceUnavailable},
+		Errors: []int{http.StatusNotFound, http.StatusNotModified, http.StatusServiceUnavailable},
 		more:   map[string]*huma.Response{"200": {Description: "The picture.", Content: map[string]*huma.MediaType{"image/png": {}, "image/jpeg": {}}}},
 	}, a.getAvatar)
 }
 
-// peopleErrors are the refusals of calls that write to the people's chain.
-var peopleErrors = []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+// WriteErrors are the refusals of calls that write to the people's chain.
+var WriteErrors = []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
 // assign is an assignment where there is something to assign.
 func assign[T any](to *T, from *T) {
@@ -133,8 +132,8 @@ func PicturePath(h people.Hash) string {
 	return "/v1/avatars/" + string(h)
 }
 
-func (a *API) listPeople(_ context.Context, in *peopleCall) (*bodyOf[peopleBody], error) {
-	out := &bodyOf[peopleBody]{Body: peopleBody{People: []Person{}}}
+func (a accounts) listPeople(_ context.Context, in *peopleCall) (*BodyOf[peopleBody], error) {
+	out := &BodyOf[peopleBody]{Body: peopleBody{People: []Person{}}}
 	for _, u := range in.Users[:min(len(in.Users), idsMax)] {
 		if p, ok := a.cfg.People.Profile(rotunda.UserID(u)); ok {
 			out.Body.People = append(out.Body.People, personOf(rotunda.UserID(u), p))
@@ -143,15 +142,15 @@ func (a *API) listPeople(_ context.Context, in *peopleCall) (*bodyOf[peopleBody]
 	return out, nil
 }
 
-func (a *API) me(c token.Claims) *bodyOf[meBody] {
+func (a accounts) me(c token.Claims) *BodyOf[meBody] {
 	p, _ := a.cfg.People.Profile(c.User)
-	out := &bodyOf[meBody]{Body: meBody{Person: personOf(c.User, p), Hidden: p.Hidden, Expires: c.Expires}}
+	out := &BodyOf[meBody]{Body: meBody{Person: personOf(c.User, p), Hidden: p.Hidden, Expires: c.Expires}}
 	out.Body.Name = cmp.Or(out.Body.Name, c.Name)
 	return out
 }
 
-func (a *API) editProfile(ctx context.Context, edit func(*people.Profile)) (*bodyOf[meBody], error) {
-	c := claimsOf(ctx)
+func (a accounts) editProfile(ctx context.Context, edit func(*people.Profile)) (*BodyOf[meBody], error) {
+	c := ClaimsOf(ctx)
 	if _, err := a.cfg.People.EditProfile(ctx, c.User, a.profileEnd(c.User), edit); err != nil {
 		return nil, err
 	}
@@ -159,15 +158,15 @@ func (a *API) editProfile(ctx context.Context, edit func(*people.Profile)) (*bod
 }
 
 // profileEnd returns when a profile that is used now expires. Only guests' profiles expire.
-func (a *API) profileEnd(user rotunda.UserID) time.Time {
+func (a accounts) profileEnd(user rotunda.UserID) time.Time {
 	if strings.HasPrefix(string(user), guestPrefix) {
 		return a.cfg.Now().Add(browserLife)
 	}
 	return time.Time{}
 }
 
-func (a *API) setAvatar(ctx context.Context, in *pictureCall) (*bodyOf[meBody], error) {
-	c := claimsOf(ctx)
+func (a accounts) setAvatar(ctx context.Context, in *pictureCall) (*BodyOf[meBody], error) {
+	c := ClaimsOf(ctx)
 	if err := a.showPicture(ctx, c, in.RawBody); err != nil {
 		return nil, err
 	}
@@ -175,7 +174,7 @@ func (a *API) setAvatar(ctx context.Context, in *pictureCall) (*bodyOf[meBody], 
 }
 
 // showPicture makes an upload the person's picture.
-func (a *API) showPicture(ctx context.Context, c token.Claims, upload []byte) error {
+func (a accounts) showPicture(ctx context.Context, c token.Claims, upload []byte) error {
 	if a.cfg.Pictures == nil {
 		return errPictures
 	}
@@ -187,7 +186,7 @@ func (a *API) showPicture(ctx context.Context, c token.Claims, upload []byte) er
 	return err
 }
 
-func (a *API) getAvatar(ctx context.Context, in *avatarCall) (*huma.StreamResponse, error) {
+func (a accounts) getAvatar(ctx context.Context, in *avatarCall) (*huma.StreamResponse, error) {
 	if a.cfg.Pictures == nil {
 		return nil, fmt.Errorf("picture: %w", people.ErrUnknown)
 	}

@@ -33,15 +33,15 @@ type (
 )
 
 func (a *API) registerRegionEdges() {
-	register(a, operation{
-		id: "listRegionEdges", method: http.MethodGet, path: "/v1/edges/regions", tag: "Mesh", summary: "List one node for each region",
-		about: "Clients measure the latency of /v1/ping on these nodes to find the nearest region. The choice within a region is random and favours nodes with " +
+	Register(a, Operation{
+		ID: "listRegionEdges", Method: http.MethodGet, Path: "/v1/edges/regions", Tag: "Mesh", Summary: "List one node for each region",
+		About: "Clients measure the latency of /v1/ping on these nodes to find the nearest region. The choice within a region is random and favours nodes with " +
 			"less load. Busy, draining and unresponsive nodes are left out. For a room that is restricted to regions, only those regions are listed.",
-		errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
+		Errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
 	}, a.listRegionEdges)
 }
 
-func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*bodyOf[regionEdgesBody], error) {
+func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*BodyOf[regionEdgesBody], error) {
 	var residency rotunda.Fence
 	if id := rotunda.RoomID(in.Room); id != "" {
 		_, err := a.cfg.Control.Get(ctx, id)
@@ -59,7 +59,7 @@ func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*bodyOf[regio
 	for _, m := range onePerRegion(self, residency.Within(members), rand.IntN) {
 		body.Edges = append(body.Edges, regionEdgeOf(m))
 	}
-	return &bodyOf[regionEdgesBody]{Body: body}, nil
+	return &BodyOf[regionEdgesBody]{Body: body}, nil
 }
 
 // RegionEdges returns this node, and one node from each region that may serve the room. The list is empty if this node

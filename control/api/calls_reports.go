@@ -34,21 +34,21 @@ type (
 
 func (a *API) registerReports() {
 	const tag = "Reports"
-	register(a, operation{
-		id: "report", method: http.MethodPost, path: "/v1/rooms/{room}/reports", tag: tag, summary: "Report a room or a user",
-		about: "Sends a report to the mesh operator, even if the room has ended. No one in the room is notified. A user can have at " +
+	Register(a, Operation{
+		ID: "report", Method: http.MethodPost, Path: "/v1/rooms/{room}/reports", Tag: tag, Summary: "Report a room or a user",
+		About: "Sends a report to the mesh operator, even if the room has ended. No one in the room is notified. A user can have at " +
 			"most 20 open reports. Reports are stored on all nodes, even for rooms that are restricted to regions.",
-		user: true, status: http.StatusCreated, rate: a.limits.reports, errors: peopleErrors,
+		NeedsToken: true, Status: http.StatusCreated, Rate: a.limits.reports, Errors: WriteErrors,
 	}, a.report)
-	register(a, operation{
-		id: "listOwnReports", method: http.MethodGet, path: "/v1/reports", tag: tag, summary: "List your reports",
-		about: "Returns your reports and their answers. Reports are kept for 90 days.", user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
-	}, func(ctx context.Context, _ *struct{}) (*bodyOf[reportsBody], error) {
-		who := claimsOf(ctx).User
-		out := &bodyOf[reportsBody]{Body: reportsBody{Reports: []Report{}}}
+	Register(a, Operation{
+		ID: "listOwnReports", Method: http.MethodGet, Path: "/v1/reports", Tag: tag, Summary: "List your reports",
+		About: "Returns your reports and their answers. Reports are kept for 90 days.", NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	}, func(ctx context.Context, _ *struct{}) (*BodyOf[reportsBody], error) {
+		who := ClaimsOf(ctx).User
+		out := &BodyOf[reportsBody]{Body: reportsBody{Reports: []Report{}}}
 		list := a.cfg.People.Reports(func(r people.Report) bool { return r.By == who })
 		for i := len(list) - 1; i >= 0 && len(out.Body.Reports) < listMax; i-- {
-			out.Body.Reports = append(out.Body.Reports, reportOf(list[i]))
+			out.Body.Reports = append(out.Body.Reports, ReportOf(list[i]))
 		}
 		return out, nil
 	})
@@ -57,8 +57,8 @@ func (a *API) registerReports() {
 // listMax is how many entries one answer has at most.
 const listMax = 100
 
-// reportOf is a report as its reporter sees it.
-func reportOf(r people.Report) Report {
+// ReportOf is a report as its reporter sees it.
+func ReportOf(r people.Report) Report {
 	out := Report{ID: r.ID, At: r.At, Room: r.Room, User: r.User, Reason: r.Reason, Note: r.Note, Open: r.Open(), Answer: r.Answer}
 	if !r.Open() {
 		out.Closed = &r.Closed
@@ -66,8 +66,8 @@ func reportOf(r people.Report) Report {
 	return out
 }
 
-func (a *API) report(ctx context.Context, in *roomAnd[reportBody]) (*bodyOf[Report], error) {
-	c, id := claimsOf(ctx), rotunda.RoomID(in.Room)
+func (a *API) report(ctx context.Context, in *RoomAnd[reportBody]) (*BodyOf[Report], error) {
+	c, id := ClaimsOf(ctx), rotunda.RoomID(in.Room)
 	if err := c.For(id); err != nil {
 		return nil, err
 	}
@@ -82,5 +82,5 @@ func (a *API) report(ctx context.Context, in *roomAnd[reportBody]) (*bodyOf[Repo
 	if r, err = a.cfg.People.Report(ctx, r); err != nil {
 		return nil, err
 	}
-	return &bodyOf[Report]{Body: reportOf(r)}, nil
+	return &BodyOf[Report]{Body: ReportOf(r)}, nil
 }

@@ -53,14 +53,14 @@ func (a *API) registerRewind(tag string) {
 		"Rotunda-From":  {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the first frame was mixed."},
 		"Rotunda-Until": {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the last frame was mixed. Pass it as since in the next request."},
 	}
-	register(a, operation{
-		id: "rewind", method: http.MethodGet, path: "/v1/rooms/{room}/rewind.opus", tag: tag, summary: "Get the most recent audio",
-		about: "Returns up to the last minute of the room's program that this node received, as an Ogg Opus file, so that a " +
+	Register(a, Operation{
+		ID: "rewind", Method: http.MethodGet, Path: "/v1/rooms/{room}/rewind.opus", Tag: tag, Summary: "Get the most recent audio",
+		About: "Returns up to the last minute of the room's program that this node received, as an Ogg Opus file, so that a " +
 			"listener can catch up. The caller must be allowed to enter the room. Audio from users who have since been removed " +
 			"is omitted, and pauses longer than a second are shortened. Returns 404 nothing-kept if no one spoke or this node " +
 			"had no listeners. With recorded=true, clients can play a recording in progress from its start, one part at a time; " +
 			"it contains only speakers who consented.",
-		user: true, loose: true, rate: a.limits.rewinds, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		NeedsToken: true, IgnoresUnknownQuery: true, Rate: a.limits.rewinds, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{
 			"200": {Description: "The audio.", Headers: headers, Content: map[string]*huma.MediaType{"audio/ogg": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},
 		},
@@ -69,7 +69,7 @@ func (a *API) registerRewind(tag string) {
 
 func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse, error) {
 	id := rotunda.RoomID(in.Room)
-	who, s, err := a.actor(ctx, claimsOf(ctx), id)
+	who, s, err := a.RoomActor(ctx, ClaimsOf(ctx), id)
 	switch {
 	case err != nil:
 		return nil, err
@@ -86,7 +86,7 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse,
 		return nil, err
 	}
 	if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(who)) {
-		return nil, errNothingKept
+		return nil, ErrNothingKept
 	}
 	language, err := s.Channel(in.Language)
 	if err != nil {
@@ -101,7 +101,7 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse,
 	}
 	if r.Ogg == nil {
 		release()
-		return nil, errNothingKept
+		return nil, ErrNothingKept
 	}
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		defer release()

@@ -18,15 +18,15 @@ import (
 
 // Inputs of the calls about rooms. A room's id is not checked by the schema: a malformed one is as unknown as any other.
 type (
-	roomCall struct {
+	RoomCall struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 	}
-	// roomAnd is a call about a room with a body, bodyOf a call or an answer that is nothing but a body.
-	roomAnd[B any] struct {
+	// RoomAnd is a call about a room with a body, bodyOf a call or an answer that is nothing but a body.
+	RoomAnd[B any] struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Body B
 	}
-	bodyOf[B any] struct{ Body B }
+	BodyOf[B any] struct{ Body B }
 	policyBody    struct {
 		SpeakersMax *int           `json:"speakersMax,omitempty" minimum:"1" maximum:"100" example:"20" doc:"The maximum number of users on stage, including the host."`
 		CohostsMax  *int           `json:"cohostsMax,omitempty" minimum:"0" maximum:"100" example:"4" doc:"The maximum number of co-hosts."`
@@ -73,7 +73,7 @@ type (
 		Askers      *[]rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Replaces the list of users who may ask to speak."`
 		Policy      *policyBody       `json:"policy,omitempty" doc:"The policy fields to change."`
 	}
-	reasonBody struct {
+	ReasonBody struct {
 		Reason string `json:"reason,omitempty" maxLength:"1120" example:"Thank you all." doc:"At most 280 characters. Stored in the moderation log."`
 	}
 	getCall struct {
@@ -109,7 +109,7 @@ func (p *policyBody) edit() room.PolicyEdit {
 	}
 }
 
-func (b *reasonBody) text() string {
+func (b *ReasonBody) Text() string {
 	if b == nil {
 		return ""
 	}
@@ -119,23 +119,23 @@ func (b *reasonBody) text() string {
 // registerLife adds how a room begins, ends and is erased.
 func (a *API) registerLife() {
 	const tag, one = "Rooms", "/v1/rooms/{room}"
-	register(a, operation{
-		id: "eraseRoom", method: http.MethodDelete, path: one, tag: tag, summary: "Erase a room",
-		about: "Permanently deletes the room's details, participants, user-written text and moderation log on every node. A room " +
+	Register(a, Operation{
+		ID: "eraseRoom", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Erase a room",
+		About: "Permanently deletes the room's details, participants, user-written text and moderation log on every node. A room " +
 			"that has not ended is ended. Backups of the control log keep the data until they are deleted. Requires the host " +
 			"role or an operator token.",
-		user: true, status: http.StatusNoContent,
-		errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+		NeedsToken: true, Status: http.StatusNoContent,
+		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 	}, a.eraseRoom)
-	command(a, operation{
-		id: "startRoom", method: http.MethodPost, path: one + "/start", tag: tag, summary: "Start a scheduled room", about: "Requires the host role.", operator: true,
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Start{} })
-	command(a, operation{
-		id: "endRoom", method: http.MethodPost, path: one + "/end", tag: tag, summary: "End a room",
-		about: "An ended room cannot be restarted. Ending a scheduled room cancels it. If the room is recurring, its next occurrence " +
-			"is created. Requires the host role or an operator token.", operator: true,
-	}, func(in *roomAnd[*reasonBody]) (string, room.Command) {
-		c := room.End{Reason: in.Body.text()}
+	Command(a, Operation{
+		ID: "startRoom", Method: http.MethodPost, Path: one + "/start", Tag: tag, Summary: "Start a scheduled room", About: "Requires the host role.", OperatorMay: true,
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Start{} })
+	Command(a, Operation{
+		ID: "endRoom", Method: http.MethodPost, Path: one + "/end", Tag: tag, Summary: "End a room",
+		About: "An ended room cannot be restarted. Ending a scheduled room cancels it. If the room is recurring, its next occurrence " +
+			"is created. Requires the host role or an operator token.", OperatorMay: true,
+	}, func(in *RoomAnd[*ReasonBody]) (string, room.Command) {
+		c := room.End{Reason: in.Body.Text()}
 		if a.cfg.Presence != nil {
 			c.Listeners, c.Heard = a.cfg.Presence.Listeners(rotunda.RoomID(in.Room)) // a short room is counted at no other time
 			c.Totals = a.cfg.Presence.Totals(rotunda.RoomID(in.Room))
@@ -150,54 +150,54 @@ func (a *API) registerRooms() {
 	a.registerLife()
 	a.registerAdmission()
 	a.registerSeries()
-	register(a, operation{
-		id: "createRoom", method: http.MethodPost, path: "/v1/rooms", tag: tag, summary: "Create a room",
-		about: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted, unless " +
+	Register(a, Operation{
+		ID: "createRoom", Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
+		About: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted, unless " +
 			"host names another user. If the operator restricts room creation, the token needs the scope room:create or room:assign-host.",
-		status: http.StatusCreated, user: true, rate: a.limits.rooms,
-		errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+		Status: http.StatusCreated, NeedsToken: true, Rate: a.limits.rooms,
+		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 	}, a.createRoom)
-	register(a, operation{
-		id: "getRoom", method: http.MethodGet, path: one, tag: tag, summary: "Get a room",
-		about: "Returns the room's full state. With a token, the response also includes data that is private to the caller, such as " +
+	Register(a, Operation{
+		ID: "getRoom", Method: http.MethodGet, Path: one, Tag: tag, Summary: "Get a room",
+		About: "Returns the room's full state. With a token, the response also includes data that is private to the caller, such as " +
 			"warnings and proposed links.",
-		known:  true,
-		errors: []int{http.StatusNotModified, http.StatusServiceUnavailable},
+		AcceptsToken: true,
+		Errors:       []int{http.StatusNotModified, http.StatusServiceUnavailable},
 	}, a.getRoom)
-	command(a, operation{
-		id: "editRoom", method: http.MethodPatch, path: one, tag: tag, summary: "Update a room",
-		about: "Omitted fields are unchanged. Requires the host or co-host role.",
-	}, func(in *roomAnd[editBody]) (string, room.Command) {
+	Command(a, Operation{
+		ID: "editRoom", Method: http.MethodPatch, Path: one, Tag: tag, Summary: "Update a room",
+		About: "Omitted fields are unchanged. Requires the host or co-host role.",
+	}, func(in *RoomAnd[editBody]) (string, room.Command) {
 		b := in.Body
 		return in.Room, room.Edit{
 			Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(),
 		}
 	})
-	command(a, operation{
-		id: "muteAll", method: http.MethodPost, path: one + "/mute-all", tag: tag, summary: "Mute everyone",
-		about: "Mutes everyone with a lower role than the caller. Requires the host or co-host role.", operator: true,
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.MuteAll{} })
-	command(a, operation{
-		id: "lock", method: http.MethodPut, path: one + "/lock", tag: tag, summary: "Lock a room",
-		about: "New listeners cannot join. Current listeners stay and can reconnect. Requires the host or co-host role.", operator: true,
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Lock{Key: rand.Text()} })
-	command(a, operation{
-		id: "unlock", method: http.MethodDelete, path: one + "/lock", tag: tag, summary: "Unlock a room", about: "Requires the host or co-host role.",
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.Unlock{} })
-	command(a, operation{
-		id: "refreshRoom", method: http.MethodPost, path: one + "/refresh", tag: tag, summary: "Announce the room's topic again",
-		about: "Sends everyone an event with the number of users who joined since the last refresh. Requires the host or co-host role.",
-	}, func(in *roomCall) (string, room.Command) {
+	Command(a, Operation{
+		ID: "muteAll", Method: http.MethodPost, Path: one + "/mute-all", Tag: tag, Summary: "Mute everyone",
+		About: "Mutes everyone with a lower role than the caller. Requires the host or co-host role.", OperatorMay: true,
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.MuteAll{} })
+	Command(a, Operation{
+		ID: "lock", Method: http.MethodPut, Path: one + "/lock", Tag: tag, Summary: "Lock a room",
+		About: "New listeners cannot join. Current listeners stay and can reconnect. Requires the host or co-host role.", OperatorMay: true,
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Lock{Key: rand.Text()} })
+	Command(a, Operation{
+		ID: "unlock", Method: http.MethodDelete, Path: one + "/lock", Tag: tag, Summary: "Unlock a room", About: "Requires the host or co-host role.",
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Unlock{} })
+	Command(a, Operation{
+		ID: "refreshRoom", Method: http.MethodPost, Path: one + "/refresh", Tag: tag, Summary: "Announce the room's topic again",
+		About: "Sends everyone an event with the number of users who joined since the last refresh. Requires the host or co-host role.",
+	}, func(in *RoomCall) (string, room.Command) {
 		c := room.Refresh{}
 		if a.cfg.Presence != nil {
 			c.Joined = a.cfg.Presence.Joined(rotunda.RoomID(in.Room))
 		}
 		return in.Room, c
 	})
-	register(a, operation{
-		id: "followRoom", method: http.MethodGet, path: one + "/events", tag: tag, summary: "Stream a room's events",
-		about: "A Server-Sent Events stream. It starts with a snapshot of the room, as getRoom returns it. Each change follows as " +
+	Register(a, Operation{
+		ID: "followRoom", Method: http.MethodGet, Path: one + "/events", Tag: tag, Summary: "Stream a room's events",
+		About: "A Server-Sent Events stream. It starts with a snapshot of the room, as getRoom returns it. Each change follows as " +
 			"{seq, type, at, by, user, patch}, where patch is a JSON merge patch (RFC 7396) to the room. The event ID is the " +
 			"room's sequence number, and Last-Event-ID resumes without a gap on any node. The token identifies the client; " +
 			"events that it may not see have the type withheld and no content. A client that stops reading is disconnected after " +
@@ -210,12 +210,12 @@ func (a *API) registerRooms() {
 			"request and its position. Changes that affect only other requests are omitted, so event IDs have gaps. The queue " +
 			"event reports the queue length, and presence_change carries only changes in presence. Both send counts at most once " +
 			"every two seconds. A client that resumes may receive a snapshot.",
-		known: true, errors: []int{http.StatusServiceUnavailable}, more: map[string]*huma.Response{"200": a.feedResponse()},
+		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable}, more: map[string]*huma.Response{"200": a.feedResponse()},
 	}, a.followRoom)
 }
 
-func (a *API) createRoom(ctx context.Context, in *bodyOf[createBody]) (*createAnswer, error) {
-	c, b := claimsOf(ctx), in.Body
+func (a *API) createRoom(ctx context.Context, in *BodyOf[createBody]) (*createAnswer, error) {
+	c, b := ClaimsOf(ctx), in.Body
 	actor, err := Actor(c, "") // a token of one room is not good for making others
 	if err != nil {
 		return nil, err
@@ -231,11 +231,8 @@ func (a *API) createRoom(ctx context.Context, in *bodyOf[createBody]) (*createAn
 	if err != nil {
 		return nil, err
 	}
-	if err := a.recordable(); err != nil && b.Record {
+	if err := a.checkOptions(b); err != nil {
 		return nil, err
-	}
-	if b.Attendance && (a.cfg.Attendance == nil || !a.cfg.Attendance.Supported()) {
-		return nil, errAttendanceUpgrading
 	}
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
 		Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
@@ -245,7 +242,7 @@ func (a *API) createRoom(ctx context.Context, in *bodyOf[createBody]) (*createAn
 	if err != nil {
 		return nil, err
 	}
-	reader := room.Reader{User: readerOf(c, s)}
+	reader := room.Reader{User: ReaderOf(c, s)}
 	if host.User != "" {
 		reader.User = room.ManagerReader
 	}
@@ -255,27 +252,27 @@ func (a *API) createRoom(ctx context.Context, in *bodyOf[createBody]) (*createAn
 func (a *API) getRoom(ctx context.Context, in *getCall) (*getAnswer, error) {
 	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
 	if err == nil && !s.Erased.At.IsZero() {
-		err = errErased
+		err = ErrErased
 	}
 	if err != nil {
 		return nil, err
 	}
 	c, _ := ctx.Value(claimsKey{}).(token.Claims)
-	reader := readerOf(c, s)
+	reader := ReaderOf(c, s)
 	if in.IfNoneMatch == etag(s.Seq) && !personal(s, reader) {
 		return &getAnswer{Status: http.StatusNotModified, ETag: etag(s.Seq), Vary: "Authorization"}, nil
 	}
 	return &getAnswer{Status: http.StatusOK, ETag: etag(s.Seq), Vary: "Authorization", Body: a.roomBody(s, room.Reader{User: reader})}, nil
 }
 
-func (a *API) eraseRoom(ctx context.Context, in *roomCall) (*struct{}, error) {
-	id, c := rotunda.RoomID(in.Room), claimsOf(ctx)
-	actor, _, err := a.actor(ctx, c, id)
+func (a *API) eraseRoom(ctx context.Context, in *RoomCall) (*struct{}, error) {
+	id, c := rotunda.RoomID(in.Room), ClaimsOf(ctx)
+	actor, _, err := a.RoomActor(ctx, c, id)
 	if err != nil {
 		return nil, err
 	}
 	if c.Administers(id) {
-		return nil, a.audited(ctx, audit.Entry{Action: "eraseRoom", Room: id}, a.cfg.Control.Erase(ctx, id, operatorActor()))
+		return nil, a.Audited(ctx, audit.Entry{Action: "eraseRoom", Room: id}, a.cfg.Control.Erase(ctx, id, OperatorActor()))
 	}
 	return nil, a.cfg.Control.Erase(ctx, id, actor)
 }
@@ -285,7 +282,7 @@ func (a *API) followRoom(ctx context.Context, in *eventsCall) (*huma.StreamRespo
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		r, w := humago.Unwrap(ctx)
 		if err := a.stream(w, r, in, claims); err != nil {
-			a.refuse(w, r, err)
+			a.Refuse(w, r, err)
 		}
 	}}, nil
 }

@@ -47,12 +47,12 @@ type (
 )
 
 func (a *API) registerRoster(tag string) {
-	register(a, operation{
-		id: "listParticipants", method: http.MethodGet, path: "/v1/rooms/{room}/participants", tag: tag, summary: "List participants",
-		about: "Lists the users on stage. If the caller has a token and may enter the room, it also lists the listeners on all " +
+	Register(a, Operation{
+		ID: "listParticipants", Method: http.MethodGet, Path: "/v1/rooms/{room}/participants", Tag: tag, Summary: "List participants",
+		About: "Lists the users on stage. If the caller has a token and may enter the room, it also lists the listeners on all " +
 			"nodes, except hidden ones. Listener data can be a second old. A page can be shorter than the limit even if more " +
 			"pages follow.",
-		known: true, errors: []int{http.StatusServiceUnavailable},
+		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable},
 	}, a.listParticipants)
 }
 
@@ -62,7 +62,7 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 		return nil, err
 	}
 	after, begun, err := parseCursor(in.Cursor)
-	if err == nil && begun && rotunda.UserID(after.id).Valid() != nil {
+	if err == nil && begun && rotunda.UserID(after.ID).Valid() != nil {
 		err = errCursor
 	}
 	if err != nil {
@@ -74,7 +74,7 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 	}
 	below := RosterPage{Complete: true}
 	if in.Role == rotunda.Listener || in.Role == rotunda.NoRole && ctx.Value(claimsKey{}) != nil {
-		if below, err = a.listeners(ctx, s, RosterQuery{After: rotunda.UserID(after.id), Search: in.Query, Limit: in.Limit}); err != nil {
+		if below, err = a.listeners(ctx, s, RosterQuery{After: rotunda.UserID(after.ID), Search: in.Query, Limit: in.Limit}); err != nil {
 			return nil, err
 		}
 	}
@@ -94,15 +94,15 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 		end = string(below.People[known-1].User)
 		people = slices.DeleteFunc(people, func(p rosterEntry) bool { return string(p.User) > end })
 	}
-	some, next, err := page(people, func(p rosterEntry) place { return place{0, string(p.User)} }, in.Cursor, in.Limit)
+	some, next, err := Page(people, func(p rosterEntry) Place { return Place{0, string(p.User)} }, in.Cursor, in.Limit)
 	if err != nil {
 		return nil, err
 	}
 	if next == "" && end != "" {
-		next = place{0, end}.cursor()
+		next = Place{0, end}.cursor()
 	}
 	out := &rosterAnswer{Vary: "Authorization", Body: rosterBody{Participants: append([]rosterEntry{}, some...), NextCursor: next, Complete: below.Complete}}
-	out.Link = nextLink("/v1/rooms/"+in.Room+"/participants", map[string]string{"role": string(in.Role), "q": in.Query}, in.Limit, next)
+	out.Link = NextLink("/v1/rooms/"+in.Room+"/participants", map[string]string{"role": string(in.Role), "q": in.Query}, in.Limit, next)
 	return out, nil
 }
 

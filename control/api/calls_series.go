@@ -38,27 +38,34 @@ func (b *repeatBody) command() room.SetRepeat {
 // registerSeries adds the routes of recurring rooms.
 func (a *API) registerSeries() {
 	const tag, one = "Rooms", "/v1/rooms/{room}"
-	command(a, operation{
-		id: "setRepeat", method: http.MethodPut, path: one + "/repeat", tag: tag, summary: "Make a room recurring, or change its schedule",
-		about: "The schedule begins at the room's startsAt. When the room ends or is cancelled, the next occurrence is created as a " +
+	Command(a, Operation{
+		ID: "setRepeat", Method: http.MethodPut, Path: one + "/repeat", Tag: tag, Summary: "Make a room recurring, or change its schedule",
+		About: "The schedule begins at the room's startsAt. When the room ends or is cancelled, the next occurrence is created as a " +
 			"new room with the same settings. Requires the host role. Only the owner of an existing series can change it.",
-	}, func(in *roomAnd[repeatBody]) (string, room.Command) { return in.Room, in.Body.command() })
-	command(a, operation{
-		id: "stopRepeat", method: http.MethodDelete, path: one + "/repeat", tag: tag, summary: "Stop a series",
-		about: "This room becomes the last occurrence. Requires the owner of the series as host, or an operator token.", operator: true,
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.SetRepeat{} })
-	register(a, operation{
-		id: "getNextOccurrence", method: http.MethodGet, path: one + "/next", tag: tag, summary: "Find the current occurrence of a series",
-		about: "For an ended occurrence of a recurring room, returns the occurrence that is now scheduled or live. A public room " +
+		Check: a.checkSeries,
+	}, func(in *RoomAnd[repeatBody]) (string, room.Command) { return in.Room, in.Body.command() })
+	Command(a, Operation{
+		ID: "stopRepeat", Method: http.MethodDelete, Path: one + "/repeat", Tag: tag, Summary: "Stop a series",
+		About: "This room becomes the last occurrence. Requires the owner of the series as host, or an operator token.", OperatorMay: true,
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.SetRepeat{} })
+	Register(a, Operation{
+		ID: "getNextOccurrence", Method: http.MethodGet, Path: one + "/next", Tag: tag, Summary: "Find the current occurrence of a series",
+		About: "For an ended occurrence of a recurring room, returns the occurrence that is now scheduled or live. A public room " +
 			"does not reveal an unlisted occurrence, and a private occurrence is returned only to callers that it admits.",
-		known: true, errors: []int{http.StatusServiceUnavailable},
+		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable},
 	}, a.getNextOccurrence)
 }
 
-func (a *API) getNextOccurrence(ctx context.Context, in *roomCall) (*bodyOf[nextBody], error) {
+// checkSeries returns an error while the mesh has older nodes. They would drop the schedule from the room's state, and
+// thereby end the series.
+func (a *API) checkSeries() error {
+	return a.require(rotunda.CapabilityRecurringRooms, errSeriesUpgrading)
+}
+
+func (a *API) getNextOccurrence(ctx context.Context, in *RoomCall) (*BodyOf[nextBody], error) {
 	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
 	if err == nil && !s.Erased.At.IsZero() {
-		err = errErased
+		err = ErrErased
 	}
 	if err != nil {
 		return nil, err
@@ -67,7 +74,7 @@ func (a *API) getNextOccurrence(ctx context.Context, in *roomCall) (*bodyOf[next
 	if err != nil {
 		return nil, err
 	}
-	out := &bodyOf[nextBody]{Body: nextBody{Pending: s.AwaitsNext()}}
+	out := &BodyOf[nextBody]{Body: nextBody{Pending: s.AwaitsNext()}}
 	if next != nil && a.revealsOccurrence(ctx, s, next) {
 		out.Body.Next = &occurrence{ID: next.ID, State: next.Phase, Title: next.Details.Title, StartsAt: next.Details.StartsAt}
 	}
@@ -85,7 +92,7 @@ func (a *API) revealsOccurrence(ctx context.Context, from, next *room.State) boo
 		if c.User != "" {
 			v = visitorWith(c, next.ID, v.Key)
 		}
-		return next.Admits(v) && !a.banned(next, c.User)
+		return next.Admits(v) && !a.Banned(next, c.User)
 	}
 	return next.Visibility() == room.Public || from.Visibility() == room.Unlisted
 }

@@ -59,30 +59,30 @@ type (
 	}
 )
 
-func (a *API) registerSignIn() {
+func (a accounts) registerSignIn() {
 	const tag = "Sign-in"
-	register(a, operation{
-		id: "signIn", method: http.MethodGet, path: signInPath, tag: tag, summary: "Start signing in",
-		about: "Redirects the browser to the configured identity provider (OpenID Connect with PKCE). The browser comes back to the " +
+	Register(a, Operation{
+		ID: "signIn", Method: http.MethodGet, Path: signInPath, Tag: tag, Summary: "Start signing in",
+		About: "Redirects the browser to the configured identity provider (OpenID Connect with PKCE). The browser comes back to the " +
 			"path in return with the fragment #signed-in, #sign-in-cancelled or #sign-in-refused. Members of the operators' group get a " +
 			"token with the operator scope.",
-		status: http.StatusSeeOther, rate: a.limits.signIns, addressed: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Status: http.StatusSeeOther, Rate: a.limits.signIns, addressed: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.signIn)
-	register(a, operation{
-		id: "signInCallback", method: http.MethodGet, path: signInPath + "/callback", tag: tag, summary: "Handle the identity provider's callback",
-		about:  "The identity provider redirects the browser here. Each sign-in can be completed once, in the browser that started it.",
-		status: http.StatusSeeOther, rate: a.limits.signIns, addressed: true, loose: true,
-		errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	Register(a, Operation{
+		ID: "signInCallback", Method: http.MethodGet, Path: signInPath + "/callback", Tag: tag, Summary: "Handle the identity provider's callback",
+		About:  "The identity provider redirects the browser here. Each sign-in can be completed once, in the browser that started it.",
+		Status: http.StatusSeeOther, Rate: a.limits.signIns, addressed: true, IgnoresUnknownQuery: true,
+		Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.signInCallback)
-	register(a, operation{
-		id: "signInToken", method: http.MethodPost, path: signInPath + "/token", tag: tag, summary: "Get the token after signing in",
-		about:     "The page calls this within a minute of the callback, on any node under the same host name. The response deletes the cookie.",
-		addressed: true, errors: []int{http.StatusForbidden},
+	Register(a, Operation{
+		ID: "signInToken", Method: http.MethodPost, Path: signInPath + "/token", Tag: tag, Summary: "Get the token after signing in",
+		About:     "The page calls this within a minute of the callback, on any node under the same host name. The response deletes the cookie.",
+		addressed: true, Errors: []int{http.StatusForbidden},
 	}, a.signInToken)
 }
 
 // signInToken moves the token from the sign-in cookie to the response body.
-func (a *API) signInToken(_ context.Context, in *signedInCall) (*signedInAnswer, error) {
+func (a accounts) signInToken(_ context.Context, in *signedInCall) (*signedInAnswer, error) {
 	now, raw := a.cfg.Now(), a.cookieValue(in.Secret, in.SecureSecret)
 	c, err := a.keys.Load().keyring.Check(now, raw)
 	if err != nil || !oidc.IsAccount(c.User) || now.Sub(c.Issued) > signedInLife+token.Leeway {
@@ -92,12 +92,12 @@ func (a *API) signInToken(_ context.Context, in *signedInCall) (*signedInAnswer,
 }
 
 // secureSignIn reports whether users sign in over HTTPS.
-func (a *API) secureSignIn() bool {
+func (a accounts) secureSignIn() bool {
 	return a.cfg.SignIn != nil && strings.HasPrefix(a.cfg.SignIn.Origin(), "https://")
 }
 
 // cookie returns the Set-Cookie header for the sign-in cookie.
-func (a *API) cookie(value string, age int) string {
+func (a accounts) cookie(value string, age int) string {
 	c := &http.Cookie{Name: signInCookie, Value: value, Path: signInPath, MaxAge: age, HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	if a.secureSignIn() {
 		c.Name, c.Path, c.Secure = secureSignInCookie, "/", true // the prefix requires these attributes
@@ -106,7 +106,7 @@ func (a *API) cookie(value string, age int) string {
 }
 
 // cookieValue selects the value of signInCookie or secureSignInCookie. Over HTTPS, the former is never accepted.
-func (a *API) cookieValue(plain, secure string) string {
+func (a accounts) cookieValue(plain, secure string) string {
 	if a.secureSignIn() {
 		return secure
 	}
@@ -125,7 +125,7 @@ func wayBack(path string) string {
 	return path
 }
 
-func (a *API) signIn(ctx context.Context, in *signInCall) (*signInAnswer, error) {
+func (a accounts) signIn(ctx context.Context, in *signInCall) (*signInAnswer, error) {
 	if a.cfg.SignIn == nil {
 		return nil, errSignIn
 	}
@@ -141,7 +141,7 @@ func (a *API) signIn(ctx context.Context, in *signInCall) (*signInAnswer, error)
 }
 
 // signInCallback finishes a sign-in. If that fails, a browser is redirected to the page and other clients get a problem.
-func (a *API) signInCallback(ctx context.Context, in *callbackCall) (*signInAnswer, error) {
+func (a accounts) signInCallback(ctx context.Context, in *callbackCall) (*signInAnswer, error) {
 	raw, back, err := a.finishSignIn(ctx, in)
 	redirect := func(fragment, cookie string) (*signInAnswer, error) {
 		return &signInAnswer{Status: http.StatusSeeOther, Location: wayBack(back) + fragment, SetCookie: cookie}, nil
@@ -160,7 +160,7 @@ func (a *API) signInCallback(ctx context.Context, in *callbackCall) (*signInAnsw
 }
 
 // finishSignIn returns the user's token. It returns the path to go back to even with an error, if that path is known.
-func (a *API) finishSignIn(ctx context.Context, in *callbackCall) (raw, back string, err error) {
+func (a accounts) finishSignIn(ctx context.Context, in *callbackCall) (raw, back string, err error) {
 	if a.cfg.SignIn == nil {
 		return "", "", errSignIn
 	}
@@ -187,7 +187,7 @@ func (a *API) finishSignIn(ctx context.Context, in *callbackCall) (raw, back str
 }
 
 // newClaims are those of a token that this node gives to a person.
-func (a *API) newClaims(user rotunda.UserID, name string) (token.Claims, error) {
+func (a accounts) newClaims(user rotunda.UserID, name string) (token.Claims, error) {
 	var random [16]byte
 	if _, err := io.ReadFull(a.cfg.Rand, random[:]); err != nil {
 		return token.Claims{}, fmt.Errorf("generate random bytes: %w", err)

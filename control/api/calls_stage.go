@@ -81,101 +81,101 @@ type (
 
 func (a *API) registerStage() {
 	const tag, all, one = "Invitations", "/v1/rooms/{room}/invitations", "/v1/rooms/{room}/invitations/{user}"
-	command(a, operation{
-		id: "invite", method: http.MethodPost, path: all, tag: tag, summary: "Invite a user to the stage",
-		about: "The user joins the stage after accepting. Inviting a user who has asked to speak approves their request. Requires " +
+	Command(a, Operation{
+		ID: "invite", Method: http.MethodPost, Path: all, Tag: tag, Summary: "Invite a user to the stage",
+		About: "The user joins the stage after accepting. Inviting a user who has asked to speak approves their request. Requires " +
 			"the host or co-host role.",
-	}, func(in *roomAnd[inviteBody]) (string, room.Command) { return in.Room, room.Invite{User: in.Body.User} })
-	command(a, operation{
-		id: "acceptInvitation", method: http.MethodPost, path: one + "/accept", tag: tag, summary: "Accept an invitation",
-		about: "Accepts your own invitation. You join the stage muted.",
+	}, func(in *RoomAnd[inviteBody]) (string, room.Command) { return in.Room, room.Invite{User: in.Body.User} })
+	Command(a, Operation{
+		ID: "acceptInvitation", Method: http.MethodPost, Path: one + "/accept", Tag: tag, Summary: "Accept an invitation",
+		About: "Accepts your own invitation. You join the stage muted.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Accept{User: in.User} })
-	command(a, operation{
-		id: "declineInvitation", method: http.MethodPost, path: one + "/decline", tag: tag, summary: "Decline an invitation",
-		about: "Declines your own invitation. The host and co-hosts can also use this to cancel an invitation.",
+	Command(a, Operation{
+		ID: "declineInvitation", Method: http.MethodPost, Path: one + "/decline", Tag: tag, Summary: "Decline an invitation",
+		About: "Declines your own invitation. The host and co-hosts can also use this to cancel an invitation.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Decline{User: in.User} })
 	const link = "/v1/rooms/{room}/speaker-link"
-	command(a, operation{
-		id: "openSpeakerLink", method: http.MethodPut, path: link, tag: tag, summary: "Create the speaker link",
-		about: "Anyone who has the link's key gets an invitation to the stage from the caller. Replaces the previous link. Requires " +
+	Command(a, Operation{
+		ID: "openSpeakerLink", Method: http.MethodPut, Path: link, Tag: tag, Summary: "Create the speaker link",
+		About: "Anyone who has the link's key gets an invitation to the stage from the caller. Replaces the previous link. Requires " +
 			"the host or co-host role.",
-	}, func(in *roomAnd[linkBody]) (string, room.Command) { return in.Room, room.OpenLink{Key: in.Body.Key} })
-	command(a, operation{
-		id: "closeSpeakerLink", method: http.MethodDelete, path: link, tag: tag, summary: "Revoke the speaker link",
-		about: "The link stops working. Users who already used it keep their invitation or role. Requires the host or co-host role.",
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.CloseLink{} })
-	command(a, operation{
-		id: "takeSpeakerLink", method: http.MethodPost, path: link, tag: tag, summary: "Redeem the speaker link",
-		about: "Gives you an invitation from the link's creator. Accept it to join the stage. This also works in a locked room.",
-	}, func(in *roomAnd[linkBody]) (string, room.Command) { return in.Room, room.TakeLink{Key: in.Body.Key} })
+	}, func(in *RoomAnd[linkBody]) (string, room.Command) { return in.Room, room.OpenLink{Key: in.Body.Key} })
+	Command(a, Operation{
+		ID: "closeSpeakerLink", Method: http.MethodDelete, Path: link, Tag: tag, Summary: "Revoke the speaker link",
+		About: "The link stops working. Users who already used it keep their invitation or role. Requires the host or co-host role.",
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.CloseLink{} })
+	Command(a, Operation{
+		ID: "takeSpeakerLink", Method: http.MethodPost, Path: link, Tag: tag, Summary: "Redeem the speaker link",
+		About: "Gives you an invitation from the link's creator. Accept it to join the stage. This also works in a locked room.",
+	}, func(in *RoomAnd[linkBody]) (string, room.Command) { return in.Room, room.TakeLink{Key: in.Body.Key} })
 	a.registerBackstage()
 	a.registerInterpretation()
 	a.registerHandoff()
 	a.registerPins()
 	a.registerRotation()
-	register(a, operation{
-		id: "react", method: http.MethodPost, path: "/v1/rooms/{room}/reactions", tag: "Rooms", summary: "React",
-		about: "Reactions are counted, and the totals are sent to everyone a few times a second in the presence event.",
-		user:  true, status: http.StatusAccepted, rate: a.limits.reactions, errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+	Register(a, Operation{
+		ID: "react", Method: http.MethodPost, Path: "/v1/rooms/{room}/reactions", Tag: "Rooms", Summary: "React",
+		About:      "Reactions are counted, and the totals are sent to everyone a few times a second in the presence event.",
+		NeedsToken: true, Status: http.StatusAccepted, Rate: a.limits.reactions, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.react)
-	register(a, operation{
-		id: "getLog", method: http.MethodGet, path: "/v1/rooms/{room}/log", tag: "Rooms", summary: "Get the moderation log",
-		about: "Lists the decisions about the room and its participants. The log is kept in full, even after the room has ended. " +
+	Register(a, Operation{
+		ID: "getLog", Method: http.MethodGet, Path: "/v1/rooms/{room}/log", Tag: "Rooms", Summary: "Get the moderation log",
+		About: "Lists the decisions about the room and its participants. The log is kept in full, even after the room has ended. " +
 			"Requires the host or co-host role, or an operator token.",
-		user: true, errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.getLog)
 }
 
 func (a *API) registerPins() {
 	const tag, all, one = "Pins", "/v1/rooms/{room}/pins", "/v1/rooms/{room}/pins/{pin}"
-	command(a, operation{
-		id: "pin", method: http.MethodPost, path: all, tag: tag, summary: "Propose a link",
-		about: "The caller must be on stage. Links from the host and co-hosts appear immediately. Other links need their approval.",
-	}, func(in *roomAnd[pinBody]) (string, room.Command) {
+	Command(a, Operation{
+		ID: "pin", Method: http.MethodPost, Path: all, Tag: tag, Summary: "Propose a link",
+		About: "The caller must be on stage. Links from the host and co-hosts appear immediately. Other links need their approval.",
+	}, func(in *RoomAnd[pinBody]) (string, room.Command) {
 		return in.Room, room.ProposePin{URL: in.Body.URL, Note: in.Body.Note}
 	})
-	command(a, operation{
-		id: "approvePin", method: http.MethodPost, path: one + "/approve", tag: tag, summary: "Approve a proposed link", about: "Requires the host or co-host role.",
+	Command(a, Operation{
+		ID: "approvePin", Method: http.MethodPost, Path: one + "/approve", Tag: tag, Summary: "Approve a proposed link", About: "Requires the host or co-host role.",
 	}, func(in *pinCall) (string, room.Command) { return in.Room, room.ApprovePin{Pin: in.Pin} })
-	command(a, operation{
-		id: "movePin", method: http.MethodPut, path: one + "/place", tag: tag, summary: "Move a link in the list", about: "Requires the host or co-host role.",
+	Command(a, Operation{
+		ID: "movePin", Method: http.MethodPut, Path: one + "/place", Tag: tag, Summary: "Move a link in the list", About: "Requires the host or co-host role.",
 	}, func(in *placeCall) (string, room.Command) {
 		return in.Room, room.MovePin{Pin: in.Pin, Place: in.Body.Place}
 	})
-	command(a, operation{
-		id: "unpin", method: http.MethodDelete, path: one, tag: tag, summary: "Remove a pinned or proposed link",
-		about: "Users can remove their own links. The host, co-hosts and the operator can remove any link.", operator: true,
+	Command(a, Operation{
+		ID: "unpin", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Remove a pinned or proposed link",
+		About: "Users can remove their own links. The host, co-hosts and the operator can remove any link.", OperatorMay: true,
 	}, func(in *pinCall) (string, room.Command) { return in.Room, room.Unpin{Pin: in.Pin} })
 }
 
 func (a *API) registerRotation() {
 	const tag, root = "Rotation", "/v1/rooms/{room}/rotation"
-	command(a, operation{
-		id: "startRotation", method: http.MethodPost, path: root, tag: tag, summary: "Start a speaker rotation",
-		about: "Gives each user in the queue a turn of equal length, in queue order. Calling it again changes future turns. " +
+	Command(a, Operation{
+		ID: "startRotation", Method: http.MethodPost, Path: root, Tag: tag, Summary: "Start a speaker rotation",
+		About: "Gives each user in the queue a turn of equal length, in queue order. Calling it again changes future turns. " +
 			"Requires the host or co-host role.",
-	}, func(in *roomAnd[*rotationBody]) (string, room.Command) {
+	}, func(in *RoomAnd[*rotationBody]) (string, room.Command) {
 		c := room.Rotate{}
 		if in.Body != nil {
 			c.Turn, c.Warn = in.Body.Turn, in.Body.Warn
 		}
 		return in.Room, c
 	})
-	command(a, operation{
-		id: "nextTurn", method: http.MethodPost, path: root + "/next", tag: tag, summary: "End the current turn", about: "Requires the host or co-host role.",
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.NextTurn{} })
-	command(a, operation{
-		id: "extendTurn", method: http.MethodPost, path: root + "/extend", tag: tag, summary: "Extend the current turn", about: "Requires the host or co-host role.",
-	}, func(in *roomAnd[extendBody]) (string, room.Command) { return in.Room, room.ExtendTurn{By: in.Body.By} })
-	command(a, operation{
-		id: "stopRotation", method: http.MethodDelete, path: root, tag: tag, summary: "Stop the speaker rotation",
-		about: "The current speaker stays on stage. Requires the host or co-host role.",
-	}, func(in *roomCall) (string, room.Command) { return in.Room, room.StopRotation{} })
+	Command(a, Operation{
+		ID: "nextTurn", Method: http.MethodPost, Path: root + "/next", Tag: tag, Summary: "End the current turn", About: "Requires the host or co-host role.",
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.NextTurn{} })
+	Command(a, Operation{
+		ID: "extendTurn", Method: http.MethodPost, Path: root + "/extend", Tag: tag, Summary: "Extend the current turn", About: "Requires the host or co-host role.",
+	}, func(in *RoomAnd[extendBody]) (string, room.Command) { return in.Room, room.ExtendTurn{By: in.Body.By} })
+	Command(a, Operation{
+		ID: "stopRotation", Method: http.MethodDelete, Path: root, Tag: tag, Summary: "Stop the speaker rotation",
+		About: "The current speaker stays on stage. Requires the host or co-host role.",
+	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.StopRotation{} })
 }
 
-func (a *API) react(ctx context.Context, in *roomAnd[reactionBody]) (*emptyAnswer, error) {
-	c, id := claimsOf(ctx), rotunda.RoomID(in.Room)
-	actor, s, err := a.actor(ctx, c, id)
+func (a *API) react(ctx context.Context, in *RoomAnd[reactionBody]) (*EmptyResponse, error) {
+	c, id := ClaimsOf(ctx), rotunda.RoomID(in.Room)
+	actor, s, err := a.RoomActor(ctx, c, id)
 	if err != nil {
 		return nil, err
 	}
@@ -197,13 +197,13 @@ func (a *API) react(ctx context.Context, in *roomAnd[reactionBody]) (*emptyAnswe
 		}
 		a.cfg.Presence.React(id, c.User, in.Body.Emoji)
 	}
-	return &emptyAnswer{}, nil
+	return &EmptyResponse{}, nil
 }
 
 // getLog is the moderation record as its reader may see it; what is not for them is left out.
-func (a *API) getLog(ctx context.Context, in *logCall) (*pageOf[logBody], error) {
-	c, id := claimsOf(ctx), rotunda.RoomID(in.Room)
-	_, s, err := a.actor(ctx, c, id)
+func (a *API) getLog(ctx context.Context, in *logCall) (*PageOf[logBody], error) {
+	c, id := ClaimsOf(ctx), rotunda.RoomID(in.Room)
+	_, s, err := a.RoomActor(ctx, c, id)
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +220,7 @@ func (a *API) getLog(ctx context.Context, in *logCall) (*pageOf[logBody], error)
 			return nil, fmt.Errorf("cursor: %w", errCursor)
 		}
 	}
-	out := &pageOf[logBody]{Body: logBody{Events: []decision{}}}
+	out := &PageOf[logBody]{Body: logBody{Events: []decision{}}}
 	for { // a part of the record may hold nothing for this reader
 		events, err := a.cfg.Control.Record(ctx, id, after)
 		if err != nil || len(events) == 0 {
@@ -228,14 +228,14 @@ func (a *API) getLog(ctx context.Context, in *logCall) (*pageOf[logBody], error)
 		}
 		for _, e := range events {
 			if after = e.Seq; !c.Operator {
-				e = e.For(s, readerOf(c, s))
+				e = e.For(s, ReaderOf(c, s))
 			}
 			if e.Type == room.EventWithheld {
 				continue
 			}
 			if len(out.Body.Events) == in.Limit {
 				out.Body.NextCursor = strconv.FormatUint(out.Body.Events[in.Limit-1].Seq, 10)
-				out.Link = nextLink("/v1/rooms/"+in.Room+"/log", nil, in.Limit, out.Body.NextCursor)
+				out.Link = NextLink("/v1/rooms/"+in.Room+"/log", nil, in.Limit, out.Body.NextCursor)
 				return out, nil
 			}
 			out.Body.Events = append(out.Body.Events, decisionOf(e))

@@ -93,7 +93,7 @@ func TestBackEndActsForItsRoom(t *testing.T) {
 		return bearer(t, "backend", func(c *token.Claims) { c.Room, c.Manage = rotunda.RoomID(path.Base(room)), true })
 	}
 	n.want(403, "POST", room+"/end", of(n.room(bob)), "")
-	n.want(403, "GET", "/v1/operator/reports", of(room), "")
+	n.want(403, "GET", "/v1/events", of(room), "")
 	n.want(200, "POST", room+"/participants/bob/mute", of(room), "")
 	n.want(200, "GET", room+"/log", of(room), "")
 	if got := n.want(200, "POST", room+"/end", of(room), `{"reason":"Thank you all."}`).body["state"]; got != "ended" {

@@ -9,45 +9,45 @@ import (
 	"strconv"
 )
 
-// place is a position in a list: lists are ordered by rank, then by id.
-type place struct {
-	rank int64
-	id   string
+// Place is a position in a list: lists are ordered by rank, then by id.
+type Place struct {
+	Rank int64
+	ID   string
 }
 
-func (p place) compare(o place) int {
-	return cmp.Or(cmp.Compare(p.rank, o.rank), cmp.Compare(p.id, o.id))
+func (p Place) Compare(o Place) int {
+	return cmp.Or(cmp.Compare(p.Rank, o.Rank), cmp.Compare(p.ID, o.ID))
 }
 
 // cursorIDMax is the longest id in a cursor: that of a room or user.
 const cursorIDMax = 64
 
 // cursor is the place as clients carry it: opaque to them, and not a secret.
-func (p place) cursor() string {
-	b := binary.BigEndian.AppendUint64(nil, uint64(p.rank))
-	return base64.RawURLEncoding.EncodeToString(append(b, p.id...))
+func (p Place) cursor() string {
+	b := binary.BigEndian.AppendUint64(nil, uint64(p.Rank))
+	return base64.RawURLEncoding.EncodeToString(append(b, p.ID...))
 }
 
 // parseCursor reads a cursor; ok is false for none. An error wraps errCursor.
-func parseCursor(s string) (p place, ok bool, err error) {
+func parseCursor(s string) (p Place, ok bool, err error) {
 	if s == "" {
-		return place{}, false, nil
+		return Place{}, false, nil
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
-	if err != nil || len(b) < 9 || len(b) > 8+cursorIDMax || place.cursor(place{int64(binary.BigEndian.Uint64(b)), string(b[8:])}) != s {
-		return place{}, false, fmt.Errorf("cursor: %w", errCursor)
+	if err != nil || len(b) < 9 || len(b) > 8+cursorIDMax || Place.cursor(Place{int64(binary.BigEndian.Uint64(b)), string(b[8:])}) != s {
+		return Place{}, false, fmt.Errorf("cursor: %w", errCursor)
 	}
-	return place{int64(binary.BigEndian.Uint64(b)), string(b[8:])}, true, nil
+	return Place{int64(binary.BigEndian.Uint64(b)), string(b[8:])}, true, nil
 }
 
-// page cuts one page out of items, which are in the order of where: those after the cursor, at most limit, and the cursor
+// Page cuts one page out of items, which are in the order of where: those after the cursor, at most limit, and the cursor
 // of the next page ("" on the last).
-func page[T any](items []T, where func(T) place, cursor string, limit int) (some []T, next string, err error) {
+func Page[T any](items []T, where func(T) Place, cursor string, limit int) (some []T, next string, err error) {
 	after, ok, err := parseCursor(cursor)
 	if err != nil {
 		return nil, "", err
 	}
-	for ok && len(items) > 0 && where(items[0]).compare(after) <= 0 {
+	for ok && len(items) > 0 && where(items[0]).Compare(after) <= 0 {
 		items = items[1:]
 	}
 	if len(items) <= limit {
@@ -56,15 +56,15 @@ func page[T any](items []T, where func(T) place, cursor string, limit int) (some
 	return items[:limit], where(items[limit-1]).cursor(), nil
 }
 
-// pageOf is an answer that has a page of a longer list.
-type pageOf[B any] struct {
+// PageOf is an answer that has a page of a longer list.
+type PageOf[B any] struct {
 	Link string `header:"Link" doc:"The next page, rel=\"next\" (RFC 8288)."`
 	Body B
 }
 
-// nextLink is the Link header (RFC 8288) of the page after the cursor, with the query that the page before was asked with; "" where there
+// NextLink is the Link header (RFC 8288) of the page after the cursor, with the query that the page before was asked with; "" where there
 // is none.
-func nextLink(path string, query map[string]string, limit int, cursor string) string {
+func NextLink(path string, query map[string]string, limit int, cursor string) string {
 	if cursor == "" {
 		return ""
 	}
@@ -75,4 +75,10 @@ func nextLink(path string, query map[string]string, limit int, cursor string) st
 		}
 	}
 	return "<" + path + "?" + q.Encode() + `>; rel="next"`
+}
+
+// PageCall is a request for one page of a list.
+type PageCall struct {
+	Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+	Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 }

@@ -1,7 +1,7 @@
 package api
 
 import (
-	"slices"
+	"path"
 
 	"github.com/danielgtaylor/huma/v2"
 )
@@ -26,7 +26,7 @@ func document(registry huma.Registry) *huma.OpenAPI {
 			{Name: "Invitations", Description: "Invite users to the stage."},
 			{Name: "Pins", Description: "Links pinned in a room."},
 			{Name: "Rotation", Description: "Timed turns."},
-			{Name: pushTag, Description: "Follow hosts, set reminders and subscribe to push notifications."},
+			{Name: "Notifications", Description: "Follow hosts, set reminders and subscribe to push notifications."},
 			{Name: "Profiles", Description: "Names, avatars and bios."},
 			{Name: "Reports", Description: "Report rooms and users to the operator."},
 			{Name: "Operator", Description: "Mesh administration. Requires a token with the operator scope."},
@@ -92,20 +92,40 @@ var (
 	roles  = []any{"host", "cohost", "speaker"}
 )
 
-// inputs are the schemas of what is sent to us. What we send may grow, and a client that refuses unknown members would then
-// break; so only these are closed.
-var inputs = []string{
-	"AssignedHostBody", "RedeemBody", "RenewGuestBody",
-	"FollowBody", "PushKeys", "PushSubscription", "SubscribeBody", "UnsubscribeBody",
-	"CaptionPost", "CaptionSettingsEdit", "CaptionsBody", "TranscriptCorrectionBody", "HandoffBody", "HandoffDeclineBody", "HandoffRequestBody",
-	"AckBody", "AdmissionBody", "AdmissionFields", "ChapterName", "AgainBody", "CreateBody", "DrainBody", "EditBody", "EndpointBody", "ExtendBody", "GuestBody", "InterpreterBody", "InviteBody", "PinBody", "PlaceBody", "PolicyBody", "ProfileBody",
-	"LinkBody", "ReactionBody", "ReasonBody", "RecordingEditBody", "RemoveBody", "RepeatBody", "ReportBody", "RequestBody", "RevokeBody", "RoleBody", "RotationBody", "WarnBody",
+// inputSchemas returns the names of the schemas that occur in request bodies. Only these reject unknown members.
+// Responses may gain members, which would break a client that rejects them.
+func inputSchemas(doc *huma.OpenAPI) map[string]bool {
+	inputs := map[string]bool{}
+	var walk func(*huma.Schema)
+	walk = func(s *huma.Schema) {
+		if s == nil {
+			return
+		}
+		if name := path.Base(s.Ref); s.Ref != "" && !inputs[name] {
+			inputs[name] = true
+			walk(doc.Components.Schemas.SchemaFromRef(s.Ref))
+		}
+		walk(s.Items)
+		for _, p := range s.Properties {
+			walk(p)
+		}
+	}
+	for _, item := range doc.Paths {
+		for _, op := range []*huma.Operation{item.Post, item.Put, item.Patch, item.Delete} {
+			if op != nil && op.RequestBody != nil {
+				for _, body := range op.RequestBody.Content {
+					walk(body.Schema)
+				}
+			}
+		}
+	}
+	return inputs
 }
 
 // describe writes the descriptions into the schemas.
-func describe(schemas map[string]*huma.Schema) {
+func describe(schemas map[string]*huma.Schema, inputs map[string]bool) {
 	for name, s := range schemas {
-		if closed, ok := s.AdditionalProperties.(bool); ok && !closed && !slices.Contains(inputs, name) {
+		if closed, ok := s.AdditionalProperties.(bool); ok && !closed && !inputs[name] {
 			s.AdditionalProperties = nil
 		}
 		for _, p := range s.Properties {

@@ -87,7 +87,7 @@ func (e *Evacuator) moveAway(s *seat, to []rotunda.Member, most int) move {
 
 // rankTargets ranks members on the other side of a partition for the nth client. It includes members that gossip
 // reports as dead, because a client may be able to reach them even though this node cannot.
-func (a *API) rankTargets(members []rotunda.Member, nth int) []edgeEntry {
+func (a *Router) rankTargets(members []rotunda.Member, nth int) []edgeEntry {
 	self, _ := a.view()
 	members = slices.Clone(members)
 	for i := range members {
@@ -100,7 +100,7 @@ func (a *API) rankTargets(members []rotunda.Member, nth int) []edgeEntry {
 
 // Exit picks one of members, which are on the other side of a partition, and returns its base URL. It returns "" if
 // none of them accepts sessions.
-func (a *API) Exit(members []rotunda.Member) string {
+func (a *Router) Exit(members []rotunda.Member) string {
 	if edges := a.rankTargets(members, rand.Int()); len(edges) > 0 {
 		return edges[0].URL
 	}
@@ -109,7 +109,7 @@ func (a *API) Exit(members []rotunda.Member) string {
 
 // fallbackNodes returns the nodes on the other side of a partition that a client should try instead of this one. It
 // returns nil unless this node is isolated and cannot load the room.
-func (a *API) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry {
+func (a *Router) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry {
 	if a.cfg.Lost == nil {
 		return nil
 	}

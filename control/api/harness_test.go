@@ -1,52 +1,64 @@
 package api
 
 import (
-	"bytes"
-	"context"
-	"crypto/ed25519"
-	"encoding/json"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
-	"golang.org/x/sync/errgroup"
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/auth/token"
+	"rotunda/control/api/apitest"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
+	"rotunda/control/room"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-var signingKey = ed25519.NewKeyFromSeed(bytes.Repeat([]byte{7}, ed25519.SeedSize))
+var (
+	signingKey        = apitest.SigningKey
+	signer            = apitest.Signer
+	bearer            = apitest.Bearer
+	operator          = apitest.Operator
+	managerOf         = apitest.Manager
+	at                = apitest.At
+	committedDocument = apitest.Document
+	conforms          = apitest.Conforms
+)
+
+// withRecording makes a node offer recording.
+func withRecording(c *Config) {
+	c.Extensions = append(c.Extensions, Extension{Routes: func(r *Router) { r.OfferRecording(RecordingOffer{Allowed: true, Keep: time.Hour}) }})
+}
+
+// do gives a command that only a feature has a route for.
+func (n *node) do(path string, user rotunda.UserID, cmd room.Command) {
+	n.t.Helper()
+	if _, err := n.control.Do(n.t.Context(), rotunda.RoomID(strings.TrimPrefix(path, "/v1/rooms/")), room.Actor{User: user}, cmd); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// ban bans a user from the mesh.
+func (n *node) ban(user rotunda.UserID) {
+	n.t.Helper()
+	n.must(n.people.Ban(n.t.Context(), "olga", user, "Spam."))
+}
+
+func (n *node) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
 
 // members is a mesh that stands still.
 type members []rotunda.Member
 
 func (m members) Members() []rotunda.Member { return m }
-
-// faultyLog is a log that can go away, and one that can forget to answer.
-type faultyLog struct {
-	eventlog.Memory
-	away, mute atomic.Bool
-}
-
-func (l *faultyLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {
-	switch {
-	case l.away.Load():
-		return eventlog.Position{}, eventlog.ErrUnavailable
-	case l.mute.Load():
-		return eventlog.Position{}, eventlog.ErrUnknown
-	}
-	return l.Memory.Append(ctx, id, b)
-}
 
 // node is one node's control and API.
 type node struct {
@@ -65,24 +77,9 @@ func newNode(t testing.TB, id rotunda.NodeID, log eventlog.Log, edit func(*Confi
 // newNodeOf is newNode with a control of one's own.
 func newNodeOf(t testing.TB, of control.Config, log eventlog.Log, edit func(*Config)) *node {
 	t.Helper()
-	id, c := of.Node, control.New(of)
-	ctx, cancel := context.WithCancel(context.Background())
-	store := people.New(people.Config{Log: log})
-	var running errgroup.Group
-	running.Go(func() error { return c.Run(ctx) })
-	running.Go(func() error { return store.Run(ctx) })
-	t.Cleanup(func() {
-		cancel()
-		if err := running.Wait(); err != nil {
-			t.Errorf("control and people of %s: %v", id, err)
-		}
-	})
-	<-store.Ready()
-	ring, err := token.NewKeyring(map[string]ed25519.PublicKey{"k1": signingKey.Public().(ed25519.PublicKey)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg := Config{Control: c, People: store, Mesh: members{}, Keyring: ring, Signer: signer(t), Guests: true, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
+	id := of.Node
+	c, store := apitest.Start(t, of, log)
+	cfg := Config{Control: c, People: store, Mesh: members{}, Keyring: apitest.Keyring(t), Signer: signer(t), Guests: true, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
 	if edit != nil {
 		edit(&cfg)
 	}
@@ -91,30 +88,6 @@ func newNodeOf(t testing.TB, of control.Config, log eventlog.Log, edit func(*Con
 		t.Fatal(err)
 	}
 	return &node{t: t, control: c, people: store, api: a, handler: a.Handler()}
-}
-
-func signer(t testing.TB) *token.Signer {
-	t.Helper()
-	s, err := token.NewSigner("k1", signingKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
-// bearer is a token of a user, with changes.
-func bearer(t testing.TB, user rotunda.UserID, edit func(*token.Claims)) string {
-	t.Helper()
-	now := time.Now()
-	c := token.Claims{User: user, Name: strings.ToUpper(string(user)), Issued: now, Expires: now.Add(time.Hour), ID: "j-" + string(user)}
-	if edit != nil {
-		edit(&c)
-	}
-	raw, err := signer(t).Mint(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return raw
 }
 
 // answer is what a request got.
@@ -134,33 +107,12 @@ func (a answered) slug() string {
 // ask sends one request. body is JSON text, "" for none; headers are name, value pairs.
 func (n *node) ask(method, path, bearer, body string, headers ...string) answered {
 	n.t.Helper()
-	var reader io.Reader
-	if body != "" {
-		reader = strings.NewReader(body)
-	}
-	r := httptest.NewRequest(method, path, reader)
-	if bearer != "" {
-		r.Header.Set("Authorization", "Bearer "+bearer)
-	}
-	if body != "" {
-		r.Header.Set("Content-Type", "application/json")
-	}
-	for i := 0; i+1 < len(headers); i += 2 {
-		r.Header.Set(headers[i], headers[i+1])
-	}
-	w := httptest.NewRecorder()
-	n.handler.ServeHTTP(w, r)
-	a := answered{status: w.Code, header: w.Header(), raw: w.Body.String()}
-	if a.raw != "" && strings.Contains(w.Header().Get("Content-Type"), "json") {
-		if err := json.Unmarshal(w.Body.Bytes(), &a.body); err != nil {
-			n.t.Errorf("%s %s: the body is not JSON: %v: %.200s", method, path, err, a.raw)
-		}
-	}
+	client := apitest.Client{T: n.t, Handler: n.handler}
 	if n.api != nil {
-		_, pattern := n.api.mux.Handler(r)
-		checkResponse(n.t, pattern, a)
+		client.Pattern = n.api.Pattern
 	}
-	return a
+	a := client.Do(method, path, bearer, body, headers...)
+	return answered{a.Status, a.Header, a.Raw, a.Body}
 }
 
 // want is ask with an expected status.
@@ -177,13 +129,4 @@ func (n *node) want(status int, method, path, bearer, body string, headers ...st
 func (n *node) room(host string) string {
 	n.t.Helper()
 	return n.want(201, "POST", "/v1/rooms", host, `{"title":"Tides"}`).header.Get("Location")
-}
-
-// at walks into a JSON value.
-func at(v any, path ...string) any {
-	for _, name := range path {
-		m, _ := v.(map[string]any)
-		v = m[name]
-	}
-	return v
 }

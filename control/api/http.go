@@ -14,14 +14,14 @@ import (
 var methods = []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 
 // Handler serves everything under /v1 that is described in the OpenAPI document.
-func (a *API) Handler() http.Handler {
+func (a *Router) Handler() http.Handler {
 	return Identified(a.counted(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		sent := r.Body
 		defer func() { linger(w, r, sent) }()
 		secure(w.Header())
 		share(w.Header())
 		if err := a.admit(w, r); err != nil {
-			a.refuse(w, r, err)
+			a.Refuse(w, r, err)
 			return
 		}
 		if r.Method == http.MethodOptions {
@@ -34,12 +34,12 @@ func (a *API) Handler() http.Handler {
 
 // admit does what comes before any call: is there such a path and method, does the address ask too often, is the body
 // small enough.
-func (a *API) admit(w http.ResponseWriter, r *http.Request) error {
-	_, pattern := a.mux.Handler(r)
+func (a *Router) admit(w http.ResponseWriter, r *http.Request) error {
+	pattern := a.Pattern(r)
 	if pattern == "" {
 		allowed := a.allowed(r)
 		if len(allowed) == 0 {
-			return errNoPath
+			return ErrNoPath
 		}
 		w.Header().Set("Allow", strings.Join(append(allowed, http.MethodOptions), ", "))
 		if r.Method != http.MethodOptions {
@@ -50,12 +50,12 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) error {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions {
 		b = a.limits.reads
 	}
-	if err := allow(b, a.cfg.Now(), a.address(r)); err != nil {
+	if err := allow(b, a.cfg.Now(), a.ClientAddress(r)); err != nil {
 		return err
 	}
-	longest := int64(cmp.Or(a.bodies[pattern], bodyMax))
+	longest := int64(cmp.Or(a.bodies[pattern], BodyMax))
 	if r.ContentLength > longest {
-		return errTooLarge
+		return ErrTooLarge
 	}
 	if b == a.limits.commands {
 		// For calls without a body too: the server reads what was announced before it goes on to the next request.
@@ -66,19 +66,19 @@ func (a *API) admit(w http.ResponseWriter, r *http.Request) error {
 }
 
 // AdmitSession reports whether a media session may be opened, changed or ended by the address of a request: not if it asks too often.
-func (a *API) AdmitSession(r *http.Request) error {
-	return allow(a.limits.sessions, a.cfg.Now(), a.address(r))
+func (a *Router) AdmitSession(r *http.Request) error {
+	return allow(a.limits.sessions, a.cfg.Now(), a.ClientAddress(r))
 }
 
 // AdmitRead applies the rate limit of reads to a request outside the API that may read the log.
-func (a *API) AdmitRead(r *http.Request) error {
-	return allow(a.limits.reads, a.cfg.Now(), a.address(r))
+func (a *Router) AdmitRead(r *http.Request) error {
+	return allow(a.limits.reads, a.cfg.Now(), a.ClientAddress(r))
 }
 
 // RefusalTold reports whether what is refused to the address of a request, which it names, is to be told in the log, and how many were not since the
 // last one: nobody fills a log by being refused, and nobody keeps others out of it.
-func (a *API) RefusalTold(r *http.Request) (address string, untold uint64, ok bool) {
-	address = a.address(r)
+func (a *Router) RefusalTold(r *http.Request) (address string, untold uint64, ok bool) {
+	address = a.ClientAddress(r)
 	if allow(a.limits.told, a.cfg.Now(), address) != nil || allow(a.limits.toldInAll, a.cfg.Now(), "all") != nil {
 		a.untold.Add(1)
 		return address, 0, false
@@ -108,7 +108,7 @@ func (bodyError) Timeout() bool   { return true }
 func (bodyError) Temporary() bool { return true }
 
 // allowed lists the methods that the path of r has.
-func (a *API) allowed(r *http.Request) []string {
+func (a *Router) allowed(r *http.Request) []string {
 	probe := *r
 	return slices.DeleteFunc(slices.Clone(methods), func(m string) bool {
 		probe.Method = m
@@ -117,12 +117,13 @@ func (a *API) allowed(r *http.Request) []string {
 	})
 }
 
-// refuse answers with err, and logs what is our own fault.
-func (a *API) refuse(w http.ResponseWriter, r *http.Request, err error) {
-	if _, known := problemOf(err); !known && r.Context().Err() == nil {
+// Refuse answers with err, and logs what is our own fault.
+func (a *Router) Refuse(w http.ResponseWriter, r *http.Request, err error) {
+	p, known := problemOf(a.problems, err)
+	if !known && r.Context().Err() == nil {
 		a.cfg.Logger.Error("request failed", "method", r.Method, "pattern", r.Pattern, "request", RequestID(r.Context()), "error", err)
 	}
-	WriteProblem(w, r, err)
+	WriteProblem(w, r, p)
 }
 
 // secure sets what keeps a browser from taking an answer for anything but data.
@@ -150,7 +151,7 @@ func preflight(w http.ResponseWriter) {
 }
 
 // counted counts the answers by class.
-func (a *API) counted(next http.Handler) http.Handler {
+func (a *Router) counted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := &statusWriter{ResponseWriter: w, status: http.StatusOK}
 		defer func() { a.cfg.Metrics.HTTPResponses.With(strconv.Itoa(s.status/100) + "xx").Inc() }()

@@ -142,7 +142,7 @@ type once struct {
 }
 
 // once carries out r, unless it was carried out before under the same Idempotency-Key: then it gives the same answer.
-func (a *API) once(w http.ResponseWriter, r *http.Request, o once, do func(http.ResponseWriter, *http.Request)) error {
+func (a *Router) once(w http.ResponseWriter, r *http.Request, o once, do func(http.ResponseWriter, *http.Request)) error {
 	key := r.Header.Get("Idempotency-Key")
 	if key == "" {
 		do(w, r)
@@ -158,7 +158,7 @@ func (a *API) once(w http.ResponseWriter, r *http.Request, o once, do func(http.
 		return err
 	}
 	if len(body) > o.bodyMax {
-		return errTooLarge
+		return ErrTooLarge
 	}
 	k := answerKey{o.who, r.Method, r.URL.Path, key}
 	before, err := a.answers.begin(a.cfg.Now(), k, sha256.Sum256(body))

@@ -14,19 +14,19 @@ import (
 // Authenticate returns what the request's bearer token says (RFC 6750 §2.1), with the name that the person has chosen
 // since. Errors wrap ErrNoToken, token.ErrInvalid, token.ErrExpired, people.ErrRevoked, people.ErrBanned, or
 // people.ErrUnavailable while this node has not read yet whom to refuse.
-func (a *API) Authenticate(r *http.Request) (token.Claims, error) {
+func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
 	raw, err := bearerToken(r)
 	if err != nil {
 		return token.Claims{}, err
 	}
-	if strings.HasPrefix(raw, withdrawalPrefix) {
+	if strings.HasPrefix(raw, WithdrawalPrefix) {
 		return token.Claims{}, errWithdrawalOnly
 	}
 	c, err := a.keys.Load().keyring.Check(a.cfg.Now(), raw)
 	if err != nil {
 		return token.Claims{}, err
 	}
-	if isWithdrawalToken(c) {
+	if IsWithdrawalToken(c) {
 		return token.Claims{}, errWithdrawalOnly
 	}
 	if err := a.cfg.People.Refused(c); err != nil {
@@ -51,28 +51,28 @@ func bearerToken(r *http.Request) (string, error) {
 	return raw, nil
 }
 
-// purpose names the special-purpose token that a route accepts besides ordinary ones.
-type purpose int
+// Purpose names the special-purpose token that a route accepts besides ordinary ones.
+type Purpose int
 
 const (
-	forWithdrawal purpose = iota + 1
-	forDownload
-	forCaptionURL // the route takes the key of the caption URL instead of a token, and checks it itself
+	ForWithdrawal Purpose = iota + 1
+	ForDownload
+	ForCaptionURL // the route takes the key of the caption URL instead of a token, and checks it itself
 )
 
 // authenticateFor is Authenticate for a route that may accept a special-purpose token.
-func (a *API) authenticateFor(p purpose, r *http.Request) (token.Claims, error) {
+func (a *Router) authenticateFor(p Purpose, r *http.Request) (token.Claims, error) {
 	switch p {
-	case forWithdrawal:
+	case ForWithdrawal:
 		return a.authenticateWithdrawal(r, rotunda.RoomID(r.PathValue("room")))
-	case forDownload:
+	case ForDownload:
 		return a.authenticateDownload(r)
 	}
 	return a.Authenticate(r)
 }
 
 // tokenRefused logs what is wrong with a token, for whoever makes them: a browser shows it to nobody.
-func (a *API) tokenRefused(r *http.Request, err error) {
+func (a *Router) tokenRefused(r *http.Request, err error) {
 	if !errors.Is(err, token.ErrInvalid) {
 		return
 	}
@@ -90,9 +90,9 @@ func Actor(c token.Claims, id rotunda.RoomID) (room.Actor, error) {
 	return room.Actor{User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage()}, nil
 }
 
-// actor is the person of a token in a room, which it returns as this node knows it. Errors: token.ErrWrongRoom, those of
+// RoomActor is the person of a token in a room, which it returns as this node knows it. Errors: token.ErrWrongRoom, those of
 // Control.Get.
-func (a *API) actor(ctx context.Context, c token.Claims, id rotunda.RoomID) (room.Actor, *room.State, error) {
+func (a *Router) RoomActor(ctx context.Context, c token.Claims, id rotunda.RoomID) (room.Actor, *room.State, error) {
 	who, err := Actor(c, id)
 	if err != nil {
 		return who, nil, err
@@ -105,9 +105,9 @@ func (a *API) actor(ctx context.Context, c token.Claims, id rotunda.RoomID) (roo
 	return who, s, nil
 }
 
-// readerOf is as whom the holder of a token reads the room: themselves, or nobody in particular where the token is for
+// ReaderOf is as whom the holder of a token reads the room: themselves, or nobody in particular where the token is for
 // another room, or for less than they are in this one. A token's role is a maximum for reading too.
-func readerOf(c token.Claims, s *room.State) rotunda.UserID {
+func ReaderOf(c token.Claims, s *room.State) rotunda.UserID {
 	if c.Manages(s.ID) {
 		return room.ManagerReader
 	}
@@ -118,6 +118,6 @@ func readerOf(c token.Claims, s *room.State) rotunda.UserID {
 	return c.User
 }
 
-// operatorActor is the actor of an operator: the mesh itself. Only the few
+// OperatorActor is the actor of an operator: the mesh itself. Only the few
 // commands that they have use it (operation.operator), and all of them restrict or end.
-func operatorActor() room.Actor { return room.Actor{System: true} }
+func OperatorActor() room.Actor { return room.Actor{System: true} }

@@ -36,7 +36,7 @@ func withExample(message string) string {
 
 // lenient is a middleware that rewrites common spellings of times and integers into the form that the operation's schema
 // requires. It leaves anything invalid unchanged, for the parser to report.
-func (a *API) lenient(ctx huma.Context, next func(huma.Context)) {
+func (a *Router) lenient(ctx huma.Context, next func(huma.Context)) {
 	op, schemas := ctx.Operation(), a.huma.OpenAPI().Components.Schemas
 	r, w := humago.Unwrap(ctx)
 	if query := canonicalQuery(op, r); query != r.URL.RawQuery {
@@ -47,7 +47,7 @@ func (a *API) lenient(ctx huma.Context, next func(huma.Context)) {
 	if op.RequestBody != nil && op.RequestBody.Content["application/json"] != nil {
 		data, err := io.ReadAll(r.Body) // bounded by admit
 		if err != nil {
-			a.refuse(w, r, err)
+			a.Refuse(w, r, err)
 			return
 		}
 		if int64(len(data)) < op.MaxBodyBytes {

@@ -33,9 +33,9 @@ type Limits struct {
 
 // limiters are the buckets that the limits ask for.
 type limiters struct {
-	guests, reads, commands, userCommands, rooms, pictures, reports, reactions, rosters, signIns, rewinds, sessions *buckets
+	guests, reads, commands, userCommands, rooms, pictures, reports, reactions, rosters, signIns, rewinds, sessions *Limiter
 
-	told, toldInAll *buckets // lines of the log about refusals, per address and together
+	told, toldInAll *Limiter // lines of the log about refusals, per address and together
 }
 
 // limited is one of the limits that are rates.
@@ -43,7 +43,7 @@ type limited struct {
 	name  string
 	rate  *Rate
 	usual Rate
-	by    **buckets
+	by    **Limiter
 }
 
 // rates lists the limits that are rates, with the buckets that keep to them.
@@ -90,7 +90,7 @@ func newLimiters(l Limits) limiters {
 
 // SetLimits replaces the limits. Who has done more than the new ones allow, or has a stream too many, keeps what they have. It may be called
 // concurrently.
-func (a *API) SetLimits(l Limits) error {
+func (a *Router) SetLimits(l Limits) error {
 	l = l.withDefaults()
 	if err := l.validate(); err != nil {
 		return err
@@ -103,22 +103,22 @@ func (a *API) SetLimits(l Limits) error {
 }
 
 // allow takes one from a bucket; the error says when to try again.
-func allow(b *buckets, now time.Time, name string) error {
+func allow(b *Limiter, now time.Time, name string) error {
 	if wait := b.take(now, name); wait > 0 {
 		return &waitError{errTooMany, wait}
 	}
 	return nil
 }
 
-// address is whom the limits per address count a request for.
-func (a *API) address(r *http.Request) string {
+// ClientAddress is whom the limits per address count a request for.
+func (a *Router) ClientAddress(r *http.Request) string {
 	return addressName(a.cfg.Address(r))
 }
 
 type addressKey struct{}
 
-// addressOf is the address of a request that passed the gate.
-func addressOf(ctx context.Context) string {
+// AddressOf is the address of a request that passed the gate.
+func AddressOf(ctx context.Context) string {
 	s, _ := ctx.Value(addressKey{}).(string)
 	return s
 }

@@ -6,18 +6,19 @@ import (
 	"testing"
 
 	"rotunda/control/eventlog"
+	"rotunda/control/room"
 )
 
 func TestLobbyFilters(t *testing.T) {
-	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) { c.Recordings, c.Guests = &fakeRecordings{}, true })
+	n := newNode(t, "us-east-1", new(eventlog.Memory), withRecording)
 	ada, bob := bearer(t, "ada", nil), bearer(t, "bob", nil)
 	create := func(token, title, visibility string) string {
 		return "/v1/rooms/" + n.want(201, "POST", "/v1/rooms", token, fmt.Sprintf(`{"title":%q,"visibility":%q}`, title, visibility)).body["id"].(string)
 	}
 	publish := func(path string) string {
-		n.want(200, "POST", path+"/recording", ada, "")
+		n.do(path, "ada", room.Record{})
 		n.want(200, "POST", path+"/end", ada, "")
-		n.want(200, "PATCH", path+"/recording", ada, `{"access":"public"}`)
+		n.do(path, "ada", room.EditRecording{Access: new(room.AccessPublic)})
 		return path
 	}
 	lists := func(query, token, want string) {
@@ -42,6 +43,6 @@ func TestLobbyFilters(t *testing.T) {
 	n.want(401, "GET", "/v1/rooms?mine=true", "", "")
 	n.want(422, "GET", "/v1/rooms?order=agenda", ada, "")
 
-	n.want(200, "DELETE", replay+"/recording/agreement", ada, "") // the only speaker withdraws
+	n.do(replay, "ada", room.WithdrawConsent{}) // the only speaker withdraws
 	lists("replay=true", "", "")
 }

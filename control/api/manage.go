@@ -37,7 +37,7 @@ func (a *API) assignedHost(c token.Claims, b *assignedHostBody) (room.AssignedHo
 func commandActor(c token.Claims, s *room.State, user room.Actor, cmd room.Command, forOperators bool) room.Actor {
 	switch {
 	case c.Operator && forOperators:
-		return operatorActor()
+		return OperatorActor()
 	case !c.Manages(s.ID) || !room.Manageable(cmd):
 		return user
 	case !forOperators && s.HostMay(user, cmd): // a host keeps acting under their own name, even with the scope

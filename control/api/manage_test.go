@@ -1,18 +1,13 @@
 package api
 
 import (
-	"encoding/csv"
 	"fmt"
 	"path"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
-	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/node/feature/attendance"
 )
 
 const lesson = `"title":"Lesson","host":{"id":"grace","name":"Grace"}`
@@ -21,12 +16,8 @@ func assigner(t *testing.T) string {
 	return bearer(t, "backend", func(c *token.Claims) { c.AssignHost = true })
 }
 
-func managerOf(t *testing.T, room string) string {
-	return bearer(t, "backend", func(c *token.Claims) { c.Room, c.Manage = rotunda.RoomID(path.Base(room)), true })
-}
-
 func TestOnlyABackEndNamesAHost(t *testing.T) {
-	n := newNode(t, "n1", new(eventlog.Memory), func(c *Config) { c.Recordings = &fakeRecordings{} })
+	n := newNode(t, "n1", new(eventlog.Memory), withRecording)
 	for _, edit := range []func(*token.Claims){nil, func(c *token.Claims) { c.Create = true }, func(c *token.Claims) { c.Operator = true }} {
 		if a := n.want(403, "POST", "/v1/rooms", bearer(t, "eve", edit), "{"+lesson+"}"); !strings.Contains(a.raw, token.ScopeAssignHost) {
 			t.Errorf("the refusal does not name the scope: %s", a.raw)
@@ -52,21 +43,21 @@ func TestOnlyABackEndNamesAHost(t *testing.T) {
 }
 
 func TestManagerRunsARoom(t *testing.T) {
-	n := newNode(t, "n1", new(eventlog.Memory), func(c *Config) { c.Recordings = &fakeRecordings{} })
+	n := newNode(t, "n1", new(eventlog.Memory), withRecording)
 	room := n.want(201, "POST", "/v1/rooms", assigner(t), "{"+lesson+`,"startsAt":"2099-01-01T10:00:00Z"}`).header.Get("Location")
 	m, grace, bob, cyd, dan := managerOf(t, room), bearer(t, "grace", nil), bearer(t, "bob", nil), bearer(t, "cyd", nil), bearer(t, "dan", nil)
 	const key = `{"key":"a-key-for-the-link-for-speakers"}`
 	for _, step := range [][3]string{
 		{m, "PUT /repeat", `{"rule":"weekly","timeZone":"UTC"}`}, {grace, "DELETE /repeat"}, {m, "PUT /backstage"}, {m, "POST /start"},
 		{grace, "DELETE /participants/backend", `{"ban":true}`}, // a host cannot lock the back end out
-		{m, "PATCH ", `{"title":"Lesson 2"}`}, {m, "PUT /lock"}, {m, "DELETE /lock"}, {m, "POST /refresh"}, {m, "POST /recording"},
+		{m, "PATCH ", `{"title":"Lesson 2"}`}, {m, "PUT /lock"}, {m, "DELETE /lock"}, {m, "POST /refresh"},
 		{bob, "POST /requests"}, {m, "POST /requests/bob/deny"}, {bob, "POST /requests"}, {m, "POST /deny-all"}, {bob, "POST /requests"},
 		{m, "POST /requests/bob/approve"}, {m, "POST /invitations", `{"user":"cyd"}`}, {cyd, "POST /invitations/cyd/accept"},
 		{m, "PUT /speaker-link", key}, {dan, "POST /speaker-link", key}, {m, "POST /invitations/dan/decline"}, {m, "DELETE /speaker-link"},
 		{bob, "POST /pins", `{"url":"https://example.org/a"}`}, {m, "POST /pins/p1/approve"}, {m, "POST /pins", `{"url":"https://example.org/b"}`},
 		{m, "PUT /pins/p2/place", `{"place":1}`}, {dan, "POST /requests"}, {m, "POST /rotation"}, {m, "POST /rotation/extend", `{"by":10}`},
 		{m, "POST /rotation/next"}, {m, "DELETE /rotation"}, {m, "PUT /participants/cyd/role", `{"role":"cohost"}`},
-		{m, "POST /participants/bob/warn", `{"reason":"Loud"}`}, {m, "PATCH /recording", `{"access":"private"}`}, {m, "DELETE /bans/backend"},
+		{m, "POST /participants/bob/warn", `{"reason":"Loud"}`}, {m, "DELETE /bans/backend"},
 	} {
 		method, route, _ := strings.Cut(step[1], " ")
 		n.want(200, method, room+route, step[0], step[2])
@@ -74,8 +65,8 @@ func TestManagerRunsARoom(t *testing.T) {
 	n.want(403, "DELETE", room+"/participants/bob/mute", m, "")
 	n.want(403, "POST", room+"/invitations/dan/accept", m, "")
 	a := n.want(200, "PUT", room+"/participants/cyd/role", m, `{"role":"host"}`)
-	got := fmt.Sprintln(a.body["host"], at(a.body, "recording", "owner"), at(a.body, "recording", "agreed"), at(a.body, "pins", "p2", "name"), at(a.body, "warnings", "bob", "reason"))
-	if got != "cyd grace [] Grace Loud\n" || at(a.body, "participants", "backend") != nil {
+	got := fmt.Sprintln(a.body["host"], at(a.body, "pins", "p2", "name"), at(a.body, "warnings", "bob", "reason"))
+	if got != "cyd Grace Loud\n" || at(a.body, "participants", "backend") != nil {
 		t.Errorf("the manager's view: %s", a.raw)
 	}
 
@@ -85,54 +76,4 @@ func TestManagerRunsARoom(t *testing.T) {
 	n.want(200, "POST", target+"/handoff-requests/cyd/accept", managerOf(t, target), "")
 	n.want(200, "GET", target+"/handoff-requests/cyd", m, "")
 	n.want(200, "POST", room+"/handoff", m, `{"to":"`+path.Base(target)+`"}`)
-}
-
-func TestAttendanceRoutes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var table eventlog.MemoryTable
-		rooms := make(chan rotunda.RoomID, 1)
-		n := newNode(t, "n1", new(eventlog.Memory), func(c *Config) {
-			c.Attendance = attendance.New(attendance.Config{
-				Node: "n1", Rooms: c.Control, Forgotten: c.People.Forgotten, Table: func(rotunda.RoomID) eventlog.Table { return &table },
-				Connected: func() map[rotunda.RoomID]map[rotunda.UserID]string {
-					select {
-					case id := <-rooms:
-						return map[rotunda.RoomID]map[rotunda.UserID]string{id: {"-1": `=SUM(A1)`, "bob": `Bob, "B"; @x`, "zoe": "Zoë"}}
-					default:
-						return nil
-					}
-				},
-			})
-			go func() { _ = c.Attendance.Run(t.Context()) }()
-		})
-		grace := bearer(t, "grace", nil)
-		n.want(404, "GET", n.room(grace)+"/attendance", grace, "")
-		room := n.want(201, "POST", "/v1/rooms", assigner(t), "{"+lesson+`,"attendance":true}`).header.Get("Location")
-		rooms <- rotunda.RoomID(path.Base(room))
-		n.want(409, "GET", room+"/attendance", grace, "")
-		n.want(200, "POST", room+"/requests", bearer(t, "bob", nil), "")
-		n.want(200, "PUT", room+"/participants/bob/role", grace, `{"role":"host"}`)
-		time.Sleep(5 * time.Second)
-		n.want(200, "POST", room+"/end", managerOf(t, room), "")
-		time.Sleep(5 * time.Second)
-
-		n.want(403, "GET", room+"/attendance", bearer(t, "bob", nil), "")
-		n.want(403, "GET", room+"/attendance.csv", bearer(t, "olga", func(c *token.Claims) { c.Operator = true }), "")
-		first := n.want(200, "GET", room+"/attendance?limit=2", grace, "")
-		rest := n.want(200, "GET", room+"/attendance?cursor="+first.body["nextCursor"].(string), managerOf(t, room), "")
-		if first.body["total"] != 3.0 || first.body["ready"] != true || len(rest.body["attendees"].([]any)) != 1 || !strings.Contains(rest.raw, "Zoë") {
-			t.Errorf("pages:\n%s\n%s", first.raw, rest.raw)
-		}
-		file, bom := strings.CutPrefix(n.want(200, "GET", room+"/attendance.csv", grace, "").raw, "\ufeff")
-		records, err := csv.NewReader(strings.NewReader(file)).ReadAll()
-		if err != nil || !bom || len(records) != 4 || fmt.Sprint(records[1][:2], records[2][1:2], records[3][4:]) != `['-1 '=SUM(A1)] [Bob, "B"; '@x] [1]` {
-			t.Errorf("CSV (%v):\n%s", err, file)
-		}
-		n.want(200, "PATCH", "/v1/profile", bearer(t, "zoe", nil), `{"name":"Zoe"}`)
-		n.want(204, "DELETE", "/v1/profile", bearer(t, "zoe", nil), "")
-		n.want(204, "DELETE", "/v1/profile", bearer(t, "bob", nil), "") // a user of a back end may never have edited their profile
-		if a := n.want(200, "GET", room+"/attendance", grace, ""); a.body["total"] != 1.0 {
-			t.Errorf("after two users deleted their profiles: %s", a.raw)
-		}
-	})
 }

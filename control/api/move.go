@@ -99,7 +99,7 @@ func encodeMoveTo(edges []edgeEntry) []byte {
 }
 
 // Elsewhere is the address of another node that takes sessions of a room, for the nth who asks; "" where there is none.
-func (a *API) Elsewhere(nth int, room rotunda.RoomID) string {
+func (a *Router) Elsewhere(nth int, room rotunda.RoomID) string {
 	if edges := a.elsewhere(nth, room); len(edges) > 0 {
 		return edges[0].URL
 	}
@@ -107,7 +107,7 @@ func (a *API) Elsewhere(nth int, room rotunda.RoomID) string {
 }
 
 // elsewhere lists the other nodes that take sessions of a room, best guess first; nodes that are equally near take turns.
-func (a *API) elsewhere(nth int, room rotunda.RoomID) []edgeEntry {
+func (a *Router) elsewhere(nth int, room rotunda.RoomID) []edgeEntry {
 	f, known := a.cfg.Control.Fence(room)
 	if !known {
 		return nil
@@ -115,7 +115,7 @@ func (a *API) elsewhere(nth int, room rotunda.RoomID) []edgeEntry {
 	return a.elsewhereIn(f, nth)
 }
 
-func (a *API) elsewhereIn(f rotunda.Fence, nth int) []edgeEntry {
+func (a *Router) elsewhereIn(f rotunda.Fence, nth int) []edgeEntry {
 	self, members := a.view()
 	others := slices.DeleteFunc(slices.Clone(f.Within(members)), func(m rotunda.Member) bool { return m.ID == self.ID })
 	return inTurn(self, others, nth)
@@ -136,7 +136,7 @@ func inTurn(self rotunda.Member, others []rotunda.Member, nth int) []edgeEntry {
 }
 
 // view is this node and all members, as gossip has them now.
-func (a *API) view() (self rotunda.Member, members []rotunda.Member) {
+func (a *Router) view() (self rotunda.Member, members []rotunda.Member) {
 	members, self = a.cfg.Mesh.Members(), a.cfg.Self
 	for _, m := range members {
 		if m.ID == self.ID {

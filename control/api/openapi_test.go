@@ -1,12 +1,8 @@
 package api
 
 import (
-	"bytes"
 	"encoding/json"
-	"flag"
 	"maps"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,39 +11,19 @@ import (
 	"rotunda/control/eventlog"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/reference/openapi.json")
-
-func openAPI(t *testing.T) (raw []byte, doc map[string]any) {
+// openAPI returns the committed document. A test in package node checks that a node with all features serves it.
+func openAPI(t *testing.T) map[string]any {
 	t.Helper()
-	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
-	a := n.want(200, "GET", "/v1/openapi.json", "", "")
-	if ct := a.header.Get("Content-Type"); ct != "application/vnd.oai.openapi+json;version=3.1" {
-		t.Errorf("Content-Type %q", ct)
-	}
-	return []byte(a.raw), a.body
-}
-
-// The document is committed, so that a change of the API is seen where it is reviewed.
-func TestOpenAPIIsCommitted(t *testing.T) {
-	raw, _ := openAPI(t)
-	file := filepath.Join("..", "..", "docs", "reference", "openapi.json")
-	if *update {
-		if err := os.WriteFile(file, raw, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	committed, err := os.ReadFile(file)
+	doc, err := committedDocument()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(committed, raw) {
-		t.Error("docs/reference/openapi.json is not what the code says; go test ./control/api -run OpenAPI -update")
-	}
+	return doc
 }
 
 // The calls of the contract that stand so far.
 func TestOpenAPIListsEveryCall(t *testing.T) {
-	_, doc := openAPI(t)
+	doc := openAPI(t)
 	want := map[string]string{
 		"/v1/hosts/{user}": "get", "/v1/hosts/{user}/calendar.ics": "get",
 		"/v1/guests/token": "delete post", "/v1/guests/transfers": "post", "/v1/guests/transfers/redeem": "post",
@@ -100,7 +76,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 
 // What OpenAPI 3.1 asks of a document, as far as ours uses it.
 func TestOpenAPIIsValid(t *testing.T) {
-	_, doc := openAPI(t)
+	doc := openAPI(t)
 	if v, _ := doc["openapi"].(string); !strings.HasPrefix(v, "3.1.") {
 		t.Errorf("openapi: %v", doc["openapi"])
 	}
@@ -208,7 +184,7 @@ func checkReferences(t *testing.T, doc, v any) {
 
 // Whatever is sent to us is closed, all the way down; whatever we send is open, so that it may grow.
 func TestOpenAPIBodiesAreClosed(t *testing.T) {
-	_, doc := openAPI(t)
+	doc := openAPI(t)
 	closed := map[string]bool{}
 	var walk func(v any)
 	walk = func(v any) {

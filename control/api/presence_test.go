@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 )
@@ -343,14 +342,13 @@ func TestStreamsEndForTheRefused(t *testing.T) {
 	log := new(eventlog.Memory)
 	n, other := newNode(t, "us-east-1", log, nil), newNode(t, "eu-west-1", log, nil)
 	base := serve(t, n)
-	olga := bearer(t, "olga", func(c *token.Claims) { c.Operator = true })
 	ada := bearer(t, "ada", nil)
 	room := n.room(ada)
 	for who, end := range map[rotunda.UserID]func(){
 		"ann": func() { other.want(200, "DELETE", room+"/participants/ann", ada, "") },
 		"bob": func() { other.want(200, "DELETE", room+"/participants/bob", ada, `{"ban":true}`) },
-		"cyd": func() { other.want(204, "PUT", "/v1/operator/bans/cyd", olga, `{"reason":"Spam."}`) },
-		"dan": func() { other.want(204, "POST", "/v1/operator/revocations", olga, `{"token":"j-dan"}`) },
+		"cyd": func() { other.ban("cyd") },
+		"dan": func() { other.must(other.people.Revoke(t.Context(), "olga", "j-dan", time.Time{})) },
 		"eve": func() { other.want(204, "POST", "/v1/profile/sign-out", bearer(t, "eve", nil), "") },
 	} {
 		next, _ := followAs(t, base, room, bearer(t, who, nil))

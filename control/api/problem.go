@@ -14,16 +14,10 @@ import (
 	"rotunda/control"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
-	"rotunda/control/caption"
 	"rotunda/control/delivery"
-	"rotunda/control/delivery/webpush"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
-	"rotunda/node/feature/attendance"
-	"rotunda/node/feature/push"
-	"rotunda/node/feature/transcript"
-	"rotunda/node/feature/webhook"
 )
 
 // problemPrefix starts the type of every problem (RFC 9457 §3.1.1). What follows is stable: programs branch on it.
@@ -108,31 +102,31 @@ var (
 	ErrNoToken = errors.New("no bearer token")
 	// ErrOverloaded: this node takes no more of the kind; another may.
 	ErrOverloaded = errors.New("node full")
-	// ErrRecordingUnavailable means that a recording exists but no copy of it is reachable.
-	ErrRecordingUnavailable = errors.New("recording unavailable")
+	// ErrErased means that the room was erased.
+	ErrErased = errors.New("the room was erased")
+	// ErrNothingKept means that the requested audio does not exist.
+	ErrNothingKept = errors.New("no audio is available")
+	// ErrNoPath means that no route has the request's path.
+	ErrNoPath = errors.New("no such path")
+	// ErrTooLarge means that the request's body exceeds its limit.
+	ErrTooLarge = errors.New("body too large")
 
 	errGuests      = errors.New("guests are not allowed")
 	errSignIn      = errors.New("sign-in is not configured")
 	errNotSignedIn = errors.New("this browser has no pending sign-in")
 	errRecording   = errors.New("recording is disabled on this mesh")
-	errNothingKept = errors.New("no audio is available")
-	errUnfinished  = errors.New("the room has not ended")
 	errPictures    = errors.New("avatars are disabled on this node")
 	errCreator     = errors.New("a token with the room:create scope is required")
 	errOperator    = errors.New("an operator token is required")
-	errTooLarge    = errors.New("body too large")
 	errTooMany     = errors.New("too many requests")
 	errStreams     = errors.New("too many event streams")
 	errKeyRunning  = errors.New("a request with this idempotency key is in progress")
 	errKeyMismatch = errors.New("key was used for another request")
 	errKey         = errors.New("malformed idempotency key")
-	errNoPath      = errors.New("no such path")
 	errMethod      = errors.New("method not allowed")
 	errCursor      = errors.New("invalid cursor")
 	errBody        = bodyError{}
 	errOutside     = new(control.Outside)
-	errWebhooks    = errors.New("webhooks are disabled on this node")
-	errErased      = errors.New("the room was erased")
 )
 
 // rule is a row of the error table.
@@ -145,7 +139,7 @@ type rule struct {
 	retry  time.Duration // when to try again; 0: not said
 }
 
-// rules is the one error table. The first row whose error is wrapped counts, so the special stand before the general.
+// rules is the core's error table; a Router adds the rows of its extensions. The first row whose error is wrapped counts, so the special stand before the general.
 var rules = []rule{
 	{err: ErrNoToken, status: 401, slug: "missing-token", title: "A bearer token is required"},
 	{err: token.ErrExpired, status: 401, slug: "expired-token", title: "The token has expired", tell: true},
@@ -160,62 +154,41 @@ var rules = []rule{
 	{err: errUpgrading, status: 503, slug: "upgrading", title: "Private rooms are available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: ErrVoicesUpgrading, status: 503, slug: "upgrading", title: "Separate voices are available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: errInterpretationUpgrading, status: 503, slug: "upgrading", title: "Interpretation is available once every node of the mesh is upgraded", retry: 5 * time.Second},
+	{err: errSeriesUpgrading, status: 503, slug: "upgrading", title: "Recurring rooms are available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: errAttendanceUpgrading, status: 503, slug: "upgrading", title: "Attendance is available once every node of the mesh is upgraded", retry: 5 * time.Second},
-	{err: errWebhooks, status: 403, slug: "webhooks-off", title: "Webhooks are disabled on this node"},
-	{err: push.ErrDisabled, status: 403, slug: "push-off", title: "Push notifications are disabled"},
 	{err: errPictures, status: 403, slug: "pictures-off", title: "Avatars are disabled"},
 	{err: token.ErrWrongRoom, status: 403, slug: "wrong-room", title: "The token is for another room"},
 	{err: errCreator, status: 403, slug: "may-not-create", title: "You are not allowed to create rooms"},
 	{err: errGuests, status: 403, slug: "guests-off", title: "Guest access is disabled"},
 	{err: room.ErrBanned, status: 403, slug: "banned", title: "You are banned from this room"},
 	{err: room.ErrForbidden, status: 403, slug: "forbidden", title: "You are not allowed to do this", tell: true},
-	{err: errErased, status: 404, slug: "erased", title: "This room was erased"},
+	{err: ErrErased, status: 404, slug: "erased", title: "This room was erased"},
 	{err: control.ErrUnknownRoom, status: 404, slug: "unknown-room", title: "There is no such room"},
 	{err: people.ErrUnknown, status: 404, slug: "unknown", title: "Resource not found", tell: true},
-	{err: webhook.ErrUnknownEndpoint, status: 404, slug: "unknown", title: "Resource not found", tell: true},
-	{err: transcript.ErrUnknownLine, status: 404, slug: "unknown", title: "Resource not found", tell: true},
-	{err: transcript.ErrUnknownLanguage, status: 404, slug: "unknown", title: "Resource not found", tell: true},
-	{err: ErrUnknownNode, status: 404, slug: "unknown", title: "Resource not found", tell: true},
-	{err: ErrNodeState, status: 409, slug: "node-state", title: "The node's state does not allow this action", tell: true},
-	{err: errNoOperations, status: 503, slug: "operations-off", title: "This node does not provide mesh operations"},
-	{err: webhook.ErrConfigured, status: 409, slug: "configured", title: "This resource is managed in the configuration file", tell: true},
-	{err: errUnfinished, status: 409, slug: "not-over", title: "The recording is available after the room ends"},
-	{err: errNothingKept, status: 404, slug: "nothing-kept", title: "No audio is available for this room", tell: true},
-	{err: attendance.ErrNotOver, status: 409, slug: "not-over", title: "The attendance report is available after the room ends"},
-	{err: attendance.ErrNotKept, status: 404, slug: "no-attendance", title: "This room has no attendance report", tell: true},
+	{err: ErrNothingKept, status: 404, slug: "nothing-kept", title: "No audio is available for this room", tell: true},
 	{err: control.ErrNoFence, status: 403, slug: "fence-off", title: "This node has no region key and cannot restrict rooms to regions"},
 	{err: errOutside, status: 503, slug: "elsewhere", title: "This room is restricted to other regions; use a node there"},
-	{err: errNoPath, status: 404, slug: "not-found", title: "Not found"},
+	{err: ErrNoPath, status: 404, slug: "not-found", title: "Not found"},
 	{err: errMethod, status: 405, slug: "method-not-allowed", title: "Method not allowed"},
 	{err: errBody, status: 408, slug: "timeout", title: "Timed out reading the request body"},
 	{err: room.ErrNoChannel, status: 404, slug: "unknown-language", title: "The room is not available in this language", tell: true},
 	{err: room.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: people.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
-	{err: push.ErrLimit, status: 409, slug: "following-limit", title: "The limit has been reached", tell: true},
 	{err: room.ErrEnded, status: 409, slug: "ended", title: "The room has ended"},
 	{err: room.ErrNotLive, status: 409, slug: "not-live", title: "The room is not live", retry: 2 * time.Second}, // WHEP asks for a time
 	{err: room.ErrConflict, status: 409, slug: "conflict", title: "The request conflicts with the room's state", tell: true},
 	{err: errKeyRunning, status: 409, slug: "idempotency-running", title: "A request with this idempotency key is still in progress", retry: time.Second},
-	{err: errTooLarge, status: 413, slug: "body-too-large", title: "The body is too large"},
+	{err: ErrTooLarge, status: 413, slug: "body-too-large", title: "The body is too large"},
 	{err: room.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: people.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
-	{err: webhook.ErrEndpoint, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
-	{err: webpush.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
-	{err: webpush.ErrService, status: 422, slug: "push-service", title: "This browser's push service is not supported", tell: true},
-	{err: caption.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},
-	{err: ErrSocketQuery, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
-	{err: ErrNotWebSocket, status: 426, slug: "upgrade-required", title: "This endpoint is a WebSocket", tell: true},
 	{err: errTooMany, status: 429, slug: "rate-limited", title: "Too many requests"},
-	{err: caption.ErrRate, status: 429, slug: "rate-limited", title: "Too many requests", tell: true, retry: time.Second},
 	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams for this address or user", retry: 10 * time.Second},
 	{err: ErrSocketQuota, status: 429, slug: "too-many-streams", title: "Too many audio sockets for this address or user", tell: true, retry: 10 * time.Second},
 	{err: ErrSocketLimit, status: 503, slug: "overloaded", title: "This node is full; try another", tell: true, retry: 5 * time.Second},
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},
-	{err: caption.ErrUnavailable, status: 503, slug: "captions-unavailable", title: "Captions are temporarily unavailable", tell: true, retry: time.Second},
-	{err: ErrRecordingUnavailable, status: 503, slug: "recording-unavailable", title: "The recording is temporarily unavailable", retry: 30 * time.Second},
 	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
 	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider is unavailable", retry: 5 * time.Second},
 	{err: people.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
@@ -238,7 +211,7 @@ var byStatus = map[int]rule{
 
 // problemOf finds err's problem. known is false for errors that stand in no table: they are ours to mend, are told to
 // nobody and belong in the node's log.
-func problemOf(err error) (p *problem, known bool) {
+func problemOf(rules []rule, err error) (p *problem, known bool) {
 	if errors.As(err, &p) {
 		return p, true
 	}
@@ -273,10 +246,10 @@ type waitError struct {
 func (w *waitError) Error() string { return w.err.Error() }
 func (w *waitError) Unwrap() error { return w.err }
 
-// WriteProblem answers r with err: the one error table of the HTTP side, for the handlers of other packages as well. Errors
-// that it does not know become 500 without a word about them.
+// WriteProblem answers r with err, by the core's error table. Errors that it does not know become 500 without any
+// detail. Router.Refuse also knows the errors of features.
 func WriteProblem(w http.ResponseWriter, r *http.Request, err error) {
-	found, _ := problemOf(err)
+	found, _ := problemOf(rules, err)
 	p := *found // it may be many requests' answer
 	p.Request = RequestID(r.Context())
 	h := w.Header()

@@ -207,7 +207,6 @@ func TestGuestsWithPictures(t *testing.T) {
 func TestTokensTakenBack(t *testing.T) {
 	log := new(eventlog.Memory)
 	one, two := newNode(t, "us-east-1", log, nil), newNode(t, "eu-west-1", log, nil)
-	olga := bearer(t, "olga", func(c *token.Claims) { c.Operator = true })
 	refused := func(what, bearer string, status int, slug string) {
 		t.Helper()
 		for i, n := range []*node{one, two} {
@@ -224,16 +223,16 @@ func TestTokensTakenBack(t *testing.T) {
 	}
 	bob := bearer(t, "bob", nil)
 	one.want(200, "GET", "/v1/profile", bob, "")
-	one.want(204, "POST", "/v1/operator/revocations", olga, `{"token":"j-bob","expires":"2126-01-01T00:00:00Z"}`)
+	one.must(one.people.Revoke(t.Context(), "olga", "j-bob", time.Now().AddDate(100, 0, 0)))
 	refused("one token", bob, 401, "revoked-token")
 	again := bearer(t, "bob", func(c *token.Claims) { c.ID = "another" })
 	two.want(200, "GET", "/v1/profile", again, "")
 	two.want(204, "POST", "/v1/profile/sign-out", again, "")
 	refused("signed out", again, 401, "revoked-token")
 	one.want(200, "GET", "/v1/profile", bearer(t, "bob", func(c *token.Claims) { c.ID, c.Issued = "third", time.Now().Add(2*time.Second) }), "")
-	one.want(204, "PUT", "/v1/operator/bans/eve", olga, `{"reason":"Spam."}`)
+	one.ban("eve")
 	refused("banned", bearer(t, "eve", func(c *token.Claims) { c.ID, c.Issued = "new", time.Now().Add(time.Second) }), 403, "banned-everywhere")
-	two.want(204, "DELETE", "/v1/operator/bans/eve", olga, "")
+	two.must(two.people.Unban(t.Context(), "olga", "eve"))
 	waitFor(t, "let in again", func() bool { return one.ask("GET", "/v1/profile", bearer(t, "eve", nil), "").status == 200 })
 }
 

@@ -24,7 +24,7 @@ func TestOperatorSignsInAcrossNodes(t *testing.T) {
 	if err != nil || !claims.Operator || claims.Expires.Sub(claims.Issued) != operatorLife {
 		t.Errorf("claims = %+v, %v; want the operator scope for %v", claims, err, operatorLife)
 	}
-	a.want(204, "PUT", "/v1/operator/bans/eve", raw, "")
+	a.want(200, "POST", a.room(bearer(t, "eve", nil))+"/end", raw, "") // only an operator may end another host's room
 
 	late := newNode(t, "d", log, func(cfg *Config) {
 		withSignIn(t, issuer)(cfg)

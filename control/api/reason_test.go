@@ -6,6 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/api/apitest"
 	"rotunda/control/outbox"
 	"rotunda/control/people"
 )
@@ -20,7 +21,7 @@ func TestReasonsWithoutTheLog(t *testing.T) {
 		{"ban", "DELETE", "/participants/bob", `{"reason":"Shouting.","ban":true}`, "removed"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
-			log := new(faultyLog)
+			log := new(apitest.FaultyLog)
 			n := newNodeOf(t, control.Config{Log: people.Rooms(log), Node: "n1", Outage: &outbox.Config{
 				Dir: t.TempDir(), Broadcast: func([]byte) error { return nil },
 				Seal: func(b []byte) ([]byte, error) { return b, nil },
@@ -44,7 +45,7 @@ func TestReasonsWithoutTheLog(t *testing.T) {
 					t.Fatalf("first comes %+v, %v", e, err)
 				}
 			}
-			log.away.Store(true)
+			log.Unavailable.Store(true)
 			n.want(200, c.method, room+c.path, ada, c.body)
 			why, err := bobs()
 			if err != nil || why.event != "reason" || why.id != "" || at(why.data, "type") != c.is || at(why.data, "reason") != "Shouting." || at(why.data, "user") != "bob" || at(why.data, "by") != "ada" {
@@ -62,7 +63,7 @@ func TestReasonsWithoutTheLog(t *testing.T) {
 // Whoever is removed reads why also when they come only afterwards: a page's feed may be between two connections at that moment. Hosts read
 // it too, and nobody else.
 func TestReasonsAfterwards(t *testing.T) {
-	n := newNode(t, "n1", new(faultyLog), nil)
+	n := newNode(t, "n1", new(apitest.FaultyLog), nil)
 	ada, bob, eve := bearer(t, "ada", nil), bearer(t, "bob", nil), bearer(t, "eve", nil)
 	room := n.room(ada)
 	n.want(200, "DELETE", room+"/participants/bob", ada, `{"reason":"Shouting."}`)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/api/apitest"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 )
@@ -189,11 +190,11 @@ func TestGuestsCanBeOff(t *testing.T) {
 // The log away: what cannot be kept is refused with a time to try again, what is known is still told.
 func TestLogAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		log := new(faultyLog)
+		log := new(apitest.FaultyLog)
 		n := newNode(t, "us-east-1", log, nil)
 		ada := bearer(t, "ada", nil)
 		room := n.room(ada)
-		log.away.Store(true)
+		log.Unavailable.Store(true)
 		for _, path := range []string{"/v1/rooms", room + "/end"} {
 			body := ""
 			if path == "/v1/rooms" {
@@ -207,12 +208,12 @@ func TestLogAway(t *testing.T) {
 		}
 		n.want(200, "GET", room, "", "")
 		n.want(200, "GET", "/v1/rooms", "", "")
-		log.away.Store(false)
-		log.mute.Store(true)
+		log.Unavailable.Store(false)
+		log.Silent.Store(true)
 		if a := n.ask("POST", room+"/end", ada, ""); a.status != 504 || a.slug() != "outcome-unknown" {
 			t.Errorf("a log that does not answer: %d %s", a.status, a.raw)
 		}
-		log.mute.Store(false)
+		log.Silent.Store(false)
 		n.want(200, "POST", room+"/end", ada, "")
 	})
 }
@@ -240,7 +241,7 @@ func TestErrorTable(t *testing.T) {
 	}
 	for _, r := range rules {
 		check(r.status, r.slug, r.title)
-		if p, known := problemOf(fmt.Errorf("somewhere: %w", r.err)); !known || p.Type != problemPrefix+r.slug || p.Status != r.status {
+		if p, known := problemOf(rules, fmt.Errorf("somewhere: %w", r.err)); !known || p.Type != problemPrefix+r.slug || p.Status != r.status {
 			t.Errorf("%v becomes %+v", r.err, p)
 		}
 	}
@@ -326,17 +327,17 @@ func FuzzAPIJSON(f *testing.F) {
 }
 
 func FuzzCursor(f *testing.F) {
-	f.Add(place{-5, "k3v9"}.cursor())
+	f.Add(Place{-5, "k3v9"}.cursor())
 	f.Add("AAAAAAAAAAAA")
 	f.Add("A=")
 	items := []int{1, 2, 3, 4}
-	where := func(i int) place { return place{int64(i), rotundaID(i)} }
+	where := func(i int) Place { return Place{int64(i), rotundaID(i)} }
 	f.Fuzz(func(t *testing.T, s string) {
 		p, ok, err := parseCursor(s)
 		if err == nil && ok && p.cursor() != s {
 			t.Errorf("%q parses to %+v, which is %q", s, p, p.cursor())
 		}
-		some, next, err := page(items, where, s, 2)
+		some, next, err := Page(items, where, s, 2)
 		if err == nil && (len(some) > 2 || !slices.IsSorted(some) || next != "" && len(some) != 2) {
 			t.Errorf("page after %q: %v, next %q", s, some, next)
 		}

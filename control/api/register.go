@@ -16,56 +16,67 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
-	"rotunda/control/caption"
 	"rotunda/control/room"
 )
 
-// operation describes one call.
-type operation struct {
-	id, method, path, tag, summary, about string
+// Operation describes a route, for the router and for the OpenAPI document.
+type Operation struct {
+	ID, Method, Path, Tag, Summary, About string
 
-	status    int                       // of success; 0: 200
-	user      bool                      // needs a token; and Idempotency-Key counts
-	known     bool                      // may carry a token, and then is answered as that person
-	once      bool                      // Idempotency-Key counts without a token, per address
-	lenient   bool                      // may carry a token, which the handler checks itself
-	linked    bool                      // may carry the token in the query, for players that send no headers; and known
-	loose     bool                      // takes query parameters that it does not know
-	purpose   purpose                   // the special-purpose token that it accepts; 0: none
-	addressed bool                      // no token; its own rate counts, per address
-	only      bool                      // needs an operator's token; and user
-	check     func() error              // of a command: why it cannot be given here, nil: it can
-	operator  bool                      // of a command: an operator may give it too, regardless of their role in the room
-	bodyMax   int                       // longest body; 0: bodyMax
-	rate      *buckets                  // besides the rates of all calls: per user, or per address where no token is needed
-	more      map[string]*huma.Response // answers besides the refusals, by status, where they are not what handle returns
-	errors    []int                     // statuses of refusal besides those that follow from the rest
+	Status              int     // of a successful response; 0: 200
+	NeedsToken          bool    // the route also honours Idempotency-Key
+	AcceptsToken        bool    // a token is optional; with one, the route responds as to that user
+	TokenInQuery        bool    // the token may be in the query, for players that send no headers; needs AcceptsToken
+	OperatorOnly        bool    // the token must have the operator scope; needs NeedsToken
+	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
+	IgnoresUnknownQuery bool
+	// Rate applies in addition to the limits of all routes. It counts per user, or per address if no token is needed.
+	Rate *Limiter
+
+	// Check and OperatorMay apply only to Command. Check returns why the command is unavailable, or nil. OperatorMay lets
+	// operators give the command regardless of their role in the room.
+	Check       func() error
+	OperatorMay bool
+
+	Errors    []int           // error statuses besides those that follow from the other fields
+	Request   *Content        // the body of a POST request, if the handler reads it itself
+	Responses map[int]Content // by status, the responses that are not JSON
+
+	once      bool                      // Idempotency-Key applies without a token, per address
+	lenient   bool                      // the handler checks an optional token itself
+	addressed bool                      // Rate applies per address, without a token
+	bodyMax   int                       // the longest body; 0: BodyMax
+	more      map[string]*huma.Response // responses that Responses cannot describe
 }
 
-// register adds a call: handle gets what was decoded and answers, or says what is wrong.
-func register[I, O any](a *API, op operation, handle func(context.Context, *I) (*O, error)) {
+// Register adds a call: handle gets what was decoded and answers, or says what is wrong.
+func Register[I, O any](to Registrar, op Operation, handle func(context.Context, *I) (*O, error)) {
+	a := to.router()
 	h := huma.Operation{
-		OperationID: op.id, Method: op.method, Path: op.path, Tags: []string{op.tag}, Summary: op.summary, Description: op.about,
-		DefaultStatus: op.status, MaxBodyBytes: int64(cmp.Or(op.bodyMax, bodyMax)) + 1, BodyReadTimeout: bodyTime, RejectUnknownQueryParameters: !op.loose,
+		OperationID: op.ID, Method: op.Method, Path: op.Path, Tags: []string{op.Tag}, Summary: op.Summary, Description: op.About,
+		DefaultStatus: op.Status, MaxBodyBytes: int64(cmp.Or(op.bodyMax, BodyMax)) + 1, BodyReadTimeout: bodyTime, RejectUnknownQueryParameters: !op.IgnoresUnknownQuery,
 		Responses: a.refusals(op, reflect.TypeFor[I]()),
 	}
 	maps.Copy(h.Responses, op.more)
-	a.purposes[op.method+" "+op.path] = op.purpose
+	for status, c := range op.Responses {
+		h.Responses[strconv.Itoa(status)] = &huma.Response{Description: c.Description, Content: a.mediaTypes(c)}
+	}
+	a.purposes[op.Method+" "+op.Path] = op.Purpose
 	if op.bodyMax > 0 {
-		a.bodies[op.method+" "+op.path] = op.bodyMax
+		a.bodies[op.Method+" "+op.Path] = op.bodyMax
 	}
 	switch {
-	case op.user:
+	case op.NeedsToken:
 		h.Security = []map[string][]string{{"bearer": {}}}
-	case op.known || op.lenient:
+	case op.AcceptsToken || op.lenient:
 		h.Security = []map[string][]string{{}, {"bearer": {}}}
 	default:
 		h.Security = []map[string][]string{} // said, not left open: nothing is needed
 	}
-	if (op.user || op.once) && op.method != http.MethodGet {
+	if (op.NeedsToken || op.once) && op.Method != http.MethodGet {
 		h.Parameters = []*huma.Param{idempotencyKey}
 	}
-	if op.user || op.once || op.known || op.addressed {
+	if op.NeedsToken || op.once || op.AcceptsToken || op.addressed {
 		h.Middlewares = huma.Middlewares{a.gate(op)}
 	}
 	h.Middlewares = append(h.Middlewares, a.lenient)
@@ -74,12 +85,15 @@ func register[I, O any](a *API, op operation, handle func(context.Context, *I) (
 		if err == nil {
 			return out, nil
 		}
-		p, known := problemOf(err)
+		p, known := problemOf(a.problems, err)
 		if !known && ctx.Err() == nil {
-			a.cfg.Logger.Error("call failed", "call", op.id, "request", RequestID(ctx), "error", err)
+			a.cfg.Logger.Error("call failed", "call", op.ID, "request", RequestID(ctx), "error", err)
 		}
 		return nil, p
 	})
+	if c := op.Request; c != nil { // set afterwards, so that huma does not try to decode it
+		a.huma.OpenAPI().Paths[op.Path].Post.RequestBody = &huma.RequestBody{Description: c.Description, Content: a.mediaTypes(*c)}
+	}
 }
 
 var idempotencyKey = &huma.Param{
@@ -91,36 +105,36 @@ var idempotencyKey = &huma.Param{
 }
 
 // gate stands before the decoder: the token, the caller's own rates, and requests that were answered before.
-func (a *API) gate(op operation) func(huma.Context, func(huma.Context)) {
+func (a *Router) gate(op Operation) func(huma.Context, func(huma.Context)) {
 	return func(ctx huma.Context, next func(huma.Context)) {
 		r, w := humago.Unwrap(ctx)
 		if err := a.pass(op, w, r, func(w http.ResponseWriter, r *http.Request) {
 			next(humago.NewContext(ctx.Operation(), r, w))
 		}); err != nil {
-			a.refuse(w, r, err)
+			a.Refuse(w, r, err)
 		}
 	}
 }
 
-func (a *API) pass(op operation, w http.ResponseWriter, r *http.Request, do func(http.ResponseWriter, *http.Request)) error {
-	address := a.address(r)
+func (a *Router) pass(op Operation, w http.ResponseWriter, r *http.Request, do func(http.ResponseWriter, *http.Request)) error {
+	address := a.ClientAddress(r)
 	who, ctx := "address "+address, context.WithValue(context.WithValue(r.Context(), addressKey{}, address), hostKey{}, r.Host)
-	if raw := r.URL.Query().Get("token"); op.linked && raw != "" && r.Header.Get("Authorization") == "" {
+	if raw := r.URL.Query().Get("token"); op.TokenInQuery && raw != "" && r.Header.Get("Authorization") == "" {
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
-	if op.user || op.known && r.Header.Get("Authorization") != "" {
-		c, err := a.authenticateFor(op.purpose, r)
+	if op.NeedsToken || op.AcceptsToken && r.Header.Get("Authorization") != "" {
+		c, err := a.authenticateFor(op.Purpose, r)
 		if err != nil {
 			a.tokenRefused(r, err)
 			return err
 		}
-		if op.only && !c.Operator {
+		if op.OperatorOnly && !c.Operator {
 			return errOperator
 		}
 		ctx = context.WithValue(ctx, claimsKey{}, c)
-		if op.user {
+		if op.NeedsToken {
 			who = "user " + string(c.User)
-			if op.method != http.MethodGet {
+			if op.Method != http.MethodGet {
 				if err := allow(a.limits.userCommands, a.cfg.Now(), who); err != nil {
 					return err
 				}
@@ -128,16 +142,16 @@ func (a *API) pass(op operation, w http.ResponseWriter, r *http.Request, do func
 		}
 	}
 	r = r.WithContext(ctx)
-	if op.rate != nil {
-		if err := allow(op.rate, a.cfg.Now(), who); err != nil {
+	if op.Rate != nil {
+		if err := allow(op.Rate, a.cfg.Now(), who); err != nil {
 			return err
 		}
 	}
-	if op.method == http.MethodGet { // changes nothing, so nothing is carried out twice
+	if op.Method == http.MethodGet { // changes nothing, so nothing is carried out twice
 		do(w, r)
 		return nil
 	}
-	return a.once(w, r, once{who, cmp.Or(op.bodyMax, bodyMax)}, do)
+	return a.once(w, r, once{who, cmp.Or(op.bodyMax, BodyMax)}, do)
 }
 
 // roomBody is a room as one reader sees it.
@@ -146,13 +160,13 @@ type roomBody struct {
 	Listeners *int `json:"listeners,omitempty" example:"120" doc:"The number of listeners across the mesh, if known."`
 }
 
-// roomAnswer is a room after a command, or as it is.
-type roomAnswer struct {
+// RoomResponse is a room after a command, or as it is.
+type RoomResponse struct {
 	ETag string `header:"ETag" example:"\"17\"" doc:"The room's sequence number."`
 	Body roomBody
 }
 
-func (a *API) roomBody(s *room.State, reader room.Reader) roomBody {
+func (a *Router) roomBody(s *room.State, reader room.Reader) roomBody {
 	b := roomBody{View: s.ViewAs(reader)}
 	if a.cfg.Presence != nil && s.Phase == room.Live {
 		if n, ok := a.cfg.Presence.Listeners(s.ID); ok {
@@ -164,36 +178,29 @@ func (a *API) roomBody(s *room.State, reader room.Reader) roomBody {
 
 func etag(seq uint64) string { return `"` + strconv.FormatUint(seq, 10) + `"` }
 
-// command adds a call that is one command about a room. It answers with the room after it.
-func command[I any](a *API, op operation, decode func(*I) (id string, cmd room.Command)) {
-	op.user = true
-	op.errors = append(op.errors, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
-	register(a, op, func(ctx context.Context, in *I) (*roomAnswer, error) {
-		if op.check != nil {
-			if err := op.check(); err != nil {
+// Command adds a call that is one command about a room. It answers with the room after it.
+func Command[I any](to Registrar, op Operation, decode func(*I) (id string, cmd room.Command)) {
+	a := to.router()
+	op.NeedsToken = true
+	op.Errors = append(op.Errors, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
+	Register(a, op, func(ctx context.Context, in *I) (*RoomResponse, error) {
+		if op.Check != nil {
+			if err := op.Check(); err != nil {
 				return nil, err
 			}
 		}
 		name, cmd := decode(in)
 		id := rotunda.RoomID(name)
-		actor, s, err := a.actor(ctx, claimsOf(ctx), id)
+		s, err := a.execute(ctx, op, id, cmd)
 		if err != nil {
 			return nil, err
 		}
-		actor = commandActor(claimsOf(ctx), s, actor, cmd, op.operator)
-		s, err = a.cfg.Control.Do(ctx, id, actor, cmd)
-		if actor.System {
-			err = a.audited(ctx, commandEntry(op.id, id, cmd), err)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if moderation[op.id] {
-			a.cfg.Logger.Info("decided", "call", op.id, "room", id, "by", claimsOf(ctx).User, "seq", s.Seq, "request", RequestID(ctx))
+		if moderation[op.ID] {
+			a.cfg.Logger.Info("decided", "call", op.ID, "room", id, "by", ClaimsOf(ctx).User, "seq", s.Seq, "request", RequestID(ctx))
 		}
 		short, ok := any(in).(interface{ brief() bool })
-		to := room.Reader{User: readerOf(claimsOf(ctx), s), Brief: ok && short.brief()}
-		return &roomAnswer{ETag: etag(s.Seq), Body: a.roomBody(s, to)}, nil
+		to := room.Reader{User: ReaderOf(ClaimsOf(ctx), s), Brief: ok && short.brief()}
+		return a.RoomResponse(s, to), nil
 	})
 }
 
@@ -203,7 +210,9 @@ func (a *API) routes() {
 		reflect.TypeFor[roomBody](): "Room", reflect.TypeFor[room.ViewParticipant](): "Participant", reflect.TypeFor[listedRoom](): "RoomSummary",
 		reflect.TypeFor[room.ViewRequest](): "SpeakRequest", reflect.TypeFor[room.ViewRemoval](): "Removal", reflect.TypeFor[*roomBody](): "Room",
 		reflect.TypeFor[allRoomsChange](): "RoomChange", reflect.TypeFor[allRoomsSnapshot](): "RoomWhole",
-		reflect.TypeFor[caption.Line](): "CaptionLine", reflect.TypeFor[caption.Post](): "CaptionPost",
+	}
+	for _, e := range a.cfg.Extensions {
+		maps.Copy(names, e.SchemaNames)
 	}
 	registry := huma.NewMapRegistry("#/components/schemas/", func(t reflect.Type, hint string) string {
 		if name, ok := names[t]; ok {
@@ -221,19 +230,21 @@ func (a *API) routes() {
 	a.registerRooms()
 	a.registerPeople()
 	a.registerStage()
-	a.registerRecording()
-	a.registerAttendance()
-	a.registerCaptions()
-	a.registerProfiles()
+	accounts{a.Router}.register()
+	a.registerHosts()
 	a.registerReports()
-	a.registerOperator()
 	a.registerAllRooms()
-	a.registerWebhooks()
-	a.registerPush()
-	a.registerSignIn()
 	a.registerMesh()
 	a.documentMedia()
-	describe(registry.Map())
+	for _, e := range a.cfg.Extensions {
+		if e.Routes != nil {
+			e.Routes(a.Router)
+		}
+		if e.Callbacks != nil {
+			a.huma.OpenAPI().Extensions = map[string]any{"webhooks": e.Callbacks}
+		}
+	}
+	describe(registry.Map(), inputSchemas(a.huma.OpenAPI()))
 	a.openapi = sync.OnceValues(func() ([]byte, error) {
 		doc, err := json.MarshalIndent(a.huma.OpenAPI(), "", "  ")
 		return append(doc, '\n'), err
@@ -272,15 +283,15 @@ func asProblem(ctx huma.Context, _ string, v any) (any, error) {
 }
 
 // refusals documents how a call can fail.
-func (a *API) refusals(op operation, in reflect.Type) map[string]*huma.Response {
-	codes := append([]int{http.StatusTooManyRequests, http.StatusInternalServerError}, op.errors...)
-	if op.user || op.known {
+func (a *Router) refusals(op Operation, in reflect.Type) map[string]*huma.Response {
+	codes := append([]int{http.StatusTooManyRequests, http.StatusInternalServerError}, op.Errors...)
+	if op.NeedsToken || op.AcceptsToken {
 		codes = append(codes, http.StatusUnauthorized)
 	}
-	if op.only || op.known {
+	if op.OperatorOnly || op.AcceptsToken {
 		codes = append(codes, http.StatusForbidden)
 	}
-	if strings.Contains(op.path, "{room}") {
+	if strings.Contains(op.Path, "{room}") {
 		codes = append(codes, http.StatusNotFound)
 	}
 	if _, body := in.FieldByName("Body"); body {
@@ -289,10 +300,10 @@ func (a *API) refusals(op operation, in reflect.Type) map[string]*huma.Response 
 	if _, raw := in.FieldByName("RawBody"); raw {
 		codes = append(codes, http.StatusBadRequest, http.StatusRequestTimeout, http.StatusRequestEntityTooLarge)
 	}
-	if (op.user || op.once) && op.method != http.MethodGet { // a request with the same key may be running
+	if (op.NeedsToken || op.once) && op.Method != http.MethodGet { // a request with the same key may be running
 		codes = append(codes, http.StatusConflict)
 	}
-	if in.NumField() > 0 || op.user || op.once {
+	if in.NumField() > 0 || op.NeedsToken || op.once {
 		codes = append(codes, http.StatusUnprocessableEntity)
 	}
 	schema := a.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[problem](), true, "Problem")
@@ -303,7 +314,7 @@ func (a *API) refusals(op operation, in reflect.Type) map[string]*huma.Response 
 			continue
 		}
 		var slugs []string
-		for _, r := range rules {
+		for _, r := range a.problems {
 			if r.status == code && !slices.Contains(slugs, r.slug) {
 				slugs = append(slugs, r.slug)
 			}

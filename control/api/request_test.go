@@ -145,7 +145,7 @@ func TestRefusalsAreNoLines(t *testing.T) {
 
 // The calls that are told of in the log are calls of the API.
 func TestModerationNames(t *testing.T) {
-	doc, _ := openAPI(t)
+	doc, _ := json.MarshalIndent(openAPI(t), "", " ")
 	for id := range moderation {
 		if !strings.Contains(string(doc), `"operationId": "`+id+`"`) {
 			t.Errorf("no call %q", id)

@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	model "rotunda/control/room"
 )
 
 // taped is a Replay that has one file for all rooms.
@@ -33,7 +34,7 @@ func (r *taped) Rewind(_ context.Context, _ rotunda.RoomID, q RewindQuery) (Rewo
 // Who may come in may hear the last minute again; nobody else, and with a bound.
 func TestRewind(t *testing.T) {
 	tape := &taped{file: []byte("OggS…")}
-	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) { c.Replay, c.Recordings = tape, &fakeRecordings{}; c.Limits.Rewinds = Rate{0.001, 10} })
+	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *Config) { c.Replay = tape; c.Limits.Rewinds = Rate{0.001, 10} })
 	ada, bob, cyd := bearer(t, "ada", nil), bearer(t, "bob", nil), bearer(t, "cyd", nil)
 	room := n.room(ada)
 	path := room + "/rewind.opus"
@@ -53,9 +54,9 @@ func TestRewind(t *testing.T) {
 	n.want(200, "GET", path+"?seconds=60", bob, "")
 	n.want(200, "GET", path+"?since="+url.QueryEscape(a.header.Get("Rotunda-Until")), bob, "")
 	n.wantProblem(404, "nothing-kept", "GET", path+"?recorded=true", ada)
-	n.want(200, "POST", room+"/recording", ada, "")
+	n.do(room, "ada", model.Record{})
 	n.want(200, "GET", path+"?recorded=true", ada, "")
-	n.want(200, "PATCH", room+"/recording", ada, `{"access":"private"}`)
+	n.do(room, "ada", model.EditRecording{Access: new(model.AccessPrivate)})
 	n.want(200, "GET", path+"?recorded=true", ada, "")
 	n.wantProblem(404, "nothing-kept", "GET", path+"?recorded=true", bearer(t, "fay", nil))
 	want := []RewindQuery{

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"rotunda"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/oidc/oidctest"
-	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 )
 
@@ -147,7 +147,7 @@ func TestSignInRefused(t *testing.T) {
 	state, code := issuer.Authorize(t, location, nil)
 	cookie = cookieOf(n.want(303, "GET", "/v1/sign-in/callback?state="+state+"&code="+code, "", "", "Cookie", cookie))
 	who := n.want(200, "POST", "/v1/sign-in/token", "", "", "Cookie", cookie).body["user"].(string)
-	n.want(204, "PUT", "/v1/operator/bans/"+who, bearer(t, "olga", func(c *token.Claims) { c.Operator = true }), "")
+	n.ban(rotunda.UserID(who))
 	if a := try(nil, same); a.status != 403 || a.slug() != "banned-everywhere" {
 		t.Errorf("banned: %d %s", a.status, a.raw)
 	}

@@ -131,12 +131,12 @@ func (s *seats) hand(t *seat, end func()) bool {
 
 // stream answers a request with the room's events until the reader leaves or is too slow, or the node closes its streams.
 func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who token.Claims) error {
-	after, err := lastEventID(r)
+	after, err := LastEventID(r)
 	if err != nil {
 		return err
 	}
 	ctx, end := context.WithCancel(r.Context())
-	place, err := a.seats.take(a.address(r), who, end)
+	place, err := a.seats.take(a.ClientAddress(r), who, end)
 	if err != nil {
 		end()
 		return err
@@ -144,7 +144,7 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 	place.visitor = VisitorOf(ctx)
 	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
 	if err == nil {
-		err = a.mayFollow(s, who)
+		err = a.MayFollow(s, who)
 	}
 	if err != nil {
 		a.seats.free(place)
@@ -215,10 +215,10 @@ func (a *API) streamAlone(ctx context.Context, w http.ResponseWriter, place *sea
 	a.follow(ctx, o, f, id, after, who)
 }
 
-// mayFollow refuses who is banned from the room, or has a token for another.
-func (a *API) mayFollow(s *room.State, who token.Claims) error {
+// MayFollow refuses who is banned from the room, or has a token for another.
+func (a *Router) MayFollow(s *room.State, who token.Claims) error {
 	if !s.Erased.At.IsZero() {
-		return errErased
+		return ErrErased
 	}
 	if who.User == "" || who.Manages(s.ID) {
 		return nil
@@ -271,7 +271,7 @@ func (a *API) farewell(to writer) {
 // room again, unless stay is that already. It may be empty. last: it is the last that they hear of the room, unless they may
 // come back. errBehind: others are too far ahead.
 func (a *API) news(f *feed, c control.Change, who token.Claims, stay *string) (b []byte, last bool, err error) {
-	b, behind, err := f.message(c, readerOf(who, c.State))
+	b, behind, err := f.message(c, ReaderOf(who, c.State))
 	if err != nil {
 		return nil, false, err
 	}
@@ -304,8 +304,8 @@ func (a *API) stays(s *room.State, u rotunda.UserID) string {
 	return s.Pass(u)
 }
 
-// lastEventID is the sequence number that the reader has seen last; 0: none.
-func lastEventID(r *http.Request) (uint64, error) {
+// LastEventID is the sequence number that the reader has seen last; 0: none.
+func LastEventID(r *http.Request) (uint64, error) {
 	s := r.Header.Get("Last-Event-ID")
 	if s == "" {
 		return 0, nil

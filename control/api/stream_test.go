@@ -382,7 +382,7 @@ func FuzzLastEventID(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		r := &http.Request{Header: http.Header{"Last-Event-Id": {s}}}
-		n, err := lastEventID(r)
+		n, err := LastEventID(r)
 		if err != nil && !errors.Is(err, errCursor) {
 			t.Errorf("%q: %v", s, err)
 		}

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// bodyMax is the longest body of a request, in bytes.
-	bodyMax = 64 << 10
+	// BodyMax is the longest body of a request, in bytes.
+	BodyMax = 64 << 10
 	// jsonDepthMax is how deep a body may nest; ours nest three deep.
 	jsonDepthMax = 16
 )

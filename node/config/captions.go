@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/caption"
+	"rotunda/internal/network"
 	"rotunda/internal/textfile"
 	"rotunda/node/recognize"
 )
@@ -64,9 +65,9 @@ func (c Captions) args() []string {
 }
 
 // Open returns the configured recognizer. It reads the key file and checks that the program exists. The configuration
-// must be valid. An error starts with the key at fault.
-func (c Captions) Open() (recognize.Recognizer, error) {
-	cfg := recognize.Config{Command: c.args(), URL: c.URL, Model: c.Model}
+// must be valid. An error starts with the key at fault. A nil network is the system's.
+func (c Captions) Open(n network.Network) (recognize.Recognizer, error) {
+	cfg := recognize.Config{Command: c.args(), URL: c.URL, Model: c.Model, Network: n}
 	if len(cfg.Command) > 0 {
 		if _, err := exec.LookPath(cfg.Command[0]); err != nil {
 			return nil, fmt.Errorf("captions.command: %w", err)

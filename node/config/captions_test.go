@@ -38,7 +38,7 @@ func TestCaptionsCommand(t *testing.T) {
 		if err != nil || !slices.Equal(c.Captions.args(), want) {
 			t.Errorf("command: %s: arguments %q, error %v, want %q", command, c.Captions.args(), err, want)
 		}
-		if _, err := c.Captions.Open(); err != nil {
+		if _, err := c.Captions.Open(nil); err != nil {
 			t.Errorf("command: %s: %v", command, err)
 		}
 	}
@@ -53,7 +53,7 @@ func TestCaptionsOpenNamesTheKey(t *testing.T) {
 		"captions.command: ":  {Command: []string{filepath.Join(t.TempDir(), "missing")}},
 		"captions.key_file: ": {URL: "https://speech.example.org", KeyFile: twoLines},
 	} {
-		if _, err := c.Open(); err == nil || !strings.HasPrefix(err.Error(), key) || strings.Contains(err.Error(), "-secret") {
+		if _, err := c.Open(nil); err == nil || !strings.HasPrefix(err.Error(), key) || strings.Contains(err.Error(), "-secret") {
 			t.Errorf("Open: error %v, want one that starts with %q and does not quote the file", err, key)
 		}
 	}

@@ -111,3 +111,11 @@ func editDistance(a, b string) int {
 	}
 	return row[len(b)]
 }
+
+// ProblemOf returns err as the problem of a key, or nil if err is nil.
+func ProblemOf(key string, err error) Problems {
+	if err == nil {
+		return nil
+	}
+	return Problems{{Key: key, Text: strings.TrimPrefix(err.Error(), key+": ")}}
+}

@@ -34,9 +34,7 @@ type testNode struct {
 	*Rooms
 	t *testing.T
 
-	log       *eventlog.Memory
-	forgotten sync.Map           // when each user deleted their profile
-	releases  map[*server]func() // for each room created by open, the function that releases it
+	releases map[*server]func() // for each room created by open, the function that releases it
 }
 
 const self = rotunda.NodeID("us-east-1")
@@ -50,9 +48,7 @@ func must(t *testing.T, err error) {
 
 func noProfile(rotunda.UserID) (people.Profile, bool) { return people.Profile{}, false }
 
-func startNode(t *testing.T) *testNode { return startNodeOn(t, new(eventlog.Memory)) }
-
-func startNodeOn(t *testing.T, log *eventlog.Memory) *testNode {
+func startNode(t *testing.T) *testNode {
 	t.Helper()
 	set := metrics.New("test", "")
 	links, err := net.ListenPacket("udp", "127.0.0.1:0")
@@ -67,18 +63,13 @@ func startNodeOn(t *testing.T, log *eventlog.Memory) *testNode {
 	must(t, err)
 	sessions, err := media.New(media.Config{Conn: mediaConn, Addresses: []netip.AddrPort{mediaConn.LocalAddr().(*net.UDPAddr).AddrPort()}, Metrics: set})
 	must(t, err)
-	c := control.New(control.Config{Log: log, Node: self, Region: id.Region, Metrics: set})
+	c := control.New(control.Config{Log: new(eventlog.Memory), Node: self, Region: id.Region, Metrics: set})
 	tasks := tasks.New()
-	a := &testNode{t: t, log: log, releases: map[*server]func(){}}
+	a := &testNode{t: t, releases: map[*server]func(){}}
 	a.Rooms = New(Config{
 		Node: self, Region: id.Region, Control: c, Mesh: mesh, Media: sessions, SubscribeOptions: func(room.Hitless) []cascade.Option { return nil }, Tasks: tasks,
 		Profile: noProfile, Refused: func(token.Claims) error { return nil }, Players: func() int { return 1 }, Metrics: set, Logger: slog.New(slog.DiscardHandler),
-		Forgotten: func(u rotunda.UserID) (at, latest time.Time) {
-			if when, ok := a.forgotten.Load(u); ok {
-				at = when.(time.Time)
-			}
-			return at, at
-		},
+		Forgotten: func(rotunda.UserID) (at, latest time.Time) { return at, latest },
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running errgroup.Group

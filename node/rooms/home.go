@@ -50,7 +50,7 @@ type home struct {
 	watches  atomic.Bool   // whether watching is set
 
 	recordTarget atomic.Pointer[recordingTarget] // nil while the room is not recorded
-	captions     atomic.Pointer[captions]        // nil unless the room has captions
+	onSpeech     *atomic.Pointer[SpeechFunc]     // the server's
 
 	reporting sync.Mutex // serializes talk time reports
 
@@ -77,7 +77,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 	}
 	now := time.Now()
 	h := &home{
-		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, roomTime: r.roomTime,
+		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, roomTime: r.roomTime, onSpeech: &r.onSpeech,
 		onTakeover: func() { r.claim(stream.Epoch) }, onStall: r.verifyHome, report: r.reportTalk, role: failover.New(now, stream.Epoch, active, r.backoff.MinTenure(now)), ignoreOverload: r.cfg.IgnoreOverload, idle: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
 
 		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
@@ -255,8 +255,8 @@ func (h *home) write(f *rotunda.Frame) {
 	h.pub.Write(f)
 	for i := range f.Sources.Len() {
 		h.countTalk(f.Sources.At(i))
-		if c := h.captions.Load(); c != nil {
-			c.spoke(h.users[f.Sources.At(i)], h.now)
+		if spoke := h.onSpeech.Load(); spoke != nil {
+			(*spoke)(h.users[f.Sources.At(i)], h.now)
 		}
 	}
 }

@@ -35,7 +35,7 @@ var _ api.Replay = (*Rooms)(nil)
 func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (r api.Rewound, release func(), err error) {
 	none := func() {}
 	server := rs.peek(id)
-	if server == nil || q.Recorded && rs.cfg.Recordings == nil {
+	if server == nil || q.Recorded && rs.cfg.recorder == nil {
 		return api.Rewound{}, none, nil
 	}
 	release = func() { rs.rewinds.open.Add(-1) }
@@ -44,7 +44,7 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 		return api.Rewound{}, none, fmt.Errorf("limit of %d concurrent rewinds reached: %w", rewindsMax, api.ErrOverloaded)
 	}
 	if q.Recorded {
-		r, err = rs.rewindRecording(ctx, id, q)
+		r, err = rs.cfg.recorder.Rewind(ctx, id, q)
 	} else if d := server.audience.delivery(q.Language); d != nil {
 		r, err = rs.rewinds.encode(ctx, &d.rewind, q)
 	}

@@ -21,8 +21,8 @@
 //	media.shard.mu                         the send queue
 //
 // cascade.Mesh.mu may be taken under any lock down to home.mixMu, and is released before subscribers are called.
-// captions.mu is taken under server.mu and never for a frame.
-// clock.mu, timeline.mu, captions.activityMu, rewindBuffer.mu, tapWorker.mu and the locks of the recorder and of the HTTP broadcast are innermost.
+// The locks of observers (see Rooms.Observe) are taken under server.mu and never for a frame.
+// clock.mu, timeline.mu, rewindBuffer.mu, tapWorker.mu and the locks of a SpeechFunc, the recorder and the HTTP broadcast are innermost.
 //
 // A frame callback must therefore not block, take server.mu or home.mu, or close its own subscription. It starts a
 // task for such work. docs/internals/voice-path.md follows a frame step by step.
@@ -48,7 +48,6 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/metrics"
-	"rotunda/node/feature/recording"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/internal/timer"
 	"rotunda/node/media"
@@ -78,12 +77,7 @@ type Config struct {
 	// BotsShown reports whether every live node shows which bots receive separate voices; nil: they do.
 	BotsShown func() bool
 
-	// OnCaption is called at a room's home with each final caption line, in order. It must not block. It may be nil.
-	OnCaption func(FinalCaption)
-
-	Recognizer *Recognizer             // nil: this node produces no machine captions
-	Recordings *recording.Store        // nil: no room is recorded here
-	Members    func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
+	Members func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
 
 	ListenerCountsKind uint8         // the message kind used to flood listener counts
 	IgnoreOverload     bool          // keep mixing all speakers, and hand over no room, even when overloaded
@@ -93,6 +87,9 @@ type Config struct {
 
 	Metrics *metrics.Set
 	Logger  *slog.Logger
+
+	observers []func(*Room, *room.State) // see Rooms.Observe
+	recorder  Recorder                   // see Rooms.SetRecorder; nil: no room is recorded here
 }
 
 // Rooms holds the rooms that this node serves: those in which it has a session, and those whose home or standby it is.
@@ -151,7 +148,6 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r.life, r.end = context.WithCancel(context.Background())
 	r.timer = rs.clocks.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
-	r.recognition.rooms = rs
 	r.audience.taps.tasks, r.audience.taps.metrics = rs.cfg.Tasks, rs.cfg.Metrics
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{

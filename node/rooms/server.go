@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -35,6 +36,7 @@ type server struct {
 	loaded   chan struct{} // closed when state or loadErr is set
 	timeline timeline
 	tally    tally
+	onSpeech atomic.Pointer[SpeechFunc]
 
 	mu             sync.Mutex // guards what follows
 	state          *room.State
@@ -51,9 +53,7 @@ type server struct {
 	askedToMove    []rotunda.UserID            // users on stage who were asked to move during this isolation
 	hadMic         map[rotunda.UserID]struct{} // users who have had a microphone session since this server started
 	silenced       []rotunda.UserID            // the users in hadMic whose frames this node drops
-	captions       *captions                   // nil until the room has captions or a reader of them
 	hadBackstage   bool                        // stage may hold subscriptions to backstage streams
-	recognition    recognition                 // the task that produces machine captions
 	wait           silence                     // how long the listeners have waited for the program
 
 	retain func() (release func()) // increments this server's reference count
@@ -207,8 +207,9 @@ func (r *server) reconcile() {
 	r.subscribePrograms(view, d.Listen, lingering)
 	r.stage.set(d.Stage)
 	r.mix(d)
-	r.reconcileCaptions()
-	r.updateRecognizer()
+	for _, observe := range r.cfg.observers {
+		observe((*Room)(r), r.state)
+	}
 	if view.Live {
 		r.present.setHome(view.Home)
 	} else {

@@ -35,11 +35,11 @@ type recordingStart struct {
 }
 
 // update converts the recording's start time, as written in the log, to the room's timeline and returns it. It reuses
-// the result until the logged time changes. The result is never more than recordAfter in the future, so recording still
+// the result until the logged time changes. The result is never more than RecordAfter in the future, so recording still
 // starts promptly if the wall clock was set back after the start was logged.
 func (s *recordingStart) update(logged, meshNow, roomNow time.Time) time.Time {
 	if !s.logged.Equal(logged) {
-		s.logged, s.actual = logged, roomNow.Add(min(logged.Round(0).Sub(meshNow), recordAfter))
+		s.logged, s.actual = logged, roomNow.Add(min(logged.Round(0).Sub(meshNow), RecordAfter))
 	}
 	return s.actual
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
-	"rotunda/control/overview"
+	"rotunda/node/feature/operator/overview"
+	"rotunda/node/feature/recording"
 	"rotunda/node/feature/webhook"
 	"rotunda/node/rooms/trace"
 )
@@ -116,7 +116,7 @@ func withGeneratedData(t *testing.T, node string) string {
 			{ID: "b", URL: "https://crm.example.org/events", State: "failing", Waiting: 14, Since: new(now.Add(-time.Hour)), Reason: "HTTP status 401: check that both sides have the same secret"},
 		}},
 		"/webhooks/a/test": webhook.Tried{Status: 500, Reason: "HTTP status 500"},
-		"/recordings": map[string][]api.StoredRecording{"recordings": {
+		"/recordings": map[string][]recording.StoredRecording{"recordings": {
 			{Room: "k3v9q7m2x4ab", Title: "What the tide leaves behind", EndedAt: new(now.Add(-3 * time.Hour)), State: "ok", Nodes: []rotunda.NodeID{"eu-west-1", "us-east-2"}, Bytes: 21e6},
 			{Room: "m2x4abk3v9q7", State: "single", Nodes: []rotunda.NodeID{"ap-east-1"}, Unreachable: []rotunda.NodeID{"jp-east-2"}, Bytes: 4e6},
 		}},

@@ -63,9 +63,8 @@ type Config struct {
 	// Forgotten returns when the user deleted their profile, and the time of the latest deletion by any user.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
 
-	PeersCompatible func() bool      // reports whether all other nodes keep attendance; nil means true
-	Now             func() time.Time // nil: time.Now
-	Logger          *slog.Logger     // nil disables logging
+	Now    func() time.Time // nil: time.Now
+	Logger *slog.Logger     // nil disables logging
 }
 
 // Service records attendance on this node and reads the reports of all rooms.
@@ -88,10 +87,6 @@ func New(cfg Config) *Service {
 func (s *Service) table(id rotunda.RoomID) roomtable.Table {
 	return roomtable.Table{Room: id, Rooms: s.cfg.Rooms, Rows: s.cfg.Table(id)}
 }
-
-// Supported reports whether every node of the mesh keeps attendance. An older node would neither count its listeners nor
-// notify them.
-func (s *Service) Supported() bool { return s.cfg.PeersCompatible == nil || s.cfg.PeersCompatible() }
 
 // Run samples and saves this node's listeners and announces finished reports, until ctx ends. It then tries to save the
 // ledgers once more.

@@ -30,9 +30,9 @@ func (c *cluster) perform(id rotunda.NodeID, script ...utterance) {
 	s := c.stores[id]
 	r, err := c.room(id)
 	must(c.T, err)
-	recorder := s.Recorder(room)
+	recorder := s.Recorder(testRoom)
 	recorder.SetStage(Stage{Consenting: r.Speakers, Withdrawn: r.Withdrawn})
-	s.Observe(room, r.Withdrawn)
+	s.Observe(testRoom, r.Withdrawn)
 	s.eraser.applyObserved()
 	tones, end := map[float64][]byte{}, 0
 	for _, u := range script {
@@ -61,7 +61,7 @@ func (c *cluster) perform(id rotunda.NodeID, script ...utterance) {
 func (c *cluster) end() {
 	c.log.ended = true
 	for _, s := range c.stores {
-		s.Stop(room)
+		s.Stop(testRoom)
 		s.recorders.write(time.Now(), true)
 	}
 }
@@ -69,7 +69,7 @@ func (c *cluster) end() {
 // expectTones checks which tones a node's file has at full volume, and returns the file's index and ETag.
 func (c *cluster) expectTones(id rotunda.NodeID, language string, want ...float64) (Index, string) {
 	c.Helper()
-	f, err := c.stores[id].File(c.Context(), room, language)
+	f, err := c.stores[id].File(c.Context(), testRoom, language)
 	must(c.T, err)
 	defer f.Close()
 	audio, err := opus.DecodeFile(f, 200*pcm.Rate)
@@ -96,7 +96,7 @@ func (c *cluster) expectLabels(want ...segment.Label) {
 	c.Helper()
 	found := map[segment.Label]bool{}
 	for _, s := range c.stores {
-		segments, err := s.disk.scan(room)
+		segments, err := s.disk.scan(testRoom)
 		must(c.T, err)
 		for _, g := range segments {
 			found[g.Label] = true
@@ -137,7 +137,7 @@ func TestOneUserOnTheFloorAndInTwoChannels(t *testing.T) {
 		t.Error("the channels changed the floor's file")
 	}
 	var old struct{ Pieces []segmentInfo }
-	must(t, c.stores["b"].surveyor.callJSON(t.Context(), "a", request{Room: room}, &old))
+	must(t, c.stores["b"].surveyor.callJSON(t.Context(), "a", request{Room: testRoom}, &old))
 	if len(old.Pieces) != 2 {
 		t.Errorf("an earlier version receives %v, want only the floor's two segments", old.Pieces)
 	}
@@ -209,7 +209,7 @@ func TestInterpretationInTheBucket(t *testing.T) {
 func TestNodesThatAttributeDifferentlyBuildTheSameFile(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.grantConsent(9)
-	c.stores["b"].Recorder(room).SetStage(Stage{Speakers: []rotunda.SSRC{2}})
+	c.stores["b"].Recorder(testRoom).SetStage(Stage{Speakers: []rotunda.SSRC{2}})
 	c.perform("a", twoTurns...)
 	c.perform("b", twoTurns...)
 	c.end()
@@ -235,7 +235,7 @@ func TestChannelPremix(t *testing.T) {
 	a, later, mixes := c.stores["a"], began.Add(time.Hour), (&mesh{stores: c.stores}).countMixes("b")
 	r, err := c.room("a")
 	must(t, err)
-	a.premixer.premixRoom(t.Context(), later, room, r, segment.TicksOf(began.UnixMicro()))
+	a.premixer.premixRoom(t.Context(), later, testRoom, r, segment.TicksOf(began.UnixMicro()))
 	if _, premixed := c.expectTones("b", "es", 450, 700, 1000, 1300, 1600); premixed != unmixed {
 		t.Error("premixing changed the file")
 	}
@@ -250,7 +250,7 @@ func TestChannelPremix(t *testing.T) {
 }
 
 func TestSilenceOfASenderWithoutLevelsIsNotSpeech(t *testing.T) {
-	recorder := newCluster(t, "a").stores["a"].Recorder(room)
+	recorder := newCluster(t, "a").stores["a"].Recorder(testRoom)
 	stage := Stage{Consenting: map[rotunda.SSRC]bool{1: true, 2: true, 9: true}, Interpreted: true}
 	recorder.SetStage(stage)
 	sent := map[rotunda.SSRC][]byte{1: tone(t, 450), 2: {0xf8, 0xff, 0xfe}}

@@ -185,8 +185,8 @@ func (c *cluster) speak(ssrc rotunda.SSRC, recorders ...rotunda.NodeID) (frames 
 	for _, id := range recorders {
 		s := c.stores[id]
 		c.list(id)
-		recorder := s.Recorder(room)
-		s.Observe(room, c.log.withdrawn)
+		recorder := s.Recorder(testRoom)
+		s.Observe(testRoom, c.log.withdrawn)
 		s.eraser.applyObserved()
 		for _, n := range frames {
 			position := n + n/turnFrames*150 // three seconds pass between turns
@@ -195,7 +195,7 @@ func (c *cluster) speak(ssrc rotunda.SSRC, recorders ...rotunda.NodeID) (frames 
 				Seq: rotunda.Seq(n + 1), Timestamp: uint32(position * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 14, Payload: payloads()[n],
 			})
 		}
-		s.Stop(room)
+		s.Stop(testRoom)
 		s.recorders.write(time.Now(), true)
 	}
 	return frames
@@ -214,7 +214,7 @@ func (c *cluster) maintain(nodes ...rotunda.NodeID) {
 				c.Fatalf("%s: %v", id, err)
 			}
 		}
-		s.replicator.rooms.update(room, func(st *replication) { st.surveyed = time.Time{} })
+		s.replicator.rooms.update(testRoom, func(st *replication) { st.surveyed = time.Time{} })
 		s.replicator.replicate(c.Context(), time.Now())
 		c.runCopies()
 	}
@@ -267,11 +267,11 @@ func (c *cluster) held() []int {
 		}
 	}
 	for _, s := range c.stores {
-		segments, err := s.disk.scan(room)
+		segments, err := s.disk.scan(testRoom)
 		must(c.T, err)
 		for _, g := range segments {
 			if g.onDisk() {
-				add(s.disk.sealed(room, g.segmentInfo))
+				add(s.disk.sealed(testRoom, g.segmentInfo))
 			}
 		}
 	}
@@ -298,7 +298,7 @@ type served struct {
 
 func (c *cluster) fetch(id rotunda.NodeID) (r served) {
 	c.Helper()
-	f, err := c.stores[id].File(c.Context(), room, "")
+	f, err := c.stores[id].File(c.Context(), testRoom, "")
 	if errors.Is(err, ErrNone) {
 		return served{complete: true}
 	}

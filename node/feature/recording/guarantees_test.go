@@ -27,7 +27,7 @@ import (
 // addPacket records packet number n of speaker 1, stamped n frames after the start of the room.
 func (s *Store) addPacket(n int, payload []byte) {
 	at := began.Add(time.Duration(n) * rotunda.FrameDuration)
-	s.Recorder(room).Add(at, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
+	s.Recorder(testRoom).Add(at, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
 		Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
 	})
 }
@@ -58,7 +58,7 @@ func (m *mesh) missing(packets int) (lost []int) {
 			others = append(others, id)
 		}
 	}
-	sources, whole, err := m.stores["a"].surveyor.sources(m.Context(), room, others, slowLimits)
+	sources, whole, err := m.stores["a"].surveyor.sources(m.Context(), testRoom, others, slowLimits)
 	must(m.T, err)
 	stored := make([]bool, packets)
 	for _, s := range sources {

@@ -42,7 +42,7 @@ func (m *mesh) countMixes(id rotunda.NodeID) (frames *int) {
 }
 
 func (m *mesh) premixFiles(id rotunda.NodeID) (files []string) {
-	files, err := filepath.Glob(filepath.Join(m.stores[id].disk.dir(room), mixedName, "*"+mixedSuffix))
+	files, err := filepath.Glob(filepath.Join(m.stores[id].disk.dir(testRoom), mixedName, "*"+mixedSuffix))
 	must(m.T, err)
 	return files
 }
@@ -53,7 +53,7 @@ func (m *mesh) recordLoop(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 	payload, s := tone(m.T, hertz), m.stores[id]
 	for n := from * perSecond; n < until*perSecond; n++ {
 		at := began.Add(time.Duration(n) * rotunda.FrameDuration)
-		s.Recorder(room).Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+		s.Recorder(testRoom).Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 20, Payload: payload,
 		})
 		if n%perSecond == 0 {
@@ -71,11 +71,11 @@ func TestPremix(t *testing.T) {
 	m.recordLoop("a", 2, 700, 0, length)
 	a, mixes := m.stores["a"], m.countMixes("a")
 	end := began.Add(length * time.Second)
-	r, err := a.cfg.Room(t.Context(), room)
+	r, err := a.cfg.Room(t.Context(), testRoom)
 	must(t, err)
 	from := segment.Ticks(0)
 	for at := began; !at.After(end); at = at.Add(7 * time.Second) {
-		from = a.premixer.premixRoom(t.Context(), at, room, r, from)
+		from = a.premixer.premixRoom(t.Context(), at, testRoom, r, from)
 	}
 	if left := end.Sub(from.Time()); left > flushDelayMax+segment.SpanMax+7*time.Second {
 		t.Errorf("%v of audio is left to mix, want only the last span", left)
@@ -85,7 +85,7 @@ func TestPremix(t *testing.T) {
 	}
 	for _, id := range []rotunda.NodeID{"a", "c"} {
 		left := m.countMixes(id)
-		f, err := m.stores[id].File(t.Context(), room, "")
+		f, err := m.stores[id].File(t.Context(), testRoom, "")
 		must(t, err)
 		must(t, f.Close())
 		if *left > 50*40 {
@@ -100,11 +100,11 @@ func TestPremix(t *testing.T) {
 	if left := m.premixFiles("a"); len(left) > 0 {
 		t.Errorf("premixes %v remain after the withdrawal", left)
 	}
-	a.premixer.premixRoom(t.Context(), end, room, r, segment.TicksOf(began.UnixMicro())) // with the room's state from before the withdrawal
+	a.premixer.premixRoom(t.Context(), end, testRoom, r, segment.TicksOf(began.UnixMicro())) // with the room's state from before the withdrawal
 	if left := m.premixFiles("a"); len(left) > 0 {
 		t.Errorf("premixes %v were stored again after the withdrawal", left)
 	}
-	if _, err := os.Stat(a.disk.speakerDir(room, 2)); err == nil {
+	if _, err := os.Stat(a.disk.speakerDir(testRoom, 2)); err == nil {
 		t.Error("the withdrawn speaker's directory exists")
 	}
 }
@@ -120,7 +120,7 @@ func TestSince(t *testing.T) {
 	var parts []int
 	heard := map[float64]int{}
 	for {
-		e, err := m.stores["c"].Since(t.Context(), room, "", since)
+		e, err := m.stores["c"].Since(t.Context(), testRoom, "", since)
 		if errors.Is(err, ErrNone) {
 			break
 		}
@@ -163,7 +163,7 @@ func TestOnlyHomePremixes(t *testing.T) {
 			for n := range 50 * 50 {
 				now := time.Now()
 				for i, payload := range payloads {
-					s.Recorder(room).Add(now, segment.Track{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
+					s.Recorder(testRoom).Add(now, segment.Track{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
 						Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: now.UnixMicro(), Level: 20, Payload: payload,
 					})
 				}
@@ -202,7 +202,7 @@ func BenchmarkReady(b *testing.B) {
 	for n := range int(length / rotunda.FrameDuration) {
 		now := began.Add(time.Duration(n) * rotunda.FrameDuration)
 		for i, payload := range payloads {
-			s.Recorder(room).Add(now, segment.Track{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
+			s.Recorder(testRoom).Add(now, segment.Track{SSRC: rotunda.SSRC(i + 1), Epoch: 1}, &segment.Packet{
 				Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: now.UnixMicro(), Level: 20, Payload: payload,
 			})
 		}
@@ -210,11 +210,11 @@ func BenchmarkReady(b *testing.B) {
 			s.recorders.write(now, false)
 		}
 		if n%250 == 0 {
-			position = s.premixer.premixRoom(b.Context(), now, room, logged, position)
+			position = s.premixer.premixRoom(b.Context(), now, testRoom, logged, position)
 		}
 	}
 	for b.Loop() {
-		f, err := s.File(b.Context(), room, "")
+		f, err := s.File(b.Context(), testRoom, "")
 		must(b, err)
 		must(b, errors.Join(f.Close(), os.Remove(f.Name())))
 	}

@@ -122,9 +122,9 @@ func TestWithdrawalOfAnEarlierVersion(t *testing.T) {
 	delete(c.log.consented, 1)
 	at, err := began.Add(time.Minute).MarshalText()
 	must(t, err)
-	must(t, os.WriteFile(filepath.Join(c.stores["a"].disk.dir(room), cutoffPrefix+"1"), at, 0o600))
+	must(t, os.WriteFile(filepath.Join(c.stores["a"].disk.dir(testRoom), cutoffPrefix+"1"), at, 0o600))
 	for id, s := range c.stores {
-		must(t, os.Remove(filepath.Join(s.disk.dir(room), stateName)))
+		must(t, os.Remove(filepath.Join(s.disk.dir(testRoom), stateName)))
 		c.start(id)
 	}
 	c.maintain("b")
@@ -194,7 +194,7 @@ func (h *history) step() {
 		h.maintain()
 	case 11:
 		// An isolated node without audio may stop, but it cannot inform the other nodes that it had no audio.
-		if own, _ := h.stores[node].recorders.listSegments(room); (len(own) > 0 || len(h.stores[node].cfg.Peers(room, Room{})) > 0) && h.drain(node) {
+		if own, _ := h.stores[node].recorders.listSegments(testRoom); (len(own) > 0 || len(h.stores[node].cfg.Peers(testRoom, Room{})) > 0) && h.drain(node) {
 			h.added++
 			h.start(rotunda.NodeID(fmt.Sprint("new", h.added)))
 		}

@@ -19,7 +19,7 @@ func TestHoldersDown(t *testing.T) {
 	first, second := c.speak(1, "a"), c.speak(2, "b")
 	c.log.ended = true
 	c.partitioned["a"], c.partitioned["b"] = true, true
-	if _, err := c.stores["c"].File(t.Context(), room, ""); !errors.Is(err, ErrUnavailable) {
+	if _, err := c.stores["c"].File(t.Context(), testRoom, ""); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("without holders: %v, want ErrUnavailable", err)
 	}
 	c.partitioned["a"] = false
@@ -53,7 +53,7 @@ func TestHolderFailsDuringTheBuild(t *testing.T) {
 	}
 	c.expect("a", false, first)
 	s.cfg.Call, c.partitioned["b"] = ask, false
-	s.builder.incomplete.update(room, func(files *map[string]incompleteFile) {
+	s.builder.incomplete.update(testRoom, func(files *map[string]incompleteFile) {
 		file := (*files)[""]
 		file.retry = file.retry.Add(-rebuildPause)
 		(*files)[""] = file
@@ -80,7 +80,7 @@ func TestFailedDerivedFileIsNotCached(t *testing.T) {
 	c.log.ended = true
 	broken, writes := errors.New("write failed"), 0
 	for _, want := range []error{broken, nil, nil} {
-		f, err := c.stores["a"].Derived(t.Context(), room, "", "x", func(dst io.Writer, _ *os.File) error {
+		f, err := c.stores["a"].Derived(t.Context(), testRoom, "", "x", func(dst io.Writer, _ *os.File) error {
 			writes++
 			_, err := dst.Write(make([]byte, 100_000*writes))
 			return errors.Join(err, want)
@@ -104,15 +104,15 @@ func TestCachesAreEvictedBeforeRecordingStops(t *testing.T) {
 	c.fetch("a")
 	s.cfg.Max = 2*s.disk.used.Load() + s.disk.used.Load()/2 // enough for another turn, but not with the cached file
 	frames = append(frames, c.speak(1, "a")...)
-	if s.freeSpace(time.Now().Add(time.Minute)); s.disk.cached.Load() != 0 || len(names(s.disk.dir(room), filePrefix)) > 0 {
-		t.Errorf("%d bytes are still cached: %v", s.disk.cached.Load(), names(s.disk.dir(room), filePrefix))
+	if s.freeSpace(time.Now().Add(time.Minute)); s.disk.cached.Load() != 0 || len(names(s.disk.dir(testRoom), filePrefix)) > 0 {
+		t.Errorf("%d bytes are still cached: %v", s.disk.cached.Load(), names(s.disk.dir(testRoom), filePrefix))
 	}
 	c.expect("a", true, frames)
 
 	var failure error
 	s.cfg.Failed = func(_ rotunda.RoomID, err error) { failure = err }
 	s.disk.diskSpace = func(string) (free, total int64) { return reserveMax - 1, 1 << 40 }
-	s.Recorder(room)
+	s.Recorder(testRoom)
 	s.freeSpace(time.Now())
 	if s.recorders.reportFailures(time.Now()); !errors.Is(failure, errDiskLow) {
 		t.Errorf("on a nearly full disk: got %v, want errDiskLow", failure)
@@ -159,7 +159,7 @@ func TestBucketOutlivesHolders(t *testing.T) {
 			t.Errorf("Locate = %+v, want one recording that is only in the bucket", all)
 		}
 		c.bucketDown.Store(true)
-		if _, err := c.start("d").File(t.Context(), room, ""); !errors.Is(err, ErrUnavailable) {
+		if _, err := c.start("d").File(t.Context(), testRoom, ""); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("File without holders and bucket: %v, want ErrUnavailable", err)
 		}
 		c.withdraw(1)
@@ -185,7 +185,7 @@ func TestBucketOutageAndEviction(t *testing.T) {
 		c.stores["b"].cfg.Bucket = nil
 		s, later := c.stores["a"], time.Now().Add(time.Hour)
 		frames := c.speak(1, "a")
-		s.Recorder(room)
+		s.Recorder(testRoom)
 		s.cfg.Max = s.disk.used.Load()
 		c.bucketDown.Store(true)
 		if err := s.uploader.upload(t.Context(), later); err == nil || s.Stats().Backlog == 0 {

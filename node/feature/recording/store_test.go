@@ -20,7 +20,7 @@ import (
 	"rotunda/node/feature/recording/segment"
 )
 
-const room rotunda.RoomID = "k3v9q7m2x4ab"
+const testRoom rotunda.RoomID = "k3v9q7m2x4ab"
 
 func must(t testing.TB, err error) {
 	t.Helper()
@@ -90,7 +90,7 @@ func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(m.T, err)
 	tone, samples, buf := pcm.Tone{Hertz: hertz, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
-	recorder := m.stores[id].Recorder(room)
+	recorder := m.stores[id].Recorder(testRoom)
 	for i := range 50 * until {
 		tone.Fill(samples)
 		n, err := enc.Encode(samples, buf)
@@ -110,7 +110,7 @@ func (m *mesh) recordTone(id rotunda.NodeID, ssrc rotunda.SSRC, hertz float64, f
 // audibleSeconds returns the seconds of a node's file in which a tone is audible.
 func (m *mesh) audibleSeconds(id rotunda.NodeID, hertz float64) (seconds []int) {
 	m.Helper()
-	f, err := m.stores[id].File(m.Context(), room, "")
+	f, err := m.stores[id].File(m.Context(), testRoom, "")
 	must(m.T, err)
 	defer f.Close()
 	audio, err := opus.DecodeFile(f, 200*pcm.Rate)
@@ -141,11 +141,11 @@ func TestSegmentsOfAllHoldersAreMerged(t *testing.T) {
 	m.recordTone("b", 2, 700, 5, 8)
 	m.expectTone("c", 440, 0, 8)
 	m.expectTone("c", 700, 5, 8)
-	index, _, err := m.stores["c"].Index(t.Context(), room)
+	index, _, err := m.stores["c"].Index(t.Context(), testRoom)
 	must(t, err)
 	turns := index.Turns
 	for range 2 { // the second call is served from the cache
-		f, err := m.stores["c"].MP4(t.Context(), room)
+		f, err := m.stores["c"].MP4(t.Context(), testRoom)
 		must(t, err)
 		head := make([]byte, 8)
 		_, err = io.ReadFull(f, head)
@@ -180,10 +180,10 @@ func TestWithdrawn(t *testing.T) {
 	m.expectTone("b", 440, 0, 3)
 	for id, s := range m.stores {
 		s.Compare(t.Context())
-		if _, err := os.Stat(s.disk.speakerDir(room, 2)); !errors.Is(err, os.ErrNotExist) {
+		if _, err := os.Stat(s.disk.speakerDir(testRoom, 2)); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s still has the withdrawn speaker's directory: %v", id, err)
 		}
-		if files, _ := filepath.Glob(filepath.Join(s.disk.dir(room), filePrefix+"*")); id == "b" && len(files) != 2 {
+		if files, _ := filepath.Glob(filepath.Join(s.disk.dir(testRoom), filePrefix+"*")); id == "b" && len(files) != 2 {
 			t.Errorf("%s has the files %v, want only the new file and its index", id, files)
 		}
 	}
@@ -195,7 +195,7 @@ func TestWithdrawn(t *testing.T) {
 		m.open("a", m.stores["a"].cfg.Dir) // restart
 		m.restored = nil
 		m.stores["a"].Compare(t.Context())
-		if room, err := m.stores["a"].catalog.room(t.Context(), room); err != nil || room.Speakers[2] != c.heard || !room.Speakers[1] || (len(m.restored) == 0) != c.heard {
+		if room, err := m.stores["a"].catalog.room(t.Context(), testRoom); err != nil || room.Speakers[2] != c.heard || !room.Speakers[1] || (len(m.restored) == 0) != c.heard {
 			t.Errorf("consent at %v: playable speakers %v, restored withdrawals %v (%v)", c.consented, room.Speakers, m.restored, err)
 		}
 	}
@@ -206,7 +206,7 @@ func TestWithdrawn(t *testing.T) {
 			t.Errorf("%s still has %v of an erased room and counts %d bytes (%v)", id, left, s.disk.used.Load(), err)
 		}
 	}
-	if _, err := m.stores["b"].File(t.Context(), room, ""); !errors.Is(err, ErrNone) {
+	if _, err := m.stores["b"].File(t.Context(), testRoom, ""); !errors.Is(err, ErrNone) {
 		t.Errorf("File of an erased room: %v, want ErrNone", err)
 	}
 }
@@ -224,25 +224,25 @@ func TestFull(t *testing.T) {
 	if len(m.failed) != 2 || !errors.Is(m.failed[0], ErrFull) {
 		t.Errorf("reported failures: %v, want ErrFull twice", m.failed)
 	}
-	s.Stop(room)
+	s.Stop(testRoom)
 	s.recorders.write(began.Add(time.Minute), false)
-	if err := s.Recorder(room).failed; err != nil {
+	if err := s.Recorder(testRoom).failed; err != nil {
 		t.Errorf("the restarted recorder still fails: %v", err)
 	}
 	if used, _, err := measure(s.cfg.Dir); err != nil || used > s.cfg.Max+segment.KeySize || used < s.cfg.Max/2 {
 		t.Errorf("%d bytes are used, want 50 to 100 %% of the limit of %d (%v)", used, s.cfg.Max, err)
 	}
-	segments, err := filepath.Glob(filepath.Join(s.disk.dir(room), "*", "*"+segmentSuffix))
+	segments, err := filepath.Glob(filepath.Join(s.disk.dir(testRoom), "*", "*"+segmentSuffix))
 	must(t, err)
 	b, err := os.ReadFile(segments[0])
 	must(t, err)
 	must(t, os.WriteFile(segments[0], b[:len(b)-100], 0o600))
-	must(t, os.WriteFile(filepath.Join(s.disk.dir(room), tempPrefix+"1"), []byte("half"), 0o600))
+	must(t, os.WriteFile(filepath.Join(s.disk.dir(testRoom), tempPrefix+"1"), []byte("half"), 0o600))
 	m.open("a", s.cfg.Dir)
 	if heard := m.audibleSeconds("a", 440); len(heard) < 1 {
 		t.Errorf("audible seconds: %v, want at least one", heard)
 	}
-	if _, err := os.Stat(filepath.Join(s.disk.dir(room), tempPrefix+"1")); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(filepath.Join(s.disk.dir(testRoom), tempPrefix+"1")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the temporary file was not removed: %v", err)
 	}
 }
@@ -288,7 +288,7 @@ func TestTrimmed(t *testing.T) {
 	m.logged.TrimStart, m.logged.TrimEnd = began.Add(2*time.Second), began.Add(7100*time.Millisecond)
 	m.expectTone("a", 440, 0, 5)
 	m.expectTone("b", 700, 1, 4)
-	index, size, err := m.stores["b"].Index(t.Context(), room)
+	index, size, err := m.stores["b"].Index(t.Context(), testRoom)
 	must(t, err)
 	if off := index.Began.Sub(m.logged.TrimStart).Abs(); off > rotunda.FrameDuration || index.Length.Round(100*time.Millisecond) != 5100*time.Millisecond || size == 0 {
 		t.Errorf("got length %v, start %v and %d bytes, want 5.1s from the trim point", index.Length, index.Began, size)
@@ -298,8 +298,8 @@ func TestTrimmed(t *testing.T) {
 	m.logged.TrimEnd = time.Time{}
 	for _, late := range []time.Time{began.Add(time.Hour), time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)} {
 		m.logged.TrimStart = late
-		_, err1 := m.stores["a"].File(t.Context(), room, "")
-		_, err2 := m.stores["a"].Since(t.Context(), room, "", late)
+		_, err1 := m.stores["a"].File(t.Context(), testRoom, "")
+		_, err2 := m.stores["a"].Since(t.Context(), testRoom, "", late)
 		if !errors.Is(err1, ErrNone) || !errors.Is(err2, ErrNone) {
 			t.Errorf("trimmed to start at %v: File and Since returned %v, %v, want ErrNone", late, err1, err2)
 		}
@@ -318,7 +318,7 @@ func TestLostCopyIsReplaced(t *testing.T) {
 	m.stores["a"].recorders.write(time.Now(), true)
 	m.stores["b"].recorders.write(time.Now(), true)
 	for _, id := range []rotunda.NodeID{"a", "b"} {
-		m.stores[id].Stop(room)
+		m.stores[id].Stop(testRoom)
 		m.stores[id].recorders.write(time.Now(), true)
 	}
 	m.logged.Speakers = map[rotunda.SSRC]bool{1: true}
@@ -332,10 +332,10 @@ func TestLostCopyIsReplaced(t *testing.T) {
 	m.down["a"], m.down["b"] = true, true
 	m.expectTone("c", 440, 0, 6)
 	m.expectTone("c", 700, 0, 0)
-	if _, err := os.Stat(m.stores["c"].disk.speakerDir(room, 2)); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(m.stores["c"].disk.speakerDir(testRoom, 2)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the withdrawn speaker's directory was copied: %v", err)
 	}
-	m.stores["c"].replicator.copy(t.Context(), room) // no holder responds: local audio is kept and no copy is reported
+	m.stores["c"].replicator.copy(t.Context(), testRoom) // no holder responds: local audio is kept and no copy is reported
 	m.expectTone("c", 440, 0, 6)
 	if len(m.copied) != 1 {
 		t.Errorf("a failed copy was reported: %v", m.copied)

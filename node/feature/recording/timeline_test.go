@@ -21,14 +21,14 @@ import (
 
 // premix runs the premixer on a node, as the home of a room that has lasted the given number of seconds.
 func (m *mesh) premix(id rotunda.NodeID, seconds int) {
-	m.stores[id].premixer.premixRoom(m.Context(), began.Add(time.Duration(seconds)*time.Second), room, m.logged, segment.TicksOf(began.UnixMicro()).Cell())
+	m.stores[id].premixer.premixRoom(m.Context(), began.Add(time.Duration(seconds)*time.Second), testRoom, m.logged, segment.TicksOf(began.UnixMicro()).Cell())
 }
 
 // frames returns the program that a node makes of the given nodes' segments, with or without their premixes.
 func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID) (frames []*segment.Packet) {
 	m.Helper()
 	s := m.stores[id]
-	sources, _, err := s.surveyor.sources(m.Context(), room, others, slowLimits)
+	sources, _, err := s.surveyor.sources(m.Context(), testRoom, others, slowLimits)
 	must(m.T, err)
 	sources = slices.DeleteFunc(sources, func(s segment.Source) bool { return !premixes && s.SSRC == premixSSRC })
 	_, err = newProgram(sources, "", m.logged.Speakers, s.cfg.Codecs).play(0, func(at segment.Ticks, f *rotunda.Frame) error {
@@ -41,7 +41,7 @@ func (m *mesh) frames(id rotunda.NodeID, premixes bool, others ...rotunda.NodeID
 
 func (m *mesh) fileBytes(id rotunda.NodeID) []byte {
 	m.Helper()
-	f, err := m.stores[id].File(m.Context(), room, "")
+	f, err := m.stores[id].File(m.Context(), testRoom, "")
 	must(m.T, err)
 	b, err := io.ReadAll(f)
 	must(m.T, errors.Join(err, f.Close()))
@@ -101,7 +101,7 @@ func (m *mesh) recordSilence(id rotunda.NodeID, ssrc rotunda.SSRC, from, until i
 	s := m.stores[id]
 	for n := from * perSecond; n < until*perSecond; n += 20 {
 		at := began.Add(time.Duration(n) * rotunda.FrameDuration)
-		s.Recorder(room).Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
+		s.Recorder(testRoom).Add(at, segment.Track{SSRC: ssrc, Epoch: 1}, &segment.Packet{
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 127, Payload: []byte{0xf8},
 		})
 		s.recorders.write(at, false)
@@ -127,7 +127,7 @@ func TestSilenceIsRemoved(t *testing.T) {
 		length time.Duration // of speech and pauses
 	}{{0, []int{180, 191, 510}, 1, 17 * time.Second}, {186, []int{191, 510}, 1, 11 * time.Second}, {192, []int{192, 510}, 0, 5 * time.Second}, {300, []int{510}, 0, 3 * time.Second}} {
 		m.logged.TrimStart = began.Add(time.Duration(c.begins) * time.Second)
-		index, _, err := m.stores["a"].Index(t.Context(), room)
+		index, _, err := m.stores["a"].Index(t.Context(), testRoom)
 		must(t, err)
 		var turns []int
 		for _, turn := range index.Turns {
@@ -173,7 +173,7 @@ func TestWriteErrors(t *testing.T) {
 					s.disk.files.Around = nil
 				}
 				if c.stop && len(m.failed) > 0 {
-					s.Stop(room)
+					s.Stop(testRoom)
 				} else {
 					s.addPacket(n, payload)
 				}
@@ -200,7 +200,7 @@ func TestFailedAppendIsContinued(t *testing.T) {
 	var writable *os.File
 	for n := range 150 {
 		s.addPacket(n, payload)
-		v := s.Recorder(room).segments[labeledTrack{Track: segment.Track{SSRC: 1, Epoch: 1}}]
+		v := s.Recorder(testRoom).segments[labeledTrack{Track: segment.Track{SSRC: 1, Epoch: 1}}]
 		switch n {
 		case 50:
 			readOnly, err := os.Open(v.file.Name())
@@ -224,7 +224,7 @@ func TestClockSteppedForward(t *testing.T) {
 	for n := range 4 * perSecond {
 		now := began.Add(time.Duration(n) * rotunda.FrameDuration)
 		origin := now.Add(time.Duration(n/(2*perSecond)) * 24 * time.Hour)
-		s.Recorder(room).Add(now, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
+		s.Recorder(testRoom).Add(now, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
 			Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: origin.UnixMicro(), Level: 20, Payload: payload,
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/caption"
 )
 
 const (
@@ -49,14 +50,7 @@ func (t Timeline) Cues(lines []Line, name func(rotunda.UserID) string) []Cue {
 	return cues
 }
 
-var (
-	// vttEscaper also prevents "-->" and blank lines, which would end a cue.
-	vttEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "\n", " ", "\r", " ")
-	oneLine    = strings.NewReplacer("\n", " ", "\r", " ")
-)
-
-// EscapeVTT escapes plain text for a WebVTT cue.
-func EscapeVTT(text string) string { return vttEscaper.Replace(text) }
+var oneLine = strings.NewReplacer("\n", " ", "\r", " ")
 
 func timestamp(d time.Duration) string {
 	s := int(d.Seconds())
@@ -83,9 +77,9 @@ func WebVTT(cues []Cue) []byte {
 		b = append(b, "NOTE "+machineNote+"\n\n"...)
 	}
 	for _, c := range cues {
-		text := EscapeVTT(c.Text)
+		text := caption.EscapeVTT(c.Text)
 		if name := strings.TrimSpace(c.Name); name != "" {
-			text = "<v " + EscapeVTT(name) + ">" + text + "</v>"
+			text = "<v " + caption.EscapeVTT(name) + ">" + text + "</v>"
 		}
 		b = fmt.Appendf(b, "%s.%03d --> %s.%03d\n%s\n\n", timestamp(c.From), c.From.Milliseconds()%1000, timestamp(c.Until), c.Until.Milliseconds()%1000, text)
 	}

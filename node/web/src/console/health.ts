@@ -4,7 +4,7 @@ import type { MeshLink, MeshNode } from "../client/core/operator.ts";
 /** Tone is the colour of a status. */
 export type Tone = "good" | "warn" | "bad" | "idle";
 
-/** The shares from which packet loss and CPU use are highlighted. They match the problems that control/overview reports. */
+/** The shares from which packet loss and CPU use are highlighted. They match the problems that node/feature/operator/overview reports. */
 const lossWarning = 0.05;
 const cpuWarning = 0.85;
 

@@ -65,7 +65,7 @@ function Certificates({ mesh }: { mesh: Mesh }): JSX.Element {
   const unknown = mesh.nodes.filter((node) => node.answer !== "ok" && node.state !== "left").length;
   const status = ({ issued, expires }: Certificate) => {
     const left = Date.parse(expires) - clock.now;
-    // This is the rule of control/overview: a short-lived certificate is late only when its automatic renewal is overdue.
+    // This is the rule of node/feature/operator/overview: a short-lived certificate is late only when its automatic renewal is overdue.
     const margin = Math.min(14 * dayMs, issued ? (Date.parse(expires) - Date.parse(issued)) / 6 : Infinity);
     return left <= 0 ? <Badge tone="bad">Expired</Badge> : left < margin ? <Badge tone="warn">Expires soon</Badge> : <Badge tone="good">Valid</Badge>;
   };

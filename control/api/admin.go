@@ -1,0 +1,35 @@
+package api
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+)
+
+// AdminUser is the user ID under which bans and answers are stored if they come through the admin port.
+const AdminUser rotunda.UserID = "admin-port"
+
+// adminKey is the context key of the caller's address in a request to the admin port.
+type adminKey struct{}
+
+// AdminContext returns the context of a request to the admin port, in which the caller is the operator AdminUser. That
+// port does not authenticate its callers, so never use it for another request.
+func AdminContext(r *http.Request) context.Context {
+	ctx := context.WithValue(r.Context(), claimsKey{}, token.Claims{User: AdminUser, Operator: true})
+	return context.WithValue(ctx, adminKey{}, remoteAddress(r).String())
+}
+
+// AdminError returns the HTTP status of an error, and its text for an operator's terminal.
+func (a *Router) AdminError(err error) (status int, text string) {
+	p, known := problemOf(a.problems, err)
+	switch {
+	case !known:
+		return p.Status, err.Error()
+	case len(p.Edges) > 0:
+		return p.Status, fmt.Sprintf("the room is restricted to the regions %v: use the admin address of a node there, such as %s", p.Regions, p.Edges[0].Node)
+	}
+	return p.Status, p.Error()
+}

@@ -1,0 +1,148 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/audit"
+	"rotunda/control/auth/token"
+	"rotunda/control/delivery"
+	"rotunda/control/people"
+	"rotunda/control/room"
+)
+
+// Audited records an action that ended with err, unless it certainly had no effect. It returns err.
+func (a *Router) Audited(ctx context.Context, e audit.Entry, err error) error {
+	e.Unconfirmed = errors.Is(err, control.ErrUnknownOutcome) || errors.Is(err, people.ErrUnknownOutcome) || errors.Is(err, delivery.ErrUnknownOutcome)
+	if err == nil || e.Unconfirmed {
+		a.Audit(ctx, e)
+	}
+	return err
+}
+
+// Audit records an action of the caller in ctx. The actions of a room's own back end go only to the node's log.
+func (a *Router) Audit(ctx context.Context, e audit.Entry) {
+	c := ClaimsOf(ctx)
+	e.Request = RequestID(ctx)
+	if address, admin := ctx.Value(adminKey{}).(string); admin {
+		e.Via, e.Address = audit.ViaAdmin, address
+	} else {
+		e.Via, e.By, e.ByName, e.Token = audit.ViaAPI, c.User, c.Name, c.ID
+	}
+	if !c.Operator {
+		a.cfg.Logger.Info("for the room: "+e.Action, auditAttrs(e)...)
+		return
+	}
+	Record(ctx, a.cfg.Audit, a.cfg.Logger, e)
+}
+
+// Record writes an operator's action to the node's log and, unless log is nil, to the audit log.
+func Record(ctx context.Context, log *audit.Log, logger *slog.Logger, e audit.Entry) {
+	attrs := auditAttrs(e)
+	logger.Info("operator: "+e.Action, attrs...)
+	if e.Room.Fenced() { // the audit log is stored in every region
+		e.Detail, e.User, e.UserName = "", "", ""
+	}
+	if log == nil {
+		return
+	}
+	if err := log.Record(ctx, e); err != nil {
+		logger.Error("failed to save an operator's action in the audit log", append(attrs, "action", e.Action, "error", err)...)
+	}
+}
+
+func auditAttrs(e audit.Entry) (attrs []any) {
+	for _, attr := range [][2]string{
+		{"by", string(e.By)}, {"token", e.Token}, {"via", e.Via}, {"address", e.Address}, {"request", e.Request},
+		{"room", string(e.Room)}, {"user", string(e.User)}, {"target", e.Target},
+	} {
+		if attr[1] != "" {
+			attrs = append(attrs, attr[0], attr[1])
+		}
+	}
+	return attrs
+}
+
+// CommandEntry returns the audit entry for a room command.
+func CommandEntry(action string, id rotunda.RoomID, cmd room.Command) audit.Entry {
+	e := audit.Entry{Action: action, Room: id}
+	switch c := cmd.(type) {
+	case room.End:
+		e.Detail = c.Reason
+	case room.Mute:
+		e.User = c.User
+	case room.Unban:
+		e.User = c.User
+	case room.Warn:
+		e.User, e.Detail = c.User, c.Reason
+	case room.Remove:
+		if e.User, e.Detail = c.User, c.Reason; c.Ban {
+			e.Detail = strings.TrimSpace("Banned from the room. " + c.Reason)
+		}
+	}
+	return e
+}
+
+// auditAccess records that an operator opens the audio, captions or transcript of a private room on one of the room's own
+// routes, if only the operator scope admits them.
+func (a *Router) auditAccess(r *http.Request, c token.Claims, s *room.State, v room.Visitor) {
+	if v.Ticket = false; !c.Operator || s.Admits(v) || r.Method == http.MethodHead {
+		return
+	}
+	action := ""
+	switch route := strings.TrimPrefix(r.URL.Path, "/v1/rooms/"+string(s.ID)); {
+	case route == "/whep", route == "/listen.opus", route == "/rewind.opus", route == "/audio":
+		action = "listenIn"
+	case r.Method == http.MethodGet && route == "/captions":
+		action = "listenIn"
+	case route == "/recording/download-token", r.Method == http.MethodGet && strings.HasPrefix(route, "/recording/transcript"):
+		action = "downloadRecording"
+	case r.Method == http.MethodGet && (route == "/recording.opus" || route == "/recording.m4a" || strings.HasPrefix(route, "/recording/files/")):
+		action = "downloadRecording"
+	default:
+		return
+	}
+	if a.recentAccess.first(a.cfg.Now(), c.ID+" "+action+" "+string(s.ID)) {
+		a.Audit(context.WithValue(r.Context(), claimsKey{}, c), audit.Entry{Action: action, Room: s.ID})
+	}
+}
+
+// accessWindow is how long repeated requests, such as a player's range requests, count as one access.
+const accessWindow = time.Minute
+
+// recentAccess remembers the accesses that were recorded within the last accessWindow.
+type recentAccess struct {
+	mu sync.Mutex // guards at
+	at map[string]time.Time
+}
+
+// first reports whether key was not recorded recently, and remembers it if so.
+func (r *recentAccess) first(now time.Time, key string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.at, func(_ string, at time.Time) bool { return now.Sub(at) >= accessWindow })
+	if _, recent := r.at[key]; recent {
+		return false
+	}
+	if r.at == nil {
+		r.at = map[string]time.Time{}
+	}
+	r.at[key] = now
+	return true
+}
+
+// RecordAdmin is like Record, for a request to the admin port.
+func RecordAdmin(r *http.Request, log *audit.Log, logger *slog.Logger, e audit.Entry) {
+	e.Via = audit.ViaAdmin
+	e.Address, _, _ = net.SplitHostPort(r.RemoteAddr) // stays empty if there is no IP address
+	Record(r.Context(), log, logger, e)
+}

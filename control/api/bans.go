@@ -1,0 +1,61 @@
+package api
+
+import (
+	"context"
+	"errors"
+
+	"rotunda"
+	"rotunda/control/room"
+)
+
+// RemoveBanned removes the users who are banned from the mesh from the stages and queues of the live rooms whose home is
+// this node. Every node calls it periodically, so it also covers rooms that are restricted to regions, rooms that start
+// after the ban, and removals that failed before.
+func (a *API) RemoveBanned(ctx context.Context) {
+	reasons := map[rotunda.UserID]string{}
+	for _, b := range a.cfg.People.Bans() {
+		reasons[b.User] = b.Reason
+	}
+	if len(reasons) == 0 {
+		return
+	}
+	live := a.cfg.Control.List(room.Live)
+	for _, e := range live.Entries() {
+		if e.Home != a.cfg.Self.ID {
+			continue
+		}
+		err := a.removeBannedFrom(ctx, e.ID, reasons)
+		if err != nil && !errors.Is(err, room.ErrEnded) && ctx.Err() == nil && a.cfg.Control.Available() {
+			a.cfg.Logger.Warn("failed to remove a banned user from a room; will retry", "room", e.ID, "error", err)
+		}
+	}
+}
+
+// removeBannedFrom removes the users in reasons, which maps each banned user to the reason, from one room.
+func (a *API) removeBannedFrom(ctx context.Context, id rotunda.RoomID, reasons map[rotunda.UserID]string) error {
+	s, err := a.cfg.Control.Get(ctx, id)
+	if err != nil || s.Phase != room.Live {
+		return err
+	}
+	var removals []room.Remove
+	add := func(u rotunda.UserID) {
+		if _, banned := reasons[u]; banned && u != s.Host {
+			removals = append(removals, room.Remove{User: u})
+		}
+	}
+	for _, request := range s.Queue() { // first, so that no banned user gets a place that becomes free
+		add(request.User)
+	}
+	for _, p := range s.Stage() {
+		add(p.User)
+	}
+	if reason, banned := reasons[s.Host]; banned { // last, so that the successor is not a banned user
+		removals = append(removals, room.Remove{User: s.Host, Ban: true, Reason: reason})
+	}
+	for _, cmd := range removals {
+		if _, err := a.cfg.Control.Do(ctx, id, OperatorActor(), cmd); err != nil {
+			return err
+		}
+	}
+	return nil
+}

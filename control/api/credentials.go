@@ -1,0 +1,147 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/auth/token"
+	"rotunda/control/people"
+)
+
+// WithdrawalPrefix is the prefix of a withdrawal token, which has the form "withdraw.USER.KEY" and lets a user withdraw
+// consent to a recording. The token is not a JWT, so other routes and older nodes reject it.
+const WithdrawalPrefix = "withdraw."
+
+// errWithdrawalOnly is returned when a withdrawal token is used on any other route.
+var errWithdrawalOnly = fmt.Errorf("%w: it can only withdraw consent to a recording", token.ErrInvalid)
+
+// IsWithdrawalToken reports whether c holds the claims of a withdrawal token. Older versions issued withdrawal tokens
+// as JWTs: a guest's listener token for one room, without iat. No other token has that combination of claims.
+func IsWithdrawalToken(c token.Claims) bool {
+	return strings.HasPrefix(string(c.User), guestPrefix) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == WithdrawalPrefix
+}
+
+// authenticateWithdrawal is Authenticate for the route that withdraws consent. It also accepts withdrawal tokens, and users who are
+// banned from the mesh.
+func (a *Router) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (token.Claims, error) {
+	raw, err := bearerToken(r)
+	if err != nil {
+		return token.Claims{}, err
+	}
+	if rest, ok := strings.CutPrefix(raw, WithdrawalPrefix); ok {
+		return a.checkWithdrawalKey(r.Context(), id, rest)
+	}
+	c, err := a.keys.Load().keyring.Check(a.cfg.Now(), raw)
+	if err != nil {
+		return token.Claims{}, err
+	}
+	checked := c
+	if IsWithdrawalToken(c) {
+		checked.Issued = c.Expires // treat the token as issued after any sign-out, so that only its jti can revoke it
+	}
+	if err := a.cfg.People.Refused(checked); err != nil && !errors.Is(err, people.ErrBanned) {
+		return token.Claims{}, err
+	}
+	return c, nil
+}
+
+// checkWithdrawalKey checks the "USER.KEY" part of a withdrawal token against the room's log.
+func (a *Router) checkWithdrawalKey(ctx context.Context, id rotunda.RoomID, userAndKey string) (token.Claims, error) {
+	s, err := a.cfg.Control.Get(ctx, id)
+	if err != nil {
+		return token.Claims{}, err
+	}
+	dot := strings.LastIndexByte(userAndKey, '.') // user ids may contain dots
+	if dot < 0 || !s.IsWithdrawalKey(rotunda.UserID(userAndKey[:dot]), userAndKey[dot+1:]) {
+		if id.Private() {
+			return token.Claims{}, control.ErrUnknownRoom // respond as if the room did not exist
+		}
+		return token.Claims{}, fmt.Errorf("%w: it is not for this recording, or the recording was deleted", token.ErrInvalid)
+	}
+	return token.Claims{User: rotunda.UserID(userAndKey[:dot]), Room: id, Role: rotunda.Listener, ID: WithdrawalPrefix}, nil
+}
+
+// derivedExpiry returns the expiry of a token with the given lifetime that is issued to the caller. It is capped for an
+// operator, whose access must end with their own token.
+func (a *Router) derivedExpiry(caller token.Claims, lifetime time.Duration) time.Time {
+	expires := a.cfg.Now().UTC().Truncate(time.Second).Add(lifetime)
+	if caller.Operator && caller.Expires.Before(expires) {
+		return caller.Expires
+	}
+	return expires
+}
+
+// checkDownload returns the claims of a download token. The error wraps token.ErrInvalid for any other token.
+func (a *Router) checkDownload(raw string) (token.Claims, error) {
+	c, err := a.keys.Load().keyring.CheckDownload(a.cfg.Now(), raw)
+	if errors.Is(err, token.ErrInvalid) {
+		c, err = a.localKeys.keyring.CheckDownload(a.cfg.Now(), raw)
+	}
+	if err != nil {
+		return token.Claims{}, err
+	}
+	return c, a.cfg.People.Refused(c)
+}
+
+// authenticateDownload is Authenticate for the audio and transcript files of a recording. It also accepts download tokens.
+func (a *Router) authenticateDownload(r *http.Request) (token.Claims, error) {
+	if raw, err := bearerToken(r); err == nil {
+		if c, err := a.checkDownload(raw); !errors.Is(err, token.ErrInvalid) {
+			return c, err
+		}
+	}
+	return a.Authenticate(r)
+}
+
+// newLocalKeys generates a key pair for signing download tokens on a node that has no configured signing key.
+func newLocalKeys() (keys, error) {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	if err != nil {
+		return keys{}, err
+	}
+	signer, err1 := token.NewSigner("local", private)
+	ring, err2 := token.NewKeyring(map[string]ed25519.PublicKey{"local": public})
+	return keys{ring, signer}, errors.Join(err1, err2)
+}
+
+// derivedSigner returns the signer of download tokens and listening tickets.
+func (a *Router) derivedSigner() *token.Signer {
+	return cmp.Or(a.keys.Load().signer, a.localKeys.signer)
+}
+
+// MintDownloadToken returns a token that gives the caller access to the files of a room's recording. It reuses the caller's
+// jti, so revoking the caller's token also revokes it.
+func (a *Router) MintDownloadToken(caller token.Claims, id rotunda.RoomID, lifetime time.Duration) (raw string, expires time.Time, err error) {
+	c := token.Claims{
+		User: caller.User, Room: id, Role: caller.Role, Manage: caller.Administers(id), ID: caller.ID, Issued: caller.Issued,
+		Expires: a.derivedExpiry(caller, lifetime),
+	}
+	raw, err = a.derivedSigner().MintDownload(c)
+	return raw, c.Expires, err
+}
+
+// MintListenTicket returns a ticket with which an operator opens a room's audio. It reuses the operator's jti, so revoking
+// the operator's token also revokes it.
+func (a *Router) MintListenTicket(operator token.Claims, id rotunda.RoomID, lifetime time.Duration) (raw string, expires time.Time, err error) {
+	c := token.Claims{User: operator.User, Room: id, ID: operator.ID, Issued: operator.Issued, Expires: a.derivedExpiry(operator, lifetime)}
+	raw, err = a.derivedSigner().MintListen(c, operator.Expires)
+	return raw, c.Expires, err
+}
+
+// CheckListenTicket returns the claims of a listening ticket, and when the operator's token expires.
+func (a *Router) CheckListenTicket(raw string) (c token.Claims, until time.Time, err error) {
+	c, until, err = a.keys.Load().keyring.CheckListen(a.cfg.Now(), raw)
+	if errors.Is(err, token.ErrInvalid) {
+		return a.localKeys.keyring.CheckListen(a.cfg.Now(), raw)
+	}
+	return c, until, err
+}

@@ -1,0 +1,73 @@
+package api
+
+import (
+	"errors"
+	"time"
+
+	"rotunda"
+)
+
+// Some core routes depend on what the node's features and the other nodes of the mesh support.
+
+var (
+	errUpgrading               = errors.New("private rooms need every node of the mesh to run a version that supports them")
+	errAttendanceUpgrading     = errors.New("attendance needs every node of the mesh to run a version that supports it")
+	errSeriesUpgrading         = errors.New("recurring rooms need every node of the mesh to run a version that supports them")
+	errInterpretationUpgrading = errors.New("some nodes do not support interpretation")
+)
+
+// offers lists the optional room settings that a feature has declared. Without a feature, the core refuses them.
+type offers struct {
+	recording  *RecordingOffer
+	attendance bool
+}
+
+// RecordingOffer describes the node's recording to the core's routes.
+type RecordingOffer struct {
+	Allowed bool          // hosts may record; earlier recordings may exist even if it is false
+	Keep    time.Duration // how long a recording is retained after its room ends
+}
+
+// OfferRecording declares that rooms can have recordings. Call it from Extension.Routes.
+func (a *Router) OfferRecording(o RecordingOffer) { a.offers.recording = &o }
+
+// OfferAttendance declares that rooms can keep attendance. Call it from Extension.Routes.
+func (a *Router) OfferAttendance() { a.offers.attendance = true }
+
+// CheckRecording returns an error if hosts may not record.
+func (a *Router) CheckRecording() error {
+	if o := a.offers.recording; o == nil || !o.Allowed {
+		return errRecording
+	}
+	return nil
+}
+
+// recordingKeep returns how long recordings are retained, or 0 if there are none.
+func (o offers) recordingKeep() time.Duration {
+	if o.recording == nil {
+		return 0
+	}
+	return o.recording.Keep
+}
+
+// require returns err if a live node lacks a capability.
+func (a *Router) require(c rotunda.Capability, err error) error {
+	if a.cfg.Supports != nil && !a.cfg.Supports(c) {
+		return err
+	}
+	return nil
+}
+
+// checkOptions returns an error if a new room asks for something that this node or the mesh cannot provide.
+func (a *API) checkOptions(b createBody) error {
+	if err := a.CheckRecording(); err != nil && b.Record {
+		return err
+	}
+	if b.Attendance && (!a.offers.attendance || a.require(rotunda.CapabilityAttendance, errAttendanceUpgrading) != nil) {
+		return errAttendanceUpgrading
+	}
+	if b.Repeat != nil {
+		return a.checkSeries()
+	}
+	return nil
+}

@@ -1,0 +1,117 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+	"rotunda/control/room"
+)
+
+// Router holds what all handlers share: registration, authentication, access checks, rate limits and problem types.
+// Features add their routes to it while New runs. After that, its methods may be called concurrently.
+type Router struct {
+	cfg          Config
+	keys         atomic.Pointer[keys]
+	localKeys    keys // sign and check download tokens if there is no signing key
+	limits       limiters
+	answers      *answers
+	seats        *seats
+	recentAccess recentAccess
+	untold       atomic.Uint64 // refusals since the last one that was logged
+
+	// The remaining fields do not change after New.
+	huma     huma.API
+	problems []rule // the core's error table with the rows of the extensions
+	offers   offers
+	mux      *http.ServeMux
+	bodies   map[string]int         // the longest body of each route pattern, if it is not BodyMax
+	purposes map[string]Purpose     // the special-purpose token that each route pattern accepts
+	openapi  func() ([]byte, error) // returns the OpenAPI document, which it encodes on the first call
+}
+
+// A Registrar is a *Router, or a type that embeds one.
+type Registrar interface{ router() *Router }
+
+func (a *Router) router() *Router { return a }
+
+func newRouter(cfg Config) (*Router, error) {
+	a := &Router{
+		cfg: cfg, limits: newLimiters(cfg.Limits), answers: newAnswers(), problems: problemTable(cfg.Extensions),
+		seats: &seats{
+			perAddress: cfg.Limits.Streams, perUser: cfg.Limits.UserStreams, total: cfg.Limits.StreamsTotal,
+			byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{},
+		},
+		mux: http.NewServeMux(), bodies: map[string]int{}, purposes: map[string]Purpose{},
+	}
+	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
+	var err error
+	a.localKeys, err = newLocalKeys()
+	return a, err
+}
+
+// Config returns the configuration of the API, with its defaults filled in. Its keys are those at the start.
+func (a *Router) Config() Config { return a.cfg }
+
+// Execute runs a command as the caller. If the caller acts as an operator or manager, it is audited as action.
+func (a *Router) Execute(ctx context.Context, action string, id rotunda.RoomID, cmd room.Command) (*room.State, error) {
+	return a.execute(ctx, Operation{ID: action}, id, cmd)
+}
+
+func (a *Router) execute(ctx context.Context, op Operation, id rotunda.RoomID, cmd room.Command) (*room.State, error) {
+	actor, s, err := a.RoomActor(ctx, ClaimsOf(ctx), id)
+	if err != nil {
+		return nil, err
+	}
+	actor = commandActor(ClaimsOf(ctx), s, actor, cmd, op.OperatorMay)
+	s, err = a.cfg.Control.Do(ctx, id, actor, cmd)
+	if actor.System {
+		err = a.Audited(ctx, CommandEntry(op.ID, id, cmd), err)
+	}
+	return s, err
+}
+
+// RoomResponse returns a room as the given reader sees it.
+func (a *Router) RoomResponse(s *room.State, reader room.Reader) *RoomResponse {
+	return &RoomResponse{ETag: etag(s.Seq), Body: a.roomBody(s, reader)}
+}
+
+// Allow counts a request against a limiter, under the given name. The error tells the client when to retry.
+func (a *Router) Allow(l *Limiter, name string) error { return allow(l, a.cfg.Now(), name) }
+
+// NewLimiter returns a Limiter that allows each caller the given rate.
+func NewLimiter(r Rate) *Limiter { return newBuckets(r, bucketsMax) }
+
+// ServeEvents serves a Server-Sent Events stream. The stream counts against the limits of event streams, and ends when
+// the token of who is refused or the node stops. follow sends encoded events with write, until its context ends or write
+// fails. ServeEvents returns an error only if it has not started the response.
+func (a *Router) ServeEvents(w http.ResponseWriter, r *http.Request, who token.Claims, follow func(ctx context.Context, write func([]byte) error)) error {
+	ctx, end := context.WithCancel(r.Context())
+	defer end()
+	seat, err := a.seats.take(a.ClientAddress(r), who, end)
+	if err != nil {
+		return err
+	}
+	defer a.seats.free(seat)
+	streamHeaders(w.Header())
+	w.WriteHeader(http.StatusOK)
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	out := newOutlet(w, end)
+	defer out.close()
+	if out.write(retry()) == nil {
+		follow(ctx, out.write)
+	}
+	return nil
+}
+
+// Pattern returns the pattern of the operation that serves r, or "" if there is none.
+func (a *Router) Pattern(r *http.Request) string {
+	_, pattern := a.mux.Handler(r)
+	return pattern
+}

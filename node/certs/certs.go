@@ -1,0 +1,263 @@
+// Package certs holds the certificates of a running node: the one that it shows to other nodes, and those of its web port.
+// It replaces them without a restart.
+//
+// Read methods may be called concurrently. The caller serializes the methods that load or apply certificates.
+package certs
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/internal/network"
+	"rotunda/internal/textfile"
+	"rotunda/metrics"
+	"rotunda/node/config"
+	"rotunda/node/identity"
+	"rotunda/node/identity/acme"
+	"rotunda/node/internal/filewatch"
+)
+
+// The kinds of certificates, as in rotunda_cert_expiry_timestamp_seconds.
+const (
+	kindNode = "node" // tls.cert, shown to other nodes
+	kindWeb  = "web"  // whichever of http.cert and the ACME certificates expires first
+)
+
+// Store holds a node's certificates.
+type Store struct {
+	cfg     config.Config // as at the start
+	metrics *metrics.Set
+	logger  *slog.Logger
+	mesh    *cascade.Mesh // set by Attach
+	acme    *acme.Manager // nil unless acme.hosts is set
+
+	identity       atomic.Pointer[identity.Node]
+	webCertificate atomic.Pointer[tls.Certificate] // of http.cert; nil if that is not set
+	acmeExpiry     atomic.Pointer[time.Time]       // of the ACME certificate that expires first; nil if there is none
+
+	webFiles, meshFiles filewatch.Watcher
+}
+
+// Open reads the certificates that cfg names. Call Attach before the node runs.
+func Open(cfg config.Config, n network.Network, m *metrics.Set, logger *slog.Logger) (*Store, error) {
+	s := &Store{cfg: cfg, metrics: m, logger: logger}
+	id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	if id.ID != cfg.ID || id.Region != cfg.Region {
+		return nil, fmt.Errorf("%s is the certificate of node %s in %s, not of %s in %s", cfg.TLS.Cert, id.ID, id.Region, cfg.ID, cfg.Region)
+	}
+	s.setIdentity(id)
+	if err := s.LoadWeb(cfg.HTTP); err != nil {
+		return nil, err
+	}
+	if len(cfg.ACME.Hosts) > 0 {
+		s.acme, err = s.openACME(n)
+	}
+	return s, err
+}
+
+// Attach connects the store to the mesh, which can be created only from the store's identity.
+func (s *Store) Attach(mesh *cascade.Mesh) { s.mesh = mesh }
+
+// Identity returns this node's certificate and the CAs of the mesh.
+func (s *Store) Identity() *identity.Node { return s.identity.Load() }
+
+// LoadIdentity reads the node's certificate and checks that it is for this node.
+func (s *Store) LoadIdentity(files config.TLS) (*identity.Node, error) {
+	id, err := identity.LoadNode(files.CA, files.Cert, files.Key, time.Now())
+	if err != nil {
+		return nil, fmt.Errorf("tls: %w", err)
+	}
+	if id.ID != s.cfg.ID || id.Region != s.cfg.Region {
+		return nil, fmt.Errorf("tls.cert: the certificate is for node %s in %s, but this node is %s in %s", id.ID, id.Region, s.cfg.ID, s.cfg.Region)
+	}
+	return id, nil
+}
+
+// ApplyIdentity uses a certificate and its CAs for new connections to other nodes.
+func (s *Store) ApplyIdentity(id *identity.Node) error {
+	if err := s.mesh.SetIdentity(id.Certificate, id.Roots); err != nil {
+		return fmt.Errorf("tls: %w", err)
+	}
+	s.setIdentity(id)
+	return nil
+}
+
+func (s *Store) setIdentity(id *identity.Node) {
+	s.identity.Store(id)
+	s.metrics.CertExpiry.With(kindNode).Set(metrics.Unix(id.RenewBy()))
+}
+
+// LoadWeb reads http.cert and uses it for new connections. An open port cannot switch between plain HTTP and TLS, so it
+// does nothing unless the node had such a certificate at its start.
+func (s *Store) LoadWeb(cfg config.HTTP) error {
+	if s.cfg.HTTP.Cert == "" || cfg.Cert == "" {
+		return nil
+	}
+	pair, err := textfile.KeyPair(cfg.Cert, cfg.Key)
+	if err != nil {
+		return fmt.Errorf("http.cert: %w", err)
+	}
+	s.webCertificate.Store(&pair)
+	s.reportWebExpiry()
+	return nil
+}
+
+// reportWebExpiry exports the earliest expiry of the web certificates.
+func (s *Store) reportWebExpiry() {
+	first := s.acmeExpiry.Load()
+	if c := s.webCertificate.Load(); c != nil && (first == nil || c.Leaf.NotAfter.Before(*first)) {
+		first = &c.Leaf.NotAfter
+	}
+	if first != nil {
+		s.metrics.CertExpiry.With(kindWeb).Set(metrics.Unix(*first))
+	}
+}
+
+func (s *Store) openACME(n network.Network) (*acme.Manager, error) {
+	c := s.cfg.ACME
+	s.metrics.CertMissing.Set(float64(len(c.Hosts)))
+	return acme.New(acme.Config{
+		Hosts: c.Hosts, Shared: s.cfg.SharedHosts(), Email: c.Email, Directory: c.Directory, Roots: c.Roots, Folder: filepath.Join(s.cfg.Data, "acme"), Network: n, Logger: s.logger,
+		Mesh: acme.Mesh{
+			Self: s.cfg.ID, Peers: s.acmePeers,
+			Call: func(ctx context.Context, peer rotunda.NodeID, request []byte) ([]byte, error) {
+				return s.mesh.Fetch(ctx, peer, request) // Attach sets s.mesh later
+			},
+		},
+		OnStatus: func(until time.Time, missing int) {
+			if !until.IsZero() {
+				s.acmeExpiry.Store(&until)
+			}
+			s.reportWebExpiry()
+			s.metrics.CertMissing.Set(float64(missing))
+		},
+	})
+}
+
+// acmePeers implements acme.Mesh.Peers.
+func (s *Store) acmePeers() (peers []rotunda.NodeID, joined bool) {
+	for _, m := range s.mesh.Members() {
+		if m.ID != s.cfg.ID && m.State.Up() {
+			peers = append(peers, m.ID)
+		}
+	}
+	// The control nodes may be up although gossip has not reported them yet.
+	unseen := func(c config.ControlNode) bool { return c.ID != s.cfg.ID && !slices.Contains(peers, c.ID) }
+	return peers, (len(peers) > 0 || len(s.cfg.Gossip.Seeds) == 0) && !slices.ContainsFunc(s.cfg.Log.Control, unseen)
+}
+
+// Faults lists the certificates that are missing or have expired. The node stays ready, because the CA must reach it
+// and a load balancer sends no connections to a node that is not ready.
+func (s *Store) Faults(now time.Time) (faults []string) {
+	if s.acme != nil {
+		for _, name := range s.acme.Missing() {
+			faults = append(faults, "no certificate for the page at "+name)
+		}
+	}
+	if c := s.webCertificate.Load(); c != nil && now.After(c.Leaf.NotAfter) {
+		faults = append(faults, "the web certificate (http.cert) expired on "+c.Leaf.NotAfter.Format(time.DateOnly))
+	}
+	if end := s.identity.Load().NotAfter(); now.After(end) {
+		faults = append(faults, "the node's certificate (tls.cert) expired on "+end.Format(time.DateOnly))
+	}
+	return faults
+}
+
+// WebTLS returns the TLS configuration of the web port, or nil if the port serves plain HTTP. A client gets the ACME
+// certificate for its server name if there is one, and otherwise http.cert.
+func (s *Store) WebTLS() *tls.Config {
+	if s.acme == nil {
+		if s.webCertificate.Load() == nil {
+			return nil
+		}
+		return &tls.Config{
+			MinVersion:     tls.VersionTLS12,
+			GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return s.webCertificate.Load(), nil },
+		}
+	}
+	secure := s.acme.TLS()
+	fromACME := secure.GetCertificate
+	secure.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		c, err := fromACME(hello)
+		if file := s.webCertificate.Load(); err != nil && file != nil {
+			return file, nil
+		}
+		return c, err
+	}
+	return secure
+}
+
+// RunACME obtains and renews the ACME certificates until ctx ends. The web port must be serving.
+func (s *Store) RunACME(ctx context.Context) error {
+	if s.acme == nil {
+		return nil
+	}
+	return s.acme.Run(ctx)
+}
+
+// ServeACME answers the peer call peercall.WebCertificate.
+func (s *Store) ServeACME(ctx context.Context, request []byte) []byte {
+	return s.acme.Serve(ctx, request)
+}
+
+// Poll reloads http.cert and the tls files if they have changed. While the files are invalid, for example because a
+// certificate was written before its key, the previous ones stay in use.
+func (s *Store) Poll(cfg config.Config) {
+	report := func(key string, changed bool, err error) {
+		if err != nil {
+			s.logger.Warn("the certificate files are not usable, so the previous certificate stays in use", "key", key, "error", err)
+		} else if changed {
+			s.logger.Info("reloaded the certificate files", "key", key)
+		}
+	}
+	if s.cfg.HTTP.Cert != "" && cfg.HTTP.Cert != "" {
+		changed, err := s.webFiles.Poll(func() error { return s.LoadWeb(cfg.HTTP) }, cfg.HTTP.Cert, cfg.HTTP.Key)
+		report("http.cert", changed, err)
+	}
+	changed, err := s.meshFiles.Poll(func() error {
+		id, err := s.LoadIdentity(cfg.TLS)
+		if err != nil {
+			return err
+		}
+		return s.ApplyIdentity(id)
+	}, cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key)
+	report("tls.cert", changed, err)
+}
+
+// Leaf describes a certificate that is in use.
+type Leaf struct {
+	Kind                string // "node" or "web"
+	NotBefore, NotAfter time.Time
+}
+
+// Status returns the certificates in use, and a warning for each ACME host that has none.
+func (s *Store) Status() (leaves []Leaf, warnings []string) {
+	add := func(kind string, c *x509.Certificate) {
+		if c != nil {
+			leaves = append(leaves, Leaf{kind, c.NotBefore, c.NotAfter})
+		}
+	}
+	add(kindNode, s.Identity().Certificate.Leaf)
+	if c := s.webCertificate.Load(); c != nil {
+		add(kindWeb, c.Leaf)
+	}
+	if s.acme != nil {
+		add(kindWeb, s.acme.NextToExpire())
+		for _, name := range s.acme.Missing() {
+			warnings = append(warnings, "there is no valid web certificate for "+name)
+		}
+	}
+	return leaves, warnings
+}

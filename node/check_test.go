@@ -1,0 +1,50 @@
+package node
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"rotunda"
+	"rotunda/node/config"
+	"rotunda/node/identity"
+)
+
+// CheckFiles names the configuration key of each file that would prevent a start.
+func TestCheckFiles(t *testing.T) {
+	dir := t.TempDir()
+	a, err := identity.CreateAuthority(dir, "test", time.Now())
+	must(t, err)
+	for id, region := range map[rotunda.NodeID]rotunda.Region{"a": "eu", "b": "us"} {
+		_, err = a.CreateNode(dir, identity.NodeRequest{ID: id, Region: region}, time.Now())
+		must(t, err)
+	}
+	in := func(name string) string { return filepath.Join(dir, name) }
+	must(t, os.WriteFile(in("empty"), nil, 0o600))
+	good := config.Config{
+		TLS:  config.TLS{CA: in("ca.crt"), Cert: in("a.crt"), Key: in("a.key"), Region: in("a.region")},
+		HTTP: config.HTTP{Cert: in("a.crt"), Key: in("a.key")}, ACME: config.ACME{Roots: in("ca.crt")},
+	}
+	if problems := CheckFiles(good); len(problems) > 0 {
+		t.Errorf("valid files: got %v, want no problems", problems)
+	}
+	good.HTTP.URL = "https://live.example.org"
+	if err := CheckPage(good); err == nil || !strings.Contains(err.Error(), "browsers refuse it") {
+		t.Errorf("certificate for another host: got %v, want a mismatch error", err)
+	}
+	for key, corrupt := range map[string]func(*config.Config){
+		"http.cert":          func(c *config.Config) { c.HTTP.Key = in("b.key") },
+		"acme.roots":         func(c *config.Config) { c.ACME.Roots = in("empty") },
+		"turn.secret_file":   func(c *config.Config) { c.TURN.SecretFile = in("empty") },
+		"turn.password_file": func(c *config.Config) { c.TURN.PasswordFile = in("empty") },
+		"tls.region":         func(c *config.Config) { c.TLS.Region = in("b.region") },
+	} {
+		bad := good
+		corrupt(&bad)
+		if problems := CheckFiles(bad); len(problems) != 1 || problems[0].Key != key {
+			t.Errorf("invalid %s: got %v, want one problem for that key", key, problems)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package drain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/control/audit"
+	"rotunda/node/internal/floods"
+	"rotunda/node/membership"
+)
+
+const (
+	// DefaultDeadline is how long a draining node waits for its last sessions, unless the order says otherwise.
+	DefaultDeadline = time.Minute
+	deadlineMax     = 24 * time.Hour
+	// orderLife is the greatest age of an order from another node. It allows for clock skew, and prevents replays.
+	orderLife = 2 * time.Minute
+)
+
+// ErrRefused means that a node's state does not allow a drain.
+var ErrRefused = errors.New("the node's state does not allow this")
+
+// Request asks to drain a node, or to cancel its drain.
+type Request struct {
+	Node     rotunda.NodeID
+	Cancel   bool
+	Deadline time.Duration
+	Force    bool // stop even if recordings would have no other copy
+}
+
+// Entry returns the audit entry for the request.
+func (r Request) Entry() audit.Entry {
+	if r.Cancel {
+		return audit.Entry{Action: "cancelDrain", Target: string(r.Node)}
+	}
+	e := audit.Entry{Action: "drainNode", Target: string(r.Node), Detail: fmt.Sprintf("deadline %v", r.Deadline)}
+	if r.Force {
+		e.Detail += ", forced"
+	}
+	return e
+}
+
+// order is an accepted Request, as it is sent to its node.
+type order struct {
+	Node  rotunda.NodeID `json:"node"`
+	Until time.Time      `json:"until"` // zero cancels the drain
+	Given time.Time      `json:"given"`
+	Force bool           `json:"force,omitempty"`
+}
+
+// orderError has the text of err and matches kind, which is membership.ErrUnknownNode or ErrRefused.
+type orderError struct{ err, kind error }
+
+func (e orderError) Error() string { return e.err.Error() }
+func (e orderError) Unwrap() error { return e.kind }
+
+// Order checks a request and sends it to its node, which may be this one. It calls accepted between the two, because an
+// empty node stops at once. Refusals wrap membership.ErrUnknownNode or ErrRefused.
+func (d *Drainer) Order(ctx context.Context, r Request, accepted func()) error {
+	_, err := d.order(ctx, r, accepted)
+	return err
+}
+
+func (d *Drainer) order(ctx context.Context, r Request, accepted func()) (order, error) {
+	members, s := d.cfg.Members.List(), d.services.Load()
+	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == r.Node })
+	switch {
+	case i < 0:
+		return order{}, orderError{fmt.Errorf("no node %q in the mesh", r.Node), membership.ErrUnknownNode}
+	case r.Node != d.cfg.Node && !members[i].State.Up():
+		return order{}, orderError{fmt.Errorf("node %s is %s", r.Node, members[i].State), ErrRefused}
+	case !r.Cancel && !r.Force && s != nil && s.Holder != nil:
+		if err := s.Holder.CheckDrain(ctx, r.Node, members); err != nil {
+			return order{}, orderError{err, ErrRefused}
+		}
+	}
+	accepted()
+	o := order{Node: r.Node, Given: time.Now(), Force: r.Force}
+	if !r.Cancel {
+		o.Until = o.Given.Add(r.Deadline)
+	}
+	if r.Node == d.cfg.Node {
+		d.submit(o)
+		return o, nil
+	}
+	return o, d.cfg.Floods.Send(floods.Drain, o)
+}
+
+// Leave drains this node with force, and stops it shortly after the timeout at the latest.
+func (d *Drainer) Leave(timeout time.Duration) {
+	now := time.Now()
+	d.submit(order{Node: d.cfg.Node, Given: now, Until: now.Add(timeout), Force: true})
+}
+
+// submit passes an order to Run. It replaces an order that Run has not read yet.
+func (d *Drainer) submit(o order) {
+	select {
+	case <-d.orders:
+	default:
+	}
+	select {
+	case d.orders <- o:
+	default: // a concurrent order is just as new
+	}
+}
+
+// receive accepts an order that another node has flooded. Any node of the mesh may send one (ADR 7).
+func (d *Drainer) receive(by rotunda.NodeID, o order) {
+	switch age := time.Since(o.Given); {
+	case o.Node != d.cfg.Node:
+	case o.Given.Before(d.began): // for the previous process; the mesh repeats recent floods to a node that joins
+	case age.Abs() > orderLife:
+		d.cfg.Logger.Warn("ignoring a drain order: it is too old, or the nodes' clocks differ", "by", by, "age", age)
+	default:
+		d.cfg.Logger.Info("drain order received", "by", by, "until", o.Until)
+		d.submit(o)
+	}
+}

@@ -1,0 +1,60 @@
+// Package bots serves the audio socket, a WebSocket through which a program listens and speaks in a room.
+//
+// A socket is a media session like any other: package rooms admits it, gates its microphone and moves it in a drain.
+package bots
+
+import (
+	"errors"
+	"net/http"
+
+	"rotunda/control/api"
+	"rotunda/node/feature"
+)
+
+// Feature serves the audio socket of each room.
+func Feature() feature.Definition { return feature.Definition{Name: "bots", Open: open} }
+
+const path = "/v1/rooms/{room}/audio"
+
+var (
+	errNotWebSocket = errors.New("connect with a WebSocket client; a reverse proxy must pass the headers Upgrade and Connection")
+	errQuery        = errors.New("invalid audio socket query")
+)
+
+func open(h *feature.Host) (feature.Feature, error) {
+	s := &server{host: h}
+	return feature.Feature{
+		API: api.Extension{
+			Routes: func(r *api.Router) {
+				s.router = r
+				document(r)
+			},
+			Problems: []api.ProblemType{
+				api.Invalid(errQuery),
+				{Err: errNotWebSocket, Status: http.StatusUpgradeRequired, Type: "upgrade-required", Title: "This endpoint is a WebSocket", Detail: true},
+			},
+		},
+		Web: map[string]http.Handler{"GET " + path: s},
+	}, nil
+}
+
+// document describes the socket's handshake in the OpenAPI document.
+func document(r *api.Router) {
+	r.DocumentSession(api.Operation{
+		ID: "openAudioSocket", Method: http.MethodGet, Path: path, Summary: "Open an audio WebSocket",
+		About:      "A WebSocket through which a program listens and speaks in PCM, μ-law or Opus. docs/reference/audio-socket.md describes its messages.",
+		NeedsToken: true, Errors: []int{http.StatusConflict, http.StatusUpgradeRequired, http.StatusServiceUnavailable},
+		Responses: map[int]api.Content{http.StatusSwitchingProtocols: {Description: "The WebSocket is open."}},
+	}, []api.QueryParameter{
+		{Name: "encoding", About: "The encoding of received audio: pcm16 (default), mulaw or opus.", Example: "pcm16"},
+		{Name: "rate", About: "The sample rate of received PCM, from 8000 to 48000. Default: 24000.", Example: "16000"},
+		{Name: "receive", About: "What to receive: mix (default), speakers or none.", Example: "mix"},
+		{Name: "speak", About: "Open a microphone while the user is on stage.", Example: "true"},
+		{Name: "sendEncoding", About: "The encoding of sent audio. Default: the value of encoding.", Example: "pcm16"},
+		{Name: "sendRate", About: "The sample rate of sent PCM. Default: the value of rate.", Example: "22050"},
+		{Name: "binary", About: "Receive audio in binary messages.", Example: "true"},
+		{Name: "token", About: "The token, for clients that cannot set the Authorization header.", Example: ""},
+		{Name: "pass", About: "The pass from the stay event, for rejoining a locked room.", Example: ""},
+		{Name: "pin", About: "Serve the request at this node or refuse it, instead of redirecting.", Example: "true"},
+	}...)
+}

@@ -1,0 +1,59 @@
+// Package captions carries the live captions of rooms, and runs the operator's speech recognizer.
+//
+// A room's home orders the lines and sends them through the cascade to the standby and to the nodes that have readers. The
+// rules for lines, their history and their replication are in the pure package control/caption.
+package captions
+
+import (
+	"net/http"
+	"reflect"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/caption"
+	"rotunda/internal/peercall"
+	"rotunda/node/config"
+	"rotunda/node/feature"
+)
+
+// Feature accepts caption lines from hosts, captioners and the recognizer, and streams them to listeners.
+func Feature() feature.Definition {
+	return feature.Definition{Name: "captions", Check: check, Open: open}
+}
+
+func check(cfg config.Config) config.Problems {
+	_, err := openRecognizer(cfg, nil)
+	if err == nil {
+		return nil
+	}
+	key, _, _ := strings.Cut(err.Error(), ": ")
+	return config.ProblemOf(key, err)
+}
+
+func open(h *feature.Host) (feature.Feature, error) {
+	recognizer, err := openRecognizer(h.Config, h.Env.Network)
+	if err != nil {
+		return feature.Feature{}, err
+	}
+	sv := &service{host: h, recognizer: recognizer, rooms: map[rotunda.RoomID]*roomCaptions{}}
+	h.Rooms.Observe(sv.observe)
+	h.Peers.SetRecognizer(recognizer.scope())
+	return feature.Feature{API: sv.extension(), Calls: peercall.Table{peercall.Captions: sv.serve}}, nil
+}
+
+func (sv *service) extension() api.Extension {
+	return api.Extension{
+		Routes:      func(r *api.Router) { (&routes{r, r.Config(), sv}).register() },
+		SchemaNames: map[reflect.Type]string{reflect.TypeFor[caption.Line](): "CaptionLine", reflect.TypeFor[caption.Post](): "CaptionPost"},
+		Problems: []api.ProblemType{
+			api.Invalid(caption.ErrInvalid),
+			{Err: caption.ErrRate, Status: http.StatusTooManyRequests, Type: "rate-limited", Title: "Too many requests", Detail: true, RetryAfter: time.Second},
+			{
+				Err: caption.ErrUnavailable, Status: http.StatusServiceUnavailable, Type: "captions-unavailable", Title: "Captions are temporarily unavailable",
+				Detail: true, RetryAfter: time.Second, Before: "log-unavailable",
+			},
+		},
+	}
+}

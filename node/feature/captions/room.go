@@ -1,0 +1,287 @@
+package captions
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/control/caption"
+	"rotunda/control/room"
+	"rotunda/node/feature"
+	"rotunda/node/rooms"
+	"rotunda/node/rooms/trace"
+)
+
+const (
+	// captionHeartbeat is how often the home announces its last final line, and how often a replica retries a repair.
+	captionHeartbeat = 500 * time.Millisecond
+	// captionReorderWait is how long a replica waits for the cascade to retransmit a frame before it asks the home.
+	captionReorderWait = 50 * time.Millisecond
+	// captionWakeBatch is how many readers are woken before yielding, so that they do not crowd out the audio.
+	captionWakeBatch = 32
+)
+
+// roomCaptions is one room's live captions on this node. The home orders the lines and publishes them as a cascade stream.
+// The standby and the nodes with readers replicate them. The service creates it on first use.
+type roomCaptions struct {
+	host        *feature.Host
+	room        *rooms.Room
+	recognition recognition // guarded by the room's lock
+
+	snapshot atomic.Pointer[captionSnapshot] // what readers see; stored under mu
+	changed  chan struct{}                   // capacity 1; makes run reconsider this node's role
+	unread   chan struct{}                   // capacity 1; makes wakeReaders run
+	posted   *rate.Limiter                   // lines submitted at this node
+	accepted *rate.Limiter                   // lines accepted as the home
+
+	activityMu sync.Mutex // guards activity; taken for each frame of the program
+	activity   caption.Activity
+
+	mu       sync.Mutex // guards what follows; taken after the room's lock
+	state    *room.State
+	previous rotunda.NodeID // the home before state.Home
+	history  caption.History
+	readers  map[chan struct{}]struct{}
+	pub      *cascade.Publication // nil unless this node accepts lines as the home
+	frames   rotunda.Seq          // frames written to pub
+}
+
+type captionSnapshot struct {
+	state   *room.State
+	history caption.History
+}
+
+// captionSource identifies the caption stream that a node publishes or replicates. It is zero if there is none.
+type captionSource struct {
+	stream rotunda.StreamID
+	home   rotunda.NodeID
+}
+
+// follow calls fn with a room's state and recent lines, at once and after each change to either. A slow fn skips
+// intermediate versions and delays no other reader. follow returns when fn fails or ctx ends.
+func (sv *service) follow(ctx context.Context, id rotunda.RoomID, fn func(*room.State, caption.History) error) error {
+	c, release, err := sv.hold(ctx, id)
+	if err != nil {
+		return err
+	}
+	defer release()
+	wake := make(chan struct{}, 1)
+	c.mu.Lock()
+	c.readers[wake] = struct{}{}
+	c.mu.Unlock()
+	notify(c.changed)
+	sv.host.Metrics.CaptionReaders.Add(1)
+	defer func() {
+		sv.host.Metrics.CaptionReaders.Add(-1)
+		c.mu.Lock()
+		delete(c.readers, wake)
+		c.mu.Unlock()
+		notify(c.changed)
+	}()
+	for {
+		s := c.snapshot.Load()
+		if err := fn(s.state, s.history); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-wake:
+		}
+	}
+}
+
+// notify puts a token in a channel of capacity 1, unless it has one.
+func notify(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// update replaces the room's state, unless s is older.
+func (c *roomCaptions) update(s *room.State) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.state != nil {
+		if s == c.state || s.Seq < c.state.Seq {
+			return
+		}
+		if s.Home != c.state.Home {
+			c.previous = c.state.Home
+		}
+	}
+	if c.state = s; !s.Erased.At.IsZero() {
+		c.history = caption.History{}
+	}
+	c.share()
+	notify(c.changed)
+}
+
+// share makes the current state and history visible to readers. The caller holds c.mu.
+func (c *roomCaptions) share() {
+	c.snapshot.Store(&captionSnapshot{c.state, c.history})
+	notify(c.unread)
+}
+
+// wakeReaders wakes all readers after each change, until ctx ends.
+func (c *roomCaptions) wakeReaders(ctx context.Context) {
+	var readers []chan struct{}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.unread:
+		}
+		c.mu.Lock()
+		readers = slices.AppendSeq(readers[:0], maps.Keys(c.readers))
+		c.mu.Unlock()
+		for batch := range slices.Chunk(readers, captionWakeBatch) {
+			for _, wake := range batch {
+				notify(wake)
+			}
+			runtime.Gosched()
+		}
+	}
+}
+
+// source returns the stream that this node needs now.
+func (c *roomCaptions) source() captionSource {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s, self := c.state, c.host.Config.ID
+	if s.Phase != room.Live || !s.Captions.InUse() || s.Home != self && s.Standby.Node != self && len(c.readers) == 0 {
+		return captionSource{}
+	}
+	return captionSource{rotunda.StreamID{Room: s.ID, Track: rotunda.Program, Epoch: s.Epoch | trace.CaptionEpochBit}, s.Home}
+}
+
+// run publishes or replicates the current source, until ctx ends.
+func (c *roomCaptions) run(ctx context.Context) {
+	var current captionSource
+	var role sync.WaitGroup
+	stop := func() {}
+	for {
+		if next := c.source(); next != current {
+			stop()
+			role.Wait()
+			replicated := current.home != ""
+			ctx, cancel := context.WithCancel(ctx)
+			current, stop = next, cancel
+			switch next.home {
+			case "":
+			case c.host.Config.ID:
+				role.Go(func() { c.publish(ctx, next.stream, replicated) })
+			default:
+				role.Go(func() { c.replicate(ctx, next) })
+			}
+		}
+		select {
+		case <-ctx.Done():
+			stop()
+			role.Wait()
+			return
+		case <-c.changed:
+		}
+	}
+}
+
+// publish makes this node accept lines and send heartbeats, until ctx ends. If the node has not replicated the history,
+// it first tries to load it from the previous home.
+func (c *roomCaptions) publish(ctx context.Context, stream rotunda.StreamID, replicated bool) {
+	c.mu.Lock()
+	previous := c.previous
+	c.mu.Unlock()
+	if !replicated && previous != "" {
+		entries := c.fetchHistory(ctx, previous)
+		c.edit(func(h *caption.History) { new(caption.Replica).Repair(h, entries) })
+	}
+	pub, err := c.host.Mesh.Publish(stream)
+	if err != nil {
+		c.host.Logger.Error("cannot publish the captions", "room", c.room.ID(), "error", err)
+		return
+	}
+	defer pub.Close()
+	heartbeat := time.NewTicker(captionHeartbeat)
+	defer heartbeat.Stop()
+	for ctx.Err() == nil {
+		c.mu.Lock()
+		c.pub = pub
+		c.send(caption.Update{LastFinal: c.history.LastFinal()})
+		c.mu.Unlock()
+		select {
+		case <-ctx.Done():
+		case <-heartbeat.C:
+		case <-pub.WantedChanged():
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pub = nil
+}
+
+// send writes an update to the caption stream. The caller holds c.mu, and c.pub is set.
+func (c *roomCaptions) send(u caption.Update) {
+	for _, payload := range u.Payloads() {
+		c.frames++
+		c.pub.Write(&rotunda.Frame{Seq: c.frames, Origin: c.host.Mesh.Correct(time.Now()).UnixMicro(), Level: 127, Payload: payload})
+	}
+}
+
+// edit calls fn with the history, and shares the result if a line was added.
+func (c *roomCaptions) edit(fn func(*caption.History)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.history.Last()
+	if fn(&c.history); c.history.Last() != before {
+		c.share()
+	}
+}
+
+// replicate applies the home's updates to the history until ctx ends, and requests the lines that it has missed.
+func (c *roomCaptions) replicate(ctx context.Context, source captionSource) {
+	frames := make(chan rotunda.Frame, 2*caption.Burst)
+	sub, err := c.host.Mesh.Subscribe(source.stream, source.home, func(f *rotunda.Frame) {
+		select {
+		case frames <- rotunda.Frame{Seq: f.Seq, Payload: bytes.Clone(f.Payload)}:
+		default: // repaired like any other loss
+		}
+	})
+	if err != nil {
+		c.host.Logger.Error("cannot subscribe to the captions", "room", c.room.ID(), "error", err)
+		return
+	}
+	defer sub.Close()
+	var replica caption.Replica
+	var repair <-chan time.Time // set while a repair is scheduled
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case f := <-frames:
+			c.edit(func(h *caption.History) { replica.Receive(h, f.Seq, f.Payload) })
+			if repair == nil && replica.Behind(&c.snapshot.Load().history) {
+				repair = time.After(captionReorderWait)
+			}
+		case <-repair:
+			if repair = nil; !replica.Behind(&c.snapshot.Load().history) {
+				continue
+			}
+			c.host.Metrics.CaptionRepairs.Inc()
+			entries := c.fetchHistory(ctx, source.home)
+			c.edit(func(h *caption.History) { replica.Repair(h, entries) })
+			if replica.Behind(&c.snapshot.Load().history) {
+				repair = time.After(captionHeartbeat)
+			}
+		}
+	}
+}

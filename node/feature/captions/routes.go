@@ -1,0 +1,126 @@
+package captions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/auth/token"
+	"rotunda/control/caption"
+	"rotunda/control/room"
+)
+
+// routes serves the feature's part of the API.
+type routes struct {
+	*api.Router
+	cfg     api.Config
+	service *service
+}
+
+const captionsTag = "Rooms"
+
+var errNoRecognizer = fmt.Errorf("no speech recognizer is configured for this room: %w", room.ErrConflict)
+
+type (
+	captionsBody struct {
+		Lines []caption.Post `json:"lines" nullable:"false" minItems:"1" maxItems:"16" doc:"The lines, in order."`
+	}
+	captionSettingsEdit struct {
+		Recognizer *bool   `json:"recognizer,omitempty" example:"true" doc:"Switch the mesh's speech recognizer on or off."`
+		Language   *string `json:"language,omitempty" example:"en" doc:"The language of the recognizer and of lines that name none. An empty value selects the room's language."`
+	}
+	captionSettings struct {
+		Recognizer          bool   `json:"recognizer" example:"false" doc:"Whether the mesh's speech recognizer is switched on."`
+		RecognizerAvailable bool   `json:"recognizerAvailable" example:"true" doc:"Whether the operator has configured a recognizer for this room."`
+		Language            string `json:"language" example:"en" doc:"The language of the recognizer and of lines that name none. It is und if unknown."`
+		URL                 bool   `json:"url" example:"false" doc:"Whether the room has a caption URL."`
+	}
+	captionSettingsAnswer struct{ Body captionSettings }
+)
+
+func (a *routes) register() {
+	const path = "/v1/rooms/{room}/captions"
+	errs := []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+	api.Register(a, api.Operation{
+		ID: "postCaptions", Method: http.MethodPost, Path: path, Tag: captionsTag, Summary: "Post captions",
+		About: "Publishes partial or final lines in a live room. A room accepts 50 lines per second, in up to 16 languages. Requires " +
+			"the host or co-host role, or a token for this room with the scope room:caption.",
+		NeedsToken: true, Status: http.StatusNoContent, Errors: errs,
+	}, a.postCaptions)
+	api.Register(a, api.Operation{
+		ID: "getCaptionSettings", Method: http.MethodGet, Path: path + "/settings", Tag: captionsTag, Summary: "Get the caption settings",
+		About:      "Requires the host or co-host role, or a token for this room with the scope room:caption.",
+		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+	}, func(ctx context.Context, in *api.RoomCall) (*captionSettingsAnswer, error) {
+		s, err := a.captioner(ctx, rotunda.RoomID(in.Room))
+		if err != nil {
+			return nil, err
+		}
+		return a.captionSettings(s), nil
+	})
+	api.Register(a, api.Operation{
+		ID: "setCaptionSettings", Method: http.MethodPatch, Path: path + "/settings", Tag: captionsTag, Summary: "Change the caption settings",
+		About: "Omitted fields are unchanged. Requires the host or co-host role.", NeedsToken: true, Errors: errs,
+	}, a.setCaptionSettings)
+	a.registerCaptionStream(path)
+	a.registerCaptionURL(path+"/url", errs)
+}
+
+// captioner returns the room if the caller may post captions in it.
+func (a *routes) captioner(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
+	c := api.ClaimsOf(ctx)
+	who, s, err := a.RoomActor(ctx, c, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.MayFollow(s, c); err != nil {
+		return nil, err
+	}
+	if c.Manages(id) || c.Caption || s.MayCaption(who) { // a token with the scope names its room, which actor has checked
+		return s, nil
+	}
+	// The role may be in an unclaimed grant, or in an event that this node has not applied yet.
+	if who.Grant && who.Role.Rank() >= rotunda.Cohost.Rank() {
+		s, err = a.cfg.Control.Do(ctx, id, who, room.Claim{})
+	} else {
+		s, err = a.cfg.Control.Newest(ctx, id)
+	}
+	if err != nil && !errors.Is(err, room.ErrForbidden) {
+		return nil, err
+	}
+	if err != nil || !s.MayCaption(who) {
+		return nil, fmt.Errorf("captions require the host or co-host role, or the scope %s: %w", token.ScopeCaption, room.ErrForbidden)
+	}
+	return s, nil
+}
+
+func (a *routes) postCaptions(ctx context.Context, in *api.RoomAnd[captionsBody]) (*struct{}, error) {
+	s, err := a.captioner(ctx, rotunda.RoomID(in.Room))
+	if err != nil {
+		return nil, err
+	}
+	return nil, a.service.post(ctx, s.ID, in.Body.Lines)
+}
+
+func (a *routes) captionSettings(s *room.State) *captionSettingsAnswer {
+	return &captionSettingsAnswer{captionSettings{
+		Recognizer: s.Captions.Recognizer, RecognizerAvailable: a.service.recognizerAvailable(s), Language: s.CaptionLanguage(), URL: s.Captions.KeyHash != "",
+	}}
+}
+
+func (a *routes) setCaptionSettings(ctx context.Context, in *api.RoomAnd[captionSettingsEdit]) (*captionSettingsAnswer, error) {
+	s, err := a.captioner(ctx, rotunda.RoomID(in.Room))
+	if err != nil {
+		return nil, err
+	}
+	if on := in.Body.Recognizer; on != nil && *on && !s.Captions.Recognizer && !a.service.recognizerAvailable(s) {
+		return nil, errNoRecognizer
+	}
+	if s, err = a.Execute(ctx, "setCaptionSettings", s.ID, room.SetCaptions{Recognizer: in.Body.Recognizer, Language: in.Body.Language}); err != nil {
+		return nil, err
+	}
+	return a.captionSettings(s), nil
+}

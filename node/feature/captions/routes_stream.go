@@ -1,0 +1,149 @@
+package captions
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"reflect"
+	"strconv"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/auth/token"
+	"rotunda/control/caption"
+	"rotunda/control/room"
+)
+
+type captionStreamCall struct {
+	Room     string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+	Language string `query:"lang" example:"es-MX" doc:"Receive only the room's closest language. The default is all languages."`
+	After    uint64 `query:"after" example:"1795435260000000" doc:"Receive only lines with a greater seq. The header Last-Event-ID takes precedence."`
+	Pass     string `query:"pass" example:"q3Zk8mJ0cT1xW5nB7vR2yL4hD6sF9gA0eU1iO3pK5jM" doc:"The pass from the stay event, for rejoining a locked room."`
+}
+
+func (a *routes) registerCaptionStream(path string) {
+	api.RegisterStream(a, api.Operation{
+		ID: "followCaptions", Method: http.MethodGet, Path: path, Tag: captionsTag, Summary: "Stream a room's captions",
+		About: "A Server-Sent Events stream that starts with the recent lines. Each caption event has a line as its data and the " +
+			"line's seq as its ID, so Last-Event-ID resumes without duplicates on any node. The end event ({reason}: ended or " +
+			"forbidden) closes the stream permanently. The token may also be in the query parameter token.",
+		AcceptsToken: true, TokenInQuery: true, IgnoresUnknownQuery: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Responses: map[int]api.Content{http.StatusOK: {
+			Description: "The event stream.", Event: reflect.TypeFor[caption.Line](), EventDescription: "The data of each caption event.",
+		}},
+	}, func(ctx context.Context, in *captionStreamCall) (api.Stream, error) {
+		who, _ := api.OptionalClaims(ctx) // zero without a token
+		return func(w http.ResponseWriter, r *http.Request) error { return a.streamCaptions(w, r, in, who) }, nil
+	})
+}
+
+// streamCaptions serves a caption stream. It returns an error only if it has not started the response.
+func (a *routes) streamCaptions(w http.ResponseWriter, r *http.Request, in *captionStreamCall, who token.Claims) error {
+	reader := captionReader{a: a, who: who, visitor: api.VisitorOf(r.Context()), wanted: in.Language, after: in.After}
+	if after, err := api.LastEventID(r); err != nil {
+		return err
+	} else if after > 0 {
+		reader.after = after
+	}
+	if in.Language != "" {
+		if _, err := caption.ParseLanguage(in.Language); err != nil {
+			return err
+		}
+	}
+	s, err := a.cfg.Control.Get(r.Context(), rotunda.RoomID(in.Room))
+	if err != nil {
+		return err
+	}
+	if err := a.mayReadCaptions(s, who, in.Pass); err != nil {
+		return err
+	}
+	reader.opened = s.Seq
+	reader.removal, _ = s.Removed(who.User)
+	return a.ServeEvents(w, r, who, func(ctx context.Context, write func([]byte) error) {
+		reader.write = write
+		_ = a.service.follow(ctx, s.ID, reader.send) // the client reconnects unless it received the end event
+	})
+}
+
+// mayReadCaptions refuses the users who may not listen to the room.
+func (a *routes) mayReadCaptions(s *room.State, who token.Claims, pass string) error {
+	if err := a.MayFollow(s, who); err != nil {
+		return err
+	}
+	if !s.Locked() || who.Administers(s.ID) || who.Caption || s.Passes(who.User, pass) {
+		return nil
+	}
+	var since time.Time
+	if a.cfg.Presence != nil {
+		since = a.cfg.Presence.Since(s.ID, who.User)
+	}
+	return s.Admitted(who.User, since)
+}
+
+// captionReader is the state of one caption stream.
+type captionReader struct {
+	a       *routes
+	who     token.Claims
+	visitor room.Visitor
+	write   func([]byte) error
+	opened  uint64       // the room's sequence number when the stream was admitted
+	wanted  string       // the requested language; empty: all
+	removal room.Removal // the user's latest removal when the stream was admitted
+
+	after    uint64      // the Seq of the last line that was considered
+	state    *room.State // for which language and admitted were computed
+	language string      // the room's best match for wanted
+	admitted bool
+}
+
+// send writes the lines that the reader has not received. It returns an error when the stream must end.
+func (c *captionReader) send(s *room.State, h caption.History) error {
+	if s.Seq < c.opened {
+		return nil // an older state could refuse a reader who has just been admitted
+	}
+	if s != c.state {
+		c.state, c.admitted = s, !s.ID.Private() || s.Admits(c.visitor)
+		c.language, _ = caption.MatchLanguage(c.wanted, s.Captions.Languages)
+	}
+	if err := c.a.MayFollow(s, c.who); errors.Is(err, api.ErrErased) {
+		return c.end("ended")
+	} else if err != nil || !c.admitted || c.removed(s) {
+		return c.end("forbidden")
+	}
+	var b []byte
+	for _, e := range h.After(c.after) {
+		if !s.Captions.HasLanguage(e.Line.Language) && s.Phase != room.Ended {
+			break // the line has overtaken the event that adds its language
+		}
+		c.after = e.Line.Seq
+		if c.wanted != "" && e.Line.Language != c.language || s.Banned(e.Line.Speaker) {
+			continue
+		}
+		b = strconv.AppendUint(append(b, "id: "...), e.Line.Seq, 10)
+		b = append(append(append(b, "\nevent: caption\ndata: "...), e.JSON...), "\n\n"...)
+	}
+	// After the end, only a stream that was already open receives the remaining lines.
+	if len(b) > 0 && (s.Phase != room.Ended || s.Seq > c.opened) {
+		if err := c.write(b); err != nil {
+			return err
+		}
+	}
+	if s.Phase == room.Ended {
+		return c.end("ended")
+	}
+	return nil
+}
+
+// removed reports whether the user was removed from the room after the stream was admitted. Managers are exempt.
+func (c *captionReader) removed(s *room.State) bool {
+	removal, ok := s.Removed(c.who.User)
+	return ok && removal.At.After(c.removal.At) && !c.who.Manages(s.ID)
+}
+
+// end writes the event that closes the stream permanently.
+func (c *captionReader) end(reason string) error {
+	_ = c.write([]byte("event: end\ndata: {\"reason\":\"" + reason + "\"}\n\n")) // the stream ends either way
+	return io.EOF
+}

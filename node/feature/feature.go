@@ -1,0 +1,144 @@
+// Package feature defines how an optional part attaches to a node. Each feature is one folder below this one, with its
+// routes, storage, cleanup and health. node/features.go lists them.
+//
+// Features import the core, and the core never imports a feature. Features reach each other only through the interfaces
+// in links.go.
+package feature
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/control"
+	"rotunda/control/api"
+	"rotunda/control/audit"
+	"rotunda/control/people"
+	"rotunda/control/room"
+	"rotunda/internal/peercall"
+	"rotunda/metrics"
+	"rotunda/node/certs"
+	"rotunda/node/config"
+	"rotunda/node/drain"
+	"rotunda/node/env"
+	"rotunda/node/internal/httpserver"
+	"rotunda/node/internal/tasks"
+	"rotunda/node/membership"
+	"rotunda/node/rooms"
+)
+
+// Definition describes a feature before the node has started.
+type Definition struct {
+	Name string
+	// Check reads the files that the feature's configuration names, and returns the problems that would prevent a start.
+	// It may be nil.
+	Check func(config.Config) config.Problems
+	// Open creates the feature. The node calls it once, after it has opened the control log and before it serves. Open
+	// starts no goroutine.
+	Open func(*Host) (Feature, error)
+}
+
+// Feature is what an optional part adds to a node. Every field may be empty.
+type Feature struct {
+	// API holds the feature's operations and problem types. They must not depend on the configuration: a feature that is
+	// switched off still registers its routes, and refuses the requests.
+	API api.Extension
+	// Web maps patterns of the public port to handlers that are not operations of the API. The access check of private and
+	// restricted rooms runs before every pattern that contains {room}.
+	Web map[string]http.Handler
+	// Admin maps patterns of the admin port, which does not authenticate its callers, to handlers.
+	Admin map[string]http.HandlerFunc
+	// Calls answers requests from other nodes.
+	Calls peercall.Table
+
+	// Streams maps the feature's streams in the control log to the functions that repair them.
+	Streams map[rotunda.RoomID]control.RepairFunc
+	// AutoStreams lists the streams that the feature writes even in a mesh without users. A restore may replace them.
+	AutoStreams []rotunda.RoomID
+	// Pending reports whether the feature still needs a room's events up to a sequence number. That delays compaction.
+	Pending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
+	// Prune deletes what the feature may no longer keep of an ended room. It is called after every change to such a room,
+	// including its erasure, and in every pass that looks for expired rooms.
+	Prune func(ctx context.Context, s *room.State) error
+
+	// Health returns the feature's current problems, for the operator console.
+	Health func() []Problem
+	// Reload applies a new configuration, which Definition.Check has accepted.
+	Reload func(config.Config) error
+	// Run does the feature's background work until ctx ends. An error stops the node.
+	Run func(ctx context.Context) error
+
+	// Provides implements any of the interfaces in links.go.
+	Provides any
+}
+
+// Problem is something that an operator should fix.
+type Problem struct {
+	Kind string // a stable identifier, such as "webhook-failing"
+	Text string // one or more complete sentences
+}
+
+// Host is the core of a node, as its features use it.
+type Host struct {
+	Config config.Config // as at the start; Feature.Reload receives later ones
+	Env    env.Env
+	Node   Node
+
+	Log     env.Log
+	Control *control.Control
+	People  *people.Store
+	Audit   *audit.Log
+	Rooms   *rooms.Rooms
+	Mesh    *cascade.Mesh
+	Members *membership.Members
+	Peers   *membership.Peers
+	Drain   *drain.Drainer
+
+	// RegionSecret is known only in this node's region. It is nil if the node serves no restricted rooms.
+	RegionSecret []byte
+
+	Tasks   *tasks.Tasks // for work that outlives a request
+	Metrics *metrics.Set
+	Logger  *slog.Logger
+
+	Features Set // complete once every feature is open, so do not use it in Definition.Open
+}
+
+// Node reports the state of the node's process.
+type Node interface {
+	// Started reports whether the node has finished starting.
+	Started() bool
+	Status() Status
+	// LogMembers asks the servers of the control log for their state.
+	LogMembers(ctx context.Context) []LogMember
+}
+
+// LogMember is the state of one server of the control log.
+type LogMember struct {
+	Name, Peer               string
+	Learner, Answers, Leader bool
+	Bytes                    int64
+}
+
+// Status describes the node's process for operators.
+type Status struct {
+	Began        time.Time
+	Certificates []certs.Leaf
+	Warnings     []string
+}
+
+// Supported returns a function that reports whether every live node has a capability.
+func (h *Host) Supported(c rotunda.Capability) func() bool {
+	return func() bool { return h.Peers.Support(c) }
+}
+
+// AuditAdmin records an action that came through the admin port.
+func (h *Host) AuditAdmin(r *http.Request, e audit.Entry) { api.RecordAdmin(r, h.Audit, h.Logger, e) }
+
+// OnceStarted wraps a handler of the admin port, so that it responds with 503 while the node starts.
+func (h *Host) OnceStarted(next http.HandlerFunc) http.HandlerFunc {
+	return httpserver.When(h.Node.Started, next)
+}

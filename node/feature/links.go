@@ -1,0 +1,39 @@
+package feature
+
+import (
+	"context"
+	"time"
+
+	"rotunda"
+	"rotunda/control/caption"
+	"rotunda/control/room"
+)
+
+// A feature offers these interfaces in Feature.Provides, and others look them up with Find. The provider may be absent from
+// a node, so every caller handles that case. The core looks up drain.Holder and webserver.Replays in the same way.
+
+// Recordings gives access to the recordings of ended rooms.
+type Recordings interface {
+	// Playable returns the room if the caller in ctx may play its recording. Its errors are meant for that caller.
+	Playable(ctx context.Context, id rotunda.RoomID) (*room.State, error)
+	// Timeline returns the length of a room's recording, and a function that converts a wall-clock time to a position in it.
+	Timeline(ctx context.Context, s *room.State) (position func(time.Time) time.Duration, length time.Duration, err error)
+}
+
+// Transcripts stores the captions of recorded rooms.
+type Transcripts interface {
+	// AddCaption is called at a room's home with each final line, in order. It must not block.
+	AddCaption(Caption)
+	// Languages returns the languages of a recording's transcript.
+	Languages(ctx context.Context, s *room.State) ([]string, error)
+}
+
+// Caption is a final caption line.
+type Caption struct {
+	State *room.State // the room when the line was accepted
+	Line  caption.Line
+	// Speakers lists every user whose speech the line may contain. It includes Line.Speaker, if that is set.
+	Speakers []rotunda.UserID
+	// Timed is false if Line.Start is an estimate, in which case the speech may be up to caption.CaptionerLag older.
+	Timed bool
+}

@@ -1,0 +1,60 @@
+// Package operator serves the operator API, which the console uses, and the moderation commands of the admin port.
+//
+// The core enforces bans and keeps the audit log. This package only lets operators change and read them.
+package operator
+
+import (
+	"context"
+	"net/http"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/internal/peercall"
+	"rotunda/node/drain"
+	"rotunda/node/feature"
+	"rotunda/node/media/httpstream"
+	"rotunda/node/membership"
+)
+
+// Feature serves the routes below /v1/operator for reports, bans, nodes, live rooms and the audit log.
+func Feature() feature.Definition { return feature.Definition{Name: "operator", Open: open} }
+
+// routes serves the feature's part of the API. Router and cfg are set when the API is created.
+type routes struct {
+	*api.Router
+	cfg       api.Config
+	host      *feature.Host
+	collector *collector
+	// listen opens a room's audio for the visitor in ctx. The caller must call the handler.
+	listen func(ctx context.Context, id rotunda.RoomID) (http.HandlerFunc, error)
+}
+
+func open(h *feature.Host) (feature.Feature, error) {
+	a := &routes{host: h, collector: &collector{host: h}}
+	a.listen = func(ctx context.Context, id rotunda.RoomID) (http.HandlerFunc, error) {
+		if h.Drain.Draining() {
+			return nil, drain.ErrDraining
+		}
+		s, err := h.Rooms.Listen(ctx, id, "")
+		return func(w http.ResponseWriter, r *http.Request) { s.Serve(r.Context(), w, httpstream.KindOf(r)) }, err
+	}
+	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: peercall.Table{peercall.Report: a.collector.serveReport}}, nil
+}
+
+func (a *routes) extension() api.Extension {
+	conflict := func(err error) api.ProblemType {
+		return api.ProblemType{
+			Err: err, Status: http.StatusConflict, Type: "node-state", Title: "The node's state does not allow this action", Detail: true, Before: "full",
+		}
+	}
+	return api.Extension{
+		Routes: func(r *api.Router) {
+			a.Router, a.cfg = r, r.Config()
+			a.register()
+		},
+		Problems: []api.ProblemType{
+			api.Unknown(membership.ErrUnknownNode), conflict(membership.ErrNotMissing), conflict(drain.ErrRefused),
+			{Status: http.StatusServiceUnavailable, Type: "operations-off", Title: "This node does not provide mesh operations", Before: "elsewhere"},
+		},
+	}
+}

@@ -1,0 +1,76 @@
+package operator
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/audit"
+	"rotunda/node/drain"
+	"rotunda/node/feature/operator/overview"
+)
+
+type (
+	nodeCall struct {
+		Node rotunda.NodeID `path:"node" maxLength:"64" example:"fra-2" doc:"The node's ID."`
+	}
+	drainBody struct {
+		Deadline *int `json:"deadlineSeconds,omitempty" minimum:"0" maximum:"86400" example:"60" doc:"How long the node waits for its last sessions. Defaults to 60."`
+		Force    bool `json:"force,omitempty" example:"false" doc:"Stop the node even if it has the only copy of a recording."`
+	}
+	drainCall struct {
+		Node rotunda.NodeID `path:"node" maxLength:"64" example:"fra-2" doc:"The node's ID."`
+		Body *drainBody
+	}
+)
+
+// registerConsole adds a route below /v1/operator.
+func registerConsole[I, O any](a *routes, op api.Operation, handle func(context.Context, *I) (*O, error)) {
+	op.Tag, op.NeedsToken, op.OperatorOnly, op.Path = "Operator", true, true, "/v1/operator"+op.Path
+	op.Errors = append(op.Errors, http.StatusServiceUnavailable)
+	api.Register(a, op, handle)
+}
+
+func (a *routes) registerOperatorMesh() {
+	registerConsole(a, api.Operation{
+		ID: "getMesh", Method: http.MethodGet, Path: "/mesh", Summary: "Get the state of the mesh",
+		About: "Returns every node with its load, links and certificates, the state of the control log, and a list of problems. " +
+			"The responding node collects the data from its peers and caches it for a few seconds. It also works while the control log is unavailable.",
+	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[overview.MeshOverview], error) {
+		mesh, err := a.collector.overview(ctx)
+		return &api.BodyOf[overview.MeshOverview]{Body: mesh}, err
+	})
+	nodeErrors := []int{http.StatusNotFound, http.StatusConflict}
+	registerConsole(a, api.Operation{
+		ID: "drainNode", Method: http.MethodPost, Path: "/nodes/{node}/drain", Summary: "Drain a node", Status: http.StatusNoContent, Errors: nodeErrors,
+		About: "The node moves its sessions and rooms to other nodes, and stops when it is empty or the deadline passes. The response does not wait for that.",
+	}, a.drainNode)
+	registerConsole(a, api.Operation{
+		ID: "cancelDrain", Method: http.MethodDelete, Path: "/nodes/{node}/drain", Summary: "Cancel a drain", Status: http.StatusNoContent, Errors: nodeErrors,
+	}, func(ctx context.Context, in *nodeCall) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.orderDrain(ctx, drain.Request{Node: in.Node, Cancel: true})
+	})
+	registerConsole(a, api.Operation{
+		ID: "forgetNode", Method: http.MethodDelete, Path: "/nodes/{node}", Summary: "Forget a missing node", Status: http.StatusNoContent, Errors: nodeErrors,
+		About: "Removes a dead node from the member list of every node, which resolves its alert. The node can still rejoin later.",
+	}, func(ctx context.Context, in *nodeCall) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "forgetNode", Target: string(in.Node)}, a.host.Members.Forget(in.Node))
+	})
+}
+
+func (a *routes) drainNode(ctx context.Context, in *drainCall) (*api.EmptyResponse, error) {
+	d := drain.Request{Node: in.Node, Deadline: drain.DefaultDeadline}
+	if b := in.Body; b != nil {
+		if d.Force = b.Force; b.Deadline != nil {
+			d.Deadline = time.Duration(*b.Deadline) * time.Second
+		}
+	}
+	return &api.EmptyResponse{}, a.orderDrain(ctx, d)
+}
+
+// orderDrain starts or cancels a drain and records it in the audit log.
+func (a *routes) orderDrain(ctx context.Context, d drain.Request) error {
+	return a.host.Drain.Order(ctx, d, func() { a.Audit(ctx, d.Entry()) })
+}

@@ -1,0 +1,266 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/api"
+	"rotunda/control/audit"
+	"rotunda/control/people"
+	"rotunda/control/room"
+)
+
+type (
+	queueCall struct {
+		Order  string `query:"order" enum:"oldest,newest" default:"oldest" example:"oldest" doc:"Which reports come first."`
+		State  string `query:"state" enum:"open,answered" default:"open" example:"open" doc:"Whether to list open or answered reports."`
+		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
+	}
+	queuedReport struct {
+		api.Report
+		By         rotunda.UserID `json:"by" example:"g_2m4p7h9k" doc:"The reporting user."`
+		Name       string         `json:"name,omitempty" example:"Eve" doc:"The reported user's name at the time of the report."`
+		Title      string         `json:"title" example:"What the tide leaves behind" doc:"The room's title at the time of the report."`
+		Host       rotunda.UserID `json:"host" example:"g_9k2m4p7h" doc:"The room's host at the time of the report."`
+		Seq        uint64         `json:"seq" example:"17" doc:"The room's sequence number at the time of the report."`
+		AnsweredBy rotunda.UserID `json:"answeredBy,omitempty" example:"olga" doc:"The operator who answered the report, or admin-port."`
+
+		ByName         string           `json:"byName,omitempty" example:"Bob" doc:"The reporting user's name, if known."`
+		HostName       string           `json:"hostName,omitempty" example:"Ada" doc:"The host's name, if known."`
+		AnsweredByName string           `json:"answeredByName,omitempty" example:"Olga" doc:"The answering operator's name, if known."`
+		RoomState      room.Phase       `json:"roomState,omitempty" enum:"scheduled,live,ended" example:"live" doc:"The room's current state. Omitted if the room ended over a week ago or is restricted to other regions."`
+		Visibility     room.Visibility  `json:"visibility,omitempty" enum:"unlisted,private" example:"unlisted" doc:"The room's visibility. Omitted if it is public or unknown."`
+		Regions        []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room is restricted to. Only nodes there can show its title and names."`
+		Banned         bool             `json:"banned,omitempty" doc:"Whether the reported user, or the host of a reported room, is banned from the mesh."`
+		Related        int              `json:"related" example:"2" doc:"The number of other reports, open or answered, about the same user or, for a reported room, about the same room."`
+	}
+	queueBody struct {
+		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest."`
+		Total      int            `json:"total" example:"3" doc:"The number of reports on all pages."`
+		Oldest     float64        `json:"oldestSeconds" example:"93.5" doc:"The age of the oldest open report, or 0 if none is open."`
+		NextCursor string         `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
+	}
+	ackBody struct {
+		Answer string `json:"answer,omitempty" maxLength:"1120" example:"Banned. Thank you." doc:"The outcome, shown to the reporter. At most 280 characters."`
+	}
+	ackCall struct {
+		Report string `path:"report" maxLength:"64" example:"4PT7VJ2X" doc:"The report's id."`
+		Body   *ackBody
+	}
+	ban struct {
+		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The banned user."`
+		At     time.Time      `json:"at" example:"2026-11-23T12:09:00Z" doc:"When the ban started."`
+		By     rotunda.UserID `json:"by" example:"olga" doc:"The operator who banned the user, or admin-port."`
+		Reason string         `json:"reason,omitempty" example:"Spam." doc:"The reason."`
+		Name   string         `json:"name,omitempty" example:"Eve" doc:"The banned user's name, if known."`
+		ByName string         `json:"byName,omitempty" example:"Olga" doc:"The operator's name, if known."`
+	}
+	bansBody struct {
+		Bans       []ban  `json:"bans" nullable:"false" doc:"The bans, sorted by user ID."`
+		NextCursor string `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
+	}
+	userCall struct {
+		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user ID."`
+	}
+	banCall struct {
+		User rotunda.UserID `path:"user" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]+$" example:"g_7h2k9m4p" doc:"The user ID."`
+		Body *api.ReasonBody
+	}
+	revokeBody struct {
+		Token   string         `json:"token,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" example:"4PT7VJ2X" doc:"The jti of the token to revoke. Set either token or user."`
+		Expires *time.Time     `json:"expires,omitempty" example:"2099-11-24T00:00:00Z" doc:"When the token expires. The revocation is discarded after this time."`
+		User    rotunda.UserID `json:"user,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_.:-]*$" doc:"Revokes every token issued to this user so far."`
+	}
+)
+
+// register adds the routes that require a token with the scope "operator" (docs/adr/0006).
+func (a *routes) register() {
+	const tag, root = "Operator", "/v1/operator"
+	api.Register(a, api.Operation{
+		ID: "listReports", Method: http.MethodGet, Path: root + "/reports", Tag: tag, Summary: "List reports", NeedsToken: true, OperatorOnly: true,
+	}, a.listReports)
+	api.Register(a, api.Operation{
+		ID: "answerReport", Method: http.MethodPost, Path: root + "/reports/{report}/ack", Tag: tag, Summary: "Answer a report",
+		About: "The reporter can read the answer. A new answer replaces the previous one.", NeedsToken: true, OperatorOnly: true,
+		Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
+	}, a.answerReport)
+	api.Register(a, api.Operation{
+		ID: "listBans", Method: http.MethodGet, Path: root + "/bans", Tag: tag, Summary: "List mesh-wide bans", NeedsToken: true, OperatorOnly: true,
+	}, a.listBans)
+	api.Register(a, api.Operation{
+		ID: "banEverywhere", Method: http.MethodPut, Path: root + "/bans/{user}", Tag: tag, Summary: "Ban a user from the mesh",
+		About:      "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, and rooms that they host pass to a successor.",
+		NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+	}, func(ctx context.Context, in *banCall) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.ban(ctx, in.User, in.Body.Text())
+	})
+	api.Register(a, api.Operation{
+		ID: "unbanEverywhere", Method: http.MethodDelete, Path: root + "/bans/{user}", Tag: tag, Summary: "Lift a mesh-wide ban",
+		NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
+	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.unban(ctx, in.User)
+	})
+	api.Register(a, api.Operation{
+		ID: "revoke", Method: http.MethodPost, Path: root + "/revocations", Tag: tag, Summary: "Revoke tokens",
+		About:      "Revokes one token by its jti, or all tokens of a user, on every node.",
+		NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+	}, a.revoke)
+	api.Register(a, api.Operation{
+		ID: "removeProfile", Method: http.MethodDelete, Path: root + "/profiles/{user}", Tag: tag, Summary: "Delete a user's profile",
+		About: "Deletes the name, avatar and bio.", NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "removeProfile", User: in.User}, a.cfg.People.Forget(ctx, api.ClaimsOf(ctx).User, in.User))
+	})
+	a.registerOperatorMesh()
+	a.registerOperatorRooms()
+	a.registerAudit()
+}
+
+// reports returns the open or the answered reports, oldest first.
+func (a *routes) reports(open bool) []people.Report {
+	return a.cfg.People.Reports(func(r people.Report) bool { return r.Open() == open })
+}
+
+// queued adds names and context to reports.
+func (a *routes) queued(reports []people.Report) []queuedReport {
+	type subject struct {
+		user rotunda.UserID
+		room rotunda.RoomID
+	}
+	subjectOf := func(r people.Report) subject {
+		if r.User != "" {
+			return subject{user: r.User}
+		}
+		return subject{room: r.Room}
+	}
+	counts, banned := map[subject]int{}, map[rotunda.UserID]bool{}
+	for _, r := range a.cfg.People.Reports(func(people.Report) bool { return true }) {
+		counts[subjectOf(r)]++
+	}
+	for _, b := range a.cfg.People.Bans() {
+		banned[b.User] = true
+	}
+	names, out := a.names(), []queuedReport{}
+	for _, r := range reports {
+		s, _ := a.cfg.Control.Room(r.Room)
+		if s.State != "" && a.cfg.Control.EndPending(r.Room) {
+			s.State = room.Ended
+		}
+		nameOf := func(u rotunda.UserID, stored string) string { return cmp.Or(stored, nameInSummary(s, u), names.of(u)) }
+		fence, _ := a.cfg.Control.Fence(r.Room)
+		out = append(out, queuedReport{
+			Report: api.ReportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
+			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names.of(r.AnsweredBy),
+			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: banned[cmp.Or(r.User, r.Host)], Related: max(0, counts[subjectOf(r)]-1),
+		})
+	}
+	return out
+}
+
+// nameInSummary returns a user's name if the room's summary has it.
+func nameInSummary(s control.Summary, u rotunda.UserID) string {
+	if i := slices.IndexFunc(s.Faces, func(f room.Face) bool { return f.User == u }); i >= 0 {
+		return s.Faces[i].Name
+	}
+	if u == s.Host {
+		return s.HostName
+	}
+	return ""
+}
+
+func (a *routes) listReports(_ context.Context, in *queueCall) (*api.PageOf[queueBody], error) {
+	list, sign := a.reports(in.State == "open"), int64(1)
+	query := map[string]string{"state": in.State}
+	if in.Order == "newest" {
+		slices.Reverse(list)
+		sign, query["order"] = -1, in.Order
+	}
+	some, next, err := api.Page(list, func(r people.Report) api.Place { return api.Place{Rank: sign * int64(r.Order), ID: r.ID} }, in.Cursor, in.Limit)
+	if err != nil {
+		return nil, err
+	}
+	out := &api.PageOf[queueBody]{Body: queueBody{Reports: a.queued(some), Total: len(list), NextCursor: next}}
+	if open, since := a.cfg.People.Waiting(); open > 0 {
+		out.Body.Oldest = max(0, a.cfg.Now().Sub(since).Seconds())
+	}
+	out.Link = api.NextLink("/v1/operator/reports", query, in.Limit, next)
+	return out, nil
+}
+
+func (a *routes) answerReport(ctx context.Context, in *ackCall) (*api.BodyOf[queuedReport], error) {
+	r, err := a.answer(ctx, in.Report, cmp.Or(in.Body, &ackBody{}).Answer)
+	return &api.BodyOf[queuedReport]{Body: r}, err
+}
+
+func (a *routes) answer(ctx context.Context, id, answer string) (queuedReport, error) {
+	r, err := a.cfg.People.Answer(ctx, api.ClaimsOf(ctx).User, id, answer)
+	if err := a.Audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: answer}, err); err != nil {
+		return queuedReport{}, err
+	}
+	return a.queued([]people.Report{r})[0], nil
+}
+
+func (a *routes) listBans(_ context.Context, in *api.PageCall) (*api.PageOf[bansBody], error) {
+	some, next, err := api.Page(a.cfg.People.Bans(), func(b people.BannedUser) api.Place { return api.Place{ID: string(b.User)} }, in.Cursor, in.Limit)
+	if err != nil {
+		return nil, err
+	}
+	return &api.PageOf[bansBody]{Link: api.NextLink("/v1/operator/bans", nil, in.Limit, next), Body: bansBody{Bans: a.bansOf(some), NextCursor: next}}, nil
+}
+
+// bansOf adds names to bans.
+func (a *routes) bansOf(bans []people.BannedUser) []ban {
+	names, out := a.names(), []ban{}
+	for _, b := range bans {
+		out = append(out, ban{User: b.User, Name: names.of(b.User), At: b.At, By: b.By, ByName: names.of(b.By), Reason: b.Reason})
+	}
+	return out
+}
+
+// ban bans a user from the mesh and transfers the rooms that they host. Their sessions end because every node rejects
+// their tokens (people.Store.Changed), and each room's home removes them from its stage and queue (RemoveBanned).
+func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) error {
+	by := api.ClaimsOf(ctx).User
+	if user == by {
+		return fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
+	}
+	e := audit.Entry{Action: "banEverywhere", User: user, UserName: a.names().of(user), Detail: reason}
+	if err := a.Audited(ctx, e, a.cfg.People.Ban(ctx, by, user, reason)); err != nil {
+		return err
+	}
+	for _, s := range a.cfg.Control.Rooms() {
+		if s.Host != user || s.State != room.Live {
+			continue
+		}
+		if _, err := a.cfg.Control.Do(ctx, s.ID, api.OperatorActor(), room.Remove{User: user, Ban: true, Reason: reason}); err != nil {
+			a.cfg.Logger.Warn("failed to transfer a banned host's room; it continues until the host times out", "room", s.ID, "error", err)
+		}
+	}
+	return nil
+}
+
+func (a *routes) unban(ctx context.Context, user rotunda.UserID) error {
+	e := audit.Entry{Action: "unbanEverywhere", User: user, UserName: a.names().of(user)}
+	return a.Audited(ctx, e, a.cfg.People.Unban(ctx, api.ClaimsOf(ctx).User, user))
+}
+
+func (a *routes) revoke(ctx context.Context, in *api.BodyOf[revokeBody]) (*api.EmptyResponse, error) {
+	by, b := api.ClaimsOf(ctx).User, in.Body
+	var err error
+	switch {
+	case (b.Token == "") == (b.User == "") || b.User != "" && b.Expires != nil:
+		return nil, fmt.Errorf("set either token (with optional expires) or user: %w", room.ErrInvalid)
+	case b.User != "":
+		err = a.cfg.People.SignOut(ctx, by, b.User)
+	default:
+		err = a.cfg.People.Revoke(ctx, by, b.Token, *cmp.Or(b.Expires, &time.Time{}))
+	}
+	return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "revoke", User: b.User, Target: b.Token}, err)
+}

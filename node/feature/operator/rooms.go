@@ -1,0 +1,216 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/audit"
+	"rotunda/control/auth/token"
+	"rotunda/control/people"
+	"rotunda/control/room"
+	"rotunda/control/sanitize"
+)
+
+const (
+	// ticketLifetime is how long a listening ticket can open a stream. An open stream outlives its ticket, but
+	// neither outlives the operator's token.
+	ticketLifetime = 10 * time.Minute
+	// revocationCheckEvery is how often an operator's open stream checks that the operator's token is not revoked.
+	revocationCheckEvery = time.Second
+)
+
+type (
+	liveRoomsCall struct {
+		Search string `query:"q" maxLength:"200" example:"tide" doc:"Only rooms whose ID, title or host name contains this text."`
+		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
+	}
+	liveRoom struct {
+		ID         rotunda.RoomID   `json:"id" example:"k3v9q7m2x4ab" doc:"The room's ID."`
+		Title      string           `json:"title" example:"What the tide leaves behind" doc:"The room's title."`
+		Visibility room.Visibility  `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Who can find and enter the room."`
+		Host       rotunda.UserID   `json:"host,omitempty" example:"g_9k2m4p7h" doc:"The host's user ID."`
+		HostName   string           `json:"hostName,omitempty" example:"Ada" doc:"The host's name."`
+		Language   string           `json:"language,omitempty" example:"en" doc:"The room's language."`
+		StartedAt  *time.Time       `json:"startedAt,omitempty" doc:"When the room went live."`
+		Home       rotunda.NodeID   `json:"home" example:"fra-1" doc:"The node that mixes the room."`
+		Standby    rotunda.NodeID   `json:"standby,omitempty" example:"lhr-1" doc:"The node that takes over if the home fails."`
+		Speakers   int              `json:"speakers" example:"3" doc:"The number of users on stage."`
+		Listeners  int              `json:"listeners" example:"120" doc:"The approximate number of listeners across the mesh."`
+		Locked     bool             `json:"locked,omitempty" doc:"Whether the room is closed to new listeners."`
+		Reports    int              `json:"openReports" example:"0" doc:"The number of unanswered reports about the room or its participants."`
+		Regions    []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room is restricted to."`
+		Elsewhere  string           `json:"elsewhere,omitempty" format:"uri" example:"https://fra-1.example.org" doc:"The base URL of a node in the room's regions, if the responding node is outside them. Only id, home, regions and openReports are then set. Send all requests about the room to that URL."`
+	}
+	liveRoomsBody struct {
+		Rooms      []liveRoom `json:"rooms" nullable:"false" doc:"The rooms, with the most listeners first."`
+		Total      int        `json:"total" example:"12" doc:"The number of rooms on all pages."`
+		NextCursor string     `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
+	}
+	listenTicket struct {
+		URL     string    `json:"url" format:"uri-reference" example:"/v1/operator/rooms/k3v9q7m2x4ab/listen.opus?ticket=eyJhbGciOiJFZERTQSIs" doc:"The room's audio as an Ogg Opus stream, relative to the responding node. It needs no headers, so an audio element can play it."`
+		Expires time.Time `json:"expires" example:"2026-11-23T12:10:00Z" doc:"Until when the URL can be opened. An open stream continues until the operator's token expires."`
+	}
+	listenInCall struct {
+		Room   string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's ID."`
+		Ticket string `query:"ticket" doc:"The ticket from listenIn."`
+	}
+)
+
+func (a *routes) registerOperatorRooms() {
+	const outside = " For a room that is restricted to other regions, the response is an error of type elsewhere that lists the nodes to use."
+	registerConsole(a, api.Operation{
+		ID: "listLiveRooms", Method: http.MethodGet, Path: "/rooms", Summary: "List all live rooms",
+		About: "Includes unlisted and private rooms. Rooms that are restricted to other regions appear without their details.",
+	}, a.listLiveRooms)
+	registerConsole(a, api.Operation{
+		ID: "traceRoom", Method: http.MethodGet, Path: "/rooms/{room}/trace", Summary: "Trace a room",
+		About: "Returns the paths of the room's audio, with delay and loss at each hop, in the format of `rotunda trace --json`." + outside,
+	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[any], error) {
+		if _, err := a.Enter(ctx, rotunda.RoomID(in.Room)); err != nil {
+			return nil, err
+		}
+		if !a.host.Node.Started() {
+			return nil, fmt.Errorf("the node is starting: %w", api.ErrOverloaded)
+		}
+		trace, err := a.host.Rooms.Trace(ctx, rotunda.RoomID(in.Room))
+		return &api.BodyOf[any]{Body: trace}, err
+	})
+	registerConsole(a, api.Operation{
+		ID: "listenIn", Method: http.MethodPost, Path: "/rooms/{room}/listen", Summary: "Listen to a room", Status: http.StatusCreated,
+		About: "Returns the URL of the room's audio, even if the room is private or locked. The operator counts as a listener, but does " +
+			"not appear among the participants. The request is recorded in the audit log." + outside,
+		Errors: []int{http.StatusConflict},
+	}, a.listenIn)
+	api.RegisterStream(a, api.Operation{
+		ID: "streamListenIn", Method: http.MethodGet, Path: "/v1/operator/rooms/{room}/listen.opus", Tag: "Operator", Summary: "Stream a room to an operator",
+		About: "The URL that listenIn returns.", IgnoresUnknownQuery: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Responses: map[int]api.Content{http.StatusOK: {Description: "The audio stream.", Types: []string{"audio/ogg"}, Binary: true}},
+	}, a.streamListenIn)
+	registerConsole(a, api.Operation{
+		ID: "endRoomAsOperator", Method: http.MethodPost, Path: "/rooms/{room}/end", Summary: "End any room", Status: http.StatusNoContent,
+		About: "Also works while the control log is unavailable." + outside, Errors: []int{http.StatusGatewayTimeout},
+	}, func(ctx context.Context, in *api.RoomAnd[*api.ReasonBody]) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.endRoom(ctx, rotunda.RoomID(in.Room), in.Body.Text())
+	})
+}
+
+func (a *routes) listLiveRooms(ctx context.Context, in *liveRoomsCall) (*api.PageOf[liveRoomsBody], error) {
+	all := slices.DeleteFunc(a.liveRooms(ctx), func(r liveRoom) bool { return !sanitize.Contains(in.Search, string(r.ID), r.Title, r.HostName) })
+	where := func(r liveRoom) api.Place { return api.Place{Rank: -int64(r.Listeners), ID: string(r.ID)} }
+	slices.SortFunc(all, func(x, y liveRoom) int { return where(x).Compare(where(y)) })
+	some, next, err := api.Page(all, where, in.Cursor, in.Limit)
+	if err != nil {
+		return nil, err
+	}
+	return &api.PageOf[liveRoomsBody]{
+		Link: api.NextLink("/v1/operator/rooms", map[string]string{"q": in.Search}, in.Limit, next),
+		Body: liveRoomsBody{Rooms: some, Total: len(all), NextCursor: next},
+	}, nil
+}
+
+func (a *routes) liveRooms(ctx context.Context) []liveRoom {
+	reports := map[rotunda.RoomID]int{}
+	for _, r := range a.cfg.People.Reports(people.Report.Open) {
+		reports[r.Room]++
+	}
+	all, listeners := []liveRoom{}, a.ListenerCounts()
+	for _, s := range a.cfg.Control.RoomsWithOverlay() {
+		if s.State == room.Live {
+			all = append(all, liveRoom{
+				ID: s.ID, Title: s.Title, Visibility: cmp.Or(s.Visibility, room.Public), Host: s.Host, HostName: s.HostName, Language: s.Language, StartedAt: s.StartedAt,
+				Home: s.Home, Standby: s.Standby, Speakers: s.Speakers, Listeners: listeners[s.ID], Locked: s.Locked, Reports: reports[s.ID], Regions: s.Regions,
+			})
+		}
+	}
+	if !a.cfg.Control.HasRoomsElsewhere() {
+		return all
+	}
+	for _, r := range a.collector.restrictedRooms(ctx) {
+		if _, here := a.cfg.Control.Room(r.ID); here {
+			continue
+		}
+		if url := a.NodeIn(r.Regions); url != "" {
+			all = append(all, liveRoom{ID: r.ID, Home: r.Home, Regions: r.Regions, Reports: reports[r.ID], Elsewhere: url})
+		}
+	}
+	return all
+}
+
+func (a *routes) endRoom(ctx context.Context, id rotunda.RoomID, reason string) error {
+	if _, err := a.Enter(ctx, id); err != nil {
+		return err
+	}
+	cmd := room.End{Reason: reason}
+	if a.cfg.Presence != nil {
+		cmd.Listeners, cmd.Heard = a.cfg.Presence.Listeners(id)
+		cmd.Totals = a.cfg.Presence.Totals(id)
+	}
+	_, err := a.cfg.Control.Do(ctx, id, api.OperatorActor(), cmd)
+	return a.Audited(ctx, api.CommandEntry("endRoom", id, cmd), err)
+}
+
+func (a *routes) listenIn(ctx context.Context, in *api.RoomCall) (*api.BodyOf[listenTicket], error) {
+	s, err := a.Enter(ctx, rotunda.RoomID(in.Room))
+	switch {
+	case err != nil:
+		return nil, err
+	case s.Phase == room.Ended:
+		return nil, room.ErrEnded
+	case s.Phase != room.Live:
+		return nil, room.ErrNotLive
+	}
+	raw, expires, err := a.MintListenTicket(api.ClaimsOf(ctx), s.ID, ticketLifetime)
+	if err != nil {
+		return nil, err
+	}
+	a.Audit(ctx, audit.Entry{Action: "listenIn", Room: s.ID})
+	return &api.BodyOf[listenTicket]{Body: listenTicket{URL: "/v1/operator/rooms/" + string(s.ID) + "/listen.opus?ticket=" + raw, Expires: expires}}, nil
+}
+
+func (a *routes) streamListenIn(ctx context.Context, in *listenInCall) (api.Stream, error) {
+	id := rotunda.RoomID(in.Room)
+	c, until, err := a.CheckListenTicket(in.Ticket)
+	if err != nil || c.Room != id || !a.cfg.Now().Before(until) || a.cfg.People.Refused(c) != nil {
+		return nil, fmt.Errorf("the ticket is missing, expired or not valid for this room: %w", room.ErrForbidden)
+	}
+	if _, err := a.Enter(ctx, id); err != nil {
+		return nil, err
+	}
+	serve, err := a.listen(api.WithVisitor(ctx, room.Visitor{User: c.User, Ticket: true, Inspecting: true}), id)
+	if err != nil {
+		return nil, err
+	}
+	return func(w http.ResponseWriter, r *http.Request) error {
+		ctx, cancel := context.WithCancel(r.Context())
+		defer cancel()
+		if r.Method == http.MethodHead {
+			cancel()
+		}
+		go a.cancelIfRefused(ctx, cancel, c, until)
+		serve(w, r.WithContext(ctx))
+		return nil
+	}, nil
+}
+
+// cancelIfRefused calls cancel at until, or when the token is revoked or its user is banned. It returns when ctx ends.
+func (a *routes) cancelIfRefused(ctx context.Context, cancel func(), c token.Claims, until time.Time) {
+	tick := time.NewTicker(revocationCheckEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			if !a.cfg.Now().Before(until) || a.cfg.People.Refused(c) != nil {
+				cancel()
+			}
+		}
+	}
+}

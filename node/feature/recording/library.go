@@ -1,0 +1,122 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"rotunda"
+	"rotunda/control/room"
+)
+
+// errUnfinished means that a recording was requested before its room has ended.
+var errUnfinished = errors.New("the room has not ended")
+
+// files gives the routes access to recordings. The language of a channel is one of Index.Languages, or empty for the floor.
+// Errors wrap ErrNone if there is no recording, and ErrUnavailable if no copy of it is reachable.
+type files interface {
+	// Export returns the recording of an ended room as an audio file with metadata tags, and a name for the file. The
+	// error wraps errors.ErrUnsupported if this node cannot produce the format.
+	Export(ctx context.Context, s *room.State, language string, format AudioFormat) (f RecordedFile, name string, err error)
+	// Index describes the recording's content.
+	Index(ctx context.Context, id rotunda.RoomID, language string) (RecordedIndex, error)
+}
+
+// library implements files with a Store.
+type library struct{ store *Store }
+
+// AudioFormat is a file format of recordings. Its value is the file name extension.
+type AudioFormat string
+
+// The supported audio formats.
+const (
+	FormatOpus AudioFormat = ".opus" // Opus in Ogg
+	FormatM4A  AudioFormat = ".m4a"  // Opus in MP4
+	FormatMP3  AudioFormat = ".mp3"  // only where ffmpeg is installed
+)
+
+// RecordedFile is an open recording. The caller closes File.
+type RecordedFile struct {
+	File *os.File
+	// ETag identifies the content and is the same on every node. The API adds the quotes if they are missing.
+	ETag string
+	// Complete is false if segments may be missing because a node or the object store was unreachable.
+	Complete bool
+}
+
+// Size returns the file's length in bytes.
+func (f RecordedFile) Size() (int64, error) {
+	info, err := f.File.Stat()
+	if err != nil {
+		return 0, err
+	}
+	return info.Size(), nil
+}
+
+// RecordedChapter is a chapter and its position in the file.
+type RecordedChapter struct {
+	From time.Duration
+	room.Chapter
+}
+
+// Position converts a wall-clock time to a position in the file. A time within a removed silence maps to the point of
+// removal, and a time before the start of the file maps to 0.
+func (i RecordedIndex) Position(t time.Time) time.Duration {
+	position := max(0, t.Sub(i.Began))
+	for _, skip := range i.Skips {
+		if position > skip.At {
+			position = max(skip.At, position-skip.Length)
+		}
+	}
+	return position
+}
+
+// Chapters returns the chapters that start before the end of the file, with their positions. Of the chapters that start
+// before the file begins, only the last is kept, and it is moved to position 0.
+func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
+	for _, c := range all {
+		from := i.Position(c.At)
+		if from >= i.Length {
+			break
+		}
+		if from == 0 {
+			in, c.At = in[:0], i.Began
+		}
+		if n := len(in); n > 0 && in[n-1].From == from { // both chapters start in the same removed silence; keep the later one
+			in = in[:n-1]
+		}
+		in = append(in, RecordedChapter{from, c})
+	}
+	return in
+}
+
+// RecordedIndex describes the content of a recording file.
+type RecordedIndex struct {
+	Index
+	Complete bool // as in RecordedFile
+}
+
+// recordedFile describes a file that the store has opened.
+func recordedFile(f *os.File, err error) (RecordedFile, error) {
+	if errors.Is(err, fs.ErrNotExist) { // deleted while it was being opened
+		err = ErrNone
+	}
+	if err != nil {
+		return RecordedFile{}, err
+	}
+	etag, complete := Describe(f)
+	return RecordedFile{File: f, ETag: etag, Complete: complete}, nil
+}
+
+// Index implements files.
+func (l library) Index(ctx context.Context, id rotunda.RoomID, language string) (RecordedIndex, error) {
+	f, err := recordedFile(l.store.File(ctx, id, language))
+	if err != nil {
+		return RecordedIndex{}, err
+	}
+	defer f.File.Close()
+	index, _, err := IndexOf(f.File)
+	return RecordedIndex{index, f.Complete}, err
+}

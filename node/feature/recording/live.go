@@ -1,0 +1,98 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/room"
+	"rotunda/node/feature/recording/segment"
+	"rotunda/node/rooms"
+	"rotunda/node/rooms/desired"
+)
+
+// liveRecorder implements rooms.Recorder with a Store.
+type liveRecorder struct {
+	store *Store
+	now   func() time.Time
+}
+
+// Record implements rooms.Recorder. It stores only the audio of speakers who consent.
+func (l liveRecorder) Record(s *room.State) rooms.FrameSink {
+	recorder, stage := l.store.Recorder(s.ID), recordingStage(l.now(), s)
+	recorder.SetStage(stage)
+	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {
+		track := segment.Track{SSRC: from.SSRC, Epoch: from.Stream.Epoch}
+		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
+		if from.Language == "" {
+			recorder.ObserveFloor(now, track, &packet) // interpreters also hear speech that is not recorded
+		}
+		switch {
+		case !storable || !stage.Consenting[from.SSRC]:
+		case from.Language == "":
+			recorder.Add(now, track, &packet)
+		default:
+			recorder.AddInterpretation(now, track, from.Language, &packet)
+		}
+	}
+}
+
+// Observe implements rooms.Recorder.
+func (l liveRecorder) Observe(s *room.State) { l.store.Observe(s.ID, s.Recording.Withdrawn) }
+
+// Stop implements rooms.Recorder.
+func (l liveRecorder) Stop(id rotunda.RoomID) { l.store.Stop(id) }
+
+// Rewind implements rooms.Recorder.
+func (l liveRecorder) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (api.Rewound, error) {
+	e, err := l.store.Since(ctx, id, q.Language, q.Since)
+	if errors.Is(err, ErrNone) {
+		return api.Rewound{}, nil
+	}
+	return api.Rewound(e), err
+}
+
+// recorderLateAfter is how long after the announcement a recorder may start without counting as having missed speech.
+const recorderLateAfter = 5 * time.Second
+
+// consentRecent is how long after a consent interpreters may still be repeating words from before it.
+const consentRecent = 2 * time.Minute
+
+// recordingStage describes a room that is being recorded to its recorder.
+func recordingStage(now time.Time, s *room.State) Stage {
+	stage := Stage{
+		Consenting: recordable(s), Withdrawn: s.Recording.Withdrawn,
+		Interpreted: len(s.Interpretation.Languages) > 0,
+	}
+	for _, p := range s.Stage() {
+		if p.Epoch != 0 && s.Interprets(p.User) == "" {
+			stage.Speakers = append(stage.Speakers, p.SSRC)
+		}
+	}
+	if now.Sub(s.Recording.Since) <= recorderLateAfter {
+		return stage
+	}
+	if !stage.Interpreted { // this runs for every event, so spare ordinary rooms the list below
+		stage.Uncertain = true
+		return stage
+	}
+	for _, u := range s.FloorSpeakers() {
+		stage.Missed = append(stage.Missed, s.SSRC(u))
+		c, consents := s.Consents()[u]
+		stage.Uncertain = stage.Uncertain || !consents || c.At.After(s.Recording.Since.Add(rooms.RecordAfter)) && now.Sub(c.At) < consentRecent
+	}
+	return stage
+}
+
+// recordable returns the SSRCs of the users who consent to recording. A user who has never been on stage has no SSRC.
+func recordable(s *room.State) map[rotunda.SSRC]bool {
+	voices := map[rotunda.SSRC]bool{}
+	for u := range s.Consents() {
+		if ssrc := s.SSRC(u); ssrc != 0 {
+			voices[ssrc] = true
+		}
+	}
+	return voices
+}

@@ -1,0 +1,125 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/room"
+	"rotunda/node/internal/tasks"
+)
+
+// logView reads and writes what the control log holds about recordings.
+type logView struct {
+	node      rotunda.NodeID
+	control   *control.Control
+	forgotten func(rotunda.UserID) (at, latest time.Time) // see people.Store.Forgotten
+	keep      time.Duration                               // how long a recording is retained after its room ends
+	now       func() time.Time
+	tasks     *tasks.Tasks
+	logger    *slog.Logger
+}
+
+// room implements Config.Room.
+func (l logView) room(ctx context.Context, id rotunda.RoomID) (Room, error) {
+	r, ended, err := l.read(ctx, id)
+	if err == nil && r.Delete == "" && !ended.IsZero() && l.now().Sub(ended) > l.keep {
+		return Room{Delete: Expired}, nil
+	}
+	return r, err
+}
+
+// version implements Config.Version. The result changes when the room's log grows, when the recording expires and when any
+// user deletes their profile. For a room that is no longer listed, it changes every minute.
+func (l logView) version(id rotunda.RoomID) string {
+	_, forgotten := l.forgotten("")
+	s, ok := l.control.Room(id)
+	if !ok {
+		return l.now().Truncate(time.Minute).String() + forgotten.String()
+	}
+	expired := s.EndedAt != nil && l.now().Sub(*s.EndedAt) > l.keep
+	return strconv.FormatUint(s.Seq, 10) + strconv.FormatBool(expired) + forgotten.String()
+}
+
+// addCopy implements Config.Copied.
+func (l logView) addCopy(ctx context.Context, id rotunda.RoomID) error {
+	_, err := l.control.Do(ctx, id, room.Actor{System: true}, room.AddRecordingCopy{Node: l.node})
+	return err
+}
+
+// read returns the log's record of a room's recording, and when the room ended. If the log does not contain the
+// room, read marks it as unknown rather than deleted, so that the store keeps its audio. The log may merely be
+// empty, or restored from an older backup.
+func (l logView) read(ctx context.Context, id rotunda.RoomID) (r Room, ended time.Time, err error) {
+	s, err := l.control.Get(ctx, id)
+	switch {
+	case errors.Is(err, control.ErrUnknownRoom):
+		return Room{Unknown: true}, ended, nil
+	case err != nil:
+		return r, ended, err
+	case !s.Erased.At.IsZero():
+		return Room{Delete: Erased}, s.EndedAt, nil
+	case !s.Recording.DeletedAt.IsZero():
+		return Room{Delete: Dropped}, s.EndedAt, nil
+	case s.Recording.Since.IsZero():
+		return Room{Unknown: true}, s.EndedAt, nil
+	}
+	r.Speakers, r.ConsentedAt, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
+	maps.Copy(r.Withdrawn, s.Recording.Withdrawn)
+	for u, agreement := range s.Consents() {
+		ssrc := s.SSRC(u)
+		r.ConsentedAt[ssrc] = agreement.At
+		// A user who deleted their profile after consenting has thereby withdrawn consent.
+		if at, _ := l.forgotten(u); at.After(agreement.At) {
+			if delete(r.Speakers, ssrc); ssrc != 0 {
+				r.Withdrawn[ssrc] = at
+			}
+			l.submitWithdrawal(id, u)
+		}
+	}
+	r.TrimStart, r.TrimEnd = s.Recording.Edit.Begins, s.Recording.Edit.Ends
+	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended
+	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == l.node })
+	r.Unlisted = len(r.Others) == len(s.Recording.Nodes)
+	if s.Phase == room.Live && s.Recording.On {
+		r.Recorders = []rotunda.NodeID{s.Home, s.Standby.Node}
+	}
+	return r, s.EndedAt, nil
+}
+
+// submitWithdrawal writes a user's withdrawal to the log in the background.
+func (l logView) submitWithdrawal(id rotunda.RoomID, u rotunda.UserID) {
+	l.tasks.Start(func(ctx context.Context) {
+		if _, err := l.control.Do(ctx, id, room.Actor{System: true}, room.WithdrawConsent{User: u}); err != nil {
+			l.logger.Warn("cannot write a withdrawal to the log yet", "room", id, "error", err)
+		}
+	})
+}
+
+// restoreWithdrawal writes a speaker's withdrawal of consent to the log again, after a restore from backup has undone it.
+func (l logView) restoreWithdrawal(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
+	s, err := l.control.Get(ctx, id)
+	if err != nil {
+		return // the recording store calls it again later
+	}
+	for u := range s.Consents() {
+		if s.SSRC(u) == voice {
+			l.submitWithdrawal(id, u)
+		}
+	}
+}
+
+// stop switches recording off in the log because this node cannot record.
+func (l logView) stop(id rotunda.RoomID) {
+	l.tasks.Start(func(ctx context.Context) {
+		if _, err := l.control.Do(ctx, id, room.Actor{System: true}, room.StopRecording{}); err != nil {
+			l.logger.Warn("cannot write the end of a recording to the log", "room", id, "error", err)
+		}
+	})
+}

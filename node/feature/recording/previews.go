@@ -1,0 +1,77 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"rotunda"
+	"rotunda/control/room"
+	"rotunda/node/feature"
+	"rotunda/node/web/preview"
+)
+
+const (
+	// previewTimeout is how long a page waits for the length of its replay. The file is still built afterwards.
+	previewTimeout = time.Second
+	// previewsMax is the maximum number of cached results.
+	previewsMax = 1024
+)
+
+// previews describes replays in link previews and embeds. It implements webserver.Replays.
+type previews struct {
+	host  *feature.Host
+	files files
+	cache *lru.Cache[rotunda.RoomID, cachedReplay]
+}
+
+type cachedReplay struct {
+	seq uint64 // of the room; every edit and withdrawal increases it
+	preview.Replay
+}
+
+func newPreviews(h *feature.Host, files files) *previews {
+	cache, _ := lru.New[rotunda.RoomID, cachedReplay](previewsMax) // fails only for a size below 1
+	return &previews{host: h, files: files, cache: cache}
+}
+
+func (p *previews) expired(ended time.Time) bool {
+	return time.Since(ended) > p.host.Config.Recording.Retention()
+}
+
+// Describe implements webserver.Replays.
+func (p *previews) Describe(ctx context.Context, s room.Summary) preview.Replay {
+	if !s.Recorded && !s.Replay || s.EndedAt == nil || p.expired(*s.EndedAt) {
+		return preview.Replay{}
+	}
+	if known, ok := p.cache.Get(s.ID); ok && known.seq == s.Seq {
+		return known.Replay
+	}
+	replay, final := p.load(ctx, s.ID)
+	if final {
+		p.cache.Add(s.ID, cachedReplay{s.Seq, replay})
+	}
+	return replay
+}
+
+// load describes a room's replay. final is false if a later call may return more.
+func (p *previews) load(ctx context.Context, id rotunda.RoomID) (r preview.Replay, final bool) {
+	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
+	defer cancel()
+	s, err := p.host.Control.Get(ctx, id)
+	if err != nil || s.Recording.Edit.Access == room.AccessPrivate {
+		return r, err == nil
+	}
+	index, err := p.files.Index(ctx, id, "")
+	if errors.Is(err, ErrNone) {
+		return r, false // no audio; the last segments may still be on their way
+	}
+	return preview.Replay{Playable: true, Length: index.Length}, err == nil && index.Complete
+}
+
+// Embeddable implements webserver.Replays.
+func (p *previews) Embeddable(s *room.State) bool {
+	return s.Phase == room.Ended && !s.Cancelled() && !s.Recording.Since.IsZero() && s.Recording.Edit.Access != room.AccessPrivate && !p.expired(s.EndedAt)
+}

@@ -1,0 +1,329 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/caption"
+	"rotunda/control/room"
+)
+
+// routes serves the feature's part of the API. Router and cfg are set when the API is created.
+type routes struct {
+	*api.Router
+	cfg    api.Config
+	files  files
+	locate func(context.Context) []Location
+	offer  api.RecordingOffer
+}
+
+func (a *routes) extension() api.Extension {
+	return api.Extension{
+		Routes: func(r *api.Router) {
+			a.Router, a.cfg = r, r.Config()
+			r.OfferRecording(a.offer)
+			a.register()
+		},
+		Problems: []api.ProblemType{
+			{Err: errUnfinished, Status: http.StatusConflict, Type: "not-over", Title: "The recording is available after the room ends", Before: "full"},
+			{
+				Err: ErrUnavailable, Status: http.StatusServiceUnavailable, Type: "recording-unavailable", Title: "The recording is temporarily unavailable",
+				RetryAfter: 30 * time.Second, Before: "log-unavailable",
+			},
+		},
+	}
+}
+
+func (a *routes) register() {
+	const tag, root = "Recording", "/v1/rooms/{room}/recording"
+	api.Command(a, api.Operation{
+		ID: "startRecording", Method: http.MethodPost, Path: root, Tag: tag, Summary: "Start recording",
+		About: "Notifies everyone in the room and starts recording two seconds later. Only users who consent are recorded; this " +
+			"call counts as the host's consent only if the host makes it. The host owns the recording. Requires the host role. Returns 403 recording-off if the operator has disabled " +
+			"recording.",
+		Check: a.CheckRecording,
+	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.Record{} })
+	api.Command(a, api.Operation{
+		ID: "stopRecording", Method: http.MethodDelete, Path: root, Tag: tag, Summary: "Stop recording",
+		About: "Audio that was already recorded is kept. Requires the host or co-host role.", OperatorMay: true,
+	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.StopRecording{} })
+	api.Command(a, api.Operation{
+		ID: "deleteRecording", Method: http.MethodDelete, Path: "/v1/rooms/{room}/recording.opus", Tag: tag, Summary: "Delete a recording",
+		About: "Permanently deletes the recording on every node. The room must have ended. Only the recording's owner, the room's back end " +
+			"and the operator can delete it.", OperatorMay: true,
+	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
+	a.registerConsent()
+	a.registerDownloads()
+	a.registerOperator()
+	api.Register(a, api.Operation{
+		ID: "getRecordingIndex", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a recording's index",
+		About: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", AcceptsToken: true, TokenInQuery: true,
+		Errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+	}, a.recordingIndex)
+	api.Command(a, api.Operation{
+		ID: "editRecording", Method: http.MethodPatch, Path: root, Tag: tag, Summary: "Edit a recording",
+		About: "Trims the recording, sets its chapters or changes its access. Omitted fields are unchanged. Trimming deletes " +
+			"nothing; set whole to undo it. Only the recording's owner and the room's back end can edit it, even after the room has ended.",
+	}, editOf)
+	api.RegisterStream(a, api.Operation{
+		ID: "getRecordingTrack", Method: http.MethodGet, Path: root + ".vtt", Tag: tag, Summary: "Get a recording's WebVTT track",
+		About: "A WebVTT file.", IgnoresUnknownQuery: true, AcceptsToken: true, TokenInQuery: true,
+		Errors:    []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Responses: map[int]api.Content{http.StatusOK: {Description: "The track.", Types: []string{"text/vtt"}}},
+	}, a.recordingTrack)
+}
+
+type (
+	recordingBody struct {
+		Began    time.Time          `json:"began" doc:"The wall-clock time at the start of the file." example:"2026-11-23T12:01:02Z"`
+		Duration float64            `json:"duration" doc:"The duration in seconds." example:"3605.22"`
+		Size     int64              `json:"size" doc:"The file size in bytes." example:"14420000"`
+		Expires  time.Time          `json:"expires" doc:"When the recording expires." example:"2026-12-23T13:01:02Z"`
+		Access   string             `json:"access" enum:"link,public,private" doc:"Who can play the recording: anyone with the room's link, everyone through the owner's podcast feed, or only the owner." example:"link"`
+		Cut      bool               `json:"cut" doc:"Whether the recording is trimmed." example:"false"`
+		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
+		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"The chapters that the owner has set. By default, they are derived from the room's titles and pinned links."`
+
+		Languages []string `json:"languages,omitempty" nullable:"false" doc:"The interpretation channels that have recorded audio. Select one with the lang parameter." example:"[\"es\"]"`
+
+		AllChapters []chapterName `json:"allChapters,omitempty" nullable:"false" doc:"All chapters, including those that trimming has removed. Only the recording's owner receives them."`
+
+		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
+		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
+		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"Speaker turns, sorted by start time. Pauses shorter than three seconds do not end a turn, and speech shorter than a second is omitted."`
+	}
+	recordingSkip struct {
+		At     float64 `json:"at" doc:"Seconds from the beginning of the file." example:"96.4"`
+		Length float64 `json:"length" doc:"Seconds of silence that were removed there." example:"181.5"`
+	}
+	recordingPause struct {
+		From  float64 `json:"from" doc:"Seconds from the beginning of the file." example:"95.4"`
+		Until float64 `json:"until" doc:"The end, in seconds from the beginning of the file." example:"99.1"`
+	}
+	recordingChapter struct {
+		From  float64   `json:"from" doc:"Seconds from the beginning of the file." example:"610"`
+		At    time.Time `json:"at" doc:"The wall-clock time at which the chapter starts." example:"2026-11-23T12:11:12Z"`
+		Title string    `json:"title" doc:"The chapter title." example:"Questions"`
+	}
+	recordingEdit struct {
+		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+		Body struct {
+			Begins   *time.Time     `json:"begins,omitempty" doc:"The wall-clock time at which the trimmed recording starts. See skips for how to compute it from a position in the file." example:"2026-11-23T12:02:00Z"`
+			Ends     *time.Time     `json:"ends,omitempty" doc:"The wall-clock time at which the trimmed recording ends." example:"2026-11-23T13:00:00Z"`
+			Whole    bool           `json:"whole,omitempty" doc:"Undoes trimming and restores the whole recording." example:"false"`
+			Access   *string        `json:"access,omitempty" enum:"link,public,private" doc:"Who can play the recording." example:"public"`
+			Chapters *[]chapterName `json:"chapters,omitempty" maxItems:"100" doc:"The chapters. An empty list restores the default chapters, derived from the room's titles and pinned links."`
+		}
+	}
+	chapterName struct {
+		At    time.Time `json:"at" doc:"The wall-clock time at which the chapter starts." example:"2026-11-23T12:11:12Z"`
+		Title string    `json:"title" minLength:"1" maxLength:"120" doc:"The chapter title." example:"Questions"`
+	}
+	recordingTurn struct {
+		User  rotunda.UserID `json:"user" doc:"The speaker's user ID." example:"g_7h2k9m4p"`
+		Name  string         `json:"name,omitempty" doc:"The speaker's display name. Omitted if unknown." example:"Ada"`
+		From  float64        `json:"from" doc:"Seconds from the beginning of the file." example:"61.4"`
+		Until float64        `json:"until" doc:"The end, in seconds from the beginning of the file." example:"95.02"`
+	}
+)
+
+type recordingCall struct {
+	Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+	Token       string `query:"token" doc:"The bearer token, for players that send no headers. Audio files also accept a download token."`
+	Edition     string `query:"edition" maxLength:"20" example:"2" doc:"An arbitrary cache-busting value. Browsers cache media for several minutes, so change it after editing the recording."`
+	Lang        string `query:"lang" example:"es" doc:"Selects an interpretation channel, one of the languages in the recording's index. By default, the original audio is used."`
+	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
+}
+
+// Playable returns the room if the caller may play its recording.
+func (a *routes) Playable(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
+	s, err := a.cfg.Control.Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	who, known := api.OptionalClaims(ctx)
+	privileged := known && (who.Administers(id) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
+	switch {
+	case !known && !a.cfg.Guests:
+		return nil, api.ErrNoToken
+	case known && !privileged && (s.Banned(who.User) || a.cfg.Control.Barred(s.Host, who.User)):
+		return nil, room.ErrBanned
+	case known && who.For(id) != nil:
+		return nil, who.For(id)
+	case s.Phase != room.Ended:
+		return nil, errUnfinished
+	case !s.Erased.At.IsZero() || !s.Recording.DeletedAt.IsZero():
+		return nil, fmt.Errorf("%w: the recording was deleted", api.ErrNothingKept)
+	case s.Recording.Since.IsZero():
+		return nil, fmt.Errorf("%w: the room was not recorded", api.ErrNothingKept)
+	case s.Recording.Edit.Access == room.AccessPrivate && !privileged:
+		return nil, fmt.Errorf("%w: the recording is private", api.ErrNothingKept)
+	}
+	return s, nil
+}
+
+// recordedChannel returns the recorded language that best matches the requested one, or "" for the floor if none is requested.
+func (a *routes) recordedChannel(ctx context.Context, s *room.State, requested string) (string, error) {
+	if requested == "" {
+		return "", nil
+	}
+	index, err := a.files.Index(ctx, s.ID, "")
+	if err != nil {
+		return "", a.recordingError(s, err)
+	}
+	return s.ChannelAmong(index.Languages, requested)
+}
+
+// Timeline implements feature.Recordings.
+func (a *routes) Timeline(ctx context.Context, s *room.State) (position func(time.Time) time.Duration, length time.Duration, err error) {
+	index, err := a.files.Index(ctx, s.ID, "")
+	if err != nil {
+		return nil, 0, a.recordingError(s, err)
+	}
+	return index.Position, index.Length, nil
+}
+
+// recordingError converts an error from a.files into one that tells the client why the recording is unavailable.
+func (a *routes) recordingError(s *room.State, err error) error {
+	switch edition := s.Recording.Edit; {
+	case !errors.Is(err, ErrNone):
+		return fmt.Errorf("recording: %w", err)
+	case a.cfg.Now().Sub(s.EndedAt) > a.offer.Keep:
+		return fmt.Errorf("%w: the recording has expired", api.ErrNothingKept)
+	case edition.Trimmed():
+		return fmt.Errorf("%w: the trimmed recording has no audio", api.ErrNothingKept)
+	}
+	return fmt.Errorf("%w: no speaker who agreed to be recorded has spoken, or all have withdrawn; speakers agree while the room is live with PUT /v1/rooms/%s/recording/agreement", api.ErrNothingKept, s.ID)
+}
+
+// accesses maps a recording's access levels to their names in the API.
+var accesses = map[room.Access]string{room.AccessLink: "link", room.AccessPublic: "public", room.AccessPrivate: "private"}
+
+func editOf(in *recordingEdit) (string, room.Command) {
+	edit := room.EditRecording{Begins: in.Body.Begins, Ends: in.Body.Ends}
+	if in.Body.Whole {
+		edit.Begins, edit.Ends = new(time.Time), new(time.Time)
+	}
+	for access, name := range accesses {
+		if in.Body.Access != nil && *in.Body.Access == name {
+			edit.Access = &access
+		}
+	}
+	if in.Body.Chapters != nil {
+		chapters := []room.Chapter{}
+		for _, c := range *in.Body.Chapters {
+			chapters = append(chapters, room.Chapter(c))
+		}
+		edit.Chapters = &chapters
+	}
+	return in.Room, edit
+}
+
+// indexOf returns the index of a recording, if the caller may play it.
+func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody, error) {
+	s, err := a.Playable(ctx, rotunda.RoomID(in.Room))
+	if err != nil {
+		return nil, err
+	}
+	channel, err := a.recordedChannel(ctx, s, in.Lang)
+	if err != nil {
+		return nil, err
+	}
+	f, _, err := a.files.Export(ctx, s, channel, FormatOpus)
+	if err != nil {
+		return nil, a.recordingError(s, err)
+	}
+	size, err := f.Size()
+	if err := errors.Join(err, f.File.Close()); err != nil {
+		return nil, fmt.Errorf("recording: %w", err)
+	}
+	index, err := a.files.Index(ctx, s.ID, channel)
+	if err != nil {
+		return nil, a.recordingError(s, err)
+	}
+	edition, pauses, chapters, skips := s.Recording.Edit, []recordingPause{}, []recordingChapter{}, []recordingSkip{}
+	for _, skip := range index.Skips {
+		skips = append(skips, recordingSkip{skip.At.Seconds(), skip.Length.Seconds()})
+	}
+	for _, c := range index.Chapters(s.Chapters()) {
+		chapters = append(chapters, recordingChapter{c.From.Seconds(), c.At, c.Title})
+	}
+	for _, p := range index.Pauses {
+		pauses = append(pauses, recordingPause{p.From.Seconds(), p.Until.Seconds()})
+	}
+	return &recordingBody{
+		AllChapters: ownChapters(ctx, s), Languages: index.Languages,
+		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.offer.Keep), Access: accesses[edition.Access],
+		Cut: edition.Trimmed(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
+	}, nil
+}
+
+// ownChapters returns all chapters of a recording if the caller owns it, so that an edit can keep those outside the trim.
+func ownChapters(ctx context.Context, s *room.State) (all []chapterName) {
+	who, known := api.OptionalClaims(ctx)
+	if !known || !who.Manages(s.ID) && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+		return nil
+	}
+	for _, c := range s.Chapters() {
+		title := []rune(c.Title) // a default chapter is named after a pin, which can be longer than a title
+		all = append(all, chapterName{c.At, string(title[:min(len(title), room.ChapterTitleMax)])})
+	}
+	return all
+}
+
+// turnsOf adds the speaker's user ID and name to each turn. It omits the turns of speakers who have no consent on record.
+func turnsOf(s *room.State, turns []Turn) []recordingTurn {
+	users := map[rotunda.SSRC]rotunda.UserID{}
+	for u := range s.Consents() {
+		users[s.SSRC(u)] = u
+	}
+	all := []recordingTurn{}
+	for _, t := range turns {
+		if u, ok := users[t.SSRC]; ok {
+			all = append(all, recordingTurn{u, s.Consents()[u].Name, t.From.Seconds(), t.Until.Seconds()})
+		}
+	}
+	return all
+}
+
+func (a *routes) recordingIndex(ctx context.Context, in *recordingCall) (*api.BodyOf[recordingBody], error) {
+	index, err := a.indexOf(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return &api.BodyOf[recordingBody]{Body: *index}, nil
+}
+
+// recordingTrack serves a WebVTT file (https://www.w3.org/TR/webvtt1/) with one cue for each speaker turn.
+func (a *routes) recordingTrack(ctx context.Context, in *recordingCall) (api.Stream, error) {
+	index, err := a.indexOf(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return func(w http.ResponseWriter, _ *http.Request) error {
+		w.Header().Set("Content-Type", "text/vtt; charset=utf-8")
+		_, _ = io.WriteString(w, track(index.Turns)) // fails only if the client has disconnected
+		return nil
+	}, nil
+}
+
+func track(turns []recordingTurn) string {
+	var b strings.Builder
+	b.WriteString("WEBVTT\n")
+	at := func(seconds float64) string {
+		ms := int(seconds * 1000)
+		return fmt.Sprintf("%02d:%02d:%02d.%03d", ms/3_600_000, ms/60_000%60, ms/1000%60, ms%1000)
+	}
+	for _, t := range turns {
+		fmt.Fprintf(&b, "\n%s --> %s\n%s\n", at(t.From), at(t.Until), caption.EscapeVTT(cmp.Or(t.Name, string(t.User))))
+	}
+	return b.String()
+}

@@ -1,0 +1,125 @@
+package recording
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"mime"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+)
+
+const (
+	// downloadTokenLifetime is how long a download token is valid.
+	downloadTokenLifetime = time.Hour
+	// downloadTimeout is how long a client may take to read a recording: three hours at playback speed, plus a margin.
+	downloadTimeout = 4 * time.Hour
+)
+
+var contentTypes = map[AudioFormat]string{FormatOpus: "audio/ogg; codecs=opus", FormatM4A: "audio/mp4", FormatMP3: "audio/mpeg"}
+
+func (a *routes) registerDownloads() {
+	const root = "/v1/rooms/{room}/recording"
+	file := func(id, path, summary, about string, types ...string) api.Operation {
+		return api.Operation{
+			ID: id, Method: http.MethodGet, Path: path, Tag: "Recording", Summary: summary, About: about, AcceptsToken: true, TokenInQuery: true, IgnoresUnknownQuery: true, Purpose: api.ForDownload,
+			Errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+			Responses: map[int]api.Content{
+				http.StatusOK:             {Description: "The file.", Types: types, Binary: true},
+				http.StatusPartialContent: {Description: "The requested range.", Types: types, Binary: true},
+			},
+		}
+	}
+	as := func(format AudioFormat) func(context.Context, *recordingCall) (api.Stream, error) {
+		return func(ctx context.Context, in *recordingCall) (api.Stream, error) {
+			return a.download(ctx, in.Room, in.Lang, format)
+		}
+	}
+	api.RegisterStream(a, file("getRecording", root+".opus", "Download a recording",
+		"An Ogg Opus file with tags and chapters, once the room has ended. Every node serves the same bytes and ETag, and supports ranges. A token is needed if "+
+			"guests are not allowed or the recording is private; a download token is sufficient. The first request waits until the file is built. "+
+			"A 404 error of type nothing-kept gives the cause in its detail field. Unknown query parameters are ignored.", "audio/ogg"), as(FormatOpus))
+	api.RegisterStream(a, file("getRecordingMP4", root+".m4a", "Download a recording as MP4",
+		"The same Opus packets in an MP4 file, for older versions of Safari. Otherwise like recording.opus.", "audio/mp4"), as(FormatM4A))
+	api.RegisterStream(a, file("getRecordingFile", root+"/files/{name}", "Download a recording under a file name",
+		"For programs that name a download after its URL. Only the extension matters: .opus, .m4a, or .mp3 where ffmpeg is installed. Otherwise like recording.opus.",
+		"audio/ogg", "audio/mp4", "audio/mpeg"),
+		func(ctx context.Context, in *recordingFileCall) (api.Stream, error) {
+			return a.download(ctx, in.Room, in.Lang, AudioFormat(path.Ext(in.Name)))
+		})
+	api.Register(a, api.Operation{
+		ID: "createDownloadToken", Method: http.MethodPost, Path: root + "/download-token", Tag: "Recording", Summary: "Get a download token",
+		About: "For links and players, which cannot send headers. As `?token=` it grants access to the audio and transcript files of this recording for an hour, and to nothing else. " +
+			"An operator's download token expires no later than the operator's own token. If the node has no signing key, only that node accepts it.",
+		NeedsToken: true, Status: http.StatusCreated, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+	}, a.createDownloadToken)
+}
+
+type (
+	recordingFileCall struct {
+		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+		Name        string `path:"name" maxLength:"255" example:"2026-11-23-tides-k3v9q7m2x4ab.mp3" doc:"Any file name with the extension of the format."`
+		Token       string `query:"token" doc:"A download token or a bearer token, for players that send no headers."`
+		Lang        string `query:"lang" example:"es" doc:"Selects an interpretation channel, one of the languages in the recording's index. By default, the original audio is used."`
+		IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
+	}
+	downloadCall struct {
+		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+	}
+	downloadToken struct {
+		Token   string    `json:"token" doc:"The download token." example:"eyJhbGciOiJFZERTQSIs…"`
+		Expires time.Time `json:"expires" doc:"When the token expires." example:"2026-11-23T14:00:00Z"`
+	}
+)
+
+func (a *routes) download(ctx context.Context, id, language string, format AudioFormat) (api.Stream, error) {
+	s, err := a.Playable(ctx, rotunda.RoomID(id))
+	if err != nil {
+		return nil, err
+	}
+	if contentTypes[format] == "" {
+		return nil, api.ErrNoPath
+	}
+	channel, err := a.recordedChannel(ctx, s, language)
+	if err != nil {
+		return nil, err
+	}
+	f, name, err := a.files.Export(ctx, s, channel, format)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil, fmt.Errorf("%w: this node needs ffmpeg to make %s files", api.ErrNothingKept, format)
+	}
+	if err != nil {
+		return nil, a.recordingError(s, err)
+	}
+	return func(w http.ResponseWriter, r *http.Request) error {
+		defer f.File.Close()
+		_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
+		h := w.Header()
+		h.Set("Content-Type", contentTypes[format])
+		h.Set("Content-Disposition", mime.FormatMediaType("inline", map[string]string{"filename": name}))
+		h.Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
+		if !f.Complete {
+			h.Set("Cache-Control", "no-store")
+		}
+		http.ServeContent(w, r, "", time.Time{}, f.File) // no Last-Modified: it would differ between nodes
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+		return nil
+	}, nil
+}
+
+func (a *routes) createDownloadToken(ctx context.Context, in *downloadCall) (*api.BodyOf[downloadToken], error) {
+	s, err := a.Playable(ctx, rotunda.RoomID(in.Room))
+	if err != nil {
+		return nil, err
+	}
+	raw, expires, err := a.MintDownloadToken(api.ClaimsOf(ctx), s.ID, downloadTokenLifetime)
+	if err != nil {
+		return nil, err
+	}
+	return &api.BodyOf[downloadToken]{Body: downloadToken{raw, expires}}, nil
+}

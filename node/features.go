@@ -1,0 +1,29 @@
+package node
+
+import (
+	"rotunda/node/feature"
+	"rotunda/node/feature/attendance"
+	"rotunda/node/feature/bots"
+	"rotunda/node/feature/captions"
+	"rotunda/node/feature/operator"
+	"rotunda/node/feature/push"
+	"rotunda/node/feature/recording"
+	"rotunda/node/feature/transcript"
+	"rotunda/node/feature/webhook"
+)
+
+// Features returns the optional parts of a node. This is the only file of the core that imports them.
+//
+// The order determines the order of problem types in the OpenAPI document, and nothing else.
+func Features() []feature.Definition {
+	return []feature.Definition{
+		operator.Feature(),
+		webhook.Feature(),
+		push.Feature(),
+		attendance.Feature(),
+		captions.Feature(),
+		transcript.Feature(),
+		recording.Feature(),
+		bots.Feature(),
+	}
+}

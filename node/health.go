@@ -1,0 +1,175 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade/clock"
+	"rotunda/control/eventlog"
+	"rotunda/metrics"
+	"rotunda/node/drain"
+	"rotunda/node/feature"
+	"rotunda/node/internal/health"
+	"rotunda/node/internal/httpserver"
+	"rotunda/node/membership"
+)
+
+// startGrace is how long a node may take to start before gossip reports it as not ready. A normal start is shorter, and
+// the report would reach the other nodes only when it is no longer true.
+const startGrace = 5 * time.Second
+
+// The causes for which a node is not ready. The public port reveals only these.
+const (
+	causeStarting = "starting"
+	causeDraining = "draining"
+	causeOtherLog = "misconfigured"
+	causeIsolated = "isolated"
+)
+
+// unready returns why new clients should not be sent to this node, as a cause and as a description for the operator.
+// Both are empty if the node is ready.
+func (n *Node) unready(now time.Time) (cause, description string) {
+	if !n.Started() {
+		return causeStarting, "starting: the control log is not available yet" + n.logUnavailableCause()
+	}
+	if n.drain.Draining() {
+		return causeDraining, "draining"
+	}
+	if split := n.peers.Split(); split.Abandon {
+		return causeOtherLog, split.String()
+	}
+	// An isolated node without an unmuted speaker reports itself as not ready, but only for a limited time. The other
+	// nodes may be dead or isolated too, and then clients would have no node to go to.
+	if partition := n.monitor.Partition(); partition.Recent(now) && !n.drain.Audible() {
+		return causeIsolated, drain.DescribeIsolation(partition)
+	}
+	return "", ""
+}
+
+// refusesClients returns the value of Health.NotReady. Gossip reports draining and isolation separately.
+func (n *Node) refusesClients(now time.Time) bool {
+	cause, _ := n.unready(now)
+	return cause == causeOtherLog || cause == causeStarting && now.Sub(n.began) >= startGrace
+}
+
+// readyz reports to the operator whether new clients should be sent to this node, and if not, why.
+func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
+	respond := func(w http.ResponseWriter, status int, body map[string]any) {
+		body["node"] = n.cfg.ID
+		httpserver.JSON(w, status, body)
+	}
+	if cause, description := n.unready(time.Now()); cause != "" {
+		body := map[string]any{"ready": false, "reason": description}
+		if until, _ := n.drain.Deadline(); cause == causeDraining {
+			body["until"] = until
+		}
+		respond(w, http.StatusServiceUnavailable, body)
+		return
+	}
+	split, partition := n.peers.Split(), n.monitor.Partition()
+	body := map[string]any{"ready": true}
+	var degraded []string
+	if partition.Isolated {
+		degraded = append(degraded, drain.DescribeIsolation(partition))
+	}
+	if len(split.Others) > 0 {
+		degraded = append(degraded, split.String())
+	}
+	if !n.logAvailable() { // live rooms continue and can be joined without the log; only commands wait
+		degraded = append(degraded, "no new decisions, because the control log is not available"+n.logUnavailableCause())
+	}
+	if problem := n.logStorageProblem(); problem != "" && n.logAvailable() {
+		degraded = append(degraded, problem+": the log continues on the other control nodes")
+	}
+	if peers := n.mesh.Unheard(); len(peers) > 0 {
+		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
+	}
+	degraded = append(degraded, n.certs.Faults(time.Now())...)
+	degraded = append(degraded, n.machineWarnings()...)
+	if len(degraded) > 0 {
+		body["degraded"] = strings.Join(degraded, "; ")
+	}
+	respond(w, http.StatusOK, body)
+}
+
+// logUnavailableCause returns why the control log is unavailable, in parentheses, or "" if that is unknown.
+func (n *Node) logUnavailableCause() string {
+	if why := n.logStart.waits.Load(); why != nil && *why != "" {
+		return " (" + *why + ")"
+	}
+	if s := n.services.Load(); s != nil && s.control.ProbeError() != nil {
+		return " (" + logErrorDetail(s.control.ProbeError()) + ")"
+	}
+	return ""
+}
+
+// logErrorDetail returns the text of a control log error without the generic "unavailable" prefix and timeout suffix.
+func logErrorDetail(err error) string {
+	text := err.Error()
+	if _, why, ok := strings.Cut(text, eventlog.ErrUnavailable.Error()+": "); ok {
+		text = why
+	}
+	return strings.TrimSuffix(text, ": "+context.DeadlineExceeded.Error())
+}
+
+// healthz reports that the process is alive, and any problems of its machine.
+func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
+	body := map[string]any{"ok": true}
+	if warnings := n.machineWarnings(); len(warnings) > 0 {
+		body["degraded"] = strings.Join(warnings, "; ")
+	}
+	httpserver.JSON(w, http.StatusOK, body)
+}
+
+// machineWarnings lists problems that the operator has to fix on the node's machine.
+func (n *Node) machineWarnings() []string {
+	warnings := []string{skewWarning(n.mesh.ClockSkew()), n.descriptorWarning()}
+	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
+}
+
+// skewWarning describes a clock skew above clock.SkewMax, and returns "" for a smaller one.
+func skewWarning(skew time.Duration) string {
+	if skew.Abs() <= clock.SkewMax {
+		return ""
+	}
+	direction := "ahead of"
+	if skew < 0 {
+		direction = "behind"
+	}
+	return fmt.Sprintf("this node's clock is %v %s the other nodes: check time synchronization (NTP)", skew.Abs().Round(100*time.Millisecond), direction)
+}
+
+// Status implements feature.Node.
+func (n *Node) Status() feature.Status {
+	leaves, uncertified := n.certs.Status()
+	warnings := append(n.machineWarnings(), uncertified...)
+	if split := n.peers.Split(); len(split.Others) > 0 {
+		warnings = append(warnings, split.String())
+	}
+	if problem := n.logStorageProblem(); problem != "" {
+		warnings = append(warnings, problem)
+	}
+	return feature.Status{Began: n.began, Certificates: leaves, Warnings: warnings}
+}
+
+// publishHealth passes this node's health to gossip, and its view of the mesh to the metrics.
+func (n *Node) publishHealth(v health.View) {
+	now := time.Now()
+	h := rotunda.Health{Isolated: v.Isolated, NotReady: n.refusesClients(now)}
+	h.NoLog = !n.logAvailable() && (h.NotReady || n.Started())
+	var silence map[rotunda.Region]int
+	if s := n.services.Load(); s != nil {
+		silent, byHome := s.rooms.MeasureSilence(now)
+		h.Silent, silence = uint32(silent), v.Silence(n.cfg.Region, byHome)
+	}
+	n.mesh.SetHealth(h)
+	cause, _ := n.unready(now)
+	n.metrics.Ready.Set(metrics.Bool(cause == ""))
+	n.metrics.Isolated.Set(metrics.Bool(v.Isolated))
+	n.metrics.SetView(membership.MetricsView(v, silence))
+}

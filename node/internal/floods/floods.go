@@ -1,0 +1,98 @@
+// Package floods signs the messages that a node sends to all other nodes, and verifies those that it receives. A Floods is
+// safe for concurrent use.
+package floods
+
+import (
+	"encoding/json"
+	"log/slog"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/cascade/nodecert"
+	"rotunda/control/outbox"
+	"rotunda/node/identity"
+)
+
+// The kinds of messages. The numbers are part of the protocol and must never change.
+const (
+	OfflineDecision uint8 = 1 // a decision that was made while the control log was unavailable
+	Drain           uint8 = 2 // an order to drain a node
+	Refusal         uint8 = 3 // a mesh-wide ban of a user, or a revocation of a token
+	ListenerCounts  uint8 = 4 // listener counts (package rooms)
+	Announcement    uint8 = 5 // a node's control log and capability
+	Missing         uint8 = 6 // missing and departed nodes
+	Audit           uint8 = 7 // an audit entry that is not in the control log yet
+)
+
+// signingContexts holds the signature domain of each kind, so that a signed message cannot be replayed as another kind.
+// Listener counts are not signed. The literal also fails to compile if two kinds have the same number.
+var signingContexts = [...]string{
+	OfflineDecision: "rotunda fact 1", Drain: "rotunda drain 1", Refusal: "rotunda refusal 1", ListenerCounts: "",
+	Announcement: "rotunda log 1", Missing: "rotunda missing 1", Audit: "rotunda audit 1",
+}
+
+// Floods sends and receives signed messages.
+type Floods struct {
+	Mesh     *cascade.Mesh
+	Identity func() *identity.Node // returns the node's current certificate and CAs
+	Logger   *slog.Logger
+}
+
+func (f Floods) seal(kind uint8, message []byte) ([]byte, error) {
+	return nodecert.Seal(f.Identity().Certificate, signingContexts[kind], message)
+}
+
+// open verifies that a node of the mesh signed a message, and returns that node.
+func (f Floods) open(kind uint8, sealed []byte) (rotunda.NodeID, []byte, error) {
+	by, message, err := nodecert.Open(f.Identity().Roots, time.Now(), signingContexts[kind], sealed)
+	return by.ID, message, err
+}
+
+// Send signs the JSON encoding of v, and sends it to every other node.
+func (f Floods) Send(kind uint8, v any) error {
+	message, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	sealed, err := f.seal(kind, message)
+	if err != nil {
+		return err
+	}
+	return f.Mesh.Flood(kind, sealed)
+}
+
+// Receive registers the handler for the messages that other nodes pass to Send. The handler must not block.
+func Receive[T any](f Floods, kind uint8, handle func(by rotunda.NodeID, v T)) {
+	f.ReceiveSealed(kind, func(sealed []byte) error {
+		by, message, err := f.open(kind, sealed)
+		if err != nil {
+			return err
+		}
+		var v T
+		if err := json.Unmarshal(message, &v); err != nil {
+			return err
+		}
+		handle(by, v)
+		return nil
+	})
+}
+
+// ReceiveSealed is like Receive, for a handler that verifies the signature itself, as an outbox does.
+func (f Floods) ReceiveSealed(kind uint8, handle func(sealed []byte) error) {
+	f.Mesh.OnFlood(kind, func(from rotunda.NodeID, sealed []byte) {
+		if err := handle(sealed); err != nil {
+			f.Logger.Warn("rejected a flooded message", "for", signingContexts[kind], "from", from, "error", err)
+		}
+	})
+}
+
+// Outbox configures an outbox in dir, which floods messages of a kind while the control log is unavailable.
+func (f Floods) Outbox(dir string, kind uint8) *outbox.Config {
+	return &outbox.Config{
+		Dir:       dir,
+		Seal:      func(message []byte) ([]byte, error) { return f.seal(kind, message) },
+		Open:      func(sealed []byte) (rotunda.NodeID, []byte, error) { return f.open(kind, sealed) },
+		Broadcast: func(sealed []byte) error { return f.Mesh.Flood(kind, sealed) },
+	}
+}

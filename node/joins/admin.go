@@ -1,0 +1,122 @@
+package joins
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+
+	"rotunda"
+	"rotunda/control/audit"
+	"rotunda/node/identity"
+	"rotunda/node/identity/autoscale"
+	"rotunda/node/internal/httpserver"
+)
+
+// CreatedToken is the response to POST /v1/join-tokens.
+type CreatedToken struct {
+	autoscale.Info
+	Token string `json:"token"`
+	// Warning is set if the node that created the token cannot admit nodes with it.
+	Warning string `json:"warning,omitempty"`
+}
+
+// AdminRoutes adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…"}.
+func (s *Service) AdminRoutes(mux *http.ServeMux) {
+	handle := func(pattern string, f func(*http.Request, *autoscale.Tokens) (any, error)) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
+			tokens := s.tokens.Load()
+			if tokens == nil {
+				httpserver.Error(w, http.StatusServiceUnavailable, httpserver.ErrStarting)
+				return
+			}
+			if q.Method != http.MethodGet && s.cfg.Identity().Autoscaled() {
+				httpserver.Error(w, http.StatusForbidden, errors.New("an autoscaled node cannot create or revoke join tokens: use a permanent node"))
+				return
+			}
+			ctx, cancel := context.WithTimeout(q.Context(), autoscale.ExchangeTimeout)
+			defer cancel()
+			switch body, err := f(q.WithContext(ctx), tokens); {
+			case err == nil:
+				httpserver.JSON(w, http.StatusOK, body)
+			case errors.Is(err, autoscale.ErrUnknownToken):
+				httpserver.Error(w, http.StatusNotFound, err)
+			case errors.Is(err, errTokenRequest):
+				httpserver.Error(w, http.StatusBadRequest, err)
+			default:
+				httpserver.Error(w, http.StatusServiceUnavailable, err)
+			}
+		})
+	}
+	handle("GET /v1/join-tokens", func(q *http.Request, t *autoscale.Tokens) (any, error) { return t.List(q.Context()) })
+	handle("POST /v1/join-tokens", s.createToken)
+	handle("DELETE /v1/join-tokens/{id}", func(q *http.Request, t *autoscale.Tokens) (any, error) {
+		err := t.Revoke(q.Context(), q.PathValue("id"), time.Now())
+		if err == nil {
+			s.cfg.Audit(q, audit.Entry{Action: "revokeJoinToken", Target: q.PathValue("id")})
+		}
+		return struct{}{}, err
+	})
+}
+
+var errTokenRequest = errors.New("invalid request")
+
+func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, error) {
+	var in struct {
+		Region     rotunda.Region
+		Life, Note string
+	}
+	err := json.NewDecoder(http.MaxBytesReader(nil, q.Body, 4<<10)).Decode(&in)
+	life, lifeErr := time.ParseDuration(in.Life)
+	switch {
+	case err != nil:
+	case lifeErr != nil || life <= 0 || life > tokenLifeMax:
+		err = fmt.Errorf("life %.40q must be a positive duration of at most ten years, such as 720h", in.Life)
+	case len(in.Note) > tokenNoteMax || strings.ContainsFunc(in.Note, unicode.IsControl):
+		err = fmt.Errorf("the note must be one line of at most %d bytes", tokenNoteMax)
+	default:
+		err = in.Region.Valid()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %v", errTokenRequest, err)
+	}
+	ca, err := autoscale.RootOf(s.cfg.Identity())
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	text, info, err := tokens.Create(q.Context(), autoscale.Info{Region: in.Region, Note: in.Note, Created: now, Expires: now.Add(life)}, ca)
+	if err == nil {
+		s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: fmt.Sprintf("region %s, valid for %s", in.Region, formatLife(life))})
+	}
+	return CreatedToken{Info: info, Token: text, Warning: s.issuerWarning(in.Region, now)}, err
+}
+
+// issuerWarning returns a warning if this node has no valid issuer for a region, and "" otherwise.
+func (s *Service) issuerWarning(region rotunda.Region, now time.Time) string {
+	for _, file := range s.cfg.Config.Autoscale.Issuers {
+		if issuer, err := identity.LoadIssuer(file, s.cfg.Identity().Roots, now); err == nil && issuer.Region == region {
+			return ""
+		}
+	}
+	return fmt.Sprintf("node %s has no valid issuer for region %s. The token works only at a node that lists one in autoscale.issuers; "+
+		"`rotunda certs issuer --region %[2]s` creates it.", s.cfg.Config.ID, region)
+}
+
+// formatLife formats a token's lifetime as --life accepts it, such as 90d, 12h or 1h30m.
+func formatLife(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d%day == 0:
+		return fmt.Sprintf("%dd", d/day)
+	case d%time.Hour == 0:
+		return fmt.Sprintf("%dh", d/time.Hour)
+	case d%time.Minute == 0:
+		return strings.TrimSuffix(d.String(), "0s")
+	}
+	return d.String()
+}

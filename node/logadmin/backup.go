@@ -1,0 +1,113 @@
+package logadmin
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"strconv"
+	"syscall"
+	"time"
+
+	"rotunda/control/audit"
+	"rotunda/control/eventlog/etcd"
+)
+
+const (
+	// backupTries is how often a backup starts, if etcd compacts the log while it is being read.
+	backupTries = 3
+	// restoreMax limits a backup that is uploaded for a restore, in bytes. It is the largest size of the database.
+	restoreMax = 8 << 30
+	// restoreTimeout is how long the log has to respond before a restore begins.
+	restoreTimeout = 5 * time.Second
+)
+
+// backUp writes the whole backup to disk before it sends any of it. Otherwise a slow client could still be reading when
+// etcd compacts the revision of the backup.
+func (a *Admin) backUp(w http.ResponseWriter, r *http.Request) error {
+	file, remove, err := spool(a.Dir)
+	if err != nil {
+		return err
+	}
+	defer remove()
+	for try := 1; ; try++ {
+		if _, err := file.Seek(0, io.SeekStart); err != nil {
+			return err
+		}
+		if err := file.Truncate(0); err != nil {
+			return err
+		}
+		err := a.Log.Backup(r.Context(), file)
+		if err == nil {
+			break
+		}
+		if errors.Is(err, syscall.ENOSPC) { // a backup matters most when the disk is full, so stream it
+			if a.Log.Backup(r.Context(), w) != nil {
+				panic(http.ErrAbortHandler)
+			}
+			return nil
+		}
+		if !errors.Is(err, etcd.ErrCompacted) || try == backupTries {
+			return err
+		}
+	}
+	size, err := file.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	if _, err := io.Copy(w, file); err != nil {
+		panic(http.ErrAbortHandler) // a partial backup must not look complete
+	}
+	return nil
+}
+
+// restore receives the whole backup first, so that it can be checked before anything is written.
+func (a *Admin) restore(w http.ResponseWriter, r *http.Request) error {
+	ctx, cancel := context.WithTimeout(r.Context(), restoreTimeout)
+	defer cancel()
+	if _, err := a.Log.Ping(ctx); err != nil {
+		return err
+	}
+	file, remove, err := spool(a.Dir)
+	if err != nil {
+		return err
+	}
+	defer remove()
+	if _, err := io.Copy(file, http.MaxBytesReader(w, r.Body, restoreMax)); err != nil {
+		return err
+	}
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	switch err := a.Log.Restore(r.Context(), file, a.AutoStreams...); {
+	case errors.Is(err, etcd.ErrNothingMissing): // the nodes have already restored the rooms from their own copies
+		_, err = io.WriteString(w, err.Error())
+		return err
+	case err != nil:
+		return err
+	}
+	a.Audit(r, audit.Entry{Action: "restoreLog"})
+	w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+// spool creates a temporary file for a backup in dir. The system's temporary directory may be in memory, and too small.
+func spool(dir string) (file *os.File, remove func(), err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, nil, err
+	}
+	if file, err = os.CreateTemp(dir, "backup-"); err != nil {
+		return nil, nil, err
+	}
+	_ = os.Remove(file.Name()) // where this works, the file disappears even if the process is killed
+	return file, func() {
+		file.Close()
+		_ = os.Remove(file.Name())
+	}, nil
+}

@@ -1,0 +1,243 @@
+package node
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/api"
+	"rotunda/control/audit"
+	"rotunda/control/auth/oidc"
+	"rotunda/control/outbox"
+	"rotunda/control/people"
+	"rotunda/control/residency"
+	"rotunda/control/room"
+	"rotunda/internal/peercall"
+	"rotunda/node/drain"
+	"rotunda/node/env"
+	"rotunda/node/feature"
+	"rotunda/node/identity/autoscale"
+	"rotunda/node/internal/floods"
+	"rotunda/node/internal/geo"
+	"rotunda/node/logadmin"
+	"rotunda/node/rooms"
+	"rotunda/node/webserver"
+)
+
+// services are the parts of a node that need the control log.
+type services struct {
+	log       env.Log
+	logAdmin  *logadmin.Admin // nil unless the log is etcd
+	logClosed atomic.Bool
+	people    *people.Store
+	avatars   *people.Gallery
+	signIn    *oidc.Provider // nil unless oidc.issuer is set
+	residency *residency.Ring
+	audit     *audit.Log
+	control   *control.Control
+	rooms     *rooms.Rooms
+	features  feature.Set
+	api       *api.API
+	admin     *http.ServeMux // the routes of the admin port that need the services
+}
+
+// runServices opens the control log, and runs the services and features until ctx ends.
+func (n *Node) runServices(ctx context.Context) error {
+	defer n.sockets.closeJoins()
+	log, err := n.openLog(ctx)
+	if err != nil {
+		return fmt.Errorf("control log: %w", err)
+	}
+	s := &services{log: log}
+	defer s.close(n.logger)
+	stopping, stop := context.WithCancel(ctx) // ends before the event streams do, so that they can tell their clients
+	defer stop()
+	if err := n.openCore(s); err != nil {
+		return err
+	}
+	if err := n.openFeatures(s); err != nil {
+		return err
+	}
+	if err := n.openAPI(s, stopping.Done()); err != nil {
+		return err
+	}
+	if err := n.publish(s); err != nil {
+		return err
+	}
+	return runAll(ctx,
+		s.control.Run, s.people.Run, s.audit.Run, s.features.Run, s.endRefused, s.removeBanned, s.rooms.ExchangeListenerCounts,
+		n.publishRegionKey, n.reportLoad, n.serveWeb, n.certs.RunACME, n.serveRooms, n.serveJoins,
+		func(ctx context.Context) error { defer stop(); return n.drain.Run(ctx) },
+		func(ctx context.Context) error { return n.drain.Evacuate(ctx, n.monitor) },
+	)
+}
+
+// openCore creates the services that every node has.
+func (n *Node) openCore(s *services) (err error) {
+	if err := n.openPeople(s); err != nil {
+		return err
+	}
+	if s.residency, err = n.openResidency(s.log); err != nil {
+		return err
+	}
+	s.audit = audit.New(audit.Config{
+		Log: s.log, Node: n.cfg.ID, Available: n.logAvailable, PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs),
+		Outage: n.outbox("audit", floods.Audit), Now: n.mesh.Now, Logger: n.logger,
+	})
+	s.control = control.New(n.controlConfig(s))
+	s.rooms = rooms.New(rooms.Config{
+		Node: n.cfg.ID, Region: n.cfg.Region, Control: s.control, Mesh: n.mesh, Members: n.members.List, Monitor: n.monitor,
+		Media: n.media, SubscribeOptions: n.subscribeOptions, Tasks: n.tasks, NewTimer: n.env.NewTimer,
+		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Refused: s.people.Refused,
+		Players: func() int { return n.settings.Load().cfg.Limits.Players }, SocketLimits: n.socketLimits,
+		BotsShown: n.supported(rotunda.CapabilityBots), ListenerCountsKind: floods.ListenerCounts,
+		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Metrics: n.metrics, Logger: n.logger,
+	})
+	return nil
+}
+
+// controlConfig configures the control plane. It calls the features, which are opened after it and before it runs.
+func (n *Node) controlConfig(s *services) control.Config {
+	keep, _ := n.cfg.Rooms.Keep.Duration() // config.Load has checked both
+	record, _ := n.cfg.Rooms.KeepRecord.Duration()
+	return control.Config{
+		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now,
+		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision),
+		Neighbours:      &control.Neighbours{Members: n.mesh.Members, Ask: n.mesh.Fetch},
+		Retention:       control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
+		PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs), UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
+		Streams: map[rotunda.RoomID]control.RepairFunc{
+			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, autoscale.Stream: n.joins.Repair,
+		},
+		DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
+			return s.features.Pending(ctx, id, upTo)
+		},
+		PruneRows: func(ctx context.Context, state *room.State) error { return s.features.Prune(ctx, state) },
+		Metrics:   n.metrics, Logger: n.logger,
+	}
+}
+
+// openFeatures opens the features on top of the core.
+func (n *Node) openFeatures(s *services) error {
+	host := &feature.Host{
+		Config: n.cfg, Env: n.env, Node: n, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
+		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Metrics: n.metrics, Logger: n.logger,
+	}
+	if keys := n.regionKeys.Keys; len(keys) > 0 {
+		host.RegionSecret = keys[0].Bytes()
+	}
+	if err := host.Open(n.opts.Features); err != nil {
+		return err
+	}
+	s.features = host.Features
+	for stream, repair := range s.features.Streams() {
+		s.control.AddStream(stream, repair)
+	}
+	return nil
+}
+
+// openAPI creates the API and the admin routes of the core and the features.
+func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
+	keys := n.settings.Load().keys
+	s.api, err = api.New(api.Config{
+		Control: s.control, People: s.people, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
+		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), Supports: n.peers.Support,
+		Keyring: keys.keyring, Signer: keys.signer, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
+		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility),
+		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
+		Extensions: s.features.API(), Metrics: n.metrics, Logger: n.logger,
+	})
+	s.logAdmin = n.openLogAdmin(s)
+	s.admin = n.serviceAdminRoutes(s)
+	return err
+}
+
+// publish makes the services known to the rest of the node, and to the other nodes.
+func (n *Node) publish(s *services) error {
+	n.reloading.Lock()
+	defer n.reloading.Unlock()
+	if err := s.apply(n.settings.Load()); err != nil { // the configuration may have been reloaded meanwhile
+		return err
+	}
+	holder, _ := feature.Find[drain.Holder](s.features)
+	n.drain.Attach(drain.Services{API: s.api, Rooms: s.rooms, Holder: holder})
+	n.services.Store(s)
+
+	calls := s.features.Calls()
+	calls[peercall.RoomState], calls[peercall.Forward] = s.control.ServeState, s.control.ServeForward
+	calls[peercall.WebCertificate], calls[peercall.WebAsset] = n.certs.ServeACME, webserver.ServeAsset
+	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, request []byte) []byte { return calls.Serve(ctx, request) })
+	n.floods.ReceiveSealed(floods.OfflineDecision, s.control.ReceiveDecision)
+	n.floods.ReceiveSealed(floods.Refusal, s.people.Heard)
+	n.floods.ReceiveSealed(floods.Audit, s.audit.Receive)
+	return nil
+}
+
+// serveWeb serves the public port until ctx ends.
+func (n *Node) serveWeb(ctx context.Context) error {
+	s := n.services.Load()
+	replays, _ := feature.Find[webserver.Replays](s.features)
+	return webserver.Serve(ctx, webserver.Config{
+		Node: n.cfg, Version: n.opts.Build.Version, TLS: n.certs.WebTLS(),
+		Listen: func(secure *tls.Config) net.Listener { return n.reserveDescriptors(n.sockets.web, true, secure) },
+		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Routes: s.features.Web(), Replays: replays,
+		Started: n.Started, Draining: n.drain.Draining,
+		NotReady: func() string { cause, _ := n.unready(time.Now()); return cause },
+		GeoIP:    func() *geo.Locator { return n.settings.Load().geoIP },
+		Metrics:  n.metrics, Logger: n.logger,
+	})
+}
+
+// serveRooms makes the node ready, and serves rooms until ctx ends.
+func (n *Node) serveRooms(ctx context.Context) error {
+	s := n.services.Load()
+	select {
+	case <-s.people.Ready(): // until then, no token is accepted
+	case <-ctx.Done():
+	}
+	if s.rooms.Recover(ctx); ctx.Err() == nil {
+		n.logger.Info("ready", "url", n.cfg.HTTP.URL, "admin", n.sockets.admin.Addr().String(), "after", time.Since(n.began).Round(time.Millisecond))
+		close(n.ready)
+	}
+	return s.rooms.Run(ctx)
+}
+
+// serveJoins admits autoscaled nodes from when the node is ready until ctx ends.
+func (n *Node) serveJoins(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-n.ready:
+		return n.joins.Serve(ctx, n.services.Load().log, n.sockets.joins)
+	}
+}
+
+// supported returns a function that reports whether every live node has a capability.
+func (n *Node) supported(c rotunda.Capability) func() bool {
+	return func() bool { return n.peers.Support(c) }
+}
+
+// outbox configures an outbox in the data directory.
+func (n *Node) outbox(dir string, kind uint8) *outbox.Config {
+	return n.floods.Outbox(filepath.Join(n.cfg.Data, dir), kind)
+}
+
+// close releases what the services have opened.
+func (s *services) close(logger *slog.Logger) {
+	s.signIn.Close()
+	if s.avatars != nil {
+		s.avatars.Close()
+	}
+	s.logClosed.Store(true)
+	if err := s.log.Close(); err != nil {
+		logger.Warn("the control log did not close cleanly", "error", err)
+	}
+}

@@ -1,0 +1,64 @@
+package webserver
+
+import (
+	"context"
+	"net/http"
+
+	"rotunda"
+	"rotunda/control/room"
+	"rotunda/node/web/preview"
+)
+
+// Replays describes recordings in link previews and embeds.
+type Replays interface {
+	// Describe returns the replay of a room, or the zero value if it has none that is public.
+	Describe(ctx context.Context, s room.Summary) preview.Replay
+	// Embeddable reports whether a room has a replay that anyone with its link may play.
+	Embeddable(s *room.State) bool
+}
+
+// cardOf returns a room's link preview. Private rooms and rooms that are restricted to regions have none.
+func (s *server) cardOf(id rotunda.RoomID) (preview.Preview, bool) {
+	if id.Private() {
+		return preview.Preview{}, false
+	}
+	return s.admittedCardOf(id)
+}
+
+// admittedCardOf is cardOf for a request that a private room has admitted.
+func (s *server) admittedCardOf(id rotunda.RoomID) (preview.Preview, bool) {
+	summary, ok := s.Control.Room(id)
+	if !ok || id.Fenced() || summary.State != room.Scheduled && summary.State != room.Live && summary.State != room.Ended { // a summary that cannot be read has none
+		return preview.Preview{}, false
+	}
+	c := preview.Preview{Room: id, Title: summary.Title, Host: summary.HostName, State: summary.State, Language: summary.Language, OnStage: summary.Speakers, Locked: summary.Locked, Cancelled: summary.Cancelled}
+	if summary.StartsAt != nil {
+		c.StartsAt = summary.StartsAt.UTC()
+	}
+	if present, known := s.Rooms.Listeners(id); known {
+		c.Listeners = present
+	}
+	return c, true
+}
+
+// cardWithReplay is like cardOf, and also describes the replay of an ended room.
+func (s *server) cardWithReplay(ctx context.Context, id rotunda.RoomID) (preview.Preview, bool) {
+	card, ok := s.cardOf(id)
+	if summary, listed := s.Control.Room(id); ok && listed && s.Replays != nil {
+		card.Replay = s.Replays.Describe(ctx, summary)
+	}
+	return card, ok
+}
+
+// replayCard returns the preview of an embedded replay. It reads the log, because a room leaves the directory a week after
+// its end, and its recording may be kept for longer.
+func (s *server) replayCard(r *http.Request, id rotunda.RoomID) (preview.Preview, bool) {
+	if s.Replays == nil || id.Valid() != nil || id.Fenced() || s.API.AdmitRead(r) != nil {
+		return preview.Preview{}, false
+	}
+	state, err := s.Control.Get(r.Context(), id)
+	if err != nil || !s.Replays.Embeddable(state) {
+		return preview.Preview{}, false
+	}
+	return preview.Preview{Room: id, Title: state.Details.Title, Host: state.Summary().HostName, State: room.Ended, Language: state.Details.Language}, true
+}

@@ -1,0 +1,43 @@
+package webserver
+
+import (
+	"net/http"
+	"strings"
+
+	"rotunda/control/api"
+	"rotunda/control/people"
+	"rotunda/node/web"
+	"rotunda/node/web/preview"
+)
+
+// serveHostPages adds the routes of hosts' pages and their link previews. pages is the web client's handler.
+func serveHostPages(mux *http.ServeMux, a *api.API, cards *preview.Server, pages http.Handler) {
+	page := func(w http.ResponseWriter, r *http.Request) {
+		if c, ok := hostCard(a, r.PathValue("user")); ok {
+			r = web.WithHead(r, cards.HostTags(c))
+		}
+		pages.ServeHTTP(w, r)
+	}
+	mux.HandleFunc("GET /u/{user}", page)
+	mux.HandleFunc("GET /u/{user}/card.png", func(w http.ResponseWriter, r *http.Request) {
+		c, ok := hostCard(a, r.PathValue("user"))
+		if !ok {
+			http.NotFound(w, r)
+			return
+		}
+		cards.ServeHost(w, r, c, func() ([]byte, error) { return a.Avatar(r.Context(), people.Hash(c.Profile.Avatar)) })
+	})
+}
+
+// hostCard returns the link preview of a host's page. A user without public rooms has none.
+func hostCard(a *api.API, user string) (preview.Preview, bool) {
+	h, ok := a.Host(strings.TrimSpace(user))
+	if !ok {
+		return preview.Preview{}, false
+	}
+	live := ""
+	if len(h.Rooms.Live) > 0 {
+		live = h.Rooms.Live[0].Title
+	}
+	return preview.HostPreview(preview.Profile{User: h.Person.User, Bio: h.Person.Bio, Avatar: string(h.Avatar)}, h.Person.Name, h.Rooms.Language, live), true
+}

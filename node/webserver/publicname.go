@@ -1,0 +1,104 @@
+package webserver
+
+import (
+	"context"
+	"encoding/json"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"rotunda/internal/peercall"
+	"rotunda/node/web"
+)
+
+const (
+	// assetTimeout is the timeout for fetching an asset from peers. assetRate and assetBurst limit such calls per second.
+	assetTimeout = 5 * time.Second
+	assetRate    = 10
+	assetBurst   = 100
+)
+
+// assetRequest asks a peer for a file of its web bundle. The response is the file, or empty.
+type assetRequest struct {
+	peercall.Protocol
+	Name string `json:"name"`
+}
+
+// ServeAsset answers the peer call peercall.WebAsset.
+func ServeAsset(_ context.Context, request []byte) []byte {
+	var r assetRequest
+	if json.Unmarshal(request, &r) != nil {
+		return nil
+	}
+	return web.Asset(r.Name)
+}
+
+// fetchAsset asks one peer of each other version for a file of its web bundle.
+func (s *server) fetchAsset(ctx context.Context, limit *rate.Limiter, name string) []byte {
+	ctx, cancel := context.WithTimeout(ctx, assetTimeout)
+	defer cancel()
+	request, err := json.Marshal(assetRequest{peercall.WebAsset, name})
+	if err != nil {
+		panic(err) // strings and numbers always marshal
+	}
+	members, asked := s.Mesh.Members(), map[string]bool{s.Version: true}
+	for _, i := range rand.Perm(len(members)) {
+		if m := members[i]; m.State.Up() && !asked[m.Version] && limit.Allow() {
+			body, err := s.Mesh.Fetch(ctx, m.ID, request)
+			if len(body) > 0 {
+				return body
+			}
+			asked[m.Version] = err == nil
+		}
+	}
+	return nil
+}
+
+// withPublicName adds to the web port's handler what it needs under a name that leads to several nodes.
+func (s *server) withPublicName(next http.Handler) http.Handler {
+	if s.Node.HTTP.PublicURL == "" {
+		return next
+	}
+	limit := rate.NewLimiter(assetRate, assetBurst)
+	return s.rejectMisdirected(web.WithPeerAssets(next, func(ctx context.Context, name string) []byte { return s.fetchAsset(ctx, limit, name) }))
+}
+
+// sessionBase returns the prefix of the URL of a media session that r opens. A session exists on one node only, so its URL
+// names that node if the request came through the mesh's public name. Otherwise the URL is relative.
+func (s *server) sessionBase(r *http.Request) string {
+	own, public := strings.TrimSuffix(s.Node.HTTP.URL, "/"), s.Node.HTTP.PublicURL
+	downgrade := strings.HasPrefix(public, "https:") && !strings.HasPrefix(own, "https:")
+	if _, host, _ := strings.Cut(own, "://"); public == "" || downgrade || strings.EqualFold(host, r.Host) {
+		return ""
+	}
+	return own
+}
+
+// rejectMisdirected answers 421 to a request for another node that arrives on a connection to the public name. Browsers
+// reuse an HTTP/2 connection for any name that its certificate covers and that shares an address with it, and open a new
+// connection after this status (RFC 9113 §9.1.1).
+func (s *server) rejectMisdirected(next http.Handler) http.Handler {
+	public, own := HostnameOf(s.Node.HTTP.PublicURL), HostnameOf(s.Node.HTTP.URL)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor == 2 && r.TLS != nil && strings.EqualFold(r.TLS.ServerName, public) {
+			if host := HostnameOf("//" + r.Host); host != public && host != own && s.isMeshOrigin("https://"+r.Host) {
+				http.Error(w, "This connection leads to another node.", http.StatusMisdirectedRequest)
+				return
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// HostnameOf returns the host name of a URL in lower case, or "" if it has none.
+func HostnameOf(raw string) string {
+	u, err := url.Parse(raw)
+	if err != nil {
+		return ""
+	}
+	return strings.ToLower(u.Hostname())
+}

@@ -1,0 +1,67 @@
+package webserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/node/media/whip"
+	"rotunda/node/rooms"
+)
+
+// errDraining refuses a WHIP or WHEP session during a drain.
+var errDraining = fmt.Errorf("%w: the node is draining", whip.ErrBusy)
+
+// openSession opens a WHIP or WHEP session. If this node cannot take it, the error redirects the client to another.
+func (s *server) openSession(ctx context.Context, q whip.Request) (whip.Session, string, error) {
+	if !s.Started() {
+		return nil, "", fmt.Errorf("%w: the node is starting", whip.ErrBusy)
+	}
+	if s.Draining() {
+		return nil, "", s.redirectIfBusy(errDraining, q)
+	}
+	session, answer, err := s.Rooms.Open(ctx, q)
+	if err != nil {
+		return nil, "", s.redirectIfBusy(err, q)
+	}
+	s.Logger.Info("media session opened", "kind", q.Kind, "room", q.Room, "user", q.Claims.User, "session", session.ID(), "request", api.RequestID(ctx))
+	return session, answer, nil
+}
+
+// redirectIfBusy turns a refusal for lack of capacity into a redirect, if another node can take the session.
+func (s *server) redirectIfBusy(err error, q whip.Request) error {
+	if !errors.Is(err, whip.ErrBusy) {
+		return err
+	}
+	base := Elsewhere(s.API.Router, err, q.Room)
+	if base == "" {
+		return err
+	}
+	return &whip.Redirect{URL: base + "/v1/rooms/" + string(q.Room) + "/" + string(q.Kind), Why: err}
+}
+
+// Elsewhere returns the base URL of a node for a client that was refused with err, or "" if there is none.
+func Elsewhere(a *api.Router, err error, id rotunda.RoomID) string {
+	if isolated, ok := errors.AsType[*rooms.IsolatedError](err); ok {
+		return a.Exit(isolated.Exits)
+	}
+	return a.Elsewhere(rand.Int(), id)
+}
+
+// whyMax limits the logged reason of a refusal, in bytes, because it may quote the client.
+const whyMax = 200
+
+// LogRefusal logs a refused request for a media session, within the rate limit of such messages.
+func LogRefusal(a *api.Router, logger *slog.Logger, r *http.Request, q whip.Refusal) {
+	address, skipped, ok := a.RefusalTold(r)
+	if !ok {
+		return
+	}
+	logger.Info("media session refused", "kind", q.Kind, "room", q.Room, "user", q.User, "status", q.Status, "why", q.Why[:min(len(q.Why), whyMax)],
+		"address", address, "request", api.RequestID(r.Context()), "untold", skipped)
+}

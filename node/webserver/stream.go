@@ -1,0 +1,57 @@
+package webserver
+
+import (
+	"errors"
+	"net/http"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/node/drain"
+	"rotunda/node/media/httpstream"
+	"rotunda/node/media/whip"
+	"rotunda/node/rooms"
+)
+
+// serveStream serves a room's program as an endless Ogg Opus stream. The listener is anonymous: a token counts only towards
+// attendance, and towards access to a private room.
+func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
+	id, language := rotunda.RoomID(r.PathValue("room")), r.URL.Query().Get(whip.LanguageParameter)
+	if r.Method == http.MethodHead { // players and monitors probe the stream before they open it
+		if err := s.Rooms.Listenable(r.Context(), id, language); err != nil {
+			api.WriteProblem(w, r, err)
+			return
+		}
+		httpstream.SetHeaders(w.Header())
+		return
+	}
+	stream, err := s.openStream(r, id, language)
+	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(r) {
+		if base := Elsewhere(s.API.Router, err, id); base != "" {
+			http.Redirect(w, r, whip.Onwards(base, r), http.StatusTemporaryRedirect)
+			return
+		}
+	}
+	if err != nil {
+		api.WriteProblem(w, r, err)
+		return
+	}
+	whip.CountMove(s.Metrics, r)
+	stream.Serve(r.Context(), w, httpstream.KindOf(r))
+}
+
+// openStream opens the stream. If the request has a valid token for the room, in its header or its query, the stream
+// belongs to that user for attendance.
+func (s *server) openStream(r *http.Request, id rotunda.RoomID, language string) (*httpstream.Stream, error) {
+	if s.Draining() {
+		return nil, drain.ErrDraining
+	}
+	ctx := r.Context()
+	if raw := r.URL.Query().Get("token"); raw != "" && r.Header.Get("Authorization") == "" {
+		r = r.Clone(ctx)
+		r.Header.Set("Authorization", "Bearer "+raw)
+	}
+	if c, err := s.API.Authenticate(r); err == nil && c.For(id) == nil {
+		ctx = rooms.WithAttendee(ctx, c)
+	}
+	return s.Rooms.Listen(ctx, id, language)
+}
