@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
@@ -52,7 +53,7 @@ type home struct {
 	recordTarget atomic.Pointer[recordingTarget] // nil while the room is not recorded
 	onSpeech     *atomic.Pointer[SpeechFunc]     // the server's
 
-	reporting sync.Mutex // serializes talk time reports
+	reporting wait.Mutex // serializes talk time reports
 
 	ignoreOverload bool // see Config.IgnoreOverload
 

@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"rotunda"
 	"rotunda/control/atomicfile"
+	"rotunda/internal/wait"
 	"rotunda/node/feature/recording/segment"
 )
 
@@ -26,7 +26,7 @@ type disk struct {
 	used      atomic.Int64            // bytes of segments and keys
 	cached    atomic.Int64            // bytes of files that can be rebuilt
 
-	changing sync.Mutex // serializes state file changes, deletions and the storing of premixes; taken before a recorder's writing
+	changing wait.Mutex // serializes state file changes, deletions and the storing of premixes; taken before a recorder's writing
 }
 
 // openDisk measures the stored rooms and removes the temporary files that a crash has left.
