@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"syscall"
 	"time"
@@ -26,6 +27,8 @@ type Network interface {
 	LookupIP(ctx context.Context, host string) ([]netip.Addr, error)
 	// InterfaceAddrs returns the addresses of this host's interfaces. IPv4 addresses are not mapped to IPv6.
 	InterfaceAddrs() ([]netip.Addr, error)
+	// Proxy returns the host's proxy for an HTTP request, or nil if there is none. It fits http.Transport.Proxy.
+	Proxy(*http.Request) (*url.URL, error)
 }
 
 // DialOptions configures Network.Dial.
@@ -88,6 +91,8 @@ func (system) InterfaceAddrs() ([]netip.Addr, error) {
 	return addrs, err
 }
 
+func (system) Proxy(r *http.Request) (*url.URL, error) { return http.ProxyFromEnvironment(r) }
+
 // ResolveUDP is like net.ResolveUDPAddr, but uses n. It prefers an IPv4 address, which it returns unmapped. If the host
 // is empty, the result has the unspecified address.
 func ResolveUDP(ctx context.Context, n Network, address string) (netip.AddrPort, error) {
@@ -119,10 +124,10 @@ func DialContext(n Network, opts DialOptions) func(ctx context.Context, network,
 }
 
 // Transport returns a new transport that dials through n, which may be nil. It has the settings of
-// http.DefaultTransport, including the proxy from the process's environment. The caller closes its idle connections.
+// http.DefaultTransport, and uses n's proxy. The caller closes its idle connections.
 func Transport(n Network) *http.Transport {
 	return &http.Transport{
-		Proxy:                 http.ProxyFromEnvironment,
+		Proxy:                 OrSystem(n).Proxy,
 		DialContext:           DialContext(n, DialOptions{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}),
 		ForceAttemptHTTP2:     true,
 		MaxIdleConns:          100,

@@ -74,7 +74,7 @@ func New(cfg Config) (*Bucket, error) {
 	b.cfg.Region = cmp.Or(strings.ToLower(cfg.Region), regionOf(strings.ToLower(u.Hostname())))
 	b.transport = &http.Transport{
 		DialContext: network.DialContext(cfg.Network, network.DialOptions{}), ForceAttemptHTTP2: true,
-		Proxy: http.ProxyFromEnvironment, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
+		Proxy: network.OrSystem(cfg.Network).Proxy, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
 	}
 	return b, nil
 }

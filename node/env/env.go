@@ -7,7 +7,6 @@ package env
 
 import (
 	"context"
-	"net/http"
 	"time"
 
 	"rotunda"
@@ -66,7 +65,3 @@ func (e Env) WithDefaults() Env {
 	}
 	return e
 }
-
-// Transport returns a new HTTP transport that dials through e.Network and otherwise behaves like
-// http.DefaultTransport. The caller closes its idle connections.
-func (e Env) Transport() *http.Transport { return network.Transport(e.Network) }

@@ -132,7 +132,7 @@ func New(cfg Config) (*Provider, error) {
 	}
 	transport := &http.Transport{
 		DialContext: network.DialContext(cfg.Network, network.DialOptions{}), ForceAttemptHTTP2: true,
-		MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: 30 * time.Second, Proxy: http.ProxyFromEnvironment,
+		MaxResponseHeaderBytes: 64 << 10, IdleConnTimeout: 30 * time.Second, Proxy: network.OrSystem(cfg.Network).Proxy,
 	}
 	return &Provider{
 		cfg: cfg,

@@ -9,7 +9,9 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"net/netip"
+	"net/url"
 	"os"
 	"sync"
 	"syscall"
@@ -129,6 +131,9 @@ func (h *Host) LookupIP(_ context.Context, host string) ([]netip.Addr, error) {
 
 // InterfaceAddrs implements network.Network.
 func (h *Host) InterfaceAddrs() ([]netip.Addr, error) { return []netip.Addr{loopback, h.ip}, nil }
+
+// Proxy implements network.Network. It ignores the process's environment, whose proxy is not on this network.
+func (h *Host) Proxy(*http.Request) (*url.URL, error) { return nil, nil }
 
 // localAddress resolves an address to listen on.
 func (h *Host) localAddress(address string) (netip.AddrPort, error) {

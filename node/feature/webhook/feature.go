@@ -25,7 +25,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{
 		Log: h.Log, Rooms: h.Control, Node: h.Config.ID, ServesRestricted: h.RegionSecret != nil, Members: h.Mesh.Members,
 		PeersCompatible: h.Supported(rotunda.CapabilityCompactedLogs), PeersSupportUniqueIDs: h.Supported(rotunda.CapabilityUniqueWebhookIDs),
-		Network: h.Env.Network, Proxy: http.ProxyFromEnvironment, Encode: api.Message, Metrics: h.Metrics, Logger: h.Logger,
+		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: api.Message, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{
 		API:     hooks.extension(),
