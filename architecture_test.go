@@ -241,7 +241,7 @@ func TestWhoMayImportWhom(t *testing.T) {
 			if hasPrefix(f.dir, "cascade") && hasPrefix(dep, "control") || hasPrefix(f.dir, "control") && hasPrefix(dep, "cascade") {
 				t.Errorf("%s imports %s: cascade and control do not know each other", f.name, ip)
 			}
-			if dep == "node" && !hasPrefix(f.dir, "cmd") && !(f.test && f.dir == "node") {
+			if dep == "node" && !hasPrefix(f.dir, "cmd") && f.dir != "node/meshtest" && !(f.test && f.dir == "node") {
 				t.Errorf("%s imports %s: nothing imports node but cmd", f.name, ip)
 			}
 			if fault := featureRule(f, dep); fault != "" {
@@ -257,7 +257,7 @@ func TestWhoMayImportWhom(t *testing.T) {
 			} else if !hasPrefix(f.dir, "node") && !hasPrefix(f.dir, "cmd") && hasPrefix(dep, "node") {
 				t.Errorf("%s imports %s: node stands above it", f.name, ip)
 			}
-			if hasPrefix(dep, "sim") && !hasPrefix(f.dir, "sim") && !hasPrefix(f.dir, "cmd") {
+			if hasPrefix(dep, "sim") && !hasPrefix(f.dir, "sim") && !hasPrefix(f.dir, "cmd") && f.dir != "node/meshtest" {
 				t.Errorf("%s imports %s: a node is no simulation", f.name, ip)
 			}
 		}

@@ -1,0 +1,261 @@
+package meshtest
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/control/room"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/client/api"
+	"rotunda/node/client/participant"
+	"rotunda/node/client/rtc"
+	"rotunda/node/client/source"
+)
+
+// User is a guest with a machine of their own. The embedded client calls the user's node.
+type User struct {
+	*api.Client
+	mesh *Mesh
+	name string
+}
+
+// Guest signs in a new guest at n, from a machine in n's region. The name must be unique in the mesh.
+func (n *Node) Guest(name string) *User {
+	m := n.mesh
+	m.t.Helper()
+	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Network: m.addHost(name, n.Region)}, name)
+	m.check(err)
+	return &User{Client: c, mesh: m, name: name}
+}
+
+// At returns the same user on the same machine, connected to another node.
+func (u *User) At(n *Node) *User {
+	return &User{Client: u.Client.At(n.URL), mesh: u.mesh, name: u.name}
+}
+
+// CreateRoom creates a live room with u as its host. The room's home is u's node, and follows u's microphone.
+func (u *User) CreateRoom() rotunda.RoomID {
+	u.mesh.t.Helper()
+	var v room.View
+	u.mesh.check(u.Call(u.mesh.t.Context(), http.MethodPost, "/v1/rooms", map[string]string{"title": u.name + "'s room"}, &v))
+	return v.ID
+}
+
+// Home returns the room's home according to u's node.
+func (u *User) Home(id rotunda.RoomID) *Node {
+	m := u.mesh
+	m.t.Helper()
+	v, err := u.Room(m.t.Context(), id)
+	m.check(err)
+	i := slices.IndexFunc(m.nodes, func(n *Node) bool { return n.ID == v.Home })
+	if i < 0 {
+		m.t.Fatalf("room %s has the unknown home %q", id, v.Home)
+	}
+	return m.nodes[i]
+}
+
+// session returns the configuration of a WHIP or WHEP session, which stays at u's node.
+func (u *User) session(id rotunda.RoomID, endpoint string) rtc.ClientConfig {
+	return rtc.ClientConfig{URL: u.URL(api.RoomPath(id, endpoint+"?pin")), Token: u.Token(), Network: u.Network}
+}
+
+const (
+	toneAmplitude = 0.3
+	// audibleLevel is the audio level, in -dBov, up to which a frame counts as audio. The tone's level is 13.
+	audibleLevel = 30
+)
+
+// JoinStage makes u ask to speak, and host approve.
+func (u *User) JoinStage(id rotunda.RoomID, host *User) {
+	m := u.mesh
+	m.t.Helper()
+	m.check(u.Call(m.t.Context(), http.MethodPost, api.RoomPath(id, "/requests"), struct{}{}, nil))
+	m.check(host.Call(m.t.Context(), http.MethodPost, api.RoomPath(id, "/requests/"+string(u.User)+"/approve"), struct{}{}, nil))
+}
+
+// OpenMicrophone connects u through WHIP until the test ends, and sends no audio. u must be on stage.
+func (u *User) OpenMicrophone(id rotunda.RoomID) *rtc.Publisher {
+	m := u.mesh
+	m.t.Helper()
+	publisher, err := rtc.DialPublisher(m.t.Context(), u.session(id, "/whip"))
+	m.check(err)
+	m.t.Cleanup(func() { _ = publisher.Close(context.WithoutCancel(m.t.Context())) }) // fails if the node was killed
+	return publisher
+}
+
+// Speak opens u's microphone and sends a tone until the test ends. The session does not move to another node.
+func (u *User) Speak(id rotunda.RoomID, hertz int) {
+	m := u.mesh
+	m.t.Helper()
+	packets, level, err := encodeTone(hertz)
+	m.check(err)
+	publisher := u.OpenMicrophone(id)
+	m.background(func(ctx context.Context) {
+		tick := time.NewTicker(rotunda.FrameDuration)
+		defer tick.Stop()
+		for i := 0; publisher.Write(packets[i%len(packets)], rotunda.FrameDuration, level, true) == nil; i++ {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+		}
+	})
+}
+
+// SpeakWithFailover sends a tone until the test ends, with the client of `rotunda speak`. It starts at u's node, and
+// moves if that node fails or another one is nearer. It encodes every frame, so it uses more CPU time than Speak.
+func (u *User) SpeakWithFailover(id rotunda.RoomID, hertz int) {
+	m := u.mesh
+	m.background(func(ctx context.Context) {
+		err := participant.Speak(ctx, participant.SpeakOptions{
+			At:     api.Target{Base: u.Base, Room: id, Token: u.Token(), Network: u.Network},
+			Source: source.Options{Tone: float64(hertz)}, Log: m.logger().With("user", u.name),
+		})
+		if err != nil {
+			m.t.Errorf("%s stopped speaking: %v", u.name, err)
+		}
+	})
+}
+
+// encodeTone returns one second of a tone, which can be repeated without a discontinuity, and its level in -dBov.
+func encodeTone(hertz int) (packets [][]byte, level uint8, err error) {
+	encoder, err := opus.NewEncoder(opus.EncoderConfig{})
+	if err != nil {
+		return nil, 0, err
+	}
+	tone := pcm.Tone{Hertz: float64(hertz), Amplitude: toneAmplitude}
+	samples, packet := make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
+	for range time.Second / rotunda.FrameDuration {
+		tone.Fill(samples)
+		n, err := encoder.Encode(samples, packet)
+		if err != nil {
+			return nil, 0, err
+		}
+		packets = append(packets, bytes.Clone(packet[:n]))
+	}
+	return packets, pcm.Level(samples), nil
+}
+
+// Listener is a WHEP session. It decodes and records every packet, and its Want methods check the packets that have
+// arrived since the previous check.
+type Listener struct {
+	user    *User
+	decoder *opus.Decoder            // owned by receive
+	samples [opus.SamplesMax]float32 // owned by receive
+
+	mu     sync.Mutex // guards frames
+	frames []frame    // begins with an audible frame; empty until one has arrived
+}
+
+// frame describes a received packet.
+type frame struct {
+	arrival   time.Time
+	sequence  uint16
+	timestamp uint32
+	ticks     uint32 // length of the audio; 0 if it cannot be decoded
+	audible   bool
+}
+
+// Listen connects u through WHEP, and returns when the first audio has arrived. The session lasts until the test ends.
+func (u *User) Listen(id rotunda.RoomID) *Listener {
+	m := u.mesh
+	m.t.Helper()
+	decoder, err := opus.NewDecoder()
+	m.check(err)
+	l := &Listener{user: u, decoder: decoder}
+	player, err := rtc.DialPlayer(m.t.Context(), u.session(id, "/whep"), l.receive)
+	m.check(err)
+	m.t.Cleanup(func() { _ = player.Close(context.WithoutCancel(m.t.Context())) }) // fails if the node was killed
+	m.Await(u.name+" receives audio", func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return len(l.frames) > 0
+	})
+	return l
+}
+
+func (l *Listener) receive(r rtc.Received) {
+	f := frame{arrival: r.Arrival, sequence: r.Sequence, timestamp: r.Timestamp}
+	if n, err := l.decoder.Decode(r.Payload, l.samples[:]); err == nil {
+		f.ticks, f.audible = uint32(n), pcm.Level(l.samples[:n]) <= audibleLevel
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f.audible || len(l.frames) > 0 {
+		l.frames = append(l.frames, f)
+	}
+}
+
+// take returns the frames since the previous check, preceded by the last audible frame before it.
+func (l *Listener) take() []frame {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	frames := slices.Clone(l.frames)
+	for i, f := range slices.Backward(frames) {
+		if f.audible {
+			l.frames = l.frames[i:]
+			break
+		}
+	}
+	return frames
+}
+
+// jitterMax is the longest interval between two packets that WantNoLoss accepts. A player buffers this much.
+const jitterMax = 60 * time.Millisecond
+
+// WantNoLoss checks that every frame has arrived exactly once and contained audio, and that the stream never paused.
+// Frames may arrive out of order, as they do when the cascade switches to a shorter path.
+func (l *Listener) WantNoLoss() {
+	t := l.user.mesh.t
+	t.Helper()
+	frames := l.take()
+	l.checkGap(frames, jitterMax)
+	first := frames[0].sequence
+	offset := func(f frame) int { return int(int16(f.sequence - first)) }
+	frames = slices.DeleteFunc(frames, func(f frame) bool { return offset(f) < 0 })
+	slices.SortStableFunc(frames, func(a, b frame) int { return offset(a) - offset(b) })
+	for i, f := range frames[1:] {
+		if before := frames[i]; !f.audible || f.sequence != before.sequence+1 || f.timestamp != before.timestamp+before.ticks {
+			t.Errorf("%s lost audio: received %v, and then %v", l.user.name, before, f)
+		}
+	}
+}
+
+// WantGapAtMost checks the longest time without audio, including the time since the last audible frame.
+func (l *Listener) WantGapAtMost(limit time.Duration) {
+	l.user.mesh.t.Helper()
+	l.checkGap(l.take(), limit)
+}
+
+func (l *Listener) checkGap(frames []frame, limit time.Duration) {
+	t := l.user.mesh.t
+	t.Helper()
+	var longest time.Duration
+	var after frame
+	last := frames[0]
+	for _, f := range slices.Concat(frames[1:], []frame{{arrival: time.Now(), audible: true}}) {
+		if !f.audible {
+			continue
+		}
+		if gap := f.arrival.Sub(last.arrival); gap > longest {
+			longest, after = gap, last
+		}
+		last = f
+	}
+	t.Logf("%s received %d frames, with a longest gap of %v", l.user.name, len(frames)-1, longest)
+	if longest > limit {
+		t.Errorf("%s received no audio for %v after %v, want at most %v", l.user.name, longest, after, limit)
+	}
+}
+
+func (f frame) String() string {
+	return fmt.Sprintf("packet %d at %s (timestamp %d, %d ticks, audible %t)", f.sequence, f.arrival.Format("15:04:05.000"), f.timestamp, f.ticks, f.audible)
+}
