@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -39,7 +40,7 @@ const accessHeader = `# Who gets what from every route of a node's public port. 
 #   owner     created and recorded it, then left    download  the owner's download token
 `
 
-// publicRoutes returns the operations of the OpenAPI document and the patterns that this package registers, on any port.
+// publicRoutes returns the operations of the OpenAPI document and the patterns that the node and its features register, on any port.
 func publicRoutes(t *testing.T, base string) []string {
 	res, err := http.Get(base + "/v1/openapi.json")
 	must(t, err)
@@ -52,9 +53,17 @@ func publicRoutes(t *testing.T, base string) []string {
 			routes[strings.ToUpper(method)+" "+path] = true
 		}
 	}
-	files, err := filepath.Glob("*.go")
-	must(t, err)
-	registered := regexp.MustCompile(`(?m)(?:\.Handle(?:Func)?\(|^\s+)"([A-Z]+ )?(/[^"]*)"[,:]`)
+	var files []string
+	must(t, filepath.WalkDir(".", func(file string, d fs.DirEntry, err error) error {
+		if slices.Contains([]string{"client", "identity", "media", "meshtest", "web"}, file) { // they register no route of a node, or have a mux of their own
+			return fs.SkipDir
+		}
+		if strings.HasSuffix(file, ".go") {
+			files = append(files, file)
+		}
+		return err
+	}))
+	registered := regexp.MustCompile(`(?m)(?:\.Handle(?:Func)?\(|handle\(|http\.Handler(?:Func)?\{|^\s+)"([A-Z]+ )?(/[^"]*)"[,:]`)
 	for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
 		source, err := os.ReadFile(file)
 		must(t, err)

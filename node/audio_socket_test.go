@@ -17,6 +17,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/node/config"
 	"rotunda/node/feature/bots"
+	"rotunda/node/feature/operator"
 	"rotunda/node/feature/recording"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/rooms"
@@ -52,7 +53,7 @@ func (p *person) hostTone(hertz float64) (room string) {
 
 func TestAudioSocket(t *testing.T) {
 	t.Parallel()
-	m := startNodesWith(t, 3, allowRecording, recording.Feature(), bots.Feature())
+	m := startNodesWith(t, 3, allowRecording, recording.Feature(), bots.Feature(), operator.Feature())
 	var g errgroup.Group
 	g.SetLimit(togetherMax)
 	for _, s := range []story{

@@ -12,6 +12,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
+	"rotunda/node/feature/bots"
 )
 
 // The tones of the live interpretation test, in hertz.
@@ -56,7 +57,7 @@ func (p *person) inLanguage(language string) *person {
 
 func TestInterpretationChannels(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startNodes(t, 3, bots.Feature())
 	ada, bob, cyd, lou := m.guest(0, "Ada"), m.guest(1, "Bob"), m.guest(0, "Cyd"), m.guest(2, "Lou")
 	room := ada.hostTone(originalHertz)
 	path, bot := "/rooms/"+room, m.speakerBot(1, "bot", room)

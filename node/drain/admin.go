@@ -19,9 +19,9 @@ func (d *Drainer) AdminRoutes(mux *http.ServeMux, started func() bool, record fu
 		until, draining := d.Deadline()
 		httpserver.JSON(w, http.StatusOK, map[string]any{"draining": draining, "until": until, "remaining": d.Remaining()})
 	}))
-	for _, pattern := range []string{"POST /v1/drain", "DELETE /v1/drain"} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { d.serveOrder(w, r, record) })
-	}
+	serve := func(w http.ResponseWriter, r *http.Request) { d.serveOrder(w, r, record) }
+	mux.HandleFunc("POST /v1/drain", serve)
+	mux.HandleFunc("DELETE /v1/drain", serve)
 }
 
 func (d *Drainer) serveOrder(w http.ResponseWriter, r *http.Request, record func(*http.Request, audit.Entry)) {
