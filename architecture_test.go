@@ -14,10 +14,10 @@ import (
 	"testing"
 )
 
-// This file is ARCHITECTURE.md's rules, checked: see the section "Rules" there.
+// This file checks the dependency rules of docs/internals/packages.md.
 
 // homes says which packages may import a foreign library. A library that is not listed may be imported by nobody: add it
-// here and to ARCHITECTURE.md's table, with the reason. Tests may import their package's libraries and testOnly.
+// here and to that page's table, with the reason. Tests may import their package's libraries and testOnly.
 var homes = map[string][]string{
 	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4"},
 	"github.com/coder/websocket":              {"docs/examples/bot", "node/client/captioner", "node/media/audiosocket", "node/recognize"},
