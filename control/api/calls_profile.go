@@ -50,6 +50,7 @@ type (
 		Here        bool   `query:"here" example:"false" doc:"Return the avatar only if this node stores it. Used between nodes."`
 		IfNoneMatch string `header:"If-None-Match" doc:"Avatars are immutable, so any value results in a 304 response."`
 	}
+	// EmptyResponse is a response without a body.
 	EmptyResponse struct{}
 )
 

@@ -18,14 +18,16 @@ import (
 
 // Inputs of the calls about rooms. A room's id is not checked by the schema: a malformed one is as unknown as any other.
 type (
+	// RoomCall is a request that names a room and has no body.
 	RoomCall struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 	}
-	// RoomAnd is a call about a room with a body, bodyOf a call or an answer that is nothing but a body.
+	// RoomAnd is a request that names a room and has a body.
 	RoomAnd[B any] struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Body B
 	}
+	// BodyOf is a request or a response that consists of a body.
 	BodyOf[B any] struct{ Body B }
 	policyBody    struct {
 		SpeakersMax *int           `json:"speakersMax,omitempty" minimum:"1" maximum:"100" example:"20" doc:"The maximum number of users on stage, including the host."`
@@ -73,6 +75,7 @@ type (
 		Askers      *[]rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Replaces the list of users who may ask to speak."`
 		Policy      *policyBody       `json:"policy,omitempty" doc:"The policy fields to change."`
 	}
+	// ReasonBody is an optional reason for a command.
 	ReasonBody struct {
 		Reason string `json:"reason,omitempty" maxLength:"1120" example:"Thank you all." doc:"At most 280 characters. Stored in the moderation log."`
 	}
@@ -109,6 +112,7 @@ func (p *policyBody) edit() room.PolicyEdit {
 	}
 }
 
+// Text returns the reason. b may be nil.
 func (b *ReasonBody) Text() string {
 	if b == nil {
 		return ""

@@ -15,6 +15,7 @@ type Place struct {
 	ID   string
 }
 
+// Compare orders two places.
 func (p Place) Compare(o Place) int {
 	return cmp.Or(cmp.Compare(p.Rank, o.Rank), cmp.Compare(p.ID, o.ID))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 )
 
-// Extension is what a feature adds to the API. Every field may be empty.
+// Extension holds a feature's additions to the API. Every field may be empty.
 type Extension struct {
 	// Routes registers the feature's operations. The access check of private and restricted rooms runs before every route
 	// below /v1/rooms/{room}.

@@ -54,6 +54,7 @@ func bearerToken(r *http.Request) (string, error) {
 // Purpose names the special-purpose token that a route accepts besides ordinary ones.
 type Purpose int
 
+// The purposes.
 const (
 	ForWithdrawal Purpose = iota + 1
 	ForDownload
@@ -82,7 +83,7 @@ func (a *Router) tokenRefused(r *http.Request, err error) {
 }
 
 // Actor is the person of a token, as one who acts in room. The error wraps token.ErrWrongRoom. An operator's token makes
-// nobody more than they are in the room: see operatorActor.
+// nobody more than they are in the room: see OperatorActor.
 func Actor(c token.Claims, id rotunda.RoomID) (room.Actor, error) {
 	if err := c.For(id); err != nil {
 		return room.Actor{}, err
@@ -119,5 +120,5 @@ func ReaderOf(c token.Claims, s *room.State) rotunda.UserID {
 }
 
 // OperatorActor is the actor of an operator: the mesh itself. Only the few
-// commands that they have use it (operation.operator), and all of them restrict or end.
+// commands that they have use it (Operation.OperatorMay), and all of them restrict or end.
 func OperatorActor() room.Actor { return room.Actor{System: true} }

@@ -54,7 +54,7 @@ func newRouter(cfg Config) (*Router, error) {
 	return a, err
 }
 
-// Config returns the configuration of the API, with its defaults filled in. Its keys are those at the start.
+// Config returns the configuration of the API, with its defaults filled in. Keyring and Signer do not reflect SetKeys.
 func (a *Router) Config() Config { return a.cfg }
 
 // Execute runs a command as the caller. If the caller acts as an operator or manager, it is audited as action.
@@ -87,7 +87,7 @@ func (a *Router) Allow(l *Limiter, name string) error { return allow(l, a.cfg.No
 func NewLimiter(r Rate) *Limiter { return newBuckets(r, bucketsMax) }
 
 // ServeEvents serves a Server-Sent Events stream. The stream counts against the limits of event streams, and ends when
-// the token of who is refused or the node stops. follow sends encoded events with write, until its context ends or write
+// the caller's token is refused or the node stops. follow sends encoded events with write, until its context ends or write
 // fails. ServeEvents returns an error only if it has not started the response.
 func (a *Router) ServeEvents(w http.ResponseWriter, r *http.Request, who token.Claims, follow func(ctx context.Context, write func([]byte) error)) error {
 	ctx, end := context.WithCancel(r.Context())

@@ -41,7 +41,7 @@ type Definition struct {
 	Open func(*Host) (Feature, error)
 }
 
-// Feature is what an optional part adds to a node. Every field may be empty.
+// Feature holds the additions of an optional part to a node. Every field may be empty.
 type Feature struct {
 	// API holds the feature's operations and problem types. They must not depend on the configuration: a feature that is
 	// switched off still registers its routes, and refuses the requests.

@@ -134,8 +134,8 @@ func TestOperatorOnly(t *testing.T) {
 	n.Want(404, "DELETE", "/v1/operator/bans/bob", olga, "")
 }
 
-// With the log away the operator is told that nothing was done, and whom it knew to refuse the node refuses all the same.
-func TestPeopleWithTheLogAway(t *testing.T) {
+// While the log is unavailable, changes are refused without effect, and known bans still apply.
+func TestBansWhileTheLogIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(apitest.FaultyLog)
 		n := newNode(t, "us-east-1", log)
