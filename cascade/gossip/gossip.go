@@ -41,6 +41,7 @@ import (
 	"rotunda/cascade/clock"
 	"rotunda/cascade/nodecert"
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 )
 
@@ -317,7 +318,7 @@ const (
 
 // join finds the mesh through the seeds, and goes on looking for seeds that are not members.
 func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
-	failed, compared := joinFirst, 0
+	retry, compared := wait.Backoff{Min: joinFirst, Max: joinMax}, 0
 	for {
 		pause := joinAgain
 		seeds := g.others()
@@ -332,14 +333,11 @@ func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
 				pause = compareEvery
 			case n == 0 && (compared == 0 || ml.NumMembers() == 1):
 				g.log.Debug("cannot reach any seed", "seeds", seeds, "err", err)
-				pause = failed
-				failed = min(2*failed, joinMax)
+				pause = retry.Next()
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return nil
-		case <-time.After(pause):
 		}
 	}
 }

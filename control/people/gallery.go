@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"rotunda"
 	"rotunda/internal/network"
 )
@@ -54,7 +56,7 @@ type Gallery struct {
 	bytes   int64
 	clock   uint64 // counts uses
 	running map[Hash]*fetching
-	missing map[Hash]time.Time // when it was looked for in vain
+	missing *lru.Cache[Hash, time.Time] // when a fetch last failed
 }
 
 type keptPicture struct {
@@ -89,9 +91,10 @@ func OpenGallery(cfg GalleryConfig) (*Gallery, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
+	missing, _ := lru.New[Hash, time.Time](missingMax) // fails only for a size below 1
 	g := &Gallery{
 		cfg: cfg, root: root, bytesMax: galleryMax, decoding: make(chan struct{}, 1), kept: map[Hash]*keptPicture{},
-		running: map[Hash]*fetching{}, missing: map[Hash]time.Time{},
+		running: map[Hash]*fetching{}, missing: missing,
 	}
 	if err := g.scan(); err != nil {
 		return nil, errors.Join(err, root.Close())
@@ -197,7 +200,7 @@ func (g *Gallery) Get(ctx context.Context, h Hash) ([]byte, error) {
 	}
 	f := g.running[h]
 	if f == nil {
-		if at, ok := g.missing[h]; ok && g.cfg.Now().Sub(at) < missingLife {
+		if at, ok := g.missing.Get(h); ok && g.cfg.Now().Sub(at) < missingLife {
 			g.mu.Unlock()
 			return nil, fmt.Errorf("picture: %w", ErrUnknown)
 		}
@@ -234,10 +237,7 @@ func (g *Gallery) fetch(ctx context.Context, origin rotunda.NodeID, h Hash, f *f
 	defer g.mu.Unlock()
 	delete(g.running, h)
 	if f.err != nil {
-		if len(g.missing) >= missingMax {
-			clear(g.missing)
-		}
-		g.missing[h] = g.cfg.Now()
+		g.missing.Add(h, g.cfg.Now())
 	}
 	close(f.done)
 }
@@ -306,7 +306,7 @@ func (g *Gallery) keep(h Hash, picture []byte) error {
 		g.kept[h] = &keptPicture{int64(len(picture)), g.clock}
 		g.bytes += int64(len(picture))
 	}
-	delete(g.missing, h)
+	g.missing.Remove(h)
 	excess := g.bytes - g.bytesMax
 	var candidates []Hash
 	if excess > 0 {

@@ -13,6 +13,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/control"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
@@ -72,7 +73,7 @@ func (r *server) run(ctx context.Context, done func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(r.life, cancel)
 	r.timer.schedule(time.Now().Add(reportEvery))
-	r.follow(ctx, 0, followRetry, func() {
+	r.follow(ctx, 0, &wait.Backoff{Min: followRetry, Max: followRetryMax}, func() {
 		stop()
 		cancel()
 		r.timer.stop()
@@ -87,11 +88,11 @@ const (
 	followRetryMax = 5 * time.Second
 )
 
-// follow applies the room's changes after the given sequence number as they arrive, and calls done when it stops. wait
-// is the delay before the next retry.
-func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, done func()) {
+// follow applies the room's changes after the given sequence number as they arrive, and calls done when it stops.
+func (r *server) follow(ctx context.Context, after uint64, retry *wait.Backoff, done func()) {
 	r.cfg.Control.Attend(ctx, r.id, after, func(c control.Change) error {
-		after, wait = c.State.Seq, followRetry
+		after = c.State.Seq
+		retry.Reset()
 		r.change(c)
 		return nil
 	}, func(err error) {
@@ -100,13 +101,12 @@ func (r *server) follow(ctx context.Context, after uint64, wait time.Duration, d
 			done()
 			return
 		}
-		select {
-		case <-ctx.Done(): // no warning: at shutdown, the log closes slightly before the rooms do
+		if !retry.Sleep(ctx) { // no warning: at shutdown, the log closes slightly before the rooms do
 			done()
-		case <-time.After(wait):
-			r.cfg.Logger.Warn("cannot follow the room's log; keeping the last known state", "room", r.id, "error", err)
-			r.follow(ctx, after, min(2*wait, followRetryMax), done)
+			return
 		}
+		r.cfg.Logger.Warn("cannot follow the room's log; keeping the last known state", "room", r.id, "error", err)
+		r.follow(ctx, after, retry, done)
 	})
 }
 

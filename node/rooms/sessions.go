@@ -12,6 +12,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/media"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/media/whip"
@@ -282,7 +283,7 @@ func (rs *Rooms) maySpeak(ctx context.Context, r *server, state *room.State, a r
 // unpublish records the end of a microphone session in the log. It retries until the log accepts or rejects the
 // command, or the node stops.
 func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
-	for wait := 100 * time.Millisecond; ; wait = min(2*wait, 10*time.Second) {
+	for retry := (wait.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}); ; {
 		_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.Unpublish{User: m.user, Epoch: m.epoch, Node: rs.cfg.Node})
 		if err == nil || ctx.Err() != nil {
 			return
@@ -291,10 +292,8 @@ func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
 			rs.cfg.Logger.Debug("cannot write the end of a microphone session to the log", "room", id, "user", m.user, "error", err)
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !retry.Sleep(ctx) {
 			return
-		case <-time.After(wait):
 		}
 	}
 }

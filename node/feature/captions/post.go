@@ -12,6 +12,7 @@ import (
 	"rotunda/control/caption"
 	"rotunda/control/room"
 	"rotunda/internal/peercall"
+	"rotunda/internal/wait"
 	"rotunda/node/feature"
 )
 
@@ -142,7 +143,8 @@ func (c *roomCaptions) prepare(ctx context.Context, posts []caption.Post) ([]cap
 func (c *roomCaptions) callHome(ctx context.Context, q captionRequest) (captionResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, captionPostTimeout)
 	defer cancel()
-	for delay := captionRetry; ; delay = min(2*delay, captionHeartbeat) {
+	backoff := wait.Backoff{Min: captionRetry, Max: captionHeartbeat}
+	for {
 		s, began := c.snapshot.Load().state, time.Now()
 		if s.Phase == room.Ended {
 			return captionResponse{}, room.ErrEnded
@@ -150,10 +152,8 @@ func (c *roomCaptions) callHome(ctx context.Context, q captionRequest) (captionR
 		if response := c.call(ctx, s.Home, q); response.OK {
 			return response, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx) {
 			return captionResponse{}, fmt.Errorf("%w: the room's home is unreachable or runs an older version", caption.ErrUnavailable)
-		case <-time.After(delay):
 		}
 		for i := range q.Posts {
 			q.Posts[i].DelayMs += int(time.Since(began).Milliseconds())

@@ -14,6 +14,7 @@ import (
 	"rotunda/control/caption"
 	"rotunda/control/room"
 	"rotunda/internal/network"
+	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/membership"
@@ -134,10 +135,8 @@ func (sv *service) transcribe(ctx context.Context, s *room.State, language strin
 		if err := sv.feedPipeline(ctx, s.ID, pipeline); err != nil && ctx.Err() == nil {
 			logger.Debug("cannot open the room's audio for the recognizer", "error", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, tapRetry) {
 			return
-		case <-time.After(tapRetry):
 		}
 	}
 }
@@ -205,10 +204,8 @@ func (sv *service) postRecognized(ctx context.Context, id rotunda.RoomID, langua
 		if !line.Final || !errors.Is(err, caption.ErrUnavailable) && !errors.Is(err, caption.ErrRate) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, postRetry) {
 			return err
-		case <-time.After(postRetry):
 		}
 	}
 }
