@@ -66,7 +66,7 @@ type Feature struct {
 
 	// Health returns the feature's current problems, for the operator console.
 	Health func() []Problem
-	// Reload applies a new configuration, which Definition.Check has accepted.
+	// Reload applies a configuration that Definition.Check has accepted. It is called once before Run, and at every reload.
 	Reload func(config.Config) error
 	// Run does the feature's background work until ctx ends. An error stops the node.
 	Run func(ctx context.Context) error

@@ -35,7 +35,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Health:  func() []feature.Problem { return failing(hooks.List()) },
 		Reload:  hooks.configure,
 		Run:     hooks.Run,
-	}, hooks.configure(h.Config)
+	}, nil
 }
 
 // configure starts to use the endpoints of a configuration. If one is invalid, nothing changes.
