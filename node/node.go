@@ -52,7 +52,7 @@ type Options struct {
 
 // Node is one process of the mesh. Create it with New, and then call Run once.
 type Node struct {
-	cfg     config.Config // as at the start
+	cfg     config.Config // the configuration at startup
 	opts    Options
 	env     env.Env
 	logger  *slog.Logger
@@ -75,7 +75,7 @@ type Node struct {
 	joins      *joins.Service
 
 	reloading sync.Mutex               // serializes reloads with each other and with the start of the services
-	settings  atomic.Pointer[settings] // of the last successful reload
+	settings  atomic.Pointer[settings] // replaced by each successful reload
 	logStart  logStart
 	services  atomic.Pointer[services] // nil until the control log is open
 }

@@ -58,7 +58,7 @@ func (n *Node) runServices(ctx context.Context) error {
 	}
 	s := &services{log: log}
 	defer s.close(n.logger)
-	stopping, stop := context.WithCancel(ctx) // ends before the event streams do, so that they can tell their clients
+	stopping, stop := context.WithCancel(ctx) // canceled before the event streams end, so that they can notify their clients
 	defer stop()
 	if err := n.openCore(s); err != nil {
 		return err
@@ -104,7 +104,7 @@ func (n *Node) openCore(s *services) (err error) {
 	return nil
 }
 
-// controlConfig configures the control plane. It calls the features, which are opened after it and before it runs.
+// controlConfig configures the control plane. Its hooks read s.features, which is set before the control plane runs.
 func (n *Node) controlConfig(s *services) control.Config {
 	keep, _ := n.cfg.Rooms.Keep.Duration() // config.Load has checked both
 	record, _ := n.cfg.Rooms.KeepRecord.Duration()
@@ -210,7 +210,7 @@ func (n *Node) serveRooms(ctx context.Context) error {
 	return s.rooms.Run(ctx)
 }
 
-// serveJoins admits autoscaled nodes from when the node is ready until ctx ends.
+// serveJoins waits until the node is ready, and then admits autoscaled nodes until ctx ends.
 func (n *Node) serveJoins(ctx context.Context) error {
 	select {
 	case <-ctx.Done():

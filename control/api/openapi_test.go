@@ -21,7 +21,7 @@ func openAPI(t *testing.T) map[string]any {
 	return doc
 }
 
-// The calls of the contract that stand so far.
+// The document has exactly these public routes. Removing one would break clients.
 func TestOpenAPIListsEveryCall(t *testing.T) {
 	doc := openAPI(t)
 	want := map[string]string{

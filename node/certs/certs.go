@@ -34,7 +34,7 @@ const (
 
 // Store holds a node's certificates.
 type Store struct {
-	cfg     config.Config // as at the start
+	cfg     config.Config // the configuration at startup
 	metrics *metrics.Set
 	logger  *slog.Logger
 	mesh    *cascade.Mesh // set by Attach

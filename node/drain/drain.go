@@ -1,5 +1,5 @@
-// Package drain moves a node's clients, rooms and recordings to other nodes. It does so before the node stops, and while the
-// node is on the smaller side of a partition.
+// Package drain moves a node's clients, rooms and recordings to other nodes before the node stops. It also moves clients
+// away while the node is on the smaller side of a partition.
 package drain
 
 import (
@@ -27,7 +27,7 @@ const (
 	checkEvery = 100 * time.Millisecond
 	// moveAgain is how often it repeats its request to the remaining clients. Another node may have refused them.
 	moveAgain = 5 * time.Second
-	// moveEach spreads the moves to a hundred a second, so that no other node is overwhelmed.
+	// moveEach is the interval between two clients' moves, so that no other node is overwhelmed.
 	moveEach = 10 * time.Millisecond
 	// handOverEvery is the pause between attempts to hand recordings over. firstHandOverTimeout limits the first attempt.
 	handOverEvery        = 300 * time.Millisecond
@@ -41,7 +41,7 @@ var (
 	ErrDraining = fmt.Errorf("the node is draining: %w", api.ErrOverloaded)
 )
 
-// A Holder stores recordings on a node's disk, which must be copied elsewhere before the node stops.
+// A Holder stores recordings on a node's disk. They must be copied elsewhere before the node stops.
 type Holder interface {
 	// CheckDrain returns an error if a node's recordings have nowhere to go.
 	CheckDrain(ctx context.Context, node rotunda.NodeID, members []rotunda.Member) error
@@ -88,7 +88,7 @@ func New(cfg Config) *Drainer {
 	return &Drainer{cfg: cfg, began: time.Now(), orders: make(chan order, 1)}
 }
 
-// Attach passes the node's services. Call it before Run, and before the node is ready.
+// Attach gives the Drainer access to the node's services. Call it before Run, and before the node is ready.
 func (d *Drainer) Attach(s Services) { d.services.Store(&s) }
 
 // Deadline returns when the drain ends at the latest. ok is false if the node is not draining.
@@ -238,7 +238,7 @@ func (d *Drainer) awaitEmpty(ctx context.Context) bool {
 	}
 }
 
-// mayStop reports whether the node may stop although recordings may exist only on it.
+// mayStop reports whether the node may stop. If it has the only copy of a recording, the drain must have been forced.
 func (d *Drainer) mayStop() bool {
 	sole, _, force := d.recordings()
 	switch {

@@ -41,7 +41,7 @@ type Definition struct {
 	Open func(*Host) (Feature, error)
 }
 
-// Feature holds the additions of an optional part to a node. Every field may be empty.
+// Feature holds an open feature's routes, hooks and background work. Every field may be empty.
 type Feature struct {
 	// API holds the feature's operations and problem types. They must not depend on the configuration: a feature that is
 	// switched off still registers its routes, and refuses the requests.
@@ -56,11 +56,12 @@ type Feature struct {
 
 	// Streams maps the feature's streams in the control log to the functions that repair them.
 	Streams map[rotunda.RoomID]control.RepairFunc
-	// AutoStreams lists the streams that the feature writes even in a mesh without users. A restore may replace them.
+	// AutoStreams lists the streams that the feature writes even in a mesh without users. They do not prevent a restore,
+	// which otherwise requires an empty log.
 	AutoStreams []rotunda.RoomID
 	// Pending reports whether the feature still needs a room's events up to a sequence number. That delays compaction.
 	Pending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
-	// Prune deletes what the feature may no longer keep of an ended room. It is called after every change to such a room,
+	// Prune deletes the feature's expired or withdrawn data of an ended room. It is called after every change to such a room,
 	// including its erasure, and in every pass that looks for expired rooms.
 	Prune func(ctx context.Context, s *room.State) error
 
@@ -83,7 +84,7 @@ type Problem struct {
 
 // Host is the core of a node, as its features use it.
 type Host struct {
-	Config config.Config // as at the start; Feature.Reload receives later ones
+	Config config.Config // the configuration at startup; Feature.Reload receives later ones
 	Env    env.Env
 	Node   Node
 

@@ -44,8 +44,8 @@ const (
 
 // Config configures a Service. Every field is required.
 type Config struct {
-	Config   config.Config        // as at the start
-	Latest   func() config.Config // as at the last reload
+	Config   config.Config        // the configuration at startup
+	Latest   func() config.Config // returns the configuration of the last reload
 	Identity func() *identity.Node
 	Mesh     *cascade.Mesh
 	Audit    func(*http.Request, audit.Entry)
