@@ -19,7 +19,6 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 var (
-	signingKey        = apitest.SigningKey
 	signer            = apitest.Signer
 	bearer            = apitest.Bearer
 	operator          = apitest.Operator
