@@ -40,6 +40,7 @@ import (
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/identity"
+	"rotunda/node/internal/memlog"
 	"rotunda/node/internal/timer"
 	"rotunda/sim"
 )
@@ -57,8 +58,10 @@ type Mesh struct {
 	dir   string // certificates, keys and the nodes' data directories
 	ca    *identity.Authority
 	net   *memnet.Net
-	log   *sharedLog
+	log   *memlog.Log
 	nodes []*Node
+
+	logRegion rotunda.Region
 
 	mu      sync.Mutex // guards regions
 	regions map[netip.Addr]rotunda.Region
@@ -83,7 +86,7 @@ type Node struct {
 // called in a synctest bubble.
 func Start(t *testing.T, regions ...rotunda.Region) *Mesh {
 	t.Helper()
-	m := &Mesh{t: t, dir: t.TempDir(), log: &sharedLog{region: regions[0]}, regions: map[netip.Addr]rotunda.Region{}}
+	m := &Mesh{t: t, dir: t.TempDir(), log: &memlog.Log{}, logRegion: regions[0], regions: map[netip.Addr]rotunda.Region{}}
 	m.net = memnet.New(memnet.Config{Delay: m.delay})
 	for _, region := range regions {
 		if place(region) < 0 {
@@ -121,11 +124,12 @@ func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region) {
 	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{cfg.Host}}, time.Now())
 	m.check(err)
 	n.URL = cfg.HTTP.URL
+	logDelay := oneWay(region, m.logRegion)
 	n.node, err = node.New(cfg, node.Options{
 		Build: node.Build{Version: "test"}, Logger: m.logger(), Features: node.Features(),
 		Env: env.Env{
 			Network: n.host, NewTimer: timer.NewRuntime, CPU: func() time.Duration { return 0 },
-			OpenLog: func(context.Context) (env.Log, error) { return m.log.open(region, n.killed), nil },
+			OpenLog: func(context.Context) (env.Log, error) { return m.log.Open(logDelay, n.killed), nil },
 		},
 	})
 	m.check(err)

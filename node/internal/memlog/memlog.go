@@ -1,4 +1,6 @@
-package meshtest
+// Package memlog is an in-memory control log for tests that run whole nodes in a testing/synctest bubble. Each node
+// reaches it with its own delay. All methods are safe for concurrent use.
+package memlog
 
 import (
 	"context"
@@ -9,24 +11,24 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/node/env"
 )
 
-// sharedLog is the control log of a mesh.
-type sharedLog struct {
-	region rotunda.Region
+// Log is the control log of a mesh. The zero value is an empty log.
+type Log struct {
 	memory eventlog.Memory
 	tables sync.Map // from rotunda.RoomID to *eventlog.MemoryTable
 }
 
-// open returns the log as seen from a region. It becomes unreachable when killed is closed.
-func (s *sharedLog) open(from rotunda.Region, killed <-chan struct{}) *remoteLog {
-	return &remoteLog{shared: s, memory: &s.memory, delay: oneWay(from, s.region), killed: killed}
+// Open returns the log as seen from a node with the given one-way delay. It becomes unreachable when killed is closed.
+func (s *Log) Open(delay time.Duration, killed <-chan struct{}) env.Log {
+	return &remoteLog{shared: s, memory: &s.memory, delay: delay, killed: killed}
 }
 
 // remoteLog is one node's connection to the shared log. It implements env.Log. Requests, responses and notifications
 // each take the one-way delay, so the log lags differently at each node.
 type remoteLog struct {
-	shared *sharedLog
+	shared *Log
 	memory *eventlog.Memory
 	delay  time.Duration
 	killed <-chan struct{}
