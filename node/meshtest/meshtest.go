@@ -21,13 +21,15 @@ package meshtest
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/netip"
 	"path/filepath"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -55,6 +57,7 @@ const (
 // Mesh is a running mesh.
 type Mesh struct {
 	t     *testing.T
+	opts  Options
 	dir   string // certificates, keys and the nodes' data directories
 	ca    *identity.Authority
 	net   *memnet.Net
@@ -63,7 +66,8 @@ type Mesh struct {
 
 	logRegion rotunda.Region
 
-	mu      sync.Mutex // guards regions
+	mu      sync.Mutex // guards what follows
+	losses  []*loss
 	regions map[netip.Addr]rotunda.Region
 }
 
@@ -72,13 +76,27 @@ type Node struct {
 	ID     rotunda.NodeID
 	Region rotunda.Region
 	URL    string // base URL of the API
+	Data   string // data directory
 
+	*machine
 	mesh   *Mesh
-	host   *memnet.Host
 	node   *node.Node
 	cancel context.CancelFunc
-	done   chan error    // receives the result of Run; never closed
+	done   chan struct{} // closed when Run has returned
 	killed chan struct{} // closed by Kill
+}
+
+// machine is the part of a node that outlasts a restart.
+type machine struct {
+	host      *memnet.Host
+	logAccess gate // closed while the control log is unreachable
+	timers    gate // closed while the node is frozen
+}
+
+// Options configure a mesh.
+type Options struct {
+	// Configure, if not nil, changes a node's configuration before each start. Defaults are applied afterwards.
+	Configure func(*config.Config)
 }
 
 // Start starts one node for each of the regions, which may repeat, and returns when all are ready and know each other.
@@ -86,8 +104,14 @@ type Node struct {
 // called in a synctest bubble.
 func Start(t *testing.T, regions ...rotunda.Region) *Mesh {
 	t.Helper()
-	m := &Mesh{t: t, dir: t.TempDir(), log: &memlog.Log{}, logRegion: regions[0], regions: map[netip.Addr]rotunda.Region{}}
-	m.net = memnet.New(memnet.Config{Delay: m.delay})
+	return StartWith(t, Options{}, regions...)
+}
+
+// StartWith is like Start, with options.
+func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
+	t.Helper()
+	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: regions[0], regions: map[netip.Addr]rotunda.Region{}}
+	m.net = memnet.New(memnet.Config{Delay: m.delay, Drop: m.drop})
 	for _, region := range regions {
 		if place(region) < 0 {
 			t.Fatalf("meshtest: unknown region %q", region)
@@ -104,54 +128,102 @@ func Start(t *testing.T, regions ...rotunda.Region) *Mesh {
 	count := map[rotunda.Region]int{}
 	for _, region := range regions {
 		count[region]++
-		m.startNode(rotunda.NodeID(fmt.Sprintf("%s-%d", region, count[region])), region)
+		m.addNode(rotunda.NodeID(fmt.Sprintf("%s-%d", region, count[region])), region)
 	}
 	for _, n := range m.nodes {
-		select {
-		case <-n.node.Ready():
-		case <-time.After(waitMax):
-			t.Fatalf("%s is not ready after %v", n.ID, waitMax)
-		}
-		m.Await(string(n.ID)+" knows all nodes", func() bool { return n.countMembers() == len(m.nodes) })
+		n.await("ready", n.node.Ready())
+		m.Await(string(n.ID)+" knows all nodes", func() bool { return n.CountAlive() == len(m.nodes) })
 	}
 	return m
 }
 
-func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region) {
+// addNode adds a machine with a certificate, and starts its node.
+func (m *Mesh) addNode(id rotunda.NodeID, region rotunda.Region) {
 	m.t.Helper()
-	n := &Node{ID: id, Region: region, mesh: m, host: m.addHost(string(id), region), done: make(chan error, 1), killed: make(chan struct{})}
-	cfg := m.config(n)
-	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{cfg.Host}}, time.Now())
+	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{string(id)}}, time.Now())
 	m.check(err)
-	n.URL = cfg.HTTP.URL
+	m.nodes = append(m.nodes, m.startNode(id, region, &machine{host: m.addHost(string(id), region)}))
+}
+
+func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) *Node {
+	m.t.Helper()
+	n := &Node{ID: id, Region: region, mesh: m, machine: on, done: make(chan struct{}), killed: make(chan struct{})}
+	cfg := m.config(n)
+	n.URL, n.Data = cfg.HTTP.URL, cfg.Data
+	ctx, cancel := context.WithCancel(context.WithoutCancel(m.t.Context())) // nodes stop after the clients
+	n.cancel = cancel
 	logDelay := oneWay(region, m.logRegion)
+	var err error
 	n.node, err = node.New(cfg, node.Options{
 		Build: node.Build{Version: "test"}, Logger: m.logger(), Features: node.Features(),
 		Env: env.Env{
-			Network: n.host, NewTimer: timer.NewRuntime, CPU: func() time.Duration { return 0 },
-			OpenLog: func(context.Context) (env.Log, error) { return m.log.Open(logDelay, n.killed), nil },
+			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
+			OpenLog: func(context.Context) (env.Log, error) {
+				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait), nil
+			},
 		},
 	})
 	m.check(err)
-	var ctx context.Context
-	ctx, n.cancel = context.WithCancel(context.WithoutCancel(m.t.Context())) // nodes stop after the clients
-	m.nodes = append(m.nodes, n)
-	go func() { n.done <- n.node.Run(ctx) }()
+	go func() {
+		defer close(n.done)
+		defer cancel()
+		if err := n.node.Run(ctx); err != nil {
+			m.t.Errorf("%s stopped with an error: %v", n.ID, err)
+		}
+	}()
+	return n
 }
 
-// countMembers returns how many nodes n knows, according to its admin port.
-func (n *Node) countMembers() int {
-	m := n.mesh
-	m.t.Helper()
+// await waits until one of n's channels is closed, and fails the test if that takes more than a minute.
+func (n *Node) await(state string, reached <-chan struct{}) {
+	t := n.mesh.t
+	t.Helper()
+	select {
+	case <-reached:
+	case <-time.After(waitMax):
+		t.Fatalf("%s is not %s after %v", n.ID, state, waitMax)
+	}
+}
+
+// Admin returns a client of n's admin port. It runs on n's machine, so partitions do not affect it.
+func (n *Node) Admin() *api.Client {
 	_, admin := n.node.Addresses()
 	transport := network.Transport(n.host)
-	defer transport.CloseIdleConnections()
-	var members []json.RawMessage
-	m.check(api.New("http://"+admin.String(), &http.Client{Transport: transport}).Call(m.t.Context(), http.MethodGet, "/v1/members", nil, &members))
-	return len(members)
+	transport.DisableKeepAlives, transport.DisableCompression = true, true
+	return api.New("http://"+admin.String(), &http.Client{Transport: transport})
 }
 
-// config returns a node's configuration. It uses the default ports, and the first node as the seed.
+// Metric returns the value of a series, such as `rotunda_ingest_dropped_total{reason="muted"}`. It fails the test if n
+// does not export the series.
+func (n *Node) Metric(series string) float64 {
+	m := n.mesh
+	m.t.Helper()
+	response, err := n.Admin().Send(m.t.Context(), http.MethodGet, "/metrics", nil, "text/plain")
+	m.check(err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	m.check(err)
+	for line := range strings.Lines(string(body)) {
+		if text, ok := strings.CutPrefix(line, series+" "); ok {
+			value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+			m.check(err)
+			return value
+		}
+	}
+	m.t.Fatalf("%s has no series %s", n.ID, series)
+	return 0
+}
+
+// CountAlive returns how many nodes are alive according to n, including n.
+func (n *Node) CountAlive() int {
+	m := n.mesh
+	m.t.Helper()
+	var members []rotunda.Member
+	m.check(n.Admin().Call(m.t.Context(), http.MethodGet, "/v1/members", nil, &members))
+	return len(slices.DeleteFunc(members, func(member rotunda.Member) bool { return member.State != rotunda.Alive }))
+}
+
+// config returns a node's configuration. It uses the default ports, and the other nodes as seeds.
 func (m *Mesh) config(n *Node) config.Config {
 	name := m.path(string(n.ID))
 	cfg := config.Config{
@@ -161,8 +233,13 @@ func (m *Mesh) config(n *Node) config.Config {
 		Tokens: config.Tokens{SigningKey: m.path("token.key"), Guests: true},
 		Log:    config.Log{Endpoints: []string{"log.invalid:2379"}}, // marks the log as external; Env.OpenLog replaces it
 	}
-	if len(m.nodes) > 0 {
-		cfg.Gossip.Seeds = []string{m.nodes[0].host.IP().String() + ":7946"}
+	for _, seed := range m.nodes {
+		if seed.ID != n.ID {
+			cfg.Gossip.Seeds = append(cfg.Gossip.Seeds, seed.host.IP().String()+":7946")
+		}
+	}
+	if m.opts.Configure != nil {
+		m.opts.Configure(&cfg)
 	}
 	return cfg.WithDefaults()
 }
@@ -204,10 +281,7 @@ func (m *Mesh) stop() {
 	}
 	for _, n := range m.nodes {
 		select {
-		case err := <-n.done:
-			if err != nil {
-				m.t.Errorf("%s stopped with an error: %v", n.ID, err)
-			}
+		case <-n.done:
 		case <-time.After(waitMax):
 			m.t.Errorf("%s has not stopped after %v", n.ID, waitMax)
 		}
@@ -228,13 +302,8 @@ func (m *Mesh) Node(region rotunda.Region) *Node {
 	return nil
 }
 
-// Kill makes a node's machine fail without notice. Nothing that the node does afterwards reaches the network or the log.
-func (m *Mesh) Kill(n *Node) {
-	m.logger().Info("killed", "node", n.ID)
-	n.host.Kill()
-	close(n.killed)
-	n.cancel()
-}
+// Nodes returns all nodes in the order of Start's regions, including those that have stopped.
+func (m *Mesh) Nodes() []*Node { return slices.Clone(m.nodes) }
 
 // Await waits until a condition holds, and fails the test if that takes more than a minute.
 func (m *Mesh) Await(what string, holds func() bool) {

@@ -1,5 +1,5 @@
 // Package memnet is an in-memory IPv4 network for tests. It carries UDP and TCP between named hosts, with a one-way
-// delay for each pair, and can drop packets and kill hosts.
+// delay for each pair, and can drop packets, cut links, and freeze or kill hosts.
 //
 // A Net starts no goroutines and blocks only on channels and timers, so it works in a testing/synctest bubble if it is
 // created there. It never touches the real network. All methods are safe for concurrent use.
@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -51,6 +52,8 @@ type Host struct {
 
 	// The remaining fields are guarded by net.mu.
 	dead      bool
+	freezes   int           // calls of Freeze that are in effect
+	cuts      map[*Host]int // calls of Cut that are in effect, by the other host
 	sockets   map[uint16]*packetConn
 	listeners map[uint16]*listener
 	lastPort  uint16
@@ -70,7 +73,7 @@ func (n *Net) AddHost(name string, ip netip.Addr) *Host {
 	if n.byName[name] != nil || n.byIP[ip] != nil {
 		panic(fmt.Sprintf("memnet: host %s or address %s is in use", name, ip))
 	}
-	h := &Host{net: n, ip: ip, sockets: map[uint16]*packetConn{}, listeners: map[uint16]*listener{}}
+	h := &Host{net: n, ip: ip, cuts: map[*Host]int{}, sockets: map[uint16]*packetConn{}, listeners: map[uint16]*listener{}}
 	n.byName[name], n.byIP[ip] = h, h
 	return h
 }
@@ -108,7 +111,60 @@ func (h *Host) Revive() {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
 	h.dead = false
+	h.net.resume()
+}
+
+// Reboot is like Revive, but closes the host's TCP connections and discards the data that they had not delivered.
+func (h *Host) Reboot() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
 	for c := range h.net.conns {
+		if c.host != h && c.peer.host == h {
+			c.queue = slices.DeleteFunc(c.queue, func(s segment) bool { return s.arrival.IsZero() && s.data != nil })
+		}
+		if c.host == h {
+			c.close(0)
+		}
+	}
+	h.dead = false
+	h.net.resume()
+}
+
+// Freeze makes the host look like a stopped process until thaw is called. The UDP packets that it sends to other hosts
+// are lost, those that it receives wait in its sockets, and its TCP connections and dials stall. Calls may overlap.
+func (h *Host) Freeze() (thaw func()) {
+	return h.net.fault(func(delta int) {
+		h.freezes += delta
+		for _, s := range h.sockets {
+			s.notify()
+		}
+	})
+}
+
+// Cut interrupts the link between h and peer in both directions until heal is called. UDP packets are lost, and TCP
+// connections stall. Calls may overlap.
+func (h *Host) Cut(peer *Host) (heal func()) {
+	return h.net.fault(func(delta int) {
+		h.cuts[peer] += delta
+		peer.cuts[h] += delta
+	})
+}
+
+// fault calls count with 1, and returns a function whose first call calls it with -1. count runs with mu held.
+func (n *Net) fault(count func(delta int)) (undo func()) {
+	apply := func(delta int) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		count(delta)
+		n.resume()
+	}
+	apply(1)
+	return sync.OnceFunc(func() { apply(-1) })
+}
+
+// resume continues the stalled TCP connections whose path is up. The caller holds mu.
+func (n *Net) resume() {
+	for c := range n.conns {
 		c.resume()
 	}
 }
@@ -171,8 +227,13 @@ func (h *Host) route(to netip.Addr) (peer *Host, source netip.Addr) {
 	return h.net.byIP[to], h.ip
 }
 
-// reaches reports whether data can travel between h and peer, which may be nil. The caller holds net.mu.
-func (h *Host) reaches(peer *Host) bool { return h == peer || peer != nil && !h.dead && !peer.dead }
+// reaches reports whether h can send a packet to peer, which may be nil. The caller holds net.mu.
+func (h *Host) reaches(peer *Host) bool {
+	return h == peer || peer != nil && !h.dead && !peer.dead && h.freezes == 0 && h.cuts[peer] == 0
+}
+
+// connected is like reaches, but requires both directions, as TCP does.
+func (h *Host) connected(peer *Host) bool { return h.reaches(peer) && peer.reaches(h) }
 
 // delayTo returns the one-way delay to peer, which may be nil. The caller does not hold net.mu.
 func (h *Host) delayTo(peer *Host) time.Duration {

@@ -126,7 +126,7 @@ func (h *Host) delayBack(to *Host) time.Duration {
 func (h *Host) connect(source netip.Addr, peer *Host, to netip.AddrPort) (*conn, error) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	if !h.reaches(peer) {
+	if !h.connected(peer) {
 		return nil, nil
 	}
 	l := peer.listeners[to.Port()]
@@ -149,7 +149,7 @@ func (h *Host) connect(source netip.Addr, peer *Host, to netip.AddrPort) (*conn,
 type segment struct {
 	data    []byte        // nil marks the end of the stream
 	delay   time.Duration // of the path
-	arrival time.Time     // zero while a host on the path is dead
+	arrival time.Time     // zero while the path is down
 }
 
 // conn is one end of a TCP connection.
@@ -225,7 +225,7 @@ func (c *conn) send(s segment) {
 
 // resume sets the arrival time of the segments that lack one, if the path is up. The caller holds net.mu.
 func (c *conn) resume() {
-	if !c.host.reaches(c.peer.host) {
+	if !c.host.connected(c.peer.host) {
 		return
 	}
 	for i := len(c.queue) - 1; i >= 0 && c.queue[i].arrival.IsZero(); i-- {

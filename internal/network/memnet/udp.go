@@ -48,7 +48,7 @@ func (c *packetConn) ReadFrom(b []byte) (int, net.Addr, error) {
 			return 0, nil, &net.OpError{Op: "read", Net: "udp", Addr: c.LocalAddr(), Err: err}
 		}
 		var next packet
-		if len(c.queue) > 0 {
+		if len(c.queue) > 0 && c.host.freezes == 0 {
 			next = c.queue[0]
 		}
 		if due(next.arrival) {

@@ -22,7 +22,12 @@ type Log struct {
 
 // Open returns the log as seen from a node with the given one-way delay. It becomes unreachable when killed is closed.
 func (s *Log) Open(delay time.Duration, killed <-chan struct{}) env.Log {
-	return &remoteLog{shared: s, memory: &s.memory, delay: delay, killed: killed}
+	return s.OpenGated(delay, killed, func(context.Context) error { return nil })
+}
+
+// OpenGated is like Open, but every message first calls gate, which may block to simulate an outage.
+func (s *Log) OpenGated(delay time.Duration, killed <-chan struct{}, gate func(context.Context) error) env.Log {
+	return &remoteLog{shared: s, memory: &s.memory, delay: delay, killed: killed, gate: gate}
 }
 
 // remoteLog is one node's connection to the shared log. It implements env.Log. Requests, responses and notifications
@@ -32,6 +37,7 @@ type remoteLog struct {
 	memory *eventlog.Memory
 	delay  time.Duration
 	killed <-chan struct{}
+	gate   func(context.Context) error
 	id     atomic.Value // the string that Ping last returned
 }
 
@@ -41,6 +47,9 @@ func (l *remoteLog) travel(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-time.After(l.delay):
+	}
+	if err := l.gate(ctx); err != nil {
+		return err
 	}
 	select {
 	case <-l.killed:

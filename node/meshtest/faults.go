@@ -1,0 +1,214 @@
+package meshtest
+
+import (
+	"context"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"rotunda/node/internal/timer"
+)
+
+// Kill makes a node's machine fail without notice. Nothing that the node does afterwards reaches the network or the log.
+func (m *Mesh) Kill(n *Node) {
+	m.logger().Info("fault: kill", "node", n.ID)
+	n.host.Kill()
+	if !closed(n.killed) {
+		close(n.killed)
+	}
+	n.cancel()
+}
+
+// Drain drains a node as SIGTERM does, and returns when it has stopped. It fails the test if the node does not become
+// empty within a minute.
+func (m *Mesh) Drain(n *Node) {
+	m.t.Helper()
+	m.logger().Info("fault: drain", "node", n.ID)
+	if !n.node.Leave(2 * waitMax) {
+		m.t.Fatalf("cannot drain %s, which is not ready", n.ID)
+	}
+	n.await("drained", n.done)
+}
+
+// Restart starts a node again with the same ID, address and data, and kills it first if it is running. The result
+// replaces n. Restart waits until the node is ready, unless a fault keeps it from the log.
+func (m *Mesh) Restart(n *Node) *Node {
+	m.t.Helper()
+	i := slices.Index(m.nodes, n)
+	if i < 0 {
+		m.t.Fatalf("%s was already replaced by Restart", n.ID)
+	}
+	if n.Running() {
+		m.Kill(n)
+	}
+	n.await("stopped", n.done)
+	m.logger().Info("fault: restart", "node", n.ID)
+	n.host.Reboot()
+	n = m.startNode(n.ID, n.Region, n.machine)
+	m.nodes[i] = n
+	if n.logAccess.opened() == nil {
+		n.await("ready", n.node.Ready())
+	}
+	return n
+}
+
+// Running reports whether n has been neither killed nor drained.
+func (n *Node) Running() bool { return !closed(n.killed) && !closed(n.done) }
+
+// Freeze approximates SIGSTOP until thaw is called. The node sends nothing, and its incoming traffic, log calls and frame
+// timers are held. Unlike in a stopped process, its other timers continue, so it may time out its peers meanwhile.
+func (m *Mesh) Freeze(n *Node) (thaw func()) {
+	return m.fault("freeze", []*Node{n}, n.host.Freeze(), n.logAccess.close(), n.timers.close())
+}
+
+// Partition cuts all links between the nodes of side and the other nodes until heal is called. A side without a node in
+// the log's region also loses the log. Clients still reach every node.
+func (m *Mesh) Partition(side ...*Node) (heal func()) {
+	rest := slices.DeleteFunc(m.Nodes(), func(n *Node) bool {
+		return slices.ContainsFunc(side, func(s *Node) bool { return s.ID == n.ID })
+	})
+	var undo []func()
+	for _, a := range side {
+		for _, b := range rest {
+			undo = append(undo, a.host.Cut(b.host))
+		}
+	}
+	for _, nodes := range [][]*Node{side, rest} {
+		if !slices.ContainsFunc(nodes, func(n *Node) bool { return n.Region == m.logRegion }) {
+			undo = append(undo, closeLog(nodes)...)
+		}
+	}
+	return m.fault("partition", side, undo...)
+}
+
+// StopLog makes the control log unavailable to all nodes until resume is called. Calls wait until their context ends.
+func (m *Mesh) StopLog() (resume func()) { return m.fault("stop log", nil, closeLog(m.nodes)...) }
+
+func closeLog(nodes []*Node) (undo []func()) {
+	for _, n := range nodes {
+		undo = append(undo, n.logAccess.close())
+	}
+	return undo
+}
+
+// loss is random packet loss between two hosts.
+type loss struct {
+	a, b  netip.Addr
+	share float64
+}
+
+// Lose drops a share (0 to 1) of the UDP packets between two nodes, in both directions, until restore is called.
+func (m *Mesh) Lose(a, b *Node, share float64) (restore func()) {
+	l := &loss{a.host.IP(), b.host.IP(), share}
+	m.mu.Lock()
+	m.losses = append(m.losses, l)
+	m.mu.Unlock()
+	return m.fault("packet loss", []*Node{a, b}, func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.losses = slices.DeleteFunc(m.losses, func(other *loss) bool { return other == l })
+	})
+}
+
+// drop reports whether a UDP packet is lost.
+func (m *Mesh) drop(from, to netip.AddrPort, _ []byte) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.ContainsFunc(m.losses, func(l *loss) bool {
+		onLink := l.a == from.Addr() && l.b == to.Addr() || l.b == from.Addr() && l.a == to.Addr()
+		return onLink && rand.Float64() < l.share
+	})
+}
+
+// fault logs the start of a fault, and returns a function that ends it by calling undo. That function may be called more
+// than once, and is called when the test ends. Faults may overlap.
+func (m *Mesh) fault(name string, nodes []*Node, undo ...func()) (end func()) {
+	var ids []string
+	for _, n := range nodes {
+		ids = append(ids, string(n.ID))
+	}
+	m.logger().Info("fault: "+name, "nodes", ids)
+	end = sync.OnceFunc(func() {
+		m.logger().Info("fault ended: "+name, "nodes", ids)
+		for _, f := range undo {
+			f()
+		}
+	})
+	m.t.Cleanup(end)
+	return end
+}
+
+// newTimer returns a frame timer that does not fire while n is frozen. It works until n has stopped.
+func (n *Node) newTimer(ctx context.Context) *timer.Alarm {
+	alarm, held := timer.NewRuntime(), make(chan struct{}, 1)
+	fired := alarm.C
+	alarm.C = held
+	go func() {
+		for {
+			select {
+			case <-n.done:
+				return
+			case <-fired:
+			}
+			_ = n.timers.wait(ctx) // a node that is stopping is no longer frozen
+			select {
+			case held <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	return alarm
+}
+
+// gate blocks goroutines while it is closed. The zero value is open.
+type gate struct {
+	mu      sync.Mutex
+	closers int
+	open    chan struct{} // closed when closers reaches 0; nil while the gate is open
+}
+
+// close closes the gate. It opens again when all callers have called reopen.
+func (g *gate) close() (reopen func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.closers++; g.closers == 1 {
+		g.open = make(chan struct{})
+	}
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if g.closers--; g.closers == 0 {
+			close(g.open)
+			g.open = nil
+		}
+	}
+}
+
+// opened returns a channel that is closed when the gate opens, or nil if it is open.
+func (g *gate) opened() <-chan struct{} {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.open
+}
+
+// wait waits until the gate is open or ctx ends.
+func (g *gate) wait(ctx context.Context) error {
+	for open := g.opened(); open != nil; open = g.opened() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-open:
+		}
+	}
+	return nil
+}
+
+func closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
