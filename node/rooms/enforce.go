@@ -214,9 +214,10 @@ func (r *server) expel(c control.Change) {
 		}
 	}
 	for _, p := range *r.audience.players.Load() {
-		removal, _ := r.state.Removed(p.user)
+		u := p.subject()
+		removal, _ := r.state.Removed(u)
 		unadmitted := p.visitor != nil && !r.state.Admits(*p.visitor)
-		if unadmitted || !r.state.CanHear(p.user) || gone[p.user] || removal.At.After(p.removed) || p.user != "" && r.state.Banned(p.user) {
+		if unadmitted || !r.state.CanHear(p.user) || gone[u] || removal.At.After(p.removed) || u != "" && r.state.Banned(u) {
 			closeWithReason(p.session, closeReason(r.state))
 		}
 	}

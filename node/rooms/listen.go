@@ -7,9 +7,24 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/control/room"
 	"rotunda/node/media/httpstream"
 )
+
+// bearer is the user whose token came with the request for an HTTP stream.
+type bearer struct {
+	user rotunda.UserID
+	name string
+}
+
+type claimsKey struct{}
+
+// WithClaims returns a context in which [Rooms.Listen] counts the stream towards the attendance of the holder of c. In a
+// private room, the stream also ends when that user loses access. For every other purpose, the stream is anonymous.
+func WithClaims(ctx context.Context, c token.Claims) context.Context {
+	return context.WithValue(ctx, claimsKey{}, c)
+}
 
 // Listenable returns nil if this node can serve the room to a listener, and otherwise an error that says why not.
 func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID, language string) error {
@@ -69,13 +84,18 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, language string) (*h
 	}
 	s := d.plain.Player()
 	p := newPlayer("", "", s, d).admittedBy(ctx)
-	p.attendee, _ = ctx.Value(attendeeKey{}).(attendee)
+	claims, _ := ctx.Value(claimsKey{}).(token.Claims)
+	p.bearer = bearer{claims.User, claims.Name}
 	if err := r.join(p); err != nil {
 		return nil, err
+	}
+	if p.subject() != "" {
+		rs.tokens.add(s, claims)
 	}
 	if !rs.cfg.Tasks.Start(func(context.Context) {
 		<-s.Done()
 		rs.sessions.players.Add(-1)
+		rs.tokens.remove(s)
 		r.leave(p)
 		rs.release(r)
 	}) {

@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -27,7 +28,7 @@ type player struct {
 	user     rotunda.UserID // empty for an anonymous listener, who receives the program
 	name     string         // from the token
 	visitor  *room.Visitor  // how they entered a private room; nil in other rooms
-	attendee attendee       // of an HTTP stream; zero if its request had no token
+	bearer   bearer         // of an HTTP stream; zero if its request had no token
 	session  output
 	delivery *delivery       // the program that the session receives unless it receives the stage; never changes
 	tap      *Tap            // nil unless session is a tap
@@ -55,6 +56,15 @@ func (p *player) admittedBy(ctx context.Context) *player {
 		p.visitor = &v
 	}
 	return p
+}
+
+// subject returns the user whose removal or ban ends the player, or "" if there is none. The HTTP stream of a room that
+// is not private has none, because anyone can open it without a token.
+func (p *player) subject() rotunda.UserID {
+	if p.visitor != nil {
+		return cmp.Or(p.user, p.bearer.user)
+	}
+	return p.user
 }
 
 // setHearing sets what the player receives, and reports whether that changed.

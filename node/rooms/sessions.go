@@ -307,7 +307,10 @@ func (r *server) join(p *player) error {
 	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil && !(inspecting && errors.Is(err, room.ErrLocked)) {
 		return err
 	}
-	removal, _ := r.state.Removed(p.user)
+	removal, _ := r.state.Removed(p.subject())
+	if removal.Ban { // Admitted treats an HTTP stream as anonymous
+		return &room.BanError{Reason: removal.Reason}
+	}
 	p.removed, p.joined = removal.At, time.Now()
 	if p.tap != nil && p.tap.receive == audiosocket.ReceiveSpeakers {
 		r.hideBackstageFrom(p.user)

@@ -40,7 +40,7 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 }
 
 // openStream opens the stream. If the request has a valid token for the room, in its header or its query, the stream
-// belongs to that user for attendance.
+// belongs to that user, as [rooms.WithClaims] describes.
 func (s *server) openStream(r *http.Request, id rotunda.RoomID, language string) (*httpstream.Stream, error) {
 	if s.Draining() {
 		return nil, drain.ErrDraining
@@ -51,7 +51,7 @@ func (s *server) openStream(r *http.Request, id rotunda.RoomID, language string)
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
 	if c, err := s.API.Authenticate(r); err == nil && c.For(id) == nil {
-		ctx = rooms.WithAttendee(ctx, c)
+		ctx = rooms.WithClaims(ctx, c)
 	}
 	return s.Rooms.Listen(ctx, id, language)
 }
