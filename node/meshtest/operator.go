@@ -1,0 +1,26 @@
+package meshtest
+
+import (
+	"time"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+	"rotunda/node/client/api"
+	"rotunda/node/identity"
+)
+
+// Operator returns a user with an operator token, on a machine in n's region. The name must be unique in the mesh.
+func (n *Node) Operator(name string) *User {
+	m := n.mesh
+	m.t.Helper()
+	id, key, err := identity.LoadSigningKey(m.path("token.key"))
+	m.check(err)
+	signer, err := token.NewSigner(id, key)
+	m.check(err)
+	now := time.Now().Truncate(time.Second)
+	raw, err := signer.Mint(token.Claims{ID: name, User: rotunda.UserID(name), Operator: true, Issued: now, Expires: now.Add(time.Hour)})
+	m.check(err)
+	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Token: raw, Network: m.addHost(name, n.Region)}, name)
+	m.check(err)
+	return &User{Client: c, mesh: m, name: name}
+}
