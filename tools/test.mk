@@ -29,8 +29,10 @@ COMPUTING := . ./cascade/ask ./cascade/flood ./cascade/plan ./cascade/relay ./ca
 # These run whole nodes or play long audio, and the race detector makes them four times slower. They use it in
 # `make thorough` and, except for ./node and ./node/feature/recording, in `make check`.
 WHOLE := ./node ./node/rooms ./node/feature/recording ./node/media ./node/client/bench ./cmd/rotunda
+# The virtual mesh runs whole nodes in virtual time, so it can wait for an idle CPU. It uses the race detector in `make thorough`.
+MESH := ./node/meshtest
 # All other packages use the race detector in `make test-system`.
-RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(COMPUTING))")
+RACED = $$($(GO) list ./... | grep -vxF "$$($(GO) list $(WHOLE) $(MESH) $(COMPUTING))")
 # The slowest of them run as separate jobs. So does ./cascade/link, which needs a higher priority.
 LONGEST := ./control/eventlog/etcd ./control ./control/api ./node/feature/webhook ./cascade/link
 # These run in virtual time, so they can wait for an idle CPU.
@@ -50,7 +52,7 @@ RELEASES := bin/rotunda-97ac4c2 bin/rotunda-c6622a6 bin/rotunda-7d6eae5d
 # `make check` tests the packages that differ from SINCE: by default the uncommitted work, or else the last commit.
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
 CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --others --exclude-standard; } | sed -E 's,/(testdata/.*|[^/]*)$$,,; s,^,rotunda/,'),$(shell $(GO) list ./...))
-PLAIN = $(shell $(GO) list $(COMPUTING) ./node ./node/feature/recording)
+PLAIN = $(shell $(GO) list $(COMPUTING) $(MESH) ./node ./node/feature/recording)
 SHARED = -short -p 1 -exec '$(CURDIR)/tools/shares'
 check: ## Check formatting, vet, and test the architecture and the changed Go packages
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
@@ -120,7 +122,7 @@ test-web: $(WEB_CHECKED)
 
 # Go's test cache does not track files outside the tools module, so the tests of the tools always run.
 test-go:
-	$(SPARE) $(TEST) -p 1 $(COMPUTING)
+	$(SPARE) $(TEST) -p 1 $(COMPUTING) $(MESH)
 	cd tools && $(SPARE) $(TEST) -count=1 ./dashboards ./systems
 
 test-nodes:

@@ -1,0 +1,301 @@
+package meshtest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
+	"rotunda/node/client/api"
+	"rotunda/node/client/rtc"
+)
+
+// Users act at random nodes while random faults come and go. The history must satisfy invariants 1, 2 and 4 of
+// ARCHITECTURE.md, and afterwards every node must have the same state and play the room without loss. A seed fixes the
+// faults and the users' choices, but not the order of goroutines.
+func TestRandomFaults(t *testing.T) {
+	seeds := 3
+	if os.Getenv("ROTUNDA_THOROUGH") != "" {
+		seeds = 300
+	}
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runRandomFaults(t, seed) })
+		})
+	}
+}
+
+const (
+	faultsPerRun   = 3
+	requestTimeout = 5 * time.Second
+)
+
+// crowd is the users of one room. Each user runs on their own goroutine, with their own random source.
+type crowd struct {
+	history
+	nodes []*Node // only for their IDs and URLs, which a restart does not change
+	room  rotunda.RoomID
+	host  *User
+	tone  [][]byte
+	level uint8
+}
+
+func runRandomFaults(t *testing.T, seed uint64) {
+	m := Start(t, "us-east", "us-west", "eu-west", "ap-south")
+	random := rand.New(rand.NewPCG(seed, 0))
+	c := &crowd{nodes: m.Nodes()}
+	var err error
+	c.tone, c.level, err = encodeTone(440)
+	m.check(err)
+	c.host = pick(random, c.nodes).Guest("host")
+	c.room = c.host.CreateRoom()
+
+	ctx, stop := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	start := func(ctx context.Context, run func(context.Context, *rand.Rand)) {
+		own := rand.New(rand.NewPCG(seed, random.Uint64()))
+		running.Go(func() { run(ctx, own) })
+	}
+	// The host stays, so that the room does not end. Speakers keep sending whatever the room allows.
+	start(t.Context(), func(ctx context.Context, r *rand.Rand) { c.speak(ctx, r, c.host) })
+	start(ctx, c.retitle)
+	var speakers []rotunda.SSRC
+	for i := range 2 {
+		u := c.at(c.host).Guest(fmt.Sprint("speaker", i))
+		u.JoinStage(c.room, c.host)
+		v, err := c.host.Room(ctx, c.room)
+		m.check(err)
+		ssrc := v.Participants[u.User].SSRC
+		speakers = append(speakers, ssrc)
+		start(ctx, func(ctx context.Context, r *rand.Rand) { c.speak(ctx, r, u) })
+		start(ctx, func(ctx context.Context, r *rand.Rand) { c.moderate(ctx, r, u, ssrc) })
+	}
+	for i := range 3 {
+		u := pick(random, c.nodes).Guest(fmt.Sprint("listener", i))
+		start(ctx, func(ctx context.Context, r *rand.Rand) { c.listen(ctx, r, u) })
+	}
+
+	for range faultsPerRun {
+		time.Sleep(between(random, 5*time.Second, 25*time.Second))
+		from, end := time.Now(), beginFault(m, random)
+		time.Sleep(between(random, 100*time.Millisecond, 15*time.Second))
+		end()
+		c.faults = append(c.faults, period{from, time.Now()})
+	}
+	time.Sleep(recoverWithin + 15*time.Second)
+	stop()
+	end := time.Now()
+	time.Sleep(requestTimeout)
+
+	defer func() {
+		if t.Failed() {
+			t.Logf("history:\n%v", &c.history)
+		}
+	}()
+	c.check(m, speakers, end)
+	c.checkRecovered(m)
+}
+
+// beginFault starts a random fault.
+func beginFault(m *Mesh, r *rand.Rand) (end func()) {
+	nodes := m.Nodes()
+	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	switch n := nodes[0]; r.IntN(6) {
+	case 0:
+		m.Kill(n)
+		return func() { m.Restart(n) }
+	case 1:
+		n.node.Leave(5 * time.Second) // these clients ignore the request to move, so the drain needs a deadline
+		n.await("drained", n.done)
+		return func() { m.Restart(n) }
+	case 2:
+		return m.Freeze(n)
+	case 3:
+		return m.Partition(nodes[:1+r.IntN(2)]...)
+	case 4:
+		return m.Lose(n, nodes[1], r.Float64()/2)
+	}
+	return m.StopLog()
+}
+
+// check checks the history.
+func (c *crowd) check(m *Mesh, speakers []rotunda.SSRC, end time.Time) {
+	t := m.t
+	log := m.log.Open(0, nil)
+	report, err := eventlog.Verify(t.Context(), log, c.room)
+	m.check(errors.Join(err, report.Err))
+	entries, _, err := log.Read(t.Context(), c.room, eventlog.Position{}, int(report.End.Seq))
+	m.check(err)
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	titles, err := c.checkLog(entries)
+	errs, packets := []error{err, c.checkOrder()}, 0
+	for _, ssrc := range speakers {
+		n, err := c.checkSilence(ssrc, end)
+		errs, packets = append(errs, err), packets+n
+	}
+	if err := errors.Join(errs...); err != nil {
+		t.Error(err)
+		for _, e := range entries {
+			t.Logf("log entry %d: %s", e.Seq, e.Data)
+		}
+	} else if titles == 0 || packets == 0 {
+		t.Error("the history is too empty to prove anything")
+	}
+	t.Logf("checked %d requests, %d acknowledged titles, %d sessions, and %d packets during a restriction", len(c.requests), titles, len(c.sessions), packets)
+}
+
+// checkRecovered checks that all nodes agree on the room, and play it without loss.
+func (c *crowd) checkRecovered(m *Mesh) {
+	var listeners []*Listener
+	for _, n := range m.Nodes() {
+		listeners = append(listeners, n.Guest("late-"+string(n.ID)).Listen(c.room))
+	}
+	time.Sleep(time.Second)
+	for _, l := range listeners {
+		l.take() // while a node's two paths start, a frame can overtake the first one and pass before the session exists
+	}
+	time.Sleep(5 * time.Second)
+	for _, l := range listeners {
+		l.WantNoLoss()
+	}
+	states := map[string][]rotunda.NodeID{}
+	for _, n := range m.Nodes() {
+		v, err := c.host.At(n).Room(m.t.Context(), c.room)
+		m.check(err)
+		state := fmt.Sprintf("%s %q, home %s in epoch %d", v.State, v.Title, v.Home, v.Epoch)
+		for _, u := range slices.Sorted(maps.Keys(v.Participants)) {
+			state += fmt.Sprintf(", %s is %s (muted %t)", u, v.Participants[u].Role, v.Participants[u].Muted)
+		}
+		states[state] = append(states[state], n.ID)
+	}
+	if len(states) > 1 {
+		m.t.Errorf("the nodes disagree: %v", states)
+	}
+}
+
+// at returns the node at which u signed in.
+func (c *crowd) at(u *User) *Node {
+	return c.nodes[slices.IndexFunc(c.nodes, func(n *Node) bool { return n.URL == u.Base })]
+}
+
+// call sends a request to a node and records it.
+func (c *crowd) call(ctx context.Context, r request, by *User, n *Node, method, path string, body any) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	defer cancel()
+	r.node, r.from = n.ID, time.Now()
+	r.err = by.At(n).Call(ctx, method, api.RoomPath(c.room, path), body, nil)
+	r.to, r.outcome = time.Now(), unknown
+	if e, ok := errors.AsType[*api.Error](r.err); ok && e.Status < http.StatusInternalServerError {
+		r.outcome = refused
+	} else if r.err == nil {
+		r.outcome = acknowledged
+	}
+	c.addRequest(r)
+}
+
+// retitle makes the host give the room one unique title after another.
+func (c *crowd) retitle(ctx context.Context, r *rand.Rand) {
+	for i := 0; wait.Sleep(ctx, between(r, time.Second, 6*time.Second)); i++ {
+		title := fmt.Sprint("Title ", i)
+		c.call(ctx, request{action: retitle, title: title}, c.host, pick(r, c.nodes), http.MethodPatch, "", map[string]string{"title": title})
+	}
+}
+
+// moderate restricts a speaker and lifts the restrictions, in random order.
+func (c *crowd) moderate(ctx context.Context, r *rand.Rand, u *User, ssrc rotunda.SSRC) {
+	path := "/participants/" + string(u.User)
+	for wait.Sleep(ctx, between(r, time.Second, 8*time.Second)) {
+		q, n := request{action: pick(r, []action{mute, mute, unmute, unmute, demote, promote, promote}), ssrc: ssrc}, pick(r, c.nodes)
+		switch q.action {
+		case mute:
+			c.call(ctx, q, c.host, n, http.MethodPost, path+"/mute", struct{}{})
+		case unmute:
+			c.call(ctx, q, u, n, http.MethodDelete, path+"/mute", nil)
+		case demote:
+			c.call(ctx, q, c.host, n, http.MethodPut, path+"/role", map[string]rotunda.Role{"role": rotunda.Listener})
+		case promote:
+			c.call(ctx, q, u, n, http.MethodPost, "/requests", struct{}{})
+			c.call(ctx, q, c.host, n, http.MethodPost, "/requests/"+string(u.User)+"/approve", struct{}{})
+		}
+	}
+}
+
+// speak sends a tone until ctx ends. It connects to a random node whenever its session has ended.
+func (c *crowd) speak(ctx context.Context, r *rand.Rand, u *User) {
+	for wait.Sleep(ctx, time.Second) {
+		p, err := c.publish(ctx, u, pick(r, c.nodes))
+		if err != nil {
+			continue
+		}
+		for i := 0; !closed(p.Done()) && wait.Sleep(ctx, rotunda.FrameDuration); i++ {
+			_ = p.Write(c.tone[i%len(c.tone)], rotunda.FrameDuration, c.level, true) // Done reports a failure
+		}
+		hangUp(ctx, p.Close)
+	}
+}
+
+// publish opens a microphone session. A user's first session since they came on stage unmutes them, so it is recorded as
+// a request to unmute. Later sessions must not lift a mute.
+func (c *crowd) publish(ctx context.Context, u *User, n *Node) (*rtc.Publisher, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	v, err := u.At(n).Room(ctx, c.room)
+	if err != nil {
+		return nil, err
+	}
+	me, onStage := v.Participants[u.User]
+	if !onStage {
+		return nil, errors.New("not on stage")
+	}
+	from := time.Now()
+	p, err := rtc.DialPublisher(ctx, u.At(n).session(c.room, "/whip"))
+	if me.Node == "" { // the node unmutes after the session has connected
+		c.addRequest(request{period: period{from, time.Now().Add(enforceWithin)}, action: unmute, node: n.ID, ssrc: me.SSRC, outcome: unknown, err: err})
+	}
+	return p, err
+}
+
+// listen listens at one random node after another until ctx ends.
+func (c *crowd) listen(ctx context.Context, r *rand.Rand, u *User) {
+	for wait.Sleep(ctx, time.Second) {
+		dialing, cancel := context.WithTimeout(ctx, requestTimeout)
+		p, err := rtc.DialPlayer(dialing, u.At(pick(r, c.nodes)).session(c.room, "/whep"), c.addSession())
+		cancel()
+		if err != nil {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+		case <-p.Done():
+		case <-time.After(between(r, 5*time.Second, time.Minute)):
+		}
+		hangUp(ctx, p.Close)
+	}
+}
+
+// hangUp closes a session whose node may have failed.
+func hangUp(ctx context.Context, closeSession func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = closeSession(ctx)
+}
+
+func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
+
+func between(r *rand.Rand, least, most time.Duration) time.Duration {
+	return least + time.Duration(r.Int64N(int64(most-least)))
+}
