@@ -70,8 +70,8 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 	owner.do("PUT", path+"/participants/"+owner.User+"/role", map[string]any{"role": "listener"}, nil, http.StatusOK)
 	if audio {
 		stop := speaker.sayTone(r.id, 440)
+		speaker.do("DELETE", path+"/participants/"+speaker.User+"/mute", nil, nil, http.StatusOK)
 		m.every(askAgain, "some audio is recorded", func() bool {
-			speaker.ask("DELETE", path+"/participants/"+speaker.User+"/mute", nil, rand.Text())
 			status, body := speaker.ask("GET", path+"/rewind.opus?recorded=true", nil, "")
 			return status == http.StatusOK && len(body) > 4000
 		})

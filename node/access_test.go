@@ -41,8 +41,9 @@ const accessHeader = `# Who gets what from every route of a node's public port. 
 `
 
 // publicRoutes returns the operations of the OpenAPI document and the patterns that the node and its features register, on any port.
-func publicRoutes(t *testing.T, base string) []string {
-	res, err := http.Get(base + "/v1/openapi.json")
+func (m *testMesh) publicRoutes() []string {
+	t := m.t
+	res, err := m.client.Get(m.urls[0] + "/v1/openapi.json")
 	must(t, err)
 	defer res.Body.Close()
 	var doc struct{ Paths map[string]map[string]any }
@@ -109,7 +110,7 @@ func phasesOf(route string) []string {
 func (r *accessRoom) call(t *testing.T, route, caller string) (cell, body string) {
 	req, err := r.request(route, caller)
 	must(t, err)
-	res, err := http.DefaultTransport.RoundTrip(req)
+	res, err := r.users["owner"].m.client.Transport.RoundTrip(req)
 	must(t, err)
 	defer res.Body.Close()
 	var read []byte
@@ -166,52 +167,54 @@ func (m *testMesh) accessRows(routes []string, visibility, phase string, r *acce
 // TestAccess calls every route as every kind of caller, for public, unlisted and private rooms. It fails if a route has
 // no row in testdata/access.txt.
 func TestAccess(t *testing.T) {
-	m := startNodesWith(t, 1, func(c *config.Config, o *Options) {
-		c.Recording.Allowed, c.HTTP.Embed, o.Logger = true, []string{"*"}, slog.New(slog.DiscardHandler)
-	}, Features()...)
-	routes := publicRoutes(t, m.urls[0])
-	rows := map[[2]string]map[string]string{{"-", "public"}: m.accessRows(routes, "public", "-", m.newAccessRoom("public", "live", false))}
-	visibilities := []string{"public", "unlisted", "private"}
-	for _, v := range visibilities {
-		rows[[2]string{"live", v}] = m.accessRows(routes, v, "live", m.newAccessRoom(v, "live", false))
-		recorded := m.newAccessRoom(v, "ended", true)
-		reads := slices.DeleteFunc(slices.Clone(routes), func(route string) bool { return !strings.HasPrefix(route, "GET ") })
-		ended := m.accessRows(reads, v, "ended", recorded)
-		maps.Copy(ended, m.accessRows(routes[len(reads):], v, "ended", m.newAccessRoom(v, "ended", false)))
-		recorded.users["owner"].do("PATCH", "/rooms/"+recorded.id+"/recording", map[string]any{"access": "private"}, nil, http.StatusOK)
-		rows[[2]string{"ended", v}], rows[[2]string{"owner-only", v}] = ended, m.accessRows(reads, v, "owner-only", recorded)
-	}
-	var table strings.Builder
-	line := func(route, phase, visibility, cells string) {
-		table.WriteString(strings.TrimSpace(fmt.Sprintf("%-42s%-11s%-16s%s", route, phase, visibility, cells)) + "\n")
-	}
-	columns := ""
-	for _, caller := range accessCallers {
-		columns += fmt.Sprintf("%-9s", caller)
-	}
-	line(accessHeader+"\n"+fmt.Sprintf("%-42s", "route"), "phase", "visibility", columns)
-	for _, route := range routes {
-		for _, phase := range phasesOf(route) {
-			row := func(v string) string { return rows[[2]string{phase, v}][route] }
-			switch {
-			case phase == "-":
-				line(route, phase, "-", row("public"))
-				continue
-			case row("public") == row("unlisted"):
-				line(route, phase, "public,unlisted", row("public"))
-			default:
-				line(route, phase, "public", row("public"))
-				line(route, phase, "unlisted", row("unlisted"))
-			}
-			line(route, phase, "private", row("private"))
+	virtual(t, func(t *testing.T) {
+		m := startNodesWith(t, 1, func(c *config.Config, o *Options) {
+			c.Recording.Allowed, c.HTTP.Embed, o.Logger = true, []string{"*"}, slog.New(slog.DiscardHandler)
+		}, Features()...)
+		routes := m.publicRoutes()
+		rows := map[[2]string]map[string]string{{"-", "public"}: m.accessRows(routes, "public", "-", m.newAccessRoom("public", "live", false))}
+		visibilities := []string{"public", "unlisted", "private"}
+		for _, v := range visibilities {
+			rows[[2]string{"live", v}] = m.accessRows(routes, v, "live", m.newAccessRoom(v, "live", false))
+			recorded := m.newAccessRoom(v, "ended", true)
+			reads := slices.DeleteFunc(slices.Clone(routes), func(route string) bool { return !strings.HasPrefix(route, "GET ") })
+			ended := m.accessRows(reads, v, "ended", recorded)
+			maps.Copy(ended, m.accessRows(routes[len(reads):], v, "ended", m.newAccessRoom(v, "ended", false)))
+			recorded.users["owner"].do("PATCH", "/rooms/"+recorded.id+"/recording", map[string]any{"access": "private"}, nil, http.StatusOK)
+			rows[[2]string{"ended", v}], rows[[2]string{"owner-only", v}] = ended, m.accessRows(reads, v, "owner-only", recorded)
 		}
-	}
-	if *updateAccess {
-		must(t, os.WriteFile("testdata/access.txt", []byte(table.String()), 0o644))
-	}
-	want, err := os.ReadFile("testdata/access.txt")
-	must(t, err)
-	if d := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(table.String(), "\n")); d != "" {
-		t.Errorf("answers differ from testdata/access.txt (-table +node); if that is intended, run go test ./node -run TestAccess -update-access\n%s", d)
-	}
+		var table strings.Builder
+		line := func(route, phase, visibility, cells string) {
+			table.WriteString(strings.TrimSpace(fmt.Sprintf("%-42s%-11s%-16s%s", route, phase, visibility, cells)) + "\n")
+		}
+		columns := ""
+		for _, caller := range accessCallers {
+			columns += fmt.Sprintf("%-9s", caller)
+		}
+		line(accessHeader+"\n"+fmt.Sprintf("%-42s", "route"), "phase", "visibility", columns)
+		for _, route := range routes {
+			for _, phase := range phasesOf(route) {
+				row := func(v string) string { return rows[[2]string{phase, v}][route] }
+				switch {
+				case phase == "-":
+					line(route, phase, "-", row("public"))
+					continue
+				case row("public") == row("unlisted"):
+					line(route, phase, "public,unlisted", row("public"))
+				default:
+					line(route, phase, "public", row("public"))
+					line(route, phase, "unlisted", row("unlisted"))
+				}
+				line(route, phase, "private", row("private"))
+			}
+		}
+		if *updateAccess {
+			must(t, os.WriteFile("testdata/access.txt", []byte(table.String()), 0o644))
+		}
+		want, err := os.ReadFile("testdata/access.txt")
+		must(t, err)
+		if d := cmp.Diff(strings.Split(string(want), "\n"), strings.Split(table.String(), "\n")); d != "" {
+			t.Errorf("answers differ from testdata/access.txt (-table +node); if that is intended, run go test ./node -run TestAccess -update-access\n%s", d)
+		}
+	})
 }

@@ -20,7 +20,7 @@ func (m *testMesh) admin(node int, method, path string, body io.Reader, header .
 	for i := 0; i+1 < len(header); i += 2 {
 		q.Header.Set(header[i], header[i+1])
 	}
-	a, err := http.DefaultClient.Do(q)
+	a, err := m.client.Do(q)
 	must(m.t, err)
 	defer a.Body.Close()
 	answer, err = io.ReadAll(a.Body)
@@ -31,7 +31,7 @@ func (m *testMesh) admin(node int, method, path string, body io.Reader, header .
 // A backup of one mesh's log, restored into another mesh, has its rooms; both verify.
 func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
-	old := startNodes(t, 1)
+	old := startRealNodes(t, 1, noEdit)
 	ada := old.guest(0, "Ada")
 	room := ada.createRoom("Kept")
 	ada.do("PATCH", "/rooms/"+room, map[string]any{"title": "Kept for good"}, nil, http.StatusOK)
@@ -63,7 +63,7 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 
 	// An empty log is one that no room was ever created in.
-	young := startNodes(t, 1)
+	young := startRealNodes(t, 1, noEdit)
 	if status, answer := young.admin(0, "POST", "/v1/log/restore", bytes.NewReader(backup), "Origin", "https://evil.example", "Sec-Fetch-Site", "cross-site"); status != http.StatusForbidden {
 		t.Errorf("a page that restores: %d %s, want 403", status, answer)
 	}

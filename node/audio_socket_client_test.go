@@ -83,31 +83,27 @@ func (p *person) dialSocket(room, query string, client *http.Client) (*websocket
 	return nil, res, string(body)
 }
 
-// socketRefused waits until a request for a socket is refused with the given status, and returns the response.
+// socketRefused checks that a request for a socket is refused with the given status, and returns the response.
 func (p *person) socketRefused(room, query string, status int) (res *http.Response, body string) {
 	p.m.t.Helper()
-	noRedirects := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	p.m.every(askAgain, "a socket is refused with "+http.StatusText(status), func() bool {
-		var conn *websocket.Conn
-		if conn, res, body = p.dialSocket(room, query, noRedirects); conn != nil {
-			conn.CloseNow()
-		}
-		return res.StatusCode == status
-	})
+	if _, res, body = p.dialSocket(room, query, p.m.noRedirects()); res.StatusCode != status {
+		p.m.t.Fatalf("a socket with %q: %d %s, want %d", query, res.StatusCode, body, status)
+	}
 	return res, body
 }
 
-// connectSocket opens a socket. It tries again while the node is busy or has not caught up with the room.
+// connectSocket opens a socket, and fails the test if it is refused.
 func (p *person) connectSocket(room, query string) (conn *websocket.Conn) {
 	p.m.t.Helper()
-	p.m.every(askAgain, "a socket is accepted", func() bool {
-		var res *http.Response
-		var body string
-		if conn, res, body = p.dialSocket(room, query, nil); conn == nil {
-			p.m.t.Logf("socket refused: %d %s", res.StatusCode, body)
-		}
-		return conn != nil
+	var res *http.Response
+	var body string
+	p.m.request("a socket", func() (unavailable bool) {
+		conn, res, body = p.dialSocket(room, query, p.m.client)
+		return res.StatusCode == http.StatusServiceUnavailable
 	})
+	if conn == nil {
+		p.m.t.Fatalf("the socket is refused: %d %s", res.StatusCode, body)
+	}
 	return conn
 }
 

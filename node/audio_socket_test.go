@@ -1,16 +1,13 @@
 package node
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
-	"golang.org/x/sync/errgroup"
 
 	"rotunda"
 	"rotunda/control/api"
@@ -33,12 +30,10 @@ func (m *testMesh) speakerBot(node int, name, room string) *person {
 	return m.withToken(node, token.Claims{User: rotunda.UserID(name), Room: rotunda.RoomID(room), Role: rotunda.Speaker})
 }
 
-// speak opens a socket with a microphone for a user on stage. It also unmutes the user through the API, because a node
-// tries that only once, and the log of a busy machine may be unavailable then.
+// speak opens a socket with a microphone for a user on stage. The node unmutes the user.
 func (p *person) speak(room, query string) *testSocket {
 	p.m.t.Helper()
 	s := p.socket(room, "speak=true&"+query)
-	p.do("DELETE", "/rooms/"+room+"/participants/"+p.User+"/mute", nil, nil, http.StatusOK)
 	s.awaitState(speakingState)
 	return s
 }
@@ -52,19 +47,17 @@ func (p *person) hostTone(hertz float64) (room string) {
 }
 
 func TestAudioSocket(t *testing.T) {
-	t.Parallel()
-	m := startNodesWith(t, 3, allowRecording, recording.Feature(), bots.Feature(), operator.Feature())
-	var g errgroup.Group
-	g.SetLimit(togetherMax)
-	for _, s := range []story{
+	runStories(t, func(t *testing.T) *testMesh {
+		m := startNodesWith(t, 3, allowRecording, recording.Feature(), bots.Feature(), operator.Feature())
+		t.Cleanup(func() { // runs after the story's clients have closed
+			m.eventually("all sockets are released", func() bool {
+				return !slices.ContainsFunc(m.nodes, func(n *Node) bool { return n.services.Load().rooms.Sessions().Sockets > 0 })
+			})
+		})
+		return m
+	}, []story{
 		{"Conversation", testSocketConversation}, {"Backstage", testSocketBackstage}, {"Consent", testSocketConsent}, {"Promotion", testSocketPromotion},
 		{"Admission", testSocketAdmission}, {"Residency", testSocketResidency}, {"Tap", testTapWithoutSocket},
-	} {
-		g.Go(func() error { m.tell(t, s); return nil })
-	}
-	must(t, g.Wait())
-	m.eventually("all sockets are released", func() bool {
-		return !slices.ContainsFunc(m.nodes, func(n *Node) bool { return n.services.Load().rooms.Sessions().Sockets > 0 })
 	})
 }
 
@@ -117,7 +110,6 @@ func testSocketPromotion(t *testing.T, m *testMesh) {
 		ada.do("POST", path+"/invitations", map[string]any{"user": user.User}, nil, http.StatusOK)
 		user.at(0).do("POST", path+"/invitations/"+user.User+"/accept", map[string]any{}, nil, http.StatusOK)
 		agent.awaitState(speakingState)
-		agent.write(websocket.MessageText, []byte(`{"event":"clear"}`)) // a slow node may have read the first tone only now
 		agent.sayTone(1000)
 		notes.awaitTones("mix", 440, 1000)
 		agent.awaitTones("mix", 440)
@@ -175,23 +167,14 @@ func testSocketAdmission(t *testing.T, m *testMesh) {
 func testSocketResidency(t *testing.T, m *testMesh) {
 	ada := m.guest(1, "Ada")
 	var made struct{ ID string }
-	m.every(askAgain, "the regions are known", func() bool {
-		status, body := ada.ask("POST", "/rooms", map[string]any{"title": "Regional", "regions": []string{"eu-west", "ap-south"}}, time.Now().String())
-		return status == http.StatusCreated && json.Unmarshal(body, &made) == nil
-	})
+	ada.do("POST", "/rooms", map[string]any{"title": "Regional", "regions": []string{"eu-west", "ap-south"}}, &made, http.StatusCreated)
 	inside := []string{api.SocketURL(m.urls[1], rotunda.RoomID(made.ID)), api.SocketURL(m.urls[2], rotunda.RoomID(made.ID))}
 	outside := m.guest(0, "Notes")
 	res, _ := outside.socketRefused(made.ID, "rate=8000", http.StatusTemporaryRedirect)
 	if to, query, _ := strings.Cut(res.Header.Get("Location"), "?"); !slices.Contains(inside, to) || !strings.Contains(query, "rate=8000") {
 		t.Errorf("redirected to %s?%s, want one of %q with the same query", to, query, inside)
 	}
-	var urls []string
-	m.every(askAgain, "start lists another node", func() bool {
-		s := outside.socket(made.ID, "receive=none")
-		urls = s.urls
-		s.conn.CloseNow()
-		return len(urls) > 0
-	})
+	urls := outside.socket(made.ID, "receive=none").urls
 	if len(urls) != 1 || !slices.Contains(inside, urls[0]) {
 		t.Errorf("start lists %q, want one of %q", urls, inside)
 	}
@@ -259,38 +242,39 @@ func testTapWithoutSocket(t *testing.T, m *testMesh) {
 // Sockets survive the loss of the room's home. A draining node names another one and waits for its sockets. The limit of
 // transcoded sockets does not apply to Opus.
 func TestAudioSocketWhenNodesLeave(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 3, bots.Feature())
-	room := m.guest(2, "Ada").hostTone(440)
-	agent, listener := m.speakerBot(1, "agent", room), m.guest(0, "Notes")
-	first, notes := agent.speak(room, ""), listener.socket(room, "")
-	atHome := m.guest(2, "Doomed").socket(room, "")
-	first.sayTone(1000)
-	notes.awaitTones("mix", 440, 1000)
-	m.stops[2]()
-	atHome.awaitStop("draining")
-	first.write(websocket.MessageText, []byte(`{"event":"clear"}`))
-	first.sayTone(1500)
-	notes.awaitTones("mix", 1500)
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3, bots.Feature())
+		room := m.guest(2, "Ada").hostTone(440)
+		agent, listener := m.speakerBot(1, "agent", room), m.guest(0, "Notes")
+		first, notes := agent.speak(room, ""), listener.socket(room, "")
+		atHome := m.guest(2, "Doomed").socket(room, "")
+		first.sayTone(1000)
+		notes.awaitTones("mix", 440, 1000)
+		m.stops[2]()
+		atHome.awaitStop("draining")
+		first.write(websocket.MessageText, []byte(`{"event":"clear"}`))
+		first.sayTone(1500)
+		notes.awaitTones("mix", 1500)
 
-	if status := m.adminDo(1, "POST", "/v1/drain", `{"node":"eu-west-1","deadline":"10m"}`); status != http.StatusAccepted {
-		t.Fatalf("drain: status %d", status)
-	}
-	first.await("the socket is sent to the remaining node", func() bool { return first.reconnect == api.SocketURL(m.urls[0], rotunda.RoomID(room)) })
-	if left := m.nodes[1].drain.Remaining(); left.Sockets != 1 {
-		t.Errorf("the drain waits for %+v, want one socket", left)
-	}
-	agent.socketRefused(room, "pin", http.StatusServiceUnavailable)
-	agent.socket(room, "speak=true").sayTone(1000) // follows the draining node's redirect
-	first.awaitStop("replaced")
-	notes.awaitTones("mix", 1000)
+		if status := m.adminDo(1, "POST", "/v1/drain", `{"node":"eu-west-1","deadline":"10m"}`); status != http.StatusAccepted {
+			t.Fatalf("drain: status %d", status)
+		}
+		first.await("the socket is sent to the remaining node", func() bool { return first.reconnect == api.SocketURL(m.urls[0], rotunda.RoomID(room)) })
+		if left := m.nodes[1].drain.Remaining(); left.Sockets != 1 {
+			t.Errorf("the drain waits for %+v, want one socket", left)
+		}
+		agent.socketRefused(room, "pin", http.StatusServiceUnavailable)
+		agent.socket(room, "speak=true").sayTone(1000) // follows the draining node's redirect
+		first.awaitStop("replaced")
+		notes.awaitTones("mix", 1000)
 
-	m.setLimits(0, func(l *config.Limits) { l.TranscodedSockets = 2 })
-	if _, body := listener.socketRefused(room, "", http.StatusServiceUnavailable); !strings.Contains(body, "limits.transcoded_sockets allows 2") {
-		t.Errorf("refused with %s, want the name of the limit", body)
-	}
-	listener.connectSocket(room, "encoding=opus")
-	m.eventually("the metrics count the sockets", func() bool {
-		return m.counted(0, `rotunda_sessions{transport="websocket"}`) == 3 && m.counted(0, "rotunda_audio_sockets_transcoded") == 2
+		m.setLimits(0, func(l *config.Limits) { l.TranscodedSockets = 2 })
+		if _, body := listener.socketRefused(room, "", http.StatusServiceUnavailable); !strings.Contains(body, "limits.transcoded_sockets allows 2") {
+			t.Errorf("refused with %s, want the name of the limit", body)
+		}
+		listener.connectSocket(room, "encoding=opus")
+		m.eventually("the metrics count the sockets", func() bool {
+			return m.counted(0, `rotunda_sessions{transport="websocket"}`) == 3 && m.counted(0, "rotunda_audio_sockets_transcoded") == 2
+		})
 	})
 }

@@ -25,6 +25,8 @@ import (
 const (
 	burstTone   = 1000.0
 	burstFrames = 5 // a burst is 100 ms of burstTone, followed by 100 ms of silence
+
+	latencySamples = 40
 )
 
 // toneDetector records when a receiver gets burstTone.
@@ -70,30 +72,37 @@ func (d *toneDetector) delays(sent []time.Time) (delays []time.Duration) {
 func checkP95(t *testing.T, what string, delays []time.Duration, goal time.Duration) {
 	t.Helper()
 	if len(delays) == 0 {
-		timing.Errorf(t, "%s: no burst was recognized", what)
+		t.Errorf("%s: no burst was recognized", what)
 		return
 	}
 	slices.Sort(delays)
 	p95 := delays[(len(delays)*95+99)/100-1]
 	t.Logf("%s: p50 %v, p95 %v, %d samples", what, delays[len(delays)/2].Round(100*time.Microsecond), p95.Round(100*time.Microsecond), len(delays))
 	if goal > 0 && p95 > goal {
-		timing.Errorf(t, "%s: p95 is %v, want at most %v", what, p95, goal)
+		t.Errorf("%s: p95 is %v, want at most %v", what, p95, goal)
 	}
 }
 
-// TestAudioSocketTiming measures the latency and the CPU time of audio sockets on one node. It takes few samples unless
-// wall-clock bounds are enforced.
+// TestAudioSocketDelay checks the delay that buffering and pacing add to audio sockets on one node.
+func TestAudioSocketDelay(t *testing.T) {
+	start := func(t *testing.T) *testMesh { return startNodes(t, 1, bots.Feature()) }
+	runStories(t, start, []story{{"Receiving", measureReceiving}, {"Sending", measureSending}})
+}
+
+// TestAudioSocketTiming logs the CPU time of audio sockets. If wall-clock bounds are enforced, it takes more samples, and
+// repeats the checks of TestAudioSocketDelay in real time, which includes the processing.
 func TestAudioSocketTiming(t *testing.T) {
-	rounds := 40
-	if !timing.Enforced() {
+	rounds := 3
+	if timing.Enforced() {
+		rounds = 40
+		t.Run("Receiving", func(t *testing.T) { measureReceiving(t, startRealNodes(t, 1, noEdit, bots.Feature())) })
+		t.Run("Sending", func(t *testing.T) { measureSending(t, startRealNodes(t, 1, noEdit, bots.Feature())) })
+	} else {
 		t.Parallel()
-		rounds = 3
 	}
-	m := startNodes(t, 1, bots.Feature())
+	m := startRealNodes(t, 1, noEdit, bots.Feature())
 	m.setLimits(0, func(l *config.Limits) { l.TranscodedSockets = 200 })
-	m.tell(t, story{"Receiving", func(t *testing.T, m *testMesh) { measureReceiving(t, m, rounds) }})
-	m.tell(t, story{"Sending", func(t *testing.T, m *testMesh) { measureSending(t, m, rounds) }})
-	m.tell(t, story{"CPU", func(t *testing.T, m *testMesh) { measureSocketCPU(t, m, rounds) }})
+	measureSocketCPU(t, m, rounds)
 }
 
 // encodeBurst returns the packets of one burst and its pause, and their levels.
@@ -114,7 +123,7 @@ func encodeBurst(t *testing.T) (packets [][]byte, levels []uint8) {
 }
 
 // measureReceiving measures from a WHIP client's first packet of a burst to the first PCM chunk that contains it.
-func measureReceiving(t *testing.T, m *testMesh, rounds int) {
+func measureReceiving(t *testing.T, m *testMesh) {
 	ada := m.guest(0, "Ada")
 	room := ada.createRoom("Bursts")
 	pub, err := ada.microphone(room, func() error { return nil })
@@ -153,7 +162,7 @@ func measureReceiving(t *testing.T, m *testMesh, rounds int) {
 			m.eventually("a socket receives "+name, func() bool { burst(); return d.lastHeard().After(since) })
 		}
 		var sent []time.Time
-		for range rounds {
+		for range latencySamples {
 			sent = append(sent, burst())
 		}
 		for name, d := range detectors {
@@ -170,28 +179,24 @@ func measureReceiving(t *testing.T, m *testMesh, rounds int) {
 }
 
 // measureSending measures from a socket's PCM to a WebRTC listener's first packet with it, and from clear to the last one.
-func measureSending(t *testing.T, m *testMesh, rounds int) {
+func measureSending(t *testing.T, m *testMesh) {
 	ada := m.guest(0, "Ada")
 	room := ada.createRoom("Answers")
 	agent, d := m.speakerBot(0, "agent", room).speak(room, ""), new(toneDetector)
 	dec, err := opus.NewDecoder()
 	must(t, err)
 	samples := make([]float32, opus.SamplesMax)
-	m.eventually("a listener is connected", func() bool {
-		player, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{URL: ada.whepURL(room)}, func(r rtc.Received) {
-			if n, err := dec.Decode(r.Payload, samples); err == nil {
-				d.frame(pcm.ToneAmplitude(samples[:n], burstTone))
-			}
-		})
-		if err == nil {
-			t.Cleanup(func() { player.Close(context.Background()) })
+	player, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{Network: m.network, URL: ada.whepURL(room)}, func(r rtc.Received) {
+		if n, err := dec.Decode(r.Payload, samples); err == nil {
+			d.frame(pcm.ToneAmplitude(samples[:n], burstTone))
 		}
-		return err == nil
 	})
+	must(t, err)
+	t.Cleanup(func() { player.Close(context.Background()) })
 	answer := slices.Repeat(pcmTone(burstTone, time.Second), 2)
 	var sent []time.Time
 	var cleared []time.Duration
-	for i := range rounds + 1 {
+	for i := range latencySamples + 1 {
 		var began time.Time
 		m.eventually("the listener hears the bot", func() bool {
 			if time.Since(began) > 2*time.Second {

@@ -74,7 +74,7 @@ func (p *person) saySecret(room string, hertz float64) (pub *rtc.Publisher, goPu
 // checkNoAccess checks that p can neither hear nor find the room as a live one.
 func (p *person) checkNoAccess(room string) {
 	p.m.t.Helper()
-	_, err := rtc.DialPlayer(p.m.t.Context(), rtc.ClientConfig{URL: p.whepURL(room), Token: p.Token}, func(rtc.Received) {})
+	_, err := rtc.DialPlayer(p.m.t.Context(), rtc.ClientConfig{Network: p.m.network, URL: p.whepURL(room), Token: p.Token}, func(rtc.Received) {})
 	if refusal, ok := errors.AsType[*rtc.HTTPError](err); !ok || refusal.Status != http.StatusConflict {
 		p.m.t.Errorf("WHEP at %s: %v, want status 409", p.url, err)
 	}
@@ -110,10 +110,8 @@ func decodeOgg(t *testing.T, b []byte) []float32 {
 }
 
 func TestBackstage(t *testing.T) {
-	t.Parallel()
-	m := startNodesWith(t, 3, allowRecording, recording.Feature())
-	m.tell(t, story{"Abandoned", testAbandonedBackstage})
-	m.tell(t, story{"GoesLive", testBackstageGoesLive})
+	start := func(t *testing.T) *testMesh { return startNodesWith(t, 3, allowRecording, recording.Feature()) }
+	runStories(t, start, []story{{"Abandoned", testAbandonedBackstage}, {"GoesLive", testBackstageGoesLive}})
 }
 
 // Speakers on different nodes hear each other and stay connected when the room starts. Nothing that they said before
@@ -141,7 +139,7 @@ func testBackstageGoesLive(t *testing.T, m *testMesh) {
 	var stream *http.Response
 	m.eventually("the HTTP stream opens", func() bool {
 		var err error
-		stream, err = http.Get(m.urls[0] + "/v1" + path + "/listen.opus")
+		stream, err = m.client.Get(m.urls[0] + "/v1" + path + "/listen.opus")
 		must(t, err)
 		return stream.StatusCode == http.StatusOK || stream.Body.Close() != nil
 	})
@@ -183,7 +181,7 @@ func (p *person) hearAll(room string) func() []float32 {
 	dec, err := opus.NewDecoder()
 	must(p.m.t, err)
 	p.m.eventually("the listener is admitted", func() bool {
-		player, err := rtc.DialPlayer(p.m.t.Context(), rtc.ClientConfig{URL: p.whepURL(room), Token: p.Token}, func(r rtc.Received) {
+		player, err := rtc.DialPlayer(p.m.t.Context(), rtc.ClientConfig{Network: p.m.network, URL: p.whepURL(room), Token: p.Token}, func(r rtc.Received) {
 			mu.Lock()
 			defer mu.Unlock()
 			out := make([]float32, 5760)

@@ -29,46 +29,47 @@ func (m *testMesh) botAt(node int, user string) *person {
 
 // Every node marks the users whose token has the claim "bot", however they are connected.
 func TestBotClaimOnAllNodes(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 3, bots.Feature())
-	ada := m.guest(0, "Ada")
-	id := ada.createRoom("Bots")
-	ada.follow(id)
-	wait := func(node int, what string, holds func(room.View) bool) {
-		t.Helper()
-		m.every(askAgain, fmt.Sprintf("node %d: %s", node, what), func() bool {
-			var v room.View
-			ada.at(node).do("GET", "/rooms/"+id, nil, &v, http.StatusOK)
-			return holds(v)
-		})
-	}
-	m.guest(1, "Bob").follow(id)
-	m.botAt(1, "follower").follow(id)
-	m.botAt(2, "listener").listenHere(id, 1)
-	m.botAt(1, "asker").do("POST", "/rooms/"+id+"/requests", map[string]any{}, nil, http.StatusOK)
-	for node := range 3 {
-		wait(node, "two bots are connected and one is in the queue", func(v room.View) bool {
-			return len(v.Bots) == 2 && v.Bots["follower"] == room.ViewBot{Name: "follower"} && v.Bots["listener"] == room.ViewBot{Name: "listener"} && v.Requests["asker"].Bot
-		})
-	}
-	m.every(time.Second, "the participant list marks the bots", func() bool {
-		var page struct {
-			Participants []struct {
-				User string
-				Bot  bool
-			}
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3, bots.Feature())
+		ada := m.guest(0, "Ada")
+		id := ada.createRoom("Bots")
+		ada.follow(id)
+		wait := func(node int, what string, holds func(room.View) bool) {
+			t.Helper()
+			m.every(askAgain, fmt.Sprintf("node %d: %s", node, what), func() bool {
+				var v room.View
+				ada.at(node).do("GET", "/rooms/"+id, nil, &v, http.StatusOK)
+				return holds(v)
+			})
 		}
-		ada.do("GET", "/rooms/"+id+"/participants", nil, &page, http.StatusOK)
-		var bots []string
-		for _, p := range page.Participants {
-			if p.Bot {
-				bots = append(bots, p.User)
-			}
+		m.guest(1, "Bob").follow(id)
+		m.botAt(1, "follower").follow(id)
+		m.botAt(2, "listener").listenHere(id, 1)
+		m.botAt(1, "asker").do("POST", "/rooms/"+id+"/requests", map[string]any{}, nil, http.StatusOK)
+		for node := range 3 {
+			wait(node, "two bots are connected and one is in the queue", func(v room.View) bool {
+				return len(v.Bots) == 2 && v.Bots["follower"] == room.ViewBot{Name: "follower"} && v.Bots["listener"] == room.ViewBot{Name: "listener"} && v.Requests["asker"].Bot
+			})
 		}
-		return len(page.Participants) == 4 && slices.Equal(bots, []string{"follower", "listener"})
+		m.every(time.Second, "the participant list marks the bots", func() bool {
+			var page struct {
+				Participants []struct {
+					User string
+					Bot  bool
+				}
+			}
+			ada.do("GET", "/rooms/"+id+"/participants", nil, &page, http.StatusOK)
+			var bots []string
+			for _, p := range page.Participants {
+				if p.Bot {
+					bots = append(bots, p.User)
+				}
+			}
+			return len(page.Participants) == 4 && slices.Equal(bots, []string{"follower", "listener"})
+		})
+		m.stops[2]()
+		wait(1, "the stopped node's bot is gone", func(v room.View) bool { return len(v.Bots) == 1 && v.Bots["follower"].Name != "" })
 	})
-	m.stops[2]()
-	wait(1, "the stopped node's bot is gone", func(v room.View) bool { return len(v.Bots) == 1 && v.Bots["follower"].Name != "" })
 }
 
 // upgradeStatus opens an audio socket for the rest of the test, and returns the status of the handshake.
@@ -80,7 +81,7 @@ func (p *person) upgradeStatus(id, receive string) int {
 	if p.Token != "" {
 		q.Header.Set("Authorization", "Bearer "+p.Token)
 	}
-	a, err := http.DefaultClient.Do(q)
+	a, err := p.m.client.Do(q)
 	must(p.m.t, err)
 	p.m.t.Cleanup(func() { a.Body.Close() })
 	return a.StatusCode
@@ -88,35 +89,38 @@ func (p *person) upgradeStatus(id, receive string) int {
 
 // No socket receives separate voices unless the room can be notified.
 func TestSeparateVoicesNeedANotice(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 2, bots.Feature())
-	ada := m.guest(1, "Ada")
-	id := ada.createRoom("Outage")
-	ada.follow(id)
-	anonymous, known, newcomer := &person{m: m, url: m.urls[1]}, m.botAt(1, "known"), m.botAt(1, "newcomer")
-	if got := anonymous.upgradeStatus(id, "speakers"); got != http.StatusUnauthorized {
-		t.Errorf("without a token: status %d, want 401", got)
-	}
-	m.every(askAgain, "a socket is open", func() bool { return known.upgradeStatus(id, "speakers") == http.StatusSwitchingProtocols })
-	m.every(askAgain, "the room lists it", func() bool {
-		var v room.View
-		ada.do("GET", "/rooms/"+id, nil, &v, http.StatusOK)
-		return v.Bots["known"].SeparateVoices
-	})
-
-	m.stops[0]()
-	m.eventually("the log is unavailable", func() bool { return !m.nodes[1].services.Load().control.Available() })
-	for _, c := range []struct {
-		who     *person
-		receive string
-		want    int
-	}{
-		{known, "speakers", http.StatusSwitchingProtocols},
-		{newcomer, "speakers", http.StatusServiceUnavailable},
-		{newcomer, "mix", http.StatusSwitchingProtocols},
-	} {
-		if got := c.who.upgradeStatus(id, c.receive); got != c.want {
-			t.Errorf("%s with receive=%s: status %d, want %d", c.who.User, c.receive, got, c.want)
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 2, bots.Feature())
+		ada := m.guest(1, "Ada")
+		id := ada.createRoom("Outage")
+		ada.follow(id)
+		anonymous, known, newcomer := &person{m: m, url: m.urls[1]}, m.botAt(1, "known"), m.botAt(1, "newcomer")
+		if got := anonymous.upgradeStatus(id, "speakers"); got != http.StatusUnauthorized {
+			t.Errorf("without a token: status %d, want 401", got)
 		}
-	}
+		if got := known.upgradeStatus(id, "speakers"); got != http.StatusSwitchingProtocols {
+			t.Fatalf("with a token: status %d, want 101", got)
+		}
+		m.every(askAgain, "the room lists it", func() bool {
+			var v room.View
+			ada.do("GET", "/rooms/"+id, nil, &v, http.StatusOK)
+			return v.Bots["known"].SeparateVoices
+		})
+
+		m.stops[0]()
+		m.eventually("the log is unavailable", func() bool { return !m.nodes[1].services.Load().control.Available() })
+		for _, c := range []struct {
+			who     *person
+			receive string
+			want    int
+		}{
+			{known, "speakers", http.StatusSwitchingProtocols},
+			{newcomer, "speakers", http.StatusServiceUnavailable},
+			{newcomer, "mix", http.StatusSwitchingProtocols},
+		} {
+			if got := c.who.upgradeStatus(id, c.receive); got != c.want {
+				t.Errorf("%s with receive=%s: status %d, want %d", c.who.User, c.receive, got, c.want)
+			}
+		}
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/internal/timing"
 	"rotunda/node/client/rtc"
 	"rotunda/node/rooms/presence"
 )
@@ -54,11 +53,8 @@ func testCrowd(t *testing.T, m *testMesh) {
 		if peak = max(peak, n); peak == 0 || n > 0 || s.Reactions == nil {
 			return false
 		}
-		if peak > 3 {
-			t.Errorf("got %d reactions at once, want 3", peak)
-		}
-		if peak < 3 { // on a slow machine, the first reaction can expire before the last is counted
-			timing.Errorf(t, "got at most %d reactions at once, want 3", peak)
+		if peak != 3 {
+			t.Errorf("got at most %d reactions at once, want 3", peak)
 		}
 		peak = 0 // for the next feed
 		return true
@@ -163,7 +159,7 @@ func testBackIntoALockedRoom(t *testing.T, m *testMesh) {
 	refused := func(who string, p *person) {
 		t.Helper()
 		var why *rtc.HTTPError
-		if _, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{URL: p.whepURL(id), Token: p.Token}, func(rtc.Received) {}); !errors.As(err, &why) || why.Status != http.StatusForbidden {
+		if _, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{Network: m.network, URL: p.whepURL(id), Token: p.Token}, func(rtc.Received) {}); !errors.As(err, &why) || why.Status != http.StatusForbidden {
 			t.Errorf("%s: %v, want 403", who, err)
 		}
 	}
@@ -233,36 +229,37 @@ func testRenamedOnStage(t *testing.T, m *testMesh) {
 // The log knows where the people of the stage are connected, soon after they come and some seconds after they have gone; and
 // when their node dies.
 func TestStageInTheLog(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 3)
-	ada := m.guest(1, "Ada")
-	id := ada.createRoom("Where is Ada?")
-	at := func(nodes ...rotunda.NodeID) func() bool {
-		return func() bool {
-			s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
-			if err != nil {
-				return false
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3)
+		ada := m.guest(1, "Ada")
+		id := ada.createRoom("Where is Ada?")
+		at := func(nodes ...rotunda.NodeID) func() bool {
+			return func() bool {
+				s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
+				if err != nil {
+					return false
+				}
+				p, _ := s.Participant(rotunda.UserID(ada.User))
+				return slices.Equal(p.Nodes, nodes)
 			}
-			p, _ := s.Participant(rotunda.UserID(ada.User))
-			return slices.Equal(p.Nodes, nodes)
 		}
-	}
-	ada.listen(id, 1)
-	m.eventually("Ada is at her node", at("eu-west-1"))
-	third := 0 // neither home nor standby: she is all that it has to do with the room
-	m.eventually("somebody stands by", func() bool {
-		s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
-		if err == nil && s.Standby.Node == m.nodes[0].cfg.ID {
-			third = 2
-		}
-		return err == nil && s.Standby.Node != ""
+		ada.listen(id, 1)
+		m.eventually("Ada is at her node", at("eu-west-1"))
+		third := 0 // neither home nor standby: she is all that it has to do with the room
+		m.eventually("the room has a standby", func() bool {
+			s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(id))
+			if err == nil && s.Standby.Node == m.nodes[0].cfg.ID {
+				third = 2
+			}
+			return err == nil && s.Standby.Node != ""
+		})
+		visit := ada.at(third).listen(id, 1)
+		m.eventually("and at a third", func() bool { return !at("eu-west-1")() })
+		visit.player.Close(t.Context())
+		m.eventually("which she has left", at("eu-west-1"))
+		ada.at(2).listen(id, 1)
+		m.eventually("and at another", at("ap-south-1", "eu-west-1"))
+		m.stops[2]()
+		m.eventually("which is gone", at("eu-west-1"))
 	})
-	visit := ada.at(third).listen(id, 1)
-	m.eventually("and at a third", func() bool { return !at("eu-west-1")() })
-	visit.player.Close(t.Context())
-	m.eventually("which she has left", at("eu-west-1"))
-	ada.at(2).listen(id, 1)
-	m.eventually("and at another", at("ap-south-1", "eu-west-1"))
-	m.stops[2]()
-	m.eventually("which is gone", at("eu-west-1"))
 }

@@ -64,7 +64,7 @@ type enforcing struct {
 	ears     []*testListener
 }
 
-// part lists the nodes that have to do with a stream from origin: on a busy machine the keeper of the log may have taken over the room.
+// part lists the nodes that have to do with a stream from origin. The node with the log may have taken over the room.
 func (e *enforcing) part(origin rotunda.NodeID) []*Node {
 	if e.keeper != nil && e.keeper.cfg.ID == origin {
 		return append(slices.Clip(e.serving), e.keeper)
@@ -288,63 +288,65 @@ func (e *enforcing) mute(but int) {
 // How long it takes is a figure (tools/figures); how long it may wait for the log and for the mesh, control.TestPatience and
 // cascade.TestFloodReachesEverybodyOnce check in virtual time.
 func TestDecisionsAreEnforcedWhereTheyAreKnown(t *testing.T) {
-	m := startNodes(t, 3)
-	ada := m.guest(1, "Ada")
-	e := &enforcing{testMesh: m, id: ada.createRoom("Muted over and over"), serving: m.nodes[1:3], keeper: m.nodes[0], speakers: []*person{ada}}
-	ada.sayTone(e.id, 300)
-	for i := range 4 {
-		p := m.guest(1+i%2, fmt.Sprint("Speaker ", i))
-		p.do("POST", "/rooms/"+e.id+"/requests", nil, nil, http.StatusOK)
-		ada.do("POST", "/rooms/"+e.id+"/requests/"+p.User+"/approve", nil, nil, http.StatusOK)
-		p.onStage(e.id)
-		p.sayTone(e.id, 500+200*float64(i))
-		e.speakers = append(e.speakers, p)
-	}
-	e.ears = []*testListener{m.guest(1, "Dan").listen(e.id, 1), m.guest(2, "Eve").listen(e.id, 1)}
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3)
+		ada := m.guest(1, "Ada")
+		e := &enforcing{testMesh: m, id: ada.createRoom("Muted over and over"), serving: m.nodes[1:3], keeper: m.nodes[0], speakers: []*person{ada}}
+		ada.sayTone(e.id, 300)
+		for i := range 4 {
+			p := m.guest(1+i%2, fmt.Sprint("Speaker ", i))
+			p.do("POST", "/rooms/"+e.id+"/requests", nil, nil, http.StatusOK)
+			ada.do("POST", "/rooms/"+e.id+"/requests/"+p.User+"/approve", nil, nil, http.StatusOK)
+			p.onStage(e.id)
+			p.sayTone(e.id, 500+200*float64(i))
+			e.speakers = append(e.speakers, p)
+		}
+		e.ears = []*testListener{m.guest(1, "Dan").listen(e.id, 1), m.guest(2, "Eve").listen(e.id, 1)}
 
-	rounds := 10
-	if os.Getenv("ROTUNDA_THOROUGH") == "" {
-		rounds = 3
-	}
-	for i := range rounds {
+		rounds := 10
+		if os.Getenv("ROTUNDA_THOROUGH") == "" {
+			rounds = 3
+		}
+		for i := range rounds {
+			e.open()
+			e.mute(i % len(e.speakers))
+		}
 		e.open()
-		e.mute(i % len(e.speakers))
-	}
-	e.open()
-	m.eventually("the keeper is not home", func() bool { // else the log goes on saying so while it is down
-		by := e.placed().Home
-		if by != e.keeper.cfg.ID {
-			return true
-		}
-		_, _ = e.serving[0].services.Load().control.Do(t.Context(), rotunda.RoomID(e.id), room.Actor{System: true}, room.HandOver{By: by}) // once somebody stands by
-		return false
-	})
-	e.keeper = nil
-	m.stops[0]()
-	e.mute(0)
-	m.start(m.nodes[0].cfg)
-	keeper := m.nodes[len(m.nodes)-1]
-	select {
-	case <-keeper.Ready():
-	case <-time.After(patience):
-		t.Fatal("the log does not come back")
-	}
-	m.eventually("what was decided without the log is in it", func() bool {
-		s, err := keeper.services.Load().control.Get(t.Context(), rotunda.RoomID(e.id))
-		if err != nil {
+		m.eventually("the keeper is not home", func() bool { // else the log goes on saying so while it is down
+			by := e.placed().Home
+			if by != e.keeper.cfg.ID {
+				return true
+			}
+			_, _ = e.serving[0].services.Load().control.Do(t.Context(), rotunda.RoomID(e.id), room.Actor{System: true}, room.HandOver{By: by}) // fails until the room has a standby
 			return false
+		})
+		e.keeper = nil
+		m.stops[0]()
+		e.mute(0)
+		m.start(m.nodes[0].cfg)
+		keeper := m.nodes[len(m.nodes)-1]
+		select {
+		case <-keeper.Ready():
+		case <-time.After(patience):
+			t.Fatal("the log does not come back")
 		}
-		return !slices.ContainsFunc(s.Stage(), func(p room.Participant) bool { return p.Muted == (string(p.User) == ada.User) })
-	})
-	m.eventually("every node has the log again", func() bool {
-		return m.nodes[1].services.Load().control.Available() && m.nodes[2].services.Load().control.Available()
-	})
-	e.open()
-	for _, node := range []int{1, 2} {
-		want := float64(rounds+1) * 4
-		m.eventually("every decision is measured", func() bool { return m.counted(node, "rotunda_enforcement_seconds_count") >= want })
-		if n := m.counted(node, "rotunda_enforcement_seconds_count"); n != want {
-			t.Errorf("node %d has measured %v decisions, want %v", node, n, want)
+		m.eventually("what was decided without the log is in it", func() bool {
+			s, err := keeper.services.Load().control.Get(t.Context(), rotunda.RoomID(e.id))
+			if err != nil {
+				return false
+			}
+			return !slices.ContainsFunc(s.Stage(), func(p room.Participant) bool { return p.Muted == (string(p.User) == ada.User) })
+		})
+		m.eventually("every node has the log again", func() bool {
+			return m.nodes[1].services.Load().control.Available() && m.nodes[2].services.Load().control.Available()
+		})
+		e.open()
+		for _, node := range []int{1, 2} {
+			want := float64(rounds+1) * 4
+			m.eventually("every decision is measured", func() bool { return m.counted(node, "rotunda_enforcement_seconds_count") >= want })
+			if n := m.counted(node, "rotunda_enforcement_seconds_count"); n != want {
+				t.Errorf("node %d has measured %v decisions, want %v", node, n, want)
+			}
 		}
-	}
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"rotunda/control/api/apitest"
 	"rotunda/node/config"
@@ -20,22 +21,24 @@ var update = flag.Bool("update", false, "rewrite docs/reference/openapi.json")
 func TestOpenAPIIsCommitted(t *testing.T) {
 	t.Parallel()
 	for _, edit := range []func(*config.Config, *Options){func(*config.Config, *Options) {}, allowRecording} {
-		m := startNodesWith(t, 1, edit, Features()...)
-		response, err := http.Get(m.urls[0] + "/v1/openapi.json")
-		must(t, err)
-		served, err := io.ReadAll(response.Body)
-		must(t, errors.Join(err, response.Body.Close()))
-		if got := response.Header.Get("Content-Type"); got != "application/vnd.oai.openapi+json;version=3.1" {
-			t.Errorf("Content-Type %q", got)
-		}
-		if *update {
-			must(t, os.WriteFile(apitest.DocumentFile(), served, 0o644))
-		}
-		committed, err := os.ReadFile(apitest.DocumentFile())
-		must(t, err)
-		if !bytes.Equal(committed, served) {
-			t.Error("docs/reference/openapi.json is stale: run make reference")
-		}
+		synctest.Test(t, func(t *testing.T) {
+			m := startNodesWith(t, 1, edit, Features()...)
+			response, err := m.client.Get(m.urls[0] + "/v1/openapi.json")
+			must(t, err)
+			served, err := io.ReadAll(response.Body)
+			must(t, errors.Join(err, response.Body.Close()))
+			if got := response.Header.Get("Content-Type"); got != "application/vnd.oai.openapi+json;version=3.1" {
+				t.Errorf("Content-Type %q", got)
+			}
+			if *update {
+				must(t, os.WriteFile(apitest.DocumentFile(), served, 0o644))
+			}
+			committed, err := os.ReadFile(apitest.DocumentFile())
+			must(t, err)
+			if !bytes.Equal(committed, served) {
+				t.Error("docs/reference/openapi.json is stale: run make reference")
+			}
+		})
 	}
 }
 
@@ -44,24 +47,26 @@ func TestAnyFeatureCanBeLeftOut(t *testing.T) {
 	t.Parallel()
 	for i, missing := range Features() {
 		t.Run(missing.Name, func(t *testing.T) {
-			m := startNodesWith(t, 1, allowRecording, slices.Delete(Features(), i, i+1)...)
-			ada := m.guest(0, "Ada")
-			room := "/rooms/" + ada.createRoom("Tides")
-			for _, step := range []struct {
-				method, path string
-				body         any
-			}{
-				{"POST", room + "/recording", nil}, {"POST", room + "/captions", map[string]any{"lines": []any{map[string]any{"text": "Hello."}}}},
-				{"POST", room + "/end", nil}, {"GET", room + "/recording", nil}, {"GET", room + "/recording/transcript", nil},
-				{"GET", room + "/attendance", nil}, {"GET", "/following", nil}, {"GET", "/hosts/" + ada.User, nil}, {"DELETE", room, nil},
-			} {
-				if status, body := ada.ask(step.method, step.path, step.body, step.method+step.path); status >= 500 {
-					t.Errorf("%s %s: %d %s", step.method, step.path, status, body)
+			virtual(t, func(t *testing.T) {
+				m := startNodesWith(t, 1, allowRecording, slices.Delete(Features(), i, i+1)...)
+				ada := m.guest(0, "Ada")
+				room := "/rooms/" + ada.createRoom("Tides")
+				for _, step := range []struct {
+					method, path string
+					body         any
+				}{
+					{"POST", room + "/recording", nil}, {"POST", room + "/captions", map[string]any{"lines": []any{map[string]any{"text": "Hello."}}}},
+					{"POST", room + "/end", nil}, {"GET", room + "/recording", nil}, {"GET", room + "/recording/transcript", nil},
+					{"GET", room + "/attendance", nil}, {"GET", "/following", nil}, {"GET", "/hosts/" + ada.User, nil}, {"DELETE", room, nil},
+				} {
+					if status, body := ada.ask(step.method, step.path, step.body, step.method+step.path); status >= 500 {
+						t.Errorf("%s %s: %d %s", step.method, step.path, status, body)
+					}
 				}
-			}
-			if status, body := m.operator().ask("GET", "/operator/mesh", nil, ""); status != http.StatusOK && missing.Name != "operator" {
-				t.Errorf("the console's overview: %d %s", status, body)
-			}
+				if status, body := m.operator().ask("GET", "/operator/mesh", nil, ""); status != http.StatusOK && missing.Name != "operator" {
+					t.Errorf("the console's overview: %d %s", status, body)
+				}
+			})
 		})
 	}
 }

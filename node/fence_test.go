@@ -20,7 +20,7 @@ import (
 // the third node's files, answers and links hold nothing of the room.
 func TestRoomKeptInRegions(t *testing.T) {
 	t.Parallel()
-	m := startNodes(t, 3)
+	m := startRealNodes(t, 3, noEdit)
 	const title, name, tone = "Zanzibar minutes", "Wilhelmina", 440.0
 	ada, opa := m.guest(1, name), m.guest(1, "Opa")
 	var made struct {
@@ -34,7 +34,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 		must(t, err)
 		q.Header.Set("Content-Type", "application/json")
 		q.Header.Set("Authorization", "Bearer "+opa.Token)
-		a, err := http.DefaultClient.Do(q)
+		a, err := m.client.Do(q)
 		must(t, err)
 		a.Body.Close()
 		return a.StatusCode == http.StatusCreated
@@ -50,7 +50,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 	q, err := http.NewRequest("GET", m.urls[0]+"/v1/rooms/"+made.ID, nil)
 	must(t, err)
 	q.Header.Set("Origin", m.urls[0])
-	a, err := http.DefaultClient.Do(q)
+	a, err := m.client.Do(q)
 	must(t, err)
 	defer a.Body.Close()
 	var problem struct {
@@ -97,7 +97,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 		}
 		q, err := http.NewRequest(method, m.urls[0]+"/v1/rooms/"+made.ID+path, nil)
 		must(t, err)
-		a, err := http.DefaultTransport.RoundTrip(q)
+		a, err := m.client.Transport.RoundTrip(q)
 		must(t, err)
 		a.Body.Close()
 		if to := a.Header.Get("Location"); a.StatusCode != http.StatusTemporaryRedirect || !strings.HasSuffix(to, path) || strings.HasPrefix(to, m.urls[0]) {
@@ -109,7 +109,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 	}
 	admin := "http://" + m.nodes[0].sockets.admin.Addr().String()
 	for _, url := range []string{m.urls[0] + "/v1/rooms", m.urls[0] + "/v1/edges?room=" + made.ID, admin + "/v1/rooms", admin + "/metrics"} {
-		a, err := http.Get(url)
+		a, err := m.client.Get(url)
 		must(t, err)
 		b, err := io.ReadAll(a.Body)
 		a.Body.Close()
@@ -129,7 +129,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 	m.stops[1]()
 	m.stops[2]()
 	m.eventually("no node inside is left", func() bool {
-		a, err := http.Get(m.urls[0] + "/v1/rooms/" + made.ID)
+		a, err := m.client.Get(m.urls[0] + "/v1/rooms/" + made.ID)
 		must(t, err)
 		b, _ := io.ReadAll(a.Body)
 		a.Body.Close()

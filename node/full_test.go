@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -12,22 +11,22 @@ import (
 )
 
 // playersOffer is what a player of ours offers.
-func playersOffer(t *testing.T) string {
-	t.Helper()
-	var offer string
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		b, _ := io.ReadAll(r.Body)
+func (m *testMesh) playersOffer() (offer string) {
+	m.t.Helper()
+	capture := &http.Client{Transport: roundTripper(func(q *http.Request) (*http.Response, error) {
+		b, err := io.ReadAll(q.Body)
 		offer = string(b)
-		w.WriteHeader(http.StatusNotFound)
-	}))
-	defer s.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if _, err := rtc.DialPlayer(ctx, rtc.ClientConfig{URL: s.URL + "/whep"}, func(rtc.Received) {}); err == nil || offer == "" {
-		t.Fatalf("no offer (%v)", err)
+		return &http.Response{StatusCode: http.StatusNotFound, Body: http.NoBody, Request: q}, err
+	})}
+	if _, err := rtc.DialPlayer(m.t.Context(), rtc.ClientConfig{Network: m.network, URL: m.urls[0] + "/whep", HTTP: capture}, func(rtc.Received) {}); err == nil || offer == "" {
+		m.t.Fatalf("no offer (%v)", err)
 	}
 	return offer
 }
+
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(q *http.Request) (*http.Response, error) { return f(q) }
 
 // asks has a player's offer answered.
 func (p *person) asks(at, offer string, headers ...string) *http.Response {
@@ -39,8 +38,7 @@ func (p *person) asks(at, offer string, headers ...string) *http.Response {
 	for i := 0; i < len(headers); i += 2 {
 		q.Header.Set(headers[i], headers[i+1])
 	}
-	c := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	a, err := c.Do(q)
+	a, err := p.m.noRedirects().Do(q)
 	must(p.m.t, err)
 	a.Body.Close()
 	return a
@@ -49,55 +47,56 @@ func (p *person) asks(at, offer string, headers ...string) *http.Response {
 // A node that has as many listeners as limits.listeners sends newcomers on to one that has room, pages by a problem with Retry-After; where
 // none has room, all are told to come back. Who listens goes on listening, and raised by a reload the limit lets the next one in.
 func TestFull(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 2)
-	ada := m.guest(0, "Ada")
-	room := ada.createRoom("Full house")
-	limit := func(node, listeners int) {
-		t.Helper()
-		cfg := m.nodes[node].cfg
-		cfg.Limits.Listeners = listeners
-		must(t, m.nodes[node].Reload(cfg))
-	}
-	limit(1, 1)
-	ear := m.guest(1, "Bob").listen(room, 1)
-	ada.sayTone(room, 440)
-	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
-
-	offer, cyd := playersOffer(t), m.guest(1, "Cyd")
-	if a := cyd.asks(room+"/whep", offer); a.StatusCode != http.StatusTemporaryRedirect || a.Header.Get("Location") != m.urls[0]+"/v1/rooms/"+room+"/whep?sent-on" {
-		t.Errorf("a player is answered %d, Location %q", a.StatusCode, a.Header.Get("Location"))
-	}
-	if a := cyd.asks(room+"/whep", offer, "Origin", m.urls[1]); a.StatusCode != http.StatusServiceUnavailable || a.Header.Get("Retry-After") == "" {
-		t.Errorf("a page is answered %d, Retry-After %q", a.StatusCode, a.Header.Get("Retry-After"))
-	}
-	moved := cyd.listen(room, 1) // as a player that follows
-	m.eventually("Cyd hears Ada at the other node", func() bool { return moved.hasTone(440) })
-	m.eventually("each node has one listener", func() bool {
-		return m.counted(0, "rotunda_listeners") == 1 && m.counted(1, "rotunda_listeners") == 1
-	})
-
-	limit(0, 1)
-	dee := m.guest(1, "Dee")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	_, err := rtc.DialPlayer(ctx, rtc.ClientConfig{URL: m.urls[1] + "/v1/rooms/" + room + "/whep", Token: dee.Token}, func(rtc.Received) {})
-	if err == nil {
-		t.Error("both nodes are full, and one takes another listener")
-	}
-	t.Logf("a player that goes where it is sent: %v", err)
-	for node := range m.nodes {
-		if a := dee.at(node).asks(room+"/whep?sent-on", offer); a.StatusCode != http.StatusServiceUnavailable || a.Header.Get("Retry-After") == "" {
-			t.Errorf("node %d is full too and answers %d, Retry-After %q", node, a.StatusCode, a.Header.Get("Retry-After"))
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 2)
+		ada := m.guest(0, "Ada")
+		room := ada.createRoom("Full house")
+		limit := func(node, listeners int) {
+			t.Helper()
+			cfg := m.nodes[node].cfg
+			cfg.Limits.Listeners = listeners
+			must(t, m.nodes[node].Reload(cfg))
 		}
-	}
-	heard := [2]int{ear.count(), moved.count()}
-	m.eventually("who was there first goes on hearing", func() bool {
-		return ear.count() > heard[0]+25 && moved.count() > heard[1]+25 && ear.hasTone(440) && moved.hasTone(440)
-	})
-	limit(1, 2)
-	m.eventually("with room again Dee is let in", func() bool { // but for a moment in which the node is short of time
-		return dee.asks(room+"/whep", offer).StatusCode == http.StatusCreated
+		limit(1, 1)
+		ear := m.guest(1, "Bob").listen(room, 1)
+		ada.sayTone(room, 440)
+		ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
+		m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
+
+		offer, cyd := m.playersOffer(), m.guest(1, "Cyd")
+		if a := cyd.asks(room+"/whep", offer); a.StatusCode != http.StatusTemporaryRedirect || a.Header.Get("Location") != m.urls[0]+"/v1/rooms/"+room+"/whep?sent-on" {
+			t.Errorf("a player is answered %d, Location %q", a.StatusCode, a.Header.Get("Location"))
+		}
+		if a := cyd.asks(room+"/whep", offer, "Origin", m.urls[1]); a.StatusCode != http.StatusServiceUnavailable || a.Header.Get("Retry-After") == "" {
+			t.Errorf("a page is answered %d, Retry-After %q", a.StatusCode, a.Header.Get("Retry-After"))
+		}
+		moved := cyd.listen(room, 1) // as a player that follows
+		m.eventually("Cyd hears Ada at the other node", func() bool { return moved.hasTone(440) })
+		m.eventually("each node has one listener", func() bool {
+			return m.counted(0, "rotunda_listeners") == 1 && m.counted(1, "rotunda_listeners") == 1
+		})
+
+		limit(0, 1)
+		dee := m.guest(1, "Dee")
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		_, err := rtc.DialPlayer(ctx, rtc.ClientConfig{Network: m.network, URL: m.urls[1] + "/v1/rooms/" + room + "/whep", Token: dee.Token}, func(rtc.Received) {})
+		if err == nil {
+			t.Error("both nodes are full, and one takes another listener")
+		}
+		t.Logf("a player that goes where it is sent: %v", err)
+		for node := range m.nodes {
+			if a := dee.at(node).asks(room+"/whep?sent-on", offer); a.StatusCode != http.StatusServiceUnavailable || a.Header.Get("Retry-After") == "" {
+				t.Errorf("node %d is full too and answers %d, Retry-After %q", node, a.StatusCode, a.Header.Get("Retry-After"))
+			}
+		}
+		heard := [2]int{ear.count(), moved.count()}
+		m.eventually("who was there first goes on hearing", func() bool {
+			return ear.count() > heard[0]+25 && moved.count() > heard[1]+25 && ear.hasTone(440) && moved.hasTone(440)
+		})
+		limit(1, 2)
+		if a := dee.asks(room+"/whep", offer); a.StatusCode != http.StatusCreated {
+			t.Errorf("after the limit is raised: status %d, want 201", a.StatusCode)
+		}
 	})
 }

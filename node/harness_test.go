@@ -8,48 +8,69 @@ import (
 	"io"
 	"log/slog"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/network"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/bench/stall"
 	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/feature"
 	"rotunda/node/identity"
 )
 
-// testMesh is nodes in this process: real sockets, real certificates, a real log.
+// testMesh is a mesh of nodes in this process. It runs in virtual time unless startRealNodes has started it.
 type testMesh struct {
 	t        *testing.T
 	nodes    []*Node
 	edit     func(*config.Config, *Options) // called for each node before it is created
 	urls     []string
 	features []feature.Definition
-	stops    []func()     // ends one node and waits for it
-	stall    *stall.Watch // of this machine and the disk with the nodes' data
+	stops    []func() // each stops one node and waits for it
+
+	world   *virtualWorld   // nil in real time
+	network network.Network // of the clients; nil in real time
+	client  *http.Client
 }
 
 var testRegions = []rotunda.Region{"us-east", "eu-west", "ap-south", "sa-east"}
 
-// startNodes runs n nodes, each in a region of its own; the first keeps the control log for all. They have only the given
-// features, so that the core's tests prove that the core needs none.
+// logNode is the first node, which stores the control log.
+const logNode rotunda.NodeID = "us-east-1"
+
+// startNodes runs n nodes in the caller's bubble, each in its own region. The first one stores the control log. They have
+// only the given features, so that the core's tests prove that the core needs none.
 func startNodes(t *testing.T, n int, features ...feature.Definition) *testMesh {
 	t.Helper()
-	return startNodesWith(t, n, func(*config.Config, *Options) {}, features...)
+	return startNodesWith(t, n, noEdit, features...)
 }
+
+func noEdit(*config.Config, *Options) {}
 
 // startNodesWith is startNodes with a function that changes each node's configuration and options.
 func startNodesWith(t *testing.T, n int, edit func(*config.Config, *Options), features ...feature.Definition) *testMesh {
+	t.Helper()
+	w := newVirtualWorld(t)
+	m := &testMesh{t: t, edit: edit, features: features, world: w, network: w.clients, client: &http.Client{Transport: w.transport()}}
+	m.startAll(n, w.addMachine)
+	return m
+}
+
+// machine holds the addresses of one node.
+type machine struct{ host, web, media, admin, metrics, cascade, gossip, log string }
+
+// startAll starts n nodes, each on a new machine, and waits until they are ready and know each other.
+func (m *testMesh) startAll(n int, newMachine func(rotunda.NodeID) machine) {
+	t := m.t
 	t.Helper()
 	dir := t.TempDir()
 	ca, err := identity.CreateAuthority(dir, "test", time.Now())
@@ -58,10 +79,7 @@ func startNodesWith(t *testing.T, n int, edit func(*config.Config, *Options), fe
 	must(t, err)
 	_, err = identity.CreateSigningKey(filepath.Join(dir, "token.key"), filepath.Join(dir, "token.pub"))
 	must(t, err)
-	client, gossip := freeAddress(t), freeAddress(t)
-	m := &testMesh{t: t, edit: edit, features: features, stall: stall.Start(dir)}
-	t.Cleanup(func() { m.stall.Stop() })
-	t.Cleanup(func() { // who keeps the log is the last; the others take their leave at once
+	t.Cleanup(func() { // the node with the log stops last
 		var leaving sync.WaitGroup
 		for _, stop := range m.stops[min(1, len(m.stops)):] {
 			leaving.Go(stop)
@@ -71,27 +89,27 @@ func startNodesWith(t *testing.T, n int, edit func(*config.Config, *Options), fe
 			stop()
 		}
 	})
-	for i := range n {
-		region := testRegions[i]
+	var first machine
+	for i, region := range testRegions[:n] {
 		id := rotunda.NodeID(region) + "-1"
-		_, err := ca.CreateNode(dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{"127.0.0.1"}}, time.Now())
+		at := newMachine(id)
+		_, err := ca.CreateNode(dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{at.host}}, time.Now())
 		must(t, err)
-		web := freeAddress(t)
 		cfg := config.Config{
-			ID: id, Region: region, Host: "127.0.0.1", Data: filepath.Join(dir, string(id)),
-			HTTP: config.HTTP{Listen: web}, Media: config.Media{Listen: "127.0.0.1:0"}, Admin: config.Admin{Listen: "127.0.0.1:0", MetricsListen: "127.0.0.1:0"},
-			Cascade: config.Cascade{Listen: freeAddress(t)}, // the others are told of it, so it cannot be 0
-			Gossip:  config.Gossip{Listen: freeAddress(t), KeyFile: filepath.Join(dir, "gossip.key"), Label: "test"},
+			ID: id, Region: region, Host: at.host, Data: filepath.Join(dir, string(id)),
+			HTTP: config.HTTP{Listen: at.web}, Media: config.Media{Listen: at.media}, Admin: config.Admin{Listen: at.admin, MetricsListen: at.metrics},
+			Cascade: config.Cascade{Listen: at.cascade},
+			Gossip:  config.Gossip{Listen: at.gossip, KeyFile: filepath.Join(dir, "gossip.key"), Label: "test"},
 			TLS:     config.TLS{CA: filepath.Join(dir, "ca.crt"), Cert: filepath.Join(dir, string(id)+".crt"), Key: filepath.Join(dir, string(id)+".key"), Region: filepath.Join(dir, string(id)+".region")},
 			Tokens:  config.Tokens{SigningKey: filepath.Join(dir, "token.key"), Guests: true},
 		}
 		if n > 1 {
-			cfg.Log.Control = []config.ControlNode{{ID: rotunda.NodeID(testRegions[0]) + "-1", Peer: "127.0.0.1:1", Client: client}}
 			if i == 0 {
-				cfg.Log.ListenClient, cfg.Gossip.Listen = client, gossip
+				first, cfg.Log.ListenClient = at, at.log
 			} else {
-				cfg.Gossip.Seeds = []string{gossip}
+				cfg.Gossip.Seeds = []string{first.gossip}
 			}
+			cfg.Log.Control = []config.ControlNode{{ID: logNode, Peer: first.host + ":1", Client: first.log}}
 		}
 		m.start(cfg.WithDefaults())
 	}
@@ -110,13 +128,22 @@ func startNodesWith(t *testing.T, n int, edit func(*config.Config, *Options), fe
 		}
 		return true
 	})
-	return m
+	// A node reports ready before it has received the other nodes' announcements. Until then it answers 503 to requests
+	// that need a capability of all nodes, such as receive=speakers. Remove this wait when readiness includes them.
+	m.eventually("all nodes know each other's capabilities", func() bool {
+		return !slices.ContainsFunc(m.nodes, func(n *Node) bool { return !n.peers.Support(rotunda.CapabilityCurrent) })
+	})
 }
 
 func (m *testMesh) start(cfg config.Config) {
 	m.t.Helper()
-	logger := slog.New(slog.NewTextHandler(testWriter{m.t}, &slog.HandlerOptions{Level: slog.LevelInfo}))
-	opts := Options{Build: Build{Version: "test"}, Logger: logger, Features: m.features, IgnoreOverload: true} // two voices are heard on a busy machine too
+	logger := slog.New(slog.NewTextHandler(m.t.Output(), &slog.HandlerOptions{Level: slog.LevelInfo}))
+	opts := Options{Build: Build{Version: "test"}, Logger: logger, Features: m.features}
+	if m.world != nil {
+		opts.Env = m.world.env(cfg.ID)
+	} else {
+		opts.IgnoreOverload = true // the machine may be busy with other tests
+	}
 	m.edit(&cfg, &opts)
 	node, err := New(cfg, opts)
 	must(m.t, err)
@@ -150,15 +177,6 @@ func (m *testMesh) setLimits(node int, edit func(*config.Limits)) {
 	must(m.t, m.nodes[node].Reload(cfg))
 }
 
-// testWriter sends a node's log to the test's, while the test runs.
-type testWriter struct{ t *testing.T }
-
-func (w testWriter) Write(p []byte) (int, error) {
-	w.t.Helper()
-	w.t.Log(strings.TrimSpace(string(p)))
-	return len(p), nil
-}
-
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -166,52 +184,38 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// nextPort is where freeAddress goes on looking: a port that one test has found free is not found by another before its node listens.
-var nextPort atomic.Int64
-
-// freeAddress is one that is free for TCP and for UDP, below the ports that the kernel gives to outgoing connections (32768 and up).
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	for range 100 {
-		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 10_000+nextPort.Add(1)%22_000))
-		if err != nil {
-			continue
-		}
-		u, err := net.ListenPacket("udp", l.Addr().String())
-		l.Close()
-		if err == nil {
-			u.Close()
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("no address is free for TCP and UDP")
-	return ""
-}
-
 // patience is how long a test waits for what must happen. It is reached only where the test fails.
 const patience = time.Minute
 
-// eventually waits until holds does, for as long as patience.
+// eventually waits until a condition holds, for at most patience. It checks less often as time passes, because a
+// condition such as a scrape of the metrics can cost more CPU time than the nodes do.
 func (m *testMesh) eventually(what string, holds func() bool) {
 	m.t.Helper()
-	m.every(10*time.Millisecond, what, holds)
+	m.await(what, holds, func(waited time.Duration) time.Duration {
+		return min(10*time.Millisecond+waited/10, 500*time.Millisecond)
+	})
 }
 
-// every waits until something holds, and looks once in each pause.
+// every is like eventually, but checks at a fixed interval.
 func (m *testMesh) every(pause time.Duration, what string, holds func() bool) {
 	m.t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(pause) {
-		if time.Now().After(deadline) {
+	m.await(what, holds, func(time.Duration) time.Duration { return pause })
+}
+
+func (m *testMesh) await(what string, holds func() bool, pause func(waited time.Duration) time.Duration) {
+	m.t.Helper()
+	for began := time.Now(); !holds(); time.Sleep(pause(time.Since(began))) {
+		if time.Since(began) > patience {
 			m.t.Fatalf("not after %v: %s", patience, what)
 		}
 	}
 }
 
-// took is how long something takes, without what the machine itself stood still meanwhile.
-func (m *testMesh) took(do func()) time.Duration {
-	began, stood := time.Now(), m.stall.Stood()
+// took returns the duration of a call.
+func took(do func()) time.Duration {
+	began := time.Now()
 	do()
-	return time.Since(began) - (m.stall.Stood() - stood)
+	return time.Since(began)
 }
 
 // person is a guest of one node.
@@ -235,16 +239,21 @@ func (m *testMesh) guest(node int, name string) *person {
 // askAgain is the pause between two tries of one call: half as often as a person may call at all.
 const askAgain = 100 * time.Millisecond
 
-// do calls the API and decodes the answer, which must have the status wanted. While the log is away it asks again, as clients should:
-// under the same key, so that what was done is not done twice.
+// request calls send once in virtual time. In real time, a busy machine can make etcd unavailable, so it retries then.
+func (m *testMesh) request(what string, send func() (unavailable bool)) {
+	m.t.Helper()
+	m.every(askAgain, what+" gets a response", func() bool { return !send() || m.world != nil })
+}
+
+// do calls the API and decodes the response, which must have the wanted status.
 func (p *person) do(method, path string, body, into any, want int) {
 	p.m.t.Helper()
 	key := fmt.Sprint("once ", rand.Uint64())
 	var status int
 	var b []byte
-	p.m.every(askAgain, method+" "+path+" is decided", func() bool {
+	p.m.request(method+" "+path, func() (unavailable bool) {
 		status, b = p.ask(method, path, body, key)
-		return status == want || status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout
+		return status != want && (status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout)
 	})
 	if status != want {
 		p.m.t.Fatalf("%s %s: %d %s, want %d", method, path, status, b, want)
@@ -272,7 +281,7 @@ func (p *person) ask(method, path string, body any, key string) (status int, ans
 	if p.Token != "" {
 		q.Header.Set("Authorization", "Bearer "+p.Token)
 	}
-	a, err := http.DefaultClient.Do(q)
+	a, err := p.m.client.Do(q)
 	must(p.m.t, err)
 	defer a.Body.Close()
 	answer, err = io.ReadAll(a.Body)
@@ -349,7 +358,7 @@ func (p *person) say(room string, tone encodedTone) (stop func()) {
 	p.m.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: fmt.Sprintf("%s/v1/rooms/%s/whip?muted=1", p.url, room), Token: p.Token})
+	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{Network: p.m.network, URL: fmt.Sprintf("%s/v1/rooms/%s/whip?muted=1", p.url, room), Token: p.Token})
 	must(p.m.t, err)
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -382,7 +391,9 @@ func (p *person) say(room string, tone encodedTone) (stop func()) {
 func (m *testMesh) counted(node int, series string) float64 {
 	m.t.Helper()
 	w := httptest.NewRecorder()
-	m.nodes[node].metrics.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil)) // asked often: neither a connection nor compression
+	name, _, _ := strings.Cut(series, "{")
+	only := url.Values{"name[]": {name, strings.TrimSuffix(name, "_count"), strings.TrimSuffix(name, "_sum")}} // encoding all is slow
+	m.nodes[node].metrics.Handler().ServeHTTP(w, httptest.NewRequest("GET", "/metrics?"+only.Encode(), nil))
 	for line := range strings.Lines(w.Body.String()) {
 		if value, ok := strings.CutPrefix(line, series+" "); ok {
 			var v float64

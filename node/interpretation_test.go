@@ -56,53 +56,54 @@ func (p *person) inLanguage(language string) *person {
 }
 
 func TestInterpretationChannels(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 3, bots.Feature())
-	ada, bob, cyd, lou := m.guest(0, "Ada"), m.guest(1, "Bob"), m.guest(0, "Cyd"), m.guest(2, "Lou")
-	room := ada.hostTone(originalHertz)
-	path, bot := "/rooms/"+room, m.speakerBot(1, "bot", room)
-	unmute := func(p *person) { p.do("DELETE", path+"/participants/"+p.User+"/mute", nil, nil, http.StatusOK) }
-	assign := func(p *person, language string) {
-		ada.do("PUT", path+"/languages/"+language, nil, nil, http.StatusOK)
-		ada.do("PUT", path+"/interpreters/"+p.User, map[string]any{"language": language}, nil, http.StatusOK)
-		p.do("POST", path+"/invitations/"+p.User+"/accept", nil, nil, http.StatusOK)
-	}
-	assign(bob, "es")
-	assign(cyd, "es")
-	assign(bot, "fr")
-	spanish := lou.inLanguage("ES_mx").listenHere(room, 1)
-	m.awaitChannel("a channel without an interpreter has the original", spanish, originalHertz)
-	bob.sayTone(room, spanishHertz)
-	cyd.sayTone(room, partnerHertz)
-	unmute(bob)
-	socket := bot.speak(room, "rate=16000")
-	socket.sayTone(frenchHertz)
-	m.awaitChannel("the listener hears Spanish", spanish, spanishHertz)
-	m.awaitChannel("the interpreter hears only the floor", bob.listenHere(room, 1), originalHertz)
-	checkNotCarried(m, room, rotunda.ProgramIn("fr"), rotunda.MicIn("bot", "fr"))
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3, bots.Feature())
+		ada, bob, cyd, lou := m.guest(0, "Ada"), m.guest(1, "Bob"), m.guest(0, "Cyd"), m.guest(2, "Lou")
+		room := ada.hostTone(originalHertz)
+		path, bot := "/rooms/"+room, m.speakerBot(1, "bot", room)
+		unmute := func(p *person) { p.do("DELETE", path+"/participants/"+p.User+"/mute", nil, nil, http.StatusOK) }
+		assign := func(p *person, language string) {
+			ada.do("PUT", path+"/languages/"+language, nil, nil, http.StatusOK)
+			ada.do("PUT", path+"/interpreters/"+p.User, map[string]any{"language": language}, nil, http.StatusOK)
+			p.do("POST", path+"/invitations/"+p.User+"/accept", nil, nil, http.StatusOK)
+		}
+		assign(bob, "es")
+		assign(cyd, "es")
+		assign(bot, "fr")
+		spanish := lou.inLanguage("ES_mx").listenHere(room, 1)
+		m.awaitChannel("a channel without an interpreter has the original", spanish, originalHertz)
+		bob.sayTone(room, spanishHertz)
+		cyd.sayTone(room, partnerHertz)
+		unmute(bob)
+		socket := bot.speak(room, "rate=16000")
+		socket.sayTone(frenchHertz)
+		m.awaitChannel("the listener hears Spanish", spanish, spanishHertz)
+		m.awaitChannel("the interpreter hears only the floor", bob.listenHere(room, 1), originalHertz)
+		checkNotCarried(m, room, rotunda.ProgramIn("fr"), rotunda.MicIn("bot", "fr"))
 
-	floor, french := lou.listenHere(room, 1), lou.inLanguage("fr").listenHere(room, 1)
-	m.awaitChannel("the listener hears the bot's French", french, frenchHertz)
-	m.awaitChannel("the floor has no interpreter", floor, originalHertz)
-	m.eventually("the bot hears only the floor", func() bool { return socket.receivedTone(originalHertz) && !socket.receivedTone(spanishHertz) })
-	onStage := ada.inLanguage("es").listenHere(room, 1)
-	m.eventually("the host hears the interpreter", func() bool { return onStage.hasTone(spanishHertz, originalHertz, frenchHertz) })
-	checkChannelOverHTTP(lou, room)
-	m.eventually("the channels count as usage", func() bool {
-		return m.counted(2, "rotunda_listener_seconds_total") > 1 && m.counted(0, `rotunda_cascade_sent_bytes_total{peer_region="`+string(testRegions[2])+`"}`) > 10_000
+		floor, french := lou.listenHere(room, 1), lou.inLanguage("fr").listenHere(room, 1)
+		m.awaitChannel("the listener hears the bot's French", french, frenchHertz)
+		m.awaitChannel("the floor has no interpreter", floor, originalHertz)
+		m.eventually("the bot hears only the floor", func() bool { return socket.receivedTone(originalHertz) && !socket.receivedTone(spanishHertz) })
+		onStage := ada.inLanguage("es").listenHere(room, 1)
+		m.eventually("the host hears the interpreter", func() bool { return onStage.hasTone(spanishHertz, originalHertz, frenchHertz) })
+		checkChannelOverHTTP(lou, room)
+		m.eventually("the channels count as usage", func() bool {
+			return m.counted(2, "rotunda_listener_seconds_total") > 1 && m.counted(0, `rotunda_cascade_sent_bytes_total{peer_region="`+string(testRegions[2])+`"}`) > 10_000
+		})
+
+		unmute(cyd)
+		m.awaitChannel("the partner has taken over", spanish, partnerHertz)
+		assign(cyd, "fr")
+		unmute(cyd)
+		m.awaitChannel("the partner has moved to French", french, partnerHertz)
+		m.awaitChannel("the original returns to full volume", spanish, originalHertz)
+		ada.do("DELETE", path+"/languages/fr", nil, nil, http.StatusOK)
+		m.awaitChannel("a removed channel continues with the floor", french, originalHertz)
+		assign(bob, "fr")
+		unmute(bob)
+		m.awaitChannel("the channel resumes when it is added again", french, spanishHertz)
 	})
-
-	unmute(cyd)
-	m.awaitChannel("the partner has taken over", spanish, partnerHertz)
-	assign(cyd, "fr")
-	unmute(cyd)
-	m.awaitChannel("the partner has moved to French", french, partnerHertz)
-	m.awaitChannel("the original returns to full volume", spanish, originalHertz)
-	ada.do("DELETE", path+"/languages/fr", nil, nil, http.StatusOK)
-	m.awaitChannel("a removed channel continues with the floor", french, originalHertz)
-	assign(bob, "fr")
-	unmute(bob)
-	m.awaitChannel("the channel resumes when it is added again", french, spanishHertz)
 }
 
 // checkNotCarried checks that no node subscribes to the tracks.
@@ -138,7 +139,7 @@ func streamsChannel(t *testing.T, stream io.Reader, hertz float64) bool {
 func checkChannelOverHTTP(p *person, room string) {
 	m, path := p.m, "/rooms/"+room
 	m.every(askAgain, "the HTTP stream has Spanish", func() bool {
-		res, err := http.Get(p.url + "/v1" + path + "/listen.opus?lang=es")
+		res, err := m.client.Get(p.url + "/v1" + path + "/listen.opus?lang=es")
 		must(m.t, err)
 		defer res.Body.Close()
 		return res.StatusCode == http.StatusOK && streamsChannel(m.t, res.Body, spanishHertz)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
@@ -31,12 +30,12 @@ func (p *person) whepURL(room string) string {
 
 // originTransport is a transport that sends a browser's Origin header. An overloaded node refuses such a request instead of
 // redirecting it.
-type originTransport string
+type originTransport struct{ *person }
 
 func (p originTransport) RoundTrip(q *http.Request) (*http.Response, error) {
 	q = q.Clone(q.Context())
-	q.Header.Set("Origin", string(p))
-	return http.DefaultTransport.RoundTrip(q)
+	q.Header.Set("Origin", p.url)
+	return p.m.client.Transport.RoundTrip(q)
 }
 
 // listen opens a media session, following redirects from overloaded nodes.
@@ -48,7 +47,7 @@ func (p *person) listen(room string, tracks int) *testListener {
 // listenHere opens a media session on p's own node.
 func (p *person) listenHere(room string, tracks int) *testListener {
 	p.m.t.Helper()
-	return p.dialListener(room, tracks, &http.Client{Transport: originTransport(p.url)})
+	return p.dialListener(room, tracks, &http.Client{Transport: originTransport{p}})
 }
 
 func (p *person) dialListener(room string, tracks int, client *http.Client) *testListener {
@@ -72,10 +71,10 @@ func (p *person) dialListener(room string, tracks int, client *http.Client) *tes
 		e.samples = append(e.samples, out[:n]...)
 		e.samples = e.samples[max(0, len(e.samples)-pcm.Rate):]
 	}
-	p.m.eventually("a node has capacity for another listener", func() bool {
-		var busy *rtc.HTTPError
-		e.player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{URL: p.whepURL(room), Token: p.Token, Tracks: tracks, HTTP: client}, onPacket)
-		return !errors.As(err, &busy) || busy.Status != http.StatusServiceUnavailable
+	p.m.request("a WHEP offer", func() (unavailable bool) {
+		e.player, err = rtc.DialPlayer(ctx, rtc.ClientConfig{Network: p.m.network, URL: p.whepURL(room), Token: p.Token, Tracks: tracks, HTTP: client}, onPacket)
+		refusal, ok := errors.AsType[*rtc.HTTPError](err)
+		return ok && refusal.Status == http.StatusServiceUnavailable
 	})
 	must(p.m.t, err)
 	p.m.t.Cleanup(func() {
@@ -134,14 +133,13 @@ func (e *testListener) gaps() int {
 	return last - first + 1 - len(received)
 }
 
-// checkNoLoss checks that the listener received packets and that none were lost. A stalled machine loses packets, so
-// the loss is a timing assertion.
+// checkNoLoss checks that the listener received packets and that none were lost.
 func (m *testMesh) checkNoLoss(e *testListener) {
 	m.t.Helper()
 	if e.count() == 0 {
 		m.t.Error("the listener received no packets")
 	} else if gaps := e.gaps(); gaps != 0 {
-		timing.Errorf(m.t, "%d packets of the program were lost and %d received, want none lost", gaps, e.count())
+		m.t.Errorf("%d packets of the program were lost and %d received, want none lost", gaps, e.count())
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 	"rotunda/node/feature/captions"
 )
 
-var captionReaders = flag.Int("caption-readers", 50, "the number of readers in TestCaptionLatency")
+var captionReaders = flag.Int("caption-readers", 50, "the number of readers in TestCaptionDelay and TestCaptionLatency")
 
 // captionStream is an open caption stream.
 type captionStream struct {
@@ -37,15 +37,8 @@ func (p *person) openCaptionStream(room, query string) *captionStream {
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), "GET", p.url+"/v1/rooms/"+room+"/captions?token="+p.Token+"&"+query, nil)
 	must(t, err)
-	var res *http.Response
-	p.m.every(askAgain, "the caption stream responds", func() bool {
-		res, err = http.DefaultClient.Do(q)
-		must(t, err)
-		if res.StatusCode == http.StatusServiceUnavailable {
-			res.Body.Close()
-		}
-		return res.StatusCode != http.StatusServiceUnavailable
-	})
+	res, err := p.m.client.Do(q)
+	must(t, err)
 	if res.StatusCode != http.StatusOK {
 		t.Fatalf("opening the caption stream: status %d", res.StatusCode)
 	}
@@ -109,150 +102,151 @@ func (p *person) postLines(room string, status int, lines ...caption.Post) {
 	p.do("POST", "/rooms/"+room+"/captions", map[string]any{"lines": lines}, nil, status)
 }
 
-// callCaptionURL makes a request to a caption URL's path and query at one node, and retries as captioning software does.
+// callCaptionURL makes a request to a caption URL's path and query at one node.
 func (m *testMesh) callCaptionURL(node int, method, url, text string) (status int, body string) {
 	m.t.Helper()
-	m.every(askAgain, "the caption URL responds", func() bool {
-		q, err := http.NewRequest(method, m.urls[node]+url[strings.Index(url, "/v1/"):], strings.NewReader(text))
-		must(m.t, err)
-		res, err := http.DefaultClient.Do(q)
-		must(m.t, err)
-		defer res.Body.Close()
-		b, err := io.ReadAll(res.Body)
-		must(m.t, err)
-		status, body = res.StatusCode, string(b)
-		return status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout
-	})
-	return status, body
+	q, err := http.NewRequest(method, m.urls[node]+url[strings.Index(url, "/v1/"):], strings.NewReader(text))
+	must(m.t, err)
+	res, err := m.client.Do(q)
+	must(m.t, err)
+	defer res.Body.Close()
+	b, err := io.ReadAll(res.Body)
+	must(m.t, err)
+	return res.StatusCode, string(b)
 }
 
 func TestLiveCaptions(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 3, captions.Feature())
-	ada, bob, eve := m.guest(1, "Ada"), m.guest(2, "Bob"), m.guest(0, "Eve")
-	room := ada.createRoom("Captions")
-	ada.follow(room) // an absent host would lose the role
-	all, spanish := bob.openCaptionStream(room, ""), eve.openCaptionStream(room, "lang=ES_mx")
-	steno := m.withToken(0, token.Claims{User: "steno", Room: rotunda.RoomID(room), Caption: true})
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3, captions.Feature())
+		ada, bob, eve := m.guest(1, "Ada"), m.guest(2, "Bob"), m.guest(0, "Eve")
+		room := ada.createRoom("Captions")
+		ada.follow(room) // an absent host would lose the role
+		all, spanish := bob.openCaptionStream(room, ""), eve.openCaptionStream(room, "lang=ES_mx")
+		steno := m.withToken(0, token.Claims{User: "steno", Room: rotunda.RoomID(room), Caption: true})
 
-	long := "<b>" + strings.Repeat("م", caption.TextMax-3)
-	m.every(100*time.Millisecond, "a partial line arrives", func() bool { // a partial line may be lost
+		long := "<b>" + strings.Repeat("م", caption.TextMax-3)
 		steno.postLines(room, http.StatusNoContent, caption.Post{ID: "1", Language: "en", Text: "Good", Partial: true, Speaker: rotunda.UserID(ada.User)})
-		return len(all.lines()) > 0
-	})
-	if l := all.await("Good"); l.Final || l.Name != "Ada" {
-		t.Errorf("the partial line is %+v", l)
-	}
-	steno.postLines(room, http.StatusNoContent, caption.Post{ID: "1", Language: "en", Text: "Good evening"}, caption.Post{ID: "1", Language: "es", Text: "Buenas noches", Machine: true})
-	ada.at(2).postLines(room, http.StatusNoContent, caption.Post{ID: "2", Language: "ar", Text: long})
-	all.await(long)
-	spanish.expect("Buenas noches")
-	bob.at(1).openCaptionStream(room, "").expect("Good evening", "Buenas noches", long)
-	bob.at(0).openCaptionStream(room, fmt.Sprint("after=", all.await("Good evening").Seq)).expect("Buenas noches", long)
+		if l := all.await("Good"); l.Final || l.Name != "Ada" {
+			t.Errorf("the partial line is %+v", l)
+		}
+		steno.postLines(room, http.StatusNoContent, caption.Post{ID: "1", Language: "en", Text: "Good evening"}, caption.Post{ID: "1", Language: "es", Text: "Buenas noches", Machine: true})
+		ada.at(2).postLines(room, http.StatusNoContent, caption.Post{ID: "2", Language: "ar", Text: long})
+		all.await(long)
+		spanish.expect("Buenas noches")
+		bob.at(1).openCaptionStream(room, "").expect("Good evening", "Buenas noches", long)
+		bob.at(0).openCaptionStream(room, fmt.Sprint("after=", all.await("Good evening").Seq)).expect("Buenas noches", long)
 
-	bob.postLines(room, http.StatusForbidden, caption.Post{Text: "Not mine"})
-	steno.postLines(room, http.StatusUnprocessableEntity, caption.Post{Text: long + "x"})
-	steno.postLines(room, http.StatusUnprocessableEntity, caption.Post{Text: "Who?", Speaker: "nobody"})
-	steno.do("POST", "/rooms/"+room+"/captions/url", nil, nil, http.StatusForbidden)
-	ada.do("PATCH", "/rooms/"+room+"/captions/settings", map[string]any{"recognizer": true}, nil, http.StatusConflict)
+		bob.postLines(room, http.StatusForbidden, caption.Post{Text: "Not mine"})
+		steno.postLines(room, http.StatusUnprocessableEntity, caption.Post{Text: long + "x"})
+		steno.postLines(room, http.StatusUnprocessableEntity, caption.Post{Text: "Who?", Speaker: "nobody"})
+		steno.do("POST", "/rooms/"+room+"/captions/url", nil, nil, http.StatusForbidden)
+		ada.do("PATCH", "/rooms/"+room+"/captions/settings", map[string]any{"recognizer": true}, nil, http.StatusConflict)
 
-	// A line without a speaker is attributed to the user who has just spoken, even if they are muted by now.
-	ada.do("POST", "/rooms/"+room+"/invitations", map[string]any{"user": bob.User}, nil, http.StatusOK)
-	bob.do("POST", "/rooms/"+room+"/invitations/"+bob.User+"/accept", map[string]any{}, nil, http.StatusOK)
-	ear := m.guest(0, "Cyd").listen(room, 1)
-	bob.sayTone(room, 440)
-	mute, attempt := "/rooms/"+room+"/participants/"+bob.User+"/mute", 0
-	m.every(askAgain, "a line is attributed to Bob", func() bool {
+		// A line without a speaker is attributed to the user who has just spoken, even if they are muted by now.
+		ada.do("POST", "/rooms/"+room+"/invitations", map[string]any{"user": bob.User}, nil, http.StatusOK)
+		bob.do("POST", "/rooms/"+room+"/invitations/"+bob.User+"/accept", map[string]any{}, nil, http.StatusOK)
+		ear := m.guest(0, "Cyd").listen(room, 1)
+		bob.sayTone(room, 440)
+		mute := "/rooms/" + room + "/participants/" + bob.User + "/mute"
 		bob.do("DELETE", mute, nil, nil, http.StatusOK)
 		m.eventually("Bob is audible", func() bool { return ear.hasTone(440) })
 		bob.at(1).do("POST", mute, nil, nil, http.StatusOK)
-		attempt++
-		text := fmt.Sprint("Hum ", attempt)
-		steno.postLines(room, http.StatusNoContent, caption.Post{Language: "en", Text: text})
-		return all.await(text).Name == "Bob"
-	})
+		steno.postLines(room, http.StatusNoContent, caption.Post{Language: "en", Text: "Hum"})
+		if l := all.await("Hum"); l.Name != "Bob" {
+			t.Errorf("got %+v, want a line of Bob", l)
+		}
 
-	burst := slices.Repeat([]caption.Post{{ID: "4", Language: "en", Text: "Again", Partial: true}}, caption.BatchMax)
-	var status int
-	var body []byte
-	for i := 0; i < 200 && status != http.StatusTooManyRequests; i++ {
-		status, body = ada.ask("POST", "/rooms/"+room+"/captions", map[string]any{"lines": burst}, fmt.Sprint("burst", i))
-	}
-	if !strings.Contains(string(body), "50 lines per second") {
-		timing.Errorf(t, "the response to a flood of lines is %d %s", status, body)
-	}
+		burst := slices.Repeat([]caption.Post{{ID: "4", Language: "en", Text: "Again", Partial: true}}, caption.BatchMax)
+		var status int
+		var body []byte
+		for i := 0; i < 200 && status != http.StatusTooManyRequests; i++ {
+			status, body = ada.ask("POST", "/rooms/"+room+"/captions", map[string]any{"lines": burst}, fmt.Sprint("burst", i))
+		}
+		if !strings.Contains(string(body), "50 lines per second") {
+			t.Errorf("the response to a flood of lines is %d %s", status, body)
+		}
 
-	host := ada.at(0)
-	m.eventually("the view lists the languages", func() bool {
-		var view struct{ Captions struct{ Languages []string } }
-		host.do("GET", "/rooms/"+room, nil, &view, http.StatusOK)
-		return slices.Equal(view.Captions.Languages, []string{"en", "es", "ar"})
-	})
-	host.do("DELETE", "/rooms/"+room+"/participants/"+eve.User, map[string]any{"ban": true}, nil, http.StatusOK)
-	spanish.awaitEnd("forbidden")
-	host.do("POST", "/rooms/"+room+"/end", nil, nil, http.StatusOK)
-	all.awaitEnd("ended")
-	m.every(askAgain, "a post after the end is refused", func() bool {
-		status, _ := steno.ask("POST", "/rooms/"+room+"/captions", map[string]any{"lines": []caption.Post{{Text: "Too late"}}}, "")
-		return status == http.StatusConflict
+		host := ada.at(0)
+		m.eventually("the view lists the languages", func() bool {
+			var view struct{ Captions struct{ Languages []string } }
+			host.do("GET", "/rooms/"+room, nil, &view, http.StatusOK)
+			return slices.Equal(view.Captions.Languages, []string{"en", "es", "ar"})
+		})
+		host.do("DELETE", "/rooms/"+room+"/participants/"+eve.User, map[string]any{"ban": true}, nil, http.StatusOK)
+		spanish.awaitEnd("forbidden")
+		host.do("POST", "/rooms/"+room+"/end", nil, nil, http.StatusOK)
+		all.awaitEnd("ended")
+		steno.postLines(room, http.StatusConflict, caption.Post{Text: "Too late"})
 	})
 }
 
 // The caption URL of a private room works at every node, and after the room's home has stopped.
 func TestCaptionURLAcrossHomes(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 3, captions.Feature())
-	ada := m.guest(1, "Ada")
-	var created struct{ ID, URL string }
-	ada.do("POST", "/rooms", map[string]any{"title": "Private", "visibility": "private"}, &created, http.StatusCreated)
-	room := created.ID
-	ada.do("POST", "/rooms/"+room+"/captions/url", nil, &created, http.StatusOK)
-	url := created.URL
-	post := func(node, seq int, text string) {
-		t.Helper()
-		if status, body := m.callCaptionURL(node, "POST", fmt.Sprintf("%s&seq=%d&lang=en-US", url, seq), text); status != http.StatusOK {
-			t.Fatalf("posting %q: %d %s", text, status, body)
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3, captions.Feature())
+		ada := m.guest(1, "Ada")
+		var created struct{ ID, URL string }
+		ada.do("POST", "/rooms", map[string]any{"title": "Private", "visibility": "private"}, &created, http.StatusCreated)
+		room := created.ID
+		ada.do("POST", "/rooms/"+room+"/captions/url", nil, &created, http.StatusOK)
+		url := created.URL
+		post := func(node, seq int, text string) {
+			t.Helper()
+			if status, body := m.callCaptionURL(node, "POST", fmt.Sprintf("%s&seq=%d&lang=en-US", url, seq), text); status != http.StatusOK {
+				t.Fatalf("posting %q: %d %s", text, status, body)
+			}
 		}
-	}
-	streams := []*captionStream{ada.at(0).openCaptionStream(room, "lang=en"), ada.at(2).openCaptionStream(room, "")}
-	post(0, 1, "caf\xe9\r\n")
-	post(2, 1, "caf\xe9\r\n")
-	post(2, 2, "\r\n")
-	post(1, 3, "two")
-	for _, s := range streams {
-		s.expect("café", "two")
-	}
-	if status, _ := m.callCaptionURL(0, "POST", url+"x", "wrong key"); status != http.StatusForbidden {
-		t.Errorf("a wrong key: status %d", status)
-	}
+		streams := []*captionStream{ada.at(0).openCaptionStream(room, "lang=en"), ada.at(2).openCaptionStream(room, "")}
+		post(0, 1, "caf\xe9\r\n")
+		post(2, 1, "caf\xe9\r\n")
+		post(2, 2, "\r\n")
+		post(1, 3, "two")
+		for _, s := range streams {
+			s.expect("café", "two")
+		}
+		if status, _ := m.callCaptionURL(0, "POST", url+"x", "wrong key"); status != http.StatusForbidden {
+			t.Errorf("a wrong key: status %d", status)
+		}
 
-	ada.at(0).listen(room, 1) // a room has a standby while it has listeners
-	m.eventually("the room has a standby", func() bool {
-		s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(room))
-		return err == nil && s.Standby.Node != ""
-	})
-	m.stops[1]()
-	if status, seq := m.callCaptionURL(2, "GET", strings.Replace(url, "?", "/seq?", 1), ""); seq != "3" {
-		t.Errorf("the last number is %d %q, want 3", status, seq)
-	}
-	post(0, 3, "two")
-	post(2, 4, "three")
-	post(0, 1, "restarted")
-	for _, s := range streams {
-		s.expect("café", "two", "three", "restarted")
-	}
+		ada.at(0).listen(room, 1) // a room has a standby while it has listeners
+		m.eventually("the room has a standby", func() bool {
+			s, err := m.nodes[0].services.Load().control.Get(t.Context(), rotunda.RoomID(room))
+			return err == nil && s.Standby.Node != ""
+		})
+		m.stops[1]()
+		if status, seq := m.callCaptionURL(2, "GET", strings.Replace(url, "?", "/seq?", 1), ""); seq != "3" {
+			t.Errorf("the last number is %d %q, want 3", status, seq)
+		}
+		post(0, 3, "two")
+		post(2, 4, "three")
+		post(0, 1, "restarted")
+		for _, s := range streams {
+			s.expect("café", "two", "three", "restarted")
+		}
 
-	ada.at(0).do("DELETE", "/rooms/"+room+"/captions/url", nil, nil, http.StatusOK)
-	m.eventually("the URL is revoked", func() bool {
-		status, _ := m.callCaptionURL(2, "POST", url, "")
-		return status == http.StatusForbidden
+		ada.at(0).do("DELETE", "/rooms/"+room+"/captions/url", nil, nil, http.StatusOK)
+		m.eventually("the URL is revoked", func() bool {
+			status, _ := m.callCaptionURL(2, "POST", url, "")
+			return status == http.StatusForbidden
+		})
 	})
 }
 
-// TestCaptionLatency posts at one node, to a home at a second, and measures the delay to the readers at a third while a
-// listener there receives audio.
+func TestCaptionDelay(t *testing.T) {
+	virtual(t, func(t *testing.T) { measureCaptionDelay(t, startNodes(t, 3, captions.Feature())) })
+}
+
+// TestCaptionLatency repeats TestCaptionDelay in real time, which includes the processing.
 func TestCaptionLatency(t *testing.T) {
-	m := startNodes(t, 3, captions.Feature())
+	if !timing.Enforced() {
+		t.Skip("needs an idle machine and ENFORCE_TIMING=1")
+	}
+	measureCaptionDelay(t, startRealNodes(t, 3, noEdit, captions.Feature()))
+}
+
+// measureCaptionDelay posts at one node, to a home at a second, and measures the delay to the readers at a third while a
+// listener there receives audio.
+func measureCaptionDelay(t *testing.T, m *testMesh) {
 	ada := m.guest(1, "Ada")
 	room := ada.createRoom("Many readers")
 	ear := m.guest(2, "Bob").listenHere(room, 1)
@@ -294,6 +288,6 @@ func TestCaptionLatency(t *testing.T) {
 	p95 := delays[len(delays)*95/100]
 	t.Logf("%d readers, %d lines: median %v, p95 %v; %d audio packets, %d lost", len(streams), len(posted), delays[len(delays)/2], p95, ear.count(), ear.gaps())
 	if p95 > 300*time.Millisecond {
-		timing.Errorf(t, "p95 is %v, want at most 300 ms", p95)
+		t.Errorf("p95 is %v, want at most 300 ms", p95)
 	}
 }

@@ -16,11 +16,12 @@ import (
 	"rotunda/node/internal/health"
 )
 
-func statusAndBody(t *testing.T, method, url string) (int, string) {
+func (m *testMesh) statusAndBody(method, url string) (int, string) {
+	t := m.t
 	t.Helper()
 	q, err := http.NewRequestWithContext(t.Context(), method, url, nil)
 	must(t, err)
-	response, err := http.DefaultClient.Do(q)
+	response, err := m.client.Do(q)
 	must(t, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
@@ -30,34 +31,35 @@ func statusAndBody(t *testing.T, method, url string) (int, string) {
 
 // One node starts with a missing node in its data directory. The other learns of it, and forgets it for both.
 func TestMissingNodeIsSharedAndForgotten(t *testing.T) {
-	t.Parallel() // it waits for a periodic report
-	since := time.Now().Add(-24 * time.Hour)
-	m := startNodesWith(t, 2, func(c *config.Config, _ *Options) {
-		if c.IsControl() {
-			saved, err := json.Marshal(health.State{Nodes: []health.Node{{
-				ID: "gone-1", Region: "ap-south", Addresses: rotunda.Addresses{Cascade: "127.0.0.1:1"}, Seen: since, MissingSince: since, Confirmed: true,
-			}}})
-			must(t, err)
-			must(t, os.MkdirAll(c.Data, 0o700))
-			must(t, os.WriteFile(filepath.Join(c.Data, "members.json"), saved, 0o600))
-		}
-	})
-	lists := func(n *Node) bool {
-		return slices.ContainsFunc(n.members.List(), func(m rotunda.Member) bool { return m.ID == "gone-1" && m.State == rotunda.Dead })
-	}
-	admin := "http://" + m.nodes[1].sockets.admin.Addr().String()
-	for path, want := range map[string]string{"/metrics": `rotunda_peer_missing{peer="gone-1",peer_region="ap-south",role="edge"} 1`, "/v1/targets": "gone-1"} {
-		m.eventually(path+" of the second node lists the missing node", func() bool {
-			_, body := statusAndBody(t, "GET", admin+path)
-			return strings.Contains(body, want)
+	virtual(t, func(t *testing.T) {
+		since := time.Now().Add(-24 * time.Hour)
+		m := startNodesWith(t, 2, func(c *config.Config, _ *Options) {
+			if c.IsControl() {
+				saved, err := json.Marshal(health.State{Nodes: []health.Node{{
+					ID: "gone-1", Region: "ap-south", Addresses: rotunda.Addresses{Cascade: "127.0.0.1:1"}, Seen: since, MissingSince: since, Confirmed: true,
+				}}})
+				must(t, err)
+				must(t, os.MkdirAll(c.Data, 0o700))
+				must(t, os.WriteFile(filepath.Join(c.Data, "members.json"), saved, 0o600))
+			}
 		})
-	}
-	for id, want := range map[string]int{"us-east-1": http.StatusConflict, "nobody": http.StatusNotFound, "gone-1": http.StatusNoContent} {
-		if status, body := statusAndBody(t, "DELETE", admin+"/v1/members/"+id); status != want {
-			t.Errorf("forget %s: %d %s, want %d", id, status, body, want)
+		lists := func(n *Node) bool {
+			return slices.ContainsFunc(n.members.List(), func(m rotunda.Member) bool { return m.ID == "gone-1" && m.State == rotunda.Dead })
 		}
-	}
-	m.eventually("both nodes have forgotten it", func() bool { return !lists(m.nodes[0]) && !lists(m.nodes[1]) })
+		admin := "http://" + m.nodes[1].sockets.admin.Addr().String()
+		for path, want := range map[string]string{"/metrics": `rotunda_peer_missing{peer="gone-1",peer_region="ap-south",role="edge"} 1`, "/v1/targets": "gone-1"} {
+			m.eventually(path+" of the second node lists the missing node", func() bool {
+				_, body := m.statusAndBody("GET", admin+path)
+				return strings.Contains(body, want)
+			})
+		}
+		for id, want := range map[string]int{"us-east-1": http.StatusConflict, "nobody": http.StatusNotFound, "gone-1": http.StatusNoContent} {
+			if status, body := m.statusAndBody("DELETE", admin+"/v1/members/"+id); status != want {
+				t.Errorf("forget %s: %d %s, want %d", id, status, body, want)
+			}
+		}
+		m.eventually("both nodes have forgotten it", func() bool { return !lists(m.nodes[0]) && !lists(m.nodes[1]) })
+	})
 }
 
 func TestStartIsReportedAfterAGracePeriod(t *testing.T) {
@@ -68,20 +70,22 @@ func TestStartIsReportedAfterAGracePeriod(t *testing.T) {
 }
 
 func TestPublicReadiness(t *testing.T) {
-	m := startNodes(t, 1)
-	check := func(want int, reason string) {
-		t.Helper()
-		if status, body := statusAndBody(t, "GET", m.urls[0]+"/readyz"); status != want || !strings.Contains(body, reason) {
-			t.Errorf("/readyz: %d %s, want %d %s", status, body, want, reason)
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 1)
+		check := func(want int, reason string) {
+			t.Helper()
+			if status, body := m.statusAndBody("GET", m.urls[0]+"/readyz"); status != want || !strings.Contains(body, reason) {
+				t.Errorf("/readyz: %d %s, want %d %s", status, body, want, reason)
+			}
+			if status, body := m.statusAndBody("GET", m.urls[0]+"/"); status != want || !strings.Contains(body, "<html") {
+				t.Errorf("/: %d and %d bytes, want %d and the page", status, len(body), want)
+			}
 		}
-		if status, body := statusAndBody(t, "GET", m.urls[0]+"/"); status != want || !strings.Contains(body, "<html") {
-			t.Errorf("/: %d and %d bytes, want %d and the page", status, len(body), want)
-		}
-	}
-	check(http.StatusOK, `{"ready":true}`)
-	ada := m.guest(0, "Ada")
-	ada.sayTone(ada.createRoom("Keeps the drain from finishing"), 440)
-	m.nodes[0].Leave(time.Hour)
-	m.eventually("the node is draining", m.nodes[0].drain.Draining)
-	check(http.StatusServiceUnavailable, `{"ready":false,"reason":"draining"}`)
+		check(http.StatusOK, `{"ready":true}`)
+		ada := m.guest(0, "Ada")
+		ada.sayTone(ada.createRoom("Keeps the drain from finishing"), 440)
+		m.nodes[0].Leave(time.Hour)
+		m.eventually("the node is draining", m.nodes[0].drain.Draining)
+		check(http.StatusServiceUnavailable, `{"ready":false,"reason":"draining"}`)
+	})
 }

@@ -84,48 +84,49 @@ func testRoomAcrossNodes(t *testing.T, m *testMesh) {
 // A home stops: the node that stands by mixes from then on, in a new epoch. When it is back and the host speaks there, listeners
 // elsewhere hear on, in an epoch newer still.
 func TestHomeRestarts(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 2)
-	// The room's home is the second node; the first one keeps the log.
-	ada := m.guest(1, "Ada")
-	room := ada.createRoom("Back soon")
-	ear := m.guest(0, "Bob").listen(room, 1)
-	stop := ada.sayTone(room, 440)
-	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 2)
+		// The room's home is the second node; the first one keeps the log.
+		ada := m.guest(1, "Ada")
+		room := ada.createRoom("Back soon")
+		ear := m.guest(0, "Bob").listen(room, 1)
+		stop := ada.sayTone(room, 440)
+		ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
+		m.eventually("Bob hears Ada", func() bool { return ear.hasTone(440) })
 
-	cfg := m.nodes[1].cfg
-	m.stops[1]()
-	stop()
-	m.start(cfg)
-	back := m.nodes[2]
-	select {
-	case <-back.Ready():
-	case <-time.After(patience):
-		t.Fatal("the node is not back")
-	}
-	var v struct {
-		Home         string
-		Epoch        int
-		Participants map[string]struct{ Live, Muted bool }
-	}
-	m.eventually("the room has a home in an epoch above 1, and no microphone", func() bool {
-		ada.at(0).do("GET", "/rooms/"+room, nil, &v, http.StatusOK)
-		return v.Home != "" && v.Epoch > 1 && !v.Participants[ada.User].Live
-	})
-	heard := ear.count()
-	ada.sayTone(room, 1000)
-	m.eventually("Bob hears Ada again", func() bool { return ear.hasTone(1000, 440) && ear.count() > heard })
-	if v.Participants[ada.User].Muted {
-		t.Error("a restart muted Ada")
-	}
-	ear.mu.Lock()
-	defer ear.mu.Unlock()
-	for i, s := range ear.seqs {
-		if i > 0 && int16(s-ear.seqs[i-1]) <= 0 {
-			t.Errorf("packet %d has number %d after %d", i, s, ear.seqs[i-1])
+		cfg := m.nodes[1].cfg
+		m.stops[1]()
+		stop()
+		m.start(cfg)
+		back := m.nodes[2]
+		select {
+		case <-back.Ready():
+		case <-time.After(patience):
+			t.Fatal("the node is not back")
 		}
-	}
+		var v struct {
+			Home         string
+			Epoch        int
+			Participants map[string]struct{ Live, Muted bool }
+		}
+		m.eventually("the room has a home in an epoch above 1, and no microphone", func() bool {
+			ada.at(0).do("GET", "/rooms/"+room, nil, &v, http.StatusOK)
+			return v.Home != "" && v.Epoch > 1 && !v.Participants[ada.User].Live
+		})
+		heard := ear.count()
+		ada.sayTone(room, 1000)
+		m.eventually("Bob hears Ada again", func() bool { return ear.hasTone(1000, 440) && ear.count() > heard })
+		if v.Participants[ada.User].Muted {
+			t.Error("a restart muted Ada")
+		}
+		ear.mu.Lock()
+		defer ear.mu.Unlock()
+		for i, s := range ear.seqs {
+			if i > 0 && int16(s-ear.seqs[i-1]) <= 0 {
+				t.Errorf("packet %d has number %d after %d", i, s, ear.seqs[i-1])
+			}
+		}
+	})
 }
 
 // Anything that plays a URL hears the program.
@@ -136,10 +137,10 @@ func testPlainHTTP(t *testing.T, m *testMesh) {
 	ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 
 	// Players ask for the headers first, on the same connection.
-	head, err := http.Head(m.urls[1] + "/v1/rooms/" + room + "/listen.opus")
+	head, err := m.client.Head(m.urls[1] + "/v1/rooms/" + room + "/listen.opus")
 	must(t, err)
 	head.Body.Close()
-	a, err := http.Get(m.urls[1] + "/v1/rooms/" + room + "/listen.opus")
+	a, err := m.client.Get(m.urls[1] + "/v1/rooms/" + room + "/listen.opus")
 	must(t, err)
 	defer a.Body.Close()
 	for _, answer := range []*http.Response{head, a} {
@@ -174,7 +175,7 @@ func testPlainHTTP(t *testing.T, m *testMesh) {
 		t.Errorf("the stream ends with %v, want an end of file", err)
 	}
 	for path, want := range map[string]int{"zzzzzzzzzzzz": 404, room: 409, "a%20b": 404} {
-		a, err := http.Get(m.urls[1] + "/v1/rooms/" + path + "/listen.opus")
+		a, err := m.client.Get(m.urls[1] + "/v1/rooms/" + path + "/listen.opus")
 		must(t, err)
 		a.Body.Close()
 		if a.StatusCode != want || a.Header.Get("Content-Type") != "application/problem+json" {

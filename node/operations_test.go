@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/rand"
-	"encoding/json"
 	"io"
 	"net/http"
 	"slices"
@@ -48,24 +47,34 @@ func wantAudit(olga *person, action, about string) {
 }
 
 func TestOperatorAPI(t *testing.T) {
-	t.Parallel()
-	m := startNodes(t, 3, operator.Feature(), recording.Feature())
-	ada, olga := m.guest(1, "Ada"), m.namedOperator(2)
-	room := ada.createRoom("Tides")
-	ada.sayTone(room, 440)
-	testReportHasNames(t, m, olga, room)
-	testOperatorSeesTheMesh(t, olga, room)
-	testListenIn(t, m, olga)
-	testRestrictedRoomStaysInItsRegion(t, m, olga)
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3, operator.Feature(), recording.Feature())
+		ada, olga := m.guest(1, "Ada"), m.namedOperator(2)
+		room := ada.createRoom("Tides")
+		ada.sayTone(room, 440)
+		testReportHasNames(t, m, olga, room)
+		testOperatorSeesTheMesh(t, olga, room)
+		testListenIn(t, m, olga)
+		testRestrictedRoomStaysInItsRegion(t, m, olga)
 
-	olga.do("POST", "/operator/nodes/nowhere-1/drain", nil, nil, http.StatusNotFound)
-	olga.do("DELETE", "/operator/nodes/eu-west-1", nil, nil, http.StatusConflict)
-	olga.do("POST", "/operator/nodes/ap-south-1/drain", map[string]any{"deadlineSeconds": 0}, nil, http.StatusNoContent)
-	m.eventually("the drained node has left", func() bool { return !m.state(2).Up() })
-	wantAudit(olga.at(0), "drainNode", "ap-south-1")
-	if status, _ := m.admin(0, "GET", "/v1/operator/mesh", nil, "Authorization", "Bearer "+olga.Token); status != http.StatusNotFound {
-		t.Errorf("the admin port serves the operator API: %d", status)
-	}
+		olga.do("POST", "/operator/nodes/nowhere-1/drain", nil, nil, http.StatusNotFound)
+		olga.do("DELETE", "/operator/nodes/eu-west-1", nil, nil, http.StatusConflict)
+		olga.do("POST", "/operator/nodes/ap-south-1/drain", map[string]any{"deadlineSeconds": 0}, nil, http.StatusNoContent)
+		m.eventually("the drained node has left", func() bool { return !m.state(2).Up() })
+		wantAudit(olga.at(0), "drainNode", "ap-south-1")
+		if status, _ := m.admin(0, "GET", "/v1/operator/mesh", nil, "Authorization", "Bearer "+olga.Token); status != http.StatusNotFound {
+			t.Errorf("the admin port serves the operator API: %d", status)
+		}
+	})
+}
+
+// The overview on a node without the log lists etcd's members and its leader.
+func TestOperatorSeesEtcd(t *testing.T) {
+	t.Parallel()
+	m := startRealNodes(t, 2, noEdit, operator.Feature())
+	poll(m.namedOperator(1), "/operator/mesh", "the log's only member is the leader and responds", func(o overview.MeshOverview) bool {
+		return o.Log.Available && o.Log.Leader == "us-east-1" && len(o.Log.Members) == 1 && o.Log.Members[0].Answers
+	})
 }
 
 // A report about a guest who only listens, on another node, has all names.
@@ -78,15 +87,9 @@ func testReportHasNames(t *testing.T, m *testMesh, olga *person, room string) {
 		ID, Name, ByName, HostName, Title, RoomState, AnsweredByName string
 		Banned                                                       bool
 	}
-	var got report
-	m.every(5*askAgain, "a report has the listener's name", func() bool { // the lookup is best effort and times out on a busy machine
-		var sent report
-		if status, body := bob.ask("POST", "/rooms/"+room+"/reports", map[string]any{"user": eve.User, "reason": "Spam"}, rand.Text()); status != http.StatusCreated || json.Unmarshal(body, &sent) != nil {
-			return false
-		}
-		olga.at(0).do("POST", "/operator/reports/"+sent.ID+"/ack", map[string]any{"answer": "Banned."}, &got, http.StatusOK)
-		return got.Name == "Eve"
-	})
+	var sent, got report
+	bob.do("POST", "/rooms/"+room+"/reports", map[string]any{"user": eve.User, "reason": "Spam"}, &sent, http.StatusCreated)
+	olga.at(0).do("POST", "/operator/reports/"+sent.ID+"/ack", map[string]any{"answer": "Banned."}, &got, http.StatusOK)
 	if want := (report{got.ID, "Eve", "Bob", "Ada", "Tides", "live", "Olga", false}); got != want {
 		t.Errorf("report %+v, want %+v", got, want)
 	}
@@ -104,12 +107,12 @@ func testReportHasNames(t *testing.T, m *testMesh, olga *person, room string) {
 
 func testOperatorSeesTheMesh(t *testing.T, olga *person, room string) {
 	olga.m.guest(2, "Cyd").listenHere(room, 1)
-	mesh := poll(olga, "/operator/mesh", "all nodes report a link, and the log has a leader", func(o overview.MeshOverview) bool {
-		return o.Log.Available && o.Log.Leader == "us-east-1" && !slices.ContainsFunc(o.Nodes, func(n overview.NodeOverview) bool {
+	mesh := poll(olga, "/operator/mesh", "all nodes report a link, and the log is available", func(o overview.MeshOverview) bool {
+		return o.Log.Available && !slices.ContainsFunc(o.Nodes, func(n overview.NodeOverview) bool {
 			return n.Answer != overview.Answered || !slices.ContainsFunc(n.Links, func(l overview.MeshLink) bool { return l.RTT > 0 })
 		})
 	})
-	if len(mesh.Nodes) != 3 || len(mesh.Nodes[0].Certificates) != 1 || len(mesh.Log.Members) != 1 || !mesh.Log.Members[0].Answers {
+	if len(mesh.Nodes) != 3 || len(mesh.Nodes[0].Certificates) != 1 {
 		t.Errorf("mesh %+v", mesh)
 	}
 	poll(olga, "/operator/rooms/"+room+"/trace", "the trace has two nodes", func(trace struct{ Nodes []struct{ Node string } }) bool { return len(trace.Nodes) >= 2 })
@@ -125,14 +128,12 @@ func testListenIn(t *testing.T, m *testMesh, olga *person) {
 	var ticket struct{ URL string }
 	olga.do("POST", "/operator/rooms/"+room.ID+"/listen", nil, &ticket, http.StatusCreated)
 	wantAudit(olga.at(0), "listenIn", room.ID)
-	var stream *http.Response
-	m.every(askAgain, "the stream opens", func() bool {
-		var err error
-		stream, err = (&http.Client{Timeout: patience}).Get(olga.url + ticket.URL)
-		must(t, err)
-		return stream.StatusCode == http.StatusOK || stream.Body.Close() != nil
-	})
+	stream, err := (&http.Client{Transport: m.client.Transport, Timeout: patience}).Get(olga.url + ticket.URL)
+	must(t, err)
 	defer stream.Body.Close()
+	if stream.StatusCode != http.StatusOK {
+		t.Fatalf("opening the stream: status %d", stream.StatusCode)
+	}
 	audio := make([]byte, 2000)
 	if _, err := io.ReadFull(stream.Body, audio); err != nil || !strings.HasPrefix(string(audio), "OggS") {
 		t.Errorf("the stream starts with %.8q, %v", audio, err)
@@ -155,10 +156,7 @@ func testRestrictedRoomStaysInItsRegion(t *testing.T, m *testMesh, olga *person)
 	const secret = "Zanzibar"
 	host := m.guest(1, secret)
 	var room struct{ ID string }
-	m.every(5*askAgain, "the region has a key", func() bool {
-		status, body := host.ask("POST", "/rooms", map[string]any{"title": secret, "regions": []string{"eu-west"}}, "restricted")
-		return status == http.StatusCreated && json.Unmarshal(body, &room) == nil
-	})
+	host.do("POST", "/rooms", map[string]any{"title": secret, "regions": []string{"eu-west"}}, &room, http.StatusCreated)
 	type listed struct{ ID, Title, Elsewhere string }
 	lists := func(want listed) func(struct{ Rooms []listed }) bool {
 		return func(page struct{ Rooms []listed }) bool { return slices.Contains(page.Rooms, want) }

@@ -40,7 +40,7 @@ func testBannedEverywhere(t *testing.T, m *testMesh) {
 			must(t, err)
 			q.Header.Set("Content-Type", "application/sdp")
 			q.Header.Set("Authorization", "Bearer "+at.Token)
-			a, err := http.DefaultClient.Do(q)
+			a, err := m.client.Do(q)
 			must(t, err)
 			a.Body.Close()
 			return a.StatusCode == http.StatusForbidden
@@ -67,7 +67,7 @@ func testPicturesOnEveryNode(t *testing.T, m *testMesh) {
 	must(t, err)
 	q.Header.Set("Authorization", "Bearer "+ada.Token)
 	q.Header.Set("Content-Type", "image/png")
-	a, err := http.DefaultClient.Do(q)
+	a, err := m.client.Do(q)
 	must(t, err)
 	a.Body.Close()
 	if a.StatusCode != http.StatusOK {
@@ -82,7 +82,7 @@ func testPicturesOnEveryNode(t *testing.T, m *testMesh) {
 		ada.at(1).do("GET", "/people?user="+ada.User, nil, &list, http.StatusOK)
 		return len(list.People) == 1 && list.People[0].Avatar != ""
 	})
-	a, err = http.Get(m.urls[1] + list.People[0].Avatar)
+	a, err = m.client.Get(m.urls[1] + list.People[0].Avatar)
 	must(t, err)
 	defer a.Body.Close()
 	picture, err := io.ReadAll(a.Body)

@@ -11,15 +11,13 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/internal/timing"
 )
 
-// within waits for a condition. It reports a missed timing bound if that took longer than promised, excluding stalls of
-// the machine.
+// within waits for a condition, and fails the test if that takes longer than promised.
 func (m *testMesh) within(promised time.Duration, what string, holds func() bool) {
 	m.t.Helper()
-	if took := m.took(func() { m.eventually(what, holds) }); took > promised {
-		timing.Errorf(m.t, "%s: took %v, want at most %v", what, took.Round(time.Millisecond), promised)
+	if d := took(func() { m.every(10*time.Millisecond, what, holds) }); d > promised {
+		m.t.Errorf("%s: took %v, want at most %v", what, d, promised)
 	}
 }
 
@@ -45,7 +43,7 @@ func (p *person) offers(id string) int {
 	must(p.m.t, err)
 	q.Header.Set("Content-Type", "application/sdp")
 	q.Header.Set("Authorization", "Bearer "+p.Token)
-	a, err := http.DefaultClient.Do(q)
+	a, err := p.m.client.Do(q)
 	must(p.m.t, err)
 	a.Body.Close()
 	return a.StatusCode

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/internal/timing"
 	"rotunda/node/rooms/presence"
 )
 
@@ -27,32 +26,27 @@ const (
 // is the sound that has them made: so many for each packet that comes, however fast the machine is. A dozen people react by
 // HTTP as fast as they are let.
 func TestReactionsCostNoAudio(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
-	m := startNodes(t, 3)
-	ada := m.guest(1, "Ada")
-	id := ada.createRoom("Applause")
-	ada.sayTone(id, 300)
-	ada.do("DELETE", "/rooms/"+id+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-	ears := []*testListener{m.guest(0, "Dan").listen(id, 1), m.guest(1, "Eve").listen(id, 1), m.guest(2, "Fay").listen(id, 1)}
-	var feeds []*applauseReader
-	for i := range 12 {
-		feeds = append(feeds, m.guest(i%3, "Reader").applause(id))
-	}
-	for _, e := range ears {
-		m.eventually("Ada is heard", func() bool { return e.hasTone(300) })
-	}
-	// What else takes the cores for a moment may cost a packet with reactions or without; what is wrong here costs them every time.
-	for range 3 {
-		_, before := lostWhile(ears, func() { time.Sleep(reactionsFor) })
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 3)
+		ada := m.guest(1, "Ada")
+		id := ada.createRoom("Applause")
+		ada.sayTone(id, 300)
+		ada.do("DELETE", "/rooms/"+id+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
+		ears := []*testListener{m.guest(0, "Dan").listen(id, 1), m.guest(1, "Eve").listen(id, 1), m.guest(2, "Fay").listen(id, 1)}
+		var feeds []*applauseReader
+		for i := range 12 {
+			feeds = append(feeds, m.guest(i%3, "Reader").applause(id))
+		}
+		for _, e := range ears {
+			m.eventually("Ada is heard", func() bool { return e.hasTone(300) })
+		}
 		for _, f := range feeds {
 			f.reset()
 		}
 		var a *applause
 		began := time.Now()
 		packets, lost := lostWhile(ears, func() { a = m.applaud(id, ears) })
-		took := time.Since(began)
+		elapsed := time.Since(began)
 		var most, messages int64
 		for i, f := range feeds {
 			if n := f.most.Load(); i == 0 || n < most {
@@ -60,20 +54,22 @@ func TestReactionsCostNoAudio(t *testing.T) {
 			}
 			messages = max(messages, f.messages.Load())
 		}
-		perReader, busiest := float64(messages)/took.Seconds(), a.busiest()
-		t.Logf("figure: %d reactions in %v (%d refused), %d of them in the busiest two seconds; %d of %d packets lost, %d in %v without; at most %.1f messages a second to a reader, up to %d reactions in one",
-			a.sent(), took, a.refused.Load(), busiest, lost, packets, before, reactionsFor, perReader, most)
+		perReader, busiest := float64(messages)/elapsed.Seconds(), a.busiest()
+		t.Logf("figure: %d reactions in %v (%d refused), %d of them in the busiest two seconds; %d of %d packets lost; at most %.1f messages a second to a reader, up to %d reactions in one",
+			a.sent(), elapsed, a.refused.Load(), busiest, lost, packets, perReader, most)
 		if packets == 0 || most == 0 {
 			t.Fatalf("got %d packets and at most %d reactions at one reader, want both to arrive", packets, most)
 		}
 		if perReader > 5 {
 			t.Errorf("%.1f messages a second to a reader: the sum is not sent a few times a second", perReader)
 		}
-		if float64(most) >= 0.75*float64(busiest) && lost <= before {
-			return
+		if float64(most) < 0.75*float64(busiest) {
+			t.Errorf("a reader saw at most %d reactions at once, want 75%% of the %d in the busiest two seconds", most, busiest)
 		}
-	}
-	timing.Errorf(t, "in every attempt, a reader saw less than 75%% of the busiest two seconds, or reactions increased packet loss")
+		if lost != 0 {
+			t.Errorf("%d of %d packets were lost, want none", lost, packets)
+		}
+	})
 }
 
 // applause is how often people have reacted, and when.
@@ -176,7 +172,7 @@ func (p *person) reacts(ctx context.Context, id string) int {
 	}
 	q.Header.Set("Content-Type", "application/json")
 	q.Header.Set("Authorization", "Bearer "+p.Token)
-	a, err := http.DefaultClient.Do(q)
+	a, err := p.m.client.Do(q)
 	if err != nil {
 		return 0
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,7 +31,6 @@ const publicPitch, secretPitch = 200.0, 330.0
 // fakeRecognizer is an OpenAI-compatible server. It transcribes an utterance as its pitches and the node that sent it,
 // such as "public via eu-west-1".
 type fakeRecognizer struct {
-	url     string
 	keyFile string
 	failing atomic.Bool
 
@@ -40,12 +38,9 @@ type fakeRecognizer struct {
 	results []string
 }
 
-func startFakeRecognizer(t *testing.T) *fakeRecognizer {
+func newFakeRecognizer(t *testing.T) *fakeRecognizer {
 	f := &fakeRecognizer{keyFile: filepath.Join(t.TempDir(), "speech.key")}
 	must(t, os.WriteFile(f.keyFile, []byte("the-key\r\n"), 0o600))
-	server := httptest.NewServer(f)
-	t.Cleanup(server.Close)
-	f.url = server.URL
 	return f
 }
 
@@ -84,8 +79,10 @@ func (f *fakeRecognizer) received(text string) bool {
 
 // startNodes starts nodes that use f with the given settings.
 func (f *fakeRecognizer) startNodes(t *testing.T, count int, c config.Captions) *testMesh {
-	return startNodesWith(t, count, func(node *config.Config, _ *Options) {
-		c.URL, c.KeyFile = f.url+"/"+string(node.ID), f.keyFile
+	return startNodesWith(t, count, func(node *config.Config, o *Options) {
+		const address = "127.0.0.1:8000"
+		serveBeside(t, o.Env, address, f)
+		c.URL, c.KeyFile = "http://"+address+"/"+string(node.ID), f.keyFile
 		node.Captions = c
 	}, captions.Feature())
 }
@@ -134,7 +131,7 @@ func (p *person) sayUtterances(id string, pitch float64) (setPitch func(float64)
 // awaitMachineCaption reads a room's captions until a final line has the given text, and returns that line.
 func (p *person) awaitMachineCaption(id string, texts ...string) (line caption.Line) {
 	p.m.t.Helper()
-	client := http.Client{Timeout: patience}
+	client := http.Client{Transport: p.m.client.Transport, Timeout: patience}
 	p.m.every(askAgain, fmt.Sprintf("a caption reads one of %q", texts), func() bool {
 		res, err := client.Get(p.url + "/v1/rooms/" + id + "/captions")
 		must(p.m.t, err)
@@ -174,11 +171,23 @@ func (m *testMesh) recognizerRooms(state string, nodes ...int) (sum float64) {
 }
 
 func TestRecognizerInMesh(t *testing.T) {
+	start := func(t *testing.T) (*testMesh, *fakeRecognizer) {
+		f := newFakeRecognizer(t)
+		return f.startNodes(t, 3, config.Captions{Residency: "eu-west"}), f
+	}
 	t.Parallel()
-	f := startFakeRecognizer(t)
-	m := f.startNodes(t, 3, config.Captions{Residency: "eu-west"})
-	m.tell(t, story{"Residency", func(t *testing.T, m *testMesh) { testRecognizerResidency(t, m, f) }})
-	m.tell(t, story{"Failover", testRecognizerFailover})
+	t.Run("Residency", func(t *testing.T) {
+		virtual(t, func(t *testing.T) {
+			m, f := start(t)
+			testRecognizerResidency(t, m, f)
+		})
+	})
+	t.Run("Failover", func(t *testing.T) {
+		virtual(t, func(t *testing.T) {
+			m, _ := start(t)
+			testRecognizerFailover(t, m)
+		})
+	})
 }
 
 // A server in eu-west transcribes a room that is restricted to eu-west, but receives nothing from one in ap-south.
@@ -186,10 +195,7 @@ func testRecognizerResidency(t *testing.T, m *testMesh, f *fakeRecognizer) {
 	restricted := func(node int) (host *person, id string) {
 		var made struct{ ID string }
 		host = m.guest(node, "Ada")
-		m.every(askAgain, "the region's key is published", func() bool {
-			status, body := host.ask("POST", "/rooms", map[string]any{"title": "Minutes", "regions": testRegions[node : node+1]}, "")
-			return status == http.StatusCreated && json.Unmarshal(body, &made) == nil
-		})
+		host.do("POST", "/rooms", map[string]any{"title": "Minutes", "regions": testRegions[node : node+1]}, &made, http.StatusCreated)
 		host.follow(made.ID)
 		host.sayUtterances(made.ID, publicPitch)
 		return host, made.ID
@@ -197,10 +203,8 @@ func testRecognizerResidency(t *testing.T, m *testMesh, f *fakeRecognizer) {
 	host, outside := restricted(2)
 	m.recognizerBackend(2, outside).do("PATCH", "/rooms/"+outside+"/captions/settings", map[string]any{"recognizer": true}, nil, http.StatusConflict)
 	// The switch can be on nevertheless, for example if the home or its configuration has changed since.
-	m.every(askAgain, "the switch is in the log", func() bool {
-		_, err := m.nodes[2].services.Load().control.Do(t.Context(), rotunda.RoomID(outside), room.Actor{User: rotunda.UserID(host.User)}, room.SetCaptions{Recognizer: new(true)})
-		return err == nil
-	})
+	_, err := m.nodes[2].services.Load().control.Do(t.Context(), rotunda.RoomID(outside), room.Actor{User: rotunda.UserID(host.User)}, room.SetCaptions{Recognizer: new(true)})
+	must(t, err)
 	m.eventually("the home refuses to transcribe the room", func() bool { return m.recognizerRooms("unavailable", 2) == 1 })
 
 	host, inside := restricted(1)
@@ -234,45 +238,46 @@ func testRecognizerFailover(t *testing.T, m *testMesh) {
 
 // The recognizer receives nothing from backstage, is restarted after a failure, and serves a limited number of rooms.
 func TestRecognizerOnOneNode(t *testing.T) {
-	t.Parallel()
-	f := startFakeRecognizer(t)
-	m := f.startNodes(t, 1, config.Captions{Language: "PT_br", Rooms: 1})
-	ada := m.guest(0, "Ada")
-	var made struct{ ID string }
-	ada.do("POST", "/rooms", map[string]any{"title": "Tides", "startsAt": time.Now().Add(time.Hour)}, &made, http.StatusCreated)
-	first := made.ID
-	ada.follow(first)
-	bob, link := m.guest(0, "Bob"), map[string]any{"key": "a-key-for-the-link-for-speakers"}
-	ada.do("PUT", "/rooms/"+first+"/speaker-link", link, nil, http.StatusOK)
-	bob.do("POST", "/rooms/"+first+"/speaker-link", link, nil, http.StatusOK)
-	bob.do("POST", "/rooms/"+first+"/invitations/"+bob.User+"/accept", nil, nil, http.StatusOK)
-	ada.do("PUT", "/rooms/"+first+"/backstage", nil, nil, http.StatusOK)
-	m.switchRecognizer(0, first, true)
-	setPitch := ada.sayUtterances(first, secretPitch)
-	ear := bob.listenHere(first, 1)
-	m.eventually("two utterances were spoken backstage", func() bool { return ear.count() > 150 })
-	setPitch(publicPitch)
-	ada.do("POST", "/rooms/"+first+"/start", nil, nil, http.StatusOK)
-	if line := ada.awaitMachineCaption(first, "public via us-east-1"); line.Language != "pt-BR" || line.Name != "Ada" {
-		t.Errorf("got %+v, want a caption of Ada in pt-BR", line)
-	}
-	if f.received("secret") {
-		t.Error("the recognizer received backstage audio")
-	}
+	virtual(t, func(t *testing.T) {
+		f := newFakeRecognizer(t)
+		m := f.startNodes(t, 1, config.Captions{Language: "PT_br", Rooms: 1})
+		ada := m.guest(0, "Ada")
+		var made struct{ ID string }
+		ada.do("POST", "/rooms", map[string]any{"title": "Tides", "startsAt": time.Now().Add(time.Hour)}, &made, http.StatusCreated)
+		first := made.ID
+		ada.follow(first)
+		bob, link := m.guest(0, "Bob"), map[string]any{"key": "a-key-for-the-link-for-speakers"}
+		ada.do("PUT", "/rooms/"+first+"/speaker-link", link, nil, http.StatusOK)
+		bob.do("POST", "/rooms/"+first+"/speaker-link", link, nil, http.StatusOK)
+		bob.do("POST", "/rooms/"+first+"/invitations/"+bob.User+"/accept", nil, nil, http.StatusOK)
+		ada.do("PUT", "/rooms/"+first+"/backstage", nil, nil, http.StatusOK)
+		m.switchRecognizer(0, first, true)
+		setPitch := ada.sayUtterances(first, secretPitch)
+		ear := bob.listenHere(first, 1)
+		m.eventually("two utterances were spoken backstage", func() bool { return ear.count() > 150 })
+		setPitch(publicPitch)
+		ada.do("POST", "/rooms/"+first+"/start", nil, nil, http.StatusOK)
+		if line := ada.awaitMachineCaption(first, "public via us-east-1"); line.Language != "pt-BR" || line.Name != "Ada" {
+			t.Errorf("got %+v, want a caption of Ada in pt-BR", line)
+		}
+		if f.received("secret") {
+			t.Error("the recognizer received backstage audio")
+		}
 
-	f.failing.Store(true)
-	m.eventually("the failure is counted", func() bool { return m.counted(0, "rotunda_recognizer_failures_total") > 0 })
-	heard := ear.count()
-	m.eventually("the audio continues", func() bool { return ear.count() > heard+10 })
-	setPitch(secretPitch)
-	f.failing.Store(false)
-	ada.awaitMachineCaption(first, "secret via us-east-1")
+		f.failing.Store(true)
+		m.eventually("the failure is counted", func() bool { return m.counted(0, "rotunda_recognizer_failures_total") > 0 })
+		heard := ear.count()
+		m.eventually("the audio continues", func() bool { return ear.count() > heard+10 })
+		setPitch(secretPitch)
+		f.failing.Store(false)
+		ada.awaitMachineCaption(first, "secret via us-east-1")
 
-	second := ada.createRoom("Currents")
-	ada.follow(second)
-	m.switchRecognizer(0, second, true)
-	ada.sayUtterances(second, publicPitch)
-	m.eventually("the second room waits", func() bool { return m.recognizerRooms("waiting", 0) == 1 && m.recognizerRooms("running", 0) == 1 })
-	ada.do("POST", "/rooms/"+first+"/end", nil, nil, http.StatusOK)
-	ada.awaitMachineCaption(second, "public via us-east-1")
+		second := ada.createRoom("Currents")
+		ada.follow(second)
+		m.switchRecognizer(0, second, true)
+		ada.sayUtterances(second, publicPitch)
+		m.eventually("the second room waits", func() bool { return m.recognizerRooms("waiting", 0) == 1 && m.recognizerRooms("running", 0) == 1 })
+		ada.do("POST", "/rooms/"+first+"/end", nil, nil, http.StatusOK)
+		ada.awaitMachineCaption(second, "public via us-east-1")
+	})
 }

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"crypto/rand"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,47 +15,43 @@ import (
 
 // The endpoint receives recording_ready once, and the download then works. The room is restricted to a region.
 func TestRecordingReadyWebhook(t *testing.T) {
-	t.Parallel()
-	endpoint := newTestEndpoint(t)
-	m := startNodesWith(t, 2, func(c *config.Config, _ *Options) {
-		c.Recording.Allowed, c.Webhooks = true, []config.Webhook{endpoint.config()}
-	}, recording.Feature(), webhook.Feature())
-	m.eventually("the endpoint has a sender", func() bool { return m.webhooks(1)[0].Sender != "" })
-	host := m.guest(1, "Ada")
-	var created struct{ ID string }
-	m.every(5*askAgain, "the region has a key", func() bool {
-		status, body := host.ask("POST", "/rooms", map[string]any{"title": "Tides", "regions": []string{"eu-west"}}, "restricted")
-		return status == http.StatusCreated && json.Unmarshal(body, &created) == nil
-	})
-	path := "/rooms/" + created.ID
-	host.do("POST", path+"/recording", nil, nil, http.StatusOK)
-	stop := host.sayTone(created.ID, 440)
-	m.every(askAgain, "some audio is recorded", func() bool {
-		host.ask("DELETE", path+"/participants/"+host.User+"/mute", nil, rand.Text())
-		status, body := host.ask("GET", path+"/rewind.opus?recorded=true", nil, "")
-		return status == http.StatusOK && len(body) > 4000
-	})
-	stop()
-	host.do("POST", path+"/end", nil, nil, http.StatusOK)
-	took := m.took(func() {
-		m.eventually("the endpoint has the event", func() bool { return !endpoint.receivedAt("recording_ready " + created.ID).IsZero() })
-	})
-	t.Logf("recording_ready arrived %v after the end", took)
-	if status, file := host.ask("GET", path+"/recording.opus", nil, ""); status != http.StatusOK || len(file) < 1000 {
-		t.Errorf("download: got status %d and %d bytes", status, len(file))
-	}
+	virtual(t, func(t *testing.T) {
+		endpoint := newTestEndpoint(t, 8001)
+		m := startNodesWith(t, 2, func(c *config.Config, o *Options) {
+			c.Recording.Allowed, c.Webhooks = true, []config.Webhook{endpoint.serve(o.Env)}
+		}, recording.Feature(), webhook.Feature())
+		m.eventually("the endpoint has a sender", func() bool { return m.webhooks(1)[0].Sender != "" })
+		host := m.guest(1, "Ada")
+		var created struct{ ID string }
+		host.do("POST", "/rooms", map[string]any{"title": "Tides", "regions": []string{"eu-west"}}, &created, http.StatusCreated)
+		path := "/rooms/" + created.ID
+		host.do("POST", path+"/recording", nil, nil, http.StatusOK)
+		stop := host.sayTone(created.ID, 440)
+		host.do("DELETE", path+"/participants/"+host.User+"/mute", nil, nil, http.StatusOK)
+		m.every(askAgain, "some audio is recorded", func() bool {
+			status, body := host.ask("GET", path+"/rewind.opus?recorded=true", nil, "")
+			return status == http.StatusOK && len(body) > 4000
+		})
+		stop()
+		host.do("POST", path+"/end", nil, nil, http.StatusOK)
+		delay := took(func() {
+			m.eventually("the endpoint has the event", func() bool { return !endpoint.receivedAt("recording_ready " + created.ID).IsZero() })
+		})
+		t.Logf("recording_ready arrived %v after the end", delay)
+		if status, file := host.ask("GET", path+"/recording.opus", nil, ""); status != http.StatusOK || len(file) < 1000 {
+			t.Errorf("download: got status %d and %d bytes", status, len(file))
+		}
 
-	decisions, id := m.nodes[1].services.Load().control, rotunda.RoomID(created.ID)
-	m.every(askAgain, "a second announcement succeeds", func() bool { // as a second node would
-		_, err := decisions.Do(t.Context(), id, room.Actor{System: true}, room.MarkRecordingReady{})
-		return err == nil
+		decisions, id := m.nodes[1].services.Load().control, rotunda.RoomID(created.ID)
+		_, err := decisions.Do(t.Context(), id, room.Actor{System: true}, room.MarkRecordingReady{}) // as a second node would
+		must(t, err)
+		host.do("DELETE", path+"/recording.opus", nil, nil, http.StatusOK)
+		m.eventually("the endpoint has the later event", func() bool { return !endpoint.receivedAt("recording_deleted " + created.ID).IsZero() })
+		endpoint.mu.Lock()
+		defer endpoint.mu.Unlock()
+		ready := slices.Compact(slices.DeleteFunc(slices.Clone(endpoint.bodies), func(b string) bool { return !strings.Contains(b, `"recording_ready"`) }))
+		if len(ready) != 1 || !strings.Contains(ready[0], `"ready":true`) {
+			t.Errorf("got %q, want one event whose patch sets ready", ready)
+		}
 	})
-	host.do("DELETE", path+"/recording.opus", nil, nil, http.StatusOK)
-	m.eventually("the endpoint has the later event", func() bool { return !endpoint.receivedAt("recording_deleted " + created.ID).IsZero() })
-	endpoint.mu.Lock()
-	defer endpoint.mu.Unlock()
-	ready := slices.Compact(slices.DeleteFunc(slices.Clone(endpoint.bodies), func(b string) bool { return !strings.Contains(b, `"recording_ready"`) }))
-	if len(ready) != 1 || !strings.Contains(ready[0], `"ready":true`) {
-		t.Errorf("got %q, want one event whose patch sets ready", ready)
-	}
 }

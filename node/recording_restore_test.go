@@ -21,13 +21,13 @@ import (
 func TestRecordingOfAnEarlierVersionSurvivesARestore(t *testing.T) {
 	t.Parallel()
 	const fixture, id = "testdata/c6622a6", "8ey4s1a2h9pf"
-	m := startNodesWith(t, 1, func(c *config.Config, _ *Options) {
+	m := startRealNodes(t, 1, func(c *config.Config, _ *Options) {
 		c.Recording.Allowed, c.Recording.Keep = true, "50y"
 		must(t, os.CopyFS(filepath.Join(c.Data, "recordings"), os.DirFS(fixture+"/recordings")))
 	}, recording.Feature())
 	n := m.nodes[0]
 	admin := func(path string, body []byte) (int, string) {
-		res, err := http.Post("http://"+n.sockets.admin.Addr().String()+path, "application/json", bytes.NewReader(body))
+		res, err := m.client.Post("http://"+n.sockets.admin.Addr().String()+path, "application/json", bytes.NewReader(body))
 		must(t, err)
 		defer res.Body.Close()
 		text, err := io.ReadAll(res.Body)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -24,7 +23,7 @@ func (p *person) rewind(room, query string) (status int, heard []float32, until 
 		q, err := http.NewRequest("GET", p.url+"/v1/rooms/"+room+"/rewind.opus?"+query, nil)
 		must(p.m.t, err)
 		q.Header.Set("Authorization", "Bearer "+p.Token)
-		a, err = http.DefaultClient.Do(q)
+		a, err = p.m.client.Do(q)
 		must(p.m.t, err)
 		b, err = io.ReadAll(a.Body)
 		must(p.m.t, err)
@@ -58,10 +57,8 @@ func testRewindARoom(t *testing.T, m *testMesh) {
 	cyd.listenHere(room, 1)
 	var heard []float32
 	var until string
-	var stood time.Duration // of the machine, until what is heard first
 	m.eventually("three seconds of the tone are kept", func() bool {
 		var status int
-		stood = m.stall.Stood()
 		status, heard, until = bob.rewind(room, "seconds=30")
 		time.Sleep(300 * time.Millisecond)
 		return status == http.StatusOK && len(heard) > 3*pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-2*pcm.Rate:], 440) > 0.2
@@ -77,9 +74,8 @@ func testRewindARoom(t *testing.T, m *testMesh) {
 	if to.Before(from) {
 		t.Errorf("the rewind since %s ends earlier, at %s", until, later)
 	}
-	most := 100*time.Millisecond + m.stall.Stood() - stood // what is said while the machine stands still comes late
-	if d := to.Sub(from) - time.Duration(len(some))*time.Second/pcm.Rate; d.Abs() > most {
-		timing.Errorf(t, "since %s until %s is %v, and its sound is %d samples long", until, later, to.Sub(from), len(some))
+	if d := to.Sub(from) - time.Duration(len(some))*time.Second/pcm.Rate; d.Abs() > 100*time.Millisecond {
+		t.Errorf("since %s until %s is %v, and its sound is %d samples long", until, later, to.Sub(from), len(some))
 	}
 
 	// Dan speaks, and is removed.

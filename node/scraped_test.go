@@ -14,7 +14,7 @@ func testScrapersGiveNoOrders(t *testing.T, m *testMesh) {
 		t.Helper()
 		q, err := http.NewRequest(method, at+path, strings.NewReader(`{"node":"us-east-1","deadline":"0s"}`))
 		must(t, err)
-		a, err := http.DefaultClient.Do(q)
+		a, err := m.client.Do(q)
 		must(t, err)
 		defer a.Body.Close()
 		b, err := io.ReadAll(a.Body)

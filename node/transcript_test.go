@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -36,94 +35,86 @@ func (t testTranscript) texts() (all []string) {
 // Captions that are posted at one node are stored sealed, and served with the recording by another. The room is restricted
 // to two of the three regions.
 func TestTranscriptAcrossNodes(t *testing.T) {
-	t.Parallel()
-	m := startNodesWith(t, 3, allowRecording, recording.Feature(), captions.Feature(), transcript.Feature())
-	ada, bob := m.signedIn(0, token.Claims{User: "ada", Name: "Ada"}), m.signedIn(1, token.Claims{User: "bob", Name: "Bob"})
-	var created struct{ ID rotunda.RoomID }
-	m.every(5*askAgain, "the regions have keys", func() bool {
-		status, body := ada.ask("POST", "/rooms", map[string]any{"title": "Tides", "language": "en", "regions": testRegions[:2]}, "restricted")
-		return status == http.StatusCreated && json.Unmarshal(body, &created) == nil
-	})
-	id, path := created.ID, "/rooms/"+string(created.ID)
-	route := path + "/recording/transcript"
-	manager, reader := m.signedIn(1, token.Claims{User: "backend", Room: id, Manage: true}), &person{m: m, url: m.urls[1]}
-	ada.follow(string(id))
-	bob.follow(string(id))
-	ada.do("POST", path+"/invitations", map[string]any{"user": "bob"}, nil, http.StatusOK)
-	bob.do("POST", path+"/invitations/bob/accept", map[string]any{}, nil, http.StatusOK)
-	ada.do("POST", path+"/recording", nil, nil, http.StatusOK)
-	bob.do("PUT", path+"/recording/agreement", nil, nil, http.StatusOK)
-	stop := ada.sayTone(string(id), 440)
-	m.every(askAgain, "some audio is recorded", func() bool {
-		ada.ask("DELETE", path+"/participants/ada/mute", nil, rand.Text())
-		status, body := ada.ask("GET", path+"/rewind.opus?recorded=true", nil, "")
-		return status == http.StatusOK && len(body) > 4000
-	})
-	stored := func() (plain string, rows []eventlog.Row) {
-		m.every(askAgain, "the room's table is readable", func() bool {
-			var err error
-			rows, err = m.nodes[0].services.Load().log.Table(id).Scan(t.Context(), "", "", eventlog.ScanMax)
-			return err == nil
+	virtual(t, func(t *testing.T) {
+		m := startNodesWith(t, 3, allowRecording, recording.Feature(), captions.Feature(), transcript.Feature())
+		ada, bob := m.signedIn(0, token.Claims{User: "ada", Name: "Ada"}), m.signedIn(1, token.Claims{User: "bob", Name: "Bob"})
+		var created struct{ ID rotunda.RoomID }
+		ada.do("POST", "/rooms", map[string]any{"title": "Tides", "language": "en", "regions": testRegions[:2]}, &created, http.StatusCreated)
+		id, path := created.ID, "/rooms/"+string(created.ID)
+		route := path + "/recording/transcript"
+		manager, reader := m.signedIn(1, token.Claims{User: "backend", Room: id, Manage: true}), &person{m: m, url: m.urls[1]}
+		ada.follow(string(id))
+		bob.follow(string(id))
+		ada.do("POST", path+"/invitations", map[string]any{"user": "bob"}, nil, http.StatusOK)
+		bob.do("POST", path+"/invitations/bob/accept", map[string]any{}, nil, http.StatusOK)
+		ada.do("POST", path+"/recording", nil, nil, http.StatusOK)
+		bob.do("PUT", path+"/recording/agreement", nil, nil, http.StatusOK)
+		stop := ada.sayTone(string(id), 440)
+		ada.do("DELETE", path+"/participants/ada/mute", nil, nil, http.StatusOK)
+		m.every(askAgain, "some audio is recorded", func() bool {
+			status, body := ada.ask("GET", path+"/rewind.opus?recorded=true", nil, "")
+			return status == http.StatusOK && len(body) > 4000
 		})
-		for _, r := range rows {
-			value, err := m.nodes[0].services.Load().control.OpenRow(id, r.Value)
+		stored := func() (plain string, rows []eventlog.Row) {
+			rows, err := m.nodes[0].services.Load().log.Table(id).Scan(t.Context(), "", "", eventlog.ScanMax)
 			must(t, err)
-			plain += string(value)
+			for _, r := range rows {
+				value, err := m.nodes[0].services.Load().control.OpenRow(id, r.Value)
+				must(t, err)
+				plain += string(value)
+			}
+			return plain, rows
 		}
-		return plain, rows
-	}
-	line := func(id, lang, speaker, text string, delay int) map[string]any {
-		return map[string]any{"id": id, "lang": lang, "speaker": speaker, "text": text, "durationMs": 300, "delayMs": delay}
-	}
-	lines := []any{line("1", "en", "ada", "High tied.", 600), line("1", "es", "ada", "Marea alta.", 600), line("2", "en", "bob", "Low tide.", 0)}
-	m.every(askAgain, "the lines are accepted", func() bool {
-		status, _ := manager.ask("POST", path+"/captions", map[string]any{"lines": lines}, rand.Text())
-		return status == http.StatusNoContent
-	})
-	m.every(askAgain, "the lines are stored", func() bool {
-		plain, _ := stored()
-		return strings.Contains(plain, "High tied.") && strings.Contains(plain, "Marea alta.") && strings.Contains(plain, "Low tide.")
-	})
-	stop()
-	for _, rows := stored(); len(rows) > 0; rows = rows[1:] {
-		if _, err := m.nodes[2].services.Load().control.OpenRow(id, rows[0].Value); err == nil || bytes.Contains(rows[0].Value, []byte("Low tide")) {
-			t.Errorf("a node outside the room's regions can read row %s", rows[0].Key)
+		line := func(id, lang, speaker, text string, delay int) map[string]any {
+			return map[string]any{"id": id, "lang": lang, "speaker": speaker, "text": text, "durationMs": 300, "delayMs": delay}
 		}
-	}
-	manager.do("POST", path+"/end", nil, nil, http.StatusOK)
-
-	get := func(route string) (body []byte) {
-		m.every(askAgain, route+" is available", func() bool {
-			var status int
-			status, body = reader.ask("GET", route, nil, "")
-			return status == http.StatusOK
+		lines := []any{line("1", "en", "ada", "High tied.", 600), line("1", "es", "ada", "Marea alta.", 600), line("2", "en", "bob", "Low tide.", 0)}
+		manager.do("POST", path+"/captions", map[string]any{"lines": lines}, nil, http.StatusNoContent)
+		m.every(askAgain, "the lines are stored", func() bool {
+			plain, _ := stored()
+			return strings.Contains(plain, "High tied.") && strings.Contains(plain, "Marea alta.") && strings.Contains(plain, "Low tide.")
 		})
-		return body
-	}
-	want := func(query string, texts ...string) (got testTranscript) {
-		t.Helper()
-		must(t, json.Unmarshal(get(route+query), &got))
-		if !slices.Equal(got.texts(), texts) {
-			t.Fatalf("transcript%s = %+v, want %q", query, got, texts)
+		stop()
+		for _, rows := stored(); len(rows) > 0; rows = rows[1:] {
+			if _, err := m.nodes[2].services.Load().control.OpenRow(id, rows[0].Value); err == nil || bytes.Contains(rows[0].Value, []byte("Low tide")) {
+				t.Errorf("a node outside the room's regions can read row %s", rows[0].Key)
+			}
 		}
-		return got
-	}
-	want("?lang=ES_mx", "Ada: Marea alta.")
-	first := route + "/" + want("", "Ada: High tied.", "Bob: Low tide.").Lines[0].ID
-	reader.do("GET", route+"?lang=fr", nil, nil, http.StatusNotFound)
-	reader.do("GET", route+"?lang=%3Cb%3E", nil, nil, http.StatusUnprocessableEntity)
-	bob.do("PATCH", first, map[string]any{"text": "Mine now."}, nil, http.StatusForbidden)
-	manager.do("PATCH", first, map[string]any{"text": " "}, nil, http.StatusUnprocessableEntity)
-	manager.do("PATCH", first, map[string]any{"text": "High <tide>."}, nil, http.StatusOK)
-	manager.do("DELETE", route+"/none", nil, nil, http.StatusNotFound)
-	for extension, text := range map[string]string{".vtt": "\n<v Ada>High &lt;tide&gt;.</v>\n", ".txt": "] Ada: High <tide>.\n"} {
-		if file := get(route + extension); !bytes.Contains(file, []byte(text)) {
-			t.Errorf("transcript%s = %q, want it to contain %q", extension, file, text)
-		}
-	}
+		manager.do("POST", path+"/end", nil, nil, http.StatusOK)
 
-	m.signedIn(0, token.Claims{User: "bob"}).do("DELETE", path+"/recording/agreement", nil, nil, http.StatusOK)
-	want("", "Ada: High <tide>.")
-	manager.do("DELETE", path, nil, nil, http.StatusNoContent)
-	m.every(askAgain, "the erased room has no rows", func() bool { _, rows := stored(); return len(rows) == 0 })
+		get := func(route string) (body []byte) {
+			m.every(askAgain, route+" is available", func() bool {
+				var status int
+				status, body = reader.ask("GET", route, nil, "")
+				return status == http.StatusOK
+			})
+			return body
+		}
+		want := func(query string, texts ...string) (got testTranscript) {
+			t.Helper()
+			must(t, json.Unmarshal(get(route+query), &got))
+			if !slices.Equal(got.texts(), texts) {
+				t.Fatalf("transcript%s = %+v, want %q", query, got, texts)
+			}
+			return got
+		}
+		want("?lang=ES_mx", "Ada: Marea alta.")
+		first := route + "/" + want("", "Ada: High tied.", "Bob: Low tide.").Lines[0].ID
+		reader.do("GET", route+"?lang=fr", nil, nil, http.StatusNotFound)
+		reader.do("GET", route+"?lang=%3Cb%3E", nil, nil, http.StatusUnprocessableEntity)
+		bob.do("PATCH", first, map[string]any{"text": "Mine now."}, nil, http.StatusForbidden)
+		manager.do("PATCH", first, map[string]any{"text": " "}, nil, http.StatusUnprocessableEntity)
+		manager.do("PATCH", first, map[string]any{"text": "High <tide>."}, nil, http.StatusOK)
+		manager.do("DELETE", route+"/none", nil, nil, http.StatusNotFound)
+		for extension, text := range map[string]string{".vtt": "\n<v Ada>High &lt;tide&gt;.</v>\n", ".txt": "] Ada: High <tide>.\n"} {
+			if file := get(route + extension); !bytes.Contains(file, []byte(text)) {
+				t.Errorf("transcript%s = %q, want it to contain %q", extension, file, text)
+			}
+		}
+
+		m.signedIn(0, token.Claims{User: "bob"}).do("DELETE", path+"/recording/agreement", nil, nil, http.StatusOK)
+		want("", "Ada: High <tide>.")
+		manager.do("DELETE", path, nil, nil, http.StatusNoContent)
+		m.every(askAgain, "the erased room has no rows", func() bool { _, rows := stored(); return len(rows) == 0 })
+	})
 }

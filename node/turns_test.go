@@ -4,8 +4,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"rotunda/internal/timing"
 )
 
 // A turn that is over is counted once in the mesh, at the room's home, by how it ended.
@@ -21,11 +19,8 @@ func testTurnsAreCounted(t *testing.T, m *testMesh) {
 	home := func(end string) float64 { return m.counted(1, `rotunda_turn_ratio_count{end="`+end+`"}`) }
 	m.eventually("a turn that was cut short and one whose time was up are counted", func() bool { return home("skipped") == 1 && home("time") == 1 })
 	sum := m.counted(1, `rotunda_turn_ratio_sum{end="time"}`)
-	if sum < 1 {
-		t.Errorf("a turn of 10 s took %.3f times as long, want at least 1", sum)
-	}
-	if sum > 1.2 {
-		timing.Errorf(t, "a turn of 10 s took %.3f times as long, want at most 1.2", sum)
+	if sum < 1 || sum > 1.2 {
+		t.Errorf("a turn of 10 s took %.3f times as long, want 1 to 1.2", sum)
 	}
 	for _, other := range []int{0, 2} {
 		for _, end := range strings.Fields("time skipped left other") {

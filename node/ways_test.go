@@ -34,7 +34,7 @@ func testWaysOfARoom(t *testing.T, m *testMesh) {
 	for _, id := range []string{thrifty.ID, usual.ID} { // the one that is to have one way begins first
 		ada.sayTone(id, tone)
 		ada.do("DELETE", "/rooms/"+id+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
-		ears = append(ears, bob.listen(id, 1), bob.at(0).listen(id, 1)) // one of them is not at the room's home, wherever a busy machine moves it
+		ears = append(ears, bob.listen(id, 1), bob.at(0).listen(id, 1)) // one of them is not at the room's home
 	}
 	for _, e := range ears {
 		m.eventually("the rooms are heard", func() bool { return e.hasTone(tone) })
