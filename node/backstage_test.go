@@ -136,14 +136,12 @@ func testBackstageGoesLive(t *testing.T, m *testMesh) {
 	adaGoesPublic()
 	bobGoesPublic()
 	ada.do("POST", path+"/start", nil, nil, http.StatusOK)
-	var stream *http.Response
-	m.eventually("the HTTP stream opens", func() bool {
-		var err error
-		stream, err = m.client.Get(m.urls[0] + "/v1" + path + "/listen.opus")
-		must(t, err)
-		return stream.StatusCode == http.StatusOK || stream.Body.Close() != nil
-	})
+	stream, err := m.client.Get(m.urls[0] + "/v1" + path + "/listen.opus")
+	must(t, err)
 	defer stream.Body.Close()
+	if stream.StatusCode != http.StatusOK {
+		t.Fatalf("opening the HTTP stream: status %d", stream.StatusCode)
+	}
 	streamed := make(chan []byte, 1)
 	go func() {
 		b, _ := io.ReadAll(stream.Body) // the checks below fail if audio is missing
@@ -174,26 +172,22 @@ func testBackstageGoesLive(t *testing.T, m *testMesh) {
 	})
 }
 
-// hearAll opens a WHEP session as soon as p's node allows it. The returned function returns all audio received so far.
+// hearAll opens a WHEP session. The returned function returns all audio received so far.
 func (p *person) hearAll(room string) func() []float32 {
 	var mu sync.Mutex
 	all := make([]float32, pcm.Rate/25)
 	dec, err := opus.NewDecoder()
 	must(p.m.t, err)
-	p.m.eventually("the listener is admitted", func() bool {
-		player, err := rtc.DialPlayer(p.m.t.Context(), rtc.ClientConfig{Network: p.m.network, URL: p.whepURL(room), Token: p.Token}, func(r rtc.Received) {
-			mu.Lock()
-			defer mu.Unlock()
-			out := make([]float32, 5760)
-			if n, err := dec.Decode(r.Payload, out); err == nil {
-				all = append(all, out[:n]...)
-			}
-		})
-		if err == nil {
-			p.m.t.Cleanup(func() { _ = player.Close(context.Background()) })
+	player, err := rtc.DialPlayer(p.m.t.Context(), rtc.ClientConfig{Network: p.m.network, URL: p.whepURL(room), Token: p.Token}, func(r rtc.Received) {
+		mu.Lock()
+		defer mu.Unlock()
+		out := make([]float32, 5760)
+		if n, err := dec.Decode(r.Payload, out); err == nil {
+			all = append(all, out[:n]...)
 		}
-		return err == nil
 	})
+	must(p.m.t, err)
+	p.m.t.Cleanup(func() { _ = player.Close(context.Background()) })
 	return func() []float32 {
 		mu.Lock()
 		defer mu.Unlock()

@@ -165,10 +165,10 @@ func testRestrictedRoomStaysInItsRegion(t *testing.T, m *testMesh, olga *person)
 	poll(olga.at(1), "/operator/rooms", "its region lists it in full", lists(listed{room.ID, secret, ""}))
 	for _, route := range []string{"GET trace", "POST listen", "POST end"} {
 		method, name, _ := strings.Cut(route, " ")
-		m.every(askAgain, route+" refers to the room's region", func() bool {
-			status, body := olga.ask(method, "/operator/rooms/"+room.ID+"/"+name, nil, rand.Text())
-			return status == http.StatusServiceUnavailable && strings.Contains(string(body), m.urls[1])
-		})
+		status, body := olga.ask(method, "/operator/rooms/"+room.ID+"/"+name, nil, rand.Text())
+		if status != http.StatusServiceUnavailable || !strings.Contains(string(body), m.urls[1]) {
+			t.Errorf("%s: %d %s, want 503 and a node in the room's region", route, status, body)
+		}
 	}
 	host.do("POST", "/rooms/"+room.ID+"/reports", map[string]any{"reason": "Spam"}, nil, http.StatusCreated)
 	olga.at(1).do("POST", "/operator/rooms/"+room.ID+"/end", map[string]any{"reason": secret}, nil, http.StatusNoContent)

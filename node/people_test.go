@@ -35,16 +35,16 @@ func testBannedEverywhere(t *testing.T, m *testMesh) {
 	m.eventually("eve's session is over", func() bool { return m.nodes[1].services.Load().rooms.Sessions().Listeners == 0 })
 	for i := range m.nodes {
 		at := eve.at(i)
-		m.eventually("eve is refused", func() bool {
-			q, err := http.NewRequest("POST", m.urls[i]+"/v1/rooms/"+room+"/whep", bytes.NewReader([]byte("v=0\r\n")))
-			must(t, err)
-			q.Header.Set("Content-Type", "application/sdp")
-			q.Header.Set("Authorization", "Bearer "+at.Token)
-			a, err := m.client.Do(q)
-			must(t, err)
-			a.Body.Close()
-			return a.StatusCode == http.StatusForbidden
-		})
+		q, err := http.NewRequest("POST", m.urls[i]+"/v1/rooms/"+room+"/whep", bytes.NewReader([]byte("v=0\r\n")))
+		must(t, err)
+		q.Header.Set("Content-Type", "application/sdp")
+		q.Header.Set("Authorization", "Bearer "+at.Token)
+		a, err := m.client.Do(q)
+		must(t, err)
+		a.Body.Close()
+		if a.StatusCode != http.StatusForbidden {
+			t.Errorf("a banned user's offer at node %d: status %d, want 403", i, a.StatusCode)
+		}
 		at.do("POST", "/rooms", map[string]any{"title": "Another"}, nil, http.StatusForbidden)
 	}
 	ada.at(1).do("POST", "/rooms/"+room+"/reports", map[string]any{"reason": "Spam."}, nil, http.StatusCreated)
