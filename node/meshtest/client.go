@@ -14,9 +14,7 @@ import (
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
 	"rotunda/node/client/rtc"
-	"rotunda/node/client/source"
 )
 
 // User is a guest with a machine of their own. The embedded client calls the user's node.
@@ -30,7 +28,7 @@ type User struct {
 func (n *Node) Guest(name string) *User {
 	m := n.mesh
 	m.t.Helper()
-	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Network: m.addHost(name, n.Region)}, name)
+	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Network: m.AddHost(name, n.Region)}, name)
 	m.check(err)
 	return &User{Client: c, mesh: m, name: name}
 }
@@ -106,21 +104,6 @@ func (u *User) Speak(id rotunda.RoomID, hertz int) {
 				return
 			case <-tick.C:
 			}
-		}
-	})
-}
-
-// SpeakWithFailover sends a tone until the test ends, with the client of `rotunda speak`. It starts at u's node, and
-// moves if that node fails or another one is nearer. It encodes every frame, so it uses more CPU time than Speak.
-func (u *User) SpeakWithFailover(id rotunda.RoomID, hertz int) {
-	m := u.mesh
-	m.background(func(ctx context.Context) {
-		err := participant.Speak(ctx, participant.SpeakOptions{
-			At:     api.Target{Base: u.Base, Room: id, Token: u.Token(), Network: u.Network},
-			Source: source.Options{Tone: float64(hertz)}, Log: m.logger().With("user", u.name),
-		})
-		if err != nil {
-			m.t.Errorf("%s stopped speaking: %v", u.name, err)
 		}
 	})
 }

@@ -81,6 +81,7 @@ type Node struct {
 	*machine
 	mesh   *Mesh
 	node   *node.Node
+	log    logBuffer
 	cancel context.CancelFunc
 	done   chan struct{} // closed when Run has returned
 	killed chan struct{} // closed by Kill
@@ -95,7 +96,7 @@ type machine struct {
 
 // Options configure a mesh.
 type Options struct {
-	// Configure, if not nil, changes a node's configuration before each start. Defaults are applied afterwards.
+	// Configure, if not nil, changes a node's configuration before each start and reload. Defaults are applied afterwards.
 	Configure func(*config.Config)
 }
 
@@ -112,11 +113,6 @@ func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 	t.Helper()
 	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: regions[0], regions: map[netip.Addr]rotunda.Region{}}
 	m.net = memnet.New(memnet.Config{Delay: m.delay, Drop: m.drop})
-	for _, region := range regions {
-		if place(region) < 0 {
-			t.Fatalf("meshtest: unknown region %q", region)
-		}
-	}
 	var err error
 	m.ca, err = identity.CreateAuthority(m.dir, "test", time.Now())
 	m.check(err)
@@ -125,24 +121,44 @@ func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 	_, err = identity.CreateSigningKey(m.path("token.key"), m.path("token.pub"))
 	m.check(err)
 	t.Cleanup(m.stop)
-	count := map[rotunda.Region]int{}
 	for _, region := range regions {
-		count[region]++
-		m.addNode(rotunda.NodeID(fmt.Sprintf("%s-%d", region, count[region])), region)
+		m.addNode(region)
 	}
 	for _, n := range m.nodes {
 		n.await("ready", n.node.Ready())
-		m.Await(string(n.ID)+" knows all nodes", func() bool { return n.CountAlive() == len(m.nodes) })
 	}
+	m.AwaitMembership()
 	return m
 }
 
-// addNode adds a machine with a certificate, and starts its node.
-func (m *Mesh) addNode(id rotunda.NodeID, region rotunda.Region) {
+// AddNode starts another node, and returns when it is ready and all running nodes know each other.
+func (m *Mesh) AddNode(region rotunda.Region) *Node {
 	m.t.Helper()
+	n := m.addNode(region)
+	n.await("ready", n.node.Ready())
+	m.AwaitMembership()
+	return n
+}
+
+// AwaitMembership waits until each running node counts as many live nodes as are running.
+func (m *Mesh) AwaitMembership() {
+	m.t.Helper()
+	running := slices.DeleteFunc(m.Nodes(), func(n *Node) bool { return !n.Running() })
+	for _, n := range running {
+		m.Await(string(n.ID)+" knows which nodes are alive", func() bool { return n.CountAlive() == len(running) })
+	}
+}
+
+// addNode adds a machine with a certificate, and starts its node. The nodes of a region are numbered from 1.
+func (m *Mesh) addNode(region rotunda.Region) *Node {
+	m.t.Helper()
+	peers := slices.DeleteFunc(m.Nodes(), func(n *Node) bool { return n.Region != region })
+	id := rotunda.NodeID(fmt.Sprintf("%s-%d", region, len(peers)+1))
 	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{string(id)}}, time.Now())
 	m.check(err)
-	m.nodes = append(m.nodes, m.startNode(id, region, &machine{host: m.addHost(string(id), region)}))
+	n := m.startNode(id, region, &machine{host: m.AddHost(string(id), region)})
+	m.nodes = append(m.nodes, n)
+	return n
 }
 
 func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) *Node {
@@ -155,7 +171,8 @@ func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) 
 	logDelay := oneWay(region, m.logRegion)
 	var err error
 	n.node, err = node.New(cfg, node.Options{
-		Build: node.Build{Version: "test"}, Logger: m.logger(), Features: node.Features(),
+		Build: node.Build{Version: "test"}, Features: node.Features(),
+		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
 			OpenLog: func(context.Context) (env.Log, error) {
@@ -184,6 +201,19 @@ func (n *Node) await(state string, reached <-chan struct{}) {
 		t.Fatalf("%s is not %s after %v", n.ID, state, waitMax)
 	}
 }
+
+// Reload makes n reload its configuration and the files that it names, as SIGHUP does. It calls Options.Configure again.
+func (n *Node) Reload() error {
+	err := n.node.Reload(n.mesh.config(n))
+	n.node.Reloaded(err)
+	return err
+}
+
+// Logged returns how often text occurs in the log that n has written since it started.
+func (n *Node) Logged(text string) int { return n.log.count(text) }
+
+// Host returns n's machine.
+func (n *Node) Host() *memnet.Host { return n.host }
 
 // Admin returns a client of n's admin port. It runs on n's machine, so partitions do not affect it.
 func (n *Node) Admin() *api.Client {
@@ -244,9 +274,13 @@ func (m *Mesh) config(n *Node) config.Config {
 	return cfg.WithDefaults()
 }
 
-// addHost adds a machine in a region. Its address is in the range for documentation, which counts as public.
-func (m *Mesh) addHost(name string, region rotunda.Region) *memnet.Host {
+// AddHost adds a machine in a region. Its address is in the range for documentation, which counts as public.
+// The name resolves on all hosts and must be unique. Tests run mock servers on such a host.
+func (m *Mesh) AddHost(name string, region rotunda.Region) *memnet.Host {
 	m.t.Helper()
+	if place(region) < 0 {
+		m.t.Fatalf("meshtest: unknown region %q", region)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.regions) == 254 {
@@ -321,6 +355,9 @@ func (m *Mesh) background(run func(context.Context)) {
 	running.Go(func() { run(m.t.Context()) })
 	m.t.Cleanup(running.Wait)
 }
+
+// Dir returns the directory that holds the CA, the keys, and each node's certificate and data directory.
+func (m *Mesh) Dir() string { return m.dir }
 
 func (m *Mesh) path(name string) string { return filepath.Join(m.dir, name) }
 

@@ -20,7 +20,7 @@ func (n *Node) Operator(name string) *User {
 	now := time.Now().Truncate(time.Second)
 	raw, err := signer.Mint(token.Claims{ID: name, User: rotunda.UserID(name), Operator: true, Issued: now, Expires: now.Add(time.Hour)})
 	m.check(err)
-	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Token: raw, Network: m.addHost(name, n.Region)}, name)
+	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Token: raw, Network: m.AddHost(name, n.Region)}, name)
 	m.check(err)
 	return &User{Client: c, mesh: m, name: name}
 }
