@@ -10,7 +10,7 @@ import (
 
 // ackTimeout is how long the client of an event feed may leave data unacknowledged. A feed sends something every 15 seconds.
 // The client counts as present meanwhile, so with the kernel's default a room would wait a quarter of an hour for its host.
-const ackTimeout = 20 * time.Second
+const ackTimeout = 15 * time.Second
 
 type connectionKey struct{}
 
@@ -26,8 +26,11 @@ func withConnection(ctx context.Context, c net.Conn) context.Context {
 // distinguish a paused player from a lost one.
 func withAckTimeout(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c, ok := r.Context().Value(connectionKey{}).(syscall.Conn); ok {
+		switch c := r.Context().Value(connectionKey{}).(type) {
+		case syscall.Conn:
 			_ = setAckTimeout(c, ackTimeout) // fails for multipath TCP, which keeps the kernel's default
+		case interface{ SetAckTimeout(time.Duration) }: // a connection that is not the kernel's
+			c.SetAckTimeout(ackTimeout)
 		}
 		next.ServeHTTP(w, r)
 	})
