@@ -52,6 +52,9 @@ func TestBackupAndRestore(t *testing.T) {
 				}
 				found = found || v.Room == room && v.Seq >= 2
 			}
+			if bytes.Contains(answer, []byte("Kept")) || bytes.Contains(answer, []byte("Ada")) {
+				t.Errorf("verify reveals the room's title or host: %s", answer)
+			}
 			if status != http.StatusOK || !found {
 				t.Errorf("verify: %d %s", status, answer)
 			}

@@ -107,6 +107,7 @@ func hasEnded(c <-chan struct{}) bool {
 // Members of a private room connect in every possible way at a node far from the host's. One of each pair then loses
 // access. Their connection ends within a second, and the other one continues.
 func TestLosingAccessEndsEveryConnection(t *testing.T) {
+	t.Parallel()
 	type object = map[string]any
 	type scene struct {
 		ctx            context.Context
@@ -147,7 +148,7 @@ func TestLosingAccessEndsEveryConnection(t *testing.T) {
 					pair := [2]*meshtest.User{far.Guest(tr.name + "-loses"), far.Guest(tr.name + "-stays")}
 					users[tr.name], s.members = pair, append(s.members, pair[0].User, pair[1].User)
 				}
-				time.Sleep(5 * time.Second) // private rooms need every node's announcement of its capability
+				m.AwaitCapabilities()
 				var v room.View
 				body := object{"title": "Board", "visibility": "private", "admission": object{"members": s.members}}
 				if err := s.host.Call(s.ctx, http.MethodPost, "/v1/rooms", body, &v); err != nil {

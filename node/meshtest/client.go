@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/cookiejar"
 	"slices"
 	"sync"
 	"time"
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/network"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
@@ -33,6 +35,24 @@ func (n *Node) Guest(name string) *User {
 	return &User{Client: c, mesh: m, name: name}
 }
 
+// Browser adds a machine in n's region, and returns a function that signs in as a guest at n. Its calls share cookies.
+func (n *Node) Browser(machine string) (signIn func(name string) *User) {
+	m := n.mesh
+	m.t.Helper()
+	jar, err := cookiejar.New(nil)
+	m.check(err)
+	host := m.AddHost(machine, n.Region)
+	browser := api.New(n.URL, &http.Client{Jar: jar, Transport: network.Transport(host)})
+	return func(name string) *User {
+		m.t.Helper()
+		var guest struct{ Token string }
+		m.check(browser.Call(m.t.Context(), http.MethodPost, "/v1/guests", map[string]string{"name": name}, &guest))
+		c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Token: guest.Token, Network: host}, name)
+		m.check(err)
+		return &User{Client: c, mesh: m, name: name}
+	}
+}
+
 // At returns the same user on the same machine, connected to another node.
 func (u *User) At(n *Node) *User {
 	return &User{Client: u.Client.At(n.URL), mesh: u.mesh, name: u.name}
@@ -50,13 +70,12 @@ func (u *User) CreateRoom() rotunda.RoomID {
 func (u *User) Home(id rotunda.RoomID) *Node {
 	m := u.mesh
 	m.t.Helper()
-	v, err := u.Room(m.t.Context(), id)
-	m.check(err)
-	i := slices.IndexFunc(m.nodes, func(n *Node) bool { return n.ID == v.Home })
-	if i < 0 {
-		m.t.Fatalf("room %s has the unknown home %q", id, v.Home)
+	home := u.View(id).Home
+	n := m.NodeByID(home)
+	if n == nil {
+		m.t.Fatalf("room %s has the unknown home %q", id, home)
 	}
-	return m.nodes[i]
+	return n
 }
 
 // session returns the configuration of a WHIP or WHEP session, which stays at u's node.
@@ -89,7 +108,7 @@ func (u *User) OpenMicrophone(id rotunda.RoomID) *rtc.Publisher {
 }
 
 // Speak opens u's microphone and sends a tone until the test ends. The session does not move to another node.
-func (u *User) Speak(id rotunda.RoomID, hertz int) {
+func (u *User) Speak(id rotunda.RoomID, hertz int) *rtc.Publisher {
 	m := u.mesh
 	m.t.Helper()
 	packets, level, err := encodeTone(hertz)
@@ -106,10 +125,22 @@ func (u *User) Speak(id rotunda.RoomID, hertz int) {
 			}
 		}
 	})
+	return publisher
+}
+
+// tones caches the results of encodeTone, by frequency.
+var tones sync.Map
+
+type encodedTone struct {
+	packets [][]byte
+	level   uint8
 }
 
 // encodeTone returns one second of a tone, which can be repeated without a discontinuity, and its level in -dBov.
 func encodeTone(hertz int) (packets [][]byte, level uint8, err error) {
+	if cached, ok := tones.Load(hertz); ok {
+		return cached.(encodedTone).packets, cached.(encodedTone).level, nil
+	}
 	encoder, err := opus.NewEncoder(opus.EncoderConfig{})
 	if err != nil {
 		return nil, 0, err
@@ -124,6 +155,7 @@ func encodeTone(hertz int) (packets [][]byte, level uint8, err error) {
 		}
 		packets = append(packets, bytes.Clone(packet[:n]))
 	}
+	tones.Store(hertz, encodedTone{packets, pcm.Level(samples)})
 	return packets, pcm.Level(samples), nil
 }
 
@@ -154,9 +186,7 @@ func (u *User) Listen(id rotunda.RoomID) *Listener {
 	decoder, err := opus.NewDecoder()
 	m.check(err)
 	l := &Listener{user: u, decoder: decoder}
-	player, err := rtc.DialPlayer(m.t.Context(), u.session(id, "/whep"), l.receive)
-	m.check(err)
-	m.t.Cleanup(func() { _ = player.Close(context.WithoutCancel(m.t.Context())) }) // fails if the node was killed
+	u.Play(id, "?pin", l.receive)
 	m.Await(u.name+" receives audio", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()

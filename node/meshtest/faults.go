@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"rotunda/internal/network/memnet"
 	"rotunda/node/internal/timer"
 )
 
@@ -18,6 +19,12 @@ func (m *Mesh) Kill(n *Node) {
 		close(n.killed)
 	}
 	n.cancel()
+}
+
+// Crash ends a node's process as SIGKILL does. Unlike after Kill, its machine closes and refuses TCP connections.
+func (m *Mesh) Crash(n *Node) {
+	m.Kill(n)
+	n.host.Crash()
 }
 
 // Drain drains a node as SIGTERM does, and returns when it has stopped. It fails the test if the node does not become
@@ -110,6 +117,20 @@ func (m *Mesh) Lose(a, b *Node, share float64) (restore func()) {
 		m.losses = slices.DeleteFunc(m.losses, func(other *loss) bool { return other == l })
 	})
 }
+
+// BlockUDP drops all UDP packets between n and the other nodes until restore is called. TCP and the log still work.
+func (m *Mesh) BlockUDP(n *Node) (restore func()) {
+	var undo []func()
+	for _, other := range m.nodes {
+		if other != n {
+			undo = append(undo, m.Lose(n, other, 1))
+		}
+	}
+	return m.fault("block UDP", []*Node{n}, undo...)
+}
+
+// Unplug disconnects u's machine from the network without notice.
+func (u *User) Unplug() { u.Network.(*memnet.Host).Kill() }
 
 // drop reports whether a UDP packet is lost.
 func (m *Mesh) drop(from, to netip.AddrPort, _ []byte) bool {

@@ -10,6 +10,7 @@ import (
 
 // Each fault has its effect on the membership and on writes, and the mesh recovers when the fault ends.
 func TestMeshRecoversFromEachFault(t *testing.T) {
+	t.Parallel()
 	type mesh = meshtest.Mesh
 	type node = meshtest.Node
 	for name, c := range map[string]struct {

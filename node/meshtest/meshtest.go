@@ -149,6 +149,15 @@ func (m *Mesh) AwaitMembership() {
 	}
 }
 
+// AwaitCapabilities waits until the nodes of a new mesh have received each other's announcements. They report ready about
+// a second earlier, and meanwhile refuse what older nodes do not support, such as private rooms.
+func (m *Mesh) AwaitCapabilities() {
+	m.t.Helper()
+	for _, n := range m.nodes {
+		m.Await(string(n.ID)+" has all announcements", func() bool { return n.AdminGet("/v1/targets").Status == http.StatusOK })
+	}
+}
+
 // addNode adds a machine with a certificate, and starts its node. The nodes of a region are numbered from 1.
 func (m *Mesh) addNode(region rotunda.Region) *Node {
 	m.t.Helper()
@@ -228,12 +237,10 @@ func (n *Node) Admin() *api.Client {
 func (n *Node) Metric(series string) float64 {
 	m := n.mesh
 	m.t.Helper()
-	response, err := n.Admin().Send(m.t.Context(), http.MethodGet, "/metrics", nil, "text/plain")
-	m.check(err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	m.check(err)
-	for line := range strings.Lines(string(body)) {
+	// Encoding all metrics is slow, so ask only for the series and for the histogram that it may belong to.
+	name, _, _ := strings.Cut(series, "{")
+	histogram := name[:max(0, strings.LastIndex(name, "_"))]
+	for line := range strings.Lines(n.AdminGet("/metrics?name[]=" + name + "&name[]=" + histogram).Body) {
 		if text, ok := strings.CutPrefix(line, series+" "); ok {
 			value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 			m.check(err)
@@ -335,6 +342,22 @@ func (m *Mesh) Node(region rotunda.Region) *Node {
 	m.t.Fatalf("meshtest: no node in %s", region)
 	return nil
 }
+
+// NodeByID returns the node with the given ID, or nil if there is none.
+func (m *Mesh) NodeByID(id rotunda.NodeID) *Node {
+	for _, n := range m.nodes {
+		if n.ID == id {
+			return n
+		}
+	}
+	return nil
+}
+
+// Log returns direct access to the control log, without delays or faults.
+func (m *Mesh) Log() env.Log { return m.log.Open(0, nil) }
+
+// LogContains reports whether text occurs in anything that was ever written to the control log.
+func (m *Mesh) LogContains(text string) bool { return m.log.Contains(text) }
 
 // Nodes returns all nodes in the order of Start's regions, including those that have stopped.
 func (m *Mesh) Nodes() []*Node { return slices.Clone(m.nodes) }

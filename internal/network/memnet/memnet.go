@@ -52,6 +52,7 @@ type Host struct {
 
 	// The remaining fields are guarded by net.mu.
 	dead      bool
+	crashed   bool          // dead, but refuses connections
 	freezes   int           // calls of Freeze that are in effect
 	cuts      map[*Host]int // calls of Cut that are in effect, by the other host
 	sockets   map[uint16]*packetConn
@@ -110,14 +111,28 @@ func (h *Host) Kill() {
 func (h *Host) Revive() {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	h.dead = false
+	h.dead, h.crashed = false, false
 	h.net.resume()
+}
+
+// Crash is like Kill, but as if only the host's process had died. Other hosts see their TCP connections close, and
+// their dials are refused.
+func (h *Host) Crash() {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.reset()
+	h.dead, h.crashed = true, true
 }
 
 // Reboot is like Revive, but closes the host's TCP connections and discards the data that they had not delivered.
 func (h *Host) Reboot() {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
+	h.reset()
+}
+
+// reset implements Reboot. The caller holds net.mu.
+func (h *Host) reset() {
 	for c := range h.net.conns {
 		if c.host != h && c.peer.host == h {
 			c.queue = slices.DeleteFunc(c.queue, func(s segment) bool { return s.arrival.IsZero() && s.data != nil })
@@ -126,7 +141,7 @@ func (h *Host) Reboot() {
 			c.close(0)
 		}
 	}
-	h.dead = false
+	h.dead, h.crashed = false, false
 	h.net.resume()
 }
 

@@ -151,3 +151,30 @@ func TestTCPWriterWaitsForReader(t *testing.T) {
 		}
 	})
 }
+
+func TestCrashClosesAndRefusesConnections(t *testing.T) {
+	inBubble(t, func(t *testing.T, a, b *memnet.Host) {
+		client, _ := connect(t, a, b)
+		must(b.Listen(":80"))
+		b.Crash()
+		if _, err := client.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+			t.Errorf("Read returned %v, want EOF", err)
+		}
+		if _, err := a.Dial(t.Context(), "b:80", network.DialOptions{}); !errors.Is(err, syscall.ECONNREFUSED) {
+			t.Errorf("Dial returned %v, want a refusal", err)
+		}
+	})
+}
+
+func TestAckTimeoutStartsWithUndeliverableData(t *testing.T) {
+	inBubble(t, func(t *testing.T, a, b *memnet.Host) {
+		_, server := connect(t, a, b)
+		server.(interface{ SetAckTimeout(time.Duration) }).SetAckTimeout(time.Second)
+		a.Kill()
+		killed := time.Now()
+		time.AfterFunc(5*time.Second, func() { must(server.Write([]byte("x"))) })
+		if _, err := server.Read(make([]byte, 1)); !errors.Is(err, syscall.ETIMEDOUT) || time.Since(killed) != 6*time.Second {
+			t.Errorf("Read returned %v after %v, want a timeout after 6 s", err, time.Since(killed))
+		}
+	})
+}

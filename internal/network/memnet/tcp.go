@@ -126,6 +126,9 @@ func (h *Host) delayBack(to *Host) time.Duration {
 func (h *Host) connect(source netip.Addr, peer *Host, to netip.AddrPort) (*conn, error) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
+	if peer != nil && peer.crashed && !h.dead && h.freezes == 0 && h.cuts[peer] == 0 {
+		return nil, syscall.ECONNREFUSED
+	}
 	if !h.connected(peer) {
 		return nil, nil
 	}
@@ -149,7 +152,8 @@ func (h *Host) connect(source netip.Addr, peer *Host, to netip.AddrPort) (*conn,
 type segment struct {
 	data    []byte        // nil marks the end of the stream
 	delay   time.Duration // of the path
-	arrival time.Time     // zero while the path is down
+	sent    time.Time
+	arrival time.Time // zero while the path is down
 }
 
 // conn is one end of a TCP connection.
@@ -161,6 +165,29 @@ type conn struct {
 	queue   []segment // sent by peer and not yet read
 	queued  int       // bytes in queue
 	resetAt time.Time // when this end learns that peer has closed; zero if that is not known
+
+	ackTimeout time.Duration // 0: none
+}
+
+// SetAckTimeout is like TCP_USER_TIMEOUT. The connection closes, and Read fails, when sent data has been undeliverable
+// for the given time.
+func (c *conn) SetAckTimeout(after time.Duration) {
+	c.host.net.mu.Lock()
+	defer c.host.net.mu.Unlock()
+	c.ackTimeout = after
+	c.notify()
+}
+
+// ackDeadline returns when ackTimeout expires, or zero if it does not apply. The caller holds net.mu.
+func (c *conn) ackDeadline() time.Time {
+	if c.ackTimeout > 0 {
+		for _, s := range c.peer.queue {
+			if s.arrival.IsZero() {
+				return s.sent.Add(c.ackTimeout)
+			}
+		}
+	}
+	return time.Time{}
 }
 
 func (c *conn) Read(b []byte) (int, error) {
@@ -178,8 +205,11 @@ func (c *conn) Read(b []byte) (int, error) {
 		switch {
 		case len(b) == 0:
 			return 0, nil
+		case due(c.ackDeadline()):
+			c.close(0)
+			return 0, c.opError("read", syscall.ETIMEDOUT)
 		case !due(next.arrival):
-			c.wait(mu, next.arrival, c.readDeadline)
+			c.wait(mu, next.arrival, c.readDeadline, c.ackDeadline())
 			continue
 		case next.data == nil:
 			return 0, io.EOF
@@ -218,9 +248,13 @@ func (c *conn) Write(b []byte) (written int, err error) {
 
 // send queues a segment at the other end. The caller holds net.mu.
 func (c *conn) send(s segment) {
+	s.sent = time.Now()
 	c.peer.queue = append(c.peer.queue, s)
 	c.peer.queued += len(s.data)
 	c.peer.resume()
+	if !c.ackDeadline().IsZero() {
+		c.notify()
+	}
 }
 
 // resume sets the arrival time of the segments that lack one, if the path is up. The caller holds net.mu.

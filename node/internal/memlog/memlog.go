@@ -3,6 +3,7 @@
 package memlog
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"sync"
@@ -18,6 +19,23 @@ import (
 type Log struct {
 	memory eventlog.Memory
 	tables sync.Map // from rotunda.RoomID to *eventlog.MemoryTable
+
+	mu      sync.Mutex // guards written
+	written []byte
+}
+
+// Contains reports whether text occurs in any record, snapshot or row that was sent to the log, even if it has been deleted.
+func (s *Log) Contains(text string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return bytes.Contains(s.written, []byte(text))
+}
+
+// remember keeps the content of a write for Contains. The verb %s prints strings and byte slices at any depth unchanged.
+func (s *Log) remember(content ...any) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.written = fmt.Appendf(s.written, "%s", content)
 }
 
 // Open returns the log as seen from a node with the given one-way delay. It becomes unreachable when killed is closed.
@@ -136,6 +154,7 @@ func (l *remoteLog) Ping(ctx context.Context) (string, error) {
 }
 
 func (l *remoteLog) Append(ctx context.Context, room rotunda.RoomID, b eventlog.Batch) (end eventlog.Position, err error) {
+	l.shared.remember(room, b)
 	err = l.write(ctx, func() (err error) {
 		end, err = l.memory.Append(ctx, room, b)
 		return err
@@ -144,6 +163,7 @@ func (l *remoteLog) Append(ctx context.Context, room rotunda.RoomID, b eventlog.
 }
 
 func (l *remoteLog) PutSnapshot(ctx context.Context, room rotunda.RoomID, s eventlog.Snapshot) error {
+	l.shared.remember(room, s.Data)
 	return l.write(ctx, func() error { return l.memory.PutSnapshot(ctx, room, s) })
 }
 
@@ -217,5 +237,6 @@ func (t remoteTable) Scan(ctx context.Context, prefix, after string, limit int) 
 }
 
 func (t remoteTable) Update(ctx context.Context, u eventlog.Update) error {
+	t.log.shared.remember(u.Put)
 	return t.log.write(ctx, func() error { return t.memory.Update(ctx, u) })
 }
