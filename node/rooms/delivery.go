@@ -30,16 +30,17 @@ type delivery struct {
 	programs  []*pulled // subscriptions to the program and its possible successor
 	awaited   bool      // a task is waiting for the program to become ready
 
-	mu      sync.Mutex     // guards what follows
-	program egress.Program // makes one packet for all players
-	packet  egress.Packet  // the current packet, kept here to avoid an allocation
-	wanted  rotunda.Track  // the track of the current subscriptions
-	track   rotunda.Track  // of the last frame
-	epoch   rotunda.Epoch  // of the last frame
-	origin  rotunda.NodeID // the node that sent it
-	newer   chan struct{}  // closed and replaced when the track or the epoch changes
-	since   time.Time      // when the program started to arrive; zero while it does not
-	arrived time.Time      // when the last frame arrived
+	mu       sync.Mutex // guards what follows
+	handover egress.Handover[*desired.Pull]
+	program  egress.Program // makes one packet for all players
+	packet   egress.Packet  // the current packet, kept here to avoid an allocation
+	wanted   rotunda.Track  // the track of the current subscriptions
+	track    rotunda.Track  // of the last frame
+	epoch    rotunda.Epoch  // of the last frame
+	origin   rotunda.NodeID // the node that sent it
+	newer    chan struct{}  // closed and replaced when the track or the epoch changes
+	since    time.Time      // when the program started to arrive; zero while it does not
+	arrived  time.Time      // when the last frame arrived
 }
 
 // expect makes the delivery switch to a track when that track's first frame arrives.
@@ -51,9 +52,17 @@ func (d *delivery) expect(track rotunda.Track) {
 
 // frame receives the program's frames.
 func (d *delivery) frame(from *desired.Pull, f *rotunda.Frame) {
-	now, track, epoch := time.Now(), from.Stream.Track, from.Stream.Epoch
+	now := time.Now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if track := from.Stream.Track; track == d.track || track == d.wanted {
+		d.handover.Frame(now, from, from.Stream.Epoch, f, func(due time.Time, from *desired.Pull, f *rotunda.Frame) { d.send(now, due, from, f) })
+	}
+}
+
+// send passes a frame to all listeners. due determines its timestamp if it begins an epoch. The caller holds d.mu.
+func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame) {
+	track, epoch := from.Stream.Track, from.Stream.Epoch
 	switches := track != d.track
 	if switches {
 		if track != d.wanted || epoch < d.epoch {
@@ -62,7 +71,7 @@ func (d *delivery) frame(from *desired.Pull, f *rotunda.Frame) {
 		d.program.Switch()
 	}
 	var drop egress.Drop
-	d.packet, drop = d.program.Frame(now, epoch, f)
+	d.packet, drop = d.program.Frame(due, epoch, f)
 	if drop != egress.None {
 		return
 	}
@@ -93,6 +102,7 @@ func (d *delivery) pause() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.program.Pause()
+	d.handover = egress.Handover[*desired.Pull]{}
 	d.since = time.Time{}
 }
 

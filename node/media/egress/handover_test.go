@@ -1,0 +1,41 @@
+package egress
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"rotunda"
+)
+
+func TestHandover(t *testing.T) {
+	// A frame is written as its epoch and a letter for its audio, with "-" for silence. A comma stands for 20 ms.
+	for name, c := range map[string]struct{ in, want string }{
+		"shorter path":           {"1a, 1b 2d, 1c 2e, 1d 2f, 1e 2g", "1a, 1b, 1c, 1d 2e 2f, 2g"},
+		"longer path":            {"1a, 1b, 1c 2b, 1d 2c", "1a, 1b, 1c 2b, 2c"},
+		"different mixes":        {"1a 2x, 1b 2y, 2z, 2w", "1a, 1b,, 2x 2y 2z 2w"},
+		"failed home":            {"1a,,, 2x", "1a,,, 2x"},
+		"silent room":            {"1- 2-", "1- 2-"},
+		"new home starts silent": {"1a 2-, 1b 2c, 1c 2d", "1a, 1b, 1c 2d"},
+		"two moves":              {"1a 2b 3d, 1b 2c 3e, 2d 3f", "1a, 1b 2c, 2d 3e 3f"},
+		"both homes continue":    {strings.Repeat("1a 2x, ", 21) + "1a 2y", strings.Repeat("1a, ", 20) + "1a 2x 2x, 2y"},
+	} {
+		var h Handover[string]
+		var got []string
+		for i, tick := range strings.Split(c.in, ",") {
+			now, passed := time.Unix(1, 0).Add(time.Duration(i)*rotunda.FrameDuration), ""
+			for _, text := range strings.Fields(tick) {
+				f := rotunda.Frame{Payload: fmt.Appendf(nil, "%8c", text[1])}
+				if text[1] != '-' {
+					f.Sources.Add(1)
+				}
+				h.Frame(now, text, rotunda.Epoch(text[0]-'0'), &f, func(_ time.Time, from string, _ *rotunda.Frame) { passed += " " + from })
+			}
+			got = append(got, passed)
+		}
+		if got := strings.TrimSpace(strings.Join(got, ",")); got != c.want {
+			t.Errorf("%s: passed %q, want %q", name, got, c.want)
+		}
+	}
+}
