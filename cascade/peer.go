@@ -189,7 +189,11 @@ func (m *Mesh) unlink(p *peer, now time.Time) {
 	m.floods.Gone(port)
 	m.doAsks(now, m.asking.core.Gone(now, port))
 	p.link, p.port, p.downAt, p.suspect = nil, 0, now, false
-	m.do(m.core.LinkDown(port))
+	actions := m.core.LinkDown(port)
+	if p.replaced {
+		actions = m.deferUnwanted(actions)
+	}
+	m.do(actions)
 }
 
 // ended cleans up after l, which was port; 0 when it never was one.

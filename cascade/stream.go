@@ -78,6 +78,34 @@ func (p *Publication) Write(f *rotunda.Frame) {
 // Wanted reports whether anybody, here or elsewhere, takes the stream now.
 func (p *Publication) Wanted() bool { return p.wanted.Load() }
 
+// updateWanted copies Wanted from the routing table and announces it. The caller holds m.mu.
+func (p *Publication) updateWanted() {
+	p.wanted.Store(p.stream.Wanted())
+	token(p.changed)
+	if f := p.onWant.Load(); f != nil {
+		(*f)()
+	}
+}
+
+// resubscribeMax is how long a peer may take to subscribe again after its link was replaced.
+const resubscribeMax = time.Second
+
+// deferUnwanted removes the Wanted actions that result from replacing a link, and applies them after resubscribeMax.
+// Otherwise a publisher would pause for a round trip, and the frames that the peer requests again would not exist. The
+// caller holds m.mu.
+func (m *Mesh) deferUnwanted(actions []relay.Action) []relay.Action {
+	return slices.DeleteFunc(actions, func(a relay.Action) bool {
+		if a.Kind == relay.Wanted {
+			time.AfterFunc(resubscribeMax, func() {
+				m.mu.Lock()
+				defer m.mu.Unlock()
+				m.do([]relay.Action{a})
+			})
+		}
+		return a.Kind == relay.Wanted
+	})
+}
+
 // WantedChanged has a token after Wanted has changed, one for one change or several. It is never closed.
 func (p *Publication) WantedChanged() <-chan struct{} { return p.changed }
 
@@ -252,11 +280,7 @@ func (m *Mesh) do(actions []relay.Action) {
 			}
 		case relay.Wanted:
 			if p := m.pubs[a.Key]; p != nil {
-				p.wanted.Store(p.stream.Wanted())
-				token(p.changed)
-				if f := p.onWant.Load(); f != nil {
-					(*f)()
-				}
+				p.updateWanted()
 			}
 		default:
 			panic("cascade: unknown action")
