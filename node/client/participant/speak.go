@@ -281,6 +281,11 @@ func (p *speaker) joinStage(ctx context.Context) error {
 func (p *speaker) requestToSpeak(ctx context.Context) error {
 	var asked room.View // the room just after the request; older views cannot show the decision
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/requests"), struct{}{}, &asked); err != nil {
+		if api.HasStatus(err, http.StatusConflict) { // an approval may have arrived since the room was read
+			if v, err := p.Room(ctx, p.room); err == nil && v.State != room.Ended && v.Participants[p.User].Role.OnStage() {
+				return nil
+			}
+		}
 		return fmt.Errorf("ask to speak: %w", err)
 	}
 	if !asked.Participants[p.User].Role.OnStage() { // invited users and interpreters need no approval
