@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -24,9 +23,6 @@ import (
 
 // The environment variables of an autoscaled node. They are not configuration keys.
 const envJoin, envJoinToken, envJoinTokenFile = "ROTUNDA_JOIN", "ROTUNDA_JOIN_TOKEN", "ROTUNDA_JOIN_TOKEN_FILE"
-
-// leaveSlack is how long after its drain timeout an autoscaled node is stopped, even if the drain was canceled.
-const leaveSlack = 10 * time.Second
 
 // autoscaledOptions are the flags of `rotunda node` for a node that joins with a reusable token.
 type autoscaledOptions struct {
@@ -100,30 +96,10 @@ func joinError(ctx context.Context, err error) error {
 	return fmt.Errorf("cannot join the mesh: %w", err)
 }
 
-// run runs an autoscaled node. It renews the node's files and calls reload when they change. It drains the node when ctx
-// ends or the node can no longer renew its certificate.
+// run runs an autoscaled node.
 func (o *autoscaledOptions) run(ctx context.Context, n *node.Node, cfg config.Config, c *autoscale.Client, reload func()) error {
 	if ip, err := netip.ParseAddr(cfg.Host); err == nil && ip.IsPrivate() && c.Host == "" {
 		c.Logger.Warn("this node advertises a private address; if clients cannot reach it, join through a public address or set --host", "host", cfg.Host)
 	}
-	running, stop := context.WithCancel(context.WithoutCancel(ctx))
-	defer stop()
-	stopped, renewed := make(chan error, 1), make(chan error, 1)
-	go func() { stopped <- n.Run(running); stop() }()
-	go func() { renewed <- c.Renew(running, reload) }()
-	var cause error
-	select {
-	case <-ctx.Done():
-		defer func() { <-renewed }()
-	case cause = <-renewed: // nil if the node has stopped
-	}
-	if cause != nil {
-		cause = fmt.Errorf("left the mesh: %w", cause)
-		c.Logger.Error("leaving the mesh", "error", errors.Unwrap(cause))
-	}
-	if !n.Leave(o.drainTimeout) {
-		stop()
-	}
-	defer time.AfterFunc(o.drainTimeout+leaveSlack, stop).Stop()
-	return errors.Join(<-stopped, cause)
+	return c.Run(ctx, n, o.drainTimeout, reload)
 }
