@@ -177,18 +177,8 @@ func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) 
 	n.URL, n.Data = cfg.HTTP.URL, cfg.Data
 	ctx, cancel := context.WithCancel(context.WithoutCancel(m.t.Context())) // nodes stop after the clients
 	n.cancel = cancel
-	logDelay := oneWay(region, m.logRegion)
 	var err error
-	n.node, err = node.New(cfg, node.Options{
-		Build: node.Build{Version: "test"}, Features: node.Features(),
-		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
-		Env: env.Env{
-			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
-			OpenLog: func(context.Context) (env.Log, error) {
-				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait), nil
-			},
-		},
-	})
+	n.node, err = node.New(cfg, n.options(ctx))
 	m.check(err)
 	go func() {
 		defer close(n.done)
@@ -198,6 +188,22 @@ func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) 
 		}
 	}()
 	return n
+}
+
+// options returns the options that place n in the virtual mesh. ctx ends when n is stopping.
+func (n *Node) options(ctx context.Context) node.Options {
+	m := n.mesh
+	logDelay := oneWay(n.Region, m.logRegion)
+	return node.Options{
+		Build: node.Build{Version: "test"}, Features: node.Features(),
+		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
+		Env: env.Env{
+			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
+			OpenLog: func(context.Context) (env.Log, error) {
+				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait), nil
+			},
+		},
+	}
 }
 
 // await waits until one of n's channels is closed, and fails the test if that takes more than a minute.

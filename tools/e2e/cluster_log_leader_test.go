@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/internal/timing"
 	"rotunda/node/client/rtc"
 )
 
@@ -21,9 +22,7 @@ const joinTimeout = 30 * time.Second
 // TestJoinsWhileTheLogsLeaderHangs: each of the three nodes that keep the log hangs in turn, so one of them is the leader. At that
 // moment somebody wants to hear a room at a node that keeps the log, somebody at one that does not, and neither node has loaded
 // the room before. Both are let in as soon as there is another leader, and nobody else waits.
-func TestJoinsWhileTheLogsLeaderHangs(t *testing.T) { trials(t, joinsWhileTheLeaderHangs) }
-
-func joinsWhileTheLeaderHangs(t *testing.T, r *trial) {
+func TestJoinsWhileTheLogsLeaderHangs(t *testing.T) {
 	mesh := startMeshOf(t, builtBinary(t), append(slices.Clone(regions), "sa-east"))
 	longest := time.Duration(0)
 	for hangs := range 3 {
@@ -31,10 +30,11 @@ func joinsWhileTheLeaderHangs(t *testing.T, r *trial) {
 		host := newCaller(t, mesh.urls[home], "Ada")
 		var callers []*caller
 		var rooms []string
+		var speakers []*command
 		for _, j := range joiners {
 			callers = append(callers, newCaller(t, mesh.urls[j], "Bob"))
 			rooms = append(rooms, host.roomAwayFrom(mesh.ids[j]))
-			terminal(t, "speak", mesh.urls[home]+"/r/"+rooms[len(rooms)-1], "--token", host.Token, "--tone", "440", "--duration", "40s", "--keep")
+			speakers = append(speakers, terminal(t, "speak", mesh.urls[home]+"/r/"+rooms[len(rooms)-1], "--token", host.Token, "--tone", "440", "--keep"))
 		}
 		for _, room := range rooms {
 			until(t, "the host speaks", func() bool { p, _ := host.member(room, host.User); return p.Live && !p.Muted })
@@ -47,6 +47,9 @@ func joinsWhileTheLeaderHangs(t *testing.T, r *trial) {
 		}
 		joining.Wait()
 		resume()
+		for _, speaker := range speakers {
+			_ = speaker.cmd.Process.Kill()
+		}
 		for i, d := range waited {
 			if d >= joinTimeout {
 				t.Errorf("while %s hung, the listener at %s received no audio within %v", mesh.ids[hangs], mesh.ids[joiners[i]], joinTimeout)
@@ -55,10 +58,12 @@ func joinsWhileTheLeaderHangs(t *testing.T, r *trial) {
 			t.Logf("%s hangs: heard at %s after %v", mesh.ids[hangs], mesh.ids[joiners[i]], d.Round(time.Millisecond))
 		}
 		for i := range mesh.urls {
-			newCaller(t, mesh.urls[i], "Opa").room("The log is whole again")
+			awaitLog(t, mesh.urls[i])
 		}
 	}
-	r.within("join_while_log_leader_hangs", longest, joinAtLeaderMax)
+	if longest > joinAtLeaderMax {
+		timing.Errorf(t, "the slowest join took %v, want at most %v", longest, joinAtLeaderMax)
+	}
 }
 
 // roomAwayFrom opens rooms at c's node until one has its standby at another node than the given one, which so has not loaded it.

@@ -135,27 +135,6 @@ func (m *mesh) awaitEdges(t *testing.T, i int) {
 	})
 }
 
-// Both ends of a PCM pipeline continue at another node when theirs is killed.
-func TestPCMPipesFailOver(t *testing.T) {
-	mesh := startMesh(t)
-	ada := newCaller(t, mesh.urls[0], "Ada")
-	room := ada.room("Pipes")
-	link := mesh.urls[2] + "/r/" + room
-	mesh.awaitEdges(t, 2)
-	tone := newLiveTone(t)
-	tone.hertz.Store(440)
-	listen := terminal(t, "listen", link, "--pcm", "16000")
-	shell(t, "", `rotunda speak "$LINK" --pcm 16000`, tone.out, "LINK="+link+"#token="+ada.Token)
-	listen.awaitPCM("the listener hears the first tone", hasTone(440))
-	mesh.kill(t, 2)
-	tone.hertz.Store(880)
-	listen.awaitPCM("the listener hears the second tone", hasTone(880))
-	ada.call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
-	if raw := listen.wait(patience); len(raw)%2 != 0 || !listen.said("packets expected") {
-		t.Errorf("got %d bytes of PCM, want whole samples and a summary on stderr:\n%s", len(raw), listen.stderr.tail(1000))
-	}
-}
-
 // The pipelines in the manual work as they are printed.
 func TestDocumentedPipelines(t *testing.T) {
 	mesh := startNode(t)
@@ -189,7 +168,9 @@ func TestDocumentedPipelines(t *testing.T) {
 	}
 	ada.call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
 	for i, file := range []string{"heard.flac", "heard.mp3"} {
-		savers[i].wait(patience)
+		if savers[i].wait(patience); !savers[i].said("packets expected") {
+			t.Errorf("%s: the listener printed no summary on stderr", file)
+		}
 		raw := run(`ffmpeg -v error -i `+file+` -f s16le -ar 16000 -`, "").wait(patience)
 		loud, tone := pcmFrames(raw, isLoud), pcmFrames(raw, hasTone(440))
 		t.Logf("%s: %.1f s, of which %.1f s are loud and %.1f s are the tone", file, float64(len(raw))/2/pipeRate, float64(loud)/10, float64(tone)/10)

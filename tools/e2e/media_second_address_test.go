@@ -1,10 +1,10 @@
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -54,11 +54,9 @@ func secondAddresses(t *testing.T, family, pattern, suffix string) {
 
 	// Each client uses the other host's node, so the audio crosses the link three times.
 	nodes[1].start(builtBinary(t), "speak", link(0), "--token", ada.Token, "--tone", "440", "--duration", "10m")
-	until(t, "the listener receives audio", func() bool {
-		var heard listened
-		out, err := nodes[0].command(builtBinary(t), "listen", link(1), "--duration", "2s", "--json").Output()
-		return err == nil && json.Unmarshal(out, &heard) == nil && heard.Expected-heard.Missing >= 25
-	})
+	heard := filepath.Join(t.TempDir(), "heard.opus")
+	nodes[0].start(builtBinary(t), "listen", link(1), "--out", heard)
+	until(t, "the listener receives audio", func() bool { return countAudioPackets(heard) >= 25 })
 	for i, n := range nodes {
 		if counter := n.run("nft", "list", "counter", "inet", "wall", "wrong"); !strings.Contains(counter, "packets 0 ") {
 			t.Errorf("node %d sent from its primary address: %s", i, counter)

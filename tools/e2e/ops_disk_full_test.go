@@ -11,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"rotunda/internal/timing"
 )
 
 // mountDisk mounts a tmpfs of the given size as the node's data directory.
@@ -84,8 +82,8 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 		})
 	}
 	until(t, "the listener is still connected", func() bool { return m.series("rotunda_listeners") == 1 })
-	if h := listen.stopped(); h.Sessions != 1 { // a stall also makes a client reconnect
-		timing.Errorf(t, "the listener had %d sessions, want 1: %+v", h.Sessions, h)
+	if h := listen.stopped(); h.Sessions != 1 {
+		t.Errorf("the listener had %d sessions, want 1: %+v", h.Sessions, h)
 	}
 	m.stop()
 	m.start("")
@@ -124,5 +122,7 @@ func TestOneOfThreeDisksFillsUp(t *testing.T) {
 	until(t, "the node is healthy again", func() bool { status, ready := m[0].health(); return ready && !strings.Contains(status, "but") })
 	checkReplication(t, "space again", &rooms, m...)
 	m[1].kill() // the quorum now needs the node whose disk was full
+	awaitLog(t, m[0].url())
+	awaitLog(t, m[2].url())
 	checkReplication(t, "one node down", &rooms, m[0], m[2])
 }

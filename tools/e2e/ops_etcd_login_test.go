@@ -66,12 +66,7 @@ func TestExternalEtcdWithAuthentication(t *testing.T) {
 	<-etcd.ended
 	s.startEtcdProcess("127.0.0.2")
 	until(t, "etcd serves again", func() bool { return answers(t.Context(), "http://"+address+"/health") })
-	for _, m := range []*machine{first, second} {
-		c := newCaller(t, m.url(), "Bo")
-		until(t, m.id+" writes again", func() bool {
-			status, _ := c.ask("POST", "/v1/rooms", "application/json", `{"title": "Again"}`)
-			return status == http.StatusCreated
-		})
-	}
+	awaitLog(t, first.url())
+	awaitLog(t, second.url())
 	checkReplication(t, "after a restart of etcd", &rooms, first, second)
 }

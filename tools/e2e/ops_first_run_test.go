@@ -60,9 +60,7 @@ func asked(t *testing.T) map[string]bool {
 
 // What a newcomer does first: start the mesh, look at its pages and members, open a room, hear it elsewhere, empty the node that they
 // hear it on, and point Prometheus at it. Everything that the dashboards and alerts of deploy/ ask for is there.
-func TestNewcomer(t *testing.T) { trials(t, newcomer) }
-
-func newcomer(t *testing.T, r *trial) {
+func TestNewcomer(t *testing.T) {
 	mesh := startMesh(t)
 	for _, url := range mesh.urls {
 		if !answers(t.Context(), url+"/") {
@@ -87,8 +85,8 @@ func newcomer(t *testing.T, r *trial) {
 	until(t, "speak prints the room's link", func() bool { return link.MatchString(speak.stdout.String()) })
 	room := link.FindString(speak.stdout.String())
 	room = room[strings.LastIndex(room, "/")+1:]
-	listen := terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--json", "--duration", "2m")
-	until(t, "the room is heard on another node", func() bool { return mesh.series(t, 2, "rotunda_egress_packets_total") > 100 })
+	listen := startListener(t, mesh.urls[2]+"/r/"+room)
+	listen.awaitPackets(100)
 
 	have := map[string]bool{}
 	for i := range mesh.ids {
@@ -115,11 +113,9 @@ func newcomer(t *testing.T, r *trial) {
 		t.Errorf("the drain says %+v", gone)
 	}
 	until(t, "the node has ended", func() bool { return mesh.ended(t, 2) })
-	until(t, "the room is heard on at another node", func() bool {
-		return mesh.series(t, 0, "rotunda_egress_packets_total")+mesh.series(t, 1, "rotunda_egress_packets_total") > 100
-	})
+	listen.awaitPackets(50)
 	h := listen.stopped()
-	r.whole(t, "newcomer_drained", h, 150)
+	h.wantComplete(t, "across the drain", 150)
 	if h.Node == mesh.ids[2] {
 		t.Errorf("the listener stayed at the drained node: %+v", h)
 	}

@@ -76,8 +76,8 @@ func TestTheOperatorSeesTheMesh(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Seen by the operator")
-	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "120s")
-	terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--duration", "120s")
+	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440")
+	terminal(t, "listen", mesh.urls[2]+"/r/"+room)
 	admin, _ := mesh.row(t, 1) // has no part in the room
 
 	var r traced

@@ -1,8 +1,6 @@
 package e2e
 
 import (
-	"bytes"
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -14,10 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"rotunda/internal/timing"
-	"rotunda/node/audio/opus"
-	"rotunda/node/audio/pcm"
 )
 
 // caller is somebody without a browser: a guest who uses the API and the terminal.
@@ -35,17 +29,10 @@ func newCaller(t *testing.T, url, name string) *caller {
 	return c
 }
 
-// call asks and expects a status; into gets the answer. While the log is away it asks again, as clients should: under the same key, so that
-// what was done is not done twice.
+// call sends one request, checks its status, and decodes the response into into unless that is nil.
 func (c *caller) call(method, path, body string, want int, into any) {
 	c.t.Helper()
-	var status int
-	var answer []byte
-	key := rand.Text()
-	until(c.t, method+" "+path+" is decided", func() bool {
-		status, answer = c.ask(method, path, "application/json", body, "Idempotency-Key", key)
-		return status == want || status != http.StatusServiceUnavailable && status != http.StatusGatewayTimeout
-	})
+	status, answer := c.ask(method, path, "application/json", body)
 	if status != want {
 		c.t.Fatalf("%s %s: %d %s, want %d", method, path, status, answer, want)
 	}
@@ -82,6 +69,15 @@ func (c *caller) ask(method, path, contentType, body string, headers ...string) 
 		c.t.Fatal(err)
 	}
 	return a.StatusCode, answer
+}
+
+// awaitLog waits until a node can write to the control log again. Call it after a fault that causes a leader election.
+func awaitLog(t *testing.T, url string) {
+	t.Helper()
+	until(t, url+" can write to the control log", func() bool {
+		status, _ := newCaller(t, url, "Probe").ask("POST", "/v1/rooms", "application/json", `{"title":"Probe"}`)
+		return status == http.StatusCreated
+	})
 }
 
 // room opens a room whose host is c.
@@ -157,27 +153,6 @@ type listened struct {
 	} `json:"age_ms"`
 }
 
-// speech makes a WAV file of about ten seconds of synthetic speech, and its samples at 48 kHz.
-func speech(t *testing.T) (file string, samples []float32) {
-	t.Helper()
-	file = filepath.Join(t.TempDir(), "talk.wav")
-	say := exec.Command("espeak-ng", "-w", file, "Good evening, and welcome to the Rotunda. Tonight we speak about great halls, and how "+
-		"one voice can fill a room that has no walls at all. Raise your hand if you would like to speak.")
-	if out, err := say.CombinedOutput(); err != nil {
-		t.Fatalf("no speech synthesiser (make test installs espeak-ng): %v %s", err, out)
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	rec, err := pcm.ReadWAV(f, 60*48000)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return file, pcm.Resample(rec.Samples, rec.Rate, pcm.Rate)
-}
-
 // series reads one series of a node's /metrics.
 func (m *mesh) series(t *testing.T, node int, name string) float64 {
 	t.Helper()
@@ -229,70 +204,4 @@ func until(t *testing.T, what string, holds func() bool) {
 func rest(asked time.Time) time.Time {
 	time.Sleep(min(max(20*time.Since(asked), 40*time.Millisecond), 200*time.Millisecond))
 	return time.Now()
-}
-
-// How alike speech must be after two encodings at 32 kbit/s, a mixer and two nodes: the correlation of its 400 ms pieces,
-// weighted by their energy (package pcm, Compare). Opus keeps the waveform of speech up to about 0.95 at this rate.
-const correlationMin = 0.85
-
-// missingMax is the share of the speech's energy that may be in pieces which are not found at all.
-const missingMax = 0.01
-
-// A speech file spoken on one node is heard whole on another, and once more by who comes afterwards and rewinds.
-func TestSpeechFromTheTerminal(t *testing.T) { trials(t, speechFromTheTerminal) }
-
-func speechFromTheTerminal(t *testing.T, r *trial) {
-	mesh := startMesh(t)
-	talk, said := speech(t)
-	ada := newCaller(t, mesh.urls[0], "Ada")
-	room := ada.room("From the terminal")
-	out := filepath.Join(t.TempDir(), "heard.opus")
-
-	listen := terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--out", out, "--json", "--duration", "16s")
-	until(t, "the listener is there", func() bool { return mesh.series(t, 2, "rotunda_listeners") == 1 })
-	speak := terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--file", talk)
-	speak.wait(60 * time.Second)
-	late := filepath.Join(t.TempDir(), "late.opus")
-	terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--rewind", "30s", "--out", late, "--duration", "500ms").wait(60 * time.Second)
-	summary := listen.wait(60 * time.Second)
-
-	var h listened
-	if err := json.Unmarshal([]byte(summary), &h); err != nil {
-		t.Fatalf("summary %q: %v", summary, err)
-	}
-	t.Logf("summary %s", strings.TrimSpace(summary))
-	r.whole(t, "speech", h, 400)
-	if h.Node != "ap-south-1" {
-		t.Errorf("heard on %q", h.Node)
-	}
-	if h.Missing > 0 {
-		return // the trial has noted that, and the sound cannot be alike
-	}
-	soundsLike(t, "at once", out, said)
-	soundsLike(t, "afterwards, by rewinding", late, said)
-}
-
-// soundsLike compares a file of what was heard with what was said.
-func soundsLike(t *testing.T, when, file string, said []float32) {
-	t.Helper()
-	b, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	got, err := opus.DecodeFile(bytes.NewReader(b), 60*pcm.Rate)
-	if err != nil {
-		t.Fatal(err)
-	}
-	like := pcm.Compare(said, got, len(got))
-	t.Logf("heard %s: correlation %.3f over %d segments, %.1f %% of the energy missing, drift %.1f ms", when, like.Correlation, like.Segments,
-		100*like.Missing, float64(like.Drift)/48)
-	if like.Missing > 0.5 {
-		t.Errorf("%.1f %% of the speech is missing %s, want at most half", 100*like.Missing, when)
-	}
-	if like.Correlation < correlationMin {
-		timing.Errorf(t, "what was heard %s correlates %.3f with what was said, want %.2f", when, like.Correlation, correlationMin)
-	}
-	if like.Missing > missingMax {
-		timing.Errorf(t, "%.1f %% of the speech was not heard %s", 100*like.Missing, when)
-	}
 }

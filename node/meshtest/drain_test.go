@@ -1,0 +1,167 @@
+package meshtest_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/meshtest"
+)
+
+// sweepPackets returns four seconds of a rising tone, in which every packet is different.
+var sweepPackets = sync.OnceValues(func() (packets [][]byte, err error) {
+	encoder, err := opus.NewEncoder(opus.EncoderConfig{})
+	if err != nil {
+		return nil, err
+	}
+	tone := pcm.Tone{Hertz: 300, Amplitude: 0.3}
+	samples, packet := make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
+	for range 4 * time.Second / rotunda.FrameDuration {
+		tone.Hertz += 3
+		tone.Fill(samples)
+		n, err := encoder.Encode(samples, packet)
+		if err != nil {
+			return nil, err
+		}
+		packets = append(packets, bytes.Clone(packet[:n]))
+	}
+	return packets, nil
+})
+
+// speakSweep repeats sweepPackets for two minutes with the client of `rotunda speak`. It returns after two seconds.
+func speakSweep(t *testing.T, u *meshtest.User, id rotunda.RoomID) {
+	t.Helper()
+	packets, err := sweepPackets()
+	noError(t, err)
+	var ogg bytes.Buffer
+	w, err := opus.NewWriter(&ogg)
+	noError(t, err)
+	for i, p := range slices.Repeat(packets, 30) {
+		noError(t, w.Write(uint32(i*rotunda.FrameTicks), p))
+	}
+	noError(t, w.Close())
+	speakFile(t, u, id, ogg.Bytes())
+	time.Sleep(2 * time.Second)
+}
+
+// wantSweep checks that the listener's file has every packet of speakSweep unchanged, from the first that arrived. Unlike
+// sequence numbers, this also reveals a frame that a home has concealed or skipped. Each move of the home may repeat the
+// audio by which the path became longer.
+func (l oggListener) wantSweep(t *testing.T, homeMoves int) {
+	t.Helper()
+	const repeatMax = 20
+	sent, err := sweepPackets()
+	noError(t, err)
+	r, err := opus.NewReader(l.ogg)
+	noError(t, err)
+	for n, previous := 0, -1; ; n++ {
+		p, err := r.Next()
+		if errors.Is(err, io.EOF) && previous >= 0 {
+			return
+		}
+		noError(t, err)
+		i := slices.IndexFunc(sent, func(b []byte) bool { return bytes.Equal(b, p.Payload) })
+		switch repeated := (previous + 1 - i + len(sent)) % len(sent); {
+		case previous < 0: // a program begins with silence
+		case i < 0:
+			t.Errorf("packet %d, after frame %d, is not from the sweep", n, previous)
+			continue
+		case repeated == 0:
+		case repeated <= repeatMax && homeMoves > 0:
+			homeMoves--
+		default:
+			t.Errorf("packet %d is frame %d of the sweep, and follows frame %d", n, i, previous)
+		}
+		previous = i
+	}
+}
+
+// Bob's node is drained in the middle of his speech. Cyd listens at a second node to a room whose home is a third one,
+// and receives all of it.
+func TestDrainOfSpeakersNodeKeepsSpeech(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east", "eu-west", "ap-south")
+		drained := m.Node("eu-west")
+		ada, bob := m.Node("us-east").Guest("ada"), drained.Guest("bob")
+		room := ada.CreateRoom()
+		bob.JoinStage(room, ada)
+		cyd := listenToOgg(m.Node("ap-south").Guest("cyd"), room, 0)
+		said, wav := syntheticSpeech(t)
+		speaker := speakFile(t, bob, room, wav)
+		time.Sleep(3 * time.Second)
+
+		began := time.Now()
+		m.Drain(drained)
+		if took := time.Since(began); took > 6*time.Second {
+			t.Errorf("the drain took %v, want at most 6s", took)
+		}
+		v, err := ada.Room(t.Context(), room)
+		noError(t, err)
+		if p := v.Participants[bob.User]; !p.Live || p.Muted || p.Node == drained.ID {
+			t.Errorf("bob is %+v, want him live and unmuted at another node", p)
+		}
+		noError(t, speaker.Wait())
+		time.Sleep(time.Second)
+		wantGapless(t, cyd.Stop(), 400)
+		cyd.wantSpeech(t, said)
+	})
+}
+
+// The home, the speaker and the listener are on three continents. No frame is lost when one of their nodes is drained.
+func TestDrainLosesNoFrame(t *testing.T) {
+	t.Parallel()
+	for role, region := range map[string]rotunda.Region{"home": "us-east", "speaker": "eu-west", "listener": "ap-south"} {
+		t.Run(role, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := meshtest.Start(t, "us-east", "eu-west", "ap-south")
+				ada, bob := m.Node("us-east").Guest("ada"), m.Node("eu-west").Guest("bob")
+				room := ada.CreateRoom()
+				bob.JoinStage(room, ada)
+				speakSweep(t, bob, room)
+				cyd := listenToOgg(m.Node("ap-south").Guest("cyd"), room, 0)
+				time.Sleep(2 * time.Second)
+
+				m.Drain(m.Node(region))
+				time.Sleep(3 * time.Second)
+				wantGapless(t, cyd.Stop(), 250)
+				cyd.wantSweep(t, map[string]int{"home": 1}[role])
+			})
+		})
+	}
+}
+
+// Every node is drained and restarted in turn. The host, the home and the listeners all move, and no frame is lost.
+func TestRollingRestartLosesNoFrame(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east", "eu-west", "ap-south")
+		ada := m.Node("us-east").Guest("ada")
+		room := ada.CreateRoom()
+		speakSweep(t, ada, room)
+		var listeners []oggListener
+		for _, n := range m.Nodes() {
+			listeners = append(listeners, listenToOgg(n.Guest("listener-"+string(n.Region)), room, 0))
+		}
+		time.Sleep(2 * time.Second)
+
+		for _, n := range m.Nodes() {
+			m.Drain(n)
+			m.Restart(n)
+			m.AwaitMembership()
+		}
+		time.Sleep(3 * time.Second)
+		for _, l := range listeners {
+			wantGapless(t, l.Stop(), 250)
+			l.wantSweep(t, 2*len(m.Nodes())) // to the standby, and then to the host's node
+		}
+	})
+}
