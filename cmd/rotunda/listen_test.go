@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
 	"os"
@@ -11,7 +12,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
@@ -62,18 +62,15 @@ func TestSpeakAndListen(t *testing.T) {
 	t.Logf("%s", ear.stdout)
 	if s.Node != "ap-south-1" || s.Expected == 0 || s.Join == nil {
 		t.Errorf("summary %s", ear.stdout)
-	} else if s.Expected < 300 {
-		timing.Errorf(t, "the listener expected %d packets, want at least 300", s.Expected)
 	}
-	got := decoded(t, heard)
-	checkRewound(t, late, said, got)
-	// On a quiet machine the correlation is 0.95 and nothing is missing; on one that does ten other things at the same time
-	// the mixer may come late. Another recording has below 0.2 and all missing. How well the mesh carries sound is measured
-	// elsewhere: this is about saying and hearing the right thing.
-	like := pcm.Compare(said, got, 3*pcm.Rate)
-	t.Logf("likeness %+v", like)
-	if !underRace && (like.Correlation < 0.6 || like.Missing > 0.5) {
-		timing.Errorf(t, "heard %+v, want a correlation of 0.6 and at most half missing", like)
+	// A mixer skips audio that a stalled machine delivers late, so TestSpeechFromTheTerminal in node/meshtest checks that
+	// the speech is complete. This test checks that the flags reach the client.
+	got, rewound := decoded(t, heard), decoded(t, late)
+	if live, earlier := loudFrames(got), loudFrames(rewound); live < 10 || earlier < 10 {
+		t.Errorf("got %d frames of speech live and %d by rewinding, want at least 10 each", live, earlier)
+	}
+	if len(rewound) > 22*pcm.Rate {
+		t.Errorf("--rewind 20s wrote %d s, want at most 22 s", len(rewound)/pcm.Rate)
 	}
 	if loudest := loudestTone(got, 880); loudest < toneAmplitude/2 {
 		t.Errorf("the guest's tone is heard at %.2f, was said at %v", loudest, toneAmplitude)
@@ -121,16 +118,12 @@ func TestSpeakOpensARoom(t *testing.T) {
 	_, rows := startUp(t, "--regions", "us-east")
 	speaker := start(t, "speak", rows[0].url, "--tone", "440", "--title", "From here", "--name", "Ada")
 	link := strings.TrimSpace(speaker.stdout.waitFor(t, `http\S+/r/\S+\n`)[0])
-	ear := start(t, "listen", link)
+	heard := filepath.Join(t.TempDir(), "heard.opus")
+	ear := start(t, "listen", link, "--out", heard)
 	ear.stderr.waitFor(t, `"title":"From here"`)
-	time.Sleep(time.Second) // of sound: what is tested is that there is some
+	awaitPackets(t, heard, 10)
 	ear.cancel()
-	status, want := ear.ended(t), exitDone
-	if strings.Contains(ear.stdout.String(), " 0 packets expected") {
-		want = exitFailed
-		timing.Errorf(t, "listen received no packet within a second: %s", ear.stdout)
-	}
-	if status != want || !strings.HasPrefix(ear.stdout.String(), "from us-east-1: ") {
+	if status := ear.ended(t); status != exitDone || !strings.HasPrefix(ear.stdout.String(), "from us-east-1: ") {
 		t.Errorf("listen: status %d, %s", status, ear.stdout)
 	}
 	speaker.cancel()
@@ -188,23 +181,23 @@ func decoded(t *testing.T, file string) []float32 {
 	return got
 }
 
-// checkRewound finds what was heard before anybody listened to this file, at its length: most of what somebody heard who was there (a
-// listener makes up what comes late, a file does not), and all that was said where the race detector does not slow the nodes. What
-// rewinding sounds like is measured in tools/e2e.
-func checkRewound(t *testing.T, file string, said, heard []float32) {
+// awaitPackets waits until a listener has written n packets to an Ogg Opus file.
+func awaitPackets(t *testing.T, file string, n int) {
 	t.Helper()
-	got := decoded(t, file)
-	loud, want := loudFrames(got), loudFrames(heard)*3/4
-	if !underRace {
-		want = loudFrames(said) * 9 / 10
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		b, _ := os.ReadFile(file) // it may not exist yet
+		r, err := opus.NewReader(bytes.NewReader(b))
+		for found := 0; err == nil; {
+			var p opus.FilePacket
+			if p, err = r.Next(); len(p.Payload) > 2 { // shorter ones only fill gaps
+				found++
+			}
+			if found == n {
+				return
+			}
+		}
 	}
-	t.Logf("rewound: %.1f s, %d loud frames; %d were said and %d heard at once", float64(len(got))/pcm.Rate, loud, loudFrames(said), loudFrames(heard))
-	if loud < 10 {
-		t.Errorf("got %d loud frames, want at least 10", loud)
-	}
-	if loud < want || len(got) > 22*pcm.Rate {
-		timing.Errorf(t, "got %d loud frames in %.1f s, want at least %d in at most 22 s", loud, float64(len(got))/pcm.Rate, want)
-	}
+	t.Fatalf("%s has fewer than %d packets", file, n)
 }
 
 // loudFrames counts the frames that are no silence, and not the guest's tone.

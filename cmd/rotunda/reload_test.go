@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/internal/timing"
 	"rotunda/node/client/sink"
 )
 
@@ -130,9 +129,9 @@ func TestReload(t *testing.T) {
 		}
 	}
 
-	speaker, link, _ := process(t, dir, "speak", base, "--tone", "440", "--duration", "8s")
+	speaker, link, _ := process(t, dir, "speak", base, "--tone", "440")
 	room := link.waitFor(t, `https://\S+/r/\S+`)[0]
-	ear, heard, listening := process(t, dir, "listen", room, "--json")
+	ear, heard, listening := process(t, dir, "listen", room, "--json", "--out", filepath.Join(dir, "heard.opus"))
 	listening.waitFor(t, "listening")
 	old := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	if serial := served(t, old, base); serial != 1 {
@@ -173,6 +172,8 @@ func TestReload(t *testing.T) {
 		t.Error("the series do not say that the reload failed")
 	}
 
+	awaitPackets(t, filepath.Join(dir, "heard.opus"), 100)
+	_ = speaker.Process.Signal(syscall.SIGINT) // Wait reports an earlier exit
 	if err := speaker.Wait(); err != nil {
 		t.Errorf("the speaker: %v", err)
 	}
@@ -184,11 +185,11 @@ func TestReload(t *testing.T) {
 		t.Fatalf("%q: %v", heard, err)
 	}
 	t.Logf("%s", heard)
-	if s.Sessions != 1 || s.Expected == 0 {
+	if s.Sessions != 1 {
 		t.Errorf("got summary %s, want audio in a single session", heard)
 	}
 	if s.Missing != 0 || s.Expected < 100 {
-		timing.Errorf(t, "got summary %s, want at least 100 packets and none missing", heard)
+		t.Errorf("got summary %s, want at least 100 packets and none missing", heard)
 	}
 }
 

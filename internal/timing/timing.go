@@ -13,7 +13,7 @@ import (
 // The name has no ROTUNDA_ prefix, because a node rejects such variables if it does not know them.
 func Enforced() bool { return os.Getenv("ENFORCE_TIMING") == "1" }
 
-// Errorf reports a missed wall-clock bound: a latency, a rate, or frames that were lost or late in real time.
+// Errorf reports a missed wall-clock bound: a latency or a rate. Loss, counts, order and access use t.Errorf.
 // It fails the test if bounds are enforced, and logs the message otherwise.
 func Errorf(t testing.TB, format string, args ...any) {
 	t.Helper()

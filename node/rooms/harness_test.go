@@ -20,16 +20,19 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/network"
+	"rotunda/internal/network/memnet"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/identity"
 	"rotunda/node/internal/tasks"
+	"rotunda/node/internal/timer"
 	"rotunda/node/media"
 	"rotunda/node/media/ingest"
 )
 
-// testNode runs the rooms of a single-node mesh, with real sockets and an in-memory log.
+// testNode runs the rooms of a single-node mesh, with an in-memory log.
 type testNode struct {
 	*Rooms
 	t *testing.T
@@ -50,16 +53,32 @@ func noProfile(rotunda.UserID) (people.Profile, bool) { return people.Profile{},
 
 func startNode(t *testing.T) *testNode {
 	t.Helper()
+	return startNodeOn(t, network.System(), timer.New)
+}
+
+// startVirtualNode is like startNode, for a test in a synctest bubble.
+func startVirtualNode(t *testing.T) *testNode {
+	t.Helper()
+	world := memnet.New(memnet.Config{})
+	t.Cleanup(func() {
+		world.Close()
+		time.Sleep(time.Minute) // memberlist's goroutines end only when their last timers fire
+	})
+	return startNodeOn(t, world.AddHost(string(self), netip.MustParseAddr("192.0.2.1")), timer.NewRuntime)
+}
+
+func startNodeOn(t *testing.T, host network.Network, newTimer func() *timer.Alarm) *testNode {
+	t.Helper()
 	set := metrics.New("test", "")
-	links, err := net.ListenPacket("udp", "127.0.0.1:0")
+	links, err := host.ListenPacket("127.0.0.1:0")
 	must(t, err)
 	id := certificate(t)
 	mesh, err := cascade.New(cascade.Config{
 		Self: rotunda.Member{ID: id.ID, Region: id.Region}, Certificate: id.Certificate, Roots: id.Roots, Conn: links,
-		Gossip: gossip.Config{Listen: "127.0.0.1:0"}, Sum: MergeAggregates, Join: JoinAnswers, Metrics: set,
+		Gossip: gossip.Config{Listen: "127.0.0.1:0", Network: host}, Sum: MergeAggregates, Join: JoinAnswers, Metrics: set,
 	})
 	must(t, err)
-	mediaConn, err := net.ListenPacket("udp", "127.0.0.1:0")
+	mediaConn, err := host.ListenPacket("127.0.0.1:0")
 	must(t, err)
 	sessions, err := media.New(media.Config{Conn: mediaConn, Addresses: []netip.AddrPort{mediaConn.LocalAddr().(*net.UDPAddr).AddrPort()}, Metrics: set})
 	must(t, err)
@@ -69,7 +88,7 @@ func startNode(t *testing.T) *testNode {
 	a.Rooms = New(Config{
 		Node: self, Region: id.Region, Control: c, Mesh: mesh, Media: sessions, SubscribeOptions: func(room.Hitless) []cascade.Option { return nil }, Tasks: tasks,
 		Profile: noProfile, Refused: func(token.Claims) error { return nil }, Players: func() int { return 1 }, Metrics: set, Logger: slog.New(slog.DiscardHandler),
-		Forgotten: func(rotunda.UserID) (at, latest time.Time) { return at, latest },
+		Forgotten: func(rotunda.UserID) (at, latest time.Time) { return at, latest }, NewTimer: newTimer,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running errgroup.Group

@@ -3,13 +3,13 @@ package rooms
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/internal/timing"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
 	"rotunda/node/rooms/desired"
@@ -199,28 +199,21 @@ func TestNodeReportsUnassignedEpoch(t *testing.T) {
 
 // A user who leaves the stage keeps receiving the speakers directly until the program arrives.
 func TestSteppingDownWaitsForTheProgram(t *testing.T) {
-	a := startNode(t)
-	r := a.open("Stepping down", "bob")
-	a.speak(r, "ada", 1000)
-	a.speak(r, "bob", 440)
-	bob := a.listen(r, "bob")
-	if bob.hears() != desired.Stage || r.audience.floor.programReady(time.Now()) {
-		t.Fatal("the program arrives although the node has no listener")
-	}
-	began := time.Now()
-	a.do(r, "ada", room.SetRole{User: "bob", Role: rotunda.Listener})
-	a.eventually("Bob switches to the program", func() bool {
-		if bob.hears() == desired.Stage {
-			return false
+	synctest.Test(t, func(t *testing.T) {
+		a := startVirtualNode(t)
+		r := a.open("Stepping down", "bob")
+		a.speak(r, "ada", 1000)
+		a.speak(r, "bob", 440)
+		bob := a.listen(r, "bob")
+		if bob.hears() != desired.Stage || r.audience.floor.programReady(time.Now()) {
+			t.Fatal("the program arrives although the node has no listener")
 		}
-		switch now := time.Now(); {
-		case r.audience.floor.programReady(now):
-		case now.Sub(began) < lingerMax:
-			t.Error("Bob switched before the program was ready")
-		default: // after lingerMax, the player switches to the program even if it is not ready
-			timing.Errorf(t, "the program was not ready within %v", lingerMax)
+		began := time.Now()
+		a.do(r, "ada", room.SetRole{User: "bob", Role: rotunda.Listener})
+		a.eventually("Bob switches to the program", func() bool { return bob.hears() != desired.Stage })
+		if took, ready := time.Since(began), r.audience.floor.programReady(time.Now()); !ready || took >= lingerMax {
+			t.Errorf("Bob switched after %v (program ready: %t), want a ready program within %v", took, ready, lingerMax)
 		}
-		return true
 	})
 }
 

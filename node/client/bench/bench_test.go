@@ -11,14 +11,13 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
 
-	"rotunda"
 	"rotunda/internal/timing"
-	"rotunda/node/client/bench/stall"
 	"rotunda/node/media"
 	"rotunda/node/media/egress"
 )
@@ -108,7 +107,7 @@ func (r *room) talk(stop chan struct{}) {
 		p.Timestamp += 960
 		p.Payload[0], p.Payload[1], p.Payload[2] = 0x78, byte(n), byte(n>>8) // CELT, 20 ms
 		p.Origin = time.Now().UnixMicro()
-		r.program.Program(time.Now(), &p)
+		r.program.Program(time.Now().Add(time.Minute), &p) // with the current time, a stall would make the server drop it as stale
 	}
 }
 
@@ -121,41 +120,19 @@ func noLeaks(t *testing.T) {
 // ageMax is how old sound is at most that is sent as it is made, in ms, for half of it.
 const ageMax = 100
 
-// load carries out a load, and does so again where packets were lost while the machine itself stood still for as long as they last: the room's node
-// has given up by then what waited to be sent. The same goes for sound that came too late.
-func load(t *testing.T, next func() Config) (got Result, err error) {
-	t.Helper()
-	for range 3 {
-		machine, cfg := stall.Start(""), next()
-		got, err = Run(t.Context(), cfg)
-		machine.Stop()
-		missing, late := got.Lost+got.LostJoining, time.Duration(0)
-		if got.Ages != nil {
-			late = max(0, time.Duration((got.Ages.P50-ageMax)*float64(time.Millisecond)))
-		}
-		sound := time.Duration(missing) * rotunda.FrameDuration / time.Duration(cfg.Listeners)
-		if err != nil || missing == 0 && late == 0 || machine.Worst() < max(sound, late) {
-			break
-		}
-	}
-	return got, err
-}
-
 // Twenty join, hear every packet, and leave nothing behind, on either side.
 func TestEverybodyHears(t *testing.T) {
 	noLeaks(t)
 	r := newRoom(t)
 	var phases []Phase
-	got, err := load(t, func() Config {
-		r.busy, phases = 1, nil
-		return Config{
-			URL: r.URL + "/whep", Token: "good", Listeners: 20, Duration: 2 * time.Second, Sample: 10, Raw: true,
-			Progress: func(p Progress) {
-				if len(phases) == 0 || phases[len(phases)-1] != p.Phase {
-					phases = append(phases, p.Phase)
-				}
-			},
-		}
+	r.busy = 1
+	got, err := Run(t.Context(), Config{
+		URL: r.URL + "/whep", Token: "good", Listeners: 20, Duration: 2 * time.Second, Sample: 10, Raw: true,
+		Progress: func(p Progress) {
+			if len(phases) == 0 || phases[len(phases)-1] != p.Phase {
+				phases = append(phases, p.Phase)
+			}
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -164,7 +141,7 @@ func TestEverybodyHears(t *testing.T) {
 		t.Errorf("got %+v, want 20 listeners that stay and receive valid packets without duplicates", got)
 	}
 	if got.Lost != 0 || got.LostJoining != 0 {
-		timing.Errorf(t, "%d packets were lost, and %d more while joining; want none", got.Lost, got.LostJoining)
+		t.Errorf("%d packets were lost, and %d more while joining; want none", got.Lost, got.LostJoining)
 	}
 	if got.Deferred != 1 {
 		t.Errorf("%d joins were told to wait, want the one", got.Deferred)
@@ -173,7 +150,7 @@ func TestEverybodyHears(t *testing.T) {
 		t.Errorf("%d of %d packets were checked, want a tenth", got.Checked, got.Packets)
 	}
 	if least := uint64(20 * 50 * 4 / 3); got.Packets < least {
-		timing.Errorf(t, "got %d packets, want at least %d", got.Packets, least)
+		timing.Errorf(t, "got %d packets in 2 s, want at least %d", got.Packets, least)
 	}
 	if got.PacketMs != 20 || got.PacketBytes != 12+60+16 {
 		t.Errorf("packets of %v ms and %v bytes, want 20 and 88", got.PacketMs, got.PacketBytes)
@@ -200,9 +177,7 @@ func TestEverybodyHears(t *testing.T) {
 func TestHostile(t *testing.T) {
 	noLeaks(t)
 	r := newRoom(t)
-	got, err := load(t, func() Config {
-		return Config{URL: r.URL + "/whep", Token: "good", Listeners: 20, Duration: 2 * time.Second, Hostile: Attacks()}
-	})
+	got, err := Run(t.Context(), Config{URL: r.URL + "/whep", Token: "good", Listeners: 20, Duration: 2 * time.Second, Hostile: Attacks()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +185,7 @@ func TestHostile(t *testing.T) {
 		t.Errorf("%d listeners were disconnected, want none", got.Gone)
 	}
 	if got.Lost != 0 {
-		timing.Errorf(t, "%d packets were lost, want none", got.Lost)
+		t.Errorf("%d packets were lost, want none", got.Lost)
 	}
 	for _, a := range Attacks() {
 		h := got.Hostile[a]
@@ -219,7 +194,7 @@ func TestHostile(t *testing.T) {
 			continue
 		}
 		if h.Sent < 100 {
-			timing.Errorf(t, "%s sent %d packets, want at least 100", a, h.Sent)
+			timing.Errorf(t, "%s sent %d packets in 2 s, want at least 100", a, h.Sent)
 		}
 		if a != HalfOpen && h.ReceivedBytes > h.SentBytes {
 			t.Errorf("%s: %d bytes for %d", a, h.ReceivedBytes, h.SentBytes)
@@ -243,17 +218,24 @@ func TestRefused(t *testing.T) {
 	}
 }
 
+// alwaysBusy answers every request with 503 and a Retry-After.
+type alwaysBusy struct{ refused atomic.Int64 }
+
+func (b *alwaysBusy) RoundTrip(q *http.Request) (*http.Response, error) {
+	b.refused.Add(1)
+	return &http.Response{StatusCode: http.StatusServiceUnavailable, Header: http.Header{"Retry-After": {"1"}}, Body: http.NoBody, Request: q}, nil
+}
+
 // A server that lets nobody in for ever does not hold the load up for ever.
 func TestNeverLetIn(t *testing.T) {
 	noLeaks(t)
-	r := newRoom(t)
-	r.busy = 1000
-	got, err := Run(t.Context(), Config{URL: r.URL + "/whep", Token: "good", Listeners: 5, Concurrency: 2, Duration: time.Second, JoinWithin: 1500 * time.Millisecond})
+	var server alwaysBusy
+	got, err := Run(t.Context(), Config{URL: "http://127.0.0.1/whep", HTTP: &http.Client{Transport: &server}, Listeners: 5, Concurrency: 2, Duration: time.Second, JoinWithin: 1500 * time.Millisecond})
 	if !errors.Is(err, ErrNoListeners) || got.Failed["too_late"] != 5 {
 		t.Errorf("Run = %+v, %v; want five joins that time out", got, err)
 	}
-	if got.Deferred < 2 {
-		timing.Errorf(t, "%d joins were deferred before the timeout, want at least 2", got.Deferred)
+	if refused := int(server.refused.Load()); got.Deferred != refused || refused < 2 {
+		t.Errorf("%d joins were deferred after %d refusals, want the same number and at least 2", got.Deferred, refused)
 	}
 }
 

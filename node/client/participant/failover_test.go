@@ -2,64 +2,46 @@ package participant
 
 import (
 	"errors"
-	"fmt"
+	"io"
 	"net/http"
-	"net/http/httptest"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"rotunda/internal/timing"
 	"rotunda/node/client/api"
 	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
 	"rotunda/node/client/sink"
 )
 
-// answering starts a node that answers every request with a status, or never answers if that is 0.
-func answering(t *testing.T, status int) string {
-	t.Helper()
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if status == 0 {
-			<-r.Context().Done()
-			return
-		}
-		w.WriteHeader(status)
-		fmt.Fprint(w, `{}`)
-	}))
-	t.Cleanup(s.Close)
-	return s.URL
+// statusByHost answers each request with the status of its host, or never if that is 0.
+type statusByHost map[string]int
+
+func (s statusByHost) RoundTrip(q *http.Request) (*http.Response, error) {
+	if s[q.URL.Host] == 0 {
+		<-q.Context().Done()
+		return nil, q.Context().Err()
+	}
+	return &http.Response{StatusCode: s[q.URL.Host], Body: io.NopCloser(strings.NewReader("{}"))}, nil
 }
 
-// A client goes to the first node that has the room. A node that does not answer holds up nobody.
+// A client goes to the first node that has the room, and does not wait for one that is silent.
 func TestAnotherNode(t *testing.T) {
-	t.Parallel()
-	c := api.New("", &http.Client{})
-	silent, without, has := answering(t, 0), answering(t, http.StatusNotFound), answering(t, http.StatusOK)
-	nodes := func(bases ...string) (all []liveness.Node) {
-		for _, b := range bases {
-			all = append(all, liveness.Node{Base: b})
+	synctest.Test(t, func(t *testing.T) {
+		const here, has = "http://here", "http://has"
+		c := api.New("", &http.Client{Transport: statusByHost{"without": http.StatusNotFound, "has": http.StatusOK}})
+		nodes := []liveness.Node{{Base: here}, {Base: "http://silent"}, {Base: "http://without"}, {Base: has}}
+		for range 10 { // findNode queries the nodes in random order
+			began := time.Now()
+			if got := findNode(t.Context(), c, "r", nodes, here); got != has || time.Since(began) > 0 {
+				t.Fatalf("findNode = %q after %v, want %q immediately", got, time.Since(began), has)
+			}
 		}
-		return all
-	}
-	found := false
-	for range 10 { // findNode queries the nodes in random order
-		began := time.Now()
-		got := findNode(t.Context(), c, "r", nodes("http://here", silent, without, has), "http://here")
-		took := time.Since(began)
-		found = found || got == has
-		if timedOut := got == "" && took >= queryTimeout; got != has && !timedOut {
-			t.Fatalf("findNode = %q, want %q", got, has)
+		if got := findNode(t.Context(), c, "r", nodes[1:], has); got != "" {
+			t.Errorf("findNode = %q, want none: only the current node has the room", got)
 		}
-		if took >= queryTimeout {
-			timing.Errorf(t, "findNode took %v, want less than %v: it must not wait for the silent node", took, queryTimeout)
-		}
-	}
-	if !found {
-		t.Errorf("findNode never returned %q", has)
-	}
-	if got := findNode(t.Context(), c, "r", nodes(has, silent, without), has); got != "" {
-		t.Errorf("gone to %q, want to nobody: only the node that is left has the room", got)
-	}
+	})
 }
 
 // counted is a session that has received as many bytes as the test says.

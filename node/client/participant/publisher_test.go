@@ -167,7 +167,7 @@ func TestSpeakerStopsWhenTheRoomEnds(t *testing.T) {
 
 func TestBannedSpeakerReportsOneError(t *testing.T) {
 	t.Parallel()
-	p := &speaker{Client: api.New(answering(t, http.StatusForbidden), &http.Client{}), room: "k3v9q7m2x4ab"}
+	p := &speaker{Client: api.New("http://node", &http.Client{Transport: statusByHost{"node": http.StatusForbidden}}), room: "k3v9q7m2x4ab"}
 	if err := p.finish(t.Context(), errLost); err.Error() != errLost.Error() {
 		t.Errorf("got %q, want only %q", err, errLost)
 	}

@@ -277,11 +277,13 @@ func TestEventFilter(t *testing.T) {
 func TestHungEndpointDoesNotDelayOthers(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	hangs := make(chan struct{})
+	var timedOut atomic.Bool
 	dead := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, q *http.Request) {
 		_, _ = io.Copy(io.Discard, q.Body)
 		select {
 		case <-hangs:
 		case <-q.Context().Done():
+			timedOut.Store(true)
 		}
 	}))
 	defer dead.Close()
@@ -298,6 +300,9 @@ func TestHungEndpointDoesNotDelayOthers(t *testing.T) {
 		if late := time.Since(began); late > time.Second {
 			timing.Errorf(t, "the event arrived after %v, want at most 1s", late)
 		}
+	}
+	if timedOut.Load() {
+		t.Error("the events arrived only after a request to the hung endpoint had timed out")
 	}
 	n.stop()
 }

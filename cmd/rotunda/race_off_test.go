@@ -1,6 +1,0 @@
-//go:build !race
-
-package main
-
-// underRace says that the race detector is at work: it is not.
-const underRace = false
