@@ -178,11 +178,11 @@ func TestUnpluggedUserIsAway(t *testing.T) {
 		away := func() bool { return ada.View(room).Participants[eve.User].Away != nil }
 		time.Sleep(2 * time.Second)
 		if away() {
-			t.Fatal("Eve is away while she is connected")
+			t.Fatal("Eve is marked away while she is connected")
 		}
 		eve.Unplug()
 		unplugged := time.Now()
-		m.Await("Eve is away", away)
-		wantAtMost(t, "time until Eve is away", time.Since(unplugged), 40*time.Second)
+		m.Await("Eve is marked away", away)
+		wantAtMost(t, "time until Eve is marked away", time.Since(unplugged), 40*time.Second)
 	})
 }

@@ -322,3 +322,18 @@ func (d *drill) restartObserverAndForget(string) {
 	}
 	d.await("the alert has resolved", func() bool { return !slices.Contains(d.firing(), "outside: RotundaMemberDead ap-2") })
 }
+
+// getNoRedirect sends a GET request without following redirects.
+func getNoRedirect(t *testing.T, url string) *http.Response {
+	t.Helper()
+	q, err := http.NewRequestWithContext(t.Context(), "GET", url, http.NoBody)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := http.DefaultTransport.RoundTrip(q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = a.Body.Close() })
+	return a
+}

@@ -81,3 +81,6 @@ func TestResidencyInThePage(t *testing.T) {
 		cyd.look("fenced-away-" + language)
 	}
 }
+
+// fencedTitle is the title of a restricted room, which must not appear outside its regions.
+const fencedTitle = "Minutes of Zanzibar"

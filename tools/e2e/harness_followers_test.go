@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -25,10 +24,7 @@ import (
 	"time"
 
 	"rotunda/control/delivery/webpush"
-	"rotunda/internal/timing"
 )
-
-var pushFollowers = flag.Int("push.followers", 3000, "number of followers in TestFollowersAreNotifiedWhileTheSenderDies")
 
 // countingService is a mock push service for many subscriptions, which differ in their endpoints. After a third of them
 // have received a message, it stops responding until resume is closed.
@@ -179,66 +175,42 @@ func (c *caller) pushKey() string {
 	return answer.Key
 }
 
-// Followers are restored from a backup. Their host starts a room, and the sending node is killed after a third of the
-// notifications. `make push-bench` runs this test with 100,000 followers.
-func TestFollowersAreNotifiedWhileTheSenderDies(t *testing.T) {
-	const limit = 60 * time.Second
-	service := startCountingService(t, *pushFollowers)
-	m := startMesh(t)
-	ada := newCaller(t, m.urls[0], "Ada")
+// subscriber returns a new guest whose browser has the service's ith subscription.
+func (s *countingService) subscriber(url string, i int) *caller {
+	c, to, encode := newCaller(s.t, url, "Bob"), s.subscription(i), base64.RawURLEncoding.EncodeToString
+	body := fmt.Sprintf(`{"subscription":{"endpoint":%q,"expirationTime":null,"keys":{"p256dh":%q,"auth":%q}}}`, to.Endpoint, encode(to.Key), encode(to.Auth))
+	c.call("PUT", "/v1/push/subscription", body, http.StatusOK, nil)
+	return c
+}
+
+// restoreFollowers gives host all of the service's subscriptions as followers, by restoring a backup of another mesh.
+func (m *mesh) restoreFollowers(t *testing.T, service *countingService, host *caller) (size int, took time.Duration) {
 	var backup []byte
 	var key string
-	if !t.Run("Backup", func(t *testing.T) { backup, key = followersBackup(t, service, ada.User) }) {
-		return
+	if !t.Run("Backup", func(t *testing.T) { backup, key = followersBackup(t, service, host.User) }) {
+		t.FailNow()
 	}
-	admin, _ := m.row(t, 1)
+	admin, _ := m.row(t, 0)
 	restore, restoreBegan := exec.Command(builtBinary(t), "log", "restore", "-", "--admin", admin), time.Now()
 	restore.Stdin = bytes.NewReader(backup)
 	if out, err := restore.CombinedOutput(); err != nil {
 		t.Fatalf("restore: %v\n%s", err, out)
 	}
-	restored := time.Since(restoreBegan)
+	took = time.Since(restoreBegan)
 	for _, url := range m.urls {
-		if got := ada.at(url).pushKey(); got != key {
+		if got := host.at(url).pushKey(); got != key {
 			t.Errorf("%s has the key %s, want the restored key %s", url, got, key)
 		}
 	}
-	_, sizeBefore := m.backupOf(t, 1)
+	return len(backup), took
+}
 
-	began := time.Now()
-	room := ada.room("Tides · المد والجزر")
-	until(t, "a third of the followers are notified", func() bool { n, _ := service.counts(); return n > service.total/3 })
-	sender := slices.IndexFunc([]int{0, 1, 2}, func(i int) bool { return m.series(t, i, `rotunda_push_tries_total{result="accepted"}`) > 0 })
-	if sender < 0 {
-		t.Fatal("no node reports accepted messages")
-	}
-	m.kill(t, sender)
-	killed, survivor := time.Since(began), (sender+1)%len(m.urls)
-	close(service.resume)
-	for asked := time.Now(); ; asked = rest(asked) {
-		if _, n := service.counts(); n == service.total {
-			break
-		} else if time.Since(began) > 2*limit {
-			t.Fatalf("only %d of %d followers were notified", n, service.total)
-		}
-	}
-	_, sizeAfter := m.backupOf(t, survivor)
-
-	service.mu.Lock()
-	defer service.mu.Unlock()
-	took := service.lastAt.Sub(began)
-	fmt.Printf("%d followers notified in %.1f s; sender killed at %.1f s; %d repeats; the log grew by %d bytes\n", service.total, took.Seconds(), killed.Seconds(), service.repeats, sizeAfter-sizeBefore)
-	fmt.Printf("followers take %.1f MB in a backup, restored in %.1f s; the store's file has %.1f MB\n", float64(len(backup))/1e6, restored.Seconds(), m.series(t, survivor, "rotunda_log_size_bytes")/1e6)
-	if took > limit {
-		timing.Errorf(t, "notifying all followers took %v, want at most %v", took, limit)
-	}
-	if service.repeats == 0 || len(service.payloads) != 1 {
-		t.Errorf("got %d repeats and the payloads %v; want repeats, and identical payloads", service.repeats, service.payloads)
-	}
+// wantStarted checks that the last message announces Ada's room. The caller holds mu.
+func (s *countingService) wantStarted(room, title string) {
 	var got struct{ Kind, Room, Title, HostName, Tag string }
-	payload := service.decryptWithHTTPECE(service.body)
-	if err := json.Unmarshal(payload, &got); err != nil || got.Kind != "started" || got.Room != room || got.Title != "Tides · المد والجزر" || got.HostName != "Ada" || got.Tag == "" {
-		t.Errorf("http_ece decrypted %s (%v)", payload, err)
+	payload := s.decryptWithHTTPECE(s.body)
+	if err := json.Unmarshal(payload, &got); err != nil || got.Kind != "started" || got.Room != room || got.Title != title || got.HostName != "Ada" || got.Tag == "" {
+		s.t.Errorf("http_ece decrypted %s (%v)", payload, err)
 	}
 }
 
