@@ -45,6 +45,9 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 				bob.JoinStage(room, ada) // if Ada spoke, the home would follow her
 				bob.Expect(http.StatusOK, "PUT", api.RoomPath(room, "/recording/agreement"), "")
 				bob.Speak(room, 440)
+				if i%3 != 2 { // without a listener, the room moves only when gossip declares the home dead
+					others[1].Guest(fmt.Sprint("cyd", i)).Meter(room)
+				}
 				hosts[room] = ada
 			}
 			for room, ada := range hosts {
@@ -56,10 +59,15 @@ func TestRecordedRoomsLoseTheirHome(t *testing.T) {
 			time.Sleep(rand.N(2 * time.Second))
 
 			m.Kill(home)
-			time.Sleep(4 * time.Second)
+			killed := time.Now()
+			for room, ada := range hosts {
+				m.Await("the room has a new home", func() bool { return ada.At(others[0]).Home(room) != home })
+			}
+			due := int(time.Since(killed)/rotunda.FrameDuration) + 100
+			time.Sleep(4 * time.Second) // two more seconds of audio reach the disks
 			for room := range hosts {
 				lost := recordedPackets(t, room, home)
-				wantEveryPacket(t, recordedPackets(t, room, others...), lost[0], len(lost)+100)
+				wantEveryPacket(t, recordedPackets(t, room, others...), lost[0], len(lost)+due)
 			}
 			m.Restart(home)
 			m.AwaitMembership()
