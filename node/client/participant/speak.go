@@ -227,18 +227,12 @@ func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 	if v.State == room.Ended {
 		return nil, errEnded
 	}
-	query := sessionQuery(p.placement.Pin, healthy, "", p.Base)
 	if claims := p.Claims(); !v.Participants[p.User].Role.OnStage() && !(claims.Room == p.room && claims.Role.OnStage()) {
-		err := p.joinStage(ctx)
-		if api.HasStatus(err, http.StatusConflict) { // a host may have put the user on stage after v
-			if connection, refused := p.publish(ctx, p.Base, query); refused == nil {
-				return connection, nil
-			}
-		}
-		if err != nil {
+		if err := p.joinStage(ctx); err != nil {
 			return nil, err
 		}
 	}
+	query := sessionQuery(p.placement.Pin, healthy, "", p.Base)
 	connection, err := p.publish(ctx, p.Base, query)
 	if refusal, ok := errors.AsType[*rtc.HTTPError](err); ok && refusal.Status == http.StatusForbidden { // a host has overridden the token's speaker role
 		if err := p.joinStage(ctx); err != nil {
