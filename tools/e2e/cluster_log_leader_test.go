@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 // that moment on: an election takes one to two seconds, and a question that the old leader has is asked again after one.
 const joinAtLeaderMax = 4 * time.Second
 
-// joinTimeout is how long hearsSoon waits for audio.
+// joinTimeout is how long timeJoin waits for audio.
 const joinTimeout = 30 * time.Second
 
 // TestJoinsWhileTheLogsLeaderHangs: each of the three nodes that keep the log hangs in turn, so one of them is the leader. At that
@@ -41,9 +40,9 @@ func TestJoinsWhileTheLogsLeaderHangs(t *testing.T) {
 		}
 		resume := mesh.pause(t, hangs)
 		var joining sync.WaitGroup
-		waited := make([]time.Duration, len(joiners))
+		waited, errs := make([]time.Duration, len(joiners)), make([]error, len(joiners))
 		for i, c := range callers {
-			joining.Go(func() { waited[i] = c.hearsSoon(rooms[i]) })
+			joining.Go(func() { waited[i], errs[i] = c.timeJoin(rooms[i]) })
 		}
 		joining.Wait()
 		resume()
@@ -51,8 +50,8 @@ func TestJoinsWhileTheLogsLeaderHangs(t *testing.T) {
 			_ = speaker.cmd.Process.Kill()
 		}
 		for i, d := range waited {
-			if d >= joinTimeout {
-				t.Errorf("while %s hung, the listener at %s received no audio within %v", mesh.ids[hangs], mesh.ids[joiners[i]], joinTimeout)
+			if errs[i] != nil {
+				t.Errorf("while %s hung, the listener at %s received no audio: %v", mesh.ids[hangs], mesh.ids[joiners[i]], errs[i])
 			}
 			longest = max(longest, d)
 			t.Logf("%s hangs: heard at %s after %v", mesh.ids[hangs], mesh.ids[joiners[i]], d.Round(time.Millisecond))
@@ -82,33 +81,25 @@ func (c *caller) roomAwayFrom(node string) string {
 	return ""
 }
 
-// hearsSoon asks for a room at c's node again and again until somebody is heard there, and answers how long that took; it gives up
-// after half a minute.
-func (c *caller) hearsSoon(room string) time.Duration {
+// timeJoin joins a room at c's node with a single request, and returns the time until a speaker's audio arrives.
+func (c *caller) timeJoin(room string) (time.Duration, error) {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(c.t.Context(), joinTimeout)
 	defer cancel()
 	heard := make(chan struct{})
-	var first atomic.Bool
-	for ctx.Err() == nil {
-		p, err := rtc.DialPlayer(ctx, rtc.ClientConfig{URL: c.url + "/v1/rooms/" + room + "/whep", Token: c.Token}, func(r rtc.Received) {
-			if r.Sources.Len() > 0 && first.CompareAndSwap(false, true) {
-				close(heard)
-			}
-		})
-		if err != nil {
-			time.Sleep(50 * time.Millisecond) // as somebody who tries again at once; the answer decides, not the pause
-			continue
+	signal := sync.OnceFunc(func() { close(heard) })
+	p, err := rtc.DialPlayer(ctx, rtc.ClientConfig{URL: c.url + "/v1/rooms/" + room + "/whep", Token: c.Token}, func(r rtc.Received) {
+		if r.Sources.Len() > 0 {
+			signal()
 		}
-		select {
-		case <-heard:
-		case <-ctx.Done():
-		}
-		took := time.Since(start)
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		_ = p.Close(ctx) // the node may go on without it
-		cancel()
-		return took
+	})
+	if err != nil {
+		return time.Since(start), err
 	}
-	return time.Since(start)
+	defer p.Close(c.t.Context())
+	select {
+	case <-heard:
+	case <-ctx.Done():
+	}
+	return time.Since(start), ctx.Err()
 }
