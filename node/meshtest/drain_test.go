@@ -139,6 +139,27 @@ func TestDrainLosesNoFrame(t *testing.T) {
 	}
 }
 
+// The old and the new home encode different packets while two users speak. The listener's stream still has no gap.
+func TestDrainOfHomeWhileItMixes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east", "eu-west", "ap-south")
+		ada := m.Node("us-east").Guest("ada")
+		room := ada.CreateRoom()
+		for name, hertz := range map[string]int{"bob": 440, "dan": 660} {
+			u := m.Node("eu-west").Guest(name)
+			u.JoinStage(room, ada)
+			u.Speak(room, hertz)
+		}
+		audio := m.Node("ap-south").Guest("cyd").Listen(room)
+		time.Sleep(2 * time.Second)
+
+		m.Drain(m.Node("us-east"))
+		time.Sleep(time.Second)
+		audio.WantNoLoss()
+	})
+}
+
 // Every node is drained and restarted in turn. The host, the home and the listeners all move, and no frame is lost.
 func TestRollingRestartLosesNoFrame(t *testing.T) {
 	t.Parallel()

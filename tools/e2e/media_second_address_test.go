@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -44,6 +45,7 @@ func secondAddresses(t *testing.T, family, pattern, suffix string) {
 	here := namespace{t, fmt.Sprint(os.Getpid())}
 	here.ip("link add api type veth peer name api netns " + nodes[0].network.pid)
 	t.Cleanup(func() { here.ip("link del api") })
+	t.Cleanup(http.DefaultClient.CloseIdleConnections) // the next subtest has another node at the same address
 	here.ip("addr add 10.78.0.1/24 dev api")
 	here.ip("link set api up")
 	nodes[0].network.ip("addr add " + managementAddress + "/24 dev api")
