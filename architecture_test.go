@@ -281,7 +281,7 @@ func featureRule(f source, dep string) string {
 	case to == "" || to == from:
 	case from != "":
 		return "features use each other only through node/feature/links.go"
-	case filepath.ToSlash(f.name) != "node/features.go" && !hasPrefix(f.dir, "cmd") && !(f.test && f.dir == "node"):
+	case filepath.ToSlash(f.name) != "node/features.go" && !hasPrefix(f.dir, "cmd") && !(f.test && (f.dir == "node" || f.dir == "node/meshtest")):
 		return "the core does not import a feature"
 	}
 	return ""
@@ -293,6 +293,7 @@ func TestFeatureRule(t *testing.T) {
 		allowed   bool
 	}{
 		{"node/features.go", "node/feature/push", true},
+		{"node/meshtest/client.go", "node/feature/push", false},
 		{"node/feature/push/routes.go", "node/feature/push/jobs", true},
 		{"node/feature/push/routes.go", "node/feature", true},
 		{"node/services.go", "node/feature/push", false},
