@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"net/http/httptrace"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
@@ -19,6 +22,8 @@ const (
 	checkEvery = 50 * time.Millisecond
 	// queryTimeout is how long a node may take to confirm that it has a room.
 	queryTimeout = 500 * time.Millisecond
+	// sessionRoundTrips is the least number of round trips to open a session: one each for HTTP and ICE, and two for DTLS.
+	sessionRoundTrips = 4
 )
 
 // receiver is a media session that counts what it receives.
@@ -95,10 +100,15 @@ func (s *monitor) watchRecovery(ctx context.Context, found func()) (back func() 
 	return func() bool { return <-was }
 }
 
-// findNode returns the first node other than base that confirms that it has the room, or "" if none does.
+// findNode returns a node other than base that confirms that it has the room, or "" if none does.
 func findNode(ctx context.Context, c *api.Client, id rotunda.RoomID, nodes []liveness.Node, base string) string {
+	regions := map[string]string{}
+	for _, n := range nodes {
+		regions[n.Base] = n.Region
+	}
+	nearby := func(other string) bool { return regions[other] == regions[base] }
 	for bases := range slices.Chunk(liveness.Order(nodes, base, rand.Float64), liveness.ParallelMax) {
-		if found := firstWithRoom(ctx, c, id, bases); found != "" {
+		if found := firstWithRoom(ctx, c, id, bases, nearby); found != "" {
 			return found
 		}
 	}
@@ -107,16 +117,23 @@ func findNode(ctx context.Context, c *api.Client, id rotunda.RoomID, nodes []liv
 
 // firstWithRoom queries several nodes in parallel and returns the first that has the room. The query also makes a node
 // load the room, so a later query finds it there.
-func firstWithRoom(ctx context.Context, c *api.Client, id rotunda.RoomID, bases []string) string {
+//
+// A nearby node may answer last because it loads the room from a distant log, but a session there saves several long
+// round trips. If such a node has accepted the connection, a distant node's answer is therefore held for that time.
+func firstWithRoom(ctx context.Context, c *api.Client, id rotunda.RoomID, bases []string, nearby func(string) bool) string {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	answers := make(chan string, len(bases))
+	var nearbyIsUp atomic.Bool
+	answers, began := make(chan string, len(bases)), time.Now()
 	for _, base := range bases {
 		asking.Go(func() {
-			if _, err := c.At(base).Room(ctx, id); err != nil {
+			trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { nearbyIsUp.CompareAndSwap(false, nearby(base)) }}
+			if _, err := c.At(base).Room(httptrace.WithClientTrace(ctx, trace), id); err != nil {
 				base = ""
+			} else if !nearby(base) && nearbyIsUp.Load() {
+				_ = wait.Sleep(ctx, sessionRoundTrips*time.Since(began)) // the answer remains valid after the timeout
 			}
 			answers <- base
 		})

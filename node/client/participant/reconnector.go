@@ -259,6 +259,7 @@ func (c *reconnector) handleOpened(o opened, now time.Time) error {
 	case o.err == nil:
 		c.next = o.h
 		c.next.session = c.l.sink.AddSession(c.next.player)
+		c.l.sink.SetPlanned(c.reason == moved || c.reason == nearer)
 		return nil
 	case permanent(o.err) && !c.lostAt.IsZero(), c.l.route.pinned && c.reason == lost:
 		return o.err

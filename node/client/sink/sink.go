@@ -113,6 +113,9 @@ func (e *Sink) AddSession(sender SenderClock) *Session {
 	return s
 }
 
+// SetPlanned says whether the current session will continue until the next one has taken over, as in a drain.
+func (e *Sink) SetPlanned(planned bool) { e.splicer.switchover.Planned = planned }
+
 // Receive processes a session's packet and retains its payload. It reports whether a switchover to the new session has
 // just completed; the caller can then close the old one.
 func (e *Sink) Receive(s *Session, r rtc.Received) (joined bool) {

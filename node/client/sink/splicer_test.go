@@ -15,6 +15,8 @@ type arriving struct {
 	at    time.Duration
 	next  bool
 	frame int
+
+	planned bool // the switchover to this session is planned
 }
 
 // take gives a turn the packets of two sessions that bring the same frames. It returns the frames in order of their numbers, and how many
@@ -32,7 +34,7 @@ func take(t *testing.T, all []arriving, speech bool, period int) (frames []int, 
 		r.Sequence, r.Timestamp = 65530+uint16(a.frame), 4294967000+uint32(a.frame*rotunda.FrameTicks)
 		if a.next {
 			if next == nil {
-				next = u.addSession()
+				next, u.switchover.Planned = u.addSession(), a.planned
 			}
 			session, r.Sequence, r.Timestamp = next, 7+uint16(a.frame), 99+uint32(a.frame*rotunda.FrameTicks)
 		}
@@ -91,6 +93,24 @@ func TestTurnLosesNothing(t *testing.T) {
 		if missing != 0 || len(frames) != 100 || !slices.IsSorted(frames) {
 			t.Errorf("%s: %d missing, heard %v", what, missing, frames)
 		}
+	}
+}
+
+// In a drain, the old session's last packets may be delayed just as the new session begins.
+func TestPlannedSwitchoverWaitsForDelayedPackets(t *testing.T) {
+	var all []arriving
+	for i := range 100 {
+		at := time.Duration(i) * rotunda.FrameDuration
+		if i >= 50 {
+			all = append(all, arriving{at: at, next: true, frame: i, planned: true})
+		}
+		if i >= 47 {
+			at = max(at, 57*rotunda.FrameDuration)
+		}
+		all = append(all, arriving{at: at, frame: i})
+	}
+	if frames, missing, _ := take(t, all, true, 1000); missing != 0 || len(frames) != 100 || !slices.IsSorted(frames) {
+		t.Errorf("%d frames are missing from %v, want all 100 in order", missing, frames)
 	}
 }
 

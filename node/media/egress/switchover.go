@@ -35,6 +35,9 @@ type Switchover struct {
 	Pass   func(*rotunda.Frame)
 	Fresh  func()
 	Joined func()
+	// Planned means that the old session is known to continue, as in a drain. The new session then waits for its delayed
+	// frames for up to switchoverWait, instead of assuming after switchoverStall that it has ended.
+	Planned bool
 
 	cur, old source
 	from     rotunda.Seq // the first number of cur since it took old's place
@@ -146,7 +149,8 @@ func (s *Switchover) join(now time.Time) {
 		s.turn(now, by, 0)
 		return
 	}
-	if now.Sub(s.since) < switchoverWait && quiet < switchoverStall {
+	continues := quiet < switchoverStall || s.Planned && quiet < switchoverWait
+	if now.Sub(s.since) < switchoverWait && continues {
 		return
 	}
 	shift, step := s.byTime(), max(s.step, rotunda.FrameTicks)
@@ -155,7 +159,7 @@ func (s *Switchover) join(now time.Time) {
 		switch {
 		case late < -rotunda.FrameTicks/2: // it has been said
 			continue
-		case late > rotunda.FrameTicks/2 && i == 0 && quiet < switchoverStall && len(s.wait) < switchoverHeld:
+		case late > rotunda.FrameTicks/2 && i == 0 && continues && len(s.wait) < switchoverHeld:
 			return // the old session has what comes before
 		case late <= rotunda.FrameTicks/2:
 			shift -= uint32(late)
