@@ -20,7 +20,7 @@ import (
 	"rotunda/node/feature/captions"
 )
 
-var captionReaders = flag.Int("caption-readers", 50, "the number of readers in TestCaptionDelay and TestCaptionLatency")
+var captionReaders = flag.Int("caption-readers", 50, "the number of readers in TestCaptionDelay")
 
 // captionStream is an open caption stream.
 type captionStream struct {
@@ -232,16 +232,13 @@ func TestCaptionURLAcrossHomes(t *testing.T) {
 	})
 }
 
+// TestCaptionDelay runs in virtual time. The timing suite runs it in real time, which includes the processing.
 func TestCaptionDelay(t *testing.T) {
-	virtual(t, func(t *testing.T) { measureCaptionDelay(t, startNodes(t, 3, captions.Feature())) })
-}
-
-// TestCaptionLatency repeats TestCaptionDelay in real time, which includes the processing.
-func TestCaptionLatency(t *testing.T) {
-	if !timing.Enforced() {
-		t.Skip("needs an idle machine and ENFORCE_TIMING=1")
+	if timing.Enforced() {
+		measureCaptionDelay(t, startRealNodes(t, 3, noEdit, captions.Feature()))
+		return
 	}
-	measureCaptionDelay(t, startRealNodes(t, 3, noEdit, captions.Feature()))
+	virtual(t, func(t *testing.T) { measureCaptionDelay(t, startNodes(t, 3, captions.Feature())) })
 }
 
 // measureCaptionDelay posts at one node, to a home at a second, and measures the delay to the readers at a third while a

@@ -3,6 +3,7 @@ package media
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,8 +28,10 @@ func TestAnswerEnablesUplinkRepair(t *testing.T) {
 func TestUplinkRepair(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, w := still(t, nil, 1)
-		var got []byte
-		m := speak(t, s, func(p ingest.Packet) { got = append(got, p.Payload...) })
+		var mu sync.Mutex // guards payloads, which the repair timer also appends to
+		var payloads []byte
+		delivered := func() []byte { mu.Lock(); defer mu.Unlock(); return slices.Clone(payloads) }
+		m := speak(t, s, func(p ingest.Packet) { mu.Lock(); defer mu.Unlock(); payloads = append(payloads, p.Payload...) })
 		m.n.mic.types.red = 63
 		send := func(i byte) {
 			h := rtp.Header{PayloadType: 63, Sequence: uint16(i), Timestamp: uint32(i) * rotunda.FrameTicks, SSRC: 77, Sources: new(rotunda.Sources)}
@@ -63,17 +66,18 @@ func TestUplinkRepair(t *testing.T) {
 		}
 		send(3)
 		send(8)
-		if want := []byte{1, 4, 5, 3, 2}; !slices.Equal(got, want) {
+		if got, want := delivered(), []byte{1, 4, 5, 3, 2}; !slices.Equal(got, want) {
 			t.Errorf("delivered %v, want %v while packet 6 is awaited", got, want)
 		}
 		time.Sleep(ingest.HoldMax)
 		synctest.Wait()
 		s.work()
-		if !slices.Equal(got[5:], []byte{7, 8}) || len(requests()) < 2 {
+		if got := delivered(); !slices.Equal(got[5:], []byte{7, 8}) || len(requests()) < 2 {
 			t.Errorf("delivered %v, want 7 and 8 after repeated requests for packet 6", got[5:])
 		}
 		for i := byte(10); i < 250; i += 2 {
 			time.Sleep(2 * rotunda.FrameDuration)
+			synctest.Wait()
 			send(i)
 		}
 		if !m.n.PoorUplink() {
