@@ -1,4 +1,4 @@
-// The browser side of TestPublicClient. It uses the client as an app does, and records every resource that the client
+// The browser side of TestPagePublicClient. It uses the client as an app does, and records every resource that the client
 // acquires. The test's page defines `config`, which has the client's URL and the room's link.
 const { connect } = await import(config.client);
 

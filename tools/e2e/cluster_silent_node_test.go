@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 )
 
 // silentTrials is how often each kind of fault is tried. The figures in docs/internals/performance.md are of twenty each.
-var silentTrials = flag.Int("silent", 1, "how often a listener's node is killed, and stopped, under each kind of listener")
+var silentTrials = flag.Int("silent", 1, "how often a listener's node is killed, and stopped")
 
 // silentMax is the longest silence that a listener may hear in any trial when their node dies or stands still. In nineteen of twenty it is
 // much less, as docs/internals/performance.md says.
@@ -23,7 +24,10 @@ var faults = []struct {
 	name string
 	do   func(t *testing.T, m *mesh, i int)
 }{
-	{"killed", func(t *testing.T, m *mesh, i int) { m.kill(t, i) }},
+	{"killed", func(t *testing.T, m *mesh, i int) {
+		m.kill(t, i)
+		until(t, "rotunda up reports the killed node", func() bool { return strings.Contains(m.output.String(), "killed") })
+	}},
 	{"stopped", func(t *testing.T, m *mesh, i int) { m.pause(t, i) }},
 }
 
@@ -31,31 +35,16 @@ var faults = []struct {
 // at another one; how long they heard nothing is measured from what they play. The room is locked, which is not meant for them.
 func TestAListenersNodeFallsSilent(t *testing.T) {
 	for _, f := range faults {
-		for _, who := range []struct {
-			name string
-			try  func(t *testing.T, fault func(*testing.T, *mesh, int)) time.Duration
-		}{{"page", pageFallsSilent}, {"terminal", terminalFallsSilent}} {
-			var gaps []time.Duration
-			for n := range *silentTrials {
-				t.Run(fmt.Sprintf("%s/%s/%d", who.name, f.name, n), func(t *testing.T) {
-					var gap time.Duration
-					trials(t, func(t *testing.T, r *trial) {
-						gap = who.try(t, f.do)
-						r.within(who.name+"_"+f.name+"_silence", gap, silentMax)
-					})
-					gaps = append(gaps, gap)
-				})
-			}
-			slices.Sort(gaps)
-			for _, p := range []struct {
-				name string
-				of   float64
-				goal string
-			}{{"p50", 0.5, "–"}, {"p95", 0.95, "1000"}, {"p99", 0.99, "3000"}} {
-				if len(gaps) > 0 {
-					fmt.Printf("%s_%s_heard_again_ms_%s_of_%d %d %s\n", who.name, f.name, p.name, len(gaps), gaps[min(int(p.of*float64(len(gaps))), len(gaps)-1)].Milliseconds(), p.goal)
-				}
-			}
+		var gaps []time.Duration
+		for n := range *silentTrials {
+			t.Run(fmt.Sprintf("%s/%d", f.name, n), func(t *testing.T) {
+				gap := pageFallsSilent(t, f.do)
+				checkSpeed(t, "page_"+f.name+"_silence", gap, silentMax)
+				gaps = append(gaps, gap)
+			})
+		}
+		if slices.Sort(gaps); len(gaps) > 1 {
+			fmt.Printf("page %s: p50 %v, p95 %v, maximum %v\n", f.name, gaps[len(gaps)/2], gaps[len(gaps)*95/100], slices.Max(gaps))
 		}
 	}
 }
@@ -64,18 +53,19 @@ func TestAListenersNodeFallsSilent(t *testing.T) {
 func spoken(t *testing.T, title string) (m *mesh, ada *caller, room string) {
 	t.Helper()
 	m = startMesh(t)
-	if m.output == nil {
-		t.Skip("nodes of a mesh that ran already are not stopped")
-	}
+	ada, room = m.roomWithTone(t, title)
+	until(t, "the room has a standby", func() bool { _, standby := ada.placed(room); return standby != "" })
+	return m, ada, room
+}
+
+// roomWithTone creates a room at the first node, whose host sends a tone.
+func (m *mesh) roomWithTone(t *testing.T, title string) (ada *caller, room string) {
+	t.Helper()
 	ada = newCaller(t, m.urls[0], "Ada")
 	room = ada.room(title)
-	terminal(t, "speak", m.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "120s")
-	until(t, "Ada is heard, and somebody stands by", func() bool {
-		p, _ := ada.member(room, ada.User)
-		_, standby := ada.placed(room)
-		return p.Live && !p.Muted && standby != ""
-	})
-	return m, ada, room
+	terminal(t, "speak", m.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "10m")
+	until(t, "Ada is unmuted", func() bool { p, _ := ada.member(room, ada.User); return p.Live && !p.Muted })
+	return ada, room
 }
 
 // lockedIn locks the room while somebody listens at the third node, and waits for a second of what they hear: they know by then.
@@ -85,22 +75,6 @@ func (m *mesh) lockedIn(t *testing.T, host *caller, room string) {
 	sent := func() float64 { return m.series(t, 2, "rotunda_egress_packets_total") }
 	from := sent()
 	until(t, "a second passes", func() bool { return sent() > from+50 })
-}
-
-func terminalFallsSilent(t *testing.T, fault func(*testing.T, *mesh, int)) time.Duration {
-	mesh, ada, room := spoken(t, "A terminal")
-	listen := terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--json", "--duration", "8s")
-	until(t, "the listener hears", func() bool {
-		return mesh.series(t, 2, "rotunda_listeners") == 1 && mesh.series(t, 2, "rotunda_egress_packets_total") > 50
-	})
-	mesh.lockedIn(t, ada, room)
-	fault(t, mesh, 2)
-	h := listen.heard(patience)
-	if h.Sessions < 2 || h.Node == mesh.ids[2] {
-		t.Errorf("%d sessions, the last at %q\n%s", h.Sessions, h.Node, listen.stderr.tail(2000))
-	}
-	fmt.Printf("%s gap_ms %.0f\n", t.Name(), h.LongestGapMS)
-	return time.Duration(h.LongestGapMS * float64(time.Millisecond))
 }
 
 // flight is what a page did when its node fell silent, in ms since the fault: the first question to another node, the offer, its answer,
@@ -150,7 +124,7 @@ func pageFallsSilent(t *testing.T, fault func(*testing.T, *mesh, int)) time.Dura
 	fmt.Printf("%s %+.0f\n", t.Name(), f)
 
 	// He is a full member of the room there, as soon as the log has a leader again.
-	ada.room("The log is whole again")
+	awaitLog(t, ada.url)
 	bob.press("Ask to speak")
 	user := ada.letIn(room)
 	bob.speaksUp()
@@ -164,9 +138,6 @@ func TestASpeakersPageFallsSilent(t *testing.T) {
 	for i, muted := range []bool{true, false} {
 		t.Run(faults[i].name, func(t *testing.T) {
 			mesh := startMesh(t)
-			if mesh.output == nil {
-				t.Skip("nodes of a mesh that ran already are not stopped")
-			}
 			ada := newCaller(t, mesh.urls[0], "Ada")
 			room := ada.room("On stage")
 			bob := openBrowser(t, "Bob", bobsVoice.record(t))

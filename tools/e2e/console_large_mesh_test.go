@@ -130,9 +130,9 @@ func withGeneratedData(t *testing.T, node string) string {
 	return proxy.URL
 }
 
-// TestConsoleWithSixtyNodes checks the screens that grow with the mesh.
-func TestConsoleWithSixtyNodes(t *testing.T) {
-	mesh := startNode(t)
+// TestPageConsoleWithSixtyNodes checks the screens that grow with the mesh.
+func TestPageConsoleWithSixtyNodes(t *testing.T) {
+	mesh := sharedNode(t)
 	olga := openConsole(t, withGeneratedData(t, mesh.urls[0]), consoleOperator(t, mesh))
 	olga.sees("59 of 60")
 	olga.run(`document.querySelectorAll(".diagram .diagram-node").length === 60 && document.querySelector(".diagram .diagram-link.bad") !== null`)

@@ -31,17 +31,13 @@ func openConsole(t *testing.T, node string, operator *caller) *page {
 	return p
 }
 
-// confirm submits the open dialog of the console. It retries while the dialog shows an error, because a request can time out on
-// a busy machine.
+// confirm submits the open dialog of the console, and checks that it shows no error.
 func (p *page) confirm(button string) {
 	p.t.Helper()
-	until(p.t, button+" succeeds", func() bool {
-		p.press(button)
-		p.painted()
-		p.until("has a response", `document.querySelector("dialog [aria-disabled=true]") === null`, patience)
-		failed, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`document.querySelector("dialog [role=alert]") !== null`))
-		return err == nil && !failed
-	})
+	p.press(button)
+	p.painted()
+	p.until("has a response", `document.querySelector("dialog [aria-disabled=true]") === null`, patience)
+	p.run(`document.querySelector("dialog [role=alert]") === null`)
 }
 
 // checkConsole runs axe and the layout check on the current screen of the console.

@@ -30,8 +30,8 @@ func TestConsoleRooms(t *testing.T) {
 
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	var room, restricted struct{ ID string }
-	newCaller(t, mesh.urls[2], "Zoë").call("POST", "/v1/rooms", `{"title":"Old radios", "regions":["ap-south"]}`, http.StatusCreated, &restricted)
-	ada.call("POST", "/v1/rooms", `{"title":"<b>Board</b> meeting", "visibility":"private"}`, http.StatusCreated, &room)
+	restricted.ID = newCaller(t, mesh.urls[2], "Zoë").createGatedRoom(`{"title":"Old radios", "regions":["ap-south"]}`)
+	room.ID = ada.createGatedRoom(`{"title":"<b>Board</b> meeting", "visibility":"private"}`)
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room.ID, "--token", ada.Token, "--tone", "440", "--duration", "5m")
 	olga.sees("Private")
 	olga.sees("Restricted to ap-south")
@@ -84,6 +84,7 @@ func TestConsoleNodes(t *testing.T) {
 	olga.checkConsole("unreachable")
 	olga.press("Continue on eu-west-1")
 	olga.sees("2 of 3")
+	awaitLog(t, mesh.urls[1])
 	olga.clickOn(nodeButton("us-east-1"))
 	olga.press("Forget…")
 	olga.confirm("Forget the node")

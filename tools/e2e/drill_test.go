@@ -176,7 +176,7 @@ func (d *drill) stubbornListener(at *drillNode, room string) {
 		defer feed.Body.Close()
 		_, _ = io.Copy(io.Discard, feed.Body) // it ends with the test or the node
 	}()
-	if _, err := c.listen(room); err != nil {
+	if _, err := c.dialPlayer("/v1/rooms/" + room + "/whep"); err != nil {
 		d.t.Fatal(err)
 	}
 }

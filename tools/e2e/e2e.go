@@ -1,9 +1,11 @@
-// Package e2e holds the tests that need the whole: real node processes started by the built binary, and real browsers that
-// press its buttons. They are in a module of their own so that what drives a browser stays out of the product's
-// dependencies.
+// Package e2e contains the tests that need a browser or real processes. Promises about loss, order, access and recovery
+// time are tested in node/meshtest instead. The package is in a separate module, so that the product does not depend on
+// the browser drivers.
 //
-// They run bin/rotunda of this checkout (make build) and Chromium from PATH, or the ones that ROTUNDA_BINARY and
-// ROTUNDA_BROWSER name; without either they fail and say so. ROTUNDA_URLS=http://one,http://two,… uses a mesh that runs
-// already. Each test runs in a process and a network of its own, so that none disturbs another (TestMain). Screenshots go to
-// artefacts/e2e: `make screens` takes one of every screen.
+// A test whose name starts with TestPage checks what the user sees. These tests run in one process and share their nodes
+// and browsers (see sharedNode). Every other test is a system test: it starts its own nodes, in a separate process and
+// network namespace.
+//
+// The tests run bin/rotunda (make build) and Chromium from PATH, unless ROTUNDA_BINARY or ROTUNDA_BROWSER is set. Node
+// logs and screenshots are saved in artefacts/e2e.
 package e2e

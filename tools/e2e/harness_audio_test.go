@@ -28,6 +28,11 @@ const sampleRate = 48000
 // record writes the voice to a WAV file; browsers play it again and again. Its length is a whole number of swells.
 func (v voice) record(t *testing.T) string {
 	t.Helper()
+	shared.Lock()
+	defer shared.Unlock()
+	if file, ok := shared.voices[v]; ok {
+		return file
+	}
 	samples := make([]float32, 4*sampleRate)
 	for i := range samples {
 		at := float64(i) / sampleRate
@@ -38,10 +43,11 @@ func (v voice) record(t *testing.T) string {
 	if err := pcm.WriteWAV(&b, sampleRate, samples); err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(t.TempDir(), "voice.wav")
+	file := filepath.Join(sharedDir(t), "voice.wav")
 	if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
 	}
+	shared.voices[v] = file
 	return file
 }
 

@@ -18,11 +18,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// patience is how long what must happen may take, on a busy machine: it is reached only where a test fails. Tests that promise a time
-// say so themselves (trials).
+// patience is the timeout of every wait for something that must happen. Only a failing test reaches it.
 const patience = time.Minute
 
-// page is one person's browser: a process of its own, with a microphone that plays a file.
+// page is one user's browser window. It has its own cookies and storage, and a microphone that plays a file.
 type page struct {
 	t    *testing.T
 	who  string
@@ -41,26 +40,19 @@ func (p *page) noErrors() {
 	}
 }
 
-// openBrowser starts a browser whose microphone plays the WAV file, with permission to use it.
+// openBrowser opens a window with a new profile, whose microphone plays the WAV file. It starts a separate browser only
+// if there are options.
 func openBrowser(t *testing.T, who, microphone string, more ...chromedp.ExecAllocatorOption) *page {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(browserPath(t)),
-		chromedp.NoSandbox, // root has no other choice
-		chromedp.DisableGPU,
-		chromedp.Flag("disable-component-update", true),
-		// Fewer processes and threads take a fifth less processor time.
-		chromedp.Flag("in-process-gpu", true),
-		chromedp.Flag("enable-features", "NetworkServiceInProcess2"),
-		chromedp.Flag("disable-features", "Translate,AudioServiceOutOfProcess"),
-		chromedp.Flag("js-flags", "--single-threaded"),
-		chromedp.Flag("lang", "en"),
-		chromedp.Flag("use-fake-device-for-media-stream", true),
-		chromedp.Flag("use-fake-ui-for-media-stream", true),
-		chromedp.Flag("use-file-for-fake-audio-capture", microphone),
-		chromedp.WindowSize(phone.width, phone.height),
-	)
-	ctx, closePage := launch(t, who, append(options, more...))
+	var browser context.Context
+	if len(more) == 0 {
+		browser = sharedBrowser(t, microphone)
+	} else {
+		var stop func()
+		browser, stop = launchBrowser(t, microphone, append(more, chromedp.UserDataDir(t.TempDir()))...)
+		t.Cleanup(stop)
+	}
+	ctx, closePage := chromedp.NewContext(browser, chromedp.WithNewBrowserContext())
 	p := &page{t: t, who: who, ctx: ctx, said: &lines{}, errors: &lines{}}
 	p.unmirror()
 	silent := p.readConsole()
@@ -80,26 +72,33 @@ func openBrowser(t *testing.T, who, microphone string, more ...chromedp.ExecAllo
 	return p
 }
 
-// launchesMax is how often a browser is started. Chromium sometimes crashes on a busy machine, before it has loaded anything.
-const launchesMax = 3
-
-// launch starts a browser with an empty page and a new profile.
-func launch(t *testing.T, who string, options []chromedp.ExecAllocatorOption) (ctx context.Context, closePage func()) {
+// launchBrowser starts Chromium with a microphone that plays a WAV file, and with permission to use it.
+func launchBrowser(t *testing.T, microphone string, more ...chromedp.ExecAllocatorOption) (browser context.Context, stop func()) {
 	t.Helper()
-	for n := 1; ; n++ {
-		allocator, closeBrowser := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(options, chromedp.UserDataDir(t.TempDir()))...)
-		t.Cleanup(closeBrowser)
-		ctx, closePage = chromedp.NewContext(allocator)
-		err := chromedp.Do(ctx)
-		if err == nil {
-			return ctx, closePage
-		}
-		closePage()
-		if n == launchesMax {
-			t.Fatalf("start %s's browser: %v", who, err)
-		}
-		t.Logf("start %s's browser once more: %v", who, err)
+	options := append(chromedp.DefaultExecAllocatorOptions[:],
+		chromedp.ExecPath(browserPath(t)),
+		chromedp.NoSandbox, // root has no other choice
+		chromedp.DisableGPU,
+		chromedp.Flag("disable-component-update", true),
+		// Fewer processes and threads take a fifth less processor time.
+		chromedp.Flag("in-process-gpu", true),
+		chromedp.Flag("enable-features", "NetworkServiceInProcess2"),
+		chromedp.Flag("disable-features", "Translate,AudioServiceOutOfProcess"),
+		chromedp.Flag("js-flags", "--single-threaded"),
+		chromedp.Flag("lang", "en"),
+		chromedp.Flag("use-fake-device-for-media-stream", true),
+		chromedp.Flag("use-fake-ui-for-media-stream", true),
+		chromedp.Flag("use-file-for-fake-audio-capture", microphone),
+		chromedp.WindowSize(phone.width, phone.height),
+	)
+	allocator, kill := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(options, more...)...)
+	browser, quit := chromedp.NewContext(allocator)
+	stop = func() { quit(); kill() }
+	if err := chromedp.Do(browser); err != nil {
+		stop()
+		t.Fatalf("start the browser: %v", err)
 	}
+	return browser, stop
 }
 
 // unmirror stops the browser from reporting each change of the document and its styles. Tests ask the page by scripts.
@@ -141,9 +140,7 @@ func (p *page) readConsole() (silent <-chan struct{}) {
 				return
 			}
 			_, _ = fmt.Fprintln(p.said, m, m.URL)
-			// A busy machine has nodes that are slow, and connections that end; the page goes on elsewhere.
-			busy := strings.Contains(m.Text, "net::ERR_") || strings.Contains(m.Text, "a status of 503")
-			if m.Type == chromedp.ConsoleError && !busy {
+			if m.Type == chromedp.ConsoleError {
 				_, _ = fmt.Fprintln(p.errors, m, m.URL)
 			}
 			if m.IsException() || strings.Contains(m.String(), "Content Security Policy") {

@@ -12,8 +12,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"rotunda/internal/timing"
 )
 
 // pause stops the ith node's process until resume is called.
@@ -111,7 +109,7 @@ func (m *mesh) comesBack(t *testing.T, ada *caller, room, user string, i int, mu
 	until(t, "a second of the speaker passes", func() bool { return passed() > began+50 })
 	until(t, "the speaker's packets are forwarded", func() bool { return passed()-m.shut(t, p.Node) > 25 })
 	if shut := m.shut(t, p.Node); shut > 10 {
-		timing.Errorf(t, "%v packets were dropped as muted after the speaker reconnected, want at most 10", shut)
+		t.Errorf("%v packets were dropped as muted after the speaker reconnected, want at most 10", shut)
 	}
 }
 

@@ -31,7 +31,7 @@ type mesh struct {
 	urls   []string // of the nodes' pages, without a slash at the end
 	ids    []string // of the nodes
 	data   string   // its folder of keys, certificates and log
-	output *lines   // what rotunda up says; nil for a mesh that ran already
+	output *lines   // what rotunda up says
 
 	again map[int]<-chan struct{} // of nodes that were started again: closed when they have ended
 	pids  map[int]int             // of the same
@@ -40,13 +40,10 @@ type mesh struct {
 // startMesh runs `rotunda up` and waits until every node serves. The mesh is stopped when the test ends.
 func startMesh(t *testing.T) *mesh {
 	t.Helper()
-	if urls := os.Getenv("ROTUNDA_URLS"); urls != "" {
-		return &mesh{urls: strings.Split(urls, ",")}
-	}
 	return startMeshOf(t, builtBinary(t), regions)
 }
 
-// startNode runs a mesh of one node. It is for tests that look at a page alone: one node takes a third of the processor time.
+// startNode runs a mesh of one node. It is for tests that stop or configure their node.
 func startNode(t *testing.T) *mesh {
 	t.Helper()
 	return startMeshOf(t, builtBinary(t), regions[:1])
@@ -64,11 +61,30 @@ func builtBinary(t *testing.T) string {
 // startMeshOf is startMesh with a binary and regions of one's choice, a node for each time that one is named.
 func startMeshOf(t *testing.T, binary string, regions []string) *mesh {
 	t.Helper()
+	if isPageTest(t.Name()) {
+		t.Fatal("a page test must use sharedNode")
+	}
+	m, up, ended := launchMesh(t, binary, regions, t.TempDir())
+	t.Cleanup(func() {
+		if len(m.again) == len(regions) {
+			<-ended // by itself: none of the nodes that it started is left
+			keepOutput(t, m.output)
+			return
+		}
+		stop(t, up, ended, m.output)
+	})
+	m.wait(t, ended)
+	return m
+}
+
+// launchMesh starts `rotunda up` with a data directory. The channel receives the result of the process.
+func launchMesh(t *testing.T, binary string, regions []string, data string) (*mesh, *exec.Cmd, <-chan error) {
+	t.Helper()
 	if _, err := os.Stat(binary); err != nil {
 		t.Fatalf("there is no binary to test: run `make build` first (%v)", err)
 	}
 	port := freePorts(t, len(regions))
-	m := &mesh{output: &lines{}, data: t.TempDir(), again: map[int]<-chan struct{}{}, pids: map[int]int{}}
+	m := &mesh{output: &lines{}, data: data, again: map[int]<-chan struct{}{}, pids: map[int]int{}}
 	named := map[string]int{}
 	for i, region := range regions {
 		named[region]++
@@ -82,16 +98,7 @@ func startMeshOf(t *testing.T, binary string, regions []string) *mesh {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- up.Wait() }()
-	t.Cleanup(func() {
-		if len(m.again) == len(regions) {
-			<-ended // by itself: none of the nodes that it started is left
-			keepOutput(t, m.output)
-			return
-		}
-		stop(t, up, ended, m.output)
-	})
-	m.wait(t, ended)
-	return m
+	return m, up, ended
 }
 
 // stop ends the mesh as Ctrl-C does, and keeps what it said.
@@ -112,7 +119,7 @@ func stop(t *testing.T, up *exec.Cmd, ended <-chan error, output *lines) {
 // keepOutput writes what the nodes said to a file.
 func keepOutput(t *testing.T, output *lines) {
 	file := filepath.Join(artefacts(t), strings.ReplaceAll(t.Name(), "/", "-")+".log")
-	_ = os.WriteFile(file, []byte(output.String()), 0o644) // always: a trial is judged after its mesh has stopped
+	_ = os.WriteFile(file, []byte(output.String()), 0o644)
 	if t.Failed() {
 		t.Logf("what the nodes said is in %s", file)
 	}
@@ -157,9 +164,6 @@ func (m *mesh) listed(i int) bool {
 // row finds the i-th node's admin address and process id.
 func (m *mesh) row(t *testing.T, i int) (admin string, pid int) {
 	t.Helper()
-	if m.output == nil {
-		t.Fatal("this test needs a mesh of its own: unset ROTUNDA_URLS")
-	}
 	for _, found := range m.rows() {
 		if found[1] != m.urls[i] {
 			continue

@@ -138,11 +138,6 @@ func (c *caller) playTo(room string, take func(rtc.Received)) {
 	})
 }
 
-// listen opens a listening session.
-func (c *caller) listen(room string) (*rtc.Player, error) {
-	return c.dialPlayer("/v1/rooms/" + room + "/whep")
-}
-
 // dialPlayer makes one attempt to open a WHEP session at path. The session is closed when the test ends.
 func (c *caller) dialPlayer(path string) (*rtc.Player, error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)

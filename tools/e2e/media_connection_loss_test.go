@@ -10,42 +10,36 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
-
-	"rotunda/internal/timing"
 )
 
-// replayableOutage returns the length of an outage after which the page must offer a replay. The page's threshold is three
-// seconds. It notices the start of an outage late on a busy machine, so the margin is tight only if timing is enforced.
-func replayableOutage() time.Duration {
-	if timing.Enforced() {
-		return 3500 * time.Millisecond
-	}
-	return 5 * time.Second
-}
+// The page offers a replay after an outage of replayThreshold. It needs some time to notice the start of an outage.
+const replayThreshold, replayableOutage = 3 * time.Second, 5 * time.Second
 
-// TestCatchUpAfterOutage: a listener's connection is away for some seconds, in which Cyd speaks. The page offers to hear it, and plays it faster than it was
+// TestPageCatchUpAfterOutage: a listener's connection is away for some seconds, in which Cyd speaks. The page offers to hear it, and plays it faster than it was
 // said while the room is silent there, until the room is caught up with or the listener goes back. Where nobody spoke it says so, and a shorter hole
 // is not worth a word.
-func TestCatchUpAfterOutage(t *testing.T) {
-	mesh, ada, room := spoken(t, "A tunnel")
-	cyd := newCaller(t, mesh.urls[1], "Cyd")
+func TestPageCatchUpAfterOutage(t *testing.T) {
+	mesh := sharedNode(t)
+	ada, room := mesh.roomWithTone(t, "A tunnel")
+	cyd := newCaller(t, mesh.urls[0], "Cyd")
 	cyd.stage(ada, room)
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.away(false)
 	bob.hides("tcp") // Chromium's tunnel lets it through, and after 2.5 s it goes that way
-	bob.open(mesh.urls[2] + "/r/" + room)
+	bob.open(mesh.urls[0] + "/r/" + room)
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hearsTone(live)
 
+	began := time.Now()
 	bob.awayFor(time.Second)
 	bob.hearsTone(live)
-	if evalNumber(bob, `Number(`+offered+` !== null)`) != 0 {
-		timing.Errorf(t, "the page offers to replay an outage of one second")
+	if evalNumber(bob, `Number(`+offered+` !== null)`) != 0 && time.Since(began) < replayThreshold {
+		t.Errorf("the page offers to replay an outage of less than %v", replayThreshold)
 	}
 
 	bob.away(true)
-	terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", cyd.Token, "--file", bobsVoice.record(t)).wait(patience)
+	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", cyd.Token, "--file", bobsVoice.record(t)).wait(patience)
 	bob.away(false)
 	bob.said1("seconds you missed")
 	bob.look("missed")
@@ -58,7 +52,7 @@ func TestCatchUpAfterOutage(t *testing.T) {
 	bob.hearsTone(live)
 	bob.run(offered + ` === null`)
 
-	bob.awayFor(replayableOutage())
+	bob.awayFor(replayableOutage)
 	bob.press("seconds you missed")
 	bob.hearsTone(again)
 	bob.hearsTone(live)
@@ -67,7 +61,7 @@ func TestCatchUpAfterOutage(t *testing.T) {
 	ada.call("POST", "/v1/rooms/"+room+"/participants/"+ada.User+"/mute", "", http.StatusOK, nil)
 	bob.hearsNothing()
 	bob.hearsNothing() // the node is asked for whole seconds
-	bob.awayFor(replayableOutage())
+	bob.awayFor(replayableOutage)
 	bob.press("seconds you missed")
 	bob.sees("There is nothing to replay.")
 }

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 )
 
@@ -45,11 +44,12 @@ func openFirefox(t *testing.T, link string) *firefox {
 	return f
 }
 
-// startFirefox starts Firefox and opens a link.
-func startFirefox(t *testing.T, link string) *firefox {
+// startFirefox starts Firefox and opens a link. env has additional variables for firefox.mjs.
+func startFirefox(t *testing.T, link string, env ...string) *firefox {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), "node", "firefox.mjs", link)
 	c.Dir = filepath.Join(root(t), "tools", "interop")
+	c.Env = append(os.Environ(), env...)
 	in, err := c.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -166,11 +166,11 @@ func encodeWithDTX(t *testing.T, sound []float32) string {
 	return file.Name()
 }
 
-// TestComfortNoiseInFirefox checks that a speaker's background noise stays audible between sentences, because the player
+// TestPageComfortNoiseInFirefox checks that a speaker's background noise stays audible between sentences, because the player
 // generates comfort noise from Opus DTX packets. The speaker is a terminal client, because a browser suppresses noise
 // by a different amount in each run.
-func TestComfortNoiseInFirefox(t *testing.T) {
-	mesh := startNode(t)
+func TestPageComfortNoiseInFirefox(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	link := mesh.urls[0] + "/r/" + ada.room("Pauses for foxes")
 	terminal(t, "speak", link, "--token", ada.Token, "--file", encodeWithDTX(t, slices.Repeat(testSignals()["pauses"][0][0], 40)))
@@ -190,9 +190,7 @@ func TestComfortNoiseInFirefox(t *testing.T) {
 			silent++
 		}
 	}
-	if silent > len(pauses)/2 { // two out of three are silent if the player treats the pause as packet loss
-		t.Errorf("the background noise is missing in %d of %d samples: %.4f", silent, len(pauses), pauses)
-	} else if silent > len(pauses)/5 {
-		timing.Errorf(t, "the background noise is missing in %d of %d samples, want at most a fifth: %.4f", silent, len(pauses), pauses)
+	if silent > len(pauses)/5 { // two out of three are silent if the player treats the pause as packet loss
+		t.Errorf("the background noise is missing in %d of %d samples, want at most a fifth: %.4f", silent, len(pauses), pauses)
 	}
 }

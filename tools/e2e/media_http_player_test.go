@@ -14,10 +14,8 @@ const maxPlayerLatency = 5 * time.Second
 
 // A listener who plays a room's HTTP stream must hear speech promptly after a pause. The risk is that a browser buffers
 // a fixed number of bytes, regardless of their duration.
-func TestHTTPPlayerLatencyAfterPause(t *testing.T) { trials(t, playAfterAPause) }
-
-func playAfterAPause(t *testing.T, r *trial) {
-	mesh := startMeshOf(t, builtBinary(t), []string{"eu-west"})
+func TestPageHTTPPlayerAfterPause(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("By URL")
 	p := openBrowser(t, "a player", adasVoice.record(t))
@@ -61,5 +59,5 @@ func playAfterAPause(t *testing.T, r *trial) {
 	time.Sleep(20 * time.Second) // a pause in the audio
 	after := tone(880)
 	t.Logf("latency: %v for the first tone, %v after the pause", first, after)
-	r.within("player_after_a_pause", after, maxPlayerLatency)
+	checkSpeed(t, "player_after_a_pause", after, maxPlayerLatency)
 }

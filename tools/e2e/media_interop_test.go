@@ -3,7 +3,6 @@ package e2e
 import (
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -14,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -26,23 +24,23 @@ var stacks = []string{"werift", "node-datachannel", "wrtc"}
 var players = []string{"whip-whep", "webrtc-player"}
 
 const (
-	interopSeconds = 4
+	interopPackets = 150 // play.mjs waits for this many
 	interopLoud    = 0.1 // amplitude; the tone is spoken at 0.5, which is 0.35 root mean square
 )
 
-// Other people's stacks and players take a room as it is, from a node that is not the speaker's.
-func TestInterop(t *testing.T) {
+// Other people's stacks and players take a room as it is.
+func TestPageThirdPartyPlayers(t *testing.T) {
 	folder := filepath.Join(root(t), "tools", "interop")
 	if _, err := os.Stat(filepath.Join(folder, "node_modules", ".package-lock.json")); err != nil {
 		t.Fatalf("the packages of tools/interop are not there: `make interop` installs them (%v)", err)
 	}
-	mesh := startMesh(t)
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room := ada.room("Open house")
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "2m")
 	until(t, "the speaker is there", func() bool { return mesh.series(t, 0, "rotunda_speakers") == 1 })
-	bob := newCaller(t, mesh.urls[1], "Bob")
-	whep := mesh.urls[1] + "/v1/rooms/" + room + "/whep"
+	bob := newCaller(t, mesh.urls[0], "Bob")
+	whep := mesh.urls[0] + "/v1/rooms/" + room + "/whep"
 
 	t.Run("stacks", func(t *testing.T) {
 		var all sync.WaitGroup
@@ -65,7 +63,7 @@ func TestInterop(t *testing.T) {
 
 // playStack has one of play.mjs's stacks listen, and fails unless it got the tone without holes.
 func playStack(t *testing.T, folder, stack, whep, token string) {
-	c := exec.CommandContext(t.Context(), "node", "play.mjs", stack, whep, token, fmt.Sprint(interopSeconds))
+	c := exec.CommandContext(t.Context(), "node", "play.mjs", stack, whep, token)
 	c.Dir = folder
 	var said lines
 	c.Stderr = &said
@@ -85,11 +83,8 @@ func playStack(t *testing.T, folder, stack, whep, token string) {
 		t.Errorf("%s: %v in %.200s", stack, err, out)
 		return
 	}
-	// It listens for interopSeconds from its answer on; until the first packet it has to connect, and packets may be of 60 ms.
-	if heard.Packets == 0 {
-		t.Errorf("%s got no packets in %d s", stack, interopSeconds)
-	} else if least := (interopSeconds - 2) * 50 / 3; heard.Packets < least {
-		timing.Errorf(t, "%s got %d packets in %d s, want at least %d", stack, heard.Packets, interopSeconds, least)
+	if heard.Packets < interopPackets {
+		t.Errorf("%s received %d packets, want at least %d", stack, heard.Packets, interopPackets)
 	}
 	level := heard.Level
 	if len(heard.Payloads) > 0 {

@@ -2,13 +2,14 @@ package e2e
 
 import "testing"
 
-// TestBrowserWithoutWebRTC covers browsers without WebRTC: an iPhone in Lockdown Mode, Tor Browser and some corporate
+// TestPageWithoutWebRTC covers browsers without WebRTC: an iPhone in Lockdown Mode, Tor Browser and some corporate
 // configurations. The page says that this browser can only listen, and plays the room's HTTP stream.
-func TestBrowserWithoutWebRTC(t *testing.T) {
-	mesh, _, room := spoken(t, "For everybody")
+func TestPageWithoutWebRTC(t *testing.T) {
+	mesh := sharedNode(t)
+	_, room := mesh.roomWithTone(t, "For everybody")
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.first(`delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection`)
-	bob.openAndStay(mesh.urls[1]+"/r/"+room, mesh) // a script cannot read the audio of another node's stream
+	bob.open(mesh.urls[0] + "/r/" + room)
 	bob.sees("This browser supports listening only.")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"encoding/json"
 	"math"
 	"net/http"
 	"os"
@@ -10,8 +9,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-
-	"rotunda/internal/timing"
 )
 
 var anyCertificate = chromedp.Flag("ignore-certificate-errors", true)
@@ -90,15 +87,9 @@ func speakAndListen(f *firewalled, host *caller, link string) (speaker *command)
 	t.Helper()
 	speaker = terminal(t, "speak", link, "--token", host.Token, "--tone", "440", "--duration", "10m")
 	f.waitForSessions(1, "tcp")
-	var heard listened
-	if err := json.Unmarshal([]byte(terminal(t, "listen", link, "--duration", "2s", "--json").wait(patience)), &heard); err != nil {
-		t.Fatal(err)
-	}
-	if received := heard.Expected - heard.Missing; received == 0 {
-		t.Error("rotunda listen received no frames in 2 s")
-	} else if received < 25 {
-		timing.Errorf(t, "rotunda listen received %d frames in 2 s, want at least 25", received)
-	}
+	listener := startListener(t, link)
+	listener.awaitPackets(50)
+	listener.stopped().wantComplete(t, "over TCP", 50)
 	return speaker
 }
 

@@ -23,9 +23,9 @@ import (
 // loopSteps is the length of the looped recording in 20 ms steps. captureSteps is the number of steps that are captured.
 const loopSteps, captureSteps = 250, 450
 
-// powerScript is a page script that measures what the page's audio elements play. It returns the start and end time of the
-// capture, in 20 ms steps, followed by the power of each channel in each step. In a speaker's page, it measures only
-// the direct connection.
+// powerScript is a page script that measures what the page's audio elements play. It returns the start time in 20 ms
+// steps, the ms for which the browser stalled or concealed late packets, and the power of each channel in each step. In a
+// speaker's page, it measures only the direct connection.
 const powerScript = `(async (steps) => {
 	const context = new AudioContext({ sampleRate: 48000 });
 	const listen = context.createScriptProcessor(1024, 2, 2);
@@ -33,7 +33,7 @@ const powerScript = `(async (steps) => {
 	for (const audio of direct.length ? direct : document.querySelectorAll("audio")) {
 		if (audio.srcObject?.getAudioTracks().length) context.createMediaStreamSource(audio.srcObject).connect(listen);
 	}
-	const found = [], sum = [0, 0];
+	const found = [], sum = [0, 0], concealed = await ` + concealedScript + `;
 	let n = 0, began = 0;
 	await new Promise((done) => {
 		listen.onaudioprocess = ({ inputBuffer: heard }) => {
@@ -50,9 +50,9 @@ const powerScript = `(async (steps) => {
 		};
 		listen.connect(context.destination);
 	});
-	const ended = Date.now() / 20;
+	const stalled = Date.now() - 20 * (began + steps);
 	await context.close();
-	return [began, ended, ...found.slice(0, 2 * steps)];
+	return [began, stalled + await ` + concealedScript + ` - concealed, ...found.slice(0, 2 * steps)];
 })(%d)`
 
 // saveMicrophoneScript is a page script that saves the page's microphone stream for the direct connection.
@@ -60,6 +60,18 @@ const saveMicrophoneScript = `(() => {
 	const take = MediaDevices.prototype.getUserMedia;
 	MediaDevices.prototype.getUserMedia = async function (what) { return (window.testSound = await take.call(this, what)); };
 })()`
+
+// receiverStatsScript is a page script that defines testReceived, which sums a value over the statistics of all received tracks.
+const receiverStatsScript = `(() => {
+	const connections = new Set(), set = RTCPeerConnection.prototype.setRemoteDescription;
+	RTCPeerConnection.prototype.setRemoteDescription = function (d) { connections.add(this); return set.call(this, d); };
+	window.testReceived = async (value) => (await Promise.all([...connections].map((c) => c.getStats())))
+		.flatMap((stats) => [...stats.values()]).filter((r) => r.type === "inbound-rtp").reduce((sum, r) => sum + value(r), 0);
+})()`
+
+// concealedScript returns for how many ms the page has concealed late packets. Each concealment also changes the level of
+// the 100 ms window in which it begins.
+const concealedScript = `testReceived((r) => r.concealedSamples / 48 + 100 * r.concealmentEvents)`
 
 // directConnectionScript is a page script that sends the page's microphone over a loopback peer connection and plays it, as a
 // reference. Both paths share one capture: a second capture would play the file from a different offset, and would
@@ -182,28 +194,30 @@ func bandPass(sound []float32, low, high float64) []float32 {
 	return out
 }
 
-// TestAudioMatchesDirectCall sends the same recording over a direct connection and through a room, between pages at two nodes. The
+// TestPageAudioMatchesDirectCall sends the same recording over a direct connection and through a room. The
 // levels must match in 100 ms steps for speech, pauses with background noise, a fading note, stereo music and two simultaneous
 // speakers.
-func TestAudioMatchesDirectCall(t *testing.T) {
-	mesh := startMesh(t)
+func TestPageAudioMatchesDirectCall(t *testing.T) {
+	mesh := sharedNode(t)
 	for name, voices := range testSignals() {
 		t.Run(name, func(t *testing.T) {
-			trials(t, func(t *testing.T, r *trial) { mesh.compareWithDirect(t, r, name, voices) })
+			mesh.compareWithDirect(t, name, voices)
 		})
 	}
 }
 
-// compareWithDirect plays audio over the direct connection and through a room at the same time, and compares the levels. A
-// short difference is tolerated, because packets arrive late even on a healthy machine.
-func (m *mesh) compareWithDirect(t *testing.T, r *trial, name string, voices [][2][]float32) {
+// compareWithDirect plays audio over the direct connection and through a room at the same time, and compares the levels. No packet
+// may be lost. A difference that late packets explain is a matter of speed.
+func (m *mesh) compareWithDirect(t *testing.T, name string, voices [][2][]float32) {
 	const maxDiffering = 200 * time.Millisecond
 	var speakers []*page
 	for i, voice := range voices {
 		speakers = append(speakers, openBrowser(t, []string{"Ada", "Cyd"}[i], writeWAV(t, voice[0], voice[1])))
 		speakers[i].first(saveMicrophoneScript)
+		speakers[i].first(receiverStatsScript)
 	}
-	ada, bob := speakers[0], openBrowser(t, "Bob", writeWAV(t, voices[0][0], nil))
+	ada, bob := speakers[0], openBrowser(t, "Bob", bobsVoice.record(t))
+	bob.first(receiverStatsScript)
 	ada.opensRoom(m.urls[0], "A line for "+name)
 	if voices[0][1] != nil {
 		ada.press("Microphone settings")
@@ -220,7 +234,7 @@ func (m *mesh) compareWithDirect(t *testing.T, r *trial, name string, voices [][
 		ada.press("Approve Cyd")
 		cyd.speaksUp()
 	}
-	bob.open(m.urls[1] + link)
+	bob.open(m.urls[0] + link)
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.until("hears something", phase("live"), patience)
@@ -228,8 +242,12 @@ func (m *mesh) compareWithDirect(t *testing.T, r *trial, name string, voices [][
 		speaks.await(fmt.Sprintf(directConnectionScript, voices[i][1] != nil))
 	}
 	heard := captureSettled(t, append([]*page{bob}, speakers...))
-	for _, l := range heard {
-		r.starved = max(r.starved, l.lag)
+	var disturbed time.Duration
+	for _, c := range heard {
+		disturbed += c.disturbed
+	}
+	if lost := evalNumber(bob, `testReceived((r) => r.packetsLost)`); lost > 0 {
+		t.Errorf("the listener lost %v packets, want 0", lost)
 	}
 	for channel, side := range []string{"left", "right"} {
 		if slices.Max(heard[0].channels[channel]) < quiet*quiet {
@@ -243,9 +261,10 @@ func (m *mesh) compareWithDirect(t *testing.T, r *trial, name string, voices [][
 			}
 		}
 		took := time.Duration(differing) * stepsPerWindow * rotunda.FrameDuration
-		r.within(fmt.Sprintf("line_%s_%s_apart", name, side), took, maxDiffering)
-		if took > maxDiffering {
-			r.miss(0, "levels in dB, direct and through the room:\n%.0f\n%.0f", windowLevels(want), windowLevels(heard[0].channels[channel]))
+		checkSpeed(t, fmt.Sprintf("line_%s_%s_apart", name, side), took, maxDiffering)
+		if took > maxDiffering+disturbed {
+			t.Errorf("the %s channel differs for %v, of which late audio explains %v; levels in dB, direct and through the room:\n%.0f\n%.0f",
+				side, took, disturbed, windowLevels(want), windowLevels(heard[0].channels[channel]))
 		}
 	}
 }
@@ -260,9 +279,9 @@ func (p *page) await(script string) {
 
 // capture is the audio captured from one path.
 type capture struct {
-	start    int           // start time, in 20 ms steps
-	lag      time.Duration // how much longer the capture took than the audio lasts, because the browser stalled
-	channels [2][]float64
+	start     int           // start time, in 20 ms steps
+	disturbed time.Duration // how long the browser stalled or concealed late packets
+	channels  [2][]float64
 }
 
 // captureSettled captures the audio of all pages at the same time, starting with the second loop of the recording. During the
@@ -293,7 +312,7 @@ func (p *page) capturePower(steps int) (heard capture, err error) {
 		return heard, fmt.Errorf("%s: captured only %d steps: %w", p.who, len(found)/2, err)
 	}
 	heard.start = int(found[0])
-	heard.lag = time.Duration(int(found[1]-found[0])-steps) * rotunda.FrameDuration
+	heard.disturbed = time.Duration(max(0, found[1])) * time.Millisecond
 	for i, v := range found[2:] {
 		heard.channels[i%2] = append(heard.channels[i%2], v)
 	}

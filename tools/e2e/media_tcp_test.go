@@ -16,16 +16,16 @@ RTCPeerConnection.prototype.setRemoteDescription = function (d) {
 }`, transport))
 }
 
-// TestAPageHearsOverTCP: behind a firewall that lets no UDP through, a browser listens over TCP, on the same port.
-func TestAPageHearsOverTCP(t *testing.T) {
-	mesh := startMesh(t)
+// TestPageListensOverTCP: behind a firewall that lets no UDP through, a browser listens over TCP, on the same port.
+func TestPageListensOverTCP(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	bob.hides("udp")
 	ada.opensRoom(mesh.urls[0], "Behind walls")
 	ada.speaksUp()
 
-	bob.open(mesh.urls[1] + "/?raw")
+	bob.open(mesh.urls[0] + "/?raw")
 	bob.press("Behind walls")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")

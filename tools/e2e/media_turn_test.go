@@ -57,9 +57,9 @@ func startRelay(t *testing.T, secret string) *relay {
 	return r
 }
 
-// TestPageListensThroughTURN: behind a network that lets media out to a relay only, a browser that is told of one listens by it, with the password
+// TestListeningThroughTURN: behind a network that lets media out to a relay only, a browser that is told of one listens by it, with the password
 // that the node has made for it; who hears without is not taken round by the relay, nor who does again.
-func TestPageListensThroughTURN(t *testing.T) {
+func TestListeningThroughTURN(t *testing.T) {
 	secret := filepath.Join(t.TempDir(), "turn.secret")
 	if err := os.WriteFile(secret, []byte("north of everywhere\n"), 0o600); err != nil {
 		t.Fatal(err)

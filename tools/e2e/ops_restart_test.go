@@ -12,9 +12,7 @@ const maxResumeDelay = 2 * time.Second
 
 // TestTheOnlyNodeRestarts restarts a single-node mesh during a conversation. The page says that the server is
 // restarting, no longer tells speakers that they are heard, and resumes automatically right after the restart.
-func TestTheOnlyNodeRestarts(t *testing.T) { trials(t, theOnlyNodeRestarts) }
-
-func theOnlyNodeRestarts(t *testing.T, r *trial) {
+func TestTheOnlyNodeRestarts(t *testing.T) {
 	mesh := startNode(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.opensRoom(mesh.urls[0], "An upgrade")
@@ -35,16 +33,16 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 		p.until("shows that it is reconnecting", phase("reconnecting"), patience)
 		p.doesNotSee("You are live")
 	}
-	away := restartAndResume(t, r, "restart", mesh, ada, bob, ended)
+	away := restartAndResume(t, "restart", mesh, ada, bob, ended)
 	bob.doesNotSee("you missed") // the missed audio does not exist anywhere
 
 	ended = time.Now()
 	mesh.kill(t, 0)
 	bob.until("shows that it is reconnecting", phase("reconnecting"), patience)
 	until(t, "the process is gone", func() bool { return mesh.ended(t, 0) })
-	away = max(away, restartAndResume(t, r, "crash", mesh, ada, bob, ended))
+	away = max(away, restartAndResume(t, "crash", mesh, ada, bob, ended))
 	h := cyd.stopped()
-	r.within("terminal_restart_longest_gap", h.gap()-away, maxResumeDelay)
+	checkSpeed(t, "terminal_restart_longest_gap", time.Duration(h.LongestGapMS*float64(time.Millisecond))-away, maxResumeDelay)
 
 	// The accessibility check comes last, because it can take longer than a terminal client waits for its node.
 	mesh.terminate(t, 0)
@@ -53,7 +51,7 @@ func theOnlyNodeRestarts(t *testing.T, r *trial) {
 }
 
 // restartAndResume restarts the node, checks that audio resumes, and returns the downtime.
-func restartAndResume(t *testing.T, r *trial, name string, mesh *mesh, ada, bob *page, ended time.Time) (away time.Duration) {
+func restartAndResume(t *testing.T, name string, mesh *mesh, ada, bob *page, ended time.Time) (away time.Duration) {
 	t.Helper()
 	began := time.Now()
 	mesh.restart(t, 0)
@@ -62,7 +60,7 @@ func restartAndResume(t *testing.T, r *trial, name string, mesh *mesh, ada, bob 
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.within("heard_after_a_"+name, time.UnixMilli(int64(at)).Sub(began), maxResumeDelay)
+	checkSpeed(t, "heard_after_a_"+name, time.UnixMilli(int64(at)).Sub(began), maxResumeDelay)
 	bob.hears(adasVoice, true)
 	for _, p := range []*page{ada, bob} {
 		p.until("is live again", phase("live"), patience)

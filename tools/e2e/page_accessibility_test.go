@@ -105,10 +105,10 @@ func (p *page) holdKey(down bool) {
 	}
 }
 
-// TestKeyboardOnly: join, ask, speak, push to talk and leave without a mouse, each focus seen, and what happens is said by the one
+// TestPageKeyboardOnly: join, ask, speak, push to talk and leave without a mouse, each focus seen, and what happens is said by the one
 // polite live region.
-func TestKeyboardOnly(t *testing.T) {
-	mesh := startNode(t)
+func TestPageKeyboardOnly(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.opensRoom(mesh.urls[0], "Without a mouse")

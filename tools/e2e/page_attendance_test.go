@@ -12,7 +12,7 @@ import (
 // TestPageAttendance checks that the page tells a student that attendance is kept, that the student counts even without
 // WebRTC, and that the teacher can download the report.
 func TestPageAttendance(t *testing.T) {
-	mesh := startMesh(t)
+	mesh := sharedNode(t)
 	as := func(c token.Claims) *caller {
 		c.Expires = time.Now().Add(time.Hour)
 		return &caller{t: t, url: mesh.urls[0], Token: mesh.mint(t, c)}
@@ -26,7 +26,7 @@ func TestPageAttendance(t *testing.T) {
 
 	p := openBrowser(t, "Alan", bobsVoice.record(t))
 	p.first(`delete window.RTCPeerConnection; delete window.webkitRTCPeerConnection`)
-	p.openAndStay(link+alan.Token, mesh)
+	p.open(link + alan.Token)
 	p.sees("The host sees which signed-in users listen, and for how long")
 	p.picture("attendance-notice")
 	p.press("Start listening")

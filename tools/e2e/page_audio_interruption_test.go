@@ -12,11 +12,11 @@ const exposeTrackScript = `(() => {
 	navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };
 })()`
 
-// TestAudioInterruptions covers a saved microphone that is missing, a phone call that interrupts the current one,
+// TestPageAudioInterruptions covers a saved microphone that is missing, a phone call that interrupts the current one,
 // and a microphone whose battery runs out. The page explains each event, and other users see a muted microphone instead
 // of a silent one. It also checks that paused playback resumes on a tap if the browser requires one.
-func TestAudioInterruptions(t *testing.T) {
-	mesh := startNode(t)
+func TestPageAudioInterruptions(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.first(exposeTrackScript)
 	ada.first(`localStorage.setItem("rotunda.microphone", JSON.stringify({device: "yesterday's"}))`)

@@ -20,13 +20,13 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestAvatars: somebody makes a profile with a picture, on one node, and others see it on another; and whatever else is sent as a picture
+// TestPageAvatars: a user makes a profile with a picture, and others see it; and whatever else is sent as a picture
 // or a name is refused, or shown as what it is: a picture, a name.
-func TestAvatars(t *testing.T) {
-	mesh := startMesh(t)
+func TestPageAvatars(t *testing.T) {
+	mesh := sharedNode(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	link := ada.opensRoom(mesh.urls[0], "Faces")
-	bob.open(mesh.urls[1] + link + "?raw")
+	bob.open(mesh.urls[0] + link + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.until("listens", phase("live"), patience)
@@ -136,7 +136,7 @@ func (p *page) uploads(file string) {
 // hostileFaces sends what is no picture, or more than one thing at once, straight to the node; then somebody with the survivor for a face
 // comes into the room, and looks like a picture to everybody.
 func hostileFaces(t *testing.T, mesh *mesh, link string, looks *page) {
-	eve := newCaller(t, mesh.urls[2], "Eve")
+	eve := newCaller(t, mesh.urls[0], "Eve")
 	const script = `<script>document.title='broken'</script>`
 	var small bytes.Buffer
 	if err := png.Encode(&small, image.NewRGBA(image.Rect(0, 0, 40, 40))); err != nil {
@@ -154,7 +154,7 @@ func hostileFaces(t *testing.T, mesh *mesh, link string, looks *page) {
 		{"a page that begins as a picture", "image/gif", "GIF89a" + script},
 	} {
 		// Each by somebody else: an upload is dear, and nobody has many at once.
-		if status, body := newCaller(t, mesh.urls[2], "Mallory").ask("PUT", "/v1/profile/avatar", c.kind, c.body); status < 400 || status >= 500 || status == http.StatusTooManyRequests {
+		if status, body := newCaller(t, mesh.urls[0], "Mallory").ask("PUT", "/v1/profile/avatar", c.kind, c.body); status < 400 || status >= 500 || status == http.StatusTooManyRequests {
 			t.Errorf("%s: %d %s, want a refusal", c.what, status, body)
 		}
 	}

@@ -9,10 +9,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestBackButton: who looks into one room after another by their links waits for none, though the browser keeps the pages for the way
+// TestPageBackButton: who looks into one room after another by their links waits for none, though the browser keeps the pages for the way
 // back and has six connections to a node; and a page that is come back to is live again.
-func TestBackButton(t *testing.T) {
-	mesh := startNode(t)
+func TestPageBackButton(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	eve := openBrowser(t, "Eve", adasVoice.record(t))
 	var rooms []string

@@ -11,10 +11,10 @@ import (
 	"rotunda/node/client/rtc"
 )
 
-// TestSoundCheck runs a sound check with a host and a speaker on different nodes while a listener waits, and then starts
+// TestPageSoundCheck runs a sound check with a host and a speaker while a listener waits, and then starts
 // the room.
-func TestSoundCheck(t *testing.T) {
-	mesh := startMesh(t)
+func TestPageSoundCheck(t *testing.T) {
+	mesh := sharedNode(t)
 	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
 	ada.open(mesh.urls[0] + "/?raw")
 	ada.press("Start a room")
@@ -32,13 +32,13 @@ func TestSoundCheck(t *testing.T) {
 	const key = "a-key-for-the-link-for-speakers"
 	host.call("PUT", "/v1/rooms/"+room+"/speaker-link", `{"key":"`+key+`"}`, http.StatusOK, nil)
 
-	cyd.open(mesh.urls[2] + "/r/" + room + "?raw")
+	cyd.open(mesh.urls[0] + "/r/" + room + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.look("scheduled-listener")
 	cyd.press("Listen when it starts")
 	cyd.sees("You will hear the room when it starts.")
 
-	bob.open(mesh.urls[1] + "/r/" + room + "?raw#speak=" + key)
+	bob.open(mesh.urls[0] + "/r/" + room + "?raw#speak=" + key)
 	bob.fill("Your name", "Bob")
 	bob.press("Go backstage")
 	bob.press("Join as speaker")
@@ -98,6 +98,7 @@ func TestBackstageDuringUpgrade(t *testing.T) {
 	mesh := startMeshOf(t, releaseBinary(t, "c6622a6"), regions)
 	mesh.terminate(t, 1)
 	mesh.restart(t, 1)
+	awaitLog(t, mesh.urls[0])
 	ada, cyd := newCaller(t, mesh.urls[0], "Ada"), newCaller(t, mesh.urls[0], "Cyd")
 	var room struct{ ID string }
 	ada.call("POST", "/v1/rooms", fmt.Sprintf(`{"title":"Tides","startsAt":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339)), http.StatusCreated, &room)

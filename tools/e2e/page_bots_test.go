@@ -25,22 +25,17 @@ func signedAs(t *testing.T, m *mesh, user, name string, flags ...string) string 
 // openVoicesSocket opens an audio socket that receives separate voices, and discards its messages.
 func openVoicesSocket(t *testing.T, node, room, token string) *websocket.Conn {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
-		conn, response, err := websocket.Dial(t.Context(), node+"/v1/rooms/"+room+"/audio?receive=speakers&token="+token, nil)
-		if response != nil && response.StatusCode > http.StatusInternalServerError && time.Now().Before(deadline) {
-			continue // the log is slow on a busy machine
-		}
-		if err != nil {
-			t.Fatalf("open an audio socket: %v", err)
-		}
-		t.Cleanup(func() { _ = conn.CloseNow() })
-		go func() {
-			for err := error(nil); err == nil; {
-				_, _, err = conn.Read(t.Context())
-			}
-		}()
-		return conn
+	conn, _, err := websocket.Dial(t.Context(), node+"/v1/rooms/"+room+"/audio?receive=speakers&token="+token, nil)
+	if err != nil {
+		t.Fatalf("open an audio socket: %v", err)
 	}
+	t.Cleanup(func() { _ = conn.CloseNow() })
+	go func() {
+		for err := error(nil); err == nil; {
+			_, _, err = conn.Read(t.Context())
+		}
+	}()
+	return conn
 }
 
 // noticeNames is an expression that is true if the notice about separate voices names exactly these bots.

@@ -51,9 +51,9 @@ const (
 	captionArabic = "BBC كانت أول إذاعة سمعتها على هذا الجهاز."
 )
 
-// TestCaptionsInThePage posts captions at one node, and reads them at another in the page, the embed and the public client.
-func TestCaptionsInThePage(t *testing.T) {
-	mesh := startMeshOf(t, builtBinary(t), regions[:2])
+// TestPageCaptions posts captions, and reads them in the page, the embed and the public client.
+func TestPageCaptions(t *testing.T) {
+	mesh := sharedNode(t)
 	l := &layoutChecker{page: openBrowser(t, "Ada", adasVoice.record(t))}
 	l.first(`window.testStreams = [];
 		const ask = fetch;
@@ -65,21 +65,21 @@ func TestCaptionsInThePage(t *testing.T) {
 	l.until("has no captions button", `!document.querySelector(".captions-button")`, patience)
 	setUpCaptions(l, &ada)
 
-	// The reader is anonymous, uses the other node and does not listen.
-	l.open(mesh.urls[1] + "/r/" + room + "?pin")
+	// The reader is anonymous and does not listen.
+	l.open(mesh.urls[0] + "/r/" + room + "?pin")
 	l.until("has a captions button and no stream", `document.querySelector(".captions-button") !== null && testStreams.length === 0`, patience)
 	l.press("Captions")
 	l.until("has the history", lastCaption("Good evening, and welcome.", ""), patience)
 	readCaptions(l, &ada, room)
 
-	l.open(mesh.urls[1] + "/r/" + room + "?pin")
+	l.open(mesh.urls[0] + "/r/" + room + "?pin")
 	l.until("remembers the settings", lastCaption(captionArabic, "")+` && document.querySelector(".captions").style.getPropertyValue("--size") === "1.25"`, patience)
 	l.press("Hide captions")
 	l.until("has closed the stream", `testStreams.length > 0 && testStreams.every((signal) => signal.aborted)`, patience)
 
 	l.run(fmt.Sprintf(`import("/client/v1.js").then(({connect}) => connect(%q).captions((state) => (window.testCaptions = state), {languages: ["ar-EG"]})), true`, "/r/"+room+"?pin"))
 	l.until("reads captions through the public client", fmt.Sprintf(`window.testCaptions?.lines.at(-1)?.text === %q && testCaptions.language === "ar"`, captionArabic), patience)
-	readEmbeddedCaptions(l.page, &ada, mesh.urls[1], room)
+	readEmbeddedCaptions(l.page, &ada, mesh.urls[0], room)
 }
 
 // setUpCaptions creates a caption URL in the host's page, posts a line to it and revokes it.

@@ -84,22 +84,20 @@ func TestEmbeddedPlayer(t *testing.T) {
 
 // TestEmbeddedPlayerFailover checks that an embedded player's audio resumes within a second.
 func TestEmbeddedPlayerFailover(t *testing.T) {
-	trials(t, func(t *testing.T, r *trial) {
-		mesh := startMesh(t)
-		site := startBlog(t, mesh)
-		p := openBrowser(t, "a reader", bobsVoice.record(t))
-		free := p.openAndStayAt(site.url+"/frame", mesh.urls[1], mesh)
-		p.untilInFrame("it plays", playScript)
-		p.untilInFrame("its silences are counted", `(window.testSilences || `+silences+`, testSilences.looks > 50 && (testSilences.longest = 0, true))`)
-		free()
-		mesh.kill(t, 1)
-		p.untilInFrame("it is heard at another node", `Object.keys(testSilences.first).length > 1`)
-		silent, ok := p.evalInFrame(`testSilences.longest`).(float64)
-		if !ok {
-			t.Fatal("the player has no measurement of its longest silence")
-		}
-		r.within("framed_player_silent", time.Duration(silent*float64(time.Millisecond)), time.Second)
-	})
+	mesh := startMesh(t)
+	site := startBlog(t, mesh)
+	p := openBrowser(t, "a reader", bobsVoice.record(t))
+	free := p.openAndStayAt(site.url+"/frame", mesh.urls[1], mesh)
+	p.untilInFrame("it plays", playScript)
+	p.untilInFrame("its silences are counted", `(window.testSilences || `+silences+`, testSilences.looks > 50 && (testSilences.longest = 0, true))`)
+	free()
+	mesh.kill(t, 1)
+	p.untilInFrame("it is heard at another node", `Object.keys(testSilences.first).length > 1`)
+	silent, ok := p.evalInFrame(`testSilences.longest`).(float64)
+	if !ok {
+		t.Fatal("the player has no measurement of its longest silence")
+	}
+	checkSpeed(t, "framed_player_silent", time.Duration(silent*float64(time.Millisecond)), time.Second)
 }
 
 // playScript is a script for the embedded player. It presses Listen if necessary, and returns whether the room is playing.

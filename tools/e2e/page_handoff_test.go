@@ -6,10 +6,10 @@ import (
 	"testing"
 )
 
-// TestHandoff sends a room's audience to another room. Cyd is a speaker and follows without a tap. She is then sent on
+// TestPageHandoff sends a room's audience to another room. Cyd is a speaker and follows without a tap. She is then sent on
 // from the lobby's mini player, and finally declines a room with rules.
-func TestHandoff(t *testing.T) {
-	mesh := startNode(t)
+func TestPageHandoff(t *testing.T) {
+	mesh := sharedNode(t)
 	node := mesh.urls[0]
 	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", adasVoice.record(t))
 	ada.opensRoom(node, "Morning tides")

@@ -8,10 +8,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestThePageOfAHost is what a room's people do beyond speaking: rules at the door, the crowd, reactions, invitations, links, turns,
-// warnings, roles, the lock, the record, reports, and how a room is shared; on three nodes, every screen checked for accessibility.
-func TestThePageOfAHost(t *testing.T) {
-	mesh := startMesh(t)
+// TestPageHostTools is what a room's people do beyond speaking: rules at the door, the crowd, reactions, invitations, links, turns,
+// warnings, roles, the lock, the record, reports, and how a room is shared. Every screen is checked for accessibility.
+func TestPageHostTools(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
@@ -31,8 +31,8 @@ func TestThePageOfAHost(t *testing.T) {
 	link := strings.TrimPrefix(ada.location(), mesh.urls[0])
 	ada.speaksUp()
 
-	// Bob, in another node's lobby, finds the room by its topic, and reads the rules before he is let in.
-	bob.open(mesh.urls[1] + "/?raw")
+	// Bob finds the room by its topic, and reads the rules before he is let in.
+	bob.open(mesh.urls[0] + "/?raw")
 	bob.press("walks")
 	bob.press(title)
 	bob.fill("Your name", "Bob")
@@ -44,7 +44,7 @@ func TestThePageOfAHost(t *testing.T) {
 	bob.hears(adasVoice, true)
 
 	// Cyd comes by a link that asks to speak: a hand is up at once, and hosts still decide.
-	cyd.open(mesh.urls[2] + link + "?raw&speak")
+	cyd.open(mesh.urls[0] + link + "?raw&speak")
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
 	cyd.press("I agree to the room rules")

@@ -31,8 +31,8 @@ func (p *page) storedGuest(url string) *caller {
 }
 
 // A guest returns with an expired token and with cleared storage, and then moves to another device.
-func TestGuestKeepsHerIdentity(t *testing.T) {
-	url := startNode(t).urls[0]
+func TestPageGuestIdentity(t *testing.T) {
+	url := sharedNode(t).urls[0]
 	ada, phone := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.opensRoom(url, "First")
 	user := ada.storedGuest(url).User
@@ -99,8 +99,8 @@ func TestGuestKeepsHerIdentity(t *testing.T) {
 }
 
 // A listener goes from a room to its host's page and keeps hearing the room.
-func TestHostPage(t *testing.T) {
-	url := startNode(t).urls[0]
+func TestPageHostProfile(t *testing.T) {
+	url := sharedNode(t).urls[0]
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	link := ada.opensRoom(url, "An evening with old radios")
 	ada.speaksUp()

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"rotunda/internal/timing"
 )
 
 // The interpreters' tones, in Hz. Cyd is a bot, and Bob uses the page.
@@ -23,12 +21,12 @@ type interpretedRoom struct {
 	cyd           *caller
 }
 
-// TestInterpretationInThePage follows a channel from its setup to its replay. The listener uses another node than the host.
-func TestInterpretationInThePage(t *testing.T) {
+// TestPageInterpretation follows a channel from its setup to its replay.
+func TestPageInterpretation(t *testing.T) {
 	browser := func(name string, v voice) *layoutChecker {
 		return &layoutChecker{page: openBrowser(t, name, v.record(t))}
 	}
-	r := &interpretedRoom{t: t, mesh: startMeshOf(t, builtBinary(t), regions[:2])}
+	r := &interpretedRoom{t: t, mesh: sharedNode(t)}
 	r.ada, r.bob, r.dee = browser("Ada", adasVoice), browser("Bob", bobsVoice), browser("Dee", bobsVoice)
 	r.setUp()
 	r.switchLanguage()
@@ -38,9 +36,9 @@ func TestInterpretationInThePage(t *testing.T) {
 	r.replay()
 }
 
-// url returns the address of the room's page or embed at the listener's node.
+// url returns the address of the room's page or embed.
 func (r *interpretedRoom) url(kind string) string {
-	return r.mesh.urls[1] + "/" + kind + "/" + r.id + "?raw&pin"
+	return r.mesh.urls[0] + "/" + kind + "/" + r.id + "?raw&pin"
 }
 
 // inspect checks the accessibility and the layout of the current screen.
@@ -93,11 +91,10 @@ func (r *interpretedRoom) setUp() {
 	bob.open(r.url("r"))
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
+	bob.until("listens", phase("live"), patience)
 	ada.press("Invite interpreter")
-	until(r.t, "Ada finds Bob", func() bool { // the list is incomplete while his node is slow
-		ada.fill("Search by name", "Bob")
-		return ada.becomesTrue(`document.querySelector(".roster").textContent.includes("Bob")`, 3*time.Second)
-	})
+	ada.fill("Search by name", "Bob")
+	ada.until("finds Bob", `document.querySelector(".roster").textContent.includes("Bob")`, patience)
 	ada.inspect("invite")
 	ada.clickOn(`//dialog//button[contains(., "Bob")]`)
 	bob.sees("Ada invited you to interpret into Spanish.")
@@ -139,11 +136,7 @@ func (r *interpretedRoom) switchLanguage() {
 	dee.tick("Arabic") // the next choice overtakes this one
 	dee.tick("Spanish")
 	dee.hearsInterpreter(cydsTone)
-	gap := time.Duration(evalNumber(dee.page, `testSilences.longest`)) * time.Millisecond
-	r.t.Logf("longest silence while switching: %v", gap)
-	if gap > gapMax {
-		timing.Errorf(r.t, "switching the language caused %v of silence, want at most %v", gap, gapMax)
-	}
+	dee.wantSeamlessSwitch("language")
 	dee.open(r.url("r"))
 	dee.press("Start listening")
 	dee.hearsInterpreter(cydsTone)
@@ -195,7 +188,7 @@ func (r *interpretedRoom) useOtherPlayers() {
 	bob.press("Pause")
 }
 
-// embedIs returns a condition that holds when the listener's node serves the embed for a room in this state.
+// embedIs returns a condition that holds when the node serves the embed for a room in this state.
 func (r *interpretedRoom) embedIs(state string) func() bool {
 	return func() bool {
 		_, body := (&caller{t: r.t, url: r.url("embed")}).ask("GET", "", "", "")
@@ -255,7 +248,7 @@ func (r *interpretedRoom) continuesInSpanish(p *page, position float64) {
 			Began time.Time
 			Skips []struct{ At, Length float64 }
 		}
-		r.cyd.at(r.mesh.urls[1]).call("GET", "/v1/rooms/"+r.id+"/recording"+query, "", http.StatusOK, &index)
+		r.cyd.at(r.mesh.urls[0]).call("GET", "/v1/rooms/"+r.id+"/recording"+query, "", http.StatusOK, &index)
 		seconds := position
 		for _, skip := range index.Skips {
 			if skip.At <= position {

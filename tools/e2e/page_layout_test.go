@@ -25,16 +25,16 @@ type fontSetting struct {
 
 var layoutFonts = []fontSetting{{"DejaVu Sans", 100}, {"Noto Sans", 200}, {"Noto Sans", 100}, {"DejaVu Sans", 200}}
 
-// TestEveryControlCanBePressed visits the pages, sheets, hints and notices. It checks that no control's center is covered, that the
+// TestPageLayout visits the pages, sheets, hints and notices. It checks that no control's center is covered, that the
 // bar's buttons do not move and that the first row of the stage is unobstructed. It does so in every language, with narrow and wide
 // fonts, at small and large sizes.
-func TestEveryControlCanBePressed(t *testing.T) {
+func TestPageLayout(t *testing.T) {
 	for _, l := range layoutFonts {
 		if err := exec.Command("fc-list", "-q", ":family="+l.font).Run(); err != nil {
 			t.Fatalf("the font %s is not installed: `make packages` installs it (%v)", l.font, err)
 		}
 	}
-	mesh := startNode(t)
+	mesh := sharedNode(t)
 	l := &layoutChecker{page: openBrowser(t, "Ada", adasVoice.record(t))}
 	l.first(`const take = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
 		navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };

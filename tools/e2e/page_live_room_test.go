@@ -8,8 +8,8 @@ import (
 )
 
 // A user whose microphone connects slowly is unmuted when their turn starts, and is not told that a host muted them.
-func TestTurnOnSlowDevice(t *testing.T) {
-	mesh := startNode(t)
+func TestPageTurnOnSlowDevice(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	var room struct{ ID string }
 	ada.call("POST", "/v1/rooms", `{"title":"Open microphone", "mode":"rotation", "policy":{"turnSeconds":600}}`, http.StatusCreated, &room)
@@ -36,8 +36,8 @@ func TestTurnOnSlowDevice(t *testing.T) {
 }
 
 // A host on a phone sees the stage while recording, a pin and turns are on, and finds each action where it is expected.
-func TestHostOnPhone(t *testing.T) {
-	mesh := startNode(t)
+func TestPageHostOnPhone(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := &layoutChecker{page: openBrowser(t, "Ada", adasVoice.record(t))}
 	link := ada.opensRoom(mesh.urls[0], "An evening with old radios and their voices")
 	path := "/v1/rooms/" + strings.TrimPrefix(link, "/r/")

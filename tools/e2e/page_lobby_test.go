@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// TestTheLobby opens more live rooms than fit on a page. The user sees the total, scrolls to the last room, opens a
+// TestPageLobby opens more live rooms than fit on a page. The user sees the total, scrolls to the last room, opens a
 // room and returns to the same scroll position, and searches. While nothing changes, the node answers polls with 304.
-func TestTheLobby(t *testing.T) {
-	mesh := startMesh(t)
+func TestPageLobby(t *testing.T) {
+	mesh := sharedNode(t)
 	const rooms = 75
 	var made sync.WaitGroup
 	for i := range 3 {
@@ -24,7 +24,7 @@ func TestTheLobby(t *testing.T) {
 	made.Wait()
 
 	eve := openBrowser(t, "Eve", adasVoice.record(t))
-	eve.open(mesh.urls[1] + "/")
+	eve.open(mesh.urls[0] + "/")
 	eve.until("shows the number of rooms", fmt.Sprintf(`document.querySelector("#live-now .count")?.textContent === "%d"`, rooms), patience)
 	const cards = `document.querySelectorAll("[data-room]").length`
 	eve.until("begins with those in her language", `[...document.querySelectorAll("[data-room] .card-title")].slice(0, 30).every(e => parseInt(e.textContent.slice(5)) % 2 === 1)`, patience)
@@ -85,7 +85,7 @@ func checkListeningInLobby(t *testing.T, mesh *mesh, eve *page) {
 	eve.press("Room 7")
 	eve.until("looks into another room", phase("preview"), patience)
 	eve.hearsNothing()
-	eve.open(mesh.urls[1] + link)
+	eve.open(mesh.urls[0] + link)
 	eve.press("Start listening")
 	eve.press("All rooms")
 	ada.press("More")

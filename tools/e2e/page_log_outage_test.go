@@ -2,9 +2,9 @@ package e2e
 
 import "testing"
 
-// TestPageExplainsALostMajority checks that the form for a new room says why it fails while the control log has no
+// TestLostMajorityIsExplained checks that the form for a new room says why it fails while the control log has no
 // majority, and keeps what the user typed.
-func TestPageExplainsALostMajority(t *testing.T) {
+func TestLostMajorityIsExplained(t *testing.T) {
 	mesh := startMesh(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.open(mesh.urls[0])

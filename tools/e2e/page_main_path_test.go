@@ -87,16 +87,16 @@ func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 	bob.until("finds it among those that have ended", `document.querySelector("[data-room]") === null && document.querySelector(".past")?.innerText.includes("`+title+`")`, patience)
 }
 
-// TestHostModeration is what a host does to somebody on stage, and what that person sees.
-func TestHostModeration(t *testing.T) {
-	mesh := startMesh(t)
+// TestPageModeration is what a host does to somebody on stage, and what that person sees.
+func TestPageModeration(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 
-	ada.opensRoom(mesh.urls[2], "Order, please")
+	ada.opensRoom(mesh.urls[0], "Order, please")
 	room := ada.location()
 
-	bob.open(mesh.urls[0] + strings.TrimPrefix(room, mesh.urls[2]) + "?raw")
+	bob.open(mesh.urls[0] + strings.TrimPrefix(room, mesh.urls[0]) + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.press("Ask to speak")
@@ -109,8 +109,8 @@ func TestHostModeration(t *testing.T) {
 	bob.press("Ask to speak")
 	ada.sees("1 waiting to speak. Estimated wait: 1 minute.") // by how long the last answer took
 	bob.sees("You are next. Estimated wait: 1 minute.")
-	cyd := openBrowser(t, "Cyd", bobsVoice.record(t)) // looks into a third node's lobby
-	cyd.open(mesh.urls[1])
+	cyd := openBrowser(t, "Cyd", bobsVoice.record(t)) // looks into the lobby
+	cyd.open(mesh.urls[0])
 	cyd.sees("1 waiting to speak. Estimated wait: 1 minute.")
 	ada.press("Turn off requests")
 	cyd.open(bob.location())
@@ -181,14 +181,15 @@ const lateReports = `(fetch => window.fetch = async (...asked) => {
 })(window.fetch.bind(window))`
 
 // A room ends before its home has reported any talk time. The last report comes after the end, and the host's page shows it.
-func TestTalkTimeOfAShortRoom(t *testing.T) {
-	mesh := startNode(t)
+func TestPageTalkTimeOfAShortRoom(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.first(lateReports)
 	link := ada.opensRoom(mesh.urls[0], "Soon over")
 	ada.speaksUp()
+	before := mesh.series(t, 0, "rotunda_mixed_frames_total")
 	terminal(t, "listen", mesh.urls[0]+link, "--out", filepath.Join(t.TempDir(), "heard.opus")) // talk that nobody hears is not counted
-	until(t, "Ada is heard for three seconds", func() bool { return mesh.series(t, 0, "rotunda_mixed_frames_total") > 150 })
+	until(t, "Ada is heard for three seconds", func() bool { return mesh.series(t, 0, "rotunda_mixed_frames_total") > before+150 })
 	ada.press("More")
 	ada.press("End room")
 	ada.press("End for everyone")

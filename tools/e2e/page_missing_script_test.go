@@ -6,10 +6,10 @@ import (
 	"github.com/chromedp/cdproto/network"
 )
 
-// TestScriptLoadIsRetried simulates a phone that changes networks during page load, so that the script does not arrive. The page
+// TestPageRetriesItsScript simulates a phone that changes networks during page load, so that the script does not arrive. The page
 // reports the failure and recovers as soon as it can.
-func TestScriptLoadIsRetried(t *testing.T) {
-	mesh := startMesh(t)
+func TestPageRetriesItsScript(t *testing.T) {
+	mesh := sharedNode(t)
 	eve := openBrowser(t, "Eve", adasVoice.record(t))
 	eve.block([]*network.BlockPattern{{URLPattern: mesh.urls[0] + "/assets/*.js", Block: true}})
 	eve.open(mesh.urls[0])

@@ -37,17 +37,17 @@ func (p *page) unbroken() {
 	}
 }
 
-// TestModerationReasons: whoever is turned down, muted, warned, removed or banned reads why, in the host's own words and as words; nobody
+// TestPageModerationReasons: whoever is turned down, muted, warned, removed or banned reads why, in the host's own words and as words; nobody
 // else in the room does.
-func TestModerationReasons(t *testing.T) {
-	mesh := startMesh(t)
+func TestPageModerationReasons(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
 
 	link := ada.opensRoom(mesh.urls[0], "Reasons")
-	for i, p := range []*page{bob, cyd} {
-		p.open(mesh.urls[1+i] + link + "?raw")
+	for _, p := range []*page{bob, cyd} {
+		p.open(mesh.urls[0] + link + "?raw")
 		p.fill("Your name", p.who)
 		p.press("Start listening")
 		p.sees("Ask to speak")

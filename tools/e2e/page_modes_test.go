@@ -11,10 +11,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestModes: each kind of room as its host chooses it in the form, the last three while it is live, and what it means on the page of the
-// host and on that of a listener at another node; and how long those who ask may have to wait, on the page of each who is concerned.
-func TestModes(t *testing.T) {
-	mesh := startMesh(t)
+// TestPageModes: each kind of room as its host chooses it in the form, the last three while it is live, and what it means on the page of the
+// host and on that of a listener; and how long those who ask may have to wait, on the page of each who is concerned.
+func TestPageModes(t *testing.T) {
+	mesh := sharedNode(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.open(mesh.urls[0] + "/?raw")
 	ada.press("Start a room")
@@ -30,7 +30,7 @@ func TestModes(t *testing.T) {
 	ada.speaksUp()
 
 	// A talk: nobody may ask.
-	bob.open(mesh.urls[1] + link + "?raw")
+	bob.open(mesh.urls[0] + link + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.sees("Requests to speak are turned off.")
@@ -64,8 +64,8 @@ func TestModes(t *testing.T) {
 	bob.press("Unmute")
 	bob.sees("You are live")
 	ada.hears(bobsVoice, true)
-	cyd, dee := newCaller(t, mesh.urls[2], "Cyd"), newCaller(t, mesh.urls[2], "Dee")
-	terminal(t, "listen", mesh.urls[2]+"/r/"+room, "--token", cyd.Token, "--duration", "10m") // who is not there keeps no place in the queue
+	cyd, dee := newCaller(t, mesh.urls[0], "Cyd"), newCaller(t, mesh.urls[0], "Dee")
+	terminal(t, "listen", mesh.urls[0]+"/r/"+room, "--token", cyd.Token, "--duration", "10m") // who is not there keeps no place in the queue
 	cyd.call("POST", "/v1/rooms/"+room+"/requests", "{}", http.StatusOK, nil)
 	for _, p := range []*page{ada, bob} {
 		if n := p.waits("1 waiting to speak."); n < 1 || n > 10 {
@@ -117,7 +117,7 @@ func TestModes(t *testing.T) {
 	bob.sees("You are live")
 
 	looks := openBrowser(t, "Eve", bobsVoice.record(t))
-	looks.open(mesh.urls[2] + "/")
+	looks.open(mesh.urls[0] + "/")
 	looks.until("is told in the lobby how long that may take", `/1 waiting to speak\.\s+Estimated wait: \d+ minutes?\./.test(document.querySelector(".rooms .card")?.innerText)`, patience)
 	looks.look("lobby-busy")
 }

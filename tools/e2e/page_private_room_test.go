@@ -9,12 +9,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestAPrivateRoom opens a private room in the page. Users without the invitation link cannot find the room. Users with
-// the link can listen at other nodes, and revoking the link disconnects them.
-func TestAPrivateRoom(t *testing.T) {
-	mesh := startMesh(t)
-	var probe struct{ ID string } // nodes accept private rooms once they know that all others support them
-	newCaller(t, mesh.urls[0], "Probe").call("POST", "/v1/rooms", `{"title":"Probe","visibility":"private"}`, http.StatusCreated, &probe)
+// TestPagePrivateRoom opens a private room in the page. Users without the invitation link cannot find the room. Users with
+// the link can listen, and revoking the link disconnects them.
+func TestPagePrivateRoom(t *testing.T) {
+	mesh := sharedNode(t)
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.open(mesh.urls[0] + "/?raw")
 	ada.press("Start a room")
@@ -35,25 +33,25 @@ func TestAPrivateRoom(t *testing.T) {
 	}
 	path, key, _ := strings.Cut(strings.TrimPrefix(link, mesh.urls[0]), "#key=")
 
-	bob.open(mesh.urls[1] + path)
+	bob.open(mesh.urls[0] + path)
 	bob.sees("This room is not available")
 	bob.doesNotSee("Board meeting")
 	bob.screen("no-access")
 	bob.press("Browse live rooms")
 	bob.sees("No room is live")
 
-	bob.open(mesh.urls[1] + path + "#key=" + key)
+	bob.open(mesh.urls[0] + path + "#key=" + key)
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hears(adasVoice, true)
-	listens := terminal(t, "listen", mesh.urls[2]+path+"#key="+key)
-	stream, err := http.Get(mesh.urls[2] + "/v1/rooms" + strings.TrimPrefix(path, "/r") + "/listen.opus?key=" + key)
+	listens := terminal(t, "listen", mesh.urls[0]+path+"#key="+key)
+	stream, err := http.Get(mesh.urls[0] + "/v1/rooms" + strings.TrimPrefix(path, "/r") + "/listen.opus?key=" + key)
 	if err != nil || stream.StatusCode != http.StatusOK {
 		t.Fatalf("the HTTP stream with the key: %v, %v", stream, err)
 	}
 	defer stream.Body.Close()
 	listeners := func() float64 {
-		return mesh.series(t, 0, "rotunda_listeners") + mesh.series(t, 1, "rotunda_listeners") + mesh.series(t, 2, "rotunda_listeners")
+		return mesh.series(t, 0, "rotunda_listeners")
 	}
 	until(t, "Ada and three others listen", func() bool { return listens.said("listening") && listeners() == 4 })
 
@@ -72,7 +70,7 @@ func TestAnOlderNodeCannotServeAPrivateRoom(t *testing.T) {
 	const key = "the-key-of-the-invitation-link"
 	const create = `{"title":"Board meeting","externalId":"board","visibility":"private","admission":{"key":"` + key + `"}}`
 	var room struct{ ID string }
-	ada.call("POST", "/v1/rooms", create, http.StatusCreated, &room)
+	room.ID = ada.createGatedRoom(create)
 	speaks := terminal(t, "speak", mesh.urls[0]+"/r/"+room.ID, "--token", ada.Token, "--tone", "440", "--duration", "120s")
 	until(t, "Ada speaks", func() bool { return speaks.said("speaking") })
 	mesh.terminate(t, 2)

@@ -23,9 +23,9 @@ import (
 //go:embed client.js
 var clientScenarios string
 
-// TestPublicClient runs the scenarios in client.js on a page of another origin.
-func TestPublicClient(t *testing.T) {
-	mesh := startNode(t)
+// TestPagePublicClient runs the scenarios in client.js on a page of another origin.
+func TestPagePublicClient(t *testing.T) {
+	mesh := sharedNode(t)
 	room := newCaller(t, mesh.urls[0], "Ada").room("Tides")
 	site := http.NewServeMux()
 	site.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
@@ -48,9 +48,9 @@ func TestPublicClient(t *testing.T) {
 	}
 }
 
-// TestInstallClientFromNode installs the package from a node, as the guide describes, and imports it without a browser.
-func TestInstallClientFromNode(t *testing.T) {
-	url := startNode(t).urls[0] + "/client/v1.tgz"
+// TestPageClientPackage installs the package from a node, as the guide describes, and imports it without a browser.
+func TestPageClientPackage(t *testing.T) {
+	url := sharedNode(t).urls[0] + "/client/v1.tgz"
 	registry := httptest.NewServer(http.NotFoundHandler()) // npm looks up the optional peer dependency
 	t.Cleanup(registry.Close)
 	app := t.TempDir()

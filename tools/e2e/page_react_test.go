@@ -12,12 +12,12 @@ import (
 	"rotunda/control/auth/token"
 )
 
-// TestReactExample installs the client from a node into a copy of examples/react. It lints, type-checks and builds the
+// TestPageReactExample installs the client from a node into a copy of examples/react. It lints, type-checks and builds the
 // app, tests the hooks, and runs the app under StrictMode with Chromium and Firefox each as the host and as a listener.
-func TestReactExample(t *testing.T) {
-	mesh := startMeshOf(t, builtBinary(t), regions[:2])
+func TestPageReactExample(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
-	first, second := pinnedLink(t, mesh, 0, ada.room("First")), pinnedLink(t, mesh, 1, ada.room("Second"))
+	first, second := mesh.urls[0]+"/r/"+ada.room("First"), mesh.urls[0]+"/r/"+ada.room("Second")
 
 	project := installReactExample(t, mesh.urls[0])
 	project.run("npm", "run", "lint")
@@ -32,7 +32,7 @@ func TestReactExample(t *testing.T) {
 	browser.open(site + "/hooks.html")
 	browser.until("has loaded the tests", `"testHooks" in window`, patience)
 	browser.run(reactFixture(t, "resources.js"))
-	browser.run(fmt.Sprintf(`testHooks({first: %q, second: %q, host: %q, other: %q}), true`, first, second, ada.Token, newCaller(t, mesh.urls[1], "Bob").Token))
+	browser.run(fmt.Sprintf(`testHooks({first: %q, second: %q, host: %q, other: %q}), true`, first, second, ada.Token, newCaller(t, mesh.urls[0], "Bob").Token))
 	browser.until("has tested the hooks", `"testResult" in window`, 3*patience)
 	if result, err := chromedp.Run(browser.ctx, chromedp.Evaluate[string](`testResult`)); result != "ok" {
 		t.Fatalf("the tests of the hooks: %s (%v)", result, err)
@@ -42,8 +42,7 @@ func TestReactExample(t *testing.T) {
 	browser.press("Listen")
 	browser.sees("live")
 
-	t.Setenv("FIREFOX_MOCK_OUTPUT", "1") // the level meter needs Web Audio
-	chromium, firefox := chromiumUser(browser), firefoxUser(startFirefox(t, site))
+	chromium, firefox := chromiumUser(browser), firefoxUser(startFirefox(t, site, "FIREFOX_MOCK_OUTPUT=1")) // the level meter needs Web Audio
 	playReactRoom(t, mesh, site, chromium, firefox)
 	playReactRoom(t, mesh, site, firefox, chromium)
 	for line := range strings.Lines(browser.errors.String()) {
@@ -52,28 +51,18 @@ func TestReactExample(t *testing.T) {
 		}
 	}
 
-	chromium.fill("link", mesh.urls[1]+"/r/nosuchroom12")
+	chromium.fill("link", mesh.urls[0]+"/r/nosuchroom12")
 	chromium.press("Join")
 	chromium.sees("The room does not exist")
 	chromium.shoot("error")
 }
 
-// pinnedLink waits until a node has a room, and returns a link that keeps the client on that node.
-func pinnedLink(t *testing.T, m *mesh, node int, room string) string {
-	t.Helper()
-	until(t, "the node has the room", func() bool {
-		status, _ := (&caller{t: t, url: m.urls[node]}).ask("GET", "/v1/rooms/"+room, "", "")
-		return status == http.StatusOK
-	})
-	return m.urls[node] + "/r/" + room + "?pin"
-}
-
-// playReactRoom runs a room from start to end, with the host on one node and the listener on another.
+// playReactRoom runs a room from start to end.
 func playReactRoom(t *testing.T, m *mesh, site string, host, listener appUser) {
 	ada := newCaller(t, m.urls[0], "Ada")
 	room := ada.room("Tides of the Atlantic")
-	host.join(site, pinnedLink(t, m, 0, room)+"#token="+ada.Token, "")
-	listener.join(site, pinnedLink(t, m, 1, room), "Grace")
+	host.join(site, m.urls[0]+"/r/"+room+"#token="+ada.Token, "")
+	listener.join(site, m.urls[0]+"/r/"+room, "Grace")
 	host.sees("Nobody is waiting to speak.")
 	listener.press("Listen")
 	host.unmutes()

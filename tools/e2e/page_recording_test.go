@@ -2,13 +2,10 @@ package e2e
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,12 +13,6 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-
-	"rotunda"
-	"rotunda/internal/timing"
-	"rotunda/node/audio/opus"
-	"rotunda/node/audio/pcm"
-	"rotunda/node/feature/recording/segment"
 )
 
 // A host records a room. A listener who joins late plays it from the beginning while it is live. After it ends, the
@@ -261,95 +252,4 @@ func sizeOf(path string) int64 {
 		return 0
 	}
 	return info.Size()
-}
-
-// The standby of a recorded room is killed while the host speaks. No packet is missing from the other nodes' copies, and a third
-// node soon has a copy.
-func TestRecordingSurvivesNodeLoss(t *testing.T) {
-	mesh := startMesh(t)
-	ada := newCaller(t, mesh.urls[1], "Ada")
-	room := ada.room("On two disks")
-	path := "/v1/rooms/" + room
-	ada.call("POST", path+"/recording", "", http.StatusOK, nil)
-	ada.call("DELETE", path+"/recording/agreement", "", http.StatusOK, nil)
-	unrecorded := terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "1s")
-	unrecorded.wait(patience)
-	if log := unrecorded.stderr.String(); !strings.Contains(log, "use --agree") {
-		t.Errorf("speak does not warn that it is left out of the recording:\n%s", log)
-	}
-	terminal(t, "speak", mesh.urls[1]+"/r/"+room, "--token", ada.Token, "--agree", "--tone", "440", "--duration", "5m")
-	until(t, "two nodes have a few seconds of audio", func() bool { return len(mesh.recordedSpeakers(t, 20_000, 2)) == 1 })
-	home, standby := ada.placed(room)
-	victim := at(home)
-	if victim == 1 { // Ada speaks there
-		victim = at(standby)
-	}
-	mesh.kill(t, victim)
-	until(t, "both remaining nodes have recorded more audio", func() bool {
-		return len(mesh.recordedSpeakers(t, 60_000, 1)) == 1 && len(mesh.recordedSpeakers(t, 20_000, 3)) == 1
-	})
-	ada.call("POST", path+"/end", "", http.StatusOK, nil)
-
-	for i, url := range mesh.urls {
-		if i == victim {
-			continue
-		}
-		until(t, "the node knows that the room is over", func() bool { return bytes.Contains(fetched(t, url+path), []byte(`"state":"ended"`)) })
-		sound, err := opus.DecodeFile(bytes.NewReader(fetched(t, url+path+"/recording.opus")), 300*pcm.Rate)
-		if err != nil || len(sound) < 10*pcm.Rate {
-			t.Errorf("%s serves %d s of audio (%v), want at least 10 s", url, len(sound)/pcm.Rate, err)
-		}
-	}
-	ada.call("PATCH", path+"/recording", `{"access":"public"}`, http.StatusOK, nil)
-	until(t, "Ada's feed lists the room", func() bool {
-		status, feed := ada.ask("GET", "/feeds/"+ada.User+".xml", "", "")
-		return status == http.StatusOK && bytes.Contains(feed, []byte("/v1/rooms/"+room+"/recording/files/"))
-	})
-	_, noFFmpeg := exec.LookPath("ffmpeg")
-	for _, format := range []string{"opus", "m4a", "mp3"} {
-		status, file := ada.ask("GET", path+"/recording/files/talk."+format, "", "")
-		if format == "mp3" && noFFmpeg != nil {
-			if status != http.StatusNotFound {
-				t.Errorf("MP3 without ffmpeg: status %d, want 404", status)
-			}
-		} else if status != http.StatusOK || bytes.Count(file, []byte("On two disks")) != 2 || len(file) < 20_000 {
-			t.Errorf("%s: status %d and %d bytes; want audio with a title and a chapter", format, status, len(file))
-		}
-	}
-	seqs := map[rotunda.Seq]bool{}
-	for i, id := range mesh.ids {
-		if i != victim {
-			readRecordedSeqs(t, filepath.Join(mesh.data, id), room, seqs)
-		}
-	}
-	first, last := slices.Min(slices.Collect(maps.Keys(seqs))), slices.Max(slices.Collect(maps.Keys(seqs)))
-	if missing := int(last-first) + 1 - len(seqs); missing > len(seqs) || len(seqs) < 500 {
-		t.Errorf("%d packets are recorded and %d are missing, want at least 500 and at most half missing", len(seqs), missing)
-	} else if missing != 0 {
-		timing.Errorf(t, "%d packets are recorded and %d are missing, want 0 missing", len(seqs), missing)
-	}
-}
-
-// readRecordedSeqs adds to seqs the sequence numbers of the packets that a node has recorded. The room must have only one
-// speaker.
-func readRecordedSeqs(t *testing.T, node, room string, seqs map[rotunda.Seq]bool) {
-	t.Helper()
-	segments, err := filepath.Glob(filepath.Join(node, "data", "recordings", room, "*", "*.voice"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range segments {
-		b, err1 := os.ReadFile(path)
-		key, err2 := os.ReadFile(filepath.Join(filepath.Dir(path), "key"))
-		if err := errors.Join(err1, err2); err != nil {
-			t.Fatal(err)
-		}
-		_, packets, err := segment.Read([segment.KeySize]byte(key), b)
-		if err != nil && len(b) > 0 { // a segment that has just been created is empty
-			t.Fatal(err)
-		}
-		for _, p := range packets {
-			seqs[p.Seq] = true
-		}
-	}
 }

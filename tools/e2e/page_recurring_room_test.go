@@ -12,10 +12,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestRecurringRoom follows a host who schedules a weekly room, prepares it, skips one occurrence, stops the series and
+// TestPageRecurringRoom follows a host who schedules a weekly room, prepares it, skips one occurrence, stops the series and
 // then schedules a similar room from the end screen.
-func TestRecurringRoom(t *testing.T) {
-	mesh := startNode(t)
+func TestPageRecurringRoom(t *testing.T) {
+	mesh := sharedNode(t)
 	node := mesh.urls[0]
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.livesIn("Europe/Berlin")

@@ -30,8 +30,8 @@ type replayIndex struct {
 
 // A stranger finds a published replay in the lobby, plays it and follows its host. The host finds it under "Your rooms",
 // trims it and edits its chapters.
-func TestReplayPage(t *testing.T) {
-	mesh := startNode(t)
+func TestPageReplay(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	l := &layoutChecker{page: openBrowser(t, "Eve", adasVoice.record(t))}
 	l.first(`window.testActions = {}; navigator.mediaSession.setActionHandler = (action, handler) => { window.testActions[action] = handler }`)

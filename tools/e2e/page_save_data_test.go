@@ -2,10 +2,10 @@ package e2e
 
 import "testing"
 
-// TestSaveData checks that the Save data switch moves a listener to the low-bitrate rendition, that the browser plays
+// TestPageSaveData checks that the Save data switch moves a listener to the low-bitrate rendition, that the browser plays
 // that rendition, and that the page remembers the switch.
-func TestSaveData(t *testing.T) {
-	mesh := startNode(t)
+func TestPageSaveData(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	link := mesh.urls[0] + "/r/" + ada.room("Save data")
 	terminal(t, "speak", link, "--token", ada.Token, "--tone", "440", "--duration", "10m")

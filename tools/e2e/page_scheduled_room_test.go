@@ -21,11 +21,11 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// TestScheduledRoom is a room from the day it is planned until it is among those that are over: the form, the calendar, the preview of
+// TestPageScheduledRoom is a room from the day it is planned until it is among those that are over: the form, the calendar, the preview of
 // its link, going live under the same address, a question with its subject, loudness and loudspeaker of one's own, the lock screen, the
-// wake lock, reactions in the air, muting all, talk time, newcomers; on three nodes, both sides of each.
-func TestScheduledRoom(t *testing.T) {
-	mesh := startMesh(t)
+// wake lock, reactions in the air, muting all, talk time, newcomers.
+func TestPageScheduledRoom(t *testing.T) {
+	mesh := sharedNode(t)
 	ada, bob, cyd := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t)), openBrowser(t, "Cyd", bobsVoice.record(t))
 	for _, p := range []*page{ada, bob, cyd} {
 		p.watchSystem()
@@ -47,7 +47,7 @@ func TestScheduledRoom(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hears(adasVoice, true)
-	cyd.open(mesh.urls[2] + link + "?raw")
+	cyd.open(mesh.urls[0] + link + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
 	cyd.hears(adasVoice, true)
@@ -137,18 +137,19 @@ func (p *page) callsOff(m *mesh) {
 	p.until("is signed out", `window.testSignedOut === true`, patience)
 }
 
-// notesTheDate finds the room among those to come, on another node, and takes the file for the calendar.
+// notesTheDate finds the room among those to come, and takes the file for the calendar.
 func (p *page) notesTheDate(m *mesh, link, title string, at time.Time) {
 	p.t.Helper()
 	dir := p.t.TempDir()
 	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-		_, err := chromedp.Call(ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir})
+		_, err := chromedp.Call(ctx, browser.SetDownloadBehavior, browser.SetDownloadBehaviorParams{Behavior: browser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir,
+			BrowserContextID: chromedp.FromContext(p.ctx).BrowserContextID})
 		return err
 	}))
 	if err != nil {
 		p.t.Fatalf("%s: downloads: %v", p.who, err)
 	}
-	p.open(m.urls[1] + "/?raw")
+	p.open(m.urls[0] + "/?raw")
 	p.sees("Upcoming")
 	p.sees(title)
 	p.screen("lobby-upcoming")
@@ -165,7 +166,7 @@ func (p *page) notesTheDate(m *mesh, link, title string, at time.Time) {
 	})
 	unfolded := strings.ReplaceAll(string(got), "\r\n ", "")
 	for _, want := range []string{
-		"BEGIN:VCALENDAR\r\nVERSION:2.0\r\n", "UID:" + id + "@rotunda\r\n", `SUMMARY:Tides\; "salt"\, <b>sand</b>` + "\r\n", "URL:" + m.urls[1] + link + "\r\n",
+		"BEGIN:VCALENDAR\r\nVERSION:2.0\r\n", "UID:" + id + "@rotunda\r\n", `SUMMARY:Tides\; "salt"\, <b>sand</b>` + "\r\n", "URL:" + m.urls[0] + link + "\r\n",
 		at.UTC().Format("DTSTART:20060102T150400Z\r\n"), "BEGIN:VALARM\r\n", "TRIGGER:-PT10M\r\n",
 	} {
 		if !strings.Contains(unfolded, want) {
@@ -174,25 +175,25 @@ func (p *page) notesTheDate(m *mesh, link, title string, at time.Time) {
 	}
 }
 
-// previews reads the room's page on the third node as a messenger does, and looks at the picture.
+// previews reads the room's page as a messenger does, and looks at the picture.
 func (m *mesh) previews(t *testing.T, link, title, state string) {
 	t.Helper()
 	tag := regexp.MustCompile(`<meta (?:property|name)="([^"]*)" content="([^"]*)" />`)
 	var said map[string]string
-	until(t, "the third node's preview says "+state, func() bool {
+	until(t, "the preview says "+state, func() bool {
 		said = map[string]string{}
-		for _, f := range tag.FindAllStringSubmatch(string(fetched(t, m.urls[2]+link)), -1) {
+		for _, f := range tag.FindAllStringSubmatch(string(fetched(t, m.urls[0]+link)), -1) {
 			said[f[1]] = f[2]
 		}
 		return strings.HasPrefix(said["og:description"], state)
 	})
-	if want := `Tides; &#34;salt&#34;, &lt;b&gt;sand&lt;/b&gt;`; said["og:title"] != want || said["twitter:title"] != want || said["og:url"] != m.urls[2]+link {
+	if want := `Tides; &#34;salt&#34;, &lt;b&gt;sand&lt;/b&gt;`; said["og:title"] != want || said["twitter:title"] != want || said["og:url"] != m.urls[0]+link {
 		t.Errorf("tags %v, want the title %s", said, want)
 	}
 	if !strings.Contains(said["og:description"], "Hosted by \u2068Ada\u2069") {
 		t.Errorf("the description %q does not name the host", said["og:description"])
 	}
-	if !strings.HasPrefix(said["og:image"], m.urls[2]+link+"/card.png") {
+	if !strings.HasPrefix(said["og:image"], m.urls[0]+link+"/card.png") {
 		t.Fatalf("the picture is at %q", said["og:image"])
 	}
 	b := fetched(t, said["og:image"])
@@ -359,7 +360,7 @@ func (p *page) handsOutALink(m *mesh, comes *page) {
 	if !strings.HasPrefix(link, m.urls[0]+"/r/") {
 		p.t.Fatalf("the link for speakers is %q", link)
 	}
-	link = strings.Replace(link, m.urls[0], m.urls[2], 1)
+	link = strings.Replace(link, m.urls[0], m.urls[0], 1)
 	for _, good := range []bool{true, false} {
 		comes.open("about:blank") // only the fragment differs: it would not be loaded anew
 		comes.open(link)

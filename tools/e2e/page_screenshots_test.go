@@ -6,10 +6,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestScreens reaches every main screen and checks that nothing on it is wider than a small phone, and that axe finds nothing. `make screens`
+// TestPageScreens reaches every main screen and checks that nothing on it is wider than a small phone, and that axe finds nothing. `make screens`
 // keeps pictures for people to look at.
-func TestScreens(t *testing.T) {
-	mesh := startNode(t)
+func TestPageScreens(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
 

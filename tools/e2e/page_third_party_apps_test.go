@@ -17,7 +17,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
-	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -138,15 +137,14 @@ func TestExampleBackends(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			peak := 0.0
+			var tone time.Duration
 			for frame := range slices.Chunk(sound, opus.FrameSamples) {
-				peak = max(peak, pcm.ToneAmplitude(frame, 440))
+				if pcm.ToneAmplitude(frame, 440) >= .1 {
+					tone += rotunda.FrameDuration
+				}
 			}
-			if peak < .1 {
-				t.Errorf("Grace's tone has a peak amplitude of %.3f in the recording, want at least 0.1", peak)
-			}
-			if got := pcm.ToneAmplitude(sound, 440); got < .1 { // gaps shift the tone's phase, which lowers the overall amplitude
-				timing.Errorf(t, "Grace's tone has an amplitude of %.3f in %d samples of the recording, want at least 0.1", got, len(sound))
+			if tone < time.Second { // a recording begins two seconds after its announcement
+				t.Errorf("the recording has %v of Grace's tone, want at least 1s", tone)
 			}
 		})
 	}

@@ -74,8 +74,8 @@ func recordCaptions(t *testing.T, ada *caller) (room string, lines []transcriptC
 }
 
 // A podcast app finds the transcript in the feed. The owner searches it on the replay page, plays a line, and edits it.
-func TestTranscriptPage(t *testing.T) {
-	mesh := startNode(t)
+func TestPageTranscript(t *testing.T) {
+	mesh := sharedNode(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	room, lines := recordCaptions(t, ada)
 	path := "/v1/rooms/" + room + "/recording"

@@ -24,10 +24,10 @@ var hostile = []string{
 	"مرحبا \u200f\u200e abc \u200f<b>نور</b>",
 }
 
-// TestUntrustedText: whatever people call themselves and their rooms is shown as words, in its own place, and runs nothing; in a language
+// TestPageUntrustedText: whatever people call themselves and their rooms is shown as words, in its own place, and runs nothing; in a language
 // from left to right and in one from right to left.
-func TestUntrustedText(t *testing.T) {
-	mesh := startNode(t)
+func TestPageUntrustedText(t *testing.T) {
+	mesh := sharedNode(t)
 	var rooms []string
 	for i, words := range hostile {
 		name := []rune(words)

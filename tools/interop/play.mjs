@@ -1,7 +1,7 @@
-// node play.mjs STACK WHEP_URL TOKEN SECONDS: plays a room with a WebRTC stack that is not ours, by the least that a WHEP client
+// node play.mjs STACK WHEP_URL TOKEN: plays a room with a WebRTC stack that is not ours, by the least that a WHEP client
 // has to do, and prints what it heard as JSON: {packets, payloads} with the first Opus payloads in base64, or, where the
 // stack decodes itself, {packets, level}, the root mean square of the loudest second of samples.
-const [stack, url, token, seconds] = process.argv.slice(2);
+const [stack, url, token] = process.argv.slice(2);
 
 const KEPT = 150; // payloads: three seconds
 
@@ -14,7 +14,10 @@ async function post(sdp) {
   return { sdp: await answer.text(), leave: () => fetch(session, { method: "DELETE", headers }) };
 }
 
-const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+// receive waits until count returns at least KEPT packets.
+async function receive(count) {
+  while ((await count()) < KEPT) await new Promise((done) => setTimeout(done, 100));
+}
 
 // payloadOf takes the payload out of an RTP packet (RFC 3550 §5.1).
 function payloadOf(packet) {
@@ -39,7 +42,7 @@ const stacks = {
     await pc.setLocalDescription(await pc.createOffer());
     const { sdp, leave } = await post(pc.localDescription.sdp);
     await pc.setRemoteDescription({ type: "answer", sdp });
-    await pause(seconds * 1000);
+    await receive(() => heard.packets);
     await leave();
     await pc.close();
     return heard;
@@ -63,7 +66,7 @@ const stacks = {
     await gathered;
     const { sdp, leave } = await post(pc.localDescription().sdp);
     pc.setRemoteDescription(sdp, "answer");
-    await pause(seconds * 1000);
+    await receive(() => heard.packets);
     await leave();
     pc.close();
     datachannel.cleanup();
@@ -89,10 +92,12 @@ const stacks = {
     await pc.setLocalDescription(await pc.createOffer());
     const { sdp, leave } = await post(pc.localDescription.sdp);
     await pc.setRemoteDescription({ type: "answer", sdp });
-    await pause(seconds * 1000);
-    for (const report of (await pc.getStats()).values()) {
-      if (report.type === "inbound-rtp") heard.packets += report.packetsReceived;
-    }
+    await receive(async () => {
+      for (const report of (await pc.getStats()).values()) {
+        if (report.type === "inbound-rtp") heard.packets = report.packetsReceived;
+      }
+      return heard.packets;
+    });
     await leave();
     sink?.stop();
     pc.close();
