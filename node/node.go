@@ -1,6 +1,6 @@
 // Package node assembles one process of the mesh. It opens the sockets, joins the mesh, opens the control log, and starts the
-// core's services and the features. It makes no decisions: control/room says who may do what, package rooms runs this
-// node's part of each room, and package cascade says where a frame goes.
+// core's services and the features. It contains no policy: control/room authorizes commands, package rooms runs this
+// node's part of each room, and package cascade routes frames.
 //
 // Read node.go first, then services.go. A node starts in two stages: New and Run start what works without the control log,
 // and the services start once the log is open.
@@ -43,7 +43,7 @@ type Options struct {
 	Build    Build
 	Logger   *slog.Logger
 	Features []feature.Definition // usually Features(); nil starts only the core
-	Env      env.Env              // the zero value is the real machine
+	Env      env.Env              // the zero value uses the operating system
 
 	// IgnoreOverload and HandsEvery are passed to rooms.Config. Only tests set them.
 	IgnoreOverload bool
@@ -80,7 +80,7 @@ type Node struct {
 	services  atomic.Pointer[services] // nil until the control log is open
 }
 
-// New reads the files and opens the sockets that cfg names, so that their problems are reported before anything runs. cfg
+// New reads the files and opens the sockets specified in cfg, so that errors are reported before Run. cfg
 // must come from config.Load or Config.WithDefaults.
 func New(cfg config.Config, opts Options) (*Node, error) {
 	n := &Node{
@@ -162,7 +162,7 @@ func (n *Node) Started() bool {
 	}
 }
 
-// Leave drains the node and makes Run return, at the latest shortly after the timeout. It reports false and does
+// Leave drains the node. Run returns when the drain completes, or shortly after the timeout. Leave reports false and does
 // nothing if the node is still starting.
 func (n *Node) Leave(timeout time.Duration) bool {
 	if !n.Started() {

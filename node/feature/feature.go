@@ -46,7 +46,7 @@ type Feature struct {
 	// API holds the feature's operations and problem types. They must not depend on the configuration: a feature that is
 	// switched off still registers its routes, and refuses the requests.
 	API api.Extension
-	// Web maps patterns of the public port to handlers that are not operations of the API. The access check of private and
+	// Web maps URL patterns to handlers on the public port that are not API operations. The access check of private and
 	// restricted rooms runs before every pattern that contains {room}.
 	Web map[string]http.Handler
 	// Admin maps patterns of the admin port, which does not authenticate its callers, to handlers.
@@ -59,7 +59,7 @@ type Feature struct {
 	// AutoStreams lists the streams that the feature writes even in a mesh without users. They do not prevent a restore,
 	// which otherwise requires an empty log.
 	AutoStreams []rotunda.RoomID
-	// Pending reports whether the feature still needs a room's events up to a sequence number. That delays compaction.
+	// Pending reports whether the feature still needs a room's events up to a sequence number. Compaction waits meanwhile.
 	Pending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
 	// Prune deletes the feature's expired or withdrawn data of an ended room. It is called after every change to such a room,
 	// including its erasure, and in every pass that looks for expired rooms.
@@ -72,7 +72,7 @@ type Feature struct {
 	// Run does the feature's background work until ctx ends. An error stops the node.
 	Run func(ctx context.Context) error
 
-	// Provides implements any of the interfaces in links.go.
+	// Provides is a value that implements one or more interfaces in links.go. Other features look it up with Find.
 	Provides any
 }
 
@@ -82,20 +82,20 @@ type Problem struct {
 	Text string // one or more complete sentences
 }
 
-// Host is the core of a node, as its features use it.
+// Host gives a feature access to the node's core services.
 type Host struct {
 	Config config.Config // the configuration at startup; Feature.Reload receives later ones
 	Env    env.Env
 	Node   Node
 
-	Log     env.Log
-	Control *control.Control
+	Log     env.Log          // the control log
+	Control *control.Control // reads rooms and executes their commands
 	People  *people.Store
 	Audit   *audit.Log
-	Rooms   *rooms.Rooms
+	Rooms   *rooms.Rooms // this node's sessions and audio
 	Mesh    *cascade.Mesh
-	Members *membership.Members
-	Peers   *membership.Peers
+	Members *membership.Members // the nodes of the mesh and their state
+	Peers   *membership.Peers   // the capabilities of other nodes
 	Drain   *drain.Drainer
 
 	// RegionSecret is known only in this node's region. It is nil if the node serves no restricted rooms.

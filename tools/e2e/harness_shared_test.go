@@ -15,7 +15,7 @@ import (
 var shared = struct {
 	sync.Mutex
 	idle     []*mesh                    // nodes that no test is using
-	browsers map[string]context.Context // by the file that their microphone plays
+	browsers map[string]context.Context // keyed by the audio file of their fake microphone
 	voices   map[voice]string           // WAV files
 	closers  []func()
 }{browsers: map[string]context.Context{}, voices: map[voice]string{}}
@@ -39,7 +39,7 @@ func sharedDir(t *testing.T) string {
 }
 
 // sharedNode marks a page test as parallel, and returns a running node without rooms. A node serves one test at a time,
-// because tests look at the lobby. Its users and counters remain from earlier tests. The test must not stop it.
+// because tests look at the lobby. It keeps the users and counters of earlier tests. The test must not stop it.
 func sharedNode(t *testing.T) *mesh {
 	t.Helper()
 	if !isPageTest(t.Name()) {
@@ -50,7 +50,7 @@ func sharedNode(t *testing.T) *mesh {
 	t.Cleanup(func() {
 		keepOutput(t, m.output)
 		if t.Failed() {
-			return // the node may be in any state
+			return // do not reuse the node of a failed test
 		}
 		shared.Lock()
 		defer shared.Unlock()
@@ -60,7 +60,7 @@ func sharedNode(t *testing.T) *mesh {
 	return m
 }
 
-// takeIdleNode starts a node if none is idle. Nodes start one at a time, so that they do not choose the same ports.
+// takeIdleNode returns an idle node, or starts one. Nodes start one at a time, so that they do not choose the same ports.
 func takeIdleNode(t *testing.T) *mesh {
 	t.Helper()
 	shared.Lock()
