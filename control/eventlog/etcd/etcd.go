@@ -119,11 +119,12 @@ var _ eventlog.Log = (*Log)(nil)
 const (
 	// retryWait is the delay before a retry after an error.
 	retryWait = 50 * time.Millisecond
-	// readTimeout is the timeout for one read attempt, after which another server is tried.
-	readTimeout = time.Second
+	// readTimeout is the timeout for one attempt to read. A read can take over a second when the client, the server and
+	// the leader are on three continents, because etcd first finishes the round of reads that is in progress.
+	readTimeout = 2 * time.Second
 	// hedgeAfter is how long a read may take before it is also sent to another server. It is longer than an
 	// intercontinental round trip to the leader, so few reads are duplicated.
-	hedgeAfter = readTimeout / 3
+	hedgeAfter = time.Second / 3
 	// resyncEvery is how often a watcher of all rooms resynchronizes with the log, even if nothing has changed.
 	resyncEvery = 5 * time.Minute
 	// readyTimeout is how long Open waits for the cluster to elect a leader. Open then continues, because other members may start later.

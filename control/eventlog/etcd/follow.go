@@ -46,9 +46,9 @@ func (l *Log) servers() int {
 	return len(l.client().Endpoints())
 }
 
-// hedge sends a read to one server, and to another each time hedgeAfter passes without a response. A hung server
-// therefore costs hedgeAfter instead of readTimeout. The first successful response wins. hedge returns after all calls have
-// ended.
+// hedge sends a read to one server, and to another each time hedgeAfter passes without a response, with at most one
+// open call per server. A hung server therefore costs hedgeAfter instead of readTimeout. The first successful response
+// wins. hedge returns after all calls have ended.
 func hedge[T any](ctx context.Context, servers int, read func(context.Context) (T, error)) (answer T, err error) {
 	if servers <= 1 {
 		return read(ctx)
@@ -78,7 +78,7 @@ func hedge[T any](ctx context.Context, servers int, read func(context.Context) (
 			failed++
 			err = r.err
 		case <-late.C:
-			if asked < servers {
+			if asked-failed < servers {
 				asked++
 				calls.Go(call)
 			}

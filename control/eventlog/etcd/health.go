@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
 
 	"rotunda/control/eventlog"
 )
@@ -33,22 +34,25 @@ func (l *Log) Ping(ctx context.Context) (id string, err error) {
 	asked := time.Now()
 	own := l.server()
 	cached := own != nil && own.Server.Leader() != 0 && asked.UnixNano()-l.pinged.Load() < int64(pingCacheTTL)
-	alarms, err := ask(ctx, l, func(ctx context.Context) ([]string, error) {
-		alarms, err := l.alarms(ctx)
-		if err != nil || len(alarms) > 0 || cached {
-			return alarms, err
+	checks, ctx := errgroup.WithContext(ctx) // one after the other, they could exceed the caller's timeout on a distant node
+	checks.Go(func() error {
+		alarms, err := ask(ctx, l, l.alarms)
+		if len(alarms) > 0 {
+			return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, describeAlarms(alarms))
 		}
-		if err := l.ensureID(ctx); err != nil {
-			return nil, err
-		}
-		l.pinged.Store(asked.UnixNano())
-		return nil, nil
+		return err
 	})
-	if err != nil {
-		return "", err
+	if !cached {
+		checks.Go(func() error {
+			_, err := ask(ctx, l, func(ctx context.Context) (struct{}, error) { return struct{}{}, l.ensureID(ctx) })
+			if err == nil {
+				l.pinged.Store(asked.UnixNano())
+			}
+			return err
+		})
 	}
-	if len(alarms) > 0 {
-		return "", fmt.Errorf("%w: %s", eventlog.ErrUnavailable, describeAlarms(alarms))
+	if err := checks.Wait(); err != nil {
+		return "", err
 	}
 	return l.ID(), nil
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"rotunda/internal/wait"
 )
 
 // A hung server delays a read by hedgeAfter, regardless of the number of servers. If the first responds in time, no
@@ -19,6 +21,12 @@ func TestHedge(t *testing.T) {
 	fails := func(context.Context) (int, error) { return 0, errors.New("no leader") }
 	answers := func(context.Context) (int, error) { return 7, nil }
 	slow := func(context.Context) (int, error) { time.Sleep(hedgeAfter / 2); return 7, nil }
+	distant := func(ctx context.Context) (int, error) {
+		if !wait.Sleep(ctx, 1500*time.Millisecond) {
+			return 0, ctx.Err()
+		}
+		return 7, nil
+	}
 	for name, c := range map[string]struct {
 		servers []func(context.Context) (int, error)
 		took    time.Duration
@@ -30,6 +38,7 @@ func TestHedge(t *testing.T) {
 		"two hang":            {[]func(context.Context) (int, error){hangs, hangs, answers}, 2 * hedgeAfter, 3, false},
 		"the first fails":     {[]func(context.Context) (int, error){fails, answers, answers}, 0, 1, true}, // the caller retries
 		"one hangs, one no":   {[]func(context.Context) (int, error){hangs, fails, answers}, 2 * hedgeAfter, 3, false},
+		"all are distant":     {[]func(context.Context) (int, error){distant, distant, distant}, 1500 * time.Millisecond, 3, false},
 		"alone, there is one": {[]func(context.Context) (int, error){hangs}, readTimeout, 1, true},
 		"all hang":            {[]func(context.Context) (int, error){hangs, hangs, hangs}, readTimeout, 3, true},
 	} {
@@ -46,4 +55,27 @@ func TestHedge(t *testing.T) {
 			})
 		})
 	}
+}
+
+// During an election, the working servers refuse reads. They are asked again while the call to a hung server is still open.
+func TestHedgeRepeatsRefusedCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), readTimeout)
+		defer cancel()
+		var asked atomic.Int32
+		began := time.Now()
+		_, err := hedge(ctx, 3, func(ctx context.Context) (int, error) {
+			switch asked.Add(1) {
+			case 1:
+				<-ctx.Done()
+				return 0, ctx.Err()
+			case 2, 3:
+				return 0, errors.New("no leader")
+			}
+			return 7, nil
+		})
+		if took := time.Since(began); err != nil || took != 3*hedgeAfter {
+			t.Errorf("hedge returned %v after %v, want success after %v", err, took, 3*hedgeAfter)
+		}
+	})
 }
