@@ -1,4 +1,5 @@
-// Package wait provides a cancellable sleep, exponential backoff for retry loops, and a mutex for slow operations.
+// Package wait provides a cancellable sleep, exponential backoff for retry loops, a mutex for slow operations, and a
+// barrier that shares reads among callers.
 package wait
 
 import (

@@ -58,6 +58,7 @@ type Host struct {
 	sockets   map[uint16]*packetConn
 	listeners map[uint16]*listener
 	lastPort  uint16
+	window    int // see SetWindow; 0: the default
 }
 
 var _ network.Network = (*Host)(nil)

@@ -1,6 +1,7 @@
 package memnet
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net"
@@ -235,7 +236,7 @@ func (c *conn) Write(b []byte) (written int, err error) {
 		if err != nil {
 			return written, c.opError("write", err)
 		}
-		if n := min(len(b)-written, window-c.peer.queued); n > 0 {
+		if n := min(len(b)-written, cmp.Or(c.peer.host.window, window)-c.peer.queued); n > 0 {
 			c.send(segment{data: slices.Clone(b[written : written+n]), delay: delay})
 			written += n
 		}
@@ -295,4 +296,11 @@ func (c *conn) close(delay time.Duration) {
 	delete(c.host.net.conns, c)
 	c.send(segment{delay: delay})
 	c.notify()
+}
+
+// SetWindow sets how many bytes a TCP connection to h may have in flight or unread before the sender blocks.
+func (h *Host) SetWindow(bytes int) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.window = bytes
 }
