@@ -19,6 +19,8 @@ type Member struct {
 	Ephemeral bool `json:"ephemeral,omitempty"`
 	// Control is set for a node that is listed in log.control, and so stores the control log.
 	Control bool `json:"control,omitempty"`
+	// Capability is a lower bound of the node's capability. It is 0 for releases up to 0.3.0, which only announce theirs later.
+	Capability Capability `json:"-"`
 
 	// The remaining fields are the observing node's own findings. Gossip does not carry them.
 

@@ -1,38 +1,75 @@
 package control
 
-import "rotunda"
+import (
+	"context"
+	"errors"
+	"maps"
 
-// Barred reports whether a host has banned somebody from all of their rooms, in any of them (room.Remove.Everywhere), as
-// far as the directory knows.
-func (c *Control) Barred(host, user rotunda.UserID) bool {
-	if host == "" || user == "" {
-		return false
-	}
-	d := &c.directory
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, s := range d.rooms {
-		for _, b := range s.Barred {
-			if b.Host == host && b.User == user {
-				return true
-			}
-		}
-	}
-	return false
+	"rotunda"
+	"rotunda/control/lobby"
+	"rotunda/control/room"
+)
+
+// hostBans maps each host to the users whom they have banned from all of their rooms. A published value is immutable.
+type hostBans map[rotunda.UserID]map[rotunda.UserID]bool
+
+// Barred reports whether a host has banned a user from all of their rooms (room.Remove.Everywhere), according to the
+// directory.
+func (c *Control) Barred(host, user rotunda.UserID) bool { return c.directory.hostBans()[host][user] }
+
+// BarredBy returns the users whom a host has banned from all of their rooms.
+func (c *Control) BarredBy(host rotunda.UserID) map[rotunda.UserID]bool {
+	return maps.Clone(c.directory.hostBans()[host])
 }
 
-// BarredBy returns the users whom a host has banned from all of their rooms. Use it instead of Barred to check many users.
-func (c *Control) BarredBy(host rotunda.UserID) map[rotunda.UserID]bool {
-	d := &c.directory
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	users := map[rotunda.UserID]bool{}
-	for _, s := range d.rooms {
-		for _, b := range s.Barred {
-			if b.Host == host {
-				users[b.User] = true
+// BarredChanged has a token after the results of Barred may have changed. It is for one consumer, and is never closed.
+func (c *Control) BarredChanged() <-chan struct{} { return c.directory.bansChanged }
+
+// SyncBarred returns when Barred reflects a room's events up to seq. It reads the log only if the directory lags behind them.
+// The error wraps ErrUnavailable.
+func (c *Control) SyncBarred(ctx context.Context, id rotunda.RoomID, seq uint64) error {
+	if listed, ok := c.Room(id); ok && listed.Seq >= seq {
+		return nil
+	}
+	s, err := c.Sync(ctx, id)
+	if err == nil {
+		c.directory.note(c, s.Summary())
+	}
+	if errors.Is(err, ErrUnavailable) {
+		return err
+	}
+	return nil // the bans of a room that is gone, or is restricted to other regions, do not apply here
+}
+
+func (d *directory) hostBans() hostBans {
+	if bans := d.bans.Load(); bans != nil {
+		return *bans
+	}
+	return nil
+}
+
+// indexBans rebuilds the index of bans if a room's list has changed. The caller holds d.mu.
+func (d *directory) indexBans() {
+	if !d.bansStale {
+		return
+	}
+	bans := hostBans{}
+	for _, e := range d.rooms {
+		for _, b := range e.Barred {
+			if bans[b.Host] == nil {
+				bans[b.Host] = map[rotunda.UserID]bool{}
 			}
+			bans[b.Host][b.User] = true
 		}
 	}
-	return users
+	d.bansStale = false
+	d.bans.Store(&bans)
+	notify(d.bansChanged)
+}
+
+func bansOf(e *lobby.Entry) []room.Bar {
+	if e == nil {
+		return nil
+	}
+	return e.Barred
 }

@@ -143,7 +143,7 @@ func New(cfg Config) *Control {
 	c.writer = newWriter(c)
 	c.maintenance = newMaintenance(c)
 	c.checkpoints = newCheckpoints(cfg.Disk, cfg.CheckpointFile, cfg.Logger)
-	c.directory.changed = make(chan struct{}, 1)
+	c.directory.changed, c.directory.bansChanged = make(chan struct{}, 1), make(chan struct{}, 1)
 	c.locks = newLocks()
 	c.offline = newOverlays(c)
 	return c
@@ -205,16 +205,21 @@ func (c *Control) Do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 	return s, nil
 }
 
-// Get returns this node's latest state of a room, which may lag the log by milliseconds. It returns ErrUnknownRoom, or
+// Get returns this node's latest state of a room, which may lag the log; see Sync. It returns ErrUnknownRoom, or
 // ErrUnavailable if the room cannot be loaded from the log or from a peer.
 func (c *Control) Get(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
 	return c.get(ctx, id, func(context.Context, *follower) error { return nil })
 }
 
-// Newest is like Get but reads the log first. Use it before a refusal that a recent decision on another node could
-// reverse. Errors: ErrUnknownRoom, ErrUnavailable.
-func (c *Control) Newest(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
-	return c.get(ctx, id, c.followers.refresh)
+// Sync is like Get, but the state includes every decision that was in the log when Sync was called. Concurrent calls for a
+// room share their reads of the log. Errors: ErrUnknownRoom, ErrUnavailable.
+func (c *Control) Sync(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
+	return c.get(ctx, id, func(ctx context.Context, f *follower) error {
+		if err := f.barrier.Wait(ctx, func(ctx context.Context) error { return c.followers.advance(ctx, f) }); err != nil {
+			return translate(id, err)
+		}
+		return nil
+	})
 }
 
 func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context.Context, *follower) error) (*room.State, error) {

@@ -215,14 +215,14 @@ func TestNewest(t *testing.T) {
 		if two.get(id).CanSpeak("bob") {
 			t.Fatal("the slow node is not slow")
 		}
-		if s, err := two.Newest(t.Context(), id); !errors.Is(err, ErrUnavailable) {
+		if s, err := two.Sync(t.Context(), id); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("without the log: %v, %v", s, err)
 		}
 		slow.setAway(false)
-		if s, err := two.Newest(t.Context(), id); err != nil || !s.CanSpeak("bob") {
+		if s, err := two.Sync(t.Context(), id); err != nil || !s.CanSpeak("bob") {
 			t.Errorf("with it: %v, %v", s, err)
 		}
-		if _, err := two.Newest(t.Context(), "nosuchroom00"); !errors.Is(err, ErrUnknownRoom) {
+		if _, err := two.Sync(t.Context(), "nosuchroom00"); !errors.Is(err, ErrUnknownRoom) {
 			t.Errorf("of no room: %v", err)
 		}
 	})

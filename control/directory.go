@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"rotunda"
 	"rotunda/control/eventlog"
@@ -20,10 +21,14 @@ import (
 type directory struct {
 	changed chan struct{} // capacity 1, one token for one change or several; never closed
 
-	mu      sync.Mutex // guards the rest
-	rooms   map[rotunda.RoomID]*lobby.Entry
-	shelves map[room.Phase]*lobby.Index // "": of all rooms
-	placed  uint64                      // see Placements
+	bans        atomic.Pointer[hostBans] // the index of Control.Barred
+	bansChanged chan struct{}            // like changed
+
+	mu        sync.Mutex // guards the rest
+	rooms     map[rotunda.RoomID]*lobby.Entry
+	shelves   map[room.Phase]*lobby.Index // "": of all rooms
+	placed    uint64                      // see Placements
+	bansStale bool                        // a room's list of bans has changed since bans was built
 }
 
 // phases are those of rooms.
@@ -141,6 +146,7 @@ func (d *directory) take(c *Control, reset bool, heads []eventlog.Head) {
 	if reset || old == nil {
 		d.rooms = make(map[rotunda.RoomID]*lobby.Entry, len(heads))
 		d.placed++
+		d.bansStale = true
 	}
 	for _, s := range summaries {
 		e := old[s.ID]
@@ -181,6 +187,7 @@ func (d *directory) put(id rotunda.RoomID, e *lobby.Entry, shelve bool) {
 	if was := d.rooms[id]; was == nil || e == nil || was.State != e.State || was.Home != e.Home || was.Standby != e.Standby {
 		d.placed++
 	}
+	d.bansStale = d.bansStale || !slices.Equal(bansOf(d.rooms[id]), bansOf(e))
 	if shelve {
 		for _, s := range d.shelves {
 			s.Replace(d.rooms[id], e)
@@ -195,6 +202,7 @@ func (d *directory) put(id rotunda.RoomID, e *lobby.Entry, shelve bool) {
 
 func (d *directory) tell(c *Control) {
 	d.mu.Lock()
+	d.indexBans()
 	for _, p := range phases {
 		c.cfg.Metrics.Rooms.With(string(p)).Set(float64(len(d.shelves[p].Entries())))
 	}

@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 // retryWait is how long to wait before asking a log again that did not answer.
@@ -34,7 +35,8 @@ type follower struct {
 
 	control *Control
 	batcher batcher
-	logs    int // checkpoints.met at load time
+	barrier wait.Barrier // shares the reads of Control.Sync
+	logs    int          // checkpoints.met at load time
 
 	mu      sync.Mutex // guards the rest
 	opened             // the current state; zero until loaded

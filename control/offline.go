@@ -20,6 +20,9 @@ const (
 	// endTimeout is the same for ending a room. It allows for a commit across continents, because nodes of older versions
 	// apply the end only when it is in the log.
 	endTimeout = 1500 * time.Millisecond
+	// confirmTimeout limits how long the response to an offline decision waits for a slow log to store the
+	// decision. It allows for a read and a commit across continents, and keeps the whole response within a second.
+	confirmTimeout = 800 * time.Millisecond
 	// outageAssumedFor is how long this node decides commands offline without trying the log, after one command has
 	// timed out. By the end of that time, the periodic probe of the log has detected any real outage.
 	outageAssumedFor = probeEvery + commandMax
@@ -56,6 +59,32 @@ func (o *overlays) appendPendingNow(ctx context.Context, id rotunda.RoomID) erro
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	return o.appendPending(ctx, id)
+}
+
+// confirm appends the offline decision that led to s, which is already in effect, so that the caller's next request sees it
+// at every node. It returns the resulting state, or s if the log does not respond in time. The outbox then appends the
+// decision later, and the following decisions do not wait.
+func (o *overlays) confirm(ctx context.Context, s *room.State) *room.State {
+	o.mu.Lock()
+	silent := time.Now().Before(o.silentUntil)
+	o.mu.Unlock()
+	if silent {
+		return s
+	}
+	limited, cancel := context.WithTimeout(ctx, confirmTimeout)
+	defer cancel()
+	if o.appendPending(limited, s.ID) != nil {
+		if ctx.Err() == nil && limited.Err() != nil {
+			o.mu.Lock()
+			o.silentUntil = time.Now().Add(outageAssumedFor)
+			o.mu.Unlock()
+		}
+		return s
+	}
+	if newest, err := o.c.Get(ctx, s.ID); err == nil {
+		return newest
+	}
+	return s
 }
 
 // decide evaluates cmd against the room's last known state, without the log. The resulting offline decision takes

@@ -23,6 +23,7 @@ type overlays struct {
 
 	mu               sync.Mutex // guards what follows
 	unavailableUntil time.Time
+	silentUntil      time.Time // until then, confirm does not wait for the log
 	rooms            map[rotunda.RoomID]*overlay
 	own              map[string]struct{} // IDs of this node's decisions
 	all              int

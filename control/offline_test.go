@@ -231,7 +231,8 @@ func TestDecisionsOutliveTheirNode(t *testing.T) {
 	}
 }
 
-// The log goes away without a word: the first decision waits its patience and no longer.
+// The log stops responding without an error. The first decision takes effect after restrictTimeout, and only its response
+// waits longer. The second does not wait at all.
 func TestPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
@@ -241,8 +242,13 @@ func TestPatience(t *testing.T) {
 		for _, n := range []*meshNode{a, b, c} {
 			n.log.setAway(true)
 		}
-		if d := took(func() { a.do(id, ada, room.Mute{User: "bob"}) }); d > restrictTimeout+10*time.Millisecond {
-			t.Errorf("the first took %v, want %v", d, restrictTimeout)
+		time.AfterFunc(restrictTimeout+m.delay+10*time.Millisecond, func() {
+			if !w.now().Muted("bob") {
+				t.Errorf("the first is not enforced elsewhere after %v", restrictTimeout)
+			}
+		})
+		if d := took(func() { a.do(id, ada, room.Mute{User: "bob"}) }); d != restrictTimeout+confirmTimeout {
+			t.Errorf("the first took %v, want %v", d, restrictTimeout+confirmTimeout)
 		}
 		if d := took(func() { a.do(id, ada, room.Mute{User: "cyd"}) }); d > 10*time.Millisecond {
 			t.Errorf("the second took %v", d)

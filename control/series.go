@@ -74,7 +74,7 @@ func (m *maintenance) ownerGone(r room.Repeat) bool {
 // whose owner is gone. Any number of nodes may call it for the same room, concurrently or after a failure.
 func (m *maintenance) advanceSeries(ctx context.Context, id rotunda.RoomID) error {
 	node := room.Actor{System: true}
-	s, err := m.c.Newest(ctx, id)
+	s, err := m.c.Sync(ctx, id)
 	if err != nil || !s.Series.Active() {
 		return err
 	}

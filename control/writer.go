@@ -61,7 +61,11 @@ func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 	if room.Reconnects(cmd) {
 		return offline.reconnect(ctx, id, a, cmd)
 	}
-	return offline.decide(ctx, id, a, cmd)
+	s, err := offline.decide(ctx, id, a, cmd)
+	if err != nil || !wr.c.Available() {
+		return s, err
+	}
+	return offline.confirm(ctx, s), nil
 }
 
 // submit queues a command in the room's batcher and waits for the result. Pending offline decisions are appended first,

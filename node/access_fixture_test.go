@@ -44,7 +44,7 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 	owner, host, speaker := r.users["owner"], r.users["host"], r.users["speaker"]
 	create := map[string]any{"title": r.title, "externalId": r.title, "visibility": visibility, "attendance": true}
 	if visibility == "private" {
-		create["admission"] = map[string]any{"key": accessKey, "members": []string{r.users["listener"].User, r.users["banned"].User}}
+		create["admission"] = map[string]any{"members": []string{r.users["listener"].User, r.users["banned"].User}}
 	}
 	var created struct{ ID string }
 	owner.do("POST", "/rooms", create, &created, http.StatusCreated)
@@ -68,6 +68,9 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 	owner.do("DELETE", path+"/participants/"+r.users["banned"].User, map[string]any{"ban": true}, nil, http.StatusOK)
 	owner.do("PUT", path+"/participants/"+host.User+"/role", map[string]any{"role": "host"}, nil, http.StatusOK)
 	owner.do("PUT", path+"/participants/"+owner.User+"/role", map[string]any{"role": "listener"}, nil, http.StatusOK)
+	if visibility == "private" { // a link of the owner would have ended with their role
+		host.do("PATCH", path+"/admission", map[string]any{"key": accessKey}, nil, http.StatusOK)
+	}
 	if audio {
 		stop := speaker.sayTone(r.id, 440)
 		speaker.do("DELETE", path+"/participants/"+speaker.User+"/mute", nil, nil, http.StatusOK)

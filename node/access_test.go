@@ -133,7 +133,7 @@ func (r *accessRoom) call(t *testing.T, route, caller string) (cell, body string
 
 // logPosition returns the sequence number of the room's last event. It reads the log, because the room list lags behind it.
 func (m *testMesh) logPosition(r *accessRoom) uint64 {
-	state, err := m.nodes[0].services.Load().control.Newest(m.t.Context(), rotunda.RoomID(r.id))
+	state, err := m.nodes[0].services.Load().control.Sync(m.t.Context(), rotunda.RoomID(r.id))
 	must(m.t, err)
 	return state.Seq
 }

@@ -12,7 +12,6 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -127,11 +126,6 @@ func (m *testMesh) startAll(n int, newMachine func(rotunda.NodeID) machine) {
 			}
 		}
 		return true
-	})
-	// A node reports ready before it has received the other nodes' announcements. Until then it answers 503 to requests
-	// that need a capability of all nodes, such as receive=speakers. Remove this wait when readiness includes them.
-	m.eventually("all nodes know each other's capabilities", func() bool {
-		return !slices.ContainsFunc(m.nodes, func(n *Node) bool { return !n.peers.Support(rotunda.CapabilityCurrent) })
 	})
 }
 

@@ -79,7 +79,7 @@ func (w *virtualWorld) env(id rotunda.NodeID) env.Env {
 	return env.Env{
 		Network: w.hosts[id], NewTimer: timer.NewRuntime, CPU: func() time.Duration { return 0 },
 		OpenLog: func(context.Context) (env.Log, error) {
-			log := w.log.OpenGated(logDelay, nil, w.awaitLog)
+			log := w.log.OpenGated(logDelay, nil, w.awaitLog, new(memlog.Connection))
 			if id != logNode {
 				return log, nil
 			}

@@ -60,7 +60,7 @@ func (n *Node) openMesh() error {
 func (n *Node) self() rotunda.Member {
 	return rotunda.Member{
 		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.opts.Build.Version, Control: n.cfg.IsControl(), Ephemeral: n.certs.Identity().Autoscaled(),
-		Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
+		Capability: rotunda.CapabilityCurrent, Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
 	}
 }
 

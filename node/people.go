@@ -62,25 +62,7 @@ func (s *services) userGone(u rotunda.UserID, since time.Time) bool {
 	return deleted.After(since) || errors.Is(s.people.Refused(token.Claims{User: u}), people.ErrBanned)
 }
 
-// endRefused ends the sessions and streams of users who have lost access, until ctx ends.
-func (s *services) endRefused(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			s.api.EndUnadmitted(ctx)
-		case <-s.people.Changed():
-			s.api.EndRefused()
-			s.rooms.EndRefused()
-		}
-	}
-}
-
-// removeBanned periodically removes banned users from stages and queues, until ctx ends. It may wait for the log, so it is
-// separate from endRefused.
+// removeBanned periodically removes banned users from stages and queues, until ctx ends.
 func (s *services) removeBanned(ctx context.Context) error {
 	for wait.Sleep(ctx, banSweepEvery) {
 		s.api.RemoveBanned(ctx)

@@ -29,7 +29,7 @@ func TestASpeakerReconnectsWithoutTheLog(t *testing.T) {
 		m.eventually("the log accepts commands", func() bool { return m.nodes[2].services.Load().control.Available() })
 		ada.at(2).do("POST", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
 		ada.at(2).do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK) // appends the offline decisions first
-		state, err := m.nodes[2].services.Load().control.Newest(t.Context(), rotunda.RoomID(room))
+		state, err := m.nodes[2].services.Load().control.Sync(t.Context(), rotunda.RoomID(room))
 		must(t, err)
 		if p, _ := state.Participant(rotunda.UserID(ada.User)); !p.Live || p.Node != m.nodes[2].cfg.ID || p.Epoch != 2 {
 			t.Errorf("after the log has returned: got %+v, want the second session", p)

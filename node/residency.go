@@ -31,8 +31,9 @@ func (n *Node) openResidency(log eventlog.Log) (*residency.Ring, error) {
 // publishRegionKey writes the public key of this node's region to the log, so that any node can restrict rooms to it.
 func (n *Node) publishRegionKey(ctx context.Context) error {
 	for {
-		err := n.services.Load().residency.Publish(ctx)
-		if err == nil || ctx.Err() != nil {
+		s := n.services.Load()
+		err := s.residency.Publish(ctx)
+		if s.keyPublished.Store(err == nil); err == nil || ctx.Err() != nil {
 			return nil
 		}
 		n.logger.Warn("cannot write this node's region key to the log yet", "error", err)

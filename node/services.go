@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
@@ -34,19 +35,21 @@ import (
 
 // services are the parts of a node that need the control log.
 type services struct {
-	log       env.Log
-	logAdmin  *logadmin.Admin // nil unless the log is etcd
-	logClosed atomic.Bool
-	people    *people.Store
-	avatars   *people.Gallery
-	signIn    *oidc.Provider // nil unless oidc.issuer is set
-	residency *residency.Ring
-	audit     *audit.Log
-	control   *control.Control
-	rooms     *rooms.Rooms
-	features  feature.Set
-	api       *api.API
-	admin     *http.ServeMux // the routes of the admin port that need the services
+	log          env.Log
+	logAdmin     *logadmin.Admin // nil unless the log is etcd
+	logClosed    atomic.Bool
+	keyPublished atomic.Bool // the log has this region's key
+	people       *people.Store
+	avatars      *people.Gallery
+	signIn       *oidc.Provider // nil unless oidc.issuer is set
+	residency    *residency.Ring
+	audit        *audit.Log
+	control      *control.Control
+	access       *access.Registry
+	rooms        *rooms.Rooms
+	features     feature.Set
+	api          *api.API
+	admin        *http.ServeMux // the routes of the admin port that need the services
 }
 
 // runServices opens the control log, and runs the services and features until ctx ends.
@@ -73,7 +76,7 @@ func (n *Node) runServices(ctx context.Context) error {
 		return err
 	}
 	return runAll(ctx,
-		s.control.Run, s.people.Run, s.audit.Run, s.features.Run, s.endRefused, s.removeBanned, s.rooms.ExchangeListenerCounts,
+		s.control.Run, s.people.Run, s.audit.Run, s.features.Run, s.access.Run, s.removeBanned, s.rooms.ExchangeListenerCounts,
 		n.publishRegionKey, n.reportLoad, n.serveWeb, n.certs.RunACME, n.serveRooms, n.serveJoins,
 		func(ctx context.Context) error { defer stop(); return n.drain.Run(ctx) },
 		func(ctx context.Context) error { return n.drain.Evacuate(ctx, n.monitor) },
@@ -93,10 +96,11 @@ func (n *Node) openCore(s *services) (err error) {
 		Outage: n.outbox("audit", floods.Audit), Now: n.mesh.Now, Logger: n.logger,
 	})
 	s.control = control.New(n.controlConfig(s))
+	s.access = access.New(s.control, s.people)
 	s.rooms = rooms.New(rooms.Config{
 		Node: n.cfg.ID, Region: n.cfg.Region, Control: s.control, Mesh: n.mesh, Members: n.members.List, Monitor: n.monitor,
 		Media: n.media, SubscribeOptions: n.subscribeOptions, Tasks: n.tasks, NewTimer: n.env.NewTimer,
-		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Refused: s.people.Refused,
+		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Access: s.access,
 		Players: func() int { return n.settings.Load().cfg.Limits.Players }, SocketLimits: n.socketLimits,
 		BotsShown: n.supported(rotunda.CapabilityBots), ListenerCountsKind: floods.ListenerCounts,
 		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Metrics: n.metrics, Logger: n.logger,
@@ -148,7 +152,7 @@ func (n *Node) openFeatures(s *services) error {
 func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 	keys := n.settings.Load().keys
 	s.api, err = api.New(api.Config{
-		Control: s.control, People: s.people, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
+		Control: s.control, People: s.people, Access: s.access, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
 		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), Supports: n.peers.Support,
 		Keyring: keys.keyring, Signer: keys.signer, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
 		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility),
@@ -194,20 +198,6 @@ func (n *Node) serveWeb(ctx context.Context) error {
 		GeoIP:    func() *geo.Locator { return n.settings.Load().geoIP },
 		Metrics:  n.metrics, Logger: n.logger,
 	})
-}
-
-// serveRooms makes the node ready, and serves rooms until ctx ends.
-func (n *Node) serveRooms(ctx context.Context) error {
-	s := n.services.Load()
-	select {
-	case <-s.people.Ready(): // until then, no token is accepted
-	case <-ctx.Done():
-	}
-	if s.rooms.Recover(ctx); ctx.Err() == nil {
-		n.logger.Info("ready", "url", n.cfg.HTTP.URL, "admin", n.sockets.admin.Addr().String(), "after", time.Since(n.began).Round(time.Millisecond))
-		close(n.ready)
-	}
-	return s.rooms.Run(ctx)
 }
 
 // serveJoins waits until the node is ready, and then admits autoscaled nodes until ctx ends.

@@ -8,7 +8,8 @@ import "rotunda"
 //
 //	octets   field
 //	4        statusMagic
-//	1        flags; bit 0: not ready, 1: isolated, 2: no log, 3: ephemeral, 4: control. Other bits are ignored
+//	1        flags; bit 0: not ready, 1: isolated, 2: no log, 3: ephemeral, 4: control. Bits 5 to 7: the
+//	         capability minus capabilityBase, or 0 if it is not stated
 //	3        silent listeners, at most silentMax
 //
 // A record whose status is all zero leaves the coordinate unchanged.
@@ -16,6 +17,10 @@ const (
 	statusMagic = "\xa7RH\x01"
 	statusLen   = 8
 	silentMax   = 1<<24 - 1
+
+	// The flags can state the capabilities from capabilityBase+1 to capabilityBase+7. A higher one is sent as the highest.
+	capabilityBase  = rotunda.CapabilityInterpretation - 1
+	capabilityShift = 5
 )
 
 // statusFlags returns the flags of m in bit order.
@@ -25,7 +30,7 @@ func statusFlags(m *rotunda.Member) []*bool {
 
 // embedStatus writes the status of m into an encoded coordinate.
 func embedStatus(coordinate []byte, m rotunda.Member) {
-	var flags byte
+	flags := byte(min(max(m.Capability-capabilityBase, 0), 7)) << capabilityShift
 	for i, set := range statusFlags(&m) {
 		if *set {
 			flags |= 1 << i
@@ -54,6 +59,9 @@ func extractStatus(coordinate []byte, m *rotunda.Member) {
 	}
 	for i, set := range statusFlags(m) {
 		*set = status[4]&(1<<i) != 0
+	}
+	if n := status[4] >> capabilityShift; n > 0 {
+		m.Capability = capabilityBase + rotunda.Capability(n)
 	}
 	m.Health.Silent = uint32(status[5])<<16 | uint32(status[6])<<8 | uint32(status[7])
 }

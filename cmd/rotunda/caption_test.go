@@ -68,11 +68,6 @@ func TestCaption(t *testing.T) {
 	t.Cleanup(recognizer.Close)
 	_, token, _ := call(t, "token", "--key", filepath.Join(dir, "token.key"), "--sub", "captions", "--room", string(id), "--caption")
 	args := []string{"caption", rows[1].url + "/r/" + string(id), "--token", token, "--server", recognizer.URL, "--lang", "EN_us"}
-	pollUntil(t, "the captioner's node knows the room and another node", func() bool {
-		edges, _ := host.At(rows[1].url).Edges(t.Context(), id)
-		_, err := host.At(rows[1].url).Room(t.Context(), id)
-		return err == nil && len(edges) > 1
-	})
 	if status, _, stderr := call(t, args...); status != exitFailed || !strings.Contains(stderr, "status 401") {
 		t.Errorf("without the API key: status %d, %s", status, stderr)
 	}
@@ -115,12 +110,7 @@ func firstCaption(t *testing.T, c *api.Client, path string) (l caption.Line) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	var res *http.Response
-	var err error
-	pollUntil(t, "the node has loaded the room", func() bool {
-		res, err = c.Send(ctx, http.MethodGet, path, nil, "text/event-stream")
-		return !api.HasStatus(err, http.StatusServiceUnavailable)
-	})
+	res, err := c.Send(ctx, http.MethodGet, path, nil, "text/event-stream")
 	if err != nil {
 		t.Fatal(err)
 	}

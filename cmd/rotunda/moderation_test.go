@@ -48,10 +48,9 @@ func TestModerationFromATerminal(t *testing.T) {
 	awaitOutput(t, here, `"answer":"Thank you\.".*"answeredBy":"admin-port"`, "reports", "list", "--answered", "--json")
 	awaitOutput(t, here, "^banned mallory\nwarning: no name is known for mallory", "bans", "add", "mallory", "--reason", "Spam")
 	awaitOutput(t, there, `(?m)^mallory .* admin-port +Spam$`, "bans")
-	pollUntil(t, "the ban is lifted", func() bool {
-		status, _, stderr := call(t, "bans", "lift", "mallory", "--admin", there.admin)
-		return status == exitDone || strings.Contains(stderr, "is not banned") // an attempt that timed out may have succeeded
-	})
+	if status, _, stderr := call(t, "bans", "lift", "mallory", "--admin", there.admin); status != exitDone {
+		t.Fatalf("bans lift: status %d, %s", status, stderr)
+	}
 	awaitOutput(t, here, `(?s)admin port \(127\.0\.0\.1\) +ap-south-1 +unbanEverywhere +mallory.*us-east-1 +banEverywhere.*answerReport`, "audit")
 	awaitOutput(t, here, `(?s)unbanEverywhere.*answerReport`, "audit", "--by", "admin-port")
 	awaitOutput(t, here, "There are no such entries", "audit", "--by", "olga")

@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
@@ -65,89 +66,122 @@ func VisitorOf(ctx context.Context) room.Visitor {
 	return v
 }
 
-// WithVisitor returns a context in which VisitorOf returns v. It is for routes that check access themselves.
-func WithVisitor(ctx context.Context, v room.Visitor) context.Context {
-	return context.WithValue(ctx, visitorKey{}, v)
-}
-
-// Admit is middleware that checks access to a private room. It reads the room ID from the path or the query parameter
-// "room". A caller without access gets the same response whether or not the room exists. Requests for other rooms pass
-// through, because the ID alone shows whether a room is private.
+// Admit is middleware for every request that names a room, in its path or in the query parameter "room". It brings this
+// node's state up to date as far as the request requires, and checks access to a private room. A caller without access
+// gets the same response whether or not the room exists.
 func (a *Router) Admit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := rotunda.RoomID(r.PathValue("room"))
 		if id == "" {
 			id = rotunda.RoomID(r.URL.Query().Get("room"))
 		}
-		if !id.Private() || r.Method == http.MethodOptions {
+		var err error
+		switch {
+		case id == "" || r.Method == http.MethodOptions:
+		case id.Private():
+			r, err = a.visit(r, id)
+		default:
+			err = a.awaitOwnWrites(r, id)
+		}
+		if err == nil {
 			next.ServeHTTP(w, r)
 			return
 		}
-		v, err := a.visit(r, id)
 		if outside, ok := errors.AsType[*control.Outside](err); ok {
 			err = a.outside(outside.Fence) // only a node in the room's regions can check admission
 		}
-		if err != nil {
-			secure(w.Header())
-			share(w.Header())
-			WriteProblem(w, r, err)
-			return
+		if errors.Is(err, control.ErrUnavailable) {
+			if edges := a.exits(id); len(edges) > 0 {
+				redirectElsewhere(w, r, edges)
+				return
+			}
 		}
-		next.ServeHTTP(w, r.WithContext(WithVisitor(r.Context(), v)))
+		secure(w.Header())
+		share(w.Header())
+		WriteProblem(w, r, err)
 	})
 }
 
-// visit returns a request's credentials if the private room admits them. Players that cannot send headers put the token in the query.
-func (a *Router) visit(r *http.Request, id rotunda.RoomID) (room.Visitor, error) {
-	v := room.Visitor{Key: r.URL.Query().Get(KeyParameter)}
+// visit checks a request's access to a private room, on a state that is at least as new as the request. It returns the
+// request with its credentials in the context. Players that cannot send headers put the token in the query.
+//
+// If the log is unavailable, the last known state decides, but only for clients that are already in the room.
+func (a *Router) visit(r *http.Request, id rotunda.RoomID) (*http.Request, error) {
 	if err := allow(a.limits.reads, a.cfg.Now(), a.ClientAddress(r)); err != nil {
-		return v, err
+		return r, err
 	}
 	useQueryToken(r)
-	pattern := a.Pattern(r)
-	if a.purposes[pattern] == ForCaptionURL {
-		return room.Visitor{}, nil
+	op := a.operations[a.Pattern(r)]
+	if op.Purpose == ForCaptionURL {
+		return r, nil
 	}
-	var c token.Claims
-	if r.Header.Get("Authorization") != "" {
-		var err error
-		if c, err = a.authenticateFor(a.purposes[pattern], r); err != nil {
-			return v, err
+	if r.Header.Get("Authorization") == "" && r.URL.Query().Get(KeyParameter) == "" {
+		return r, control.ErrUnknownRoom
+	}
+	if op.Consistency == Urgent {
+		if h, s, err := a.checkVisitor(r, id, op.Purpose); err == nil && runsRoom(h, s) {
+			return withVisitor(r, h.Visitor), nil
 		}
-		v = visitorWith(c, id, v.Key) // download and withdrawal tokens name the room, so they are admitted on their own routes
 	}
-	if v == (room.Visitor{}) {
-		return v, control.ErrUnknownRoom
+	ctx, stale := a.sync(r.Context(), id)
+	if stale != nil && !errors.Is(stale, control.ErrUnavailable) && !errors.Is(stale, control.ErrUnknownRoom) {
+		return r, stale
 	}
-	s, err := a.cfg.Control.Get(r.Context(), id)
+	r = r.WithContext(ctx)
+	h, s, err := a.checkVisitor(r, id, op.Purpose)
+	if errors.Is(stale, control.ErrUnavailable) && (err != nil || !runsRoom(h, s) && !a.cfg.Access.Holds(id, h.Claims.User)) {
+		return r, stale
+	}
+	if err != nil {
+		return r, err
+	}
+	a.auditAccess(r, h.Claims, s, h.Visitor)
+	return withVisitor(r, h.Visitor), nil
+}
+
+// runsRoom reports whether h is on stage, or is an operator or the room's back end.
+func runsRoom(h access.Holder, s *room.State) bool {
+	return h.Claims.Administers(s.ID) || s.Role(h.Visitor.User).OnStage()
+}
+
+func withVisitor(r *http.Request, v room.Visitor) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), visitorKey{}, v))
+}
+
+// checkVisitor returns a request's credentials and this node's state of a private room, if that state admits them.
+func (a *Router) checkVisitor(r *http.Request, id rotunda.RoomID, p Purpose) (h access.Holder, s *room.State, err error) {
+	h.Visitor.Proof = room.KeyProof(r.URL.Query().Get(KeyParameter))
+	if r.Header.Get("Authorization") != "" {
+		c, err := a.authenticateFor(p, r)
+		if err != nil {
+			return h, nil, err
+		}
+		if h.Visitor = visitorWith(c, id, h.Visitor.Proof); c.For(id) == nil {
+			h.Claims = c
+		}
+	}
+	s, err = a.cfg.Control.Get(r.Context(), id)
 	switch {
 	case errors.Is(err, control.ErrUnknownRoom):
-		return v, control.ErrUnknownRoom
+		return h, nil, control.ErrUnknownRoom // without the ID, so that it reads like a refusal
 	case err != nil:
-		return v, err
-	case a.purposes[pattern] == ForWithdrawal && s.HasConsented(v.User): // a user can always withdraw consent
-		return v, nil
-	case !s.Admits(v):
-		return v, control.ErrUnknownRoom
-	case v.User != "" && !c.Manages(id) && a.Banned(s, v.User):
-		removal, _ := s.Removed(v.User)
-		return v, &room.BanError{Reason: removal.Reason}
+		return h, nil, err
+	case p == ForWithdrawal && s.HasConsented(h.Visitor.User): // a user can always withdraw consent
+		return h, s, nil
 	}
-	a.auditAccess(r, c, s, v)
-	return v, nil
+	return h, s, a.cfg.Access.Admits(s, h)
 }
 
-// Banned reports whether a user is banned from a room, or from all rooms of its host.
-func (a *Router) Banned(s *room.State, u rotunda.UserID) bool {
-	return s.Banned(u) || a.cfg.Control.Barred(s.Host, u)
-}
-
-// visitorWith returns the credentials that a token grants in a room. A token for another room grants none.
-func visitorWith(c token.Claims, id rotunda.RoomID, key string) room.Visitor {
+// visitorWith returns the credentials that a token and the proof of a link's key grant in a room. A token for another room
+// grants none. A download token grants only what its holder had when it was issued.
+func visitorWith(c token.Claims, id rotunda.RoomID, proof string) room.Visitor {
 	if c.For(id) != nil {
-		return room.Visitor{Key: key}
+		return room.Visitor{Proof: proof}
 	}
-	return room.Visitor{User: c.User, SignedIn: !strings.HasPrefix(string(c.User), guestPrefix), Ticket: c.Room == id || c.Operator, Key: key}
+	if c.Via != "" && c.Via != token.ViaUser {
+		proof = c.Via
+	}
+	return room.Visitor{User: c.User, SignedIn: !strings.HasPrefix(string(c.User), guestPrefix), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
 }
 
 // withoutKey removes the invitation key from the query. Admit has already read it, and operations reject parameters
@@ -161,30 +195,4 @@ func withoutKey(r *http.Request) *http.Request {
 	r = r.Clone(r.Context())
 	r.URL.RawQuery = query.Encode()
 	return r
-}
-
-// EndUnadmitted closes the event streams of clients that have lost access to a private room.
-func (a *Router) EndUnadmitted(ctx context.Context) {
-	rooms := map[rotunda.RoomID][]*seat{}
-	a.seats.mu.Lock()
-	for t := range a.seats.open {
-		if t.stream.room.Private() {
-			rooms[t.stream.room] = append(rooms[t.stream.room], t)
-		}
-	}
-	a.seats.mu.Unlock()
-	for id, seats := range rooms {
-		s, err := a.cfg.Control.Get(ctx, id)
-		if err != nil {
-			continue // the next call tries again
-		}
-		for _, t := range seats {
-			if !s.Admits(t.visitor) {
-				a.seats.mu.Lock()
-				t.ended = true
-				t.end()
-				a.seats.mu.Unlock()
-			}
-		}
-	}
 }

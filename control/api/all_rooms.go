@@ -13,7 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/auth/token"
+	"rotunda/control/access"
 	"rotunda/control/room"
 )
 
@@ -101,11 +101,10 @@ func (a *API) registerAllRooms() {
 		more: map[string]*huma.Response{"200": {Description: "The event stream. It stays open until the client disconnects.", Content: map[string]*huma.MediaType{"text/event-stream": {
 			Schema: &huma.Schema{Type: huma.TypeArray, Description: "The data of each event. The SSE event name equals the type field.", Items: &huma.Schema{OneOf: []*huma.Schema{change, whole}}},
 		}}}},
-	}, func(ctx context.Context, in *allEventsCall) (*huma.StreamResponse, error) {
-		claims := ClaimsOf(ctx)
+	}, func(_ context.Context, in *allEventsCall) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: func(ctx huma.Context) {
 			r, w := humago.Unwrap(ctx)
-			if err := a.streamAll(w, r, in.LastEventID, claims); err != nil {
+			if err := a.streamAll(w, r, in.LastEventID); err != nil {
 				a.Refuse(w, r, err)
 			}
 		}}, nil
@@ -113,7 +112,7 @@ func (a *API) registerAllRooms() {
 }
 
 // streamAll streams the events of all rooms until the client disconnects or falls behind, or the node closes its streams.
-func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who token.Claims) error {
+func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string) error {
 	var from control.Cursor
 	if last != "" {
 		var err error
@@ -123,7 +122,7 @@ func (a *API) streamAll(w http.ResponseWriter, r *http.Request, last string, who
 	}
 	ctx, end := context.WithCancel(r.Context())
 	defer end()
-	seat, err := a.seats.take(a.ClientAddress(r), who, end)
+	seat, err := a.openSeat(r, nil, access.AllRooms, end)
 	if err != nil {
 		return err
 	}

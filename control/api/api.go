@@ -27,6 +27,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
@@ -40,10 +41,11 @@ type Mesh interface {
 	Members() []rotunda.Member
 }
 
-// Config is what an API needs. Control, People, Mesh, Keyring and Self are required.
+// Config configures an API. Control, People, Access, Mesh, Keyring and Self are required.
 type Config struct {
 	Control *control.Control
 	People  *people.Store
+	Access  *access.Registry
 	Mesh    Mesh
 	Keyring *token.Keyring // whose tokens are believed
 	Signer  *token.Signer  // mints the tokens of guests and of people who sign in; nil: neither
@@ -112,8 +114,8 @@ func (a *Router) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
 // New checks the configuration, reporting every problem at once, and makes an API.
 func New(cfg Config) (*API, error) {
 	var errs []error
-	if cfg.Control == nil || cfg.People == nil || cfg.Mesh == nil || cfg.Keyring == nil {
-		errs = append(errs, errors.New("config: Control, People, Mesh and Keyring are required"))
+	if cfg.Control == nil || cfg.People == nil || cfg.Access == nil || cfg.Mesh == nil || cfg.Keyring == nil {
+		errs = append(errs, errors.New("config: Control, People, Access, Mesh and Keyring are required"))
 	}
 	if err := cfg.Self.ID.Valid(); err != nil {
 		errs = append(errs, fmt.Errorf("config: Self: %w", err))
@@ -162,10 +164,6 @@ func New(cfg Config) (*API, error) {
 // node. Hand it to http.Server.RegisterOnShutdown.
 func (a *Router) CloseStreams() { a.seats.close() }
 
-// EndRefused ends the event streams of everybody whose token is believed no more. Call it when people.Store.Changed says
-// that there may be somebody.
-func (a *Router) EndRefused() { a.seats.endRefused(a.cfg.People.Refused) }
-
 type claimsKey struct{}
 
 // ClaimsOf returns the token's claims of a request that was authenticated.
@@ -183,6 +181,7 @@ type API struct {
 	feeds        *feeds
 	groups       *groups
 	countHistory countHistory
+	sweptBans    map[rotunda.UserID]string // the bans that scheduled rooms were checked for; owned by RemoveBanned
 }
 
 // OptionalClaims returns the claims of the request's token, on a route that does not require one.

@@ -135,7 +135,7 @@ func (a *API) handOff(ctx context.Context, in *RoomAnd[handoffBody]) (*RoomRespo
 		return nil, err
 	}
 	if s.Phase != room.Ended {
-		target, err := a.cfg.Control.Newest(ctx, to)
+		target, err := a.cfg.Control.Sync(ctx, to)
 		if err != nil {
 			return nil, otherRoomError(err)
 		}

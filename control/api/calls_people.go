@@ -59,7 +59,7 @@ func (a *API) registerPeople() {
 		return in.Room, room.SetRole{User: in.User, Role: in.Body.Role}
 	})
 	Command(a, Operation{
-		ID: "mute", Method: http.MethodPost, Path: one + "/mute", Tag: tag, Summary: "Mute a user",
+		ID: "mute", Method: http.MethodPost, Path: one + "/mute", Tag: tag, Summary: "Mute a user", Consistency: Urgent,
 		About: "Users can mute themselves. The host and co-hosts can mute users with a lower role.", OperatorMay: true,
 	}, func(in *personAnd[*ReasonBody]) (string, room.Command) {
 		return in.Room, room.Mute{User: in.User, Reason: in.Body.Text()}
@@ -69,7 +69,7 @@ func (a *API) registerPeople() {
 		About: "Users can unmute only themselves.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unmute{User: in.User} })
 	Command(a, Operation{
-		ID: "remove", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Remove or ban a user",
+		ID: "remove", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Remove or ban a user", Consistency: Urgent,
 		About: "Ends the user's sessions and removes their role and request to speak. The host and co-hosts can remove users with a " +
 			"lower role. The operator can remove anyone.", OperatorMay: true,
 	}, func(in *personAnd[*removeBody]) (string, room.Command) {
@@ -119,7 +119,7 @@ func (a *API) registerRequests() {
 		About: "Requires the host or co-host role.",
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.DenyAll{} })
 	Command(a, Operation{
-		ID: "deny", Method: http.MethodPost, Path: one + "/deny", Tag: tag, Summary: "Deny a request to speak",
+		ID: "deny", Method: http.MethodPost, Path: one + "/deny", Tag: tag, Summary: "Deny a request to speak", Consistency: Urgent,
 		About: "Requires the host or co-host role.",
 	}, func(in *personAnd[*ReasonBody]) (string, room.Command) {
 		return in.Room, room.Deny{User: in.User, Reason: in.Body.Text()}

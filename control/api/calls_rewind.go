@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/room"
 )
 
@@ -53,7 +53,7 @@ func (a *API) registerRewind(tag string) {
 		"Rotunda-From":  {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the first frame was mixed."},
 		"Rotunda-Until": {Schema: &huma.Schema{Type: huma.TypeString, Format: "date-time"}, Description: "When the last frame was mixed. Pass it as since in the next request."},
 	}
-	Register(a, Operation{
+	RegisterStream(a, Operation{
 		ID: "rewind", Method: http.MethodGet, Path: "/v1/rooms/{room}/rewind.opus", Tag: tag, Summary: "Get the most recent audio",
 		About: "Returns up to the last minute of the room's program that this node received, as an Ogg Opus file, so that a " +
 			"listener can catch up. The caller must be allowed to enter the room. Audio from users who have since been removed " +
@@ -67,8 +67,13 @@ func (a *API) registerRewind(tag string) {
 	}, a.rewind)
 }
 
-func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse, error) {
+func (a *API) rewind(ctx context.Context, in *rewindCall) (Stream, error) {
 	id := rotunda.RoomID(in.Room)
+	if in.Recorded {
+		if _, err := a.sync(ctx, id); err != nil {
+			return nil, err
+		}
+	}
 	who, s, err := a.RoomActor(ctx, ClaimsOf(ctx), id)
 	switch {
 	case err != nil:
@@ -85,33 +90,43 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (*huma.StreamResponse,
 	if err := s.Admitted(who.User, since); err != nil {
 		return nil, err
 	}
-	if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(who)) {
-		return nil, ErrNothingKept
+	playable := func(s *room.State) error {
+		if in.Recorded && (s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate && !s.OwnsRecording(who)) {
+			return ErrNothingKept
+		}
+		return nil
+	}
+	if err := playable(s); err != nil {
+		return nil, err
 	}
 	language, err := s.Channel(in.Language)
 	if err != nil {
 		return nil, err
 	}
-	var r Rewound
-	release := func() {}
-	if a.cfg.Replay != nil {
-		if r, release, err = a.cfg.Replay.Rewind(ctx, id, RewindQuery{Since: in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language}); err != nil {
-			return nil, fmt.Errorf("rewind: %w", err)
-		}
+	return a.Download(s, access.Rewind, playable, func(w http.ResponseWriter, r *http.Request) error {
+		return a.serveRewind(w, r, id, RewindQuery{Since: in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language})
+	}), nil
+}
+
+func (a *API) serveRewind(w http.ResponseWriter, r *http.Request, id rotunda.RoomID, q RewindQuery) error {
+	if a.cfg.Replay == nil {
+		return ErrNothingKept
 	}
-	if r.Ogg == nil {
-		release()
-		return nil, ErrNothingKept
+	audio, release, err := a.cfg.Replay.Rewind(r.Context(), id, q)
+	if err != nil {
+		return fmt.Errorf("rewind: %w", err)
 	}
-	return &huma.StreamResponse{Body: func(ctx huma.Context) {
-		defer release()
-		_, w := humago.Unwrap(ctx)
-		_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(rewindWriteMax)) // where it cannot, the server's own bounds hold
-		ctx.SetHeader("Content-Type", "audio/ogg; codecs=opus")
-		ctx.SetHeader("Content-Length", strconv.Itoa(len(r.Ogg)))
-		ctx.SetHeader("Rotunda-From", r.From.UTC().Format(time.RFC3339Nano))
-		ctx.SetHeader("Rotunda-Until", r.Until.UTC().Format(time.RFC3339Nano))
-		_, _ = ctx.BodyWriter().Write(r.Ogg) // the client is gone, or gets it
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
-	}}, nil
+	defer release()
+	if audio.Ogg == nil {
+		return ErrNothingKept
+	}
+	_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(rewindWriteMax)) // where it cannot, the server's own bounds hold
+	h := w.Header()
+	h.Set("Content-Type", "audio/ogg; codecs=opus")
+	h.Set("Content-Length", strconv.Itoa(len(audio.Ogg)))
+	h.Set("Rotunda-From", audio.From.UTC().Format(time.RFC3339Nano))
+	h.Set("Rotunda-Until", audio.Until.UTC().Format(time.RFC3339Nano))
+	_, _ = w.Write(audio.Ogg) // the client is gone, or gets it
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+	return nil
 }

@@ -164,7 +164,7 @@ func (a *API) registerRooms() {
 	Register(a, Operation{
 		ID: "getRoom", Method: http.MethodGet, Path: one, Tag: tag, Summary: "Get a room",
 		About: "Returns the room's full state. With a token, the response also includes data that is private to the caller, such as " +
-			"warnings and proposed links.",
+			"warnings and proposed links. To read your own write at another node, send its ETag in the header Rotunda-After.",
 		AcceptsToken: true,
 		Errors:       []int{http.StatusNotModified, http.StatusServiceUnavailable},
 	}, a.getRoom)
@@ -179,11 +179,11 @@ func (a *API) registerRooms() {
 		}
 	})
 	Command(a, Operation{
-		ID: "muteAll", Method: http.MethodPost, Path: one + "/mute-all", Tag: tag, Summary: "Mute everyone",
+		ID: "muteAll", Method: http.MethodPost, Path: one + "/mute-all", Tag: tag, Summary: "Mute everyone", Consistency: Urgent,
 		About: "Mutes everyone with a lower role than the caller. Requires the host or co-host role.", OperatorMay: true,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.MuteAll{} })
 	Command(a, Operation{
-		ID: "lock", Method: http.MethodPut, Path: one + "/lock", Tag: tag, Summary: "Lock a room",
+		ID: "lock", Method: http.MethodPut, Path: one + "/lock", Tag: tag, Summary: "Lock a room", Consistency: Urgent,
 		About: "New listeners cannot join. Current listeners stay and can reconnect. Requires the host or co-host role.", OperatorMay: true,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Lock{Key: rand.Text()} })
 	Command(a, Operation{

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
@@ -88,11 +89,11 @@ func (a *API) revealsOccurrence(ctx context.Context, from, next *room.State) boo
 	case c.Administers(from.ID), c.User == next.Host && c.For(next.ID) == nil:
 		return true
 	case next.ID.Private():
-		v := room.Visitor{Key: VisitorOf(ctx).Key}
+		v := room.Visitor{Proof: VisitorOf(ctx).Proof}
 		if c.User != "" {
-			v = visitorWith(c, next.ID, v.Key)
+			v = visitorWith(c, next.ID, v.Proof)
 		}
-		return next.Admits(v) && !a.Banned(next, c.User)
+		return a.cfg.Access.Admits(next, access.Holder{Claims: c, Visitor: v}) == nil
 	}
 	return next.Visibility() == room.Public || from.Visibility() == room.Unlisted
 }

@@ -119,11 +119,15 @@ func (a *Router) derivedSigner() *token.Signer {
 }
 
 // MintDownloadToken returns a token that gives the caller access to the files of a room's recording. It reuses the caller's
-// jti, so revoking the caller's token also revokes it.
-func (a *Router) MintDownloadToken(caller token.Claims, id rotunda.RoomID, lifetime time.Duration) (raw string, expires time.Time, err error) {
+// jti, so revoking the caller's token also revokes it. In a private room, it ends with whatever admitted the caller.
+func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifetime time.Duration) (raw string, expires time.Time, err error) {
+	caller, v := ClaimsOf(ctx), VisitorOf(ctx)
 	c := token.Claims{
 		User: caller.User, Room: id, Role: caller.Role, Manage: caller.Administers(id), ID: caller.ID, Issued: caller.Issued,
 		Expires: a.derivedExpiry(caller, lifetime),
+	}
+	if id.Private() && !v.Ticket {
+		c.Via = cmp.Or(v.Proof, token.ViaUser)
 	}
 	raw, err = a.derivedSigner().MintDownload(c)
 	return raw, c.Expires, err

@@ -27,7 +27,11 @@ func (a *API) documentMedia() {
 		path, id, name, about string
 		extra                 []*huma.Param
 	}{
-		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", []*huma.Param{parameter("muted", "query", "Start muted.", "true")}},
+		{"whip", "Publishing", "WHIP", "Sends a speaker's Opus audio to the room (RFC 9725). The user must be on stage.", []*huma.Param{
+			parameter("muted", "query", "Start muted.", "true"),
+			parameter("replaces", "query", "For an automatic reconnect: the header Rotunda-Session of the previous session's response. The reconnect is "+
+				"refused with 409 replaced if the user now speaks from another device.", "k3v9q7m2x4ab.1"),
+		}},
 		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language}},
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"

@@ -98,28 +98,48 @@ func (a *Router) rankTargets(members []rotunda.Member, nth int) []edgeEntry {
 	return inTurn(self, members, nth)
 }
 
-// Exit picks one of members, which are on the other side of a partition, and returns its base URL. It returns "" if
-// none of them accepts sessions.
-func (a *Router) Exit(members []rotunda.Member) string {
-	if edges := a.rankTargets(members, rand.Int()); len(edges) > 0 {
-		return edges[0].URL
+// Exits returns the base URLs of those of members that accept sessions, best first. The members are on the other side of a
+// partition.
+func (a *Router) Exits(members []rotunda.Member) []string {
+	return urlsOf(a.rankTargets(members, rand.Int()))
+}
+
+func urlsOf(edges []edgeEntry) (urls []string) {
+	for _, e := range edges {
+		urls = append(urls, e.URL)
 	}
-	return ""
+	return urls
+}
+
+// AddAlternatives adds the base URLs of more nodes to a redirect, for clients that cannot reach its target.
+func AddAlternatives(h http.Header, bases []string) {
+	for _, base := range bases {
+		h.Add("Link", "<"+base+`>; rel="alternate"`)
+	}
 }
 
 // fallbackNodes returns the nodes on the other side of a partition that a client should try instead of this one. It
 // returns nil unless this node is isolated and cannot load the room.
 func (a *Router) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry {
-	if a.cfg.Lost == nil {
-		return nil
-	}
-	lost := a.cfg.Lost()
-	if len(lost) == 0 {
+	edges := a.exits(id)
+	if len(edges) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, isolatedLoadTimeout)
 	defer cancel()
 	if _, err := a.cfg.Control.Get(ctx, id); !errors.Is(err, control.ErrUnavailable) {
+		return nil
+	}
+	return edges
+}
+
+// exits returns the nodes on the other side of a partition that may serve a room, or nil if this node is not isolated.
+func (a *Router) exits(id rotunda.RoomID) []edgeEntry {
+	if a.cfg.Lost == nil {
+		return nil
+	}
+	lost := a.cfg.Lost()
+	if len(lost) == 0 {
 		return nil
 	}
 	f, _ := a.cfg.Control.Fence(id) // if this node does not know the room's regions, the client's next node enforces them
@@ -140,6 +160,7 @@ func redirectElsewhere(w http.ResponseWriter, r *http.Request, edges []edgeEntry
 			to.RawQuery = query.Encode()
 		}
 		w.Header().Set("Location", redirectBase(edges[0].URL, r)+to.RequestURI())
+		AddAlternatives(w.Header(), urlsOf(edges[1:]))
 		w.WriteHeader(http.StatusTemporaryRedirect)
 		return
 	}

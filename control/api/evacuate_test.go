@@ -25,7 +25,7 @@ func TestEvacuator(t *testing.T) {
 	n := newNode(t, "self", new(eventlog.Memory), func(c *Config) { c.Mesh, c.Self = members{lost, self}, self })
 	feeds := map[rotunda.UserID]*recordedStream{}
 	for user, id := range map[rotunda.UserID]rotunda.RoomID{"host": "cut", "listener": "cut", "other": "local"} {
-		s, err := n.api.seats.take(string(user), token.Claims{User: user}, func() {})
+		s, err := n.api.seats.take(string(user), token.Claims{User: user}, nil, func() {})
 		if err != nil {
 			t.Fatal(err)
 		}

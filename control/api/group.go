@@ -29,9 +29,9 @@ type group struct {
 	api         *API
 	id          rotunda.RoomID
 	feed        *feed
-	disconnects *disconnectWatcher // detects disconnects; if nil, each connection uses its own goroutine for that
-	end         context.CancelFunc // ends the group's goroutines
-	users       int                // reference count; guarded by groups.mu
+	disconnects func() *disconnectWatcher // starts the watcher for the first socket; if it returns nil, each connection uses a goroutine
+	end         context.CancelFunc        // ends the group's goroutines
+	users       int                       // reference count; guarded by groups.mu
 
 	mu           sync.Mutex                 // guards the fields below; held during a broadcast, so no reader misses an event
 	state        *room.State                // the last state sent; nil until known
@@ -60,10 +60,7 @@ func (gs *groups) acquire(ctx context.Context, a *API, id rotunda.RoomID) *group
 		g = &group{api: a, id: id, feed: newFeed(true), changed: make(chan struct{}), readers: map[*reader]struct{}{}}
 		gs.byRoom[id] = g
 		ctx, g.end = context.WithCancel(context.WithoutCancel(ctx))
-		var err error
-		if g.disconnects, err = newDisconnectWatcher(); err != nil {
-			a.cfg.Logger.Warn("cannot share the room's event stream; using one goroutine per client", "room", id, "error", err)
-		}
+		g.disconnects = sync.OnceValue(func() *disconnectWatcher { return g.watchDisconnects(ctx) })
 		go g.run(ctx)
 	}
 	g.users++
@@ -86,14 +83,22 @@ func (gs *groups) drop(g *group) {
 	}
 }
 
+// watchDisconnects starts a watcher that runs until ctx ends. It returns nil if that fails.
+func (g *group) watchDisconnects(ctx context.Context) *disconnectWatcher {
+	w, err := newDisconnectWatcher()
+	if err != nil {
+		g.api.cfg.Logger.Warn("cannot share the room's event stream; using one goroutine per client", "room", g.id, "error", err)
+		return nil
+	}
+	context.AfterFunc(ctx, w.close)
+	go w.run()
+	return w
+}
+
 // run follows the room until ctx is done or following fails. It then disconnects all readers, whose clients reconnect.
 func (g *group) run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	if g.disconnects != nil {
-		defer g.disconnects.close()
-		wg.Go(g.disconnects.run)
-	}
 	if p := g.api.cfg.Presence; p != nil {
 		wg.Go(func() {
 			_ = p.Changes(ctx, g.id, g.onPresence) // ends only with ctx, because onPresence never fails
@@ -148,13 +153,17 @@ func (g *group) onChange(c control.Change) error {
 
 // sendChange writes the events for c to one reader. The caller holds g.mu.
 func (g *group) sendChange(r *reader, c control.Change) {
-	b, last, err := g.api.news(g.feed, c, r.claims, &r.lastPass)
+	b, last, err := g.api.news(g.feed, c, r.seat, &r.lastPass)
 	if err != nil {
 		g.api.cfg.Logger.Error("failed to send an event stream", "room", g.id, "error", err)
 		r.leave()
 		return
 	}
-	if len(b) > 0 && r.write(b) == nil && last {
+	if len(b) > 0 {
+		_ = r.write(b) // a failed write disconnects the reader
+	}
+	if last {
+		delete(g.readers, r)
 		r.leave()
 	}
 }

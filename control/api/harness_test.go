@@ -78,7 +78,7 @@ func newNodeOf(t testing.TB, of control.Config, log eventlog.Log, edit func(*Con
 	t.Helper()
 	id := of.Node
 	c, store := apitest.Start(t, of, log)
-	cfg := Config{Control: c, People: store, Mesh: members{}, Keyring: apitest.Keyring(t), Signer: signer(t), Guests: true, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
+	cfg := Config{Control: c, People: store, Access: apitest.Access(t, c, store), Mesh: members{}, Keyring: apitest.Keyring(t), Signer: signer(t), Guests: true, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
 	if edit != nil {
 		edit(&cfg)
 	}

@@ -53,7 +53,7 @@ func (a *Router) admit(w http.ResponseWriter, r *http.Request) error {
 	if err := allow(b, a.cfg.Now(), a.ClientAddress(r)); err != nil {
 		return err
 	}
-	longest := int64(cmp.Or(a.bodies[pattern], BodyMax))
+	longest := int64(cmp.Or(a.operations[pattern].bodyMax, BodyMax))
 	if r.ContentLength > longest {
 		return ErrTooLarge
 	}
@@ -145,7 +145,7 @@ func share(h http.Header) {
 func preflight(w http.ResponseWriter) {
 	h := w.Header()
 	h.Set("Access-Control-Allow-Methods", h.Get("Allow"))
-	h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, X-Request-Id, Traceparent")
+	h.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rotunda-After, X-Request-Id, Traceparent")
 	h.Set("Access-Control-Max-Age", "86400")
 	w.WriteHeader(http.StatusNoContent)
 }

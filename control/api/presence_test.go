@@ -356,10 +356,6 @@ func TestStreamsEndForTheRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		end()
-		if who != "ann" && who != "bob" { // what the node does when the store says that there may be somebody
-			<-n.people.Changed()
-			n.api.EndRefused()
-		}
 		for i := 0; ; i++ {
 			if _, err := next(); err != nil {
 				break

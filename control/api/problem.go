@@ -176,6 +176,7 @@ var rules = []rule{
 	{err: people.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: room.ErrEnded, status: 409, slug: "ended", title: "The room has ended"},
 	{err: room.ErrNotLive, status: 409, slug: "not-live", title: "The room is not live", retry: 2 * time.Second}, // WHEP asks for a time
+	{err: room.ErrReplaced, status: 409, slug: "replaced", title: "You now speak from another device"},
 	{err: room.ErrConflict, status: 409, slug: "conflict", title: "The request conflicts with the room's state", tell: true},
 	{err: errKeyRunning, status: 409, slug: "idempotency-running", title: "A request with this idempotency key is still in progress", retry: time.Second},
 	{err: ErrTooLarge, status: 413, slug: "body-too-large", title: "The body is too large"},

@@ -5,8 +5,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"rotunda/control/auth/token"
 )
 
 const (
@@ -18,7 +16,7 @@ const (
 
 // reader is one client in a group. It has a goroutine and a buffer only while it has data that could not be written immediately.
 type reader struct {
-	claims    token.Claims
+	*seat
 	pipe      pipe
 	resumable bool   // a write that timed out can be resumed: true for TCP, false for TLS
 	leave     func() // ends the stream; does not block and is idempotent

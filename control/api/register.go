@@ -30,6 +30,7 @@ type Operation struct {
 	OperatorOnly        bool    // the token must have the operator scope; needs NeedsToken
 	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
 	IgnoresUnknownQuery bool
+	Consistency         Consistency // how new the state of the room in the path must be
 	// Rate applies in addition to the limits of all routes. It counts per user, or per address if no token is needed.
 	Rate *Limiter
 
@@ -61,10 +62,7 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 	for status, c := range op.Responses {
 		h.Responses[strconv.Itoa(status)] = &huma.Response{Description: c.Description, Content: a.mediaTypes(c)}
 	}
-	a.purposes[op.Method+" "+op.Path] = op.Purpose
-	if op.bodyMax > 0 {
-		a.bodies[op.Method+" "+op.Path] = op.bodyMax
-	}
+	a.operations[op.Method+" "+op.Path] = op
 	switch {
 	case op.NeedsToken:
 		h.Security = []map[string][]string{{"bearer": {}}}
@@ -76,8 +74,11 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 	if (op.NeedsToken || op.once) && op.Method != http.MethodGet {
 		h.Parameters = []*huma.Param{idempotencyKey}
 	}
+	if op.Consistency == Strict || op.Consistency == Preferred {
+		h.Middlewares = huma.Middlewares{a.syncFirst(op.Consistency)}
+	}
 	if op.NeedsToken || op.once || op.AcceptsToken || op.addressed {
-		h.Middlewares = huma.Middlewares{a.gate(op)}
+		h.Middlewares = append(h.Middlewares, a.gate(op))
 	}
 	h.Middlewares = append(h.Middlewares, a.lenient)
 	huma.Register(a.huma, h, func(ctx context.Context, in *I) (*O, error) {
@@ -162,7 +163,7 @@ type roomBody struct {
 
 // RoomResponse is a room after a command, or as it is.
 type RoomResponse struct {
-	ETag string `header:"ETag" example:"\"17\"" doc:"The room's sequence number."`
+	ETag string `header:"ETag" example:"\"17\"" doc:"The room's sequence number. Send it in the header Rotunda-After to read this state or a newer one at any node."`
 	Body roomBody
 }
 

@@ -2,13 +2,14 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"sync/atomic"
 
 	"github.com/danielgtaylor/huma/v2"
 
 	"rotunda"
-	"rotunda/control/auth/token"
+	"rotunda/control/access"
 	"rotunda/control/room"
 )
 
@@ -25,13 +26,12 @@ type Router struct {
 	untold       atomic.Uint64 // refusals since the last one that was logged
 
 	// The remaining fields do not change after New.
-	huma     huma.API
-	problems []rule // the core's error table with the rows of the extensions
-	offers   offers
-	mux      *http.ServeMux
-	bodies   map[string]int         // the longest body of each route pattern, if it is not BodyMax
-	purposes map[string]Purpose     // the special-purpose token that each route pattern accepts
-	openapi  func() ([]byte, error) // returns the OpenAPI document, which it encodes on the first call
+	huma       huma.API
+	problems   []rule // the core's error table with the rows of the extensions
+	offers     offers
+	mux        *http.ServeMux
+	operations map[string]Operation   // by route pattern
+	openapi    func() ([]byte, error) // returns the OpenAPI document, which it encodes on the first call
 }
 
 // A Registrar is a *Router, or a type that embeds one.
@@ -46,7 +46,7 @@ func newRouter(cfg Config) (*Router, error) {
 			perAddress: cfg.Limits.Streams, perUser: cfg.Limits.UserStreams, total: cfg.Limits.StreamsTotal,
 			byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{},
 		},
-		mux: http.NewServeMux(), bodies: map[string]int{}, purposes: map[string]Purpose{},
+		mux: http.NewServeMux(), operations: map[string]Operation{},
 	}
 	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
 	var err error
@@ -67,12 +67,18 @@ func (a *Router) execute(ctx context.Context, op Operation, id rotunda.RoomID, c
 	if err != nil {
 		return nil, err
 	}
+	if _, takes := cmd.(room.TakeLink); takes && a.cfg.Access.Banned(s, s.Issuer(room.SpeakerLinkKey)) {
+		return nil, fmt.Errorf("the link's creator is banned: %w", room.ErrForbidden)
+	}
 	actor = commandActor(ClaimsOf(ctx), s, actor, cmd, op.OperatorMay)
-	s, err = a.cfg.Control.Do(ctx, id, actor, cmd)
+	next, err := a.cfg.Control.Do(ctx, id, actor, cmd)
+	if err == nil {
+		a.noteHostBans(ctx, cmd, s, next)
+	}
 	if actor.System {
 		err = a.Audited(ctx, CommandEntry(op.ID, id, cmd), err)
 	}
-	return s, err
+	return next, err
 }
 
 // RoomResponse returns a room as the given reader sees it.
@@ -86,13 +92,14 @@ func (a *Router) Allow(l *Limiter, name string) error { return allow(l, a.cfg.No
 // NewLimiter returns a Limiter that allows each caller the given rate.
 func NewLimiter(r Rate) *Limiter { return newBuckets(r, bucketsMax) }
 
-// ServeEvents serves a Server-Sent Events stream. The stream counts against the limits of event streams, and ends when
-// the caller's token is refused or the node stops. follow sends encoded events with write, until its context ends or write
-// fails. ServeEvents returns an error only if it has not started the response.
-func (a *Router) ServeEvents(w http.ResponseWriter, r *http.Request, who token.Claims, follow func(ctx context.Context, write func([]byte) error)) error {
+// ServeEvents serves a Server-Sent Events stream of a room. The stream counts against the limits of event streams, and ends
+// when the caller loses access or the node stops. follow sends encoded events with write, until its context ends or write
+// fails. It can ask the lease whether a state of the room is the last that the caller may see. ServeEvents returns an error
+// only if it has not started the response.
+func (a *Router) ServeEvents(w http.ResponseWriter, r *http.Request, s *room.State, t access.Transport, follow func(ctx context.Context, lease *access.Lease, write func([]byte) error)) error {
 	ctx, end := context.WithCancel(r.Context())
 	defer end()
-	seat, err := a.seats.take(a.ClientAddress(r), who, end)
+	seat, err := a.openSeat(r, s, t, end)
 	if err != nil {
 		return err
 	}
@@ -105,7 +112,7 @@ func (a *Router) ServeEvents(w http.ResponseWriter, r *http.Request, who token.C
 	out := newOutlet(w, end)
 	defer out.close()
 	if out.write(retry()) == nil {
-		follow(ctx, out.write)
+		follow(ctx, seat.lease, out.write)
 	}
 	return nil
 }

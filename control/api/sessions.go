@@ -39,11 +39,8 @@ func useQueryToken(r *http.Request) {
 }
 
 // OtherNodes returns the base URLs of the other nodes that accept sessions of a room, best first.
-func (a *Router) OtherNodes(room rotunda.RoomID) (urls []string) {
-	for _, e := range a.elsewhere(rand.Int(), room) {
-		urls = append(urls, e.URL)
-	}
-	return urls
+func (a *Router) OtherNodes(room rotunda.RoomID) []string {
+	return urlsOf(a.elsewhere(rand.Int(), room))
 }
 
 // NodeIn returns the base URL of the nearest other node in the given regions, or "" if none is reachable.

@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
@@ -44,13 +45,13 @@ type seats struct {
 }
 
 type seat struct {
-	name    string
-	claims  token.Claims // zero: of a reader without a token
-	visitor room.Visitor // set before the stream begins
-	hidden  bool         // the reader is not shown in the room; set before the stream begins
-	end     func()       // guarded by seats.mu once the stream has begun; returns at once
-	ended   bool         // guarded by seats.mu
-	stream  stream       // guarded by seats.mu; zero until it has begun
+	name   string
+	claims token.Claims  // zero: of a reader without a token
+	lease  *access.Lease // closed by free; may be nil
+	hidden bool          // the reader is not shown in the room; set before the stream begins
+	end    func()        // guarded by seats.mu once the stream has begun; returns at once
+	ended  bool          // guarded by seats.mu
+	stream stream        // guarded by seats.mu; zero until it has begun
 }
 
 // stream is by what a reader of a room's events is written to.
@@ -60,7 +61,7 @@ type stream struct {
 }
 
 // take finds a place for a stream from an address. end will be called at most when the node closes its streams.
-func (s *seats) take(name string, claims token.Claims, end func()) (*seat, error) {
+func (s *seats) take(name string, claims token.Claims, lease *access.Lease, end func()) (*seat, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.byName[name] >= s.perAddress || claims.User != "" && s.byUser[claims.User] >= s.perUser {
@@ -69,7 +70,7 @@ func (s *seats) take(name string, claims token.Claims, end func()) (*seat, error
 	if s.closed || len(s.open) >= s.total {
 		return nil, ErrOverloaded
 	}
-	t := &seat{name: name, claims: claims, end: end}
+	t := &seat{name: name, claims: claims, lease: lease, end: end}
 	s.open[t] = struct{}{}
 	s.byName[name]++
 	if claims.User != "" {
@@ -86,6 +87,9 @@ func (s *seats) allow(perAddress, perUser, total int) {
 }
 
 func (s *seats) free(t *seat) {
+	if t.lease != nil {
+		t.lease.Close()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.open, t)
@@ -99,16 +103,12 @@ func (s *seats) free(t *seat) {
 	}
 }
 
-// endRefused ends the streams of those whose token is refused.
-func (s *seats) endRefused(refused func(token.Claims) error) {
+// end ends one stream.
+func (s *seats) end(t *seat) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for t := range s.open {
-		if t.claims.User != "" && refused(t.claims) != nil {
-			t.ended = true
-			t.end()
-		}
-	}
+	t.ended = true
+	t.end()
 }
 
 func (s *seats) close() {
@@ -135,19 +135,16 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 	if err != nil {
 		return err
 	}
-	ctx, end := context.WithCancel(r.Context())
-	place, err := a.seats.take(a.ClientAddress(r), who, end)
-	if err != nil {
-		end()
-		return err
-	}
-	place.visitor = VisitorOf(ctx)
-	s, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
+	s, err := a.cfg.Control.Get(r.Context(), rotunda.RoomID(in.Room))
 	if err == nil {
 		err = a.MayFollow(s, who)
 	}
 	if err != nil {
-		a.seats.free(place)
+		return err
+	}
+	ctx, end := context.WithCancel(r.Context())
+	place, err := a.openSeat(r, s, access.Feed, end)
+	if err != nil {
 		end()
 		return err
 	}
@@ -212,7 +209,7 @@ func (a *API) streamAlone(ctx context.Context, w http.ResponseWriter, place *sea
 			_ = p.Follow(ctx, id, func(summary json.RawMessage) error { return o.write(encodeAside("presence", summary)) })
 		})
 	}
-	a.follow(ctx, o, f, id, after, who)
+	a.follow(ctx, o, f, id, after, place)
 }
 
 // MayFollow refuses who is banned from the room, or has a token for another.
@@ -234,11 +231,11 @@ func (a *Router) MayFollow(s *room.State, who token.Claims) error {
 
 // follow writes the room's events until the reader leaves, is cut, removed or banned. How it ends is nobody's error: who may
 // resumes where they like.
-func (a *API) follow(ctx context.Context, o *outlet, f *feed, id rotunda.RoomID, after uint64, who token.Claims) {
-	defer a.renew(o, who).stop()
+func (a *API) follow(ctx context.Context, o *outlet, f *feed, id rotunda.RoomID, after uint64, place *seat) {
+	defer a.renew(o, place.claims).stop()
 	stay := ""
 	_ = a.cfg.Control.Follow(ctx, id, after, func(c control.Change) error {
-		b, last, err := a.news(f, c, who, &stay)
+		b, last, err := a.news(f, c, place, &stay)
 		if errors.Is(err, errBehind) {
 			return err
 		}
@@ -270,7 +267,8 @@ func (a *API) farewell(to writer) {
 // news is what a reader is told of c: why something was done to them, the change itself, and what lets them into the locked
 // room again, unless stay is that already. It may be empty. last: it is the last that they hear of the room, unless they may
 // come back. errBehind: others are too far ahead.
-func (a *API) news(f *feed, c control.Change, who token.Claims, stay *string) (b []byte, last bool, err error) {
+func (a *API) news(f *feed, c control.Change, place *seat, stay *string) (b []byte, last bool, err error) {
+	who := place.claims
 	b, behind, err := f.message(c, ReaderOf(who, c.State))
 	if err != nil {
 		return nil, false, err
@@ -289,8 +287,7 @@ func (a *API) news(f *feed, c control.Change, who token.Claims, stay *string) (b
 		*stay = pass
 		b = slices.Concat(b, encodeStay(pass))
 	}
-	out := c.Event.Type == room.EventRemoved && c.Event.User == who.User
-	return b, who.User != "" && !who.Manages(c.State.ID) && (out || c.State.Banned(who.User)), nil
+	return b, place.lease.Lost(c) != nil, nil
 }
 
 // stays is what lets u into a locked room again at another node; "" for who was not in when it was locked.

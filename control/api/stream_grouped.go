@@ -26,14 +26,14 @@ func (a *API) streamGrouped(ctx context.Context, w http.ResponseWriter, q *http.
 	g := a.groups.acquire(ctx, a, s.ID)
 	least := s.Seq
 	if after > least { // the client was connected to a node that is ahead of this one
-		if newest, err := a.cfg.Control.Newest(ctx, s.ID); err == nil {
+		if newest, err := a.stateAfter(ctx, s.ID, after); err == nil {
 			least = newest.Seq
 		}
 	}
 	conn := hijack(w, q)
 	if conn == nil {
 		w.WriteHeader(http.StatusOK)
-		r := &reader{claims: slot.claims, pipe: responsePipe{w, http.NewResponseController(w)}, leave: slot.end}
+		r := &reader{seat: slot, pipe: responsePipe{w, http.NewResponseController(w)}, leave: slot.end}
 		defer a.startReader(g, r, slot)()
 		if a.sendInitialEvents(ctx, g, r, slot, after, least) == nil {
 			<-ctx.Done()
@@ -69,7 +69,7 @@ func (a *API) startReader(g *group, r *reader, slot *seat) (cleanup func()) {
 // newHijackedReader creates a reader for a hijacked connection. The reader's leave function releases everything and closes the connection.
 func (a *API) newHijackedReader(g *group, conn net.Conn, slot *seat) *reader {
 	_, encrypted := conn.(*tls.Conn)
-	r := &reader{claims: slot.claims, pipe: connPipe{conn}, resumable: !encrypted}
+	r := &reader{seat: slot, pipe: connPipe{conn}, resumable: !encrypted}
 	var end func()
 	begun := make(chan struct{}) // closed once end is set
 	r.leave = sync.OnceFunc(func() {
@@ -94,13 +94,13 @@ func (a *API) newHijackedReader(g *group, conn net.Conn, slot *seat) *reader {
 
 // watch arranges for r.release to be called when the peer disconnects. The caller must call the returned function
 // forget before it closes the connection.
-func watch(gone *disconnectWatcher, conn net.Conn, r *reader) (forget func()) {
+func watch(gone func() *disconnectWatcher, conn net.Conn, r *reader) (forget func()) {
 	below := conn
 	if c, encrypted := conn.(*tls.Conn); encrypted {
 		below = c.NetConn()
 	}
-	if socket, ok := below.(syscall.Conn); ok && gone != nil {
-		if forget, err := gone.watch(socket, r.leave); err == nil {
+	if socket, ok := below.(syscall.Conn); ok && gone() != nil {
+		if forget, err := gone().watch(socket, r.leave); err == nil {
 			return forget
 		}
 	}

@@ -20,6 +20,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
@@ -201,7 +202,7 @@ func TestAnyOriginMayAsk(t *testing.T) {
 	a := n.want(204, "OPTIONS", "/v1/rooms/x/requests", "", "", "Origin", "https://evil.example", "Access-Control-Request-Method", "POST")
 	for name, want := range map[string]string{
 		"Access-Control-Allow-Origin": "*", "Access-Control-Allow-Methods": "POST, DELETE, OPTIONS", "Access-Control-Max-Age": "86400",
-		"Access-Control-Allow-Headers": "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, X-Request-Id, Traceparent", "Access-Control-Allow-Credentials": "",
+		"Access-Control-Allow-Headers": "Authorization, Content-Type, Idempotency-Key, If-None-Match, Last-Event-ID, Rotunda-After, X-Request-Id, Traceparent", "Access-Control-Allow-Credentials": "",
 	} {
 		if got := a.header.Get(name); got != want {
 			t.Errorf("preflight: %s = %q, want %q", name, got, want)
@@ -431,7 +432,7 @@ func TestControlThatDoesNotRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	store := people.New(people.Config{Log: new(eventlog.Memory)})
-	a, err := New(Config{Control: c, People: store, Mesh: members{}, Keyring: ring, Self: rotunda.Member{ID: "n1"}})
+	a, err := New(Config{Control: c, People: store, Access: access.New(c, store), Mesh: members{}, Keyring: ring, Self: rotunda.Member{ID: "n1"}})
 	if err != nil {
 		t.Fatal(err)
 	}

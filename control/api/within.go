@@ -51,6 +51,7 @@ func (a *Router) Within(next http.Handler) http.Handler {
 		p := a.outside(outside.Fence)
 		if len(p.Edges) > 0 && r.Header.Get("Origin") == "" && r.Header.Get("Sec-Fetch-Mode") == "" {
 			w.Header().Set("Location", redirectBase(p.Edges[0].URL, r)+r.URL.RequestURI())
+			AddAlternatives(w.Header(), urlsOf(p.Edges[1:]))
 			w.WriteHeader(http.StatusTemporaryRedirect)
 			return
 		}

@@ -24,6 +24,7 @@ const (
 	FactSignedOut FactType = "signed_out" // User: tokens issued up to At are no longer good
 	FactBanned    FactType = "banned"     // User, Reason, By
 	FactUnbanned  FactType = "unbanned"   // User
+	FactHostBans  FactType = "host_bans"  // Room, Seq: see Store.NoteHostBans
 )
 
 // Fact is one entry of the chain, as it stands in the log. Which fields count follows from Type.
@@ -38,6 +39,8 @@ type Fact struct {
 	Reason  string         `json:"reason,omitempty"`
 	Profile *Profile       `json:"profile,omitempty"`
 	Report  *Report        `json:"report,omitempty"`
+	Room    rotunda.RoomID `json:"room,omitempty"`
+	Seq     uint64         `json:"seq,omitempty"`
 }
 
 // State is the fold of the chain: Apply may change it and never refuses; what may be written is decided before (Store).
@@ -52,6 +55,8 @@ type State struct {
 
 	Forgotten     map[rotunda.UserID]time.Time `json:"forgotten,omitempty"` // when somebody deleted their profile; for forgottenLife
 	LastForgotten time.Time                    `json:"lastForgotten,omitzero"`
+
+	HostBans []HostBanChange `json:"hostBans,omitempty"` // the recent ones, oldest first
 
 	pictures map[Hash]picture // of the profiles
 }
@@ -115,6 +120,8 @@ func (s *State) Apply(f Fact) {
 		s.Banned[f.User] = Ban{At: f.At, By: f.By, Reason: f.Reason}
 	case FactUnbanned:
 		delete(s.Banned, f.User)
+	case FactHostBans:
+		s.HostBans = append(s.recentHostBans(f.At), HostBanChange{f.Room, f.Seq, f.At})
 	}
 	if s.Facts%sweepEvery == 0 {
 		s.sweep(f.At)
@@ -149,6 +156,7 @@ func (s *State) sweep(now time.Time) {
 	maps.DeleteFunc(s.Revoked, func(_ string, until time.Time) bool {
 		return !until.IsZero() && until.Add(token.Leeway).Before(now)
 	})
+	s.HostBans = s.recentHostBans(now)
 	maps.DeleteFunc(s.Forgotten, func(_ rotunda.UserID, at time.Time) bool { return at.Add(forgottenLife).Before(now) })
 	maps.DeleteFunc(s.Reports, func(_ string, r Report) bool { return !r.Open() && r.Closed.Add(answeredLife).Before(now) })
 }

@@ -19,6 +19,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 	"rotunda/control/outbox"
+	"rotunda/internal/wait"
 )
 
 // Times and bounds.
@@ -43,7 +44,8 @@ type Store struct {
 	cfg     Config
 	changed chan struct{} // capacity 1, one token for one refusal more or several; never closed
 	outbox  *outbox.Outbox
-	stream  *logstate.Store[State] // its lock also guards the fields below
+	stream  *logstate.Store[State] // its lock also guards held and over
+	barrier wait.Barrier           // shares the reads of Sync
 
 	held map[string]heldFact // by the fact's id
 	over *State              // of held
@@ -168,6 +170,15 @@ func lostRefusals(r logstate.Replica[State], other eventlog.Tail) (lost []Fact) 
 // Ready is closed when the chain has been read for the first time.
 func (s *Store) Ready() <-chan struct{} { return s.stream.Ready() }
 
+// Sync returns when Refused knows every ban and revocation that was in the log when Sync was called. Concurrent calls share
+// their reads of the log. The error wraps ErrUnavailable.
+func (s *Store) Sync(ctx context.Context) error {
+	if err := s.barrier.Wait(ctx, s.stream.CatchUp); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return nil
+}
+
 // Changed has a token when Refused may refuse somebody whom it did not refuse when the last one was taken: whoever holds
 // sessions open looks through them. It is for one consumer.
 func (s *Store) Changed() <-chan struct{} { return s.changed }
@@ -230,6 +241,13 @@ func factID(ctx context.Context, kind FactType) string {
 func (s *Store) write(ctx context.Context, kind FactType, decide func(s *State, now time.Time) (Fact, error)) (Fact, error) {
 	id := factID(ctx, kind)
 	f, err := s.append(ctx, id, kind, decide)
+	if errors.Is(err, ErrUnknown) { // another node may just have written what the fact refers to
+		limited, cancel := context.WithTimeout(ctx, writeMax)
+		defer cancel()
+		if s.Sync(limited) == nil {
+			f, err = s.append(ctx, id, kind, decide)
+		}
+	}
 	away := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknownOutcome)
 	if !away || !restricts(kind) || s.cfg.Outage == nil || !s.stream.Loaded() {
 		return f, err

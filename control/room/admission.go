@@ -48,7 +48,7 @@ type Visitor struct {
 	User     rotunda.UserID // empty: no token
 	SignedIn bool           // the user is not a guest
 	Ticket   bool           // the token names this room or is an operator token
-	Key      string         // from an invitation link or the link for speakers
+	Proof    string         // the KeyProof of the key of an invitation link or the speaker link
 	// Inspecting is set for an operator who listens in through the operator API. The room's lock does not apply to them.
 	Inspecting bool
 }
@@ -70,7 +70,7 @@ func (s *State) Visibility() Visibility {
 // owners of its recording and its attendance report. After the room has ended, it also admits the recorded speakers.
 func (s *State) Admits(v Visitor) bool {
 	a, u := s.Admission, v.User
-	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || matchesHash(v.Key, a.Link) || matchesHash(v.Key, s.Link.Proof) {
+	if !s.ID.Private() || v.Ticket || v.SignedIn && a.SignedIn || s.accepts(InvitationLink, v.Proof) || s.accepts(SpeakerLinkKey, v.Proof) {
 		return true
 	}
 	_, member := slices.BinarySearch(a.Members, u)
@@ -78,9 +78,17 @@ func (s *State) Admits(v Visitor) bool {
 	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.Role(u).OnStage() || s.expects(u) || recorded)
 }
 
-// matchesHash reports whether hash is the hash of key.
-func matchesHash(key, hash string) bool {
-	return key != "" && hash != "" && subtle.ConstantTimeCompare([]byte(hash), []byte(proof(key))) == 1
+// KeyProof returns the hash by which the log knows a key, or "" for an empty key.
+func KeyProof(key string) string {
+	if key == "" {
+		return ""
+	}
+	return proof(key)
+}
+
+// sameHash reports whether two hashes are equal and not empty.
+func sameHash(a, b string) bool {
+	return a != "" && subtle.ConstantTimeCompare([]byte(a), []byte(b)) == 1
 }
 
 func (c SetAdmission) decide(d *draft) error {

@@ -42,15 +42,15 @@ func TestPrivateRoomAdmission(t *testing.T) {
 		}
 	}
 	check("at first", map[Visitor]bool{
-		{}: false, {User: "eve"}: false, {User: "eve", SignedIn: true}: false, {Key: other}: false, {Key: s.Admission.Link}: false,
-		{User: "ada"}: true, {User: "bob"}: true, {User: "zoe"}: true, {User: "eve", Ticket: true}: true, {Key: invitation}: true,
+		{}: false, {User: "eve"}: false, {User: "eve", SignedIn: true}: false, {Proof: KeyProof(other)}: false, {Proof: KeyProof(s.Admission.Link)}: false,
+		{User: "ada"}: true, {User: "bob"}: true, {User: "zoe"}: true, {User: "eve", Ticket: true}: true, {Proof: KeyProof(invitation)}: true,
 	})
 	s = restoredAfter(t, s, "ada", SetAdmission{SignedIn: new(true), Members: &[]rotunda.UserID{}, Key: new("")})
 	s = restoredAfter(t, s, "bob", GiveConsent{}) // consenting to the recording does not grant access
 	s = restoredAfter(t, s, "ada", OpenLink{other})
 	s = restoredAfter(t, s, "ada", Invite{User: "cyd"})
 	check("after changes", map[Visitor]bool{
-		{}: false, {User: "bob"}: false, {Key: invitation}: false, {User: "eve", SignedIn: true}: true, {Key: other}: true, {User: "cyd"}: true,
+		{}: false, {User: "bob"}: false, {Proof: KeyProof(invitation)}: false, {User: "eve", SignedIn: true}: true, {Proof: KeyProof(other)}: true, {User: "cyd"}: true,
 	})
 	if s.ViewFor("cyd").Admission != nil || s.ViewFor("ada").Admission == nil {
 		t.Error("only the host and co-hosts should see who may enter")

@@ -19,6 +19,12 @@ func (s *State) Apply(e Event) {
 		return
 	}
 	s.trackOwnerSettings(e)
+	s.trackIssues(e)
+	s.applyRoom(e)
+}
+
+// applyRoom applies an event that is about the room as a whole, and passes other events on.
+func (s *State) applyRoom(e Event) {
 	switch e.Type {
 	case EventCreated:
 		s.applyCreated(e)
@@ -239,7 +245,7 @@ func (s *State) forgetRemovals() {
 
 func (s *State) applyPublished(e Event) {
 	v := s.voices[e.User]
-	v.epoch = e.Epoch
+	v.epoch, v.device = e.Epoch, e.Device
 	if !e.Fact { // an offline decision does not record whether the user is a bot
 		v.bot = e.Bot
 	}

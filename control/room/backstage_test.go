@@ -50,11 +50,11 @@ func newBackstage(t *testing.T) *scene {
 	s.do("bob", TakeLink{linkKey}, EventInvited)
 	s.refuses("bob", OpenBackstage{}, ErrForbidden)
 	s.do("bob", Accept{}, EventAccepted)
-	s.refuses("bob", Publish{"n3"}, ErrNotLive)
+	s.refuses("bob", Publish{Node: "n3"}, ErrNotLive)
 	s.do("bob", OpenBackstage{}, EventBackstageOpened)
 	s.do("ada", OpenBackstage{})
-	s.do("ada", Publish{"n2"}, EventPublished)
-	s.do("bob", Publish{"n3"}, EventPublished)
+	s.do("ada", Publish{Node: "n2"}, EventPublished)
+	s.do("bob", Publish{Node: "n3"}, EventPublished)
 	s.do("bob", Unmute{User: "bob"}, EventUnmuted)
 	return s
 }
@@ -64,11 +64,11 @@ func TestBackstageGoesLive(t *testing.T) {
 	if !s.CanHear("bob") || s.CanHear("cyd") || s.CanHear("") || s.Summary().State != Scheduled || s.View().Backstage == nil {
 		t.Errorf("backstage: %+v", s.View())
 	}
-	s.refuses("cyd", Publish{"n1"}, ErrForbidden)
-	if _, err := s.Restrict(s.now, who("bob"), Publish{"n1"}); !errors.Is(err, ErrGrants) {
+	s.refuses("cyd", Publish{Node: "n1"}, ErrForbidden)
+	if _, err := s.Restrict(s.now, who("bob"), Publish{Node: "n1"}); !errors.Is(err, ErrGrants) {
 		t.Errorf("reconnecting backstage without the log: %v, want %v", err, ErrGrants)
 	}
-	s.do("bob", Publish{"n1"}, EventPublished)
+	s.do("bob", Publish{Node: "n1"}, EventPublished)
 	if got := s.MicEpoch("bob"); got != 4 {
 		t.Errorf("the second backstage session has epoch %d, want 4, because each skips one", got)
 	}

@@ -111,7 +111,7 @@ func TestBotMarks(t *testing.T) {
 	// A user without the claim is a bot while they have a socket, and remains one if they spoke through it.
 	must(s.setBot("ada", "n1", BotConnected))
 	must(s.setBot("bob", "n1", BotConnected))
-	must(s.as(who("bob"), Publish{"n1"}))
+	must(s.as(who("bob"), Publish{Node: "n1"}))
 	if !s.View().Participants["ada"].Bot {
 		t.Error("a user with a socket is not marked")
 	}
@@ -120,7 +120,7 @@ func TestBotMarks(t *testing.T) {
 	if s.IsBot("ada") || !s.IsBot("bob") {
 		t.Errorf("after their sockets closed, ada is a bot: %t, bob is a bot: %t; want false, true", s.IsBot("ada"), s.IsBot("bob"))
 	}
-	must(s.as(who("bob"), Publish{"n1"}))
+	must(s.as(who("bob"), Publish{Node: "n1"}))
 	if s.IsBot("bob") {
 		t.Error("bob is still a bot after opening an ordinary microphone")
 	}
@@ -130,10 +130,10 @@ func TestBotMarks(t *testing.T) {
 // "bot", and a speaker who has an audio socket.
 func newBotStage(t *testing.T) *scene {
 	s := newScene(t, Create{})
-	s.must(who("ada"), Publish{"n1"})
-	s.must(Actor{User: "claim", Role: rotunda.Cohost, Grant: true, Bot: true}, Publish{"n2"})
+	s.must(who("ada"), Publish{Node: "n1"})
+	s.must(Actor{User: "claim", Role: rotunda.Cohost, Grant: true, Bot: true}, Publish{Node: "n2"})
 	s.must(Actor{System: true}, SetBot{"socket", "", "n2", BotConnected})
-	s.must(Actor{User: "socket", Role: rotunda.Speaker, Grant: true}, Publish{"n2"})
+	s.must(Actor{User: "socket", Role: rotunda.Speaker, Grant: true}, Publish{Node: "n2"})
 	return s
 }
 
@@ -168,7 +168,7 @@ func TestBotsDoNotSucceedHost(t *testing.T) {
 	})
 	t.Run("a person arrives during the hold", func(t *testing.T) {
 		s := held(t)
-		if s.must(bob, Publish{"n2"}); s.Host != "bob" {
+		if s.must(bob, Publish{Node: "n2"}); s.Host != "bob" {
 			t.Errorf("host = %s, want bob", s.Host)
 		}
 	})
@@ -180,7 +180,7 @@ func TestBotsDoNotSucceedHost(t *testing.T) {
 	})
 	t.Run("the host is removed while a person is away", func(t *testing.T) {
 		s := newBotStage(t)
-		s.must(bob, Publish{"n3"})
+		s.must(bob, Publish{Node: "n3"})
 		s.must(system, Lost{"n3"})
 		if s.must(system, Remove{User: "ada"}); s.Host != "bob" {
 			t.Errorf("host = %s, want bob", s.Host)

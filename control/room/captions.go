@@ -23,9 +23,6 @@ func (c Captions) InUse() bool { return len(c.Languages) > 0 || c.Recognizer || 
 // HasLanguage reports whether lines have been posted in a language.
 func (c Captions) HasLanguage(tag string) bool { return slices.Contains(c.Languages, tag) }
 
-// AcceptsKey reports whether key is that of the room's caption URL.
-func (c Captions) AcceptsKey(key string) bool { return matchesHash(key, c.KeyHash) }
-
 // CaptionLanguage returns the language of the mesh's recognizer and of lines that name none: the one that the host
 // chose, or else the room's language, or else [caption.Undetermined].
 func (s *State) CaptionLanguage() string {

@@ -21,13 +21,13 @@ func TestCaptionSettings(t *testing.T) {
 		}
 		return err
 	}
-	if s.View().Captions != nil || s.Captions.AcceptsKey("") {
+	if s.View().Captions != nil || s.AcceptsCaptionKey("") {
 		t.Error("a new room has captions")
 	}
 	if err := errors.Join(do("ada", SetCaptionKey{linkKey}), do("cole", SetCaptions{Language: new("pt_br")})); err != nil {
 		t.Fatal(err)
 	}
-	if !s.Captions.AcceptsKey(linkKey) || s.Captions.AcceptsKey(s.Captions.KeyHash) || s.CaptionLanguage() != "pt-BR" {
+	if !s.AcceptsCaptionKey(linkKey) || s.AcceptsCaptionKey(s.Captions.KeyHash) || s.CaptionLanguage() != "pt-BR" {
 		t.Errorf("settings = %+v", s.Captions)
 	}
 	for i := range caption.LanguagesMax + 1 {
@@ -42,7 +42,7 @@ func TestCaptionSettings(t *testing.T) {
 	if decoded, err := Decode(b); err != nil || !reflect.DeepEqual(decoded.Captions, s.Captions) {
 		t.Errorf("the snapshot %s lost the caption settings (error: %v)", b, err)
 	}
-	if err := do("ada", SetCaptionKey{}); err != nil || s.Captions.AcceptsKey(linkKey) {
+	if err := do("ada", SetCaptionKey{}); err != nil || s.AcceptsCaptionKey(linkKey) {
 		t.Errorf("the key was not revoked (error: %v)", err)
 	}
 }

@@ -141,7 +141,12 @@ type Remove struct {
 }
 
 // Publish says that the actor's mic session was opened at Node. The host's microphone brings the room's home with it.
-type Publish struct{ Node rotunda.NodeID }
+type Publish struct {
+	Node      rotunda.NodeID
+	Device    Device
+	Reconnect bool          // the client reconnects automatically, so it must not replace another device
+	Resumes   rotunda.Epoch // if not 0, the session is the one with this epoch, which the log has dropped; see DroppedMic
+}
 
 // Unpublish says that User's mic session of that Epoch is over. It changes nothing where there is a newer one.
 type Unpublish struct {

@@ -178,7 +178,7 @@ func (w *world) comeOrGo() {
 		w.arrive(u)
 	case 3:
 		if w.at[u] != "" && w.s.CanSpeak(u) {
-			w.do(who(string(u)), Publish{w.at[u]})
+			w.do(who(string(u)), Publish{Node: w.at[u]})
 		}
 	}
 }

@@ -290,8 +290,11 @@ func (c Publish) open(d *draft) error {
 		return ErrNotLive
 	}
 	u := d.actor.User
-	moves := d.stage[u].Live // to another node, say: that is no entry
-	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Epoch: d.nextMicEpoch(u)})
+	if err := d.checkDevice(u, c); err != nil {
+		return err
+	}
+	moves := d.stage[u].Live || c.Resumes != 0 // to another node, say: that is no entry
+	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Epoch: d.nextMicEpoch(u), Device: c.Device.ID})
 	if d.Details.Policy.MuteOnEntry && !moves && !d.Muted(u) {
 		d.emitAsNode(Event{Type: EventMuted, User: u})
 	}

@@ -55,7 +55,7 @@ const (
 	EventUnbanned EventType = "unbanned"  // User
 	EventReported EventType = "reported"  // User (may be empty), Reason, Note
 
-	EventPublished   EventType = "published"   // User, Node, Epoch of the mic
+	EventPublished   EventType = "published"   // User, Node, Epoch of the mic, Device
 	EventUnpublished EventType = "unpublished" // User, Epoch of the mic
 	EventHomed       EventType = "homed"       // Node, Epoch of the program
 	EventStandby     EventType = "standby"     // Node, Epoch of the program that it may begin; no Node: nobody stands by
@@ -161,6 +161,7 @@ type Event struct {
 	Source string         `json:"source,omitempty"` // the hash of the ID of a handoff's source
 
 	Language string `json:"language,omitempty"` // of an interpretation channel
+	Device   string `json:"device,omitempty"`   // Device.ID of a microphone session
 
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`

@@ -90,7 +90,8 @@ func (c Decline) decide(d *draft) error {
 
 // expects reports whether u has a pending invitation, or is an interpreter of a room that has not ended.
 func (s *State) expects(u rotunda.UserID) bool {
-	return s.invited[u].Open || s.Interprets(u) != "" && s.Phase != Ended
+	i := s.invited[u]
+	return i.Open && !s.lapsed(i.By) || s.Interprets(u) != "" && s.Phase != Ended
 }
 
 // open counts the invitations that wait for an answer.

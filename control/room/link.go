@@ -73,9 +73,9 @@ func (c TakeLink) decide(d *draft) error {
 		return nil
 	case d.actor.Role == rotunda.Listener:
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
-	case !matchesHash(c.Key, d.Link.Proof):
+	case !sameHash(KeyProof(c.Key), d.Link.Proof):
 		return fmt.Errorf("no such link: %w", ErrForbidden)
-	case maker != "" && d.Role(maker).Rank() < rotunda.Cohost.Rank(): // what they gave away ends with what they may give
+	case d.lapsed(maker):
 		return fmt.Errorf("the link's creator is no longer allowed to invite speakers: %w", ErrForbidden)
 	}
 	by, before := d.actor, len(d.events)

@@ -333,11 +333,11 @@ func (d dice) command(s *State) (Actor, Command) {
 		)
 	case 8, 9, 10:
 		a.User, a.Role, a.Grant = u, rotunda.NoRole, false
-		return a, oneOf[Command](d, Request{}, Request{}, Publish{node}, Unmute{User: u}, Accept{u}, TakeLink{linkKey})
+		return a, oneOf[Command](d, Request{}, Request{}, Publish{Node: node}, Unmute{User: u}, Accept{u}, TakeLink{linkKey})
 	}
 	return a, oneOf[Command](d,
 		Request{}, Withdraw{}, Approve{u}, Approve{u}, Approve{u}, Deny{User: u}, Invite{u}, Invite{u}, Accept{}, Decline{u},
-		SetRole{u, oneOf(d, roles...)}, SetRole{u, oneOf(d, roles...)}, Mute{User: u}, Unmute{User: u}, Unmute{User: a.User}, Publish{node}, Publish{node},
+		SetRole{u, oneOf(d, roles...)}, SetRole{u, oneOf(d, roles...)}, Mute{User: u}, Unmute{User: u}, Unmute{User: a.User}, Publish{Node: node}, Publish{Node: node},
 		Unpublish{User: u, Epoch: s.MicEpoch(u)}, Claim{}, NextTurn{}, ExtendTurn{Seconds(d(40))},
 		ProposePin{URL: fmt.Sprintf("https://example.org/%d", d(30))}, ApprovePin{PinID(fmt.Sprintf("p%d", d(20)))},
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{Access: new(AccessPrivate)}, GiveConsent{}, WithdrawConsent{}, AddWithdrawalKey{"a key of twenty bytes"},

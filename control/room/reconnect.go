@@ -28,13 +28,13 @@ func (d *draft) publishOffline(c Publish) error {
 }
 
 // reconnectApplies reports whether e, an offline decision that opens or closes a microphone session, still applies to
-// s. It also copies the session's node and epoch to out.
+// s. It also copies the session's node, epoch and device to out.
 //
 // Both sides of a partition may assign the same epoch, so a session is identified by its epoch and its node. A decision
 // applies only to the session that it was made for, so in a conflict the side with the control log wins.
 func (s *State) reconnectApplies(e Event, out *Event) bool {
 	p := s.stage[e.User]
-	out.Node, out.Epoch = e.Node, e.Epoch
+	out.Node, out.Epoch, out.Device = e.Node, e.Epoch, e.Device
 	switch {
 	case !s.CanSpeak(e.User) || e.Node.Valid() != nil:
 		return false

@@ -33,13 +33,13 @@ func TestReconnectWithoutTheLog(t *testing.T) {
 		logged  []Command // commands decided through the log in the meantime
 		want    string
 	}{
-		{"the host moves", "ada", []Command{Publish{"n2"}}, nil, "live at n2, epoch 2, muted false"},
-		{"a muted speaker stays muted", "sue", []Command{Publish{"n2"}}, nil, "live at n2, epoch 2, muted true"},
-		{"two moves", "ada", []Command{Publish{"n2"}, Publish{"n3"}}, nil, "live at n3, epoch 3, muted false"},
-		{"the session ends", "ada", []Command{Publish{"n2"}, Unpublish{Epoch: 2}}, nil, "off at n2, epoch 2, muted false"},
-		{"the log assigned the same epoch", "ada", []Command{Publish{"n2"}, Unpublish{Epoch: 2}}, []Command{Publish{"n4"}}, "live at n4, epoch 2, muted false"},
-		{"more moves than the log has", "ada", []Command{Publish{"n2"}, Publish{"n3"}}, []Command{Publish{"n4"}}, "live at n4, epoch 2, muted false"},
-		{"the end of a session at another node", "ada", nil, []Command{Unpublish{Epoch: 1, Node: "n2"}, Publish{"n4"}}, "live at n4, epoch 2, muted false"},
+		{"the host moves", "ada", []Command{Publish{Node: "n2"}}, nil, "live at n2, epoch 2, muted false"},
+		{"a muted speaker stays muted", "sue", []Command{Publish{Node: "n2"}}, nil, "live at n2, epoch 2, muted true"},
+		{"two moves", "ada", []Command{Publish{Node: "n2"}, Publish{Node: "n3"}}, nil, "live at n3, epoch 3, muted false"},
+		{"the session ends", "ada", []Command{Publish{Node: "n2"}, Unpublish{Epoch: 2}}, nil, "off at n2, epoch 2, muted false"},
+		{"the log assigned the same epoch", "ada", []Command{Publish{Node: "n2"}, Unpublish{Epoch: 2}}, []Command{Publish{Node: "n4"}}, "live at n4, epoch 2, muted false"},
+		{"more moves than the log has", "ada", []Command{Publish{Node: "n2"}, Publish{Node: "n3"}}, []Command{Publish{Node: "n4"}}, "live at n4, epoch 2, muted false"},
+		{"the end of a session at another node", "ada", nil, []Command{Unpublish{Epoch: 1, Node: "n2"}, Publish{Node: "n4"}}, "live at n4, epoch 2, muted false"},
 	} {
 		decisions, s := offline(t, base, c.user, c.offline...), base.Clone()
 		for _, cmd := range c.logged {
@@ -68,7 +68,7 @@ func TestReconnectWithoutTheLog(t *testing.T) {
 
 func TestReconnectAfterRemoval(t *testing.T) {
 	s := after(t, "ada create Talk", "sue+speaker claim", "sue publish n1").state
-	decisions := offline(t, s, "sue", Publish{"n2"})
+	decisions := offline(t, s, "sue", Publish{Node: "n2"})
 	fold(s, decided(t, s, "ada", SetRole{"sue", rotunda.Listener}))
 	if over := s.Overlay(decisions); over != s {
 		t.Error("an offline decision opened the microphone of a user who is no longer on stage")

@@ -136,6 +136,7 @@ type State struct {
 
 	backstageUntil time.Time // when the backstage closes; zero: it is closed. Use Backstage, which also checks the phase
 	handoffs       handoffs
+	issues         map[Credential]issue // never changed in place
 }
 
 // voice is what stays with a person once they have been on stage: for the room's life, unless voicesMax others came after.
@@ -146,6 +147,8 @@ type voice struct {
 	name  string        // with which they left it
 	talk  Talk
 	bot   bool // came on stage as a bot, or opened their latest microphone as one
+
+	device string // Device.ID of the latest publication; empty: unknown
 }
 
 // Participant is a person with a role on stage.
@@ -202,6 +205,7 @@ func (s *State) Clone() *State {
 	c.reporters = maps.Clone(s.reporters)
 	c.agreed = maps.Clone(s.agreed)
 	c.bots = maps.Clone(s.bots)
+	c.issues = maps.Clone(s.issues)
 	return &c
 }
 

@@ -40,7 +40,7 @@ func (s *State) trackOwnerSettings(e Event) {
 	}
 	own, host := s.ownerSettings(), s.Series.Repeat.Host
 	switch {
-	case e.By != "" && e.By != host: // keep the settings from before the change
+	case e.By != "" && e.By != host, e.Reason == RoleEnded: // keep the settings from before the change
 	case s.Series.Owner == nil:
 		return
 	case e.Type == EventEdited && e.Details != nil:

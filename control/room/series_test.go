@@ -169,9 +169,12 @@ func TestOccurrenceInheritsSettings(t *testing.T) {
 	if _, err := st.s.Decide(st.now, who("bob"), SetRepeat{}); !errors.Is(err, ErrForbidden) {
 		t.Errorf("a substitute host stops the series: %v", err)
 	}
-	st.do(who("bob"), Remove{User: "ada", Ban: true})
+	was := st.s.Clone()
+	st.do(who("bob"), Remove{User: "ada", Ban: true}) // ends Ada's invitation link for this occurrence only
+	if st.s.Admits(Visitor{Proof: KeyProof(linkKey)}) {
+		t.Error("the link of the banned owner still admits")
+	}
 	st.do(who("bob"), End{})
-	was := st.s
 	st.advance("2027-01-12T18:00:00Z")
 	settings := func(s *State) []any {
 		d := s.Details

@@ -75,7 +75,8 @@ type snapshot struct {
 	BackstageUntil time.Time `json:"backstageUntil,omitzero"`
 	Handoffs       handoffs  `json:"handoffs,omitzero"`
 
-	Bots map[rotunda.UserID]Bot `json:"bots,omitempty"`
+	Bots   map[rotunda.UserID]Bot `json:"bots,omitempty"`
+	Issues map[Credential]issue   `json:"issues,omitempty"`
 
 	Admission Admission                  `json:"admission,omitzero"`
 	Recording Recording                  `json:"recording,omitzero"`
@@ -83,14 +84,15 @@ type snapshot struct {
 }
 
 type snapshotVoice struct {
-	SSRC  rotunda.SSRC  `json:"ssrc"`
-	Epoch rotunda.Epoch `json:"epoch,omitempty"`
-	Left  uint64        `json:"left,omitempty"`
-	Spoke time.Duration `json:"spoke,omitempty"`
-	Turns int           `json:"turns,omitempty"`
-	Held  time.Duration `json:"held,omitempty"`
-	Name  string        `json:"name,omitempty"`
-	Bot   bool          `json:"bot,omitempty"`
+	SSRC   rotunda.SSRC  `json:"ssrc"`
+	Epoch  rotunda.Epoch `json:"epoch,omitempty"`
+	Left   uint64        `json:"left,omitempty"`
+	Spoke  time.Duration `json:"spoke,omitempty"`
+	Turns  int           `json:"turns,omitempty"`
+	Held   time.Duration `json:"held,omitempty"`
+	Name   string        `json:"name,omitempty"`
+	Bot    bool          `json:"bot,omitempty"`
+	Device string        `json:"device,omitempty"`
 }
 
 type snapshotFormer struct {
@@ -110,9 +112,10 @@ func (s *State) Encode() ([]byte, error) {
 		SpokeAt: s.spokeAt, Standby: s.Standby, Given: s.given, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Pace: s.pace, Erased: s.Erased,
 		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
+		Issues: s.issues,
 	}
 	for u, v := range s.voices {
-		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot}
+		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device}
 	}
 	for _, f := range s.formers {
 		out.Formers = append(out.Formers, snapshotFormer{f.user, f.until})
@@ -143,9 +146,10 @@ func Decode(b []byte) (*State, error) {
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
 		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions, Interpretation: in.Interpretation,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
+		issues: in.Issues,
 	}
 	for u, v := range in.Voices {
-		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})
+		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, device: v.Device, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})
 	}
 	for _, f := range in.Formers {
 		s.formers = append(s.formers, former{f.User, f.Until})

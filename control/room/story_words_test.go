@@ -157,7 +157,7 @@ func command(verb string, args []string) (Command, error) {
 	case "report":
 		return Report{User: user, Reason: reason}, nil
 	case "publish":
-		return Publish{rotunda.NodeID(arg(0))}, nil
+		return Publish{Node: rotunda.NodeID(arg(0))}, nil
 	case "unpublish":
 		return Unpublish{User: user, Epoch: rotunda.Epoch(number(1))}, nil
 	case "present":

@@ -49,9 +49,9 @@ func (Tick) subject(*State, Actor) rotunda.UserID { return "" }
 func (s *State) Deadline() time.Time {
 	switch s.Phase {
 	case Scheduled:
-		return earlier(s.missedAt(), s.backstageDue())
+		return earlier(s.revocationDue(), earlier(s.missedAt(), s.backstageDue()))
 	case Live:
-		return earlier(s.hostDue(), s.turnDue())
+		return earlier(s.revocationDue(), earlier(s.hostDue(), s.turnDue()))
 	}
 	return time.Time{}
 }
@@ -71,6 +71,9 @@ func (Tick) decide(d *draft) error {
 			return nil
 		}
 		switch {
+		case due.Equal(d.revocationDue()):
+			d.revokeLapsed()
+			return nil // the events may fill an append, so the next Tick does the rest
 		case due.Equal(d.backstageDue()):
 			d.closeBackstage(d.emitAsNode)
 		case d.Phase == Scheduled:
@@ -86,10 +89,11 @@ func (Tick) decide(d *draft) error {
 }
 
 // settle adds what follows from the events so far whatever the time: a former host who is back has the room again, the
-// next in the queue has a turn. In a settled state it does nothing.
+// next in the queue has a turn, and credentials end with their issuer's role. In a settled state it does nothing.
 func (d *draft) settle() {
 	d.restore()
 	d.nextTurn()
+	d.revokeLapsed()
 }
 
 // emitAsNode adds an event that nobody asked for: it follows from the others, or from the time.

@@ -61,6 +61,8 @@ type View struct {
 
 	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
 
+	Revoked map[Credential]ViewRevoked `json:"revoked,omitempty" doc:"The links that ended because their creator is no longer a host or co-host, under the keys invitationLink, speakerLink and captionUrl. An entry remains until the link is replaced. Only the host and co-hosts see this."`
+
 	Captions       *ViewCaptions       `json:"captions,omitempty" doc:"Set if the room has live captions or is set up to receive them."`
 	Interpretation *ViewInterpretation `json:"interpretation,omitempty" doc:"Set if the room has interpretation channels."`
 
@@ -214,6 +216,7 @@ func (s *State) ViewAs(r Reader) View {
 	}
 	s.viewMore(&v, u)
 	s.viewAdmission(&v, u)
+	s.viewRevoked(&v, u)
 	s.viewHandoffs(&v, u)
 	s.viewBackstage(&v)
 	s.viewAttendance(&v)

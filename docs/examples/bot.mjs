@@ -8,10 +8,9 @@ function exit(message) {
   process.exit(1)
 }
 
-function connect([url, ...others]) {
-  const ws = new WebSocket(`${url}?rate=16000&speak=true&token=${process.env.TOKEN}`, { handshakeTimeout: 2000 })
+function connect([url, ...others], replaces = "") {
+  const ws = new WebSocket(`${url}?rate=16000&speak=true&token=${process.env.TOKEN}${replaces}`, { handshakeTimeout: 2000 })
   let pause // the timer that runs while someone is talking
-
   function answer() {
     pause = undefined
     execFile("espeak-ng", ["--stdout", "I hear you. Please go on."], { encoding: "buffer" }, (error, wav) => {
@@ -25,6 +24,7 @@ function connect([url, ...others]) {
     if (event === "start") {
       console.log("connected to", url)
       others = start.urls
+      if (start.session) replaces = `&replaces=${start.session}` // a reconnect gets 409 if another instance has taken over
     } else if (event === "reconnect" && reconnect.url) {
       others.unshift(reconnect.url)
       ws.terminate()
@@ -44,6 +44,6 @@ function connect([url, ...others]) {
     ws.terminate()
   })
   ws.on("error", (error) => console.error("reconnecting:", error.message))
-  ws.on("close", () => setTimeout(connect, 200, [...others, url])) // try the nodes in turn
+  ws.on("close", () => setTimeout(connect, 200, [...others, url], replaces)) // try the nodes in turn
 }
 connect(process.argv.slice(2))

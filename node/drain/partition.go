@@ -52,8 +52,8 @@ func (d *Drainer) Evacuate(ctx context.Context, monitor *cascade.Monitor) error 
 		}
 		d.audible.Store(e.Audible)
 		for socket, exits := range e.Sockets {
-			if to := s.API.Exit(exits); to != "" {
-				socket.Reconnect(api.SocketURL(to, socket.Room()))
+			if to := s.API.Exits(exits); len(to) > 0 {
+				socket.Reconnect(api.SocketURL(to[0], socket.Room()))
 			}
 		}
 		if moves := evacuator.Due(time.Now(), e.Rooms); len(moves) > 0 {

@@ -111,13 +111,14 @@ func (l *logAnnouncements) record(node rotunda.NodeID, w logAnnouncement) {
 	}
 }
 
-// support reports whether every other node that is up has announced a capability. Nodes of release 0.1.0 announce nothing.
+// support reports whether every other node that is up has a capability, according to gossip or its announcement. Nodes
+// of release 0.1.0 announce nothing.
 func (l *logAnnouncements) support(self rotunda.NodeID, members []rotunda.Member, c rotunda.Capability) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !slices.ContainsFunc(members, func(m rotunda.Member) bool {
 		a, announced := l.latest[m.ID]
-		return m.ID != self && m.State.Up() && (!announced || a.capability() < c)
+		return m.ID != self && m.State.Up() && m.Capability < c && (!announced || a.capability() < c)
 	})
 }
 

@@ -126,7 +126,6 @@ func TestChannelsSurviveTheHome(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, us, eu, ap := threeContinents(t)
-		m.AwaitCapabilities()
 		ada, bob := us.Guest("ada"), eu.Guest("bob")
 		room := ada.CreateRoom()
 		bob.JoinStage(room, ada)

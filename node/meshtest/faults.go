@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"rotunda/internal/network/memnet"
 	"rotunda/node/internal/timer"
@@ -99,6 +100,9 @@ func closeLog(nodes []*Node) (undo []func()) {
 	return undo
 }
 
+// DelayLogChanges makes each notification from the control log take longer to reach n. Requests are not delayed.
+func (n *Node) DelayLogChanges(by time.Duration) { n.connection.Lag.Store(int64(by)) }
+
 // loss is random packet loss between two hosts.
 type loss struct {
 	a, b  netip.Addr
@@ -131,6 +135,11 @@ func (m *Mesh) BlockUDP(n *Node) (restore func()) {
 
 // Unplug disconnects u's machine from the network without notice.
 func (u *User) Unplug() { u.Network.(*memnet.Host).Kill() }
+
+// Block cuts the link between u's machine and n until the test ends.
+func (u *User) Block(n *Node) {
+	u.mesh.fault("block "+u.name, []*Node{n}, u.Network.(*memnet.Host).Cut(n.host))
+}
 
 // drop reports whether a UDP packet is lost.
 func (m *Mesh) drop(from, to netip.AddrPort, _ []byte) bool {

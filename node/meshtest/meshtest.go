@@ -79,12 +79,13 @@ type Node struct {
 	Data   string // data directory
 
 	*machine
-	mesh   *Mesh
-	node   *node.Node
-	log    logBuffer
-	cancel context.CancelFunc
-	done   chan struct{} // closed when Run has returned
-	killed chan struct{} // closed by Kill
+	mesh       *Mesh
+	node       *node.Node
+	log        logBuffer
+	connection memlog.Connection
+	cancel     context.CancelFunc
+	done       chan struct{} // closed when Run has returned
+	killed     chan struct{} // closed by Kill
 }
 
 // machine is the part of a node that outlasts a restart.
@@ -134,9 +135,16 @@ func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 // AddNode starts another node, and returns when it is ready and all running nodes know each other.
 func (m *Mesh) AddNode(region rotunda.Region) *Node {
 	m.t.Helper()
+	n := m.StartNode(region)
+	m.AwaitMembership()
+	return n
+}
+
+// StartNode starts another node, and returns at the moment when it is ready.
+func (m *Mesh) StartNode(region rotunda.Region) *Node {
+	m.t.Helper()
 	n := m.addNode(region)
 	n.await("ready", n.node.Ready())
-	m.AwaitMembership()
 	return n
 }
 
@@ -146,15 +154,6 @@ func (m *Mesh) AwaitMembership() {
 	running := slices.DeleteFunc(m.Nodes(), func(n *Node) bool { return !n.Running() })
 	for _, n := range running {
 		m.Await(string(n.ID)+" knows which nodes are alive", func() bool { return n.CountAlive() == len(running) })
-	}
-}
-
-// AwaitCapabilities waits until the nodes of a new mesh have received each other's announcements. They report ready about
-// a second earlier, and meanwhile refuse what older nodes do not support, such as private rooms.
-func (m *Mesh) AwaitCapabilities() {
-	m.t.Helper()
-	for _, n := range m.nodes {
-		m.Await(string(n.ID)+" has all announcements", func() bool { return n.AdminGet("/v1/targets").Status == http.StatusOK })
 	}
 }
 
@@ -200,7 +199,7 @@ func (n *Node) options(ctx context.Context) node.Options {
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
 			OpenLog: func(context.Context) (env.Log, error) {
-				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait), nil
+				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait, &n.connection), nil
 			},
 		},
 	}
@@ -226,6 +225,9 @@ func (n *Node) Reload() error {
 
 // Logged returns how often text occurs in the log that n has written since it started.
 func (n *Node) Logged(text string) int { return n.log.count(text) }
+
+// LogReads returns how often n has read the control log since it started.
+func (n *Node) LogReads() int { return int(n.connection.Reads.Load()) }
 
 // Host returns n's machine.
 func (n *Node) Host() *memnet.Host { return n.host }

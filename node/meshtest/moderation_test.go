@@ -64,7 +64,7 @@ func TestBansHoldAtIsolatedNode(t *testing.T) {
 		resume := []func(){m.Freeze(us), m.Freeze(eu), m.StopLog()}
 		thaw()
 		m.Await("the node has lost the log", func() bool { return ap.Metric("rotunda_log_available") == 0 })
-		// The session is pinned, because the node may redirect to a frozen node, and the client would then hang.
+		// The session is pinned, because no other node is running. TestRedirectToUnreachableNode covers redirects.
 		player, err := rtc.DialPlayer(t.Context(), sessionAt(eve, room, "/whep"), func(rtc.Received) {})
 		if err == nil {
 			defer player.Close(t.Context())

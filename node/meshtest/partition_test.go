@@ -151,16 +151,14 @@ func testNetworkPartition(t *testing.T, long bool) {
 		status := ap.AdminGet("/readyz").Body
 		return !strings.Contains(status, "isolated") && !strings.Contains(status, "control log")
 	})
-	if long { // A known limitation: the sessions of a node that was declared dead end, so plain clients must reconnect.
-		wantEndWithin(t, "Bob's session", microphone.Done(), 10*time.Second)
-		bob.Speak(room, 440)
-		minority = dan.Meter(room)
-	}
 	awaitBoth()
 	m.Await("there is one home", func() bool { return cyd.Home(room) == dan.Home(room) })
 	reset()
 	time.Sleep(3 * time.Second)
 	wantAtMost(t, "gap after healing", max(majority.Gap(a), majority.Gap(b), minority.Gap(a), minority.Gap(b)), takeoverMax)
+	if hasEnded(microphone.Done()) {
+		t.Error("Bob's session has ended")
+	}
 }
 
 // A user who loses the network without notice is shown as away within 40 s. The event feed sends data every 15 s, and

@@ -195,7 +195,6 @@ func TestPushRespectsRegionsAndAdmission(t *testing.T) {
 		}
 		m.Await("the node in the room's region is the sender", func() bool { return eu.Metric(pushAcceptedSeries) == 1 })
 
-		m.AwaitCapabilities()
 		const key = "the-key-of-the-invitation-link"
 		startsAt := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 		room = ada.CreateRoomWith(fmt.Sprintf(`{"title":"Private","visibility":"private","admission":{"key":%q},"startsAt":%q}`, key, startsAt))

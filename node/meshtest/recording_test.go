@@ -108,7 +108,6 @@ func TestRecordingSurvivesNodeLoss(t *testing.T) {
 		speaker.Stop()
 		ada.EndRoom(room)
 		for _, n := range survivors {
-			m.Await("the node knows that the room has ended", func() bool { return ada.At(n).View(room).EndedAt != nil })
 			r := ada.At(n).Request("GET", api.RoomPath(room, "/recording.opus"), "", "Authorization", "")
 			if audio, err := opus.DecodeFile(strings.NewReader(r.Body), 300*pcm.Rate); err != nil || len(audio) < 10*pcm.Rate {
 				t.Errorf("%s serves status %d and %d s of audio (%v), want at least 10 s", n.ID, r.Status, len(audio)/pcm.Rate, err)

@@ -1,14 +1,15 @@
 package rooms
 
 import (
-	"sync"
+	"context"
+	"errors"
 
+	"rotunda/control/access"
+	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/room"
 	"rotunda/node/media/whip"
 )
-
-// EndRefused ends the media sessions whose tokens are no longer valid.
-func (rs *Rooms) EndRefused() { rs.tokens.endRefused() }
 
 // closer is a media session.
 type closer interface{ Close() }
@@ -21,40 +22,68 @@ func closeWithReason(s closer, why string) {
 	s.Close()
 }
 
-// sessionTokens tracks the open media sessions, each with the token that opened it.
-type sessionTokens struct {
-	refused func(token.Claims) error
-
-	mu   sync.Mutex // guards open
-	open map[closer]token.Claims
-}
-
-func (h *sessionTokens) add(s closer, c token.Claims) {
-	h.mu.Lock()
-	h.open[s] = c
-	h.mu.Unlock()
-	if h.refused(c) != nil { // the token may have been revoked since the request was checked
-		closeWithReason(s, whip.Expired)
+// closeReason returns the reason that a client receives if its session ends with err.
+func closeReason(err error) string {
+	switch {
+	case errors.Is(err, room.ErrEnded):
+		return whip.RoomOver
+	case errors.Is(err, room.ErrReplaced):
+		return whip.Replaced
 	}
+	return whip.Removed
 }
 
-func (h *sessionTokens) remove(s closer) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	delete(h.open, s)
+// requestOf describes the access of a session that the request of ctx opens.
+func requestOf(ctx context.Context, t access.Transport, c token.Claims) access.Request {
+	return access.Request{Transport: t, Holder: access.Holder{Claims: c, Visitor: api.VisitorOf(ctx)}}
 }
 
-// endRefused closes the sessions whose tokens are refused.
-func (h *sessionTokens) endRefused() {
-	h.mu.Lock()
-	var expired []closer
-	for s, c := range h.open {
-		if h.refused(c) != nil {
-			expired = append(expired, s)
+// register adds a session to the registry of open access, which closes it when it loses access. state is the state that
+// admitted it. The caller must not hold r.mu, and must close the lease when the session has ended.
+func (r *server) register(state *room.State, q access.Request, s closer) (*access.Lease, error) {
+	u := q.Claims.User
+	q.Rule = func(state *room.State) error {
+		switch {
+		case state.Phase == room.Ended:
+			return room.ErrEnded
+		case !state.CanHear(u): // the user is no longer backstage
+			return room.ErrNotLive
 		}
+		return nil
 	}
-	h.mu.Unlock()
-	for _, s := range expired {
-		closeWithReason(s, whip.Expired)
+	lease, err := r.cfg.Access.Open(state, q)
+	if err != nil {
+		return nil, err
 	}
+	lease.Bind(func(loss access.Loss) {
+		if loss.TokenRefused() {
+			closeWithReason(s, whip.Expired)
+			return
+		}
+		r.applyEarly(loss.Change)
+		closeWithReason(s, closeReason(loss.Err))
+	})
+	return lease, nil
+}
+
+// decide calls check with the room's state, and returns that state and the result. A decision at another node may not have
+// arrived yet, so a refusal stands only if the log's current state confirms it, or the log is unavailable.
+func (r *server) decide(ctx context.Context, check func(*room.State) error) (*room.State, error) {
+	state, err := r.current(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if newer, err := r.cfg.Control.Get(ctx, r.id); err == nil && newer.Seq > state.Seq { // the request may have read the log
+		state = r.catchUp(newer)
+	}
+	refusal := check(state)
+	if refusal == nil || state.Phase == room.Ended || r.cfg.Control.ProbeError() != nil {
+		return state, refusal
+	}
+	newest, err := r.cfg.Control.Sync(ctx, r.id)
+	if err != nil || newest.Seq <= state.Seq {
+		return state, refusal
+	}
+	state = r.catchUp(newest)
+	return state, check(state)
 }

@@ -1,11 +1,9 @@
 package rooms
 
 import (
-	"context"
 	"time"
 
 	"rotunda"
-	"rotunda/control/room"
 	"rotunda/node/media/ingest"
 	"rotunda/node/rooms/desired"
 )
@@ -43,25 +41,6 @@ func (g goLive) backstage(p ingest.Packet) bool {
 
 // over reports whether all packets from now on are live.
 func (g goLive) over(now time.Time) bool { return now.Sub(g.at) >= goLiveLateMax }
-
-// currentFor returns the room's state for a request to open a session of u. A client that has just received the start
-// of the room or of its backstage may be ahead of this server, so currentFor catches up before it returns a state in
-// which u cannot receive audio.
-func (r *server) currentFor(ctx context.Context, u rotunda.UserID) (*room.State, error) {
-	state, err := r.current(ctx)
-	if err != nil || state.Phase != room.Scheduled || state.CanHear(u) {
-		return state, err
-	}
-	newer, err := r.cfg.Control.Get(ctx, r.id)
-	if err != nil || !newer.CanHear(u) {
-		return state, nil
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.advance(newer)
-	r.reconcile()
-	return r.state, nil
-}
 
 // hideBackstageFrom unsubscribes from backstage streams before a user who is not on stage starts to receive the speakers'
 // own streams. The caller holds r.mu, and must call reconcile afterwards.

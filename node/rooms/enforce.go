@@ -10,7 +10,6 @@ import (
 	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/metrics"
-	"rotunda/node/media/whip"
 	"rotunda/node/rooms/desired"
 )
 
@@ -198,37 +197,14 @@ func restricted(before *room.State, c control.Change) map[decision]time.Time {
 	return what
 }
 
-// expel ends the sessions of users who are banned or were removed since they joined, and all sessions when the room has
-// ended. Before the room is live, it ends the sessions of users who are no longer backstage. It also checks the state,
-// because a node that was far behind receives a snapshot instead of the removal event. The caller holds r.mu.
-func (r *server) expel(c control.Change) {
-	gone := map[rotunda.UserID]bool{}
+// withholdRemoved keeps the recent audio of the users that a change removes out of rewinds. The caller holds r.mu.
+func (r *server) withholdRemoved(c control.Change) {
 	now := time.Now()
 	for _, e := range append(slices.Clip(c.OfflineEvents), c.Event) {
-		if e.Type != room.EventRemoved {
-			continue
-		}
-		gone[e.User] = true
-		if ssrc := r.state.SSRC(e.User); ssrc != 0 && now.Sub(e.At) < historyAge {
+		if ssrc := r.state.SSRC(e.User); e.Type == room.EventRemoved && ssrc != 0 && now.Sub(e.At) < historyAge {
 			r.withholdFromRewind(now, ssrc)
 		}
 	}
-	for _, p := range *r.audience.players.Load() {
-		u := p.subject()
-		removal, _ := r.state.Removed(u)
-		unadmitted := p.visitor != nil && !r.state.Admits(*p.visitor)
-		if unadmitted || !r.state.CanHear(p.user) || gone[u] || removal.At.After(p.removed) || u != "" && r.state.Banned(u) {
-			closeWithReason(p.session, closeReason(r.state))
-		}
-	}
-}
-
-// closeReason returns the reason reported to a client whose session ends because of the room's state.
-func closeReason(s *room.State) string {
-	if s.Phase == room.Ended {
-		return whip.RoomOver
-	}
-	return whip.Removed
 }
 
 // historyAge is the age from which a decision is applied without being measured.
@@ -251,7 +227,7 @@ func (r *server) enforce(was *room.State, c control.Change) {
 		r.enforced.finish(time.Now(), c.Event.User, c.Event.At)
 	}
 	r.reconcile()
-	r.expel(c)
+	r.withholdRemoved(c)
 	now := time.Now()
 	for _, w := range before {
 		if slices.Contains(players, w.user) && r.state.Banned(w.user) {

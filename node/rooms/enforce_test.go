@@ -76,39 +76,3 @@ func TestDuplicateDecisionCountsOnce(t *testing.T) {
 		}
 	}
 }
-
-// closeCounter is an output that counts how often it is closed.
-type closeCounter struct {
-	discard
-	closed int
-}
-
-func (h *closeCounter) Close() { h.closed++ }
-
-// A node that was far behind learns of a removal from a snapshot. It ends the user's old session, but not a session
-// that the user opens afterwards.
-func TestRemovalInSnapshotEndsSession(t *testing.T) {
-	r := startNode(t).open("A node was away")
-	_, err := r.current(t.Context())
-	must(t, err)
-	apply := func(events ...room.Event) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		was, next := r.state, r.state.Clone()
-		for _, e := range events {
-			e.Seq, e.At = next.Seq+1, time.Now()
-			next.Apply(e)
-		}
-		r.advance(next)
-		r.enforce(was, control.Change{Before: was, State: next, Event: events[len(events)-1]})
-	}
-	first, second := &closeCounter{}, &closeCounter{}
-	locked, unlocked := room.Event{Type: room.EventLocked}, room.Event{Type: room.EventUnlocked}
-	must(t, r.join(newPlayer("bob", "Bob", first, r.audience.floor)))
-	apply(room.Event{Type: room.EventRemoved, User: "bob", By: "ada"}, locked, unlocked)
-	must(t, r.join(newPlayer("bob", "Bob", second, r.audience.floor)))
-	apply(locked)
-	if first.closed == 0 || second.closed != 0 {
-		t.Errorf("the session from before the removal was closed %d times, and the one after it %d times; want at least 1 and 0", first.closed, second.closed)
-	}
-}

@@ -29,7 +29,7 @@ func TestARoomIsSmall(t *testing.T) {
 		r := a.open(fmt.Sprint("Room ", len(mics)))
 		m := newMic("ada", a.cfg.Metrics)
 		m.epoch = a.do(r, "ada", room.Publish{Node: self}).MicEpoch("ada")
-		r.addMic(m, a.do(r, "ada", room.Unmute{User: "ada"}))
+		r.addMic(m, m.epoch, a.do(r, "ada", room.Unmute{User: "ada"}))
 		mics = append(mics, m)
 	}
 	speak := func(from int) {

@@ -16,6 +16,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
@@ -83,16 +84,18 @@ func startNodeOn(t *testing.T, host network.Network, newTimer func() *timer.Alar
 	sessions, err := media.New(media.Config{Conn: mediaConn, Addresses: []netip.AddrPort{mediaConn.LocalAddr().(*net.UDPAddr).AddrPort()}, Metrics: set})
 	must(t, err)
 	c := control.New(control.Config{Log: new(eventlog.Memory), Node: self, Region: id.Region, Metrics: set})
+	users := people.New(people.Config{Log: new(eventlog.Memory)})
+	registry := access.New(c, users)
 	tasks := tasks.New()
 	a := &testNode{t: t, releases: map[*server]func(){}}
 	a.Rooms = New(Config{
 		Node: self, Region: id.Region, Control: c, Mesh: mesh, Media: sessions, SubscribeOptions: func(room.Hitless) []cascade.Option { return nil }, Tasks: tasks,
-		Profile: noProfile, Refused: func(token.Claims) error { return nil }, Players: func() int { return 1 }, Metrics: set, Logger: slog.New(slog.DiscardHandler),
+		Profile: noProfile, Access: registry, Players: func() int { return 1 }, Metrics: set, Logger: slog.New(slog.DiscardHandler),
 		Forgotten: func(rotunda.UserID) (at, latest time.Time) { return at, latest }, NewTimer: newTimer,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running errgroup.Group
-	for _, run := range []func(context.Context) error{c.Run, mesh.Run, sessions.Run, tasks.Run, a.Run} {
+	for _, run := range []func(context.Context) error{c.Run, users.Run, registry.Run, mesh.Run, sessions.Run, tasks.Run, a.Run} {
 		running.Go(func() error { return run(ctx) })
 	}
 	t.Cleanup(func() {
@@ -101,6 +104,7 @@ func startNodeOn(t *testing.T, host network.Network, newTimer func() *timer.Alar
 			t.Error(err)
 		}
 	})
+	<-users.Ready()
 	return a
 }
 
@@ -164,7 +168,7 @@ func (a *testNode) speak(r *server, u rotunda.UserID, hertz float64) {
 	must(a.t, err)
 	m := newMic(u, a.cfg.Metrics)
 	m.epoch = a.do(r, u, room.Publish{Node: self}).MicEpoch(u)
-	r.addMic(m, a.do(r, u, room.Unmute{User: u}))
+	r.addMic(m, m.epoch, a.do(r, u, room.Unmute{User: u}))
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -198,6 +202,6 @@ func (a *testNode) speak(r *server, u rotunda.UserID, hertz float64) {
 func (a *testNode) listen(r *server, u rotunda.UserID) *player {
 	a.t.Helper()
 	p := newPlayer(u, string(u), discard{}, r.audience.floor)
-	must(a.t, r.join(p))
+	must(a.t, r.join(p, requestOf(a.t.Context(), access.WHEP, token.Claims{User: u})))
 	return p
 }

@@ -224,7 +224,7 @@ func TestRestartClearsPresence(t *testing.T) {
 	a.do(r, "", room.Present{User: "ada", Node: "us-west-1"})
 	restarted := New(Config{Node: "us-west-1", Control: a.cfg.Control, Logger: a.cfg.Logger})
 	must(t, restarted.recoverRoom(t.Context(), room.Summary{ID: r.id}))
-	s, err := a.cfg.Control.Newest(t.Context(), r.id)
+	s, err := a.cfg.Control.Sync(t.Context(), r.id)
 	must(t, err)
 	if p, _ := s.Participant("ada"); slices.Contains(p.Nodes, "us-west-1") {
 		t.Errorf("Ada is listed at %v, want the restarted node removed", p.Nodes)

@@ -6,8 +6,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/api"
-	"rotunda/control/auth/token"
 	"rotunda/control/room"
 	"rotunda/node/media/httpstream"
 )
@@ -16,14 +16,6 @@ import (
 type bearer struct {
 	user rotunda.UserID
 	name string
-}
-
-type claimsKey struct{}
-
-// WithClaims returns a context in which [Rooms.Listen] counts the stream towards the attendance of the holder of c. In a
-// private room, the stream also ends when that user loses access. For every other purpose, the stream is anonymous.
-func WithClaims(ctx context.Context, c token.Claims) context.Context {
-	return context.WithValue(ctx, claimsKey{}, c)
 }
 
 // Listenable returns nil if this node can serve the room to a listener, and otherwise an error that says why not.
@@ -42,18 +34,21 @@ func (rs *Rooms) Listenable(ctx context.Context, id rotunda.RoomID, language str
 
 // checkListenable returns an error if the room cannot be loaded, is not live, or is cut off by a partition.
 func (r *server) checkListenable(ctx context.Context) error {
-	state, err := r.current(ctx)
-	switch {
-	case err != nil:
+	if _, err := r.decide(ctx, func(state *room.State) error {
+		if state.Phase != room.Live {
+			return room.ErrNotLive
+		}
+		return nil
+	}); err != nil {
 		return err
-	case state.Phase != room.Live:
-		return room.ErrNotLive
 	}
 	return r.checkPartition("")
 }
 
-// Listen opens a room's program as an HTTP stream. language selects an interpretation channel, and may be empty.
-func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string) (*httpstream.Stream, error) {
+// Listen opens a room's program as an HTTP stream. language selects an interpretation channel, and may be empty. The
+// stream counts towards the attendance of the holder in q, and ends when they lose access. For every other purpose, it is
+// anonymous.
+func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string, q access.Request) (*httpstream.Stream, error) {
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
@@ -64,7 +59,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string)
 		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
 	}
 	r := rs.hold(id)
-	s, err := rs.joinStream(ctx, r, language)
+	s, err := rs.joinStream(ctx, r, language, q)
 	if err != nil {
 		rs.release(r)
 		rs.sessions.players.Add(-1)
@@ -74,7 +69,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string)
 }
 
 // joinStream adds an HTTP stream player to the room's audience until its stream ends.
-func (rs *Rooms) joinStream(ctx context.Context, r *server, language string) (*httpstream.Stream, error) {
+func (rs *Rooms) joinStream(ctx context.Context, r *server, language string, q access.Request) (*httpstream.Stream, error) {
 	if err := r.checkListenable(ctx); err != nil {
 		return nil, err
 	}
@@ -83,19 +78,17 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, language string) (*h
 		return nil, err
 	}
 	s := d.plain.Player()
-	p := newPlayer("", "", s, d).admittedBy(ctx)
-	claims, _ := ctx.Value(claimsKey{}).(token.Claims)
-	p.bearer = bearer{claims.User, claims.Name}
-	if err := r.join(p); err != nil {
-		return nil, err
+	p := newPlayer("", "", s, d)
+	if !q.Visitor.Inspecting {
+		p.bearer = bearer{q.Claims.User, q.Claims.Name}
 	}
-	if p.subject() != "" {
-		rs.tokens.add(s, claims)
+	q.Transport = access.Stream
+	if err := r.join(p, q); err != nil {
+		return nil, err
 	}
 	if !rs.cfg.Tasks.Start(func(context.Context) {
 		<-s.Done()
 		rs.sessions.players.Add(-1)
-		rs.tokens.remove(s)
 		r.leave(p)
 		rs.release(r)
 	}) {

@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
 	"rotunda/node/media/ingest"
@@ -35,6 +36,12 @@ type mic struct {
 	metrics *metrics.Set
 	// roomTime converts arrival times to the room's timeline; nil leaves them unchanged. It is set before the first packet.
 	roomTime func(time.Time) time.Time
+	actor    room.Actor  // set by runMic
+	device   room.Device // set by runMic
+
+	publishing wait.Mutex // held while the session is resumed or its end is recorded; guards resumed and backoff
+	resumed    time.Time  // when the session was last resumed
+	backoff    wait.Backoff
 
 	mu      sync.Mutex // guards what follows; taken for each packet
 	session micSession
@@ -160,8 +167,15 @@ func (m *mic) awaitUnsubscribed(ctx context.Context, atMost time.Duration) {
 
 // end closes the gate permanently, and closes the publication and the session. It may be called twice.
 func (m *mic) end() {
+	if m.closeStreams(); m.session != nil {
+		m.session.Close()
+	}
+}
+
+// closeStreams closes the gate and the publications. A later call of apply opens them again.
+func (m *mic) closeStreams() {
 	m.mu.Lock()
-	pub, backstage, session := m.pub, m.backstage, m.session
+	pub, backstage := m.pub, m.backstage
 	m.pub, m.backstage = nil, nil
 	m.gate.Shut(ingest.NotGranted)
 	m.mu.Unlock()
@@ -170,9 +184,6 @@ func (m *mic) end() {
 	}
 	if backstage != nil {
 		backstage.Close()
-	}
-	if session != nil {
-		session.Close()
 	}
 }
 

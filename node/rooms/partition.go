@@ -53,7 +53,7 @@ func (r *server) view() desired.Room {
 
 // strands reports whether the room's listeners must move to the other side of the partition. The caller holds r.mu.
 func (r *server) strands(side desired.Side) bool {
-	if !side.Isolated {
+	if !side.Isolated || r.resumesSoon() {
 		return false
 	}
 	here := r.presentUsers(r.audience.users())

@@ -1,14 +1,11 @@
 package rooms
 
 import (
-	"cmp"
-	"context"
 	"sync"
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
-	"rotunda/control/room"
+	"rotunda/control/access"
 	"rotunda/node/media/egress"
 	"rotunda/node/rooms/desired"
 )
@@ -27,13 +24,12 @@ type programReceiver interface{ Hear(program bool) }
 type player struct {
 	user     rotunda.UserID // empty for an anonymous listener, who receives the program
 	name     string         // from the token
-	visitor  *room.Visitor  // how they entered a private room; nil in other rooms
+	lease    *access.Lease  // set by join
 	bearer   bearer         // of an HTTP stream; zero if its request had no token
 	session  output
 	delivery *delivery       // the program that the session receives unless it receives the stage; never changes
 	tap      *Tap            // nil unless session is a tap
 	fanned   programReceiver // nil: receives no program
-	removed  time.Time       // when the user was last removed before this session began; zero: never. Set by join
 
 	joined     time.Time // guarded by server.mu
 	silentJoin bool      // counted in rotunda_joins_silent_total; guarded by server.mu
@@ -48,23 +44,6 @@ func newPlayer(user rotunda.UserID, name string, s output, d *delivery) *player 
 	p := &player{user: user, name: name, session: s, delivery: d, hearing: desired.Mixed}
 	p.fanned, _ = s.(programReceiver)
 	return p
-}
-
-// admittedBy records how the request of ctx entered a private room, so that the player ends when that no longer admits it.
-func (p *player) admittedBy(ctx context.Context) *player {
-	if v := api.VisitorOf(ctx); v != (room.Visitor{}) {
-		p.visitor = &v
-	}
-	return p
-}
-
-// subject returns the user whose removal or ban ends the player, or "" if there is none. The HTTP stream of a room that
-// is not private has none, because anyone can open it without a token.
-func (p *player) subject() rotunda.UserID {
-	if p.visitor != nil {
-		return cmp.Or(p.user, p.bearer.user)
-	}
-	return p.user
 }
 
 // setHearing sets what the player receives, and reports whether that changed.

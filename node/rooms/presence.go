@@ -271,6 +271,9 @@ func (r *server) presentUsers(players []rotunda.UserID) map[rotunda.UserID]bool 
 	for u := range r.mics {
 		sessions = append(sessions, u)
 	}
+	for m := range r.suspended {
+		sessions = append(sessions, m.user)
+	}
 	return r.present.presentUsers(sessions)
 }
 

@@ -12,7 +12,7 @@ import (
 // accessOf returns the access that the log gives a bot on this node.
 func (a *testNode) accessOf(id rotunda.RoomID, u rotunda.UserID) room.BotAccess {
 	a.t.Helper()
-	s, err := a.cfg.Control.Newest(a.t.Context(), id)
+	s, err := a.cfg.Control.Sync(a.t.Context(), id)
 	must(a.t, err)
 	bot, _ := s.Bot(u)
 	return bot.Nodes[self]

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/httpstream"
 	"rotunda/node/rooms/desired"
@@ -22,23 +23,16 @@ func (rs *Rooms) newDelivery(r *server, language string) *delivery {
 }
 
 // deliveryFor returns the delivery for a new session that requests a language, or an error that wraps
-// room.ErrNoChannel. The language may just have been added through another node, so deliveryFor reads the log before it
-// refuses.
+// room.ErrNoChannel.
 func (rs *Rooms) deliveryFor(ctx context.Context, r *server, requested string) (*delivery, error) {
 	if requested == "" {
 		return r.audience.floor, nil
 	}
-	state, err := r.current(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := state.Channel(requested); err != nil && rs.rereads.Allow() {
-		if newest, err := rs.cfg.Control.Newest(ctx, r.id); err == nil {
-			state = newest
-		}
-	}
-	language, err := state.Channel(requested)
-	if err != nil {
+	var language string
+	if _, err := r.decide(ctx, func(state *room.State) (err error) {
+		language, err = state.Channel(requested)
+		return err
+	}); err != nil {
 		return nil, err
 	}
 	r.mu.Lock()

@@ -8,6 +8,7 @@
 // A frame travels by synchronous calls, and each stage holds its lock while it calls the next. Code that holds one of
 // these locks may only take those below it:
 //
+//	access.Lease.mu                        held while a session that has lost access is closed
 //	server.mu                              decisions; never taken for a frame
 //	home.mu                                the mixer's subscriptions; never taken for a frame
 //	media.Session.mu, or link.Link.frame   entry from a local microphone, or from another node
@@ -39,12 +40,11 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/time/rate"
 
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control"
-	"rotunda/control/auth/token"
+	"rotunda/control/access"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/metrics"
@@ -61,6 +61,7 @@ type Config struct {
 	Node             rotunda.NodeID
 	Region           rotunda.Region
 	Control          *control.Control
+	Access           *access.Registry
 	Mesh             *cascade.Mesh
 	Monitor          *cascade.Monitor // nil: partitions are not detected
 	Media            *media.Server
@@ -70,8 +71,7 @@ type Config struct {
 	// Forgotten returns when the user deleted their profile, and the time of the latest deletion by any user. Each is
 	// zero if there was no recent deletion.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
-	Refused   func(token.Claims) error // returns why a token is no longer valid, or nil
-	Players   func() int               // returns the limit on open HTTP streams and audio sockets
+	Players   func() int // returns the limit on open HTTP streams and audio sockets
 
 	SocketLimits func() SocketLimits
 	// BotsShown reports whether every live node shows which bots receive separate voices; nil: they do.
@@ -107,8 +107,6 @@ type Rooms struct {
 	counts   listenerCounts
 	sessions struct{ listeners, speakers, players atomic.Int32 }
 	sockets  socketSet
-	tokens   sessionTokens
-	rereads  *rate.Limiter // limits the log reads of maySpeak and deliveryFor
 }
 
 // New returns a Rooms that serves no room yet.
@@ -116,7 +114,6 @@ func New(cfg Config) *Rooms {
 	cfg.HandsEvery = cmp.Or(cfg.HandsEvery, presence.HandsEvery)
 	rs := &Rooms{
 		cfg: &cfg, clocks: newClocks(), served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
-		tokens: sessionTokens{refused: cfg.Refused, open: map[closer]token.Claims{}}, rereads: rate.NewLimiter(rereadRate, rereadRate),
 	}
 	rs.sockets.open, rs.sockets.byQuota = map[*Socket]struct{}{}, map[quotaKey]int{}
 	rs.rings.Store(rewindRoomsMax)
@@ -142,7 +139,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r := &server{
 		id: id, cfg: rs.cfg, clocks: rs.clocks,
 		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]struct{}{}, leaving: map[*home]struct{}{},
-		enforced: &enforcement{metrics: rs.cfg.Metrics},
+		suspended: map[*mic]time.Time{}, enforced: &enforcement{metrics: rs.cfg.Metrics},
 	}
 	r.audience = newAudience(rs.newDelivery(r, ""))
 	r.life, r.end = context.WithCancel(context.Background())

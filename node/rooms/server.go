@@ -44,6 +44,7 @@ type server struct {
 	loadErr        error // set if the room does not exist
 	mics           map[rotunda.UserID]*mic
 	oldMics        []*mic                      // microphones that are being replaced by a newer session
+	suspended      map[*mic]time.Time          // microphones that the log has dropped, and since when; see resume
 	stage          pulls                       // subscriptions to the other speakers, for local speakers
 	home           *home                       // nil if this node is neither the home nor the standby
 	leaving        map[*home]struct{}          // replaced homes, which run until the next home's program arrives
@@ -141,6 +142,30 @@ func (r *server) change(c control.Change) {
 	r.countTurn(c)
 }
 
+// applyEarly applies a change that has ended a session's access, unless the server has applied it already. The server then
+// sees the decision before the session ends, and can measure it.
+func (r *server) applyEarly(c control.Change) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	was := r.state
+	if c.State == nil || c.State == was || c.State.Seq < was.Seq || c.State.Seq == was.Seq && len(c.OfflineEvents) == 0 {
+		return
+	}
+	r.advance(r.cfg.Control.WithOverlay(c.State))
+	r.enforce(was, c)
+}
+
+// catchUp applies a state that the server has not received yet, and returns the server's state.
+func (r *server) catchUp(s *room.State) *room.State {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s.Seq > r.state.Seq {
+		r.advance(r.cfg.Control.WithOverlay(s))
+		r.reconcile()
+	}
+	return r.state
+}
+
 // countTurn records a finished speaking turn in the metrics. Only the room's home does so, to count each turn once.
 func (r *server) countTurn(c control.Change) {
 	if c.Before == nil || c.State.Home != r.cfg.Node || time.Since(c.Event.At) > historyAge {
@@ -165,6 +190,7 @@ func (r *server) advance(s *room.State) {
 
 // reconcile computes the desired state from the log and the sessions, and applies it. The caller holds r.mu.
 func (r *server) reconcile() {
+	r.suspendDropped()
 	r.unmixed = r.side().Unmixed(desiredRoom(r.state))
 	view := r.view()
 	r.dropBackstageStreams(view)
@@ -275,7 +301,7 @@ func (r *server) mix(d desired.Duties) {
 func (r *server) shutDown() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, m := range append(slices.Collect(maps.Values(r.mics)), r.oldMics...) {
+	for _, m := range slices.Concat(slices.Collect(maps.Values(r.mics)), r.oldMics, slices.Collect(maps.Keys(r.suspended))) {
 		m.end()
 	}
 	for _, p := range *r.audience.players.Load() {

@@ -32,12 +32,13 @@ type SocketLimits struct {
 
 // SocketRequest is an authenticated request for an audio socket.
 type SocketRequest struct {
-	Room    rotunda.RoomID
-	Claims  token.Claims
-	Pass    string // proves to a locked room that the user was in it; may be empty
-	Address string // the client's address, as limits count it
-	Options audiosocket.Options
-	URLs    []string // the same socket on other nodes
+	Room     rotunda.RoomID
+	Claims   token.Claims
+	Pass     string // proves to a locked room that the user was in it; may be empty
+	Replaces string // the name of the session that the client reconnects from; may be empty
+	Address  string // the client's address, as limits count it
+	Options  audiosocket.Options
+	URLs     []string // the same socket on other nodes
 }
 
 // transcoded reports whether a socket with these options needs a codec. A speaker's mix is made on this node, even if it
@@ -88,8 +89,15 @@ func (rs *Rooms) OpenSocket(ctx context.Context, q SocketRequest) (*Socket, erro
 	}
 	r := rs.hold(q.Room)
 	defer rs.release(r)
-	s.session = audiosocket.New(audiosocket.Config{Options: q.Options, Room: q.Room, User: q.Claims.User, URLs: q.URLs, Publish: s.speaker.packet})
 	if err = rs.applyGrant(ctx, r, actor); err == nil {
+		err = s.prepareMic(ctx, r)
+	}
+	if err == nil {
+		cfg := audiosocket.Config{Options: q.Options, Room: q.Room, User: q.Claims.User, URLs: q.URLs, Publish: s.speaker.packet}
+		if q.Options.Speak {
+			cfg.Name = s.speaker.publish.Device.String()
+		}
+		s.session = audiosocket.New(cfg)
 		s.tap, err = rs.openTap(ctx, TapRequest{
 			Room: q.Room, Claims: q.Claims, Pass: q.Pass, Format: q.Options.Format, Receive: q.Options.Receive, Sink: s.session.Audio,
 		}, s)
@@ -185,12 +193,7 @@ func (rs *Rooms) applyGrant(ctx context.Context, r *server, actor room.Actor) er
 	case err != nil:
 		return nil
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if state.Seq > r.state.Seq {
-		r.advance(rs.cfg.Control.WithOverlay(state))
-		r.reconcile()
-	}
+	r.catchUp(state)
 	return nil
 }
 

@@ -1,10 +1,11 @@
 package rooms
 
 import (
+	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
-	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/media/ingest"
@@ -30,10 +31,10 @@ type socketSpeaker struct {
 	mic     atomic.Pointer[mic] // nil while there is no session
 	session *socketMicSession   // of mic
 
-	unmutes  bool          // the user is unmuted once a session is published; a failed attempt leaves it set
-	open     bool          // the session's packets pass
-	epoch    rotunda.Epoch // of the last session that was published
-	replaced bool          // the user has opened another microphone
+	unmutes  bool         // the user is unmuted once a session is published; a failed attempt leaves it set
+	open     bool         // the session's packets pass
+	publish  room.Publish // records the next session in the log
+	replaced bool         // the user has opened another microphone
 
 	opened time.Time        // when the last session was opened
 	retry  <-chan time.Time // fires when the next session may be opened; nil if none is due
@@ -69,7 +70,7 @@ func (sp *socketSpeaker) observe() {
 	}
 	published, open := m.status()
 	if sp.open = open; published {
-		sp.epoch, sp.unmutes = m.epoch, false
+		sp.publish.Reconnect, sp.unmutes = true, false
 	}
 	if sp.session.life.Err() != nil {
 		sp.replaced = sp.session.Why() == whip.Replaced
@@ -78,17 +79,35 @@ func (sp *socketSpeaker) observe() {
 	}
 }
 
+// prepareMic names the device of a socket that speaks. It refuses a reconnect if the user now speaks from another device.
+func (s *Socket) prepareMic(ctx context.Context, r *server) (err error) {
+	if !s.request.Options.Speak {
+		return nil
+	}
+	cmd := &s.speaker.publish
+	if *cmd, err = r.publishCommand(s.request.Replaces); err != nil {
+		return err
+	}
+	_, err = r.decide(ctx, func(state *room.State) error {
+		if !cmd.Reconnect {
+			cmd.Device.After = state.MicEpoch(s.actor.User)
+		}
+		if _, err := state.Decide(time.Now(), s.actor, *cmd); errors.Is(err, room.ErrReplaced) {
+			return err
+		}
+		return nil // a user who is not on stage may still listen
+	})
+	return err
+}
+
 // maintainMic opens a microphone session if the user is on stage and the socket has none. That happens at the start, after
-// a promotion, and after the log has dropped the session, as it does when it takes this node for dead.
+// a promotion, and after the log has failed to record the session.
 func (s *Socket) maintainMic(state *room.State) {
 	rs, sp, user := s.rooms, &s.speaker, s.request.Claims.User
-	sp.unmutes = sp.unmutes && state.CanSpeak(user)
-	if sp.session != nil || sp.replaced || sp.retry != nil || !state.CanSpeak(user) {
-		return
+	if !state.CanSpeak(user) {
+		sp.unmutes, sp.publish.Reconnect = false, false
 	}
-	before, _ := state.Participant(user)
-	if sp.epoch != 0 && before.Live && before.Node != rs.cfg.Node && before.Epoch > sp.epoch {
-		sp.replaced = true
+	if sp.session != nil || sp.replaced || sp.retry != nil || !state.CanSpeak(user) {
 		return
 	}
 	if time.Since(sp.opened) < micRetry || int(rs.sessions.speakers.Load()) >= rs.cfg.SocketLimits().Speakers {
@@ -103,7 +122,7 @@ func (s *Socket) maintainMic(state *room.State) {
 	m := newMic(user, rs.cfg.Metrics)
 	m.roomTime, m.session = r.roomTime, sp.session
 	sp.mic.Store(m)
-	rs.runMic(r, m, s.request.Claims, s.actor, sp.unmutes)
+	rs.runMic(r, m, s.actor, sp.publish, sp.unmutes)
 }
 
 // micState returns the state of the socket's microphone, as the client is to see it.

@@ -278,7 +278,7 @@ func (r *server) verifyHome(h *home, handOver bool) {
 				r.mu.Unlock()
 			}
 		}
-		s, err := r.cfg.Control.Newest(ctx, r.id)
+		s, err := r.cfg.Control.Sync(ctx, r.id)
 		switch {
 		case err != nil: // the log is unavailable; h resumes by itself after a timeout
 		case s.Epoch <= h.stream.Epoch: // a lower epoch means that this node's takeover is not in the log yet

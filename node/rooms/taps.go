@@ -6,6 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/media/egress"
@@ -105,19 +106,19 @@ func (rs *Rooms) openTap(ctx context.Context, q TapRequest, socket *Socket) (*Ta
 			q.Sink(c)
 		}
 	}}
-	p := newPlayer(t.user, q.Claims.Name, tapOutput{t}, r.audience.floor).admittedBy(ctx)
+	p := newPlayer(t.user, q.Claims.Name, tapOutput{t}, r.audience.floor)
 	p.tap = t
-	if err := r.join(p); err != nil {
+	transport := access.Socket
+	if p.internal() {
+		transport = access.Internal
+	}
+	if err := r.join(p, requestOf(ctx, transport, q.Claims)); err != nil {
 		t.Close()
 		disconnect()
 		rs.release(r)
 		return nil, err
 	}
-	if t.user != "" {
-		rs.tokens.add(t, q.Claims)
-	}
 	t.AfterDone(func() {
-		rs.tokens.remove(t)
 		r.leave(p)
 		disconnect()
 		rs.release(r)

@@ -20,7 +20,7 @@ const (
 // unmuteLog is the part of control.Control that unmuteNewMic uses.
 type unmuteLog interface {
 	Do(context.Context, rotunda.RoomID, room.Actor, room.Command) (*room.State, error)
-	Newest(context.Context, rotunda.RoomID) (*room.State, error)
+	Sync(context.Context, rotunda.RoomID) (*room.State, error)
 	Changes(ctx context.Context, id rotunda.RoomID, after, upTo uint64, fn func(control.Change) error) error
 }
 
@@ -49,7 +49,7 @@ func unmuteNewMic(ctx context.Context, log unmuteLog, id rotunda.RoomID, a room.
 func unmuteIfUnchanged(ctx context.Context, log unmuteLog, id rotunda.RoomID, a room.Actor, published *room.State) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, activateMicTimeout)
 	defer cancel()
-	newest, err := log.Newest(ctx, id)
+	newest, err := log.Sync(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 
 	"rotunda"
@@ -38,19 +37,29 @@ func (s *server) redirectIfBusy(err error, q whip.Request) error {
 	if !errors.Is(err, whip.ErrBusy) {
 		return err
 	}
-	base := Elsewhere(s.API.Router, err, q.Room)
-	if base == "" {
+	bases := otherNodes(s.API.Router, err, q.Room)
+	if len(bases) == 0 {
 		return err
 	}
-	return &whip.Redirect{URL: base + "/v1/rooms/" + string(q.Room) + "/" + string(q.Kind), Why: err}
+	redirect := &whip.Redirect{URL: bases[0] + "/v1/rooms/" + string(q.Room) + "/" + string(q.Kind), Why: err, Header: http.Header{}}
+	api.AddAlternatives(redirect.Header, bases[1:])
+	return redirect
 }
 
 // Elsewhere returns the base URL of a node for a client that was refused with err, or "" if there is none.
 func Elsewhere(a *api.Router, err error, id rotunda.RoomID) string {
-	if isolated, ok := errors.AsType[*rooms.IsolatedError](err); ok {
-		return a.Exit(isolated.Exits)
+	if bases := otherNodes(a, err, id); len(bases) > 0 {
+		return bases[0]
 	}
-	return a.Elsewhere(rand.Int(), id)
+	return ""
+}
+
+// otherNodes returns the base URLs of the nodes for a client that was refused with err, best first.
+func otherNodes(a *api.Router, err error, id rotunda.RoomID) []string {
+	if isolated, ok := errors.AsType[*rooms.IsolatedError](err); ok {
+		return a.Exits(isolated.Exits)
+	}
+	return a.OtherNodes(id)
 }
 
 // whyMax limits the logged reason of a refusal, in bytes, because it may quote the client.

@@ -5,15 +5,15 @@ import (
 	"net/http"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/node/drain"
 	"rotunda/node/media/httpstream"
 	"rotunda/node/media/whip"
-	"rotunda/node/rooms"
 )
 
 // serveStream serves a room's program as an endless Ogg Opus stream. The listener is anonymous: a token counts only towards
-// attendance, and towards access to a private room.
+// attendance and access.
 func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 	id, language := rotunda.RoomID(r.PathValue("room")), r.URL.Query().Get(whip.LanguageParameter)
 	if r.Method == http.MethodHead { // players and monitors probe the stream before they open it
@@ -40,18 +40,18 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 }
 
 // openStream opens the stream. If the request has a valid token for the room, in its header or its query, the stream
-// belongs to that user, as [rooms.WithClaims] describes.
+// belongs to that user, as [rooms.Rooms.Listen] describes.
 func (s *server) openStream(r *http.Request, id rotunda.RoomID, language string) (*httpstream.Stream, error) {
 	if s.Draining() {
 		return nil, drain.ErrDraining
 	}
-	ctx := r.Context()
+	h := access.Holder{Visitor: api.VisitorOf(r.Context())}
 	if raw := r.URL.Query().Get("token"); raw != "" && r.Header.Get("Authorization") == "" {
-		r = r.Clone(ctx)
+		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
 	if c, err := s.API.Authenticate(r); err == nil && c.For(id) == nil {
-		ctx = rooms.WithClaims(ctx, c)
+		h.Claims = c
 	}
-	return s.Rooms.Listen(ctx, id, language)
+	return s.Rooms.Listen(r.Context(), id, language, access.Request{Holder: h})
 }

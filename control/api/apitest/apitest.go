@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"path"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -20,6 +21,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
@@ -91,6 +93,15 @@ func Start(t testing.TB, cfg control.Config, log eventlog.Log) (*control.Control
 	})
 	<-store.Ready()
 	return c, store
+}
+
+// Access runs a registry of open access until the test ends.
+func Access(t testing.TB, c *control.Control, users *people.Store) *access.Registry {
+	registry := access.New(c, users)
+	var running sync.WaitGroup
+	running.Go(func() { _ = registry.Run(t.Context()) }) // it has no errors
+	t.Cleanup(running.Wait)
+	return registry
 }
 
 // FaultyLog is an in-memory log whose appends can fail.

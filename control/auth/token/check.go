@@ -121,6 +121,9 @@ func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 	if err != nil {
 		return Claims{}, claimError(now, c, err)
 	}
+	if audience == AudienceDownload {
+		c.Via, _ = decoded.MapClaims["via"].(string)
+	}
 	return c, nil
 }
 

@@ -4,18 +4,23 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/golang-jwt/jwt/v5"
 )
 
 // AudienceDownload is the aud claim of a download token, which grants access to the audio files of one room's
 // recording. Check rejects such a token because of its audience, and so do older versions.
 const AudienceDownload = "rotunda:download"
 
+// ViaUser is the value of Claims.Via for a holder whom the room admitted by user ID or as a signed-in user.
+const ViaUser = "user"
+
 // MintDownload signs a download token for the recording of c.Room.
 func (s *Signer) MintDownload(c Claims) (string, error) {
 	if c.Room == "" {
 		return "", errors.New("mint: a download token needs a room")
 	}
-	return s.mint(c, AudienceDownload)
+	return s.mintWith(c, AudienceDownload, jwt.MapClaims{"via": c.Via})
 }
 
 // CheckDownload is like Check, but accepts only download tokens.

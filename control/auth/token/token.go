@@ -90,6 +90,9 @@ type Claims struct {
 	AssignHost bool
 	// Bot is set if the holder is a bot and not a person. Rooms mark such users.
 	Bot bool
+	// Via is set only in a download token. It says what admitted the holder to a private room: ViaUser, or the hash of a link's
+	// key. It is empty if the holder's own token was for that room.
+	Via string
 }
 
 // scope returns the value of the scope claim for c.

@@ -1,8 +1,8 @@
 // Package api is a client for a node's HTTP API. It acts for one user, either as a guest or with a token.
 //
 // A Client limits the size of the responses that it reads, and never follows a redirect from https to http. Nodes renew
-// the token of a user who watches a room; all copies of a Client share the renewed token. A Client is safe for
-// concurrent use.
+// the token of a user who watches a room; all copies of a Client share the renewed token. They also read their own
+// writes at any node. A Client is safe for concurrent use.
 package api
 
 import (
@@ -23,6 +23,7 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/internal/network"
+	"rotunda/node/client/redirect"
 )
 
 // Limits on responses.
@@ -40,6 +41,7 @@ type Client struct {
 	Key     string          // grants access to a private room; empty: none
 	Network network.Network // the Target's, for the user's media sessions; nil: the system's
 	bearer  *bearer
+	writes  *writes
 	http    *http.Client
 }
 
@@ -50,7 +52,7 @@ func (b *bearer) set(token string) { b.token.Store(&token) }
 
 // New returns a client without a token, for example for a node's admin address.
 func New(base string, h *http.Client) *Client {
-	c := &Client{Base: base, bearer: &bearer{}, http: h}
+	c := &Client{Base: base, bearer: &bearer{}, writes: &writes{}, http: h}
 	c.bearer.set("")
 	return c
 }
@@ -67,7 +69,9 @@ func (c *Client) At(base string) *Client {
 
 // Anonymous returns a client for the node at base that shares c's connections but sends no token.
 func (c *Client) Anonymous(base string) *Client {
-	return New(base, &http.Client{Transport: c.http.Transport})
+	other := New(base, &http.Client{Transport: c.http.Transport})
+	other.Network = c.Network
+	return other
 }
 
 // Edges lists the nodes that serve a room. The node that is probably best for this client comes first.
@@ -151,13 +155,10 @@ func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
 	return c, nil
 }
 
-// redirectsMax is how many redirects a request follows.
-const redirectsMax = 5
-
-// checkRedirect allows a redirect to another node and forwards the token, as media sessions do (RFC 9725 §4.5).
+// checkRedirect forwards the token on the redirects that package redirect leaves to net/http, such as those of a proxy.
 func checkRedirect(next *http.Request, before []*http.Request) error {
 	first := before[0]
-	if len(before) > redirectsMax || first.URL.Scheme == "https" && next.URL.Scheme != "https" {
+	if len(before) > redirect.Max || first.URL.Scheme == "https" && next.URL.Scheme != "https" {
 		return http.ErrUseLastResponse
 	}
 	if token := first.Header.Get("Authorization"); token != "" {
@@ -244,7 +245,8 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 	if token := c.Token(); token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	res, err := c.http.Do(req)
+	c.writes.demand(req)
+	res, err := redirect.Do(c.http, req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return nil, fmt.Errorf("no node answers at %s: %w", c.Base, failed.Err) // the url.Error would repeat the address
 	}
@@ -252,6 +254,7 @@ func (c *Client) Send(ctx context.Context, method, path string, body io.Reader, 
 		return nil, err
 	}
 	if res.StatusCode < 300 {
+		c.writes.record(req, res)
 		return res, nil
 	}
 	defer res.Body.Close()

@@ -1,11 +1,13 @@
 package participant
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -46,6 +48,7 @@ type publisher struct {
 	route     route      // owned by maintain
 	edges     []api.Edge // owned by maintain
 	abandoned time.Time  // when the last attempt that may have reached the log was abandoned; owned by maintain
+	name      string     // the name of the latest session that had one; owned by maintain
 	leaving   sync.WaitGroup
 
 	mu   sync.Mutex // guards pub and next
@@ -54,7 +57,7 @@ type publisher struct {
 }
 
 func newPublisher(ctx context.Context, p *speaker, first *rtc.Publisher) *publisher {
-	v := &publisher{p: p, updates: newUpdates(), pub: first, route: route{bases: origins([]string{first.NodeURL()}), pinned: p.placement.Pin}}
+	v := &publisher{p: p, updates: newUpdates(), pub: first, name: first.Name(), route: route{bases: origins([]string{first.NodeURL()}), pinned: p.placement.Pin}}
 	v.finder = newFinder(p.Client, p.room, p.placement, v.route.base())
 	if edges, err := p.Edges(ctx, p.room); err == nil { // on error, only this node is known
 		v.edges = edges
@@ -286,6 +289,8 @@ func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error
 			return nil
 		case err == nil:
 			err = errNotAccepted
+		case errors.Is(err, errElsewhere):
+			return err
 		case v.roomEnded(ctx, base, err):
 			return errEnded
 		case permanent(err):
@@ -342,9 +347,19 @@ func (v *publisher) publishElsewhere(ctx context.Context, why reason, here strin
 func (v *publisher) publish(ctx context.Context, base string, why reason) (*rtc.Publisher, error) {
 	ctx, cancel := context.WithTimeout(ctx, overlapMax)
 	defer cancel()
-	pub, err := v.p.publish(ctx, base, sessionQuery(v.route.pinned, why, originOf(v.session().NodeURL()), base))
-	if _, refused := errors.AsType[*rtc.HTTPError](err); err != nil && !refused {
+	query := sessionQuery(v.route.pinned, why, originOf(v.session().NodeURL()), base)
+	if v.name != "" {
+		query.Set(whip.ReplacesParameter, v.name)
+	}
+	pub, err := v.p.publish(ctx, base, query)
+	refusal, refused := errors.AsType[*rtc.HTTPError](err)
+	switch {
+	case err == nil:
+		v.name = cmp.Or(pub.Name(), v.name)
+	case !refused:
 		v.abandoned = time.Now()
+	case strings.HasSuffix(refusal.Type, ":replaced"):
+		return nil, errElsewhere
 	}
 	return pub, err
 }

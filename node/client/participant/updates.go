@@ -17,6 +17,8 @@ const (
 	pingMax = 400 * time.Millisecond
 	// relistEvery is how often a client refreshes the list of the room's nodes, plus up to a third as jitter.
 	relistEvery = 36 * time.Second
+	// relistSoon is the first interval while the client knows no other node. It doubles up to relistEvery.
+	relistSoon = time.Second
 )
 
 // updates carries room updates from nodes to the goroutine that owns the sessions. Each channel holds only the newest
@@ -61,9 +63,18 @@ func (n updates) follow(ctx context.Context, c *api.Client, id rotunda.RoomID) {
 // relist fetches the room's nodes now and then periodically until ctx ends. A client needs the list in advance, because
 // it cannot get it from a failed node.
 func (n updates) relist(ctx context.Context, c *api.Client, id rotunda.RoomID) {
-	for ok := true; ok; ok = wait.Sleep(ctx, relistEvery+rand.N(relistEvery/3)) {
-		if edges, err := c.Edges(ctx, id); err == nil {
+	alone := wait.Backoff{Min: relistSoon, Max: relistEvery}
+	for {
+		pause := relistEvery + rand.N(relistEvery/3)
+		edges, err := c.Edges(ctx, id)
+		if err == nil {
 			sendLatest(n.edges, edges)
+		}
+		if len(edges) < 2 { // the other nodes may be starting
+			pause = alone.Next()
+		}
+		if !wait.Sleep(ctx, pause) {
+			return
 		}
 	}
 }

@@ -46,6 +46,7 @@ type client struct {
 	pc       *webrtc.PeerConnection
 	resource string // URL of the session
 	node     string // URL of the endpoint that answered, after redirects
+	name     string // see Name
 
 	connected chan struct{} // closed when DTLS is up
 	upOnce    sync.Once
@@ -98,7 +99,7 @@ func (c *client) connect(ctx context.Context, prepare func(*client) error) (err 
 	if err != nil {
 		return err
 	}
-	c.resource, c.node = opened.Resource, opened.Endpoint
+	c.resource, c.node, c.name = opened.Resource, opened.Endpoint, opened.Name
 	answer, tcp := splitTCP(opened.Answer)
 	if err := c.pc.SetRemoteDescription(webrtc.SessionDescription{Type: webrtc.SDPTypeAnswer, SDP: answer}); err != nil {
 		return fmt.Errorf("invalid SDP answer from %s: %v", c.node, err)

@@ -1,7 +1,7 @@
 // Package whip is the client half of WHIP (RFC 9725) and WHEP over HTTP: it opens and deletes the resource of a media
 // session. It knows nothing about media.
 //
-// A client reads at most bodyMax bytes of an answer and follows at most redirectsMax redirects. It never sends a token from
+// A client reads at most bodyMax bytes of an answer and follows at most redirect.Max redirects. It never sends a token from
 // https to http. Everything here may be called concurrently.
 package whip
 
@@ -17,21 +17,21 @@ import (
 	"time"
 
 	"rotunda/internal/network"
+	"rotunda/node/client/redirect"
 )
 
 const (
-	redirectsMax = 5
-	bodyMax      = 64 << 10 // of an answer
-	answerMax    = 15 * time.Second
+	bodyMax   = 64 << 10 // of an answer
+	answerMax = 15 * time.Second
 )
 
 // Error is any answer other than the expected one. Title and Detail are the server's words (RFC 9457), or the start of the
 // body.
 type Error struct {
-	Method, URL   string
-	Status        int
-	Title, Detail string
-	RetryAfter    time.Duration // 0: not given
+	Method, URL         string
+	Status              int
+	Type, Title, Detail string
+	RetryAfter          time.Duration // 0: not given
 }
 
 func (e *Error) Error() string {
@@ -68,7 +68,7 @@ func NewOn(n network.Network, endpoint, token string, hc *http.Client, idle int)
 		transport.MaxIdleConns = max(transport.MaxIdleConns, idle)
 		hc = &http.Client{Timeout: answerMax, Transport: transport}
 	}
-	plain := *hc // follow redirects by hand: RFC 9725 §4.5 wants the token and the body sent again
+	plain := *hc // only redirects that keep the method are followed, by package redirect
 	plain.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.HTTP = &plain
 	return c
@@ -86,40 +86,27 @@ type Opened struct {
 	Resource string // URL of the session
 	Endpoint string // URL of the endpoint that answered, after redirects
 	Answer   string // SDP
+	Name     string // what a publisher sends as the parameter replaces when it reconnects; empty at older nodes
 }
 
 // Open posts an offer. It follows temporary redirects to other nodes. A refusal is an *Error.
 func (c *Client) Open(ctx context.Context, offer string) (Opened, error) {
-	target := c.Endpoint
-	for range redirectsMax {
-		res, body, err := c.do(ctx, http.MethodPost, target, []byte(offer))
-		if err != nil {
-			return Opened{}, err
-		}
-		location, err := res.Location() // resolved against the request
-		switch res.StatusCode {
-		case http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-			if err != nil {
-				return Opened{}, fmt.Errorf("POST %s: redirect %d has no Location header", target, res.StatusCode)
-			}
-			if res.Request.URL.Scheme == "https" && location.Scheme != "https" {
-				return Opened{}, fmt.Errorf("POST %s: refusing to send the token to %s, which is not https", target, location)
-			}
-			target = location.String()
-			continue
-		case http.StatusCreated:
-		default:
-			return Opened{}, Refusal(res, body)
-		}
-		if err != nil {
-			return Opened{}, fmt.Errorf("POST %s: 201 without the session's Location", target)
-		}
-		if media, _, _ := mime.ParseMediaType(res.Header.Get("Content-Type")); media != "application/sdp" {
-			return Opened{}, fmt.Errorf("POST %s: the answer is %q, not application/sdp", target, res.Header.Get("Content-Type"))
-		}
-		return Opened{Resource: location.String(), Endpoint: target, Answer: string(body)}, nil
+	res, body, err := c.do(ctx, http.MethodPost, c.Endpoint, []byte(offer))
+	if err != nil {
+		return Opened{}, err
 	}
-	return Opened{}, fmt.Errorf("POST %s: more than %d redirects", c.Endpoint, redirectsMax)
+	if res.StatusCode != http.StatusCreated {
+		return Opened{}, Refusal(res, body)
+	}
+	target := res.Request.URL.String()
+	location, err := res.Location() // resolved against the request
+	if err != nil {
+		return Opened{}, fmt.Errorf("POST %s: 201 without the session's Location", target)
+	}
+	if media, _, _ := mime.ParseMediaType(res.Header.Get("Content-Type")); media != "application/sdp" {
+		return Opened{}, fmt.Errorf("POST %s: the answer is %q, not application/sdp", target, res.Header.Get("Content-Type"))
+	}
+	return Opened{Resource: location.String(), Endpoint: target, Answer: string(body), Name: res.Header.Get("Rotunda-Session")}, nil
 }
 
 // Delete ends a session. It succeeds for a session that is already over.
@@ -152,7 +139,7 @@ func (c *Client) do(ctx context.Context, method, target string, body []byte) (*h
 	if c.Token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	res, err := c.HTTP.Do(req)
+	res, err := redirect.Do(c.HTTP, req)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -170,9 +157,9 @@ func Refusal(res *http.Response, body []byte) error {
 	if s, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil && s > 0 {
 		e.RetryAfter = time.Duration(s) * time.Second
 	}
-	var problem struct{ Title, Detail string }
+	var problem struct{ Type, Title, Detail string }
 	if json.Unmarshal(body, &problem) == nil {
-		e.Title, e.Detail = problem.Title, problem.Detail
+		e.Type, e.Title, e.Detail = problem.Type, problem.Title, problem.Detail
 	} else {
 		e.Detail = string(body[:min(len(body), 200)])
 	}

@@ -106,7 +106,7 @@ func (m *mesh) do(n *node, cmd room.Command) {
 
 func (m *mesh) state(n *node) *room.State {
 	m.t.Helper()
-	s, err := n.cfg.Rooms.Newest(m.t.Context(), m.room)
+	s, err := n.cfg.Rooms.Sync(m.t.Context(), m.room)
 	if err != nil {
 		m.t.Fatal(err)
 	}

@@ -58,13 +58,13 @@ func (a *routes) register() {
 		ID: "getAttendance", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a room's attendance",
 		About: "Lists the signed-in users who attended an ended room that was created with attendance. Guests are not listed. The " +
 			"event attendance_ready announces the report. Requires the token of the room's first host, or the scope room:manage.",
-		NeedsToken: true, Errors: refusals,
+		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
 	}, a.getAttendance)
 	api.Register(a, api.Operation{
 		ID: "getAttendanceCSV", Method: http.MethodGet, Path: root + ".csv", Tag: tag, Summary: "Download a room's attendance",
 		About: "Returns all pages of getAttendance as one CSV file, in UTF-8 with a byte order mark. An apostrophe precedes any text " +
 			"that a spreadsheet would read as a formula.",
-		NeedsToken: true, Errors: refusals,
+		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The report.", Types: []string{"text/csv"}}},
 	}, a.getAttendanceCSV)
 }
@@ -73,9 +73,6 @@ func (a *routes) register() {
 func (a *routes) attendanceReport(ctx context.Context, id rotunda.RoomID) (*room.State, Report, error) {
 	c := api.ClaimsOf(ctx)
 	actor, s, err := a.RoomActor(ctx, c, id)
-	if err == nil && s.KeepsAttendance() && !s.Attendance.Ready { // the caller may have learned of the end through another node
-		s, err = a.cfg.Control.Newest(ctx, id)
-	}
 	switch {
 	case err != nil:
 	case !s.Erased.At.IsZero():

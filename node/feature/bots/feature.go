@@ -55,6 +55,7 @@ func document(r *api.Router) {
 		{Name: "binary", About: "Receive audio in binary messages.", Example: "true"},
 		{Name: "token", About: "The token, for clients that cannot set the Authorization header.", Example: ""},
 		{Name: "pass", About: "The pass from the stay event, for rejoining a locked room.", Example: ""},
+		{Name: "replaces", About: "The session from the start message of the socket that this one replaces. The reconnect is refused if the user now speaks from another device.", Example: ""},
 		{Name: "pin", About: "Serve the request at this node or refuse it, instead of redirecting.", Example: "true"},
 	}...)
 }

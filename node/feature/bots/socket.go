@@ -61,6 +61,7 @@ func (s *server) open(r *http.Request, id rotunda.RoomID, claims token.Claims) (
 		return nil, drain.ErrDraining
 	}
 	q := rooms.SocketRequest{Room: id, Claims: claims, Pass: r.URL.Query().Get("pass"), Address: s.router.ClientAddress(r), Options: options}
+	q.Replaces = r.URL.Query().Get(whip.ReplacesParameter)
 	for _, base := range s.router.OtherNodes(id) {
 		q.URLs = append(q.URLs, api.SocketURL(base, id))
 	}

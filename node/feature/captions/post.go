@@ -95,11 +95,9 @@ func (c *roomCaptions) prepare(ctx context.Context, posts []caption.Post) ([]cap
 		_, known := s.SpeakerName(p.Speaker)
 		return p.Speaker != "" && !known
 	}
-	if s.Phase == room.Scheduled || slices.ContainsFunc(posts, unknownSpeaker) { // this node may lag behind the log
-		if newest, err := c.host.Control.Newest(ctx, s.ID); err == nil {
-			s = newest
-			c.update(s)
-		}
+	if newer, err := c.host.Control.Get(ctx, s.ID); err == nil && newer.Seq > s.Seq { // the request has just read the log
+		s = newer
+		c.update(s)
 	}
 	switch s.Phase {
 	case room.Scheduled:

@@ -48,12 +48,12 @@ func (a *routes) register() {
 		ID: "postCaptions", Method: http.MethodPost, Path: path, Tag: captionsTag, Summary: "Post captions",
 		About: "Publishes partial or final lines in a live room. A room accepts 50 lines per second, in up to 16 languages. Requires " +
 			"the host or co-host role, or a token for this room with the scope room:caption.",
-		NeedsToken: true, Status: http.StatusNoContent, Errors: errs,
+		NeedsToken: true, Consistency: api.Preferred, Status: http.StatusNoContent, Errors: errs,
 	}, a.postCaptions)
 	api.Register(a, api.Operation{
 		ID: "getCaptionSettings", Method: http.MethodGet, Path: path + "/settings", Tag: captionsTag, Summary: "Get the caption settings",
 		About:      "Requires the host or co-host role, or a token for this room with the scope room:caption.",
-		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		NeedsToken: true, Consistency: api.Preferred, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, func(ctx context.Context, in *api.RoomCall) (*captionSettingsAnswer, error) {
 		s, err := a.captioner(ctx, rotunda.RoomID(in.Room))
 		if err != nil {
@@ -63,7 +63,7 @@ func (a *routes) register() {
 	})
 	api.Register(a, api.Operation{
 		ID: "setCaptionSettings", Method: http.MethodPatch, Path: path + "/settings", Tag: captionsTag, Summary: "Change the caption settings",
-		About: "Omitted fields are unchanged. Requires the host or co-host role.", NeedsToken: true, Errors: errs,
+		About: "Omitted fields are unchanged. Requires the host or co-host role.", NeedsToken: true, Consistency: api.Preferred, Errors: errs,
 	}, a.setCaptionSettings)
 	a.registerCaptionStream(path)
 	a.registerCaptionURL(path+"/url", errs)
@@ -82,11 +82,8 @@ func (a *routes) captioner(ctx context.Context, id rotunda.RoomID) (*room.State,
 	if c.Manages(id) || c.Caption || s.MayCaption(who) { // a token with the scope names its room, which actor has checked
 		return s, nil
 	}
-	// The role may be in an unclaimed grant, or in an event that this node has not applied yet.
-	if who.Grant && who.Role.Rank() >= rotunda.Cohost.Rank() {
+	if who.Grant && who.Role.Rank() >= rotunda.Cohost.Rank() { // the role may be in an unclaimed grant
 		s, err = a.cfg.Control.Do(ctx, id, who, room.Claim{})
-	} else {
-		s, err = a.cfg.Control.Newest(ctx, id)
 	}
 	if err != nil && !errors.Is(err, room.ErrForbidden) {
 		return nil, err

@@ -2,7 +2,6 @@ package captions
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"reflect"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
@@ -41,7 +42,7 @@ func (a *routes) registerCaptionStream(path string) {
 
 // streamCaptions serves a caption stream. It returns an error only if it has not started the response.
 func (a *routes) streamCaptions(w http.ResponseWriter, r *http.Request, in *captionStreamCall, who token.Claims) error {
-	reader := captionReader{a: a, who: who, visitor: api.VisitorOf(r.Context()), wanted: in.Language, after: in.After}
+	reader := captionReader{wanted: in.Language, after: in.After}
 	if after, err := api.LastEventID(r); err != nil {
 		return err
 	} else if after > 0 {
@@ -60,9 +61,8 @@ func (a *routes) streamCaptions(w http.ResponseWriter, r *http.Request, in *capt
 		return err
 	}
 	reader.opened = s.Seq
-	reader.removal, _ = s.Removed(who.User)
-	return a.ServeEvents(w, r, who, func(ctx context.Context, write func([]byte) error) {
-		reader.write = write
+	return a.ServeEvents(w, r, s, access.Captions, func(ctx context.Context, lease *access.Lease, write func([]byte) error) {
+		reader.lease, reader.write = lease, write
 		_ = a.service.follow(ctx, s.ID, reader.send) // the client reconnects unless it received the end event
 	})
 }
@@ -84,18 +84,14 @@ func (a *routes) mayReadCaptions(s *room.State, who token.Claims, pass string) e
 
 // captionReader is the state of one caption stream.
 type captionReader struct {
-	a       *routes
-	who     token.Claims
-	visitor room.Visitor
-	write   func([]byte) error
-	opened  uint64       // the room's sequence number when the stream was admitted
-	wanted  string       // the requested language; empty: all
-	removal room.Removal // the user's latest removal when the stream was admitted
+	lease  *access.Lease
+	write  func([]byte) error
+	opened uint64 // the room's sequence number when the stream was admitted
+	wanted string // the requested language; empty: all
 
 	after    uint64      // the Seq of the last line that was considered
-	state    *room.State // for which language and admitted were computed
+	state    *room.State // the last state that was checked
 	language string      // the room's best match for wanted
-	admitted bool
 }
 
 // send writes the lines that the reader has not received. It returns an error when the stream must end.
@@ -103,14 +99,15 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 	if s.Seq < c.opened {
 		return nil // an older state could refuse a reader who has just been admitted
 	}
-	if s != c.state {
-		c.state, c.admitted = s, !s.ID.Private() || s.Admits(c.visitor)
-		c.language, _ = caption.MatchLanguage(c.wanted, s.Captions.Languages)
-	}
-	if err := c.a.MayFollow(s, c.who); errors.Is(err, api.ErrErased) {
+	if !s.Erased.At.IsZero() {
 		return c.end("ended")
-	} else if err != nil || !c.admitted || c.removed(s) {
-		return c.end("forbidden")
+	}
+	if s != c.state {
+		if c.lease.Lost(control.Change{State: s}) != nil {
+			return c.end("forbidden")
+		}
+		c.state = s
+		c.language, _ = caption.MatchLanguage(c.wanted, s.Captions.Languages)
 	}
 	var b []byte
 	for _, e := range h.After(c.after) {
@@ -134,12 +131,6 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 		return c.end("ended")
 	}
 	return nil
-}
-
-// removed reports whether the user was removed from the room after the stream was admitted. Managers are exempt.
-func (c *captionReader) removed(s *room.State) bool {
-	removal, ok := s.Removed(c.who.User)
-	return ok && removal.At.After(c.removal.At) && !c.who.Manages(s.ID)
 }
 
 // end writes the event that closes the stream permanently.

@@ -59,7 +59,7 @@ func (a *routes) registerCaptionURL(path string, errs []int) {
 		ID: "postCaptionText", Method: http.MethodPost, Path: url, Tag: captionsTag, Summary: "Post a line to the caption URL",
 		About: "Accepts Zoom's closed caption protocol. The body is one final line of plain text, in UTF-8, UTF-16 or Windows-1252. A " +
 			"post that repeats the seq and text of a recent one is ignored.",
-		Purpose: api.ForCaptionURL, IgnoresUnknownQuery: true, Errors: append([]int{http.StatusRequestTimeout, http.StatusRequestEntityTooLarge}, errs...),
+		Purpose: api.ForCaptionURL, Consistency: api.Preferred, IgnoresUnknownQuery: true, Errors: append([]int{http.StatusRequestTimeout, http.StatusRequestEntityTooLarge}, errs...),
 		Request:   &api.Content{Description: "The line.", Types: text},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The current time.", Types: text}},
 	}, func(_ context.Context, in *captionTextCall) (api.Stream, error) {
@@ -71,7 +71,7 @@ func (a *routes) registerCaptionURL(path string, errs []int) {
 	api.RegisterStream(a, api.Operation{
 		ID: "getCaptionSeq", Method: http.MethodGet, Path: url + "/seq", Tag: captionsTag, Summary: "Get the caption URL's last sequence number",
 		About:   "Captioning software calls this to continue its numbering after a restart.",
-		Purpose: api.ForCaptionURL, IgnoresUnknownQuery: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Purpose: api.ForCaptionURL, Consistency: api.Preferred, IgnoresUnknownQuery: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The last seq that was posted, or 0.", Types: text}},
 	}, func(_ context.Context, in *captionSeqCall) (api.Stream, error) {
 		return plainText(func(r *http.Request) (string, error) {
@@ -103,7 +103,7 @@ func (a *routes) createCaptionURL(ctx context.Context, in *api.RoomCall) (*capti
 	if err != nil {
 		return nil, err
 	}
-	if !s.Captions.AcceptsKey(key) { // the request repeats one that another node has carried out
+	if !s.AcceptsCaptionKey(key) { // the request repeats one that another node has carried out
 		return nil, fmt.Errorf("the caption URL was already created; create another to see it: %w", room.ErrConflict)
 	}
 	base := cmp.Or(a.cfg.PublicURL, a.cfg.Self.Addresses.HTTP)
@@ -116,10 +116,7 @@ func (a *routes) createCaptionURL(ctx context.Context, in *api.RoomCall) (*capti
 // roomOfCaptionURL returns the room if key is that of its caption URL.
 func (a *routes) roomOfCaptionURL(ctx context.Context, id rotunda.RoomID, key string) (*room.State, error) {
 	s, err := a.cfg.Control.Get(ctx, id)
-	if err == nil && !s.Captions.AcceptsKey(key) { // the URL may have just been created at another node
-		s, err = a.cfg.Control.Newest(ctx, id)
-	}
-	if errors.Is(err, control.ErrUnknownRoom) || err == nil && !s.Captions.AcceptsKey(key) {
+	if errors.Is(err, control.ErrUnknownRoom) || err == nil && (!s.AcceptsCaptionKey(key) || a.cfg.Access.Banned(s, s.Issuer(room.CaptionURL))) {
 		return nil, errCaptionKey
 	}
 	return s, err

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/internal/peercall"
 	"rotunda/node/drain"
@@ -25,17 +26,17 @@ type routes struct {
 	cfg       api.Config
 	host      *feature.Host
 	collector *collector
-	// listen opens a room's audio for the visitor in ctx. The caller must call the handler.
-	listen func(ctx context.Context, id rotunda.RoomID) (http.HandlerFunc, error)
+	// listen opens a room's audio with the access that q describes. The caller must call the handler.
+	listen func(ctx context.Context, id rotunda.RoomID, q access.Request) (http.HandlerFunc, error)
 }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	a := &routes{host: h, collector: &collector{host: h}}
-	a.listen = func(ctx context.Context, id rotunda.RoomID) (http.HandlerFunc, error) {
+	a.listen = func(ctx context.Context, id rotunda.RoomID, q access.Request) (http.HandlerFunc, error) {
 		if h.Drain.Draining() {
 			return nil, drain.ErrDraining
 		}
-		s, err := h.Rooms.Listen(ctx, id, "")
+		s, err := h.Rooms.Listen(ctx, id, "", q)
 		return func(w http.ResponseWriter, r *http.Request) { s.Serve(r.Context(), w, httpstream.KindOf(r)) }, err
 	}
 	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: peercall.Table{peercall.Report: a.collector.serveReport}}, nil

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/audit"
-	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
@@ -21,8 +21,6 @@ const (
 	// ticketLifetime is how long a listening ticket can open a stream. An open stream outlives its ticket, but
 	// neither outlives the operator's token.
 	ticketLifetime = 10 * time.Minute
-	// revocationCheckEvery is how often an operator's open stream checks that the operator's token is not revoked.
-	revocationCheckEvery = time.Second
 )
 
 type (
@@ -90,7 +88,7 @@ func (a *routes) registerOperatorRooms() {
 	}, a.listenIn)
 	api.RegisterStream(a, api.Operation{
 		ID: "streamListenIn", Method: http.MethodGet, Path: "/v1/operator/rooms/{room}/listen.opus", Tag: "Operator", Summary: "Stream a room to an operator",
-		About: "The URL that listenIn returns.", IgnoresUnknownQuery: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		About: "The URL that listenIn returns.", IgnoresUnknownQuery: true, Consistency: api.Preferred, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The audio stream.", Types: []string{"audio/ogg"}, Binary: true}},
 	}, a.streamListenIn)
 	registerConsole(a, api.Operation{
@@ -183,7 +181,8 @@ func (a *routes) streamListenIn(ctx context.Context, in *listenInCall) (api.Stre
 	if _, err := a.Enter(ctx, id); err != nil {
 		return nil, err
 	}
-	serve, err := a.listen(api.WithVisitor(ctx, room.Visitor{User: c.User, Ticket: true, Inspecting: true}), id)
+	holder := access.Holder{Claims: c, Visitor: room.Visitor{User: c.User, Ticket: true, Inspecting: true}}
+	serve, err := a.listen(ctx, id, access.Request{Holder: holder, Until: until})
 	if err != nil {
 		return nil, err
 	}
@@ -193,24 +192,7 @@ func (a *routes) streamListenIn(ctx context.Context, in *listenInCall) (api.Stre
 		if r.Method == http.MethodHead {
 			cancel()
 		}
-		go a.cancelIfRefused(ctx, cancel, c, until)
 		serve(w, r.WithContext(ctx))
 		return nil
 	}, nil
-}
-
-// cancelIfRefused calls cancel at until, or when the token is revoked or its user is banned. It returns when ctx ends.
-func (a *routes) cancelIfRefused(ctx context.Context, cancel func(), c token.Claims, until time.Time) {
-	tick := time.NewTicker(revocationCheckEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			if !a.cfg.Now().Before(until) || a.cfg.People.Refused(c) != nil {
-				cancel()
-			}
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/api/apitest"
 	"rotunda/control/auth/token"
@@ -18,15 +19,15 @@ import (
 	"rotunda/node/feature/featuretest"
 )
 
-// newNode starts a node with the operator's routes. Its audio streams last until their requests are cancelled.
+// newNode starts a node with the operator's routes. Its audio streams last until their requests are cancelled or their access expires.
 func newNode(t *testing.T, id rotunda.NodeID, log eventlog.Log) *featuretest.Node {
 	t.Helper()
-	a := &routes{listen: func(context.Context, rotunda.RoomID) (http.HandlerFunc, error) {
+	a := &routes{listen: func(_ context.Context, _ rotunda.RoomID, q access.Request) (http.HandlerFunc, error) {
 		return func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "audio/ogg")
 			select {
 			case <-r.Context().Done():
-			case <-time.After(time.Hour):
+			case <-time.After(time.Until(q.Until)):
 			}
 		}, nil
 	}}
@@ -178,7 +179,7 @@ func TestListeningEndsWithOperatorToken(t *testing.T) {
 				t.Errorf("the ticket expires at %v, want %s", ticket["expires"], want)
 			}
 			n.Want(200, "GET", ticket["url"].(string), "", "")
-			if lasted := time.Since(start); lasted < life || lasted > life+revocationCheckEvery {
+			if lasted := time.Since(start); lasted != life {
 				t.Errorf("the stream lasted %v, want %v", lasted, life)
 			}
 			n.Want(403, "GET", ticket["url"].(string), "", "")

@@ -86,9 +86,9 @@ func TestHiddenRooms(t *testing.T) {
 		id := n.create(time.Hour, room.Create{Admission: room.SetAdmission{Visibility: new(room.Private), Members: &[]rotunda.UserID{"member", "former"}, Key: &oldKey}})
 		n.remind(id, token.Claims{User: "member"}, room.Visitor{})
 		n.remind(id, token.Claims{User: "former"}, room.Visitor{})
-		n.remind(id, token.Claims{User: "oldlink"}, room.Visitor{Key: oldKey})
+		n.remind(id, token.Claims{User: "oldlink"}, room.Visitor{Proof: room.KeyProof(oldKey)})
 		n.do(id, room.SetAdmission{Members: &[]rotunda.UserID{"member"}, Key: &newKey})
-		n.remind(id, token.Claims{User: "newlink"}, room.Visitor{Key: newKey})
+		n.remind(id, token.Claims{User: "newlink"}, room.Visitor{Proof: room.KeyProof(newKey)})
 		for u, life := range map[rotunda.UserID]time.Duration{"ticket": time.Hour, "revoked": time.Hour, "expired": time.Second} {
 			n.remind(id, token.Claims{User: u, ID: string(u), Expires: time.Now().Add(life)}, room.Visitor{Ticket: true})
 		}

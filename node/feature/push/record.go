@@ -2,7 +2,6 @@ package push
 
 import (
 	"crypto/sha256"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -87,11 +86,7 @@ type ticket struct {
 }
 
 func newReminder(now time.Time, s *room.State, c token.Claims, v room.Visitor) reminder {
-	r := reminder{Until: max(now.UnixMilli(), s.Details.StartsAt.UnixMilli()) + reminderGrace.Milliseconds(), SignedIn: v.SignedIn}
-	if v.Key != "" {
-		sum := sha256.Sum256([]byte(v.Key))
-		r.Link = base64.RawURLEncoding.EncodeToString(sum[:])
-	}
+	r := reminder{Until: max(now.UnixMilli(), s.Details.StartsAt.UnixMilli()) + reminderGrace.Milliseconds(), SignedIn: v.SignedIn, Link: v.Proof}
 	if v.Ticket {
 		r.Ticket = &ticket{ID: c.ID, Issued: c.Issued, Expires: c.Expires}
 	}
@@ -102,7 +97,7 @@ func newReminder(now time.Time, s *room.State, c token.Claims, v room.Visitor) r
 func (n *Notifier) admitted(s *room.State, u rotunda.UserID, r reminder) bool {
 	t := r.Ticket
 	valid := t != nil && n.cfg.Now().Before(t.Expires) && n.cfg.People.Refused(token.Claims{User: u, ID: t.ID, Issued: t.Issued}) == nil
-	return s.Admits(room.Visitor{User: u, SignedIn: r.SignedIn, Ticket: valid}) || r.Link != "" && (r.Link == s.Admission.Link || r.Link == s.Link.Proof)
+	return s.Admits(room.Visitor{User: u, SignedIn: r.SignedIn, Ticket: valid, Proof: r.Link})
 }
 
 // decodeRecord decodes a row. A missing or unreadable row results in an empty record, so that it is replaced by the next

@@ -163,7 +163,7 @@ func (a *routes) addReminder(ctx context.Context, u rotunda.UserID, in *remindCa
 	if err != nil {
 		return Following{}, err
 	}
-	if a.Banned(s, u) {
+	if a.cfg.Access.Banned(s, u) {
 		return Following{}, room.ErrBanned
 	}
 	return a.notifier.Remind(ctx, c, api.VisitorOf(ctx), s, subscription)

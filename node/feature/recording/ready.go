@@ -106,7 +106,7 @@ func shouldAnnounce(self rotunda.NodeID, s room.Summary, members []rotunda.Membe
 // announceRecording builds a room's recording and appends the event. It fails if the file is incomplete, unless
 // allowIncomplete is set.
 func announceRecording(ctx context.Context, log *control.Control, store *Store, id rotunda.RoomID, allowIncomplete bool) error {
-	if _, err := log.Newest(ctx, id); err != nil { // the directory can be ahead of the state that the store reads
+	if _, err := log.Sync(ctx, id); err != nil { // the directory can be ahead of the state that the store reads
 		return err
 	}
 	f, err := store.File(ctx, id, "")

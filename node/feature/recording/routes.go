@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/control/caption"
 	"rotunda/control/room"
 )
@@ -65,7 +66,7 @@ func (a *routes) register() {
 	a.registerOperator()
 	api.Register(a, api.Operation{
 		ID: "getRecordingIndex", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a recording's index",
-		About: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", AcceptsToken: true, TokenInQuery: true,
+		About: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,
 		Errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.recordingIndex)
 	api.Command(a, api.Operation{
@@ -75,7 +76,7 @@ func (a *routes) register() {
 	}, editOf)
 	api.RegisterStream(a, api.Operation{
 		ID: "getRecordingTrack", Method: http.MethodGet, Path: root + ".vtt", Tag: tag, Summary: "Get a recording's WebVTT track",
-		About: "A WebVTT file.", IgnoresUnknownQuery: true, AcceptsToken: true, TokenInQuery: true,
+		About: "A WebVTT file.", IgnoresUnknownQuery: true, AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,
 		Errors:    []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The track.", Types: []string{"text/vtt"}}},
 	}, a.recordingTrack)
@@ -143,31 +144,40 @@ type recordingCall struct {
 	IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
 }
 
-// Playable returns the room if the caller may play its recording.
+// Playable returns the room if the caller may play its recording. The operation must be api.Strict.
 func (a *routes) Playable(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
 	s, err := a.cfg.Control.Get(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	who, known := api.OptionalClaims(ctx)
-	privileged := known && (who.Administers(id) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
-	switch {
-	case !known && !a.cfg.Guests:
-		return nil, api.ErrNoToken
-	case known && !privileged && (s.Banned(who.User) || a.cfg.Control.Barred(s.Host, who.User)):
-		return nil, room.ErrBanned
-	case known && who.For(id) != nil:
-		return nil, who.For(id)
-	case s.Phase != room.Ended:
-		return nil, errUnfinished
-	case !s.Erased.At.IsZero() || !s.Recording.DeletedAt.IsZero():
-		return nil, fmt.Errorf("%w: the recording was deleted", api.ErrNothingKept)
-	case s.Recording.Since.IsZero():
-		return nil, fmt.Errorf("%w: the room was not recorded", api.ErrNothingKept)
-	case s.Recording.Edit.Access == room.AccessPrivate && !privileged:
-		return nil, fmt.Errorf("%w: the recording is private", api.ErrNothingKept)
+	who, _ := api.OptionalClaims(ctx)
+	if err := a.mayPlay(s, who); err != nil {
+		return nil, err
 	}
 	return s, nil
+}
+
+// mayPlay returns nil if the holder of a token may play a room's recording. The claims are zero without a token.
+func (a *routes) mayPlay(s *room.State, who token.Claims) error {
+	known := who.User != ""
+	privileged := known && (who.Administers(s.ID) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
+	switch {
+	case !known && !a.cfg.Guests:
+		return api.ErrNoToken
+	case !privileged && a.cfg.Access.Banned(s, who.User):
+		return room.ErrBanned
+	case who.For(s.ID) != nil:
+		return who.For(s.ID)
+	case s.Phase != room.Ended:
+		return errUnfinished
+	case !s.Erased.At.IsZero() || !s.Recording.DeletedAt.IsZero():
+		return fmt.Errorf("%w: the recording was deleted", api.ErrNothingKept)
+	case s.Recording.Since.IsZero():
+		return fmt.Errorf("%w: the room was not recorded", api.ErrNothingKept)
+	case s.Recording.Edit.Access == room.AccessPrivate && !privileged:
+		return fmt.Errorf("%w: the recording is private", api.ErrNothingKept)
+	}
+	return nil
 }
 
 // recordedChannel returns the recorded language that best matches the requested one, or "" for the floor if none is requested.

@@ -70,7 +70,7 @@ func (a *routes) withdraw(ctx context.Context, in *api.RoomCall) (*api.RoomRespo
 		return nil, err
 	}
 	reader := room.Reader{User: api.ReaderOf(c, s)}
-	if api.IsWithdrawalToken(c) || id.Private() && (!s.Admits(api.VisitorOf(ctx)) || a.Banned(s, c.User)) {
+	if api.IsWithdrawalToken(c) || a.cfg.Access.Admits(s, api.HolderOf(ctx)) != nil {
 		reader.User = ""
 		if id.Private() {
 			s = &room.State{ID: id, Seq: s.Seq, Phase: s.Phase, Details: room.Details{Mode: s.Details.Mode, Policy: s.Details.Policy}}

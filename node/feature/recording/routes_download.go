@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
+	"rotunda/control/room"
 )
 
 const (
@@ -28,7 +30,8 @@ func (a *routes) registerDownloads() {
 	file := func(id, path, summary, about string, types ...string) api.Operation {
 		return api.Operation{
 			ID: id, Method: http.MethodGet, Path: path, Tag: "Recording", Summary: summary, About: about, AcceptsToken: true, TokenInQuery: true, IgnoresUnknownQuery: true, Purpose: api.ForDownload,
-			Errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+			Consistency: api.Strict,
+			Errors:      []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 			Responses: map[int]api.Content{
 				http.StatusOK:             {Description: "The file.", Types: types, Binary: true},
 				http.StatusPartialContent: {Description: "The requested range.", Types: types, Binary: true},
@@ -56,7 +59,7 @@ func (a *routes) registerDownloads() {
 		ID: "createDownloadToken", Method: http.MethodPost, Path: root + "/download-token", Tag: "Recording", Summary: "Get a download token",
 		About: "For links and players, which cannot send headers. As `?token=` it grants access to the audio and transcript files of this recording for an hour, and to nothing else. " +
 			"An operator's download token expires no later than the operator's own token. If the node has no signing key, only that node accepts it.",
-		NeedsToken: true, Status: http.StatusCreated, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		NeedsToken: true, Consistency: api.Strict, Status: http.StatusCreated, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.createDownloadToken)
 }
 
@@ -89,27 +92,51 @@ func (a *routes) download(ctx context.Context, id, language string, format Audio
 	if err != nil {
 		return nil, err
 	}
-	f, name, err := a.files.Export(ctx, s, channel, format)
+	who, _ := api.OptionalClaims(ctx)
+	rule := func(now *room.State) error {
+		if err := a.mayPlay(now, who); err != nil {
+			return err
+		}
+		if withdrawn(s, now) {
+			return fmt.Errorf("a speaker has withdrawn from the recording; download it again: %w", room.ErrConflict)
+		}
+		return nil
+	}
+	return a.Download(s, access.Download, rule, func(w http.ResponseWriter, r *http.Request) error {
+		return a.serveFile(w, r, s, channel, format)
+	}), nil
+}
+
+// withdrawn reports whether a speaker has withdrawn their consent between two states of a room.
+func withdrawn(before, after *room.State) bool {
+	for u := range before.Consents() {
+		if before.SSRC(u) != 0 && !after.HasConsented(u) {
+			return true
+		}
+	}
+	return false
+}
+
+func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State, channel string, format AudioFormat) error {
+	f, name, err := a.files.Export(r.Context(), s, channel, format)
 	if errors.Is(err, errors.ErrUnsupported) {
-		return nil, fmt.Errorf("%w: this node needs ffmpeg to make %s files", api.ErrNothingKept, format)
+		return fmt.Errorf("%w: this node needs ffmpeg to make %s files", api.ErrNothingKept, format)
 	}
 	if err != nil {
-		return nil, a.recordingError(s, err)
+		return a.recordingError(s, err)
 	}
-	return func(w http.ResponseWriter, r *http.Request) error {
-		defer f.File.Close()
-		_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
-		h := w.Header()
-		h.Set("Content-Type", contentTypes[format])
-		h.Set("Content-Disposition", mime.FormatMediaType("inline", map[string]string{"filename": name}))
-		h.Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
-		if !f.Complete {
-			h.Set("Cache-Control", "no-store")
-		}
-		http.ServeContent(w, r, "", time.Time{}, f.File) // no Last-Modified: it would differ between nodes
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
-		return nil
-	}, nil
+	defer f.File.Close()
+	_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
+	h := w.Header()
+	h.Set("Content-Type", contentTypes[format])
+	h.Set("Content-Disposition", mime.FormatMediaType("inline", map[string]string{"filename": name}))
+	h.Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
+	if !f.Complete {
+		h.Set("Cache-Control", "no-store")
+	}
+	http.ServeContent(w, r, "", time.Time{}, f.File) // no Last-Modified: it would differ between nodes
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
+	return nil
 }
 
 func (a *routes) createDownloadToken(ctx context.Context, in *downloadCall) (*api.BodyOf[downloadToken], error) {
@@ -117,7 +144,7 @@ func (a *routes) createDownloadToken(ctx context.Context, in *downloadCall) (*ap
 	if err != nil {
 		return nil, err
 	}
-	raw, expires, err := a.MintDownloadToken(api.ClaimsOf(ctx), s.ID, downloadTokenLifetime)
+	raw, expires, err := a.MintDownloadToken(ctx, s.ID, downloadTokenLifetime)
 	if err != nil {
 		return nil, err
 	}

@@ -228,7 +228,7 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 	if err != nil || h.version == 0 {
 		return err
 	}
-	if state, err = s.cfg.Rooms.Newest(ctx, state.ID); err != nil { // an outdated state could lack a consent
+	if state, err = s.cfg.Rooms.Sync(ctx, state.ID); err != nil { // an outdated state could lack a consent
 		return err
 	}
 	doomed, err := prunable(ctx, t, func(l Line) bool { return l.Text == "" || l.withdrawn(state, s.cfg.Forgotten) })

@@ -28,7 +28,7 @@ type Transcript struct {
 // Read returns a room's transcript, which is empty if the room has none. It reads the room's state from the log, so a
 // withdrawal at any node takes effect at once. The error wraps control.ErrUnavailable, unless a row is damaged.
 func (s *Service) Read(ctx context.Context, id rotunda.RoomID) (Transcript, error) {
-	state, err := s.cfg.Rooms.Newest(ctx, id)
+	state, err := s.cfg.Rooms.Sync(ctx, id)
 	if err != nil || !s.kept(state) {
 		return Transcript{}, err
 	}

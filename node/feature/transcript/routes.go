@@ -74,13 +74,13 @@ func (a *routes) register() {
 		ID: "getTranscript", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a recording's transcript",
 		About: "Returns the final captions of the recording in one language, with positions in its file. There are no lines if the room had no " +
 			"captions. Available to everyone who can play the recording.",
-		AcceptsToken: true, TokenInQuery: true, Errors: refusals,
+		AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict, Errors: refusals,
 	}, a.getTranscript)
 	file := func(id, extension, mediaType, name string, encode func([]Cue) []byte) {
 		api.Register(a, api.Operation{
 			ID: id, Method: http.MethodGet, Path: root + extension, Tag: tag, Summary: "Download a transcript as " + name,
 			About:        "Returns the lines of getTranscript as a file in UTF-8, with the speakers' names. A download token is sufficient.",
-			AcceptsToken: true, TokenInQuery: true, IgnoresUnknownQuery: true, Purpose: api.ForDownload, Errors: refusals,
+			AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict, IgnoresUnknownQuery: true, Purpose: api.ForDownload, Errors: refusals,
 			Responses: map[int]api.Content{http.StatusOK: {Description: "The transcript.", Types: []string{mediaType}}},
 		}, func(ctx context.Context, in *transcriptCall) (*transcriptFile, error) {
 			body, cues, err := a.transcriptOf(ctx, in)

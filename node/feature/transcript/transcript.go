@@ -209,7 +209,7 @@ func (s *Service) saveConsented(ctx context.Context, w *writer) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	state, err := s.cfg.Rooms.Newest(ctx, w.room) // at least as new as the states that admitted the lines
+	state, err := s.cfg.Rooms.Sync(ctx, w.room) // at least as new as the states that admitted the lines
 	if err != nil {
 		return err
 	}

@@ -95,7 +95,7 @@ func (f *fixture) do(u rotunda.UserID, cmd room.Command) {
 
 func (f *fixture) state() *room.State {
 	f.t.Helper()
-	s, err := f.nodes[0].cfg.Rooms.Newest(f.t.Context(), f.room)
+	s, err := f.nodes[0].cfg.Rooms.Get(f.t.Context(), f.room)
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ package memlog
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
 	"rotunda/node/env"
 )
 
@@ -40,12 +42,18 @@ func (s *Log) remember(content ...any) {
 
 // Open returns the log as seen from a node with the given one-way delay. It becomes unreachable when killed is closed.
 func (s *Log) Open(delay time.Duration, killed <-chan struct{}) env.Log {
-	return s.OpenGated(delay, killed, func(context.Context) error { return nil })
+	return s.OpenGated(delay, killed, func(context.Context) error { return nil }, new(Connection))
 }
 
 // OpenGated is like Open, but every message first calls gate, which may block to simulate an outage.
-func (s *Log) OpenGated(delay time.Duration, killed <-chan struct{}, gate func(context.Context) error) env.Log {
-	return &remoteLog{shared: s, memory: &s.memory, delay: delay, killed: killed, gate: gate}
+func (s *Log) OpenGated(delay time.Duration, killed <-chan struct{}, gate func(context.Context) error, c *Connection) env.Log {
+	return &remoteLog{shared: s, memory: &s.memory, delay: delay, killed: killed, gate: gate, Connection: c}
+}
+
+// Connection lets a test observe and slow down one node's connection to the log.
+type Connection struct {
+	Reads atomic.Int64 // counts the requests that change nothing
+	Lag   atomic.Int64 // an additional delay of notifications, in nanoseconds
 }
 
 // remoteLog is one node's connection to the shared log. It implements env.Log. Requests, responses and notifications
@@ -56,7 +64,8 @@ type remoteLog struct {
 	delay  time.Duration
 	killed <-chan struct{}
 	gate   func(context.Context) error
-	id     atomic.Value // the string that Ping last returned
+	*Connection
+	id atomic.Value // the string that Ping last returned
 }
 
 // travel waits for one message to arrive. For a killed node, it waits until ctx ends.
@@ -80,6 +89,9 @@ func (l *remoteLog) travel(ctx context.Context) error {
 
 // call runs do at the log, between the request's and the response's delay. If ctx ends first, the error wraps timeout.
 func (l *remoteLog) call(ctx context.Context, timeout error, do func() error) error {
+	if errors.Is(timeout, eventlog.ErrUnavailable) {
+		l.Reads.Add(1)
+	}
 	if err := l.travel(ctx); err != nil {
 		return fmt.Errorf("%w: %w", timeout, err)
 	}
@@ -106,6 +118,9 @@ func read[T any](ctx context.Context, l *remoteLog, do func() (T, error)) (resul
 // delayed returns a callback that calls fn after a notification's delay.
 func delayed[A, B any](ctx context.Context, l *remoteLog, fn func(A, B) error) func(A, B) error {
 	return func(a A, b B) error {
+		if lag := time.Duration(l.Lag.Load()); lag > 0 && !wait.Sleep(ctx, lag) {
+			return ctx.Err()
+		}
 		if err := l.travel(ctx); err != nil {
 			return err
 		}

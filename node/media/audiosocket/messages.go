@@ -18,6 +18,7 @@ const nameMax = 256
 type (
 	startBody struct {
 		StreamSid   string         `json:"streamSid"`
+		Session     string         `json:"session,omitempty"`
 		Room        rotunda.RoomID `json:"room"`
 		User        rotunda.UserID `json:"user"`
 		Receive     Receive        `json:"receive"`

@@ -49,6 +49,8 @@ type Config struct {
 	Options
 	Room rotunda.RoomID
 	User rotunda.UserID
+	// Name identifies the session. A speaker sends it as the parameter "replaces" when it reconnects.
+	Name string
 	// URLs lists the same socket on other nodes, as ws or wss URLs without a query.
 	URLs []string
 	// Publish receives the client's audio as Opus packets of 20 ms, in real time, while the state is MicOpen. The packets
@@ -171,7 +173,7 @@ func (s *Session) start() {
 	defer s.mu.Unlock()
 	s.started = true
 	s.outbox.open(message{event: "start", body: startBody{
-		StreamSid: s.id, Room: s.cfg.Room, User: s.cfg.User, Receive: s.cfg.Receive,
+		StreamSid: s.id, Session: s.cfg.Name, Room: s.cfg.Room, User: s.cfg.User, Receive: s.cfg.Receive,
 		MediaFormat: s.cfg.Format.body(), SendFormat: s.cfg.Send.body(),
 		State: s.stateBody(), Speakers: s.speakers, URLs: append([]string{}, s.cfg.URLs...),
 	}})

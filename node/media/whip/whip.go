@@ -17,10 +17,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"mime"
 	"net/http"
-	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -49,6 +48,10 @@ type Request struct {
 	Muted    bool         // the publisher has its own mute button and starts muted
 	SaveData bool         // the listener asks for the low-bitrate rendition
 	Language string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
+	// Replaces is the name of the session that a publisher reconnects from, not yet validated. It is empty for a new device.
+	Replaces string
+	// Named sends a publisher the name of its session. Open may call it before it returns. It may be nil.
+	Named func(name string)
 	// Silent tells who publishes, in the answer, why nobody hears them yet. Open may call it before it returns; nil: nobody wants to know.
 	Silent func(why Silence)
 }
@@ -64,6 +67,12 @@ const (
 
 // mutedHeader carries it.
 const mutedHeader = "Rotunda-Muted"
+
+// A publisher receives the name of its session in SessionHeader, and sends it in ReplacesParameter when it reconnects.
+const (
+	SessionHeader     = "Rotunda-Session"
+	ReplacesParameter = "replaces"
+)
 
 // Session is an open media session.
 type Session interface {
@@ -95,69 +104,6 @@ var (
 	errUnknown = errors.New("no such media session")               // 404
 	errForeign = errors.New("the session belongs to another user") // 403
 )
-
-// Redirect is an error of Open that sends the client to another node (RFC 9725 §4.5). Pages are told with 503 and the address in
-// the problem, because a browser follows a redirect to another origin without the token.
-type Redirect struct {
-	URL string // of the endpoint there
-	Why error  // for people
-}
-
-func (r *Redirect) Error() string { return fmt.Sprintf("%v; use %s instead", r.Why, r.URL) }
-
-// passed is the parameter with Request.Pass.
-const passed = "pass"
-
-// sentOn marks an address that a node has sent somebody on to: they are not sent any further, or full nodes would pass people round.
-const sentOn = "sent-on"
-
-// Moved is the parameter in which a client says why it comes from another node.
-const Moved = "moved"
-
-// MustStay reports whether a request must be served or refused here: the client is pinned, or another node has already redirected it.
-func MustStay(r *http.Request) bool {
-	query := r.URL.Query()
-	return query.Has(sentOn) || isSet(query, "pin")
-}
-
-// saveData is the parameter for Request.SaveData.
-const saveData = "save-data"
-
-// LanguageParameter is the query parameter that selects an interpretation channel.
-const LanguageParameter = "lang"
-
-// isSet reports whether a Boolean parameter is present with any value other than "false" and "0".
-func isSet(query url.Values, name string) bool {
-	return query.Has(name) && !strings.EqualFold(query.Get(name), "false") && query.Get(name) != "0"
-}
-
-// CountMove counts a new session in rotunda_moves_total if it comes from another node.
-func CountMove(m *metrics.Set, r *http.Request) {
-	reason := r.URL.Query().Get(Moved)
-	if r.URL.Query().Has(sentOn) {
-		reason = "sent"
-	}
-	if slices.Contains(metrics.MoveReasons(), reason) {
-		m.Moves.With(reason).Inc()
-	}
-}
-
-// onwards returns the query of a request that is redirected to another node. It keeps what admits the client, lang and save-data.
-func onwards(r *http.Request) string {
-	query := sentOn
-	for _, name := range []string{passed, "key", "token", LanguageParameter} {
-		if value := r.URL.Query().Get(name); value != "" {
-			query += "&" + name + "=" + url.QueryEscape(value)
-		}
-	}
-	if isSet(r.URL.Query(), saveData) {
-		query += "&" + saveData
-	}
-	return query
-}
-
-// Onwards is a redirect to the same path at another node.
-func Onwards(base string, r *http.Request) string { return base + r.URL.Path + "?" + onwards(r) }
 
 // Config is what the handler calls.
 type Config struct {
@@ -343,6 +289,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	session, answer, err := h.Open(r.Context(), Request{
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: isSet(r.URL.Query(), saveData),
 		Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
+		Replaces: r.URL.Query().Get(ReplacesParameter), Named: func(name string) { w.Header().Set(SessionHeader, name) },
 	})
 	if err != nil {
 		h.fail(w, r, err)
@@ -475,6 +422,7 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter/time.Second)))
 		problem(w, http.StatusServiceUnavailable, "elsewhere", err.Error())
 	case errors.As(err, &elsewhere):
+		maps.Copy(w.Header(), elsewhere.Header)
 		w.Header().Set("Location", elsewhere.URL+"?"+onwards(r))
 		w.WriteHeader(http.StatusTemporaryRedirect)
 	case errors.Is(err, ErrOffer):

@@ -1,0 +1,151 @@
+// Package access decides who may receive a room, and keeps the registry of all open access on a node. Every session,
+// stream, feed, socket and download holds a Lease. The registry checks the leases again whenever a room, a ban or a token
+// changes, and ends those that have lost access.
+//
+// Invariant: a lease is checked against every state of its room from the one that admitted it onwards.
+//
+// All methods are safe for concurrent use.
+package access
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/auth/token"
+	"rotunda/control/room"
+)
+
+// Transport is a kind of open access.
+type Transport string
+
+// The transports.
+const (
+	WHEP     Transport = "whep"
+	WHIP     Transport = "whip"
+	Socket   Transport = "socket"    // the audio WebSocket
+	Stream   Transport = "stream"    // listen.opus, including an operator's
+	Feed     Transport = "feed"      // a room's events
+	Captions Transport = "captions"  // a room's caption stream
+	Rewind   Transport = "rewind"    // a download of a live room's recent audio
+	Download Transport = "download"  // a download of a recording
+	AllRooms Transport = "all-rooms" // the operator's feed of all rooms
+	Internal Transport = "internal"  // audio for the node itself, such as the speech recognizer
+)
+
+// Transports lists the transports that clients can open. Open panics for any other except Internal, and
+// TestLosingAccess needs a row for each.
+func Transports() []Transport {
+	return []Transport{WHEP, WHIP, Socket, Stream, Feed, Captions, Rewind, Download, AllRooms}
+}
+
+// ErrRemoved means that the user was removed from the room without a ban, and may return.
+var ErrRemoved = fmt.Errorf("removed from this room: %w", room.ErrForbidden)
+
+// Holder is a client with its credentials.
+type Holder struct {
+	Claims  token.Claims // zero: the client has no token
+	Visitor room.Visitor // admits the client to a private room
+}
+
+// exempt reports whether the room's bans and removals do not apply to h.
+func (h Holder) exempt(id rotunda.RoomID) bool {
+	return h.Claims.User == "" || h.Claims.Manages(id) || h.Visitor.Inspecting
+}
+
+// Request describes open access.
+type Request struct {
+	Holder
+	Transport Transport
+	Until     time.Time // when the access expires; zero: it does not
+	// Rule, if not nil, returns why a state of the room does not allow this access. It must not block.
+	Rule func(*room.State) error
+}
+
+// Loss says why a lease has ended.
+type Loss struct {
+	Err    error
+	Change control.Change // the cause, if that was a change of the room; otherwise its State is nil
+}
+
+// TokenRefused reports whether the lease ended because its token is no longer accepted.
+func (l Loss) TokenRefused() bool { return errors.As(l.Err, new(tokenError)) }
+
+type tokenError struct{ error }
+
+func (e tokenError) Unwrap() error { return e.error }
+
+// Admits returns nil if h may enter a private room. A client that the room does not admit gets control.ErrUnknownRoom,
+// so that it cannot tell whether the room exists. Admits does not check the token.
+func (r *Registry) Admits(s *room.State, h Holder) error {
+	if !s.ID.Private() {
+		return nil
+	}
+	v := h.Visitor
+	if issuer := s.LinkIssuer(v); issuer != "" && r.Banned(s, issuer) {
+		v.Proof = "" // the room's log records such a ban later, or never
+	}
+	if !s.Admits(v) {
+		return control.ErrUnknownRoom
+	}
+	return r.banError(s, h)
+}
+
+// Banned reports whether a user is banned from a room, from all rooms of its host, or from the mesh.
+func (r *Registry) Banned(s *room.State, u rotunda.UserID) bool {
+	return u != "" && (s.Banned(u) || r.control.Barred(s.Host, u) || r.people.Banned(u))
+}
+
+// banError returns an error if h is banned from the room or from all rooms of its host.
+func (r *Registry) banError(s *room.State, h Holder) error {
+	u := h.Claims.User
+	if h.exempt(s.ID) || !s.Banned(u) && !r.control.Barred(s.Host, u) {
+		return nil
+	}
+	removal, _ := s.Removed(u)
+	return &room.BanError{Reason: removal.Reason}
+}
+
+// check returns why the lease does not hold in a state of its room. s is nil if the lease has no room.
+func (l *Lease) check(s *room.State) error {
+	r, h := l.registry, l.request.Holder
+	if h.Claims.User != "" {
+		if err := r.people.Refused(h.Claims); err != nil {
+			return tokenError{err}
+		}
+	}
+	if s == nil {
+		return nil
+	}
+	if rule := l.request.Rule; rule != nil {
+		if err := rule(s); err != nil {
+			return err
+		}
+	}
+	if l.request.Transport != Download { // the rule decides, because a recording's owner keeps it despite a ban
+		if err := r.banError(s, h); err != nil {
+			return err
+		}
+		if removal, _ := s.Removed(h.Claims.User); removal.At.After(l.removed) && !h.exempt(s.ID) {
+			return ErrRemoved
+		}
+	}
+	if l.request.Transport == Internal {
+		return nil
+	}
+	return r.Admits(s, h)
+}
+
+// affects reports whether a change can end a lease.
+func affects(c control.Change) bool { return !c.Event.ChangesOnlyQueue() || len(c.OfflineEvents) > 0 }
+
+// Lost returns why the lease does not hold after a change, or nil. A stream of events uses it to stop exactly after the
+// change that ends its access. Changes from before the lease was opened do not count.
+func (l *Lease) Lost(c control.Change) error {
+	if c.State.Seq < l.opened || !affects(c) {
+		return nil
+	}
+	return l.check(c.State)
+}

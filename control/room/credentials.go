@@ -1,0 +1,176 @@
+package room
+
+import (
+	"slices"
+	"time"
+
+	"rotunda"
+)
+
+// A host or co-host can issue credentials for a room. Each one is valid only while its issuer has one of those roles.
+// The state stops accepting it at once, and revokeLapsed then records its revocation in the log. The credentials of a
+// manager have no issuer, and last until they are revoked or replaced.
+
+// Credential is a kind of secret that a host or co-host issues. A room has at most one of each kind.
+type Credential string
+
+// The kinds of credentials.
+const (
+	InvitationLink Credential = "invitationLink"
+	SpeakerLinkKey Credential = "speakerLink"
+	CaptionURL     Credential = "captionUrl"
+)
+
+// Credentials lists all kinds of credentials. TestLosingAccess needs a row for each.
+func Credentials() []Credential { return []Credential{InvitationLink, SpeakerLinkKey, CaptionURL} }
+
+// RoleEnded is the reason of an event that revokes a credential or an invitation because its issuer has lost their role.
+const RoleEnded = "role-ended"
+
+// declinesMax is how many invitations one command revokes, so that its events fit in one append. Tick revokes the rest.
+const declinesMax = 32
+
+// issue records who issued the room's latest credential of a kind.
+type issue struct {
+	By      rotunda.UserID `json:"by"`
+	Revoked time.Time      `json:"revoked,omitzero"` // when the credential ended with By's role; zero: it has not
+}
+
+// Issuer returns the user who issued the room's credential of a kind. It returns "" if there is no such credential, if a
+// manager issued it, or if the issuer is unknown because an older version compacted the log.
+func (s *State) Issuer(c Credential) rotunda.UserID {
+	if c == SpeakerLinkKey {
+		return s.Link.By
+	}
+	if i := s.issues[c]; i.Revoked.IsZero() {
+		return i.By
+	}
+	return ""
+}
+
+// hash returns the hash of the key of a credential, or "" if the room has none.
+func (s *State) hash(c Credential) string {
+	switch c {
+	case InvitationLink:
+		return s.Admission.Link
+	case SpeakerLinkKey:
+		return s.Link.Proof
+	case CaptionURL:
+		return s.Captions.KeyHash
+	}
+	panic("room: unknown credential " + string(c))
+}
+
+// lapsed reports whether an issuer no longer has the role of host or co-host.
+func (s *State) lapsed(issuer rotunda.UserID) bool { return issuer != "" && !s.Moderates(issuer) }
+
+// accepts reports whether hash is that of the room's valid credential of a kind.
+func (s *State) accepts(c Credential, hash string) bool {
+	return sameHash(hash, s.hash(c)) && !s.lapsed(s.Issuer(c))
+}
+
+// AcceptsCaptionKey reports whether key is that of the room's caption URL.
+func (s *State) AcceptsCaptionKey(key string) bool { return s.accepts(CaptionURL, KeyProof(key)) }
+
+// LinkIssuer returns the issuer of the link that a visitor presents, or "".
+func (s *State) LinkIssuer(v Visitor) rotunda.UserID {
+	for _, c := range []Credential{InvitationLink, SpeakerLinkKey} {
+		if sameHash(v.Proof, s.hash(c)) {
+			return s.Issuer(c)
+		}
+	}
+	return ""
+}
+
+// lapsedInvitations returns the users whose pending invitation has an issuer without a role, sorted.
+func (s *State) lapsedInvitations() (users []rotunda.UserID) {
+	for u, i := range s.invited {
+		if i.Open && s.lapsed(i.By) {
+			users = append(users, u)
+		}
+	}
+	slices.Sort(users)
+	return users
+}
+
+// revocationDue returns a time in the past if revokeLapsed has something to do, and the zero time otherwise. That happens
+// after an offline removal, which has no consequences in the log by itself.
+func (s *State) revocationDue() time.Time {
+	if len(s.lapsedInvitations()) > 0 || slices.ContainsFunc(Credentials(), func(c Credential) bool { return s.lapsed(s.Issuer(c)) }) {
+		return s.CreatedAt
+	}
+	return time.Time{}
+}
+
+// revokeLapsed revokes the credentials and invitations of users who have lost their role.
+func (d *draft) revokeLapsed() {
+	if d.Phase == Ended {
+		return
+	}
+	if d.lapsed(d.Issuer(InvitationLink)) {
+		next := d.Admission
+		next.Link = ""
+		d.emitAsNode(Event{Type: EventAdmission, Admission: &next, Reason: RoleEnded})
+	}
+	if d.lapsed(d.Issuer(SpeakerLinkKey)) {
+		d.emitAsNode(Event{Type: EventLinkClosed, Reason: RoleEnded})
+	}
+	if d.lapsed(d.Issuer(CaptionURL)) {
+		next := d.Captions
+		next.KeyHash = ""
+		d.emitAsNode(Event{Type: EventCaptions, Captions: &next, Reason: RoleEnded})
+	}
+	for _, u := range d.lapsedInvitations() {
+		if len(d.events) >= declinesMax {
+			return
+		}
+		d.emitAsNode(Event{Type: EventDeclined, User: u, Reason: RoleEnded})
+	}
+}
+
+// trackIssues records the issuer of the credential that e creates or revokes. It must be called before e is applied.
+func (s *State) trackIssues(e Event) {
+	var c Credential
+	var hash string
+	switch {
+	case e.Type == EventCreated && e.By != e.User: // a back end has named the host
+		return
+	case (e.Type == EventCreated || e.Type == EventAdmission) && e.Admission != nil:
+		c, hash = InvitationLink, e.Admission.Link
+	case e.Type == EventLinkOpened || e.Type == EventLinkClosed:
+		c, hash = SpeakerLinkKey, e.Note
+	case e.Type == EventCaptions && e.Captions != nil:
+		c, hash = CaptionURL, e.Captions.KeyHash
+	default:
+		return
+	}
+	if hash == s.hash(c) {
+		return
+	}
+	issuer := s.Issuer(c)
+	switch {
+	case e.Reason == RoleEnded && issuer != "":
+		put(&s.issues, c, issue{By: issuer, Revoked: e.At})
+	case hash != "" && e.By != "":
+		put(&s.issues, c, issue{By: e.By})
+	default:
+		delete(s.issues, c)
+	}
+}
+
+// ViewRevoked describes a credential that ended with its issuer's role.
+type ViewRevoked struct {
+	User rotunda.UserID `json:"user" doc:"The user who had created the link or URL." example:"g_7h2k9m4p"`
+	Name string         `json:"name,omitempty" doc:"That user's last name on stage." example:"Eve"`
+	At   time.Time      `json:"at" doc:"When it was revoked." example:"2026-11-23T12:11:00Z"`
+}
+
+// viewRevoked shows the host and co-hosts which credentials have ended and have not been replaced.
+func (s *State) viewRevoked(v *View, u rotunda.UserID) {
+	for c, i := range s.issues {
+		if !i.Revoked.IsZero() && s.Moderates(u) {
+			name, _ := s.SpeakerName(i.By)
+			put(&v.Revoked, c, ViewRevoked{User: i.By, Name: name, At: i.Revoked})
+		}
+	}
+}

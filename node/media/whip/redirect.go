@@ -1,0 +1,75 @@
+package whip
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"rotunda/metrics"
+)
+
+// Redirect is an error of Open that sends the client to another node (RFC 9725 §4.5). Pages are told with 503 and the address in
+// the problem, because a browser follows a redirect to another origin without the token.
+type Redirect struct {
+	URL    string      // of the endpoint there
+	Why    error       // for people
+	Header http.Header // added to the redirect
+}
+
+func (r *Redirect) Error() string { return fmt.Sprintf("%v; use %s instead", r.Why, r.URL) }
+
+// passed is the parameter with Request.Pass.
+const passed = "pass"
+
+// sentOn marks an address that a node has sent somebody on to: they are not sent any further, or full nodes would pass people round.
+const sentOn = "sent-on"
+
+// Moved is the parameter in which a client says why it comes from another node.
+const Moved = "moved"
+
+// MustStay reports whether a request must be served or refused here: the client is pinned, or another node has already redirected it.
+func MustStay(r *http.Request) bool {
+	query := r.URL.Query()
+	return query.Has(sentOn) || isSet(query, "pin")
+}
+
+// saveData is the parameter for Request.SaveData.
+const saveData = "save-data"
+
+// LanguageParameter is the query parameter that selects an interpretation channel.
+const LanguageParameter = "lang"
+
+// isSet reports whether a Boolean parameter is present with any value other than "false" and "0".
+func isSet(query url.Values, name string) bool {
+	return query.Has(name) && !strings.EqualFold(query.Get(name), "false") && query.Get(name) != "0"
+}
+
+// CountMove counts a new session in rotunda_moves_total if it comes from another node.
+func CountMove(m *metrics.Set, r *http.Request) {
+	reason := r.URL.Query().Get(Moved)
+	if r.URL.Query().Has(sentOn) {
+		reason = "sent"
+	}
+	if slices.Contains(metrics.MoveReasons(), reason) {
+		m.Moves.With(reason).Inc()
+	}
+}
+
+// onwards returns the query of a request that is redirected to another node. It keeps what admits the client, lang, replaces and save-data.
+func onwards(r *http.Request) string {
+	query := sentOn
+	for _, name := range []string{passed, "key", "token", LanguageParameter, ReplacesParameter} {
+		if value := r.URL.Query().Get(name); value != "" {
+			query += "&" + name + "=" + url.QueryEscape(value)
+		}
+	}
+	if isSet(r.URL.Query(), saveData) {
+		query += "&" + saveData
+	}
+	return query
+}
+
+// Onwards is a redirect to the same path at another node.
+func Onwards(base string, r *http.Request) string { return base + r.URL.Path + "?" + onwards(r) }
