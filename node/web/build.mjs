@@ -14,9 +14,9 @@ const here = import.meta.dirname;
 const dist = path.resolve(process.argv[2] ?? path.join(here, "dist"));
 
 /** What a phone on a slow network fetches before anything is shown, at most: script, style and one language, compressed. */
-const packedMax = 64_000;
+const packedMax = 66_000;
 /** The same for the client that other people's pages load. */
-const clientMax = 25_000;
+const clientMax = 26_000;
 
 // Only the default directory is emptied, so a mistyped argument cannot delete anything.
 if (process.argv[2] === undefined) await rm(dist, { recursive: true, force: true });

@@ -7,6 +7,7 @@ import { isPrivate, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken }
 import { inTurn, Problem } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
+import { Writes } from "./client/core/writes.ts";
 import { BackgroundRoom } from "./client/room/background.ts";
 import { expired, Identities } from "./client/room/identity.ts";
 import { keepInvitation, loadInvitation } from "./client/room/invitations.ts";
@@ -30,7 +31,7 @@ const announceMs = 700;
 const announceMax = 3;
 
 /** What somebody is told of a room that they only hear: what is about them, who asks them for a place on stage, and the end. */
-const aside = /^(you|raised|ended)/;
+const aside = /^(you|raised|ended|link-revoked)/;
 
 /** A note is a short text at the edge of the screen. */
 export interface Note {
@@ -60,6 +61,7 @@ export class App {
   readonly api: PageApi;
   readonly profiles: Profiles;
   lobby: Lobby | undefined; // created by lobbyOf, which loads on demand
+  readonly #writes = new Writes();
   readonly background = new BackgroundRoom((news) => aside.test(news.is) && this.note(tell(news)));
   /** What people are called whom this page has met, by user id: an invitation names nobody. */
   readonly names = new Map<string, string>();
@@ -123,7 +125,7 @@ export class App {
 
   #apiFor(who: () => Identity | undefined): PageApi {
     const token = () => who()?.token;
-    return new PageApi({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token, clock: this.clock, fetch: renewing(token, this.clock, () => this.#resume()) });
+    return new PageApi({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token, clock: this.clock, writes: this.#writes, fetch: renewing(token, this.clock, () => this.#resume()) });
   }
 
   /** resume gets a new token for the guest that the browser's cookies identify. Concurrent calls share one request. */

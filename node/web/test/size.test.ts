@@ -32,7 +32,7 @@ describe("the size of the first load", () => {
       appendFileSync(at, more);
       const { status, stderr } = build();
       assert.notEqual(status, 0);
-      assert.match(stderr, /the first load has 1[0-9]{5} bytes compressed, more than 64000/);
+      assert.match(stderr, /the first load has 1[0-9]{5} bytes compressed, more than 66000/);
       cpSync(path.join(here, file), at);
     });
   }

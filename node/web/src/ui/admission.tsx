@@ -6,6 +6,7 @@ import { keepInvitation, loadInvitation } from "../client/room/invitations.ts";
 import type { Session } from "../client/room/session.ts";
 import { text } from "../text/text.ts";
 import { useApp, useBusy, useStore } from "./hooks.ts";
+import { RevokedNote } from "./revoked-note.tsx";
 import { useShareOrigin } from "./share-origin.ts";
 
 /** freshKey returns a new key for an invitation link. */
@@ -64,6 +65,7 @@ export function Admission({ session, view, invitation }: { session: Session; vie
   return (
     <div class="share-link">
       {invitation === "" && <h3>{text.admission.invitation}</h3>}
+      <RevokedNote view={view} link="invitationLink" />
       <p class="soft fine">{invitation !== "" ? text.admission.invitationLead : admission.link !== "" ? text.admission.elsewhere : text.admission.none}</p>
       <div class="actions start">
         {invitation === "" && (

@@ -8,6 +8,7 @@ import { text } from "../text/text.ts";
 import { spoken } from "./details.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useBusy } from "./hooks.ts";
+import { RevokedNote } from "./revoked-note.tsx";
 import { Link } from "./share.tsx";
 
 /** Setup is the response of the room's route /captions/settings. */
@@ -77,6 +78,7 @@ function CaptionURL({ session, view }: { session: Session; view: View }): JSX.El
   return (
     <div class="share-link">
       {url === "" ? <h3>{text.captions.url}</h3> : <Link label={text.captions.url} url={url} title={view.title} />}
+      <RevokedNote view={view} link="captionUrl" />
       <p class="soft fine">{text.captions.urlLead}</p>
       {exists && <p class="soft fine">{text.captions.once}</p>}
       <div class="actions start">

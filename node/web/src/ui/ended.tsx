@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { View } from "../client/core/view.ts";
 import type { Session } from "../client/room/session.ts";
 import { text, when } from "../text/text.ts";
@@ -10,10 +10,16 @@ import { useBusy, useLater } from "./hooks.ts";
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
   const { recording } = view;
   const [revision, setRevision] = useState(0);
-  const [deleted, setDeleted] = useState(false);
-  const owns = (recording?.owner ?? view.host) === session.me;
+  const [deletedHere, setDeleted] = useState(false); // the response can arrive before the event
+  const last = useRef(recording);
+  last.current = recording ?? last.current;
+  const deleted = deletedHere || (!recording && last.current !== undefined);
+  const owns = (last.current?.owner ?? view.host) === session.me;
   const playable = recording && !deleted && (recording.access !== "private" || owns);
-  const speaks = !deleted && recording?.agreed.includes(session.me ?? "");
+  const offered = useEver(playable === true);
+  const speaks = useEver(recording?.agreed.includes(session.me ?? "") === true) && !deleted; // Voice also confirms a withdrawal
+  const exists = recording !== undefined;
+  useEffect(() => (exists ? session.followEnded() : undefined), [session, exists]);
   const replay = useLater(playable === true, () => import("./replay.tsx"));
   const summary = useLater(view.host === session.me, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
@@ -23,12 +29,13 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && <next.ScheduleNext view={view} />}
       {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
-      {deleted && <p class="soft">{text.recording.dropped}</p>}
+      {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
       {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
       {view.host === session.me && <Erase session={session} />}
     </>
   );
   if (view.cancelled) return <Farewell title={text.schedule.cancelled} lead={text.schedule.cancelledLead({ title: view.title, when: when(view.startsAt, Infinity) })} below={actions} />;
+  if (!playable && offered && !owns) return <Farewell title={deleted ? text.recording.wasDeleted : text.recording.isPrivate} lead={view.title} below={actions} />;
   if (!playable) return <Farewell title={text.gone.ended} lead={`${view.title}. ${text.gone.endedLead}`} below={actions} />;
   if (!replay) return <main class="room" aria-busy="true" />;
   return (
@@ -36,6 +43,12 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {actions}
     </replay.Replay>
   );
+}
+
+/** useEver reports whether a condition has been true in this render or an earlier one. */
+function useEver(condition: boolean): boolean {
+  const ever = useRef(false);
+  return (ever.current ||= condition);
 }
 
 /** Voice loads the buttons that remove the user's voice from the recording. */

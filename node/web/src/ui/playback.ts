@@ -106,6 +106,15 @@ export function usePlayback(recorded: Recorded, sources: readonly string[] | nul
     if (element.current) element.current.playbackRate = element.current.defaultPlaybackRate = preferences.speed; // loading a file restores the default
   }, [preferences.speed]);
 
+  useLayoutEffect(() => {
+    const audio = element.current;
+    // A detached element would continue to download its file.
+    return () => {
+      audio?.removeAttribute("src");
+      audio?.load();
+    };
+  }, []);
+
   const seek = (to: number) => {
     const at = clamp(to, 0, recorded.duration);
     if (pending.current !== null) pending.current = at;

@@ -40,7 +40,7 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
   const app = useApp();
   const [{ recorded, original, language, failure, edition }, reload] = useIndex(session, revision);
   const [busy, run] = useBusy();
-  const [cut, setCut] = useState(view.recording?.cut === true); // the view of an ended room is not updated
+  const [cut, setCut] = useState(view.recording?.cut === true); // the view may lag behind an edit
   const editor: Editor = {
     busy,
     save: (edit) =>

@@ -11,6 +11,7 @@ import { Admission, freshKey, useInvitation } from "./admission.tsx";
 import { Dialog } from "./dialog.tsx";
 import { useBusy, useCopy } from "./hooks.ts";
 import { Copy, Share } from "./icons.tsx";
+import { RevokedNote } from "./revoked-note.tsx";
 import { useShareOrigin } from "./share-origin.ts";
 
 /** ShareSheet hands the room's link on: by the system's own sheet, as a copy, as a picture for another phone's camera. */
@@ -47,6 +48,7 @@ export function SpeakerLink({ session, view, inSheet = false }: { session: Sessi
   return (
     <div class="share-link">
       {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} heading={Heading} /> : <Heading>{text.share.speakers}</Heading>}
+      <RevokedNote view={view} link="speakerLink" />
       <p class="soft fine">{at !== "" && key === "" ? text.share.elsewhere : text.share.speakersLead}</p>
       <div class="actions start">
         {(at === "" || key === "") && (

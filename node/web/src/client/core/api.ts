@@ -6,6 +6,7 @@ import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
 import type { Asking, Repeat, View, Visibility } from "./view.ts";
 import { asView } from "./view.ts";
+import { Writes } from "./writes.ts";
 
 /** A room as the lobby lists it. */
 export interface Summary {
@@ -49,6 +50,7 @@ export interface Listing {
 export interface Offered {
   answer: string; // SDP
   session: string | null; // its URL
+  name: string | null; // what a microphone sends as replaces when it reconnects; older nodes send none
   relays: Relay[];
 }
 
@@ -154,14 +156,19 @@ export class Api {
   readonly #token: () => string | undefined;
   readonly #fetch: Fetch;
   readonly #clock: Clock | undefined;
+  readonly #writes: Writes;
 
-  /** own is the node that served the page. Only it gets the page's cookies. key returns the invitation key for a private room, or "". */
-  constructor(options: { base: () => string; own?: string; key?: (room: string) => string; token: () => string | undefined; fetch?: Fetch; clock?: Clock }) {
+  /**
+   * own is the node that served the page. Only it gets the page's cookies. key returns the invitation key for a private
+   * room, or "". Instances that share writes read each other's writes.
+   */
+  constructor(options: { base: () => string; own?: string; key?: (room: string) => string; token: () => string | undefined; fetch?: Fetch; clock?: Clock; writes?: Writes }) {
     this.#base = options.base;
     this.#own = options.own;
     this.#key = options.key;
     this.#token = options.token;
     this.#clock = options.clock;
+    this.#writes = options.writes ?? new Writes();
     this.#fetch = options.fetch ?? ((input, init) => fetch(input, init));
   }
 
@@ -244,17 +251,19 @@ export class Api {
    * offer posts an SDP offer to a node's WHIP or WHEP endpoint for the room (RFC 9725 §4.2) and answers the node's SDP and where the
    * session lives, to be deleted at the end, and what relays there are for networks that do not let media out to the node. The caller bounds the wait with signal.
    * pass lets one into a locked room again; "" for everybody else. A microphone begins muted: here is a button that opens it.
-   * moved says why a listener comes from another node. language selects an interpretation channel.
+   * moved says why a listener comes from another node. language selects an interpretation channel. replaces names the
+   * session from which a microphone reconnects.
    */
-  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = ""): Promise<Offered> {
+  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = "", replaces = ""): Promise<Offered> {
     const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data", language && `lang=${language}`].filter(Boolean).join("&");
-    const path = `${roomPath(room)}/${kind}${query && `?${query}`}`;
+    const path = withParameter(`${roomPath(room)}/${kind}${query && `?${query}`}`, "replaces", replaces);
     const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
     const response = await this.ask(path, init, base);
     const location = response.headers.get("Location");
     return {
       answer: await response.text(),
       session: location === null ? null : new URL(location, response.url || base + path).href,
+      name: response.headers.get("Rotunda-Session"),
       relays: relaysOf(response.headers.get("Link") ?? ""),
     };
   }
@@ -297,21 +306,27 @@ export class Api {
     return this.#json("POST", path, body);
   }
 
-  #call(method: string, path: string, body?: unknown, base?: string): Promise<Response> {
+  async #call(method: string, path: string, body?: unknown, base?: string): Promise<Response> {
     const init: RequestInit = { method, signal: AbortSignal.timeout(timeoutMs), headers: { Accept: "application/json" } };
     if (body !== undefined) {
       init.headers = { Accept: "application/json", "Content-Type": "application/json" };
       init.body = JSON.stringify(body);
     }
-    return this.ask(path, init, base);
+    const response = await this.ask(path, init, base);
+    if (method !== "GET") this.#writes.record(roomOf(response.headers.get("Location") ?? path), response.headers.get("ETag"));
+    return response;
   }
 
   protected async ask(path: string, init: RequestInit, base = this.#base()): Promise<Response> {
-    const response = await this.#fetch(this.withKey(base + path), {
-      credentials: "same-origin", // the cookie by which a guest stays the same guest
-      ...init,
-      headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization() },
-    });
+    const send = (after?: string) =>
+      this.#fetch(this.withKey(base + path), {
+        credentials: "same-origin", // the cookie by which a guest stays the same guest
+        ...init,
+        headers: { ...(init.headers as Record<string, string> | undefined), ...this.#authorization(), ...(after && { "Rotunda-After": after }) },
+      });
+    const after = (init.method ?? "GET") === "GET" ? this.#writes.after(roomOf(path)) : undefined;
+    // An older node on another origin does not allow Rotunda-After in its CORS preflight response.
+    const response = await send(after).catch((error: unknown) => (after && error instanceof TypeError ? send() : Promise.reject(error)));
     this.#clock?.observe(response.headers.get("Date"));
     if (!response.ok && response.status !== 304) throw await readProblem(response);
     return response;
@@ -336,6 +351,11 @@ export class Api {
 
 function withParameter(url: string, name: string, value = ""): string {
   return value === "" ? url : `${url}${url.includes("?") ? "&" : "?"}${name}=${encodeURIComponent(value)}`;
+}
+
+/** roomOf returns the room that a path is about, or "". */
+function roomOf(path: string): string {
+  return /^\/v1\/rooms\/([\w-]+)/.exec(path)?.[1] ?? "";
 }
 
 export function roomPath(room: string): string {

@@ -1,5 +1,5 @@
 import { assignment, interprets } from "./interpretation.ts";
-import type { Change, Role, View } from "./view.ts";
+import type { Change, LinkKind, Role, View } from "./view.ts";
 import { beginsTurn, moderates, onStage, roleOf } from "./view.ts";
 
 /** Something that happened in the room and that a person is told, on the screen or by a screen reader. */
@@ -22,6 +22,7 @@ export type News =
   | { is: "your-turn"; seconds: number }
   | { is: "your-turn-ends" }
   | { is: "pin-proposed"; name: string } // told to those who can approve
+  | { is: "link-revoked"; link: LinkKind; name: string } // its creator is no longer a host or co-host; name is "" if unknown
   | { is: "started" }
   | { is: "locked" }
   | { is: "unlocked" }
@@ -72,6 +73,11 @@ export function newsOf(before: View, after: View, change: Change | null, me: str
     }
     for (const [id, pin] of Object.entries(after.pins)) {
       if (!pin.approved && pin.user !== me && !before.pins[id]) news.push({ is: "pin-proposed", name: pin.name });
+    }
+    for (const link of Object.keys(after.revoked ?? {}) as LinkKind[]) {
+      const { user, name = "", at } = after.revoked![link]!;
+      // A new co-host also receives the older entries.
+      if (moderates(was) && user !== me && at !== before.revoked?.[link]?.at) news.push({ is: "link-revoked", link, name });
     }
   }
   return news;

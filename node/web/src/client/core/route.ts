@@ -17,6 +17,7 @@ export class Route {
   #bases: string[];
   #current = 0;
   #failures = 0;
+  #unanswered = new Set<string>(); // the nodes of the latest redirect that have not responded yet
 
   constructor(own: string, pinned = false) {
     this.own = own;
@@ -45,7 +46,18 @@ export class Route {
 
   /** succeeded forgets the failures of base. */
   succeeded(base: string): void {
+    this.answered(base);
     if (base === this.base) this.#failures = 0;
+  }
+
+  /** answered records that base has responded to a request. */
+  answered(base: string): void {
+    this.#unanswered.delete(base);
+  }
+
+  /** unanswered reports whether the client was redirected to base and has had no response from it since. */
+  unanswered(base: string): boolean {
+    return this.#unanswered.has(base);
   }
 
   /**
@@ -56,6 +68,7 @@ export class Route {
     const clean = [...new Set(bases.map(origin).filter((base) => base !== ""))];
     if (this.pinned || clean.length === 0 || clean.includes(this.base)) return false;
     this.reason = reason;
+    this.#unanswered = new Set(reason === "sent" ? clean : []);
     this.#bases = [...clean, this.base];
     this.#current = 0;
     this.#failures = 0;

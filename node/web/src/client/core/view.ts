@@ -83,6 +83,9 @@ export interface HandoffRequest {
   until: string;
 }
 
+/** A link or URL that is valid only while its creator is a host or co-host. */
+export type LinkKind = "invitationLink" | "speakerLink" | "captionUrl";
+
 /** Who may ask to speak. */
 export type Asking = "everyone" | "list" | "invited" | "closed";
 
@@ -134,6 +137,7 @@ export interface View {
   visibility?: Visibility; // older nodes have only public rooms
   admission?: { signedIn: boolean; members: string[]; link: string }; // of a private room, for its host and co-hosts; link is the hash of the key
   speakerLink?: { by: string; at: string } | null;
+  revoked?: Partial<Record<LinkKind, { user: string; name?: string; at: string }>>; // links whose creator lost their role, until they are replaced; only for the host and co-hosts
   invitations: Record<string, { by: string; at: string }>;
   pins: Record<string, Pin>;
   warnings: Record<string, Warning>;

@@ -51,6 +51,7 @@ export class Microphone {
   #ear: Ear | undefined;
   #leveller: Leveller | undefined;
   #music: boolean;
+  #name = ""; // of the latest session; nodes refuse a reconnect from it once the user speaks from another device
   #capturing: Promise<unknown> = Promise.resolve(); // settles when the latest capture has finished
 
   constructor(options: MicrophoneOptions) {
@@ -161,13 +162,18 @@ export class Microphone {
   }
 
   async #attempt(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
-    const { api, room } = this.#options;
+    const { api, room, route } = this.#options;
     const peer = openPeer();
     let session: string | null = null;
     let lost = false;
     const { sender } = peer.addTransceiver(this.#track ?? "audio", { direction: "sendonly", streams: this.#stream ? [this.#stream] : [] });
+    const accepted = (url: string | null, name: string | null) => {
+      session = url;
+      this.#name = name ?? this.#name;
+      route.answered(base);
+    };
     try {
-      await negotiate({ peer, api, base, room, kind: "whip", signal, music: this.#music, accepted: (url) => (session = url) });
+      await negotiate({ peer, api, base, room, kind: "whip", signal, music: this.#music, replaces: () => this.#name, accepted });
       this.#senders.add(sender);
       if (this.#leveller?.active || sender.track !== this.#track) await this.#replaceTracks();
       opened();

@@ -28,8 +28,8 @@ export function openPeer(): RTCPeerConnection {
 
 /**
  * negotiate sends an offer to a node's WHIP or WHEP endpoint and resolves once media can flow. It passes the session's
- * URL to accepted. The offer has no candidates, because the node is ICE-lite, has one known address, and learns ours
- * from the first packet (RFC 8445 §7.3.1.3).
+ * URL and name to accepted. The offer has no candidates, because the node is ICE-lite, has one known address, and learns
+ * ours from the first packet (RFC 8445 §7.3.1.3).
  *
  * If no direct connection comes up and the node has relays, it opens a second session through them and calls accepted
  * again.
@@ -46,7 +46,8 @@ export async function negotiate(options: {
   music?: boolean; // send in stereo, without DTX, at up to 128 kbit/s
   saveData?: boolean; // receive the low-bitrate rendition
   language?: string; // receive this interpretation channel
-  accepted: (session: string | null) => void;
+  replaces?: () => string; // returns the name of the session from which a microphone reconnects, or ""
+  accepted: (session: string | null, name: string | null) => void;
 }): Promise<void> {
   const { peer, api, base, room, kind, signal } = options;
   const limit = new AbortController();
@@ -61,8 +62,8 @@ export async function negotiate(options: {
   // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
-    const { answer, session, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language);
-    options.accepted(session);
+    const { answer, session, name, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.());
+    options.accepted(session, name);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
     await peer.setLocalDescription({ type: "offer", sdp });
     await peer.setRemoteDescription({ type: "answer", sdp: options.music ? asMusic(answer) : answer });

@@ -219,10 +219,14 @@ export class Player {
     const choice = this.#choice.signal;
     const peer = openPeer();
     let session: string | null = null;
+    const accepted = (url: string | null) => {
+      session = url;
+      route.answered(base);
+    };
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
-      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, language, accepted: (url) => (session = url) }).catch((error: unknown) => {
+      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, language, accepted }).catch((error: unknown) => {
         if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
         throw error;
       });
@@ -298,6 +302,7 @@ export class Player {
       await new Promise<void>((resolve, reject) => {
         signal.addEventListener("abort", () => resolve(), once);
         this.#choice.signal.addEventListener("abort", () => started || resolve(), once);
+        element.addEventListener("loadedmetadata", () => this.#options.route.answered(base), once);
         element.addEventListener("canplay", start, once);
         element.addEventListener("ended", () => resolve(), once);
         element.addEventListener("error", () => reject(element.error), once);

@@ -8,6 +8,8 @@ import type { Candidate } from "../core/liveness.ts";
  * lengthens the interval by a random amount of up to a third.
  */
 const refreshMs = 36_000;
+/** While the client knows no other node, it refreshes the list after this delay, which doubles up to refreshMs. */
+const discoverMs = 1_000;
 /** How many failover candidates the client keeps an HTTP connection to. */
 const warmMax = 2;
 const pingMs = 3_000;
@@ -19,6 +21,7 @@ export class Nodes {
   readonly #route: Route;
   readonly #known = new Map<string, Edge>(); // by origin
   #timer: ReturnType<typeof setInterval> | undefined;
+  #discovery: ReturnType<typeof setTimeout> | undefined;
 
   constructor(api: Api, room: string, route: Route) {
     this.#api = api;
@@ -51,12 +54,26 @@ export class Nodes {
 
   /** keepWarm periodically refreshes the list and pings the best candidates until stop is called. */
   keepWarm(): void {
-    this.#timer ??= setInterval(() => void this.#refresh(), refreshMs * (1 + Math.random() / 3));
+    if (this.#timer !== undefined) return;
+    const jitter = 1 + Math.random() / 3;
+    this.#timer = setInterval(() => void this.#refresh(), refreshMs * jitter);
+    if (!this.#route.pinned) this.#discover(discoverMs * jitter);
   }
 
   stop(): void {
     clearInterval(this.#timer);
+    clearTimeout(this.#discovery);
     this.#timer = undefined;
+  }
+
+  /** discover refreshes the list with exponential backoff until it has another node. A node that has just started may list none. */
+  #discover(delay: number): void {
+    if (delay >= refreshMs) return;
+    this.#discovery = setTimeout(() => {
+      if (this.#route.others.length > 0) return;
+      void this.#refresh();
+      this.#discover(delay * 2);
+    }, delay);
   }
 
   async #refresh(): Promise<void> {

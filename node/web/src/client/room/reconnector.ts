@@ -16,6 +16,11 @@ export type Attempt = (opened: () => void, signal: AbortSignal, base: string) =>
  */
 const strayMs = 10_000;
 
+/** How long a node to which the client was redirected may take to respond. The client may be unable to reach it. */
+const redirectMs = 4_000;
+/** The failure of an attempt that exceeds redirectMs. */
+const noResponse = new Error("the node did not respond");
+
 /** What a reconnector needs. */
 export interface ReconnectorOptions {
   attempt: Attempt;
@@ -37,6 +42,7 @@ export class Reconnector {
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #alive = new Set<AbortController>(); // two while one connection replaces another
   readonly #trials = new Set<AbortController>(); // escapes that are not up
+  readonly #timedOut = new Set<string>(); // nodes that exceeded redirectMs; it applies once, because the network may be slow
   #newest: AbortController | undefined;
   #misses = 0; // replacements in a row that failed
   #strayed = -Infinity; // when an attempt last failed or came late that the room's log may have taken
@@ -134,7 +140,10 @@ export class Reconnector {
     const base = this.#route.base;
     this.#alive.add(controller);
     this.#newest = controller;
+    const doubtful = () => this.#route.unanswered(base) && !this.#timedOut.has(base);
+    const timeout = doubtful() ? setTimeout(() => doubtful() && controller.abort(noResponse), redirectMs) : undefined;
     await this.#follow(controller, base, () => this.#opened(controller, base));
+    clearTimeout(timeout);
   }
 
   /** follow goes with an attempt to its end, does what that calls for, and answers why it ended. */
@@ -150,12 +159,17 @@ export class Reconnector {
     } catch (error) {
       failure = error;
     }
-    this.#alive.delete(controller);
+    const timedOut = this.#alive.delete(controller) && controller.signal.reason === noResponse;
+    if (timedOut) {
+      this.#timedOut.add(base);
+      failure = noResponse;
+    }
     if (!up && !(failure instanceof Problem)) this.#strayed = performance.now();
     // An attempt that was told to end, or that has a successor under way, is nobody's loss.
-    if (controller.signal.aborted || this.#newest !== controller) return failure;
+    if ((controller.signal.aborted && !timedOut) || this.#newest !== controller) return failure;
     const [old] = this.#alive;
-    if (replaced(failure) && performance.now() - this.#strayed <= strayMs) {
+    // A stray attempt can end an established session, but it cannot make a node refuse a new one.
+    if (up && replaced(failure) && performance.now() - this.#strayed <= strayMs) {
       this.#strayed = -Infinity; // one attempt explains one end, so two devices cannot fight for ever
       failure = undefined;
     } else if (old && up) this.#strayed = performance.now();
@@ -210,7 +224,7 @@ export class Reconnector {
     if (base === this.#route.base && failure instanceof Problem && elsewhere(failure) && failure.bases.length > 0) {
       return this.#route.move(failure.bases);
     }
-    return this.#route.failed(base, elsewhere(failure));
+    return this.#route.failed(base, elsewhere(failure) || failure === noResponse);
   }
 
   #step(event: LineEvent, error?: unknown): void {

@@ -53,6 +53,7 @@ export class Session implements SessionContext {
   #joinedRemoval: string | undefined; // the time of a removal from before this join, which the session ignores
   #renewed = false; // the identity was renewed since the player last connected
   #closed = false;
+  #followsEnded = false;
   #pass = ""; // readmits the user to a locked room at another node
 
   constructor(options: SessionOptions) {
@@ -181,6 +182,19 @@ export class Session implements SessionContext {
     this.#feed.start(); // the feed is stopped after a removal
     if (this.#reader !== this.me) this.#feed.replace(); // it was opened anonymously or for another user
     this.#reader = this.me;
+  }
+
+  /**
+   * followEnded keeps the view of an ended room up to date until the returned function is called. By default, the feed
+   * stops when the room ends.
+   */
+  followEnded(): () => void {
+    this.#followsEnded = true;
+    if (!this.#closed) this.#feed.start();
+    return () => {
+      this.#followsEnded = false;
+      this.#feed.stop();
+    };
   }
 
   /** leave stops playback and the microphone but keeps following the room. A speaker stays on stage. */
@@ -332,7 +346,7 @@ export class Session implements SessionContext {
     this.#lastChange = change;
     if (view.state === "ended") {
       if (this.shown.value.joined || this.shown.value.paused) this.leave(true);
-      this.#feed.stop(); // no more events will follow
+      if (!this.#followsEnded) this.#feed.stop();
       this.#router.stopFinder();
       return;
     }
