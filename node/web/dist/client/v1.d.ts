@@ -380,6 +380,11 @@ export interface View {
         by: string;
         at: string;
     } | null;
+    revoked?: Partial<Record<LinkKind, {
+        user: string;
+        name?: string;
+        at: string;
+    }>>;
     invitations: Record<string, {
         by: string;
         at: string;
@@ -492,6 +497,10 @@ export type News = {
     is: "your-turn-ends";
 } | {
     is: "pin-proposed";
+    name: string;
+} | {
+    is: "link-revoked";
+    link: LinkKind;
     name: string;
 } | {
     is: "started";
@@ -641,6 +650,8 @@ export interface Rotation {
 }
 /** Who can find and enter a room. */
 export type Visibility = "public" | "unlisted" | "private";
+/** A link or URL that is valid only while its creator is a host or co-host. */
+export type LinkKind = "invitationLink" | "speakerLink" | "captionUrl";
 /** A link that the room shows, or that waits for a host. */
 export interface Pin {
     url: string;

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-YUWC7QOR.js";import"./chunk-KCHCPCUI.js";import"./chunk-2LDNUM6X.js";import"./chunk-5DBTYW3G.js";import"./chunk-3GP4T73X.js";import"./chunk-3UWEMN6X.js";import"./chunk-LFR6UWPA.js";import"./chunk-S2W3DDSL.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};

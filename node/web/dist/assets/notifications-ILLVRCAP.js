@@ -1,1 +1,0 @@
-import{b as a}from"./chunk-GECMEKSY.js";import"./chunk-5ZA3HEZW.js";import"./chunk-YGZKGDMY.js";import"./chunk-KDM3TUMA.js";import"./chunk-ME4VXXST.js";import"./chunk-LFR6UWPA.js";import"./chunk-S2W3DDSL.js";export{a as notificationsOf};
