@@ -30,8 +30,8 @@ func TestConsoleRooms(t *testing.T) {
 
 	ada := newCaller(t, mesh.urls[0], "Ada")
 	var room, restricted struct{ ID string }
-	restricted.ID = newCaller(t, mesh.urls[2], "Zoë").createGatedRoom(`{"title":"Old radios", "regions":["ap-south"]}`)
-	room.ID = ada.createGatedRoom(`{"title":"<b>Board</b> meeting", "visibility":"private"}`)
+	newCaller(t, mesh.urls[2], "Zoë").call("POST", "/v1/rooms", `{"title":"Old radios", "regions":["ap-south"]}`, http.StatusCreated, &restricted)
+	ada.call("POST", "/v1/rooms", `{"title":"<b>Board</b> meeting", "visibility":"private"}`, http.StatusCreated, &room)
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room.ID, "--token", ada.Token, "--tone", "440", "--duration", "5m")
 	olga.sees("Private")
 	olga.sees("Restricted to ap-south")

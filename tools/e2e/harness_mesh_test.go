@@ -125,7 +125,7 @@ func keepOutput(t *testing.T, output *lines) {
 	}
 }
 
-// wait returns when every node answers a ping and knows the others, so that a room is seen everywhere.
+// wait returns when every node answers a ping and is ready. rotunda up lists a node only after its /readyz has succeeded.
 func (m *mesh) wait(t *testing.T, ended <-chan error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), startMax)

@@ -80,21 +80,6 @@ func awaitLog(t *testing.T, url string) {
 	})
 }
 
-// createGatedRoom creates a private or region-restricted room in a mesh that has just started, and returns its ID. A node
-// reports that it is ready before it has its peers' capabilities and region keys, and refuses such rooms until then.
-func (c *caller) createGatedRoom(body string) string {
-	c.t.Helper()
-	var room struct{ ID string }
-	until(c.t, "the node accepts "+body, func() bool {
-		status, answer := c.ask("POST", "/v1/rooms", "application/json", body)
-		if status != http.StatusCreated && !strings.Contains(string(answer), "upgrading") && !strings.Contains(string(answer), "region") {
-			c.t.Fatalf("create %s: %d %s", body, status, answer)
-		}
-		return status == http.StatusCreated && json.Unmarshal(answer, &room) == nil
-	})
-	return room.ID
-}
-
 // room opens a room whose host is c.
 func (c *caller) room(title string) string { return c.hitlessRoom(title, "") }
 

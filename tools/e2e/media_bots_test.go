@@ -70,7 +70,6 @@ func botsFolder(t *testing.T, m *mesh) string {
 func startBots(t *testing.T, m *mesh) (rooms []*botRoom) {
 	t.Helper()
 	dir := botsFolder(t, m)
-	m.awaitEdges(t, 2)
 	for file, program := range exampleBots {
 		r := &botRoom{name: file, host: newCaller(t, m.urls[0], "Ada"), voice: newLiveTone(t)}
 		r.id = r.host.room(file)

@@ -126,15 +126,6 @@ func newLiveTone(t *testing.T) *liveTone {
 	return l
 }
 
-// awaitEdges waits until the i-th node lists all nodes, so that its clients learn where they can fail over to.
-func (m *mesh) awaitEdges(t *testing.T, i int) {
-	t.Helper()
-	until(t, "the node lists the other nodes", func() bool {
-		_, edges := (&caller{t: t, url: m.urls[i]}).ask("GET", "/v1/edges", "", "")
-		return !slices.ContainsFunc(m.ids, func(id string) bool { return !strings.Contains(string(edges), id) })
-	})
-}
-
 // The pipelines in the manual work as they are printed.
 func TestDocumentedPipelines(t *testing.T) {
 	mesh := startNode(t)

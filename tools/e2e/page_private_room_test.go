@@ -62,6 +62,35 @@ func TestPagePrivateRoom(t *testing.T) {
 	until(t, "listen reports the lost access", func() bool { return listens.said("you no longer have access") })
 }
 
+// TestPageRevokedLinks checks that the host sees which links ended when a co-host lost their role, until they are replaced.
+func TestPageRevokedLinks(t *testing.T) {
+	mesh := sharedNode(t)
+	ada, eve := newCaller(t, mesh.urls[0], "Ada"), newCaller(t, mesh.urls[0], "Eve")
+	var room struct{ ID string }
+	ada.call("POST", "/v1/rooms", `{"title":"Board meeting","visibility":"private","admission":{"members":["`+eve.User+`"]}}`, http.StatusCreated, &room)
+	path := "/v1/rooms/" + room.ID
+	evesPath := path + "/participants/" + eve.User
+	eve.call("POST", path+"/requests", `{}`, http.StatusOK, nil)
+	ada.call("POST", path+"/requests/"+eve.User+"/approve", "", http.StatusOK, nil)
+	ada.call("PUT", evesPath+"/role", `{"role":"cohost"}`, http.StatusOK, nil)
+	eve.call("PATCH", path+"/admission", `{"key":"the-key-of-the-invitation-link"}`, http.StatusOK, nil)
+
+	host := openBrowser(t, "Ada", adasVoice.record(t))
+	host.open(mesh.urls[0] + "/r/" + room.ID + "?raw#token=" + ada.Token)
+	host.sees("Board meeting")
+	host.sees("Eve")
+	const revoked = "The invitation link stopped working because Eve is no longer a host or co-host."
+	ada.call("PUT", evesPath+"/role", `{"role":"speaker"}`, http.StatusOK, nil)
+	host.sees(revoked)
+	host.press("Share")
+	const explained = `document.querySelector("dialog[open] .share-link:has(> h3) > p.fine:not(.soft)")?.textContent === "` + revoked + `"`
+	host.until("sees the reason beside the link's controls", explained, patience)
+	host.screen("share-revoked")
+	host.press("Create link")
+	host.until("sees the new link without the reason", `[...document.querySelectorAll(".share-link")].every((e) => !e.textContent.includes("stopped working"))`, patience)
+	host.noErrors()
+}
+
 // TestAnOlderNodeCannotServeAPrivateRoom rolls one node back to a release without private rooms. That node must not
 // reveal or serve a private room.
 func TestAnOlderNodeCannotServeAPrivateRoom(t *testing.T) {
@@ -70,7 +99,7 @@ func TestAnOlderNodeCannotServeAPrivateRoom(t *testing.T) {
 	const key = "the-key-of-the-invitation-link"
 	const create = `{"title":"Board meeting","externalId":"board","visibility":"private","admission":{"key":"` + key + `"}}`
 	var room struct{ ID string }
-	room.ID = ada.createGatedRoom(create)
+	ada.call("POST", "/v1/rooms", create, http.StatusCreated, &room)
 	speaks := terminal(t, "speak", mesh.urls[0]+"/r/"+room.ID, "--token", ada.Token, "--tone", "440", "--duration", "120s")
 	until(t, "Ada speaks", func() bool { return speaks.said("speaking") })
 	mesh.terminate(t, 2)

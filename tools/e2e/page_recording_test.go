@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"math"
@@ -9,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -51,13 +49,14 @@ func TestRecordAndReplay(t *testing.T) {
 	cyd.press("Start listening")
 	cyd.press("Listen from the start")
 	for _, live := range []bool{false, true} {
-		if live { // catching up takes four times as long as the part that she missed
+		if live {
 			cyd.press("Jump to live")
 		}
 		cyd.waitFor(fmt.Sprintf("hears Ada (live: %v)", live), adasVoice[:], func(all []heard) bool {
 			return len(all) == 1 && all[0].Live == live && all[0].Level > loud && all[0].Above[0] > clear
 		})
 		if !live {
+			cyd.press("Pause") // or she could catch up while the screen is checked
 			cyd.screen("from-the-beginning")
 		}
 	}
@@ -104,10 +103,12 @@ func TestRecordAndReplay(t *testing.T) {
 
 	ada.until("sees how long the room was, how many listened, and who talked", `/Duration: \d+:\d\d.*Peak listeners: \d.*Ada/s.test(document.querySelector("[aria-labelledby=was]")?.textContent)`, patience)
 	ada.screen("how-it-was")
-	cyd.open(mesh.urls[2] + "/?raw") // her player would request the deleted file
+	cyd.run(`(window.testPlayer = document.querySelector(".replay audio"), !testPlayer.paused)`)
 	ada.press("Delete recording")
 	ada.press("Delete permanently")
 	ada.sees("Recording deleted.")
+	cyd.sees("This recording was deleted")
+	cyd.until("has stopped playing", `testPlayer.paused`, patience)
 	until(t, "all recorded audio is deleted", func() bool { return len(mesh.recordedSpeakers(t, 0, 1)) == 0 })
 	for _, p := range []*page{ada, bob, cyd, elsewhere} {
 		p.noErrors()
@@ -142,12 +143,9 @@ func (p *page) editRecording(other, speaker *page, url string) {
 	access := func(is string) {
 		p.run(fmt.Sprintf(`(s => { s.value = %q; s.dispatchEvent(new Event("change", { bubbles: true })); return true })(document.querySelector(".edition select"))`, is))
 	}
-	lobby, _, _ := strings.Cut(url, "/r/")
-	other.open(lobby + "/?raw") // the replay may still be loading its transcript, which would then be refused
 	access("private")
-	until(p.t, "other nodes know that it is private", func() bool {
-		return bytes.Contains(fetched(p.t, strings.Replace(url, "/r/", "/v1/rooms/", 1)), []byte(`"access":"private"`))
-	})
+	other.sees("This recording is now private")
+	other.until("has no player", `document.querySelector(".replay") === null`, patience)
 	other.open(url + "?raw")
 	other.sees("This room has ended")
 	other.until("is offered nothing", `document.querySelector(".replay") === null`, patience)

@@ -10,9 +10,34 @@ import (
 	"rotunda/control/auth/token"
 )
 
+// holdableOffers is a page script. testOffers.hold ends the page's microphone session at its node, and delays further WHIP
+// offers until testOffers.release is called.
+const holdableOffers = `{
+	const send = window.fetch.bind(window);
+	let gate, hangUp;
+	window.testOffers = {
+		held: 0,
+		refused: 0,
+		hold() {
+			gate = new Promise((resolve) => (this.release = resolve));
+			hangUp();
+		},
+	};
+	window.fetch = async (url, init) => {
+		if (!String(url).includes("/whip?")) return send(url, init);
+		if (gate) testOffers.held++;
+		await gate;
+		const response = await send(url, init);
+		if (response.status === 409) testOffers.refused++;
+		if (response.ok) hangUp = () => send(new URL(response.headers.get("Location"), response.url), { method: "DELETE", headers: init.headers });
+		return response;
+	};
+}`
+
 // TestOnePersonTwoDevices opens a speaker's personal link on two devices. One tap puts the speaker on stage. When the
-// speaker starts speaking on the second device, the first shows a notice, stops sending and offers to take over. The
-// test also checks that playback resumes after a phone call, but not after the headphones are unplugged.
+// speaker starts speaking on the second device, the first shows a notice, stops sending and offers to take over. A
+// device that reconnects after a takeover is refused. The test also checks that playback resumes after a phone call, but
+// not after the headphones are unplugged.
 func TestOnePersonTwoDevices(t *testing.T) {
 	mesh := startMesh(t)
 	ada := newCaller(t, mesh.urls[0], "Ada")
@@ -21,8 +46,8 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	given := mesh.mint(t, token.Claims{User: "bo", Name: "Bo", Room: rotunda.RoomID(room), Role: rotunda.Speaker, Expires: time.Now().Add(time.Hour)})
 	phone, laptop := openBrowser(t, "Phone", bobsVoice.record(t)), openBrowser(t, "Laptop", bobsVoice.record(t))
 	for i, p := range []*page{phone, laptop} {
-		// On a busy machine, another node can seem nearer. A device that moves during the takeover gets the microphone back.
-		p.open(mesh.urls[1+i] + "/r/" + room + "?pin&token=" + given)
+		p.first(holdableOffers)
+		p.open(mesh.urls[1+i] + "/r/" + room + "?token=" + given)
 		p.press("Go on stage")
 		p.speaksUp()
 		p.run(`!location.href.includes("token")`)
@@ -32,7 +57,7 @@ func TestOnePersonTwoDevices(t *testing.T) {
 		quiet.sees("You are speaking on another device.")
 		until(t, "Bo is heard from the other device", func() bool {
 			p, _ := ada.member(room, "bo")
-			at, err := chromedp.Run(speaks.ctx, chromedp.Evaluate[string](heardAt))
+			at, err := chromedp.Run(speaks.ctx, chromedp.Evaluate[string](heardAt)) // not always the node that served the page
 			return err == nil && p.Live && !p.Muted && at == string(p.Node)
 		})
 		passed := func() float64 {
@@ -47,7 +72,16 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	phone.press("Use this device")
 	phone.press("Unmute")
 	elsewhere(laptop, phone)
-	laptop.open(mesh.urls[1] + "/") // a pinned listener would hold up the drain below
+
+	// The phone loses its connection, and its reconnect arrives only after the laptop has taken over.
+	phone.run(`(testOffers.hold(), true)`)
+	phone.until("tries to reconnect", `testOffers.held > 0`, patience)
+	laptop.press("Use this device")
+	laptop.press("Unmute")
+	laptop.sees("You are live")
+	phone.run(`(testOffers.release(), true)`)
+	elsewhere(phone, laptop)
+	phone.until("was refused once", `testOffers.refused === 1`, 0)
 
 	cyd := openBrowser(t, "Cyd", adasVoice.record(t))
 	cyd.first(`Object.defineProperty(navigator, "audioSession", {value: Object.assign(new EventTarget(), {
