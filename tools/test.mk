@@ -14,7 +14,10 @@ ROOMY := env GOGC=300
 TEST = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 20m -exec '$(CURDIR)/tools/apart'
 # The timers of a synctest bubble share one context of the race detector, which can crash if two threads use it at once
 # (go.dev/issue/78156).
-RACE = CGO_ENABLED=1 $(TEST) -race -cpu 1 -parallel 4
+RACE = CGO_ENABLED=1 $(TEST) -race -cpu 1 -parallel 4 $(ARITHMETIC:%=-gcflags=%=-race=false)
+# These libraries only compute and start no goroutines. Instrumenting them would take a quarter of the race detector's time.
+ARITHMETIC := crypto/internal/fips140/edwards25519/... crypto/internal/fips140/nistec/... crypto/internal/fips140/mlkem compress/flate \
+  image/... golang.org/x/image/... github.com/thesyncim/gopus/...
 # $(call together,N) makes up to N targets in parallel. It resets make's flags, except for -n.
 DRY_RUN := $(if $(findstring n,$(filter-out --%,$(firstword -$(MAKEFLAGS)))),-n)
 together = MAKEFLAGS= $(MAKE) $(DRY_RUN) --no-print-directory --output-sync=line $(MAKEOVERRIDES) -j$(1)
