@@ -47,6 +47,7 @@ func (m *mesh) restartAs(t *testing.T, i int, binary string) {
 	until(t, "the old process has ended", func() bool { return m.ended(t, i) }) // until then it holds its ports and its data
 	config := filepath.Join(m.data, m.ids[i], "node.yaml")
 	node := exec.Command(binary, "node", "--config", config)
+	ownShare(node)
 	node.Env = slices.DeleteFunc(os.Environ(), isSuiteVariable)
 	node.Stdout, node.Stderr = m.output, m.output
 	if err := node.Start(); err != nil {

@@ -98,7 +98,7 @@ func runAll() error {
 func runChild(ctx context.Context, title string, tests []string, subtests string) error {
 	run := fmt.Sprintf("-test.run=^(%s)$/%s", strings.Join(tests, "|"), subtests)
 	child := exec.CommandContext(ctx, "../apart", slices.Concat(os.Args, []string{strings.TrimSuffix(run, "/"), fmt.Sprint("-test.parallel=", *atOnce)})...)
-	child.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // Linux divides the CPU equally among sessions, however many threads they have
+	ownShare(child)
 	child.Env = append(os.Environ(), childEnv+"=1")
 	if !timing.Enforced() {
 		child.Env = append(child.Env, "GOMAXPROCS=1") // a single-threaded node spends less CPU time waking threads
@@ -114,3 +114,7 @@ func runChild(ctx context.Context, title string, tests []string, subtests string
 	}
 	return nil
 }
+
+// ownShare gives a command its own share of the CPU: Linux divides it equally among sessions, however many threads they
+// have. A node that had to compete with each thread of the browsers would count as overloaded, and would mix fewer speakers.
+func ownShare(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }

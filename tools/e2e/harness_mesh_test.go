@@ -93,6 +93,7 @@ func launchMesh(t *testing.T, binary string, regions []string, data string) (*me
 	}
 	up := exec.Command(binary, "up", "--regions", strings.Join(regions, ","), "--http", fmt.Sprintf("127.0.0.1:%d", port), "--data", m.data)
 	up.Stdout, up.Stderr = m.output, m.output
+	ownShare(up)
 	if err := up.Start(); err != nil {
 		t.Fatal(err)
 	}

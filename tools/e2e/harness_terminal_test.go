@@ -106,6 +106,7 @@ func terminal(t *testing.T, args ...string) *command {
 		c.cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // a second thread would be woken for every packet
 	}
 	c.cmd.Stdout, c.cmd.Stderr = &c.stdout, &c.stderr
+	ownShare(c.cmd)
 	if err := c.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
