@@ -89,7 +89,7 @@ func (o *overlays) confirm(ctx context.Context, s *room.State) *room.State {
 
 // decide evaluates cmd against the room's last known state, without the log. The resulting offline decision takes
 // effect on this node first. It stays in effect even if storing or broadcasting it then fails.
-func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command) (*room.State, error) {
+func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command, now time.Time) (*room.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
 	f, err := o.c.followers.acquire(ctx, id)
@@ -98,7 +98,7 @@ func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, 
 	}
 	defer o.c.followers.release(f)
 	s, at := f.current()
-	events, err := o.over(id, s).Restrict(o.decisionTime(id, cmd), a, cmd)
+	events, err := o.over(id, s).Restrict(o.decisionTime(id, cmd, now), a, cmd)
 	switch {
 	case errors.Is(err, room.ErrGrants):
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)

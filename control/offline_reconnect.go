@@ -27,14 +27,13 @@ func (o *overlays) reconnect(ctx context.Context, id rotunda.RoomID, a room.Acto
 	if pending := max(own, len(o.of(id))); pending >= reconnectsMax {
 		return nil, fmt.Errorf("room %s: %d offline decisions are already pending: %w", id, pending, ErrUnavailable)
 	}
-	return o.decide(ctx, id, a, cmd)
+	return o.decide(ctx, id, a, cmd, o.c.cfg.Now())
 }
 
 // decisionTime returns the timestamp for an offline decision. Decisions are applied in timestamp order. A decision
 // about a microphone session must therefore be later than all pending decisions, even those from a node whose clock is
 // ahead.
-func (o *overlays) decisionTime(id rotunda.RoomID, cmd room.Command) time.Time {
-	at := o.c.cfg.Now()
+func (o *overlays) decisionTime(id rotunda.RoomID, cmd room.Command, at time.Time) time.Time {
 	if !room.Reconnects(cmd) {
 		return at
 	}

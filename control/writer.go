@@ -44,6 +44,7 @@ func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 	if !offline.allows(a, cmd) {
 		return wr.submit(ctx, id, a, cmd)
 	}
+	arrived := wr.cfg.Now()
 	if timeout, try := offline.logTimeout(cmd); try {
 		lctx, cancel := context.WithTimeout(ctx, timeout)
 		s, err := wr.submit(lctx, id, a, cmd)
@@ -61,7 +62,11 @@ func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 	if room.Reconnects(cmd) {
 		return offline.reconnect(ctx, id, a, cmd)
 	}
-	s, err := offline.decide(ctx, id, a, cmd)
+	at := wr.cfg.Now()
+	if _, removes := cmd.(room.Remove); removes {
+		at = arrived // if the attempt above is committed after all, it is newer, so the user is not removed twice
+	}
+	s, err := offline.decide(ctx, id, a, cmd, at)
 	if err != nil || !wr.c.Available() {
 		return s, err
 	}

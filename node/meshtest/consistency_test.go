@@ -246,6 +246,22 @@ func TestDistantBanIsInTheLogWhenConfirmed(t *testing.T) {
 	})
 }
 
+// A distant node gives up waiting for the log and decides a removal offline, but its first attempt is committed too.
+func TestDistantRemovalIsRecordedOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east", "af-south")
+		ada := m.Node("af-south").Guest("ada")
+		id := ada.CreateRoom()
+		ada.Expect(http.StatusOK, "DELETE", api.RoomPath(id, "/participants/bob"), `{}`)
+		entries, _, err := m.Log().Read(t.Context(), id, eventlog.Position{}, eventlog.ReadMax)
+		entries = slices.DeleteFunc(entries, func(e eventlog.Entry) bool { return !strings.Contains(string(e.Data), `"type":"removed"`) })
+		if err != nil || len(entries) != 1 {
+			t.Errorf("the log has %d removals (%v), want 1", len(entries), err)
+		}
+	})
+}
+
 // Without the log, a private room serves only those who are in it, and a recording is not served at all.
 func TestAccessWhileTheLogIsUnavailable(t *testing.T) {
 	t.Parallel()
