@@ -24,7 +24,7 @@ func TestSpeakByLink(t *testing.T) {
 			t.Errorf("%s: status %d, %s", more[:7], status, stderr)
 		}
 	}
-	if status, _, stderr := call(t, "speak", link+"#speak="+key+"y", "--tone", "440"); status != exitFailed || !strings.Contains(stderr, "no such link") {
+	if status, _, stderr := call(t, "speak", link+"#speak="+key+"y", "--tone", "440"); status != exitFailed || !strings.Contains(stderr, "wrong or was revoked") {
 		t.Errorf("invalid speaker link: status %d, %s", status, stderr)
 	}
 	if v, err := host.Room(t.Context(), id); err != nil || v.Participants[host.User].Role != rotunda.Host || len(v.Participants) < 2 {

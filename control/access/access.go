@@ -1,4 +1,4 @@
-// Package access decides who may receive a room, and keeps the registry of all open access on a node. Every session,
+// Package access authorizes access to rooms, and tracks a node's open connections in a registry. Every session,
 // stream, feed, socket and download holds a Lease. The registry checks the leases again whenever a room, a ban or a token
 // changes, and ends those that have lost access.
 //
@@ -18,7 +18,7 @@ import (
 	"rotunda/control/room"
 )
 
-// Transport is a kind of open access.
+// Transport is a kind of connection.
 type Transport string
 
 // The transports.
@@ -55,7 +55,7 @@ func (h Holder) exempt(id rotunda.RoomID) bool {
 	return h.Claims.User == "" || h.Claims.Manages(id) || h.Visitor.Inspecting
 }
 
-// Request describes open access.
+// Request describes the connection for which a lease is opened.
 type Request struct {
 	Holder
 	Transport Transport
@@ -85,7 +85,7 @@ func (r *Registry) Admits(s *room.State, h Holder) error {
 	}
 	v := h.Visitor
 	if issuer := s.LinkIssuer(v); issuer != "" && r.Banned(s, issuer) {
-		v.Proof = "" // the room's log records such a ban later, or never
+		v.Proof = "" // a mesh-wide or host-wide ban may not be in this room's log
 	}
 	if !s.Admits(v) {
 		return control.ErrUnknownRoom
@@ -108,7 +108,7 @@ func (r *Registry) banError(s *room.State, h Holder) error {
 	return &room.BanError{Reason: removal.Reason}
 }
 
-// check returns why the lease does not hold in a state of its room. s is nil if the lease has no room.
+// check returns an error if the lease is not valid in a state of its room. s is nil if the lease has no room.
 func (l *Lease) check(s *room.State) error {
 	r, h := l.registry, l.request.Holder
 	if h.Claims.User != "" {
@@ -124,7 +124,7 @@ func (l *Lease) check(s *room.State) error {
 			return err
 		}
 	}
-	if l.request.Transport != Download { // the rule decides, because a recording's owner keeps it despite a ban
+	if l.request.Transport != Download { // only Rule applies, because a banned owner may still download their recording
 		if err := r.banError(s, h); err != nil {
 			return err
 		}
@@ -141,7 +141,7 @@ func (l *Lease) check(s *room.State) error {
 // affects reports whether a change can end a lease.
 func affects(c control.Change) bool { return !c.Event.ChangesOnlyQueue() || len(c.OfflineEvents) > 0 }
 
-// Lost returns why the lease does not hold after a change, or nil. A stream of events uses it to stop exactly after the
+// Lost returns an error if the lease is not valid after a change. A stream of events uses it to stop exactly after the
 // change that ends its access. Changes from before the lease was opened do not count.
 func (l *Lease) Lost(c control.Change) error {
 	if c.State.Seq < l.opened || !affects(c) {

@@ -69,7 +69,7 @@ func (r *Registry) Open(s *room.State, q Request) (*Lease, error) {
 		removal, _ := s.Removed(q.Claims.User)
 		l.room, l.opened, l.removed = s.ID, s.Seq, removal.At
 	}
-	// The check follows the registration, so that no change can fall between them.
+	// Register before checking, so that a concurrent change is not missed.
 	if err := l.check(r.add(l, s)); err != nil {
 		l.Close()
 		return nil, err

@@ -42,7 +42,7 @@ func (f *fixture) do(cmd room.Command) *room.State {
 	return s
 }
 
-// open opens a lease of Bob's that was admitted on s. lost receives the reason for which it ends.
+// open opens a lease for Bob in the state s. lost receives the reason for which it ends.
 func (f *fixture) open(s *room.State, until time.Time) (lease *access.Lease, lost *error) {
 	f.Helper()
 	lease, err := f.registry.Open(s, access.Request{Transport: access.WHEP, Holder: access.Holder{Claims: token.Claims{User: "bob"}}, Until: until})

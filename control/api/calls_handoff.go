@@ -146,7 +146,7 @@ func (a *API) handOff(ctx context.Context, in *RoomAnd[handoffBody]) (*RoomRespo
 	if s, err = a.cfg.Control.Do(ctx, id, actor, cmd); err != nil {
 		return nil, err
 	}
-	return &RoomResponse{ETag: etag(s.Seq), Body: a.roomBody(s, room.Reader{User: ReaderOf(c, s)})}, nil
+	return &RoomResponse{ETag: ETag(s), Body: a.roomBody(s, room.Reader{User: ReaderOf(c, s)})}, nil
 }
 
 // otherRoomError converts an error about the room in a request's body, which clients would otherwise attribute to the

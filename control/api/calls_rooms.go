@@ -250,7 +250,7 @@ func (a *API) createRoom(ctx context.Context, in *BodyOf[createBody]) (*createAn
 	if host.User != "" {
 		reader.User = room.ManagerReader
 	}
-	return &createAnswer{Location: "/v1/rooms/" + string(id), ETag: etag(s.Seq), Body: a.roomBody(s, reader)}, nil
+	return &createAnswer{Location: "/v1/rooms/" + string(id), ETag: ETag(s), Body: a.roomBody(s, reader)}, nil
 }
 
 func (a *API) getRoom(ctx context.Context, in *getCall) (*getAnswer, error) {
@@ -263,10 +263,10 @@ func (a *API) getRoom(ctx context.Context, in *getCall) (*getAnswer, error) {
 	}
 	c, _ := ctx.Value(claimsKey{}).(token.Claims)
 	reader := ReaderOf(c, s)
-	if in.IfNoneMatch == etag(s.Seq) && !personal(s, reader) {
-		return &getAnswer{Status: http.StatusNotModified, ETag: etag(s.Seq), Vary: "Authorization"}, nil
+	if in.IfNoneMatch == ETag(s) && !personal(s, reader) {
+		return &getAnswer{Status: http.StatusNotModified, ETag: ETag(s), Vary: "Authorization"}, nil
 	}
-	return &getAnswer{Status: http.StatusOK, ETag: etag(s.Seq), Vary: "Authorization", Body: a.roomBody(s, room.Reader{User: reader})}, nil
+	return &getAnswer{Status: http.StatusOK, ETag: ETag(s), Vary: "Authorization", Body: a.roomBody(s, room.Reader{User: reader})}, nil
 }
 
 func (a *API) eraseRoom(ctx context.Context, in *RoomCall) (*struct{}, error) {

@@ -17,7 +17,7 @@ import (
 	"rotunda/control/room"
 )
 
-// Consistency says how new the state must be on which an operation is decided. docs/reference/guarantees.md describes the
+// Consistency specifies how fresh a room's state must be for an operation. docs/reference/guarantees.md describes the
 // result for clients.
 type Consistency int
 
@@ -29,13 +29,18 @@ const (
 	Strict
 	// Preferred first reads the log, and continues without it if it is unavailable.
 	Preferred
-	// Urgent is for commands that only restrict users. If their caller runs the room, they do not wait for a read, even in a
-	// private room. The log still decides whether the caller may give them.
+	// Urgent is for commands that only restrict users. For a host, co-host or manager, they do not wait for a read, even
+	// in a private room. Authorization is checked again when the command is committed.
 	Urgent
 )
 
 // AfterHeader carries the ETag of a room. The response then reflects that state or a newer one.
 const AfterHeader = "Rotunda-After"
+
+var afterParam = &huma.Param{
+	Name: AfterHeader, In: "header", Description: "The ETag of an earlier response about this room. The request sees that state or a newer one.",
+	Schema: &huma.Schema{Type: huma.TypeString}, Example: `"17"`,
+}
 
 const (
 	// syncTimeout is how long a request waits for the log.
@@ -50,7 +55,7 @@ type synced struct{ err error }
 type syncedKey struct{ room rotunda.RoomID }
 
 // sync brings a room and the mesh's bans and revocations up to date with the log. It records the result in the returned
-// context, so that a request reads the log at most once. Errors: those of control.Control.Sync.
+// context, so that a request reads the log at most once. It returns the errors of control.Control.Sync.
 func (a *Router) sync(ctx context.Context, id rotunda.RoomID) (context.Context, error) {
 	if result, ok := ctx.Value(syncedKey{id}).(synced); ok {
 		return ctx, result.err
@@ -83,7 +88,7 @@ func (a *Router) syncBans(ctx context.Context) error {
 	return nil
 }
 
-// noteHostBans lets syncBans find a command that changed a host's bans from all of their rooms. If that fails, the ban still
+// noteHostBans records a change of a host-wide ban in the user stream, where syncBans reads it. If that fails, the ban still
 // reaches every node through the directory.
 func (a *Router) noteHostBans(ctx context.Context, cmd room.Command, before, after *room.State) {
 	switch c := cmd.(type) {

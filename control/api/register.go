@@ -74,6 +74,9 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 	if (op.NeedsToken || op.once) && op.Method != http.MethodGet {
 		h.Parameters = []*huma.Param{idempotencyKey}
 	}
+	if strings.Contains(op.Path, "{room}") {
+		h.Parameters = append(h.Parameters, afterParam)
+	}
 	if op.Consistency == Strict || op.Consistency == Preferred {
 		h.Middlewares = huma.Middlewares{a.syncFirst(op.Consistency)}
 	}
@@ -177,7 +180,8 @@ func (a *Router) roomBody(s *room.State, reader room.Reader) roomBody {
 	return b
 }
 
-func etag(seq uint64) string { return `"` + strconv.FormatUint(seq, 10) + `"` }
+// ETag returns the entity tag of a room's state. Clients send it in AfterHeader to read their own writes.
+func ETag(s *room.State) string { return `"` + strconv.FormatUint(s.Seq, 10) + `"` }
 
 // Command adds a call that is one command about a room. It answers with the room after it.
 func Command[I any](to Registrar, op Operation, decode func(*I) (id string, cmd room.Command)) {

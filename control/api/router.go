@@ -83,7 +83,7 @@ func (a *Router) execute(ctx context.Context, op Operation, id rotunda.RoomID, c
 
 // RoomResponse returns a room as the given reader sees it.
 func (a *Router) RoomResponse(s *room.State, reader room.Reader) *RoomResponse {
-	return &RoomResponse{ETag: etag(s.Seq), Body: a.roomBody(s, reader)}
+	return &RoomResponse{ETag: ETag(s), Body: a.roomBody(s, reader)}
 }
 
 // Allow counts a request against a limiter, under the given name. The error tells the client when to retry.

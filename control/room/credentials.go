@@ -8,8 +8,8 @@ import (
 )
 
 // A host or co-host can issue credentials for a room. Each one is valid only while its issuer has one of those roles.
-// The state stops accepting it at once, and revokeLapsed then records its revocation in the log. The credentials of a
-// manager have no issuer, and last until they are revoked or replaced.
+// When the issuer loses the role, the credential is rejected immediately, and revokeLapsed records the revocation in the
+// log. Credentials created with a room:manage token have no issuer, and last until they are revoked or replaced.
 
 // Credential is a kind of secret that a host or co-host issues. A room has at most one of each kind.
 type Credential string
@@ -93,8 +93,8 @@ func (s *State) lapsedInvitations() (users []rotunda.UserID) {
 	return users
 }
 
-// revocationDue returns a time in the past if revokeLapsed has something to do, and the zero time otherwise. That happens
-// after an offline removal, which has no consequences in the log by itself.
+// revocationDue returns a time in the past if a revocation is pending, and the zero time otherwise. One is pending
+// after an offline removal, which emits no revocation events.
 func (s *State) revocationDue() time.Time {
 	if len(s.lapsedInvitations()) > 0 || slices.ContainsFunc(Credentials(), func(c Credential) bool { return s.lapsed(s.Issuer(c)) }) {
 		return s.CreatedAt

@@ -74,7 +74,7 @@ func (c TakeLink) decide(d *draft) error {
 	case d.actor.Role == rotunda.Listener:
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
 	case !sameHash(KeyProof(c.Key), d.Link.Proof):
-		return fmt.Errorf("no such link: %w", ErrForbidden)
+		return fmt.Errorf("the speaker link is wrong or was revoked; ask a host for a new one: %w", ErrForbidden)
 	case d.lapsed(maker):
 		return fmt.Errorf("the link's creator is no longer allowed to invite speakers: %w", ErrForbidden)
 	}

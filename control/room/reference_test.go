@@ -88,7 +88,7 @@ var eventDocs = []struct {
 		{EventInterpreterAssigned, "The user was assigned to an interpretation channel, and is muted."},
 		{EventInterpreterRemoved, "The user is no longer an interpreter. The events `role` and `removed` can also end an assignment."},
 		{EventLinkOpened, "A speaker link was created. Its holders can go on stage without approval."},
-		{EventLinkClosed, "The speaker link was revoked."},
+		{EventLinkClosed, "The speaker link was revoked. `reason` is `role-ended` if its creator lost their role; `admission`, `captions` and `declined` use that reason too."},
 		{EventRole, "The role of `user` changed."},
 		{EventClaimed, "`user` took the role that their token grants."},
 		{EventSucceeded, "`user` became the host automatically; `reason` says why."},

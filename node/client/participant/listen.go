@@ -193,6 +193,8 @@ func (l *listener) exitError(err error) error {
 		return err
 	case errors.Is(err, api.ErrPrivate):
 		return errors.New("you no longer have access to this private room: ask the host for a new invitation link")
+	case permanent(err): // a ban, for example
+		return fmt.Errorf("cannot continue listening: %w", err)
 	}
 	return fmt.Errorf("%w: %w", errLost, err)
 }

@@ -263,7 +263,7 @@ func (p *speaker) joinStage(ctx context.Context) error {
 		return p.requestToSpeak(ctx)
 	}
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/speaker-link"), map[string]string{"key": p.key}, nil); err != nil {
-		return fmt.Errorf("use the speaker link: %w", err)
+		return fmt.Errorf("cannot use the speaker link: %w", err)
 	}
 	if err := p.Call(ctx, http.MethodPost, api.RoomPath(p.room, "/invitations/"+string(p.User)+"/accept"), struct{}{}, nil); err != nil {
 		return fmt.Errorf("accept the speaker link's invitation: %w", err)

@@ -38,7 +38,10 @@ type (
 		Language            string `json:"language" example:"en" doc:"The language of the recognizer and of lines that name none. It is und if unknown."`
 		URL                 bool   `json:"url" example:"false" doc:"Whether the room has a caption URL."`
 	}
-	captionSettingsAnswer struct{ Body captionSettings }
+	captionSettingsAnswer struct {
+		ETag string `header:"ETag" example:"\"17\"" doc:"The room's sequence number, for the header Rotunda-After."`
+		Body captionSettings
+	}
 )
 
 func (a *routes) register() {
@@ -103,7 +106,7 @@ func (a *routes) postCaptions(ctx context.Context, in *api.RoomAnd[captionsBody]
 }
 
 func (a *routes) captionSettings(s *room.State) *captionSettingsAnswer {
-	return &captionSettingsAnswer{captionSettings{
+	return &captionSettingsAnswer{api.ETag(s), captionSettings{
 		Recognizer: s.Captions.Recognizer, RecognizerAvailable: a.service.recognizerAvailable(s), Language: s.CaptionLanguage(), URL: s.Captions.KeyHash != "",
 	}}
 }

@@ -29,8 +29,11 @@ type (
 	captionURLBody struct {
 		URL string `json:"url" format:"uri" example:"https://rooms.example.org/v1/rooms/k3v9q7m2x4ab/closedcaption?secret=M7QX2K5VJ3ZB6TNW4HDY7RCF2A" doc:"The caption URL. It cannot be retrieved again."`
 	}
-	captionURLAnswer struct{ Body captionURLBody }
-	captionSeqCall   struct {
+	captionURLAnswer struct {
+		ETag string `header:"ETag" example:"\"17\"" doc:"The room's sequence number, for the header Rotunda-After."`
+		Body captionURLBody
+	}
+	captionSeqCall struct {
 		Room   string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Secret string `query:"secret" example:"M7QX2K5VJ3ZB6TNW4HDY7RCF2A" doc:"The key, which is part of the caption URL."`
 	}
@@ -110,7 +113,7 @@ func (a *routes) createCaptionURL(ctx context.Context, in *api.RoomCall) (*capti
 	if id.Fenced() { // the public name may lead outside the room's regions, and captioning software may not follow redirects
 		base = a.cfg.Self.Addresses.HTTP
 	}
-	return &captionURLAnswer{captionURLBody{fmt.Sprintf("%s/v1/rooms/%s/closedcaption?secret=%s", strings.TrimSuffix(base, "/"), id, key)}}, nil
+	return &captionURLAnswer{api.ETag(s), captionURLBody{fmt.Sprintf("%s/v1/rooms/%s/closedcaption?secret=%s", strings.TrimSuffix(base, "/"), id, key)}}, nil
 }
 
 // roomOfCaptionURL returns the room if key is that of its caption URL.
