@@ -70,8 +70,8 @@ type Loss struct {
 	Change control.Change // the cause, if that was a change of the room; otherwise its State is nil
 }
 
-// TokenRefused reports whether the lease ended because its token is no longer accepted.
-func (l Loss) TokenRefused() bool { return errors.As(l.Err, new(tokenError)) }
+// TokenRefused reports whether err says that a lease's token is no longer accepted.
+func TokenRefused(err error) bool { return errors.As(err, new(tokenError)) }
 
 type tokenError struct{ error }
 

@@ -156,8 +156,10 @@ func TestSessionsAfterALongPartition(t *testing.T) {
 			t.Errorf("a current session has ended; the first speaker is %+v", p)
 		}
 		for u, want := range map[*meshtest.User]string{moves: whip.Replaced, removed: whip.Removed} {
-			if !hasEnded(sessions[u].Done()) || sessions[u].Why(t.Context()) != want {
-				t.Errorf("a session has not ended with the reason %q", want)
+			if !hasEnded(sessions[u].Done()) {
+				t.Errorf("a session is still open, want it ended with the reason %q", want)
+			} else if got := sessions[u].Why(t.Context()); got != want {
+				t.Errorf("a session ended with the reason %q, want %q", got, want)
 			}
 		}
 	})

@@ -25,6 +25,8 @@ func closeWithReason(s closer, why string) {
 // closeReason returns the reason that a client receives if its session ends with err.
 func closeReason(err error) string {
 	switch {
+	case access.TokenRefused(err):
+		return whip.Expired
 	case errors.Is(err, room.ErrEnded):
 		return whip.RoomOver
 	case errors.Is(err, room.ErrReplaced):
@@ -56,10 +58,6 @@ func (r *server) register(state *room.State, q access.Request, s closer) (*acces
 		return nil, err
 	}
 	lease.Bind(func(loss access.Loss) {
-		if loss.TokenRefused() {
-			closeWithReason(s, whip.Expired)
-			return
-		}
 		r.applyEarly(loss.Change)
 		closeWithReason(s, closeReason(loss.Err))
 	})

@@ -9,6 +9,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
@@ -45,6 +47,7 @@ type mic struct {
 
 	mu      sync.Mutex // guards what follows; taken for each packet
 	session micSession
+	lease   *access.Lease // of a WHIP session; nil for an audio socket
 	epoch   rotunda.Epoch // 0 until the log assigns one
 	gate    ingest.Gate
 	pub     *cascade.Publication // nil until the log knows the session
@@ -207,6 +210,11 @@ func (r *server) replace(d desired.Duties) {
 			}
 			if r.state.Phase == room.Ended && m.session != nil {
 				m.session.Because(whip.RoomOver)
+			}
+			if m.lease != nil { // the registry may not have seen this state yet
+				if err := m.lease.Lost(control.Change{State: r.state}); err != nil {
+					m.session.Because(closeReason(err))
+				}
 			}
 			r.forget(m)
 		}

@@ -46,7 +46,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	s.AfterDone(lease.Close)
-	if m.session = s; q.Named != nil {
+	if m.session, m.lease = s, lease; q.Named != nil {
 		q.Named(cmd.Device.String())
 	}
 	if why := mutedReason(q.Muted, before, state.Details.Policy.MuteOnEntry); why != "" {
