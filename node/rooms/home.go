@@ -142,15 +142,14 @@ func (h *home) updateMixing() {
 	}
 }
 
-// retainSources permanently removes from the mix every speaker who is inaudible or reassigned in s, and discards that
-// speaker's buffered frames. The server calls it on a replaced home that is still publishing, so that mutes and
-// removals apply to the old program too.
-func (h *home) retainSources(s *room.State) {
+// retainSources updates the mix of a replaced home that is still publishing. It permanently removes every speaker who is
+// inaudible or reassigned in v, with their buffered frames, so that mutes and removals apply to the old program too. The
+// others follow their speaker's newest session, because a moving host takes the room along.
+func (h *home) retainSources(v desired.Room) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.sources = slices.DeleteFunc(slices.Clone(h.sources), func(p desired.Pull) bool {
-		u := voiceOf(p).user
-		return !s.Audible(u) || s.Interprets(u) != p.Language
+	h.sources = slices.DeleteFunc(v.Pulls(), func(p desired.Pull) bool {
+		return p.Muted || !slices.ContainsFunc(h.sources, func(o desired.Pull) bool { return o.SSRC == p.SSRC && o.Language == p.Language })
 	})
 	h.updateSubscriptions()
 }

@@ -276,7 +276,7 @@ func (r *server) mix(d desired.Duties) {
 		r.retire(old, d)
 	}
 	for h := range r.leaving {
-		h.retainSources(r.state)
+		h.retainSources(desiredRoom(r.state))
 	}
 	if mixes && r.home == nil {
 		h, err := r.openHome(stream, d.Home)

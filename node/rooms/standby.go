@@ -11,6 +11,7 @@ import (
 	"rotunda/cascade/plan"
 	"rotunda/control"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
 )
@@ -215,9 +216,9 @@ func (r *server) epochUnassigned() bool {
 	return r.state != nil && desiredRoom(r.state).Unknown(epoch)
 }
 
-// retire closes h because the room has ended or the log has assigned a new home. In the second case, if h has
-// subscribers, it may keep publishing until the new home's first frame arrives, for at most failover.LingerMax. The
-// caller holds r.mu.
+// retire closes h because the room has ended or the log has assigned a new home. In the second case, h may keep
+// publishing until its last subscriber has the new home's program, for at most failover.LingerMax. A subscriber may first
+// have to open a link to the new home. The caller holds r.mu.
 func (r *server) retire(h *home, d desired.Duties) {
 	if r.state.Phase == room.Ended {
 		h.close()
@@ -227,10 +228,9 @@ func (r *server) retire(h *home, d desired.Duties) {
 		return
 	}
 	r.reportFinalTalk(h)
-	next := desired.Pull{Stream: d.Program, Origin: r.state.Home}
 	lingers := d.Program != rotunda.StreamID{} && h.hasSubscribers() && h.lingers(d.Program.Epoch)
 	if !lingers || !r.cfg.Tasks.Start(func(ctx context.Context) {
-		r.awaitFrame(ctx, next, failover.LingerMax)
+		r.awaitUnsubscribed(ctx, h)
 		r.mu.Lock()
 		delete(r.leaving, h)
 		r.mu.Unlock()
@@ -242,24 +242,11 @@ func (r *server) retire(h *home, d desired.Duties) {
 	r.leaving[h] = struct{}{}
 }
 
-// awaitFrame waits for a frame of a stream, or until atMost has passed.
-func (r *server) awaitFrame(ctx context.Context, p desired.Pull, atMost time.Duration) {
-	arrived := make(chan struct{}, 1)
-	sub, err := r.cfg.Mesh.Subscribe(p.Stream, p.Origin, func(*rotunda.Frame) {
-		select {
-		case arrived <- struct{}{}:
-		default:
-		}
-	}, r.options...)
-	if err != nil {
-		return // the stream limit is reached, so the new program cannot arrive here anyway
-	}
-	defer sub.Close()
-	select {
-	case <-arrived:
-	case <-time.After(atMost):
-	case <-r.life.Done():
-	case <-ctx.Done():
+// awaitUnsubscribed waits until h has no subscribers, for at most failover.LingerMax.
+func (r *server) awaitUnsubscribed(ctx context.Context, h *home) {
+	ctx, cancel := context.WithTimeout(ctx, failover.LingerMax)
+	defer cancel()
+	for h.hasSubscribers() && r.life.Err() == nil && wait.Sleep(ctx, failover.CheckEvery) {
 	}
 }
 

@@ -145,7 +145,7 @@ func Of(r Room, l Local) Duties {
 		d.Over = slices.Clone(l.Mics)
 		return d
 	}
-	speakers := slices.SortedFunc(slices.Values(r.Speakers), func(a, b Speaker) int { return cmp.Compare(a.User, b.User) })
+	speakers := r.sortedSpeakers()
 	for _, m := range l.Mics {
 		switch s, ok := find(speakers, m.User); {
 		case ok && s.Node == l.Node && s.Epoch == m.Epoch:
@@ -164,10 +164,7 @@ func Of(r Room, l Local) Duties {
 			listeners = true
 		}
 	}
-	var pulls []Pull
-	for _, s := range speakers {
-		pulls = append(pulls, Pull{Stream: r.stream(s), Origin: s.Node, SSRC: s.SSRC, Muted: s.Muted, Language: s.Language})
-	}
+	pulls := r.Pulls()
 	if onStage {
 		d.Stage = l.forStage(pulls)
 	}
@@ -202,6 +199,18 @@ func Of(r Room, l Local) Duties {
 		d.Mix = pulls
 	}
 	return d
+}
+
+// Pulls returns the microphones of all speakers, sorted by user.
+func (r Room) Pulls() (pulls []Pull) {
+	for _, s := range r.sortedSpeakers() {
+		pulls = append(pulls, Pull{Stream: r.stream(s), Origin: s.Node, SSRC: s.SSRC, Muted: s.Muted, Language: s.Language})
+	}
+	return pulls
+}
+
+func (r Room) sortedSpeakers() []Speaker {
+	return slices.SortedFunc(slices.Values(r.Speakers), func(a, b Speaker) int { return cmp.Compare(a.User, b.User) })
 }
 
 // stream returns the stream on which a speaker sends.

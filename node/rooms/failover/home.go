@@ -18,7 +18,7 @@ import (
 const (
 	// CheckEvery is how often a standby checks that the home's program still arrives.
 	CheckEvery = 25 * time.Millisecond
-	// LingerMax is how long a replaced home may keep writing its program while it waits for the new home's first frame.
+	// LingerMax is how long a replaced home may keep writing its program while its subscribers switch to the new home.
 	LingerMax = time.Second
 	// suspendMax is how long a home stops writing after its process has stalled, because the standby may have taken
 	// over during the stall. While it is suspended, the home watches for a program from the standby. It resumes sooner
@@ -185,7 +185,7 @@ func (h *Home) ShouldWrite(now time.Time, silence bool) bool {
 }
 
 // Lingers reports whether this home should keep writing after the log has replaced it with a home of epoch next. If so,
-// it writes until the new program arrives, at most for LingerMax.
+// it writes until its subscribers have the new program, at most for LingerMax.
 func (h *Home) Lingers(next rotunda.Epoch) bool {
 	return next > h.epoch && h.writes && !h.replaced && h.suspendedUntil.IsZero()
 }
