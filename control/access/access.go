@@ -87,6 +87,7 @@ func (r *Registry) Admits(s *room.State, h Holder) error {
 	if issuer := s.LinkIssuer(v); issuer != "" && r.Banned(s, issuer) {
 		v.Proof = "" // a mesh-wide or host-wide ban may not be in this room's log
 	}
+	v.Uninvited = r.Banned(s, s.Inviter(v.User))
 	if !s.Admits(v) {
 		return control.ErrUnknownRoom
 	}

@@ -49,6 +49,8 @@ type Visitor struct {
 	SignedIn bool           // the user is not a guest
 	Ticket   bool           // the token names this room or is an operator token
 	Proof    string         // the KeyProof of the key of an invitation link or the speaker link
+	// Uninvited is set if the user's pending invitation must not admit them, because its issuer is banned.
+	Uninvited bool
 	// Inspecting is set for an operator who listens in through the operator API. The room's lock does not apply to them.
 	Inspecting bool
 }
@@ -75,7 +77,7 @@ func (s *State) Admits(v Visitor) bool {
 	}
 	_, member := slices.BinarySearch(a.Members, u)
 	recorded := s.Phase == Ended && s.HasConsented(u) && s.SSRC(u) != 0 // any listener can consent, so check that the user also had an audio track
-	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.Role(u).OnStage() || s.expects(u) || recorded)
+	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.Role(u).OnStage() || s.expects(u) && !(v.Uninvited && s.Interprets(u) == "") || recorded)
 }
 
 // KeyProof returns the hash by which the log knows a key, or "" for an empty key.

@@ -82,6 +82,14 @@ func (s *State) LinkIssuer(v Visitor) rotunda.UserID {
 	return ""
 }
 
+// Inviter returns the issuer of a user's pending invitation, or "".
+func (s *State) Inviter(u rotunda.UserID) rotunda.UserID {
+	if i := s.invited[u]; i.Open {
+		return i.By
+	}
+	return ""
+}
+
 // lapsedInvitations returns the users whose pending invitation has an issuer without a role, sorted.
 func (s *State) lapsedInvitations() (users []rotunda.UserID) {
 	for u, i := range s.invited {
