@@ -20,6 +20,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/node/client/api"
+	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )
@@ -75,7 +76,7 @@ var registerModel = porcupine.Model{
 	},
 }
 
-// Clients write and read a private room at random nodes on three continents, where the log lags by up to a quarter of a
+// Clients write and read a private room at random nodes on three continents, where the log lags by up to a
 // second. They share no ETags, like the processes of a back end behind a load balancer.
 func TestPrivateRoomsAreLinearizable(t *testing.T) {
 	t.Parallel()
@@ -83,8 +84,12 @@ func TestPrivateRoomsAreLinearizable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := meshtest.Start(t, "us-east", "af-south", "ap-south")
 		us := m.Node("us-east")
+		m.Node("ap-south").DelayLogChanges(time.Second) // longer than a read of the log
 		ada, bob, eve, olga := us.Guest("ada"), us.Guest("bob"), us.Guest("eve"), us.Operator("olga")
 		id := ada.CreateRoomWith(fmt.Sprintf(`{"title":"0","visibility":"private","admission":{"members":[%q]}}`, eve.User))
+		for _, n := range m.Nodes() {
+			ada.At(n).Play(id, "", func(rtc.Received) {}) // keeps the room loaded, so that the node has a state that can be stale
+		}
 		send := func(n *meshtest.Node, q request) meshtest.Response {
 			switch q.kind {
 			case "set title":

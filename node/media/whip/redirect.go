@@ -23,7 +23,7 @@ func (r *Redirect) Error() string { return fmt.Sprintf("%v; use %s instead", r.W
 // passed is the parameter with Request.Pass.
 const passed = "pass"
 
-// sentOn marks an address that a node has sent somebody on to: they are not sent any further, or full nodes would pass people round.
+// sentOn marks a URL that is the target of a redirect. The client is not redirected again, so that full nodes cannot form a loop.
 const sentOn = "sent-on"
 
 // Moved is the parameter in which a client says why it comes from another node.
