@@ -161,7 +161,7 @@ func (m *Mesh) adopt(l *link.Link, now time.Time) portHandler {
 		p.replaced = true
 		m.unlink(p, now)
 	}
-	if p.dialling && !l.Dialled && !mine {
+	if p.dialling && !l.Dialled { // a second link would replace this one after audio has started to flow
 		p.cancel()
 	}
 	m.port++
