@@ -28,6 +28,8 @@ type Member struct {
 	Unreachable bool `json:"unreachable,omitempty"`
 	// MissingSince is when the observer found the member Dead. It is zero in all other states.
 	MissingSince time.Time `json:"missing_since,omitzero"`
+	// RoundTrip is the round-trip time of the observer's pings to the member. It is zero before the first reply.
+	RoundTrip time.Duration `json:"-"`
 }
 
 // Health holds the problems that a node reports about itself. The zero value is healthy. It is also the value for nodes

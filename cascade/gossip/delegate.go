@@ -42,15 +42,17 @@ type entry struct {
 	joined   bool           // memberlist knows it
 	gone     bool           // memberlist has given it up
 	goneAt   time.Time
-	pinged   int64        // time in the newest answer to a ping, ms since 1970
-	clock    clock.Sample // from the latest answer to a ping; zero before the first
-	moved    bool         // its newest record has a new address, and memberlist still has the old one
-	dialled  time.Time    // when rejoin was last called for it
+	pinged   int64         // time in the newest answer to a ping, ms since 1970
+	clock    clock.Sample  // from the latest answer to a ping; zero before the first
+	rtt      time.Duration // smoothed round-trip time of pings; zero before the first answer
+	moved    bool          // its newest record has a new address, and memberlist still has the old one
+	dialled  time.Time     // when rejoin was last called for it
 }
 
 // view is the member as others shall see it.
 func (e *entry) view() rotunda.Member {
 	m := e.member
+	m.RoundTrip = e.rtt
 	switch {
 	case m.State == rotunda.Left: // it said so itself
 	case e.moved: // what memberlist reports is about the old address
@@ -234,7 +236,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 	}
 	at, c, err := parsePing(payload, id, e.key)
 	if err == nil && at >= e.pinged {
-		e.pinged, e.member.Coordinate, e.suspect = at, c, false
+		e.pinged, e.member.Coordinate, e.suspect, e.rtt = at, c, false, smoothRTT(e.rtt, rtt)
 		token(g.changed)
 	}
 	if err == nil { // even if it is older than the last one: the peer's clock may have been stepped back
@@ -253,6 +255,14 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 			g.log.Debug("ignoring network coordinates", "id", id, "err", err)
 		}
 	}
+}
+
+// smoothRTT falls to a lower sample at once and rises slowly, because queueing only ever adds delay.
+func smoothRTT(previous, sample time.Duration) time.Duration {
+	if previous == 0 {
+		return sample
+	}
+	return min(sample, previous+(sample-previous)/8)
 }
 
 // hello carries a node's certificates. Octets: 1 format (1), 1 flags (bit 0: please answer with yours), node id (text),

@@ -70,12 +70,13 @@ func withElsewhere(self rotunda.Member, ranked []rotunda.Member) []rotunda.Membe
 	return slices.Concat(edges[:len(edges)-missing], away[:missing])
 }
 
-// nearness orders members by how far they are: -1 for self's own region, then in steps of distanceStep.
+// nearness orders members by how far they are: -1 for self's own region, then in steps of distanceStep. It prefers a
+// measured round trip, because the coordinates of a node that has just started can be far off.
 func nearness(self, m rotunda.Member) int64 {
 	if m.Region == self.Region {
 		return -1
 	}
-	return int64(self.Coordinate.Distance(m.Coordinate) / distanceStep)
+	return int64(cmp.Or(m.RoundTrip, self.Coordinate.Distance(m.Coordinate)) / distanceStep)
 }
 
 func compareBool(a, b bool) int {
