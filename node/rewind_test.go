@@ -12,6 +12,8 @@ import (
 	"rotunda"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
+	"rotunda/node/config"
+	"rotunda/node/feature/recording"
 )
 
 // rewind asks for what was missed; into is decoded.
@@ -115,5 +117,27 @@ func testRewindARoom(t *testing.T, m *testMesh) {
 		status, _, _ := bob.rewind(room, "")
 		time.Sleep(200 * time.Millisecond)
 		return status == http.StatusConflict
+	})
+}
+
+// A page can ask for the start of the recording before its audio session has opened.
+func TestRecordedRewindAtANodeWithoutListeners(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		m := startNodesWith(t, 3, func(c *config.Config, _ *Options) { c.Recording.Allowed = true }, recording.Feature())
+		ada := m.guest(0, "Ada")
+		room := ada.createRoom("Tides")
+		ada.do("POST", "/rooms/"+room+"/recording", nil, nil, http.StatusOK)
+		ada.sayTone(room, 440)
+		ada.do("DELETE", "/rooms/"+room+"/participants/"+ada.User+"/mute", nil, nil, http.StatusOK)
+		m.every(askAgain, "two seconds are recorded", func() bool {
+			_, heard, _ := ada.rewind(room, "recorded=true")
+			return len(heard) > 2*pcm.Rate
+		})
+		for node := range m.nodes {
+			status, heard, _ := m.guest(node, "Bob").rewind(room, "recorded=true")
+			if status != http.StatusOK || len(heard) < 2*pcm.Rate {
+				t.Errorf("node %d: got status %d and %d samples, want at least two seconds", node, status, len(heard))
+			}
+		}
 	})
 }

@@ -35,7 +35,7 @@ var _ api.Replay = (*Rooms)(nil)
 func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (r api.Rewound, release func(), err error) {
 	none := func() {}
 	server := rs.peek(id)
-	if server == nil || q.Recorded && rs.cfg.recorder == nil {
+	if q.Recorded && rs.cfg.recorder == nil || !q.Recorded && server == nil { // any node can fetch a recording from its holders
 		return api.Rewound{}, none, nil
 	}
 	release = func() { rs.rewinds.open.Add(-1) }
