@@ -18,14 +18,21 @@ func (p *page) press(name string) {
 const findByXPath = `document.evaluate(%q, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue`
 
 // watchClick is a page script that records whether the next click lands on the control that matches an XPath. A browser
-// drops the click if the control is re-rendered between mousedown and mouseup. The script returns whether the mouse is
-// over the control.
+// drops the click if the control is re-rendered between mousedown and mouseup. A click that lands elsewhere is cancelled,
+// so that it does not activate another control. The script returns whether the mouse is over the control.
 const watchClick = `(path => {
 	const control = () => document.evaluate(path, document, null, XPathResult.FIRST_ORDERED_NODE_TYPE).singleNodeValue;
 	const wanted = control();
 	if (!wanted?.matches(":hover")) return false;
 	window.testLanded = false;
-	addEventListener("click", (e) => { window.testLanded = [wanted, control()].some((c) => c?.contains(e.target)); }, {capture: true, once: true});
+	window.testWatch?.abort();
+	window.testWatch = new AbortController();
+	addEventListener("click", (e) => {
+		window.testLanded = [wanted, control()].some((c) => c?.contains(e.target));
+		if (window.testLanded) return;
+		e.preventDefault();
+		e.stopImmediatePropagation();
+	}, {capture: true, once: true, signal: window.testWatch.signal});
 	return true;
 })(%q)`
 
