@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// settleMax is how long a node that has read the log waits for the other conditions of readiness. It then serves without
-	// them, because a seed may be down, or the log may accept no writes.
+	// settleMax limits the wait for the other conditions of readiness after the log has been read. The node then serves
+	// without them, because a seed may be down, or the log may accept no writes.
 	settleMax = 3 * time.Second
 	// settlePoll is how often it checks them.
 	settlePoll = 20 * time.Millisecond

@@ -10,7 +10,7 @@ import (
 // A host's ban from all of their rooms is an event of one room. Other nodes learn of it from the directory of rooms, which
 // lags and is too large to read for a request. The user stream therefore points to each recent change.
 
-// hostBansLife is how long the state keeps a HostBanChange. It is far above the lag of a node that can read the log.
+// hostBansLife is the retention time of a HostBanChange. It far exceeds the lag of a node that can read the log.
 const hostBansLife = time.Minute
 
 // HostBanChange identifies an event that banned a user from all rooms of a host, or lifted such a ban.

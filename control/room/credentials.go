@@ -27,7 +27,7 @@ func Credentials() []Credential { return []Credential{InvitationLink, SpeakerLin
 // RoleEnded is the reason of an event that revokes a credential or an invitation because its issuer has lost their role.
 const RoleEnded = "role-ended"
 
-// declinesMax is how many invitations one command revokes, so that its events fit in one append. Tick revokes the rest.
+// declinesMax limits the invitations that one command revokes, so that its events fit in one append. Tick revokes the rest.
 const declinesMax = 32
 
 // issue records who issued the room's latest credential of a kind.

@@ -10,8 +10,8 @@ import (
 	"rotunda/metrics"
 )
 
-// Redirect is an error of Open that sends the client to another node (RFC 9725 §4.5). Pages are told with 503 and the address in
-// the problem, because a browser follows a redirect to another origin without the token.
+// Redirect is an error of Open that sends the client to another node (RFC 9725 §4.5). Pages receive a 503 with the address in
+// its body, because a browser follows a redirect to another origin without the token.
 type Redirect struct {
 	URL    string      // of the endpoint there
 	Why    error       // for people
