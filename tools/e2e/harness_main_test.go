@@ -80,7 +80,7 @@ func runAll() error {
 		failures = append(failures, runChild(ctx, "The page tests", pages, subtests))
 	}
 	var running errgroup.Group
-	running.SetLimit(*atOnce * 5 / 4) // system tests wait more than page tests
+	running.SetLimit(*atOnce)
 	for _, name := range systems {
 		running.Go(func() error {
 			err := runChild(ctx, name, []string{name}, subtests)
