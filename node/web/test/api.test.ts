@@ -110,6 +110,12 @@ describe("api", () => {
     assert.deepEqual(await told(undefined), []);
   });
 
+  test("a refusal whose body is cut off is a network failure", async () => {
+    const lost = new TypeError("network error");
+    const body = new ReadableStream({ start: (stream) => stream.error(lost) });
+    await assert.rejects(readProblem(new Response(body, { status: 409 })), lost);
+  });
+
   test("a refusal without sense is still a refusal", async () => {
     for (const body of ["<html>", "null", "[]", '{"detail": 7}', ""]) {
       const problem = await readProblem(new Response(body, { status: 502, statusText: "Bad Gateway" }));

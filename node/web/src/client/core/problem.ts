@@ -77,12 +77,16 @@ export async function inTurn<T>(ask: () => Promise<T>, waits: () => void): Promi
 /** Longest text of a problem that is shown. */
 const textMax = 300;
 
-/** readProblem makes the error of a response that is not 2xx. It never fails, whatever the body is. */
+/**
+ * readProblem returns the error of a response that is not 2xx, whatever its body contains. It rejects if the body is cut
+ * off, because the status alone does not say whether a retry can help.
+ */
 export async function readProblem(response: Response): Promise<Problem> {
   const after = afterOf(response.headers.get("Retry-After"));
   const fallback = `${response.status} ${response.statusText}`.trim();
+  const json = await response.text();
   try {
-    const body = (await response.json()) as ProblemBody | null;
+    const body = JSON.parse(json) as ProblemBody | null;
     const text = [body?.detail, body?.title].find((value) => typeof value === "string" && value !== "") as string | undefined;
     const type = typeof body?.type === "string" ? body.type : "";
     const reason = typeof body?.reason === "string" ? body.reason : "";
