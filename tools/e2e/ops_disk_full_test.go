@@ -3,7 +3,6 @@ package e2e
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -25,36 +24,32 @@ func (m *machine) mountDisk(size string) {
 	m.t.Cleanup(func() { _ = exec.Command("umount", "--lazy", m.dataDir()).Run() })
 }
 
-// fillDisk fills the node's disk and returns a function that frees the space.
+// fillDisk takes all the space that is free on the node's disk now, and returns a function that frees it. Space that the
+// node releases meanwhile stays free.
 func (m *machine) fillDisk() (free func()) {
 	m.t.Helper()
-	name := filepath.Join(m.dataDir(), "filler")
-	f, err := os.Create(name)
+	f, err := os.CreateTemp(m.dataDir(), "filler")
 	if err != nil {
 		m.t.Fatal(err)
 	}
 	defer f.Close()
-	for _, block := range []int64{1 << 20, 4 << 10} { // the small blocks fill the last pages
-		for err = nil; err == nil; {
-			_, err = io.CopyN(f, zeros{}, block)
-		}
-		if !errors.Is(err, syscall.ENOSPC) {
-			m.t.Fatalf("the disk of %s does not fill up: %v", m.id, err)
-		}
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(m.dataDir(), &disk); err != nil {
+		m.t.Fatal(err)
+	}
+	if _, err := f.Write(make([]byte, int64(disk.Bavail)*int64(disk.Bsize))); err != nil && !errors.Is(err, syscall.ENOSPC) {
+		m.t.Fatalf("fill the disk of %s: %v", m.id, err)
 	}
 	return func() {
-		if err := os.Remove(name); err != nil {
+		if err := os.Remove(f.Name()); err != nil {
 			m.t.Error(err)
 		}
 	}
 }
 
-type zeros struct{}
-
-func (zeros) Read(b []byte) (int, error) { return copy(b, make([]byte, len(b))), nil }
-
 // The disk of the only control node fills up while clients are connected. Decisions are refused with an error that names the disk.
-// They resume automatically when there is space, and no client is disconnected.
+// They resume automatically when there is space, and no client is disconnected. A mute takes effect meanwhile. If another
+// program also takes the space that the node has released for such decisions, the response says that it may not be saved.
 func TestTheOnlyDiskFillsUp(t *testing.T) {
 	s := newSite(t)
 	m := s.machine(1)
@@ -65,8 +60,10 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 	terminal(t, "speak", m.url()+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "600s")
 	listen := terminal(t, "listen", m.url()+"/r/"+room, "--json", "--duration", "600s")
 	until(t, "the room is heard", func() bool { return m.series("rotunda_egress_packets_total") > 50 })
-	for round := range 2 {
-		free := m.fillDisk()
+	mute := fmt.Sprintf("/v1/rooms/%s/participants/%s/mute", room, ada.User)
+	for round, want := range []int{http.StatusOK, http.StatusGatewayTimeout, http.StatusOK} {
+		until(t, "the node has space in reserve", func() bool { return sizeOf(filepath.Join(m.dataDir(), "log", "spare")) > 0 })
+		free, freeReserve := m.fillDisk(), func() {}
 		until(t, "the node reports the full disk", func() bool {
 			status, _ := m.health()
 			return strings.Contains(status, "no new decisions") && strings.Contains(status, "the disk of node-1 is full") && m.series("rotunda_log_disk_full") == 1
@@ -74,12 +71,20 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 		if status, answer := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"No room for it"}`); status != http.StatusServiceUnavailable {
 			t.Errorf("round %d: a room was opened on a full disk: %d %s", round, status, answer)
 		}
-		ada.call("POST", fmt.Sprintf("/v1/rooms/%s/participants/%s/mute", room, ada.User), "{}", http.StatusOK, nil) // still takes effect
+		if want == http.StatusGatewayTimeout {
+			freeReserve = m.fillDisk()
+		}
+		ada.call("POST", mute, "{}", want, nil)
+		if p, _ := ada.member(room, ada.User); !p.Muted {
+			t.Errorf("round %d: the mute has not taken effect", round)
+		}
 		free()
+		freeReserve()
 		until(t, "decisions resume", func() bool {
 			status, _ := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"There is space again"}`)
-			return status == http.StatusCreated && m.series("rotunda_log_disk_full") == 0
+			return status == http.StatusCreated && m.series("rotunda_log_disk_full") == 0 && m.series("rotunda_log_available") == 1
 		})
+		ada.call("DELETE", mute, "", http.StatusOK, nil)
 	}
 	until(t, "the listener is still connected", func() bool { return m.series("rotunda_listeners") == 1 })
 	if h := listen.stopped(); h.Sessions != 1 {
