@@ -29,8 +29,9 @@ const childEnv = "E2E_INSIDE"
 // thorough selects the long form of the tests that have one.
 var thorough = os.Getenv("ROTUNDA_THOROUGH") != ""
 
-// The tests wait for audio and timers about half of the time.
-var atOnce = flag.Int("at-once", min(8, 2*runtime.NumCPU()), "number of tests that run in parallel")
+// The tests wait for audio and timers about a third of the time. Running more of them at once makes the suite slower,
+// because live audio costs CPU time for as long as a test lasts.
+var atOnce = flag.Int("at-once", min(8, 3*runtime.NumCPU()/2), "number of tests that run in parallel")
 
 // TestMain runs the page tests in one child process, and then each system test in its own. Anything that a child leaves
 // running is terminated with it.
