@@ -1,1 +1,0 @@
-import{b as a}from"./chunk-3D2VC7H2.js";import"./chunk-CVWAWAMO.js";import"./chunk-F5N364J2.js";import"./chunk-O36ZYSOG.js";import"./chunk-ME4VXXST.js";import"./chunk-W5L2V7OW.js";import"./chunk-S2W3DDSL.js";export{a as notificationsOf};
