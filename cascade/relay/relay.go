@@ -264,6 +264,7 @@ func (c *Core) Settle(s *Stream) []Action {
 		if u.proven && u.old != nil {
 			c.release(u.old)
 			u.old = nil
+			c.recoverGap(s)
 		}
 	}
 	return c.take()

@@ -12,6 +12,7 @@ import (
 // no way of its own, any will do.
 func (c *Core) settle(s *Stream) {
 	if !s.local || len(s.own) > 0 {
+		before := len(s.ups)
 		s.ups = slices.DeleteFunc(s.ups, func(u *upstream) bool {
 			held := s.local && slices.Contains(s.own, u) || slices.ContainsFunc(s.subs, func(b sub) bool { return b.by == u })
 			if !held {
@@ -19,6 +20,9 @@ func (c *Core) settle(s *Stream) {
 			}
 			return !held
 		})
+		if len(s.ups) < before {
+			c.recoverGap(s)
+		}
 	}
 	if !s.Wanted() && !s.published {
 		c.forgetHistory(s)
@@ -154,6 +158,21 @@ func (c *Core) change(s *Stream, ways [][]rotunda.NodeID) {
 		if u.in.Port == 0 && !slices.Contains(before, u) {
 			c.ask(u)
 		}
+	}
+	if len(rest) > 0 {
+		c.recoverGap(s)
+	}
+}
+
+// recoverGap requests the frames that the stream lacks after a pull has ended, because they may have been in flight on it.
+// The gap arises when two pulls begin before the stream's first frame and the shorter path starts with a later frame. A
+// pull that began afterwards has already requested everything that was missing.
+func (c *Core) recoverGap(s *Stream) {
+	if len(s.ups) == 0 || slices.ContainsFunc(s.ups, func(u *upstream) bool { return u.resume }) {
+		return
+	}
+	if from := s.window.whole(); from < s.window.newest {
+		c.resume(s.ups[0], from)
 	}
 }
 

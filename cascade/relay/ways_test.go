@@ -247,3 +247,48 @@ func TestResumeFromAHole(t *testing.T) {
 	arrive(1, 3, 176, 180)
 	c.want("silenced frames", c.local("b", "o"), "2<-subscribe 4 [o]; 2<-resume 4 from 180")
 }
+
+// Two pulls begin before the first frame, and the shorter path starts two frames later than the longer one. If the longer
+// one ends while the frame in between is in flight on it, the remaining pull requests that frame.
+func TestFrameInFlightOnAnEndedPull(t *testing.T) {
+	start := func(t *testing.T) (table, func(relay.Port, rotunda.Seq) []relay.Action) {
+		c := newTable(t)
+		c.LinkUp(1, "long")
+		c.LinkUp(2, "short")
+		return c, func(p relay.Port, seq rotunda.Seq) []relay.Action {
+			s, _ := c.Arrive(p, wire.Alias(p), &rotunda.Frame{Seq: seq})
+			return c.Settle(s)
+		}
+	}
+	t.Run("the path changes", func(t *testing.T) {
+		c, arrive := start(t)
+		c.local("long", "x", "o")
+		c.want("the new path", c.local("short", "o"), "2<-subscribe 2 [o]")
+		c.want("the first frame", arrive(1, 7), "")
+		c.want("the new path works", arrive(2, 9), "1<-unsubscribe 1; 2<-resume 2 from 7")
+	})
+	t.Run("no frame is missing", func(t *testing.T) {
+		c, arrive := start(t)
+		c.local("long", "x", "o")
+		c.local("short", "o")
+		arrive(1, 7)
+		c.want("the new path works", arrive(2, 8), "1<-unsubscribe 1")
+	})
+	t.Run("the second path is dropped", func(t *testing.T) {
+		c, arrive := start(t)
+		c.both(via("long", "x", "o"), via("short", "o"))
+		arrive(1, 7)
+		arrive(2, 9)
+		c.want("one path", c.local("short", "o"), "1<-unsubscribe 1; 2<-resume 2 from 7")
+	})
+	t.Run("the subscriber of the second path leaves", func(t *testing.T) {
+		c, arrive := start(t)
+		c.LinkUp(3, "leaf")
+		c.receive(3, subscribe(1, "long", "x", "o"))
+		c.LinkUp(4, "other")
+		c.receive(4, subscribe(1, "short", "o"))
+		arrive(1, 7)
+		arrive(2, 9)
+		c.want("it leaves", c.receive(3, wire.Unsubscribe{Alias: 1}), "1<-unsubscribe 1; 2<-resume 2 from 7")
+	})
+}
