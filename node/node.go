@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda/cascade"
+	"rotunda/control/outbox"
 	"rotunda/metrics"
 	"rotunda/node/certs"
 	"rotunda/node/config"
@@ -68,6 +70,7 @@ type Node struct {
 	mesh       *cascade.Mesh
 	monitor    *cascade.Monitor
 	floods     floods.Floods
+	reserve    *outbox.Reserve // disk space for offline decisions
 	unique     *membership.Uniqueness
 	members    *membership.Members
 	peers      *membership.Peers
@@ -86,6 +89,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n := &Node{
 		cfg: cfg, opts: opts, env: opts.Env.WithDefaults(), logger: opts.Logger.With("node", cfg.ID),
 		metrics: metrics.New(opts.Build.Version, opts.Build.Revision), tasks: tasks.New(), began: time.Now(), ready: make(chan struct{}),
+		reserve: outbox.NewReserve(filepath.Join(cfg.Data, "spare")),
 	}
 	n.metrics.SetRegion(string(cfg.Region))
 	var err error

@@ -217,7 +217,9 @@ func (n *Node) supported(c rotunda.Capability) func() bool {
 
 // outbox configures an outbox in the data directory.
 func (n *Node) outbox(dir string, kind uint8) *outbox.Config {
-	return n.floods.Outbox(filepath.Join(n.cfg.Data, dir), kind)
+	cfg := n.floods.Outbox(filepath.Join(n.cfg.Data, dir), kind)
+	cfg.Reserve = n.reserve
+	return cfg
 }
 
 // close releases what the services have opened.

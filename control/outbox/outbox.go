@@ -30,6 +30,8 @@ type Config struct {
 	Broadcast func(sealed []byte) error
 	// Dir is the directory for this node's pending decisions. It is created if necessary. If empty, nothing is saved.
 	Dir string
+	// Reserve provides the space for decisions when the disk of Dir is full. It may be nil.
+	Reserve *Reserve
 }
 
 const (
@@ -84,6 +86,7 @@ func (o *Outbox) Restore(restore func(name string, data []byte) (Seal, error)) {
 		o.logger.Error("failed to load saved offline decisions", "error", err)
 	}
 	o.box = box
+	o.fillReserve()
 	for name, data := range kept {
 		seal, err := restore(name, data)
 		if err != nil {
@@ -103,7 +106,7 @@ func (o *Outbox) Put(name string, data []byte, seal Seal) (err error) {
 	case o.box == nil:
 		err = errors.New("the directory for offline decisions is unavailable")
 	default:
-		err = o.box.Put(name, data)
+		err = o.cfg.Reserve.spend(len(data), func() error { return o.box.Put(name, data) })
 	}
 	o.mu.Lock()
 	o.added = append(o.added, &item{name, seal, time.Now()}) // only after the write, because Run may remove the file at once
@@ -164,6 +167,15 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 			since = time.Now()
 		}
 		more = o.pruneAndResend(time.Now(), log.Pending) || more
+		if !more && o.box != nil {
+			o.fillReserve()
+		}
+	}
+}
+
+func (o *Outbox) fillReserve() {
+	if err := o.cfg.Reserve.fill(); err != nil {
+		o.logger.Warn("failed to reserve disk space for offline decisions", "error", err)
 	}
 }
 

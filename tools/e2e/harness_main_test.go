@@ -29,7 +29,7 @@ const childEnv = "E2E_INSIDE"
 // thorough selects the long form of the tests that have one.
 var thorough = os.Getenv("ROTUNDA_THOROUGH") != ""
 
-// The tests wait for audio and timers about a third of the time. Running more of them at once makes the suite slower,
+// The tests spend part of their time waiting for audio and timers. Running more of them at once makes the suite slower,
 // because live audio costs CPU time for as long as a test lasts.
 var atOnce = flag.Int("at-once", min(8, 3*runtime.NumCPU()/2), "number of tests that run in parallel")
 

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -8,8 +9,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
+
+	"rotunda/control/outbox"
 )
 
 // mountDisk mounts a tmpfs of the given size as the node's data directory.
@@ -24,32 +29,45 @@ func (m *machine) mountDisk(size string) {
 	m.t.Cleanup(func() { _ = exec.Command("umount", "--lazy", m.dataDir()).Run() })
 }
 
-// fillDisk takes all the space that is free on the node's disk now, and returns a function that frees it. Space that the
-// node releases meanwhile stays free.
+// fillDisk fills the node's disk like a program that keeps writing: it also takes any space that becomes free later. It
+// returns a function that stops the writing and frees the space.
 func (m *machine) fillDisk() (free func()) {
 	m.t.Helper()
 	f, err := os.CreateTemp(m.dataDir(), "filler")
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	defer f.Close()
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(m.dataDir(), &disk); err != nil {
-		m.t.Fatal(err)
+	block := make([]byte, 1<<20)
+	fill := func() {
+		for {
+			if _, err := f.Write(block); err != nil {
+				if !errors.Is(err, syscall.ENOSPC) {
+					m.t.Errorf("fill the disk of %s: %v", m.id, err)
+				}
+				return
+			}
+		}
 	}
-	if _, err := f.Write(make([]byte, int64(disk.Bavail)*int64(disk.Bsize))); err != nil && !errors.Is(err, syscall.ENOSPC) {
-		m.t.Fatalf("fill the disk of %s: %v", m.id, err)
-	}
+	fill()
+	ctx, stop := context.WithCancel(m.t.Context())
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for tick := time.Tick(5 * time.Millisecond); ctx.Err() == nil; <-tick {
+			fill()
+		}
+	})
+	m.t.Cleanup(writing.Wait)
 	return func() {
-		if err := os.Remove(f.Name()); err != nil {
+		stop()
+		writing.Wait()
+		if err := errors.Join(f.Close(), os.Remove(f.Name())); err != nil {
 			m.t.Error(err)
 		}
 	}
 }
 
 // The disk of the only control node fills up while clients are connected. Decisions are refused with an error that names the disk.
-// They resume automatically when there is space, and no client is disconnected. A mute takes effect meanwhile. If another
-// program also takes the space that the node has released for such decisions, the response says that it may not be saved.
+// They resume automatically when there is space, and no client is disconnected. A mute takes effect meanwhile and is saved.
 func TestTheOnlyDiskFillsUp(t *testing.T) {
 	s := newSite(t)
 	m := s.machine(1)
@@ -61,9 +79,9 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 	listen := terminal(t, "listen", m.url()+"/r/"+room, "--json", "--duration", "600s")
 	until(t, "the room is heard", func() bool { return m.series("rotunda_egress_packets_total") > 50 })
 	mute := fmt.Sprintf("/v1/rooms/%s/participants/%s/mute", room, ada.User)
-	for round, want := range []int{http.StatusOK, http.StatusGatewayTimeout, http.StatusOK} {
-		until(t, "the node has space in reserve", func() bool { return sizeOf(filepath.Join(m.dataDir(), "log", "spare")) > 0 })
-		free, freeReserve := m.fillDisk(), func() {}
+	for round := range 2 {
+		until(t, "the reserve is full", func() bool { return sizeOf(filepath.Join(m.dataDir(), "spare")) == outbox.ReserveSize })
+		free := m.fillDisk()
 		until(t, "the node reports the full disk", func() bool {
 			status, _ := m.health()
 			return strings.Contains(status, "no new decisions") && strings.Contains(status, "the disk of node-1 is full") && m.series("rotunda_log_disk_full") == 1
@@ -71,15 +89,11 @@ func TestTheOnlyDiskFillsUp(t *testing.T) {
 		if status, answer := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"No room for it"}`); status != http.StatusServiceUnavailable {
 			t.Errorf("round %d: a room was opened on a full disk: %d %s", round, status, answer)
 		}
-		if want == http.StatusGatewayTimeout {
-			freeReserve = m.fillDisk()
-		}
-		ada.call("POST", mute, "{}", want, nil)
+		ada.call("POST", mute, "{}", http.StatusOK, nil)
 		if p, _ := ada.member(room, ada.User); !p.Muted {
 			t.Errorf("round %d: the mute has not taken effect", round)
 		}
 		free()
-		freeReserve()
 		until(t, "decisions resume", func() bool {
 			status, _ := ada.ask("POST", "/v1/rooms", "application/json", `{"title":"There is space again"}`)
 			return status == http.StatusCreated && m.series("rotunda_log_disk_full") == 0 && m.series("rotunda_log_available") == 1

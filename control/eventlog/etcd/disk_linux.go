@@ -27,15 +27,3 @@ func reserve(file string, size int64) error {
 	}
 	return errors.Join(syscall.Fallocate(int(f.Fd()), keepSize, 0, size), f.Close())
 }
-
-// createPlaceholder creates a placeholder file of the given size, which can be deleted later to free space.
-func createPlaceholder(file string, size int64) error {
-	if info, err := os.Stat(file); err == nil && info.Size() == size {
-		return nil
-	}
-	f, err := os.OpenFile(file, os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return err
-	}
-	return errors.Join(syscall.Fallocate(int(f.Fd()), 0, 0, size), f.Close())
-}

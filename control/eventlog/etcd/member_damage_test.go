@@ -41,7 +41,7 @@ func TestOneCopyDamaged(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, d := range memberDamages {
-		for _, name := range []string{"etcd", "lock", "spare"} {
+		for _, name := range []string{"etcd", "lock"} {
 			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 				t.Fatal(err)
 			}

@@ -24,9 +24,6 @@ const (
 	// diskPrealloc is how many bytes are preallocated past the end of the store file. etcd grows the file in steps of
 	// this size.
 	diskPrealloc = 16 << 20
-	// diskReserve is the size of a placeholder file that is deleted when the disk is full. The freed space holds the
-	// offline decisions, such as bans, that are made until the log is available again.
-	diskReserve = 4 << 20
 	// walSegmentSize is the size of a write-ahead log file. Two exist at any time, and starting etcd creates one.
 	walSegmentSize = 16 << 20
 )
@@ -37,6 +34,10 @@ func init() { wal.SegmentSizeBytes = walSegmentSize }
 func (l *Log) monitor(cfg Config) {
 	if cfg.free == nil {
 		cfg.free = freeSpace
+	}
+	// Earlier releases kept the reserve for offline decisions here.
+	if err := os.Remove(filepath.Join(cfg.DataDir, "spare")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		l.logger.Warn("control log", "error", err)
 	}
 	clustered, settled, member := len(cfg.Peers) > 1, len(cfg.Peers) <= 1, false
 	var store fs.FileInfo // the store file when space was last preallocated
@@ -90,14 +91,13 @@ func (l *Log) handleFatal(cfg Config, fatalErr string) {
 // info, which the caller passes as before in the next call. If the file has been resized or replaced since the previous
 // call, checkDisk preallocates more space for it.
 func (l *Log) checkDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo {
-	spare := filepath.Join(cfg.DataDir, "spare")
 	if free >= diskLow {
 		file := filepath.Join(cfg.DataDir, "etcd", "member", "snap", "db")
 		now, err := os.Stat(file)
 		if err != nil || before != nil && os.SameFile(before, now) && before.Size() == now.Size() {
 			return before
 		}
-		if err := errors.Join(reserve(file, now.Size()+diskPrealloc), createPlaceholder(spare, diskReserve)); err != nil {
+		if err := reserve(file, now.Size()+diskPrealloc); err != nil {
 			l.logger.Debug("control log: failed to preallocate disk space", "error", err)
 		}
 		return now
@@ -105,9 +105,6 @@ func (l *Log) checkDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo 
 	full := fmt.Sprintf("the disk of %s is full: %s has %d MiB left", cfg.Name, cfg.DataDir, free>>20)
 	l.logger.Error("control log: " + full)
 	l.storageErr.Store(&full)
-	if err := os.Remove(spare); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.logger.Warn("control log", "error", err)
-	}
 	l.session.Load().calls.full.Store(true)
 	if len(cfg.Peers) > 1 {
 		l.becomeClient(cfg)
