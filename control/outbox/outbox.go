@@ -58,7 +58,9 @@ type Outbox struct {
 	box    *atomicfile.Box // nil if the directory is unset or unusable
 	wake   chan struct{}   // capacity 1; signals new work to Run; never closed
 
-	items map[string]*item // keyed by name; owned by Run once it has started
+	// Run owns these fields once it has started.
+	items        map[string]*item // keyed by name
+	reserveShort bool             // the last attempt to fill the reserve failed
 
 	mu    sync.Mutex // guards added
 	added []*item    // items that Run has not seen yet
@@ -86,7 +88,9 @@ func (o *Outbox) Restore(restore func(name string, data []byte) (Seal, error)) {
 		o.logger.Error("failed to load saved offline decisions", "error", err)
 	}
 	o.box = box
-	o.fillReserve()
+	if !o.fillReserve() {
+		o.Wake() // Run retries
+	}
 	for name, data := range kept {
 		seal, err := restore(name, data)
 		if err != nil {
@@ -166,17 +170,23 @@ func (o *Outbox) Run(ctx context.Context, log Log) error {
 		} else if since.IsZero() {
 			since = time.Now()
 		}
-		more = o.pruneAndResend(time.Now(), log.Pending) || more
-		if !more && o.box != nil {
-			o.fillReserve()
+		if pending := o.pruneAndResend(time.Now(), log.Pending); pending || !o.fillReserve() {
+			more = true
 		}
 	}
 }
 
-func (o *Outbox) fillReserve() {
-	if err := o.cfg.Reserve.fill(); err != nil {
-		o.logger.Warn("failed to reserve disk space for offline decisions", "error", err)
+// fillReserve fills the reserve and reports whether it succeeded. It logs only the first of consecutive failures.
+func (o *Outbox) fillReserve() bool {
+	if o.box == nil {
+		return true
 	}
+	err := o.cfg.Reserve.fill()
+	if err != nil && !o.reserveShort {
+		o.logger.Warn("failed to reserve disk space for offline decisions; will retry", "error", err)
+	}
+	o.reserveShort = err != nil
+	return err == nil
 }
 
 // pruneAndResend drops the decisions that are in the log and periodically resends the others. It reports whether any remain.

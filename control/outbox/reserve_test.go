@@ -65,7 +65,7 @@ func TestReserve(t *testing.T) {
 
 		go o.Run(t.Context(), outbox.Log{
 			Pending: func(string) bool { return false },
-			Compare: func(context.Context, bool) (available, more bool) { return true, false },
+			Compare: func(context.Context, bool) (available, more bool) { return true, true }, // other nodes' decisions remain
 		})
 		synctest.Wait()
 		if reserved() != outbox.ReserveSize {
