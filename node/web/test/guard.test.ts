@@ -95,6 +95,17 @@ describe("guard", () => {
     assert.equal(missed.length, 1, "who was not there has missed nothing");
   });
 
+  test("a byte count that falls during an outage does not end it", async () => {
+    alive = new Set();
+    await pass(1_000, true);
+    await pass(2_500, false);
+    received!.bytes -= 10; // the browser has discarded an idle candidate pair
+    await pass(2_500, false);
+    assert.deepEqual([guard.fleeing, alone], [true, [true]]);
+    await pass(50, true);
+    assert.deepEqual(missed, [[5_050, "a"]]);
+  });
+
   test("asks the others at once and goes to the first that answers", async () => {
     alive = new Set(["c"]);
     await pass(1_000, true);

@@ -90,7 +90,7 @@ export class Guard {
       this.#last = { session: now.session, bytes: -1 };
       this.#land();
     }
-    const came = now.bytes !== this.#last.bytes;
+    const came = now.bytes > this.#last.bytes; // the count falls when the browser discards a candidate pair
     this.#last = now;
     const at = this.#options.now();
     if (came) {
