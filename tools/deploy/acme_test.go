@@ -201,6 +201,7 @@ func runUntilCertified(t *testing.T, root, file string, page, admin int, a *auth
 			t.Errorf("the node: %v\n%s", err, said.String())
 		}
 	}()
+	awaitReady(t, admin) // until then, the start page has the status 503, even with a certificate from the previous run
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		leaf, err := pageOf(t, page, certified, a)
 		if err != nil {
@@ -218,6 +219,21 @@ func runUntilCertified(t *testing.T, root, file string, page, admin int, a *auth
 		look()
 		return leaf
 	}
+}
+
+// awaitReady waits until the node with the given admin port is ready.
+func awaitReady(t *testing.T, admin int) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		answer, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/readyz", admin))
+		if err != nil {
+			continue
+		}
+		if answer.Body.Close(); answer.StatusCode == http.StatusOK {
+			return
+		}
+	}
+	t.Fatal("the node is not ready after a minute")
 }
 
 // expires reports whether the metrics say that the page's certificate runs out then.
