@@ -17,7 +17,8 @@ const (
 	CapabilityBots             Capability = 6 // shows which bots receive separate voices
 	CapabilityCaptions         Capability = 7 // carries captions, and shows that the recognizer is on
 	CapabilityInterpretation   Capability = 8 // mixes and relays interpretation channels
+	CapabilityProfileRows      Capability = 9 // reads profiles from rows, paged snapshots, and edits that omit unchanged texts
 
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityInterpretation
+	CapabilityCurrent = CapabilityProfileRows
 )

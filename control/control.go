@@ -27,6 +27,7 @@ import (
 	"rotunda/control/outbox"
 	"rotunda/control/residency"
 	"rotunda/control/room"
+	"rotunda/internal/jobstatus"
 	"rotunda/metrics"
 )
 
@@ -78,6 +79,7 @@ type Config struct {
 	Fence           *residency.Ring               // nil: this node cannot create or read residency-restricted rooms
 	Metrics         *metrics.Set                  // nil: counts nothing
 	Logger          *slog.Logger                  // nil: discards
+	Jobs            *jobstatus.Board              // receives the results of maintenance; may be nil
 	Retention       Retention
 	PeersCompatible func() bool // reports whether all nodes can read this version's compacted logs; nil: they can
 	// DeliveryPending reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within

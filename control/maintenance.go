@@ -2,11 +2,14 @@ package control
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/internal/jobstatus"
 )
 
 // maintenance runs the background work on rooms: deadlines (tick.go), compaction (snapshot.go), retention
@@ -44,4 +47,14 @@ func (m *maintenance) Run(ctx context.Context) error {
 	g.Go(func() error { return m.visit(ctx) })
 	g.Go(func() error { return m.runSeries(ctx) })
 	return g.Wait()
+}
+
+// report records the result of a job for a room, and logs a failure. A conflict or a room of another region is none.
+func (m *maintenance) report(ctx context.Context, job jobstatus.Job, id rotunda.RoomID, err error) {
+	if ctx.Err() != nil || errors.Is(err, eventlog.ErrConflict) || errors.As(err, new(*Outside)) {
+		return
+	}
+	if m.cfg.Jobs.Record(job, string(id), err); err != nil {
+		m.cfg.Logger.Warn("a maintenance job failed; will retry", "job", job, "room", id, "error", err)
+	}
 }

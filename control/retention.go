@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/rendezvous"
 )
 
@@ -68,6 +69,9 @@ func (m *maintenance) responsibleFor(id rotunda.RoomID) bool {
 	return true
 }
 
+// Maintains reports whether this node does the maintenance of a stream. As for rooms, two nodes or none may do so briefly.
+func (c *Control) Maintains(stream rotunda.RoomID) bool { return c.maintenance.responsibleFor(stream) }
+
 // finalizeEnded compacts the ended rooms in the directory.
 func (m *maintenance) finalizeEnded(ctx context.Context, r *retentionState) {
 	listed, n := map[rotunda.RoomID]uint64{}, 0
@@ -85,9 +89,7 @@ func (m *maintenance) finalizeEnded(ctx context.Context, r *retentionState) {
 				r.skipUntil[s.ID] = m.cfg.Now().Add(endedCompactionRetry)
 				continue
 			}
-			if err != nil && !errors.Is(err, eventlog.ErrConflict) && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
-				m.cfg.Logger.Warn("failed to compact ended room; will retry", "room", s.ID, "error", err)
-			}
+			m.report(ctx, jobstatus.RoomCompaction, s.ID, err)
 		}
 		if done {
 			listed[s.ID] = s.Seq
@@ -187,9 +189,7 @@ func (m *maintenance) eraseExpired(ctx context.Context, r *retentionState) {
 		if !m.responsibleFor(id) {
 			continue
 		}
-		if err := m.eraseIfExpired(ctx, id); err != nil && !errors.As(err, new(*Outside)) && ctx.Err() == nil {
-			m.cfg.Logger.Warn("failed to erase expired room; will retry", "room", id, "error", err)
-		}
+		m.report(ctx, jobstatus.RoomRetention, id, m.eraseIfExpired(ctx, id))
 	}
 }
 

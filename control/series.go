@@ -6,6 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/jobstatus"
 )
 
 const (
@@ -44,9 +45,7 @@ func (m *maintenance) runSeries(ctx context.Context) error {
 			due = m.dueSeries()
 		}
 		for _, id := range due {
-			if err := m.advanceSeries(ctx, id); err != nil && ctx.Err() == nil {
-				m.cfg.Logger.Warn("failed to update a recurring room; will retry", "room", id, "error", err)
-			}
+			m.report(ctx, jobstatus.RecurringRooms, id, m.advanceSeries(ctx, id))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"rotunda/control/lobby"
 	"rotunda/control/residency"
 	"rotunda/control/room"
+	"rotunda/internal/jobstatus"
 )
 
 const (
@@ -115,9 +116,7 @@ func (m *maintenance) runCompaction(ctx context.Context) error {
 			fctx, cancel := context.WithTimeout(ctx, compactTimeout)
 			err := m.takeSnapshot(fctx, f)
 			cancel()
-			if err != nil && ctx.Err() == nil {
-				m.cfg.Logger.Warn("failed to compact room log", "room", f.id, "error", err)
-			}
+			m.report(ctx, jobstatus.RoomCompaction, f.id, err)
 		}
 	}
 }
@@ -184,9 +183,7 @@ func (m *maintenance) retireEnded(ctx context.Context) {
 			err = m.cfg.Log.Retire(rctx, s.ID, head)
 		}
 		cancel()
-		if err != nil && ctx.Err() == nil {
-			m.cfg.Logger.Warn("failed to remove ended room from the directory", "room", s.ID, "error", err)
-		}
+		m.report(ctx, jobstatus.RoomRetention, s.ID, err)
 	}
 }
 

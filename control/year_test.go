@@ -118,7 +118,7 @@ func fillYear(t *testing.T, log *etcd.Log) {
 		t.Fatal(err)
 	}
 	// Restore verifies the streams after writing them. ErrBroken is expected, because the copied hashes belong to other room IDs.
-	if err := log.Restore(t.Context(), file); err != nil && !errors.Is(err, eventlog.ErrBroken) {
+	if _, err := log.Restore(t.Context(), file); err != nil && !errors.Is(err, eventlog.ErrBroken) {
 		t.Fatal(err)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"rotunda/internal/jobstatus"
 )
 
 // Health holds the metrics that reveal outages: silence, readiness, and this node's view of the other nodes.
@@ -97,4 +99,11 @@ func (c *viewCollector) Collect(out chan<- prometheus.Metric) {
 		}
 		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, 1, p.ID, p.Region, role)
 	}
+}
+
+func jobNames() (names []string) {
+	for _, job := range jobstatus.Jobs {
+		names = append(names, string(job))
+	}
+	return names
 }

@@ -65,6 +65,7 @@ type Set struct {
 	LogOthers    *Gauge
 	LogDiskFull  *Gauge
 	LogSize      *Gauge
+	JobsFailing  *GaugeVec
 	LogSizeMax   *Gauge
 	Recorded     *Gauge
 	Unrecorded   *Counter
@@ -275,8 +276,9 @@ func (s *Set) ofTurns(f factory) {
 // ofLog adds what a node says of the control log that it has.
 func (s *Set) ofLog(f factory) {
 	s.LogOthers = f.gauge("rotunda_log_others", "Nodes in the mesh that use a different control log than this node. Should be 0.", nil)
-	s.LogSize = f.gauge("rotunda_log_size_bytes", "Size of the control log's file on this node; 0 if the node stores no log.", nil)
-	s.LogSizeMax = f.gauge("rotunda_log_size_max_bytes", "Size at which the control log stops accepting writes; 0 if the node stores no log.", nil)
+	s.LogSize = f.gauge("rotunda_log_size_bytes", "Size of the control log's file on this node or in the external etcd; 0 on the clients of a control node.", nil)
+	s.LogSizeMax = f.gauge("rotunda_log_size_max_bytes", "Size at which the control log stops accepting writes; 0 on the clients of a control node.", nil)
+	s.JobsFailing = f.gauges("rotunda_maintenance_failing", "1 if a kind of maintenance keeps failing on this node, otherwise 0.", "kind", jobNames())
 	s.LogDiskFull = f.gauge("rotunda_log_disk_full", "1 if this node cannot store the control log because its disk is full or failing, otherwise 0.", nil)
 }
 

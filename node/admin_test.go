@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -88,4 +89,52 @@ func TestBackupAndRestore(t *testing.T) {
 	if status, _ := young.admin(0, "DELETE", "/v1/log/members/nobody", nil); status != http.StatusNotFound {
 		t.Errorf("removing nobody: %d, want 404", status)
 	}
+}
+
+// An operator finds the host whose rooms fill the log, and erases them.
+func TestSpaceAndBulkErase(t *testing.T) {
+	t.Parallel()
+	m := startRealNodes(t, 1, noEdit)
+	ada, eve := m.guest(0, "Ada"), m.guest(0, "Eve")
+	kept, large, ended := ada.createRoom("Kept"), eve.createRoom("Spam"), eve.createRoom("More spam")
+	eve.do("PATCH", "/rooms/"+large, map[string]any{"rules": strings.Repeat("x", 4000)}, nil, http.StatusOK)
+	eve.do("POST", "/rooms/"+ended+"/end", nil, nil, http.StatusOK)
+	ada.do("PATCH", "/profile", map[string]any{"bio": "Walks along shores."}, nil, http.StatusOK)
+	call := func(method, path, body string, into any) {
+		t.Helper()
+		status, answer := m.admin(0, method, path, strings.NewReader(body), "Content-Type", "application/json")
+		if status != http.StatusOK {
+			t.Fatalf("%s %s: %d %s", method, path, status, answer)
+		}
+		must(t, json.Unmarshal(answer, into))
+	}
+
+	var space logadmin.Space
+	call("GET", "/v1/log/space", "", &space)
+	hasProfiles := slices.ContainsFunc(space.Kinds, func(s logadmin.Share) bool { return s.Name == "profiles" })
+	if space.Quota != 8<<30 || space.Kinds[0].Name != "rooms" || !hasProfiles || len(space.Rooms) != 3 || space.Rooms[0].Name != large || len(space.Hosts) != 2 {
+		t.Fatalf("space = %+v", space)
+	}
+	if status, _ := m.admin(0, "POST", "/v1/log/erase", strings.NewReader(`{"confirm":true}`), "Content-Type", "application/json"); status != http.StatusUnprocessableEntity {
+		t.Errorf("erase without criteria: %d, want 422", status)
+	}
+	byEve := `{"host":"` + space.Hosts[0].Name + `"`
+	for _, step := range []struct {
+		selection string
+		want      logadmin.Erased
+	}{
+		{byEve + `}`, logadmin.Erased{Rooms: 2, Open: 1}},
+		{`{"to":"2020-01-01T00:00:00Z","confirm":true}`, logadmin.Erased{}},
+		{`{"from":"2020-01-01T00:00:00Z"}`, logadmin.Erased{Rooms: 3, Open: 2}},
+		{byEve + `,"confirm":true}`, logadmin.Erased{Rooms: 2, Open: 1}},
+		{byEve + `,"confirm":true}`, logadmin.Erased{}},
+	} {
+		var done logadmin.Erased
+		if call("POST", "/v1/log/erase", step.selection, &done); done != step.want {
+			t.Errorf("erase %s = %+v, want %+v", step.selection, done, step.want)
+		}
+	}
+	ada.do("GET", "/rooms/"+kept, nil, nil, http.StatusOK)
+	ada.do("GET", "/rooms/"+large, nil, nil, http.StatusNotFound)
+	ada.do("GET", "/rooms/"+ended, nil, nil, http.StatusNotFound)
 }

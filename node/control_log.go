@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/audit"
+	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
 	"rotunda/node/config"
@@ -55,7 +56,7 @@ func (n *Node) logConfig() etcd.Config {
 	}
 	if len(c.Endpoints) > 0 {
 		c.Endpoints, c.TLS = externalEtcd(n.cfg)
-		c.User, c.PasswordFile = n.cfg.Log.User, n.cfg.Log.PasswordFile
+		c.User, c.PasswordFile, c.ExternalQuota = n.cfg.Log.User, n.cfg.Log.PasswordFile, int64(n.cfg.Log.QuotaMiB)<<20
 		return c
 	}
 	if len(n.cfg.Log.Control) > 0 {
@@ -97,6 +98,7 @@ func (n *Node) openLogAdmin(s *services) *logadmin.Admin {
 	return &logadmin.Admin{
 		Node: n.cfg.ID, Dir: n.cfg.Data, External: len(n.cfg.Log.Endpoints) > 0, Log: log, Config: cfg, Control: s.control,
 		AutoStreams: slices.Concat(cfg.AutoStreams, s.features.AutoStreams()), Audit: n.auditAdmin,
+		People: s.people, Tasks: n.tasks, Logger: n.logger,
 	}
 }
 
@@ -137,4 +139,14 @@ func (n *Node) logStorageProblem() string {
 		return s.log.StorageProblem()
 	}
 	return ""
+}
+
+// logSpace returns the figures of the log's store if this node stores the log, or if it is in an external etcd. The clients
+// of a control node would only repeat its figures.
+func (n *Node) logSpace() eventlog.Space {
+	s := n.services.Load()
+	if s == nil || s.logClosed.Load() || len(n.cfg.Log.Control) > 0 && !n.cfg.IsControl() {
+		return eventlog.Space{}
+	}
+	return s.log.Space()
 }

@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/clock"
+	"rotunda/control/api"
 	"rotunda/control/eventlog"
 	"rotunda/metrics"
 	"rotunda/node/drain"
@@ -90,7 +91,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}
 	degraded = append(degraded, n.certs.Faults(time.Now())...)
-	degraded = append(degraded, n.machineWarnings()...)
+	degraded = slices.Concat(degraded, n.machineWarnings(), n.storageWarnings())
 	if len(degraded) > 0 {
 		body["degraded"] = strings.Join(degraded, "; ")
 	}
@@ -132,6 +133,17 @@ func (n *Node) machineWarnings() []string {
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 }
 
+// storageWarnings lists the maintenance jobs that keep failing, and says if the log is so full that requests are refused.
+func (n *Node) storageWarnings() (warnings []string) {
+	for _, f := range n.jobs.Failing() {
+		warnings = append(warnings, f.String())
+	}
+	if space := n.logSpace(); space.Above(api.GuestsPercent) {
+		warnings = append(warnings, fmt.Sprintf("the control log is %d %% full, so new data is refused: run `rotunda log space`", space.Used*100/space.Quota))
+	}
+	return warnings
+}
+
 // skewWarning describes a clock skew above clock.SkewMax, and returns "" for a smaller one.
 func skewWarning(skew time.Duration) string {
 	if skew.Abs() <= clock.SkewMax {
@@ -147,7 +159,7 @@ func skewWarning(skew time.Duration) string {
 // Status implements feature.Node.
 func (n *Node) Status() feature.Status {
 	leaves, uncertified := n.certs.Status()
-	warnings := append(n.machineWarnings(), uncertified...)
+	warnings := slices.Concat(n.machineWarnings(), uncertified, n.storageWarnings())
 	if split := n.peers.Split(); len(split.Others) > 0 {
 		warnings = append(warnings, split.String())
 	}

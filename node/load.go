@@ -3,9 +3,11 @@ package node
 import (
 	"context"
 	"runtime"
+	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/jobstatus"
 	"rotunda/metrics"
 )
 
@@ -32,9 +34,13 @@ func (n *Node) reportLoad(ctx context.Context) error {
 		waiting, since := s.people.Waiting()
 		n.metrics.Reports.Set(float64(waiting))
 		n.metrics.ReportAge.Set(age(now, since))
-		size, quota, _ := s.log.Space()
-		n.metrics.LogSize.Set(float64(size))
-		n.metrics.LogSizeMax.Set(float64(quota))
+		space := n.logSpace()
+		n.metrics.LogSize.Set(float64(space.Size))
+		n.metrics.LogSizeMax.Set(float64(space.Quota))
+		failing := n.jobs.Failing()
+		for _, job := range jobstatus.Jobs {
+			n.metrics.JobsFailing.With(string(job)).Set(metrics.Bool(slices.ContainsFunc(failing, func(f jobstatus.Failure) bool { return f.Job == job })))
+		}
 		n.metrics.LogDiskFull.Set(metrics.Bool(s.log.StorageProblem() != ""))
 		n.mesh.SetLoad(rotunda.Load{Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: cpu.share(now)})
 		select {

@@ -23,6 +23,7 @@ import (
 
 	"rotunda/cascade"
 	"rotunda/control/outbox"
+	"rotunda/internal/jobstatus"
 	"rotunda/metrics"
 	"rotunda/node/certs"
 	"rotunda/node/config"
@@ -70,6 +71,7 @@ type Node struct {
 	mesh       *cascade.Mesh
 	monitor    *cascade.Monitor
 	floods     floods.Floods
+	jobs       *jobstatus.Board
 	reserve    *outbox.Reserve // disk space for offline decisions
 	unique     *membership.Uniqueness
 	members    *membership.Members
@@ -92,6 +94,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 		reserve: outbox.NewReserve(filepath.Join(cfg.Data, "spare")),
 	}
 	n.metrics.SetRegion(string(cfg.Region))
+	n.jobs = jobstatus.New(n.logAvailable)
 	var err error
 	if n.certs, err = certs.Open(cfg, n.env.Network, n.metrics, n.logger); err != nil {
 		return nil, err

@@ -25,9 +25,16 @@ const banSweepEvery = 2 * time.Second
 
 // openPeople opens the users' profiles, bans and avatars, and the operator's identity provider.
 func (n *Node) openPeople(s *services) (err error) {
-	s.people = people.New(people.Config{Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal)})
+	s.people = people.New(people.Config{
+		Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Jobs: n.jobs,
+		Upgraded:       func() bool { return n.Started() && n.peers.Support(rotunda.CapabilityProfileRows) }, // a starting node does not know its peers
+		Available:      func() bool { return s.control.ProbeError() == nil },
+		Responsible:    func() bool { return s.control.Maintains(people.Chain) },
+		PictureRemoved: func(h people.Hash) { s.avatars.Recheck(h) },
+	})
 	s.avatars, err = people.OpenGallery(people.GalleryConfig{
 		Folder: filepath.Join(n.cfg.Data, "avatars"), Self: n.cfg.ID, Members: n.mesh.Members, Shown: s.people.Shown, Network: n.env.Network,
+		Jobs: n.jobs,
 	})
 	if err != nil {
 		return err

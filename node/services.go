@@ -17,6 +17,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
+	"rotunda/control/budget"
 	"rotunda/control/outbox"
 	"rotunda/control/people"
 	"rotunda/control/residency"
@@ -41,6 +42,7 @@ type services struct {
 	keyPublished atomic.Bool // the log has this region's key
 	people       *people.Store
 	avatars      *people.Gallery
+	ledger       *budget.Ledger
 	signIn       *oidc.Provider // nil unless oidc.issuer is set
 	residency    *residency.Ring
 	audit        *audit.Log
@@ -76,7 +78,7 @@ func (n *Node) runServices(ctx context.Context) error {
 		return err
 	}
 	return runAll(ctx,
-		s.control.Run, s.people.Run, s.audit.Run, s.features.Run, s.access.Run, s.removeBanned, s.rooms.ExchangeListenerCounts,
+		s.control.Run, s.people.Run, s.avatars.Run, s.ledger.Run, s.audit.Run, s.features.Run, s.access.Run, s.removeBanned, s.rooms.ExchangeListenerCounts,
 		n.publishRegionKey, n.reportLoad, n.serveWeb, n.certs.RunACME, n.serveRooms, n.serveJoins,
 		func(ctx context.Context) error { defer stop(); return n.drain.Run(ctx) },
 		func(ctx context.Context) error { return n.drain.Evacuate(ctx, n.monitor) },
@@ -93,8 +95,9 @@ func (n *Node) openCore(s *services) (err error) {
 	}
 	s.audit = audit.New(audit.Config{
 		Log: s.log, Node: n.cfg.ID, Available: n.logAvailable, PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs),
-		Outage: n.outbox("audit", floods.Audit), Now: n.mesh.Now, Logger: n.logger,
+		Outage: n.outbox("audit", floods.Audit), Jobs: n.jobs, Now: n.mesh.Now, Logger: n.logger,
 	})
+	s.ledger = budget.New(s.log.Table(budget.Stream), n.jobs)
 	s.control = control.New(n.controlConfig(s))
 	s.access = access.New(s.control, s.people)
 	s.rooms = rooms.New(rooms.Config{
@@ -125,7 +128,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 			return s.features.Pending(ctx, id, upTo)
 		},
 		PruneRows: func(ctx context.Context, state *room.State) error { return s.features.Prune(ctx, state) },
-		Metrics:   n.metrics, Logger: n.logger,
+		Jobs:      n.jobs, Metrics: n.metrics, Logger: n.logger,
 	}
 }
 
@@ -133,7 +136,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 func (n *Node) openFeatures(s *services) error {
 	host := &feature.Host{
 		Config: n.cfg, Env: n.env, Node: n, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
-		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Metrics: n.metrics, Logger: n.logger,
+		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Jobs: n.jobs, Metrics: n.metrics, Logger: n.logger,
 	}
 	if keys := n.regionKeys.Keys; len(keys) > 0 {
 		host.RegionSecret = keys[0].Bytes()
@@ -157,7 +160,7 @@ func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 		Keyring: keys.keyring, Signer: keys.signer, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
 		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
-		Extensions: s.features.API(), Metrics: n.metrics, Logger: n.logger,
+		Log: s.log, Ledger: s.ledger, Extensions: s.features.API(), Metrics: n.metrics, Logger: n.logger,
 	})
 	s.logAdmin = n.openLogAdmin(s)
 	s.admin = n.serviceAdminRoutes(s)

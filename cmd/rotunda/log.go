@@ -139,6 +139,7 @@ nodes survives the loss of one. Keep backups in case you lose more.
   rotunda log backup --out rooms.backup
   rotunda log backup --out - | zstd >rooms.zst
   rotunda log restore rooms.backup   # restore into a mesh that has lost its log
+  rotunda log space                  # show what fills the log
   rotunda log compact                # reclaim disk space, on one control node at a time
   rotunda log members
   rotunda log remove fra-2           # remove a dead or retired control node
@@ -146,7 +147,7 @@ nodes survives the loss of one. Keep backups in case you lose more.
 To add a control node, list it in its own log.control and start it with an empty data directory. The existing
 control nodes admit new ones one at a time, so the start order does not matter.`,
 	}
-	c.AddCommand(newBackup(t), newRestore(t), newLogCompact(t), newLogMembers(t), newLogAdd(t), newLogRemove(t))
+	c.AddCommand(newBackup(t), newRestore(t), newLogSpace(t), newLogErase(t), newLogCompact(t), newLogMembers(t), newLogAdd(t), newLogRemove(t))
 	return c
 }
 
@@ -238,7 +239,7 @@ func newRestore(t *terminal) *cobra.Command {
 		Use:   "restore FILE|-",
 		Short: "Restore a backup into an empty log and verify it",
 		Long: `Restore a backup into an empty log and verify it. Every node loads the rooms from the backup and writes
-back any newer events that it still has.
+back any newer events that it still has. The command lists the parts of the backup that it skipped.
 
   rotunda log restore rooms.backup
   zstd --decompress --stdout rooms.zst | rotunda log restore -`,
@@ -258,7 +259,7 @@ back any newer events that it still has.
 				return err
 			}
 			defer body.Close()
-			said, err := io.ReadAll(io.LimitReader(body, 1<<10))
+			said, err := io.ReadAll(io.LimitReader(body, 1<<20))
 			if err != nil {
 				return err
 			}

@@ -40,7 +40,7 @@ func (f *AdmissionFields) command(v *room.Visibility) room.SetAdmission {
 
 func (a *API) registerAdmission() {
 	Command(a, Operation{
-		ID: "setAdmission", Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms", Summary: "Change who can find and enter a room",
+		ID: "setAdmission", Storage: Reserved, Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms", Summary: "Change who can find and enter a room",
 		About: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
 			"works after the room has ended.", OperatorMay: true,
 	}, func(in *RoomAnd[admissionBody]) (string, room.Command) {
@@ -181,7 +181,7 @@ func visitorWith(c token.Claims, id rotunda.RoomID, proof string) room.Visitor {
 	if c.Via != "" && c.Via != token.ViaUser {
 		proof = c.Via
 	}
-	return room.Visitor{User: c.User, SignedIn: !strings.HasPrefix(string(c.User), guestPrefix), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
+	return room.Visitor{User: c.User, SignedIn: !isGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
 }
 
 // withoutKey removes the invitation key from the query. Admit has already read it, and operations reject parameters

@@ -31,6 +31,7 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/budget"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/metrics"
@@ -70,6 +71,9 @@ type Config struct {
 
 	Replay Replay     // nil: nothing can be heard again
 	Audit  *audit.Log // nil: operators' actions go only to Logger
+
+	Log    Log            // nil: the log is never full
+	Ledger *budget.Ledger // needs Log; nil: callers have no storage budgets
 
 	Extensions []Extension // the routes and problem types of the node's features
 

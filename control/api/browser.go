@@ -10,10 +10,10 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"time"
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/people"
 )
 
 // Two cookies identify a guest. Browsers send them only to the routes under /v1/guests, whose responses other sites
@@ -26,7 +26,7 @@ const (
 	// own guest.
 	refreshCookie = "rotunda_refresh"
 	// browserLife is how long the cookies and a guest's profile last after the guest's last visit.
-	browserLife = 180 * 24 * time.Hour
+	browserLife = people.GuestTokenLifeMax
 	browserSize = 16 // bytes of a browser's secret
 )
 

@@ -98,7 +98,7 @@ func (a accounts) registerGuests() {
 		addressed: true, Status: http.StatusNoContent, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.signOutGuest)
 	Register(a, Operation{
-		ID: "createGuestTransfer", Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag, Summary: "Start signing in on another device",
+		ID: "createGuestTransfer", Storage: Unbudgeted, Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag, Summary: "Start signing in on another device",
 		About: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
 			"token and the browser's cookies.", Status: http.StatusCreated, NeedsToken: true, Errors: WriteErrors,
 	}, a.createTransfer)
@@ -166,6 +166,7 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 		if secret, err = a.newSecret(); err != nil {
 			return nil, err
 		}
+		a.cfg.People.NoteNew(guestOf(secret))
 	}
 	user := guestOf(secret)
 	if c, ok := a.refreshClaims(ctx, in.Cookies); ok && c.User != user { // the browser has redeemed a transfer token
@@ -184,9 +185,14 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 		if err := allow(a.limits.pictures, a.cfg.Now(), "guest "+AddressOf(ctx)); err != nil {
 			return nil, err
 		}
+		charge, err := a.admitStorage(Budgeted, token.Claims{User: user}, AddressOf(ctx))
+		if err != nil {
+			return nil, err
+		}
 		if err := a.showPicture(ctx, token.Claims{User: user}, in.Body.Avatar); err != nil {
 			return nil, err
 		}
+		charge(requestCost + int64(len(in.Body.Avatar)))
 	}
 	a.touchProfile(ctx, user, name)
 	return out, nil
@@ -195,7 +201,7 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 // touchProfile extends a returning guest's profile, and updates its name, which overrides the name in tokens. It does
 // not create a profile. A failure is only logged, because guests must be able to join while the log is unavailable.
 func (a accounts) touchProfile(ctx context.Context, user rotunda.UserID, name string) {
-	p, ok := a.cfg.People.Profile(user)
+	p, ok := a.profileOf(ctx, user)
 	until, renamed := a.profileEnd(user), p.Name != "" && p.Name != name
 	if !ok || !renamed && until.Sub(p.Until) < profileRefresh || a.cfg.People.Banned(user) {
 		return
@@ -211,7 +217,7 @@ func (a accounts) touchProfile(ctx context.Context, user rotunda.UserID, name st
 
 // resumeGuest is issueGuest for a guest who has not entered a name. The name in the profile takes precedence.
 func (a accounts) resumeGuest(ctx context.Context, k *keys, c token.Claims, secret string) (*guestAnswer, error) {
-	p, _ := a.cfg.People.Profile(c.User)
+	p, _ := a.profileOf(ctx, c.User)
 	name := cmp.Or(p.Name, c.Name)
 	a.touchProfile(ctx, c.User, name)
 	return a.issueGuest(ctx, k, c.User, name, secret)

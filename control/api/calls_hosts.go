@@ -63,7 +63,7 @@ func (a *API) registerHosts() {
 
 // Host returns the host that the last segment of a link names. The result ok is false if that user has no public rooms,
 // or is banned from the mesh.
-func (a *API) Host(segment string) (h Host, ok bool) {
+func (a *API) Host(ctx context.Context, segment string) (h Host, ok bool) {
 	user := rotunda.UserID(segment)
 	if lower := strings.ToLower(segment); strings.HasPrefix(lower, guestPrefix) { // chat apps append punctuation to links
 		user = rotunda.UserID(strings.TrimRight(lower, `.,:;!?)]>"'`))
@@ -75,7 +75,7 @@ func (a *API) Host(segment string) (h Host, ok bool) {
 	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok || a.cfg.People.Banned(user) {
 		return Host{}, false
 	}
-	p, _ := a.cfg.People.Profile(user)
+	p, _ := a.profileOf(ctx, user)
 	h.Person, h.Avatar = personOf(user, p), p.Avatar
 	h.Person.Name = cmp.Or(p.Name, h.Rooms.Name)
 	return h, true
@@ -91,8 +91,8 @@ func (a *API) Avatar(ctx context.Context, h people.Hash) ([]byte, error) {
 
 func firstRooms(rooms []*lobby.Entry) []*lobby.Entry { return rooms[:min(len(rooms), hostRoomsMax)] }
 
-func (a *API) getHost(_ context.Context, in *hostCall) (*BodyOf[hostBody], error) {
-	h, ok := a.Host(in.User)
+func (a *API) getHost(ctx context.Context, in *hostCall) (*BodyOf[hostBody], error) {
+	h, ok := a.Host(ctx, in.User)
 	if !ok {
 		return nil, fmt.Errorf("host: %w", people.ErrUnknown)
 	}
@@ -108,8 +108,8 @@ func (a *API) getHost(_ context.Context, in *hostCall) (*BodyOf[hostBody], error
 	return &BodyOf[hostBody]{body}, nil
 }
 
-func (a *API) getHostCalendar(_ context.Context, in *hostCalendarCall) (*huma.StreamResponse, error) {
-	h, _ := a.Host(in.User)
+func (a *API) getHostCalendar(ctx context.Context, in *hostCalendarCall) (*huma.StreamResponse, error) {
+	h, _ := a.Host(ctx, in.User)
 	body := hostCalendar(cmp.Or(a.cfg.PublicURL, a.cfg.Self.Addresses.HTTP), h, a.cfg.Now())
 	sum := fnv.New64a()
 	_, _ = sum.Write(body) // writing to a hash never fails

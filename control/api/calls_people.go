@@ -52,7 +52,7 @@ func (a *API) registerPeople() {
 	a.registerRoster(tag)
 	a.registerRewind("Rooms")
 	Command(a, Operation{
-		ID: "setRole", Method: http.MethodPut, Path: one + "/role", Tag: tag, Summary: "Change a user's role",
+		ID: "setRole", Storage: Reserved, Method: http.MethodPut, Path: one + "/role", Tag: tag, Summary: "Change a user's role",
 		About: "The host and co-hosts can assign roles below their own, and the host can transfer the room. Set your own role to " +
 			"listener to leave the stage.",
 	}, func(in *personAnd[roleBody]) (string, room.Command) {
@@ -80,7 +80,7 @@ func (a *API) registerPeople() {
 		return in.Room, c
 	})
 	Command(a, Operation{
-		ID: "warn", Method: http.MethodPost, Path: one + "/warn", Tag: tag, Summary: "Warn a user",
+		ID: "warn", Storage: Reserved, Method: http.MethodPost, Path: one + "/warn", Tag: tag, Summary: "Warn a user",
 		About: "The warning is visible to the user, the host and co-hosts, or to everyone if it is public. Reaching " +
 			"policy.warningsMax triggers the policy's sanction. The host and co-hosts can warn users with a lower role.", OperatorMay: true,
 	}, func(in *personAnd[warnBody]) (string, room.Command) {
@@ -115,7 +115,7 @@ func (a *API) registerRequests() {
 		About: "The user joins the stage muted. Requires the host or co-host role.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Approve{User: in.User} })
 	Command(a, Operation{
-		ID: "denyAll", Method: http.MethodPost, Path: "/v1/rooms/{room}/deny-all", Tag: tag, Summary: "Deny all requests to speak",
+		ID: "denyAll", Storage: Reserved, Method: http.MethodPost, Path: "/v1/rooms/{room}/deny-all", Tag: tag, Summary: "Deny all requests to speak",
 		About: "Requires the host or co-host role.",
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.DenyAll{} })
 	Command(a, Operation{

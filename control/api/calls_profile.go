@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -63,7 +62,12 @@ func (a accounts) registerProfiles() {
 	Register(a, Operation{
 		ID: "getProfile", Method: http.MethodGet, Path: me, Tag: tag, Summary: "Get your profile",
 		About: "Returns the identity in the token and the public profile.", NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
-	}, func(ctx context.Context, _ *struct{}) (*BodyOf[meBody], error) { return a.me(ClaimsOf(ctx)), nil })
+	}, func(ctx context.Context, _ *struct{}) (*BodyOf[meBody], error) {
+		if err := a.cfg.People.Load(ctx, ClaimsOf(ctx).User); err != nil {
+			return nil, err
+		}
+		return a.me(ClaimsOf(ctx)), nil
+	})
 	Register(a, Operation{
 		ID: "editProfile", Method: http.MethodPatch, Path: me, Tag: tag, Summary: "Update your profile",
 		About: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit.", NeedsToken: true, Errors: WriteErrors,
@@ -75,7 +79,7 @@ func (a accounts) registerProfiles() {
 		})
 	})
 	Register(a, Operation{
-		ID: "forgetProfile", Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
+		ID: "forgetProfile", cost: replicatedCost, Storage: Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
 		About:      "Also deletes your audio from all recordings, on all nodes within a minute.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
@@ -94,7 +98,7 @@ func (a accounts) registerProfiles() {
 		return a.editProfile(ctx, func(p *people.Profile) { p.Avatar, p.Origin = "", "" })
 	})
 	Register(a, Operation{
-		ID: "signOut", Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
+		ID: "signOut", cost: replicatedCost, Storage: Personal, Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
 		About:      "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
@@ -133,11 +137,18 @@ func PicturePath(h people.Hash) string {
 	return "/v1/avatars/" + string(h)
 }
 
-func (a accounts) listPeople(_ context.Context, in *peopleCall) (*BodyOf[peopleBody], error) {
-	out := &BodyOf[peopleBody]{Body: peopleBody{People: []Person{}}}
+func (a accounts) listPeople(ctx context.Context, in *peopleCall) (*BodyOf[peopleBody], error) {
+	var users []rotunda.UserID
 	for _, u := range in.Users[:min(len(in.Users), idsMax)] {
-		if p, ok := a.cfg.People.Profile(rotunda.UserID(u)); ok {
-			out.Body.People = append(out.Body.People, personOf(rotunda.UserID(u), p))
+		if rotunda.UserID(u).Valid() == nil {
+			users = append(users, rotunda.UserID(u))
+		}
+	}
+	_ = a.cfg.People.Load(ctx, users...) // while the log is unavailable, only the cached profiles are listed
+	out := &BodyOf[peopleBody]{Body: peopleBody{People: []Person{}}}
+	for _, u := range users {
+		if p, ok := a.cfg.People.Profile(u); ok {
+			out.Body.People = append(out.Body.People, personOf(u, p))
 		}
 	}
 	return out, nil
@@ -160,7 +171,7 @@ func (a accounts) editProfile(ctx context.Context, edit func(*people.Profile)) (
 
 // profileEnd returns when a profile that is used now expires. Only guests' profiles expire.
 func (a accounts) profileEnd(user rotunda.UserID) time.Time {
-	if strings.HasPrefix(string(user), guestPrefix) {
+	if isGuest(user) {
 		return a.cfg.Now().Add(browserLife)
 	}
 	return time.Time{}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"net/http"
@@ -51,7 +52,7 @@ type (
 		Mode        room.Mode         `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"discussion" doc:"The policy preset. Defaults to discussion."`
 		Tags        []string          `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Up to 8, of 1 to 32 characters each."`
 		Language    string            `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
-		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2099-12-24T18:00:00Z" doc:"The scheduled start time. If omitted, the room goes live immediately."`
+		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2027-12-24T18:00:00Z" doc:"The scheduled start time, at most two years ahead. If omitted, the room goes live immediately."`
 		Repeat      *repeatBody       `json:"repeat,omitempty" doc:"Makes the room recurring. Requires startsAt."`
 		Askers      []rotunda.UserID  `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"The users who may ask to speak when policy.requests is list."`
 		Policy      *policyBody       `json:"policy,omitempty" doc:"Overrides for the mode's default policy."`
@@ -71,7 +72,7 @@ type (
 		Mode        *room.Mode        `json:"mode,omitempty" enum:"discussion,qa,lecture,rotation" example:"qa" doc:"Changing the mode also applies its default policy."`
 		Tags        *[]string         `json:"tags,omitempty" nullable:"false" maxItems:"8" example:"[\"sea\"]" doc:"Replaces all tags."`
 		Language    *string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
-		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2099-12-24T19:00:00Z" doc:"Can be changed only while the room is scheduled."`
+		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2027-12-24T19:00:00Z" doc:"Can be changed only while the room is scheduled."`
 		Askers      *[]rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Replaces the list of users who may ask to speak."`
 		Policy      *policyBody       `json:"policy,omitempty" doc:"The policy fields to change."`
 	}
@@ -124,7 +125,7 @@ func (b *ReasonBody) Text() string {
 func (a *API) registerLife() {
 	const tag, one = "Rooms", "/v1/rooms/{room}"
 	Register(a, Operation{
-		ID: "eraseRoom", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Erase a room",
+		ID: "eraseRoom", Storage: Unbudgeted, Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Erase a room",
 		About: "Permanently deletes the room's details, participants, user-written text and moderation log on every node. A room " +
 			"that has not ended is ended. Backups of the control log keep the data until they are deleted. Requires the host " +
 			"role or an operator token.",
@@ -135,7 +136,7 @@ func (a *API) registerLife() {
 		ID: "startRoom", Method: http.MethodPost, Path: one + "/start", Tag: tag, Summary: "Start a scheduled room", About: "Requires the host role.", OperatorMay: true,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Start{} })
 	Command(a, Operation{
-		ID: "endRoom", Method: http.MethodPost, Path: one + "/end", Tag: tag, Summary: "End a room",
+		ID: "endRoom", Storage: Unbudgeted, Method: http.MethodPost, Path: one + "/end", Tag: tag, Summary: "End a room",
 		About: "An ended room cannot be restarted. Ending a scheduled room cancels it. If the room is recurring, its next occurrence " +
 			"is created. Requires the host role or an operator token.", OperatorMay: true,
 	}, func(in *RoomAnd[*ReasonBody]) (string, room.Command) {
@@ -155,7 +156,7 @@ func (a *API) registerRooms() {
 	a.registerAdmission()
 	a.registerSeries()
 	Register(a, Operation{
-		ID: "createRoom", Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
+		ID: "createRoom", cost: replicatedCost, Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
 		About: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted, unless " +
 			"host names another user. If the operator restricts room creation, the token needs the scope room:create or room:assign-host.",
 		Status: http.StatusCreated, NeedsToken: true, Rate: a.limits.rooms,
@@ -176,6 +177,7 @@ func (a *API) registerRooms() {
 		return in.Room, room.Edit{
 			Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(),
+			OmitUnchanged: a.require(rotunda.CapabilityProfileRows, errUpgrading) == nil,
 		}
 	})
 	Command(a, Operation{
@@ -231,11 +233,14 @@ func (a *API) createRoom(ctx context.Context, in *BodyOf[createBody]) (*createAn
 	if err != nil {
 		return nil, err
 	}
-	host, err := a.assignedHost(c, b.Host)
+	host, err := a.assignedHost(ctx, c, b.Host)
 	if err != nil {
 		return nil, err
 	}
 	if err := a.checkOptions(b); err != nil {
+		return nil, err
+	}
+	if err := a.admitRoom(c, cmp.Or(host.User, c.User)); err != nil {
 		return nil, err
 	}
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
@@ -276,9 +281,17 @@ func (a *API) eraseRoom(ctx context.Context, in *RoomCall) (*struct{}, error) {
 		return nil, err
 	}
 	if c.Administers(id) {
-		return nil, a.Audited(ctx, audit.Entry{Action: "eraseRoom", Room: id}, a.cfg.Control.Erase(ctx, id, OperatorActor()))
+		err = a.Audited(ctx, audit.Entry{Action: "eraseRoom", Room: id}, a.cfg.Control.Erase(ctx, id, OperatorActor()))
+	} else {
+		err = a.cfg.Control.Erase(ctx, id, actor)
 	}
-	return nil, a.cfg.Control.Erase(ctx, id, actor)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.cfg.People.NoteErased(ctx, id); err != nil {
+		a.cfg.Logger.Warn("cannot note an erasure in the user stream, so a restore could undo it", "room", id, "error", err)
+	}
+	return nil, nil
 }
 
 func (a *API) followRoom(ctx context.Context, in *eventsCall) (*huma.StreamResponse, error) {

@@ -68,20 +68,21 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 	if err != nil {
 		return nil, err
 	}
-	var people []rosterEntry
-	if in.Role != rotunda.Listener {
-		people = a.onStage(s, in)
-	}
 	below := RosterPage{Complete: true}
 	if in.Role == rotunda.Listener || in.Role == rotunda.NoRole && ctx.Value(claimsKey{}) != nil {
 		if below, err = a.listeners(ctx, s, RosterQuery{After: rotunda.UserID(after.ID), Search: in.Query, Limit: in.Limit}); err != nil {
 			return nil, err
 		}
 	}
+	a.loadProfiles(ctx, s, below.People)
+	var people []rosterEntry
+	if in.Role != rotunda.Listener {
+		people = a.onStage(s, in)
+	}
 	known := len(below.People)
 	for _, p := range below.People {
-		said, _ := a.cfg.People.Profile(p.User)
-		if !s.Role(p.User).OnStage() && !said.Hidden {
+		said, found := a.cfg.People.Profile(p.User)
+		if !s.Role(p.User).OnStage() && !(found && said.Hidden) { // the listener's own node has already checked the profile
 			one := personOf(p.User, said)
 			people = append(people, rosterEntry{
 				User: p.User, Name: cmp.Or(one.Name, p.Name), Role: rotunda.Listener, Muted: true, Bio: one.Bio, Avatar: one.Avatar, Bot: s.IsBot(p.User),
@@ -104,6 +105,18 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 	out := &rosterAnswer{Vary: "Authorization", Body: rosterBody{Participants: append([]rosterEntry{}, some...), NextCursor: next, Complete: below.Complete}}
 	out.Link = NextLink("/v1/rooms/"+in.Room+"/participants", map[string]string{"role": string(in.Role), "q": in.Query}, in.Limit, next)
 	return out, nil
+}
+
+// loadProfiles caches the profiles of a room's stage and of some listeners.
+func (a *API) loadProfiles(ctx context.Context, s *room.State, listeners []RosterPerson) {
+	var users []rotunda.UserID
+	for _, p := range s.Stage() {
+		users = append(users, p.User)
+	}
+	for _, p := range listeners {
+		users = append(users, p.User)
+	}
+	_ = a.cfg.People.Load(ctx, users...) // without them, the list lacks only bios and avatars
 }
 
 // onStage lists those on stage who are asked for.

@@ -21,7 +21,7 @@ type (
 		ID       rotunda.RoomID `json:"id" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		State    room.Phase     `json:"state" enum:"scheduled,live" example:"scheduled" doc:"The room's state."`
 		Title    string         `json:"title" example:"What the tide leaves behind" doc:"The room's title."`
-		StartsAt time.Time      `json:"startsAt" example:"2099-12-31T18:00:00Z" doc:"The scheduled start time."`
+		StartsAt time.Time      `json:"startsAt" example:"2027-12-31T18:00:00Z" doc:"The scheduled start time."`
 	}
 	nextBody struct {
 		Next    *occurrence `json:"next,omitempty" doc:"The scheduled or live occurrence. Omitted if there is none that the caller may see."`

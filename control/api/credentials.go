@@ -27,7 +27,7 @@ var errWithdrawalOnly = fmt.Errorf("%w: it can only withdraw consent to a record
 // IsWithdrawalToken reports whether c holds the claims of a withdrawal token. Older versions issued withdrawal tokens
 // as JWTs: a guest's listener token for one room, without iat. No other token has that combination of claims.
 func IsWithdrawalToken(c token.Claims) bool {
-	return strings.HasPrefix(string(c.User), guestPrefix) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == WithdrawalPrefix
+	return isGuest(c.User) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == WithdrawalPrefix
 }
 
 // authenticateWithdrawal is Authenticate for the route that withdraws consent. It also accepts withdrawal tokens, and users who are

@@ -86,7 +86,7 @@ func TestGuestLastsForMonths(t *testing.T) {
 	newGuestBrowser(n).wantRenewal(`{"name":"Nobody"}`, nil, nil)
 	ada := newGuestBrowser(n).join("Ada")
 	user := ada.user
-	room := n.want(201, "POST", "/v1/rooms", ada.token, `{"title":"Tides","startsAt":"2099-01-01T00:00:00Z"}`).header.Get("Location")
+	room := n.want(201, "POST", "/v1/rooms", ada.token, `{"title":"Tides","startsAt":"`+inDays(1)+`"}`).header.Get("Location")
 	n.want(200, "PATCH", "/v1/profile", ada.token, `{"name":"Ada L.","bio":"Shores"}`)
 
 	clock.advance(oneDay)

@@ -129,3 +129,6 @@ func (n *node) room(host string) string {
 	n.t.Helper()
 	return n.want(201, "POST", "/v1/rooms", host, `{"title":"Tides"}`).header.Get("Location")
 }
+
+// inDays returns a time some days from now, as in a request.
+func inDays(n int) string { return time.Now().UTC().AddDate(0, 0, n).Format(time.RFC3339) }

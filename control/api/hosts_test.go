@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf8"
 
@@ -50,7 +51,7 @@ func TestHostPageShowsOnlyPublicRooms(t *testing.T) {
 	ada := bearer(t, "ada", nil)
 	n.want(200, "PATCH", "/v1/profile", ada, `{"bio":"Shores"}`)
 	for _, visibility := range []string{"unlisted", "private"} {
-		n.want(201, "POST", "/v1/rooms", ada, `{"title":"Secret","startsAt":"2099-01-01T00:00:00Z","visibility":"`+visibility+`"}`)
+		n.want(201, "POST", "/v1/rooms", ada, `{"title":"Secret","startsAt":"`+inDays(1)+`","visibility":"`+visibility+`"}`)
 	}
 	if got, want := n.want(404, "GET", "/v1/hosts/ada", ada, ""), n.want(404, "GET", "/v1/hosts/nobody", "", ""); got.body["detail"] != want.body["detail"] {
 		t.Errorf("a user without public rooms gets %s, and an unknown user %s", got.raw, want.raw)
@@ -61,8 +62,8 @@ func TestHostPageShowsOnlyPublicRooms(t *testing.T) {
 
 	n.room(ada)
 	n.room(bearer(t, "bob", nil))
-	n.want(201, "POST", "/v1/rooms", ada, `{"title":"Sooner","startsAt":"2099-01-02T00:00:00Z"}`)
-	n.want(201, "POST", "/v1/rooms", ada, `{"title":"Later","startsAt":"2099-01-03T00:00:00Z"}`)
+	n.want(201, "POST", "/v1/rooms", ada, `{"title":"Sooner","startsAt":"`+inDays(2)+`"}`)
+	n.want(201, "POST", "/v1/rooms", ada, `{"title":"Later","startsAt":"`+inDays(3)+`"}`)
 	page := n.want(200, "GET", "/v1/hosts/ada", ada, "")
 	var titles []any
 	for _, r := range slices.Concat(page.body["live"].([]any), page.body["upcoming"].([]any)) {
@@ -95,31 +96,33 @@ func TestHostRoomsOmitRegionsAndExpiredReplays(t *testing.T) {
 }
 
 func TestHostCalendar(t *testing.T) {
-	n := newHostNode(t)
-	ada := bearer(t, "ada", nil)
-	const path = "/v1/hosts/ada/calendar.ics"
-	title := strings.Repeat("潮", 40) + "; a, b"
-	once := n.want(201, "POST", "/v1/rooms", ada, fmt.Sprintf(`{"title":%q,"startsAt":"2099-01-02T10:00:00Z"}`, title)).body["id"].(string)
-	weekly := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Weekly","startsAt":"2099-03-20T18:00:00Z","repeat":{"rule":"weekly","timeZone":"Europe/Berlin"}}`).body
-	first := n.want(200, "GET", path, "", "")
-	n.want(304, "GET", path, "", "", "If-None-Match", first.header.Get("ETag"))
-	before := calendarEvents(t, first.raw)
-	if e := before[once+"@rotunda"]; e["SUMMARY"] != strings.Repeat("潮", 40)+`\; a\, b` || e["URL"] != "https://rooms.example.org/r/"+once || len(before) != 2+projectedMax {
-		t.Errorf("calendar = %v", before)
-	}
-	for _, start := range []string{"20990327T180000Z", "20990403T170000Z"} { // daylight saving time begins in between
-		if e := before[weekly["series"].(string)+"-"+start+"@rotunda"]; e["DTSTART"] != start || e["STATUS"] != "TENTATIVE" {
-			t.Errorf("occurrence at %s = %v", start, e)
+	synctest.Test(t, func(t *testing.T) {
+		n := newHostNode(t)
+		ada := bearer(t, "ada", nil)
+		const path = "/v1/hosts/ada/calendar.ics"
+		title := strings.Repeat("潮", 40) + "; a, b"
+		once := n.want(201, "POST", "/v1/rooms", ada, fmt.Sprintf(`{"title":%q,"startsAt":"2001-01-02T10:00:00Z"}`, title)).body["id"].(string)
+		weekly := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Weekly","startsAt":"2001-03-16T18:00:00Z","repeat":{"rule":"weekly","timeZone":"Europe/Berlin"}}`).body
+		first := n.want(200, "GET", path, "", "")
+		n.want(304, "GET", path, "", "", "If-None-Match", first.header.Get("ETag"))
+		before := calendarEvents(t, first.raw)
+		if e := before[once+"@rotunda"]; e["SUMMARY"] != strings.Repeat("潮", 40)+`\; a\, b` || e["URL"] != "https://rooms.example.org/r/"+once || len(before) != 2+projectedMax {
+			t.Errorf("calendar = %v", before)
 		}
-	}
+		for _, start := range []string{"20010323T180000Z", "20010330T170000Z"} { // daylight saving time begins in between
+			if e := before[weekly["series"].(string)+"-"+start+"@rotunda"]; e["DTSTART"] != start || e["STATUS"] != "TENTATIVE" {
+				t.Errorf("occurrence at %s = %v", start, e)
+			}
+		}
 
-	n.want(200, "PATCH", "/v1/rooms/"+once, ada, `{"startsAt":"2099-01-05T10:00:00Z"}`)
-	moved := calendarEvents(t, n.want(200, "GET", path, "", "", "If-None-Match", first.header.Get("ETag")).raw)[once+"@rotunda"]
-	if moved["DTSTART"] != "20990105T100000Z" || moved["SEQUENCE"] == before[once+"@rotunda"]["SEQUENCE"] {
-		t.Errorf("moved event = %v", moved)
-	}
-	n.want(200, "POST", "/v1/rooms/"+once+"/end", ada, "")
-	if e := calendarEvents(t, n.want(200, "GET", path, "", "").raw)[once+"@rotunda"]; e["STATUS"] != "CANCELLED" {
-		t.Errorf("cancelled event = %v", e)
-	}
+		n.want(200, "PATCH", "/v1/rooms/"+once, ada, `{"startsAt":"2001-01-05T10:00:00Z"}`)
+		moved := calendarEvents(t, n.want(200, "GET", path, "", "", "If-None-Match", first.header.Get("ETag")).raw)[once+"@rotunda"]
+		if moved["DTSTART"] != "20010105T100000Z" || moved["SEQUENCE"] == before[once+"@rotunda"]["SEQUENCE"] {
+			t.Errorf("moved event = %v", moved)
+		}
+		n.want(200, "POST", "/v1/rooms/"+once+"/end", ada, "")
+		if e := calendarEvents(t, n.want(200, "GET", path, "", "").raw)[once+"@rotunda"]; e["STATUS"] != "CANCELLED" {
+			t.Errorf("cancelled event = %v", e)
+		}
+	})
 }

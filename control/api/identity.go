@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -8,11 +9,12 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
-// Authenticate returns what the request's bearer token says (RFC 6750 §2.1), with the name that the person has chosen
-// since. Errors wrap ErrNoToken, token.ErrInvalid, token.ErrExpired, people.ErrRevoked, people.ErrBanned, or
+// Authenticate returns what the request's bearer token says (RFC 6750 §2.1), with the name of the user's profile if
+// that is cached. Errors wrap ErrNoToken, token.ErrInvalid, token.ErrExpired, people.ErrRevoked, people.ErrBanned, or
 // people.ErrUnavailable while this node has not read yet whom to refuse.
 func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
 	raw, err := bearerToken(r)
@@ -32,10 +34,25 @@ func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
 	if err := a.cfg.People.Refused(c); err != nil {
 		return token.Claims{}, err
 	}
-	if p, ok := a.cfg.People.Profile(c.User); ok && p.Name != "" {
-		c.Name = p.Name
+	if c.Room != "" && c.Role.OnStage() { // a media session alone can put this user on stage
+		return a.withProfileName(r.Context(), c), nil
 	}
+	p, _ := a.cfg.People.Profile(c.User)
+	c.Name = cmp.Or(p.Name, c.Name)
 	return c, nil
+}
+
+// profileOf returns a user's profile, and waits for it if it is not cached. If it cannot be read, the user has none.
+func (a *Router) profileOf(ctx context.Context, u rotunda.UserID) (people.Profile, bool) {
+	_ = a.cfg.People.Load(ctx, u) // requests must work while the log is unavailable
+	return a.cfg.People.Profile(u)
+}
+
+// withProfileName replaces the name in c with that of the user's profile, if it has one.
+func (a *Router) withProfileName(ctx context.Context, c token.Claims) token.Claims {
+	p, _ := a.profileOf(ctx, c.User)
+	c.Name = cmp.Or(p.Name, c.Name)
+	return c
 }
 
 // bearerToken returns the token of the request's Authorization header, or ErrNoToken.

@@ -29,6 +29,8 @@ type Limits struct {
 	Streams      int  // open event streams per address; default 8192
 	UserStreams  int  // and per user; default 256
 	StreamsTotal int  // open event streams of the node; default 16384
+
+	Budgets Budgets
 }
 
 // limiters are the buckets that the limits ask for.
@@ -63,6 +65,7 @@ func (l Limits) withDefaults() Limits {
 		*r.rate = cmp.Or(*r.rate, r.usual)
 	}
 	l.Streams, l.UserStreams, l.StreamsTotal = cmp.Or(l.Streams, 8192), cmp.Or(l.UserStreams, 256), cmp.Or(l.StreamsTotal, 16384)
+	l.Budgets = l.Budgets.withDefaults()
 	return l
 }
 
@@ -98,6 +101,7 @@ func (a *Router) SetLimits(l Limits) error {
 	for _, r := range a.limits.rates(&l) {
 		(*r.by).setRate(*r.rate)
 	}
+	a.budgets.Store(&l.Budgets)
 	a.seats.allow(l.Streams, l.UserStreams, l.StreamsTotal)
 	return nil
 }

@@ -19,7 +19,7 @@ type assignedHostBody struct {
 }
 
 // assignedHost checks that the holder of c may name the host b. It returns the zero value if the caller is the host.
-func (a *API) assignedHost(c token.Claims, b *assignedHostBody) (room.AssignedHost, error) {
+func (a *API) assignedHost(ctx context.Context, c token.Claims, b *assignedHostBody) (room.AssignedHost, error) {
 	switch {
 	case b == nil || b.ID == c.User:
 		return room.AssignedHost{}, nil
@@ -28,7 +28,7 @@ func (a *API) assignedHost(c token.Claims, b *assignedHostBody) (room.AssignedHo
 	case errors.Is(a.cfg.People.Refused(token.Claims{User: b.ID}), people.ErrBanned):
 		return room.AssignedHost{}, fmt.Errorf("host: %s is banned from this mesh: %w", b.ID, room.ErrConflict)
 	}
-	profile, _ := a.cfg.People.Profile(b.ID)
+	profile, _ := a.profileOf(ctx, b.ID)
 	return room.AssignedHost{User: b.ID, Name: cmp.Or(profile.Name, b.Name)}, nil
 }
 

@@ -27,7 +27,7 @@ func TestOnlyABackEndNamesAHost(t *testing.T) {
 	for _, host := range []string{`{"id":"a b","name":"A"}`, `{"id":"a","name":" "}`, `{"id":"a"}`} {
 		n.want(422, "POST", "/v1/rooms", assigner(t), `{"title":"Lesson","host":`+host+"}")
 	}
-	for _, more := range []string{"", `,"visibility":"private"`, `,"startsAt":"2099-01-01T10:00:00Z","repeat":{"rule":"weekly","timeZone":"UTC"}`} {
+	for _, more := range []string{"", `,"visibility":"private"`, `,"startsAt":"` + inDays(1) + `","repeat":{"rule":"weekly","timeZone":"UTC"}`} {
 		a := n.want(201, "POST", "/v1/rooms", assigner(t), "{"+lesson+`,"record":true`+more+"}")
 		got := fmt.Sprintln(a.body["host"], at(a.body, "participants", "grace", "name"), at(a.body, "recording", "on"), at(a.body, "recording", "owner"), at(a.body, "recording", "agreed"))
 		if got != "grace Grace true grace []\n" || strings.Contains(a.raw, "backend") {
@@ -44,7 +44,7 @@ func TestOnlyABackEndNamesAHost(t *testing.T) {
 
 func TestManagerRunsARoom(t *testing.T) {
 	n := newNode(t, "n1", new(eventlog.Memory), withRecording)
-	room := n.want(201, "POST", "/v1/rooms", assigner(t), "{"+lesson+`,"startsAt":"2099-01-01T10:00:00Z"}`).header.Get("Location")
+	room := n.want(201, "POST", "/v1/rooms", assigner(t), "{"+lesson+`,"startsAt":"`+inDays(1)+`"}`).header.Get("Location")
 	m, grace, bob, cyd, dan := managerOf(t, room), bearer(t, "grace", nil), bearer(t, "bob", nil), bearer(t, "cyd", nil), bearer(t, "dan", nil)
 	const key = `{"key":"a-key-for-the-link-for-speakers"}`
 	for _, step := range [][3]string{

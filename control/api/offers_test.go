@@ -15,7 +15,7 @@ func TestOlderNodesGateRoomOptions(t *testing.T) {
 		c.Extensions = []Extension{{Routes: (*Router).OfferAttendance}}
 	})
 	ada := bearer(t, "ada", nil)
-	const scheduled, weekly = `{"title":"x","startsAt":"2099-01-01T10:00:00Z"`, `{"rule":"weekly","timeZone":"UTC"}`
+	scheduled, weekly := `{"title":"x","startsAt":"`+inDays(1)+`"`, `{"rule":"weekly","timeZone":"UTC"}`
 	room := n.want(201, "POST", "/v1/rooms", ada, scheduled+"}").header.Get("Location")
 	for _, c := range []struct {
 		needs              rotunda.Capability

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"rotunda/control/eventlog"
 )
@@ -223,25 +225,28 @@ func TestOpenAPIBodiesAreClosed(t *testing.T) {
 
 // The examples are what the schemas allow: a body made of them is taken.
 func TestOpenAPIExamplesWork(t *testing.T) {
-	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
-	ada := bearer(t, "ada", nil)
-	doc := n.want(200, "GET", "/v1/openapi.json", "", "").body
-	example := func(schema string) string {
-		body := map[string]any{}
-		for name, p := range at(doc, "components", "schemas", schema, "properties").(map[string]any) {
-			if examples, ok := at(p, "examples").([]any); ok {
-				body[name] = examples[0]
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC))) // the present of the examples
+		n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
+		ada := bearer(t, "ada", nil)
+		doc := n.want(200, "GET", "/v1/openapi.json", "", "").body
+		example := func(schema string) string {
+			body := map[string]any{}
+			for name, p := range at(doc, "components", "schemas", schema, "properties").(map[string]any) {
+				if examples, ok := at(p, "examples").([]any); ok {
+					body[name] = examples[0]
+				}
 			}
+			b, err := json.Marshal(body)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(b)
 		}
-		b, err := json.Marshal(body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(b)
-	}
-	room := n.want(201, "POST", "/v1/rooms", ada, example("CreateBody")).header.Get("Location")
-	n.want(200, "PATCH", room, ada, example("EditBody"))
-	n.want(201, "POST", "/v1/guests", "", example("GuestBody"))
-	n.want(200, "POST", room+"/requests", bearer(t, "bob", nil), example("RequestBody"))
-	n.want(200, "POST", room+"/end", ada, example("ReasonBody"))
+		room := n.want(201, "POST", "/v1/rooms", ada, example("CreateBody")).header.Get("Location")
+		n.want(200, "PATCH", room, ada, example("EditBody"))
+		n.want(201, "POST", "/v1/guests", "", example("GuestBody"))
+		n.want(200, "POST", room+"/requests", bearer(t, "bob", nil), example("RequestBody"))
+		n.want(200, "POST", room+"/end", ada, example("ReasonBody"))
+	})
 }

@@ -174,6 +174,7 @@ var rules = []rule{
 	{err: room.ErrNoChannel, status: 404, slug: "unknown-language", title: "The room is not available in this language", tell: true},
 	{err: room.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: people.ErrFull, status: 409, slug: "full", title: "The limit has been reached", tell: true},
+	{err: errStorage, status: 409, slug: "full", title: "The limit has been reached", tell: true},
 	{err: room.ErrEnded, status: 409, slug: "ended", title: "The room has ended"},
 	{err: room.ErrNotLive, status: 409, slug: "not-live", title: "The room is not live", retry: 2 * time.Second}, // WHEP asks for a time
 	{err: room.ErrReplaced, status: 409, slug: "replaced", title: "You now speak from another device"},

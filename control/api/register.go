@@ -31,6 +31,7 @@ type Operation struct {
 	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
 	IgnoresUnknownQuery bool
 	Consistency         Consistency // how new the state of the room in the path must be
+	Storage             Storage     // how the request counts against the storage budgets
 	// Rate applies in addition to the limits of all routes. It counts per user, or per address if no token is needed.
 	Rate *Limiter
 
@@ -47,6 +48,7 @@ type Operation struct {
 	lenient   bool                      // the handler checks an optional token itself
 	addressed bool                      // Rate applies per address, without a token
 	bodyMax   int                       // the longest body; 0: BodyMax
+	cost      int64                     // charged to the storage budgets besides the body; 0: requestCost
 	more      map[string]*huma.Response // responses that Responses cannot describe
 }
 
@@ -135,6 +137,9 @@ func (a *Router) pass(op Operation, w http.ResponseWriter, r *http.Request, do f
 		if op.OperatorOnly && !c.Operator {
 			return errOperator
 		}
+		if op.NeedsToken && op.Method != http.MethodGet && op.Consistency != Urgent { // the command may record the user's name
+			c = a.withProfileName(ctx, c)
+		}
 		ctx = context.WithValue(ctx, claimsKey{}, c)
 		if op.NeedsToken {
 			who = "user " + string(c.User)
@@ -155,7 +160,7 @@ func (a *Router) pass(op Operation, w http.ResponseWriter, r *http.Request, do f
 		do(w, r)
 		return nil
 	}
-	return a.once(w, r, once{who, cmp.Or(op.bodyMax, BodyMax)}, do)
+	return a.once(w, r, once{who, cmp.Or(op.bodyMax, BodyMax)}, a.metered(op, do))
 }
 
 // roomBody is a room as one reader sees it.

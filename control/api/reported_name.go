@@ -14,7 +14,7 @@ const rosterLookupTimeout = time.Second
 
 // nameInRoom returns the name under which a user takes part in a room, or "" if it is unknown.
 func (a *API) nameInRoom(ctx context.Context, s *room.State, u rotunda.UserID) string {
-	if p, _ := a.cfg.People.Profile(u); p.Name != "" || u == "" {
+	if p, _ := a.profileOf(ctx, u); p.Name != "" || u == "" {
 		return p.Name
 	}
 	if name := s.NameOf(u); name != "" || a.cfg.Presence == nil || s.Phase != room.Live {

@@ -99,7 +99,7 @@ func TestRewind(t *testing.T) {
 	n.wantProblem(403, "forbidden", "GET", path, bearer(t, "eve", nil))
 	n.want(200, "POST", room+"/end", ada, "")
 	n.wantProblem(409, "not-live", "GET", path, ada)
-	scheduled := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Later","startsAt":"2099-01-01T00:00:00Z"}`).header.Get("Location")
+	scheduled := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Later","startsAt":"`+inDays(1)+`"}`).header.Get("Location")
 	n.wantProblem(409, "not-live", "GET", scheduled+"/rewind.opus", ada)
 	if len(tape.asked) != asked {
 		t.Error("somebody was let through")

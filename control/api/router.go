@@ -20,6 +20,7 @@ type Router struct {
 	keys         atomic.Pointer[keys]
 	localKeys    keys // sign and check download tokens if there is no signing key
 	limits       limiters
+	budgets      atomic.Pointer[Budgets]
 	answers      *answers
 	seats        *seats
 	recentAccess recentAccess
@@ -49,6 +50,7 @@ func newRouter(cfg Config) (*Router, error) {
 		mux: http.NewServeMux(), operations: map[string]Operation{},
 	}
 	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
+	a.budgets.Store(&cfg.Limits.Budgets)
 	var err error
 	a.localKeys, err = newLocalKeys()
 	return a, err

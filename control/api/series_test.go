@@ -9,7 +9,7 @@ import (
 	"rotunda/control/eventlog"
 )
 
-const weeklyRoom = `"title":"Tides","startsAt":"2099-03-24T19:00:00+01:00","repeat":{"rule":"weekly","timeZone":"Europe/Berlin"}`
+const weeklyRoom = `"title":"Tides","startsAt":"2001-03-24T19:00:00+01:00","repeat":{"rule":"weekly","timeZone":"Europe/Berlin"}`
 
 // skip cancels an occurrence and returns the path of the next one, or "" if there is none.
 func (n *node) skip(path, host string) string {
@@ -36,7 +36,7 @@ func TestRecurringRoom(t *testing.T) {
 		synctest.Wait()
 		first := n.want(201, "POST", "/v1/rooms", ada, `{`+weeklyRoom+`}`).header.Get("Location")
 		second := n.skip(first, ada)
-		if a := n.want(200, "GET", second, "", ""); a.body["startsAt"] != "2099-03-31T17:00:00Z" || at(a.body, "repeat", "localTime") != "2099-03-31T19:00:00" {
+		if a := n.want(200, "GET", second, "", ""); a.body["startsAt"] != "2001-03-31T17:00:00Z" || at(a.body, "repeat", "localTime") != "2001-03-31T19:00:00" {
 			t.Errorf("second occurrence: %s", a.raw)
 		}
 		if a := n.want(200, "GET", "/v1/rooms?state=scheduled", "", ""); !strings.Contains(a.raw, `"rule":"weekly"`) {
@@ -49,7 +49,7 @@ func TestRecurringRoom(t *testing.T) {
 		n.want(409, "PUT", first+"/repeat", ada, monthly)
 		n.want(200, "PUT", second+"/repeat", ada, monthly)
 		third := n.skip(second, ada)
-		if a := n.want(200, "GET", first+"/next", "", ""); at(a.body, "next", "startsAt") != "2099-04-30T17:00:00Z" {
+		if a := n.want(200, "GET", first+"/next", "", ""); at(a.body, "next", "startsAt") != "2001-04-30T17:00:00Z" {
 			t.Errorf("the first link leads to %s", a.raw)
 		}
 		n.want(200, "DELETE", third+"/repeat", ada, "")
@@ -60,18 +60,20 @@ func TestRecurringRoom(t *testing.T) {
 }
 
 func TestInvalidRepeat(t *testing.T) {
-	n, ada := newNode(t, "n1", new(eventlog.Memory), nil), bearer(t, "ada", nil)
-	for body, want := range map[string]string{
-		strings.Replace(weeklyRoom, "weekly", "hourly", 1):               "rule",
-		strings.Replace(weeklyRoom, "Europe/Berlin", "Local", 1):         "IANA time zone",
-		strings.Replace(weeklyRoom, "Europe/Berlin", "europe/berlin", 1): "case-sensitive",
-		strings.Replace(weeklyRoom, "Europe/Berlin", "Europe", 1):        "IANA time zone",
-		`"title":"Tides","repeat":{"rule":"daily","timeZone":"UTC"}`:     "startsAt",
-	} {
-		if a := n.want(422, "POST", "/v1/rooms", ada, `{`+body+`}`); !strings.Contains(a.raw, want) {
-			t.Errorf("%s: the error does not mention %q: %s", body, want, a.raw)
+	synctest.Test(t, func(t *testing.T) {
+		n, ada := newNode(t, "n1", new(eventlog.Memory), nil), bearer(t, "ada", nil)
+		for body, want := range map[string]string{
+			strings.Replace(weeklyRoom, "weekly", "hourly", 1):               "rule",
+			strings.Replace(weeklyRoom, "Europe/Berlin", "Local", 1):         "IANA time zone",
+			strings.Replace(weeklyRoom, "Europe/Berlin", "europe/berlin", 1): "case-sensitive",
+			strings.Replace(weeklyRoom, "Europe/Berlin", "Europe", 1):        "IANA time zone",
+			`"title":"Tides","repeat":{"rule":"daily","timeZone":"UTC"}`:     "startsAt",
+		} {
+			if a := n.want(422, "POST", "/v1/rooms", ada, `{`+body+`}`); !strings.Contains(a.raw, want) {
+				t.Errorf("%s: the error does not mention %q: %s", body, want, a.raw)
+			}
 		}
-	}
+	})
 }
 
 func TestNextOccurrenceDoesNotLeak(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda"
@@ -86,15 +87,17 @@ func TestRoomStory(t *testing.T) {
 }
 
 func TestScheduledRoom(t *testing.T) {
-	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
-	ada := bearer(t, "ada", nil)
-	room := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Tomorrow","startsAt":"2030-01-01T10:00:00+02:00"}`)
-	if room.body["state"] != "scheduled" || room.body["startsAt"] != "2030-01-01T08:00:00Z" {
-		t.Errorf("scheduled: %v", room.body)
-	}
-	if b := n.want(200, "POST", room.header.Get("Location")+"/start", ada, "").body; b["state"] != "live" {
-		t.Errorf("started: %v", b)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
+		ada := bearer(t, "ada", nil)
+		room := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Tomorrow","startsAt":"2001-01-01T10:00:00+02:00"}`)
+		if room.body["state"] != "scheduled" || room.body["startsAt"] != "2001-01-01T08:00:00Z" {
+			t.Errorf("scheduled: %v", room.body)
+		}
+		if b := n.want(200, "POST", room.header.Get("Location")+"/start", ada, "").body; b["state"] != "live" {
+			t.Errorf("started: %v", b)
+		}
+	})
 }
 
 // A token that names a room and a role is the operator's grant there, and good for nothing elsewhere.

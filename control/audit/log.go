@@ -19,6 +19,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 	"rotunda/control/outbox"
+	"rotunda/internal/jobstatus"
 )
 
 const (
@@ -44,6 +45,7 @@ type Config struct {
 	Available func() bool
 	// PeersCompatible reports whether all nodes can read finalized streams. If it is nil, they can.
 	PeersCompatible func() bool
+	Jobs            *jobstatus.Board // receives the results of compactions; may be nil
 	Outage          *outbox.Config   // nil: pending entries are kept only in memory
 	Disk            *atomicfile.Disk // holds Outage.Dir; nil: the real file system
 	Now             func() time.Time // nil: time.Now
@@ -80,7 +82,7 @@ func New(cfg Config) *Log {
 			}
 		},
 		Compaction: &logstate.Compaction[history]{
-			Every: compactEvery, Encode: (*history).encode, Decode: decodeHistory,
+			Every: compactEvery, Encode: (*history).encode, Decode: decodeHistory, Jobs: cfg.Jobs,
 			Finalize: func() bool { return cfg.PeersCompatible == nil || cfg.PeersCompatible() },
 			Report:   func(err error) { cfg.Logger.Warn("cannot read or compact the audit log", "error", err) },
 		},

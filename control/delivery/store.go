@@ -17,6 +17,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
+	"rotunda/internal/jobstatus"
 )
 
 const (
@@ -46,8 +47,9 @@ type StoreConfig[S, E any] struct {
 	Stamp  func(*E, time.Time) // sets the time of a new entry
 
 	Now             func() time.Time
-	PeersCompatible func() bool // reports whether all nodes can read this version's compacted logs; nil means true
-	Report          func(error) // logs errors that the next write or read recovers from
+	PeersCompatible func() bool      // reports whether all nodes can read this version's compacted logs; nil means true
+	Report          func(error)      // logs errors that the next write or read recovers from
+	Jobs            *jobstatus.Board // receives the results of compactions; may be nil
 }
 
 // Store is a logstate.Store with the entry format and the recovery that all senders use.
@@ -67,7 +69,7 @@ func NewStore[S, E any](cfg StoreConfig[S, E]) *Store[S, E] {
 			}
 		},
 		Compaction: &logstate.Compaction[S]{
-			Every: CompactEvery, Encode: logstate.EncodeJSON[*S], Decode: cfg.decode, Report: cfg.Report,
+			Every: CompactEvery, Encode: logstate.EncodeJSON[*S], Decode: cfg.decode, Report: cfg.Report, Jobs: cfg.Jobs,
 			Finalize: func() bool { return cfg.PeersCompatible == nil || cfg.PeersCompatible() },
 		},
 	})}

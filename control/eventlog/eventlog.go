@@ -262,4 +262,7 @@ type Log interface {
 	// Retire removes a room from the directory. The room's data remains, and the next append lists it again. The error
 	// wraps ErrConflict if the stream does not end at end.
 	Retire(ctx context.Context, room rotunda.RoomID, end Position) error
+
+	// Table returns the table that is stored with a stream. The stream need not exist.
+	Table(stream rotunda.RoomID) Table
 }

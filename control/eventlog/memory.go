@@ -16,6 +16,8 @@ import (
 type Memory struct {
 	ID string // what Ping returns; empty: the same for all. Set before use
 
+	tables sync.Map // from rotunda.RoomID to *MemoryTable
+
 	mu      sync.Mutex // guards the rest
 	rooms   map[rotunda.RoomID]*chain
 	changed chan struct{} // closed and replaced with every append; nil: nobody waits

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"rotunda"
 )
 
 // Limits of a Table, inclusive.
@@ -47,6 +49,29 @@ type Table interface {
 	Scan(ctx context.Context, prefix, after string, limit int) ([]Row, error)
 	// Update applies u. The error wraps ErrConflict if a row in u.If has changed.
 	Update(ctx context.Context, u Update) error
+	// Watch calls fn with the rows that change and whose keys have the prefix, until ctx ends. It calls fn with nil first,
+	// and again whenever it may have missed changes. Every later change is reported.
+	Watch(ctx context.Context, prefix string, fn func([]RowChange)) error
+}
+
+// RowChange identifies a row that was written or deleted.
+type RowChange struct {
+	Key     string
+	Deleted bool
+}
+
+// ScanAll calls visit with each row whose key has the prefix, in pages of up to limit rows.
+func ScanAll(ctx context.Context, t Table, prefix string, limit int, visit func([]Row) error) error {
+	for after := ""; ; {
+		rows, err := t.Scan(ctx, prefix, after, limit)
+		if err != nil || len(rows) == 0 {
+			return err
+		}
+		after = rows[len(rows)-1].Key
+		if err := visit(rows); err != nil || len(rows) < limit {
+			return err
+		}
+	}
 }
 
 // MemoryTable is a Table for tests. The zero value is an empty table.
@@ -55,6 +80,8 @@ type MemoryTable struct {
 	rows    map[string]Row
 	sorted  []string // the keys of rows; nil after a change
 	version int64
+	changes []RowChange   // all so far
+	changed chan struct{} // closed by the next update; nil if nobody waits
 }
 
 // Get implements Table.
@@ -108,9 +135,52 @@ func (t *MemoryTable) Update(_ context.Context, u Update) error {
 	t.version, t.sorted = t.version+1, nil
 	for _, r := range u.Put {
 		t.rows[r.Key] = Row{Key: r.Key, Value: slices.Clone(r.Value), Version: t.version}
+		t.changes = append(t.changes, RowChange{Key: r.Key})
 	}
 	for _, key := range u.Delete {
-		delete(t.rows, key)
+		if _, ok := t.rows[key]; ok {
+			delete(t.rows, key)
+			t.changes = append(t.changes, RowChange{Key: key, Deleted: true})
+		}
+	}
+	if t.changed != nil {
+		close(t.changed)
+		t.changed = nil
 	}
 	return nil
+}
+
+// Watch implements Table.
+func (t *MemoryTable) Watch(ctx context.Context, prefix string, fn func([]RowChange)) error {
+	seen, changed := t.history()
+	fn(nil)
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		}
+		from := len(seen)
+		seen, changed = t.history()
+		changes := slices.DeleteFunc(slices.Clone(seen[from:]), func(c RowChange) bool { return !strings.HasPrefix(c.Key, prefix) })
+		if len(changes) > 0 {
+			fn(changes)
+		}
+	}
+}
+
+// history returns all changes so far, and a channel that the next update closes.
+func (t *MemoryTable) history() ([]RowChange, <-chan struct{}) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.changed == nil {
+		t.changed = make(chan struct{})
+	}
+	return t.changes, t.changed
+}
+
+// Table implements Log.
+func (m *Memory) Table(stream rotunda.RoomID) Table {
+	t, _ := m.tables.LoadOrStore(stream, new(MemoryTable))
+	return t.(*MemoryTable)
 }

@@ -52,6 +52,7 @@ type Replica[S any] struct {
 	Tail  eventlog.Tail
 
 	snapshotSeq uint64 // sequence number of the latest known snapshot
+	retrySeq    uint64 // sequence number from which a failed compaction is repeated
 }
 
 // Store holds this node's replica of a stream. Run keeps it current. Without Run, call CatchUp before reading.
@@ -227,7 +228,7 @@ func (s *Store[S]) Write(ctx context.Context, decide func(Replica[S]) ([]eventlo
 			if err := s.applyAll(entries); err != nil {
 				return err
 			}
-			s.compact(ctx)
+			s.compactIfDue(ctx)
 			return nil
 		case errors.Is(err, eventlog.ErrUnknown):
 			return ErrUnknownOutcome
@@ -252,7 +253,7 @@ func (s *Store[S]) decide(decide func(Replica[S]) ([]eventlog.Record, error)) (e
 func (s *Store[S]) Repair(ctx context.Context) ([]string, error) {
 	upkeep := eventlog.Upkeep{Summary: s.cfg.Summary, Keep: func(eventlog.Entry) bool { return true }}
 	if c := s.cfg.Compaction; c != nil {
-		upkeep.Keep, upkeep.Snapshot = c.keep, s.snapshot
+		upkeep.Keep, upkeep.Snapshot = c.keep, func() (eventlog.Snapshot, error) { return s.snapshot(ctx) }
 	}
 	return s.Tail().Repair(ctx, s.cfg.Log, upkeep)
 }

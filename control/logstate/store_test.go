@@ -1,9 +1,11 @@
 package logstate
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
@@ -11,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/jobstatus"
 )
 
 // counter returns the configuration of a stream in which each entry holds the next value of a counter.
@@ -102,4 +105,86 @@ func TestRefreshStartsOverInAReplacedLog(t *testing.T) {
 	if err := s.Refresh(t.Context()); err != nil || value(s.Store) != 0 || discarded != 1 {
 		t.Errorf("in another log: Refresh = %v with the value %d and %d discarded, want nil, 0 and 1", err, value(s.Store), discarded)
 	}
+}
+
+// blob returns the configuration of a stream whose state is the concatenation of its entries. It does not compress.
+func blob(log eventlog.Log, paged bool, jobs *jobstatus.Board, failures *int) Config[[]byte] {
+	return Config[[]byte]{
+		Log: log, Stream: "_blob", New: func() *[]byte { return new([]byte) },
+		Apply: func(b *[]byte, e eventlog.Entry) { *b = append(*b, e.Data...) },
+		Compaction: &Compaction[[]byte]{
+			Every: 16, Paged: func() bool { return paged }, Jobs: jobs, Report: func(error) { *failures++ },
+			Encode: func(b *[]byte) ([]byte, error) { return slices.Clone(*b), nil },
+			Decode: func(data []byte) (*[]byte, error) { return new(slices.Clone(data)), nil },
+		},
+	}
+}
+
+func grow(t *testing.T, s *Store[[]byte], entries int) {
+	t.Helper()
+	for range entries {
+		data := make([]byte, eventlog.DataMax)
+		rand.Read(data)
+		if err := s.Write(t.Context(), func(Replica[[]byte]) ([]eventlog.Record, error) {
+			return []eventlog.Record{{ID: rand.Text(), Data: data}}, nil
+		}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+	}
+}
+
+// A state of several megabytes is compacted, only the pages of the stored snapshots remain, and a damaged page makes a node
+// use the older snapshot.
+func TestPagedSnapshots(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, failures := new(eventlog.Memory), 0
+		writer, table := New(blob(log, true, nil, &failures)), log.Table("_blob")
+		read := func() {
+			t.Helper()
+			reader := New(blob(log, true, nil, &failures))
+			if err := reader.CatchUp(t.Context()); err != nil || !bytes.Equal(*reader.replica.State, *writer.replica.State) {
+				t.Fatalf("a new node has %d of %d bytes: %v", len(*reader.replica.State), len(*writer.replica.State), err)
+			}
+		}
+		pages := func(want int) []eventlog.Row {
+			t.Helper()
+			rows, err := table.Scan(t.Context(), "", "", eventlog.ScanMax)
+			if err != nil || len(rows) != want {
+				t.Fatalf("%d pages, want %d: %v", len(rows), want, err)
+			}
+			return rows
+		}
+		grow(t, writer, 64)
+		if read(); failures != 0 {
+			t.Fatalf("%d failures", failures)
+		}
+		last := pages(6 + 8)[13] // of the snapshots with 3 and 4 MiB
+		if err := table.Update(t.Context(), eventlog.Update{Put: []eventlog.Row{{Key: last.Key, Value: []byte("damaged")}}}); err != nil {
+			t.Fatal(err)
+		}
+		if read(); failures != 1 {
+			t.Errorf("a damaged page was reported %d times, want once", failures)
+		}
+		grow(t, writer, 1)
+		if err := writer.Finalize(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		pages(9)
+		read()
+	})
+}
+
+// A compaction that cannot succeed is not repeated for every write, and operators learn of it.
+func TestFailingCompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		jobs, failures := jobstatus.New(func() bool { return true }), 0
+		grow(t, New(blob(new(eventlog.Memory), false, jobs, &failures)), 47)
+		if failures != 4 { // at the entries 32, 36, 40 and 44
+			t.Errorf("%d attempts failed, want 4", failures)
+		}
+		if f := jobs.Failing(); len(f) != 1 || f[0].Subject != "_blob" || !errors.Is(f[0].Err, eventlog.ErrTooLarge) {
+			t.Errorf("failing jobs: %v", f)
+		}
+	})
 }

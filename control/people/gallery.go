@@ -16,6 +16,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"rotunda"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 )
 
@@ -29,17 +30,22 @@ const (
 	// missingLife is for how long a picture that nobody had is not asked for again, missingMax how many such are remembered.
 	missingLife = 30 * time.Second
 	missingMax  = 4096
+	// evictionsMax is how many avatars are considered for eviction when one is added. Each may cost a read of the log.
+	evictionsMax = 16
 )
 
 // GalleryConfig is what a Gallery needs.
 type GalleryConfig struct {
-	Folder  string                                      // made where it does not exist
-	Self    rotunda.NodeID                              // this node, which is not asked
-	Members func() []rotunda.Member                     // whom to ask for pictures; nil: nobody
-	Shown   func(Hash) (origin rotunda.NodeID, ok bool) // Store.Shown: only these are asked for
-	Network network.Network                             // used if Client is nil; nil: the system's
-	Client  *http.Client                                // nil: one that follows no redirect and uses no proxy
-	Now     func() time.Time                            // nil: time.Now
+	Folder  string                  // made where it does not exist
+	Self    rotunda.NodeID          // this node, which is not asked
+	Members func() []rotunda.Member // whom to ask for pictures; nil: nobody
+	Network network.Network         // used if Client is nil; nil: the system's
+	Client  *http.Client            // nil: one that follows no redirect and uses no proxy
+	Now     func() time.Time        // nil: time.Now
+	Jobs    *jobstatus.Board        // receives the results of deletions; may be nil
+
+	// Shown is Store.Shown. Only the avatars that a profile shows are served and kept.
+	Shown func(context.Context, Hash) (origin rotunda.NodeID, ok bool, err error)
 }
 
 // Gallery keeps pictures in a folder, as a cache with a bound: what is missing here is fetched from another node, first of
@@ -62,6 +68,11 @@ type Gallery struct {
 type keptPicture struct {
 	size int64
 	used uint64
+
+	uploadedAt  time.Time // zero unless it was uploaded to this process
+	removed     bool      // a profile has stopped showing it, or may never have shown it
+	checkedAt   time.Time // when it was last looked up
+	unusedSince time.Time // of the first of consecutive lookups that found no profile
 }
 
 type fetching struct {
@@ -134,7 +145,7 @@ func (g *Gallery) scan() error {
 	slices.SortFunc(infos, func(a, b os.FileInfo) int { return a.ModTime().Compare(b.ModTime()) })
 	for _, info := range infos {
 		g.clock++
-		g.kept[Hash(info.Name())] = &keptPicture{info.Size(), g.clock}
+		g.kept[Hash(info.Name())] = &keptPicture{size: info.Size(), used: g.clock}
 		g.bytes += info.Size()
 	}
 	return nil
@@ -154,7 +165,7 @@ func (g *Gallery) Add(ctx context.Context, upload []byte) (Hash, error) {
 		return "", err
 	}
 	h := HashOf(picture)
-	return h, g.keep(h, picture)
+	return h, g.keep(ctx, h, picture, true)
 }
 
 // Here is the picture if this node has it. The error wraps ErrUnknown where it has not, and ErrUnavailable if it cannot be read now.
@@ -186,12 +197,15 @@ func (g *Gallery) Get(ctx context.Context, h Hash) ([]byte, error) {
 	if !h.Valid() {
 		return nil, fmt.Errorf("picture: %w", ErrUnknown)
 	}
-	origin, shown := g.cfg.Shown(h)
-	if !shown {
+	origin, shown, lookupErr := g.cfg.Shown(ctx, h)
+	if !shown && lookupErr == nil {
 		return nil, fmt.Errorf("picture: %w", ErrUnknown)
 	}
 	if picture, err := g.Here(h); err == nil {
 		return picture, nil
+	}
+	if lookupErr != nil {
+		return nil, lookupErr
 	}
 	g.mu.Lock()
 	if g.kept[h] != nil { // since it was looked for
@@ -229,7 +243,7 @@ func (g *Gallery) fetch(ctx context.Context, origin rotunda.NodeID, h Hash, f *f
 		picture, err := g.ask(ctx, m, h)
 		if err == nil {
 			f.picture, f.err = picture, nil
-			_ = g.keep(h, picture) // a full disk keeps nobody from seeing it
+			_ = g.keep(ctx, h, picture, false) // a full disk keeps nobody from seeing it
 			break
 		}
 	}
@@ -288,10 +302,10 @@ func (g *Gallery) ask(ctx context.Context, m rotunda.Member, h Hash) ([]byte, er
 	return picture, nil
 }
 
-// keep writes the picture and makes room for it.
-func (g *Gallery) keep(h Hash, picture []byte) error {
+// keep stores an avatar, and evicts others if the gallery is full.
+func (g *Gallery) keep(ctx context.Context, h Hash, picture []byte, uploaded bool) error {
 	g.mu.Lock()
-	_, have := g.kept[h]
+	have := g.noteUse(h, uploaded)
 	g.mu.Unlock()
 	if have {
 		return nil
@@ -301,38 +315,74 @@ func (g *Gallery) keep(h Hash, picture []byte) error {
 		return fmt.Errorf("store a picture: %w", err)
 	}
 	g.mu.Lock()
-	if _, have := g.kept[h]; !have {
-		g.clock++
-		g.kept[h] = &keptPicture{int64(len(picture)), g.clock}
+	if g.kept[h] == nil {
+		g.kept[h] = &keptPicture{size: int64(len(picture)), checkedAt: g.cfg.Now()}
 		g.bytes += int64(len(picture))
 	}
+	g.noteUse(h, uploaded)
 	g.missing.Remove(h)
+	g.mu.Unlock()
+	g.evict(ctx, h)
+	return nil
+}
+
+// noteUse marks an avatar as recently used, and reports whether it is stored. The caller holds g.mu.
+func (g *Gallery) noteUse(h Hash, uploaded bool) bool {
+	k := g.kept[h]
+	if k == nil {
+		return false
+	}
+	g.clock++
+	if k.used = g.clock; uploaded {
+		k.uploadedAt, k.removed = g.cfg.Now(), true // the write of the profile may fail
+	}
+	return true
+}
+
+// evict deletes the least recently used avatars other than added, while the gallery exceeds its size.
+func (g *Gallery) evict(ctx context.Context, added Hash) {
+	g.mu.Lock()
 	excess := g.bytes - g.bytesMax
 	var candidates []Hash
 	if excess > 0 {
 		candidates = slices.SortedFunc(maps.Keys(g.kept), func(a, b Hash) int { return cmp.Compare(g.kept[a].used, g.kept[b].used) })
 	}
 	g.mu.Unlock()
-	for _, old := range candidates {
-		if excess <= 0 {
-			break
+	for _, old := range candidates[:min(len(candidates), evictionsMax)] {
+		if excess <= 0 || old == added {
+			return
 		}
-		if origin, shown := g.cfg.Shown(old); old != h && (!shown || origin != g.cfg.Self) { // an upload to this node may have no other copy
+		origin, shown, err := g.cfg.Shown(ctx, old)
+		if err != nil {
+			return
+		}
+		if !shown || origin != g.cfg.Self {
 			excess -= g.drop(old)
+			continue
 		}
+		g.mu.Lock()
+		g.noteUse(old, false) // an upload to this node may have no other copy, so the next eviction looks at others
+		g.mu.Unlock()
 	}
-	return nil
 }
 
 // drop deletes a picture and returns its size.
 func (g *Gallery) drop(h Hash) (size int64) {
 	g.mu.Lock()
+	defer g.mu.Unlock()
+	before := g.bytes
+	_ = g.remove(h) // a file that remains stays listed
+	return before - g.bytes
+}
+
+// remove deletes an avatar's file. The caller holds g.mu.
+func (g *Gallery) remove(h Hash) error {
+	if err := g.root.Remove(string(h)); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
 	if k := g.kept[h]; k != nil {
-		size = k.size
-		g.bytes -= size
+		g.bytes -= k.size
 		delete(g.kept, h)
 	}
-	g.mu.Unlock()
-	_ = g.root.Remove(string(h)) // what stays is found at the next start
-	return size
+	return nil
 }

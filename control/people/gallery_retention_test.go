@@ -43,7 +43,7 @@ func TestUploadsAreKept(t *testing.T) {
 			if log[HashOf(picture)] = "there"; step == "here" {
 				log[HashOf(picture)] = "here"
 			}
-			if err := g.keep(HashOf(picture), picture); err != nil {
+			if err := g.keep(t.Context(), HashOf(picture), picture, false); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -66,7 +66,7 @@ func TestUnreadableAndForeignFilesAreKept(t *testing.T) {
 	if _, err := os.Stat(foreign); err != nil {
 		t.Errorf("a foreign entry was deleted: %v", err)
 	}
-	if err := g.keep(HashOf(picture), picture); err != nil {
+	if err := g.keep(t.Context(), HashOf(picture), picture, false); err != nil {
 		t.Fatal(err)
 	}
 	root := g.root

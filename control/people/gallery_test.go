@@ -20,7 +20,10 @@ import (
 // shown is what profiles show, and the node that took it.
 type shown map[Hash]rotunda.NodeID
 
-func (s shown) Shown(h Hash) (rotunda.NodeID, bool) { n, ok := s[h]; return n, ok }
+func (s shown) Shown(_ context.Context, h Hash) (rotunda.NodeID, bool, error) {
+	n, ok := s[h]
+	return n, ok, nil
+}
 
 func openGallery(t *testing.T, folder string, s shown, peers ...rotunda.Member) *Gallery {
 	t.Helper()

@@ -1,15 +1,13 @@
-// Package people keeps what the mesh knows of people beyond any one room: their profiles and pictures, what was reported to
-// the operator, and whose tokens are no longer believed.
+// Package people stores the data about users that belongs to no room: profiles, avatars, reports, bans, revocations and
+// deletions.
 //
-// All but the pictures is one chain in the control log, beside the rooms' (Chain), folded by every node into the same
-// State: a token that was revoked anywhere is refused everywhere. While the log is away, nodes go on refusing whom they
-// knew to refuse, and tell each other of more (package outage); what gives waits. Pictures are too large for a log: they are files
-// in the data folders of the nodes that have shown them, named by their hash, which the profile carries and everybody can
-// check (Gallery).
+// Profiles are rows of a table, which nodes read on demand and cache. Avatars are files in the nodes' data directories,
+// named by their hash (Gallery). Everything else is one stream of the control log (Chain), from which every node builds the
+// same State, so a token is checked without a read of the log. While the log is unavailable, nodes keep refusing the tokens
+// that they refused before, and broadcast new bans and revocations.
 //
-// The invariant: what a method that writes acknowledged is in the log and in this node's State, or, taken while the log was
-// away, in force and written down later; a Store that has never read the chain refuses everybody. A Store and a Gallery may
-// be used concurrently.
+// Invariant: an acknowledged write is visible on its node, and is either in the log or an offline decision that will be
+// appended. A Store that has never read the stream refuses every token. A Store and a Gallery are safe for concurrent use.
 package people
 
 import (
@@ -19,6 +17,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/control/logstate"
 	"rotunda/control/sanitize"
 )
@@ -46,14 +45,13 @@ const (
 	ReasonMax = 280 // characters of a reason or an outcome
 	NoteMax   = 2000
 
-	profilesMax = 100_000
-	reportsMax  = 10_000
-	openMax     = 20 // open reports of one reporter
-	revokedMax  = 100_000
-	bannedMax   = 100_000
-
-	// idleMin is how long a guest must have been away before their profile can be evicted.
-	idleMin = 14 * 24 * time.Hour
+	streamProfilesMax = 100_000 // profiles in the stream; rows are not limited
+	reportsMax        = 10_000
+	guestReportsMax   = reportsMax / 2
+	openMax           = 20 // open reports of one reporter
+	revokedMax        = 100_000
+	bannedMax         = 100_000
+	signOutsMax       = 100_000 // each for guests and for accounts; operators can add as many again
 )
 
 // Profile is what a person says of themselves. All of it is public.
@@ -65,6 +63,10 @@ type Profile struct {
 	Hidden bool           `json:"hidden,omitempty"` // left out of rosters while listening
 	Until  time.Time      `json:"until,omitzero"`   // a guest's: forgotten then
 }
+
+func (p Profile) expired(now time.Time) bool { return !p.Until.IsZero() && p.Until.Before(now) }
+
+func isGuest(u rotunda.UserID) bool { return strings.HasPrefix(string(u), token.GuestPrefix) }
 
 // checked is p with its texts cleaned, or what is wrong with it.
 func (p Profile) checked() (Profile, error) {

@@ -2,171 +2,162 @@ package people
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"rotunda"
+	"rotunda/control/eventlog"
 )
 
-// Profile is what a person says of themselves; ok is false where they have said nothing.
-func (s *Store) Profile(u rotunda.UserID) (p Profile, ok bool) {
-	s.stream.View(func(st *State) { p, ok = st.Profiles[u] })
-	if ok && !p.Until.IsZero() && p.Until.Before(s.cfg.Now()) {
-		return Profile{}, false // over, and not swept yet
-	}
-	return p, ok
-}
+// A profile is a row of the table. While the mesh has a node that knows only the stream, edits are entries of the stream
+// instead. A profile in the stream overrides its user's row until migrateProfiles has moved it there.
 
-// Hidden reports whether the person wants to be left out of rosters while listening.
-func (s *Store) Hidden(u rotunda.UserID) bool {
-	p, _ := s.Profile(u)
-	return p.Hidden
-}
+const (
+	// editAttemptsMax limits the attempts of an edit that conflicts with others.
+	editAttemptsMax = 8
+	// writesKept is how many edits a row remembers, and writeIDLen is the length of their IDs.
+	writesKept, writeIDLen = 4, 12
+)
 
-// EditProfile changes what u says of themselves. until is when it is forgotten, zero for never. Errors: ErrInvalid,
-// ErrFull, ErrUnavailable, ErrUnknownOutcome.
+// EditProfile changes a user's profile. until is when it expires, or zero for never. Errors: ErrInvalid, ErrFull,
+// ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) EditProfile(ctx context.Context, u rotunda.UserID, until time.Time, edit func(*Profile)) (Profile, error) {
-	if idle, ok := s.evictionFor(u); ok {
-		if err := s.Forget(ctx, "", idle); err != nil {
-			return Profile{}, err
-		}
-	}
-	f, err := s.write(ctx, FactProfile, func(st *State, now time.Time) (Fact, error) {
-		p, known := st.Profiles[u]
-		if !known && len(st.Profiles) >= profilesMax {
-			return Fact{}, fmt.Errorf("profiles: %w", ErrFull)
-		}
-		if !p.Until.IsZero() && p.Until.Before(now) {
-			p = Profile{} // expired, but not swept yet
-		}
+	ctx, cancel := context.WithTimeout(ctx, 2*writeMax) // for a read and a write
+	defer cancel()
+	id, failure := factID(ctx, FactProfile), ErrUnavailable
+	apply := func(p Profile) (Profile, error) {
 		edit(&p)
 		p.Until = until.UTC()
-		p, err := p.checked()
-		if err != nil {
-			return Fact{}, err
+		return p.checked()
+	}
+	for range editAttemptsMax {
+		p, err := s.editOnce(ctx, id, u, apply)
+		switch {
+		case errors.Is(err, eventlog.ErrUnknown):
+			failure = ErrUnknownOutcome // the next attempt finds the edit in the row if it was saved
+		case errors.Is(err, errProfileChanged):
+		case errors.Is(err, ErrUnavailable):
+			return Profile{}, fmt.Errorf("%w: %v", failure, err)
+		default:
+			return p, err
 		}
-		return Fact{At: now, By: u, User: u, Profile: &p}, nil
+	}
+	return Profile{}, fmt.Errorf("too many conflicting edits: %w", failure)
+}
+
+var errProfileChanged = errors.New("the profile has changed meanwhile")
+
+func (s *Store) editOnce(ctx context.Context, id string, u rotunda.UserID, apply func(Profile) (Profile, error)) (p Profile, err error) {
+	row, err := s.latestRow(ctx, u)
+	if err != nil {
+		return p, err
+	}
+	next, inStream := profileRow{user: u, version: unknownVersion}, false
+	s.stream.View(func(st *State) {
+		_, inStream = st.Profiles[u]
+		p, _ = st.profile(u, row, s.cfg.Now())
+		next.After = st.deletedAt(u)
+	})
+	switch {
+	case slices.Contains(row.Writes, id[:writeIDLen]):
+		return p, nil
+	case inStream || !s.cfg.Upgraded():
+		return s.editInStream(ctx, id, row, inStream, apply)
+	}
+	if next.Profile, err = apply(p); err != nil {
+		return p, err
+	}
+	next.Writes = append(slices.Clone(row.Writes[max(0, len(row.Writes)+1-writesKept):]), id[:writeIDLen])
+	var update eventlog.Update
+	if err := row.replace(&update, &next); err != nil {
+		return p, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	defer cancel()
+	switch err := s.table.Update(ctx, update); {
+	case err == nil:
+		s.cache.storeWritten(next)
+		return next.Profile, nil
+	case errors.Is(err, eventlog.ErrConflict):
+		return p, errProfileChanged
+	case errors.Is(err, eventlog.ErrUnknown):
+		return p, err
+	default:
+		return p, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+}
+
+// latestRow reads a user's row, and brings the stream up to date at the same time. The error wraps ErrUnavailable.
+func (s *Store) latestRow(ctx context.Context, u rotunda.UserID) (profileRow, error) {
+	if !s.stream.Loaded() {
+		return profileRow{}, ErrUnavailable
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	defer cancel()
+	var syncing errgroup.Group
+	syncing.Go(func() error { return s.Sync(ctx) })
+	rows, err := s.readRows(ctx, u)
+	if err := errors.Join(err, syncing.Wait()); err != nil {
+		return profileRow{}, err
+	}
+	return rows[0], nil
+}
+
+// editInStream appends an edit to the stream. wasInStream is whether the stream had the profile when row was read.
+func (s *Store) editInStream(ctx context.Context, id string, row profileRow, wasInStream bool, apply func(Profile) (Profile, error)) (Profile, error) {
+	u := row.user
+	f, err := s.append(ctx, id, FactProfile, func(st *State, now time.Time) (Fact, error) {
+		_, inStream := st.Profiles[u]
+		if wasInStream && !inStream {
+			return Fact{}, errProfileChanged
+		}
+		if !inStream && len(st.Profiles) >= streamProfilesMax {
+			return Fact{}, fmt.Errorf("profiles until every node is upgraded: %w", ErrFull)
+		}
+		p, _ := st.profile(u, row, now)
+		p, err := apply(p)
+		return Fact{At: now, By: u, User: u, Profile: &p}, err
 	})
 	if err != nil {
 		return Profile{}, err
 	}
-	if f.Profile == nil { // a repetition
+	if f.Profile == nil { // a repeated request
 		p, _ := s.Profile(u)
 		return p, nil
 	}
 	return *f.Profile, nil
 }
 
-// evictionFor returns the guest whose profile must be deleted to make room for u's. That is the profile that expires
-// first, provided that its owner has been away for idleMin longer than the most recent visitor.
-func (s *Store) evictionFor(u rotunda.UserID) (idle rotunda.UserID, ok bool) {
-	s.stream.View(func(st *State) { idle, ok = st.evictionFor(u) })
-	return idle, ok
-}
-
-func (s *State) evictionFor(u rotunda.UserID) (idle rotunda.UserID, ok bool) {
-	if _, known := s.Profiles[u]; known || len(s.Profiles) < profilesMax {
-		return "", false
-	}
-	var first, last time.Time
-	for user, p := range s.Profiles {
-		if p.Until.IsZero() {
-			continue
-		}
-		if idle == "" || p.Until.Before(first) {
-			idle, first = user, p.Until
-		}
-		if p.Until.After(last) {
-			last = p.Until
-		}
-	}
-	return idle, last.Sub(first) >= idleMin
-}
-
-// Forget takes u's profile away. Where u does so by themselves their voice goes from recordings too. Errors: ErrUnavailable, ErrUnknownOutcome.
+// Forget deletes a user's profile. If by is that user, their audio is also deleted from recordings. Errors: ErrUnavailable,
+// ErrUnknownOutcome.
 func (s *Store) Forget(ctx context.Context, by, u rotunda.UserID) error {
-	_, err := s.write(ctx, FactForgotten, func(_ *State, now time.Time) (Fact, error) {
+	_, err := s.write(ctx, FactForgotten, func(st *State, now time.Time) (Fact, error) {
+		if last := st.deletedAt(u); !now.After(last) { // otherwise a row that was written since would not be void
+			now = last.Add(time.Millisecond)
+		}
 		return Fact{At: now, By: by, User: u}, nil
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeMax)
+	defer cancel()
+	rows, err := s.readRows(ctx, u)
+	if err == nil {
+		err = s.deleteDead(ctx, rows)
+	}
+	if err != nil { // the row is void, and sweepBucket deletes it later
+		s.cfg.Logger.Warn("failed to delete the row of a deleted profile; will retry", "user", u, "error", err)
+	}
+	return nil
 }
 
-// Forgotten is when u deleted their profile last, and latest when anybody did; zero: not in the last months.
+// Forgotten returns when u last deleted their profile, and when any user did. A time is zero if that is too long ago.
 func (s *Store) Forgotten(u rotunda.UserID) (at, latest time.Time) {
 	s.stream.View(func(st *State) { at, latest = st.Forgotten[u], st.LastForgotten })
 	return at, latest
-}
-
-// Shown reports whether some profile shows the picture, and which node took it.
-func (s *Store) Shown(h Hash) (origin rotunda.NodeID, ok bool) {
-	s.stream.View(func(st *State) {
-		p, shown := st.pictures[h]
-		origin, ok = p.origin, shown
-	})
-	return origin, ok
-}
-
-// Report keeps a report for the operator; its ID, At and answer are set here. Errors: ErrInvalid, ErrFull where the
-// reporter has openMax open ones or nobody answers any, ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) Report(ctx context.Context, r Report) (Report, error) {
-	r, err := r.checked()
-	if err != nil {
-		return Report{}, err
-	}
-	f, err := s.write(ctx, FactReported, func(st *State, now time.Time) (Fact, error) {
-		mine := st.reports(func(o Report) bool { return o.By == r.By && o.Open() })
-		if len(mine) >= openMax || len(st.Reports) >= reportsMax {
-			return Fact{}, fmt.Errorf("open reports: %w", ErrFull)
-		}
-		r := r
-		r.At = now
-		return Fact{At: now, By: r.By, Report: &r}, nil
-	})
-	if err != nil {
-		return Report{}, err
-	}
-	return s.report(f.ID), nil
-}
-
-// Answer closes a report with what became of it. Answering again changes the answer. Errors: ErrInvalid, ErrUnknown,
-// ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) Answer(ctx context.Context, by rotunda.UserID, id, answer string) (Report, error) {
-	if err := clean("answer", &answer, ReasonMax, true); err != nil {
-		return Report{}, err
-	}
-	if _, err := s.write(ctx, FactAnswered, func(st *State, now time.Time) (Fact, error) {
-		if _, ok := st.Reports[id]; !ok {
-			return Fact{}, fmt.Errorf("report: %w", ErrUnknown)
-		}
-		return Fact{At: now, By: by, Token: id, Reason: answer}, nil
-	}); err != nil {
-		return Report{}, err
-	}
-	return s.report(id), nil
-}
-
-func (s *Store) report(id string) (r Report) {
-	s.stream.View(func(st *State) { r = st.Reports[id] })
-	return r
-}
-
-// Waiting counts the reports that nobody has answered and says when the oldest of them came; zero: there are none.
-func (s *Store) Waiting() (n int, since time.Time) {
-	s.stream.View(func(st *State) {
-		for _, r := range st.Reports {
-			if !r.Open() {
-				continue
-			}
-			if n++; n == 1 || r.At.Before(since) {
-				since = r.At
-			}
-		}
-	})
-	return n, since
-}
-
-// Reports lists the reports that keep accepts, the oldest first.
-func (s *Store) Reports(keep func(Report) bool) (all []Report) {
-	s.stream.View(func(st *State) { all = st.reports(keep) })
-	return all
 }

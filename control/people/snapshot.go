@@ -20,7 +20,7 @@ func decodeState(data []byte) (*State, error) {
 	if err := logstate.DecodeJSON(data, s); err != nil {
 		return nil, fmt.Errorf("decode the state: %v", err)
 	}
-	if s.Profiles == nil || s.Reports == nil || s.Revoked == nil || s.SignedOut == nil || s.Banned == nil {
+	if s.Profiles == nil || s.Reports == nil || s.Revoked == nil || s.SignedOut == nil || s.Banned == nil || s.Forgotten == nil || s.Cleared == nil || s.Erased == nil {
 		return nil, errors.New("decode the state: a required field is missing")
 	}
 	profiles := s.Profiles
@@ -38,7 +38,7 @@ func keeps(e eventlog.Entry) bool {
 		return true // of a newer version, which knows
 	}
 	switch f.Type {
-	case FactBanned, FactUnbanned, FactReported, FactAnswered:
+	case FactBanned, FactUnbanned:
 		return true
 	}
 	return false

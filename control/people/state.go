@@ -25,6 +25,9 @@ const (
 	FactBanned    FactType = "banned"     // User, Reason, By
 	FactUnbanned  FactType = "unbanned"   // User
 	FactHostBans  FactType = "host_bans"  // Room, Seq: see Store.NoteHostBans
+	FactMoved     FactType = "moved"      // Users: their profiles are rows now
+	FactErased    FactType = "erased"     // Room: see Store.NoteErased
+	FactSwept     FactType = "swept"      // the retention periods are applied as of At
 )
 
 // Fact is one entry of the chain, as it stands in the log. Which fields count follows from Type.
@@ -41,12 +44,14 @@ type Fact struct {
 	Report  *Report        `json:"report,omitempty"`
 	Room    rotunda.RoomID `json:"room,omitempty"`
 	Seq     uint64         `json:"seq,omitempty"`
+
+	Users []rotunda.UserID `json:"users,omitempty"`
 }
 
 // State is the fold of the chain: Apply may change it and never refuses; what may be written is decided before (Store).
 // The exported fields are its encoding, too.
 type State struct {
-	Profiles  map[rotunda.UserID]Profile   `json:"profiles"`
+	Profiles  map[rotunda.UserID]Profile   `json:"profiles"` // those that are not rows yet
 	Reports   map[string]Report            `json:"reports"`
 	Revoked   map[string]time.Time         `json:"revoked"`   // jti → when the token would have ended; zero: not known
 	SignedOut map[rotunda.UserID]time.Time `json:"signedOut"` // tokens issued up to then are refused
@@ -55,6 +60,8 @@ type State struct {
 
 	Forgotten     map[rotunda.UserID]time.Time `json:"forgotten,omitempty"` // when somebody deleted their profile; for forgottenLife
 	LastForgotten time.Time                    `json:"lastForgotten,omitzero"`
+	Cleared       map[rotunda.UserID]time.Time `json:"cleared,omitempty"` // when an operator deleted a profile
+	Erased        map[rotunda.RoomID]time.Time `json:"erased,omitempty"`  // when a room was erased
 
 	HostBans []HostBanChange `json:"hostBans,omitempty"` // the recent ones, oldest first
 
@@ -72,6 +79,7 @@ func NewState() *State {
 	return &State{
 		Profiles: map[rotunda.UserID]Profile{}, Reports: map[string]Report{}, Revoked: map[string]time.Time{},
 		SignedOut: map[rotunda.UserID]time.Time{}, Banned: map[rotunda.UserID]Ban{}, pictures: map[Hash]picture{},
+		Forgotten: map[rotunda.UserID]time.Time{}, Cleared: map[rotunda.UserID]time.Time{}, Erased: map[rotunda.RoomID]time.Time{},
 	}
 }
 
@@ -82,6 +90,13 @@ const (
 	answeredLife = 90 * 24 * time.Hour
 	// forgottenLife is how long it is known that somebody deleted their profile: nodes that were away for so long still take their voice out of recordings.
 	forgottenLife = 90 * 24 * time.Hour
+	// crowdedLife replaces forgottenLife for guests' deletions and for erased rooms while there are more than deletionsMax.
+	crowdedLife  = 24 * time.Hour
+	deletionsMax = 100_000
+	// openLife is how long an unanswered report is kept.
+	openLife = 180 * 24 * time.Hour
+	// GuestTokenLifeMax is the longest life of a token that a node issues to a guest. A guest's sign-out expires with it.
+	GuestTokenLifeMax = 180 * 24 * time.Hour
 )
 
 // Apply makes f part of the state.
@@ -93,14 +108,13 @@ func (s *State) Apply(f Fact) {
 			s.show(f.User, *f.Profile)
 		}
 	case FactForgotten:
-		s.forget(f.User)
-		if f.By != f.User { // an operator takes a picture away, and no voice
-			break
+		s.applyForgotten(f)
+	case FactMoved:
+		for _, u := range f.Users {
+			s.forget(u)
 		}
-		if s.Forgotten == nil {
-			s.Forgotten = map[rotunda.UserID]time.Time{}
-		}
-		s.Forgotten[f.User], s.LastForgotten = f.At, f.At
+	case FactErased:
+		s.Erased[f.Room] = f.At
 	case FactReported:
 		if f.Report != nil {
 			r := *f.Report
@@ -123,9 +137,40 @@ func (s *State) Apply(f Fact) {
 	case FactHostBans:
 		s.HostBans = append(s.recentHostBans(f.At), HostBanChange{f.Room, f.Seq, f.At})
 	}
-	if s.Facts%sweepEvery == 0 {
+	if s.Facts%sweepEvery == 0 || f.Type == FactSwept {
 		s.sweep(f.At)
 	}
+}
+
+func (s *State) applyForgotten(f Fact) {
+	s.forget(f.User)
+	if f.By != f.User { // an operator deletes only the profile, and no audio
+		s.Cleared[f.User] = f.At
+		return
+	}
+	if s.Forgotten[f.User] = f.At; f.At.After(s.LastForgotten) {
+		s.LastForgotten = f.At
+	}
+}
+
+// deletedAt returns when a user's profile was last deleted, or zero.
+func (s *State) deletedAt(u rotunda.UserID) time.Time {
+	if at := s.Cleared[u]; at.After(s.Forgotten[u]) {
+		return at
+	}
+	return s.Forgotten[u]
+}
+
+// profile returns the profile of the user with the given row, and whether there is one.
+func (s *State) profile(u rotunda.UserID, row profileRow, now time.Time) (Profile, bool) {
+	p, inStream := s.Profiles[u]
+	switch {
+	case inStream && !p.expired(now):
+		return p, true
+	case !inStream && row.live(s, now):
+		return row.Profile, true
+	}
+	return Profile{}, false
 }
 
 func (s *State) show(u rotunda.UserID, p Profile) {
@@ -149,7 +194,7 @@ func (s *State) forget(u rotunda.UserID) {
 // sweep throws out what is over. It depends on the facts alone, so that all nodes keep the same.
 func (s *State) sweep(now time.Time) {
 	for u, p := range s.Profiles {
-		if !p.Until.IsZero() && p.Until.Before(now) {
+		if p.expired(now) {
 			s.forget(u)
 		}
 	}
@@ -157,8 +202,22 @@ func (s *State) sweep(now time.Time) {
 		return !until.IsZero() && until.Add(token.Leeway).Before(now)
 	})
 	s.HostBans = s.recentHostBans(now)
-	maps.DeleteFunc(s.Forgotten, func(_ rotunda.UserID, at time.Time) bool { return at.Add(forgottenLife).Before(now) })
-	maps.DeleteFunc(s.Reports, func(_ string, r Report) bool { return !r.Open() && r.Closed.Add(answeredLife).Before(now) })
+	over := func(at time.Time, life time.Duration) bool { return at.Add(life).Before(now) }
+	crowded := len(s.Forgotten) > deletionsMax
+	maps.DeleteFunc(s.Forgotten, func(u rotunda.UserID, at time.Time) bool {
+		return over(at, forgottenLife) || crowded && isGuest(u) && over(at, crowdedLife)
+	})
+	crowded = len(s.Erased) > deletionsMax
+	maps.DeleteFunc(s.Erased, func(_ rotunda.RoomID, at time.Time) bool {
+		return over(at, forgottenLife) || crowded && over(at, crowdedLife)
+	})
+	maps.DeleteFunc(s.Cleared, func(_ rotunda.UserID, at time.Time) bool { return over(at, forgottenLife) })
+	maps.DeleteFunc(s.SignedOut, func(u rotunda.UserID, at time.Time) bool {
+		return isGuest(u) && over(at, GuestTokenLifeMax+token.Leeway)
+	})
+	maps.DeleteFunc(s.Reports, func(_ string, r Report) bool {
+		return r.Open() && over(r.At, openLife) || !r.Open() && over(r.Closed, answeredLife)
+	})
 }
 
 // Refused says whether the token of these claims is believed no more: the error wraps ErrRevoked or ErrBanned. A token

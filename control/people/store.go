@@ -19,6 +19,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/logstate"
 	"rotunda/control/outbox"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/wait"
 )
 
@@ -37,6 +38,13 @@ type Config struct {
 	Logger *slog.Logger     // nil: discards
 	Outage *outbox.Config   // nil: without the log nobody new is refused
 	Disk   *atomicfile.Disk // where Outage.Dir is; nil: the machine's
+
+	// Upgraded reports whether every node has rotunda.CapabilityProfileRows. Available reports whether the log responds.
+	// Responsible reports whether this node does the maintenance. Each is assumed to be true if it is nil.
+	Upgraded, Available, Responsible func() bool
+	// PictureRemoved is called when a profile stops showing an avatar. It must not block, and may be nil.
+	PictureRemoved func(Hash)
+	Jobs           *jobstatus.Board // receives the results of maintenance; may be nil
 }
 
 // Store is this node's view of the people's chain and its way to write to it. New makes one; Run makes it work.
@@ -45,7 +53,9 @@ type Store struct {
 	changed chan struct{} // capacity 1, one token for one refusal more or several; never closed
 	outbox  *outbox.Outbox
 	stream  *logstate.Store[State] // its lock also guards held and over
-	barrier wait.Barrier           // shares the reads of Sync
+	table   eventlog.Table
+	cache   *cache
+	barrier wait.Barrier // shares the reads of Sync
 
 	held map[string]heldFact // by the fact's id
 	over *State              // of held
@@ -61,11 +71,16 @@ func New(cfg Config) *Store {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.Disk = cmp.Or(cfg.Disk, new(atomicfile.Disk))
-	s := &Store{cfg: cfg, changed: make(chan struct{}, 1), held: map[string]heldFact{}, over: NewState()}
+	for _, check := range []*func() bool{&cfg.Upgraded, &cfg.Available, &cfg.Responsible} {
+		if *check == nil {
+			*check = func() bool { return true }
+		}
+	}
+	s := &Store{cfg: cfg, table: cfg.Log.Table(Chain), cache: newCache(cacheMax), changed: make(chan struct{}, 1), held: map[string]heldFact{}, over: NewState()}
 	s.stream = logstate.New(logstate.Config[State]{
 		Log: cfg.Log, Stream: Chain, New: NewState, Apply: s.apply,
 		Compaction: &logstate.Compaction[State]{
-			Every: snapshotEvery, Keep: keeps, Encode: logstate.EncodeJSON[*State],
+			Every: snapshotEvery, Keep: keeps, Encode: logstate.EncodeJSON[*State], Paged: cfg.Upgraded, Jobs: cfg.Jobs,
 			Decode: func(data []byte) (*State, error) {
 				state, err := decodeState(data)
 				if err == nil {
@@ -88,6 +103,9 @@ func (s *Store) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.follow(gctx) })
 	g.Go(func() error { return s.outbox.Run(gctx, outbox.Log{Pending: s.lacks, Compare: s.deliver}) })
+	g.Go(func() error { return s.watchRows(gctx) })
+	g.Go(func() error { return s.loadWanted(gctx) })
+	g.Go(func() error { return s.maintain(gctx) })
 	return g.Wait()
 }
 
@@ -120,15 +138,15 @@ func (s *Store) which(ctx context.Context) string {
 	return id
 }
 
-// renew is for a log that has taken the place of another: what this node knows of the chain is put back there or, where that does not fit,
-// the chain is read anew, and who was refused since the backup is refused by a new entry.
+// renew recovers from the replacement of the log. It writes back the entries that this node has. If they do not continue
+// the new stream, it adopts that stream and appends the bans, revocations and deletions that it lacks.
 func (s *Store) renew(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, renewMax)
+	limited, cancel := context.WithTimeout(ctx, renewMax)
 	defer cancel()
-	if _, err := s.Repair(ctx); !errors.Is(err, eventlog.ErrBroken) {
-		return err // with another error than that it may fit yet
+	if _, err := s.Repair(limited); !errors.Is(err, eventlog.ErrBroken) {
+		return err // after any other error, the next attempt may succeed
 	}
-	head, err := s.cfg.Log.Head(ctx, Chain)
+	head, err := s.cfg.Log.Head(limited, Chain)
 	if err != nil {
 		return err
 	}
@@ -136,35 +154,22 @@ func (s *Store) renew(ctx context.Context) error {
 		return ErrUnavailable // it may be restored yet
 	}
 	fresh := New(Config{Log: s.cfg.Log, Now: s.cfg.Now, Logger: s.cfg.Logger})
-	if err := fresh.stream.CatchUp(ctx); err != nil {
+	if err := fresh.stream.CatchUp(limited); err != nil {
 		return err
 	}
 	var reread logstate.Replica[State]
 	fresh.stream.Update(func(r *logstate.Replica[State]) { reread = *r })
 	var lost []Fact
-	s.stream.Update(func(r *logstate.Replica[State]) { lost, *r = lostRefusals(*r, reread.Tail), reread })
+	s.stream.Update(func(r *logstate.Replica[State]) {
+		lost, *r = lostFacts(r.State, reread.State, reread.Tail, s.now()), reread
+	})
 	for _, f := range lost {
 		if _, err := s.append(ctx, f.ID, f.Type, func(*State, time.Time) (Fact, error) { return f, nil }); err != nil {
-			s.cfg.Logger.Error("a ban or revocation is no longer in effect", "type", f.Type, "user", f.User, "error", err)
+			s.cfg.Logger.Error("a ban, revocation or deletion is no longer in effect", "type", f.Type, "user", f.User, "room", f.Room, "error", err)
 		}
 	}
 	s.tell()
 	return nil
-}
-
-// lostRefusals returns the recent bans and revocations in r that are still in effect and that the other tail lacks.
-func lostRefusals(r logstate.Replica[State], other eventlog.Tail) (lost []Fact) {
-	for _, e := range r.Tail.Copy().Entries {
-		var f Fact
-		if other.Has(e.ID) || json.Unmarshal(e.Data, &f) != nil || !restricts(f.Type) {
-			continue
-		}
-		if _, banned := r.State.Banned[f.User]; f.Type == FactBanned && !banned {
-			continue // it was taken back
-		}
-		lost = append(lost, f)
-	}
-	return lost
 }
 
 // Ready is closed when the chain has been read for the first time.
@@ -200,6 +205,11 @@ func (s *Store) apply(st *State, e eventlog.Entry) {
 	if err := json.Unmarshal(e.Data, &f); err != nil {
 		s.cfg.Logger.Warn("cannot decode an entry of the user stream", "seq", e.Seq, "error", err)
 		return
+	}
+	for _, u := range f.Users { // the cache must have a moved profile before the state loses it
+		if p, ok := st.Profiles[u]; ok && f.Type == FactMoved {
+			s.cache.storeWritten(profileRow{Profile: p, After: st.deletedAt(u), user: u, version: unknownVersion})
+		}
 	}
 	st.Apply(f)
 	switch f.Type {

@@ -43,10 +43,42 @@ func (l *faultyLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Ba
 	return p, err
 }
 
+func (l *faultyLog) Table(id rotunda.RoomID) eventlog.Table {
+	return faultyTable{l.Memory.Table(id), l}
+}
+
+// faultyTable refuses updates while its log is unavailable.
+type faultyTable struct {
+	eventlog.Table
+	log *faultyLog
+}
+
+func (t faultyTable) Update(ctx context.Context, u eventlog.Update) error {
+	if t.log.away.Load() {
+		return eventlog.ErrUnavailable
+	}
+	return t.Table.Update(ctx, u)
+}
+
 // open makes a node's store that runs until the test ends.
 func open(t *testing.T, log eventlog.Log) *people.Store {
 	t.Helper()
-	s := people.New(people.Config{Log: log})
+	return run(t, people.Config{Log: log})
+}
+
+// loaded waits for a user's profile and returns it.
+func loaded(t *testing.T, s *people.Store, u rotunda.UserID) (people.Profile, bool) {
+	t.Helper()
+	if err := s.Load(t.Context(), u); err != nil {
+		t.Fatal(err)
+	}
+	return s.Profile(u)
+}
+
+// run is like open, with a full configuration.
+func run(t *testing.T, cfg people.Config) *people.Store {
+	t.Helper()
+	s := people.New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Run(ctx) }()
@@ -230,7 +262,7 @@ func TestManyWriters(t *testing.T) {
 		for i, s := range nodes {
 			for j := range 30 {
 				u := rotunda.UserID(fmt.Sprintf("u%d", j))
-				if p, _ := s.Profile(u); p.Bio != "I am "+string(u) {
+				if p, _ := loaded(t, s, u); p.Bio != "I am "+string(u) {
 					t.Errorf("node %d has %+v of %s", i, p, u)
 				}
 			}
@@ -252,14 +284,14 @@ func TestProfiles(t *testing.T) {
 		if err := edit("ada", time.Time{}, func(p *people.Profile) { p.Hidden = true }); err != nil {
 			t.Fatal(err)
 		}
-		if p, _ := s.Profile("ada"); p.Name != "Ada" || p.Avatar != h || !s.Hidden("ada") || s.Hidden("bob") {
+		if p, _ := s.Profile("ada"); p.Name != "Ada" || p.Avatar != h || !p.Hidden {
 			t.Errorf("after two changes: %+v", p)
 		}
-		if err := edit("g_bob", time.Now().Add(time.Hour), func(p *people.Profile) { p.Avatar = h }); err != nil {
+		if err := edit("g_bob", time.Now().Add(time.Hour), func(p *people.Profile) { p.Avatar, p.Origin = h, "eu-1" }); err != nil {
 			t.Fatal(err)
 		}
-		if origin, ok := s.Shown(h); !ok || origin != "" {
-			t.Errorf("shown by two: %v, from %q", ok, origin)
+		if origin, ok, err := s.Shown(ctx, h); !ok || origin != "us-1" && origin != "eu-1" || err != nil { // both nodes have the file
+			t.Errorf("shown by two: %v, from %q, %v", ok, origin, err)
 		}
 		for what, f := range map[string]func(*people.Profile){
 			"name without a shape": func(p *people.Profile) { p.Name = "\u200b\u3164" },
@@ -359,7 +391,7 @@ func TestReports(t *testing.T) {
 func TestLongChainIsFolded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(faultyLog)
-		s, ctx := open(t, log), t.Context()
+		s, ctx := run(t, people.Config{Log: log, Upgraded: func() bool { return false }}), t.Context() // edits go to the stream
 		if err := s.Ban(ctx, "olga", "eve", "spam"); err != nil {
 			t.Fatal(err)
 		}
@@ -382,7 +414,7 @@ func TestLongChainIsFolded(t *testing.T) {
 				t.Errorf("a later node has %+v of %s, want %d", p, u, i)
 			}
 		}
-		if _, ok := later.Shown(h); !ok {
+		if _, ok, _ := later.Shown(ctx, h); !ok {
 			t.Error("a later node does not know what pictures are shown")
 		}
 		if err := later.Refused(claims("eve", "j", time.Now())); !errors.Is(err, people.ErrBanned) {

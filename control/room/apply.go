@@ -18,6 +18,7 @@ func (s *State) Apply(e Event) {
 	if s.applyPreparedRecording(e) {
 		return
 	}
+	e.Details = s.detailsAfter(e)
 	s.trackOwnerSettings(e)
 	s.trackIssues(e)
 	s.applyRoom(e)

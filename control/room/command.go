@@ -82,6 +82,8 @@ type Edit struct {
 	StartsAt    *time.Time // while scheduled only
 	Askers      *[]rotunda.UserID
 	Policy      PolicyEdit
+
+	OmitUnchanged bool // every node understands Event.Unchanged
 }
 
 // Request asks to speak. Asking again changes nothing.

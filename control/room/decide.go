@@ -254,8 +254,8 @@ func (c Edit) decide(d *draft) error {
 			return fmt.Errorf("startsAt: %w: must be a time", ErrInvalid)
 		}
 		next.StartsAt = at(c.StartsAt)
-		if err := d.planned(next.StartsAt); err != nil {
-			return err
+		if err := d.planned(next.StartsAt); err != nil && !(next.StartsAt.Equal(d.Details.StartsAt) && next.StartsAt.After(d.now)) {
+			return err // an earlier release may have accepted a later time, and clients send it back unchanged
 		}
 	}
 	next, err := next.checked()
@@ -273,7 +273,7 @@ func (c Edit) decide(d *draft) error {
 		if next.Policy.FloorLock {
 			d.clearFloor()
 		}
-		d.emit(Event{Type: EventEdited, Details: &next})
+		d.emit(editEvent(d.Details, next, c.OmitUnchanged))
 		d.rotate(before)
 	}
 	return nil

@@ -24,6 +24,9 @@ type Erased struct {
 	Record bool      `json:"record,omitempty"` // the moderation log was kept
 }
 
+// FullyErased reports whether the room was erased together with its moderation log.
+func (s *State) FullyErased() bool { return !s.Erased.At.IsZero() && !s.Erased.Record }
+
 func (c Erase) decide(d *draft) error {
 	if !d.Erased.At.IsZero() && (c.Record || !d.Erased.Record) {
 		return nil

@@ -15,7 +15,7 @@ const (
 	EventStarted   EventType = "started"        //
 	EventEnded     EventType = "ended"          // Reason, Totals, Count as of EventSpoke
 	EventErased    EventType = "erased"         // Note ("record": the moderation record stays)
-	EventEdited    EventType = "edited"         // Details, whole
+	EventEdited    EventType = "edited"         // Details, without the fields in Unchanged
 	EventSeries    EventType = "series_changed" // Series, whole
 	EventRefreshed EventType = "refreshed"      // Joined
 	EventLocked    EventType = "locked"         // Note (Lock.Key)
@@ -162,6 +162,9 @@ type Event struct {
 
 	Language string `json:"language,omitempty"` // of an interpretation channel
 	Device   string `json:"device,omitempty"`   // Device.ID of a microphone session
+
+	// Unchanged names the long fields that Details omits because the edit leaves them as they are.
+	Unchanged []string `json:"unchanged,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`

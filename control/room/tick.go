@@ -27,10 +27,16 @@ func (s *State) missedAt() time.Time {
 	return s.Details.StartsAt.Add(UnstartedMax)
 }
 
-// planned refuses a time to start at which the room would have been ended for not being started.
+// leadYearsMax is how far ahead a room may be scheduled. Every node keeps its summary until it has ended.
+const leadYearsMax = 2
+
+// planned refuses a start time that is too far ahead, or so long ago that the room would have been cancelled.
 func (d *draft) planned(start time.Time) error {
 	if !start.IsZero() && !start.Add(UnstartedMax).After(d.now) {
 		return fmt.Errorf("startsAt: %w: more than %v ago", ErrInvalid, UnstartedMax)
+	}
+	if start.After(d.now.AddDate(leadYearsMax, 0, 0)) {
+		return fmt.Errorf("startsAt: %w: more than %d years ahead", ErrInvalid, leadYearsMax)
 	}
 	return nil
 }

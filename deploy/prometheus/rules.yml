@@ -225,12 +225,19 @@ groups:
           summary: "{{ $labels.instance }} uses a different control log from {{ $value }} other node(s) in its mesh, so they cannot see each other's rooms"
           runbook: docs/runbooks/RotundaLogSplit.md
       - alert: RotundaLogNearlyFull
-        expr: max by (instance) (rotunda_log_size_bytes / (rotunda_log_size_max_bytes > 0)) > 0.8
+        expr: max by (instance) (rotunda_log_size_bytes / (rotunda_log_size_max_bytes > 0)) > 0.7
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: "The control log of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its size limit"
           runbook: docs/runbooks/RotundaLogNearlyFull.md
+      - alert: RotundaMaintenanceFails
+        expr: max by (instance, kind) (rotunda_maintenance_failing) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The maintenance job {{ $labels.kind }} keeps failing on {{ $labels.instance }}"
+          runbook: docs/runbooks/RotundaMaintenanceFails.md
       - alert: RotundaRecordingFails
         expr: sum by (instance) (increase(rotunda_recordings_failed_total[15m])) > 0
         labels: {severity: ticket}

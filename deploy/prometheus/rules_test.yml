@@ -154,6 +154,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations: {summary: "The control log of a is at 90% of its size limit", runbook: docs/runbooks/RotundaLogNearlyFull.md}
+  - name: maintenance
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_maintenance_failing{instance="a",kind="user-retention"}', values: '0x5 1x10 0x10'}
+      - {series: 'rotunda_maintenance_failing{instance="a",kind="room-compaction"}', values: '0x27'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: RotundaMaintenanceFails}
+      - eval_time: 14m
+        alertname: RotundaMaintenanceFails
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a, kind: user-retention}
+            exp_annotations: {summary: "The maintenance job user-retention keeps failing on a", runbook: docs/runbooks/RotundaMaintenanceFails.md}
+      - {eval_time: 22m, alertname: RotundaMaintenanceFails}
   - name: damaged
     interval: 1m
     input_series:

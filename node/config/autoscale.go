@@ -111,7 +111,7 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	from := c
 	c.relocate(NewNode{ID: n.ID, Region: n.Region, Host: n.Host})
 	c.Data, c.GeoIP.File = "", "" // the database is too large to send
-	c.Log = Log{Control: c.Log.Control, Endpoints: c.Log.Endpoints, CA: c.Log.CA}
+	c.Log = Log{Control: c.Log.Control, Endpoints: c.Log.Endpoints, CA: c.Log.CA, QuotaMiB: c.Log.QuotaMiB}
 	c.Admin = Admin{Listen: withHost("127.0.0.1", c.Admin.Listen), MetricsListen: withHost("", c.Admin.MetricsListen)}
 	files, err := c.sharedFiles()
 	if err != nil {

@@ -143,6 +143,9 @@ type Log struct {
 	// PasswordFile (log.password_file) is the file with the password of log.user. It is read again for each login.
 	// Required if log.user is set.
 	PasswordFile string `yaml:"password_file" help:"file with the password for the external etcd" example:"/etc/rotunda/etcd.password" file:"secret"`
+	// QuotaMiB (log.quota_mib) is the external etcd's --quota-backend-bytes, in MiB. It applies only to versions before
+	// 3.6, which do not report it. Default: 2048, or 8192 if the database is already larger.
+	QuotaMiB int `yaml:"quota_mib" help:"quota of an external etcd before version 3.6, in MiB" example:"8192"`
 	// ListenPeer (log.listen_peer) is the TCP address on which a control node accepts the other control nodes. A sole
 	// control node opens this port only if the key is set. Default: ":2380".
 	ListenPeer string `yaml:"listen_peer" help:"TCP address for replication between control nodes" example:"192.0.2.7:2380"`
@@ -248,6 +251,19 @@ type Limits struct {
 	Guests Rate `yaml:"guests" help:"rate limit per address for new guests" example:"1/s burst 2000" reload:"true"`
 	// Rooms (limits.rooms) is the rate limit per user for creating rooms. Default: 1/s burst 50.
 	Rooms Rate `yaml:"rooms" help:"rate limit per user for new rooms" example:"0.1/s burst 10" reload:"true"`
+	// UserRooms (limits.user_rooms) is the maximum number of scheduled and live rooms of one host. Default: 1000.
+	UserRooms int `yaml:"user_rooms" help:"maximum scheduled and live rooms per host" example:"50" reload:"true"`
+	// MeshRooms (limits.mesh_rooms) is the maximum number of scheduled and live rooms in the mesh. Guests can create
+	// rooms up to 75 % of it. Default: 100000.
+	MeshRooms int `yaml:"mesh_rooms" help:"maximum scheduled and live rooms in the mesh" example:"20000" reload:"true"`
+	// GuestStorageMiB (limits.guest_storage_mib) is a guest's storage budget for 30 days, in MiB. Default: 32.
+	GuestStorageMiB int `yaml:"guest_storage_mib" help:"storage budget per guest for 30 days, in MiB" example:"8" reload:"true"`
+	// AccountStorageMiB (limits.account_storage_mib) is the storage budget of every other user for 30 days, in MiB.
+	// Default: 256.
+	AccountStorageMiB int `yaml:"account_storage_mib" help:"storage budget per account for 30 days, in MiB" example:"1024" reload:"true"`
+	// AddressStorageMiB (limits.address_storage_mib) is the storage budget of all guests of one address for 30 days, in
+	// MiB. Default: 512.
+	AddressStorageMiB int `yaml:"address_storage_mib" help:"storage budget for the guests of one address for 30 days, in MiB" example:"2048" reload:"true"`
 }
 
 // Recording configures the recording of rooms. A host must start it, and each speaker must consent. Use the same

@@ -67,6 +67,11 @@ func (c *Config) checkLog(k *checker) {
 	} else if len(c.Log.Endpoints) == 0 && c.Log.User != "" {
 		k.fail("log.user", "has no effect without log.endpoints")
 	}
+	if c.Log.QuotaMiB < 0 || c.Log.QuotaMiB > 1<<20 {
+		k.fail("log.quota_mib", "%d is not between 0 and %d", c.Log.QuotaMiB, 1<<20)
+	} else if len(c.Log.Endpoints) == 0 && c.Log.QuotaMiB != 0 {
+		k.fail("log.quota_mib", "has no effect without log.endpoints")
+	}
 	if c.Log.ListenPeer != "" {
 		k.listen("log.listen_peer", c.Log.ListenPeer)
 	}

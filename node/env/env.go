@@ -9,7 +9,6 @@ import (
 	"context"
 	"time"
 
-	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/internal/network"
 	"rotunda/node/internal/cputime"
@@ -34,12 +33,10 @@ type Env struct {
 type Log interface {
 	eventlog.Log
 
-	// Table returns the table that is stored with a stream.
-	Table(stream rotunda.RoomID) eventlog.Table
 	// ID returns the log's ID as last read by Ping, or "" if it has not been read yet.
 	ID() string
-	// Space returns the size of the database and its quota in bytes. ok is false if they are unknown.
-	Space() (size, quota int64, ok bool)
+	// Space returns the size and the quota of the log's store, as far as this node knows them.
+	Space() eventlog.Space
 	// StorageProblem returns the reason why this node cannot store the log, or "" if there is none.
 	StorageProblem() string
 	// Close releases this node's access to the log.

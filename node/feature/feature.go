@@ -18,6 +18,7 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/peercall"
 	"rotunda/metrics"
 	"rotunda/node/certs"
@@ -101,7 +102,8 @@ type Host struct {
 	// RegionSecret is known only in this node's region. It is nil if the node serves no restricted rooms.
 	RegionSecret []byte
 
-	Tasks   *tasks.Tasks // for work that outlives a request
+	Tasks   *tasks.Tasks     // for work that outlives a request
+	Jobs    *jobstatus.Board // receives the results of maintenance, for health checks
 	Metrics *metrics.Set
 	Logger  *slog.Logger
 

@@ -3,15 +3,20 @@ package logadmin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
 	"rotunda/control/audit"
 	"rotunda/control/eventlog/etcd"
+	"rotunda/control/residency"
 )
 
 const (
@@ -85,16 +90,42 @@ func (a *Admin) restore(w http.ResponseWriter, r *http.Request) error {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	switch err := a.Log.Restore(r.Context(), file, a.AutoStreams...); {
+	skipped, err := a.Log.Restore(r.Context(), file, a.AutoStreams...)
+	outcome := "restored"
+	switch {
 	case errors.Is(err, etcd.ErrNothingMissing): // the nodes have already restored the rooms from their own copies
-		_, err = io.WriteString(w, err.Error())
-		return err
+		if outcome = err.Error(); skipped.InUse > 0 {
+			outcome = "nothing was restored: the log already contains every room in the backup"
+		}
 	case err != nil:
 		return err
+	default:
+		a.Audit(r, audit.Entry{Action: "restoreLog"})
 	}
-	a.Audit(r, audit.Entry{Action: "restoreLog"})
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	a.Tasks.Start(a.eraseAgain)
+	notes := describeSkipped(skipped)
+	if err == nil && len(notes) == 0 {
+		w.WriteHeader(http.StatusNoContent)
+		return nil
+	}
+	_, err = io.WriteString(w, strings.Join(append([]string{outcome}, notes...), "\n"))
+	return err
+}
+
+// describeSkipped returns one line for each part of a backup that was not restored.
+func describeSkipped(s etcd.Skipped) (lines []string) {
+	for _, id := range s.Replaced {
+		if id != residency.Chain { // nodes publish their regions' keys again, so nothing is lost
+			lines = append(lines, fmt.Sprintf("skipped the stream %s (%s), because a node has already created a new one", id, kindOf(id, "")))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.Newer)) {
+		lines = append(lines, fmt.Sprintf("skipped rows of %s, because the log has newer values: %d", id, s.Newer[id]))
+	}
+	if s.InUse > 0 {
+		lines = append(lines, fmt.Sprintf("skipped %d rows (profiles, followers, transcripts, attendance): this log is in use, so any that it lacks may have been deleted on purpose", s.InUse))
+	}
+	return lines
 }
 
 // spool creates a temporary file for a backup in dir. The system's temporary directory may be in memory, and too small.

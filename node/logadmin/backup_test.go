@@ -68,7 +68,8 @@ func TestBackupOverASlowLine(t *testing.T) {
 	backup, err := io.ReadAll(answer.Body)
 	must(t, err)
 	back := open()
-	must(t, back.Restore(t.Context(), bytes.NewReader(backup)))
+	_, err = back.Restore(t.Context(), bytes.NewReader(backup))
+	must(t, err)
 	if got, err := back.Head(t.Context(), "long"); err != nil || got != want {
 		t.Errorf("the backup ends at %v, %v, want %v", got, err, want)
 	}

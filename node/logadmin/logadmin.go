@@ -1,11 +1,12 @@
-// Package logadmin serves the admin port's routes for the control log: its members, verification and repair, compaction,
-// backup and restore. A backup, a restore or a verification takes time in proportion to the log's size, and ends when the
+// Package logadmin serves the admin port's routes for the control log: its members, verification and repair, space and
+// compaction, bulk erasure, backup and restore. A backup, a restore or a verification takes time in proportion to the log's size, and ends when the
 // caller disconnects.
 package logadmin
 
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 
 	"rotunda"
@@ -13,7 +14,9 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
+	"rotunda/control/people"
 	"rotunda/node/internal/httpserver"
+	"rotunda/node/internal/tasks"
 )
 
 // Admin administers a node's control log. Every field is required.
@@ -24,6 +27,9 @@ type Admin struct {
 	Log      *etcd.Log
 	Config   etcd.Config // with which Log was opened
 	Control  *control.Control
+	People   *people.Store
+	Tasks    *tasks.Tasks
+	Logger   *slog.Logger
 	// AutoStreams lists the streams that nodes write even in a mesh without users. A restore may replace them.
 	AutoStreams []rotunda.RoomID
 	Audit       func(*http.Request, audit.Entry)
@@ -41,6 +47,8 @@ func (a *Admin) Routes(mux *http.ServeMux) {
 		"GET /v1/log/verify":            a.verify,
 		"POST /v1/log/verify":           a.repair,
 		"POST /v1/log/compact":          a.compact,
+		"GET /v1/log/space":             a.space,
+		"POST /v1/log/erase":            a.erase,
 		"GET /v1/log/backup":            a.backUp,
 		"POST /v1/log/restore":          a.restore,
 	} {
@@ -60,7 +68,7 @@ func statusOf(err error) int {
 		return http.StatusNotFound
 	case errors.Is(err, etcd.ErrNotEmpty), errors.Is(err, etcd.ErrStandalone), errors.Is(err, etcd.ErrNotControlNode), errors.Is(err, errExternal):
 		return http.StatusConflict
-	case errors.Is(err, etcd.ErrBackup):
+	case errors.Is(err, etcd.ErrBackup), errors.Is(err, errNoCriteria):
 		return http.StatusUnprocessableEntity
 	case errors.Is(err, eventlog.ErrUnavailable):
 		return http.StatusServiceUnavailable
@@ -89,8 +97,7 @@ func (a *Admin) compact(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	a.Audit(r, audit.Entry{Action: "compactLog", Target: string(a.Node)})
-	_, quota, _ := a.Log.Space()
-	httpserver.JSON(w, http.StatusOK, Compacted{before, after, quota})
+	httpserver.JSON(w, http.StatusOK, Compacted{before, after, a.Log.Space().Quota})
 	return nil
 }
 

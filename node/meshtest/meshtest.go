@@ -35,6 +35,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/eventlog"
 	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
 	"rotunda/node"
@@ -363,6 +364,11 @@ func (m *Mesh) NodeByID(id rotunda.NodeID) *Node {
 
 // Log returns direct access to the control log, without delays or faults.
 func (m *Mesh) Log() env.Log { return m.log.Open(0, nil) }
+
+// FillLog makes the log report that a percentage of its quota is used.
+func (m *Mesh) FillLog(percent int64) {
+	m.log.SetSpace(eventlog.Space{Size: percent, Used: percent, Quota: 100})
+}
 
 // LogContains reports whether text occurs in anything that was ever written to the control log.
 func (m *Mesh) LogContains(text string) bool { return m.log.Contains(text) }

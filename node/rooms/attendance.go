@@ -39,7 +39,8 @@ func (r *server) attendees() map[rotunda.UserID]string {
 	r.mu.Unlock()
 	for _, p := range *players {
 		if u := cmp.Or(p.user, p.bearer.user); p.connected() && !s.Banned(u) {
-			users[u] = cmp.Or(p.name, p.bearer.name, users[u])
+			profile, _ := r.cfg.Profile(u)
+			users[u] = cmp.Or(profile.Name, p.name, p.bearer.name, users[u])
 		}
 	}
 	return users

@@ -1,6 +1,7 @@
 package webserver
 
 import (
+	"context"
 	"net/http"
 	"strings"
 
@@ -13,14 +14,14 @@ import (
 // serveHostPages adds the routes of hosts' pages and their link previews. pages is the web client's handler.
 func serveHostPages(mux *http.ServeMux, a *api.API, cards *preview.Server, pages http.Handler) {
 	page := func(w http.ResponseWriter, r *http.Request) {
-		if c, ok := hostCard(a, r.PathValue("user")); ok {
+		if c, ok := hostCard(r.Context(), a, r.PathValue("user")); ok {
 			r = web.WithHead(r, cards.HostTags(c))
 		}
 		pages.ServeHTTP(w, r)
 	}
 	mux.HandleFunc("GET /u/{user}", page)
 	mux.HandleFunc("GET /u/{user}/card.png", func(w http.ResponseWriter, r *http.Request) {
-		c, ok := hostCard(a, r.PathValue("user"))
+		c, ok := hostCard(r.Context(), a, r.PathValue("user"))
 		if !ok {
 			http.NotFound(w, r)
 			return
@@ -30,8 +31,8 @@ func serveHostPages(mux *http.ServeMux, a *api.API, cards *preview.Server, pages
 }
 
 // hostCard returns the link preview of a host's page. A user without public rooms has none.
-func hostCard(a *api.API, user string) (preview.Preview, bool) {
-	h, ok := a.Host(strings.TrimSpace(user))
+func hostCard(ctx context.Context, a *api.API, user string) (preview.Preview, bool) {
+	h, ok := a.Host(ctx, strings.TrimSpace(user))
 	if !ok {
 		return preview.Preview{}, false
 	}

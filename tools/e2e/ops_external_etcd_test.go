@@ -48,6 +48,10 @@ func TestExternalEtcd(t *testing.T) {
 	first.start(plain)
 	second.start(plain)
 	checkReplication(t, "plaintext", &rooms, first, second)
+	if out := s.run("log", "space", "--admin", first.address+":9090"); !strings.Contains(out, "of 2.0 GiB") || !strings.Contains(out, rooms[0]) {
+		t.Errorf("log space lacks etcd's default quota or a room:\n%s", out)
+	}
+	until(t, "the metrics have etcd's quota", func() bool { return first.series("rotunda_log_size_max_bytes") == 2<<30 })
 	if out, err := exec.Command(builtBinary(t), "log", "remove", "127.0.0.2", "--admin", first.address+":9090").CombinedOutput(); err == nil || !strings.Contains(string(out), "your own etcd") {
 		t.Errorf("removing a member of an external etcd: got %v, want a refusal\n%s", err, out)
 	}

@@ -99,6 +99,10 @@ func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string)
 	}
 	open, closed := ada.room("Open"), ada.room("Closed")
 	rename(closed, "Closed, in the backup")
+	eve := newCaller(t, m[3].url(), "Eve")
+	erased := eve.room("Erased")
+	ada.call("PATCH", "/v1/profile", `{"bio":"Kept bio"}`, http.StatusOK, nil)
+	eve.call("PATCH", "/v1/profile", `{"bio":"Deleted bio"}`, http.StatusOK, nil)
 
 	// The backup can be written to a pipe as well as to a file.
 	backup, err := exec.Command(builtBinary(t), "log", "backup", "--out", "-", "--admin", m[3].address+":9090").Output()
@@ -111,6 +115,8 @@ func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string)
 	}
 	rename(open, "Open, after the backup")
 	rename(closed, "Closed, after the backup")
+	eve.call("DELETE", "/v1/rooms/"+erased, "", http.StatusNoContent, nil)
+	eve.call("DELETE", "/v1/profile", "", http.StatusNoContent, nil)
 
 	for _, node := range m[:3] {
 		node.kill()
@@ -137,6 +143,12 @@ func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string)
 		for room, want := range map[string]string{open: wantOpen, closed: wantClosed} {
 			until(t, fmt.Sprintf("%s has %q", node.id, want), func() bool { return title(node, room) == want })
 		}
+		// Only a node that kept running knows what was deleted after the backup.
+		until(t, node.id+" has the right profiles and rooms", func() bool {
+			_, people := ada.at(node.url()).ask("GET", "/v1/people?user="+ada.User+"&user="+eve.User, "", "")
+			has := func(bio string) bool { return strings.Contains(string(people), bio) }
+			return has("Kept bio") && has("Deleted bio") == restarted && (title(node, erased) != "") == restarted
+		})
 	}
 	rename(open, "Open, and decided anew")
 	for _, node := range m {

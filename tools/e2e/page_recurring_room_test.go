@@ -24,7 +24,7 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.fill("Room title", "Tides")
 	ada.click(`//label[normalize-space(.)="Later"]//input`, "Later")
 	ada.fill("Your name", "Ada")
-	ada.beginsAt(time.Date(2037, time.March, 24, 19, 0, 0, 0, time.UTC)) // the Tuesday before summer time begins
+	ada.beginsAt(beforeSummerTime(0, 19))
 	ada.choose("Repeat", "weekly")
 	ada.sees("Europe/Berlin")
 	ada.screen("repeat-form")
@@ -50,11 +50,11 @@ func TestPageRecurringRoom(t *testing.T) {
 	}
 	ada.press("Go to the next room")
 	ada.sees("Prepare your room")
-	ada.roomStarts(node, "2037-03-31T17:00:00Z")
+	ada.roomStarts(node, beforeSummerTime(7, 17))
 
 	ada.press("Change schedule")
 	ada.sees("Date and time")
-	ada.beginsAt(time.Date(2037, time.April, 1, 20, 0, 0, 0, time.UTC))
+	ada.beginsAt(beforeSummerTime(8, 20))
 	ada.tick("This and all later rooms")
 	ada.screen("change-schedule")
 	ada.press("Save")
@@ -72,9 +72,15 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.open(first) // two occurrences back
 	ada.press("Go to the next room")
 	ada.sees("Prepare your room")
-	ada.roomStarts(node, "2037-04-08T18:00:00Z")
+	ada.roomStarts(node, beforeSummerTime(15, 18))
 	ada.schedulesAnother(node)
 	ada.noErrors()
+}
+
+// beforeSummerTime returns an hour in UTC, some days after the Tuesday before European summer time begins next year.
+func beforeSummerTime(days, hour int) time.Time {
+	last := time.Date(time.Now().Year()+1, time.March, 31, hour, 0, 0, 0, time.UTC)
+	return last.AddDate(0, 0, days-int(last.Weekday())-5)
 }
 
 // schedulesAnother cancels the series and schedules a similar room. The lobby then lists only the occurrence that took place.
@@ -88,7 +94,7 @@ func (p *page) schedulesAnother(node string) {
 	p.look("schedule-next")
 	p.press("Schedule room")
 	p.sees("Prepare your room")
-	p.roomStarts(node, "2037-04-15T18:00:00Z")
+	p.roomStarts(node, beforeSummerTime(22, 18))
 	p.open(node + "/?raw")
 	p.until("sees one ended room", `document.querySelectorAll(".past .card-title").length === 1`, patience)
 	p.doesNotSee("Cancelled")
@@ -107,11 +113,11 @@ func (p *page) livesIn(zone string) {
 }
 
 // roomStarts checks the start time of the room that the page shows.
-func (p *page) roomStarts(node, want string) {
+func (p *page) roomStarts(node string, want time.Time) {
 	p.t.Helper()
 	_, id, _ := strings.Cut(p.location(), "/r/")
 	var room struct{ StartsAt string }
-	if err := json.Unmarshal(fetched(p.t, fmt.Sprintf("%s/v1/rooms/%s", node, id)), &room); err != nil || room.StartsAt != want {
+	if err := json.Unmarshal(fetched(p.t, fmt.Sprintf("%s/v1/rooms/%s", node, id)), &room); err != nil || room.StartsAt != want.Format(time.RFC3339) {
 		p.t.Errorf("room %s starts at %s, %v; want %s", id, room.StartsAt, err, want)
 	}
 }

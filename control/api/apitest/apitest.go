@@ -104,22 +104,46 @@ func Access(t testing.TB, c *control.Control, users *people.Store) *access.Regis
 	return registry
 }
 
-// FaultyLog is an in-memory log whose appends can fail.
+// FaultyLog is an in-memory log whose writes can fail.
 type FaultyLog struct {
 	eventlog.Memory
-	Unavailable atomic.Bool // appends fail without effect
-	Silent      atomic.Bool // appends have an unknown outcome
+	Unavailable atomic.Bool // writes fail without effect
+	Silent      atomic.Bool // writes have an unknown outcome
 }
 
 // Append implements eventlog.Log.
 func (l *FaultyLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {
-	switch {
-	case l.Unavailable.Load():
-		return eventlog.Position{}, eventlog.ErrUnavailable
-	case l.Silent.Load():
-		return eventlog.Position{}, eventlog.ErrUnknown
+	if err := l.fault(); err != nil {
+		return eventlog.Position{}, err
 	}
 	return l.Memory.Append(ctx, id, b)
+}
+
+func (l *FaultyLog) fault() error {
+	switch {
+	case l.Unavailable.Load():
+		return eventlog.ErrUnavailable
+	case l.Silent.Load():
+		return eventlog.ErrUnknown
+	}
+	return nil
+}
+
+// Table implements eventlog.Log.
+func (l *FaultyLog) Table(id rotunda.RoomID) eventlog.Table {
+	return faultyTable{l.Memory.Table(id), l}
+}
+
+type faultyTable struct {
+	eventlog.Table
+	log *FaultyLog
+}
+
+func (t faultyTable) Update(ctx context.Context, u eventlog.Update) error {
+	if err := t.log.fault(); err != nil {
+		return err
+	}
+	return t.Table.Update(ctx, u)
 }
 
 // Response is a recorded response.

@@ -3,7 +3,6 @@ package etcd
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -11,14 +10,10 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"slices"
 	"strings"
-	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"rotunda"
-	"rotunda/control/eventlog"
 )
 
 // A backup holds the whole log at one revision:
@@ -32,22 +27,25 @@ import (
 // chains.
 const backupMagic = "rotunda log backup 1\n\x00"
 
-// Size limits of a backup's fields and of one Restore transaction.
+// sourceKey is the first key of a backup. Its value identifies the log that the backup was taken from. It is not a key of
+// the log, and older versions neither write nor restore it.
+const sourceKey = prefix + "about/"
+
+// sourceOf returns the value of sourceKey for the log with the given ID.
+func sourceOf(logID string) []byte {
+	sum := sha256.Sum256([]byte("rotunda backup source 1\n" + logID))
+	return sum[:]
+}
+
+// Size limits of a backup's fields.
 const (
-	backupKeyMax      = 512
-	backupValueMax    = 4 << 20
-	restoreOpsMax     = 64
-	restoreBytes      = 1 << 20
-	backupPageTimeout = 15 * time.Second // timeout for one page of a backup; longer than an election
+	backupKeyMax   = 512
+	backupValueMax = 4 << 20
 )
 
 var (
 	// ErrBackup means that the input is not a backup or is corrupt.
 	ErrBackup = errors.New("not a valid backup of the log")
-	// ErrNotEmpty means that the target log has a conflicting history for a room.
-	ErrNotEmpty = errors.New("the log is not empty")
-	// ErrNothingMissing means that the log already contains everything in the backup.
-	ErrNothingMissing = errors.New("nothing was restored: the log already contains everything in the backup")
 	// ErrCompacted means that etcd has compacted the revision being read.
 	ErrCompacted = errors.New("the revision being read has been compacted")
 )
@@ -60,35 +58,27 @@ func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	if _, err := out.WriteString(backupMagic); err != nil {
 		return err
 	}
-	own := l.server()
-	alone := own != nil && own.Server.Leader() == 0
-	var revision int64
-	for from, more := prefix, true; more; {
-		options := []clientv3.OpOption{clientv3.WithRange(end(prefix)), clientv3.WithLimit(headsMax)}
-		if alone {
-			options = append(options, clientv3.WithSerializable())
-		}
-		if revision > 0 {
-			options = append(options, clientv3.WithRev(revision))
-		}
-		pctx, cancel := context.WithTimeout(ctx, backupPageTimeout)
-		resp, err := ask(pctx, l, func(ctx context.Context) (*clientv3.GetResponse, error) {
-			return l.client().Get(ctx, from, options...)
-		})
-		cancel()
-		if err != nil {
-			return fmt.Errorf("backup: %w", err)
-		}
-		revision = cmp.Or(revision, resp.Header.Revision)
-		for _, kv := range resp.Kvs {
+	write := func(page []*mvccpb.KeyValue) error {
+		for _, kv := range page {
 			for _, b := range [][]byte{kv.Key, kv.Value} {
 				if _, err := out.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...)); err != nil {
 					return err
 				}
 			}
-			from = string(kv.Key) + "\x00"
 		}
-		more = resp.More
+		return nil
+	}
+	if id := l.ID(); id != "" {
+		if err := write([]*mvccpb.KeyValue{{Key: []byte(sourceKey), Value: sourceOf(id)}}); err != nil {
+			return err
+		}
+	}
+	var options []clientv3.OpOption
+	if own := l.server(); own != nil && own.Server.Leader() == 0 {
+		options = append(options, clientv3.WithSerializable())
+	}
+	if _, err := l.scan(ctx, prefix, write, options...); err != nil {
+		return fmt.Errorf("backup: %w", err)
 	}
 	if _, err := out.Write(make([]byte, 4)); err != nil {
 		return err
@@ -98,135 +88,6 @@ func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	}
 	_, err := w.Write(sum.Sum(nil))
 	return err
-}
-
-// Restore loads a backup into an empty log and then verifies every stream. It validates the whole backup before writing
-// anything.
-//
-// A node that still has a room in memory writes it back to the log on its own. Restore therefore keeps existing streams
-// that contain the backup's entries or were created after the backup. It returns ErrNothingMissing if no stream is
-// missing, and ErrNotEmpty if the log has a different history for a stream. An interrupted restore can be repeated.
-//
-// automatic lists the streams that nodes write at startup. If the log already has such a stream, Restore keeps it.
-func (l *Log) Restore(ctx context.Context, r io.ReadSeeker, automatic ...rotunda.RoomID) error {
-	start, err := r.Seek(0, io.SeekCurrent)
-	if err != nil {
-		return err
-	}
-	heads := map[rotunda.RoomID]eventlog.Position{}
-	err = readBackup(r, func(key string, value []byte) error {
-		if !strings.HasPrefix(key, headPrefix) {
-			return nil
-		}
-		at, _, err := cutPosition(value)
-		heads[streamOf(key)] = at
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	missing, err := l.missing(ctx, heads, automatic)
-	if err != nil {
-		return err
-	}
-	// The first pass writes all other keys and the second writes the heads, because readers see a stream only once it
-	// has a head. If a node restores or creates the stream in the meantime, the node's writes take precedence.
-	for _, last := range []bool{false, true} {
-		if _, err := r.Seek(start, io.SeekStart); err != nil {
-			return err
-		}
-		puts := restoreBatch{log: l}
-		err := readBackup(r, func(key string, value []byte) error {
-			if !missing[streamOf(key)] || last != (strings.HasPrefix(key, headPrefix) || strings.HasPrefix(key, summaryPrefix)) {
-				return nil
-			}
-			if last {
-				return puts.put(ctx, key, value, key)
-			}
-			return puts.put(ctx, key, value, headKey(streamOf(key)))
-		})
-		if err == nil {
-			err = puts.flush(ctx)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return eventlog.VerifyAll(ctx, l, func(r eventlog.Report) error { return r.Err })
-}
-
-// missing returns the streams of a backup that the log does not have.
-func (l *Log) missing(ctx context.Context, heads map[rotunda.RoomID]eventlog.Position, automatic []rotunda.RoomID) (map[rotunda.RoomID]bool, error) {
-	missing := map[rotunda.RoomID]bool{}
-	for id := range heads {
-		missing[id] = true
-	}
-	existing := 0
-	for after := rotunda.RoomID(""); ; {
-		rooms, err := l.Rooms(ctx, after)
-		if err != nil {
-			return nil, fmt.Errorf("restore: %w", err)
-		}
-		if len(rooms) == 0 {
-			break
-		}
-		for _, id := range rooms {
-			at, err := l.Head(ctx, id)
-			if err != nil {
-				return nil, fmt.Errorf("restore: %w", err)
-			}
-			if at.Seq == 0 || !missing[id] {
-				continue // the stream has no head (an interrupted restore), or was created after the backup
-			}
-			delete(missing, id)
-			if slices.Contains(automatic, id) {
-				continue
-			}
-			existing++
-			_, _, err = l.Read(ctx, id, heads[id], 1)
-			if errors.Is(err, eventlog.ErrBroken) {
-				return nil, fmt.Errorf("%w: it has a different history for %s", ErrNotEmpty, id)
-			}
-			if err != nil && !errors.Is(err, eventlog.ErrPruned) {
-				return nil, fmt.Errorf("restore: %w", err)
-			}
-		}
-		after = rooms[len(rooms)-1]
-	}
-	if existing > 0 && len(missing) == 0 {
-		return nil, ErrNothingMissing
-	}
-	return missing, nil
-}
-
-// restoreBatch batches the writes of a restore into few transactions.
-type restoreBatch struct {
-	log   *Log
-	puts  []clientv3.Op
-	bytes int
-}
-
-// put queues a write of value to key. The write is skipped if the log contains the key given in the argument unless.
-func (r *restoreBatch) put(ctx context.Context, key string, value []byte, unless string) error {
-	if len(r.puts) == restoreOpsMax || r.bytes+len(value) > restoreBytes {
-		if err := r.flush(ctx); err != nil {
-			return err
-		}
-	}
-	free := clientv3.Compare(clientv3.CreateRevision(unless), "=", 0)
-	r.puts, r.bytes = append(r.puts, clientv3.OpTxn([]clientv3.Cmp{free}, []clientv3.Op{clientv3.OpPut(key, string(value))}, nil)), r.bytes+len(value)
-	return nil
-}
-
-func (r *restoreBatch) flush(ctx context.Context) error {
-	if len(r.puts) == 0 {
-		return nil
-	}
-	if _, err := r.log.client().Txn(ctx).Then(r.puts...).Commit(); err != nil {
-		return fmt.Errorf("restore: %w", appendError(err))
-	}
-	r.puts, r.bytes = nil, 0
-	return nil
 }
 
 // readBackup calls fn with every key and value. The backup is known to be valid only once readBackup returns nil.

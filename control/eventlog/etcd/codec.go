@@ -18,6 +18,7 @@ const (
 	basePrefix    = prefix + "base/"
 	summaryPrefix = prefix + "summary/"
 	allEntries    = prefix + "entry/"
+	rowPrefix     = prefix + "row/"
 
 	entryFormat    = 1
 	snapshotFormat = 1

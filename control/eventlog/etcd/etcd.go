@@ -85,6 +85,8 @@ type Config struct {
 	User, PasswordFile string
 	TLS                TLS          // needed for a cluster and for https endpoints
 	Logger             *slog.Logger // receives etcd's warnings and errors; nil disables logging
+	// ExternalQuota is the quota of an external etcd that does not report it, in bytes. If it is 0, etcd's default is assumed.
+	ExternalQuota int64
 	// Restricted admits clients with limited rights to the embedded etcd.
 	Restricted Restricted
 	// MayCreate is called when DataDir is empty and no other node serves a log. It returns a reason to wait, or "" to let this node create the log.
@@ -109,6 +111,9 @@ type Log struct {
 	id         atomic.Pointer[string] // the log's ID
 	storageErr atomic.Pointer[string] // why this node cannot store the log (full or failing disk); nil if it can
 	monitoring sync.WaitGroup
+
+	quota       int64                          // Config.ExternalQuota
+	remoteSpace atomic.Pointer[eventlog.Space] // of the server that answered the last Ping
 
 	closing sync.Once
 	closed  chan struct{} // closed by Close

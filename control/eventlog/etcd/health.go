@@ -117,5 +117,6 @@ func (l *Log) alarms(ctx context.Context) (raised []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	l.remoteSpace.Store(new(spaceOf(status, l.quota)))
 	return status.Errors, nil
 }

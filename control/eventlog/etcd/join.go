@@ -273,10 +273,10 @@ func (c Config) archive(dir string) error {
 // errFound stops a walk early.
 var errFound = errors.New("found")
 
-// hasStreams reports whether a store file contains any stream that is not listed in ignored.
+// hasStreams reports whether a store file contains any stream or table that is not listed in ignored.
 func hasStreams(file string, ignored []rotunda.RoomID) (bool, error) {
 	err := walkFile(file, "key", func(_, value []byte) error {
-		if key, _, ok := keyValue(value); ok && strings.HasPrefix(string(key), headPrefix) && !slices.Contains(ignored, streamOf(string(key))) {
+		if key, _, ok := keyValue(value); ok && (strings.HasPrefix(string(key), headPrefix) || strings.HasPrefix(string(key), rowPrefix)) && !slices.Contains(ignored, streamOf(string(key))) {
 			return errFound
 		}
 		return nil

@@ -54,7 +54,7 @@ func TestBackupRestoreVerify(t *testing.T) {
 	want := map[string]eventlog.Position{}
 	long := eventlogtest.Compacted(t, l, "long", 700, 350, 600)
 	want["long"] = long[700]
-	for i := range headsMax + 10 { // more than one page of keys
+	for i := range scanPage + 10 { // more than one page of keys
 		room := fmt.Sprintf("room-%03d", i)
 		want[room] = eventlogtest.MustAppend(t, l, rotunda.RoomID(room), eventlog.Position{}, "a", "b")
 	}
@@ -80,7 +80,7 @@ func TestBackupRestoreVerify(t *testing.T) {
 	}
 	close(stop)
 	<-stopped
-	if err := l.Restore(t.Context(), bytes.NewReader(backup.Bytes())); !errors.Is(err, ErrNothingMissing) {
+	if _, err := l.Restore(t.Context(), bytes.NewReader(backup.Bytes())); !errors.Is(err, ErrNothingMissing) {
 		t.Errorf("restore over the same rooms: %v, want ErrNothingMissing", err)
 	}
 	if err := VerifyDir(t.Context(), dir, func(eventlog.Report) error { return nil }); err == nil || errors.Is(err, eventlog.ErrBroken) {
@@ -104,16 +104,16 @@ func TestBackupRestoreVerify(t *testing.T) {
 	for name, bad := range map[string][]byte{
 		"cut": backup.Bytes()[:backup.Len()-1], "flipped": flip(backup.Bytes(), backup.Len()/2), "empty": nil, "other": []byte("PK\x03\x04"),
 	} {
-		if err := back.Restore(t.Context(), bytes.NewReader(bad)); !errors.Is(err, ErrBackup) {
+		if _, err := back.Restore(t.Context(), bytes.NewReader(bad)); !errors.Is(err, ErrBackup) {
 			t.Errorf("restore of a backup that is %s: %v, want ErrBackup", name, err)
 		}
 	}
 	// Streams that nodes write at startup are kept and do not block a restore. room-002 stands in for one.
 	own := eventlogtest.MustAppend(t, back, "room-002", eventlog.Position{}, "own")
-	if err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes()), "room-003"); !errors.Is(err, ErrNotEmpty) {
+	if _, err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes()), "room-003"); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("restore over another chain: %v, want ErrNotEmpty", err)
 	}
-	if err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes()), "room-002"); err != nil {
+	if _, err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes()), "room-002"); err != nil {
 		t.Fatal(err)
 	}
 	want["room-002"] = own
@@ -146,7 +146,7 @@ func (s slowly) Write(b []byte) (int, error) { s.between(); return s.Writer.Writ
 // A backup fails if it is consumed so slowly that etcd compacts its revision.
 func TestBackupIsTooSlow(t *testing.T) {
 	l := open(t, Config{Name: "one", DataDir: t.TempDir()})
-	for i := range headsMax + 1 { // more than one page
+	for i := range scanPage + 1 { // more than one page
 		eventlogtest.MustAppend(t, l, rotunda.RoomID(fmt.Sprintf("room-%03d", i)), eventlog.Position{}, "a")
 	}
 	compact := sync.OnceFunc(func() {
@@ -182,13 +182,13 @@ func TestRestoreBesideWhatIsThere(t *testing.T) {
 	if _, err := back.client().Put(t.Context(), entryKey("half", 1), "a beginning"); err != nil {
 		t.Fatal(err)
 	}
-	if err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes())); err != nil {
+	if _, err := back.Restore(t.Context(), bytes.NewReader(backup.Bytes())); err != nil {
 		t.Fatal(err)
 	}
 	wantRooms(t, verifyLog(back), want)
 	other := open(t, Config{Name: "three", DataDir: t.TempDir()})
 	eventlogtest.MustAppend(t, other, "lost", eventlog.Position{}, "another history")
-	if err := other.Restore(t.Context(), bytes.NewReader(backup.Bytes())); !errors.Is(err, ErrNotEmpty) {
+	if _, err := other.Restore(t.Context(), bytes.NewReader(backup.Bytes())); !errors.Is(err, ErrNotEmpty) {
 		t.Errorf("restore over another history: %v, want ErrNotEmpty", err)
 	}
 }
@@ -448,7 +448,7 @@ func TestRestoreWhileANodeStarts(t *testing.T) {
 			own = eventlogtest.MustAppend(t, back, "own", eventlog.Position{}, "new")
 		}
 	}
-	if err := back.Restore(t.Context(), rereading{bytes.NewReader(backup.Bytes()), begin}, "own"); err != nil {
+	if _, err := back.Restore(t.Context(), rereading{bytes.NewReader(backup.Bytes()), begin}, "own"); err != nil {
 		t.Fatal(err)
 	}
 	wantRooms(t, verifyLog(back), map[string]eventlog.Position{"own": own, "talk": talk})
@@ -470,7 +470,7 @@ func TestRestoreWhileANodePutsBack(t *testing.T) {
 		}
 		end = eventlogtest.MustAppend(t, back, "talk", end, "c")
 	}
-	if err := back.Restore(t.Context(), rereading{bytes.NewReader(backup.Bytes()), meanwhile}); err != nil {
+	if _, err := back.Restore(t.Context(), rereading{bytes.NewReader(backup.Bytes()), meanwhile}); err != nil {
 		t.Fatal(err)
 	}
 	if end.Seq != 3 {

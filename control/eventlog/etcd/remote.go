@@ -40,7 +40,9 @@ func openRemote(cfg Config) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("control log: %w", err)
 	}
-	return newLog(&session{client: client, dialer: d}, cfg.Logger), nil
+	l := newLog(&session{client: client, dialer: d}, cfg.Logger)
+	l.quota = cfg.ExternalQuota
+	return l, nil
 }
 
 // connect returns a client for the etcd at endpoints. The servers need not be reachable yet.

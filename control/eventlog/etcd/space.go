@@ -1,38 +1,73 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"rotunda"
 	"rotunda/control/eventlog"
 )
 
 // ErrNotControlNode means that this node does not store the log.
 var ErrNotControlNode = errors.New("this node does not store the control log: use a node that `rotunda log members` lists, or etcd's own tools for an external etcd")
 
-// Space returns the size of this node's store file and its quota, in bytes. At the quota the log rejects appends. ok is
-// false if this node does not store the log.
-func (l *Log) Space() (size, quota int64, ok bool) {
-	s := l.server()
-	if s == nil {
-		return 0, 0, false
+// externalQuota is etcd's default quota, and externalQuotaMax is the largest one that etcd recommends.
+const externalQuota, externalQuotaMax = 2 << 30, 8 << 30
+
+// Space returns the figures of this node's store, or else those of the server that answered the last Ping.
+func (l *Log) Space() eventlog.Space {
+	if s := l.server(); s != nil {
+		store := s.Server.Backend()
+		return eventlog.Space{Size: store.Size(), Used: store.SizeInUse(), Quota: s.Server.Cfg.QuotaBackendBytes}
 	}
-	return s.Server.Backend().Size(), s.Server.Cfg.QuotaBackendBytes, true
+	if space := l.remoteSpace.Load(); space != nil {
+		return *space
+	}
+	return eventlog.Space{}
+}
+
+// spaceOf returns the figures in a server's status. etcd reports its quota since version 3.6. For older versions,
+// configured applies. If that is 0, the quota is assumed to be etcd's default, unless the store has clearly outgrown it.
+func spaceOf(status *etcdserverpb.StatusResponse, configured int64) eventlog.Space {
+	assumed := int64(externalQuota)
+	if status.DbSize > externalQuota && len(status.Errors) == 0 {
+		assumed = max(externalQuotaMax, status.DbSize)
+	}
+	return eventlog.Space{Size: status.DbSize, Used: cmp.Or(status.DbSizeInUse, status.DbSize), Quota: cmp.Or(max(0, status.DbSizeQuota), configured, assumed)}
+}
+
+// Usage calls visit with the stream and the size of every key of the log. For a row, table is the first path element of
+// its key. Otherwise it is empty.
+func (l *Log) Usage(ctx context.Context, visit func(stream rotunda.RoomID, table string, bytes int)) error {
+	_, err := l.scan(ctx, prefix, func(page []*mvccpb.KeyValue) error {
+		for _, kv := range page {
+			stream, table := streamOf(string(kv.Key)), ""
+			if row, ok := strings.CutPrefix(string(kv.Key), rowPrefix+string(stream)+"/"); ok {
+				table, _, _ = strings.Cut(row, "/")
+			}
+			visit(stream, table, len(kv.Key)+len(kv.Value))
+		}
+		return nil
+	})
+	return err
 }
 
 // Compact discards the history of overwritten values and defragments this node's store file. This node's member is
 // blocked while the live data is copied. A log that had reached its quota accepts appends again once all control nodes
 // are below it.
 func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
-	before, _, ok := l.Space()
-	if !ok {
+	if l.server() == nil {
 		return 0, 0, ErrNotControlNode
 	}
+	before = l.Space().Size
 	client := l.client()
 	now, err := client.Get(ctx, prefix+"ping")
 	if err == nil {
@@ -44,8 +79,8 @@ func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 	if err := l.server().Server.Backend().Defrag(); err != nil { // the client's Defragment works only over a socket
 		return 0, 0, fmt.Errorf("%w: defragment: %w", eventlog.ErrUnavailable, err)
 	}
-	after, quota, _ := l.Space()
-	if after < quota {
+	space := l.Space()
+	if after = space.Size; after < space.Quota {
 		err = l.clearSpaceAlarm(ctx)
 	}
 	return before, after, err

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"rotunda"
 	"rotunda/control/eventlog"
 )
@@ -52,3 +54,21 @@ func TestCompact(t *testing.T) {
 }
 
 func numberedRoom(n int) rotunda.RoomID { return rotunda.RoomID(fmt.Sprint("compacted-", n)) }
+
+func TestQuotaOfAnExternalEtcd(t *testing.T) {
+	const gib = 1 << 30
+	for name, c := range map[string]struct {
+		status           *etcdserverpb.StatusResponse
+		configured, want int64
+	}{
+		"reported":             {&etcdserverpb.StatusResponse{DbSize: gib, DbSizeQuota: 5 * gib}, 3 * gib, 5 * gib},
+		"configured":           {&etcdserverpb.StatusResponse{DbSize: gib}, 3 * gib, 3 * gib},
+		"default":              {&etcdserverpb.StatusResponse{DbSize: gib}, 0, 2 * gib},
+		"default and exceeded": {&etcdserverpb.StatusResponse{DbSize: 2*gib + 4096, Errors: []string{"NOSPACE"}}, 0, 2 * gib},
+		"evidently raised":     {&etcdserverpb.StatusResponse{DbSize: 3 * gib}, 0, 8 * gib},
+	} {
+		if got := spaceOf(c.status, c.configured).Quota; got != c.want {
+			t.Errorf("%s: quota = %d, want %d", name, got, c.want)
+		}
+	}
+}

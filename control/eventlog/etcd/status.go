@@ -90,7 +90,7 @@ func (l *Log) ownStatus() serverStatus {
 		return serverStatus{}
 	}
 	s := serverStatus{id: uint64(own.Server.MemberID()), leader: uint64(own.Server.Leader()), term: own.Server.Term()}
-	s.bytes, _, _ = l.Space()
+	s.bytes = l.Space().Size
 	for _, m := range own.Server.Cluster().Members() {
 		s.members = append(s.members, &etcdserverpb.Member{ID: uint64(m.ID), Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, IsLearner: m.IsLearner})
 	}

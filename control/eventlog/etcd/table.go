@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -11,10 +13,9 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// Table returns the table of a stream. Its keys have the same form as the stream's own, so Backup includes them, and
-// Restore loads them exactly when it loads the stream. The stream must therefore have an entry before rows are written.
+// Table implements eventlog.Log. Its keys have the same form as the stream's own, so backups include them.
 func (l *Log) Table(stream rotunda.RoomID) eventlog.Table {
-	return table{l, prefix + "row/" + string(stream) + "/"}
+	return table{l, rowPrefix + string(stream) + "/"}
 }
 
 type table struct {
@@ -82,4 +83,45 @@ func (t table) Update(ctx context.Context, u eventlog.Update) error {
 		return eventlog.ErrConflict
 	}
 	return nil
+}
+
+func (t table) Watch(ctx context.Context, prefix string, fn func([]eventlog.RowChange)) error {
+	for {
+		t.watchOnce(ctx, prefix, fn)
+		if err := t.log.pause(ctx, retryWait); err != nil {
+			return closedAsUnavailable(err)
+		}
+	}
+}
+
+// watchOnce calls fn with nil, and then with the changes until the watch fails or is due for a resync.
+func (t table) watchOnce(ctx context.Context, prefix string, fn func([]eventlog.RowChange)) {
+	found, revision, err := t.log.look(ctx, span{from: idKey})
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var checking sync.WaitGroup
+	defer checking.Wait()
+	defer cancel()
+	checking.Go(func() { // in a log that has replaced this one, the watch would wait for a revision in the far future
+		defer cancel()
+		pinged := t.log.ID()
+		for t.log.pause(ctx, time.Second) == nil {
+			if id := t.log.ID(); id != pinged && (len(found[0]) == 0 || id != string(found[0][0].value)) {
+				return
+			}
+		}
+	})
+	fn(nil)
+	_ = t.log.watch(ctx, watching{t.prefix + prefix, revision + 1, resyncEvery}, func(events []*clientv3.Event) error { // every error leads to a resync
+		var changes []eventlog.RowChange
+		for _, ev := range events {
+			changes = append(changes, eventlog.RowChange{Key: strings.TrimPrefix(string(ev.Kv.Key), t.prefix), Deleted: ev.Type == clientv3.EventTypeDelete})
+		}
+		if len(changes) > 0 {
+			fn(changes)
+		}
+		return nil
+	})
 }

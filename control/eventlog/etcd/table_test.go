@@ -2,7 +2,10 @@ package etcd
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"slices"
+	"sync"
 	"testing"
 
 	"rotunda/control/eventlog"
@@ -45,8 +48,31 @@ func TestTable(t *testing.T) {
 	var backup bytes.Buffer
 	check(l.Backup(ctx, &backup))
 	restored := open(t, Config{Name: "two", DataDir: t.TempDir()})
-	check(restored.Restore(ctx, bytes.NewReader(backup.Bytes())))
+	_, err = restored.Restore(ctx, bytes.NewReader(backup.Bytes()))
+	check(err)
 	if got, want := scan(restored.Table("_owner"), "", "", 9), "a/1=x a/3= b/1= "; got != want {
 		t.Errorf("restored %q, want %q", got, want)
+	}
+}
+
+func TestTableWatch(t *testing.T) {
+	for _, table := range []eventlog.Table{new(eventlog.MemoryTable), open(t, Config{Name: "one", DataDir: t.TempDir()}).Table("_owner")} {
+		ctx, stop := context.WithCancel(t.Context())
+		calls := make(chan []eventlog.RowChange, 8)
+		var watching sync.WaitGroup
+		watching.Go(func() { _ = table.Watch(ctx, "a/", func(c []eventlog.RowChange) { calls <- c }) })
+		if first := <-calls; first != nil {
+			t.Errorf("%T: the first call has %v, want nil", table, first)
+		}
+		for _, u := range []eventlog.Update{{Put: []eventlog.Row{{Key: "b/1"}, {Key: "a/1"}}}, {Delete: []string{"a/1", "a/missing", "b/1"}}} {
+			if err := table.Update(ctx, u); err != nil {
+				t.Fatal(err)
+			}
+			if got, want := <-calls, []eventlog.RowChange{{Key: "a/1", Deleted: u.Put == nil}}; !slices.Equal(got, want) {
+				t.Errorf("%T: changes = %v, want %v", table, got, want)
+			}
+		}
+		stop()
+		watching.Wait()
 	}
 }

@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,9 +17,6 @@ var (
 	errCut   = errors.New("the watch was interrupted")
 	errCheck = errors.New("resync is due")
 )
-
-// headsMax is the number of heads per read. Even at SummaryMax bytes each, a response stays far below the size limit.
-const headsMax = 256
 
 // Watch implements eventlog.Log.
 func (l *Log) Watch(ctx context.Context, fn func(reset bool, heads []eventlog.Head) error) error {
@@ -62,25 +58,15 @@ func (l *Log) list(ctx context.Context, whole bool, known map[rotunda.RoomID]eve
 	if whole {
 		clear(known)
 	}
-	for from, more := summaryPrefix, true; more; whole = false {
-		resp, err := ask(ctx, l, func(ctx context.Context) (*clientv3.GetResponse, error) {
-			return l.client().Get(ctx, from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(summaryPrefix)), clientv3.WithLimit(headsMax))
-		})
-		if err != nil {
-			return 0, err
-		}
-		revision = cmp.Or(revision, resp.Header.Revision)
+	return l.scan(ctx, summaryPrefix, func(page []*mvccpb.KeyValue) error {
 		var heads []eventlog.Head
-		for _, kv := range resp.Kvs {
+		for _, kv := range page {
 			heads = l.note(heads, known, kv)
-			from = string(kv.Key) + "\x00"
 		}
-		more = resp.More
-		if err := call(fn, whole, heads); err != nil {
-			return 0, err
-		}
-	}
-	return revision, nil
+		reset := whole
+		whole = false
+		return call(fn, reset, heads)
+	})
 }
 
 func call(fn func(bool, []eventlog.Head) error, reset bool, heads []eventlog.Head) error {

@@ -48,7 +48,7 @@ func (a *routes) register() {
 	const path = "/v1/rooms/{room}/captions"
 	errs := []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 	api.Register(a, api.Operation{
-		ID: "postCaptions", Method: http.MethodPost, Path: path, Tag: captionsTag, Summary: "Post captions",
+		ID: "postCaptions", Storage: api.Unbudgeted, Method: http.MethodPost, Path: path, Tag: captionsTag, Summary: "Post captions",
 		About: "Publishes partial or final lines in a live room. A room accepts 50 lines per second, in up to 16 languages. Requires " +
 			"the host or co-host role, or a token for this room with the scope room:caption.",
 		NeedsToken: true, Consistency: api.Preferred, Status: http.StatusNoContent, Errors: errs,

@@ -27,6 +27,7 @@ import (
 	"rotunda/control/delivery/webpush"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
@@ -70,6 +71,7 @@ type Config struct {
 
 	Members         func() []rotunda.Member // nil for a standalone node
 	PeersCompatible func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
+	Jobs            *jobstatus.Board        // receives the results of compactions; may be nil
 	Now             func() time.Time        // nil: time.Now
 	Metrics         *metrics.Set            // nil disables metrics
 	Logger          *slog.Logger            // nil disables logging
@@ -105,7 +107,7 @@ func New(cfg Config) *Notifier {
 		n.services[name] = &service{name: name, slots: make(chan struct{}, parallelMax), retrying: map[string]int{}}
 	}
 	n.store = delivery.NewStore(delivery.StoreConfig[jobs.State, jobs.Entry]{
-		Log: cfg.Log, Stream: JobStream, New: jobs.NewState, Apply: (*jobs.State).Apply, Now: cfg.Now, PeersCompatible: cfg.PeersCompatible,
+		Log: cfg.Log, Stream: JobStream, New: jobs.NewState, Apply: (*jobs.State).Apply, Now: cfg.Now, PeersCompatible: cfg.PeersCompatible, Jobs: cfg.Jobs,
 		Valid: func(s *jobs.State) bool { return s.Jobs != nil && s.Announced != nil },
 		Stamp: func(e *jobs.Entry, at time.Time) { e.At = at },
 		Report: func(err error) {

@@ -89,7 +89,7 @@ func openStore(h *feature.Host) (store *Store, err error) {
 	log := logView{node: self, control: h.Control, forgotten: h.People.Forgotten, keep: cfg.Retention(), now: h.Mesh.Now, tasks: h.Tasks, logger: h.Logger}
 	down := downSince{}
 	return New(Config{
-		Node: self, Dir: filepath.Join(h.Config.Data, "recordings"), Max: cfg.Bytes(), Codecs: opus.Codecs(), Logger: h.Logger,
+		Node: self, Dir: filepath.Join(h.Config.Data, "recordings"), Max: cfg.Bytes(), Codecs: opus.Codecs(), Jobs: h.Jobs, Logger: h.Logger,
 		Bucket: b, BucketRegion: rotunda.Region(cfg.StoreResidency),
 		Version: log.version, Room: log.room, RestoreWithdrawal: log.restoreWithdrawal, Copied: log.addCopy,
 		Call: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/jobstatus"
 )
 
 // Reason is a recorded cause for deleting audio.
@@ -51,7 +52,8 @@ func (e *eraser) followRecorders(ctx context.Context) {
 func (e *eraser) applyObserved() {
 	for id, withdrawn := range e.recorders.allObserved() {
 		// The state file is written even without withdrawals: it marks this node as a holder before there is any audio.
-		if err := errors.Join(e.withdraw(id, state{Withdrawn: withdrawn}, true), e.disk.editState(id, func(*state) {})); err != nil {
+		err := errors.Join(e.withdraw(id, state{Withdrawn: withdrawn}, true), e.disk.editState(id, func(*state) {}))
+		if e.cfg.Jobs.Record(jobstatus.AudioDeletion, string(id), err); err != nil {
 			e.cfg.Logger.Error("cannot delete withdrawn audio", "room", id, "error", err)
 		}
 	}

@@ -57,7 +57,7 @@ func (a *routes) register() {
 		About: "Audio that was already recorded is kept. Requires the host or co-host role.", OperatorMay: true,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.StopRecording{} })
 	api.Command(a, api.Operation{
-		ID: "deleteRecording", Method: http.MethodDelete, Path: "/v1/rooms/{room}/recording.opus", Tag: tag, Summary: "Delete a recording",
+		ID: "deleteRecording", Storage: api.Unbudgeted, Method: http.MethodDelete, Path: "/v1/rooms/{room}/recording.opus", Tag: tag, Summary: "Delete a recording",
 		About: "Permanently deletes the recording on every node. The room must have ended. Only the recording's owner, the room's back end " +
 			"and the operator can delete it.", OperatorMay: true,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
@@ -70,7 +70,7 @@ func (a *routes) register() {
 		Errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.recordingIndex)
 	api.Command(a, api.Operation{
-		ID: "editRecording", Method: http.MethodPatch, Path: root, Tag: tag, Summary: "Edit a recording",
+		ID: "editRecording", Storage: api.Reserved, Method: http.MethodPatch, Path: root, Tag: tag, Summary: "Edit a recording",
 		About: "Trims the recording, sets its chapters or changes its access. Omitted fields are unchanged. Trimming deletes " +
 			"nothing; set whole to undo it. Only the recording's owner and the room's back end can edit it, even after the room has ended.",
 	}, editOf)

@@ -19,7 +19,7 @@ func (a *routes) registerConsent() {
 		About: "The caller's audio is recorded from now on, whenever the room is recorded. The recording's owner may publish it.",
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.GiveConsent{} })
 	api.Register(a, api.Operation{
-		ID: "refuseRecording", Method: http.MethodDelete, Path: path, Tag: tag, Summary: "Withdraw consent",
+		ID: "refuseRecording", Storage: api.Unbudgeted, Method: http.MethodDelete, Path: path, Tag: tag, Summary: "Withdraw consent",
 		About: "Deletes all of the caller's audio from the recording within a minute, even if the room has ended or the caller is " +
 			"banned. Backups keep the audio until they are deleted. This is the only route that accepts a withdrawal token; with " +
 			"that token, the response omits the content of a private room.",

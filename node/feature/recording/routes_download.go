@@ -56,7 +56,7 @@ func (a *routes) registerDownloads() {
 			return a.download(ctx, in.Room, in.Lang, AudioFormat(path.Ext(in.Name)))
 		})
 	api.Register(a, api.Operation{
-		ID: "createDownloadToken", Method: http.MethodPost, Path: root + "/download-token", Tag: "Recording", Summary: "Get a download token",
+		ID: "createDownloadToken", Storage: api.Unbudgeted, Method: http.MethodPost, Path: root + "/download-token", Tag: "Recording", Summary: "Get a download token",
 		About: "For links and players, which cannot send headers. As `?token=` it grants access to the audio and transcript files of this recording for an hour, and to nothing else. " +
 			"An operator's download token expires no later than the operator's own token. If the node has no signing key, only that node accepts it.",
 		NeedsToken: true, Consistency: api.Strict, Status: http.StatusCreated, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},

@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/wait"
 	"rotunda/node/audio/mix"
 	"rotunda/node/bucket"
@@ -77,6 +78,7 @@ type Config struct {
 
 	Failed func(rotunda.RoomID, error) // called repeatedly, until Stop, when a room can no longer be recorded
 	Used   func(bytes int64)           // called periodically with the disk usage
+	Jobs   *jobstatus.Board            // receives the results of deletions; may be nil
 	Logger *slog.Logger
 }
 

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 
-	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/control/roomtable"
@@ -118,21 +117,25 @@ func withHead(ctx context.Context, t roomtable.Table, update func(head) error) e
 
 // logNearlyFull reports whether the rest of the log's quota must be left to the rooms' events.
 func (s *Service) logNearlyFull() bool {
-	if s.cfg.Space == nil {
-		return false
-	}
-	size, quota, ok := s.cfg.Space()
-	return ok && quota > 0 && size*100 > quota*spacePercentMax
+	return s.cfg.Space != nil && s.cfg.Space().Above(spacePercentMax)
 }
 
 // appendLines appends lines to the last page, or to a new one if that is full. It truncates the transcript at SizeMax, or
 // if the log is nearly full.
-func (s *Service) appendLines(ctx context.Context, id rotunda.RoomID, lines []Line) error {
+func (s *Service) appendLines(ctx context.Context, w *writer, lines []Line) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	t := s.table(id)
-	return withHead(ctx, t, func(h head) error {
+	id, t := w.room, s.table(w.room)
+	return withHead(ctx, t, func(h head) (err error) {
+		if h.version == 0 && w.last != nil { // the log was lost: leave the earlier pages' keys free for the restore
+			h.Page, h.Bytes, h.Languages = w.last.Page+1, w.last.Bytes, maps.Clone(w.last.Languages)
+		}
+		defer func() {
+			if err == nil {
+				w.last = &h
+			}
+		}()
 		if h.Truncated {
 			return nil
 		}

@@ -98,7 +98,7 @@ func (a *routes) register() {
 	file("getTranscriptText", ".txt", "text/plain", "text", Text)
 	const who = "The room must have ended. Requires the token of the recording's owner, or the scope room:manage."
 	api.Register(a, api.Operation{
-		ID: "correctTranscriptLine", Method: http.MethodPatch, Path: root + "/{id}", Tag: tag, Summary: "Correct a line of a transcript",
+		ID: "correctTranscriptLine", Storage: api.Reserved, Method: http.MethodPatch, Path: root + "/{id}", Tag: tag, Summary: "Correct a line of a transcript",
 		About: "Replaces the line's text and marks the line as edited. " + who, NeedsToken: true, Errors: refusals[1:],
 	}, func(ctx context.Context, in *transcriptCorrection) (*api.BodyOf[transcriptChange], error) {
 		text, err := sanitize.Line(in.Body.Text, caption.TextMax)

@@ -57,8 +57,8 @@ type Config struct {
 	// Keep is how long after the end of a room its recording is kept.
 	Keep time.Duration
 
-	// Space returns the size and the quota of the log's store, if this node knows them. It may be nil.
-	Space func() (size, quota int64, ok bool)
+	// Space returns the figures of the log's store. It may be nil.
+	Space func() eventlog.Space
 
 	Now    func() time.Time // nil: time.Now
 	Logger *slog.Logger     // nil disables logging
@@ -81,6 +81,8 @@ type writer struct {
 	// The fields below are owned by Run.
 	consents map[rotunda.UserID]int64 // the consents that the saved lines depend on
 	stale    bool                     // saved lines may depend on a consent that has ended
+	last     *head                    // after the last save of the current recording; nil before the first
+	since    time.Time                // the start of that recording
 	triedAt  time.Time
 	failing  bool
 }
@@ -213,6 +215,9 @@ func (s *Service) saveConsented(ctx context.Context, w *writer) error {
 	if err != nil {
 		return err
 	}
+	if !state.Recording.Since.Equal(w.since) { // the previous recording was deleted with its transcript
+		w.since, w.last = state.Recording.Since, nil
+	}
 	return s.save(ctx, w, lines, func(batch []Line) []Line {
 		if !s.kept(state) {
 			return nil
@@ -240,7 +245,7 @@ func (s *Service) save(ctx context.Context, w *writer, lines []Line, filter func
 				w.consents[u] = at
 			}
 		}
-		if err := s.appendLines(ctx, w.room, batch); err != nil {
+		if err := s.appendLines(ctx, w, batch); err != nil {
 			return err
 		}
 		lines = lines[n:]

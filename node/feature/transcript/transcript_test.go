@@ -47,7 +47,7 @@ func start(t *testing.T) *fixture {
 		rooms := control.New(control.Config{Log: log, Node: id, PruneRows: func(ctx context.Context, state *room.State) error { return s.Prune(ctx, state) }})
 		s = New(Config{
 			Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return f }, Keep: testKeep,
-			Space: func() (int64, int64, bool) { return f.logSize.Load(), 100, true },
+			Space: func() eventlog.Space { return eventlog.Space{Used: f.logSize.Load(), Quota: 100} },
 			Forgotten: func(u rotunda.UserID) (at, latest time.Time) {
 				v, _ := f.forgotten.Load(u)
 				at, _ = v.(time.Time)
@@ -405,5 +405,34 @@ func TestInterpretersLinesAreNotStored(t *testing.T) {
 				t.Errorf("stored text of %s = %q, want %q", speaker, got.Text, want)
 			}
 		}
+	})
+}
+
+// The log is lost, and the room's home saves more lines before the backup is restored. They must not take the keys of the
+// backup's pages.
+func TestLinesAfterALostLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := record(t)
+		f.say("before", "ada")
+		time.Sleep(2 * saveEvery)
+		backup, err := f.Scan(t.Context(), "", "", eventlog.ScanMax)
+		var loss eventlog.Update
+		for _, row := range backup {
+			loss.Delete = append(loss.Delete, row.Key)
+		}
+		if err := errors.Join(err, f.Update(t.Context(), loss)); err != nil {
+			t.Fatal(err)
+		}
+		f.say("between", "ada")
+		time.Sleep(2 * saveEvery)
+		for _, row := range backup {
+			err := f.Update(t.Context(), eventlog.Update{If: []eventlog.Row{{Key: row.Key}}, Put: []eventlog.Row{row}})
+			if err != nil && row.Key != headKey {
+				t.Errorf("restore %s: %v", row.Key, err)
+			}
+		}
+		f.say("after", "ada")
+		time.Sleep(2 * saveEvery)
+		f.want("before", "between", "after")
 	})
 }

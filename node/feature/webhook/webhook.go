@@ -38,6 +38,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
@@ -82,6 +83,7 @@ type Config struct {
 	ServesRestricted bool                    // whether this node serves rooms with a residency restriction
 	Members          func() []rotunda.Member // nil for a standalone node
 	PeersCompatible  func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
+	Jobs             *jobstatus.Board        // receives the results of compactions; may be nil
 	// PeersSupportUniqueIDs reports whether all nodes honour queue.Shard.UniqueFrom; nil means true.
 	PeersSupportUniqueIDs func() bool
 	// Proxy returns the proxy for endpoints that have none of their own; nil means no proxy.
@@ -152,7 +154,7 @@ func New(cfg Config) *Hooks {
 		cfg: cfg, configured: map[string]*target{}, created: map[string]*target{}, residencies: map[string]rotunda.Fence{}, senders: map[queue.ShardID]*sender{},
 		changed: make(chan struct{}),
 	}
-	h.store = newStore(cfg.Log, cfg.Now, cfg.PeersCompatible, func(err error) {
+	h.store = newStore(cfg.Log, cfg.Now, cfg.PeersCompatible, cfg.Jobs, func(err error) {
 		cfg.Logger.Warn("webhook: failed to read or compact the webhook stream in the control log", "error", err)
 	})
 	return h

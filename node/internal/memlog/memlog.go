@@ -4,6 +4,7 @@ package memlog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,11 +21,14 @@ import (
 // Log is the control log of a mesh. The zero value is an empty log.
 type Log struct {
 	memory eventlog.Memory
-	tables sync.Map // from rotunda.RoomID to *eventlog.MemoryTable
+	space  atomic.Pointer[eventlog.Space]
 
 	mu      sync.Mutex // guards written
 	written []byte
 }
+
+// SetSpace sets the figures that the log reports to all nodes.
+func (s *Log) SetSpace(space eventlog.Space) { s.space.Store(&space) }
 
 // Contains reports whether text occurs in any record, snapshot or row that was sent to the log, even if it has been deleted.
 func (s *Log) Contains(text string) bool {
@@ -228,19 +232,21 @@ func (l *remoteLog) ID() string {
 	return id
 }
 
-func (l *remoteLog) Space() (size, quota int64, ok bool) { return 0, 0, false }
-func (l *remoteLog) StorageProblem() string              { return "" }
-func (l *remoteLog) Close() error                        { return nil }
+func (l *remoteLog) Space() eventlog.Space {
+	return *cmp.Or(l.shared.space.Load(), new(eventlog.Space))
+}
+
+func (l *remoteLog) StorageProblem() string { return "" }
+func (l *remoteLog) Close() error           { return nil }
 
 func (l *remoteLog) Table(stream rotunda.RoomID) eventlog.Table {
-	table, _ := l.shared.tables.LoadOrStore(stream, &eventlog.MemoryTable{})
-	return remoteTable{l, table.(*eventlog.MemoryTable)}
+	return remoteTable{l, l.memory.Table(stream)}
 }
 
 // remoteTable is a table of the shared log as seen from one node.
 type remoteTable struct {
 	log    *remoteLog
-	memory *eventlog.MemoryTable
+	memory eventlog.Table
 }
 
 func (t remoteTable) Get(ctx context.Context, keys ...string) ([]eventlog.Row, error) {
@@ -254,4 +260,12 @@ func (t remoteTable) Scan(ctx context.Context, prefix, after string, limit int) 
 func (t remoteTable) Update(ctx context.Context, u eventlog.Update) error {
 	t.log.shared.remember(u.Put)
 	return t.log.write(ctx, func() error { return t.memory.Update(ctx, u) })
+}
+
+func (t remoteTable) Watch(ctx context.Context, prefix string, fn func([]eventlog.RowChange)) error {
+	if err := t.log.travel(ctx); err != nil {
+		return err
+	}
+	notify := delayed(ctx, t.log, func(changes []eventlog.RowChange, _ struct{}) error { fn(changes); return nil })
+	return t.memory.Watch(ctx, prefix, func(changes []eventlog.RowChange) { _ = notify(changes, struct{}{}) }) // it fails only when ctx ends
 }

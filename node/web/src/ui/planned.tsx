@@ -7,15 +7,19 @@ import { text } from "../text/text.ts";
 import { Dialog } from "./dialog.tsx";
 import { useApp, useBusy, useStore } from "./hooks.ts";
 
+/** How far ahead a room can be scheduled. Nodes allow two years. */
+const leadMaxMs = 729 * 86_400_000;
+
 /** StartField edits a room's start time in the user's time zone. */
 export function StartField({ value, change }: { value: string; change: (value: string) => void }): JSX.Element {
   const { clock } = useApp();
   const [initial] = useState(value); // an overdue room can be edited without moving it
   const now = localTime(clock.now);
+  const range = value !== "" && value === initial ? {} : { min: now, max: localTime(clock.now + leadMaxMs) };
   return (
     <label class="field">
       <span>{text.create.when}</span>
-      <input type="datetime-local" required min={value !== "" && value === initial ? undefined : now} value={value} onInput={(event) => change(event.currentTarget.value)} />
+      <input type="datetime-local" required {...range} value={value} onInput={(event) => change(event.currentTarget.value)} />
     </label>
   );
 }

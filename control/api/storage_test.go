@@ -1,0 +1,137 @@
+package api
+
+import (
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/control/budget"
+	"rotunda/control/eventlog"
+)
+
+// gaugedLog is a log of which a given percentage is used.
+type gaugedLog struct {
+	memory  eventlog.Memory
+	percent atomic.Int64
+}
+
+func (l *gaugedLog) ID() string            { return "log" }
+func (l *gaugedLog) Space() eventlog.Space { return eventlog.Space{Used: l.percent.Load(), Quota: 100} }
+
+// budgetedNode starts a node with a ledger. A request comes from the address in its header From.
+func budgetedNode(t *testing.T, id rotunda.NodeID, log *gaugedLog, budgets Budgets) *node {
+	ledger := budget.New(log.memory.Table(budget.Stream), nil)
+	go ledger.Run(t.Context())
+	return newNode(t, id, &log.memory, func(c *Config) {
+		c.Log, c.Ledger, c.Limits.Budgets = log, ledger, budgets
+		c.Address = func(r *http.Request) netip.Addr { ip, _ := netip.ParseAddr(r.Header.Get("From")); return ip }
+	})
+}
+
+func wantLimit(t *testing.T, a answered, text string) {
+	t.Helper()
+	if detail, _ := a.body["detail"].(string); a.status != 409 || a.slug() != "full" || !strings.Contains(detail, text) {
+		t.Fatalf("got %d %.300s, want 409 with %q", a.status, a.raw, text)
+	}
+}
+
+// A guest rewrites a room's rules at two nodes until the budget stops it. Then other guests of the same address do so.
+func TestStorageBudgets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, budgets := new(gaugedLog), Budgets{Guest: 2 << 20, Address: 3 << 20}
+		nodes := []*node{budgetedNode(t, "n1", log, budgets), budgetedNode(t, "n2", log, budgets)}
+		const campus, home = "192.0.2.1", "192.0.2.2"
+		flood := func(user rotunda.UserID) (room string, sent int64, last answered) {
+			guest := bearer(t, user, nil)
+			room = nodes[0].want(201, "POST", "/v1/rooms", guest, `{"title":"Spam"}`, "From", campus).header.Get("Location")
+			for i := 0; ; i++ {
+				body := fmt.Sprintf(`{"rules":"%d%s"}`, i, strings.Repeat("𠀀", 3990))
+				if last = nodes[i%2].ask("PATCH", room, guest, body, "From", campus); last.status != 200 || sent > 2*budgets.Guest {
+					return room, sent, last
+				}
+				sent += int64(len(body)) + requestCost
+				time.Sleep(50 * time.Millisecond) // the highest rate for a user
+			}
+		}
+		const slack = 256 << 10 // what two nodes may not have flushed
+		room, byEve, refusal := flood("g_eve")
+		wantLimit(t, refusal, "limits.guest_storage_mib")
+		if byEve < budgets.Guest-slack || byEve > budgets.Guest+slack {
+			t.Errorf("one guest stored %d bytes, want about %d", byEve, budgets.Guest)
+		}
+		_, byTim, refusal := flood("g_tim")
+		wantLimit(t, refusal, "limits.address_storage_mib")
+		if total := byEve + byTim; total < budgets.Address-slack || total > budgets.Address+slack {
+			t.Errorf("one address stored %d bytes, want about %d", total, budgets.Address)
+		}
+
+		n, eve := nodes[0], bearer(t, "g_eve", nil)
+		n.want(201, "POST", "/v1/rooms", bearer(t, "g_ada", nil), `{"title":"Tides"}`, "From", home)
+		n.want(201, "POST", "/v1/rooms", bearer(t, "bob", nil), `{"title":"Tides"}`, "From", campus)
+		n.want(200, "PUT", room+"/lock", eve, "", "From", campus)
+		n.want(200, "POST", room+"/end", eve, "", "From", campus)
+		n.want(204, "DELETE", room, eve, "", "From", campus)
+		n.want(204, "DELETE", "/v1/profile", eve, "", "From", campus)
+		rows, err := log.memory.Table(budget.Stream).Scan(t.Context(), "", "", 10)
+		if len(rows) != 3 || strings.Contains(fmt.Sprint(rows), campus) {
+			t.Errorf("the ledger has %v, want two users and one hashed address: %v", rows, err)
+		}
+	})
+}
+
+// As the log fills, guests stop first and accounts next. Moderation and erasure go on.
+func TestNearlyFullLog(t *testing.T) {
+	log := new(gaugedLog)
+	n := budgetedNode(t, "n1", log, Budgets{})
+	guest, account := bearer(t, "g_ada", nil), bearer(t, "bob", nil)
+	log.percent.Store(75)
+	room := n.room(guest)
+	log.percent.Store(76)
+	wantLimit(t, n.ask("POST", "/v1/rooms", guest, `{"title":"Tides"}`), "75 % full")
+	wantLimit(t, n.ask("PATCH", "/v1/profile", guest, `{"bio":"x"}`), "75 % full")
+	n.want(201, "POST", "/v1/guests", "", `{"name":"Cyd"}`)
+	log.percent.Store(85)
+	n.room(account)
+	log.percent.Store(99)
+	wantLimit(t, n.ask("POST", "/v1/rooms", account, `{"title":"Tides"}`), "85 % full")
+	n.want(201, "POST", room+"/reports", account, `{"reason":"Spam"}`)
+	n.want(200, "POST", room+"/participants/g_ada/mute", guest, "")
+	n.want(204, "POST", "/v1/profile/sign-out", account, "")
+	n.want(204, "DELETE", room, guest, "")
+}
+
+func TestOpenRoomLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := budgetedNode(t, "n1", new(gaugedLog), Budgets{UserRooms: 2, MeshRooms: 4})
+		synctest.Wait()
+		create := func(u rotunda.UserID) answered {
+			return n.ask("POST", "/v1/rooms", bearer(t, u, nil), `{"title":"Tides"}`)
+		}
+		first, _ := n.room(bearer(t, "ada", nil)), n.room(bearer(t, "ada", nil))
+		wantLimit(t, create("ada"), "limits.user_rooms")
+		n.room(bearer(t, "g_bob", nil))
+		wantLimit(t, create("g_cyd"), "guests cannot create rooms")
+		n.room(bearer(t, "dan", nil))
+		wantLimit(t, create("dan"), "limits.mesh_rooms")
+		n.want(200, "POST", first+"/end", bearer(t, "ada", nil), "")
+		n.room(bearer(t, "ada", nil))
+	})
+}
+
+// A user who has spent twice the budget can no longer moderate, but can still remove their data.
+func TestErasureBeyondTheBudget(t *testing.T) {
+	n, eve := budgetedNode(t, "n1", new(gaugedLog), Budgets{Guest: reportCost}), bearer(t, "g_eve", nil)
+	room := n.room(eve)
+	n.want(201, "POST", room+"/reports", eve, `{"reason":"Spam"}`)
+	n.want(201, "POST", room+"/reports", eve, `{"reason":"Spam"}`)
+	wantLimit(t, n.ask("PUT", room+"/lock", eve, ""), "limits.guest_storage_mib")
+	n.want(204, "DELETE", room, eve, "")
+	n.want(204, "DELETE", "/v1/profile", eve, "")
+	n.want(204, "POST", "/v1/profile/sign-out", eve, "")
+}

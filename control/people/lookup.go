@@ -1,0 +1,140 @@
+package people
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/internal/wait"
+)
+
+const (
+	// lookupTimeout is how long a request waits for a profile.
+	lookupTimeout = time.Second
+	// loadEvery is the least interval between background reads, so that a crowd shares them.
+	loadEvery = 100 * time.Millisecond
+	// loadsMax limits the concurrent background reads.
+	loadsMax = 8
+)
+
+// Profile returns a user's profile, and whether they have one. It does not block. If the profile is not cached, Profile
+// starts to read it and meanwhile returns a hidden one, so that nobody is listed against their wish. Call Load first to wait.
+func (s *Store) Profile(u rotunda.UserID) (p Profile, ok bool) {
+	if u == "" {
+		return Profile{}, false
+	}
+	s.stream.View(func(st *State) {
+		row, known := s.cache.get(u)
+		p, ok = st.profile(u, row, s.cfg.Now())
+		if _, inStream := st.Profiles[u]; !known && !inStream {
+			p.Hidden = true
+		}
+	})
+	return p, ok
+}
+
+// Load caches the profiles of the users. After an error, which wraps ErrUnavailable, at least one of them is unknown.
+func (s *Store) Load(ctx context.Context, users ...rotunda.UserID) error {
+	users = slices.DeleteFunc(slices.Clone(users), func(u rotunda.UserID) bool { return u.Valid() != nil || !s.cache.outdated(u) })
+	if len(users) == 0 {
+		return nil
+	}
+	err := ErrUnavailable
+	if s.cfg.Available() {
+		err = s.load(ctx, lookupTimeout, users)
+	}
+	if slices.ContainsFunc(users, func(u rotunda.UserID) bool { _, known := s.cache.get(u); return !known }) {
+		return err
+	}
+	return nil // an outdated profile is better than none
+}
+
+func (s *Store) load(ctx context.Context, timeout time.Duration, users []rotunda.UserID) error {
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(loadsMax)
+	for batch := range slices.Chunk(users, eventlog.RowsMax) {
+		reads.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			_, err := s.readRows(ctx, batch...)
+			return err
+		})
+	}
+	return reads.Wait()
+}
+
+// NoteNew records that a user ID was just created, which saves a read of its profile.
+func (s *Store) NoteNew(u rotunda.UserID) {
+	s.cache.store(s.cache.beginRead([]rotunda.UserID{u}), profileRow{user: u})
+}
+
+// loadWanted reads the profiles that Profile did not have, until ctx ends.
+func (s *Store) loadWanted(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.cache.wake:
+		}
+		_ = s.load(ctx, writeMax, s.cache.takeWanted()) // the next use of a profile requests it again
+		wait.Sleep(ctx, loadEvery)
+	}
+}
+
+// watchRows invalidates the cached rows that change, until ctx ends.
+func (s *Store) watchRows(ctx context.Context) error {
+	for ctx.Err() == nil {
+		_ = s.table.Watch(ctx, userPrefix, s.rowsChanged) // it fails only if the log is closed
+		wait.Sleep(ctx, time.Second)
+	}
+	return nil
+}
+
+func (s *Store) rowsChanged(changes []eventlog.RowChange) {
+	if changes == nil {
+		s.cache.reset()
+	}
+	for _, c := range changes {
+		if rest, ok := strings.CutPrefix(c.Key, picturePrefix); !ok {
+			s.cache.invalidate(userOfKey(c.Key))
+		} else if c.Deleted && s.cfg.PictureRemoved != nil {
+			hash, _, _ := strings.Cut(rest, "/")
+			s.cfg.PictureRemoved(Hash(hash))
+		}
+	}
+}
+
+// Shown reports whether a profile has the avatar, and one of the nodes that received its upload. The error wraps ErrUnavailable.
+func (s *Store) Shown(ctx context.Context, h Hash) (origin rotunda.NodeID, ok bool, err error) {
+	s.stream.View(func(st *State) {
+		p, shown := st.pictures[h]
+		origin, ok = p.origin, shown
+	})
+	if ok {
+		return origin, true, nil
+	}
+	if u, ok := s.cache.owner(h); ok && !s.cache.outdated(u) {
+		if p, _ := s.Profile(u); p.Avatar == h {
+			return p.Origin, true, nil
+		}
+	}
+	if !s.cfg.Available() {
+		return "", false, ErrUnavailable
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	rows, err := s.table.Scan(ctx, pictureKey(h, ""), "", 1)
+	if err != nil {
+		return "", false, fmt.Errorf("look up an avatar: %w: %w", ErrUnavailable, err)
+	}
+	if len(rows) == 0 {
+		return "", false, nil
+	}
+	return rotunda.NodeID(rows[0].Value), true, nil
+}

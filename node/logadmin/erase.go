@@ -1,0 +1,139 @@
+package logadmin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/audit"
+	"rotunda/control/people"
+	"rotunda/control/room"
+	"rotunda/internal/wait"
+	"rotunda/node/internal/httpserver"
+)
+
+// Selection selects the rooms that match all of its criteria. At least one is required.
+type Selection struct {
+	Host rotunda.UserID `json:"host,omitempty"`
+	From time.Time      `json:"from,omitzero"` // created at or after this time
+	To   time.Time      `json:"to,omitzero"`   // created before this time
+	// Confirm erases the rooms. Without it, they are only counted.
+	Confirm bool `json:"confirm,omitempty"`
+}
+
+func (s Selection) includes(r *room.State) bool {
+	return (s.Host == "" || r.Host == s.Host) && !r.CreatedAt.Before(s.From) && (s.To.IsZero() || r.CreatedAt.Before(s.To))
+}
+
+// period describes the selected times, or returns "" if there are none.
+func (s Selection) period() (text string) {
+	if !s.From.IsZero() {
+		text += ", created from " + s.From.UTC().Format(time.RFC3339)
+	}
+	if !s.To.IsZero() {
+		text += ", created before " + s.To.UTC().Format(time.RFC3339)
+	}
+	return text
+}
+
+// Erased is the result of a bulk erase.
+type Erased struct {
+	Rooms      int `json:"rooms"`      // the rooms that match
+	Open       int `json:"open"`       // those of them that were scheduled or live
+	Unreadable int `json:"unreadable"` // rooms that are restricted to other regions, so this node cannot match them
+}
+
+var errNoCriteria = errors.New("select rooms by host or by time")
+
+// erase erases the selected rooms. It loads every room of the log, because most ended rooms are not in the directory.
+func (a *Admin) erase(w http.ResponseWriter, r *http.Request) error {
+	var s Selection
+	if !httpserver.Decode(w, r, &s) {
+		return nil
+	}
+	if s.Host == "" && s.From.IsZero() && s.To.IsZero() {
+		return errNoCriteria
+	}
+	var done Erased
+	err := a.eachRoom(r.Context(), func(id rotunda.RoomID) error { return a.eraseIfSelected(r.Context(), id, s, &done) })
+	if s.Confirm && done.Rooms > 0 {
+		a.Audit(r, audit.Entry{Action: "eraseRooms", User: s.Host, Detail: fmt.Sprintf("%d rooms%s", done.Rooms, s.period())})
+	}
+	if err != nil {
+		return fmt.Errorf("stopped after %d matching rooms; repeat the command: %w", done.Rooms, err)
+	}
+	httpserver.JSON(w, http.StatusOK, done)
+	return nil
+}
+
+func (a *Admin) eachRoom(ctx context.Context, visit func(rotunda.RoomID) error) error {
+	for after := rotunda.RoomID(""); ; {
+		ids, err := people.Rooms(a.Log).Rooms(ctx, after)
+		if err != nil || len(ids) == 0 {
+			return err
+		}
+		for _, after = range ids {
+			if err := visit(after); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (a *Admin) eraseIfSelected(ctx context.Context, id rotunda.RoomID, s Selection, done *Erased) error {
+	state, err := a.Control.Get(ctx, id)
+	if errors.As(err, new(*control.Outside)) {
+		done.Unreadable++
+		return nil
+	}
+	if err != nil || state.FullyErased() || !s.includes(state) {
+		return err
+	}
+	if s.Confirm {
+		if err := errors.Join(a.Control.Erase(ctx, id, room.Actor{System: true}), a.People.NoteErased(ctx, id)); err != nil {
+			return err
+		}
+	}
+	if done.Rooms++; state.Phase != room.Ended {
+		done.Open++
+	}
+	return nil
+}
+
+// After a restore, the other nodes write back the erasures that they have seen. The restoring node looks for them every
+// reeraseEvery, for reeraseFor.
+const reeraseEvery, reeraseFor = time.Second, 10 * time.Minute
+
+// eraseAgain erases the rooms that were erased after the restored backup was taken.
+func (a *Admin) eraseAgain(ctx context.Context) {
+	done := map[rotunda.RoomID]bool{}
+	for began := time.Now(); ; {
+		for id := range a.People.Erased() {
+			if !done[id] && ctx.Err() == nil {
+				done[id] = a.reerase(ctx, id)
+			}
+		}
+		if time.Since(began) >= reeraseFor || !wait.Sleep(ctx, reeraseEvery) {
+			return
+		}
+	}
+}
+
+// reerase erases a room unless it is erased already, and reports whether the room needs no further attempt.
+func (a *Admin) reerase(ctx context.Context, id rotunda.RoomID) bool {
+	state, err := a.Control.Sync(ctx, id)
+	if err == nil && !state.FullyErased() {
+		if err = a.Control.Erase(ctx, id, room.Actor{System: true}); err == nil {
+			a.Logger.Info("erased a room again, because the backup predates its erasure", "room", id)
+		}
+	}
+	if errors.As(err, new(*control.Outside)) {
+		a.Logger.Warn("the backup may have brought back an erased room that is restricted to other regions; erase it at a node there", "room", id)
+		return true
+	}
+	return err == nil || errors.Is(err, control.ErrUnknownRoom)
+}
