@@ -121,9 +121,9 @@ TIME is a date, which means midnight UTC, or a time as in RFC 3339. It refers to
 		},
 	}
 	adminFlags(c, &admin, &asJSON)
-	c.Flags().StringArrayVar(&host, "host", nil, "user ID of the rooms' host")
-	c.Flags().StringArrayVar(&from, "from", nil, "select rooms that were created at or after this time")
-	c.Flags().StringArrayVar(&to, "to", nil, "select rooms that were created before this time")
+	c.Flags().StringArrayVar(&host, "host", nil, "select the rooms of this `user`")
+	c.Flags().StringArrayVar(&from, "from", nil, "select rooms that were created at or after this `time`")
+	c.Flags().StringArrayVar(&to, "to", nil, "select rooms that were created before this `time`")
 	c.Flags().BoolVar(&yes, "yes", false, "erase the rooms instead of counting them")
 	return c
 }

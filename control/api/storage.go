@@ -57,7 +57,7 @@ func (b Budgets) withDefaults() Budgets {
 	return Budgets{cmp.Or(b.Guest, 32<<20), cmp.Or(b.Account, 256<<20), cmp.Or(b.Address, 512<<20), cmp.Or(b.UserRooms, 1000), cmp.Or(b.MeshRooms, 100_000)}
 }
 
-// Log is what the budgets need to know of the control log.
+// Log provides the ID and the size of the control log.
 type Log interface {
 	// ID returns the log's ID. It is not part of backups, so it serves as the key that hides addresses.
 	ID() string

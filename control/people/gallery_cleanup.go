@@ -12,7 +12,7 @@ const (
 	// cleanEvery is the interval between rounds of checks, and checksMax is the number of avatars in a round.
 	cleanEvery = 10 * time.Second
 	checksMax  = 64
-	// uploadGrace is how long a new upload may wait for the profile that shows it.
+	// uploadGrace protects a new upload from deletion while its profile is being written.
 	uploadGrace = 30 * time.Second
 	// recheckEvery is how often every stored avatar is checked, in case this node has missed its removal.
 	recheckEvery = 24 * time.Hour
