@@ -31,6 +31,22 @@ const backupMagic = "rotunda log backup 1\n\x00"
 // the log, and older versions neither write nor restore it.
 const sourceKey = prefix + "about/"
 
+// filePrefix precedes the names of the files in a backup. It sorts after all keys of the log, and older versions ignore it.
+const filePrefix = prefix + "~file/_files/"
+
+// Files calls add with files that belong into a backup although they are not in the log, in ascending order of their names.
+type Files func(add func(name string, content []byte) error) error
+
+// ReadFiles calls visit with each file in a backup.
+func ReadFiles(r io.Reader, visit func(name string, content []byte) error) error {
+	return readBackup(r, func(key string, value []byte) error {
+		if name, ok := strings.CutPrefix(key, filePrefix); ok {
+			return visit(name, value)
+		}
+		return nil
+	})
+}
+
 // sourceOf returns the value of sourceKey for the log with the given ID.
 func sourceOf(logID string) []byte {
 	sum := sha256.Sum256([]byte("rotunda backup source 1\n" + logID))
@@ -52,7 +68,7 @@ var (
 
 // Backup writes a consistent copy of the log to w without blocking appends. It returns ErrCompacted if w is so slow
 // that etcd compacts the revision; the output is then unusable. A member that has lost quorum writes its local data.
-func (l *Log) Backup(ctx context.Context, w io.Writer) error {
+func (l *Log) Backup(ctx context.Context, w io.Writer, files ...Files) error {
 	sum := sha256.New()
 	out := bufio.NewWriter(io.MultiWriter(w, sum))
 	if _, err := out.WriteString(backupMagic); err != nil {
@@ -79,6 +95,14 @@ func (l *Log) Backup(ctx context.Context, w io.Writer) error {
 	}
 	if _, err := l.scan(ctx, prefix, write, options...); err != nil {
 		return fmt.Errorf("backup: %w", err)
+	}
+	for _, each := range files {
+		err := each(func(name string, content []byte) error {
+			return write([]*mvccpb.KeyValue{{Key: []byte(filePrefix + name), Value: content}})
+		})
+		if err != nil {
+			return fmt.Errorf("backup: %w", err)
+		}
 	}
 	if _, err := out.Write(make([]byte, 4)); err != nil {
 		return err

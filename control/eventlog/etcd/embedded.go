@@ -200,8 +200,8 @@ func (c Config) embedded() (*embed.Config, error) {
 	ec.BackendBatchInterval = cmp.Or(c.batch, batch)
 	ec.TickMs, ec.ElectionMs = uint(election/ticks/time.Millisecond), uint(election/time.Millisecond)
 	ec.QuotaBackendBytes = spaceMax
-	if c.space > 0 {
-		ec.QuotaBackendBytes = c.space
+	if c.Quota > 0 {
+		ec.QuotaBackendBytes = c.Quota
 	}
 	if err := choose(ec, checkLater); err != nil {
 		return nil, err

@@ -85,6 +85,8 @@ type Config struct {
 	User, PasswordFile string
 	TLS                TLS          // needed for a cluster and for https endpoints
 	Logger             *slog.Logger // receives etcd's warnings and errors; nil disables logging
+	// Quota is the quota of the embedded etcd, in bytes. If it is 0, it is 8 GiB.
+	Quota int64
 	// ExternalQuota is the quota of an external etcd that does not report it, in bytes. If it is 0, etcd's default is assumed.
 	ExternalQuota int64
 	// Restricted admits clients with limited rights to the embedded etcd.
@@ -96,7 +98,6 @@ type Config struct {
 	OnWait func(why string) `json:"-"`
 
 	batch time.Duration                   // overrides the batch constant in tests
-	space int64                           // overrides spaceMax in tests
 	free  func(dir string) (int64, error) // overrides freeSpace in tests
 }
 
@@ -112,8 +113,9 @@ type Log struct {
 	storageErr atomic.Pointer[string] // why this node cannot store the log (full or failing disk); nil if it can
 	monitoring sync.WaitGroup
 
-	quota       int64                          // Config.ExternalQuota
-	remoteSpace atomic.Pointer[eventlog.Space] // of the server that answered the last Ping
+	reserveChecked atomic.Int64                   // when keepReserve last found nothing to do, in Unix nanoseconds
+	quota          int64                          // Config.ExternalQuota
+	remoteSpace    atomic.Pointer[eventlog.Space] // of the server that answered the last Ping
 
 	closing sync.Once
 	closed  chan struct{} // closed by Close

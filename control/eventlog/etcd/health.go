@@ -34,6 +34,11 @@ func (l *Log) Ping(ctx context.Context) (id string, err error) {
 	asked := time.Now()
 	own := l.server()
 	cached := own != nil && own.Server.Leader() != 0 && asked.UnixNano()-l.pinged.Load() < int64(pingCacheTTL)
+	defer func(ctx context.Context) {
+		if err == nil {
+			l.keepReserve(ctx)
+		}
+	}(ctx)
 	checks, ctx := errgroup.WithContext(ctx) // one after the other, they could exceed the caller's timeout on a distant node
 	checks.Go(func() error {
 		alarms, err := ask(ctx, l, l.alarms)
@@ -61,7 +66,7 @@ func (l *Log) Ping(ctx context.Context) (id string, err error) {
 func describeAlarms(alarms []string) string {
 	all := strings.Join(alarms, ", ")
 	if strings.Contains(all, etcdserverpb.AlarmType_NOSPACE.String()) {
-		return "the database has reached its quota (NOSPACE): run `rotunda log compact` to free space"
+		return "the database has reached its quota (NOSPACE): run `rotunda log compact` to free space, and `rotunda log erase` if that is not enough"
 	}
 	return "alarm raised: " + all
 }

@@ -195,7 +195,7 @@ func TestRestoreBesideWhatIsThere(t *testing.T) {
 
 // A full store raises an alarm, which Ping reports before any user's command fails.
 func TestNoSpace(t *testing.T) {
-	l := open(t, Config{Name: "one", DataDir: t.TempDir(), space: 512 << 10})
+	l := open(t, Config{Name: "one", DataDir: t.TempDir(), Quota: 512 << 10})
 	if _, err := l.Ping(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func TestNoSpace(t *testing.T) {
 func TestPingWritesNothing(t *testing.T) {
 	a := newAuthority(t)
 	address := ports(t, 1)[0]
-	keeper := open(t, Config{Name: "one", DataDir: t.TempDir(), ListenClient: address, TLS: a.node(t, "one"), space: 512 << 10})
+	keeper := open(t, Config{Name: "one", DataDir: t.TempDir(), ListenClient: address, TLS: a.node(t, "one"), Quota: 512 << 10})
 	remote := open(t, Config{Endpoints: []string{"https://" + address}, TLS: a.node(t, "two")})
 	id, err := remote.Ping(t.Context())
 	if err != nil {

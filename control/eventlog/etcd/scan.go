@@ -13,7 +13,7 @@ const (
 	// scanPage is the number of keys in one response. Even at SummaryMax bytes each, it stays far below the size limit.
 	scanPage = 256
 	// scanRangeMax is the number of keys above which a scan narrows its range.
-	scanRangeMax = 32 * scanPage
+	scanRangeMax = 8 * scanPage
 	// scanPageTimeout is the timeout for one page. It is longer than an election.
 	scanPageTimeout = 15 * time.Second
 )

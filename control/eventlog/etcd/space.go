@@ -80,10 +80,10 @@ func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 		return 0, 0, fmt.Errorf("%w: defragment: %w", eventlog.ErrUnavailable, err)
 	}
 	space := l.Space()
-	if after = space.Size; after < space.Quota {
-		err = l.clearSpaceAlarm(ctx)
+	if space.Size >= space.Quota {
+		return before, space.Size, nil
 	}
-	return before, after, err
+	return before, space.Size, l.clearSpaceAlarm(ctx)
 }
 
 // clearSpaceAlarm clears this member's NOSPACE alarm.

@@ -14,7 +14,7 @@ import (
 
 // A log that has reached its quota accepts appends again after unused space is reclaimed.
 func TestCompact(t *testing.T) {
-	l := open(t, Config{Name: "one", DataDir: t.TempDir(), space: 4 << 20})
+	l := open(t, Config{Name: "one", DataDir: t.TempDir(), Quota: 4 << 20})
 	write := func(room int, n int) (at eventlog.Position, err error) {
 		for range n {
 			b := eventlog.Batch{After: at, Records: []eventlog.Record{{ID: "x", Data: make([]byte, eventlog.DataMax)}}}

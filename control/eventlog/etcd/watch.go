@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -58,15 +59,23 @@ func (l *Log) list(ctx context.Context, whole bool, known map[rotunda.RoomID]eve
 	if whole {
 		clear(known)
 	}
-	return l.scan(ctx, summaryPrefix, func(page []*mvccpb.KeyValue) error {
-		var heads []eventlog.Head
+	var heads []eventlog.Head
+	gone := maps.Clone(known) // the rooms that were retired between two watches
+	revision, err = l.scan(ctx, summaryPrefix, func(page []*mvccpb.KeyValue) error {
 		for _, kv := range page {
+			delete(gone, rotunda.RoomID(strings.TrimPrefix(string(kv.Key), summaryPrefix)))
 			heads = l.note(heads, known, kv)
 		}
-		reset := whole
-		whole = false
-		return call(fn, reset, heads)
+		return nil
 	})
+	if err != nil {
+		return 0, err
+	}
+	for room := range gone {
+		delete(known, room)
+		heads = append(heads, eventlog.Head{Room: room, Retired: true})
+	}
+	return revision, call(fn, whole, heads)
 }
 
 func call(fn func(bool, []eventlog.Head) error, reset bool, heads []eventlog.Head) error {
