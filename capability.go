@@ -9,16 +9,17 @@ type Capability int
 
 // The capabilities. Release 0.1.0 has none, 0.2.0 has 1 and 0.3.0 has 8.
 const (
-	CapabilityCompactedLogs    Capability = 1 // reads log segments of format 2, and announces its log
-	CapabilityPrivateRooms     Capability = 2 // checks access to private rooms
-	CapabilityAttendance       Capability = 3 // keeps attendance
-	CapabilityUniqueWebhookIDs Capability = 4 // keeps webhook IDs unique after a restore
-	CapabilityRecurringRooms   Capability = 5 // keeps a room's schedule, and creates its next occurrence
-	CapabilityBots             Capability = 6 // shows which bots receive separate voices
-	CapabilityCaptions         Capability = 7 // carries captions, and shows that the recognizer is on
-	CapabilityInterpretation   Capability = 8 // mixes and relays interpretation channels
-	CapabilityProfileRows      Capability = 9 // reads profiles from rows, paged snapshots, and edits that omit unchanged texts
+	CapabilityCompactedLogs    Capability = 1  // reads log segments of format 2, and announces its log
+	CapabilityPrivateRooms     Capability = 2  // checks access to private rooms
+	CapabilityAttendance       Capability = 3  // keeps attendance
+	CapabilityUniqueWebhookIDs Capability = 4  // keeps webhook IDs unique after a restore
+	CapabilityRecurringRooms   Capability = 5  // keeps a room's schedule, and creates its next occurrence
+	CapabilityBots             Capability = 6  // shows which bots receive separate voices
+	CapabilityCaptions         Capability = 7  // carries captions, and shows that the recognizer is on
+	CapabilityInterpretation   Capability = 8  // mixes and relays interpretation channels
+	CapabilityProfileRows      Capability = 9  // reads profiles from rows, paged snapshots, and edits that omit unchanged texts
+	CapabilityArchive          Capability = 10 // reads older ended rooms, reports and sign-outs from rows, and transcripts from recordings
 
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityProfileRows
+	CapabilityCurrent = CapabilityArchive
 )

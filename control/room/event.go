@@ -166,6 +166,9 @@ type Event struct {
 	// Unchanged names the long fields that Details omits because the edit leaves them as they are.
 	Unchanged []string `json:"unchanged,omitempty"`
 
+	// WithdrawnAt is the original time of a withdrawal of consent that was repeated after a restore.
+	WithdrawnAt time.Time `json:"withdrawnAt,omitzero"`
+
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`
 	Captions  *Captions  `json:"captions,omitempty"`

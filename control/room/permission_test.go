@@ -108,7 +108,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 		SetAdmission{Visibility: new(Unlisted)}, OpenLink{linkKey}, CloseLink{}, TakeLink{linkKey},
 		Accept{u}, Decline{u}, SetRole{u, rotunda.Listener}, Mute{User: u}, Unmute{User: u}, MuteAll{}, Warn{User: u, Reason: "Hush"}, Remove{User: u},
 		Unban{u}, Report{User: u, Reason: "Spam"}, ProposePin{URL: "https://example.org"}, ApprovePin{"p1"}, MovePin{"p1", 1},
-		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{u}, MarkAttendanceReady{},
+		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{User: u}, MarkAttendanceReady{},
 		SetCaptions{Recognizer: new(true)}, SetCaptionKey{linkKey}, AddCaptionLanguage{"en"},
 		AddLanguage{"es"}, RemoveLanguage{"es"}, AssignInterpreter{u, "es"}, RemoveInterpreter{u},
 		Unpin{"p-" + PinID(u)}, Rotate{Turn: 60}, NextTurn{}, ExtendTurn{10}, StopRotation{}, Publish{Node: "n1"}, Unpublish{User: u, Epoch: 1}, Claim{},

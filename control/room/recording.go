@@ -61,6 +61,8 @@ type GiveConsent struct{}
 // WithdrawConsent withdraws consent, including for audio that was already recorded. It is also allowed after the room has ended.
 type WithdrawConsent struct {
 	User rotunda.UserID // empty: the actor
+	// At is set by a node that repeats a withdrawal which a restore has undone. Audio recorded after it is not deleted.
+	At time.Time
 }
 
 // DeleteRecording permanently deletes the recording of a room that has ended.
@@ -152,7 +154,11 @@ func (GiveConsent) decide(d *draft) error {
 
 func (c WithdrawConsent) decide(d *draft) error {
 	if u := c.subject(d.State, d.actor); d.HasConsented(u) {
-		d.emit(Event{Type: EventRecordRefused, User: u})
+		e := Event{Type: EventRecordRefused, User: u}
+		if d.actor.System {
+			e.WithdrawnAt = c.At.UTC()
+		}
+		d.emit(e)
 	}
 	return nil
 }
@@ -186,7 +192,7 @@ func (s *State) applyRecording(e Event) {
 		put(&s.agreed, e.User, Consent{TextVersion: e.Count, At: e.At, Name: e.Name})
 	case EventRecordRefused:
 		delete(s.agreed, e.User)
-		s.Recording.withdraw(s.SSRC(e.User), e.At)
+		s.Recording.withdraw(s.SSRC(e.User), cmp.Or(e.WithdrawnAt, e.At))
 	}
 }
 

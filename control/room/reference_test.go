@@ -130,7 +130,7 @@ var eventDocs = []struct {
 		{EventRecordKept, "Another node stores a copy of the recording."},
 		{EventRecordReady, "The recording of an ended room [can be downloaded](../develop/webhooks.md#download-the-recording). `reason` is `incomplete` if part of the audio was unreachable."},
 		{EventRecordAgreed, "`user` consented to be recorded. `count` is the version of the consent text."},
-		{EventRecordRefused, "`user` refused or withdrew consent to be recorded."},
+		{EventRecordRefused, "`user` refused or withdrew consent to be recorded. `withdrawnAt` is the original time, if a node repeats the event after a restore."},
 		{EventRecordKey, "`user` registered a key with which they can withdraw consent later. Only they and the hosts see the event."},
 	}},
 	{"Timed turns", []eventDoc{

@@ -19,19 +19,20 @@ type Job string
 
 // The jobs.
 const (
-	RoomCompaction   Job = "room-compaction"
-	RoomRetention    Job = "room-retention"
-	RecurringRooms   Job = "recurring-rooms"
-	StreamCompaction Job = "stream-compaction"
-	ProfileMigration Job = "profile-migration"
-	UserRetention    Job = "user-retention"
-	AvatarDeletion   Job = "avatar-deletion"
-	AudioDeletion    Job = "audio-deletion"
-	StorageBudgets   Job = "storage-budgets"
+	RoomCompaction    Job = "room-compaction"
+	RoomRetention     Job = "room-retention"
+	RecurringRooms    Job = "recurring-rooms"
+	StreamCompaction  Job = "stream-compaction"
+	ProfileMigration  Job = "profile-migration"
+	UserRetention     Job = "user-retention"
+	AvatarDeletion    Job = "avatar-deletion"
+	AudioDeletion     Job = "audio-deletion"
+	StorageBudgets    Job = "storage-budgets"
+	TranscriptStorage Job = "transcript-storage"
 )
 
 // Jobs lists every Job.
-var Jobs = []Job{RoomCompaction, RoomRetention, RecurringRooms, StreamCompaction, ProfileMigration, UserRetention, AvatarDeletion, AudioDeletion, StorageBudgets}
+var Jobs = []Job{RoomCompaction, RoomRetention, RecurringRooms, StreamCompaction, ProfileMigration, UserRetention, AvatarDeletion, AudioDeletion, StorageBudgets, TranscriptStorage}
 
 const (
 	// persistence is how long a job must have been failing before it is listed.

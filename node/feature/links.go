@@ -20,6 +20,23 @@ type Recordings interface {
 	Timeline(ctx context.Context, s *room.State) (position func(time.Time) time.Duration, length time.Duration, err error)
 }
 
+// Attachments stores one file with each recording. The file is replicated, uploaded, confined to regions and deleted like the audio.
+type Attachments interface {
+	// PutAttachment stores a version on two nodes or in the bucket. It has no effect until it is committed.
+	PutAttachment(ctx context.Context, id rotunda.RoomID, version int64, data []byte) error
+	// CommitAttachment makes a stored version the current one, and deletes all lower versions.
+	CommitAttachment(ctx context.Context, id rotunda.RoomID, version int64) error
+	// Attachment returns the version atLeast, or a higher one that is committed. If atLeast is 0 and no reachable holder knows of
+	// a version, it returns the zero value.
+	Attachment(ctx context.Context, id rotunda.RoomID, atLeast int64) (Attachment, error)
+}
+
+// Attachment is one version of a recording's attachment.
+type Attachment struct {
+	Version int64
+	Data    []byte
+}
+
 // Transcripts stores the captions of recorded rooms.
 type Transcripts interface {
 	// AddCaption is called at a room's home with each final line, in order. It must not block.

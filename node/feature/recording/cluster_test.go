@@ -98,7 +98,7 @@ func (c *cluster) start(id rotunda.NodeID) *Store {
 			response := c.stores[node].Serve(ctx, request)
 			return response, nil
 		},
-		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, ssrc rotunda.SSRC) { c.withdraw(ssrc) },
+		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, ssrc rotunda.SSRC, _ time.Time) { c.withdraw(ssrc) },
 		Replacement:       func(rotunda.RoomID, Room) rotunda.NodeID { return "" },
 		Copied:            func(context.Context, rotunda.RoomID) error { c.list(id); return nil },
 		Failed:            func(rotunda.RoomID, error) {},

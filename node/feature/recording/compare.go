@@ -102,8 +102,8 @@ func (c *comparer) compareRoom(ctx context.Context, id rotunda.RoomID) (settled 
 	return err == nil && recorder == nil && len(outdated) == 0, err
 }
 
-// restoreWithdrawals writes back to the log the withdrawals that it lost in a restore from a backup. If the speaker
-// consented again after such a withdrawal, writing it again would also delete the audio recorded under the new consent.
+// restoreWithdrawals writes back to the log the withdrawals that it lost in a restore from a backup, with their original times.
+// If the speaker consented again after such a withdrawal, writing it again would hide the audio recorded under the new consent.
 // The method therefore does nothing until every holder has confirmed that there was no later consent. Until then, the
 // speaker is left out of playback.
 func (c *comparer) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, room Room) {
@@ -118,8 +118,8 @@ func (c *comparer) restoreWithdrawals(ctx context.Context, id rotunda.RoomID, ro
 	if _, active := c.recorders.get(id); !active && len(v.peers) < len(room.withoutBucket().Others) {
 		return
 	}
-	_, outdated, _ := c.catalog.lookUp(ctx, id) // after an error, the next comparison retries
+	room, outdated, _ := c.catalog.lookUp(ctx, id) // after an error, the next comparison retries
 	for _, ssrc := range outdated {
-		c.cfg.RestoreWithdrawal(ctx, id, ssrc)
+		c.cfg.RestoreWithdrawal(ctx, id, ssrc, room.Withdrawn[ssrc])
 	}
 }

@@ -57,13 +57,14 @@ func open(h *feature.Host) (feature.Feature, error) {
 			g.Go(func() error { return announcer{h, store}.run(ctx) })
 			return g.Wait()
 		},
-		Provides: provided{a, copies, newPreviews(h, files)},
+		Provides: provided{a, store.attachments, copies, newPreviews(h, files)},
 	}, nil
 }
 
 // provided holds the interfaces that the core and other features use.
 type provided struct {
 	feature.Recordings
+	feature.Attachments
 	drain.Holder
 	webserver.Replays
 }

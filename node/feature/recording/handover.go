@@ -61,7 +61,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	if r.cfg.usesBucket(room) && now.Sub(h.began) < handOverTimeout {
 		return false
 	}
-	if st, ok := h.safe[id]; ok && st.digest == digest(speech(own)) && overlap(st.replicas, peers) {
+	if st, ok := h.safe[id]; ok && st.digest == r.contentDigest(id, own) && overlap(st.replicas, peers) {
 		return true
 	}
 	if len(peers) == 0 || r.register(ctx, id, room, own) != nil {

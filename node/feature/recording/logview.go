@@ -80,7 +80,7 @@ func (l logView) read(ctx context.Context, id rotunda.RoomID) (r Room, ended tim
 			if delete(r.Speakers, ssrc); ssrc != 0 {
 				r.Withdrawn[ssrc] = at
 			}
-			l.submitWithdrawal(id, u)
+			l.submitWithdrawal(id, room.WithdrawConsent{User: u})
 		}
 	}
 	r.TrimStart, r.TrimEnd = s.Recording.Edit.Begins, s.Recording.Edit.Ends
@@ -94,23 +94,23 @@ func (l logView) read(ctx context.Context, id rotunda.RoomID) (r Room, ended tim
 }
 
 // submitWithdrawal writes a user's withdrawal to the log in the background.
-func (l logView) submitWithdrawal(id rotunda.RoomID, u rotunda.UserID) {
+func (l logView) submitWithdrawal(id rotunda.RoomID, cmd room.WithdrawConsent) {
 	l.tasks.Start(func(ctx context.Context) {
-		if _, err := l.control.Do(ctx, id, room.Actor{System: true}, room.WithdrawConsent{User: u}); err != nil {
+		if _, err := l.control.Do(ctx, id, room.Actor{System: true}, cmd); err != nil {
 			l.logger.Warn("cannot write a withdrawal to the log yet", "room", id, "error", err)
 		}
 	})
 }
 
 // restoreWithdrawal writes a speaker's withdrawal of consent to the log again, after a restore from backup has undone it.
-func (l logView) restoreWithdrawal(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC) {
+func (l logView) restoreWithdrawal(ctx context.Context, id rotunda.RoomID, voice rotunda.SSRC, at time.Time) {
 	s, err := l.control.Get(ctx, id)
 	if err != nil {
 		return // the recording store calls it again later
 	}
 	for u := range s.Consents() {
 		if s.SSRC(u) == voice {
-			l.submitWithdrawal(id, u)
+			l.submitWithdrawal(id, room.WithdrawConsent{User: u, At: at})
 		}
 	}
 }

@@ -187,6 +187,12 @@ func TestWithdrawalSurvivesLogRestore(t *testing.T) {
 		after := startLoggedNode(t, backup, dir)
 		after.wantSpeakers(id, "ada")
 		after.wantConsents(id, "ada")
+		original, err1 := before.log.room(t.Context(), id)
+		repeated, err2 := after.log.room(t.Context(), id)
+		must(t, errors.Join(err1, err2))
+		if len(original.Withdrawn) != 1 || !maps.Equal(timesOf(repeated.Withdrawn), timesOf(original.Withdrawn)) {
+			t.Errorf("the withdrawal has the time %v, want its original time %v", repeated.Withdrawn, original.Withdrawn)
+		}
 	})
 }
 

@@ -32,6 +32,8 @@ type request struct {
 	Segments  []segmentInfo  `json:"pieces,omitempty"`
 	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
 	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
+
+	Attachment *attachmentRequest `json:"attachment,omitempty"`
 }
 
 // listing describes the segments and the state that one node stores for a room.
@@ -39,6 +41,8 @@ type listing struct {
 	Segments []segmentInfo
 	State    *state // nil if the node runs an earlier Rotunda version
 	Open     bool   // the holder is still recording
+
+	Attachment int64 // the committed version of the attachment if the holder has its file, and otherwise 0
 }
 
 // wireListing is the encoding of a listing. Labeled segments have a separate field, because earlier Rotunda versions
@@ -48,19 +52,21 @@ type wireListing struct {
 	Channels []segmentInfo `json:"channels,omitempty"`
 	State    *state        `json:"state,omitempty"`
 	Open     bool          `json:"open,omitempty"`
+
+	Attachment int64 `json:"attachment,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (l listing) MarshalJSON() ([]byte, error) {
 	floor, channels := splitByLabel(l.Segments)
-	return json.Marshal(wireListing{floor, channels, l.State, l.Open})
+	return json.Marshal(wireListing{floor, channels, l.State, l.Open, l.Attachment})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (l *listing) UnmarshalJSON(b []byte) error {
 	var w wireListing
 	err := json.Unmarshal(b, &w)
-	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open}
+	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open, w.Attachment}
 	return err
 }
 
@@ -84,6 +90,8 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 	case q.Inventory:
 		response, _ = json.Marshal(s.disk.inventory()) // numbers and strings always encode
 	case q.Room.Valid() != nil:
+	case q.Attachment != nil:
+		response = s.attachments.serve(ctx, q.Room, *q.Attachment)
 	case q.Copy:
 		s.replicator.queueCopy(q.Room)
 	case len(q.Segments) == 0:
@@ -115,7 +123,7 @@ func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
 	}
 	_, open := sv.recorders.get(id)
 	segments, err := sv.recorders.listSegments(id)
-	return listing{segments, &held, open}, err
+	return listing{segments, &held, open, sv.disk.heldAttachment(id, held)}, err
 }
 
 func (sv *surveyor) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {

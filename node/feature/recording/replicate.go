@@ -44,7 +44,7 @@ type replicator struct {
 type replication struct {
 	queued          bool             // the room is in replicator.copying
 	surveyed        time.Time        // when the other holders were last queried
-	digest          string           // digest of the local segments at that time
+	digest          string           // contentDigest at that time
 	replicas        []rotunda.NodeID // the nodes that had all of those segments
 	underReplicated bool             // see Stats.UnderReplicated
 }
@@ -75,10 +75,13 @@ func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotund
 	}
 	st, peers := r.rooms.get(id), r.cfg.Peers(id, room)
 	needless := len(speech(own)) == 0 || r.uploader.inBucket(id, room)
-	safe := needless || st.digest == digest(speech(own)) && overlap(st.replicas, peers)
+	safe := needless || st.digest == r.contentDigest(id, own) && overlap(st.replicas, peers)
 	if !safe || now.Sub(st.surveyed) >= surveyEvery {
 		v, err := r.surveyor.survey(ctx, id, room, slowLimits)
 		if err != nil {
+			return err
+		}
+		if err := r.surveyor.copyAttachment(ctx, id, v); err != nil {
 			return err
 		}
 		st = r.noteReplicas(now, id, v)
@@ -113,17 +116,26 @@ func (r *replicator) register(ctx context.Context, id rotunda.RoomID, room Room,
 	return r.cfg.Copied(ctx, id)
 }
 
-// noteReplicas records which peers have all of this node's audio.
+// noteReplicas records which peers have all of this node's audio, and its attachment.
 func (r *replicator) noteReplicas(now time.Time, id rotunda.RoomID, v *view) replication {
 	own := speech(v.own.Segments)
 	sum := digest(own)
 	var replicas []rotunda.NodeID
 	for node, l := range v.peers {
-		if l.held().Covers[r.cfg.Node] == sum || l.State == nil && hasNames(l.Segments, own) {
+		hasAudio := l.held().Covers[r.cfg.Node] == sum || l.State == nil && hasNames(l.Segments, own)
+		if hasAudio && l.Attachment >= v.own.Attachment {
 			replicas = append(replicas, node)
 		}
 	}
-	return r.rooms.update(id, func(st *replication) { st.surveyed, st.digest, st.replicas = now, sum, replicas })
+	return r.rooms.update(id, func(st *replication) {
+		st.surveyed, st.digest, st.replicas = now, digest(sum, v.own.Attachment), replicas
+	})
+}
+
+// contentDigest identifies the audio and the attachment that this node holds.
+func (r *replicator) contentDigest(id rotunda.RoomID, own []segmentInfo) string {
+	held, _ := r.disk.readState(id) // after an error, the digest differs and the survey reports it
+	return digest(digest(speech(own)), r.disk.heldAttachment(id, held))
 }
 
 // hasNames reports whether have contains all wanted segments, ignoring sizes. This is the only way to confirm a copy on
@@ -207,6 +219,9 @@ func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 	}
 	if len(v.peers) == 0 {
 		return errNoSource
+	}
+	if err := r.surveyor.copyAttachment(ctx, id, v); err != nil {
+		return err
 	}
 	return r.cfg.Copied(ctx, id)
 }

@@ -89,8 +89,8 @@ func (e *eraser) withdraw(id rotunda.RoomID, known state, complete bool) error {
 			return err
 		}
 	}
-	if !changed {
-		return nil
+	if err := e.disk.removeSuperseded(id, known); err != nil || !changed {
+		return err
 	}
 	e.sweepDue.Store(true)
 	return e.disk.writeState(id, known)

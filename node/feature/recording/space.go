@@ -29,7 +29,7 @@ func measure(path string) (used, cached int64, err error) {
 		case err != nil:
 		case strings.HasPrefix(name, filePrefix):
 			cached += info.Size()
-		case name == keyName || strings.HasSuffix(name, segmentSuffix) || strings.HasSuffix(name, mixedSuffix):
+		case name == keyName || strings.HasPrefix(name, attachmentPrefix) || strings.HasSuffix(name, segmentSuffix) || strings.HasSuffix(name, mixedSuffix):
 			used += info.Size()
 		}
 		return ignoreError(fs.ErrNotExist, err)

@@ -65,11 +65,14 @@ type state struct {
 	// Covers lists the nodes whose audio this holder has a complete copy of, each with the digest of that node's
 	// segments.
 	Covers map[rotunda.NodeID]string `json:"covers,omitempty"`
+	// Attachment is the latest version of the attachment that is known to be committed. This holder may lack its file.
+	Attachment int64 `json:"attachment,omitempty"`
 }
 
-// merge returns st with the withdrawals of other added.
+// merge returns st with the withdrawals and the committed attachment of other added.
 func (st state) merge(other state) state {
 	st.Withdrawn, st.Renewed, st.Cutoffs = st.Withdrawn.latest(other.Withdrawn), st.Renewed.latest(other.Renewed), st.Cutoffs.latest(other.Cutoffs)
+	st.Attachment = max(st.Attachment, other.Attachment)
 	return st
 }
 

@@ -66,7 +66,7 @@ type Config struct {
 	Version func(rotunda.RoomID) string
 	// RestoreWithdrawal writes a speaker's withdrawal back to a log that lost it in a restore from a backup. It is
 	// called repeatedly until the log no longer shows the speaker's outdated consent.
-	RestoreWithdrawal func(context.Context, rotunda.RoomID, rotunda.SSRC)
+	RestoreWithdrawal func(ctx context.Context, id rotunda.RoomID, speaker rotunda.SSRC, at time.Time)
 	// Call sends a request to another node's Serve method.
 	Call func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
 	// Peers returns the other nodes that are alive, not draining and allowed to hold the room, in order of preference.
@@ -122,6 +122,8 @@ type Store struct {
 	replicator *replicator
 	premixer   *premixer
 	builder    *builder
+
+	attachments *attachments
 }
 
 // New opens the recordings in config.Dir. The directory is created when it is first needed.
@@ -140,6 +142,7 @@ func New(config Config) (*Store, error) {
 		cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, surveyor: s.surveyor, comparer: s.comparer, uploader: s.uploader,
 		copying: make(chan rotunda.RoomID, 64),
 	}
+	s.attachments = &attachments{cfg: cfg, disk: d, catalog: s.catalog, surveyor: s.surveyor, eraser: s.eraser, uploader: s.uploader}
 	s.premixer = &premixer{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, surveyor: s.surveyor}
 	s.builder = &builder{
 		cfg: cfg, disk: d, catalog: s.catalog, surveyor: s.surveyor, comparer: s.comparer,

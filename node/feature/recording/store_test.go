@@ -72,10 +72,12 @@ func (m *mesh) open(id rotunda.NodeID, dir string) {
 			}
 			return peercall.Table{peercall.Recordings: m.stores[node].Serve}.Serve(ctx, request), nil
 		},
-		Failed:            func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
-		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC) { m.restored = append(m.restored, voice) },
-		Replacement:       func(rotunda.RoomID, Room) rotunda.NodeID { return m.replacement },
-		Copied:            func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
+		Failed: func(_ rotunda.RoomID, err error) { m.failed = append(m.failed, err) },
+		RestoreWithdrawal: func(_ context.Context, _ rotunda.RoomID, voice rotunda.SSRC, _ time.Time) {
+			m.restored = append(m.restored, voice)
+		},
+		Replacement: func(rotunda.RoomID, Room) rotunda.NodeID { return m.replacement },
+		Copied:      func(context.Context, rotunda.RoomID) error { m.copied = append(m.copied, id); return nil },
 	})
 	must(m.T, err)
 	s.disk.diskSpace = func(string) (free, total int64) { return 1 << 40, 1 << 40 }

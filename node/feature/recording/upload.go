@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -203,6 +204,9 @@ func (u *uploader) uploadRoom(ctx context.Context, now time.Time, id rotunda.Roo
 			}
 		}
 	}
+	if err := u.uploadAttachment(ctx, id, held); err != nil {
+		return err
+	}
 	if room.Unlisted && len(segments) == 0 { // this node is not a holder; it only has a cached file
 		return nil
 	}
@@ -263,7 +267,8 @@ func (u *uploader) inBucket(id rotunda.RoomID, room Room) bool {
 		return false
 	}
 	b, complete, err := u.bucketState(id)
-	return err == nil && complete && u.rooms.get(id).uploaded == string(b)
+	held, heldErr := u.disk.readState(id)
+	return err == nil && heldErr == nil && complete && u.rooms.get(id).uploaded == string(b) && !u.disk.attachmentNeedsUpload(id, held)
 }
 
 // sweep applies erasures, withdrawals and expiries to all rooms in the bucket, including those whose holders no longer
@@ -292,14 +297,14 @@ func (u *uploader) sweepRoom(ctx context.Context, id rotunda.RoomID) error {
 		return err
 	}
 	known := held.merge(room.withdrawals())
-	applied := digest(known.Withdrawn, known.Cutoffs)
-	done := u.enforced[id] == applied || len(known.Withdrawn)+len(known.Cutoffs) == 0
+	applied := digest(known.Withdrawn, known.Cutoffs, known.Attachment)
+	done := u.enforced[id] == applied || len(known.Withdrawn)+len(known.Cutoffs) == 0 && known.Attachment == 0
 	if done && room.Delete == "" {
 		return nil
 	}
 	n, err := u.cfg.Bucket.Delete(ctx, string(id)+"/", func(key string) bool {
 		o, ok := parseObject(key)
-		return room.Delete != "" || ok && o.excludedBy(known)
+		return room.Delete != "" || ok && o.excludedBy(known) || known.supersedes(path.Base(key))
 	})
 	if reason := room.Delete; n > 0 {
 		if reason == "" {

@@ -33,8 +33,17 @@ type head struct {
 	Bytes     int            `json:"bytes"`
 	Languages map[string]int `json:"languages"`
 	Truncated bool           `json:"truncated,omitempty"`
+	Attached  *attached      `json:"attached,omitempty"`
+	Changed   bool           `json:"changed,omitempty"`
 
 	version int64 // of its row; 0 if there is no transcript
+}
+
+func (h head) attachedVersion() int64 {
+	if h.Attached == nil {
+		return 0
+	}
+	return h.Attached.Version
 }
 
 func pageKey(n int) string { return fmt.Sprintf("%s%05d", pagePrefix, n) }
@@ -59,6 +68,38 @@ func readHead(ctx context.Context, t roomtable.Table) (head, error) {
 		err = t.Decode(row, &h)
 	}
 	return h, err
+}
+
+// writeHead replaces the head, provided that it has not changed since h was read.
+func writeHead(ctx context.Context, t roomtable.Table, h head) error {
+	row, err := t.Encode(headKey, h)
+	if err != nil {
+		return err
+	}
+	return t.Update(ctx, eventlog.Update{If: []eventlog.Row{{Key: headKey, Version: h.version}}, Put: []eventlog.Row{row}})
+}
+
+// lastPage returns the lines of the page to append to. If the last page is full, it advances h to a new one.
+func lastPage(ctx context.Context, t roomtable.Table, h *head) ([]Line, error) {
+	lines, size, err := readPage(ctx, t, pageKey(h.Page))
+	if size >= pageSize {
+		h.Page, lines = h.Page+1, nil
+	}
+	return lines, err
+}
+
+// withPages returns the latest version of each line, given the attached lines and the pages that follow them.
+func withPages(ctx context.Context, t roomtable.Table, h head, lines []Line) ([]Line, error) {
+	if h.Attached != nil && !h.Changed {
+		return lines, nil
+	}
+	err := scanPages(ctx, t, func(key string, page []Line) error {
+		if h.Attached == nil || key >= pageKey(h.Attached.FirstPage) {
+			lines = append(lines, page...)
+		}
+		return nil
+	})
+	return latest(lines), err
 }
 
 // readPage returns the lines of a page and the size of its row. A missing page is empty.
@@ -90,6 +131,7 @@ func commit(ctx context.Context, t roomtable.Table, h head, key string, before, 
 		h.Languages[l.Language]++
 	}
 	maps.DeleteFunc(h.Languages, func(tag string, n int) bool { return n <= 0 || tag == "" }) // removals have no language
+	h.Changed = h.Attached != nil
 	headRow, err1 := t.Encode(headKey, h)
 	pageRow, err2 := t.Encode(key, after)
 	if err := errors.Join(err1, err2); err != nil {
@@ -139,12 +181,9 @@ func (s *Service) appendLines(ctx context.Context, w *writer, lines []Line) erro
 		if h.Truncated {
 			return nil
 		}
-		before, size, err := readPage(ctx, t, pageKey(h.Page))
+		before, err := lastPage(ctx, t, &h)
 		if err != nil {
 			return err
-		}
-		if size >= pageSize {
-			h.Page, before = h.Page+1, nil
 		}
 		if h.Truncated = s.logNearlyFull(); h.Truncated {
 			s.cfg.Logger.Warn("a transcript was truncated because the control log is nearly full", "room", id)
@@ -163,8 +202,10 @@ func (s *Service) appendLines(ctx context.Context, w *writer, lines []Line) erro
 	})
 }
 
+var errAttached = errors.New("the transcript has moved to the recording's storage")
+
 // rewrite replaces each line for which match returns true with the result of change, or deletes it if change is nil. It
-// reports whether any line matched.
+// reports whether any line matched. It returns errAttached if the transcript has moved meanwhile.
 func rewrite(ctx context.Context, t roomtable.Table, match func(Line) bool, change func(Line) Line) (found bool, err error) {
 	err = scanPages(ctx, t, func(key string, lines []Line) error {
 		if !slices.ContainsFunc(lines, match) {
@@ -172,6 +213,9 @@ func rewrite(ctx context.Context, t roomtable.Table, match func(Line) bool, chan
 		}
 		found = true
 		return withHead(ctx, t, func(h head) error {
+			if h.Attached != nil {
+				return errAttached
+			}
 			before, _, err := readPage(ctx, t, key) // again, because the page must not be older than the head
 			if err != nil || len(before) == 0 {
 				return err
@@ -208,16 +252,28 @@ func (s *Service) Correct(ctx context.Context, state *room.State, id, text strin
 	match := func(l Line) bool {
 		return l.ID == id && l.Text != "" && s.kept(state) && !l.withdrawn(state, s.cfg.Forgotten)
 	}
-	found, err := rewrite(ctx, s.table(state.ID), match, change)
-	if err == nil && !found {
+	t := s.table(state.ID)
+	h, err := readHead(ctx, t)
+	found := false
+	if err == nil && h.Attached == nil {
+		if found, err = rewrite(ctx, t, match, change); err == nil {
+			h, err = readHead(ctx, t) // a move may have deleted the pages before they were read
+		}
+	}
+	switch {
+	case err != nil && !errors.Is(err, errAttached):
+		return err
+	case err == nil && found:
+		return nil
+	case err == nil && h.Attached == nil:
 		return ErrUnknownLine
 	}
-	return err
+	return s.correctAttached(ctx, t, match, change)
 }
 
 // Prune deletes what a room may no longer keep: the whole transcript if the recording was deleted, erased or has expired,
 // and otherwise the lines that were removed or whose consent has ended.
-// Read omits such lines even before they are deleted.
+// Read omits such lines even before they are deleted. For an ended room, Prune also schedules the move to the recording's storage.
 func (s *Service) Prune(ctx context.Context, state *room.State) error {
 	recorded := !state.Recording.Since.IsZero() || !state.Recording.DeletedAt.IsZero()
 	if state.Erased.At.IsZero() && (!recorded || !state.Captions.InUse()) {
@@ -234,12 +290,21 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 	if state, err = s.cfg.Rooms.Sync(ctx, state.ID); err != nil { // an outdated state could lack a consent
 		return err
 	}
+	if state.Phase == room.Ended && s.needsMove(h, state) {
+		s.scheduleMove(state.ID, moveDelay)
+	}
+	if h.Attached != nil { // the move deletes the lines, because the pages must keep their removals until then
+		return nil
+	}
 	doomed, err := prunable(ctx, t, func(l Line) bool { return l.Text == "" || l.withdrawn(state, s.cfg.Forgotten) })
 	if err != nil || len(doomed) == 0 {
 		return err
 	}
 	// Pages are rewritten in order, so a failure cannot leave an earlier version as the latest one.
 	_, err = rewrite(ctx, t, func(l Line) bool { return doomed[l.fingerprint()] }, nil)
+	if errors.Is(err, errAttached) {
+		return nil
+	}
 	return err
 }
 

@@ -1,7 +1,9 @@
 package transcript
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -9,6 +11,8 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"rotunda"
+	"rotunda/control"
+	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/control/roomtable"
 )
@@ -17,6 +21,8 @@ const (
 	// cachedMax is the maximum number of transcripts in a node's memory, and cacheTTL is how long each stays there.
 	cachedMax = 8
 	cacheTTL  = time.Minute
+	// loadsMax is how many transcripts a node reads at a time. One unreachable holder must not delay all others.
+	loadsMax = 4
 )
 
 // Transcript is what readers may see of a room's stored lines.
@@ -33,11 +39,14 @@ func (s *Service) Read(ctx context.Context, id rotunda.RoomID) (Transcript, erro
 		return Transcript{}, err
 	}
 	t := s.table(id)
-	h, err := readHead(ctx, t)
-	if err != nil || h.version == 0 {
-		return Transcript{}, err
-	}
-	lines, err := s.cache.load(ctx, t, h.version, s.cfg.Now())
+	var h head
+	var lines []Line
+	err = withHead(ctx, t, func(current head) (err error) {
+		if h = current; h.version != 0 {
+			lines, err = s.linesAt(ctx, t, h)
+		}
+		return err
+	})
 	if err != nil {
 		return Transcript{}, err
 	}
@@ -56,7 +65,7 @@ func (s *Service) Languages(ctx context.Context, state *room.State) ([]string, e
 
 // cache holds recently read transcripts, so that the readers of a popular replay do not each scan its pages.
 type cache struct {
-	loading chan struct{} // a semaphore that admits one scan at a time
+	loading chan struct{} // a semaphore that admits loadsMax reads at a time
 	entries *lru.Cache[rotunda.RoomID, cached]
 }
 
@@ -68,7 +77,7 @@ type cached struct {
 
 func newCache() cache {
 	entries, _ := lru.New[rotunda.RoomID, cached](cachedMax) // fails only if the size is not positive
-	return cache{loading: make(chan struct{}, 1), entries: entries}
+	return cache{loading: make(chan struct{}, loadsMax), entries: entries}
 }
 
 func (c *cache) get(id rotunda.RoomID, version int64) ([]Line, bool) {
@@ -76,9 +85,11 @@ func (c *cache) get(id rotunda.RoomID, version int64) ([]Line, bool) {
 	return e.lines, e.version == version
 }
 
-// load returns the lines of a table whose head has the given version. The caller must not modify them.
-func (c *cache) load(ctx context.Context, t roomtable.Table, version int64, now time.Time) ([]Line, error) {
-	if lines, ok := c.get(t.Room, version); ok {
+// linesAt returns the lines of a table with the head h. The caller must not modify them. The error wraps eventlog.ErrConflict if
+// the transcript has moved meanwhile.
+func (s *Service) linesAt(ctx context.Context, t roomtable.Table, h head) (lines []Line, err error) {
+	c := &s.cache
+	if lines, ok := c.get(t.Room, h.version); ok {
 		return lines, nil
 	}
 	select {
@@ -87,15 +98,23 @@ func (c *cache) load(ctx context.Context, t roomtable.Table, version int64, now 
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if lines, ok := c.get(t.Room, version); ok {
+	if lines, ok := c.get(t.Room, h.version); ok {
 		return lines, nil
 	}
-	var lines []Line
-	if err := scanPages(ctx, t, func(_ string, page []Line) error { lines = append(lines, page...); return nil }); err != nil {
+	if h.Attached != nil {
+		lines, _, err = s.readAttached(ctx, t.Room, h.Attached.Version)
+	}
+	if err == nil {
+		lines, err = withPages(ctx, t, h, lines)
+	}
+	after, headErr := readHead(ctx, t)
+	if headErr == nil && after.attachedVersion() != h.attachedVersion() {
+		return nil, fmt.Errorf("%w: %w", control.ErrUnavailable, eventlog.ErrConflict)
+	}
+	if err := cmp.Or(err, headErr); err != nil {
 		return nil, err
 	}
-	lines = latest(lines)
-	c.entries.Add(t.Room, cached{version, lines, now})
+	c.entries.Add(t.Room, cached{h.version, lines, s.cfg.Now()})
 	return lines, nil
 }
 

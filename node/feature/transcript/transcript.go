@@ -3,7 +3,8 @@
 // The node that orders a room's captions appends them in batches to the room's table. The rows have this format:
 //
 //	transcript/head       {"page": the last page's number, "bytes": the size of all lines ever appended,
-//	                       "languages": the number of stored lines in each language, "truncated": a size limit was reached}
+//	                       "languages": the number of stored lines in each language, "truncated": a size limit was reached,
+//	                       "attached": see archive.go, "changed": there are pages after the attached lines}
 //	transcript/pageNNNNN  []Line, as JSON, in the order of arrival
 //
 // Every update writes the head, on the condition that it is unchanged. Concurrent writers are therefore safe, and the
@@ -27,6 +28,8 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/control/roomtable"
+	"rotunda/internal/jobstatus"
+	"rotunda/node/feature"
 )
 
 const (
@@ -60,6 +63,12 @@ type Config struct {
 	// Space returns the figures of the log's store. It may be nil.
 	Space func() eventlog.Space
 
+	// Attachments returns the storage of recordings, or nil if there is none. Upgraded reports whether every node reads
+	// transcripts from there. If either is nil, transcripts stay in the log.
+	Attachments func() feature.Attachments
+	Upgraded    func() bool
+	Jobs        *jobstatus.Board // may be nil
+
 	Now    func() time.Time // nil: time.Now
 	Logger *slog.Logger     // nil disables logging
 }
@@ -69,8 +78,9 @@ type Service struct {
 	cfg   Config
 	cache cache
 
-	mu      sync.Mutex // guards writers and their pending lines; never held during I/O
+	mu      sync.Mutex // guards moves, writers and their pending lines; never held during I/O
 	writers map[rotunda.RoomID]*writer
+	moves   map[rotunda.RoomID]time.Time // when each room is due
 }
 
 // writer is the state of a live room whose lines this node has received.
@@ -93,7 +103,10 @@ func New(cfg Config) *Service {
 		cfg.Now = time.Now
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	return &Service{cfg: cfg, cache: newCache(), writers: map[rotunda.RoomID]*writer{}}
+	if cfg.Attachments == nil || cfg.Upgraded == nil {
+		cfg.Attachments = func() feature.Attachments { return nil }
+	}
+	return &Service{cfg: cfg, cache: newCache(), writers: map[rotunda.RoomID]*writer{}, moves: map[rotunda.RoomID]time.Time{}}
 }
 
 func (s *Service) table(id rotunda.RoomID) roomtable.Table {
@@ -120,8 +133,11 @@ func (s *Service) Add(state *room.State, l Line, users []rotunda.UserID) {
 	}
 }
 
-// Run saves the queued lines, and deletes withdrawn lines of live rooms, until ctx ends. It then tries to save once more.
+// Run saves the queued lines, deletes withdrawn lines and moves finished transcripts, until ctx ends. It then tries to save once more.
 func (s *Service) Run(ctx context.Context) error {
+	var mover sync.WaitGroup
+	defer mover.Wait()
+	mover.Go(func() { s.runMoves(ctx) })
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	for {
