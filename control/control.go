@@ -82,6 +82,10 @@ type Config struct {
 	Jobs            *jobstatus.Board              // receives the results of maintenance; may be nil
 	Retention       Retention
 	PeersCompatible func() bool // reports whether all nodes can read this version's compacted logs; nil: they can
+	// PeersReadArchive reports whether all nodes list the rooms in the archive. nil means that they do.
+	PeersReadArchive func() bool
+	// Erased reports whether a room was erased recently, even if a backup has brought it back since. It may be nil.
+	Erased func(rotunda.RoomID) bool
 	// DeliveryPending reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within
 	// limits. nil never delays it.
 	DeliveryPending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
@@ -119,6 +123,7 @@ type Control struct {
 
 	// Shared by the three parts. Each has its own lock.
 	directory   directory
+	archive     *archiveCache
 	locks       *locks
 	checkpoints *checkpoints
 	offline     *overlays
@@ -140,7 +145,7 @@ func New(cfg Config) *Control {
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
 	}
-	c := &Control{cfg: cfg, random: &randomness{source: cfg.Rand}}
+	c := &Control{cfg: cfg, random: &randomness{source: cfg.Rand}, archive: newArchiveCache()}
 	c.followers = newFollowers(c)
 	c.writer = newWriter(c)
 	c.maintenance = newMaintenance(c)

@@ -48,8 +48,8 @@ func (c *Control) List(phase room.Phase) lobby.Index {
 // manyHeads at once, the shelves are made anew: that is quicker than to put each room in its place.
 const manyHeads = 256
 
-// Rooms lists all rooms of the mesh by id, as far as this node knows: those that ended within the last week too. The summaries are the caller's to
-// read, not to change.
+// Rooms returns the rooms in this node's directory by ID: the open ones, and the ended ones that are not archived. The caller must not
+// modify the summaries.
 func (c *Control) Rooms() []Summary {
 	d := &c.directory
 	d.mu.Lock()
@@ -140,6 +140,9 @@ func (d *directory) take(c *Control, reset bool, heads []eventlog.Head) {
 		summaries = append(summaries, s)
 	}
 	c.locks.setAway(reset, away, retired)
+	if reset || len(retired) > 0 {
+		c.archive.generation.Add(1) // before the rooms are removed, so that no list misses them
+	}
 	d.mu.Lock()
 	old := d.rooms
 	many := reset || old == nil || len(heads) > manyHeads
@@ -178,6 +181,17 @@ func (d *directory) note(c *Control, s Summary) {
 		return // the watch has not begun, or was faster
 	}
 	d.put(s.ID, lobby.NewEntry(s, before), true)
+	d.mu.Unlock()
+	d.tell(c)
+}
+
+// noteRetired removes a room that this node has retired at seq, unless it has had an event since.
+func (d *directory) noteRetired(c *Control, id rotunda.RoomID, seq uint64) {
+	c.archive.generation.Add(1)
+	d.mu.Lock()
+	if e := d.rooms[id]; e != nil && e.Seq <= seq {
+		d.put(id, nil, true)
+	}
 	d.mu.Unlock()
 	d.tell(c)
 }

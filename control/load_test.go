@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/lobby"
 	"rotunda/control/room"
 )
 
@@ -268,12 +269,12 @@ func TestRetired(t *testing.T) {
 		one.do(kept, ada, room.End{})
 		synctest.Wait()
 		one.series(`rotunda_rooms{state="ended"} 2`)
-		later.Store(int64(retiredAfter - time.Hour))
+		later.Store(int64(lobby.EndedFor - time.Hour))
 		time.Sleep(2 * tidyEvery)
 		if rooms := two.Rooms(); len(rooms) != 3 {
 			t.Errorf("rooms before the time: %+v", rooms)
 		}
-		later.Store(int64(retiredAfter + retireSpread))
+		later.Store(int64(lobby.EndedFor + retireSpread))
 		time.Sleep(2 * tidyEvery)
 		for _, n := range []*node{one, two} {
 			for _, r := range n.Rooms() {

@@ -13,7 +13,7 @@ import (
 )
 
 // maintenance runs the background work on rooms: deadlines (tick.go), compaction (snapshot.go), retention
-// (retention.go), recurring rooms (series.go) and audits of the streams that are not rooms (repair.go).
+// (retention.go, archive.go), recurring rooms (series.go) and audits of the streams that are not rooms (repair.go).
 type maintenance struct {
 	c         *Control
 	cfg       *Config
@@ -26,6 +26,7 @@ type maintenance struct {
 	snapshotEvery         uint64
 	compactionDelayEvents uint64
 	compactionDelayMax    time.Duration
+	endedListedMax        int
 }
 
 func newMaintenance(c *Control) *maintenance {
@@ -33,6 +34,7 @@ func newMaintenance(c *Control) *maintenance {
 		c: c, cfg: &c.cfg, followers: c.followers, snapshotQueue: make(chan *follower, snapshotQueueMax),
 		seriesQueue:   make(chan rotunda.RoomID, seriesQueueMax),
 		snapshotEvery: snapshotEvery, compactionDelayEvents: compactionDelayEvents, compactionDelayMax: compactionDelayMax,
+		endedListedMax: endedListedMax,
 	}
 }
 

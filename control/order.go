@@ -16,7 +16,7 @@ const (
 	// deliveries are pending. The number is limited because a node that loads the room must read all of those events.
 	compactionDelayEvents = 5000
 	// compactionDelayMax is how long pending webhook deliveries may delay the final compaction of an ended room. It is
-	// shorter than retiredAfter.
+	// shorter than lobby.EndedFor.
 	compactionDelayMax = 5 * 24 * time.Hour
 	// compactionRetry is the time before a delayed compaction is tried again.
 	compactionRetry = 10 * time.Second

@@ -3,10 +3,12 @@ package control
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/lobby"
 	"rotunda/control/room"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/rendezvous"
@@ -46,7 +48,9 @@ func (m *maintenance) runRetention(ctx context.Context) error {
 		if !m.c.Available() || m.cfg.PeersCompatible != nil && !m.cfg.PeersCompatible() {
 			return
 		}
+		m.eraseRestored(ctx)
 		m.finalizeEnded(ctx, &r)
+		m.archiveOverflow(ctx, &r)
 		if m.cfg.Retention != (Retention{}) || m.cfg.PruneRows != nil {
 			m.eraseExpired(ctx, &r)
 		}
@@ -96,6 +100,7 @@ func (m *maintenance) finalizeEnded(ctx context.Context, r *retentionState) {
 		}
 	}
 	r.finalized = listed
+	maps.DeleteFunc(r.skipUntil, func(_ rotunda.RoomID, until time.Time) bool { return until.Before(m.cfg.Now()) })
 }
 
 // finalize compacts an ended room to its final state and moderation record. An erased room also leaves the directory,
@@ -143,12 +148,13 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 	if err == nil {
 		err = m.cfg.Log.Finalize(ctx, id, o.tail.At, keep)
 	}
-	if err == nil && !o.state.Erased.At.IsZero() && len(o.state.Summary().Barred) == 0 {
-		if err = m.cfg.Log.Retire(ctx, id, o.tail.At); err == nil {
-			m.c.directory.take(m.c, false, []eventlog.Head{{Room: id, Retired: true}}) // update the directory now, because its watch can miss a short-lived head
-		}
+	switch {
+	case err != nil || o.state.Erased.At.IsZero():
+		return err
+	case len(o.state.Summary().Barred) > 0:
+		return m.c.replaceArchived(ctx, id, nil, func(*lobby.Entry) bool { return true })
 	}
-	return err
+	return m.unlist(ctx, id, o.tail.At.Seq)
 }
 
 // Erase permanently removes names and text from a room. They disappear from every node's state immediately, and from
@@ -193,6 +199,29 @@ func (m *maintenance) eraseExpired(ctx context.Context, r *retentionState) {
 	}
 }
 
+// eraseRestored erases the listed rooms that a backup has brought back after their erasure. eraseIfExpired finds the others.
+func (m *maintenance) eraseRestored(ctx context.Context) {
+	all := m.c.List("")
+	for _, e := range all.Entries() {
+		if e.Title != "" && m.wasErased(e.ID) && m.responsibleFor(e.ID) {
+			m.report(ctx, jobstatus.RoomRetention, e.ID, m.c.Erase(ctx, e.ID, room.Actor{System: true}))
+		}
+	}
+}
+
+func (m *maintenance) wasErased(id rotunda.RoomID) bool {
+	return m.cfg.Erased != nil && m.cfg.Erased(id)
+}
+
+// unarchiveExpired deletes a room's rows from the archive if it is too old to be listed, or has been erased.
+func (m *maintenance) unarchiveExpired(ctx context.Context, s *room.State) error {
+	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	defer cancel()
+	return m.c.replaceArchived(ctx, s.ID, nil, func(e *lobby.Entry) bool {
+		return !s.Erased.At.IsZero() || m.c.listingOver(&e.Summary, m.cfg.Now())
+	})
+}
+
 func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) error {
 	if s, listed := m.c.Room(id); listed && s.State != room.Ended {
 		return nil
@@ -207,7 +236,10 @@ func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) err
 	if err != nil || s.Phase != room.Ended {
 		return err
 	}
-	if err := m.pruneRows(ctx, s); err != nil {
+	if m.wasErased(id) && !s.FullyErased() {
+		return m.c.Erase(ctx, id, room.Actor{System: true})
+	}
+	if err := errors.Join(m.unarchiveExpired(ctx, s), m.pruneRows(ctx, s)); err != nil {
 		return err
 	}
 	over := func(keep time.Duration) bool { return keep > 0 && m.cfg.Now().Sub(s.EndedAt) > keep }

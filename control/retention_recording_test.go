@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/lobby"
 	"rotunda/control/room"
 )
 
@@ -28,7 +29,7 @@ func TestRecordedRoomsStayInTheDirectory(t *testing.T) {
 		for _, step := range []struct {
 			after time.Duration
 			rooms int
-		}{{retiredAfter + retireSpread, 2}, {kept, 0}} {
+		}{{lobby.EndedFor + retireSpread, 2}, {kept, 0}} {
 			skew.Store(int64(step.after))
 			time.Sleep(2 * tidyEvery)
 			if _, listed := n.Room(deleted); listed || len(n.Rooms()) != step.rooms {

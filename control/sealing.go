@@ -235,9 +235,11 @@ func (c *Control) recordOf(id rotunda.RoomID, e room.Event) (eventlog.Record, er
 	return eventlog.Record{ID: e.ID, Data: data}, nil
 }
 
-// summary is what the directory keeps of a room.
-func (c *Control) summary(s *room.State) ([]byte, error) {
-	b, err := json.Marshal(s.Summary())
+// summary returns what the directory keeps of a room.
+func (c *Control) summary(s *room.State) ([]byte, error) { return c.sealSummary(s.Summary()) }
+
+func (c *Control) sealSummary(s Summary) ([]byte, error) {
+	b, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/control/lobby"
 	"rotunda/control/residency"
 	"rotunda/control/room"
 	"rotunda/internal/jobstatus"
@@ -27,8 +26,6 @@ const (
 	snapshotQueueMax = 64
 	// compactTimeout limits one snapshot and the compaction that follows it.
 	compactTimeout = 30 * time.Second
-	// retiredAfter is how long an ended room stays in the directory. Its record stays in the log.
-	retiredAfter = lobby.EndedFor
 	// retireSpread staggers the nodes, so that usually only one retires a room.
 	retireSpread = time.Hour
 	// tidyEvery is how often a node looks for rooms to take out of the directory, tidyMax how many it takes at a time.
@@ -165,23 +162,17 @@ func (m *maintenance) retireEnded(ctx context.Context) {
 	m.c.locks.tidy(m.c.needsLock)
 	now, n := m.cfg.Now(), 0
 	for _, s := range m.c.Rooms() {
-		if s.State != room.Ended || s.EndedAt == nil || now.Before(s.EndedAt.Add(retiredAfter+m.c.share(s.ID, retireSpread))) {
+		if s.State != room.Ended || s.EndedAt == nil || !m.c.listingOver(&s, now.Add(-m.c.share(s.ID, retireSpread))) {
 			continue
 		}
-		if len(s.Barred) > 0 { // bans that hold in the host's other rooms too are read from here
-			continue
-		}
-		if (s.Replay || s.Recorded) && now.Before(s.EndedAt.Add(m.cfg.Retention.Replays)) {
+		if len(s.Barred) > 0 { // nodes read the bans for the host's other rooms from the directory
 			continue
 		}
 		if n++; n > tidyMax || !m.c.Available() {
 			return
 		}
 		rctx, cancel := context.WithTimeout(ctx, commandMax)
-		head, err := m.cfg.Log.Head(rctx, s.ID)
-		if err == nil && head.Seq == s.Seq {
-			err = m.cfg.Log.Retire(rctx, s.ID, head)
-		}
+		err := m.unlist(rctx, s.ID, s.Seq)
 		cancel()
 		m.report(ctx, jobstatus.RoomRetention, s.ID, err)
 	}

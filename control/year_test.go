@@ -32,7 +32,8 @@ const (
 
 // A year's worth of rooms needs less than a gigabyte of storage, extrapolated from a sample written to a real log.
 func TestYearOfRoomsFitsInLog(t *testing.T) {
-	log, c := startOnEtcd(t)
+	log, c, stop := runOnEtcd(t)
+	defer stop()
 	size := func() int64 {
 		t.Helper()
 		_, after, err := log.Compact(t.Context())
@@ -43,7 +44,8 @@ func TestYearOfRoomsFitsInLog(t *testing.T) {
 	}
 	empty := size()
 	for i := range yearSample {
-		if err := simulateRoom(t, c, i); err != nil {
+		plan := roomPlan{number: i, events: yearEvents, host: yearGuest(i), began: time.Unix(1_790_000_000, 0).Add(time.Duration(i) * time.Hour)}
+		if _, err := simulateRoom(t, c, plan); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -123,29 +125,37 @@ func fillYear(t *testing.T, log *etcd.Log) {
 	}
 }
 
-// startOnEtcd runs a Control on a real etcd log until the test ends.
-func startOnEtcd(t *testing.T) (*etcd.Log, *Control) {
+// runOnEtcd runs a Control on a real etcd log until stop is called.
+func runOnEtcd(t testing.TB) (_ *etcd.Log, _ *Control, stop func()) {
 	t.Helper()
 	log, err := etcd.Open(t.Context(), etcd.Config{Name: "n1", DataDir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := New(Config{Log: log, Node: "n1"})
+	c := New(Config{Log: log, Node: "n1", PeersReadArchive: func() bool { return false }}) // the benchmark archives rooms itself
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(ctx) }()
-	t.Cleanup(func() {
+	return log, c, func() {
 		cancel()
 		<-ended
 		log.Close()
-	})
-	return log, c
+	}
+}
+
+// roomPlan describes a simulated room.
+type roomPlan struct {
+	number int
+	events uint64
+	host   rotunda.UserID
+	began  time.Time
+	replay bool // it is recorded, and the recording is published
 }
 
 // simulateRoom simulates a room from creation to its end, with speakers, raised hands, denials and removals.
-func simulateRoom(t *testing.T, c *Control, n int) error {
-	id, s, now := yearID(n), (*room.State)(nil), time.Unix(1_790_000_000, 0).Add(time.Duration(n)*time.Hour)
-	s = room.New(id)
+func simulateRoom(t testing.TB, c *Control, plan roomPlan) (*room.State, error) {
+	n, id, now := plan.number, yearID(plan.number), plan.began
+	s := room.New(id)
 	var at eventlog.Position
 	var events []room.Event
 	was := s
@@ -183,12 +193,12 @@ func simulateRoom(t *testing.T, c *Control, n int) error {
 		}
 		events = append(events, more...)
 	}
-	host := room.Actor{User: rotunda.UserID(fmt.Sprintf("g_%026d", n)), Name: fmt.Sprint("Host of ", n)}
+	host := room.Actor{User: plan.host, Name: fmt.Sprint("Host of ", n)}
 	do(host, room.Create{
 		Title: fmt.Sprintf("An evening about tides, part %d", n), Description: "What the moon does to the sea, and what we know of it since the last time.",
-		Rules: "Be kind.", Tags: []string{"sea", "science"}, Language: "en", Node: "n1",
+		Rules: "Be kind.", Tags: []string{"sea", "science"}, Language: "en", Node: "n1", Record: plan.replay,
 	})
-	for i := 0; s.Seq < yearEvents-1; i++ {
+	for i := 0; s.Seq < plan.events-1; i++ {
 		guest := room.Actor{User: rotunda.UserID(fmt.Sprintf("g_%013d%013d", n, i%40)), Name: fmt.Sprint("Guest ", i%40)}
 		do(guest, room.Request{Note: "May I ask something about neap tides?"})
 		switch i % 12 {
@@ -206,13 +216,17 @@ func simulateRoom(t *testing.T, c *Control, n int) error {
 		}
 		if len(events) > eventlog.BatchMax-10 {
 			if err := keep(); err != nil {
-				return err
+				return nil, err
 			}
 		}
 	}
 	do(host, room.End{})
-	if err := keep(); err != nil {
-		return err
+	if plan.replay {
+		do(room.Actor{System: true}, room.MarkRecordingReady{})
+		do(host, room.EditRecording{Access: new(room.AccessPublic)})
 	}
-	return c.maintenance.finalize(t.Context(), id)
+	if err := keep(); err != nil {
+		return nil, err
+	}
+	return s, c.maintenance.finalize(t.Context(), id)
 }

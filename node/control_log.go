@@ -98,7 +98,7 @@ func (n *Node) openLogAdmin(s *services) *logadmin.Admin {
 	return &logadmin.Admin{
 		Node: n.cfg.ID, Dir: n.cfg.Data, External: len(n.cfg.Log.Endpoints) > 0, Log: log, Config: cfg, Control: s.control,
 		AutoStreams: slices.Concat(cfg.AutoStreams, s.features.AutoStreams()), Audit: n.auditAdmin,
-		People: s.people, Tasks: n.tasks, Logger: n.logger,
+		People: s.people, Avatars: s.avatars, Tasks: n.tasks, Logger: n.logger,
 	}
 }
 
@@ -110,6 +110,15 @@ func (n *Node) LogMembers(ctx context.Context) (all []feature.LogMember) {
 		}
 	}
 	return all
+}
+
+// LogSpace implements feature.Node.
+func (n *Node) LogSpace(ctx context.Context) (logadmin.Space, error) {
+	s := n.services.Load()
+	if s == nil || s.logAdmin == nil || s.logClosed.Load() {
+		return logadmin.Space{Kinds: []logadmin.Share{}, Rooms: []logadmin.Share{}, Hosts: []logadmin.Share{}}, nil
+	}
+	return s.logAdmin.Space(ctx)
 }
 
 // logState describes the log for this node's announcements.

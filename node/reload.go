@@ -182,7 +182,7 @@ func apiLimits(l config.Limits) (api.Limits, error) {
 	out := api.Limits{Streams: l.AddressStreams, UserStreams: l.UserStreams, StreamsTotal: l.Streams}
 	out.Budgets = api.Budgets{
 		Guest: int64(l.GuestStorageMiB) << 20, Account: int64(l.AccountStorageMiB) << 20, Address: int64(l.AddressStorageMiB) << 20,
-		UserRooms: l.UserRooms, MeshRooms: l.MeshRooms,
+		Room: int64(l.RoomStorageMiB) << 20, UserRooms: l.UserRooms, MeshRooms: l.MeshRooms,
 	}
 	for _, r := range []struct {
 		key  string

@@ -118,8 +118,9 @@ func (n *Node) controlConfig(s *services) control.Config {
 	return control.Config{
 		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision),
-		Neighbours:      &control.Neighbours{Members: n.mesh.Members, Ask: n.mesh.Fetch},
-		Retention:       control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
+		Neighbours:       &control.Neighbours{Members: n.mesh.Members, Ask: n.mesh.Fetch},
+		Retention:        control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
+		PeersReadArchive: n.upgraded, Erased: s.people.WasErased,
 		PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs), UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{
 			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, autoscale.Stream: n.joins.Repair,
@@ -217,6 +218,9 @@ func (n *Node) serveJoins(ctx context.Context) error {
 func (n *Node) supported(c rotunda.Capability) func() bool {
 	return func() bool { return n.peers.Support(c) }
 }
+
+// upgraded reports whether every node reads the data that has moved out of the streams. A starting node does not know its peers.
+func (n *Node) upgraded() bool { return n.Started() && n.peers.Support(rotunda.CapabilityArchive) }
 
 // outbox configures an outbox in the data directory.
 func (n *Node) outbox(dir string, kind uint8) *outbox.Config {

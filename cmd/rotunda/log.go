@@ -188,14 +188,19 @@ func newBackup(t *terminal) *cobra.Command {
 	var admin, out string
 	c := &cobra.Command{
 		Use:   "backup --out FILE",
-		Short: "Back up the control log while it is running",
+		Short: "Back up the control log and the avatars while the mesh is running",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			body, err := askAdmin(c.Context(), admin, http.MethodGet, "/v1/log/backup", nil)
+			node := adminOf(admin)
+			res, err := node.Send(c.Context(), http.MethodGet, "/v1/log/backup", nil, "")
 			if err != nil {
-				return err
+				return explain(node, err)
 			}
+			body := res.Body
 			defer body.Close()
+			if missing := res.Header.Get(logadmin.MissingAvatarsHeader); missing != "" {
+				fmt.Fprintf(t.err, "warning: avatars that could not be read and are not in the backup: %s\n", missing)
+			}
 			if out == "-" {
 				if _, err := io.Copy(t.out, body); err != nil {
 					return fmt.Errorf("the backup is incomplete: %w", err)

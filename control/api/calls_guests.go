@@ -170,7 +170,7 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 	}
 	user := guestOf(secret)
 	if c, ok := a.refreshClaims(ctx, in.Cookies); ok && c.User != user { // the browser has redeemed a transfer token
-		switch err := a.cfg.People.Refused(c); {
+		switch err := a.cfg.People.Check(ctx, c); {
 		case err == nil:
 			user = c.User
 		case !errors.Is(err, people.ErrRevoked):
@@ -185,7 +185,7 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 		if err := allow(a.limits.pictures, a.cfg.Now(), "guest "+AddressOf(ctx)); err != nil {
 			return nil, err
 		}
-		charge, err := a.admitStorage(Budgeted, token.Claims{User: user}, AddressOf(ctx))
+		charge, err := a.admitStorage(Budgeted, token.Claims{User: user}, AddressOf(ctx), "")
 		if err != nil {
 			return nil, err
 		}
@@ -238,7 +238,7 @@ func (a accounts) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGue
 		c = token.Claims{User: guestOf(secret)}
 		c.Name, _ = guestName(in.Body.Name)
 	}
-	switch err := a.cfg.People.Refused(c); {
+	switch err := a.cfg.People.Check(ctx, c); {
 	case errors.Is(err, people.ErrRevoked):
 		// The revoked cookie is kept, so that later requests and other tabs get the same result.
 		return &renewGuestResponse{Body: renewedGuestBody{SignedOut: true}}, nil
@@ -258,7 +258,7 @@ func (a accounts) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGue
 // deleted or replaced, because nothing else ties a transferred device to the ban.
 func (a accounts) checkNotBanned(ctx context.Context, cookies string) error {
 	if c, ok := a.refreshClaims(ctx, cookies); ok {
-		if err := a.cfg.People.Refused(c); !errors.Is(err, people.ErrRevoked) {
+		if err := a.cfg.People.Check(ctx, c); !errors.Is(err, people.ErrRevoked) {
 			return err
 		}
 	}
@@ -281,7 +281,7 @@ func (a accounts) createTransfer(ctx context.Context, in *cookieCall) (*BodyOf[t
 	}
 	who, secret := ClaimsOf(ctx), a.browserSecret(ctx, in.Cookies)
 	refresh, ok := a.refreshClaims(ctx, in.Cookies)
-	signedIn := ok && refresh.User == who.User && a.cfg.People.Refused(refresh) == nil
+	signedIn := ok && refresh.User == who.User && a.cfg.People.Check(ctx, refresh) == nil
 	if !signedIn && (secret == "" || guestOf(secret) != who.User) {
 		return nil, fmt.Errorf("%w: this browser is not signed in as that guest", room.ErrForbidden)
 	}

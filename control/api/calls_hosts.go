@@ -71,7 +71,7 @@ func (a *API) Host(ctx context.Context, segment string) (h Host, ok bool) {
 	if user.Valid() != nil {
 		return Host{}, false
 	}
-	index := a.cfg.Control.List("")
+	index, _ := a.cfg.Control.RoomsOf(ctx, user, hostRoomsMax) // during an outage, the page shows the newer rooms
 	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok || a.cfg.People.Banned(user) {
 		return Host{}, false
 	}

@@ -42,7 +42,8 @@ type (
 	listBody struct {
 		Rooms      []listedRoom `json:"rooms" nullable:"false" doc:"The rooms on this page."`
 		Total      int          `json:"total" example:"612" doc:"The total number of rooms across all pages."`
-		NextCursor string       `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
+		NextCursor string       `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page. A search of ended rooms can return a short or empty page that has a cursor."`
+		Incomplete bool         `json:"incomplete,omitempty" example:"true" doc:"Whether total is only a lower bound. It counts at most 5,000 older ended rooms. While the control log is unavailable, those rooms are also missing from the pages."`
 	}
 	listResponse struct {
 		Status int
@@ -68,14 +69,10 @@ func (a *API) registerLobby() {
 	}, a.listRooms)
 }
 
-func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) {
+func (a *API) listRooms(ctx context.Context, in *listCall) (*listResponse, error) {
 	q, err := a.lobbyQuery(in)
 	if err != nil {
 		return nil, err
-	}
-	index := a.cfg.Control.List(in.State)
-	if in.Order == agenda {
-		index = *index.Agenda(q)
 	}
 	counts := a.countHistory.at(time.Time{}, a.cfg.Now(), a.ListenerCounts)
 	var rooms []*lobby.Entry
@@ -90,6 +87,7 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) 
 		}
 		after.At = counts.when.UnixMilli()
 		var next *lobby.Seen
+		index := a.cfg.Control.List(room.Live)
 		rooms, out.Body.Total, next = index.Suggest(q, lobby.Reader{Languages: in.Languages, At: counts.when, Listeners: counts.listeners}, after.Seen, in.Limit)
 		if next != nil {
 			out.Body.NextCursor = suggestionsCursor{after.At, *next}.cursor()
@@ -99,13 +97,13 @@ func (a *API) listRooms(_ context.Context, in *listCall) (*listResponse, error) 
 		if err != nil {
 			return nil, err
 		}
-		var after, next *lobby.SortKey
+		request := lobby.Request{Query: q, Phase: in.State, Agenda: in.Order == agenda, Limit: in.Limit}
 		if ok {
-			after = &lobby.SortKey{Rank: p.Rank, ID: rotunda.RoomID(p.ID)}
+			request.After = &lobby.SortKey{Rank: p.Rank, ID: rotunda.RoomID(p.ID)}
 		}
-		rooms, out.Body.Total, next = index.List(q, after, in.Limit)
-		if next != nil {
-			out.Body.NextCursor = Place{next.Rank, string(next.ID)}.cursor()
+		page := a.cfg.Control.Page(ctx, request)
+		if rooms, out.Body.Total, out.Body.Incomplete = page.Rooms, page.Total, page.Incomplete; page.Next != nil {
+			out.Body.NextCursor = Place{page.Next.Rank, string(page.Next.ID)}.cursor()
 		}
 	}
 	out.Body.Rooms = listed(q, rooms, counts.listeners)
@@ -185,7 +183,7 @@ func listed(q lobby.Query, rooms []*lobby.Entry, listeners map[rotunda.RoomID]in
 func (b listBody) etag() string {
 	h := fnv.New64a()
 	e := json.NewEncoder(h)
-	_ = e.Encode([]any{b.Total, b.NextCursor != ""}) // writing to a hash never fails, and numbers and strings always encode
+	_ = e.Encode([]any{b.Total, b.NextCursor != "", b.Incomplete}) // writing to a hash never fails, and numbers and strings always encode
 	for _, r := range b.Rooms {
 		r.Seq, r.Home, r.Standby = 0, "", ""
 		_ = e.Encode(r)

@@ -37,7 +37,7 @@ func (a *API) registerReports() {
 	Register(a, Operation{
 		ID: "report", cost: reportCost, Storage: Reserved, Method: http.MethodPost, Path: "/v1/rooms/{room}/reports", Tag: tag, Summary: "Report a room or a user",
 		About: "Sends a report to the mesh operator, even if the room has ended. No one in the room is notified. A user can have at " +
-			"most 20 open reports. Reports are stored on all nodes, even for rooms that are restricted to regions.",
+			"most 20 open reports. Reports are stored in the control log without encryption, even for rooms that are restricted to regions.",
 		NeedsToken: true, Status: http.StatusCreated, Rate: a.limits.reports, Errors: WriteErrors,
 	}, a.report)
 	Register(a, Operation{
@@ -46,7 +46,10 @@ func (a *API) registerReports() {
 	}, func(ctx context.Context, _ *struct{}) (*BodyOf[reportsBody], error) {
 		who := ClaimsOf(ctx).User
 		out := &BodyOf[reportsBody]{Body: reportsBody{Reports: []Report{}}}
-		list := a.cfg.People.Reports(func(r people.Report) bool { return r.By == who })
+		list, err := a.cfg.People.ReportsBy(ctx, who)
+		if err != nil {
+			return nil, err
+		}
 		for i := len(list) - 1; i >= 0 && len(out.Body.Reports) < listMax; i-- {
 			out.Body.Reports = append(out.Body.Reports, ReportOf(list[i]))
 		}

@@ -48,7 +48,7 @@ func (a *Router) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (tok
 	if IsWithdrawalToken(c) {
 		checked.Issued = c.Expires // treat the token as issued after any sign-out, so that only its jti can revoke it
 	}
-	if err := a.cfg.People.Refused(checked); err != nil && !errors.Is(err, people.ErrBanned) {
+	if err := a.cfg.People.Check(r.Context(), checked); err != nil && !errors.Is(err, people.ErrBanned) {
 		return token.Claims{}, err
 	}
 	return c, nil
@@ -81,7 +81,7 @@ func (a *Router) derivedExpiry(caller token.Claims, lifetime time.Duration) time
 }
 
 // checkDownload returns the claims of a download token. The error wraps token.ErrInvalid for any other token.
-func (a *Router) checkDownload(raw string) (token.Claims, error) {
+func (a *Router) checkDownload(ctx context.Context, raw string) (token.Claims, error) {
 	c, err := a.keys.Load().keyring.CheckDownload(a.cfg.Now(), raw)
 	if errors.Is(err, token.ErrInvalid) {
 		c, err = a.localKeys.keyring.CheckDownload(a.cfg.Now(), raw)
@@ -89,13 +89,13 @@ func (a *Router) checkDownload(raw string) (token.Claims, error) {
 	if err != nil {
 		return token.Claims{}, err
 	}
-	return c, a.cfg.People.Refused(c)
+	return c, a.cfg.People.Check(ctx, c)
 }
 
 // authenticateDownload is Authenticate for the audio and transcript files of a recording. It also accepts download tokens.
 func (a *Router) authenticateDownload(r *http.Request) (token.Claims, error) {
 	if raw, err := bearerToken(r); err == nil {
-		if c, err := a.checkDownload(raw); !errors.Is(err, token.ErrInvalid) {
+		if c, err := a.checkDownload(r.Context(), raw); !errors.Is(err, token.ErrInvalid) {
 			return c, err
 		}
 	}

@@ -31,7 +31,7 @@ func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
 	if IsWithdrawalToken(c) {
 		return token.Claims{}, errWithdrawalOnly
 	}
-	if err := a.cfg.People.Refused(c); err != nil {
+	if err := a.cfg.People.Check(r.Context(), c); err != nil {
 		return token.Claims{}, err
 	}
 	if c.Room != "" && c.Role.OnStage() { // a media session alone can put this user on stage

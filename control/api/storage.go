@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"errors"
@@ -49,12 +50,16 @@ type Budgets struct {
 	Guest     int64 // bytes for each guest in a budget.Period; default 32 MiB
 	Account   int64 // bytes for each other user; default 256 MiB
 	Address   int64 // bytes for all guests of one address; default 512 MiB
+	Room      int64 // bytes for all users in one room; default 2 GiB
 	UserRooms int   // scheduled and live rooms of one host; default 1000
 	MeshRooms int   // scheduled and live rooms in all; default 100000
 }
 
 func (b Budgets) withDefaults() Budgets {
-	return Budgets{cmp.Or(b.Guest, 32<<20), cmp.Or(b.Account, 256<<20), cmp.Or(b.Address, 512<<20), cmp.Or(b.UserRooms, 1000), cmp.Or(b.MeshRooms, 100_000)}
+	return Budgets{
+		Guest: cmp.Or(b.Guest, 32<<20), Account: cmp.Or(b.Account, 256<<20), Address: cmp.Or(b.Address, 512<<20), Room: cmp.Or(b.Room, 2<<30),
+		UserRooms: cmp.Or(b.UserRooms, 1000), MeshRooms: cmp.Or(b.MeshRooms, 100_000),
+	}
 }
 
 // Log provides the ID and the size of the control log.
@@ -105,8 +110,9 @@ func (a *Router) payers(c token.Claims, address string) []payer {
 	}
 }
 
-// admitStorage checks that the holder of c may store more. If so, it returns a function that charges for the request.
-func (a *Router) admitStorage(class Storage, c token.Claims, address string) (charge func(bytes int64), err error) {
+// admitStorage checks that the holder of c may store more. If so, it returns a function that charges for the request. id is the
+// room that the request concerns, if any. A room's budget never limits its moderation.
+func (a *Router) admitStorage(class Storage, c token.Claims, address string, id rotunda.RoomID) (charge func(bytes int64), err error) {
 	percent := int64(accountsPercent)
 	if isGuest(c.User) {
 		percent = GuestsPercent
@@ -117,6 +123,9 @@ func (a *Router) admitStorage(class Storage, c token.Claims, address string) (ch
 	now, payers := a.cfg.Now(), a.payers(c, address)
 	if class == Personal && len(payers) > 0 {
 		payers = payers[1:]
+	}
+	if class == Budgeted && len(payers) > 0 && id.Valid() == nil {
+		payers = append(payers, payer{"room/" + string(id), a.budgets.Load().Room, "this room's budget (limits.room_storage_mib)"})
 	}
 	for _, p := range payers {
 		used := a.cfg.Ledger.Used(now, p.name)
@@ -137,7 +146,7 @@ func (a *Router) metered(op Operation, do http.HandlerFunc) http.HandlerFunc {
 		return do
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
-		charge, err := a.admitStorage(op.storage(), ClaimsOf(r.Context()), AddressOf(r.Context()))
+		charge, err := a.admitStorage(op.storage(), ClaimsOf(r.Context()), AddressOf(r.Context()), rotunda.RoomID(r.PathValue("room")))
 		if err != nil {
 			a.Refuse(w, r, err)
 			return
@@ -149,6 +158,21 @@ func (a *Router) metered(op Operation, do http.HandlerFunc) http.HandlerFunc {
 			charge(cmp.Or(op.cost, requestCost) + min(body.bytes, chargedBodyMax))
 		}
 	}
+}
+
+// ChargeStorage charges the holder of c for data that is stored by other means than a metered operation. It returns an error
+// instead if a budget is spent. The charge is like that of a Reserved request, so it does not stop a live room early.
+func (a *Router) ChargeStorage(ctx context.Context, c token.Claims, bytes int64) error {
+	charge, err := a.admitStorage(Reserved, c, AddressOf(ctx), "")
+	if err == nil {
+		charge(bytes)
+	}
+	return err
+}
+
+// ChargeMicrophone charges for the events of one microphone session.
+func (a *Router) ChargeMicrophone(ctx context.Context, c token.Claims) error {
+	return a.ChargeStorage(ctx, c, requestCost)
 }
 
 type countingBody struct {

@@ -79,8 +79,8 @@ func TestStorageBudgets(t *testing.T) {
 		n.want(204, "DELETE", room, eve, "", "From", campus)
 		n.want(204, "DELETE", "/v1/profile", eve, "", "From", campus)
 		rows, err := log.memory.Table(budget.Stream).Scan(t.Context(), "", "", 10)
-		if len(rows) != 3 || strings.Contains(fmt.Sprint(rows), campus) {
-			t.Errorf("the ledger has %v, want two users and one hashed address: %v", rows, err)
+		if len(rows) != 5 || strings.Contains(fmt.Sprint(rows), campus) {
+			t.Errorf("the ledger has %v, want two users, their rooms and one hashed address: %v", rows, err)
 		}
 	})
 }
@@ -134,4 +134,22 @@ func TestErasureBeyondTheBudget(t *testing.T) {
 	n.want(204, "DELETE", room, eve, "")
 	n.want(204, "DELETE", "/v1/profile", eve, "")
 	n.want(204, "POST", "/v1/profile/sign-out", eve, "")
+}
+
+// Many users spend a room's budget. Its host can still moderate and end it, and other rooms are not affected.
+func TestRoomBudget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const requests = 20
+		n, ada := budgetedNode(t, "n1", new(gaugedLog), Budgets{Room: requests * requestCost}), bearer(t, "ada", nil)
+		room := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Tides"}`).header.Get("Location")
+		for i := range requests {
+			n.want(200, "POST", room+"/requests", bearer(t, rotunda.UserID(fmt.Sprint("user", i)), nil), "")
+		}
+		bob := bearer(t, "bob", nil)
+		wantLimit(t, n.ask("POST", room+"/requests", bob, ""), "limits.room_storage_mib")
+		n.want(200, "POST", room+"/requests/user1/deny", ada, "{}")
+		n.want(200, "POST", room+"/end", ada, "")
+		other := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Stars"}`).header.Get("Location")
+		n.want(200, "POST", other+"/requests", bob, "")
+	})
 }

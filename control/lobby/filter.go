@@ -87,17 +87,23 @@ const agenda room.Phase = "agenda"
 func (s *Index) Agenda(q Query) *Index {
 	var rooms []*Entry
 	for _, e := range s.entries {
-		if q.matches(e) && (e.State != room.Ended || q.filter.Mine || q.hasReplay(e)) {
+		if q.matches(e) && q.inAgenda(e) {
 			rooms = append(rooms, e)
 		}
 	}
 	return NewIndex(agenda, rooms)
 }
 
+func (q Query) inAgenda(e *Entry) bool {
+	return e.State != room.Ended || q.filter.Mine || q.hasReplay(e)
+}
+
+// agendaSpan separates the ranks of the phases in an agenda. In milliseconds, it is more than twice any time up to the year 9999.
+const agendaSpan = 1 << 50
+
 // agendaKey returns the room's sort key in an agenda.
 func (e *Entry) agendaKey() SortKey {
-	const phaseSpan = 1 << 50 // milliseconds; more than twice any time up to the year 9999
 	key := e.sortKey(e.State)
-	key.Rank += phaseSpan * int64(slices.Index([]room.Phase{room.Live, room.Scheduled, room.Ended}, e.State))
+	key.Rank += agendaSpan * int64(slices.Index([]room.Phase{room.Live, room.Scheduled, room.Ended}, e.State))
 	return key
 }

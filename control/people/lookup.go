@@ -90,21 +90,25 @@ func (s *Store) loadWanted(ctx context.Context) error {
 // watchRows invalidates the cached rows that change, until ctx ends.
 func (s *Store) watchRows(ctx context.Context) error {
 	for ctx.Err() == nil {
-		_ = s.table.Watch(ctx, userPrefix, s.rowsChanged) // it fails only if the log is closed
+		_ = s.table.Watch(ctx, userPrefix, func(changes []eventlog.RowChange) { s.rowsChanged(ctx, changes) }) // it fails only if the log is closed
 		wait.Sleep(ctx, time.Second)
 	}
 	return nil
 }
 
-func (s *Store) rowsChanged(changes []eventlog.RowChange) {
+func (s *Store) rowsChanged(ctx context.Context, changes []eventlog.RowChange) {
 	if changes == nil {
 		s.cache.reset()
+		_ = s.readOpenReports(ctx) // after an outage, the watch starts again
 	}
 	for _, c := range changes {
-		if rest, ok := strings.CutPrefix(c.Key, picturePrefix); !ok {
+		switch picture, isPicture := strings.CutPrefix(c.Key, picturePrefix); {
+		case strings.HasPrefix(c.Key, profilePrefix):
 			s.cache.invalidate(userOfKey(c.Key))
-		} else if c.Deleted && s.cfg.PictureRemoved != nil {
-			hash, _, _ := strings.Cut(rest, "/")
+		case strings.HasPrefix(c.Key, openPrefix):
+			s.reports.note(false, c)
+		case isPicture && c.Deleted && s.cfg.PictureRemoved != nil:
+			hash, _, _ := strings.Cut(picture, "/")
 			s.cfg.PictureRemoved(Hash(hash))
 		}
 	}

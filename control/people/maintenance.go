@@ -38,6 +38,7 @@ func (s *Store) maintain(ctx context.Context) error {
 		return err == nil
 	}
 	for wait.Sleep(ctx, maintainEvery) {
+		s.reports.expire(s.cfg.Now())
 		settled := upgraded // an older node that was only restarting has had time to return
 		if upgraded = s.cfg.Upgraded(); !upgraded || !settled || !s.cfg.Available() || !s.cfg.Responsible() {
 			continue
@@ -45,8 +46,13 @@ func (s *Store) maintain(ctx context.Context) error {
 		if len(s.streamUsers(1)) > 0 && run(jobstatus.ProfileMigration, "", s.migrateProfiles) {
 			scrubbed = time.Time{}
 		}
+		if len(s.streamReports(func(Report) bool { return true })) > 0 && run(jobstatus.ProfileMigration, "reports", s.moveReports) {
+			scrubbed = time.Time{}
+		}
 		if hour := s.cfg.Now().Truncate(scrubEvery); hour.After(scrubbed) && run(jobstatus.UserRetention, string(Chain), s.scrub) {
 			scrubbed = hour
+			run(jobstatus.UserRetention, "sign-outs", s.moveSignOuts)
+			run(jobstatus.UserRetention, "reports", s.sweepReports)
 		}
 		run(jobstatus.UserRetention, "profiles", func(ctx context.Context) error { return s.sweepBucket(ctx, bucket) })
 		bucket++
@@ -141,10 +147,13 @@ func (s *Store) scrub(ctx context.Context) error {
 	return s.stream.Finalize(ctx)
 }
 
-// sweepBucket deletes the expired and void profiles of one bucket.
+// sweepBucket deletes the expired and void profiles and the expired sign-outs of one bucket.
 func (s *Store) sweepBucket(ctx context.Context, bucket byte) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
+	if err := s.sweepSignOuts(ctx, bucket); err != nil {
+		return err
+	}
 	return eventlog.ScanAll(ctx, s.table, bucketPrefix(bucket), eventlog.ScanMax, func(page []eventlog.Row) error {
 		rows := make([]profileRow, len(page))
 		for i, row := range page {

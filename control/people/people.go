@@ -1,10 +1,10 @@
 // Package people stores the data about users that belongs to no room: profiles, avatars, reports, bans, revocations and
 // deletions.
 //
-// Profiles are rows of a table, which nodes read on demand and cache. Avatars are files in the nodes' data directories,
-// named by their hash (Gallery). Everything else is one stream of the control log (Chain), from which every node builds the
-// same State, so a token is checked without a read of the log. While the log is unavailable, nodes keep refusing the tokens
-// that they refused before, and broadcast new bans and revocations.
+// Profiles, reports and sign-outs are rows of a table, which nodes read on demand and cache. Avatars are files in the nodes' data
+// directories, named by their hash (Gallery). Bans, revocations, deletions and recent sign-outs are one stream of the control log
+// (Chain), from which every node builds the same State, so a recent token is checked without a read of the log. While the log is
+// unavailable, nodes keep refusing the tokens that they refused before, and broadcast new bans and revocations.
 //
 // Invariant: an acknowledged write is visible on its node, and is either in the log or an offline decision that will be
 // appended. A Store that has never read the stream refuses every token. A Store and a Gallery are safe for concurrent use.
@@ -46,12 +46,12 @@ const (
 	NoteMax   = 2000
 
 	streamProfilesMax = 100_000 // profiles in the stream; rows are not limited
-	reportsMax        = 10_000
+	reportsMax        = 10_000  // open ones, and as many answered ones
 	guestReportsMax   = reportsMax / 2
 	openMax           = 20 // open reports of one reporter
 	revokedMax        = 100_000
 	bannedMax         = 100_000
-	signOutsMax       = 100_000 // each for guests and for accounts; operators can add as many again
+	signOutsMax       = 100_000 // in the stream, each for guests and for accounts; operators can add as many again
 )
 
 // Profile is what a person says of themselves. All of it is public.

@@ -26,30 +26,23 @@ const (
 // EditProfile changes a user's profile. until is when it expires, or zero for never. Errors: ErrInvalid, ErrFull,
 // ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) EditProfile(ctx context.Context, u rotunda.UserID, until time.Time, edit func(*Profile)) (Profile, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*writeMax) // for a read and a write
-	defer cancel()
-	id, failure := factID(ctx, FactProfile), ErrUnavailable
+	id := factID(ctx, FactProfile)
 	apply := func(p Profile) (Profile, error) {
 		edit(&p)
 		p.Until = until.UTC()
 		return p.checked()
 	}
-	for range editAttemptsMax {
-		p, err := s.editOnce(ctx, id, u, apply)
-		switch {
-		case errors.Is(err, eventlog.ErrUnknown):
-			failure = ErrUnknownOutcome // the next attempt finds the edit in the row if it was saved
-		case errors.Is(err, errProfileChanged):
-		case errors.Is(err, ErrUnavailable):
-			return Profile{}, fmt.Errorf("%w: %v", failure, err)
-		default:
-			return p, err
-		}
+	var p Profile
+	if err := s.retryRows(ctx, func(ctx context.Context) (err error) {
+		p, err = s.editOnce(ctx, id, u, apply)
+		return err
+	}); err != nil {
+		return Profile{}, err
 	}
-	return Profile{}, fmt.Errorf("too many conflicting edits: %w", failure)
+	return p, nil
 }
 
-var errProfileChanged = errors.New("the profile has changed meanwhile")
+var errProfileChanged = fmt.Errorf("the profile has changed meanwhile: %w", eventlog.ErrConflict)
 
 func (s *Store) editOnce(ctx context.Context, id string, u rotunda.UserID, apply func(Profile) (Profile, error)) (p Profile, err error) {
 	row, err := s.latestRow(ctx, u)
@@ -99,10 +92,10 @@ func (s *Store) latestRow(ctx context.Context, u rotunda.UserID) (profileRow, er
 	ctx, cancel := context.WithTimeout(ctx, writeMax)
 	defer cancel()
 	var syncing errgroup.Group
-	syncing.Go(func() error { return s.Sync(ctx) })
+	syncing.Go(func() error { return s.stream.CatchUp(ctx) }) // Sync would pace successive edits
 	rows, err := s.readRows(ctx, u)
 	if err := errors.Join(err, syncing.Wait()); err != nil {
-		return profileRow{}, err
+		return profileRow{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return rows[0], nil
 }

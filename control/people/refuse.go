@@ -33,7 +33,7 @@ func (s *Store) Revoke(ctx context.Context, by rotunda.UserID, jti string, until
 // one of several concurrent calls succeeds. Errors: ErrRevoked, ErrBanned, ErrFull, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Redeem(ctx context.Context, c token.Claims) error {
 	_, err := s.append(ctx, rand.Text(), FactRevoked, func(st *State, now time.Time) (Fact, error) {
-		if err := cmp.Or(s.over.Refused(c), st.Refused(c)); err != nil {
+		if err := s.refused(st, c); err != nil {
 			return Fact{}, err
 		}
 		if len(st.Revoked) >= revokedMax/2 { // leave room for the operator's revocations
@@ -47,31 +47,6 @@ func (s *Store) Redeem(ctx context.Context, c token.Claims) error {
 // Banned reports whether u is banned from the mesh.
 func (s *Store) Banned(u rotunda.UserID) bool {
 	return errors.Is(s.Refused(token.Claims{User: u}), ErrBanned)
-}
-
-// SignOut takes back every token of u that was issued until now. Errors: ErrFull, ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) SignOut(ctx context.Context, by, u rotunda.UserID) error {
-	_, err := s.write(ctx, FactSignedOut, func(st *State, now time.Time) (Fact, error) {
-		if _, known := st.SignedOut[u]; !known && !st.canSignOut(u, by != u) {
-			return Fact{}, fmt.Errorf("signed-out users: %w", ErrFull)
-		}
-		return Fact{At: now, By: by, User: u}, nil
-	})
-	return err
-}
-
-// canSignOut reports whether there is space for another sign-out. Guests, accounts and operators have separate shares.
-func (s *State) canSignOut(u rotunda.UserID, byOperator bool) bool {
-	if byOperator || len(s.SignedOut) < signOutsMax {
-		return len(s.SignedOut) < 3*signOutsMax
-	}
-	alike := 0
-	for other := range s.SignedOut {
-		if isGuest(other) == isGuest(u) {
-			alike++
-		}
-	}
-	return alike < signOutsMax
 }
 
 // Ban keeps u out of the mesh, whatever token they have. Errors: ErrInvalid, ErrFull, ErrUnavailable, ErrUnknownOutcome.

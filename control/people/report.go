@@ -1,77 +1,255 @@
 package people
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/control/eventlog"
 )
 
-// Report keeps a report for the operator; its ID, At and answer are set here. Errors: ErrInvalid, ErrFull where the
-// reporter has openMax open ones or nobody answers any, ErrUnavailable, ErrUnknownOutcome.
+// A report is a row of the table. While the mesh has a node that knows only the stream, new reports are entries of the stream
+// instead. A report in the stream overrides its row until moveReports has moved it there.
+
+// Report stores a report for the operator, and sets its ID and time. The error wraps ErrFull if the reporter or the mesh has
+// too many open reports. Other errors: ErrInvalid, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Report(ctx context.Context, r Report) (Report, error) {
 	r, err := r.checked()
 	if err != nil {
 		return Report{}, err
 	}
-	f, err := s.write(ctx, FactReported, func(st *State, now time.Time) (Fact, error) {
-		mine := st.reports(func(o Report) bool { return o.By == r.By && o.Open() })
-		if len(mine) >= openMax || len(st.Reports) >= reportsMax {
-			return Fact{}, fmt.Errorf("open reports: %w", ErrFull)
+	if !s.cfg.Upgraded() {
+		return s.reportInStream(ctx, r)
+	}
+	r.ID, r.At = factID(ctx, FactReported), s.now()
+	r.Order = s.reports.nextOrder(r.At)
+	err = s.retryRows(ctx, func(ctx context.Context) error {
+		own, err := s.ReportsBy(ctx, r.By)
+		if i := slices.IndexFunc(own, func(o Report) bool { return o.ID == r.ID }); i >= 0 { // a repeated request
+			r = own[i]
+			return nil
 		}
-		if isGuest(r.By) && len(st.Reports) >= guestReportsMax && len(st.reports(func(o Report) bool { return isGuest(o.By) })) >= guestReportsMax {
-			return Fact{}, fmt.Errorf("reports by guests: %w", ErrFull)
+		if err == nil {
+			s.stream.View(func(st *State) { err = s.admitReport(st, r.By, own) })
 		}
-		r := r
-		r.At = now
-		return Fact{At: now, By: r.By, Report: &r}, nil
+		if err != nil {
+			return err
+		}
+		return s.writeReports(ctx, reportChange{next: &r})
 	})
 	if err != nil {
 		return Report{}, err
 	}
-	return s.report(f.ID), nil
+	return r, nil
 }
 
-// Answer closes a report with what became of it. Answering again changes the answer. Errors: ErrInvalid, ErrUnknown,
-// ErrUnavailable, ErrUnknownOutcome.
-func (s *Store) Answer(ctx context.Context, by rotunda.UserID, id, answer string) (Report, error) {
+// admitReport checks the limits on open reports for a user who has the reports own. The stream's lock is held.
+func (s *Store) admitReport(st *State, by rotunda.UserID, own []Report) error {
+	ownOpen := 0
+	for _, r := range own {
+		if r.Open() {
+			ownOpen++
+		}
+	}
+	switch open := s.reports.count(st); {
+	case ownOpen >= openMax || open.all >= reportsMax || len(st.Reports) >= reportsMax && !s.cfg.Upgraded():
+		return fmt.Errorf("open reports: %w", ErrFull)
+	case isGuest(by) && open.guests >= guestReportsMax:
+		return fmt.Errorf("open reports by guests: %w", ErrFull)
+	}
+	return nil
+}
+
+func (s *Store) reportInStream(ctx context.Context, r Report) (Report, error) {
+	f, err := s.write(ctx, FactReported, func(st *State, now time.Time) (Fact, error) {
+		r := r
+		r.At = now
+		return Fact{At: now, By: r.By, Report: &r}, s.admitReport(st, r.By, st.reports(func(o Report) bool { return o.By == r.By }))
+	})
+	if err != nil {
+		return Report{}, err
+	}
+	s.stream.View(func(st *State) { r = st.Reports[f.ID] })
+	return r, nil
+}
+
+// Answer closes a report, or changes its answer. Errors: ErrInvalid, ErrUnknown, ErrUnavailable, ErrUnknownOutcome.
+func (s *Store) Answer(ctx context.Context, by rotunda.UserID, id, answer string) (r Report, err error) {
 	if err := clean("answer", &answer, ReasonMax, true); err != nil {
 		return Report{}, err
 	}
-	if _, err := s.write(ctx, FactAnswered, func(st *State, now time.Time) (Fact, error) {
+	_, err = s.write(ctx, FactAnswered, func(st *State, now time.Time) (Fact, error) {
 		if _, ok := st.Reports[id]; !ok {
 			return Fact{}, fmt.Errorf("report: %w", ErrUnknown)
 		}
 		return Fact{At: now, By: by, Token: id, Reason: answer}, nil
-	}); err != nil {
-		return Report{}, err
+	})
+	if !errors.Is(err, ErrUnknown) {
+		s.stream.View(func(st *State) { r = st.Reports[id] })
+		return r, err
 	}
-	return s.report(id), nil
+	err = s.retryRows(ctx, func(ctx context.Context) error {
+		rows, err := s.allReportRows(ctx)
+		i := slices.IndexFunc(rows, func(row reportRow) bool { return row.ID == id })
+		if err != nil || i < 0 {
+			return cmp.Or(err, fmt.Errorf("report: %w", ErrUnknown))
+		}
+		r = rows[i].Report
+		r.Answer, r.AnsweredBy, r.Closed = answer, by, s.now()
+		return s.writeReports(ctx, reportChange{rows[i], &r})
+	})
+	return r, err
 }
 
-func (s *Store) report(id string) (r Report) {
-	s.stream.View(func(st *State) { r = st.Reports[id] })
-	return r
-}
-
-// Waiting counts the reports that nobody has answered and says when the oldest of them came; zero: there are none.
+// Waiting returns the number of open reports, and the time of the oldest one. It does not block.
 func (s *Store) Waiting() (n int, since time.Time) {
 	s.stream.View(func(st *State) {
-		for _, r := range st.Reports {
-			if !r.Open() {
-				continue
-			}
-			if n++; n == 1 || r.At.Before(since) {
-				since = r.At
-			}
-		}
+		open := s.reports.count(st)
+		n, since = open.all, open.oldest
 	})
 	return n, since
 }
 
-// Reports lists the reports that keep accepts, the oldest first.
-func (s *Store) Reports(keep func(Report) bool) (all []Report) {
-	s.stream.View(func(st *State) { all = st.reports(keep) })
-	return all
+// OpenReports returns the number of open reports about each room. It does not block.
+func (s *Store) OpenReports() map[rotunda.RoomID]int {
+	rooms := map[rotunda.RoomID]int{}
+	s.stream.View(func(st *State) { s.reports.eachOpen(st, func(r openReport) { rooms[r.room]++ }) })
+	return rooms
+}
+
+// Reports returns all reports, oldest first. If the log is unavailable, it returns those that this node has read last. The
+// error wraps ErrUnavailable if an open report is not among them.
+func (s *Store) Reports(ctx context.Context) ([]Report, error) {
+	inStream := s.streamReports(func(Report) bool { return true }) // before the rows, so that a report that moves is found
+	rows, err := s.allReportRows(ctx)
+	if cached, complete := s.reports.last(); err != nil {
+		if rows = cached; complete {
+			err = nil
+		}
+	}
+	return mergeReports(inStream, rows), err
+}
+
+// ReportsBy returns the reports of one user, oldest first. The error wraps ErrUnavailable.
+func (s *Store) ReportsBy(ctx context.Context, u rotunda.UserID) ([]Report, error) {
+	inStream := s.streamReports(func(r Report) bool { return r.By == u })
+	rows, err := s.scanReports(ctx, reportPrefix+string(u)+"/")
+	return mergeReports(inStream, rows), err
+}
+
+func (s *Store) streamReports(keep func(Report) bool) (reports []Report) {
+	s.stream.View(func(st *State) { reports = st.reports(keep) })
+	return reports
+}
+
+func mergeReports(inStream []Report, rows []reportRow) []Report {
+	overridden := map[string]bool{}
+	for _, r := range inStream {
+		overridden[r.ID] = true
+	}
+	for _, row := range rows {
+		if !overridden[row.ID] {
+			inStream = append(inStream, row.Report)
+		}
+	}
+	slices.SortFunc(inStream, func(a, b Report) int { return cmp.Or(cmp.Compare(a.Order, b.Order), cmp.Compare(a.ID, b.ID)) })
+	return inStream
+}
+
+// expired reports whether a report's retention period is over.
+func (r Report) expired(now time.Time) bool {
+	return r.Open() && r.At.Add(openLife).Before(now) || !r.Open() && r.Closed.Add(answeredLife).Before(now)
+}
+
+// moveReports moves the reports in the stream to rows.
+func (s *Store) moveReports(ctx context.Context) error {
+	for batch := range slices.Chunk(s.streamReports(func(Report) bool { return true }), reportsPerUpdate) {
+		if err := s.moveReportBatch(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Store) moveReportBatch(ctx context.Context, reports []Report) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	keys := make([]string, len(reports))
+	for i, r := range reports {
+		keys[i] = r.key()
+	}
+	rows, err := s.table.Get(ctx, keys...) // before the stream, as in copyProfiles
+	if err == nil {
+		err = s.Sync(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	var changes []reportChange
+	s.stream.View(func(st *State) {
+		for i, r := range reports {
+			if r, ok := st.Reports[r.ID]; ok {
+				changes = append(changes, reportChange{reportRow{version: rows[i].Version}, &r})
+			}
+		}
+	})
+	if err := s.writeReports(ctx, changes...); err != nil {
+		return err
+	}
+	_, err = s.append(ctx, factID(ctx, FactMoved), FactMoved, func(st *State, now time.Time) (Fact, error) {
+		f := Fact{At: now}
+		for _, c := range changes {
+			if st.Reports[c.next.ID] == *c.next { // a report that was answered meanwhile is copied again
+				f.Reports = append(f.Reports, c.next.ID)
+			}
+		}
+		return f, nil
+	})
+	return err
+}
+
+// sweepReports deletes the expired rows, and the answered ones beyond the newest reportsMax.
+func (s *Store) sweepReports(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	rows, err := s.scanReports(ctx, reportPrefix)
+	if err != nil {
+		return err
+	}
+	slices.SortFunc(rows, func(a, b reportRow) int { return b.Closed.Compare(a.Closed) })
+	var dead []reportChange
+	for i, row := range rows {
+		if row.expired(s.cfg.Now()) || i >= reportsMax && !row.Open() {
+			dead = append(dead, reportChange{before: row})
+		}
+	}
+	for batch := range slices.Chunk(dead, reportsPerUpdate) {
+		if err := s.writeReports(ctx, batch...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retryRows calls attempt until it neither conflicts with another write nor has an unknown outcome. attempt must recognize its
+// own earlier write. retryRows converts the errors of the log to ErrUnavailable or ErrUnknownOutcome.
+func (s *Store) retryRows(ctx context.Context, attempt func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*writeMax) // for a read and a write
+	defer cancel()
+	failure := ErrUnavailable
+	for range editAttemptsMax {
+		switch err := attempt(ctx); {
+		case errors.Is(err, ErrUnavailable), errors.Is(err, eventlog.ErrUnavailable):
+			return fmt.Errorf("%w: %v", failure, err)
+		case errors.Is(err, eventlog.ErrUnknown):
+			failure = ErrUnknownOutcome
+		case !errors.Is(err, eventlog.ErrConflict):
+			return err
+		}
+	}
+	return fmt.Errorf("too many conflicting writes: %w", failure)
 }

@@ -25,6 +25,12 @@ func (s *Store) Erased() (rooms map[rotunda.RoomID]time.Time) {
 	return rooms
 }
 
+// WasErased reports whether a room is among those that Erased returns.
+func (s *Store) WasErased(id rotunda.RoomID) (erased bool) {
+	s.stream.View(func(st *State) { _, erased = st.Erased[id] })
+	return erased
+}
+
 // lostFacts returns facts that restore the bans, revocations and deletions of known that a restored stream lacks. Their IDs
 // are the same on all nodes.
 func lostFacts(known, restored *State, tail eventlog.Tail, now time.Time) (lost []Fact) {

@@ -25,7 +25,7 @@ const (
 	FactBanned    FactType = "banned"     // User, Reason, By
 	FactUnbanned  FactType = "unbanned"   // User
 	FactHostBans  FactType = "host_bans"  // Room, Seq: see Store.NoteHostBans
-	FactMoved     FactType = "moved"      // Users: their profiles are rows now
+	FactMoved     FactType = "moved"      // the profiles of Users, the SignOuts and the Reports are only rows now
 	FactErased    FactType = "erased"     // Room: see Store.NoteErased
 	FactSwept     FactType = "swept"      // the retention periods are applied as of At
 )
@@ -45,7 +45,9 @@ type Fact struct {
 	Room    rotunda.RoomID `json:"room,omitempty"`
 	Seq     uint64         `json:"seq,omitempty"`
 
-	Users []rotunda.UserID `json:"users,omitempty"`
+	Users    []rotunda.UserID `json:"users,omitempty"`
+	SignOuts []rotunda.UserID `json:"signOuts,omitempty"`
+	Reports  []string         `json:"reports,omitempty"`
 }
 
 // State is the fold of the chain: Apply may change it and never refuses; what may be written is decided before (Store).
@@ -62,6 +64,9 @@ type State struct {
 	LastForgotten time.Time                    `json:"lastForgotten,omitzero"`
 	Cleared       map[rotunda.UserID]time.Time `json:"cleared,omitempty"` // when an operator deleted a profile
 	Erased        map[rotunda.RoomID]time.Time `json:"erased,omitempty"`  // when a room was erased
+
+	SignOutsMoved    uint64    `json:"signOutsMoved,omitempty"`   // the number of sign-outs that have left the stream
+	LastMovedSignOut time.Time `json:"lastMovedSignOut,omitzero"` // the time of the latest of them
 
 	HostBans []HostBanChange `json:"hostBans,omitempty"` // the recent ones, oldest first
 
@@ -113,6 +118,10 @@ func (s *State) Apply(f Fact) {
 		for _, u := range f.Users {
 			s.forget(u)
 		}
+		for _, id := range f.Reports {
+			delete(s.Reports, id)
+		}
+		s.applyMovedSignOuts(f.SignOuts)
 	case FactErased:
 		s.Erased[f.Room] = f.At
 	case FactReported:
@@ -212,12 +221,8 @@ func (s *State) sweep(now time.Time) {
 		return over(at, forgottenLife) || crowded && over(at, crowdedLife)
 	})
 	maps.DeleteFunc(s.Cleared, func(_ rotunda.UserID, at time.Time) bool { return over(at, forgottenLife) })
-	maps.DeleteFunc(s.SignedOut, func(u rotunda.UserID, at time.Time) bool {
-		return isGuest(u) && over(at, GuestTokenLifeMax+token.Leeway)
-	})
-	maps.DeleteFunc(s.Reports, func(_ string, r Report) bool {
-		return r.Open() && over(r.At, openLife) || !r.Open() && over(r.Closed, answeredLife)
-	})
+	maps.DeleteFunc(s.SignedOut, func(u rotunda.UserID, at time.Time) bool { return signOutExpired(u, at, now) })
+	maps.DeleteFunc(s.Reports, func(_ string, r Report) bool { return r.expired(now) })
 }
 
 // Refused says whether the token of these claims is believed no more: the error wraps ErrRevoked or ErrBanned. A token

@@ -12,8 +12,10 @@ import (
 	"log/slog"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/errgroup"
 
+	"rotunda"
 	"rotunda/control/atomicfile"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
@@ -39,7 +41,7 @@ type Config struct {
 	Outage *outbox.Config   // nil: without the log nobody new is refused
 	Disk   *atomicfile.Disk // where Outage.Dir is; nil: the machine's
 
-	// Upgraded reports whether every node has rotunda.CapabilityProfileRows. Available reports whether the log responds.
+	// Upgraded reports whether every node has rotunda.CapabilityArchive. Available reports whether the log responds.
 	// Responsible reports whether this node does the maintenance. Each is assumed to be true if it is nil.
 	Upgraded, Available, Responsible func() bool
 	// PictureRemoved is called when a profile stops showing an avatar. It must not block, and may be nil.
@@ -49,13 +51,15 @@ type Config struct {
 
 // Store is this node's view of the people's chain and its way to write to it. New makes one; Run makes it work.
 type Store struct {
-	cfg     Config
-	changed chan struct{} // capacity 1, one token for one refusal more or several; never closed
-	outbox  *outbox.Outbox
-	stream  *logstate.Store[State] // its lock also guards held and over
-	table   eventlog.Table
-	cache   *cache
-	barrier wait.Barrier // shares the reads of Sync
+	cfg      Config
+	changed  chan struct{} // capacity 1, one token for one refusal more or several; never closed
+	outbox   *outbox.Outbox
+	stream   *logstate.Store[State] // its lock also guards held and over
+	table    eventlog.Table
+	cache    *cache
+	signOuts *lru.Cache[rotunda.UserID, cachedSignOut]
+	reports  reportCache
+	barrier  wait.Barrier // shares the reads of Sync
 
 	held map[string]heldFact // by the fact's id
 	over *State              // of held
@@ -77,6 +81,7 @@ func New(cfg Config) *Store {
 		}
 	}
 	s := &Store{cfg: cfg, table: cfg.Log.Table(Chain), cache: newCache(cacheMax), changed: make(chan struct{}, 1), held: map[string]heldFact{}, over: NewState()}
+	s.signOuts, _ = lru.New[rotunda.UserID, cachedSignOut](signOutsCached) // fails only for a size below 1
 	s.stream = logstate.New(logstate.Config[State]{
 		Log: cfg.Log, Stream: Chain, New: NewState, Apply: s.apply,
 		Compaction: &logstate.Compaction[State]{
@@ -188,14 +193,19 @@ func (s *Store) Sync(ctx context.Context) error {
 // sessions open looks through them. It is for one consumer.
 func (s *Store) Changed() <-chan struct{} { return s.changed }
 
-// Refused says whether the token of these claims is believed no more. The error wraps ErrRevoked, ErrBanned, or
-// ErrUnavailable while this node has never read the chain.
+// Refused returns an error if a ban, a revocation or a recent sign-out applies to a token; see Check. It does not block. The error
+// wraps ErrRevoked, ErrBanned, or ErrUnavailable while this node has never read the stream.
 func (s *Store) Refused(c token.Claims) (err error) {
 	if !s.stream.Loaded() {
 		return ErrUnavailable
 	}
-	s.stream.View(func(st *State) { err = cmp.Or(s.over.Refused(c), st.Refused(c)) })
+	s.stream.View(func(st *State) { err = s.refused(st, c) })
 	return err
+}
+
+// refused implements Refused. The stream's lock is held.
+func (s *Store) refused(st *State, c token.Claims) error {
+	return cmp.Or(s.over.Refused(c), st.Refused(c))
 }
 
 // apply applies the stream's next entry. The stream's lock is held.

@@ -234,8 +234,8 @@ func TestKeys(t *testing.T) {
 		if _, err := nodes[1].Report(people.WithKey(t.Context(), "k2"), people.Report{By: "bob", Room: "r1", Reason: "x"}); err != nil {
 			t.Fatal(err)
 		}
-		if n := len(nodes[1].Reports(people.Report.Open)); n != 2 {
-			t.Errorf("%d reports for two keys", n)
+		if all, err := nodes[1].Reports(t.Context()); len(all) != 2 {
+			t.Errorf("%d reports for two keys: %v", len(all), err)
 		}
 	})
 }
@@ -376,12 +376,11 @@ func TestReports(t *testing.T) {
 		if _, err := s.Report(ctx, people.Report{By: "tom", Room: "r1", Reason: "x"}); err != nil {
 			t.Errorf("another person's: %v", err)
 		}
-		mine := s.Reports(func(r people.Report) bool { return r.By == "tim" })
-		if len(mine) != 20 {
-			t.Errorf("tim has %d reports", len(mine))
+		if mine, err := s.ReportsBy(ctx, "tim"); len(mine) != 20 {
+			t.Errorf("tim has %d reports: %v", len(mine), err)
 		}
 		other := open(t, log)
-		if got := other.Reports(func(r people.Report) bool { return r.ID == answered.ID }); len(got) != 1 || got[0] != answered {
+		if got, _ := other.Reports(ctx); len(got) != 23 || got[0] != answered {
 			t.Errorf("a later node has %+v, want %+v", got, answered)
 		}
 	})

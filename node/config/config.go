@@ -264,6 +264,9 @@ type Limits struct {
 	// AddressStorageMiB (limits.address_storage_mib) is the storage budget of all guests of one address for 30 days, in
 	// MiB. Default: 512.
 	AddressStorageMiB int `yaml:"address_storage_mib" help:"storage budget for the guests of one address for 30 days, in MiB" example:"2048" reload:"true"`
+	// RoomStorageMiB (limits.room_storage_mib) is the storage budget of all users in one room for 30 days, in MiB.
+	// Default: 2048.
+	RoomStorageMiB int `yaml:"room_storage_mib" help:"storage budget per room for 30 days, in MiB" example:"512" reload:"true"`
 }
 
 // Recording configures the recording of rooms. A host must start it, and each speaker must consent. Use the same

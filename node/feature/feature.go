@@ -27,6 +27,7 @@ import (
 	"rotunda/node/env"
 	"rotunda/node/internal/httpserver"
 	"rotunda/node/internal/tasks"
+	"rotunda/node/logadmin"
 	"rotunda/node/membership"
 	"rotunda/node/rooms"
 )
@@ -117,6 +118,8 @@ type Node interface {
 	Status() Status
 	// LogMembers asks the servers of the control log for their state.
 	LogMembers(ctx context.Context) []LogMember
+	// LogSpace reads the whole control log, and reports what fills it.
+	LogSpace(ctx context.Context) (logadmin.Space, error)
 }
 
 // LogMember is the state of one server of the control log.

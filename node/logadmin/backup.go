@@ -22,8 +22,8 @@ import (
 const (
 	// backupTries is how often a backup starts, if etcd compacts the log while it is being read.
 	backupTries = 3
-	// restoreMax limits a backup that is uploaded for a restore, in bytes. It is the largest size of the database.
-	restoreMax = 8 << 30
+	// restoreMax limits a backup that is uploaded for a restore, in bytes. It allows for a full database and millions of avatars.
+	restoreMax = 64 << 30
 	// restoreTimeout is how long the log has to respond before a restore begins.
 	restoreTimeout = 5 * time.Second
 )
@@ -36,6 +36,7 @@ func (a *Admin) backUp(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	defer remove()
+	avatars := a.avatarFiles(r.Context(), func(count string) { w.Header().Set(MissingAvatarsHeader, count) })
 	for try := 1; ; try++ {
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return err
@@ -43,12 +44,12 @@ func (a *Admin) backUp(w http.ResponseWriter, r *http.Request) error {
 		if err := file.Truncate(0); err != nil {
 			return err
 		}
-		err := a.Log.Backup(r.Context(), file)
+		err := a.Log.Backup(r.Context(), file, avatars)
 		if err == nil {
 			break
 		}
 		if errors.Is(err, syscall.ENOSPC) { // a backup matters most when the disk is full, so stream it
-			if a.Log.Backup(r.Context(), w) != nil {
+			if a.Log.Backup(r.Context(), w, avatars) != nil {
 				panic(http.ErrAbortHandler)
 			}
 			return nil
@@ -104,6 +105,9 @@ func (a *Admin) restore(w http.ResponseWriter, r *http.Request) error {
 	}
 	a.Tasks.Start(a.eraseAgain)
 	notes := describeSkipped(skipped)
+	if err := a.restoreAvatars(r.Context(), file); err != nil {
+		notes = append(notes, fmt.Sprintf("skipped some avatars; repeat the command to restore them: %v", err))
+	}
 	if err == nil && len(notes) == 0 {
 		w.WriteHeader(http.StatusNoContent)
 		return nil
@@ -123,7 +127,7 @@ func describeSkipped(s etcd.Skipped) (lines []string) {
 		lines = append(lines, fmt.Sprintf("skipped rows of %s, because the log has newer values: %d", id, s.Newer[id]))
 	}
 	if s.InUse > 0 {
-		lines = append(lines, fmt.Sprintf("skipped %d rows (profiles, followers, transcripts, attendance): this log is in use, so any that it lacks may have been deleted on purpose", s.InUse))
+		lines = append(lines, fmt.Sprintf("skipped %d rows (profiles, reports, followers, transcripts, attendance, lists of ended rooms): this log is in use, so any that it lacks may have been deleted on purpose", s.InUse))
 	}
 	return lines
 }

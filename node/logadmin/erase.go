@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/audit"
+	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
@@ -94,12 +95,35 @@ func (a *Admin) eraseIfSelected(ctx context.Context, id rotunda.RoomID, s Select
 		return err
 	}
 	if s.Confirm {
-		if err := errors.Join(a.Control.Erase(ctx, id, room.Actor{System: true}), a.People.NoteErased(ctx, id)); err != nil {
+		erase := func() error {
+			if err := a.Control.Erase(ctx, id, room.Actor{System: true}); err != nil {
+				return err
+			}
+			return a.People.NoteErased(ctx, id)
+		}
+		if err = erase(); err != nil {
+			err = a.withMoreSpace(ctx, err, erase)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	if done.Rooms++; state.Phase != room.Ended {
 		done.Open++
+	}
+	return nil
+}
+
+// withMoreSpace repeats a write that has failed with err, if the cause is the quota and this node can free space.
+func (a *Admin) withMoreSpace(ctx context.Context, err error, write func() error) error {
+	if full, releaseErr := a.Log.ReleaseReserve(ctx); !full || releaseErr != nil {
+		return errors.Join(err, releaseErr)
+	}
+	if _, _, err = a.Log.Compact(ctx); err == nil {
+		err = write()
+	}
+	if err != nil {
+		return fmt.Errorf("%w: the log is at its quota, and its reserve has been released: first compact it on every control node, or with etcdctl if it is external (%v)", eventlog.ErrUnavailable, err)
 	}
 	return nil
 }
@@ -132,8 +156,7 @@ func (a *Admin) reerase(ctx context.Context, id rotunda.RoomID) bool {
 		}
 	}
 	if errors.As(err, new(*control.Outside)) {
-		a.Logger.Warn("the backup may have brought back an erased room that is restricted to other regions; erase it at a node there", "room", id)
-		return true
+		return true // the nodes of its regions erase it; see control.Config.Erased
 	}
 	return err == nil || errors.Is(err, control.ErrUnknownRoom)
 }

@@ -19,7 +19,7 @@ import (
 	"rotunda/node/internal/tasks"
 )
 
-// Admin administers a node's control log. Every field is required.
+// Admin administers a node's control log. Every field except Avatars is required.
 type Admin struct {
 	Node     rotunda.NodeID
 	Dir      string // the node's data directory
@@ -28,6 +28,7 @@ type Admin struct {
 	Config   etcd.Config // with which Log was opened
 	Control  *control.Control
 	People   *people.Store
+	Avatars  *people.Gallery
 	Tasks    *tasks.Tasks
 	Logger   *slog.Logger
 	// AutoStreams lists the streams that nodes write even in a mesh without users. A restore may replace them.

@@ -2,12 +2,14 @@ package logadmin
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"rotunda"
+	"rotunda/control"
 	"rotunda/node/internal/httpserver"
 )
 
@@ -16,18 +18,18 @@ const largestMax = 10
 
 // Space says what fills the log. All figures are bytes.
 type Space struct {
-	Size  int64   `json:"size"`  // of the database file; 0 if unknown
-	Used  int64   `json:"used"`  // the part of Size that holds data, history and indexes
-	Quota int64   `json:"quota"` // the Size at which the log rejects writes; 0 if unknown
-	Kinds []Share `json:"kinds"` // keys and values by kind, largest first
-	Rooms []Share `json:"rooms"` // the largest rooms
-	Hosts []Share `json:"hosts"` // the hosts whose listed rooms are largest together
+	Size  int64   `json:"size" example:"524288000" doc:"The size of the database file in bytes, or 0 if it is unknown."`
+	Used  int64   `json:"used" example:"419430400" doc:"The part of size that holds data, history and indexes."`
+	Quota int64   `json:"quota" example:"8589934592" doc:"The size at which the log rejects writes, or 0 if it is unknown."`
+	Kinds []Share `json:"kinds" nullable:"false" doc:"The current keys and values by kind, largest first."`
+	Rooms []Share `json:"rooms" nullable:"false" doc:"The ten largest rooms."`
+	Hosts []Share `json:"hosts" nullable:"false" doc:"The ten hosts whose listed rooms are largest together."`
 }
 
 // Share is the size of one kind of data, one room, or the rooms of one host.
 type Share struct {
-	Name  string `json:"name"`
-	Bytes int64  `json:"bytes"`
+	Name  string `json:"name" example:"profiles" doc:"The kind, the room's ID or the host's user ID."`
+	Bytes int64  `json:"bytes" example:"1048576" doc:"The size in bytes."`
 }
 
 // kindOf names the kind of data that a key holds. The names of streams that are not rooms start with an underscore.
@@ -38,8 +40,12 @@ func kindOf(stream rotunda.RoomID, table string) string {
 		return cmp.Or(table, "rooms")
 	case name == "people" && table == "user":
 		return "profiles"
+	case name == "people" && table == "report":
+		return "reports"
 	case name == "people":
-		return "bans and reports"
+		return "bans and sign-outs"
+	case name == "archive":
+		return "lists of ended rooms"
 	case name == "push_key":
 		return "followers"
 	}
@@ -55,26 +61,40 @@ func largest(bytes map[string]int64, limit int) []Share {
 	return shares[:min(len(shares), limit)]
 }
 
-func (a *Admin) space(w http.ResponseWriter, r *http.Request) error {
+// Space reads the whole log and reports what fills it.
+func (a *Admin) Space(ctx context.Context) (Space, error) {
 	kinds, rooms, hosts := map[string]int64{}, map[string]int64{}, map[string]int64{}
-	err := a.Log.Usage(r.Context(), func(stream rotunda.RoomID, table string, bytes int) {
+	err := a.Log.Usage(ctx, func(stream rotunda.RoomID, table string, bytes int) {
 		kinds[kindOf(stream, table)] += int64(bytes)
 		if !strings.HasPrefix(string(stream), "_") {
 			rooms[string(stream)] += int64(bytes)
 		}
 	})
 	if err != nil {
-		return err
-	}
-	for id, bytes := range rooms {
-		if s, listed := a.Control.Room(rotunda.RoomID(id)); listed {
-			hosts[string(s.Host)] += bytes
-		}
+		return Space{}, err
 	}
 	store := a.Log.Space()
-	httpserver.JSON(w, http.StatusOK, Space{
-		Size: store.Size, Used: store.Used, Quota: store.Quota,
-		Kinds: largest(kinds, len(kinds)), Rooms: largest(rooms, largestMax), Hosts: largest(hosts, largestMax),
-	})
-	return nil
+	space := Space{Size: store.Size, Used: store.Used, Quota: store.Quota, Kinds: largest(kinds, len(kinds)), Rooms: largest(rooms, largestMax)}
+	attribute := func(s control.Summary) {
+		if bytes, ok := rooms[string(s.ID)]; ok {
+			hosts[string(s.Host)] += bytes
+			delete(rooms, string(s.ID)) // a room can be in both the directory and the archive
+		}
+	}
+	for _, s := range a.Control.Rooms() {
+		attribute(s)
+	}
+	if a.Control.ProbeError() == nil { // a log at its quota fails the probe, and its size matters most then
+		err = a.Control.EachArchived(ctx, attribute)
+	}
+	space.Hosts = largest(hosts, largestMax)
+	return space, err
+}
+
+func (a *Admin) space(w http.ResponseWriter, r *http.Request) error {
+	space, err := a.Space(r.Context())
+	if err == nil {
+		httpserver.JSON(w, http.StatusOK, space)
+	}
+	return err
 }

@@ -18,16 +18,16 @@ type Replays interface {
 }
 
 // cardOf returns a room's link preview. Private rooms and rooms that are restricted to regions have none.
-func (s *server) cardOf(id rotunda.RoomID) (preview.Preview, bool) {
+func (s *server) cardOf(ctx context.Context, id rotunda.RoomID) (preview.Preview, bool) {
 	if id.Private() {
 		return preview.Preview{}, false
 	}
-	return s.admittedCardOf(id)
+	return s.admittedCardOf(ctx, id)
 }
 
 // admittedCardOf is cardOf for a request that a private room has admitted.
-func (s *server) admittedCardOf(id rotunda.RoomID) (preview.Preview, bool) {
-	summary, ok := s.Control.Room(id)
+func (s *server) admittedCardOf(ctx context.Context, id rotunda.RoomID) (preview.Preview, bool) {
+	summary, ok := s.Control.Find(ctx, id)
 	if !ok || id.Fenced() || summary.State != room.Scheduled && summary.State != room.Live && summary.State != room.Ended { // a summary that cannot be read has none
 		return preview.Preview{}, false
 	}
@@ -43,8 +43,8 @@ func (s *server) admittedCardOf(id rotunda.RoomID) (preview.Preview, bool) {
 
 // cardWithReplay is like cardOf, and also describes the replay of an ended room.
 func (s *server) cardWithReplay(ctx context.Context, id rotunda.RoomID) (preview.Preview, bool) {
-	card, ok := s.cardOf(id)
-	if summary, listed := s.Control.Room(id); ok && listed && s.Replays != nil {
+	card, ok := s.cardOf(ctx, id)
+	if summary, listed := s.Control.Find(ctx, id); ok && listed && s.Replays != nil {
 		card.Replay = s.Replays.Describe(ctx, summary)
 	}
 	return card, ok

@@ -24,6 +24,11 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (whip.Session,
 	if s.Draining() {
 		return nil, "", s.redirectIfBusy(errDraining, q)
 	}
+	if q.Kind == whip.Publish {
+		if err := s.API.ChargeMicrophone(ctx, q.Claims); err != nil {
+			return nil, "", err
+		}
+	}
 	session, answer, err := s.Rooms.Open(ctx, q)
 	if err != nil {
 		return nil, "", s.redirectIfBusy(err, q)

@@ -96,7 +96,9 @@ func (s *server) addPages(ctx context.Context, mux *http.ServeMux, branding bran
 		Look: func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 	})
 	embeds := embedding.Server{Config: embedding.Config{
-		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Look: s.cardOf, Admitted: s.admittedCardOf, Replay: s.replayCard,
+		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard,
+		Look:     func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardOf(ctx, id) },
+		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) },
 	}}
 	pages := web.Handler(branding, func(id rotunda.RoomID) string { return cards.Tags(id) + embeds.Discovery(id) })
 	mux.Handle("/", pages)

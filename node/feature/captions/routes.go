@@ -102,7 +102,27 @@ func (a *routes) postCaptions(ctx context.Context, in *api.RoomAnd[captionsBody]
 	if err != nil {
 		return nil, err
 	}
+	if err := a.chargeTranscript(ctx, api.ClaimsOf(ctx), s, in.Body.Lines...); err != nil {
+		return nil, err
+	}
 	return nil, a.service.post(ctx, s.ID, in.Body.Lines)
+}
+
+// storedLineCost is roughly the size of a transcript's line without its text, in bytes.
+const storedLineCost = 192
+
+// chargeTranscript charges the holder of c for the lines that the room's transcript will store.
+func (a *routes) chargeTranscript(ctx context.Context, c token.Claims, s *room.State, lines ...caption.Post) error {
+	var bytes int64
+	for _, l := range lines {
+		if !l.Partial && !s.Recording.Since.IsZero() {
+			bytes += storedLineCost + int64(len(l.Text))
+		}
+	}
+	if bytes == 0 {
+		return nil
+	}
+	return a.ChargeStorage(ctx, c, bytes)
 }
 
 func (a *routes) captionSettings(s *room.State) *captionSettingsAnswer {

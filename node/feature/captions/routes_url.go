@@ -17,6 +17,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/control/caption"
 	"rotunda/control/room"
 	"rotunda/internal/textfile"
@@ -153,6 +154,9 @@ func (a *routes) postCaptionText(r *http.Request, in *captionTextCall) error {
 		// A retry gets the same ID at every node. The text is part of it, because restarted software reuses numbers.
 		sum := sha256.Sum256([]byte(from.KeyHash + text))
 		post.ID = fmt.Sprintf("url-%d-%x", from.Seq, sum[:6])
+	}
+	if err := a.chargeTranscript(r.Context(), token.Claims{User: s.Host}, s, post); err != nil {
+		return err
 	}
 	return a.service.postFromURL(r.Context(), s.ID, []caption.Post{post}, from)
 }

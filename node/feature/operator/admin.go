@@ -44,16 +44,17 @@ func (a *routes) adminRoutes() map[string]http.HandlerFunc {
 	handle := func(pattern string, do func(context.Context, *http.Request, adminBody) (any, error)) {
 		all[pattern] = a.host.OnceStarted(api.Identified(a.serveAdmin(do)).ServeHTTP)
 	}
-	handle("GET /v1/moderation/reports", func(_ context.Context, r *http.Request, _ adminBody) (any, error) {
-		return a.queued(a.reports(r.URL.Query().Get("state") != "answered")), nil
+	handle("GET /v1/moderation/reports", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
+		reports, err := a.reports(ctx, r.URL.Query().Get("state") != "answered")
+		return a.queued(ctx, reports), err
 	})
 	handle("POST /v1/moderation/reports/{report}/answer", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
 		id := r.PathValue("report")
 		report, err := a.answer(ctx, strings.ToUpper(id), b.Answer)
 		return report, describeMissing(err, "report "+id+" does not exist")
 	})
-	handle("GET /v1/moderation/bans", func(context.Context, *http.Request, adminBody) (any, error) {
-		return a.bansOf(a.cfg.People.Bans()), nil
+	handle("GET /v1/moderation/bans", func(ctx context.Context, _ *http.Request, _ adminBody) (any, error) {
+		return a.bansOf(ctx, a.cfg.People.Bans()), nil
 	})
 	handle("PUT /v1/moderation/bans/{user}", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
 		user := rotunda.UserID(r.PathValue("user"))
@@ -61,16 +62,16 @@ func (a *routes) adminRoutes() map[string]http.HandlerFunc {
 			return nil, fmt.Errorf("%w: %v", room.ErrInvalid, err)
 		}
 		err := a.ban(ctx, user, b.Reason)
-		return map[string]any{"user": user, "name": a.names().of(user), "banned": true}, err
+		return map[string]any{"user": user, "name": a.names(ctx, user).of(user), "banned": true}, err
 	})
 	handle("DELETE /v1/moderation/bans/{user}", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
 		user := rotunda.UserID(r.PathValue("user"))
 		err := describeMissing(a.unban(ctx, user), string(user)+" is not banned")
-		return map[string]any{"user": user, "name": a.names().of(user), "banned": false}, err
+		return map[string]any{"user": user, "name": a.names(ctx, user).of(user), "banned": false}, err
 	})
 	handle("POST /v1/moderation/rooms/{room}/end", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
 		id := rotunda.RoomID(r.PathValue("room"))
-		before, _ := a.cfg.Control.Room(id)
+		before, _ := a.cfg.Control.Find(ctx, id)
 		already := before.State == room.Ended || a.cfg.Control.EndPending(id)
 		err := a.endRoom(ctx, id, b.Reason)
 		return map[string]any{"room": id, "state": room.Ended, "pending": a.cfg.Control.EndPending(id), "alreadyEnded": already}, err

@@ -121,15 +121,17 @@ func (a *routes) register() {
 	a.registerOperatorMesh()
 	a.registerOperatorRooms()
 	a.registerAudit()
+	a.registerSpace()
 }
 
 // reports returns the open or the answered reports, oldest first.
-func (a *routes) reports(open bool) []people.Report {
-	return a.cfg.People.Reports(func(r people.Report) bool { return r.Open() == open })
+func (a *routes) reports(ctx context.Context, open bool) ([]people.Report, error) {
+	all, err := a.cfg.People.Reports(ctx)
+	return slices.DeleteFunc(all, func(r people.Report) bool { return r.Open() != open }), err
 }
 
 // queued adds names and context to reports.
-func (a *routes) queued(reports []people.Report) []queuedReport {
+func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedReport {
 	type subject struct {
 		user rotunda.UserID
 		room rotunda.RoomID
@@ -140,16 +142,20 @@ func (a *routes) queued(reports []people.Report) []queuedReport {
 		}
 		return subject{room: r.Room}
 	}
+	var users []rotunda.UserID
+	for _, r := range reports {
+		users = append(users, r.By, r.User, r.Host, r.AnsweredBy)
+	}
+	names, out := a.names(ctx, users...), []queuedReport{}
 	counts, banned := map[subject]int{}, map[rotunda.UserID]bool{}
-	for _, r := range a.cfg.People.Reports(func(people.Report) bool { return true }) {
+	for _, r := range names.reports {
 		counts[subjectOf(r)]++
 	}
 	for _, b := range a.cfg.People.Bans() {
 		banned[b.User] = true
 	}
-	names, out := a.names(), []queuedReport{}
 	for _, r := range reports {
-		s, _ := a.cfg.Control.Room(r.Room)
+		s, _ := a.cfg.Control.Find(ctx, r.Room)
 		if s.State != "" && a.cfg.Control.EndPending(r.Room) {
 			s.State = room.Ended
 		}
@@ -175,9 +181,12 @@ func nameInSummary(s control.Summary, u rotunda.UserID) string {
 	return ""
 }
 
-func (a *routes) listReports(_ context.Context, in *queueCall) (*api.PageOf[queueBody], error) {
-	list, sign := a.reports(in.State == "open"), int64(1)
-	query := map[string]string{"state": in.State}
+func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[queueBody], error) {
+	list, err := a.reports(ctx, in.State == "open")
+	if err != nil {
+		return nil, err
+	}
+	sign, query := int64(1), map[string]string{"state": in.State}
 	if in.Order == "newest" {
 		slices.Reverse(list)
 		sign, query["order"] = -1, in.Order
@@ -186,7 +195,7 @@ func (a *routes) listReports(_ context.Context, in *queueCall) (*api.PageOf[queu
 	if err != nil {
 		return nil, err
 	}
-	out := &api.PageOf[queueBody]{Body: queueBody{Reports: a.queued(some), Total: len(list), NextCursor: next}}
+	out := &api.PageOf[queueBody]{Body: queueBody{Reports: a.queued(ctx, some), Total: len(list), NextCursor: next}}
 	if open, since := a.cfg.People.Waiting(); open > 0 {
 		out.Body.Oldest = max(0, a.cfg.Now().Sub(since).Seconds())
 	}
@@ -204,20 +213,24 @@ func (a *routes) answer(ctx context.Context, id, answer string) (queuedReport, e
 	if err := a.Audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: answer}, err); err != nil {
 		return queuedReport{}, err
 	}
-	return a.queued([]people.Report{r})[0], nil
+	return a.queued(ctx, []people.Report{r})[0], nil
 }
 
-func (a *routes) listBans(_ context.Context, in *api.PageCall) (*api.PageOf[bansBody], error) {
+func (a *routes) listBans(ctx context.Context, in *api.PageCall) (*api.PageOf[bansBody], error) {
 	some, next, err := api.Page(a.cfg.People.Bans(), func(b people.BannedUser) api.Place { return api.Place{ID: string(b.User)} }, in.Cursor, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	return &api.PageOf[bansBody]{Link: api.NextLink("/v1/operator/bans", nil, in.Limit, next), Body: bansBody{Bans: a.bansOf(some), NextCursor: next}}, nil
+	return &api.PageOf[bansBody]{Link: api.NextLink("/v1/operator/bans", nil, in.Limit, next), Body: bansBody{Bans: a.bansOf(ctx, some), NextCursor: next}}, nil
 }
 
 // bansOf adds names to bans.
-func (a *routes) bansOf(bans []people.BannedUser) []ban {
-	names, out := a.names(), []ban{}
+func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []ban {
+	var users []rotunda.UserID
+	for _, b := range bans {
+		users = append(users, b.User, b.By)
+	}
+	names, out := a.names(ctx, users...), []ban{}
 	for _, b := range bans {
 		out = append(out, ban{User: b.User, Name: names.of(b.User), At: b.At, By: b.By, ByName: names.of(b.By), Reason: b.Reason})
 	}
@@ -231,8 +244,9 @@ func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) er
 	if user == by {
 		return fmt.Errorf("you cannot ban yourself: %w", room.ErrInvalid)
 	}
-	e := audit.Entry{Action: "banEverywhere", User: user, UserName: a.names().of(user), Detail: reason}
-	if err := a.Audited(ctx, e, a.cfg.People.Ban(ctx, by, user, reason)); err != nil {
+	err := a.cfg.People.Ban(ctx, by, user, reason) // first, because looking up the name may wait for the log
+	e := audit.Entry{Action: "banEverywhere", User: user, UserName: a.names(ctx, user).of(user), Detail: reason}
+	if err := a.Audited(ctx, e, err); err != nil {
 		return err
 	}
 	for _, s := range a.cfg.Control.Rooms() {
@@ -247,7 +261,7 @@ func (a *routes) ban(ctx context.Context, user rotunda.UserID, reason string) er
 }
 
 func (a *routes) unban(ctx context.Context, user rotunda.UserID) error {
-	e := audit.Entry{Action: "unbanEverywhere", User: user, UserName: a.names().of(user)}
+	e := audit.Entry{Action: "unbanEverywhere", User: user, UserName: a.names(ctx, user).of(user)}
 	return a.Audited(ctx, e, a.cfg.People.Unban(ctx, api.ClaimsOf(ctx).User, user))
 }
 

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"cmp"
+	"context"
 
 	"rotunda"
 	"rotunda/control/people"
@@ -10,13 +11,16 @@ import (
 // userNames resolves user IDs to display names for operators. Guests have no stored profile, so it also remembers the names
 // in room summaries, reports and the audit log.
 type userNames struct {
-	people *people.Store
-	seen   map[rotunda.UserID]string
+	reports []people.Report
+	people  *people.Store
+	seen    map[rotunda.UserID]string
 }
 
-// names collects the names that this node knows. Rooms that are restricted to regions contribute none.
-func (a *routes) names() userNames {
-	n := userNames{a.cfg.People, map[rotunda.UserID]string{}}
+// names collects the names that this node knows, and reads the profiles of users. Rooms that are restricted to regions contribute none.
+func (a *routes) names(ctx context.Context, users ...rotunda.UserID) userNames {
+	_ = a.cfg.People.Load(ctx, users...) // names are optional, so an outage is not an error
+	reports, _ := a.cfg.People.Reports(ctx)
+	n := userNames{reports, a.cfg.People, map[rotunda.UserID]string{}}
 	add := func(u rotunda.UserID, name string) {
 		if u != "" && n.seen[u] == "" {
 			n.seen[u] = name
@@ -28,7 +32,7 @@ func (a *routes) names() userNames {
 			add(e.User, e.UserName)
 		}
 	}
-	for _, r := range a.cfg.People.Reports(func(people.Report) bool { return true }) {
+	for _, r := range reports {
 		add(r.User, r.Name)
 		add(r.By, r.ByName)
 		add(r.Host, r.HostName)

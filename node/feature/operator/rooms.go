@@ -12,7 +12,6 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/audit"
-	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
 )
@@ -114,10 +113,7 @@ func (a *routes) listLiveRooms(ctx context.Context, in *liveRoomsCall) (*api.Pag
 }
 
 func (a *routes) liveRooms(ctx context.Context) []liveRoom {
-	reports := map[rotunda.RoomID]int{}
-	for _, r := range a.cfg.People.Reports(people.Report.Open) {
-		reports[r.Room]++
-	}
+	reports := a.cfg.People.OpenReports()
 	all, listeners := []liveRoom{}, a.ListenerCounts()
 	for _, s := range a.cfg.Control.RoomsWithOverlay() {
 		if s.State == room.Live {

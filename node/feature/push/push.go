@@ -131,6 +131,26 @@ func (n *Notifier) Run(ctx context.Context) error {
 			return nil
 		}
 	}
+	running.Go(func() { n.scrub(ctx) })
 	n.supervise(ctx, &running)
 	return nil
+}
+
+// scrubEvery is how often the history of the job stream is deleted, because its cursors name followers.
+const scrubEvery = 10 * time.Minute
+
+func (n *Notifier) scrub(ctx context.Context) {
+	var scrubbed uint64
+	for wait.Sleep(ctx, scrubEvery) {
+		seq := n.store.Tail().At.Seq
+		if seq == scrubbed || !n.cfg.Rooms.Maintains(JobStream) || n.cfg.PeersCompatible != nil && !n.cfg.PeersCompatible() {
+			continue
+		}
+		limited, cancel := context.WithTimeout(ctx, time.Minute)
+		err := n.store.Finalize(limited)
+		cancel()
+		if n.cfg.Jobs.Record(jobstatus.StreamCompaction, string(JobStream), err); err == nil {
+			scrubbed = seq
+		}
+	}
 }

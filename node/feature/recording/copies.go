@@ -34,6 +34,11 @@ func (c copies) locate(ctx context.Context) []Location {
 			ended = append(ended, s.ID)
 		}
 	}
+	_ = c.host.Control.EachArchived(ctx, func(s room.Summary) { // without the log, only reachable copies are listed
+		if s.Recorded {
+			ended = append(ended, s.ID)
+		}
+	})
 	return c.store.Locate(ctx, nodes, ended)
 }
 

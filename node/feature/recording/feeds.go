@@ -47,7 +47,7 @@ func newFeeds(h *feature.Host, files library) *feeds {
 
 type feed struct {
 	body    []byte
-	rooms   []*lobby.Entry // the rooms in the feed; a room gets a new entry whenever it changes
+	rooms   []*lobby.Entry // the rooms in the feed
 	expires time.Time
 }
 
@@ -83,13 +83,14 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // get returns a user's feed. A user without episodes gets a valid empty feed, because podcast apps unsubscribe after a
 // 404.
 func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
-	now, rooms := time.Now(), f.published(user)
+	rooms, listed := f.published(ctx, user)
+	now := time.Now()
 	known, ok := f.cache.Get(user)
-	if ok && now.Before(known.expires) && slices.Equal(known.rooms, rooms) {
+	if ok && now.Before(known.expires) && slices.EqualFunc(known.rooms, rooms, sameVersion) {
 		return known.body, nil
 	}
 	show, complete := f.buildShow(ctx, user, rooms)
-	if len(show.Episodes) == 0 && !complete {
+	if complete = complete && listed; len(show.Episodes) == 0 && !complete {
 		return nil, errFeedPending
 	}
 	var b bytes.Buffer
@@ -102,16 +103,19 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// published returns the public rooms whose recordings a user has published, the newest first.
-func (f *feeds) published(user rotunda.UserID) (rooms []*lobby.Entry) {
-	ended := f.host.Control.List(room.Ended)
-	for _, e := range ended.Entries() {
-		if e.Replay && cmp.Or(e.Publisher, e.Host) == user && e.Visibility == "" && !e.ID.Fenced() && !e.ID.Private() {
+// published returns the public rooms whose recordings a user has published, the newest first. complete is false if older
+// ones may be missing.
+func (f *feeds) published(ctx context.Context, user rotunda.UserID) (rooms []*lobby.Entry, complete bool) {
+	index, complete := f.host.Control.RoomsOf(ctx, user, episodesMax)
+	for _, e := range index.Entries() {
+		if e.State == room.Ended && e.Replay && cmp.Or(e.Publisher, e.Host) == user && e.Visibility == "" && !e.ID.Fenced() && !e.ID.Private() {
 			rooms = append(rooms, e)
 		}
 	}
-	return rooms
+	return rooms, complete
 }
+
+func sameVersion(a, b *lobby.Entry) bool { return a.ID == b.ID && a.Seq == b.Seq }
 
 // buildShow returns the podcast of a user's published recordings. complete is false if an episode was omitted because
 // it is temporarily unavailable.

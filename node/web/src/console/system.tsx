@@ -9,6 +9,7 @@ import { usePoll, useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
 import type { Column } from "./parts.tsx";
 import { ActionDialog, Badge, Empty, Loaded, Panel, Screen, Table, Time } from "./parts.tsx";
+import { Space } from "./space.tsx";
 
 const webhooksIntervalMs = 5_000;
 /** Listing the recordings queries every node and the bucket, so it is repeated less often. */
@@ -24,6 +25,7 @@ export function System({ polled }: { polled: Polled<Mesh> }): JSX.Element {
         {(mesh) => (
           <>
             <Log log={mesh.log} />
+            <Space />
             <Certificates mesh={mesh} />
           </>
         )}

@@ -149,6 +149,20 @@ export interface Webhook {
   reason?: string;
 }
 
+export interface LogShare {
+  name: string;
+  bytes: number;
+}
+
+/** LogSpace says what fills the control log. A quota of 0 is unknown. */
+export interface LogSpace {
+  used: number;
+  quota: number;
+  kinds: LogShare[];
+  rooms: LogShare[];
+  hosts: LogShare[];
+}
+
 export interface Recording {
   room: string;
   title?: string;
@@ -184,6 +198,7 @@ export interface Page<T> {
 /** A node that has not responded within this time counts as unreachable. Requests that query storage get longer. */
 const timeoutMs = 10_000;
 const slowTimeoutMs = 40_000;
+const wholeLogTimeoutMs = 300_000;
 
 interface Options {
   base: string;
@@ -231,6 +246,7 @@ export class OperatorApi {
   testWebhook = (id: string): Promise<{ accepted: boolean; seconds: number; reason?: string }> => this.#call("POST", `/webhooks/${segment(id)}/test`, undefined, slowTimeoutMs);
   retryWebhook = (id: string): Promise<void> => this.#call("POST", `/webhooks/${segment(id)}/replay`, {});
   recordings = (cursor: string): Promise<Page<Recording>> => this.#page("/recordings", "recordings", { cursor }, slowTimeoutMs);
+  logSpace = (): Promise<LogSpace> => this.#call("GET", "/log/space", undefined, wholeLogTimeoutMs);
   audit = (cursor: string): Promise<Page<AuditEntry>> => this.#page("/audit", "entries", { cursor });
 
   async #page<T>(path: string, field: string, query: Record<string, string>, timeout = timeoutMs): Promise<Page<T>> {

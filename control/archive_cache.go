@@ -1,0 +1,142 @@
+package control
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/control/lobby"
+)
+
+const (
+	// archiveCachedMax limits the cached pages and their rooms together.
+	archiveCachedMax = 4096
+	// archiveTTL is how long a page or a count is used. It matters only for changes that the directory does not report.
+	archiveTTL = 30 * time.Second
+	// archiveReadsMax limits a node's concurrent reads of the archive, so that searches cannot overload the log.
+	archiveReadsMax = 8
+)
+
+// archiveCache holds recently read pages of the archive, and counts of the rooms in its lists.
+type archiveCache struct {
+	// generation changes whenever a room leaves the directory, which invalidates all pages.
+	generation atomic.Uint64
+	reading    chan struct{} // a semaphore
+	counts     *lru.Cache[[sha256.Size]byte, archiveCount]
+
+	mu     sync.Mutex // guards the rest
+	pages  *simplelru.LRU[archiveRange, archivePage]
+	weight int // of pages
+}
+
+// archiveRange selects up to limit rows with a prefix, after a key suffix.
+type archiveRange struct {
+	prefix, after string
+	limit         int
+}
+
+type archivePage struct {
+	rooms []*lobby.Entry // without those that this node cannot read
+	last  string         // the key suffix of the last row, if more rows may follow
+	rows  int
+
+	generation uint64
+	readAt     time.Time
+}
+
+type archiveCount struct {
+	rooms      int
+	incomplete bool
+	generation uint64
+	at         time.Time
+}
+
+func newArchiveCache() *archiveCache {
+	a := &archiveCache{reading: make(chan struct{}, archiveReadsMax)}
+	a.counts, _ = lru.New[[sha256.Size]byte, archiveCount](archiveCachedMax) // both fail only for a size below 1
+	a.pages, _ = simplelru.NewLRU(archiveCachedMax, func(_ archiveRange, p archivePage) { a.weight -= 1 + len(p.rooms) })
+	return a
+}
+
+func (a *archiveCache) get(r archiveRange) (archivePage, bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p, ok := a.pages.Get(r)
+	return p, ok && p.generation == a.generation.Load()
+}
+
+func (a *archiveCache) add(r archiveRange, p archivePage) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.pages.Remove(r)
+	a.pages.Add(r, p)
+	for a.weight += 1 + len(p.rooms); a.weight > archiveCachedMax; {
+		a.pages.RemoveOldest()
+	}
+}
+
+// cachedArchive is like scanArchive, but uses the cache. If the log is unavailable, it also accepts an old page.
+func (c *Control) cachedArchive(ctx context.Context, r archiveRange) (archivePage, error) {
+	cached, ok := c.archive.get(r)
+	if ok && c.cfg.Now().Sub(cached.readAt).Abs() < archiveTTL {
+		return cached, nil
+	}
+	p, err := c.scanArchive(ctx, r)
+	if err == nil {
+		c.archive.add(r, p)
+	} else if ok {
+		return cached, nil
+	}
+	return p, err
+}
+
+// scanArchive reads a page of the archive. The error wraps ErrUnavailable.
+func (c *Control) scanArchive(ctx context.Context, r archiveRange) (archivePage, error) {
+	p := archivePage{generation: c.archive.generation.Load(), readAt: c.cfg.Now()}
+	rows, err := c.scanRows(ctx, r)
+	if err != nil {
+		return p, fmt.Errorf("read the archive of ended rooms: %w: %w", ErrUnavailable, err)
+	}
+	if p.rows = len(rows); p.rows == r.limit {
+		p.last = strings.TrimPrefix(rows[p.rows-1].Key, r.prefix)
+	}
+	for _, row := range rows {
+		key := strings.TrimSuffix(row.Key, "/")
+		e, err := c.readArchived(rotunda.RoomID(key[strings.LastIndexByte(key, '/')+1:]), row.Value)
+		if err == nil {
+			p.rooms = append(p.rooms, e)
+		} else if !errors.As(err, new(*Outside)) {
+			c.cfg.Logger.Warn("cannot parse an archived room summary", "key", strconv.Quote(row.Key), "error", err)
+		}
+	}
+	return p, nil
+}
+
+func (c *Control) scanRows(ctx context.Context, r archiveRange) ([]eventlog.Row, error) {
+	if err := c.ProbeError(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	defer cancel()
+	select {
+	case c.archive.reading <- struct{}{}:
+		defer func() { <-c.archive.reading }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if r.after != "" {
+		r.after = r.prefix + r.after
+	}
+	return c.cfg.Log.Table(ArchiveStream).Scan(ctx, r.prefix, r.after, r.limit)
+}

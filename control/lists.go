@@ -1,0 +1,208 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/control/lobby"
+	"rotunda/control/room"
+)
+
+const (
+	// listRows is the size of the first read of a list's prefix. It covers the largest page of the API.
+	listRows = 128
+	// examinedMax limits the archived rooms that are examined for one page, and for one count.
+	examinedMax = 5000
+	// countStaleMax is how long a count is used although rooms have left the directory since.
+	countStaleMax = 5 * time.Second
+)
+
+// Page returns a page of a room list, from both the directory and the archive.
+func (c *Control) Page(ctx context.Context, r lobby.Request) lobby.Page {
+	listed := c.List(r.Phase) // before the archive, so that a room that moves meanwhile is found
+	p := listed.Page(r)
+	if r.Phase != "" && r.Phase != room.Ended {
+		return p
+	}
+	empty, err := c.archiveEmpty(ctx)
+	if empty {
+		return p
+	}
+	var found archived
+	if err == nil {
+		found, err = c.search(ctx, archiveSearch{r.Query.ArchivePrefixes(), r.ArchiveCursor(), r.Limit + 1, c.unlisted(&listed, r.Matches)})
+	}
+	if err != nil {
+		p.Incomplete = true
+		return p
+	}
+	count := archiveCount{rooms: len(found.rooms)}
+	if r.After != nil || found.horizon != nil {
+		count = c.countArchived(ctx, &listed, r)
+	}
+	p = r.Merge(p, found.rooms, found.horizon)
+	p.Total, p.Incomplete = max(p.Total+count.rooms, len(p.Rooms)), count.incomplete
+	return p
+}
+
+// RoomsOf returns an index of the rooms that a user hosts or has published, for lobby.Index.Host. Of the archived ones, it has
+// at least the newest limit rooms and limit replays. complete is false if the archive cannot be read.
+func (c *Control) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (index *lobby.Index, complete bool) {
+	listed, rooms := c.List(""), []*lobby.Entry(nil)
+	concerns := func(e *lobby.Entry) bool { return e.Host == user || e.Publisher == user }
+	empty, err := c.archiveEmpty(ctx)
+	for _, prefix := range []string{lobby.UserPrefix(user), lobby.PublishedPrefix(user)} {
+		if empty || err != nil {
+			break
+		}
+		var found archived
+		found, err = c.search(ctx, archiveSearch{[]string{prefix}, "", limit, c.unlisted(&listed, concerns)})
+		rooms, empty = append(rooms, found.rooms...), found.horizon == nil // the first prefix includes the second
+	}
+	for _, e := range listed.Entries() {
+		if concerns(e) {
+			rooms = append(rooms, e)
+		}
+	}
+	return lobby.NewIndex("", distinct(rooms)), err == nil
+}
+
+// Find is like Room, but also finds a room in the archive, provided that the log is available.
+func (c *Control) Find(ctx context.Context, id rotunda.RoomID) (s Summary, ok bool) {
+	if s, ok = c.Room(id); ok || id.Valid() != nil {
+		return s, ok
+	}
+	if empty, err := c.archiveEmpty(ctx); empty || err != nil {
+		return s, false
+	}
+	p, _ := c.cachedArchive(ctx, archiveRange{prefix: archivedKey(id), limit: 1}) // after an error the page is empty
+	if len(p.rooms) == 0 || c.listingOver(&p.rooms[0].Summary, c.cfg.Now()) {
+		return s, false
+	}
+	return p.rooms[0].Summary, true
+}
+
+// EachArchived calls visit with every archived room that this node can read. The error wraps ErrUnavailable.
+func (c *Control) EachArchived(ctx context.Context, visit func(Summary)) error {
+	for after := ""; ; {
+		p, err := c.scanArchive(ctx, archiveRange{archivedPrefix, after, eventlog.ScanMax})
+		for _, e := range p.rooms {
+			visit(e.Summary)
+		}
+		if after = p.last; after == "" {
+			return err
+		}
+	}
+}
+
+// archiveEmpty saves the meshes that have few rooms a read of the log for each list.
+func (c *Control) archiveEmpty(ctx context.Context) (bool, error) {
+	p, err := c.cachedArchive(ctx, archiveRange{prefix: archivedPrefix, limit: 1})
+	return err == nil && p.rows == 0, err
+}
+
+// unlisted returns a function that is like match, but rejects the archived rooms that have expired or that listed overrides.
+func (c *Control) unlisted(listed *lobby.Index, match func(*lobby.Entry) bool) func(*lobby.Entry) bool {
+	now := c.cfg.Now()
+	return func(e *lobby.Entry) bool { return match(e) && !c.listingOver(&e.Summary, now) && !listed.Has(e) }
+}
+
+// archiveSearch looks for at least want matches under each prefix.
+type archiveSearch struct {
+	prefixes []string
+	after    string
+	want     int
+	match    func(*lobby.Entry) bool
+}
+
+// archived is the result of a search.
+type archived struct {
+	rooms   []*lobby.Entry
+	horizon *lobby.SortKey // rooms has every match up to this key; nil if it has all
+}
+
+func (c *Control) search(ctx context.Context, s archiveSearch) (all archived, err error) {
+	parts := make([]archived, len(s.prefixes))
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(archiveReadsMax)
+	for i, prefix := range s.prefixes {
+		reads.Go(func() (err error) {
+			parts[i], err = c.searchPrefix(ctx, s, prefix)
+			return err
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		return all, err
+	}
+	for _, part := range parts {
+		all.rooms = append(all.rooms, part.rooms...)
+		if all.horizon == nil || part.horizon != nil && part.horizon.Suffix() < all.horizon.Suffix() {
+			all.horizon = part.horizon
+		}
+	}
+	all.rooms = distinct(all.rooms)
+	return all, nil
+}
+
+func (c *Control) searchPrefix(ctx context.Context, s archiveSearch, prefix string) (found archived, err error) {
+	budget := max(listRows, examinedMax/max(1, len(s.prefixes)-1))
+	r, read := archiveRange{prefix, s.after, listRows}, c.cachedArchive
+	for {
+		p, err := read(ctx, r)
+		if err != nil {
+			return found, err
+		}
+		for _, e := range p.rooms {
+			if s.match(e) {
+				found.rooms = append(found.rooms, e)
+			}
+		}
+		if budget -= p.rows; p.last == "" {
+			return found, nil
+		}
+		if len(found.rooms) >= s.want || budget <= 0 {
+			found.horizon = new(lobby.ParseSuffix(p.last))
+			return found, nil
+		}
+		r.after, r.limit, read = p.last, min(budget, eventlog.ScanMax), c.scanArchive // large pages would flush the cache
+	}
+}
+
+// distinct removes duplicates, which occur because a room has rows under several prefixes.
+func distinct(rooms []*lobby.Entry) []*lobby.Entry {
+	slices.SortFunc(rooms, func(a, b *lobby.Entry) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.CompactFunc(rooms, func(a, b *lobby.Entry) bool { return a.ID == b.ID })
+}
+
+// countArchived counts the archived rooms on all pages of a list.
+func (c *Control) countArchived(ctx context.Context, listed *lobby.Index, r lobby.Request) archiveCount {
+	shared, own := r.Shared()
+	total := c.count(ctx, shared, shared.Query.ArchivePrefixes(), c.unlisted(listed, shared.Matches))
+	if own != "" {
+		hidden := func(e *lobby.Entry) bool { return r.Matches(e) && !shared.Matches(e) }
+		more := c.count(ctx, r, []string{own, lobby.RestrictedPrefix}, c.unlisted(listed, hidden))
+		total.rooms, total.incomplete = total.rooms+more.rooms, total.incomplete || more.incomplete
+	}
+	return total
+}
+
+// count counts the matches under some prefixes, and caches the result for the selection of r.
+func (c *Control) count(ctx context.Context, r lobby.Request, prefixes []string, match func(*lobby.Entry) bool) archiveCount {
+	key, n := r.Selection(), archiveCount{generation: c.archive.generation.Load(), at: c.cfg.Now()}
+	if cached, ok := c.archive.counts.Get(key); ok {
+		if age := n.at.Sub(cached.at).Abs(); age < countStaleMax || age < archiveTTL && cached.generation == n.generation {
+			return cached
+		}
+	}
+	found, err := c.search(ctx, archiveSearch{prefixes, "", examinedMax, match})
+	if n.rooms, n.incomplete = len(found.rooms), err != nil || found.horizon != nil; err == nil {
+		c.archive.counts.Add(key, n)
+	}
+	return n
+}

@@ -1,0 +1,257 @@
+package people
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+)
+
+// The table has these rows for reports:
+//
+//	report/<user>/<id>                     a Report as JSON, under its reporter
+//	user/open/<user>/<room>/<time>/<id>    empty; exists while the report is open; the time is in Unix milliseconds
+//	user/reports                           empty; written with every change, so its version identifies the set of reports
+//
+// Every node watches the rows below user/, and so knows the number of open reports without their content.
+const (
+	reportPrefix      = "report/"
+	openPrefix        = userPrefix + "open/"
+	reportsVersionKey = userPrefix + "reports"
+
+	// reportsPerUpdate reports fit into one update, with two rows each and the version.
+	reportsPerUpdate = (eventlog.RowsMax - 1) / 2
+	// reportsPerScan reports of the largest size fit into one response.
+	reportsPerScan = 200
+	// reportsTTL is how long a node keeps the reports that an operator has listed.
+	reportsTTL = 10 * time.Minute
+)
+
+func (r Report) key() string { return reportPrefix + string(r.By) + "/" + r.ID }
+
+func (r Report) openKey() string {
+	return fmt.Sprintf("%s%s/%s/%d/%s", openPrefix, r.By, r.Room, r.At.UnixMilli(), r.ID)
+}
+
+// reportRow is a report with the version of its row, which is 0 if there is none.
+type reportRow struct {
+	Report
+	version int64
+}
+
+// openReport is what every node knows of an open report.
+type openReport struct {
+	id    string
+	guest bool
+	room  rotunda.RoomID
+	at    time.Time
+}
+
+// reportCache holds the open reports of the table, and the rows that were read last. It is safe for concurrent use.
+type reportCache struct {
+	mu        sync.Mutex // guards the rest; taken after the stream's lock
+	open      map[string]openReport
+	rows      []reportRow // immutable
+	version   int64       // of reportsVersionKey before rows was read
+	readAt    time.Time
+	lastOrder uint64
+}
+
+// nextOrder returns the Report.Order of a new row. It exceeds that of every report in the stream.
+func (c *reportCache) nextOrder(now time.Time) uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lastOrder = max(c.lastOrder+1, uint64(now.UnixMicro()))
+	return c.lastOrder
+}
+
+// note applies changes of the rows below openPrefix. With reset, there are no other rows.
+func (c *reportCache) note(reset bool, changes ...eventlog.RowChange) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if reset || c.open == nil {
+		c.open = map[string]openReport{}
+	}
+	for _, change := range changes {
+		parts := strings.Split(strings.TrimPrefix(change.Key, openPrefix), "/")
+		if delete(c.open, change.Key); !change.Deleted && len(parts) == 4 {
+			at, _ := strconv.ParseInt(parts[2], 10, 64) // a damaged key counts as the oldest report
+			c.open[change.Key] = openReport{parts[3], isGuest(rotunda.UserID(parts[0])), rotunda.RoomID(parts[1]), time.UnixMilli(at).UTC()}
+		}
+	}
+}
+
+// eachOpen calls visit with the open reports of both the stream and the table.
+func (c *reportCache) eachOpen(st *State, visit func(openReport)) {
+	for _, r := range st.Reports {
+		if r.Open() {
+			visit(openReport{r.ID, isGuest(r.By), r.Room, r.At})
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.open {
+		if _, inStream := st.Reports[r.id]; !inStream {
+			visit(r)
+		}
+	}
+}
+
+type openCount struct {
+	all, guests int
+	oldest      time.Time
+}
+
+func (c *reportCache) count(st *State) (n openCount) {
+	c.eachOpen(st, func(r openReport) {
+		if n.all++; n.all == 1 || r.at.Before(n.oldest) {
+			n.oldest = r.at
+		}
+		if r.guest {
+			n.guests++
+		}
+	})
+	return n
+}
+
+// last returns the rows that were read last, and whether they include every open report.
+func (c *reportCache) last() (rows []reportRow, complete bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	found := 0
+	for _, row := range c.rows {
+		if _, open := c.open[row.openKey()]; open {
+			found++
+		}
+	}
+	return c.rows, found == len(c.open)
+}
+
+// at returns the cached rows if they have the given version.
+func (c *reportCache) at(version int64) ([]reportRow, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.rows, c.version == version
+}
+
+func (c *reportCache) store(rows []reportRow, version int64, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rows, c.version, c.readAt = rows, version, now
+}
+
+func (c *reportCache) expire(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now.Sub(c.readAt) > reportsTTL {
+		c.rows, c.version = nil, 0
+	}
+}
+
+// allReportRows returns every report row. The caller must not modify them. The error wraps ErrUnavailable.
+func (s *Store) allReportRows(ctx context.Context) ([]reportRow, error) {
+	if !s.cfg.Available() {
+		return nil, ErrUnavailable
+	}
+	read, cancel := context.WithTimeout(ctx, writeMax)
+	defer cancel()
+	current, err := s.table.Get(read, reportsVersionKey)
+	if err != nil {
+		return nil, fmt.Errorf("read reports: %w: %w", ErrUnavailable, err)
+	}
+	rows, ok := s.reports.at(current[0].Version)
+	if !ok {
+		if rows, err = s.scanReports(ctx, reportPrefix); err == nil {
+			s.reports.store(rows, current[0].Version, s.cfg.Now())
+		}
+	}
+	return rows, err
+}
+
+// scanReports reads the reports whose keys have a prefix. The error wraps ErrUnavailable.
+func (s *Store) scanReports(ctx context.Context, prefix string) (all []reportRow, err error) {
+	if !s.cfg.Available() {
+		return nil, ErrUnavailable
+	}
+	for after := ""; ; {
+		read, cancel := context.WithTimeout(ctx, writeMax)
+		rows, err := s.table.Scan(read, prefix, after, reportsPerScan)
+		cancel()
+		if err != nil {
+			return nil, fmt.Errorf("read reports: %w: %w", ErrUnavailable, err)
+		}
+		for _, row := range rows {
+			r := reportRow{version: row.Version}
+			if after = row.Key; json.Unmarshal(row.Value, &r.Report) == nil {
+				all = append(all, r)
+			} else {
+				s.cfg.Logger.Warn("cannot decode a report", "key", row.Key)
+			}
+		}
+		if len(rows) < reportsPerScan {
+			return all, nil
+		}
+	}
+}
+
+// reportChange replaces the row before with next, or deletes it if next is nil.
+type reportChange struct {
+	before reportRow
+	next   *Report
+}
+
+// writeReports applies up to reportsPerUpdate changes. Its errors are those of eventlog.Table.
+func (s *Store) writeReports(ctx context.Context, changes ...reportChange) error {
+	update := eventlog.Update{Put: []eventlog.Row{{Key: reportsVersionKey}}}
+	var opened []eventlog.RowChange
+	for _, c := range changes {
+		r := c.before.Report
+		if c.next == nil {
+			update.Delete = append(update.Delete, r.key())
+		} else {
+			r = *c.next
+			value, err := json.Marshal(r)
+			if err != nil {
+				return fmt.Errorf("encode a report: %w", err)
+			}
+			update.Put = append(update.Put, eventlog.Row{Key: r.key(), Value: value})
+		}
+		update.If = append(update.If, eventlog.Row{Key: r.key(), Version: c.before.version})
+		closed := c.next == nil || !r.Open()
+		if opened = append(opened, eventlog.RowChange{Key: r.openKey(), Deleted: closed}); closed {
+			update.Delete = append(update.Delete, r.openKey())
+		} else {
+			update.Put = append(update.Put, eventlog.Row{Key: r.openKey()})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	defer cancel()
+	err := s.table.Update(ctx, update)
+	if err == nil {
+		s.reports.note(false, opened...)
+	}
+	return err
+}
+
+// readOpenReports replaces this node's list of open reports with the table's.
+func (s *Store) readOpenReports(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	defer cancel()
+	var open []eventlog.RowChange
+	err := eventlog.ScanAll(ctx, s.table, openPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
+		for _, row := range rows {
+			open = append(open, eventlog.RowChange{Key: row.Key})
+		}
+		return nil
+	})
+	if err == nil {
+		s.reports.note(true, open...)
+	}
+	return err
+}

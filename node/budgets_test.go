@@ -1,0 +1,38 @@
+package node
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"rotunda/node/config"
+	"rotunda/node/feature/captions"
+	"rotunda/node/feature/recording"
+)
+
+// A guest fills the transcript of a recorded room until the budget stops both captions and microphones.
+func TestCaptionsAndMicrophonesAreCharged(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		m := startNodesWith(t, 1, allowRecording, recording.Feature(), captions.Feature())
+		m.setLimits(0, func(l *config.Limits) { l.GuestStorageMiB = 1 })
+		eve := m.guest(0, "Eve")
+		id := eve.createRoom("Spam")
+		eve.do("POST", "/rooms/"+id+"/recording", nil, nil, http.StatusOK)
+		text, sent := strings.Repeat("𠀀", 500), 0
+		for ; ; sent += len(text) {
+			status, body := eve.ask("POST", "/rooms/"+id+"/captions", map[string]any{"lines": []any{map[string]any{"text": text}}}, "")
+			if status != http.StatusNoContent || sent > 2<<20 {
+				if status != http.StatusConflict || !strings.Contains(string(body), "limits.guest_storage_mib") || sent < 3<<19 {
+					t.Fatalf("after %d bytes: %d %s", sent, status, body)
+				}
+				break
+			}
+			time.Sleep(askAgain)
+		}
+		if res := eve.asks(id+"/whip", m.playersOffer()); res.StatusCode != http.StatusConflict {
+			t.Errorf("a microphone session beyond the budget: %d, want 409", res.StatusCode)
+		}
+		eve.do("POST", "/rooms/"+id+"/end", nil, nil, http.StatusOK)
+	})
+}

@@ -1,0 +1,32 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"rotunda/control"
+	"rotunda/control/api"
+	"rotunda/node/logadmin"
+)
+
+func (a *routes) registerSpace() {
+	measuring := make(chan struct{}, 1) // a semaphore, because each request reads the whole log
+	api.Register(a, api.Operation{
+		ID: "getLogSpace", Method: http.MethodGet, Path: "/v1/operator/log/space", Tag: "Operator", Summary: "Show what fills the control log",
+		About:      "Reads the whole log, which takes several seconds for each gigabyte.",
+		NeedsToken: true, OperatorOnly: true, Errors: []int{http.StatusServiceUnavailable},
+	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[logadmin.Space], error) {
+		select {
+		case measuring <- struct{}{}:
+			defer func() { <-measuring }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		space, err := a.host.Node.LogSpace(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", control.ErrUnavailable, err)
+		}
+		return &api.BodyOf[logadmin.Space]{Body: space}, nil
+	})
+}

@@ -1,0 +1,59 @@
+package logadmin
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"rotunda/control/eventlog/etcd"
+	"rotunda/control/people"
+)
+
+const (
+	// MissingAvatarsHeader has the number of avatars that a backup lacks because no reachable node stores them. It is
+	// "all" if they could not be listed.
+	MissingAvatarsHeader = "Rotunda-Missing-Avatars"
+
+	avatarPrefix = "avatar/"
+	// importParallel is how many avatars a restore handles at a time.
+	importParallel = 16
+)
+
+// avatarFiles returns the avatars for a backup, and reports what it omits to missing.
+func (a *Admin) avatarFiles(ctx context.Context, missing func(count string)) etcd.Files {
+	return func(add func(name string, content []byte) error) error {
+		if a.Avatars == nil {
+			return nil
+		}
+		avatars, err := a.People.Avatars(ctx)
+		if err != nil { // a member without a quorum can still back up its log
+			missing("all")
+			return ctx.Err()
+		}
+		n, err := a.Avatars.Export(ctx, avatars, func(h people.Hash, file []byte) error { return add(avatarPrefix+string(h), file) })
+		if n > 0 {
+			missing(strconv.Itoa(n))
+		}
+		return err
+	}
+}
+
+// restoreAvatars stores those avatars of a backup that the mesh lacks.
+func (a *Admin) restoreAvatars(ctx context.Context, backup io.ReadSeeker) error {
+	if _, err := backup.Seek(0, io.SeekStart); err != nil || a.Avatars == nil {
+		return err
+	}
+	imports, ctx := errgroup.WithContext(ctx)
+	imports.SetLimit(importParallel)
+	err := etcd.ReadFiles(backup, func(name string, content []byte) error {
+		if strings.HasPrefix(name, avatarPrefix) {
+			imports.Go(func() error { return a.Avatars.Import(ctx, content, a.People.MoveAvatar) })
+		}
+		return ctx.Err()
+	})
+	return cmp.Or(imports.Wait(), err)
+}
