@@ -10,7 +10,7 @@ export CGO_ENABLED ?= 0
 # The binary, the tests and the linters use the same flags, so they share Go's build cache, even across checkouts.
 export GOFLAGS := -trimpath -buildvcs=false $(GOFLAGS)
 
-.PHONY: help build run dev web release reference fmt clean bench soak mutes loss scale
+.PHONY: help build run dev web release reference fmt clean bench soak year mutes loss scale
 .DEFAULT_GOAL := build
 
 help: ## List the targets
@@ -65,6 +65,9 @@ bench: build ## Run the benchmarks and update docs/internals/performance.md
 SOAKTIME ?= 30m
 soak: build ## Run one room for SOAKTIME and check for leaks
 	cd tools && SOAKTIME=$(SOAKTIME) $(GO) run ./figures soak
+
+year: build ## Compare a mesh with a year of data to one with a hundredth of it (20 minutes, 16 GiB of memory)
+	YEAR_BINARY='$(CURDIR)/bin/rotunda' $(GO) test ./control -vet=off -exec '$(CURDIR)/tools/apart-test' -run '^$$' -bench '^BenchmarkYear$$' -benchtime 1x -timeout 2h
 
 MUTES ?= 10000
 mutes: build ## Measure how quickly a mute takes effect

@@ -131,6 +131,9 @@ func start(t *testing.T, log eventlog.Log, name rotunda.NodeID) *node {
 // compactedEvery replaces snapshotEvery in tests, so that short rooms are compacted too.
 const compactedEvery = 50
 
+// listedInTests replaces endedListedMax in tests.
+const listedInTests = 40
+
 // startWith runs a control until stop is called, or the test ends.
 func startWith(t *testing.T, cfg Config) *node {
 	t.Helper()
@@ -141,6 +144,7 @@ func startWith(t *testing.T, cfg Config) *node {
 	cfg.Metrics, cfg.Logger = n.metrics, slog.New(slog.NewTextHandler(n.said, nil))
 	n.Control = New(cfg)
 	n.maintenance.snapshotEvery, n.maintenance.compactionDelayEvents, n.maintenance.compactionDelayMax = compactedEvery, 10*compactedEvery, testCompactionDelayMax
+	n.maintenance.endedListedMax = listedInTests
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

@@ -3,15 +3,17 @@ package control
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"rotunda/control/room"
 )
 
 // A node that still follows a fully compacted room finds nothing to repair and does not restore erased data.
 func TestCompactedRoomsNeedNoRepair(t *testing.T) {
-	log, c := startOnEtcd(t)
+	log, c, stop := runOnEtcd(t)
+	defer stop()
 	const id = "year00000001"
-	if err := simulateRoom(t, c, 1); err != nil {
+	if _, err := simulateRoom(t, c, roomPlan{number: 1, events: yearEvents, host: "ada", began: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
 	wantNoRepair := func(when string) {
