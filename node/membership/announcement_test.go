@@ -2,6 +2,7 @@ package membership
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -142,7 +143,7 @@ func TestCapabilityOfEachRelease(t *testing.T) {
 func TestAnnouncementKeepsLegacyFlags(t *testing.T) {
 	a := NewPeers(PeersConfig{}).own(LogState{Stored: true}, logAnnouncement{}, true, time.Now())
 	sent, err := json.Marshal(a)
-	const want = `"capability":9,"private":true,"attendance":true,"bots":true,"channels":true,"uniqueWebhookIds":true,"recognizer":"none"`
+	want := fmt.Sprint(`"capability":`, rotunda.CapabilityCurrent) + `,"private":true,"attendance":true,"bots":true,"channels":true,"uniqueWebhookIds":true,"recognizer":"none"`
 	if err != nil || !strings.Contains(string(sent), want) {
 		t.Errorf("the announcement is %s, %v; want %s in it", sent, err, want)
 	}
