@@ -66,7 +66,7 @@ SOAKTIME ?= 30m
 soak: build ## Run one room for SOAKTIME and check for leaks
 	cd tools && SOAKTIME=$(SOAKTIME) $(GO) run ./figures soak
 
-year: build ## Compare a mesh with a year of data to one with a hundredth of it (20 minutes, 16 GiB of memory)
+year: build ## Compare a mesh with a year of data to one with a hundredth of it (25 minutes, 16 GiB of memory)
 	YEAR_BINARY='$(CURDIR)/bin/rotunda' $(GO) test ./control -vet=off -exec '$(CURDIR)/tools/apart-test' -run '^$$' -bench '^BenchmarkYear$$' -benchtime 1x -timeout 2h
 
 MUTES ?= 10000

@@ -21,6 +21,8 @@ const (
 	examinedMax = 5000
 	// countStaleMax is how long a count is used although rooms have left the directory since.
 	countStaleMax = 5 * time.Second
+	// cappedCountStaleMax is the same for a count that stopped at examinedMax. It is the most expensive, and only a lower bound.
+	cappedCountStaleMax = 5 * time.Minute
 )
 
 // Page returns a page of a room list, from both the directory and the archive.
@@ -196,7 +198,8 @@ func (c *Control) countArchived(ctx context.Context, listed *lobby.Index, r lobb
 func (c *Control) count(ctx context.Context, r lobby.Request, prefixes []string, match func(*lobby.Entry) bool) archiveCount {
 	key, n := r.Selection(), archiveCount{generation: c.archive.generation.Load(), at: c.cfg.Now()}
 	if cached, ok := c.archive.counts.Get(key); ok {
-		if age := n.at.Sub(cached.at).Abs(); age < countStaleMax || age < archiveTTL && cached.generation == n.generation {
+		age := n.at.Sub(cached.at).Abs()
+		if age < countStaleMax || age < archiveTTL && cached.generation == n.generation || age < cappedCountStaleMax && cached.incomplete {
 			return cached
 		}
 	}

@@ -66,8 +66,9 @@ func BenchmarkYear(b *testing.B) {
 	}
 }
 
-// The samples are spread over yearSampling, so that they meet periodic work and garbage collection in proportion.
-const yearSamples, yearSampling = 600, 2 * time.Minute
+// The samples are spread over one period of etcd's compaction, so that they meet it in proportion. They are far enough apart
+// that a host's page has left the cache in both meshes when it is requested again.
+const yearSamples, yearSampling = 400, 5 * time.Minute
 
 // yearRequests are the measured requests. Each function returns the seconds that the ith sample takes.
 var yearRequests = []struct {
