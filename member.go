@@ -2,6 +2,7 @@ package rotunda
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -19,6 +20,8 @@ type Member struct {
 	Ephemeral bool `json:"ephemeral,omitempty"`
 	// Control is set for a node that is listed in log.control, and so stores the control log.
 	Control bool `json:"control,omitempty"`
+	// Edge is set if the node's certificate makes it an edge, which is not trusted. All other nodes are core nodes.
+	Edge bool `json:"edge,omitempty"`
 	// Capability is a lower bound of the node's capability. It is 0 for releases up to 0.3.0, which only announce theirs later.
 	Capability Capability `json:"-"`
 
@@ -30,6 +33,11 @@ type Member struct {
 	MissingSince time.Time `json:"missing_since,omitzero"`
 	// RoundTrip is the round-trip time of the observer's pings to the member. It is zero before the first reply.
 	RoundTrip time.Duration `json:"-"`
+}
+
+// Cores returns the members that are not edges, in a new slice.
+func Cores(members []Member) []Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Edge })
 }
 
 // Health holds the problems that a node reports about itself. The zero value is healthy. It is also the value for nodes

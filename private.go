@@ -14,3 +14,6 @@ func (r RoomID) Private() bool {
 
 // PrivateID returns the ID of a private room. The caller must ensure that letters is unique among rooms.
 func PrivateID(letters string) RoomID { return RoomID(privateMark + letters) }
+
+// Confidential reports whether the room is private or restricted to regions. An edge gets such a room only while it serves it.
+func (r RoomID) Confidential() bool { return r.Private() || r.Fenced() }

@@ -122,6 +122,7 @@ func (s *State) applyPeople(e Event) {
 	case EventUnbanned:
 		delete(s.removed, e.User)
 	case EventPublished:
+		s.noteEdge(e)
 		s.applyPublished(e)
 	case EventUnpublished:
 		s.change(e.User, func(p *Participant) { p.Live = p.Live && p.Epoch != e.Epoch })
@@ -130,6 +131,7 @@ func (s *State) applyPeople(e Event) {
 	case EventStandby:
 		s.applyStandby(e)
 	case EventPresent:
+		s.noteEdge(e)
 		s.applyPresent(e.User, e.Node)
 	case EventAbsent:
 		s.applyAbsent(e.User, e)

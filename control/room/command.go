@@ -24,6 +24,8 @@ type Actor struct {
 	System bool
 	// Manager is set, together with System, for the room's back end. See [Manager].
 	Manager bool `json:",omitempty"`
+	// Token is set only at an edge, which must show it to a core node. Decisions do not depend on it.
+	Token string `json:"-"`
 }
 
 // Command is something that a person or a node wants done. The structs of this package are the only commands.
@@ -145,6 +147,7 @@ type Remove struct {
 // Publish says that the actor's mic session was opened at Node. The host's microphone brings the room's home with it.
 type Publish struct {
 	Node      rotunda.NodeID
+	Edge      bool // Node is an edge
 	Device    Device
 	Reconnect bool          // the client reconnects automatically, so it must not replace another device
 	Resumes   rotunda.Epoch // if not 0, the session is the one with this epoch, which the log has dropped; see DroppedMic

@@ -138,7 +138,7 @@ func (w *world) pass(span time.Duration) {
 func (w *world) arrive(u rotunda.UserID) {
 	if w.at[u] == "" && w.s.Role(u).OnStage() && w.s.Phase == Live {
 		w.at[u] = w.d.node()
-		w.do(Actor{System: true}, Present{u, w.at[u]})
+		w.do(Actor{System: true}, Present{User: u, Node: w.at[u]})
 	}
 }
 

@@ -23,6 +23,7 @@ func (s *State) Decide(now time.Time, a Actor, cmd Command) ([]Event, error) {
 	}
 	if len(d.events) > 0 {
 		d.settle()
+		d.leaveEdge()
 	}
 	return d.events, nil
 }

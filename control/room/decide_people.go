@@ -165,7 +165,7 @@ func (s *State) placeForCohost(u rotunda.UserID) error {
 
 // follow moves the room's home to where the host's microphone is.
 func (d *draft) follow() {
-	if p := d.stage[d.Host]; p.Live && p.Node != d.Home && d.Phase == Live {
+	if p := d.stage[d.Host]; p.Live && p.Node != d.Home && d.Phase == Live && d.mayBeHome(p.Node) {
 		d.emit(Event{Type: EventHomed, Node: p.Node, Epoch: d.nextEpoch()})
 	}
 }
@@ -294,7 +294,7 @@ func (c Publish) open(d *draft) error {
 		return err
 	}
 	moves := d.stage[u].Live || c.Resumes != 0 // to another node, say: that is no entry
-	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Epoch: d.nextMicEpoch(u), Device: c.Device.ID})
+	d.emit(Event{Type: EventPublished, User: u, Node: c.Node, Edge: c.Edge, Epoch: d.nextMicEpoch(u), Device: c.Device.ID})
 	if d.Details.Policy.MuteOnEntry && !moves && !d.Muted(u) {
 		d.emitAsNode(Event{Type: EventMuted, User: u})
 	}

@@ -130,6 +130,7 @@ type Event struct {
 	Former rotunda.Role               `json:"former,omitempty"` // what the host before becomes; empty: Cohost
 	SSRC   rotunda.SSRC               `json:"ssrc,omitempty"`
 	Node   rotunda.NodeID             `json:"node,omitempty"`
+	Edge   bool                       `json:"edge,omitempty"` // Node is an edge
 	Epoch  rotunda.Epoch              `json:"epoch,omitempty"`
 	Ban    bool                       `json:"ban,omitempty"`
 	Bar    rotunda.UserID             `json:"bar,omitempty"` // the ban is for all rooms of this host

@@ -114,6 +114,9 @@ func (d *draft) standDown(node rotunda.NodeID) {
 // applyHomed also ends a standby whose epoch is not above the new one: it could not take over with it.
 func (s *State) applyHomed(e Event) {
 	s.Home, s.Epoch = e.Node, e.Epoch
+	if s.Edges.Has(e.Node) {
+		s.Edges.LastHome = e.Node
+	}
 	s.spokeAt = time.Time{} // what the last home had not reported yet may come at once
 	s.given = max(s.given, e.Epoch)
 	if s.Standby.Node == e.Node || s.Standby.Epoch <= e.Epoch {

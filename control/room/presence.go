@@ -19,6 +19,7 @@ const nodesMax = 8
 type Present struct {
 	User rotunda.UserID
 	Node rotunda.NodeID
+	Edge bool // Node is an edge
 }
 
 // Absent says that User's last session at Node is gone.
@@ -57,7 +58,7 @@ func (c Present) decide(d *draft) error {
 	}
 	p, ok := d.stage[c.User]
 	if ok && d.Phase != Ended && !slices.Contains(p.Nodes, c.Node) && len(p.Nodes) < nodesMax {
-		d.emit(Event{Type: EventPresent, User: c.User, Node: c.Node})
+		d.emit(Event{Type: EventPresent, User: c.User, Node: c.Node, Edge: c.Edge})
 	}
 	return nil
 }

@@ -322,7 +322,7 @@ func (d dice) command(s *State) (Actor, Command) {
 		return a, d.roomCommand(s)
 	case 3, 4, 5, 6:
 		return Actor{System: true}, oneOf[Command](d,
-			Present{u, node}, Present{u, node}, Present{u, node}, Present{s.Host, node}, Absent{u, node}, Absent{s.Host, node}, Restart{node},
+			Present{User: u, Node: node}, Present{User: u, Node: node}, Present{User: u, Node: node}, Present{User: s.Host, Node: node}, Absent{u, node}, Absent{s.Host, node}, Restart{node},
 			Lost{node}, StandBy{node, s.Home}, StandBy{node, s.Home}, TakeHome{node, s.Standby.Epoch}, TakeHome{node, rotunda.Epoch(d(20))},
 			TakeHome{s.Standby.Node, s.Standby.Epoch}, HandOver{s.Home}, Tick{}, Speaking{Node: s.Home, Talk: map[rotunda.UserID]Seconds{u: Seconds(d(60)), d.user(): 1}, Heard: true, Listeners: int(s.Seq)}, Withdraw{User: u},
 		)

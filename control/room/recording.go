@@ -221,7 +221,9 @@ func (s *State) addRecorders() {
 		return
 	}
 	s.Recording.addNode(s.Standby.Node)
-	s.Recording.addNode(s.Home)
+	if !s.Edges.Has(s.Home) {
+		s.Recording.addNode(s.Home)
+	}
 }
 
 // addNode makes id the most recent node that stores part of the recording. It ignores an empty id.

@@ -84,8 +84,9 @@ type State struct {
 	Home      rotunda.NodeID // where the program is mixed
 	Epoch     rotunda.Epoch  // of the program; grows when home moves
 	Standby   Standby        // who takes over when home is silent; zero: nobody
-	Fence     rotunda.Fence  // the regions that the room stays in; empty: no fence. Never changed
-	Hitless   Hitless        // never changed
+	Edges     Edges
+	Fence     rotunda.Fence // the regions that the room stays in; empty: no fence. Never changed
+	Hitless   Hitless       // never changed
 	Admission Admission
 	External  string // what the back end that made it calls it; never changed
 

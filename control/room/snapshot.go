@@ -58,6 +58,7 @@ type snapshot struct {
 	EpochFloor rotunda.Epoch `json:"epochFloor,omitempty"`
 	SpokeAt    time.Time     `json:"spokeAt,omitzero"`
 	Standby    Standby       `json:"standby,omitzero"`
+	Edges      Edges         `json:"edges,omitzero"`
 	Given      rotunda.Epoch `json:"given,omitempty"` // not there: Epoch was the highest
 	Fence      rotunda.Fence `json:"fence,omitempty"`
 	Hitless    Hitless       `json:"hitless,omitempty"`
@@ -112,7 +113,7 @@ func (s *State) Encode() ([]byte, error) {
 		SpokeAt: s.spokeAt, Standby: s.Standby, Given: s.given, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Pace: s.pace, Erased: s.Erased,
 		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
-		Issues: s.issues,
+		Issues: s.issues, Edges: s.Edges,
 	}
 	for u, v := range s.voices {
 		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device}
@@ -146,7 +147,7 @@ func Decode(b []byte) (*State, error) {
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
 		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions, Interpretation: in.Interpretation,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
-		issues: in.Issues,
+		issues: in.Issues, Edges: in.Edges,
 	}
 	for u, v := range in.Voices {
 		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, device: v.Device, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})

@@ -161,7 +161,7 @@ func command(verb string, args []string) (Command, error) {
 	case "unpublish":
 		return Unpublish{User: user, Epoch: rotunda.Epoch(number(1))}, nil
 	case "present":
-		return Present{user, rotunda.NodeID(arg(1))}, nil
+		return Present{User: user, Node: rotunda.NodeID(arg(1))}, nil
 	case "absent":
 		return Absent{user, rotunda.NodeID(arg(1))}, nil
 	case "restart":

@@ -34,7 +34,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -240,10 +239,7 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 	if err != nil {
 		return fmt.Errorf("room %s: %w", s.ID, err)
 	}
-	left := slices.ContainsFunc(state.Stage(), func(p room.Participant) bool {
-		return p.Live && p.Node == rs.cfg.Node || slices.Contains(p.Nodes, rs.cfg.Node)
-	})
-	if !left && len(state.BotsAt(rs.cfg.Node)) == 0 && state.Home != rs.cfg.Node && state.Standby.Node != rs.cfg.Node {
+	if !state.Uses(rs.cfg.Node) {
 		return nil
 	}
 	if _, err := rs.cfg.Control.Do(ctx, s.ID, room.Actor{System: true}, room.Restart{Node: rs.cfg.Node}); err != nil {
