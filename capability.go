@@ -19,7 +19,8 @@ const (
 	CapabilityInterpretation   Capability = 8  // mixes and relays interpretation channels
 	CapabilityProfileRows      Capability = 9  // reads profiles from rows, paged snapshots, and edits that omit unchanged texts
 	CapabilityArchive          Capability = 10 // reads older ended rooms, reports and sign-outs from rows, and transcripts from recordings
+	CapabilityEdges            Capability = 11 // serves edges, limits what they may do, and refuses revoked nodes
 
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityArchive
+	CapabilityCurrent = CapabilityEdges
 )

@@ -43,6 +43,12 @@ type Config struct {
 	// Fence says which regions a fenced room's streams stay in; known is false for a room of which this is not known yet: then
 	// nothing of it is carried. It is called with a lock held and must not block, nor call the Mesh. Nil: no fence is known.
 	Fence func(room rotunda.RoomID) (f rotunda.Fence, known bool)
+	// Core returns the core node that this node, an edge, uses now, or "". Serves reports whether this node has confided a
+	// private or restricted room to an edge. Both are called like Fence, and may be nil.
+	Core   func() rotunda.NodeID
+	Serves func(edge rotunda.NodeID, room rotunda.RoomID) bool
+	// EdgeFloods lists the kinds of floods that edges receive and relay.
+	EdgeFloods []uint8
 	// Metrics counts; nil counts nothing. Logger gets one line per change of state; nil: slog.Default.
 	Metrics *metrics.Set
 	Logger  *slog.Logger

@@ -32,13 +32,13 @@ func (m *Mesh) Fetch(ctx context.Context, node rotunda.NodeID, question []byte) 
 
 // OnFetch has f answer what other nodes ask by Fetch: at most FetchedMax octets, empty where there is nothing to say. from has
 // proved to be that node. f may be called concurrently, by a few at once; it must return soon after ctx ends.
-func (m *Mesh) OnFetch(f func(ctx context.Context, from rotunda.NodeID, question []byte) []byte) {
+func (m *Mesh) OnFetch(f func(ctx context.Context, from nodecert.Peer, question []byte) []byte) {
 	m.onFetch.Store(&f)
 }
 
-func (m *Mesh) answerFetch(ctx context.Context, from nodecert.Identity, question []byte) []byte {
+func (m *Mesh) answerFetch(ctx context.Context, from nodecert.Peer, question []byte) []byte {
 	if f := m.onFetch.Load(); f != nil {
-		return (*f)(ctx, from.ID, question)
+		return (*f)(ctx, from, question)
 	}
 	return nil
 }

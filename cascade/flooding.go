@@ -48,7 +48,7 @@ func (m *Mesh) OnFlood(kind uint8, f func(from rotunda.NodeID, payload []byte)) 
 func (m *Mesh) flooded(port relay.Port, msg wire.Flood, now time.Time) {
 	m.mu.Lock()
 	l := m.ports[port]
-	if l == nil { // crossed with the link's end
+	if l == nil || !m.carries(l, msg.Kind) { // nil if the link has just ended
 		m.mu.Unlock()
 		return
 	}
@@ -71,12 +71,12 @@ func (m *Mesh) flooded(port relay.Port, msg wire.Flood, now time.Time) {
 // held.
 func (m *Mesh) handOn(msg wire.Flood, from relay.Port, region rotunda.Region, now time.Time) {
 	for port, l := range m.ports {
-		if port != from {
+		if port != from && m.carries(l, msg.Kind) {
 			l.Flood(msg) // who is too slow, or has not said hello yet, is told later or not at all
 		}
 	}
 	for _, id := range plan.Reach(plan.Request{
-		Self: m.cfg.Self.ID, Members: m.members,
+		Self: m.cfg.Self.ID, Members: m.floodMembers(msg.Kind),
 		Avoid: func(n rotunda.NodeID) bool { return m.peers[n] != nil && now.Before(m.peers[n].avoid) },
 	}, strconv.Itoa(int(msg.Kind)), region) {
 		p := m.peer(id)
@@ -97,7 +97,9 @@ func (m *Mesh) greet(port relay.Port, now time.Time) {
 		return
 	}
 	for _, msg := range m.floods.Recent(now) {
-		l.Flood(msg)
+		if m.carries(l, msg.Kind) {
+			l.Flood(msg)
+		}
 	}
 	m.do(m.core.Greeted(port))
 }

@@ -30,6 +30,7 @@ import (
 	"rotunda/cascade/link"
 	"rotunda/cascade/nodecert"
 	"rotunda/cascade/relay"
+	"rotunda/cascade/wire"
 	"rotunda/internal/network"
 	"rotunda/metrics"
 )
@@ -44,25 +45,28 @@ type Mesh struct {
 	delayed  []*delayedConn
 	wake     chan struct{} // capacity 1; a token when there is something to plan or to dial. Never closed
 	regions  atomic.Pointer[map[netip.AddrPort]rotunda.Region]
-	onFetch  atomic.Pointer[func(context.Context, rotunda.NodeID, []byte) []byte]
+	onFetch  atomic.Pointer[func(context.Context, nodecert.Peer, []byte) []byte]
+	onUplink atomic.Pointer[func(*link.UplinkStream)]
+	revoked  atomic.Pointer[[]rotunda.NodeID] // sorted
 
-	mu      sync.Mutex // guards what follows
-	core    *relay.Core
-	members []rotunda.Member // newest snapshot
-	peers   map[rotunda.NodeID]*peer
-	ports   map[relay.Port]*link.Link
-	port    relay.Port // last one given out
-	pubs    map[relay.Key]*Publication
-	wants   map[relay.Key]*want
-	takers  map[*relay.Stream]*want // the same, as the path of a frame finds them
-	due     map[*want]struct{}      // wants that have a plan to make
-	judged  map[*want]struct{}      // wants of whose ways there is something to tell
-	floods  *flood.Core
-	heard   map[uint8]func(from rotunda.NodeID, payload []byte) // by kind of flood
-	counted relay.Counts                                        // what of the table's has been added to the metrics
-	trees   map[relay.Key]*tree                                 // streams on which notes go up or down
-	asking  asking
-	planted chan struct{} // capacity 1, a token when sumUp has not looked since a tree was made; never closed
+	mu       sync.Mutex // guards what follows
+	core     *relay.Core
+	members  []rotunda.Member // newest snapshot
+	peers    map[rotunda.NodeID]*peer
+	ports    map[relay.Port]*link.Link
+	port     relay.Port // last one given out
+	pubs     map[relay.Key]*Publication
+	wants    map[relay.Key]*want
+	takers   map[*relay.Stream]*want // the same, as the path of a frame finds them
+	due      map[*want]struct{}      // wants that have a plan to make
+	judged   map[*want]struct{}      // wants of whose ways there is something to tell
+	floods   *flood.Core
+	heard    map[uint8]func(from rotunda.NodeID, payload []byte) // by kind of flood
+	counted  relay.Counts                                        // what of the table's has been added to the metrics
+	trees    map[relay.Key]*tree                                 // streams on which notes go up or down
+	asking   asking
+	confided map[relay.Port]map[wire.Alias]rotunda.RoomID // the subscriptions of edges to confidential rooms
+	planted  chan struct{}                                // capacity 1, a token when sumUp has not looked since a tree was made; never closed
 }
 
 // New checks the configuration and opens the sockets. It starts nothing: Run does.
@@ -76,7 +80,7 @@ func New(cfg Config) (*Mesh, error) {
 		wants: map[relay.Key]*want{}, takers: map[*relay.Stream]*want{}, due: map[*want]struct{}{},
 		judged: map[*want]struct{}{},
 		floods: flood.New(), heard: map[uint8]func(rotunda.NodeID, []byte){}, trees: map[relay.Key]*tree{}, planted: make(chan struct{}, 1),
-		asking: newAsking(cfg.Self.ID),
+		asking: newAsking(cfg.Self.ID), confided: map[relay.Port]map[wire.Alias]rotunda.RoomID{},
 	}
 	if m.log == nil {
 		m.log = slog.Default()
@@ -106,13 +110,13 @@ func (m *Mesh) open() (err error) {
 	}
 	m.endpoint, err = link.New(link.Config{
 		Conn: conn, Self: nodecert.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
-		Known: m.known, Answer: m.answerFetch, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
+		Known: m.known, Answer: m.answerFetch, Uplinked: m.acceptUplink, Revoked: m.Revoked, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
 	})
 	if err != nil {
 		return err
 	}
 	m.gossip, err = gossip.New(gossipConfig, gossip.Node{
-		Self: self, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots, Metrics: m.metrics, Logger: m.log,
+		Self: self, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots, Revoked: m.Revoked, Metrics: m.metrics, Logger: m.log,
 	})
 	return err
 }

@@ -185,6 +185,7 @@ func (m *Mesh) retire(old, l *link.Link) {
 // unlink takes the peer's link out of the table. Called with m.mu held.
 func (m *Mesh) unlink(p *peer, now time.Time) {
 	delete(m.ports, p.port)
+	delete(m.confided, p.port)
 	port := p.port
 	m.floods.Gone(port)
 	m.doAsks(now, m.asking.core.Gone(now, port))
@@ -283,10 +284,12 @@ func (h portHandler) Control(msg wire.Message) error {
 	defer h.m.mu.Unlock()
 	if l := h.m.ports[h.port]; l != nil {
 		if pull, is := msg.(wire.Subscribe); is {
-			if h.m.refused(l, pull) {
+			if h.m.refused(l, pull) || !h.m.admitEdge(h.port, l, pull) {
 				return nil
 			}
 			l.SetBusy(true)
+		} else if end, is := msg.(wire.Unsubscribe); is {
+			delete(h.m.confided[h.port], end.Alias)
 		}
 	}
 	actions, err := h.m.core.Receive(h.port, msg)

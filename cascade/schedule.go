@@ -43,7 +43,7 @@ func (m *Mesh) plan(w *want, now time.Time) {
 			return w.retry.Avoids(now, n) || p != nil && (p.suspect || now.Before(p.avoid))
 		},
 	}
-	primary, backup := plan.Paths(q)
+	primary, backup := m.paths(&q)
 	switch {
 	case primary == nil:
 		if w.stream.Path() == nil {

@@ -138,6 +138,9 @@ func (fs *followers) supervise(ctx context.Context, g *errgroup.Group) error {
 		case <-tick.C:
 			fs.evictIdle(time.Now())
 			fs.scheduleStaleReads(time.Now())
+			if fs.c.onEdge() { // it cannot repair the log
+				continue
+			}
 			if f := fs.nextAudit(time.Now()); f != nil {
 				g.Go(func() error {
 					fs.audit(ctx, f)

@@ -75,7 +75,7 @@ type forwardResponse struct {
 func (wr *writer) forward(f *follower, cmds []*pendingCommand) (own []*pendingCommand) {
 	first := slices.IndexFunc(cmds, func(p *pendingCommand) bool { return p.crowd && !p.local })
 	home := f.home()
-	if wr.cfg.Neighbours == nil || home == wr.cfg.Node || home == "" || first < 0 || len(cmds)-first < forwardMinCommands || !f.batcher.beginForward() {
+	if wr.cfg.Neighbours == nil || home == wr.cfg.Node || home == "" || f.homeIsEdge() || first < 0 || len(cmds)-first < forwardMinCommands || !f.batcher.beginForward() {
 		return cmds
 	}
 	wr.spawn(f, func() {
@@ -224,4 +224,10 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 	s, _ := f.current()
 	d.Seq = s.Seq
 	return d, nil
+}
+
+// homeIsEdge reports whether the room's home is an edge, which cannot commit commands.
+func (f *follower) homeIsEdge() bool {
+	s, _ := f.current()
+	return s.Edges.Has(s.Home)
 }

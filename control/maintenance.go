@@ -41,11 +41,15 @@ func newMaintenance(c *Control) *maintenance {
 // Run runs the maintenance loops until ctx ends.
 func (m *maintenance) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return m.runDeadlines(ctx, g) })
+	if m.c.onEdge() {
+		g.Go(func() error { return every(ctx, tidyEvery, func() { m.c.locks.tidy(m.c.needsLock) }) })
+		return g.Wait()
+	}
 	g.Go(func() error { return m.runCompaction(ctx) })
 	g.Go(func() error { return every(ctx, tidyEvery, func() { m.retireEnded(ctx) }) })
 	g.Go(func() error { return m.runRetention(ctx) })
 	g.Go(func() error { return m.auditStreams(ctx) })
-	g.Go(func() error { return m.runDeadlines(ctx, g) })
 	g.Go(func() error { return m.visit(ctx) })
 	g.Go(func() error { return m.runSeries(ctx) })
 	return g.Wait()

@@ -36,8 +36,11 @@ const (
 var errTooManyPending = fmt.Errorf("%d offline decisions are already pending: %w", ownDecisionsMax, ErrUnavailable)
 
 // allows reports whether cmd may be decided offline. That is the case if cmd restricts a user, opens or closes a
-// microphone session, or ends the room for an operator.
+// microphone session, or ends the room for an operator. An edge decides only a user's restrictions.
 func (o *overlays) allows(a room.Actor, cmd room.Command) bool {
+	if o.c.onEdge() {
+		return o.cfg != nil && room.Restricts(cmd) && a.Token != ""
+	}
 	return o.cfg != nil && (room.Reconnects(cmd) || room.Restricts(cmd) || room.Terminates(a, cmd))
 }
 
@@ -107,11 +110,15 @@ func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, 
 	case len(events) == 0:
 		return o.over(id, s), nil
 	}
+	proof, err := o.c.offlineProof(o.over(id, s), a, cmd)
+	if err != nil {
+		return nil, err
+	}
 	name, err := o.c.random.letters(20) // 100 bits
 	if err != nil {
 		return nil, err
 	}
-	decision := OfflineDecision{ID: name, Room: id, Node: o.c.cfg.Node, After: at, Events: events}
+	decision := OfflineDecision{ID: name, Room: id, Node: o.c.cfg.Node, After: at, Events: events, Proof: proof}
 	for i := range events {
 		events[i].ID = decision.eventID(i)
 	}
@@ -208,6 +215,7 @@ func (o *overlays) sealed(id rotunda.RoomID) [][]byte {
 
 // sealer returns a function that encodes and signs one of this node's decisions for broadcast.
 func (o *overlays) sealer(f OfflineDecision) outbox.Seal {
+	f.Proof = nil // it has a user's token
 	return func() ([]byte, error) {
 		b, err := f.encode(o.c.cfg.Now().UnixMilli(), o.c.seal)
 		if err != nil {
@@ -252,6 +260,9 @@ func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 		return err
 	}
 	defer o.c.followers.release(f)
+	if o.c.onEdge() {
+		return o.sendPending(ctx, f)
+	}
 	decisions := o.of(id)
 	for range attemptsMax {
 		if err := o.c.followers.refresh(ctx, f); err != nil {

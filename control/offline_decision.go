@@ -23,6 +23,8 @@ type OfflineDecision struct {
 	// Logged, if not 0, is a sequence number at which the room's log already contains the decision. Such a decision is
 	// never appended. It is broadcast only to inform the nodes that cannot reach the log.
 	Logged uint64
+	// Proof is the command with its author's token, if an edge made the decision. It is never broadcast.
+	Proof *UpstreamCommand
 }
 
 // Limits for offline decisions.
@@ -41,16 +43,17 @@ var errMalformedDecision = errors.New("malformed offline decision")
 // decisionBody is the JSON encoding of an OfflineDecision. The field Sent makes each retransmission unique, because the
 // mesh would drop an identical message as a duplicate.
 type decisionBody struct {
-	Version int            `json:"v"`
-	ID      string         `json:"id"`
-	Room    rotunda.RoomID `json:"room"`
-	Node    rotunda.NodeID `json:"node"`
-	Seq     uint64         `json:"seq"`
-	Hash    []byte         `json:"hash"`
-	Events  []room.Event   `json:"events,omitempty"`
-	Sealed  []byte         `json:"sealed,omitempty"` // the encrypted Events, if the room is restricted to regions
-	Logged  uint64         `json:"logged,omitempty"`
-	Sent    int64          `json:"sent"` // ms since 1970
+	Version int              `json:"v"`
+	ID      string           `json:"id"`
+	Room    rotunda.RoomID   `json:"room"`
+	Node    rotunda.NodeID   `json:"node"`
+	Seq     uint64           `json:"seq"`
+	Hash    []byte           `json:"hash"`
+	Events  []room.Event     `json:"events,omitempty"`
+	Sealed  []byte           `json:"sealed,omitempty"` // the encrypted Events, if the room is restricted to regions
+	Logged  uint64           `json:"logged,omitempty"`
+	Proof   *UpstreamCommand `json:"proof,omitempty"`
+	Sent    int64            `json:"sent"` // ms since 1970
 }
 
 // sealing is a function that encrypts or decrypts a room's data: Control.seal or Control.unseal. For data that stays on
@@ -64,7 +67,7 @@ func plaintext(_ rotunda.RoomID, _ residency.Kind, _ uint64, data []byte) ([]byt
 func (f OfflineDecision) encode(sent int64, seal sealing) ([]byte, error) {
 	body := decisionBody{
 		Version: decisionVersion, ID: f.ID, Room: f.Room, Node: f.Node, Seq: f.After.Seq, Hash: f.After.Hash[:], Events: f.Events,
-		Logged: f.Logged, Sent: sent,
+		Logged: f.Logged, Proof: f.Proof, Sent: sent,
 	}
 	if f.Room.Fenced() {
 		events, err := json.Marshal(f.Events)
@@ -103,7 +106,7 @@ func parseDecision(b []byte, unseal sealing) (OfflineDecision, error) {
 			return OfflineDecision{}, fmt.Errorf("%w: %v", errMalformedDecision, err)
 		}
 	}
-	f := OfflineDecision{ID: body.ID, Room: body.Room, Node: body.Node, After: eventlog.Position{Seq: body.Seq}, Events: body.Events, Logged: body.Logged}
+	f := OfflineDecision{ID: body.ID, Room: body.Room, Node: body.Node, After: eventlog.Position{Seq: body.Seq}, Events: body.Events, Logged: body.Logged, Proof: body.Proof}
 	if body.Version != decisionVersion || len(body.Hash) != len(f.After.Hash) || f.ID == "" || len(f.ID) > decisionIDMax {
 		return OfflineDecision{}, fmt.Errorf("%w: invalid version, hash or ID", errMalformedDecision)
 	}

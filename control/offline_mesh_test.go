@@ -111,7 +111,7 @@ func (m *mesh) neighbours(name rotunda.NodeID) *Neighbours {
 				return nil, ctx.Err()
 			}
 			time.Sleep(2 * m.delay)
-			answer := peercall.Table{peercall.RoomState: node.ServeState, peercall.Forward: node.ServeForward}.Serve(ctx, question)
+			answer := peercall.Table{peercall.RoomState: node.ServeState, peercall.Forward: node.ServeForward}.Serve(ctx, peercall.Caller{Inside: func(rotunda.RoomID) bool { return true }}, question)
 			if lie != nil {
 				answer = lie(answer)
 			}

@@ -17,7 +17,7 @@ import (
 // Neighbours gives access to peers. A Control uses it to load rooms while the log is unavailable, and to forward crowd
 // commands to a room's home. All fields are required.
 type Neighbours struct {
-	// Members returns the nodes of the mesh. It must not block.
+	// Members returns the core nodes of the mesh. It must not block.
 	Members func() []rotunda.Member
 	// Ask sends a request to another node (see package peercall) and returns the response. It must return when ctx ends.
 	Ask func(ctx context.Context, node rotunda.NodeID, question []byte) (answer []byte, err error)

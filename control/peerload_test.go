@@ -172,7 +172,7 @@ func TestPeerStateIsValidated(t *testing.T) {
 		a, _, _ := m.three()
 		id := stage(a.node)
 		for _, q := range []string{"", "{", "[]", `{"v":1}`, `{"v":2,"room":"` + string(id) + `"}`, `{"v":1,"room":"../` + string(id) + `"}`, `{"v":1,"room":"abcdefghij"}`} {
-			if answer := (peercall.Table{peercall.RoomState: a.ServeState}).Serve(t.Context(), []byte(q)); answer != nil {
+			if answer := (peercall.Table{peercall.RoomState: a.ServeState}).Serve(t.Context(), peercall.Caller{}, []byte(q)); answer != nil {
 				t.Errorf("%s is answered", q)
 			}
 		}

@@ -86,6 +86,9 @@ func (fs *followers) due() []rotunda.RoomID {
 			continue
 		}
 		if f.home() != fs.cfg.Node {
+			if fs.c.onEdge() {
+				continue
+			}
 			at = at.Add(dueLate + fs.c.share(id, dueSpread))
 		}
 		if !now.Before(at) {

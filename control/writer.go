@@ -93,6 +93,9 @@ func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, c
 		return nil, err
 	}
 	defer wr.followers.release(f)
+	if wr.c.onEdge() {
+		return wr.submitUpstream(ctx, f, a, cmd)
+	}
 	w, err := wr.newPending(caller, arrived, a, cmd, idempotentID(ctx, id, a, cmd, 0))
 	if err != nil {
 		return nil, err

@@ -21,6 +21,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	n.members.AdminRoutes(mux, n.auditAdmin)
 	n.drain.AdminRoutes(mux, n.Started, n.auditAdmin)
 	n.joins.AdminRoutes(mux)
+	mux.HandleFunc("POST /v1/members/{node}/revoke", httpserver.When(n.Started, n.revokeNode))
 	mux.HandleFunc("GET /v1/rooms", n.listRooms)
 	mux.HandleFunc("GET /v1/rooms/{room}/trace", httpserver.When(n.Started, n.traceRoom))
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
@@ -31,7 +32,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 		return func(ctx context.Context) error { return httpserver.Run(ctx, s, func() error { return s.Serve(l) }) }
 	}
 	// A web page that is open on this machine must not be able to send an operator's commands.
-	admin := serve(n.sockets.admin, http.NewCrossOriginProtection().Handler(n.withServiceRoutes(mux)))
+	admin := serve(n.sockets.admin, http.NewCrossOriginProtection().Handler(n.limitOnEdge(mux, n.withServiceRoutes(mux))))
 	if n.sockets.metrics == nil {
 		return admin(ctx)
 	}

@@ -58,7 +58,9 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		_, err := webserver.OpenRelays(relays)
 		fail(key, err)
 	}
-	if id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()); err == nil && cfg.TLS.Region != "" {
+	if id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()); err == nil && id.Edge() {
+		problems = append(problems, cfg.EdgeProblems()...)
+	} else if err == nil && cfg.TLS.Region != "" {
 		_, err := id.LoadRegionKeys(cfg.TLS.Region, time.Now())
 		fail("tls.region", err)
 	}

@@ -29,6 +29,9 @@ type logStart struct {
 // openLog opens the control log. It first records whether the local data directory is empty, because the node announces
 // that to its peers.
 func (n *Node) openLog(ctx context.Context) (env.Log, error) {
+	if n.isEdge {
+		return n.uplink.Log(), nil
+	}
 	if n.env.OpenLog != nil {
 		return n.env.OpenLog(ctx)
 	}

@@ -9,6 +9,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
 	"rotunda/control/room"
+	"rotunda/node/edge"
 	"rotunda/node/identity"
 	"rotunda/node/internal/floods"
 	"rotunda/node/membership"
@@ -38,10 +39,13 @@ func (n *Node) openMesh() error {
 			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, Hold: n.unique.Cleared(),
 		},
 		Delay: delay, Sum: rooms.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
-		Metrics: n.metrics, Logger: n.logger,
+		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), Metrics: n.metrics, Logger: n.logger,
 	})
 	if err != nil {
 		return errors.Join(err, links.Close())
+	}
+	if n.isEdge {
+		n.uplink = edge.NewUplink(n.self(), n.mesh, n.logger)
 	}
 	n.certs.Attach(n.mesh)
 	n.monitor = cascade.NewMonitor(n.mesh, n.logAvailable)
@@ -60,7 +64,7 @@ func (n *Node) openMesh() error {
 func (n *Node) self() rotunda.Member {
 	return rotunda.Member{
 		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.opts.Build.Version, Control: n.cfg.IsControl(), Ephemeral: n.certs.Identity().Autoscaled(),
-		Capability: rotunda.CapabilityCurrent, Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
+		Edge: n.isEdge, Capability: rotunda.CapabilityCurrent, Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
 	}
 }
 

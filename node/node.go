@@ -21,6 +21,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/outbox"
 	"rotunda/internal/jobstatus"
@@ -28,6 +29,7 @@ import (
 	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/drain"
+	"rotunda/node/edge"
 	"rotunda/node/env"
 	"rotunda/node/feature"
 	"rotunda/node/identity"
@@ -65,10 +67,12 @@ type Node struct {
 	ready   chan struct{} // closed when the node serves rooms
 
 	certs      *certs.Store
+	isEdge     bool                // according to the certificate at startup
 	regionKeys identity.RegionKeys // empty if this node serves no restricted rooms
 	sockets    sockets
 	media      *media.Server
 	mesh       *cascade.Mesh
+	uplink     *edge.Uplink // nil on a core node
 	monitor    *cascade.Monitor
 	floods     floods.Floods
 	jobs       *jobstatus.Board
@@ -99,6 +103,10 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	if n.certs, err = certs.Open(cfg, n.env.Network, n.metrics, n.logger); err != nil {
 		return nil, err
 	}
+	n.isEdge = n.certs.Identity().Edge()
+	if problems := cfg.EdgeProblems(); n.isEdge && len(problems) > 0 {
+		return nil, problems
+	}
 	if cfg.TLS.Region != "" {
 		if n.regionKeys, err = n.certs.Identity().LoadRegionKeys(cfg.TLS.Region, time.Now()); err != nil {
 			return nil, err
@@ -117,7 +125,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n.drain = drain.New(drain.Config{Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, Metrics: n.metrics, Logger: n.logger})
 	n.joins = joins.New(joins.Config{
 		Config: cfg, Latest: func() config.Config { return n.settings.Load().cfg }, Identity: n.certs.Identity, Mesh: n.mesh,
-		Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
+		Revoked: n.mesh.Revoked, ServesEdges: n.supported(rotunda.CapabilityEdges), Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.setSettings(initial)
 	n.Reloaded(nil)

@@ -29,11 +29,11 @@ func (n *Node) openPeople(s *services) (err error) {
 		Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Jobs: n.jobs,
 		Upgraded:       n.upgraded,
 		Available:      func() bool { return s.control.ProbeError() == nil },
-		Responsible:    func() bool { return s.control.Maintains(people.Chain) },
+		Responsible:    func() bool { return !n.isEdge && s.control.Maintains(people.Chain) },
 		PictureRemoved: func(h people.Hash) { s.avatars.Recheck(h) },
 	})
 	s.avatars, err = people.OpenGallery(people.GalleryConfig{
-		Folder: filepath.Join(n.cfg.Data, "avatars"), Self: n.cfg.ID, Members: n.mesh.Members, Shown: s.people.Shown, Network: n.env.Network,
+		Folder: filepath.Join(n.cfg.Data, "avatars"), Self: n.cfg.ID, Members: n.mesh.Cores, Shown: s.people.Shown, Network: n.env.Network,
 		Jobs: n.jobs,
 	})
 	if err != nil {

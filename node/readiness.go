@@ -24,6 +24,12 @@ func (n *Node) serveRooms(ctx context.Context) error {
 	case <-s.people.Ready(): // until then, no token is accepted
 	case <-ctx.Done():
 	}
+	if n.isEdge {
+		select {
+		case <-n.uplink.Ready():
+		case <-ctx.Done():
+		}
+	}
 	deadline := time.Now().Add(settleMax)
 	for !n.settled(s) && time.Now().Before(deadline) && wait.Sleep(ctx, settlePoll) {
 		continue

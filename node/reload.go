@@ -48,6 +48,9 @@ func (n *Node) Reload(cfg config.Config) error {
 	if err != nil {
 		return err
 	}
+	if id.Edge() != n.isEdge {
+		return errors.New("tls.cert: a node must restart to change between edge and core node")
+	}
 	gossipKeys, err := identity.LoadGossipKeys(cfg.Gossip.KeyFile)
 	if err != nil {
 		return fmt.Errorf("gossip.key_file: %w", err)

@@ -17,13 +17,17 @@ const regionKeyRetry = 2 * time.Second
 
 // openResidency returns the keys with which this node reads and writes rooms that are restricted to regions.
 func (n *Node) openResidency(log eventlog.Log) (*residency.Ring, error) {
+	var roomKey func(rotunda.RoomID) []byte
+	if n.isEdge {
+		roomKey = n.uplink.RoomKey
+	}
 	return residency.New(residency.Config{
-		Region: n.cfg.Region, Keys: n.regionKeys.Keys, Proof: n.regionKeys.Proof, Log: log,
+		Region: n.cfg.Region, Keys: n.regionKeys.Keys, Proof: n.regionKeys.Proof, Log: log, RoomKey: roomKey,
 		Prove: func(proof []byte) (rotunda.Region, *ecdh.PublicKey, error) {
 			return n.certs.Identity().ProveRegion(proof, time.Now())
 		},
 		Present: func(region rotunda.Region) bool {
-			return region == n.cfg.Region || slices.ContainsFunc(n.mesh.Members(), func(m rotunda.Member) bool { return m.Region == region })
+			return region == n.cfg.Region || slices.ContainsFunc(n.mesh.Cores(), func(m rotunda.Member) bool { return m.Region == region })
 		},
 	})
 }

@@ -8,10 +8,12 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/nodecert"
 	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/api"
@@ -24,6 +26,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/peercall"
 	"rotunda/node/drain"
+	"rotunda/node/edge"
 	"rotunda/node/env"
 	"rotunda/node/feature"
 	"rotunda/node/identity/autoscale"
@@ -51,6 +54,7 @@ type services struct {
 	rooms        *rooms.Rooms
 	features     feature.Set
 	api          *api.API
+	gateway      *edge.Gateway  // nil on an edge
 	admin        *http.ServeMux // the routes of the admin port that need the services
 }
 
@@ -77,12 +81,12 @@ func (n *Node) runServices(ctx context.Context) error {
 	if err := n.publish(s); err != nil {
 		return err
 	}
-	return runAll(ctx,
-		s.control.Run, s.people.Run, s.avatars.Run, s.ledger.Run, s.audit.Run, s.features.Run, s.access.Run, s.removeBanned, s.rooms.ExchangeListenerCounts,
-		n.publishRegionKey, n.reportLoad, n.serveWeb, n.certs.RunACME, n.serveRooms, n.serveJoins,
+	return runAll(ctx, append(n.roleTasks(s),
+		s.control.Run, s.people.Run, s.features.Run, s.access.Run,
+		n.publishRegionKey, n.reportLoad, n.serveWeb, n.certs.RunACME, n.serveRooms, n.applyRevocations,
 		func(ctx context.Context) error { defer stop(); return n.drain.Run(ctx) },
 		func(ctx context.Context) error { return n.drain.Evacuate(ctx, n.monitor) },
-	)
+	)...)
 }
 
 // openCore creates the services that every node has.
@@ -115,10 +119,14 @@ func (n *Node) openCore(s *services) (err error) {
 func (n *Node) controlConfig(s *services) control.Config {
 	keep, _ := n.cfg.Rooms.Keep.Duration() // config.Load has checked both
 	record, _ := n.cfg.Rooms.KeepRecord.Duration()
+	var upstream func(context.Context, control.UpstreamCommand) (uint64, error)
+	if n.isEdge {
+		upstream = n.uplink.Command
+	}
 	return control.Config{
-		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now,
+		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, Upstream: upstream,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision),
-		Neighbours:       &control.Neighbours{Members: n.mesh.Members, Ask: n.mesh.Fetch},
+		Neighbours:       &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch},
 		Retention:        control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
 		PeersReadArchive: n.upgraded, Erased: s.people.WasErased,
 		PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs), UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
@@ -136,13 +144,14 @@ func (n *Node) controlConfig(s *services) control.Config {
 // openFeatures opens the features on top of the core.
 func (n *Node) openFeatures(s *services) error {
 	host := &feature.Host{
-		Config: n.cfg, Env: n.env, Node: n, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
+		Config: n.cfg, Env: n.env, Node: n, Edge: n.isEdge, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
 		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Jobs: n.jobs, Metrics: n.metrics, Logger: n.logger,
 	}
 	if keys := n.regionKeys.Keys; len(keys) > 0 {
 		host.RegionSecret = keys[0].Bytes()
 	}
-	if err := host.Open(n.opts.Features); err != nil {
+	definitions := slices.DeleteFunc(slices.Clone(n.opts.Features), func(d feature.Definition) bool { return n.isEdge && !d.OnEdges })
+	if err := host.Open(definitions); err != nil {
 		return err
 	}
 	s.features = host.Features
@@ -155,14 +164,19 @@ func (n *Node) openFeatures(s *services) error {
 // openAPI creates the API and the admin routes of the core and the features.
 func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 	keys := n.settings.Load().keys
+	var renew func(string) (string, error)
+	if n.isEdge {
+		renew = n.uplink.Renew
+	}
 	s.api, err = api.New(api.Config{
 		Control: s.control, People: s.people, Access: s.access, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
 		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), Supports: n.peers.Support,
-		Keyring: keys.keyring, Signer: keys.signer, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
+		Keyring: keys.keyring, Signer: keys.signer, RenewAtCore: renew, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
 		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
 		Log: s.log, Ledger: s.ledger, Extensions: s.features.API(), Metrics: n.metrics, Logger: n.logger,
 	})
+	n.openGateway(s)
 	s.logAdmin = n.openLogAdmin(s)
 	s.admin = n.serviceAdminRoutes(s)
 	return err
@@ -182,7 +196,9 @@ func (n *Node) publish(s *services) error {
 	calls := s.features.Calls()
 	calls[peercall.RoomState], calls[peercall.Forward] = s.control.ServeState, s.control.ServeForward
 	calls[peercall.WebCertificate], calls[peercall.WebAsset] = n.certs.ServeACME, webserver.ServeAsset
-	n.mesh.OnFetch(func(ctx context.Context, _ rotunda.NodeID, request []byte) []byte { return calls.Serve(ctx, request) })
+	n.mesh.OnFetch(func(ctx context.Context, from nodecert.Peer, request []byte) []byte {
+		return calls.Serve(ctx, n.callerOf(ctx, s, from), request)
+	})
 	n.floods.ReceiveSealed(floods.OfflineDecision, s.control.ReceiveDecision)
 	n.floods.ReceiveSealed(floods.Refusal, s.people.Heard)
 	n.floods.ReceiveSealed(floods.Audit, s.audit.Receive)
@@ -197,7 +213,7 @@ func (n *Node) serveWeb(ctx context.Context) error {
 		Node: n.cfg, Version: n.opts.Build.Version, TLS: n.certs.WebTLS(),
 		Listen: func(secure *tls.Config) net.Listener { return n.reserveDescriptors(n.sockets.web, true, secure) },
 		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Routes: s.features.Web(), Replays: replays,
-		Started: n.Started, Draining: n.drain.Draining,
+		Attach: n.attachWeb, Started: n.Started, Draining: n.drain.Draining,
 		NotReady: func() string { cause, _ := n.unready(time.Now()); return cause },
 		GeoIP:    func() *geo.Locator { return n.settings.Load().geoIP },
 		Metrics:  n.metrics, Logger: n.logger,

@@ -34,6 +34,7 @@ type entry struct {
 	chain    [][]byte         // its certificate and those between it and the roots, as they came
 	key      crypto.PublicKey // of its certificate; nil: not seen yet, or not believed any more
 	region   rotunda.Region   // of its certificate
+	edge     bool             // its certificate is an edge's
 	recheck  bool             // a record had another signature: the certificate may be a new one
 	asked    time.Time        // when its certificate was asked for last
 	owed     bool             // it asked for this node's
@@ -52,7 +53,7 @@ type entry struct {
 // view is the member as others shall see it.
 func (e *entry) view() rotunda.Member {
 	m := e.member
-	m.RoundTrip = e.rtt
+	m.RoundTrip, m.Edge, m.Control = e.rtt, e.edge, m.Control && !e.edge
 	switch {
 	case m.State == rotunda.Left: // it said so itself
 	case e.moved: // what memberlist reports is about the old address

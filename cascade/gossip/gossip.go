@@ -67,6 +67,7 @@ type Node struct {
 	Self        rotunda.Member // id, region, version, addresses; an empty Addresses.Gossip is filled in
 	Certificate tls.Certificate
 	Roots       *x509.CertPool
+	Revoked     func(rotunda.NodeID) bool // reports whether a node is excluded despite its certificate; may be nil
 	Metrics     *metrics.Set
 	Logger      *slog.Logger
 }
@@ -87,7 +88,8 @@ type Gossip struct {
 	clocks  atomic.Pointer[clock.Peers] // nil before the first sample
 	skewed  atomic.Bool                 // a skew was logged
 
-	changed chan struct{}       // capacity 1; a token when Members has changed. Never closed
+	changed chan struct{} // capacity 1; a token when Members has changed. Never closed
+	revoked func(rotunda.NodeID) bool
 	wake    chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
 	rejoins chan rotunda.NodeID // from Rejoin to loop; never closed
 	hellos  chan hello          // from memberlist's goroutines to loop; never closed
@@ -122,7 +124,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 	}
 	g := &Gossip{
 		cfg: cfg, log: node.Logger, metrics: node.Metrics, roots: node.Roots, key: key, self: node.Self, vivaldi: vivaldi, started: time.Now(),
-		changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), hellos: make(chan hello, 64), jobs: make(chan func(), 64),
+		revoked: node.Revoked, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), hellos: make(chan hello, 64), jobs: make(chan func(), 64),
 		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
 	}
 	g.log = cmp.Or(g.log, slog.Default())
@@ -375,17 +377,20 @@ func theirs(c rotunda.Coordinate) *coordinate.Coordinate {
 }
 
 // verifyChain checks certificates that came by gossip.
-func (g *Gossip) verifyChain(der [][]byte) (nodecert.Identity, crypto.PublicKey, error) {
+func (g *Gossip) verifyChain(der [][]byte) (nodecert.Peer, crypto.PublicKey, error) {
 	chain, err := nodecert.Parse(der)
 	if err != nil {
-		return nodecert.Identity{}, nil, err
+		return nodecert.Peer{}, nil, err
 	}
 	g.mu.Lock()
 	roots := g.roots
 	g.mu.Unlock()
 	id, err := nodecert.Verify(chain, roots, time.Now(), x509.ExtKeyUsageClientAuth)
 	if err != nil {
-		return nodecert.Identity{}, nil, err
+		return nodecert.Peer{}, nil, err
 	}
-	return id, chain[0].PublicKey, nil
+	if g.revoked != nil && g.revoked(id.ID) {
+		return nodecert.Peer{}, nil, fmt.Errorf("%w: %s is revoked", nodecert.ErrNotMember, id)
+	}
+	return nodecert.Peer{Identity: id, Edge: nodecert.IsEdge(chain[0])}, chain[0].PublicKey, nil
 }

@@ -82,7 +82,7 @@ func (g *Gossip) meet(ml *memberlist.Memberlist, h hello) {
 		g.entries[id.ID] = e
 	}
 	if e != nil {
-		e.chain, e.key, e.region, e.recheck = h.chain, key, id.Region, false
+		e.chain, e.key, e.region, e.edge, e.recheck = h.chain, key, id.Region, id.Edge, false
 		if !e.believed && e.raw != nil {
 			r, err := parseRecord(e.raw, id.ID)
 			if err == nil {

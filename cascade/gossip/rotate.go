@@ -33,9 +33,14 @@ func (g *Gossip) SetIdentity(certificate tls.Certificate, roots *x509.CertPool) 
 		g.key, g.hello, g.renewed = key, hello, true
 	}
 	g.mu.Unlock()
+	g.Reverify()
+	return nil
+}
+
+// Reverify removes the members whose certificates are no longer accepted.
+func (g *Gossip) Reverify() {
 	g.disown()
 	token(g.wake)
-	return nil
 }
 
 // disown takes those for strangers whose certificates the roots do not prove.

@@ -25,6 +25,7 @@ import (
 	"github.com/quic-go/quic-go/qlogwriter"
 	"golang.org/x/time/rate"
 
+	"rotunda"
 	"rotunda/cascade/nodecert"
 	"rotunda/internal/network"
 	"rotunda/metrics"
@@ -52,7 +53,7 @@ const (
 	unverifiedRate = 20
 )
 
-// Config configures an Endpoint. Known, Answer, Network and Metrics are optional.
+// Config configures an Endpoint. Only the first four fields are required.
 type Config struct {
 	Conn        net.PacketConn // owned by the endpoint
 	Self        nodecert.Identity
@@ -63,7 +64,11 @@ type Config struct {
 	Known func(netip.AddrPort) bool
 	// Answer answers a Fetch of the node from with at most FetchedMax octets; empty: it has nothing to say. It may be called
 	// concurrently and returns soon after ctx ends; nil: fetches are refused.
-	Answer  func(ctx context.Context, from nodecert.Identity, question []byte) []byte
+	Answer func(ctx context.Context, from nodecert.Peer, question []byte) []byte
+	// Uplinked receives each stream that an edge opens on its uplink. If it is nil, uplinks are refused.
+	Uplinked func(*UplinkStream)
+	// Revoked reports whether a node is excluded although its certificate is valid. It must not block.
+	Revoked func(rotunda.NodeID) bool
 	Network network.Network // resolves host names; nil means the system's
 	Metrics *metrics.Set
 }
@@ -82,6 +87,9 @@ type Endpoint struct {
 func New(cfg Config) (*Endpoint, error) {
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
+	}
+	if cfg.Revoked == nil {
+		cfg.Revoked = func(rotunda.NodeID) bool { return false }
 	}
 	key, err := resetKey(cfg.Certificate)
 	if err != nil {
@@ -124,7 +132,7 @@ func (e *Endpoint) SetIdentity(certificate tls.Certificate, roots *x509.CertPool
 // Believes reports whether what the link's peer showed in the handshake proves it still: its authority may be gone, or its time over.
 func (e *Endpoint) Believes(l *Link) bool {
 	_, err := nodecert.Verify(l.conn.ConnectionState().TLS.PeerCertificates, e.proof.Load().roots, time.Now(), l.usage())
-	return err == nil
+	return err == nil && !e.cfg.Revoked(l.Peer.ID)
 }
 
 func (e *Endpoint) dropped(reason string) { e.cfg.Metrics.CascadeDropped.With(reason).Inc() }
@@ -164,7 +172,7 @@ func quicConfig(streams int64) *quic.Config {
 
 // Run accepts links until ctx ends and hands each to accept, which must not block; each link's Run has to be called.
 func (e *Endpoint) Run(ctx context.Context, accept func(*Link)) error {
-	l, err := e.transport.Listen(e.serverTLS(), quicConfig(1))
+	l, err := e.transport.Listen(e.serverTLS(), quicConfig(uplinkStreamsMax))
 	if err != nil {
 		return fmt.Errorf("listen for links: %w", err)
 	}
@@ -194,6 +202,9 @@ func (e *Endpoint) Run(ctx context.Context, accept func(*Link)) error {
 		switch conn.ConnectionState().TLS.NegotiatedProtocol {
 		case ALPNLane:
 			e.links.join(conn)
+			continue
+		case ALPNUplink:
+			answering.Go(func() { e.serveUplink(ctx, conn) })
 			continue
 		case ALPNFetch:
 			select {

@@ -94,7 +94,7 @@ func (e *Endpoint) answer(ctx context.Context, conn *quic.Conn) {
 }
 
 func (e *Endpoint) answerOne(ctx context.Context, conn *quic.Conn) error {
-	id, err := nodecert.Named(conn.ConnectionState().TLS.PeerCertificates[0]) // verified in the handshake
+	id, err := nodecert.PeerOf(conn.ConnectionState().TLS.PeerCertificates[0]) // verified in the handshake
 	if err != nil {
 		return err
 	}

@@ -68,6 +68,7 @@ type Handler interface {
 // Link is one connection to a peer.
 type Link struct {
 	Peer    nodecert.Identity
+	Edge    bool // the peer is an edge
 	Dialled bool // by this node
 
 	e        *Endpoint
@@ -106,7 +107,7 @@ func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 		return nil, err
 	}
 	l := &Link{
-		Peer: id, Dialled: dialled, e: e, conn: conn, ring: newRing(e.cfg.Metrics.CascadeDropped), closing: make(chan error, 1),
+		Peer: id, Edge: nodecert.IsEdge(chain[0]), Dialled: dialled, e: e, conn: conn, ring: newRing(e.cfg.Metrics.CascadeDropped), closing: make(chan error, 1),
 		name: name, joined: make(chan *quic.Conn, lanesMax), wanted: make(chan struct{}, dialsMax), grown: make(chan *quic.Conn),
 	}
 	l.signals.wake, l.beats = make(chan struct{}, 1), make(chan beat, 1)

@@ -55,8 +55,8 @@ func newNodeOn(t testing.TB, ca *certtest.CA, id rotunda.NodeID, conn net.Packet
 	n := &node{id: nodecert.Identity{Region: "eu", ID: id}, address: conn.LocalAddr().String(), metrics: metrics.New("", ""), links: make(chan *link.Link, 16)}
 	n.Endpoint, err = link.New(link.Config{
 		Conn: conn, Self: n.id, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Metrics: n.metrics,
-		Answer: func(ctx context.Context, from nodecert.Identity, q []byte) []byte {
-			return (*n.answer.Load())(ctx, from, q)
+		Answer: func(ctx context.Context, from nodecert.Peer, q []byte) []byte {
+			return (*n.answer.Load())(ctx, from.Identity, q)
 		},
 	})
 	if err != nil {

@@ -35,6 +35,9 @@ func (e *Endpoint) serverTLS() *tls.Config {
 	if e.cfg.Answer != nil {
 		c.NextProtos = append(c.NextProtos, ALPNFetch)
 	}
+	if e.cfg.Uplinked != nil {
+		c.NextProtos = append(c.NextProtos, ALPNUplink)
+	}
 	known := func(proto string) bool { return slices.Contains(c.NextProtos, proto) }
 	// Not Require…: a handshake without a certificate shall fail in our check, where it is counted. A certificate that is
 	// shown is proved by its key either way (RFC 8446 §4.4.3).
@@ -78,6 +81,9 @@ func (e *Endpoint) verify(s tls.ConnectionState, usage nodecert.Usage) (nodecert
 	id, err := nodecert.Verify(s.PeerCertificates, e.proof.Load().roots, time.Now(), usage)
 	if err == nil && id.ID == e.cfg.Self.ID {
 		err = fmt.Errorf("%w: the peer presented this node's identity", ErrNotMember)
+	}
+	if err == nil && e.cfg.Revoked(id.ID) {
+		err = fmt.Errorf("%w: %s is revoked", ErrNotMember, id)
 	}
 	if err != nil {
 		e.dropped(dropNotMember)

@@ -39,7 +39,7 @@ func Verify(chain []*x509.Certificate, roots *x509.CertPool, now time.Time, usag
 	if len(chain) == 0 {
 		return Identity{}, fmt.Errorf("%w: none shown", ErrNotMember)
 	}
-	if Issued(chain) {
+	if chain = withEdgeHandled(chain); Issued(chain) {
 		return verifyIssued(chain, roots, now, usage)
 	}
 	intermediates := x509.NewCertPool()

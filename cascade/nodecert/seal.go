@@ -62,22 +62,23 @@ func Seal(c tls.Certificate, context string, message []byte) ([]byte, error) {
 
 // Open returns the message in b and which node sealed it, if a node of the mesh did so for the context. The message
 // aliases b. Errors wrap ErrMalformed or ErrNotMember.
-func Open(roots *x509.CertPool, now time.Time, context string, b []byte) (id Identity, message []byte, err error) {
+func Open(roots *x509.CertPool, now time.Time, context string, b []byte) (signer Peer, message []byte, err error) {
 	der, signature, message, err := split(b)
 	if err != nil {
-		return Identity{}, nil, err
+		return Peer{}, nil, err
 	}
 	chain, err := Parse(der)
 	if err != nil {
-		return Identity{}, nil, err
+		return Peer{}, nil, err
 	}
-	if id, err = Verify(chain, roots, now, x509.ExtKeyUsageClientAuth); err != nil {
-		return Identity{}, nil, err
+	id, err := Verify(chain, roots, now, x509.ExtKeyUsageClientAuth)
+	if err != nil {
+		return Peer{}, nil, err
 	}
 	if !proves(chain[0].PublicKey, signed(context, der[0], message), signature) {
-		return Identity{}, nil, fmt.Errorf("%w: %s has not signed this", ErrNotMember, id)
+		return Peer{}, nil, fmt.Errorf("%w: %s has not signed this", ErrNotMember, id)
 	}
-	return id, message, nil
+	return Peer{id, IsEdge(chain[0])}, message, nil
 }
 
 func split(b []byte) (der [][]byte, signature, message []byte, err error) {

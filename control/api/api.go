@@ -50,8 +50,10 @@ type Config struct {
 	Mesh    Mesh
 	Keyring *token.Keyring // whose tokens are believed
 	Signer  *token.Signer  // mints the tokens of guests and of people who sign in; nil: neither
-	Guests  bool           // whether anybody who gives a name gets a token
-	Creator Creator        // who may open rooms; "": everybody
+	// RenewAtCore is set only on an edge. It has a core node renew a token; see Router.RenewForEdge.
+	RenewAtCore func(raw string) (string, error)
+	Guests      bool    // whether anybody who gives a name gets a token
+	Creator     Creator // who may open rooms; "": everybody
 	// Visibility is that of new rooms that ask for none; empty: public.
 	Visibility room.Visibility
 	// Supports reports whether every live node of the mesh has a capability; nil: they do.

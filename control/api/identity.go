@@ -34,6 +34,9 @@ func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
 	if err := a.cfg.People.Check(r.Context(), c); err != nil {
 		return token.Claims{}, err
 	}
+	if a.cfg.Self.Edge {
+		c.Raw = raw
+	}
 	if c.Room != "" && c.Role.OnStage() { // a media session alone can put this user on stage
 		return a.withProfileName(r.Context(), c), nil
 	}
@@ -105,7 +108,7 @@ func Actor(c token.Claims, id rotunda.RoomID) (room.Actor, error) {
 	if err := c.For(id); err != nil {
 		return room.Actor{}, err
 	}
-	return room.Actor{User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage()}, nil
+	return room.Actor{User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage(), Token: c.Raw}, nil
 }
 
 // RoomActor is the person of a token in a room, which it returns as this node knows it. Errors: token.ErrWrongRoom, those of

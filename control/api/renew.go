@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"time"
@@ -15,6 +16,8 @@ const (
 	renewBefore = 10 * time.Minute
 	// renewedMax is the maximum total lifetime of a token, including all renewals.
 	renewedMax = 24 * time.Hour
+	// renewRetry is how long an edge waits after it has failed to get a token renewed.
+	renewRetry = 5 * time.Second
 )
 
 // renewal renews the token of a client that is streaming a room's events. Shortly before each expiry, it sends a new
@@ -43,42 +46,69 @@ func (a *API) renew(to writer, who token.Claims) *renewal {
 // schedule schedules the next renewal, if the token is renewable. The caller holds r.mu.
 func (r *renewal) schedule() {
 	c, now := r.claims, r.api.cfg.Now()
-	if r.stopped || c.User == "" || c.Operator && !oidc.IsAccount(c.User) || c.Issued.IsZero() || r.api.keys.Load().signer == nil || !r.expiry(now).After(c.Expires) {
+	if _, ok := renewed(c, now); !ok || r.stopped || r.api.keys.Load().signer == nil && r.api.cfg.RenewAtCore == nil {
 		return
 	}
 	early := min(renewBefore, c.Expires.Sub(c.Issued)/4)
 	r.timer = time.AfterFunc(max(0, c.Expires.Add(-early).Sub(now)), r.send)
 }
 
-// expiry returns the expiry time of a token that is renewed at now.
-func (r *renewal) expiry(now time.Time) time.Time {
-	last, latest := now.Add(r.claims.Expires.Sub(r.claims.Issued)), r.claims.Issued.Add(renewedMax)
-	if last.After(latest) {
-		return latest
+// renewed returns the claims of the token that replaces c at now, and whether c can be renewed.
+func renewed(c token.Claims, now time.Time) (fresh token.Claims, ok bool) {
+	fresh = c
+	fresh.Operator, fresh.Expires = false, now.Add(c.Expires.Sub(c.Issued))
+	if latest := c.Issued.Add(renewedMax); fresh.Expires.After(latest) {
+		fresh.Expires = latest
 	}
-	return last
+	ok = c.User != "" && (!c.Operator || oidc.IsAccount(c.User)) && !c.Issued.IsZero() && fresh.Expires.After(c.Expires)
+	fresh.Expires = fresh.Expires.Truncate(time.Second)
+	return fresh, ok
+}
+
+// RenewForEdge renews the token of a client at an edge. It returns "" if the token cannot be renewed.
+func (a *Router) RenewForEdge(ctx context.Context, raw string) (string, error) {
+	c, err := a.Authenticate(requestWith(ctx, "", raw))
+	if fresh, ok := renewed(c, a.cfg.Now()); err == nil && ok && a.keys.Load().signer != nil {
+		return a.keys.Load().signer.Mint(fresh)
+	}
+	return "", err
 }
 
 func (r *renewal) send() {
 	r.mu.Lock()
+	c, stopped := r.claims, r.stopped
+	r.mu.Unlock()
+	if stopped || r.api.cfg.People.Refused(c) != nil {
+		return
+	}
+	raw, fresh, err := r.mint(c)
+	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.stopped || r.api.cfg.People.Refused(r.claims) != nil {
-		return
+	switch {
+	case r.stopped:
+	case err != nil && r.api.cfg.RenewAtCore != nil && r.api.cfg.Now().Before(c.Expires):
+		r.timer = time.AfterFunc(renewRetry, r.send)
+	case err != nil:
+		r.api.cfg.Logger.Error("failed to renew a token", "user", c.User, "error", err)
+	case raw != "" && r.to.write(fmt.Appendf(nil, "event: token\ndata: {\"token\":%q}\n\n", raw)) == nil:
+		r.claims = fresh
+		r.schedule()
 	}
-	fresh := r.claims
-	fresh.Operator = false
-	fresh.Expires = r.expiry(r.api.cfg.Now()).Truncate(time.Second)
-	raw, err := r.api.keys.Load().signer.Mint(fresh)
-	if err != nil {
-		r.api.cfg.Logger.Error("failed to renew a token", "user", fresh.User, "error", err)
-		return
+}
+
+// mint returns the token that replaces c, or "" if the mesh does not renew it.
+func (r *renewal) mint(c token.Claims) (raw string, fresh token.Claims, err error) {
+	keys := r.api.keys.Load()
+	if r.api.cfg.RenewAtCore == nil {
+		fresh, _ = renewed(c, r.api.cfg.Now())
+		raw, err = keys.signer.Mint(fresh)
+		return raw, fresh, err
 	}
-	if r.to.write(fmt.Appendf(nil, "event: token\ndata: {\"token\":%q}\n\n", raw)) != nil {
-		return // the client has disconnected
+	if raw, err = r.api.cfg.RenewAtCore(c.Raw); err == nil && raw != "" {
+		fresh, err = keys.keyring.Check(r.api.cfg.Now(), raw)
+		fresh.Raw = raw
 	}
-	fresh.Issued = r.claims.Issued
-	r.claims = fresh
-	r.schedule()
+	return raw, fresh, err
 }
 
 func (r *renewal) stop() {

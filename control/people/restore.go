@@ -36,7 +36,7 @@ func (s *Store) WasErased(id rotunda.RoomID) (erased bool) {
 func lostFacts(known, restored *State, tail eventlog.Tail, now time.Time) (lost []Fact) {
 	add := func(missing bool, f Fact) {
 		if missing {
-			f.ID = factID(WithKey(context.Background(), fmt.Sprintln("restore", f.User, f.Token, f.Room, f.By, f.At.UnixMilli())), f.Type)
+			f.ID = factID(WithKey(context.Background(), fmt.Sprintln("restore", f.User, f.Token+string(f.Node), f.Room, f.By, f.At.UnixMilli())), f.Type)
 			lost = append(lost, f)
 		}
 	}
@@ -60,6 +60,9 @@ func lostFacts(known, restored *State, tail eventlog.Tail, now time.Time) (lost 
 	}
 	for id, at := range known.Erased {
 		add(restored.Erased[id].IsZero(), Fact{Type: FactErased, Room: id, At: at})
+	}
+	for node, at := range known.RevokedNodes {
+		add(restored.RevokedNodes[node].IsZero(), Fact{Type: FactNodeRevoked, Node: node, At: at})
 	}
 	return lost
 }

@@ -20,7 +20,8 @@ func decodeState(data []byte) (*State, error) {
 	if err := logstate.DecodeJSON(data, s); err != nil {
 		return nil, fmt.Errorf("decode the state: %v", err)
 	}
-	if s.Profiles == nil || s.Reports == nil || s.Revoked == nil || s.SignedOut == nil || s.Banned == nil || s.Forgotten == nil || s.Cleared == nil || s.Erased == nil {
+	if s.Profiles == nil || s.Reports == nil || s.Revoked == nil || s.SignedOut == nil || s.Banned == nil || s.Forgotten == nil || s.Cleared == nil || s.Erased == nil ||
+		s.RevokedNodes == nil {
 		return nil, errors.New("decode the state: a required field is missing")
 	}
 	profiles := s.Profiles

@@ -16,18 +16,19 @@ type FactType string
 
 // The facts. A node may meet others, written by a newer version; it passes them over.
 const (
-	FactProfile   FactType = "profile"    // User, Profile, whole
-	FactForgotten FactType = "forgotten"  // User's profile is no more
-	FactReported  FactType = "reported"   // Report
-	FactAnswered  FactType = "answered"   // Token = report's id, Reason = the answer, By
-	FactRevoked   FactType = "revoked"    // Token = jti, Until (zero: for ever)
-	FactSignedOut FactType = "signed_out" // User: tokens issued up to At are no longer good
-	FactBanned    FactType = "banned"     // User, Reason, By
-	FactUnbanned  FactType = "unbanned"   // User
-	FactHostBans  FactType = "host_bans"  // Room, Seq: see Store.NoteHostBans
-	FactMoved     FactType = "moved"      // the profiles of Users, the SignOuts and the Reports are only rows now
-	FactErased    FactType = "erased"     // Room: see Store.NoteErased
-	FactSwept     FactType = "swept"      // the retention periods are applied as of At
+	FactProfile     FactType = "profile"      // User, Profile, whole
+	FactForgotten   FactType = "forgotten"    // User's profile is no more
+	FactReported    FactType = "reported"     // Report
+	FactAnswered    FactType = "answered"     // Token = report's id, Reason = the answer, By
+	FactRevoked     FactType = "revoked"      // Token = jti, Until (zero: for ever)
+	FactSignedOut   FactType = "signed_out"   // User: tokens issued up to At are no longer good
+	FactBanned      FactType = "banned"       // User, Reason, By
+	FactUnbanned    FactType = "unbanned"     // User
+	FactHostBans    FactType = "host_bans"    // Room, Seq: see Store.NoteHostBans
+	FactMoved       FactType = "moved"        // the profiles of Users, the SignOuts and the Reports are only rows now
+	FactErased      FactType = "erased"       // Room: see Store.NoteErased
+	FactNodeRevoked FactType = "node_revoked" // Node, By
+	FactSwept       FactType = "swept"        // the retention periods are applied as of At
 )
 
 // Fact is one entry of the chain, as it stands in the log. Which fields count follows from Type.
@@ -43,6 +44,7 @@ type Fact struct {
 	Profile *Profile       `json:"profile,omitempty"`
 	Report  *Report        `json:"report,omitempty"`
 	Room    rotunda.RoomID `json:"room,omitempty"`
+	Node    rotunda.NodeID `json:"node,omitempty"`
 	Seq     uint64         `json:"seq,omitempty"`
 
 	Users    []rotunda.UserID `json:"users,omitempty"`
@@ -65,6 +67,8 @@ type State struct {
 	Cleared       map[rotunda.UserID]time.Time `json:"cleared,omitempty"` // when an operator deleted a profile
 	Erased        map[rotunda.RoomID]time.Time `json:"erased,omitempty"`  // when a room was erased
 
+	RevokedNodes map[rotunda.NodeID]time.Time `json:"revokedNodes,omitempty"`
+
 	SignOutsMoved    uint64    `json:"signOutsMoved,omitempty"`   // the number of sign-outs that have left the stream
 	LastMovedSignOut time.Time `json:"lastMovedSignOut,omitzero"` // the time of the latest of them
 
@@ -85,6 +89,7 @@ func NewState() *State {
 		Profiles: map[rotunda.UserID]Profile{}, Reports: map[string]Report{}, Revoked: map[string]time.Time{},
 		SignedOut: map[rotunda.UserID]time.Time{}, Banned: map[rotunda.UserID]Ban{}, pictures: map[Hash]picture{},
 		Forgotten: map[rotunda.UserID]time.Time{}, Cleared: map[rotunda.UserID]time.Time{}, Erased: map[rotunda.RoomID]time.Time{},
+		RevokedNodes: map[rotunda.NodeID]time.Time{},
 	}
 }
 
@@ -135,6 +140,8 @@ func (s *State) Apply(f Fact) {
 			r.Answer, r.AnsweredBy, r.Closed = f.Reason, f.By, f.At
 			s.Reports[f.Token] = r
 		}
+	case FactNodeRevoked:
+		s.RevokedNodes[f.Node] = f.At
 	case FactRevoked:
 		s.Revoked[f.Token] = f.Until
 	case FactSignedOut:

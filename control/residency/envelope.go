@@ -66,11 +66,15 @@ type Lock struct {
 	room   rotunda.RoomID
 	fence  rotunda.Fence
 	header []byte
+	key    []byte
 	aead   cipher.AEAD
 }
 
 // Fence is the room's regions.
 func (l *Lock) Fence() rotunda.Fence { return l.fence }
+
+// Key returns the room's key, for an edge that serves the room. The caller must not change it.
+func (l *Lock) Key() []byte { return l.key }
 
 func newLock(room rotunda.RoomID, fence rotunda.Fence, header, key []byte) (*Lock, error) {
 	block, err := aes.NewCipher(key)
@@ -81,7 +85,7 @@ func newLock(room rotunda.RoomID, fence rotunda.Fence, header, key []byte) (*Loc
 	if err != nil {
 		return nil, err
 	}
-	return &Lock{room: room, fence: fence, header: bytes.Clone(header), aead: aead}, nil
+	return &Lock{room: room, fence: fence, header: bytes.Clone(header), key: key, aead: aead}, nil
 }
 
 var deflaters = sync.Pool{New: func() any {

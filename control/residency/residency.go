@@ -81,6 +81,8 @@ type Config struct {
 	Log   eventlog.Log
 	// Present reports whether a node of a region is in the mesh now. Without it, no key is waited for.
 	Present func(rotunda.Region) bool
+	// RoomKey is set only on an edge, which has no Keys. It returns the key of a room that the edge serves, or nil.
+	RoomKey func(rotunda.RoomID) []byte
 }
 
 // Ring is the keys that this node has and knows.
@@ -279,6 +281,11 @@ func (r *Ring) Lock(room rotunda.RoomID, envelope []byte) (*Lock, error) {
 	fence, sealed, err := parseHeader(header)
 	if err != nil {
 		return nil, err
+	}
+	if r != nil && r.cfg.RoomKey != nil {
+		if key := r.cfg.RoomKey(room); key != nil {
+			return newLock(room, fence, header, key)
+		}
 	}
 	info := keyInfo(room, fence)
 	kdf, aead := suite()

@@ -1,12 +1,17 @@
-// Package peercall routes the requests that one node sends to another.
+// Package peercall routes the requests that one node sends to another, and checks their callers.
 //
 // A request is a JSON object whose fields "v" and "recording" name its protocol. The values below are on the wire between
-// releases, so they must not change or be reused. A node answers a request that it does not know with an empty response.
+// releases, so they must not change or be reused. A node answers a request that it does not know, or that the caller may not
+// send, with an empty response.
 package peercall
 
 import (
 	"context"
 	"encoding/json"
+	"maps"
+	"slices"
+
+	"rotunda"
 )
 
 // Protocol identifies the format of a request and of its response.
@@ -33,18 +38,68 @@ var (
 	Captions = Protocol{Version: 6}
 )
 
+// Callers says which nodes may use a protocol. A request names its room in the field "room".
+type Callers int
+
+// The classes of callers. The zero value admits none.
+const (
+	// Cores admits every core node.
+	Cores Callers = iota + 1
+	// CoresInRegions admits a core node, unless the request names a room that is restricted to other regions.
+	CoresInRegions
+	// CoresAndServingEdges admits every core node, and an edge that may read the room. The response must be sealed if the
+	// room is restricted to regions.
+	CoresAndServingEdges
+)
+
+// callers has a row for each protocol. A protocol without one is never served.
+var callers = map[Protocol]Callers{
+	RoomState: CoresAndServingEdges, Forward: CoresInRegions, Recordings: CoresInRegions, Captions: CoresInRegions,
+	WebCertificate: Cores, WebAsset: Cores, Report: Cores,
+}
+
+// Protocols returns every protocol that a node serves, in any order.
+func Protocols() []Protocol { return slices.Collect(maps.Keys(callers)) }
+
+// Callers returns the nodes that may use the protocol.
+func (p Protocol) Callers() Callers { return callers[p] }
+
+// Caller is the node that sent a request, as its certificate proves.
+type Caller struct {
+	Edge bool
+	// Inside reports whether the caller's region may hold a room that is restricted to regions.
+	Inside func(rotunda.RoomID) bool
+	// Serves reports whether the caller, an edge, serves a confidential room.
+	Serves func(rotunda.RoomID) bool
+}
+
+func (c Callers) admit(from Caller, room rotunda.RoomID) bool {
+	switch c {
+	case Cores:
+		return !from.Edge
+	case CoresInRegions:
+		return !from.Edge && (!room.Fenced() || from.Inside(room))
+	case CoresAndServingEdges:
+		return !from.Edge || !room.Confidential() || from.Serves(room)
+	}
+	return false
+}
+
 // Handler returns the response to a request, or nil if it has none. The request is untrusted input.
 type Handler func(ctx context.Context, request []byte) []byte
 
 // Table maps each protocol to its handler.
 type Table map[Protocol]Handler
 
-// Serve passes a request to the handler of its protocol. It returns nil for any other request, such as the single zero
-// byte with which the cascade checks that a node is reachable.
-func (t Table) Serve(ctx context.Context, request []byte) []byte {
-	var p Protocol
-	if json.Unmarshal(request, &p) != nil || t[p] == nil {
+// Serve passes a request to the handler of its protocol, if the caller may use it. It returns nil for any other request, such as
+// the single zero byte with which the cascade checks that a node is reachable.
+func (t Table) Serve(ctx context.Context, from Caller, request []byte) []byte {
+	var q struct {
+		Protocol
+		Room rotunda.RoomID `json:"room"`
+	}
+	if json.Unmarshal(request, &q) != nil || t[q.Protocol] == nil || !q.Callers().admit(from, q.Room) {
 		return nil
 	}
-	return t[p](ctx, request)
+	return t[q.Protocol](ctx, request)
 }

@@ -1,8 +1,12 @@
 package peercall
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"testing"
+
+	"rotunda"
 )
 
 // The requests are written out, because released nodes send these bytes.
@@ -19,8 +23,37 @@ func TestServeRoutesReleasedRequests(t *testing.T) {
 		`{}`:                                       "",
 		"\x00":                                     "",
 	} {
-		if got := string(table.Serve(t.Context(), []byte(request))); got != want {
+		if got := string(table.Serve(t.Context(), Caller{}, []byte(request))); got != want {
 			t.Errorf("Serve(%q) = %q, want %q", request, got, want)
+		}
+	}
+}
+
+// Each row has the results for a public, a private and a restricted room, for each of four callers: a core node inside the room's
+// regions, one outside, an edge that serves the room, and one that does not.
+func TestServeChecksTheCaller(t *testing.T) {
+	rows := map[Protocol]string{
+		RoomState:      "yyy yyy yyy y--",
+		Forward:        "yyy yy- --- ---",
+		Recordings:     "yyy yy- --- ---",
+		Captions:       "yyy yy- --- ---",
+		WebCertificate: "yyy yyy --- ---",
+		WebAsset:       "yyy yyy --- ---",
+		Report:         "yyy yyy --- ---",
+		{Version: 99}:  "--- --- --- ---",
+	}
+	yes, no := func(rotunda.RoomID) bool { return true }, func(rotunda.RoomID) bool { return false }
+	for _, p := range append(Protocols(), Protocol{Version: 99}) {
+		table, got := Table{p: func(context.Context, []byte) []byte { return []byte("y") }}, ""
+		for _, from := range []Caller{{Inside: yes}, {Inside: no}, {Edge: true, Inside: yes, Serves: yes}, {Edge: true, Inside: yes, Serves: no}} {
+			got += " "
+			for _, room := range []rotunda.RoomID{"abc", rotunda.PrivateID("abc"), rotunda.FencedID("abc")} {
+				request := fmt.Appendf(nil, `{"v":%d,"recording":%d,"room":%q}`, p.Version, p.Recording, room)
+				got += cmp.Or(string(table.Serve(t.Context(), from, request)), "-")
+			}
+		}
+		if got[1:] != rows[p] {
+			t.Errorf("%+v admits %q, want %q", p, got[1:], rows[p])
 		}
 	}
 }

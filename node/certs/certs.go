@@ -148,7 +148,7 @@ func (s *Store) openACME(n network.Network) (*acme.Manager, error) {
 
 // acmePeers implements acme.Mesh.Peers.
 func (s *Store) acmePeers() (peers []rotunda.NodeID, joined bool) {
-	for _, m := range s.mesh.Members() {
+	for _, m := range s.mesh.Cores() {
 		if m.ID != s.cfg.ID && m.State.Up() {
 			peers = append(peers, m.ID)
 		}

@@ -77,6 +77,7 @@ type AutoscaledNode struct {
 	Host   string     // advertised host name or IP address
 	IP     netip.Addr // replaces {ip} in autoscale.url
 
+	Edge         bool   // the node gets no secret except the gossip key and autoscale.key
 	HasRegionKey bool   // the node already has its region's key in AutoscaledRegion
 	VerifyKey    []byte // a public key in PEM to add to tokens.verify, or nil
 }
@@ -113,6 +114,10 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	c.Data, c.GeoIP.File = "", "" // the database is too large to send
 	c.Log = Log{Control: c.Log.Control, Endpoints: c.Log.Endpoints, CA: c.Log.CA, QuotaMiB: c.Log.QuotaMiB}
 	c.Admin = Admin{Listen: withHost("127.0.0.1", c.Admin.Listen), MetricsListen: withHost("", c.Admin.MetricsListen)}
+	if n.Edge {
+		c, n.HasRegionKey = c.forEdge(), false
+		from.TLS.Region, from.HTTP.PublicURL = "", "" // so that it gets neither the region's key nor the public name's
+	}
 	files, err := c.sharedFiles()
 	if err != nil {
 		return nil, err

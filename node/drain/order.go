@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/nodecert"
 	"rotunda/control/audit"
 	"rotunda/node/internal/floods"
 	"rotunda/node/membership"
@@ -71,6 +72,8 @@ func (d *Drainer) order(ctx context.Context, r Request, accepted func()) (order,
 	switch {
 	case i < 0:
 		return order{}, orderError{fmt.Errorf("no node %q in the mesh", r.Node), membership.ErrUnknownNode}
+	case r.Node != d.cfg.Node && d.cfg.Floods.Identity().Edge():
+		return order{}, orderError{fmt.Errorf("the edge %s can drain only itself: use a core node", d.cfg.Node), ErrRefused}
 	case r.Node != d.cfg.Node && !members[i].State.Up():
 		return order{}, orderError{fmt.Errorf("node %s is %s", r.Node, members[i].State), ErrRefused}
 	case !r.Cancel && !r.Force && s != nil && s.Holder != nil:
@@ -109,14 +112,14 @@ func (d *Drainer) submit(o order) {
 }
 
 // receive accepts an order that another node has flooded. Any node of the mesh may send one (ADR 7).
-func (d *Drainer) receive(by rotunda.NodeID, o order) {
+func (d *Drainer) receive(by nodecert.Peer, o order) {
 	switch age := time.Since(o.Given); {
 	case o.Node != d.cfg.Node:
 	case o.Given.Before(d.began): // for the previous process; the mesh repeats recent floods to a node that joins
 	case age.Abs() > orderLife:
-		d.cfg.Logger.Warn("ignoring a drain order: it is too old, or the nodes' clocks differ", "by", by, "age", age)
+		d.cfg.Logger.Warn("ignoring a drain order: it is too old, or the nodes' clocks differ", "by", by.ID, "age", age)
 	default:
-		d.cfg.Logger.Info("drain order received", "by", by, "until", o.Until)
+		d.cfg.Logger.Info("drain order received", "by", by.ID, "until", o.Until)
 		d.submit(o)
 	}
 }

@@ -35,6 +35,8 @@ import (
 // Definition describes a feature before the node has started.
 type Definition struct {
 	Name string
+	// OnEdges is set if edges run the feature too. It must not need a secret or write to the control log.
+	OnEdges bool
 	// Check reads the files that the feature's configuration names, and returns the problems that would prevent a start.
 	// It may be nil.
 	Check func(config.Config) config.Problems
@@ -89,6 +91,7 @@ type Host struct {
 	Config config.Config // the configuration at startup; Feature.Reload receives later ones
 	Env    env.Env
 	Node   Node
+	Edge   bool // this node is an edge
 
 	Log     env.Log          // the control log
 	Control *control.Control // reads rooms and executes their commands
@@ -118,6 +121,8 @@ type Node interface {
 	Status() Status
 	// LogMembers asks the servers of the control log for their state.
 	LogMembers(ctx context.Context) []LogMember
+	// RevokeNode excludes a node from the mesh permanently.
+	RevokeNode(ctx context.Context, by rotunda.UserID, id rotunda.NodeID) error
 	// LogSpace reads the whole control log, and reports what fills it.
 	LogSpace(ctx context.Context) (logadmin.Space, error)
 }

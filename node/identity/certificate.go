@@ -112,6 +112,7 @@ type NodeRequest struct {
 	Region rotunda.Region
 	Hosts  []string      // names and IP addresses under which others reach the node's control log
 	Life   time.Duration // 0: NodeLife; at most what the authority has left
+	Edge   bool          // the node is an edge, and gets no key of its region
 }
 
 // Valid reports what is wrong with the request.
@@ -143,15 +144,18 @@ func (a *Authority) CreateNode(folder string, r NodeRequest, now time.Time) (fin
 	if err != nil {
 		return "", err
 	}
-	region, err := a.regionFile(folder, r.ID, r.Region, now)
-	if err != nil {
-		return "", err
+	var files []file
+	if !r.Edge {
+		region, err := a.regionFile(folder, r.ID, r.Region, now)
+		if err != nil {
+			return "", err
+		}
+		files = append(files, region)
 	}
-	return Fingerprint(cert), create(
-		region,
+	return Fingerprint(cert), create(append(files,
 		file{filepath.Join(folder, string(r.ID)+".key"), secret, privateMode},
 		file{filepath.Join(folder, string(r.ID)+".crt"), certPEM(cert.Raw), publicMode},
-	)
+	)...)
 }
 
 // issue signs a certificate for a node with that key.
@@ -168,12 +172,13 @@ func (a *Authority) issue(r NodeRequest, key crypto.PublicKey, now time.Time) (*
 		return nil, fmt.Errorf("the CA certificate expired on %s", a.cert.NotAfter.Format(time.DateOnly))
 	}
 	template := &x509.Certificate{
-		Subject:     pkix.Name{Organization: []string{"rotunda"}, CommonName: string(r.ID)},
-		NotBefore:   now.Add(-clockSkew),
-		NotAfter:    end,
-		KeyUsage:    x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		URIs:        []*url.URL{NodeURI(r.Region, r.ID)},
+		Subject:         pkix.Name{Organization: []string{"rotunda"}, CommonName: string(r.ID)},
+		NotBefore:       now.Add(-clockSkew),
+		NotAfter:        end,
+		KeyUsage:        x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:     []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		URIs:            []*url.URL{NodeURI(r.Region, r.ID)},
+		ExtraExtensions: roleExtensions(r.Edge),
 	}
 	for _, host := range r.Hosts {
 		if ip := net.ParseIP(host); ip != nil {
@@ -188,6 +193,16 @@ func (a *Authority) issue(r NodeRequest, key crypto.PublicKey, now time.Time) (*
 	}
 	return x509.ParseCertificate(der)
 }
+
+func roleExtensions(edge bool) []pkix.Extension {
+	if !edge {
+		return nil
+	}
+	return []pkix.Extension{nodecert.EdgeExtension()}
+}
+
+// Edge reports whether the node's certificate makes it an edge.
+func (n *Node) Edge() bool { return nodecert.IsEdge(n.Certificate.Leaf) }
 
 // NodeURI is the name of a node in its certificate, the only URI in it: spiffe://rotunda/node/<region>/<id>.
 func NodeURI(region rotunda.Region, id rotunda.NodeID) *url.URL {

@@ -101,7 +101,7 @@ func IssuerExpiry(path string) (time.Time, error) {
 
 // Issue certifies the key of a certificate request. It returns the node's ID and its certificate chain in PEM. The
 // certificate's subject has the ID of the join token as its serial number.
-func (i *Issuer) Issue(request *x509.CertificateRequest, tokenID string, life time.Duration, now time.Time) (rotunda.NodeID, []byte, error) {
+func (i *Issuer) Issue(request *x509.CertificateRequest, tokenID string, edge bool, life time.Duration, now time.Time) (rotunda.NodeID, []byte, error) {
 	public, err := x509.MarshalPKIXPublicKey(request.PublicKey)
 	if err != nil {
 		return "", nil, err
@@ -111,6 +111,7 @@ func (i *Issuer) Issue(request *x509.CertificateRequest, tokenID string, life ti
 		Subject:   pkix.Name{Organization: []string{"rotunda"}, CommonName: string(id), SerialNumber: tokenID},
 		NotBefore: now.Add(-clockSkew), NotAfter: earliest(now.Add(life), i.cert.NotAfter), URIs: []*url.URL{NodeURI(i.Region, id)},
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		ExtraExtensions: roleExtensions(edge),
 	}, i.cert, request.PublicKey, i.key)
 	if err != nil {
 		return "", nil, err

@@ -43,11 +43,16 @@ func (a *Authority) Sign(request []byte, r NodeRequest, trusted []byte, now time
 	if err != nil {
 		return nil, err
 	}
+	files := map[string][]byte{AuthorityCert: trusted, string(r.ID) + ".crt": certPEM(cert.Raw)}
+	if r.Edge {
+		return files, nil
+	}
 	region, err := a.regionFile("", r.ID, r.Region, now)
 	if err != nil {
 		return nil, err
 	}
-	return map[string][]byte{AuthorityCert: trusted, string(r.ID) + ".crt": certPEM(cert.Raw), region.path: region.data}, nil
+	files[region.path] = region.data
+	return files, nil
 }
 
 // ParseRequest parses a PEM certificate request and checks that its sender has the private key.

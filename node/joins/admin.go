@@ -25,7 +25,7 @@ type CreatedToken struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// AdminRoutes adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…"}.
+// AdminRoutes adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…", "trusted": false}.
 func (s *Service) AdminRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, f func(*http.Request, *autoscale.Tokens) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
@@ -69,6 +69,7 @@ func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, e
 	var in struct {
 		Region     rotunda.Region
 		Life, Note string
+		Trusted    bool
 	}
 	err := json.NewDecoder(http.MaxBytesReader(nil, q.Body, 4<<10)).Decode(&in)
 	life, lifeErr := time.ParseDuration(in.Life)
@@ -89,11 +90,19 @@ func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, e
 		return nil, err
 	}
 	now := time.Now()
-	text, info, err := tokens.Create(q.Context(), autoscale.Info{Region: in.Region, Note: in.Note, Created: now, Expires: now.Add(life)}, ca)
+	text, info, err := tokens.Create(q.Context(), autoscale.Info{Region: in.Region, Note: in.Note, Trusted: in.Trusted, Created: now, Expires: now.Add(life)}, ca)
 	if err == nil {
-		s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: fmt.Sprintf("region %s, valid for %s", in.Region, formatLife(life))})
+		detail := fmt.Sprintf("region %s, valid for %s", in.Region, formatLife(life))
+		if in.Trusted {
+			detail += ", trusted"
+		}
+		s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
 	}
-	return CreatedToken{Info: info, Token: text, Warning: s.issuerWarning(in.Region, now)}, err
+	warning := s.issuerWarning(in.Region, now)
+	if warning == "" && !in.Trusted && !s.cfg.ServesEdges() {
+		warning = autoscale.ErrNotUpgraded.Error()
+	}
+	return CreatedToken{Info: info, Token: text, Warning: warning}, err
 }
 
 // issuerWarning returns a warning if this node has no valid issuer for a region, and "" otherwise.

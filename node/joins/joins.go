@@ -48,9 +48,12 @@ type Config struct {
 	Latest   func() config.Config // returns the configuration of the last reload
 	Identity func() *identity.Node
 	Mesh     *cascade.Mesh
-	Audit    func(*http.Request, audit.Entry)
-	Metrics  *metrics.Set
-	Logger   *slog.Logger
+	Revoked  func(rotunda.NodeID) bool
+	// ServesEdges reports whether every node knows edges.
+	ServesEdges func() bool
+	Audit       func(*http.Request, audit.Entry)
+	Metrics     *metrics.Set
+	Logger      *slog.Logger
 }
 
 // Service is a node's part in autoscaling. Its methods may be called concurrently.
@@ -79,6 +82,7 @@ func (s *Service) Serve(ctx context.Context, log eventlog.Log, l net.Listener) e
 		return nil
 	}
 	handler := autoscale.NewServer(tokens, func() (config.Config, *identity.Node) { return s.cfg.Latest(), s.cfg.Identity() }, s.cfg.Logger)
+	handler.Revoked, handler.ServesEdges = s.cfg.Revoked, s.cfg.ServesEdges
 	server := httpserver.New(handler, autoscale.ExchangeTimeout, s.cfg.Logger)
 	server.ReadTimeout, server.WriteTimeout = autoscale.ExchangeTimeout, autoscale.ExchangeTimeout
 	return httpserver.Run(ctx, server, func() error { return server.Serve(tls.NewListener(l, handler.TLS())) })
@@ -158,6 +162,9 @@ func (s *Service) LogAccess() etcd.Restricted {
 		id, err := nodecert.CheckIssued(chain)
 		if err != nil {
 			return err
+		}
+		if s.cfg.Revoked(id.ID) {
+			return fmt.Errorf("%s is revoked", id.ID)
 		}
 		now, expiries := time.Now(), s.expiries.Load()
 		if now.After(chain[0].NotAfter) && (expiries == nil || now.After((*expiries)[id.ID])) {

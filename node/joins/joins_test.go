@@ -20,7 +20,8 @@ import (
 func TestLogAccessFollowsRenewal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		id, chain := issue(t, time.Minute)
-		s := New(Config{})
+		revoked := false
+		s := New(Config{Revoked: func(rotunda.NodeID) bool { return revoked }})
 		want := func(when string, admitted bool) {
 			t.Helper()
 			if err := s.LogAccess().Admit(chain); (err == nil) != admitted {
@@ -28,6 +29,9 @@ func TestLogAccessFollowsRenewal(t *testing.T) {
 			}
 		}
 		want("valid", true)
+		revoked = true
+		want("revoked", false)
+		revoked = false
 		time.Sleep(2 * time.Minute)
 		want("expired", false)
 		s.expiries.Store(&map[rotunda.NodeID]time.Time{id: time.Now().Add(time.Minute)})
@@ -57,7 +61,7 @@ func issue(t *testing.T, life time.Duration) (id rotunda.NodeID, chain []*x509.C
 	must(err)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(err)
-	id, text, err := issuer.Issue(&x509.CertificateRequest{PublicKey: key.Public()}, "token", life, now)
+	id, text, err := issuer.Issue(&x509.CertificateRequest{PublicKey: key.Public()}, "token", false, life, now)
 	must(err)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)

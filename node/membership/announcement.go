@@ -118,6 +118,9 @@ func (l *logAnnouncements) support(self rotunda.NodeID, members []rotunda.Member
 	defer l.mu.Unlock()
 	return !slices.ContainsFunc(members, func(m rotunda.Member) bool {
 		a, announced := l.latest[m.ID]
+		if m.Edge && c <= rotunda.CapabilityEdges { // whatever it claims
+			return false
+		}
 		return m.ID != self && m.State.Up() && m.Capability < c && (!announced || a.capability() < c)
 	})
 }

@@ -23,6 +23,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/cascade/nodecert"
 	"rotunda/control/atomicfile"
 	"rotunda/control/audit"
 	"rotunda/metrics"
@@ -118,6 +119,22 @@ func (m *Members) Forget(id rotunda.NodeID) error {
 	return nil
 }
 
+// ErrNotRevocable is returned by CheckRevocable.
+var ErrNotRevocable = errors.New("the node cannot be revoked")
+
+// CheckRevocable returns an error unless a node is an edge or autoscaled. Other nodes can reach etcd directly, so a revocation
+// would not exclude them. The ID of an autoscaled node that is no longer listed is accepted too.
+func (m *Members) CheckRevocable(id rotunda.NodeID) error {
+	list := m.List()
+	switch i := slices.IndexFunc(list, func(n rotunda.Member) bool { return n.ID == id }); {
+	case nodecert.IsAutoscaledID(id) || i >= 0 && list[i].Edge:
+		return nil
+	case i < 0:
+		return fmt.Errorf("revoke %.70q: %w", id, ErrUnknownNode)
+	}
+	return fmt.Errorf("%w: %s is a permanent core node, which only a new CA excludes", ErrNotRevocable, id)
+}
+
 // AdminRoutes adds the routes that list and forget nodes to the admin port.
 func (m *Members) AdminRoutes(mux *http.ServeMux, record func(*http.Request, audit.Entry)) {
 	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, _ *http.Request) { httpserver.JSON(w, http.StatusOK, m.List()) })
@@ -202,7 +219,7 @@ func (m *Members) reportMissing(now time.Time) {
 		}
 	}
 	m.mu.Unlock()
-	if !send {
+	if !send || m.cfg.Floods.Identity().Edge() {
 		return
 	}
 	if err := m.cfg.Floods.Send(floods.Missing, report); err != nil {
@@ -211,7 +228,7 @@ func (m *Members) reportMissing(now time.Time) {
 }
 
 // merge applies another node's report.
-func (m *Members) merge(_ rotunda.NodeID, report health.State) {
+func (m *Members) merge(_ nodecert.Peer, report health.State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.tracker.Merge(report) {

@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/cascade/nodecert"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -82,7 +83,12 @@ func (p *Peers) BootstrapBlocker() string {
 
 // Run announces this node and reports nodes with a different log, until ctx ends.
 func (p *Peers) Run(ctx context.Context) error {
-	floods.Receive(p.cfg.Floods, floods.Announcement, p.announced.record)
+	floods.Receive(p.cfg.Floods, floods.Announcement, func(by nodecert.Peer, a logAnnouncement) {
+		if by.Edge { // an edge has no say about the control log or the recognizer
+			a = logAnnouncement{At: a.At, Started: a.Started, Capability: a.Capability, legacyFlags: a.legacyFlags, Metrics: a.Metrics, Recognizer: RecognizeNone}
+		}
+		p.announced.record(by.ID, a)
+	})
 	previous, due := logAnnouncement{Started: time.Now().UnixMilli()}, time.Time{}
 	splits := 0 // consecutive checks that found another log
 	for {

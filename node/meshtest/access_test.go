@@ -177,6 +177,7 @@ var losses = []loss{
 // newScene starts a mesh, and gives every credential to a client of the host's node and to one on another continent.
 func newScene(t *testing.T) *scene {
 	m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) { c.Recording.Allowed = true }}, "us-east", "ap-south")
+	m.AddEdge("eu-west")
 	near := m.Node("us-east")
 	s := &scene{host: near.Guest("ada"), cohost: near.Guest("cleo"), operator: near.Operator("olga")}
 	const private = `{"title":"Board","visibility":"private","admission":{"signedIn":true}}`
@@ -241,7 +242,7 @@ func (s *scene) prepare(id rotunda.RoomID) {
 	}
 }
 
-// Every credential opens every transport that accepts it, at the host's node and at a distant one. After each kind of
+// Every credential opens every transport that accepts it, at the host's node, at a distant one and at an edge. After each kind of
 // decision, the connections that it concerns end within a second and cannot be opened again. All others stay open.
 func TestLosingAccess(t *testing.T) {
 	t.Parallel()

@@ -142,7 +142,8 @@ func (u *User) Block(n *Node) {
 }
 
 // drop reports whether a UDP packet is lost.
-func (m *Mesh) drop(from, to netip.AddrPort, _ []byte) bool {
+func (m *Mesh) drop(from, to netip.AddrPort, packet []byte) bool {
+	m.countPacket(to.Addr(), len(packet))
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.ContainsFunc(m.losses, func(l *loss) bool {

@@ -67,9 +67,10 @@ type Mesh struct {
 
 	logRegion rotunda.Region
 
-	mu      sync.Mutex // guards what follows
-	losses  []*loss
-	regions map[netip.Addr]rotunda.Region
+	mu       sync.Mutex // guards what follows
+	losses   []*loss
+	regions  map[netip.Addr]rotunda.Region
+	received map[netip.Addr]int // bytes of UDP payload
 }
 
 // Node is a running node.
@@ -92,6 +93,7 @@ type Node struct {
 // machine is the part of a node that outlasts a restart.
 type machine struct {
 	host      *memnet.Host
+	edge      bool
 	logAccess gate // closed while the control log is unreachable
 	timers    gate // closed while the node is frozen
 }
@@ -114,6 +116,7 @@ func Start(t *testing.T, regions ...rotunda.Region) *Mesh {
 func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 	t.Helper()
 	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: regions[0], regions: map[netip.Addr]rotunda.Region{}}
+	m.received = map[netip.Addr]int{}
 	m.net = memnet.New(memnet.Config{Delay: m.delay, Drop: m.drop})
 	var err error
 	m.ca, err = identity.CreateAuthority(m.dir, "test", time.Now())
@@ -124,7 +127,7 @@ func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 	m.check(err)
 	t.Cleanup(m.stop)
 	for _, region := range regions {
-		m.addNode(region)
+		m.addNode(region, false)
 	}
 	for _, n := range m.nodes {
 		n.await("ready", n.node.Ready())
@@ -141,10 +144,19 @@ func (m *Mesh) AddNode(region rotunda.Region) *Node {
 	return n
 }
 
+// AddEdge is like AddNode, for a permanent edge.
+func (m *Mesh) AddEdge(region rotunda.Region) *Node {
+	m.t.Helper()
+	n := m.addNode(region, true)
+	n.await("ready", n.node.Ready())
+	m.AwaitMembership()
+	return n
+}
+
 // StartNode starts another node, and returns at the moment when it is ready.
 func (m *Mesh) StartNode(region rotunda.Region) *Node {
 	m.t.Helper()
-	n := m.addNode(region)
+	n := m.addNode(region, false)
 	n.await("ready", n.node.Ready())
 	return n
 }
@@ -159,13 +171,13 @@ func (m *Mesh) AwaitMembership() {
 }
 
 // addNode adds a machine with a certificate, and starts its node. The nodes of a region are numbered from 1.
-func (m *Mesh) addNode(region rotunda.Region) *Node {
+func (m *Mesh) addNode(region rotunda.Region, edge bool) *Node {
 	m.t.Helper()
 	peers := slices.DeleteFunc(m.Nodes(), func(n *Node) bool { return n.Region != region })
 	id := rotunda.NodeID(fmt.Sprintf("%s-%d", region, len(peers)+1))
-	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{string(id)}}, time.Now())
+	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{string(id)}, Edge: edge}, time.Now())
 	m.check(err)
-	n := m.startNode(id, region, &machine{host: m.AddHost(string(id), region)})
+	n := m.startNode(id, region, &machine{host: m.AddHost(string(id), region), edge: edge})
 	m.nodes = append(m.nodes, n)
 	return n
 }
@@ -286,6 +298,9 @@ func (m *Mesh) config(n *Node) config.Config {
 	}
 	if m.opts.Configure != nil {
 		m.opts.Configure(&cfg)
+	}
+	if n.edge {
+		cfg.Log, cfg.TLS.Region, cfg.Tokens = config.Log{}, "", config.Tokens{Verify: []string{m.path("token.pub")}}
 	}
 	return cfg.WithDefaults()
 }

@@ -2,6 +2,7 @@ package meshtest
 
 import (
 	"context"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -80,4 +81,17 @@ func (m *Meter) Gap(speaker rotunda.SSRC) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return max(m.speakers[speaker].gap, time.Since(m.speakers[speaker].last))
+}
+
+func (m *Mesh) countPacket(to netip.Addr, size int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.received[to] += size
+}
+
+// BytesReceived returns the bytes of UDP payload that have been sent to n's machine.
+func (n *Node) BytesReceived() int {
+	n.mesh.mu.Lock()
+	defer n.mesh.mu.Unlock()
+	return n.mesh.received[n.host.IP()]
 }

@@ -1,6 +1,7 @@
 package meshtest
 
 import (
+	"cmp"
 	"time"
 
 	"rotunda"
@@ -15,7 +16,7 @@ func (n *Node) Operator(name string) *User {
 	return n.WithToken(name, token.Claims{User: rotunda.UserID(name), Operator: true})
 }
 
-// WithToken is like Operator, for a token with the given claims. The token's ID is its user's.
+// WithToken is like Operator, for a token with the given claims. The token's ID is its user's. By default, it lasts an hour.
 func (n *Node) WithToken(name string, claims token.Claims) *User {
 	m := n.mesh
 	m.t.Helper()
@@ -24,7 +25,7 @@ func (n *Node) WithToken(name string, claims token.Claims) *User {
 	signer, err := token.NewSigner(id, key)
 	m.check(err)
 	now := time.Now().Truncate(time.Second)
-	claims.ID, claims.Issued, claims.Expires = string(claims.User), now, now.Add(time.Hour)
+	claims.ID, claims.Issued, claims.Expires = string(claims.User), now, cmp.Or(claims.Expires, now.Add(time.Hour))
 	raw, err := signer.Mint(claims)
 	m.check(err)
 	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Token: raw, Network: m.AddHost(name, n.Region)}, name)

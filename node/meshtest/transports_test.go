@@ -215,7 +215,7 @@ func (h *holder) download(c *api.Client, path string) dialer {
 		if q.Close = true; c.Token() != "" {
 			q.Header.Set("Authorization", "Bearer "+c.Token())
 		}
-		res, err := network.Transport(h.slow).RoundTrip(q)
+		res, err := (&http.Client{Transport: network.Transport(h.slow)}).Do(q) // an edge redirects
 		if err != nil {
 			return nil, err
 		}

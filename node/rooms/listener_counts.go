@@ -120,13 +120,19 @@ func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
 	}
 }
 
-// ownListenerCounts returns the listener counts of the rooms whose home is this node.
+// ownListenerCounts returns the listener counts of the rooms whose home is this node. Edges send no counts, so the
+// standby reports in place of a home that is an edge.
 func (rs *Rooms) ownListenerCounts() presence.ListenerCounts {
+	edges := map[rotunda.NodeID]bool{}
+	for _, m := range rs.cfg.Mesh.Members() {
+		edges[m.ID] = m.Edge
+	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	own := presence.ListenerCounts{}
 	for id, home := range rs.homes {
-		if r := rs.served[id]; home && r != nil {
+		s, _ := rs.cfg.Control.Room(id)
+		if r := rs.served[id]; r != nil && (home || edges[s.Home]) {
 			if sum, b, _ := r.present.newest(); b != nil {
 				own[id] = presence.RoundCount(sum.Listeners)
 			}

@@ -45,7 +45,7 @@ func (s *server) fetchAsset(ctx context.Context, limit *rate.Limiter, name strin
 	if err != nil {
 		panic(err) // strings and numbers always marshal
 	}
-	members, asked := s.Mesh.Members(), map[string]bool{s.Version: true}
+	members, asked := s.Mesh.Cores(), map[string]bool{s.Version: true}
 	for _, i := range rand.Perm(len(members)) {
 		if m := members[i]; m.State.Up() && !asked[m.Version] && limit.Allow() {
 			body, err := s.Mesh.Fetch(ctx, m.ID, request)

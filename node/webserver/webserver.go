@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control"
@@ -46,6 +48,9 @@ type Config struct {
 
 	Routes  map[string]http.Handler // of the node's features, by pattern
 	Replays Replays                 // nil if the node serves no recordings
+
+	// Attach returns the handler for the port, given the node's own routes, and work to run while the port is open.
+	Attach func(own http.Handler) (public http.Handler, run func(context.Context) error)
 
 	Started  func() bool
 	Draining func() bool
@@ -82,10 +87,14 @@ func Serve(ctx context.Context, cfg Config) error {
 		}
 		mux.Handle(pattern, h)
 	}
-	h := httpserver.New(s.withPublicName(api.Identified(s.withReadiness(mux))), cfg.Node.HTTP.IdleTimeout, cfg.Logger)
+	public, run := cfg.Attach(s.withPublicName(api.Identified(s.withReadiness(mux))))
+	h := httpserver.New(public, cfg.Node.HTTP.IdleTimeout, cfg.Logger)
 	h.ConnContext = withConnection
 	h.RegisterOnShutdown(cfg.API.CloseStreams)
-	return httpserver.Run(ctx, h, func() error { return port.serve(h) })
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return run(ctx) })
+	g.Go(func() error { return httpserver.Run(ctx, h, func() error { return port.serve(h) }) })
+	return g.Wait()
 }
 
 // addPages adds the web client, embeds and link previews.

@@ -93,6 +93,8 @@ type Claims struct {
 	// Via is set only in a download token. It says what admitted the holder to a private room: ViaUser, or the hash of a link's
 	// key. It is empty if the holder's own token was for that room.
 	Via string
+	// Raw is the token itself. It is not a claim, and is set only at an edge, which passes it on with the holder's commands.
+	Raw string `json:"-"`
 }
 
 // scope returns the value of the scope claim for c.

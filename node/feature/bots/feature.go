@@ -12,7 +12,7 @@ import (
 )
 
 // Feature serves the audio socket of each room.
-func Feature() feature.Definition { return feature.Definition{Name: "bots", Open: open} }
+func Feature() feature.Definition { return feature.Definition{Name: "bots", OnEdges: true, Open: open} }
 
 const path = "/v1/rooms/{room}/audio"
 

@@ -18,7 +18,9 @@ import (
 )
 
 // Feature serves the routes below /v1/operator for reports, bans, nodes, live rooms and the audit log.
-func Feature() feature.Definition { return feature.Definition{Name: "operator", Open: open} }
+func Feature() feature.Definition {
+	return feature.Definition{Name: "operator", OnEdges: true, Open: open}
+}
 
 // routes serves the feature's part of the API. Router and cfg are set when the API is created.
 type routes struct {
@@ -39,7 +41,11 @@ func open(h *feature.Host) (feature.Feature, error) {
 		s, err := h.Rooms.Listen(ctx, id, "", q)
 		return func(w http.ResponseWriter, r *http.Request) { s.Serve(r.Context(), w, httpstream.KindOf(r)) }, err
 	}
-	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: peercall.Table{peercall.Report: a.collector.serveReport}}, nil
+	calls := peercall.Table{peercall.Report: a.collector.serveReport}
+	if h.Edge { // it only reports to the consoles of core nodes
+		return feature.Feature{Calls: calls}, nil
+	}
+	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: calls}, nil
 }
 
 func (a *routes) extension() api.Extension {
@@ -54,7 +60,7 @@ func (a *routes) extension() api.Extension {
 			a.register()
 		},
 		Problems: []api.ProblemType{
-			api.Unknown(membership.ErrUnknownNode), conflict(membership.ErrNotMissing), conflict(drain.ErrRefused),
+			api.Unknown(membership.ErrUnknownNode), conflict(membership.ErrNotMissing), conflict(membership.ErrNotRevocable), conflict(drain.ErrRefused),
 			{Status: http.StatusServiceUnavailable, Type: "operations-off", Title: "This node does not provide mesh operations", Before: "elsewhere"},
 		},
 	}

@@ -58,6 +58,13 @@ func (a *routes) registerOperatorMesh() {
 	}, func(ctx context.Context, in *nodeCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "forgetNode", Target: string(in.Node)}, a.host.Members.Forget(in.Node))
 	})
+	registerConsole(a, api.Operation{
+		ID: "revokeNode", Method: http.MethodPost, Path: "/nodes/{node}/revoke", Summary: "Revoke a node", Status: http.StatusNoContent, Errors: nodeErrors,
+		About: "Excludes an edge or an autoscaled node from the mesh at once, without a drain. Its ID can never join again. Its join token stays valid.",
+	}, func(ctx context.Context, in *nodeCall) (*api.EmptyResponse, error) {
+		err := a.host.Node.RevokeNode(ctx, api.ClaimsOf(ctx).User, in.Node)
+		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "revokeNode", Target: string(in.Node)}, err)
+	})
 }
 
 func (a *routes) drainNode(ctx context.Context, in *drainCall) (*api.EmptyResponse, error) {

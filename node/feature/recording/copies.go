@@ -23,7 +23,7 @@ type copies struct {
 // locate asks all reachable nodes and the bucket which recordings they hold.
 func (c copies) locate(ctx context.Context) []Location {
 	var nodes []rotunda.NodeID
-	for _, m := range c.host.Mesh.Members() {
+	for _, m := range c.host.Mesh.Cores() {
 		if m.State.Up() {
 			nodes = append(nodes, m.ID)
 		}
@@ -50,7 +50,7 @@ func (c copies) list(w http.ResponseWriter, r *http.Request) {
 // CheckDrain implements drain.Holder. It returns an error if a node holds recordings and there is neither a bucket nor
 // another node to take them.
 func (c copies) CheckDrain(ctx context.Context, node rotunda.NodeID, members []rotunda.Member) error {
-	if c.host.Config.Recording.Store != "" || slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != node && m.State == rotunda.Alive }) {
+	if c.host.Config.Recording.Store != "" || slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID != node && !m.Edge && m.State == rotunda.Alive }) {
 		return nil
 	}
 	if held, _ := c.store.Inventory(ctx, node); len(held) > 0 { // after an error, the node itself refuses at its deadline

@@ -101,10 +101,10 @@ func openStore(h *feature.Host) (store *Store, err error) {
 			log.stop(id)
 		},
 		Peers: func(id rotunda.RoomID, r Room) []rotunda.NodeID {
-			return replicaCandidates(id, []rotunda.NodeID{self}, r.Residency.Within(h.Mesh.Members()))
+			return replicaCandidates(id, []rotunda.NodeID{self}, r.Residency.Within(h.Mesh.Cores()))
 		},
 		Replacement: func(id rotunda.RoomID, r Room) rotunda.NodeID {
-			return down.replacement(time.Now(), id, append(r.Others, self), r.Residency.Within(h.Mesh.Members()))
+			return down.replacement(time.Now(), id, append(r.Others, self), r.Residency.Within(h.Mesh.Cores()))
 		},
 		Used: func(bytes int64) { exportStats(h.Metrics, bytes, store.Stats()) },
 	})

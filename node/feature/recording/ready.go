@@ -81,7 +81,7 @@ func (a announcer) next(attempts map[rotunda.RoomID]readyAttempt) (next room.Sum
 			continue
 		}
 		residency, known := a.host.Control.Fence(e.ID)
-		if known && shouldAnnounce(a.host.Config.ID, e.Summary, residency.Within(a.host.Mesh.Members()), now) {
+		if known && shouldAnnounce(a.host.Config.ID, e.Summary, residency.Within(a.host.Mesh.Cores()), now) {
 			next, ok = e.Summary, true
 		}
 	}

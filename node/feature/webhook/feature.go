@@ -23,7 +23,7 @@ func Feature() feature.Definition {
 
 func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{
-		Log: h.Log, Rooms: h.Control, Node: h.Config.ID, ServesRestricted: h.RegionSecret != nil, Members: h.Mesh.Members,
+		Log: h.Log, Rooms: h.Control, Node: h.Config.ID, ServesRestricted: h.RegionSecret != nil, Members: h.Mesh.Cores,
 		Jobs: h.Jobs, PeersCompatible: h.Supported(rotunda.CapabilityCompactedLogs), PeersSupportUniqueIDs: h.Supported(rotunda.CapabilityUniqueWebhookIDs),
 		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: api.Message, Metrics: h.Metrics, Logger: h.Logger,
 	})

@@ -66,7 +66,7 @@ tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}, autosc
 
 // token creates a token that is valid for three minutes, as another node of the mesh would.
 func (f *fixture) token(region rotunda.Region) (text, id string) {
-	text, info, err := NewTokens(f.log).Create(f.t.Context(), Info{Region: region, Expires: time.Now().Add(3 * time.Minute)}, must(RootOf(f.self)))
+	text, info, err := NewTokens(f.log).Create(f.t.Context(), Info{Region: region, Trusted: true, Expires: time.Now().Add(3 * time.Minute)}, must(RootOf(f.self)))
 	must(0, err)
 	return text, info.ID
 }

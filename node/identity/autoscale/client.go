@@ -90,10 +90,11 @@ func (c *Client) Join(ctx context.Context) error {
 }
 
 // Renew keeps the files current and calls changed after it has replaced any. It returns nil when ctx ends. It returns an
-// error when the node must leave, because its token was revoked or its certificate is about to expire.
+// error when the node must leave, because its token was revoked, its role has changed or its certificate is about to expire.
 func (c *Client) Renew(ctx context.Context, changed func()) error {
 	var interval time.Duration
 	var end time.Time
+	first := c.stored()
 	for {
 		if n := c.stored(); n != nil && !n.NotAfter().Equal(end) {
 			end = n.NotAfter()
@@ -103,6 +104,9 @@ func (c *Client) Renew(ctx context.Context, changed func()) error {
 			return nil
 		}
 		updated, err := c.refresh(ctx)
+		if n := c.stored(); updated && n != nil && first != nil && n.Edge() != first.Edge() {
+			return errors.New("the new join token gives this node another role, which takes effect when it restarts")
+		}
 		if updated {
 			changed()
 		}
@@ -181,8 +185,8 @@ func (c *Client) tlsConfig(t token, old *identity.Node) *tls.Config {
 		} else if old == nil {
 			return errors.New("the server's CA does not match the token: check the address, and create a new token if the CA was replaced")
 		}
-		if nodecert.Issued(chain) {
-			return errors.New("the server is an autoscaled node")
+		if nodecert.Issued(chain) || nodecert.IsEdge(chain[0]) {
+			return errors.New("the server is an autoscaled node or an edge")
 		}
 		_, err := nodecert.Verify(chain, roots, time.Now(), x509.ExtKeyUsageServerAuth)
 		return err
@@ -240,7 +244,7 @@ func (c *Client) install(files map[string][]byte, old *identity.Node) (changed b
 		changed = true
 	}
 	keep := []string{config.AutoscaledCert, config.AutoscaledKey}
-	if now := c.stored(); old != nil && now != nil && now.Region == old.Region {
+	if now := c.stored(); old != nil && now != nil && now.Region == old.Region && !now.Edge() {
 		keep = append(keep, config.AutoscaledRegion)
 	}
 	entries, err := os.ReadDir(c.Dir)

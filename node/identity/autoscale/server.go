@@ -35,6 +35,9 @@ const (
 	unknownRate = 20
 )
 
+// ErrNotUpgraded means that an edge cannot join yet.
+var ErrNotUpgraded = errors.New("edges can join only after every node has been upgraded to a version that has them")
+
 type joinRequest struct {
 	Token   string `json:"token"`
 	Request []byte `json:"request"`        // PKCS #10 in PEM
@@ -50,6 +53,11 @@ type joinResponse struct {
 
 // Server answers the requests of autoscaled nodes. Serve it with the configuration that TLS returns.
 type Server struct {
+	// Revoked reports whether a node is excluded from the mesh, and ServesEdges whether all nodes know edges. Replace them before
+	// the Server is used.
+	Revoked     func(rotunda.NodeID) bool
+	ServesEdges func() bool
+
 	tokens   *Tokens
 	current  func() (config.Config, *identity.Node)
 	logger   *slog.Logger
@@ -60,7 +68,10 @@ type Server struct {
 // NewServer returns a Server for the node whose latest configuration and identity current returns. It reads the issuers
 // and the shared keys from their files for each request.
 func NewServer(tokens *Tokens, current func() (config.Config, *identity.Node), logger *slog.Logger) *Server {
-	return &Server{tokens: tokens, current: current, logger: logger, unknowns: rate.NewLimiter(unknownRate, unknownRate), now: time.Now}
+	return &Server{
+		Revoked: func(rotunda.NodeID) bool { return false }, ServesEdges: func() bool { return true },
+		tokens: tokens, current: current, logger: logger, unknowns: rate.NewLimiter(unknownRate, unknownRate), now: time.Now,
+	}
 }
 
 // RootOf returns the CA certificate that signed a permanent node's certificate.
@@ -139,12 +150,18 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request) (map[string][]byte
 	if err != nil {
 		return nil, http.StatusBadRequest, err
 	}
-	node.HasRegionKey = in.KeyRegion == info.Region
+	if id := nodecert.AutoscaledID(csr.RawSubjectPublicKeyInfo); s.Revoked(id) {
+		return nil, http.StatusGone, fmt.Errorf("an operator has revoked node %s", id)
+	}
+	if !info.Trusted && !renewal && !s.ServesEdges() {
+		return nil, http.StatusServiceUnavailable, ErrNotUpgraded
+	}
+	node.Edge, node.HasRegionKey = !info.Trusted, in.KeyRegion == info.Region
 	var chain []byte
 	var files map[string][]byte
 	issuer, err := findIssuer(cfg, self, info.Region, now)
 	if err == nil {
-		node.ID, chain, err = issuer.Issue(csr, info.ID, cfg.Autoscale.Life(), now)
+		node.ID, chain, err = issuer.Issue(csr, info.ID, node.Edge, cfg.Autoscale.Life(), now)
 	}
 	if err == nil {
 		files, err = filesFor(cfg, node)
@@ -160,10 +177,10 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request) (map[string][]byte
 	return files, http.StatusOK, nil
 }
 
-// filesFor returns a node's files. A node that serves neither guests nor sign-in gets only the public half of the token
-// signing key.
+// filesFor returns a node's files. An edge, and a node that serves neither guests nor sign-in, gets only the public half of
+// the token signing key.
 func filesFor(cfg config.Config, node config.AutoscaledNode) (map[string][]byte, error) {
-	if cfg.Tokens.SigningKey != "" && !cfg.Tokens.Guests && cfg.OIDC.Issuer == "" {
+	if cfg.Tokens.SigningKey != "" && (node.Edge || !cfg.Tokens.Guests && cfg.OIDC.Issuer == "") {
 		_, key, err := identity.LoadSigningKey(cfg.Tokens.SigningKey)
 		if err != nil {
 			return nil, err

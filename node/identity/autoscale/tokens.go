@@ -40,6 +40,8 @@ type Info struct {
 	Created time.Time      `json:"created,omitzero"`
 	Expires time.Time      `json:"expires,omitzero"`
 	Revoked time.Time      `json:"revoked,omitzero"`
+	// Trusted is set if the token admits core nodes, which get the mesh's secrets. Otherwise it admits edges.
+	Trusted bool `json:"trusted,omitempty"`
 }
 
 // State returns "active", "expired" or "revoked".
@@ -56,7 +58,10 @@ func (i Info) State(now time.Time) string {
 // record is an entry of Stream. A revocation has only ID and Revoked.
 type record struct {
 	Info
-	Hash []byte `json:"hash,omitempty"`
+	Hash []byte `json:"hash,omitempty"` // of a trusted token
+	// EdgeHash replaces Hash in a token for edges. Releases without edges ignore such a record, so they cannot admit a core node
+	// with it.
+	EdgeHash []byte `json:"edgeHash,omitempty"`
 }
 
 // records is the state of Stream: the tokens by ID.
@@ -70,7 +75,10 @@ func (s *records) apply(e eventlog.Entry) {
 	if old, known := s.byID[r.ID]; known && old.Revoked.IsZero() {
 		old.Revoked = r.Revoked
 		s.byID[r.ID] = old
-	} else if !known && r.Hash != nil {
+	} else if !known && (r.Hash != nil || r.EdgeHash != nil) {
+		if r.Trusted = r.EdgeHash == nil; !r.Trusted {
+			r.Hash = r.EdgeHash
+		}
 		s.byID[r.ID] = r
 	}
 }
@@ -88,12 +96,16 @@ func NewTokens(log eventlog.Log) *Tokens {
 	}, nil)}
 }
 
-// Create stores a token with the Region, Note, Created and Expires of info, for the mesh of the given CA. It returns the
+// Create stores a token with the Region, Note, Trusted, Created and Expires of info, for the mesh of the given CA. It returns the
 // token's text, which cannot be retrieved later.
 func (t *Tokens) Create(ctx context.Context, info Info, ca *x509.Certificate) (string, Info, error) {
 	created := newToken(ca)
 	info.ID = created.name()
-	err := t.append(ctx, record{info, created.hash()}, func(s *records) error {
+	r := record{Info: info, EdgeHash: created.hash()}
+	if info.Trusted {
+		r = record{Info: info, Hash: created.hash()}
+	}
+	err := t.append(ctx, r, func(s *records) error {
 		if len(s.byID) >= tokensMax {
 			return fmt.Errorf("the control log already has %d join tokens", tokensMax)
 		}

@@ -4,6 +4,7 @@ package floods
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"time"
 
@@ -32,6 +33,15 @@ var signingContexts = [...]string{
 	Announcement: "rotunda log 1", Missing: "rotunda missing 1", Audit: "rotunda audit 1",
 }
 
+// ToEdges lists the kinds that edges receive and relay. The other kinds name rooms or users, and stay among core nodes.
+func ToEdges() []uint8 { return []uint8{Drain, Announcement, Missing} }
+
+// FromEdge reports whether an edge may sign messages of a kind. Core nodes may sign all kinds.
+func FromEdge(kind uint8) bool { return kind == Announcement }
+
+// Kinds returns the number of kinds, which count from 1.
+func Kinds() uint8 { return uint8(len(signingContexts) - 1) }
+
 // Floods sends and receives signed messages.
 type Floods struct {
 	Mesh     *cascade.Mesh
@@ -43,10 +53,13 @@ func (f Floods) seal(kind uint8, message []byte) ([]byte, error) {
 	return nodecert.Seal(f.Identity().Certificate, signingContexts[kind], message)
 }
 
-// open verifies that a node of the mesh signed a message, and returns that node.
-func (f Floods) open(kind uint8, sealed []byte) (rotunda.NodeID, []byte, error) {
+// open verifies that a message was signed by a node that may send its kind, and returns that node.
+func (f Floods) open(kind uint8, sealed []byte) (nodecert.Peer, []byte, error) {
 	by, message, err := nodecert.Open(f.Identity().Roots, time.Now(), signingContexts[kind], sealed)
-	return by.ID, message, err
+	if err == nil && (by.Edge && !FromEdge(kind) || f.Mesh.Revoked(by.ID)) {
+		return by, nil, fmt.Errorf("%s may not send this message", by.ID)
+	}
+	return by, message, err
 }
 
 // Send signs the JSON encoding of v, and sends it to every other node.
@@ -63,7 +76,7 @@ func (f Floods) Send(kind uint8, v any) error {
 }
 
 // Receive registers the handler for the messages that other nodes pass to Send. The handler must not block.
-func Receive[T any](f Floods, kind uint8, handle func(by rotunda.NodeID, v T)) {
+func Receive[T any](f Floods, kind uint8, handle func(by nodecert.Peer, v T)) {
 	f.ReceiveSealed(kind, func(sealed []byte) error {
 		by, message, err := f.open(kind, sealed)
 		if err != nil {
@@ -90,9 +103,12 @@ func (f Floods) ReceiveSealed(kind uint8, handle func(sealed []byte) error) {
 // Outbox configures an outbox in dir, which floods messages of a kind while the control log is unavailable.
 func (f Floods) Outbox(dir string, kind uint8) *outbox.Config {
 	return &outbox.Config{
-		Dir:       dir,
-		Seal:      func(message []byte) ([]byte, error) { return f.seal(kind, message) },
-		Open:      func(sealed []byte) (rotunda.NodeID, []byte, error) { return f.open(kind, sealed) },
+		Dir:  dir,
+		Seal: func(message []byte) ([]byte, error) { return f.seal(kind, message) },
+		Open: func(sealed []byte) (rotunda.NodeID, []byte, error) {
+			by, message, err := f.open(kind, sealed)
+			return by.ID, message, err
+		},
 		Broadcast: func(sealed []byte) error { return f.Mesh.Flood(kind, sealed) },
 	}
 }

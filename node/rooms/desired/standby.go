@@ -19,7 +19,7 @@ type Choice struct {
 	SpeakerNodes, StageNodes []rotunda.NodeID
 }
 
-// Choose returns the best standby, or "" if no node is eligible. In order of priority, it prefers:
+// Choose returns the best standby, or "" if no core node is eligible. In order of priority, it prefers:
 //
 //  1. a node outside the home's region, because a whole region can fail;
 //  2. the current standby;
@@ -47,7 +47,7 @@ func Choose(c Choice) rotunda.NodeID {
 	for _, m := range c.Members {
 		// The current standby stays eligible while gossip only suspects that it has failed.
 		able := m.State == rotunda.Alive || m.State == rotunda.Suspect && m.ID == c.Current
-		if m.ID == c.Home || !able {
+		if m.ID == c.Home || m.Edge || !able {
 			continue
 		}
 		if best.ID == "" || cmp.Or(cmp.Compare(rank(m), rank(best)), cmp.Compare(weight(m), weight(best)), cmp.Compare(m.ID, best.ID)) > 0 {

@@ -58,6 +58,7 @@ type NodeOverview struct {
 	Isolated     bool                `json:"isolated,omitempty" doc:"Whether the node cannot reach most of the mesh."`
 	NoLog        bool                `json:"logUnavailable,omitempty" doc:"Whether the node cannot write to the control log."`
 	Control      bool                `json:"control,omitempty" doc:"Whether the node stores the control log."`
+	Edge         bool                `json:"edge,omitempty" doc:"Whether the node is an edge, which holds no secrets of the mesh. Otherwise it is a core node."`
 	Ephemeral    bool                `json:"ephemeral,omitempty" doc:"Whether the node is autoscaled, so that it expires if it fails."`
 	MissingSince time.Time           `json:"missingSince,omitzero" doc:"When the node was found dead."`
 	Silent       int                 `json:"silent,omitempty" doc:"The number of listeners who receive no audio although their room is live."`

@@ -1,0 +1,112 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"rotunda/cascade/nodecert"
+)
+
+// ALPNUplink is the protocol of an uplink: a connection from an edge to a core node, on which the edge opens a stream for each
+// HTTP/1.1 connection. It is separate from the link, so that a download cannot delay audio.
+const ALPNUplink = "rotunda-uplink/1"
+
+const (
+	// uplinkStreamsMax limits the open streams of an uplink.
+	uplinkStreamsMax = 1 << 14
+	// An edge sends a packet at least every uplinkKeepAlive, and gives the core node up after uplinkIdleMax of silence.
+	uplinkKeepAlive, uplinkIdleMax = 400 * time.Millisecond, 1500 * time.Millisecond
+	// uplinkWindow is the receive window of an edge for all streams together. It is large because clients that do not read
+	// hold on to a part of it.
+	uplinkWindow = 1 << 30
+)
+
+// Uplink is an edge's connection to a core node.
+type Uplink struct {
+	conn *quic.Conn
+	core nodecert.Peer
+}
+
+// DialUplink connects to the core node want. If that node's certificate is an edge's, the error wraps ErrNotMember.
+func (e *Endpoint) DialUplink(ctx context.Context, address string, want nodecert.Identity) (*Uplink, error) {
+	addr, err := e.resolve(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	secure, config := e.clientTLS(want), quicConfig(-1)
+	secure.NextProtos = []string{ALPNUplink}
+	config.KeepAlivePeriod, config.MaxIdleTimeout = uplinkKeepAlive, uplinkIdleMax
+	config.InitialConnectionReceiveWindow, config.MaxConnectionReceiveWindow = uplinkWindow, uplinkWindow
+	conn, err := e.transport.Dial(ctx, addr, secure, config)
+	if err != nil {
+		return nil, fmt.Errorf("dial %s at %s: %w", want, address, err)
+	}
+	if nodecert.IsEdge(conn.ConnectionState().TLS.PeerCertificates[0]) {
+		conn.CloseWithError(code(ErrProtocol), "")
+		return nil, fmt.Errorf("%w: %s is an edge", ErrNotMember, want)
+	}
+	return &Uplink{conn, nodecert.Peer{Identity: want}}, nil
+}
+
+// Open opens a stream.
+func (u *Uplink) Open(ctx context.Context) (net.Conn, error) {
+	s, err := u.conn.OpenStreamSync(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &UplinkStream{s, u.conn, u.core}, nil
+}
+
+// Close ends the uplink and its streams.
+func (u *Uplink) Close() { u.conn.CloseWithError(0, "") }
+
+// UplinkStream is one stream of an uplink. It implements net.Conn.
+type UplinkStream struct {
+	stream *quic.Stream
+	conn   *quic.Conn
+	peer   nodecert.Peer
+}
+
+// Peer returns the node at the other end.
+func (s *UplinkStream) Peer() nodecert.Peer { return s.peer }
+
+func (s *UplinkStream) Read(p []byte) (int, error)         { return s.stream.Read(p) }
+func (s *UplinkStream) Write(p []byte) (int, error)        { return s.stream.Write(p) }
+func (s *UplinkStream) LocalAddr() net.Addr                { return s.conn.LocalAddr() }
+func (s *UplinkStream) RemoteAddr() net.Addr               { return s.conn.RemoteAddr() }
+func (s *UplinkStream) SetDeadline(t time.Time) error      { return s.stream.SetDeadline(t) }
+func (s *UplinkStream) SetReadDeadline(t time.Time) error  { return s.stream.SetReadDeadline(t) }
+func (s *UplinkStream) SetWriteDeadline(t time.Time) error { return s.stream.SetWriteDeadline(t) }
+
+// Close ends both directions. Data that Write has accepted is still delivered.
+func (s *UplinkStream) Close() error {
+	s.stream.CancelRead(0)
+	_ = s.stream.SetWriteDeadline(time.Now()) // ends a concurrent Write
+	return s.stream.Close()
+}
+
+// serveUplink passes the streams of an edge's uplink to Config.Uplinked. It closes the uplink when ctx ends, or when the edge's
+// certificate is no longer valid.
+func (e *Endpoint) serveUplink(ctx context.Context, conn *quic.Conn) {
+	defer e.countSent(conn)
+	defer conn.CloseWithError(0, "")
+	chain := conn.ConnectionState().TLS.PeerCertificates
+	peer, err := nodecert.PeerOf(chain[0]) // verified in the handshake
+	if err != nil || !peer.Edge {
+		return
+	}
+	for !e.cfg.Revoked(peer.ID) && time.Now().Before(chain[0].NotAfter) {
+		next, cancel := context.WithTimeout(ctx, time.Second)
+		s, err := conn.AcceptStream(next)
+		cancel()
+		if err == nil {
+			e.cfg.Uplinked(&UplinkStream{s, conn, peer})
+		} else if ctx.Err() != nil || conn.Context().Err() != nil {
+			return
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade/nodecert"
+	"rotunda/control/api"
+	"rotunda/control/audit"
+	"rotunda/internal/peercall"
+	"rotunda/internal/wait"
+	"rotunda/node/edge"
+	"rotunda/node/internal/httpserver"
+	"rotunda/node/membership"
+)
+
+// revocationsEvery is how often a node checks whether a node has been revoked.
+const revocationsEvery = 500 * time.Millisecond
+
+// coreOfEdge implements cascade.Config.Core.
+func (n *Node) coreOfEdge() rotunda.NodeID {
+	if n.uplink == nil {
+		return ""
+	}
+	return n.uplink.Core()
+}
+
+// edgeServes implements cascade.Config.Serves.
+func (n *Node) edgeServes(edge rotunda.NodeID, id rotunda.RoomID) bool {
+	s := n.services.Load()
+	return s != nil && s.gateway != nil && s.gateway.Serves(edge, id)
+}
+
+// callerOf describes the sender of a peer call.
+func (n *Node) callerOf(ctx context.Context, s *services, from nodecert.Peer) peercall.Caller {
+	return peercall.Caller{
+		Edge:   from.Edge,
+		Serves: func(id rotunda.RoomID) bool { return n.edgeServes(from.ID, id) },
+		Inside: func(id rotunda.RoomID) bool {
+			_ = s.control.Enter(ctx, id) // it reads the room's regions if they are not known
+			regions, known := s.control.Fence(id)
+			return known && regions.Holds(from.Region)
+		},
+	}
+}
+
+// openGateway lets a core node serve edges.
+func (n *Node) openGateway(s *services) {
+	if !n.isEdge {
+		s.gateway = edge.NewGateway(edge.GatewayConfig{
+			Self: n.self(), Mesh: n.mesh, Log: s.log, Control: s.control, People: s.people, API: s.api, Identity: n.certs.Identity, Logger: n.logger,
+		})
+	}
+}
+
+// roleTasks returns the background work that only an edge or only a core node does.
+func (n *Node) roleTasks(s *services) []func(context.Context) error {
+	if !n.isEdge {
+		return []func(context.Context) error{
+			s.avatars.Run, s.ledger.Run, s.audit.Run, s.removeBanned, s.rooms.ExchangeListenerCounts, n.serveJoins,
+		}
+	}
+	return []func(context.Context) error{func(ctx context.Context) error {
+		return n.uplink.Run(ctx, edge.Receivers{Refusals: s.people.ApplyRefusals, Decision: s.control.ReceiveDecision, Connected: s.access.Holds})
+	}}
+}
+
+// attachWeb returns the handler of the public port, given the node's own. A core node also serves it to edges until ctx ends.
+func (n *Node) attachWeb(own http.Handler) (public http.Handler, run func(context.Context) error) {
+	s := n.services.Load()
+	if !n.isEdge {
+		return own, func(ctx context.Context) error { return s.gateway.Serve(ctx, own) }
+	}
+	cfg := edge.FrontConfig{API: s.api, Control: s.control, PublicURL: n.cfg.HTTP.PublicURL, Address: s.api.Config().Address}
+	return n.uplink.Front(cfg, own), func(context.Context) error { return nil }
+}
+
+// applyRevocations excludes the revoked nodes from this node's view of the mesh, until ctx ends. It returns an error if this
+// node is one of them.
+func (n *Node) applyRevocations(ctx context.Context) error {
+	people := n.services.Load().people
+	var version [2]uint64
+	var revoked []rotunda.NodeID
+	for wait.Sleep(ctx, revocationsEvery) {
+		if now := people.RefusalsVersion(); now != version {
+			if nodes := people.RevokedNodes(); !slices.Equal(nodes, revoked) {
+				revoked = nodes
+				n.mesh.SetRevoked(nodes)
+			}
+			version = now
+		}
+		if n.mesh.Revoked(n.cfg.ID) {
+			return errors.New("an operator has revoked this node")
+		}
+		if len(revoked) == 0 {
+			continue
+		}
+		for _, m := range n.members.List() {
+			if m.State == rotunda.Dead && n.mesh.Revoked(m.ID) {
+				_ = n.members.Forget(m.ID) // it fails only if another node was faster
+			}
+		}
+	}
+	return nil
+}
+
+// RevokeNode implements feature.Node.
+func (n *Node) RevokeNode(ctx context.Context, by rotunda.UserID, id rotunda.NodeID) error {
+	if err := n.members.CheckRevocable(id); err != nil {
+		return err
+	}
+	if !n.peers.Support(rotunda.CapabilityEdges) {
+		return fmt.Errorf("%w: a node runs a version that ignores revocations, so upgrade it first", membership.ErrNotRevocable)
+	}
+	return n.services.Load().people.RevokeNode(ctx, by, id)
+}
+
+// revokeNode serves the command "rotunda members revoke".
+func (n *Node) revokeNode(w http.ResponseWriter, r *http.Request) {
+	id := rotunda.NodeID(r.PathValue("node"))
+	if err := n.RevokeNode(r.Context(), api.AdminUser, id); err != nil {
+		httpserver.Error(w, revocationStatus(err), err)
+		return
+	}
+	n.auditAdmin(r, audit.Entry{Action: "revokeNode", Target: string(id)})
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func revocationStatus(err error) int {
+	switch {
+	case errors.Is(err, membership.ErrUnknownNode):
+		return http.StatusNotFound
+	case errors.Is(err, membership.ErrNotRevocable):
+		return http.StatusConflict
+	}
+	return http.StatusServiceUnavailable
+}
+
+// errEdgeAdmin refuses the admin routes that need the control log.
+var errEdgeAdmin = errors.New("this node is an edge: use the admin address of a core node")
+
+// limitOnEdge refuses the admin requests that an edge cannot serve. It allows the reads of mux, and a drain of the edge itself.
+func (n *Node) limitOnEdge(mux *http.ServeMux, next http.Handler) http.Handler {
+	if !n.isEdge {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		reads := r.Method == http.MethodGet && hasPath(mux, r) && r.URL.Path != "/v1/join-tokens"
+		if reads || r.URL.Path == "/v1/drain" {
+			next.ServeHTTP(w, r)
+		} else {
+			httpserver.Error(w, http.StatusForbidden, errEdgeAdmin)
+		}
+	})
+}
