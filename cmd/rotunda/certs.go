@@ -67,6 +67,7 @@ follow docs/operate/key-rotation.md:
 	node.Flags().StringVar(&authority, "authority", "", "directory of the CA (default: --dir)")
 	node.Flags().StringVar(&region, "region", "", "region of the node (required)")
 	node.Flags().StringSliceVar(&r.Hosts, "host", nil, "host name or IP address at which other nodes reach this node's control log; repeatable")
+	node.Flags().BoolVar(&r.Edge, "edge", false, "make the node an edge, which holds no secrets of the mesh")
 	node.Flags().DurationVar(&r.Life, "life", identity.NodeLife, "validity period of the certificate")
 	_ = node.MarkFlagRequired("region") // fails for a flag that does not exist
 	key := newCertsRegion(t, &dir)

@@ -14,7 +14,7 @@ func TestDrainAtItsOwnAddress(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, false, false)
+	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}

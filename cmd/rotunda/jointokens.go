@@ -34,11 +34,16 @@ Start each new machine with the same command:
 
   rotunda node --join fra-1.example.org --join-token-file join.token
 
-A token gives access to the mesh's shared keys, so treat it like a private key. See docs/operate/autoscaling.md.`,
+A token admits edges, which get none of the mesh's signing keys. One that was created with --trusted, or by
+version 0.3.0, admits core nodes and gives access to all of them. Keep both kinds secret. See docs/operate/autoscaling.md.`,
 	}
 	list := &cobra.Command{Use: "list", Short: "List the tokens, without their secrets"}
-	listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "NOTE"}, func(i autoscale.Info) []string {
-		return []string{i.ID, string(i.Region), i.State(time.Now()), i.Expires.UTC().Format(time.RFC3339), cmp.Or(i.Note, "-")}
+	listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"}, func(i autoscale.Info) []string {
+		kind := "edge"
+		if i.Trusted {
+			kind = "trusted"
+		}
+		return []string{i.ID, string(i.Region), i.State(time.Now()), i.Expires.UTC().Format(time.RFC3339), kind, cmp.Or(i.Note, "-")}
 	})
 	c.AddCommand(newJoinTokensCreate(t), list, newJoinTokensRevoke(t))
 	return c
@@ -46,7 +51,7 @@ A token gives access to the mesh's shared keys, so treat it like a private key. 
 
 func newJoinTokensCreate(t *terminal) *cobra.Command {
 	var admin, region, life, note string
-	var asJSON bool
+	var asJSON, trusted bool
 	c := &cobra.Command{
 		Use:   "create --region REGION",
 		Short: "Create a token and print it",
@@ -57,7 +62,7 @@ func newJoinTokensCreate(t *terminal) *cobra.Command {
 				return usageError{err}
 			}
 			var created joins.CreatedToken
-			at, request := adminOf(admin), map[string]string{"region": region, "life": d.String(), "note": note}
+			at, request := adminOf(admin), map[string]any{"region": region, "life": d.String(), "note": note, "trusted": trusted}
 			if err := explain(at, at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)); err != nil {
 				return err
 			}
@@ -68,12 +73,14 @@ func newJoinTokensCreate(t *terminal) *cobra.Command {
 				return t.printJSON(created)
 			}
 			fmt.Fprintln(t.out, created.Token)
-			fmt.Fprintf(t.err, "Token %s admits nodes to %s until %s. It cannot be shown again.\n", created.ID, region, created.Expires.UTC().Format(time.RFC3339))
+			fmt.Fprintf(t.err, "Token %s admits %s nodes to %s until %s. It cannot be shown again.\n",
+				created.ID, roleName(!created.Trusted), region, created.Expires.UTC().Format(time.RFC3339))
 			return nil
 		},
 	}
 	c.Flags().StringVar(&region, "region", "", "region of the nodes (required)")
 	c.Flags().StringVar(&life, "life", "30d", "how long the token admits new nodes, such as 12h, 90d or 1y")
+	c.Flags().BoolVar(&trusted, "trusted", false, "admit core nodes, which get the mesh's secrets and can write to the control log")
 	c.Flags().StringVar(&note, "note", "", "description to show in the list")
 	_ = c.MarkFlagRequired("region") // fails only if the flag does not exist
 	adminFlags(c, &admin, &asJSON)

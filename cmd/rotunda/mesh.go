@@ -26,6 +26,7 @@ type localMesh struct {
 	host    string // of the web pages and media
 	wan     bool
 	text    bool // nodes log for people: their lines end up on a terminal
+	edges   int  // the last nodes are edges
 	regions []rotunda.Region
 	ids     []rotunda.NodeID
 	ports   []ports
@@ -36,6 +37,7 @@ type localMesh struct {
 // meshFile is what a data folder remembers of its mesh: the control log's members keep each other's addresses for ever.
 type meshFile struct {
 	Regions []rotunda.Region `json:"regions"`
+	Edges   int              `json:"edges,omitempty"`
 	WAN     bool             `json:"wan"`
 	Ports   []ports          `json:"ports"`
 }
@@ -85,7 +87,7 @@ func controlNodes(n int) int {
 }
 
 // newLocalMesh makes keys, certificates and configurations in folder, or takes those that are there from the last time.
-func newLocalMesh(folder, http string, regions []rotunda.Region, wan, text bool) (*localMesh, error) {
+func newLocalMesh(folder, http string, regions []rotunda.Region, edges int, wan, text bool) (*localMesh, error) {
 	host, port, err := net.SplitHostPort(http)
 	first, portErr := strconv.Atoi(port)
 	if err != nil || portErr != nil || first < 0 || first != 0 && first+len(regions) > 65536 {
@@ -94,7 +96,11 @@ func newLocalMesh(folder, http string, regions []rotunda.Region, wan, text bool)
 	if host == "localhost" { // a browser finds the page by either, and media needs an address
 		host = loopback
 	}
-	m := &localMesh{folder: folder, host: host, wan: wan, text: text, regions: regions, ids: nodeIDs(regions), overrides: map[int][]string{}}
+	m := &localMesh{folder: folder, host: host, wan: wan, text: text, edges: edges, regions: regions, overrides: map[int][]string{}}
+	m.ids = nodeIDs(regions)
+	for i := m.cores(); i < len(m.ids); i++ {
+		m.ids[i] += "-edge"
+	}
 	var before meshFile
 	data, err := os.ReadFile(filepath.Join(folder, meshFileName))
 	switch {
@@ -105,14 +111,14 @@ func newLocalMesh(folder, http string, regions []rotunda.Region, wan, text bool)
 		if err := json.Unmarshal(data, &before); err != nil {
 			return nil, fmt.Errorf("%s in %s: %w", meshFileName, folder, err)
 		}
-		if !slices.Equal(before.Regions, regions) {
-			return nil, usagef("%s holds a mesh of %v: use the same --regions or another --data", folder, before.Regions)
+		if !slices.Equal(before.Regions, regions) || before.Edges != edges {
+			return nil, usagef("%s holds a mesh of %v with %d edges: use the same --regions and --edges, or another --data", folder, before.Regions, before.Edges)
 		}
 	}
 	if m.ports, err = pickPorts(len(regions), host, first, before.Ports); err != nil {
 		return nil, err
 	}
-	if data, err = json.MarshalIndent(meshFile{regions, wan, m.ports}, "", "  "); err != nil {
+	if data, err = json.MarshalIndent(meshFile{regions, edges, wan, m.ports}, "", "  "); err != nil {
 		return nil, err
 	}
 	if err := os.WriteFile(filepath.Join(folder, meshFileName), append(data, '\n'), 0o600); err != nil {
@@ -120,6 +126,9 @@ func newLocalMesh(folder, http string, regions []rotunda.Region, wan, text bool)
 	}
 	return m, m.makeFiles()
 }
+
+func (m *localMesh) cores() int        { return len(m.ids) - m.edges }
+func (m *localMesh) isEdge(i int) bool { return i >= m.cores() }
 
 func (m *localMesh) in(names ...string) string {
 	return filepath.Join(append([]string{m.folder}, names...)...)
@@ -146,13 +155,14 @@ func (m *localMesh) makeFiles() error {
 		if err := m.dropExpiring(string(id), time.Now()); err != nil {
 			return err
 		}
-		request := identity.NodeRequest{ID: id, Region: m.regions[i], Hosts: []string{loopback, "localhost"}}
+		request := identity.NodeRequest{ID: id, Region: m.regions[i], Hosts: []string{loopback, "localhost"}, Edge: m.isEdge(i)}
 		if _, err := authority.CreateNode(m.in(string(id)), request, time.Now()); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		// A mesh of a version before this has certificates, and no keys of regions.
-		if err := authority.CreateRegion(m.in(string(id)), id, m.regions[i], time.Now()); err != nil && !errors.Is(err, fs.ErrExist) {
-			return err
+		if !request.Edge { // a mesh of an earlier version has certificates, but no region keys
+			if err := authority.CreateRegion(m.in(string(id)), id, m.regions[i], time.Now()); err != nil && !errors.Is(err, fs.ErrExist) {
+				return err
+			}
 		}
 		if err := m.writeConfig(i); err != nil {
 			return err
@@ -197,6 +207,9 @@ func (m *localMesh) config(i int) config.Config {
 		Tokens:    config.Tokens{SigningKey: "../token.key", Guests: true},
 		Recording: config.Recording{Allowed: true},
 	}
+	if m.isEdge(i) {
+		c.Log, c.Recording, c.TLS.Region, c.Tokens = config.Log{}, config.Recording{}, "", config.Tokens{Verify: []string{"../token.pub"}}
+	}
 	if mediaHost(m.host) == "" {
 		c.Host = m.host
 	}
@@ -228,13 +241,13 @@ func (m *localMesh) config(i int) config.Config {
 
 // control lists the nodes that keep the log for the others; none where there is only one node.
 func (m *localMesh) control() []config.ControlNode {
-	if len(m.ids) == 1 {
+	if m.cores() == 1 {
 		return nil
 	}
 	var nodes []config.ControlNode
-	for i := range controlNodes(len(m.ids)) {
+	for i := range controlNodes(m.cores()) {
 		n := config.ControlNode{ID: m.ids[i], Client: address(loopback, m.ports[i].Client)}
-		if controlNodes(len(m.ids)) > 1 {
+		if controlNodes(m.cores()) > 1 {
 			n.Peer = address(loopback, m.ports[i].Peer)
 		}
 		nodes = append(nodes, n)
@@ -243,7 +256,7 @@ func (m *localMesh) control() []config.ControlNode {
 }
 
 // delayed reports whether the log's traffic passes through delays of ours.
-func (m *localMesh) delayed() bool { return m.wan && len(m.ids) > 1 && processesAreKnown }
+func (m *localMesh) delayed() bool { return m.wan && m.cores() > 1 && processesAreKnown }
 
 // url is where people open node i's page. An address that means "any" is reached as localhost from here.
 func (m *localMesh) url(i int) string {

@@ -26,6 +26,7 @@ import (
 
 type upOptions struct {
 	regions  []string
+	edges    []string
 	wan      bool
 	http     string
 	data     string
@@ -43,6 +44,7 @@ The output includes a link to the operator console, with a token that is valid f
 
   rotunda up
   rotunda up --wan   # add realistic latency between regions
+  rotunda up --regions eu-west --edges us-east,ap-south   # one core node and two edges
   rotunda up --regions us-east,eu-west --http 127.0.0.1:9000 --data ~/mesh
   rotunda up --webhook http://localhost:8000/hooks   # send room events there and print the secret
 
@@ -61,6 +63,7 @@ The control log's own traffic is delayed only on Linux.`,
 	}
 	c.Flags().StringSliceVar(&o.regions, "regions", []string{"us-east", "eu-west", "ap-south"}, "regions to run a node in")
 	_ = c.RegisterFlagCompletionFunc("regions", completeRegions) // fails for a flag that does not exist
+	c.Flags().StringSliceVar(&o.edges, "edges", nil, "regions to run an additional edge in; a region may repeat")
 	c.Flags().BoolVar(&o.wan, "wan", false, "simulate real latencies between the regions")
 	c.Flags().StringVar(&o.http, "http", "127.0.0.1:8080", "HTTP address of the first node; the others use the following ports (port 0 picks free ones)")
 	c.Flags().StringVar(&o.data, "data", "", "directory that keeps keys, certificates and rooms between runs (default: a temporary one)")
@@ -84,7 +87,10 @@ func wrapped(regions []rotunda.Region) string {
 // up runs a mesh until ctx ends or no node is left.
 func up(ctx context.Context, t *terminal, o upOptions) error {
 	began := time.Now()
-	regions, err := parseRegions(o.regions, o.wan)
+	regions, err := parseRegions(slices.Concat(o.regions, o.edges), o.wan)
+	if err == nil && len(o.regions) == 0 {
+		err = usagef("--regions: edges need at least one core node")
+	}
 	if err != nil {
 		return err
 	}
@@ -101,7 +107,7 @@ func up(ctx context.Context, t *terminal, o upOptions) error {
 	if err != nil {
 		return err
 	}
-	m, err := newLocalMesh(folder, o.http, regions, o.wan, t.errIsTerminal)
+	m, err := newLocalMesh(folder, o.http, regions, len(o.edges), o.wan, t.errIsTerminal)
 	if err != nil {
 		return err
 	}
@@ -205,7 +211,6 @@ func (r *runner) start(t *terminal) error {
 	if err != nil {
 		return err
 	}
-	environ := append(childEnvironment(os.Environ(), t.colour), webhooks...)
 	r.mu.Lock()
 	r.pids = make([]int, len(r.mesh.ids))
 	r.mu.Unlock()
@@ -214,6 +219,12 @@ func (r *runner) start(t *terminal) error {
 		flags, edited := r.mesh.overrides[i]
 		if edited {
 			r.log.Info("using an edited configuration; delete it to get a generated one", "file", r.mesh.configFile(i), "overrides", strings.Join(flags, " "))
+		}
+		environ := childEnvironment(os.Environ(), t.colour)
+		if r.mesh.isEdge(i) {
+			environ = slices.DeleteFunc(environ, func(v string) bool { return strings.HasPrefix(v, "ROTUNDA_WEBHOOKS=") })
+		} else {
+			environ = append(environ, webhooks...)
 		}
 		c, err := startChild(id, r.mesh.configFile(i), log, environ, flags...)
 		if err != nil {

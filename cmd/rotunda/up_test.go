@@ -360,7 +360,7 @@ func TestUpRenewsItsCertificates(t *testing.T) {
 	}
 	var ends []time.Time
 	for range 2 {
-		m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, false, false)
+		m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -381,7 +381,7 @@ func TestUpRenewsItsCertificates(t *testing.T) {
 // Whoever says localhost has the mesh of 127.0.0.1: its media is also where Firefox sends to.
 func TestUpOnLocalhost(t *testing.T) {
 	for _, host := range []string{loopback, "localhost"} {
-		m, err := newLocalMesh(t.TempDir(), host+":0", []rotunda.Region{"us-east"}, false, false)
+		m, err := newLocalMesh(t.TempDir(), host+":0", []rotunda.Region{"us-east"}, 0, false, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -402,7 +402,7 @@ func TestMeshConfigurations(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m, err := newLocalMesh(t.TempDir(), "127.0.0.1:0", regions, tc.wan, false)
+		m, err := newLocalMesh(t.TempDir(), "127.0.0.1:0", regions, 0, tc.wan, false)
 		if err != nil {
 			t.Fatal(err)
 		}

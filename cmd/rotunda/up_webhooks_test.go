@@ -58,7 +58,7 @@ func TestUpKeepsEditedConfiguration(t *testing.T) {
 		return string(data)
 	}
 	for _, wan := range []bool{false, true} {
-		m, err := newLocalMesh(dir, "127.0.0.1:0", regions, wan, false)
+		m, err := newLocalMesh(dir, "127.0.0.1:0", regions, 0, wan, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +66,7 @@ func TestUpKeepsEditedConfiguration(t *testing.T) {
 		if err := os.WriteFile(m.configFile(0), []byte(edited), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if m, err = newLocalMesh(dir, "127.0.0.1:0", regions, !wan, false); err != nil {
+		if m, err = newLocalMesh(dir, "127.0.0.1:0", regions, 0, !wan, false); err != nil {
 			t.Fatal(err)
 		}
 		if got := read("us-east-1"); got != edited {

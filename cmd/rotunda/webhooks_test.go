@@ -27,7 +27,7 @@ func TestWebhooksFromATerminal(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, false, false)
+	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east", "eu-west", "ap-south"}, false, false)
+	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east", "eu-west", "ap-south"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
