@@ -58,7 +58,8 @@ func builtBinary(t *testing.T) string {
 	return filepath.Join(root(t), "bin", "rotunda")
 }
 
-// startMeshOf is startMesh with a binary and regions of one's choice, a node for each time that one is named.
+// startMeshOf is startMesh with a binary and regions of one's choice, a node for each time that one is named. Regions with the
+// suffix "-edge" get edges, and must come last.
 func startMeshOf(t *testing.T, binary string, regions []string) *mesh {
 	t.Helper()
 	if isPageTest(t.Name()) {
@@ -86,12 +87,15 @@ func launchMesh(t *testing.T, binary string, regions []string, data string) (*me
 	port := freePorts(t, len(regions))
 	m := &mesh{output: &lines{}, data: data, again: map[int]<-chan struct{}{}, pids: map[int]int{}}
 	named := map[string]int{}
-	for i, region := range regions {
+	args := []string{"up", "--http", fmt.Sprintf("127.0.0.1:%d", port), "--data", m.data}
+	for i, name := range regions {
+		region, edge := strings.CutSuffix(name, "-edge")
 		named[region]++
-		m.ids = append(m.ids, fmt.Sprintf("%s-%d", region, named[region]))
+		args = append(args, map[bool]string{false: "--regions", true: "--edges"}[edge], region)
+		m.ids = append(m.ids, fmt.Sprintf("%s-%d%s", region, named[region], name[len(region):]))
 		m.urls = append(m.urls, fmt.Sprintf("http://127.0.0.1:%d", port+i))
 	}
-	up := exec.Command(binary, "up", "--regions", strings.Join(regions, ","), "--http", fmt.Sprintf("127.0.0.1:%d", port), "--data", m.data)
+	up := exec.Command(binary, args...)
 	up.Stdout, up.Stderr = m.output, m.output
 	ownShare(up)
 	if err := up.Start(); err != nil {

@@ -1,7 +1,9 @@
 package e2e
 
 import (
+	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/textfile"
 )
 
 // poolGateway is the address of a pool's permanent node. The virtual machines are in the same /24.
@@ -83,10 +86,11 @@ func (p *pool) write(name, text string) string {
 }
 
 // token creates a join token, and returns its ID and the command line with which a machine uses it.
-func (p *pool) token(life string) (id string, commandLine []string) {
+func (p *pool) token(life string, flags ...string) (id string, commandLine []string) {
 	p.t.Helper()
 	var created struct{ ID, Token string }
-	if err := json.Unmarshal([]byte(terminal(p.t, "join-tokens", "create", "--region", "eu", "--life", life, "--json").wait(patience)), &created); err != nil {
+	args := append([]string{"join-tokens", "create", "--region", "eu", "--life", life, "--json"}, flags...)
+	if err := json.Unmarshal([]byte(terminal(p.t, args...).wait(patience)), &created); err != nil {
 		p.t.Fatal(err)
 	}
 	return created.ID, []string{"node", "--join", poolGateway, "--join-token-file", p.write(created.ID+".token", created.Token+"\r\n"), "--data", "data"}
@@ -177,10 +181,11 @@ func wantFailure(c *command, message string) {
 }
 
 // `rotunda node --join` writes to a real etcd with its issued certificate, drains on SIGTERM, and is refused after its
-// token is revoked. A copy of the control node refuses to start. node/meshtest has the other autoscaling scenarios.
+// token is revoked. A copy of the control node refuses to start. An edge works without etcd, which refuses its
+// certificate. node/meshtest has the other autoscaling scenarios.
 func TestAutoscalingCommands(t *testing.T) {
 	p := newPool(t)
-	id, commandLine := p.token("1h")
+	id, commandLine := p.token("1h", "--trusted")
 	p.token("1ms")
 	m := p.newMachine()
 	wantFailure(m.start("node", "--config", filepath.Join(p.dir, "node.yaml"), "--data", filepath.Join(m.home, "copy")), "is already in use by the running node at "+poolGateway)
@@ -197,5 +202,41 @@ func TestAutoscalingCommands(t *testing.T) {
 	wantFailure(m.start(commandLine...), "was revoked")
 	if list := terminal(t, "join-tokens", "list").wait(patience); !strings.Contains(list, "revoked") || !strings.Contains(list, "expired") || strings.Contains(list, "rotunda-edge") {
 		t.Errorf("join-tokens list:\n%s", list)
+	}
+
+	_, commandLine = p.token("1h")
+	m = p.newMachine()
+	node = m.start(commandLine...)
+	edge := m.awaitReady()
+	if m.createRoom(); !edge.Edge {
+		t.Errorf("a default token admitted %+v, want an edge", edge)
+	}
+	m.wantNoEtcd()
+	terminal(t, "members", "revoke", string(edge.ID)).wait(patience)
+	until(t, "the revoked edge is not listed", func() bool { return p.member(m).ID == "" })
+}
+
+// wantNoEtcd checks that etcd refuses the certificate of the machine's node, and accepts that of the permanent node.
+func (m *poolMachine) wantNoEtcd() {
+	m.t.Helper()
+	for name, want := range map[string]bool{filepath.Join(m.home, "data/autoscaled/node"): false, filepath.Join(m.dir, "fra-1"): true} {
+		pair, err := tls.LoadX509KeyPair(name+".crt", name+".key")
+		roots, rootsErr := textfile.CertPool(filepath.Join(m.dir, "ca.crt"))
+		if err = errors.Join(err, rootsErr); err != nil {
+			m.t.Fatal(err)
+		}
+		conn, err := tls.Dial("tcp", poolGateway+":2379", &tls.Config{
+			RootCAs: roots, NextProtos: []string{"h2"}, MinVersion: tls.VersionTLS13,
+			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil },
+		})
+		if err == nil { // in TLS 1.3, the server's verdict follows the handshake
+			_ = conn.SetDeadline(time.Now().Add(patience))
+			_, _ = conn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"))
+			_, err = conn.Read(make([]byte, 1))
+			conn.Close()
+		}
+		if want && err != nil || !want && (err == nil || !strings.Contains(err.Error(), "certificate")) {
+			m.t.Errorf("etcd answers %s with %v", name, err)
+		}
 	}
 }

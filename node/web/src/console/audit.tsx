@@ -15,6 +15,7 @@ const actions: Record<string, string> = {
   drainNode: "Drained a node",
   cancelDrain: "Cancelled a drain",
   forgetNode: "Forgot a node",
+  revokeNode: "Revoked a node",
 };
 
 /** describe names an action. One that is not listed above is spelled out: "testWebhook" becomes "Test webhook". */

@@ -31,16 +31,23 @@ export function NodeDialog({ node, mesh, close }: Props): JSX.Element {
       {mesh.problems.filter((problem) => problem.nodes?.includes(node.id)).map(({ severity, text }) => (
         <p key={text} class={`notice ${severity === "critical" ? "bad" : "warn"}`}>{text}</p>
       ))}
-      <Facts items={{ Status: <Badge tone={node.tone}>{node.status}</Badge>, Region: node.region, Role: node.control ? "Control node" : node.ephemeral ? "Autoscaled edge" : "Edge", "Went missing": node.missingSince && <Time at={node.missingSince} />, ...(node.running && load), Version: node.version }} />
+      <Facts items={{ Status: <Badge tone={node.tone}>{node.status}</Badge>, Region: node.region, Role: roleOf(node), "Went missing": node.missingSince && <Time at={node.missingSince} />, ...(node.running && load), Version: node.version }} />
       <Facts items={{ Address: node.url }} />
       {node.running && <Links node={node} />}
       <div class="actions">
         {node.state === "alive" && <button type="button" class="plain danger-words" onClick={() => confirm(() => DrainDialog)}>Drain…</button>}
         {node.state === "draining" && <button type="button" class="plain" onClick={() => confirm(() => CancelDrainDialog)}>Cancel the drain…</button>}
         {node.state === "dead" && <button type="button" class="plain danger-words" onClick={() => confirm(() => ForgetDialog)}>Forget…</button>}
+        {(node.edge || node.ephemeral) && <button type="button" class="plain danger-words" onClick={() => confirm(() => RevokeDialog)}>Revoke…</button>}
       </div>
     </Dialog>
   );
+}
+
+function roleOf(node: NodeView): string {
+  if (node.edge) return node.ephemeral ? "Autoscaled edge" : "Edge";
+  if (node.control) return "Control node";
+  return node.ephemeral ? "Autoscaled core node (trusted token)" : "Core node";
 }
 
 function Links({ node }: { node: NodeView }): JSX.Element {
@@ -121,6 +128,21 @@ function ForgetDialog({ node, close }: Props): JSX.Element {
   return (
     <ActionDialog title={`Forget ${node.id}?`} confirm="Forget the node" danger run={run} close={close}>
       <p class="soft">Do this if the node is gone permanently. It is removed from the list of nodes and its alert resolves. It can still rejoin later.</p>
+    </ActionDialog>
+  );
+}
+
+function RevokeDialog({ node, close }: Props): JSX.Element {
+  const { api } = useSession();
+  const run = async () => {
+    await api.revokeNode(node.id);
+    return `${node.id} was revoked.`;
+  };
+  return (
+    <ActionDialog title={`Revoke ${node.id}?`} confirm="Revoke the node" danger run={run} close={close}>
+      <p class="soft">The other nodes disconnect it at once, and its clients move to other nodes. It can never rejoin with this ID.</p>
+      {node.ephemeral && <p class="notice warn">Its join token stays valid. If the machine was stolen, replace the token too.</p>}
+      {!node.edge && <p class="notice bad">This node has the mesh's secrets. If it was stolen, rotate them.</p>}
     </ActionDialog>
   );
 }

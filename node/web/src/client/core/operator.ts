@@ -27,6 +27,7 @@ export interface MeshNode {
   silent?: number;
   isolated?: boolean;
   control?: boolean;
+  edge?: boolean;
   ephemeral?: boolean;
   missingSince?: string;
   startedAt?: string;
@@ -225,6 +226,7 @@ export class OperatorApi {
   drain = (node: string, force: boolean): Promise<void> => this.#call("POST", `/nodes/${segment(node)}/drain`, { force }, slowTimeoutMs);
   cancelDrain = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}/drain`);
   forget = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}`);
+  revokeNode = (node: string): Promise<void> => this.#call("POST", `/nodes/${segment(node)}/revoke`);
 
   rooms = (q: string, cursor: string): Promise<Page<LiveRoom>> => this.#page("/rooms", "rooms", { q, cursor });
   trace = (room: string): Promise<Trace> => this.#callRoom(room, "GET", "/trace");

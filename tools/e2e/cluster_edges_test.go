@@ -1,0 +1,80 @@
+package e2e
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+)
+
+// Two browsers load the page from a core node, whose media routes they cannot reach. They hold a private room through an edge,
+// and record and caption it. An operator then revokes the edge in the console.
+func TestBrowsersUseAnEdge(t *testing.T) {
+	mesh := startMeshOf(t, builtBinary(t), []string{"eu-west", "eu-west-edge"})
+	core, edge := mesh.urls[0], mesh.urls[1]
+	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
+	for _, p := range []*page{ada, bob} {
+		p.block([]*network.BlockPattern{{URLPattern: core + "/v1/rooms/*/whep*", Block: true}, {URLPattern: core + "/v1/rooms/*/whip*", Block: true}})
+	}
+	ada.open(edge + "/?raw") // the edge redirects to the core node
+	ada.press("Start a room")
+	ada.fill("Room title", "Board meeting")
+	ada.tick("Private")
+	ada.fill("Your name", "Ada")
+	ada.press("Go live")
+	ada.until("is in the room", phase("live"), patience)
+	ada.speaksUp()
+	ada.press("Share")
+	const shown = `[...document.querySelectorAll(".link-text")].map(e => e.textContent).find(t => t.includes("#key=")) ?? ""`
+	ada.until("sees the invitation link", `(`+shown+`) !== ""`, patience)
+	link, err := chromedp.Run(ada.ctx, chromedp.Evaluate[string](shown))
+	if err != nil || !strings.HasPrefix(link, core) {
+		t.Fatalf("the invitation link is %q (%v), want one to the core node", link, err)
+	}
+	ada.closes()
+
+	bob.open(link)
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.hears(adasVoice, true)
+	hasSessions := func(node int) func() bool {
+		return func() bool {
+			return mesh.series(t, node, "rotunda_speakers") == 1 && mesh.series(t, node, "rotunda_listeners") == 2
+		}
+	}
+	until(t, "the edge has all sessions", hasSessions(1))
+	ada.press("Mute")
+	bob.hearsNothing()
+	ada.press("Unmute")
+	bob.hears(adasVoice, true)
+
+	ada.press("More")
+	ada.press("Start recording")
+	ada.press("REC")
+	ada.sees("Your voice is being recorded.")
+	until(t, "the core node records", func() bool { return len(mesh.recordedSpeakers(t, 0, 1)) == 1 })
+	bob.hears(adasVoice, true)
+
+	room, _, _ := strings.Cut(strings.TrimPrefix(link, core+"/r/"), "#")
+	claims := token.Claims{User: "steno", ID: "steno", Room: rotunda.RoomID(room), Caption: true, Expires: time.Now().Add(time.Hour)}
+	stenographer := &caller{t: t, url: edge, Token: mesh.mint(t, claims)}
+	stenographer.call("POST", "/v1/rooms/"+room+"/captions", `{"lines":[{"text":"Good evening."}]}`, http.StatusNoContent, nil)
+	bob.press("Captions")
+	bob.until("reads the caption", lastCaption("Good evening.", ""), patience)
+
+	bob.block(nil)
+	ada.block(nil)
+	olga := openConsole(t, core, consoleOperator(t, mesh))
+	olga.clickOn(nodeButton(mesh.ids[1]))
+	olga.press("Revoke…")
+	olga.checkConsole("revoke")
+	olga.confirm("Revoke the node")
+	until(t, "the sessions have moved to the core node", hasSessions(0))
+	bob.hears(adasVoice, true)
+}
