@@ -1,5 +1,5 @@
 #cloud-config
-# User data for an autoscaled Rotunda node on Debian or Ubuntu. Every machine of a region gets the same file.
+# User data for an autoscaled Rotunda edge on Debian or Ubuntu. Every machine of a region gets the same file.
 # Replace the token, the address after --join and the package's URL and checksum. See docs/operate/autoscaling.md.
 write_files:
   # Any process on the machine may be able to read its user data. To avoid that, fetch the token from your secret store

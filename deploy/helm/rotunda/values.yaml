@@ -64,7 +64,7 @@ resources:
   requests: {cpu: "1", memory: 512Mi}
   limits: {memory: 2Gi}
 
-# edgePool adds autoscaled nodes, which this release's permanent nodes admit. keysSecret must then contain
+# edgePool adds autoscaled edges, which this release's permanent nodes admit. keysSecret must then contain
 # REGION.issuer, and config.log.control must be set. Each pod needs its own machine with a public address.
 edgePool:
   enabled: false
