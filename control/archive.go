@@ -29,7 +29,7 @@ const ArchiveStream rotunda.RoomID = "_archive"
 
 const (
 	archivedPrefix = "room/"
-	// endedListedMax is how many ended rooms stay in the directory, apart from those that must.
+	// endedListedMax limits the ended rooms in the directory. Rooms that cannot be archived yet may exceed it.
 	endedListedMax = 500
 	// pendingFor is how long an ended room stays in the directory while its recording or attendance report is not ready.
 	pendingFor = 24 * time.Hour

@@ -22,7 +22,7 @@ import (
 const (
 	// archiveCachedMax limits the cached pages and their rooms together.
 	archiveCachedMax = 4096
-	// archiveTTL is how long a page or a count is used. It matters only for changes that the directory does not report.
+	// archiveTTL limits the age of a cached page or count. It matters only for changes that the directory does not report.
 	archiveTTL = 30 * time.Second
 	// archiveReadsMax limits a node's concurrent reads of the archive, so that searches cannot overload the log.
 	archiveReadsMax = 8

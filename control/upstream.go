@@ -125,7 +125,7 @@ func (c *Control) offlineProof(s *room.State, a room.Actor, cmd room.Command) (p
 	return &u, err
 }
 
-// EdgeView is what an edge needs to know of a room besides its log.
+// EdgeView identifies the version of a room's summary that an edge has received.
 type EdgeView struct {
 	seq  uint64
 	bans *hostBans

@@ -21,7 +21,7 @@ func IsEdge(c *x509.Certificate) bool {
 	return slices.ContainsFunc(c.Extensions, func(e pkix.Extension) bool { return e.Id.Equal(edgeOID) })
 }
 
-// Peer is what a verified certificate proves about another node.
+// Peer holds the identity and role of a node, from its verified certificate.
 type Peer struct {
 	Identity
 	Edge bool

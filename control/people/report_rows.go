@@ -29,7 +29,7 @@ const (
 	reportsPerUpdate = (eventlog.RowsMax - 1) / 2
 	// reportsPerScan reports of the largest size fit into one response.
 	reportsPerScan = 200
-	// reportsTTL is how long a node keeps the reports that an operator has listed.
+	// reportsTTL limits the age of the cached reports that an operator has listed.
 	reportsTTL = 10 * time.Minute
 )
 
@@ -45,7 +45,7 @@ type reportRow struct {
 	version int64
 }
 
-// openReport is what every node knows of an open report.
+// openReport holds the fields of an open report that every node keeps.
 type openReport struct {
 	id    string
 	guest bool

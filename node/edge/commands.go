@@ -23,7 +23,7 @@ func userCommand(edge rotunda.NodeID, cmd room.Command) (room.Command, error) {
 	return nil, fmt.Errorf("%s is not a user's command at an edge: %w", cmd.Name(), room.ErrForbidden)
 }
 
-// edgeFacts is what a core node knows about a command that an edge sends in its own name.
+// edgeFacts holds the inputs for authorizing a command that an edge sends in its own name.
 type edgeFacts struct {
 	edge      rotunda.NodeID
 	cores     []rotunda.Member

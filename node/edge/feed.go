@@ -23,7 +23,7 @@ const (
 	publishEvery = 40 * time.Millisecond
 	// reviewEvery is how often it checks that each edge may still read its rooms.
 	reviewEvery = time.Second
-	// subscriptionLife is how long an edge gets a room's changes after it has read the room. A node reads each room that it
+	// A subscription ends subscriptionLife after the edge last read the room. A node reads each room that it
 	// follows every eventlog.CheckEvery.
 	subscriptionLife = 3 * eventlog.CheckEvery
 	// ticketGrace is how long an edge has to present another ticket after its user has lost access.
@@ -32,7 +32,7 @@ const (
 	roomsMax, backlogMax = 20_000, 1 << 15
 )
 
-// edgeState is what a core node keeps for an edge. It outlives the edge's feed, so that an edge which restarts learns which
+// edgeState holds an edge's feed and subscriptions. It outlives the edge's feed, so that an edge which restarts learns which
 // rooms it had. Its fields are guarded by Gateway.mu.
 type edgeState struct {
 	feed  chan update // nil while the edge is not connected; closed to disconnect it

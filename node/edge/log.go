@@ -15,7 +15,7 @@ import (
 	"rotunda/internal/wait"
 )
 
-// rowsTTL is how long an edge uses a profile before it reads it again. It is not told of changes, because that would cost
+// rowsTTL limits the age of a cached profile. An edge is not notified of changes, because that would cost
 // traffic for every edit in the mesh.
 const rowsTTL = 30 * time.Second
 

@@ -27,7 +27,7 @@ import (
 const (
 	// connectTimeout limits the handshake with a core node and its first update.
 	connectTimeout = 3 * time.Second
-	// connectRetry is the pause between two attempts, and avoidFor is how long a core node that failed is the last choice.
+	// connectRetry is the pause between two attempts, and a core node that failed is the last choice for avoidFor.
 	connectRetry, avoidFor = 100 * time.Millisecond, 30 * time.Second
 	// reconsiderEvery is how often an edge looks for a better core node.
 	reconsiderEvery = 2 * time.Second
