@@ -108,6 +108,7 @@ func (r *Report) page() string {
 	r.pageAge(p)
 	r.pageCopies(p)
 	r.pageLost(p)
+	r.Control.page(p)
 	p("")
 	p("## Assumptions")
 	p("")
