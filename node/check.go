@@ -67,6 +67,14 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	return append(problems, joins.CheckIssuers(cfg)...)
 }
 
+// Warnings returns warnings about settings that are valid but probably unintended.
+func Warnings(cfg config.Config) []string {
+	if id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()); err == nil && id.Edge() {
+		cfg.Gossip.Seeds = nil // an edge has seeds but no log, which is a mistake only on a core node
+	}
+	return cfg.Warnings()
+}
+
 // CheckPage returns an error if browsers would reject http.cert because it has expired, or if a name of the node has no
 // certificate. The node starts regardless.
 func CheckPage(cfg config.Config) error {

@@ -97,20 +97,15 @@ func (n *Node) applyRevocations(ctx context.Context) error {
 		if n.mesh.Revoked(n.cfg.ID) {
 			return errors.New("an operator has revoked this node")
 		}
-		if len(revoked) == 0 {
-			continue
-		}
-		for _, m := range n.members.List() {
-			if m.State == rotunda.Dead && n.mesh.Revoked(m.ID) {
-				_ = n.members.Forget(m.ID) // it fails only if another node was faster
-			}
-		}
 	}
 	return nil
 }
 
 // RevokeNode implements feature.Node.
 func (n *Node) RevokeNode(ctx context.Context, by rotunda.UserID, id rotunda.NodeID) error {
+	if n.mesh.Revoked(id) {
+		return nil
+	}
 	if err := n.members.CheckRevocable(id); err != nil {
 		return err
 	}

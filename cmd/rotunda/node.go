@@ -123,7 +123,7 @@ func (t *terminal) good(ctx context.Context, cfg config.Config) error {
 		return logErr
 	}
 	fmt.Fprintf(t.out, "good: node %s in %s, page at %s\n", cfg.ID, cfg.Region, cfg.HTTP.URL)
-	for _, warning := range cfg.Warnings() {
+	for _, warning := range node.Warnings(cfg) {
 		fmt.Fprintf(t.err, "warning: %s\n", warning)
 	}
 	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckDescriptors(cfg), node.CheckBranding(cfg), logErr} {

@@ -29,7 +29,7 @@ import (
 )
 
 const (
-	// callTimeout limits a call at the core node.
+	// callTimeout is the timeout of a call to the core node.
 	callTimeout = 3 * time.Second
 	// streamIdleMax is how long a core node keeps an unused stream. An edge closes its own sooner.
 	streamIdleMax = 2 * time.Minute
@@ -54,12 +54,12 @@ type Gateway struct {
 	tasks sync.WaitGroup
 
 	mu       sync.Mutex      // guards the rest; never held while the Mesh is called
-	ctx      context.Context // of Serve
+	ctx      context.Context // passed to Serve
 	edges    map[rotunda.NodeID]*edgeState
 	watches  map[rotunda.RoomID]*roomWatch
 	status   logStatus
 	refusals people.Refusals // as last sent
-	version  [2]uint64       // of refusals
+	version  [2]uint64       // the version of refusals
 }
 
 // NewGateway returns a Gateway. Call Serve to start it.

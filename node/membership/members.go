@@ -98,7 +98,9 @@ func (m *Members) View() health.View {
 	log := m.cfg.LogAvailable()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.tracker.Update(time.Now(), health.Observation{Members: m.cfg.Mesh.Members(), Partition: m.cfg.Monitor.Partition(), Log: log})
+	return m.tracker.Update(time.Now(), health.Observation{
+		Members: m.cfg.Mesh.Members(), Partition: m.cfg.Monitor.Partition(), Log: log, Revoked: m.cfg.Mesh.Revoked,
+	})
 }
 
 // List returns the nodes of the mesh for operators, sorted by ID. A node that stopped without leaving the mesh is

@@ -302,3 +302,23 @@ func TestRevokeOneEdge(t *testing.T) {
 		p.awaitServing(p.AddInstance("new", poolRegion).Join(p.permanent, token))
 	})
 }
+
+// A permanent edge can be revoked while it is missing, and twice. It is then no longer listed.
+func TestRevokeAMissingEdge(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := startEdgeMesh(t)
+		time.Sleep(2 * time.Second) // for the list of known nodes to be saved
+		m.Kill(m.far)
+		us := m.Restart(m.us)
+		for range 2 {
+			noError(t, us.Admin().Call(t.Context(), "POST", "/v1/members/"+string(m.far.ID)+"/revoke", nil, nil))
+			time.Sleep(2 * time.Second)
+		}
+		for _, n := range []*meshtest.Node{us, m.eu, m.near} {
+			if list := n.AdminGet("/v1/members").Body; strings.Contains(list, string(m.far.ID)) {
+				t.Errorf("%s lists the revoked edge: %s", n.ID, list)
+			}
+		}
+	})
+}

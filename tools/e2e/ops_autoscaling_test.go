@@ -206,7 +206,7 @@ func TestAutoscalingCommands(t *testing.T) {
 
 	_, commandLine = p.token("1h")
 	m = p.newMachine()
-	node = m.start(commandLine...)
+	m.start(commandLine...)
 	edge := m.awaitReady()
 	if m.createRoom(); !edge.Edge {
 		t.Errorf("a default token admitted %+v, want an edge", edge)

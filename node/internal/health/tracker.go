@@ -48,6 +48,7 @@ type Node struct {
 	Addresses    rotunda.Addresses `json:"addresses"`
 	Version      string            `json:"version"`
 	Control      bool              `json:"control,omitempty"`
+	Edge         bool              `json:"edge,omitempty"`
 	Ephemeral    bool              `json:"ephemeral,omitempty"`
 	Seen         time.Time         `json:"seen"` // when it was last known to be up
 	MissingSince time.Time         `json:"missing_since,omitzero"`
@@ -56,7 +57,7 @@ type Node struct {
 }
 
 func nodeOf(m rotunda.Member) Node {
-	return Node{ID: m.ID, Region: m.Region, Addresses: m.Addresses, Version: m.Version, Control: m.Control, Ephemeral: m.Ephemeral}
+	return Node{ID: m.ID, Region: m.Region, Addresses: m.Addresses, Version: m.Version, Control: m.Control, Edge: m.Edge, Ephemeral: m.Ephemeral}
 }
 
 func (n Node) missing() bool { return !n.MissingSince.IsZero() }
@@ -140,7 +141,8 @@ func (t *Tracker) Forget(now time.Time, id rotunda.NodeID) error {
 type Observation struct {
 	Members   []rotunda.Member // including the observer
 	Partition plan.Partition
-	Log       bool // the control log is available to the observer
+	Log       bool                      // the control log is available to the observer
+	Revoked   func(rotunda.NodeID) bool // reports whether an operator has excluded a node; may be nil
 }
 
 // Update applies an observation and returns the resulting view.
@@ -158,6 +160,8 @@ func (t *Tracker) Update(now time.Time, o Observation) View {
 		case listed[id]:
 		case n.Ephemeral:
 			delete(t.nodes, id)
+		case o.Revoked != nil && o.Revoked(id):
+			t.depart(Departure{ID: id, At: now})
 		default:
 			v.Members = append(v.Members, t.absent(now, n))
 		}
@@ -203,7 +207,7 @@ func (t *Tracker) absent(now time.Time, n Node) rotunda.Member {
 		t.put(n)
 	}
 	m := rotunda.Member{
-		ID: n.ID, Region: n.Region, State: rotunda.Suspect, Addresses: n.Addresses, Version: n.Version, Control: n.Control,
+		ID: n.ID, Region: n.Region, State: rotunda.Suspect, Addresses: n.Addresses, Version: n.Version, Control: n.Control, Edge: n.Edge,
 		Coordinate: rotunda.Coordinate{Error: 1.5}, MissingSince: n.MissingSince, // this error means that the position is unknown
 	}
 	if n.missing() {
