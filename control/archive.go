@@ -33,7 +33,7 @@ const (
 	endedListedMax = 500
 	// pendingFor is how long an ended room stays in the directory while its recording or attendance report is not ready.
 	pendingFor = 24 * time.Hour
-	// archiveWorkers rooms are archived at a time, for up to archiveFor in each scan.
+	// archiveWorkers is the number of rooms that are archived concurrently. archiveFor limits the duration of a scan.
 	archiveWorkers = 4
 	archiveFor     = retainEvery * 2 / 3
 )
@@ -110,7 +110,7 @@ func (m *maintenance) archive(ctx context.Context, e *lobby.Entry, compacted boo
 		return err
 	}
 	err := m.retire(ctx, e.ID, e.Seq)
-	if errors.Is(err, eventlog.ErrConflict) { // the new event may be an erasure that has already looked for rows
+	if errors.Is(err, eventlog.ErrConflict) { // a concurrent erasure may have scanned the archive before these rows were written
 		return errors.Join(err, m.c.replaceArchived(ctx, e.ID, nil, func(old *lobby.Entry) bool { return old.Seq == e.Seq }))
 	}
 	return err
