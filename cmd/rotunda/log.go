@@ -176,7 +176,7 @@ keep working, so run it on one control node at a time.`,
 			if asJSON {
 				return t.printJSON(done)
 			}
-			fmt.Fprintf(t.out, "the log uses %.1f of %.0f MiB; it used %.1f MiB before\n", float64(done.After)/(1<<20), float64(done.Most)/(1<<20), float64(done.Before)/(1<<20))
+			fmt.Fprintf(t.out, "%.1f MiB of %.0f, before %.1f\n", float64(done.After)/(1<<20), float64(done.Most)/(1<<20), float64(done.Before)/(1<<20))
 			return nil
 		},
 	}
