@@ -306,7 +306,7 @@ func TestCrowdSharesReads(t *testing.T) {
 	for visibility, c := range map[string]struct {
 		reads int
 		wait  time.Duration // besides the two round trips of the connection and the request
-	}{"private": {100, 70 * time.Millisecond}, "public": {5, 0}} { // a node's own probes read the log too
+	}{"private": {100, 70 * time.Millisecond}, "public": {5, 0}} { // a node's own probes and its audit of the room read the log too
 		scenario(t, visibility, func(t *testing.T) {
 			m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) { c.Limits.Players = 2000 }}, "us-east")
 			n := m.Node("us-east")
@@ -320,6 +320,7 @@ func TestCrowdSharesReads(t *testing.T) {
 			if id.Private() {
 				ada.Expect(http.StatusOK, "PATCH", api.RoomPath(id, "/admission"), fmt.Sprintf(`{"key":%q}`, invitationKey))
 			}
+			time.Sleep(3 * time.Second) // the node reads the host's followers once, after the room has started
 			began := time.Now()
 			ada.Request("GET", "/v1/ping", "")
 			roundTrips, before := time.Since(began), n.LogReads()
