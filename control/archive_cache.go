@@ -24,6 +24,11 @@ const (
 	archiveCachedMax = 4096
 	// archiveTTL limits the age of a cached page or count. It matters only for changes that the directory does not report.
 	archiveTTL = 30 * time.Second
+	// archiveRefreshAfter is the age at which the use of a page or count refreshes it in the background. Popular lists
+	// therefore never wait for the log.
+	archiveRefreshAfter = 2 * archiveTTL / 3
+	// archiveRefreshesMax limits the refreshes that wait. Further entries expire.
+	archiveRefreshesMax = 16
 	// archiveReadsMax limits a node's concurrent reads of the archive, so that searches cannot overload the log.
 	archiveReadsMax = 8
 )
@@ -34,6 +39,7 @@ type archiveCache struct {
 	generation atomic.Uint64
 	reading    chan struct{} // a semaphore
 	counts     *lru.Cache[[sha256.Size]byte, archiveCount]
+	refreshes  chan func(context.Context) // never closed
 
 	mu     sync.Mutex // guards the rest
 	pages  *simplelru.LRU[archiveRange, archivePage]
@@ -51,19 +57,55 @@ type archivePage struct {
 	last  string         // the key suffix of the last row, if more rows may follow
 	rows  int
 
-	generation uint64
-	readAt     time.Time
+	freshness
 }
 
 type archiveCount struct {
 	rooms      int
 	incomplete bool
+	freshness
+}
+
+// freshness describes when a cached value was read.
+type freshness struct {
 	generation uint64
-	at         time.Time
+	readAt     time.Time
+	refreshing *atomic.Bool // a refresh has been queued
+}
+
+func (a *archiveCache) stamp(now time.Time) freshness {
+	return freshness{a.generation.Load(), now, new(atomic.Bool)}
+}
+
+// usable reports whether a cached value is current. If it expires soon, usable queues a call of refresh.
+func (a *archiveCache) usable(f freshness, now time.Time, refresh func(context.Context)) bool {
+	age := now.Sub(f.readAt).Abs()
+	if f.generation != a.generation.Load() || age >= archiveTTL {
+		return false
+	}
+	if age >= archiveRefreshAfter && !f.refreshing.Swap(true) {
+		select {
+		case a.refreshes <- refresh:
+		default:
+		}
+	}
+	return true
+}
+
+// refresh runs the queued refreshes until ctx ends.
+func (a *archiveCache) refresh(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case read := <-a.refreshes:
+			read(ctx)
+		}
+	}
 }
 
 func newArchiveCache() *archiveCache {
-	a := &archiveCache{reading: make(chan struct{}, archiveReadsMax)}
+	a := &archiveCache{reading: make(chan struct{}, archiveReadsMax), refreshes: make(chan func(context.Context), archiveRefreshesMax)}
 	a.counts, _ = lru.New[[sha256.Size]byte, archiveCount](archiveCachedMax) // both fail only for a size below 1
 	a.pages, _ = simplelru.NewLRU(archiveCachedMax, func(_ archiveRange, p archivePage) { a.weight -= 1 + len(p.rooms) })
 	return a
@@ -88,14 +130,19 @@ func (a *archiveCache) add(r archiveRange, p archivePage) {
 
 // cachedArchive is like scanArchive, but uses the cache. If the log is unavailable, it also accepts an old page.
 func (c *Control) cachedArchive(ctx context.Context, r archiveRange) (archivePage, error) {
+	read := func(ctx context.Context) (archivePage, error) {
+		p, err := c.scanArchive(ctx, r)
+		if err == nil {
+			c.archive.add(r, p)
+		}
+		return p, err
+	}
 	cached, ok := c.archive.get(r)
-	if ok && c.cfg.Now().Sub(cached.readAt).Abs() < archiveTTL {
+	if ok && c.archive.usable(cached.freshness, c.cfg.Now(), func(ctx context.Context) { _, _ = read(ctx) }) {
 		return cached, nil
 	}
-	p, err := c.scanArchive(ctx, r)
-	if err == nil {
-		c.archive.add(r, p)
-	} else if ok {
+	p, err := read(ctx)
+	if err != nil && ok {
 		return cached, nil
 	}
 	return p, err
@@ -103,7 +150,7 @@ func (c *Control) cachedArchive(ctx context.Context, r archiveRange) (archivePag
 
 // scanArchive reads a page of the archive. The error wraps ErrUnavailable.
 func (c *Control) scanArchive(ctx context.Context, r archiveRange) (archivePage, error) {
-	p := archivePage{generation: c.archive.generation.Load(), readAt: c.cfg.Now()}
+	p := archivePage{freshness: c.archive.stamp(c.cfg.Now())}
 	rows, err := c.scanRows(ctx, r)
 	if err != nil {
 		return p, fmt.Errorf("read the archive of ended rooms: %w: %w", ErrUnavailable, err)

@@ -2,6 +2,7 @@ package control
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -248,4 +249,45 @@ func TestRestoredRoomIsErasedAgainByAnyNode(t *testing.T) {
 			t.Errorf("the log still has the room: %s", text)
 		}
 	})
+}
+
+// A list that is in steady use is refreshed in the background, so no request waits for the log.
+func TestPopularListDoesNotWaitForTheLog(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		slow := &slowScans{Log: log}
+		n := startWith(t, Config{Log: slow, Node: "n1"})
+		synctest.Wait()
+		n.endRooms(rand.New(rand.NewPCG(52, 2)), listedInTests+200)
+		time.Sleep(finalizeAfter + retainEvery)
+		slow.delay.Store(int64(50 * time.Millisecond))
+		r := lobby.Request{Query: lobby.Query{}.For(lobby.Caller{Operator: true}), Phase: room.Ended, Limit: 8}
+		for i := range 100 {
+			began := time.Now()
+			p := n.Page(t.Context(), r)
+			if waited := time.Since(began) > 0; waited != (i == 0) || p.Total != listedInTests+200 {
+				t.Fatalf("request %d took %v and counts %d rooms", i, time.Since(began), p.Total)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+// slowScans is a log that delays the scans of its tables.
+type slowScans struct {
+	eventlog.Log
+	delay atomic.Int64
+}
+
+type slowTable struct {
+	eventlog.Table
+	delay time.Duration
+}
+
+func (l *slowScans) Table(stream rotunda.RoomID) eventlog.Table {
+	return slowTable{l.Log.Table(stream), time.Duration(l.delay.Load())}
+}
+
+func (t slowTable) Scan(ctx context.Context, prefix, after string, limit int) ([]eventlog.Row, error) {
+	time.Sleep(t.delay)
+	return t.Table.Scan(ctx, prefix, after, limit)
 }

@@ -168,6 +168,7 @@ func (c *Control) Run(ctx context.Context) error {
 	g.Go(func() error { return c.keepDirectory(gctx) })
 	g.Go(func() error { return c.followers.Run(gctx, before) })
 	g.Go(func() error { return c.writer.Run(gctx) })
+	g.Go(func() error { return c.archive.refresh(gctx) })
 	g.Go(func() error { return c.maintenance.Run(gctx) })
 	err := g.Wait()
 	c.writer.drain()

@@ -21,8 +21,6 @@ const (
 	examinedMax = 5000
 	// countStaleMax is how long a count is used although rooms have left the directory since.
 	countStaleMax = 5 * time.Second
-	// cappedCountStaleMax is the same for a count that stopped at examinedMax. It is the most expensive, and only a lower bound.
-	cappedCountStaleMax = 5 * time.Minute
 )
 
 // Page returns a page of a room list, from both the directory and the archive.
@@ -196,16 +194,18 @@ func (c *Control) countArchived(ctx context.Context, listed *lobby.Index, r lobb
 
 // count counts the matches under some prefixes, and caches the result for the selection of r.
 func (c *Control) count(ctx context.Context, r lobby.Request, prefixes []string, match func(*lobby.Entry) bool) archiveCount {
-	key, n := r.Selection(), archiveCount{generation: c.archive.generation.Load(), at: c.cfg.Now()}
-	if cached, ok := c.archive.counts.Get(key); ok {
-		age := n.at.Sub(cached.at).Abs()
-		if age < countStaleMax || age < archiveTTL && cached.generation == n.generation || age < cappedCountStaleMax && cached.incomplete {
-			return cached
+	key, now := r.Selection(), c.cfg.Now()
+	read := func(ctx context.Context) archiveCount {
+		n := archiveCount{freshness: c.archive.stamp(c.cfg.Now())}
+		found, err := c.search(ctx, archiveSearch{prefixes, "", examinedMax, match})
+		if n.rooms, n.incomplete = len(found.rooms), err != nil || found.horizon != nil; err == nil {
+			c.archive.counts.Add(key, n)
 		}
+		return n
 	}
-	found, err := c.search(ctx, archiveSearch{prefixes, "", examinedMax, match})
-	if n.rooms, n.incomplete = len(found.rooms), err != nil || found.horizon != nil; err == nil {
-		c.archive.counts.Add(key, n)
+	cached, ok := c.archive.counts.Get(key)
+	if ok && (now.Sub(cached.readAt).Abs() < countStaleMax || c.archive.usable(cached.freshness, now, func(ctx context.Context) { read(ctx) })) {
+		return cached
 	}
-	return n
+	return read(ctx)
 }
