@@ -97,6 +97,9 @@ type Config struct {
 	// PruneRows deletes obsolete rows from the table of an ended room. It is called before each final compaction, which
 	// follows every change to the room, and in every pass that looks for expired rooms. It may be nil.
 	PruneRows func(ctx context.Context, s *room.State) error
+	// ListenByRoom makes the node subscribe to each room that it uses, instead of to the entries of all rooms. It saves traffic
+	// if the log is on another machine.
+	ListenByRoom bool
 	// Upstream is set only on an edge. It executes a command at a core node, and returns the room's resulting sequence number.
 	Upstream func(context.Context, UpstreamCommand) (seq uint64, err error)
 	Disk     *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system

@@ -28,7 +28,7 @@ type followers struct {
 	mu          sync.Mutex // guards the fields below
 	rooms       map[rotunda.RoomID]*follower
 	pending     []*follower // followers that are waiting for supervise to start reading their log
-	resubscribe func()      // restarts the subscription to the log
+	logReplaced bell        // rung and replaced when the log has been replaced, which restarts the subscriptions
 	available   bool        // the last probe succeeded
 	probeErr    error       // the error of the last probe
 	auditing    bool        // an audit is running
@@ -37,7 +37,7 @@ type followers struct {
 func newFollowers(c *Control) *followers {
 	return &followers{
 		c: c, cfg: &c.cfg, wake: make(chan struct{}, 1), followed: make(chan struct{}, 1),
-		rooms: map[rotunda.RoomID]*follower{}, resubscribe: func() {},
+		rooms: map[rotunda.RoomID]*follower{}, logReplaced: newBell(),
 	}
 }
 
@@ -47,7 +47,12 @@ func (fs *followers) Run(ctx context.Context, saved []checkpointLine) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return fs.verifyCheckpoints(ctx, saved) })
 	g.Go(func() error { return fs.probe(ctx) })
-	g.Go(func() error { return fs.listen(ctx) })
+	if !fs.cfg.ListenByRoom {
+		g.Go(func() error {
+			fs.listen(ctx, "")
+			return nil
+		})
+	}
 	g.Go(func() error { return fs.supervise(ctx, g) })
 	return g.Wait()
 }
@@ -148,27 +153,32 @@ func (fs *followers) supervise(ctx context.Context, g *errgroup.Group) error {
 				})
 			}
 		case <-fs.wake:
-			for _, f := range fs.takePending(ctx) {
-				g.Go(func() error {
-					fs.follow(f.ctx, f)
-					return nil
-				})
-			}
+			fs.startPending(ctx, g)
 		}
 	}
 }
 
-func (fs *followers) takePending(ctx context.Context) []*follower {
+// startPending starts the scheduled reads, and the subscriptions of new followers.
+func (fs *followers) startPending(ctx context.Context, g *errgroup.Group) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	out := fs.pending
-	for _, f := range out {
+	for _, f := range fs.pending {
 		if f.ctx == nil {
-			f.ctx, f.cancel = context.WithCancel(ctx)
+			if f.ctx, f.cancel = context.WithCancel(ctx); fs.cfg.ListenByRoom {
+				g.Go(func() error {
+					fs.listen(f.ctx, f.id)
+					return nil
+				})
+			}
 		}
+		g.Go(func() error {
+			if restored := fs.follow(f.ctx, f); restored {
+				fs.eraseAgain(ctx, f)
+			}
+			return nil
+		})
 	}
 	fs.pending = nil
-	return out
 }
 
 // scheduleStaleReads schedules a read of the rooms that have not been read for eventlog.CheckEvery. It runs once a

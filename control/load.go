@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,24 +18,28 @@ import (
 // foldedMax limits the attempts to read a room that is compacted during the read.
 const foldedMax = 3
 
-// listen subscribes to the log and passes new entries to the followers until ctx ends.
-func (fs *followers) listen(ctx context.Context) error {
+// listen subscribes to a room, or to all rooms if id is empty, and passes new entries to the followers until ctx ends.
+func (fs *followers) listen(ctx context.Context, id rotunda.RoomID) {
 	for {
 		lctx, cancel := context.WithCancel(ctx)
 		fs.mu.Lock()
-		fs.resubscribe = cancel
+		stop := context.AfterFunc(fs.logReplaced, cancel)
 		fs.mu.Unlock()
-		_ = fs.cfg.Log.Listen(lctx, "", fs.appended)
+		_ = fs.cfg.Log.Listen(lctx, id, func(changed rotunda.RoomID, entries []eventlog.Entry) error {
+			fs.appended(cmp.Or(changed, id), entries)
+			return nil
+		})
+		stop()
 		cancel()
 		if !wait.Sleep(ctx, retryWait) {
-			return ctx.Err()
+			return
 		}
 	}
 }
 
 // appended receives a room's new entries. No entries means that some may have been missed; an empty id means in any
 // room.
-func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) error {
+func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) {
 	var who []*follower
 	fs.mu.Lock()
 	if f := fs.rooms[id]; f != nil {
@@ -50,7 +55,6 @@ func (fs *followers) appended(id rotunda.RoomID, entries []eventlog.Entry) error
 			fs.mu.Unlock()
 		}
 	}
-	return nil
 }
 
 // told applies pushed entries and reports whether it could. The state must come from the log and reach the first entry.
@@ -62,8 +66,8 @@ func (f *follower) told(entries []eventlog.Entry) bool {
 }
 
 // follow loads a room or reads the entries that its follower missed. It returns once caught up; listen delivers later
-// entries.
-func (fs *followers) follow(ctx context.Context, f *follower) {
+// entries. It reports whether it has dropped the follower because a new log has a different version of the room.
+func (fs *followers) follow(ctx context.Context, f *follower) (restored bool) {
 	select {
 	case <-f.loaded:
 	default:
@@ -74,7 +78,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 			f.mu.Unlock()
 			fs.forget(f)
 			close(f.loaded)
-			return
+			return false
 		}
 		close(f.loaded)
 	}
@@ -90,7 +94,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 		if errors.Is(err, eventlog.ErrBroken) {
 			if err = fs.handleBroken(ctx, f, err); errors.Is(err, eventlog.ErrBroken) && fs.restoredToNewLog(ctx, f) {
 				fs.forget(f) // the next request loads the room from the new log
-				return
+				return true
 			}
 		}
 		if errors.Is(err, eventlog.ErrBroken) {
@@ -101,6 +105,7 @@ func (fs *followers) follow(ctx context.Context, f *follower) {
 		fs.mu.Unlock()
 		wait.Sleep(ctx, delay)
 	}
+	return false
 }
 
 // begins reports whether another read is needed, and records whether one is running.

@@ -294,3 +294,31 @@ func TestRetired(t *testing.T) {
 		}
 	})
 }
+
+// With ListenByRoom, a node subscribes only to the rooms that it uses, and gets their changes without a read.
+func TestListenByRoom(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		own := &faulty{Log: log}
+		writer, n := start(t, log, "n1"), startWith(t, Config{Log: own, Node: "n2", ListenByRoom: true})
+		used := writer.create("Used")
+		writer.create("Other")
+		wantListens := func(want int32) {
+			t.Helper()
+			if synctest.Wait(); own.listens.Load() != want {
+				t.Errorf("the node has %d subscriptions, want %d", own.listens.Load(), want)
+			}
+		}
+		wantListens(0)
+		n.get(used)
+		wantListens(1)
+		reads := own.reads.Load()
+		want := writer.do(used, bob, room.Request{})
+		synctest.Wait()
+		wantSame(t, n.followers.peek(used), want)
+		if more := own.reads.Load() - reads; more > 0 {
+			t.Errorf("the change caused %d reads", more)
+		}
+		time.Sleep(2 * idleMax)
+		wantListens(0)
+	})
+}

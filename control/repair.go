@@ -8,6 +8,8 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/room"
+	"rotunda/internal/jobstatus"
 )
 
 const (
@@ -25,7 +27,10 @@ type RepairFunc func(context.Context) ([]string, error)
 // state. handleBroken returns nil if the log was repaired, ErrBroken if the copy cannot repair it, and another error if
 // the log changed or did not respond.
 func (fs *followers) handleBroken(ctx context.Context, f *follower, found error) error {
-	_, at := f.current()
+	s, at := f.current()
+	if !s.Erased.At.IsZero() {
+		return found // the copy of an erased room is never written back
+	}
 	fs.cfg.Logger.Error("room's log is broken: keeping the last state", "room", f.id, "seq", at.Seq, "hash", at.Hash, "error", found)
 	_, err := fs.c.repair(ctx, f.id, f.repair)
 	return err
@@ -37,7 +42,8 @@ func (fs *followers) observeLogID(log string) {
 		fs.cfg.Logger.Warn("the control log was replaced; discarding this node's checkpoints", "log", log)
 		fs.mu.Lock()
 		defer fs.mu.Unlock()
-		fs.resubscribe() // subscribe to the new log
+		fs.logReplaced.ring()
+		fs.logReplaced = newBell()
 	}
 }
 
@@ -66,6 +72,13 @@ func (fs *followers) restoredToNewLog(ctx context.Context, f *follower) bool {
 	}
 	fs.cfg.Logger.Warn("room differs in the new log; discarding the local copy", "room", f.id, "seq", head.Seq)
 	return true
+}
+
+// eraseAgain erases a restored room if this node's discarded copy of it was erased.
+func (fs *followers) eraseAgain(ctx context.Context, discarded *follower) {
+	if s, _ := discarded.current(); !s.Erased.At.IsZero() && !fs.c.onEdge() {
+		fs.c.maintenance.report(ctx, jobstatus.RoomRetention, s.ID, fs.c.Erase(ctx, s.ID, room.Actor{System: true}))
+	}
 }
 
 // repair runs repairFunc on a stream, logs the result and updates the metrics.

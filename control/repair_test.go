@@ -317,3 +317,23 @@ func TestRepairLongRoom(t *testing.T) {
 		})
 	}
 }
+
+// A backup brings back a room that this node has seen erased. The node erases it again, without waiting for the user stream.
+func TestErasedCopyErasesTheRestoredRoom(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		swapped, fresh := &swap{Log: log}, &eventlog.Memory{ID: "another"}
+		n := start(t, swapped, "n1")
+		id := n.create("Secret")
+		copyStream(t, fresh, log, id, 1)
+		check(t, n.Erase(t.Context(), id, ada))
+		synctest.Wait()
+		swapped.to(&faulty{Log: fresh})
+		time.Sleep(2 * probeEvery)
+		if text := storedText(t, fresh, id); strings.Contains(text, "Secret") {
+			t.Errorf("the new log still has the room: %s", text)
+		}
+		if said := n.said.String(); strings.Contains(said, "log is broken") {
+			t.Errorf("the node reports a broken log:\n%s", said)
+		}
+	})
+}

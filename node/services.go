@@ -128,7 +128,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision),
 		Neighbours:       &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch},
 		Retention:        control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
-		PeersReadArchive: n.upgraded, Erased: s.people.WasErased,
+		PeersReadArchive: n.upgraded, Erased: s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
 		PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs), UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{
 			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, autoscale.Stream: n.joins.Repair,

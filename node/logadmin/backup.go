@@ -104,7 +104,7 @@ func (a *Admin) restore(w http.ResponseWriter, r *http.Request) error {
 		a.Audit(r, audit.Entry{Action: "restoreLog"})
 	}
 	a.loadBans(r.Context())
-	a.Tasks.Start(a.eraseAgain)
+	a.eraseAgain(r.Context())
 	notes := describeSkipped(skipped)
 	if err := a.restoreAvatars(r.Context(), file); err != nil {
 		notes = append(notes, fmt.Sprintf("skipped some avatars; repeat the command to restore them: %v", err))

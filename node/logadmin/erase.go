@@ -132,19 +132,23 @@ func (a *Admin) withMoreSpace(ctx context.Context, err error, write func() error
 // reeraseEvery, for reeraseFor.
 const reeraseEvery, reeraseFor = time.Second, 10 * time.Minute
 
-// eraseAgain erases the rooms that were erased after the restored backup was taken.
+// eraseAgain erases the rooms that were erased after the restored backup was taken. It returns after those that this node knows
+// of, and keeps looking for others in the background.
 func (a *Admin) eraseAgain(ctx context.Context) {
 	done := map[rotunda.RoomID]bool{}
-	for began := time.Now(); ; {
+	pass := func(ctx context.Context) {
 		for id := range a.People.Erased() {
 			if !done[id] && ctx.Err() == nil {
 				done[id] = a.reerase(ctx, id)
 			}
 		}
-		if time.Since(began) >= reeraseFor || !wait.Sleep(ctx, reeraseEvery) {
-			return
-		}
 	}
+	pass(ctx)
+	a.Tasks.Start(func(ctx context.Context) {
+		for began := time.Now(); time.Since(began) < reeraseFor && wait.Sleep(ctx, reeraseEvery); {
+			pass(ctx)
+		}
+	})
 }
 
 // reerase erases a room unless it is erased already, and reports whether the room needs no further attempt.

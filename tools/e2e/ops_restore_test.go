@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -87,11 +88,13 @@ func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string)
 	ada := newCaller(t, m[3].url(), "Ada")
 	title := func(m *machine, room string) string {
 		var r struct{ Title string }
-		c := newCaller(t, m.url(), "Cy")
-		if status, _ := c.ask("GET", "/v1/rooms/"+room, "", ""); status != http.StatusOK {
+		status, body := newCaller(t, m.url(), "Cy").ask("GET", "/v1/rooms/"+room, "", "")
+		if status != http.StatusOK {
 			return ""
 		}
-		c.call("GET", "/v1/rooms/"+room, "", http.StatusOK, &r)
+		if err := json.Unmarshal(body, &r); err != nil {
+			t.Fatal(err)
+		}
 		return r.Title
 	}
 	rename := func(room, title string) {
