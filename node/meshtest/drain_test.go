@@ -3,6 +3,8 @@ package meshtest_test
 import (
 	"bytes"
 	"errors"
+	"flag"
+	"fmt"
 	"io"
 	"slices"
 	"sync"
@@ -185,4 +187,36 @@ func TestRollingRestartLosesNoFrame(t *testing.T) {
 			l.wantSweep(t, 2*len(m.Nodes())) // to the standby, and then to the host's node
 		}
 	})
+}
+
+var stallSeeds = flag.Uint64("stall.seeds", 2, "the number of seeds for TestRollingRestartOnBusyMachines")
+
+// A rolling restart loses no frame either if the nodes are close together, and all machines pause now and then.
+func TestRollingRestartOnBusyMachines(t *testing.T) {
+	t.Parallel()
+	for seed := range *stallSeeds {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				stalls := meshtest.Stalls{Seed: seed, Max: 80 * time.Millisecond}
+				m := meshtest.StartWith(t, meshtest.Options{Stalls: stalls}, "eu-west", "eu-west", "eu-west", "eu-west")
+				ada := m.Nodes()[3].Guest("ada")
+				room := ada.CreateRoom()
+				speakSweep(t, ada, room)
+				bob := m.Nodes()[0].Guest("bob").ListenWithFailover(room)
+				time.Sleep(time.Second)
+
+				for range 2 {
+					for _, n := range m.Nodes() {
+						m.Drain(n)
+						m.Restart(n)
+					}
+				}
+				time.Sleep(time.Second)
+				if s := bob.Stop(); s.Missing > 0 || s.Sessions < 3 {
+					t.Errorf("%d packets are missing in %d sessions, want none in at least 3", s.Missing, s.Sessions)
+				}
+			})
+		})
+	}
 }

@@ -103,6 +103,27 @@ func closeLog(nodes []*Node) (undo []func()) {
 // DelayLogChanges makes each notification from the control log take longer to reach n. Requests are not delayed.
 func (n *Node) DelayLogChanges(by time.Duration) { n.connection.Lag.Store(int64(by)) }
 
+// Stalls describes short random pauses. A machine's traffic and frame timers wait for the end of its pause, and nothing is lost.
+type Stalls struct {
+	Seed uint64
+	Max  time.Duration // the longest pause; 0: no pauses
+}
+
+// remaining returns for how much longer a machine pauses. A pause begins in each period of 3*s.Max.
+func (s Stalls) remaining(host netip.Addr, now time.Time) time.Duration {
+	if s.Max == 0 {
+		return 0
+	}
+	period := 3 * s.Max
+	began := now.Truncate(period)
+	random := rand.New(rand.NewPCG(s.Seed<<8|uint64(host.As4()[3]), uint64(began.UnixNano())))
+	from, share := began.Add(time.Duration(random.Int64N(int64(period-s.Max)))), random.Float64()
+	if now.Before(from) {
+		return 0
+	}
+	return max(0, from.Add(time.Duration(share*share*float64(s.Max))).Sub(now))
+}
+
 // loss is random packet loss between two hosts.
 type loss struct {
 	a, b  netip.Addr
@@ -182,6 +203,7 @@ func (n *Node) newTimer(ctx context.Context) *timer.Alarm {
 				return
 			case <-fired:
 			}
+			time.Sleep(n.mesh.opts.Stalls.remaining(n.host.IP(), time.Now()))
 			_ = n.timers.wait(ctx) // a node that is stopping is no longer frozen
 			select {
 			case held <- struct{}{}:

@@ -102,6 +102,8 @@ type machine struct {
 type Options struct {
 	// Configure, if not nil, changes a node's configuration before each start and reload. Defaults are applied afterwards.
 	Configure func(*config.Config)
+	// Stalls makes every machine pause now and then, as if it were short of CPU time.
+	Stalls Stalls
 }
 
 // Start starts one node for each of the regions, which may repeat, and returns when all are ready and know each other.
@@ -325,7 +327,8 @@ func (m *Mesh) AddHost(name string, region rotunda.Region) *memnet.Host {
 func (m *Mesh) delay(from, to netip.Addr) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return oneWay(m.regions[from], m.regions[to])
+	delay := m.opts.Stalls.remaining(from, time.Now()) + oneWay(m.regions[from], m.regions[to])
+	return delay + m.opts.Stalls.remaining(to, time.Now().Add(delay))
 }
 
 // oneWay returns the measured delay between two regions.

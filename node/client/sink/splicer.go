@@ -16,6 +16,7 @@ type splicer struct {
 	latest     rotunda.Epoch   // number of the newest session, counting from 1
 	frames     []rotunda.Frame // frames released by the current packet
 	joined     bool            // the current packet completed a switchover
+	unmatched  int             // index in frames of the first frame of a session that has no packet in common with the old one; -1: none
 	fresh      bool            // the new session does not overlap the old one
 
 	begun bool
@@ -32,7 +33,8 @@ func newSplicer() *splicer {
 	u := &splicer{}
 	u.switchover = egress.Switchover{
 		Pass:   func(f *rotunda.Frame) { u.frames = append(u.frames, *f) },
-		Fresh:  func() { u.fresh = true },
+		Fresh:  func() { u.fresh, u.unmatched = true, len(u.frames) },
+		ByTime: func() { u.unmatched = len(u.frames) },
 		Joined: func() { u.joined = true },
 	}
 	return u
@@ -76,16 +78,17 @@ func (u *splicer) addSession() *Session {
 func (u *splicer) take(s *Session, r rtc.Received, speech bool, play func(packet)) (joined bool) {
 	seq, at := s.counters.unwrap(r.Sequence, r.Timestamp)
 	arrived := s.arrivalTime(r.Arrival, at)
-	u.frames, u.joined = u.frames[:0], false
+	u.frames, u.joined, u.unmatched = u.frames[:0], false, -1
 	u.switchover.Frame(arrived, s.number, &rotunda.Frame{Seq: rotunda.Seq(seq), Timestamp: r.Timestamp, Origin: arrived.UnixMicro(), Payload: r.Payload})
-	for _, f := range u.frames {
-		play(u.place(arrived, f, speech))
+	for i, f := range u.frames {
+		play(u.place(arrived, f, speech && i == u.unmatched))
 	}
 	return u.joined
 }
 
-// place assigns a packet its sequence number and timestamp in the stream.
-func (u *splicer) place(now time.Time, f rotunda.Frame, speech bool) packet {
+// place assigns a packet its sequence number and timestamp in the stream. If gapIsLoss is set, the time since the previous
+// packet counts as missing packets.
+func (u *splicer) place(now time.Time, f rotunda.Frame, gapIsLoss bool) packet {
 	p := packet{payload: f.Payload, duration: durationOf(f.Payload)}
 	switch {
 	case !u.begun:
@@ -96,7 +99,7 @@ func (u *splicer) place(now time.Time, f rotunda.Frame, speech bool) packet {
 	}
 	u.fresh = false
 	p.at = u.next.at + int64(int32(f.Timestamp+u.at-uint32(u.next.at)))
-	if hole := ticksToDuration(p.at - u.next.at); u.joined && speech && hole > 0 {
+	if hole := ticksToDuration(p.at - u.next.at); gapIsLoss && hole > 0 {
 		u.seq += uint64(hole / p.duration)
 	}
 	p.seq = uint64(f.Seq) + u.seq

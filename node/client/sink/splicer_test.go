@@ -17,6 +17,7 @@ type arriving struct {
 	frame int
 
 	planned bool // the switchover to this session is planned
+	shift   int  // frames by which the node has advanced its timestamps
 }
 
 // take gives a turn the packets of two sessions that bring the same frames. It returns the frames in order of their numbers, and how many
@@ -36,7 +37,7 @@ func take(t *testing.T, all []arriving, speech bool, period int) (frames []int, 
 			if next == nil {
 				next, u.switchover.Planned = u.addSession(), a.planned
 			}
-			session, r.Sequence, r.Timestamp = next, 7+uint16(a.frame), 99+uint32(a.frame*rotunda.FrameTicks)
+			session, r.Sequence, r.Timestamp = next, 7+uint16(a.frame), 99+uint32((a.frame+a.shift)*rotunda.FrameTicks)
 		}
 		if u.take(session, r, speech, func(p packet) {
 			if _, twice := heard[p.seq]; twice {
@@ -111,6 +112,21 @@ func TestPlannedSwitchoverWaitsForDelayedPackets(t *testing.T) {
 	}
 	if frames, missing, _ := take(t, all, true, 1000); missing != 0 || len(frames) != 100 || !slices.IsSorted(frames) {
 		t.Errorf("%d frames are missing from %v, want all 100 in order", missing, frames)
+	}
+}
+
+// A node advances its timestamps if a new home's first frame is late. That is no loss, even if it happens during a switchover.
+func TestSwitchoverDuringHandoverLosesNothing(t *testing.T) {
+	var all []arriving
+	for i := range 100 {
+		at := time.Duration(i) * rotunda.FrameDuration
+		if i >= 50 {
+			all = append(all, arriving{at: at, next: true, frame: i, planned: true, shift: min(1, i/53)})
+		}
+		all = append(all, arriving{at: at + 50*time.Millisecond, frame: i})
+	}
+	if frames, missing, _ := take(t, all, true, 1000); missing != 0 || len(frames) != 100 {
+		t.Errorf("%d of %d frames count as missing, want none of 100", missing, len(frames))
 	}
 }
 

@@ -35,6 +35,9 @@ type Switchover struct {
 	Pass   func(*rotunda.Frame)
 	Fresh  func()
 	Joined func()
+	// ByTime, if not nil, is called before the first frame of a session that is placed by its time, because it has no packets in
+	// common with the old one. Its sequence number follows without a gap, so only its timestamp shows what was lost.
+	ByTime func()
 	// Planned means that the old session is known to continue, as in a drain. The new session then waits for its delayed
 	// frames for up to switchoverWait, instead of assuming after switchoverStall that it has ended.
 	Planned bool
@@ -163,6 +166,9 @@ func (s *Switchover) join(now time.Time) {
 			return // the old session has what comes before
 		case late <= rotunda.FrameTicks/2:
 			shift -= uint32(late)
+		}
+		if s.ByTime != nil {
+			s.ByTime()
 		}
 		s.turn(now, source{s.next, s.newest.seq + 1 - h.seq, shift}, i)
 		return
