@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -93,13 +94,32 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// nearby measures joins in a mesh without distances.
-func nearby(ctx context.Context, root string) ([]figure, error) {
-	m, err := startMesh(ctx, root)
-	if err != nil {
-		return nil, err
+// inMesh returns a measurement that starts a mesh without distances.
+func inMesh(measure func(context.Context, *mesh) ([]figure, error), args ...string) func(context.Context, string) ([]figure, error) {
+	return func(ctx context.Context, root string) ([]figure, error) {
+		m, err := startMesh(ctx, root, args...)
+		if err != nil {
+			return nil, err
+		}
+		defer m.stop()
+		return measure(ctx, m)
 	}
-	defer m.stop()
+}
+
+// atEdges repeats nearby and enforcement with clients that use only the last three nodes, which are edges.
+func atEdges(ctx context.Context, m *mesh) ([]figure, error) {
+	m.nodes = m.nodes[len(m.nodes)-3:]
+	joins, err1 := nearby(ctx, m)
+	mutes, err2 := enforcement(ctx, m)
+	all := append(joins, mutes...)
+	for i := range all {
+		all[i].name, all[i].how = "edges: "+all[i].name, "one core node and three edges; "+strings.Split(all[i].how, ",")[0]
+	}
+	return all, errors.Join(err1, err2)
+}
+
+// nearby measures joins.
+func nearby(ctx context.Context, m *mesh) ([]figure, error) {
 	v, err := hostSpeaks(ctx, m)
 	if err != nil {
 		return nil, err
@@ -118,13 +138,8 @@ func nearby(ctx context.Context, root string) ([]figure, error) {
 		fmt.Sprintf("%d sequential joins with the Go client, on a node other than the active speaker's", joins)}}, nil
 }
 
-// enforcement measures how soon a decision is carried out in a mesh without distances.
-func enforcement(ctx context.Context, root string) ([]figure, error) {
-	m, err := startMesh(ctx, root)
-	if err != nil {
-		return nil, err
-	}
-	defer m.stop()
+// enforcement measures how soon a decision is carried out.
+func enforcement(ctx context.Context, m *mesh) ([]figure, error) {
 	var voices []*voice
 	for range mutedRooms {
 		v, err := hostSpeaks(ctx, m)
