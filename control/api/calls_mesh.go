@@ -35,6 +35,7 @@ type (
 		Region    rotunda.Region `json:"region" example:"eu-west" doc:"The node's region."`
 		URL       string         `json:"url" format:"uri" example:"https://eu-west-1.example.org" doc:"The node's base URL for all routes, such as /v1/ping and /v1/rooms/{room}/whep."`
 		Listeners uint32         `json:"listeners" example:"120" doc:"The node's last known session count."`
+		Edge      bool           `json:"edge,omitempty" doc:"The node is an edge. Present only room tokens to it."`
 	}
 	edgesBody struct {
 		Edges []edgeEntry `json:"edges" nullable:"false" doc:"The nodes to try, best first."`

@@ -24,6 +24,7 @@ type (
 		URL      string         `json:"url" example:"https://eu-west-1.example.org" doc:"The node's base URL."`
 		Load     int            `json:"load" example:"35" doc:"The node's CPU use, in percent."`
 		Position []int          `json:"position" nullable:"false" example:"[12,-40,3,0,7,-1,22,5]" doc:"Network coordinates in milliseconds. The distance between two positions estimates the round trip between the nodes."`
+		Edge     bool           `json:"edge,omitempty" doc:"The node is an edge. Present only room tokens to it."`
 		Shared   bool           `json:"shared,omitempty" doc:"Only in self: the mesh has a public name that leads to any node. A client that is not using this node's url should move to it, or to a nearer node."`
 	}
 	regionEdgesBody struct {
@@ -74,7 +75,7 @@ func (a *API) RegionEdges(id rotunda.RoomID) (self rotunda.Member, edges []rotun
 }
 
 func regionEdgeOf(m rotunda.Member) regionEdge {
-	return regionEdge{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Load: int(100 * m.Load.CPU), Position: m.Coordinate.Position()}
+	return regionEdge{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Edge: m.Edge, Load: int(100 * m.Load.CPU), Position: m.Coordinate.Position()}
 }
 
 // onePerRegion picks one node with spare capacity in each region, by choosing the less loaded of two random nodes. Load

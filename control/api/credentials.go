@@ -40,7 +40,10 @@ func (a *Router) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (tok
 	if rest, ok := strings.CutPrefix(raw, WithdrawalPrefix); ok {
 		return a.checkWithdrawalKey(r.Context(), id, rest)
 	}
-	c, err := a.keys.Load().keyring.Check(a.cfg.Now(), raw)
+	c, err := a.keys.Load().keyring.CheckInRoom(a.cfg.Now(), raw)
+	if err == nil {
+		err = checkRoomToken(c, r)
+	}
 	if err != nil {
 		return token.Claims{}, err
 	}
@@ -71,10 +74,10 @@ func (a *Router) checkWithdrawalKey(ctx context.Context, id rotunda.RoomID, user
 }
 
 // derivedExpiry returns the expiry of a token with the given lifetime that is issued to the caller. It is capped for an
-// operator, whose access must end with their own token.
+// operator and for a room token, whose access must end with their own token.
 func (a *Router) derivedExpiry(caller token.Claims, lifetime time.Duration) time.Time {
 	expires := a.cfg.Now().UTC().Truncate(time.Second).Add(lifetime)
-	if caller.Operator && caller.Expires.Before(expires) {
+	if (caller.Operator || caller.Only != "") && caller.Expires.Before(expires) {
 		return caller.Expires
 	}
 	return expires

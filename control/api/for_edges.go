@@ -97,7 +97,7 @@ const presenceProofMax = 7 * 24 * time.Hour
 // ProvesPresence reports whether raw is a token of a user for a room that was valid at the given time. A session outlives its
 // token, so the token may have expired since.
 func (a *Router) ProvesPresence(id rotunda.RoomID, u rotunda.UserID, raw string, at time.Time) bool {
-	c, err := a.keys.Load().keyring.Check(at, raw)
+	c, err := a.keys.Load().keyring.CheckInRoom(at, raw)
 	return err == nil && a.cfg.Now().Sub(at).Abs() < presenceProofMax && c.User == u && c.For(id) == nil && a.cfg.People.Refused(c) == nil
 }
 

@@ -14,8 +14,8 @@ import (
 )
 
 // Authenticate returns what the request's bearer token says (RFC 6750 §2.1), with the name of the user's profile if
-// that is cached. Errors wrap ErrNoToken, token.ErrInvalid, token.ErrExpired, people.ErrRevoked, people.ErrBanned, or
-// people.ErrUnavailable while this node has not read yet whom to refuse.
+// that is cached. Errors wrap ErrNoToken, token.ErrInvalid, token.ErrExpired, token.ErrWrongRoom, people.ErrRevoked,
+// people.ErrBanned, or people.ErrUnavailable while this node has not read yet whom to refuse.
 func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
 	raw, err := bearerToken(r)
 	if err != nil {
@@ -24,7 +24,10 @@ func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
 	if strings.HasPrefix(raw, WithdrawalPrefix) {
 		return token.Claims{}, errWithdrawalOnly
 	}
-	c, err := a.keys.Load().keyring.Check(a.cfg.Now(), raw)
+	c, err := a.keys.Load().keyring.CheckInRoom(a.cfg.Now(), raw)
+	if err == nil {
+		err = checkRoomToken(c, r)
+	}
 	if err != nil {
 		return token.Claims{}, err
 	}

@@ -149,7 +149,7 @@ func (a *Router) view() (self rotunda.Member, members []rotunda.Member) {
 func entriesOf(members []rotunda.Member) []edgeEntry {
 	entries := []edgeEntry{}
 	for _, m := range members {
-		entries = append(entries, edgeEntry{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Listeners: m.Load.Listeners})
+		entries = append(entries, edgeEntry{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Listeners: m.Load.Listeners, Edge: m.Edge})
 	}
 	return entries
 }

@@ -245,6 +245,7 @@ func (a *API) routes() {
 	a.registerReports()
 	a.registerAllRooms()
 	a.registerMesh()
+	a.registerRoomTokens()
 	a.documentMedia()
 	for _, e := range a.cfg.Extensions {
 		if e.Routes != nil {

@@ -60,7 +60,7 @@ func renewed(c token.Claims, now time.Time) (fresh token.Claims, ok bool) {
 	if latest := c.Issued.Add(renewedMax); fresh.Expires.After(latest) {
 		fresh.Expires = latest
 	}
-	ok = c.User != "" && (!c.Operator || oidc.IsAccount(c.User)) && !c.Issued.IsZero() && fresh.Expires.After(c.Expires)
+	ok = c.User != "" && c.Only == "" && (!c.Operator || oidc.IsAccount(c.User)) && !c.Issued.IsZero() && fresh.Expires.After(c.Expires)
 	fresh.Expires = fresh.Expires.Truncate(time.Second)
 	return fresh, ok
 }

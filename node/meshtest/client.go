@@ -53,8 +53,9 @@ func (n *Node) Browser(machine string) (signIn func(name string) *User) {
 	}
 }
 
-// At returns the same user on the same machine, connected to another node.
+// At returns the same user on the same machine, connected to another node. The user trusts that node with their token.
 func (u *User) At(n *Node) *User {
+	u.Trust(n.URL)
 	return &User{Client: u.Client.At(n.URL), mesh: u.mesh, name: u.name}
 }
 

@@ -322,3 +322,25 @@ func TestRevokeAMissingEdge(t *testing.T) {
 		}
 	})
 }
+
+// All core nodes are down for a minute. No frame is lost, neither meanwhile nor when they return.
+func TestEdgesOutlastTheirCoreNodes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := startEdgeMesh(t)
+		ada := m.near.Guest("ada")
+		room := ada.CreateRoom()
+		ada.Speak(room, 440)
+		m.Await("the host's edge is the home", func() bool { return ada.Home(room) == m.near })
+		listener := m.far.Guest("cyd").Listen(room)
+		time.Sleep(3 * time.Second)
+
+		m.Kill(m.us)
+		m.Kill(m.eu)
+		time.Sleep(time.Minute)
+		m.Restart(m.us)
+		m.Restart(m.eu)
+		time.Sleep(40 * time.Second)
+		listener.WantNoLoss()
+	})
+}

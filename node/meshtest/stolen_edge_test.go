@@ -24,6 +24,7 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/network"
 	"rotunda/internal/peercall"
 	"rotunda/node/client/api"
 	"rotunda/node/identity"
@@ -40,6 +41,7 @@ type thief struct {
 	mesh   *cascade.Mesh
 	core   rotunda.Member
 	uplink *http.Client
+	public *http.Client // reaches the core node's public port, without the edge's credentials
 
 	mu      sync.Mutex
 	learned bytes.Buffer // every response and flood
@@ -85,6 +87,11 @@ func stealEdge(t *testing.T, p *edgePool) (*thief, []byte) {
 	th.uplink = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return link.Open(ctx) },
 	}}
+	th.public = &http.Client{Timeout: th.uplink.Timeout, Transport: &http.Transport{
+		DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return host.Dial(ctx, strings.TrimPrefix(p.permanent.URL, "http://"), network.DialOptions{})
+		},
+	}}
 	return th, disk
 }
 
@@ -97,14 +104,20 @@ func (th *thief) learn(b []byte) {
 // send sends a request on the uplink, and returns the response's status and body. A stream ends at the client's timeout.
 func (th *thief) send(method, path, body string, header http.Header) (int, string) {
 	th.t.Helper()
+	status, content := th.request(th.uplink, method, path, body, header)
+	th.learn([]byte(content))
+	return status, content
+}
+
+func (th *thief) request(c *http.Client, method, path, body string, header http.Header) (int, string) {
+	th.t.Helper()
 	q, err := http.NewRequest(method, "http://core"+path, strings.NewReader(body))
 	noError(th.t, err)
 	q.Header = header
-	res, err := th.uplink.Do(q)
+	res, err := c.Do(q)
 	noError(th.t, err)
 	defer res.Body.Close()
 	content, _ := io.ReadAll(res.Body)
-	th.learn(content)
 	return res.StatusCode, string(content)
 }
 
@@ -233,7 +246,8 @@ func (th *thief) tryGateway(id rotunda.RoomID, host rotunda.UserID) {
 	}
 }
 
-// tryRoutes sends every operation of the API without a token. None may succeed, except the reads that anyone may make.
+// tryRoutes sends every operation of the API on the uplink, without a token. None may achieve or reveal more than it does for a
+// stranger at the public port. Such a stranger can read a restricted room that is not private, at a node in its regions.
 func (th *thief) tryRoutes(id rotunda.RoomID, host *meshtest.User) {
 	var document struct{ Paths map[string]map[string]any }
 	noError(th.t, json.Unmarshal([]byte(host.Expect(http.StatusOK, "GET", "/v1/openapi.json", "")), &document))
@@ -241,13 +255,15 @@ func (th *thief) tryRoutes(id rotunda.RoomID, host *meshtest.User) {
 	fill := strings.NewReplacer("{room}", string(id), "{user}", string(host.User), "{node}", string(th.core.ID), "{", "", "}", "")
 	for path, methods := range document.Paths {
 		for method := range methods {
-			// A restricted room is public within its regions.
-			open := method == "get" && !strings.Contains(path, "/operator/") && (!id.Private() || !strings.Contains(path, "{room}"))
-			if open || !strings.Contains(path, "{room}") && !strings.Contains(path, "/operator/") {
+			method, path := strings.ToUpper(method), fill.Replace(path)
+			status, body := th.request(th.uplink, method, path, "{}", header)
+			reveals := strings.Contains(body, secretTitle)
+			if status >= http.StatusBadRequest && !reveals {
 				continue
 			}
-			if status, body := th.send(strings.ToUpper(method), fill.Replace(path), "{}", header); status < http.StatusBadRequest {
-				th.t.Errorf("%s %s returned %d %.100s", method, path, status, body)
+			wantStatus, wantBody := th.request(th.public, method, path, "{}", header)
+			if status != wantStatus || reveals && !strings.Contains(wantBody, secretTitle) || id.Private() && strings.Contains(path, string(id)) {
+				th.t.Errorf("%s %s returned %d %.100s; a stranger gets %d %.100s", method, path, status, body, wantStatus, wantBody)
 			}
 		}
 	}

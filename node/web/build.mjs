@@ -13,10 +13,8 @@ import { clientTypes } from "./types.mjs";
 const here = import.meta.dirname;
 const dist = path.resolve(process.argv[2] ?? path.join(here, "dist"));
 
-/** What a phone on a slow network fetches before anything is shown, at most: script, style and one language, compressed. */
-const packedMax = 66_000;
-/** The same for the client that other people's pages load. */
-const clientMax = 26_000;
+/** The most that the client for other pages may take, compressed. TestPageBudget limits our own page. */
+const clientMax = 30_000;
 
 // Only the default directory is emptied, so a mistyped argument cannot delete anything.
 if (process.argv[2] === undefined) await rm(dist, { recursive: true, force: true });
@@ -157,15 +155,6 @@ for (const library of ["preact", "uqr"]) {
   await cp(path.join(here, `node_modules/${library}/LICENSE`), path.join(dist, `licence-${library}.txt`)); // MIT asks for it where copies go
 }
 
-const packed = async (files) => {
-  let sum = 0;
-  for (const file of files) sum += gzipSync(await readFile(path.join(here, file)), { level: 9 }).length;
-  return sum;
-};
-const first = new Set([...withImports(script), style]);
-const base = await packed(first);
-const language = Math.max(0, ...(await Promise.all(languages.map((file) => packed([file])))));
-if (base + language > packedMax) throw new Error(`the first load has ${base + language} bytes compressed, more than ${packedMax}`);
-const client = await packed([path.relative(here, path.join(dist, "client/v1.js"))]);
+const client = gzipSync(await readFile(path.join(dist, "client/v1.js")), { level: 9 }).length;
 if (client > clientMax) throw new Error(`the client for other pages has ${client} bytes compressed, more than ${clientMax}`);
-console.log(`dist: first load ${((base + language) / 1000).toFixed(1)} kB compressed, ${(language / 1000).toFixed(1)} of them for the longest of ${languages.length} languages`);
+console.log(`dist: v1.js has ${(client / 1000).toFixed(1)} kB compressed`);

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -13,6 +14,17 @@ import (
 	"rotunda/control/auth/token"
 )
 
+// recordAudiences collects the aud claim of every token that the page sends to a node.
+const recordAudiences = `{
+	window.audiences = new Set();
+	const send = fetch;
+	window.fetch = (url, init) => {
+		const sent = String(url).startsWith(%q) ? url + " " + new Headers(init?.headers).get("Authorization") : "";
+		for (const [, claims] of sent.matchAll(/eyJ[\w-]+\.([\w-]+)\./g)) audiences.add(JSON.parse(atob(claims.replaceAll("-", "+").replaceAll("_", "/"))).aud);
+		return send(url, init);
+	};
+}`
+
 // Two browsers load the page from a core node, whose media routes they cannot reach. They hold a private room through an edge,
 // and record and caption it. An operator then revokes the edge in the console.
 func TestBrowsersUseAnEdge(t *testing.T) {
@@ -20,6 +32,7 @@ func TestBrowsersUseAnEdge(t *testing.T) {
 	core, edge := mesh.urls[0], mesh.urls[1]
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	for _, p := range []*page{ada, bob} {
+		p.first(fmt.Sprintf(recordAudiences, edge))
 		p.block([]*network.BlockPattern{{URLPattern: core + "/v1/rooms/*/whep*", Block: true}, {URLPattern: core + "/v1/rooms/*/whip*", Block: true}})
 	}
 	ada.open(edge + "/?raw") // the edge redirects to the core node
@@ -67,6 +80,12 @@ func TestBrowsersUseAnEdge(t *testing.T) {
 	stenographer.call("POST", "/v1/rooms/"+room+"/captions", `{"lines":[{"text":"Good evening."}]}`, http.StatusNoContent, nil)
 	bob.press("Captions")
 	bob.until("reads the caption", lastCaption("Good evening.", ""), patience)
+
+	for _, p := range []*page{ada, bob} {
+		if got, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](`[...audiences].join()`)); err != nil || got != token.AudienceRoom {
+			t.Errorf("%s has shown the edge tokens for %q (%v), want only room tokens", p.who, got, err)
+		}
+	}
 
 	bob.block(nil)
 	ada.block(nil)

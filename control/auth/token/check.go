@@ -66,13 +66,22 @@ func validKeyID(kid string) error {
 // but expired) or ErrInvalid (anything else). The error text names the faulty header parameter or claim, to help the token's issuer. It
 // reveals nothing that the token's holder could not already know.
 func (k *Keyring) Check(now time.Time, raw string) (Claims, error) {
+	c, err := k.CheckInRoom(now, raw)
+	if err == nil && c.Only != "" {
+		return Claims{}, fmt.Errorf("%w: it is a room token", ErrInvalid)
+	}
+	return c, err
+}
+
+// CheckInRoom is like Check, but also accepts room tokens. The caller must limit them to Claims.Only.
+func (k *Keyring) CheckInRoom(now time.Time, raw string) (Claims, error) {
 	if len(raw) > SizeMax {
 		return Claims{}, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, SizeMax)
 	}
 	if known, ok := k.cache.Get(raw); ok && !now.Before(known.at) && now.Before(known.claims.Expires) {
 		return known.claims, nil
 	}
-	c, err := k.check(now, raw, Audience)
+	c, err := k.check(now, raw, Audience, AudienceRoom)
 	if err == nil {
 		k.cache.Add(strings.Clone(raw), cacheEntry{now, c}) // clone raw, which may be a substring of a much larger string
 	}
@@ -97,7 +106,7 @@ func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
 	return raw, nil
 }
 
-func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
+func (k *Keyring) check(now time.Time, raw string, audiences ...string) (Claims, error) {
 	if err := guard(raw); err != nil {
 		return Claims{}, fmt.Errorf("%w: %v", ErrInvalid, err)
 	}
@@ -106,7 +115,7 @@ func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 	// aud, exp, nbf and iat.
 	_, err := jwt.NewParser(
 		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithStrictDecoding(),
-		jwt.WithIssuer(Issuer), jwt.WithAudience(audience), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
+		jwt.WithIssuer(Issuer), jwt.WithAudience(audiences...), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithLeeway(Leeway), jwt.WithTimeFunc(func() time.Time { return now }),
 	).ParseWithClaims(raw, &decoded, k.key)
 	for _, e := range []error{jwt.ErrTokenMalformed, jwt.ErrTokenUnverifiable, jwt.ErrTokenSignatureInvalid} {
@@ -121,7 +130,7 @@ func (k *Keyring) check(now time.Time, raw, audience string) (Claims, error) {
 	if err != nil {
 		return Claims{}, claimError(now, c, err)
 	}
-	if audience == AudienceDownload {
+	if audiences[0] == AudienceDownload {
 		c.Via, _ = decoded.MapClaims["via"].(string)
 	}
 	return c, nil
@@ -221,6 +230,9 @@ func claims(decoded jwt.MapClaims) (c Claims, err error) {
 	}
 	if c.Name, err = sanitize.Line(c.Name, sanitize.NameMax); err != nil {
 		return Claims{}, fmt.Errorf("name: %w", err)
+	}
+	if c.Only, err = onlyRoom(decoded); err != nil {
+		return Claims{}, err
 	}
 	if err := c.valid(); err != nil {
 		return Claims{}, err

@@ -50,6 +50,9 @@ func (s *Signer) mintWith(c Claims, audience string, extra jwt.MapClaims) (strin
 	if err := c.valid(); err != nil {
 		return "", fmt.Errorf("mint: %w", err)
 	}
+	if c.Only != "" {
+		return "", errors.New("mint: the claims are those of a room token")
+	}
 	name, err := sanitize.Line(c.Name, sanitize.NameMax)
 	if err != nil {
 		return "", fmt.Errorf("mint: name: %w", err)

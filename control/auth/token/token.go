@@ -93,6 +93,8 @@ type Claims struct {
 	// Via is set only in a download token. It says what admitted the holder to a private room: ViaUser, or the hash of a link's
 	// key. It is empty if the holder's own token was for that room.
 	Via string
+	// Only is set only in a room token. Unlike Room, it grants nothing.
+	Only rotunda.RoomID `json:",omitempty"`
 	// Raw is the token itself. It is not a claim, and is set only at an edge, which passes it on with the holder's commands.
 	Raw string `json:"-"`
 }
@@ -128,7 +130,7 @@ func (c Claims) Manages(room rotunda.RoomID) bool { return c.Manage && c.Room ==
 
 // For returns nil if the token may be used in room, and ErrWrongRoom otherwise.
 func (c Claims) For(room rotunda.RoomID) error {
-	if c.Room != "" && c.Room != room {
+	if c.Room != "" && c.Room != room || c.Only != "" && c.Only != room {
 		return ErrWrongRoom
 	}
 	return nil

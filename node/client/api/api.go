@@ -2,7 +2,7 @@
 //
 // A Client limits the size of the responses that it reads, and never follows a redirect from https to http. Nodes renew
 // the token of a user who watches a room; all copies of a Client share the renewed token. They also read their own
-// writes at any node. A Client is safe for concurrent use.
+// writes at any node, and show edges only room tokens. A Client is safe for concurrent use.
 package api
 
 import (
@@ -42,6 +42,7 @@ type Client struct {
 	Network network.Network // the Target's, for the user's media sessions; nil: the system's
 	bearer  *bearer
 	writes  *writes
+	trust   *trust // nil: every node gets the token
 	http    *http.Client
 }
 
@@ -78,6 +79,7 @@ func (c *Client) Anonymous(base string) *Client {
 func (c *Client) Edges(ctx context.Context, id rotunda.RoomID) (edges []Edge, err error) {
 	var body struct{ Edges []Edge }
 	err = c.Call(ctx, http.MethodGet, "/v1/edges?room="+url.QueryEscape(string(id)), nil, &body)
+	c.trust.prepare(ctx, c.Base, id, body.Edges)
 	return body.Edges, err
 }
 
@@ -89,6 +91,7 @@ func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge,
 		Edges []Edge
 	}
 	err = c.Call(ctx, http.MethodGet, "/v1/edges/regions?room="+url.QueryEscape(string(id)), nil, &body)
+	c.trust.prepare(ctx, c.Base, id, body.Edges)
 	if HasStatus(err, http.StatusNotFound) {
 		body.Edges, err = c.Edges(ctx, id)
 	}
@@ -98,6 +101,7 @@ func (c *Client) RegionEdges(ctx context.Context, id rotunda.RoomID) (self Edge,
 // Edge is a node that a client can connect to.
 type Edge struct {
 	Node, Region, URL string
+	Edge              bool  // it is not a core node
 	Load              int   // CPU utilization in percent; only from RegionEdges
 	Position          []int // network coordinates in milliseconds; only from RegionEdges
 	Shared            bool  // the mesh has a name that leads to any node; only for the responding node of RegionEdges
@@ -133,6 +137,8 @@ func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
 	if at.Network != nil { // otherwise all clients share the default transport's connections
 		c.Network, c.http.Transport = at.Network, network.Transport(at.Network)
 	}
+	c.trust = newTrust(at.Base, c.bearer, c.http.Transport)
+	c.http.Transport = c.Guard(c.http.Transport)
 	c.bearer.set(at.Token)
 	if at.Room.Private() {
 		c.Key = cmp.Or(at.Invitation, at.Key)

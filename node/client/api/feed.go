@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"rotunda"
@@ -48,8 +49,11 @@ func (c *Client) Watch(ctx context.Context, id rotunda.RoomID, on Events) error 
 // feed reads one connection to the room's event feed. It fetches the room again after each change, because applying the
 // merge patch would save little here and need more code.
 func (c *Client) feed(ctx context.Context, id rotunda.RoomID, on Events) (more bool, err error) {
+	var refreshing sync.WaitGroup
+	defer refreshing.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	refreshing.Go(func() { c.trust.keepFresh(ctx, c.Base, id) })
 	res, err := c.Send(ctx, http.MethodGet, RoomPath(id, "/events"), nil, "text/event-stream")
 	if err != nil {
 		return true, err
@@ -87,6 +91,7 @@ func (c *Client) handleSideEvent(event string, data []byte, on Events) bool {
 	case "presence":
 	case "move":
 		if json.Unmarshal(data, &payload) == nil && on.Moved != nil {
+			c.trust.learn(c.Base, payload.Edges)
 			on.Moved(payload.Edges)
 		}
 	case "token":

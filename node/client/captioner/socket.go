@@ -156,7 +156,7 @@ func (c *captioner) dial(ctx context.Context, base string) (*socket, error) {
 		}
 		conn, res, err := websocket.Dial(ctx, address, &websocket.DialOptions{
 			HTTPHeader: http.Header{"Authorization": {"Bearer " + s.client.Token()}},
-			HTTPClient: &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+			HTTPClient: &http.Client{Transport: s.client.Guard(nil), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 		})
 		if err != nil && res != nil && res.StatusCode == http.StatusTemporaryRedirect {
 			address = res.Header.Get("Location")

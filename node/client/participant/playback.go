@@ -73,7 +73,7 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 	}
 	whep := at.URL(withQuery(api.RoomPath(l.room, "/whep"), query))
 	h := &playback{at: at, title: v.Title, packets: make(chan rtc.Received, receivedMax), since: time.Now()}
-	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Network: at.Network, Logger: l.log}, func(r rtc.Received) {
+	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Guard: at.Guard, Network: at.Network, Logger: l.log}, func(r rtc.Received) {
 		r.Payload = bytes.Clone(r.Payload) // the payload outlives this call
 		select {
 		case h.packets <- r:

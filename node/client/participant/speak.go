@@ -247,7 +247,7 @@ func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 func (p *speaker) publish(ctx context.Context, base string, query url.Values) (*rtc.Publisher, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: p.At(base).URL(withQuery(api.RoomPath(p.room, "/whip"), query)), Token: p.Token(), Network: p.Network, Logger: p.log})
+	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: p.At(base).URL(withQuery(api.RoomPath(p.room, "/whip"), query)), Token: p.Token(), Guard: p.Guard, Network: p.Network, Logger: p.log})
 	if err != nil {
 		return nil, err
 	}

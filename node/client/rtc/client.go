@@ -32,6 +32,8 @@ type ClientConfig struct {
 	Tracks int          // players: audio tracks to ask for, 1 to edge.SlotsMax; 0 means 1
 	Logger *slog.Logger // nil: silent
 
+	// Guard, if not nil, wraps the HTTP transport; see api.Client.Guard.
+	Guard func(http.RoundTripper) http.RoundTripper
 	// Network, if not nil, replaces the system's network. Media then uses only UDP.
 	Network network.Network
 }
@@ -60,6 +62,9 @@ type client struct {
 func dial(ctx context.Context, cfg ClientConfig, prepare func(*client) error) (*client, error) {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	c := &client{cfg: cfg, http: whip.NewOn(cfg.Network, cfg.URL, cfg.Token, cfg.HTTP, 1), connected: make(chan struct{}), done: make(chan struct{})}
+	if cfg.Guard != nil {
+		c.http.HTTP.Transport = cfg.Guard(c.http.HTTP.Transport)
+	}
 	if err := c.connect(ctx, prepare); err != nil {
 		c.close(context.WithoutCancel(ctx))
 		return nil, err

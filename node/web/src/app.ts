@@ -7,6 +7,7 @@ import { isPrivate, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken }
 import { inTurn, Problem } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
+import { Trust } from "./client/core/trust.ts";
 import { Writes } from "./client/core/writes.ts";
 import { BackgroundRoom } from "./client/room/background.ts";
 import { expired, Identities } from "./client/room/identity.ts";
@@ -62,6 +63,7 @@ export class App {
   readonly profiles: Profiles;
   lobby: Lobby | undefined; // created by lobbyOf, which loads on demand
   readonly #writes = new Writes();
+  readonly #trust = new Trust(this.route.own, (token, room) => this.#renewed(token, room));
   readonly background = new BackgroundRoom((news) => aside.test(news.is) && this.note(tell(news)));
   /** What people are called whom this page has met, by user id: an invitation names nobody. */
   readonly names = new Map<string, string>();
@@ -125,7 +127,7 @@ export class App {
 
   #apiFor(who: () => Identity | undefined): PageApi {
     const token = () => who()?.token;
-    return new PageApi({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token, clock: this.clock, writes: this.#writes, fetch: renewing(token, this.clock, () => this.#resume()) });
+    return new PageApi({ base: () => this.route.base, own: this.route.own, key: (room) => this.#keyTo(room), token, clock: this.clock, writes: this.#writes, trust: this.#trust, fetch: renewing(token, this.clock, () => this.#resume(), this.#trust.fetch) });
   }
 
   /** resume gets a new token for the guest that the browser's cookies identify. Concurrent calls share one request. */

@@ -12,6 +12,7 @@ import { emojis } from "./core/presence.ts";
 import { Problem, Said } from "./core/problem.ts";
 import { RoomApi } from "./core/room-api.ts";
 import { Route } from "./core/route.ts";
+import { Trust } from "./core/trust.ts";
 import type { Change, Role, View } from "./core/view.ts";
 import { PublicRoom } from "./room/public-room.ts";
 import type { Gone, Auth } from "./room/session-state.ts";
@@ -213,7 +214,8 @@ export function connect(link: string | URL, options: Options = {}): Room {
   const { room, token, pin, invitation, key } = placeOf(href);
   if (room === null) throw new Said(`${href} is not a room's link: those have /r/ and the room's name.`);
   const route = new Route(origin, options.pin ?? pin);
-  const api: Api = new Api({ base: () => route.base, own: origin, key: () => invitation || key, token: () => visitor.identity()?.token });
+  const trust = new Trust(origin, (fresh) => visitor.renewed(fresh));
+  const api: Api = new Api({ base: () => route.base, own: origin, trust, key: () => invitation || key, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
   if (typeof document === "undefined") throw new Said("connect() needs a browser. With server-side rendering, call it after the page has mounted.");
   return new PublicRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor }, { ...options, language: options.language ?? searchParams.get("lang") ?? "" });

@@ -82,7 +82,7 @@ export function WithdrawalPage({ room, token }: { room: string; token: string })
   useTitle(`${says.takeOut} · ${text.product}`);
   const remove = async () => {
     try {
-      await new Api({ base: () => app.route.base, token: () => token }).of(room).agree(false);
+      await new Api({ base: () => app.route.own, token: () => token }).of(room).agree(false);
       setResult("out");
     } catch (error) {
       if (error instanceof Problem && error.bases[0]) return location.assign(linkOf(error.bases[0], room) + location.hash); // the room is in another region

@@ -4,6 +4,7 @@ import { RoomApi } from "./room-api.ts";
 import { Problem, readProblem, withAdded } from "./problem.ts";
 import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
+import type { Trust } from "./trust.ts";
 import type { Asking, Repeat, View, Visibility } from "./view.ts";
 import { asView } from "./view.ts";
 import { Writes } from "./writes.ts";
@@ -122,6 +123,7 @@ export interface Edge {
   node: string;
   region: string;
   url: string;
+  edge?: boolean; // it is not a core node
 }
 
 /** A node that stands for its region in the search for the nearest one. Older nodes send neither load nor position. */
@@ -157,19 +159,22 @@ export class Api {
   readonly #fetch: Fetch;
   readonly #clock: Clock | undefined;
   readonly #writes: Writes;
+  readonly #trust: Trust | undefined;
 
   /**
    * own is the node that served the page. Only it gets the page's cookies. key returns the invitation key for a private
-   * room, or "". Instances that share writes read each other's writes.
+   * room, or "". Instances that share writes read each other's writes. trust is needed if base can be an edge, and
+   * fetch must then send its requests with trust.fetch.
    */
-  constructor(options: { base: () => string; own?: string; key?: (room: string) => string; token: () => string | undefined; fetch?: Fetch; clock?: Clock; writes?: Writes }) {
+  constructor(options: { base: () => string; own?: string; key?: (room: string) => string; token: () => string | undefined; fetch?: Fetch; clock?: Clock; writes?: Writes; trust?: Trust }) {
     this.#base = options.base;
     this.#own = options.own;
     this.#key = options.key;
     this.#token = options.token;
     this.#clock = options.clock;
     this.#writes = options.writes ?? new Writes();
-    this.#fetch = options.fetch ?? ((input, init) => fetch(input, init));
+    this.#trust = options.trust;
+    this.#fetch = options.fetch ?? options.trust?.fetch ?? ((input, init) => fetch(input, init));
   }
 
   async guest(name: string): Promise<Identity> {
@@ -199,13 +204,19 @@ export class Api {
   }
 
   async edges(room: string): Promise<Edge[]> {
-    const body = await this.#json<{ edges?: Edge[] | null }>("GET", `/v1/edges?room=${encodeURIComponent(room)}`);
-    return body.edges ?? [];
+    return (await this.#nodes<{ edges?: Edge[] | null }>("", room)).edges ?? [];
   }
 
   /** regionEdges lists one node for each region that may serve the room, and the node that answers. */
   regionEdges(room: string): Promise<{ self: RegionEdge; edges: RegionEdge[] }> {
-    return this.#json("GET", `/v1/edges/regions?room=${encodeURIComponent(room)}`);
+    return this.#nodes("/regions", room);
+  }
+
+  async #nodes<T extends { edges?: Edge[] | null }>(list: string, room: string): Promise<T> {
+    const base = this.#base();
+    const body = await this.#json<T>("GET", `/v1/edges${list}?room=${encodeURIComponent(room)}`);
+    this.#trust?.learn(base, body.edges ?? [], room, this.#token());
+    return body;
   }
 
   /** ping asks one node, of any address, for an answer at once. */
@@ -226,13 +237,13 @@ export class Api {
 
   /** delivers rejects if a node cannot get a live room's audio. An isolated node refuses listeners but still admits speakers, so these ask first. */
   async delivers(base: string, room: string, signal: AbortSignal): Promise<void> {
-    const response = await this.#fetch(this.stream(base, room), { method: "HEAD", signal, cache: "no-store" });
+    const response = await this.#fetch(this.#forPlayer(`${base}${roomPath(room)}/listen.opus`, room), { method: "HEAD", signal, cache: "no-store" });
     if (!response.ok) throw await readProblem(response);
   }
 
   /** stream returns the URL of a live room's HTTP stream. If identified is set, the URL has the user's token in any room. */
   stream(base: string, room: string, identified?: boolean, language = ""): string {
-    return this.#forPlayer(withParameter(`${base}${roomPath(room)}/listen.opus`, "lang", language), room, identified);
+    return this.guarded(this.#forPlayer(withParameter(`${base}${roomPath(room)}/listen.opus`, "lang", language), room, identified));
   }
 
   /** events opens the room's feed after `lastId` ("" for a snapshot). It stays open until signal aborts it. */
@@ -330,6 +341,11 @@ export class Api {
     this.#clock?.observe(response.headers.get("Date"));
     if (!response.ok && response.status !== 304) throw await readProblem(response);
     return response;
+  }
+
+  /** guarded keeps the user's token in a player's URL from edges. */
+  protected guarded(url: string): string {
+    return this.#trust?.forPlayer(url) ?? url;
   }
 
   /** withKey adds the invitation key to a URL that is about a private room. */

@@ -24,7 +24,7 @@ export class PageApi extends Api {
     if (token) asked.set("token", token);
     if (language) asked.set("lang", language);
     const url = `${this.#options.base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`;
-    return credential && credential !== true ? url : this.withKey(url); // a download token needs no invitation
+    return credential && credential !== true ? url : this.guarded(this.withKey(url)); // a download token needs no invitation
   }
 
   /** rooms returns one page of rooms, or null if the known page is unchanged. */

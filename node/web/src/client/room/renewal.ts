@@ -18,17 +18,17 @@ export async function renewGuest(name?: string): Promise<Identity | null | undef
  * renewing returns a fetch function that keeps a guest's token valid. It calls renew before it would send an expired token,
  * and after a node has rejected the token, in which case it retries once. token returns the current token.
  */
-export function renewing(token: () => string | undefined, clock: { now: number }, renew: () => Promise<void>): Fetch {
+export function renewing(token: () => string | undefined, clock: { now: number }, renew: () => Promise<void>, send: Fetch = (url, init) => fetch(url, init)): Fetch {
   return async (url, init) => {
     const headers = new Headers(init?.headers);
     const sent = headers.get("Authorization")?.slice("Bearer ".length) ?? "";
     const guest = isGuest(claimsOf(sent).user);
-    const response = guest && expired(sent, clock.now) ? undefined : await fetch(url, init);
+    const response = guest && expired(sent, clock.now) ? undefined : await send(url, init);
     if (response && !(guest && response.status === 401)) return response;
     if (token() === sent) await renew();
     const next = token();
     if (next) headers.set("Authorization", `Bearer ${next}`);
     else headers.delete("Authorization");
-    return response && next === sent ? response : fetch(url, { ...init, headers });
+    return response && next === sent ? response : send(url, { ...init, headers });
   };
 }

@@ -1,0 +1,244 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/internal/wait"
+)
+
+const (
+	// exchangeTimeout is how long one core node may take to issue a room token.
+	exchangeTimeout = 3 * time.Second
+	// exchangePause is the shortest interval between two attempts to replace a room token.
+	exchangePause = 5 * time.Second
+	// coresMax limits the core nodes that a client remembers, besides the one that the user named.
+	coresMax = 32
+)
+
+var (
+	roomURL = regexp.MustCompile(`^/v1/(?:rooms/|edges.*[?&]room=)([\w-]+)`)
+	// beyondRoomURL matches the routes of a room that also involve other rooms.
+	beyondRoomURL = regexp.MustCompile(`^/v1/rooms/[^/]+/(handoff|next|reminder)`)
+)
+
+// trust keeps the user's token from edges. The token goes only to the node that the user named, and to the core nodes that
+// such a node lists. Any other node gets a room token. All copies of a Client share one trust.
+type trust struct {
+	own    string // origin of the node that the user named
+	bearer *bearer
+	http   *http.Client // without a guard
+
+	mu     sync.Mutex // guards the rest
+	cores  []string   // origins, the most promising first
+	asked  map[string]bool
+	tokens map[rotunda.RoomID]roomToken
+}
+
+type roomToken struct {
+	raw          string
+	due, expires time.Time // due is when to replace it
+}
+
+func newTrust(own string, b *bearer, transport http.RoundTripper) *trust {
+	own = originOf(own)
+	return &trust{own: own, bearer: b, http: &http.Client{Transport: transport}, cores: []string{own}, asked: map[string]bool{}, tokens: map[rotunda.RoomID]roomToken{}}
+}
+
+func originOf(raw string) string {
+	u, err := url.Parse(strings.ToLower(raw))
+	if err != nil {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+func (t *trust) trusts(origin string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Contains(t.cores, origin)
+}
+
+// add moves core nodes to the front of the list.
+func (t *trust) add(urls ...string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var cores []string
+	for _, u := range slices.Concat(urls, t.cores, []string{t.own}) {
+		if origin := originOf(u); !slices.Contains(cores, origin) && (len(cores) < coresMax || origin == t.own) {
+			cores = append(cores, origin)
+		}
+	}
+	t.cores = cores
+}
+
+// learn remembers the core nodes in a list from the node at base, if that is trusted. It reports whether the list has an edge.
+func (t *trust) learn(base string, nodes []Edge) (edges bool) {
+	if t == nil || !t.trusts(originOf(base)) {
+		return false
+	}
+	cores := []string{base}
+	for _, n := range nodes {
+		if edges = edges || n.Edge; !n.Edge {
+			cores = append(cores, n.URL)
+		}
+	}
+	t.add(cores...)
+	return edges
+}
+
+// prepare is like learn, but also gets a room token if the list has an edge. No core node may be reachable later.
+func (t *trust) prepare(ctx context.Context, base string, id rotunda.RoomID, nodes []Edge) {
+	if t.learn(base, nodes) && id != "" && time.Now().After(t.held(id).due) {
+		_, _ = t.exchange(ctx, id, "") // the first request to an edge tries again
+	}
+}
+
+// keepFresh replaces the room token in time until ctx ends, if the node at base needs one.
+func (t *trust) keepFresh(ctx context.Context, base string, id rotunda.RoomID) {
+	for t != nil && !t.trusts(originOf(base)) && wait.Sleep(ctx, max(exchangePause, time.Until(t.held(id).due))) {
+		if !time.Now().Before(t.held(id).due) {
+			_, _ = t.exchange(ctx, id, "") // the old token is still valid for a while
+		}
+	}
+}
+
+func (t *trust) held(id rotunda.RoomID) roomToken {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.tokens[id]
+}
+
+// exchange asks one core node after another for a room token, and whether node is a core node. Either may be empty. It returns
+// the response if the user's token is refused.
+func (t *trust) exchange(ctx context.Context, id rotunda.RoomID, node string) (refusal *http.Response, err error) {
+	t.mu.Lock()
+	cores := t.cores
+	t.mu.Unlock()
+	for _, core := range cores {
+		if refusal, err = t.exchangeAt(ctx, core, id, node); err == nil || ctx.Err() != nil {
+			break
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("no core node has issued a room token: %w", err)
+	}
+	return refusal, nil
+}
+
+func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, node string) (refusal *http.Response, err error) {
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	token := *t.bearer.token.Load()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, core+"/v1/room-tokens", strings.NewReader(fmt.Sprintf(`{"room":%q,"node":%q}`, id, node)))
+	if err != nil {
+		return nil, err
+	}
+	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+	res, err := t.http.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(res.Body, responseMax))
+	switch {
+	case err != nil:
+		return nil, err
+	case res.StatusCode == http.StatusNotFound: // a mesh of an older release has no edges
+		t.add(core, cmp.Or(node, core))
+		return nil, nil
+	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:
+		res.Body = io.NopCloser(bytes.NewReader(body))
+		return res, nil
+	case res.StatusCode != http.StatusOK:
+		return nil, &Error{Status: res.StatusCode}
+	}
+	answer := struct {
+		Cores          []string
+		Token, Renewed string
+		ExpiresIn      int
+	}{Token: token, ExpiresIn: 60} // a mesh without a signing key issues no room tokens
+	if err := json.Unmarshal(body, &answer); err != nil {
+		return nil, err
+	}
+	t.add(append(answer.Cores, core)...)
+	if answer.Renewed != "" {
+		t.bearer.set(answer.Renewed)
+	}
+	life := time.Duration(answer.ExpiresIn) * time.Second
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.asked[node], t.tokens[id] = true, roomToken{answer.Token, time.Now().Add(life * 2 / 3), time.Now().Add(life)}
+	return nil, nil
+}
+
+// Trust declares that the node at base is a core node, which may see the user's token.
+func (c *Client) Trust(base string) {
+	if c.trust != nil {
+		c.trust.add(base)
+	}
+}
+
+// Guard returns a transport that keeps the user's token from edges, as the client's own requests do. A nil next means the default
+// transport.
+func (c *Client) Guard(next http.RoundTripper) http.RoundTripper {
+	if next = cmp.Or(next, http.DefaultTransport); c.trust == nil {
+		return next
+	}
+	return guard{c.trust, next}
+}
+
+type guard struct {
+	*trust
+	next http.RoundTripper
+}
+
+// RoundTrip replaces the token of a request to an edge. If the request is not about one room, it goes to a core node instead.
+func (g guard) RoundTrip(req *http.Request) (*http.Response, error) {
+	origin := originOf(req.URL.String())
+	if req.Header.Get("Authorization") == "" || g.trusts(origin) {
+		return g.next.RoundTrip(req)
+	}
+	var id rotunda.RoomID
+	if match := roomURL.FindStringSubmatch(req.URL.RequestURI()); match != nil && !beyondRoomURL.MatchString(req.URL.Path) {
+		id = rotunda.RoomID(match[1])
+	}
+	g.mu.Lock()
+	prepared := id == "" && g.asked[origin] || id != "" && time.Now().Before(g.tokens[id].expires)
+	g.mu.Unlock()
+	if !prepared {
+		if refusal, err := g.exchange(req.Context(), id, origin); refusal != nil || err != nil {
+			if req.Body != nil {
+				_ = req.Body.Close() // a RoundTripper must
+			}
+			return refusal, err
+		}
+	}
+	req = req.Clone(req.Context())
+	g.mu.Lock()
+	switch {
+	case slices.Contains(g.cores, origin):
+	case id == "":
+		req.URL.Scheme, req.URL.Host, _ = strings.Cut(g.cores[0], "://")
+		req.Host = ""
+	default:
+		req.Header.Set("Authorization", "Bearer "+g.tokens[id].raw)
+	}
+	g.mu.Unlock()
+	return g.next.RoundTrip(req)
+}
+
+// CloseIdleConnections lets http.Client reach the method of the underlying transport.
+func (g guard) CloseIdleConnections() { (&http.Client{Transport: g.next}).CloseIdleConnections() }
