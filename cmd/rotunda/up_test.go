@@ -297,6 +297,7 @@ func TestUpKeepsData(t *testing.T) {
 	}
 	_, rows = startUp(t, "--data", dir, "--wan")
 	c.Base = rows[2].url
+	c.Trust(c.Base)
 	v, err := c.Room(t.Context(), id)
 	if err != nil || v.Title != "Test" {
 		t.Errorf("the room of the last run: %+v, %v", v, err)

@@ -172,6 +172,7 @@ func (c *captioner) dial(ctx context.Context, base string) (*socket, error) {
 			return nil, err
 		}
 		s.origin = time.Now()
+		_, _ = s.client.Edges(ctx, c.At.Room) // for a failover, the client must know which nodes may see its token
 		return s, nil
 	}
 	return nil, errors.New("too many redirects")
