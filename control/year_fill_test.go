@@ -120,10 +120,11 @@ func (d yearData) generate(b *testing.B) (backup, recordings string) {
 		}
 		return err
 	})
-	file, err := os.Create(backup)
+	file, err := os.Create(backup + ".part")
 	check(b, err)
 	check(b, log.Backup(b.Context(), file))
 	check(b, file.Close())
+	check(b, os.Rename(file.Name(), backup))
 	return backup, recordings
 }
 

@@ -16,11 +16,16 @@ import (
 
 // ask retries a read-only call until it succeeds, ctx ends or the log is closed.
 func ask[T any](ctx context.Context, l *Log, read func(context.Context) (T, error)) (answer T, err error) {
+	return askWithin(ctx, l, readTimeout, read)
+}
+
+// askWithin is like ask, with another timeout for each attempt.
+func askWithin[T any](ctx context.Context, l *Log, timeout time.Duration, read func(context.Context) (T, error)) (answer T, err error) {
 	if err := ctx.Err(); err != nil {
 		return answer, fmt.Errorf("%w: %w", eventlog.ErrUnavailable, err)
 	}
 	for {
-		actx, cancel := context.WithTimeout(ctx, readTimeout)
+		actx, cancel := context.WithTimeout(ctx, timeout)
 		answer, err = hedge(actx, l.servers(), read)
 		cancel()
 		if err == nil {

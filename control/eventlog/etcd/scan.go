@@ -14,8 +14,11 @@ const (
 	scanPage = 256
 	// scanRangeMax is the number of keys above which a scan narrows its range.
 	scanRangeMax = 8 * scanPage
-	// scanPageTimeout is the timeout for one page. It is longer than an election.
-	scanPageTimeout = 15 * time.Second
+	// scanAttemptTimeout is the timeout for one attempt to read a page. For the first pages, etcd counts all keys with the
+	// prefix, which takes seconds on a busy machine.
+	scanAttemptTimeout = 15 * time.Second
+	// scanPageTimeout is the timeout for all attempts.
+	scanPageTimeout = 2 * scanAttemptTimeout
 )
 
 // scan calls visit with pages of the keys that have a prefix, in ascending order and from one revision, which it returns.
@@ -25,7 +28,7 @@ func (l *Log) scan(ctx context.Context, prefix string, visit func([]*mvccpb.KeyV
 		ctx, cancel := context.WithTimeout(ctx, scanPageTimeout)
 		defer cancel()
 		page := append([]clientv3.OpOption{clientv3.WithRange(below), clientv3.WithLimit(scanPage), clientv3.WithRev(revision)}, options...)
-		resp, err := ask(ctx, l, func(ctx context.Context) (*clientv3.GetResponse, error) { return l.client().Get(ctx, from, page...) })
+		resp, err := askWithin(ctx, l, scanAttemptTimeout, func(ctx context.Context) (*clientv3.GetResponse, error) { return l.client().Get(ctx, from, page...) })
 		if err == nil {
 			revision = cmp.Or(revision, resp.Header.Revision)
 		}
