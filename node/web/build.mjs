@@ -66,7 +66,7 @@ const withImports = (file, seen = new Set()) => {
 const parts = [...withImports(script)].filter((file) => file !== script).map((file) => `<link rel="modulepreload" href="/${relative(file)}" />`);
 const languages = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("src/text/messages/")).map(([file]) => file);
 // The lobby is an on-demand part. A visit that starts there preloads it, and the messages that it waits for.
-const lobby = [...withImports(entryOf("src/ui/lobby.tsx"))].filter((file) => !withImports(script).has(file));
+const lobby = [...withImports(entryOf("src/ui/lobby/lobby.tsx"))].filter((file) => !withImports(script).has(file));
 const rests = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("rest:")).map(([file]) => file);
 const url = (file) => `/${relative(file)}`;
 const byLanguage = (files) => JSON.stringify(Object.fromEntries(files.map((file) => [path.basename(file).slice(0, 2), url(file)])));

@@ -52,7 +52,7 @@ const (
 	belowSize   = 34
 )
 
-// rings are those of coffers around the oculus, from the inside; the light falls on the inner ones (node/web/src/ui/dome.tsx).
+// rings are those of coffers around the oculus, from the inside; the light falls on the inner ones (node/web/src/ui/shared/dome.tsx).
 var rings = [...]struct{ inner, outer, lit, seen float64 }{
 	{52, 74, 0.55, 0.95}, {82, 112, 0.28, 0.8}, {122, 160, 0, 0.62}, {172, 218, 0, 0.44}, {232, 286, 0, 0.26},
 }

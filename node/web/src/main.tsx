@@ -3,11 +3,11 @@ import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { App } from "./app.ts";
 import { loadAllText, speak, wanted } from "./text/text.ts";
-import { AppContext, useApp, useLater, useStore } from "./ui/hooks.ts";
-import { Notes } from "./ui/notes.tsx";
-import { Room } from "./ui/room.tsx";
+import { AppContext, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
+import { Notes } from "./ui/shared/notes.tsx";
+import { Room } from "./ui/room/room.tsx";
 
-const loadLobby = () => import("./ui/lobby.tsx");
+const loadLobby = () => import("./ui/lobby/lobby.tsx");
 
 /** Page chooses the screen, and owns the one live region that every screen shares. */
 function Page(): JSX.Element {
@@ -32,19 +32,19 @@ function Page(): JSX.Element {
 
 /** Handoff loads the offer to continue in another room. */
 function Handoff(props: { from: string; to: string }): JSX.Element | null {
-  const part = useLater(true, () => import("./ui/handoff-offer.tsx"));
+  const part = useLater(true, () => import("./ui/room/handoff-offer.tsx"));
   return part && <part.HandoffOffer {...props} />;
 }
 
 /** OtherPage loads a host's page, or the page of a link that signs this device in. */
 function OtherPage(): JSX.Element | null {
-  const part = useLater(true, () => import("./ui/pages.tsx"));
+  const part = useLater(true, () => import("./ui/lobby/pages.tsx"));
   return part && <part.OtherPage />;
 }
 
 /** Withdrawal loads the page of a withdrawal link. */
 function Withdrawal(props: { room: string; token: string }): JSX.Element | null {
-  const part = useLater(true, () => import("./ui/withdraw.tsx"));
+  const part = useLater(true, () => import("./ui/room/withdraw.tsx"));
   return part && <part.WithdrawalPage key={props.token} {...props} />;
 }
 

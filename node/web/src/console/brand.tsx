@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { Mark } from "../ui/dome.tsx";
+import { Mark } from "../ui/shared/dome.tsx";
 import { brand } from "./parts.tsx";
 
 export function Brand(): JSX.Element {

@@ -1,6 +1,7 @@
 import type { RefObject } from "preact";
 import { createContext } from "preact";
 import { useContext, useEffect, useLayoutEffect, useReducer, useRef, useState } from "preact/hooks";
+import { useStore } from "../ui/shared/store.ts";
 import type { ConsoleSession, SessionState } from "./session.ts";
 
 export const SessionContext = createContext<ConsoleSession | null>(null);
@@ -13,10 +14,7 @@ export function useSession(): ConsoleSession {
 
 /** useSessionState returns the session's state, and renders again when it changes. */
 export function useSessionState(): SessionState {
-  const { state } = useSession();
-  const [, render] = useReducer((n: number) => n + 1, 0);
-  useLayoutEffect(() => state.subscribe(() => render(undefined)), [state]);
-  return state.value;
+  return useStore(useSession().state);
 }
 
 /** Polled is the latest result of a repeated request. After a failure, data is still that of the last success. */

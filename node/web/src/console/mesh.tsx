@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Mesh, MeshProblem } from "../client/core/operator.ts";
-import { Check } from "../ui/icons.tsx";
+import { Check } from "../ui/shared/icons.tsx";
 import { Diagram } from "./diagram.tsx";
 import { count, percent, plural } from "./format.ts";
 import type { NodeView } from "./health.ts";

@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { initials, tint } from "../client/core/person.ts";
 import { Problem } from "../client/core/problem.ts";
-import { Cross } from "../ui/icons.tsx";
+import { Cross } from "../ui/shared/icons.tsx";
 import { absolute, duration, percent, relative } from "./format.ts";
 import type { Tone } from "./health.ts";
 import type { Polled } from "./hooks.ts";

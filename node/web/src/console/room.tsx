@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Trace } from "../client/core/operator.ts";
-import { Back, Play, Stop } from "../ui/icons.tsx";
+import { Back, Play, Stop } from "../ui/shared/icons.tsx";
 import { BanUserDialog } from "./bans.tsx";
 import { count, loss, millis, none } from "./format.ts";
 import { lossTone } from "./health.ts";

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import type { Mesh } from "../client/core/operator.ts";
 import { Problem } from "../client/core/problem.ts";
-import { Door } from "../ui/icons.tsx";
+import { Door } from "../ui/shared/icons.tsx";
 import { Audit } from "./audit.tsx";
 import { Bans } from "./bans.tsx";
 import { Brand } from "./brand.tsx";

@@ -4,36 +4,14 @@ import { RoomApi } from "./room-api.ts";
 import { Problem, readProblem, withAdded } from "./problem.ts";
 import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
+import type { Schema } from "./schema.ts";
 import type { Trust } from "./trust.ts";
 import type { Asking, Repeat, View, Visibility } from "./view.ts";
 import { asView } from "./view.ts";
 import { Writes } from "./writes.ts";
 
 /** A room as the lobby lists it. */
-export interface Summary {
-  id: string;
-  state: string;
-  title: string;
-  host: string;
-  hostName?: string;
-  speakers?: number;
-  listeners?: number;
-  tags?: string[];
-  startedAt?: string | null;
-  startsAt?: string | null;
-  endedAt?: string | null;
-  cancelled?: boolean;
-  repeat?: Repeat;
-  series?: string;
-  locked?: boolean;
-  visibility?: Visibility; // missing: public
-  seq?: number;
-  faces?: Array<{ user: string; name: string }>; // others on stage than the host
-  queue?: View["queue"];
-  replay?: boolean; // it has a public replay
-  recorded?: boolean; // it has a recording, whoever may play it
-  recordingOwner?: string; // omitted if it is the host
-}
+export type Summary = Pick<Schema<"RoomSummary">, "id" | "state" | "title" | "host"> & Partial<Schema<"RoomSummary">>;
 
 /** What a list of rooms is to have. Languages put live rooms into the order that suits somebody who speaks these. */
 export interface Listing {
@@ -63,23 +41,10 @@ export interface Identity {
 }
 
 /** How people come in: by giving a name, by signing in, or either. */
-export interface Door {
-  guests: boolean;
-  signIn: boolean;
-  create: "everyone" | "accounts" | "scope";
-  visibility?: Visibility; // of new rooms that ask for none; older nodes have only public rooms
-  recordingKeepSeconds?: number;
-  publicUrl?: string; // the origin of shared links, if the mesh has a public name
-  record?: boolean; // hosts may record; a node of before does not say
-}
+export type Door = Schema<"DoorBody", "visibility" | "record">;
 
 /** A person as everybody may know them. */
-export interface Profile {
-  user: string;
-  name?: string;
-  bio?: string;
-  avatar?: string; // path on any node
-}
+export type Profile = Schema<"Person">;
 
 /** A report as its sender sees it. */
 export interface OwnReport {
@@ -89,9 +54,7 @@ export interface OwnReport {
 }
 
 /** What somebody may change of their own profile; "hidden" leaves them off the list of listeners. */
-export interface OwnProfile extends Profile {
-  hidden: boolean;
-}
+export type OwnProfile = Schema<"MeBody">;
 
 /** What a room is made of, or changed to. */
 export interface RoomDetails {
@@ -119,26 +82,13 @@ export interface AdmissionEdit {
 }
 
 /** A node that can be tried for a room. */
-export interface Edge {
-  node: string;
-  region: string;
-  url: string;
-  edge?: boolean; // it is not a core node
-}
+export type Edge = Schema<"EdgeEntry", "listeners">;
 
 /** A node that stands for its region in the search for the nearest one. Older nodes send neither load nor position. */
-export interface RegionEdge extends Edge {
-  load?: number; // percent of its CPU
-  position?: number[]; // network coordinates in ms
-  shared?: boolean; // only for the responding node: the mesh has a name that leads to any node
-}
+export type RegionEdge = Schema<"RegionEdge", "load" | "position">;
 
 /** A region that a room may be kept in. */
-export interface Region {
-  region: string;
-  nodes: number; // that are known to take people there now
-  url?: string; // of one of them
-}
+export type Region = Schema<"RegionEntry">;
 
 export type Fetch = (input: string, init?: RequestInit) => Promise<Response>;
 

@@ -1,6 +1,7 @@
 // The operator API under /v1/operator. Only the console uses it. docs/reference/openapi.json describes every field.
 import type { Clock } from "./clock.ts";
 import { Problem, readProblem } from "./problem.ts";
+import type { Schema } from "./schema.ts";
 
 export interface Mesh {
   /** The node that responded. */
@@ -36,20 +37,9 @@ export interface MeshNode {
   certificates: Array<{ kind: "node" | "web"; issued?: string; expires: string }>;
 }
 
-export interface MeshLink {
-  peer: string;
-  state: "up" | "suspect" | "down";
-  rttMs: number;
-  loss: number;
-}
+export type MeshLink = Schema<"MeshLink">;
 
-export interface MeshProblem {
-  severity: "warning" | "critical";
-  kind: string;
-  text: string;
-  region?: string;
-  nodes?: string[];
-}
+export type MeshProblem = Schema<"MeshProblem">;
 
 export interface ControlLog {
   available: boolean;
@@ -130,65 +120,18 @@ export interface Report {
   closedAt?: string;
 }
 
-export interface Ban {
-  user: string;
-  name?: string;
-  at: string;
-  by: string;
-  byName?: string;
-  reason?: string;
-}
+export type Ban = Schema<"Ban">;
 
-export interface Webhook {
-  id: string;
-  url: string;
-  events?: string[];
-  state: "new" | "ok" | "failing" | "ended";
-  sender?: string;
-  waiting: number;
-  since?: string;
-  reason?: string;
-}
+export type Webhook = Schema<"Status">;
 
-export interface LogShare {
-  name: string;
-  bytes: number;
-}
+export type LogShare = Schema<"Share">;
 
 /** LogSpace says what fills the control log. A quota of 0 is unknown. */
-export interface LogSpace {
-  used: number;
-  quota: number;
-  kinds: LogShare[];
-  rooms: LogShare[];
-  hosts: LogShare[];
-}
+export type LogSpace = Schema<"Space">;
 
-export interface Recording {
-  room: string;
-  title?: string;
-  endedAt?: string;
-  state: string;
-  nodes: string[];
-  unreachable?: string[];
-  bucket: boolean;
-  bytes: number;
-}
+export type Recording = Schema<"StoredRecording">;
 
-export interface AuditEntry {
-  id: string;
-  at: string;
-  action: string;
-  by?: string;
-  byName?: string;
-  address?: string;
-  room?: string;
-  user?: string;
-  userName?: string;
-  target?: string;
-  detail?: string;
-  unconfirmed?: boolean;
-}
+export type AuditEntry = Schema<"AuditEntry">;
 
 /** Page is one page of a list. next is the cursor of the following page, or "". */
 export interface Page<T> {

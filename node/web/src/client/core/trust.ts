@@ -1,4 +1,5 @@
 import type { Fetch } from "./api.ts";
+import type { Schema } from "./schema.ts";
 
 /** How long one core node may take to issue a room token. */
 const exchangeMs = 3_000;
@@ -14,13 +15,6 @@ interface RoomToken {
   /** When to replace it. */
   due: number;
   expires: number;
-}
-
-interface Exchange {
-  cores: string[];
-  token?: string;
-  expiresIn?: number;
-  renewed?: string;
 }
 
 const originOf = (url: string): string => new URL(url).origin;
@@ -148,7 +142,7 @@ export class Trust {
       if (response?.status === 404) return void this.#add([core, node || core]); // a mesh of an older release has no edges
       if (!response?.ok) continue;
       // A mesh without a signing key issues no room tokens.
-      const { cores, token: issued = token, expiresIn = 60, renewed } = (await response.json()) as Exchange;
+      const { cores, token: issued = token, expiresIn = 60, renewed } = (await response.json()) as Schema<"RoomTokenBody">;
       this.#add([...cores, core]);
       this.#asked.add(node);
       this.#tokens.set(room, { of: [token, renewed], token: issued, due: Date.now() + (expiresIn * 2_000) / 3, expires: Date.now() + expiresIn * 1_000 });

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-YQCOREOX.js";import"./chunk-KCHCPCUI.js";import"./chunk-DUGF3A37.js";import"./chunk-I45NAIJD.js";import"./chunk-3ADHKOQC.js";import"./chunk-K3XAGMNV.js";import"./chunk-W5L2V7OW.js";import"./chunk-GUXU4XDT.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};

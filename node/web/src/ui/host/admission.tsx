@@ -1,0 +1,85 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { linkOf, newKey } from "../../client/core/place.ts";
+import type { View, Visibility } from "../../client/core/view.ts";
+import { keepInvitation, loadInvitation } from "../../client/room/invitations.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { RevokedNote } from "./revoked-note.tsx";
+import { useShareOrigin } from "../shared/share-origin.ts";
+
+/** freshKey returns a new key for an invitation link. */
+export function freshKey(): string {
+  return newKey(crypto.getRandomValues(new Uint8Array(18)));
+}
+
+/** VisibilityField lets the host of a new room choose who can find and enter it. */
+export function VisibilityField({ value, change }: { value: Visibility; change: (value: Visibility) => void }): JSX.Element {
+  return (
+    <fieldset class="choice">
+      <legend>{text.admission.title}</legend>
+      {(["public", "unlisted", "private"] as const).map((kind) => (
+        <label key={kind} class="check">
+          <input type="radio" name="visibility" checked={value === kind} onChange={() => change(kind)} />
+          <span>
+            {text.admission[kind]}
+            <small class="soft">{text.admission[`${kind}Lead`]}</small>
+          </span>
+        </label>
+      ))}
+    </fieldset>
+  );
+}
+
+/** useInvitation returns a private room's invitation link, or "" if this browser does not have its current key. Only hosts can tell. */
+export function useInvitation(view: View): string {
+  const origin = useShareOrigin();
+  const hash = view.admission?.link ?? "";
+  const key = loadInvitation(view.id);
+  const [known, setKnown] = useState({ key: "", hash: "" });
+  useEffect(() => {
+    if (hash !== "" && crypto.subtle) void crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)).then((sum) => setKnown({ key, hash: newKey(new Uint8Array(sum)) }));
+  }, [key, hash]);
+  const current = hash !== "" && key !== "" && (!crypto.subtle || (known.key === key && known.hash === hash)); // plain HTTP pages cannot hash
+  return current ? `${linkOf(origin, view.id)}#key=${key}` : "";
+}
+
+/** Admission holds the host's controls over who can find and enter the room. */
+export function Admission({ session, view, invitation }: { session: Session; view: View; invitation: string }): JSX.Element {
+  const { door } = useStore(useApp().state);
+  const [busy, run] = useBusy();
+  const { admission } = view;
+  const check = (label: string, checked: boolean, change: (checked: boolean) => Promise<void>) => (
+    <label class="check">
+      <input type="checkbox" checked={checked} disabled={busy} onChange={({ currentTarget }) => void run(() => change(currentTarget.checked))} />
+      <span>{label}</span>
+    </label>
+  );
+  if (!admission) return check(text.admission.listed, view.visibility !== "unlisted", (listed) => session.api.admit({ visibility: listed ? "public" : "unlisted" }));
+  const create = async () => {
+    const key = freshKey();
+    await session.api.admit({ key });
+    keepInvitation(view.id, key);
+  };
+  return (
+    <div class="share-link">
+      {invitation === "" && <h3>{text.admission.invitation}</h3>}
+      <RevokedNote view={view} link="invitationLink" />
+      <p class="soft fine">{invitation !== "" ? text.admission.invitationLead : admission.link !== "" ? text.admission.elsewhere : text.admission.none}</p>
+      <div class="actions start">
+        {invitation === "" && (
+          <button type="button" class="plain" disabled={busy} onClick={() => void run(create)}>
+            {text.admission.create}
+          </button>
+        )}
+        {admission.link !== "" && (
+          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.admit({ key: "" }))}>
+            {text.admission.revoke}
+          </button>
+        )}
+      </div>
+      {(door?.signIn || admission.signedIn) && check(text.admission.signedIn, admission.signedIn, (signedIn) => session.api.admit({ signedIn }))}
+    </div>
+  );
+}

@@ -1,0 +1,38 @@
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import type { View } from "../../client/core/view.ts";
+import { bans } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { ago, text } from "../../text/text.ts";
+import { Avatar } from "../shared/avatar.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { useApp, useBusy, useNow } from "../shared/hooks.ts";
+
+/** BansSheet lists the banned users. Hosts and co-hosts can lift bans here. */
+export function BansSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const app = useApp();
+  const now = useNow(20_000);
+  const [busy, run] = useBusy();
+  const banned = bans(view);
+  useEffect(() => {
+    if (banned.length === 0) close();
+  }, [banned.length]);
+  return (
+    <Dialog title={text.host.bans} close={close}>
+      <ul class="roster">
+        {banned.map(({ user, name = app.names.get(user) ?? user, reason, at }) => (
+          <li key={user} class="request">
+            <Avatar user={user} name={name} />
+            <span class="request-words">
+              <bdi class="request-name">{name}</bdi>
+              <bdi class="soft">{reason || ago(at, now)}</bdi>
+            </span>
+            <button type="button" class="plain" disabled={busy} aria-label={text.host.lift({ name })} onClick={() => void run(() => session.api.unban(user))}>
+              {text.host.unban}
+            </button>
+          </li>
+        ))}
+      </ul>
+    </Dialog>
+  );
+}

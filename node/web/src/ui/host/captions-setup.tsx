@@ -1,0 +1,98 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { languageName } from "../../client/core/captions.ts";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { explain } from "../../text/explain.ts";
+import { text } from "../../text/text.ts";
+import { spoken } from "./details.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { useBusy } from "../shared/hooks.ts";
+import { RevokedNote } from "./revoked-note.tsx";
+import { Link } from "../room/share.tsx";
+
+/** Setup is the response of the room's route /captions/settings. */
+interface Setup {
+  recognizer: boolean;
+  recognizerAvailable: boolean;
+  language: string; // of the recognizer, and of lines that name none
+}
+
+/** CaptionsSheet lets hosts and co-hosts switch automatic captions and manage the caption URL. */
+export function CaptionsSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  return (
+    <Dialog title={text.captions.setUp} close={close}>
+      <Recognizer session={session} view={view} />
+      <CaptionURL session={session} view={view} />
+    </Dialog>
+  );
+}
+
+function Recognizer({ session, view }: { session: Session; view: View }): JSX.Element {
+  const [setup, setSetup] = useState<Setup | null>(null);
+  const [failure, setFailure] = useState("");
+  const [busy, run] = useBusy();
+  const on = view.captions?.recognizer === true;
+  useEffect(() => {
+    session.api.send<Setup>("GET", "/captions/settings").then(setSetup, (error: unknown) => setFailure(explain(error)));
+  }, [session]);
+  if (!setup) return <p class="soft">{failure || text.captions.loading}</p>;
+  if (!setup.recognizerAvailable && !on) return <p class="soft">{text.captions.unavailable}</p>;
+  const change = (patch: Partial<Setup>) => void run(async () => setSetup(await session.api.send<Setup>("PATCH", "/captions/settings", patch)));
+  const current = setup.language === "und" ? "" : setup.language;
+  return (
+    <>
+      <label class="check">
+        <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={(event) => change({ recognizer: event.currentTarget.checked })} />
+        <span>
+          {text.captions.automatic}
+          <small class="soft">
+            {text.captions.automaticLead} {text.captions.machineLead}
+          </small>
+        </span>
+      </label>
+      <label class="field">
+        {text.captions.spoken}
+        <select value={current} onChange={(event) => change({ language: event.currentTarget.value })}>
+          {current === "" && <option value="">{text.captions.unspecified}</option>}
+          {[...new Set([current || "en", ...spoken])].map((tag) => (
+            <option key={tag} value={tag} lang={tag}>
+              {languageName(tag)}
+            </option>
+          ))}
+        </select>
+      </label>
+    </>
+  );
+}
+
+/** CaptionURL shows a new URL only until the sheet closes, because another host may replace it without notice. */
+function CaptionURL({ session, view }: { session: Session; view: View }): JSX.Element {
+  const [url, setURL] = useState("");
+  const [busy, run] = useBusy();
+  const exists = view.captions?.url === true;
+  useEffect(() => {
+    if (!exists) setURL("");
+  }, [exists]);
+  const create = () => void run(async () => setURL((await session.api.send<{ url: string }>("POST", "/captions/url")).url));
+  return (
+    <div class="share-link">
+      {url === "" ? <h3>{text.captions.url}</h3> : <Link label={text.captions.url} url={url} title={view.title} />}
+      <RevokedNote view={view} link="captionUrl" />
+      <p class="soft fine">{text.captions.urlLead}</p>
+      {exists && <p class="soft fine">{text.captions.once}</p>}
+      <div class="actions start">
+        {url === "" && (
+          <button type="button" class="plain" disabled={busy} onClick={create}>
+            {text.captions.create}
+          </button>
+        )}
+        {exists && (
+          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.revokeCaptionUrl())}>
+            {text.captions.revoke}
+          </button>
+        )}
+      </div>
+    </div>
+  );
+}

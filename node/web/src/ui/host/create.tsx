@@ -1,0 +1,107 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { RoomDetails } from "../../client/core/api.ts";
+import { Problem } from "../../client/core/problem.ts";
+import { suggestedStart } from "../../client/core/repeat.ts";
+import type { RepeatRule, View } from "../../client/core/view.ts";
+import { openBackstage } from "../../client/room/backstage.ts";
+import { keepInvitation } from "../../client/room/invitations.ts";
+import { nodeFor } from "../../client/room/kept.ts";
+import { language, text } from "../../text/text.ts";
+import { freshKey, VisibilityField } from "./admission.tsx";
+import type { Draft } from "./details.tsx";
+import { blank, DetailsFields, detailsOf, draftOf } from "./details.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { Legal } from "../shared/legal.tsx";
+import { NameField, useName } from "../shared/name.tsx";
+import { localTime, ownTimeZone, RepeatField, StartField } from "./schedule.tsx";
+import { RegionsField, useRegions } from "./regions.tsx";
+
+/** copied returns the settings of an earlier room that the form does not show, combined with those that it does. */
+function copied(previous: View, details: RoomDetails): RoomDetails {
+  return details.mode === previous.mode ? { ...details, askers: previous.askers ?? [], policy: { ...previous.policy, ...details.policy } } : details;
+}
+
+/** Create is the form that starts or schedules a room and then opens it. If previous is set, the form is prefilled from that room. */
+export function Create({ close, previous }: { close: () => void; previous?: View }): JSX.Element {
+  const app = useApp();
+  const [name, setName] = useName();
+  const [draft, setDraft] = useState<Draft>(previous ? draftOf(previous) : { ...blank, language });
+  const [later, setLater] = useState(previous !== undefined);
+  const [soundCheck, setSoundCheck] = useState(false);
+  const checks = soundCheck && !later; // the room is scheduled for now, and its backstage is opened
+  const [at, setAt] = useState(() => (previous ? localTime(suggestedStart(Date.parse(previous.startsAt ?? previous.startedAt ?? ""), app.clock.now)) : ""));
+  const [rule, setRule] = useState<RepeatRule | "">("");
+  const timeZone = ownTimeZone();
+  const regions = useRegions();
+  const [within, setWithin] = useState<string[] | null>(previous?.regions ?? null);
+  const usual = useStore(app.state).door?.visibility;
+  const [chosen, setChosen] = useState(previous?.visibility);
+  const visibility = chosen ?? usual;
+  const [busy, run] = useBusy();
+  const [unavailable, setUnavailable] = useState(false);
+
+  const submit = (event: Event) => {
+    event.preventDefault();
+    void run(async () => {
+      await app.identify(name);
+      const schedule = later ? { startsAt: new Date(at).toISOString(), ...(rule !== "" && { repeat: { rule, timeZone } }) } : checks ? { startsAt: new Date(app.clock.now).toISOString() } : {};
+      const details = previous ? copied(previous, detailsOf(draft)) : detailsOf(draft);
+      if (regions && within) app.route.move([nodeFor(regions, within)]);
+      const key = visibility === "private" ? freshKey() : "";
+      const admitted = previous?.admission && { members: previous.admission.members, signedIn: previous.admission.signedIn };
+      const admission = { ...(visibility !== usual && visibility && { visibility }), ...(key !== "" && { admission: { ...admitted, key } }) };
+      const room = await app.api.createRoom({ ...details, ...schedule, ...admission, ...(within ? { regions: within } : {}) }).catch((error: unknown) => {
+        if (!(error instanceof Problem) || !["log-unavailable", "outcome-unknown"].includes(error.slug)) throw error;
+      });
+      setUnavailable(!room); // this stays in the form, because the outage outlasts a note
+      if (!room) return;
+      if (key !== "") keepInvitation(room.id, key);
+      if (checks) await app.attempt(() => openBackstage(app.api.of(room.id))); // after a failure, the room's page offers it again
+      app.go(`/r/${room.id}`, later ? null : room.id);
+    });
+  };
+
+  return (
+    <Dialog title={previous ? text.schedule.scheduleNext : text.create.title} close={close}>
+      <form class="form" onSubmit={submit}>
+        <p class="soft">{text.create.lead}</p>
+        <DetailsFields draft={draft} change={setDraft} open={false}>
+          {regions && <RegionsField regions={regions} chosen={within} choose={setWithin} />}
+        </DetailsFields>
+        {visibility && <VisibilityField value={visibility} change={setChosen} />}
+        <fieldset class="choice row">
+          <legend>{text.create.begins}</legend>
+          <label class="check">
+            <input type="radio" name="begins" checked={!later} onChange={() => setLater(false)} />
+            <span>{text.create.now}</span>
+          </label>
+          <label class="check">
+            <input type="radio" name="begins" checked={later} onChange={() => setLater(true)} />
+            <span>{text.create.later}</span>
+          </label>
+        </fieldset>
+        {!later && (
+          <label class="check">
+            <input type="checkbox" checked={soundCheck} onChange={(event) => setSoundCheck(event.currentTarget.checked)} />
+            <span>{text.backstage.first}</span>
+          </label>
+        )}
+        {later && <StartField value={at} change={setAt} />}
+        {later && <RepeatField value={rule} change={setRule} start={at} timeZone={timeZone} />}
+        <NameField value={name} change={setName} />
+        {unavailable && <p role="alert">{text.create.unavailable}</p>}
+        <div class="actions">
+          <button type="button" class="plain" onClick={close}>
+            {text.create.cancel}
+          </button>
+          <button type="submit" class="primary" disabled={busy}>
+            {later ? text.create.schedule : checks ? text.backstage.join : text.create.submit}
+          </button>
+        </div>
+        <Legal />
+      </form>
+    </Dialog>
+  );
+}

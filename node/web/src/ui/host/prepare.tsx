@@ -1,0 +1,92 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import "../../style/schedule.css";
+import { text } from "../../text/text.ts";
+import { CalendarLink } from "../shared/calendar.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { RemindButton } from "../shared/follow.tsx";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { Calendar } from "../shared/icons.tsx";
+import { CancelChoices, ScheduleSheet } from "./schedule.tsx";
+import { SpeakerLink } from "../room/share.tsx";
+
+/** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers everyone else a reminder. */
+export function Upcoming({ session, view }: { session: Session; view: View }): JSX.Element {
+  return (
+    <>
+      {view.repeat && (
+        <p class="repeats soft">
+          <Calendar />
+          {text.schedule[view.repeat.rule]}
+        </p>
+      )}
+      {session.role === "host" ? (
+        <Prepare session={session} view={view} />
+      ) : (
+        <div class="actions start">
+          <RemindButton room={view.id} />
+          <CalendarLink room={view} />
+        </div>
+      )}
+    </>
+  );
+}
+
+/** Prepare is the host's panel of a scheduled room. It collapses when the host joins, so that the stage is in view. */
+function Prepare({ session, view }: { session: Session; view: View }): JSX.Element {
+  const { door } = useStore(useApp().state);
+  const { joined } = useStore(session.shown);
+  const [sheet, open] = useState<"schedule" | "skip" | null>(null);
+  const close = () => open(null);
+  return (
+    <>
+      <details class="prepare fold" open={!joined}>
+        <summary>{text.schedule.prepare}</summary>
+        <div class="prepare-steps">
+          <SpeakerLink session={session} view={view} />
+          {door?.record && <RecordSwitch session={session} view={view} />}
+          <div class="share-link">
+            <h2>{text.schedule.title}</h2>
+            <div class="actions start">
+              <button type="button" class="plain" onClick={() => open("schedule")}>
+                {text.schedule.change}
+              </button>
+              {view.repeat && (
+                <button type="button" class="plain" onClick={() => open("skip")}>
+                  {text.schedule.skip}
+                </button>
+              )}
+            </div>
+            <RemindButton room={view.id} hosting />
+          </div>
+        </div>
+      </details>
+      {sheet === "schedule" && <ScheduleSheet session={session} view={view} close={close} />}
+      {sheet === "skip" && (
+        <Dialog title={text.schedule.skip} close={close}>
+          <div class="form">
+            <CancelChoices session={session} close={close} />
+          </div>
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+/** RecordSwitch turns recording on in advance. Nodes record only while the room is live. */
+function RecordSwitch({ session, view }: { session: Session; view: View }): JSX.Element {
+  const [busy, run] = useBusy();
+  const on = view.recording?.on === true;
+  return (
+    <label class="check">
+      <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={() => void run(() => session.api.setRecorded(!on))} />
+      <span>
+        {text.schedule.record}
+        <small class="soft">{text.schedule.recordLead}</small>
+        {view.repeat && <small>{text.schedule.recordAgain}</small>}
+      </span>
+    </label>
+  );
+}

@@ -1,0 +1,162 @@
+import type { JSX } from "preact";
+import type { View } from "../../client/core/view.ts";
+import { asking, pins, queue } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { ago, count, text } from "../../text/text.ts";
+import { Avatar, BotTag } from "../shared/avatar.tsx";
+import { useApp, useBusy, useNow, useStore } from "../shared/hooks.ts";
+import { Check, Cross, Share } from "../shared/icons.tsx";
+import { addressOf } from "../room/pins.tsx";
+import { Waiting } from "../shared/wait.tsx";
+
+/** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
+export function Queue({ session, view, share }: { session: Session; view: View; share: () => void }): JSX.Element {
+  const now = useNow(20_000);
+  const { listeners } = useStore(session.presence);
+  const requests = queue(view);
+  const hidden = asking(view) - requests.length;
+  return (
+    <section class="queue" aria-labelledby="asking">
+      <Proposals session={session} view={view} />
+      <h2 id="asking">
+        {text.queue.title}
+        {requests.length > 0 && <span class="count">{count(asking(view))}</span>}
+      </h2>
+      {requests.length === 0 && <p class="soft">{listeners === 0 ? text.queue.alone : text.queue.none}</p>}
+      {requests.length === 0 && listeners === 0 && (
+        <button type="button" class="plain" onClick={share}>
+          <Share />
+          {text.share.title}
+        </button>
+      )}
+      <Crowd session={session} view={view} next={requests[0]?.user} />
+      <ol>
+        {requests.map((request) => (
+          <li key={request.user}>
+            <Request session={session} user={request.user} name={request.name} bot={request.bot === true} note={request.note ?? ""} since={ago(request.at, now)} />
+          </li>
+        ))}
+      </ol>
+      {hidden > 0 && <p class="soft">{text.room.crowdMore({ n: hidden })}</p>}
+      <Waiting view={view} />
+      <Invited session={session} view={view} />
+    </section>
+  );
+}
+
+/** Proposals lists the links that speakers have proposed, for approval. */
+function Proposals({ session, view }: { session: Session; view: View }): JSX.Element | null {
+  const [busy, run] = useBusy();
+  const proposed = pins(view).filter((pin) => !pin.approved);
+  if (proposed.length === 0) return null;
+  return (
+    <>
+      <h2>
+        {text.pins.proposed}
+        <span class="count">{count(proposed.length)}</span>
+      </h2>
+      <ul>
+        {proposed.map(({ id, url, note, name }) => {
+          const address = addressOf(url);
+          return (
+            <li key={id} class="request proposal">
+              <span class="request-words">
+                <a href={address?.href ?? "about:blank"} target="_blank" rel="noopener noreferrer nofollow ugc">
+                  <bdi>{note || url}</bdi>
+                </a>
+                <span class="soft">
+                  <bdi dir="ltr">{address?.host}</bdi> · {text.pins.by({ name })}
+                </span>
+              </span>
+              <button type="button" class="round quiet" disabled={busy} aria-label={text.queue.denyShort} title={text.queue.denyShort} onClick={() => void run(() => session.api.unpin(id))}>
+                <Cross />
+              </button>
+              <button type="button" class="round primary" disabled={busy} aria-label={text.pins.show} title={text.pins.show} onClick={() => void run(() => session.api.approvePin(id))}>
+                <Check />
+              </button>
+            </li>
+          );
+        })}
+      </ul>
+    </>
+  );
+}
+
+/** Crowd is what one tap does for all who ask: the first comes on stage, nobody more may ask, everybody is declined. */
+function Crowd({ session, view, next }: { session: Session; view: View; next: string | undefined }): JSX.Element | null {
+  const [busy, run] = useBusy();
+  const who = view.policy?.requests;
+  const act = (label: string, work: () => Promise<void>) => (
+    <button type="button" class="link" disabled={busy} onClick={() => void run(work)}>
+      {label}
+    </button>
+  );
+  if (next === undefined && who !== "closed") return null;
+  return (
+    <p class="queue-all">
+      {next !== undefined && act(text.queue.first, () => session.api.approve(next))}
+      {who === "everyone" && act(text.queue.close, () => session.api.edit({ policy: { requests: "closed" } }))}
+      {who === "closed" && act(text.queue.open, () => session.api.edit({ policy: { requests: "everyone" } }))}
+      {next !== undefined && act(text.queue.clear, () => session.api.denyAll())}
+    </p>
+  );
+}
+
+/** Invited are those whose answer is waited for. */
+function Invited({ session, view }: { session: Session; view: View }): JSX.Element | null {
+  const app = useApp();
+  const { roster } = useStore(session.presence);
+  const users = Object.keys(view.invitations).sort();
+  if (users.length === 0) return null;
+  return (
+    <>
+      <h3>{text.queue.waiting}</h3>
+      <ul>
+        {users.map((user) => {
+          const name = app.names.get(user) ?? roster.find((one) => one.user === user)?.name ?? user;
+          return (
+            <li key={user} class="request">
+              <Avatar user={user} name={name} />
+              <span class="request-words">
+                <bdi class="request-name">{name}</bdi>
+                <BotTag bot={view.bots?.[user]} />
+              </span>
+              <button type="button" class="round quiet" aria-label={text.queue.takeBack({ name })} onClick={() => void app.attempt(() => session.api.decline(user))}>
+                <Cross />
+              </button>
+            </li>
+          );
+        })}
+      </ul>
+    </>
+  );
+}
+
+function Request(props: { session: Session; user: string; name: string; bot: boolean; note: string; since: string }): JSX.Element {
+  const { session, user, name, bot, note, since } = props;
+  const [busy, run] = useBusy();
+  return (
+    <div class="request">
+      <Avatar user={user} name={name} />
+      <span class="request-words">
+        <bdi class="request-name">{name}</bdi>
+        <span class="soft">
+          <BotTag bot={bot} /> <bdi>{note || since}</bdi>
+        </span>
+      </span>
+      <button type="button" class="round quiet" disabled={busy} aria-label={text.queue.deny({ name })} title={text.queue.denyShort} onClick={() => void run(() => session.api.deny(user))}>
+        <Cross />
+      </button>
+      <button
+        type="button"
+        class="round primary"
+        disabled={busy}
+        aria-label={text.queue.approve({ name })}
+        title={text.queue.approveShort}
+        onClick={() => void run(() => session.api.approve(user))}
+      >
+        <Check />
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,145 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { repeatRules } from "../../client/core/repeat.ts";
+import type { RepeatRule, View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+
+/** How far ahead a room can be scheduled. Nodes allow two years. */
+const leadMaxMs = 729 * 86_400_000;
+
+/** StartField edits a room's start time in the user's time zone. */
+export function StartField({ value, change }: { value: string; change: (value: string) => void }): JSX.Element {
+  const { clock } = useApp();
+  const [initial] = useState(value); // an overdue room can be edited without moving it
+  const now = localTime(clock.now);
+  const range = value !== "" && value === initial ? {} : { min: now, max: localTime(clock.now + leadMaxMs) };
+  return (
+    <label class="field">
+      <span>{text.create.when}</span>
+      <input type="datetime-local" required {...range} value={value} onInput={(event) => change(event.currentTarget.value)} />
+    </label>
+  );
+}
+
+/** localTime formats a timestamp for StartField: local time without a zone suffix. */
+export function localTime(moment: number): string {
+  return new Date(moment - new Date(moment).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+/** ownTimeZone returns the IANA name of the browser's time zone. */
+export function ownTimeZone(): string {
+  const { timeZone } = new Intl.DateTimeFormat().resolvedOptions();
+  return /^[A-Z]/.test(timeZone ?? "") && timeZone !== "Etc/Unknown" ? timeZone : "UTC";
+}
+
+/** RepeatField chooses how often a room repeats. The value "" means that it does not. start is the value of the StartField. */
+export function RepeatField(props: { value: RepeatRule | ""; change: (value: RepeatRule | "") => void; start: string; timeZone: string }): JSX.Element {
+  const { value, change, start, timeZone } = props;
+  return (
+    <label class="field">
+      <span>{text.schedule.repeat}</span>
+      <select name="repeat" value={value} onChange={(event) => change(event.currentTarget.value as RepeatRule | "")}>
+        <option value="">{text.schedule.never}</option>
+        {repeatRules.map((rule) => (
+          <option key={rule} value={rule}>
+            {text.schedule[rule]}
+          </option>
+        ))}
+      </select>
+      {value !== "" && (
+        <small class="soft">
+          {text.schedule.zone({ zone: timeZone.replaceAll("_", " ") })} {value === "monthly" && new Date(start).getDate() > 28 && text.schedule.shortMonths}
+        </small>
+      )}
+    </label>
+  );
+}
+
+/** ScheduleSheet moves a scheduled room, and starts, changes or stops its series. */
+export function ScheduleSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const { repeat } = view;
+  const planned = localTime(Date.parse(view.startsAt ?? ""));
+  const [at, setAt] = useState(planned);
+  const [rule, setRule] = useState<RepeatRule | "">(repeat?.rule ?? "");
+  const [all, setAll] = useState(false);
+  const [busy, run] = useBusy();
+  const timeZone = repeat?.timeZone ?? ownTimeZone();
+  const owns = !repeat || repeat.host === session.me;
+  const save = async () => {
+    if (at !== planned) await session.api.edit({ startsAt: new Date(at).toISOString() });
+    if (rule !== (repeat?.rule ?? "") || all) await session.api.repeat(rule === "" ? undefined : { rule, timeZone });
+    close();
+  };
+  const submit = (event: Event) => {
+    event.preventDefault();
+    void run(save);
+  };
+  return (
+    <Dialog title={text.schedule.change} close={close}>
+      <form class="form" onSubmit={submit}>
+        <StartField value={at} change={setAt} />
+        {owns && <RepeatField value={rule} change={setRule} start={at} timeZone={timeZone} />}
+        {owns && rule === repeat?.rule && at !== planned && (
+          <fieldset class="choice">
+            <legend>{text.schedule.scope}</legend>
+            {[false, true].map((value) => (
+              <label key={value} class="check">
+                <input type="radio" name="scope" checked={all === value} onChange={() => setAll(value)} />
+                <span>{value ? text.schedule.allLater : text.schedule.onlyThis}</span>
+              </label>
+            ))}
+          </fieldset>
+        )}
+        {repeat && rule === "" && <p class="soft">{text.schedule.last}</p>}
+        <div class="actions">
+          <button type="button" class="plain" onClick={close}>
+            {text.create.cancel}
+          </button>
+          <button type="submit" class="primary" disabled={busy}>
+            {text.create.save}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+/** Cancel cancels a scheduled room after one confirmation. */
+export function Cancel({ session, close }: { session: Session; close: () => void }): JSX.Element {
+  const [sure, setSure] = useState(false);
+  return sure ? (
+    <CancelChoices session={session} close={close} />
+  ) : (
+    <button type="button" class="plain" onClick={() => setSure(true)}>
+      {text.host.cancel}
+    </button>
+  );
+}
+
+/** CancelChoices confirms a cancellation. For a recurring room, it offers to skip this occurrence or to end the series too. */
+export function CancelChoices({ session, close }: { session: Session; close: () => void }): JSX.Element {
+  const repeat = useStore(session.shown).view?.repeat;
+  const [busy, run] = useBusy();
+  const cancel = (series: boolean) =>
+    void run(async () => {
+      if (series) await session.api.repeat(undefined); // first, or cancelling would create the next occurrence
+      await session.api.end();
+      close();
+    });
+  return (
+    <>
+      {repeat && <p class="soft">{text.schedule.skipLead}</p>}
+      <button type="button" class="danger" disabled={busy} onClick={() => cancel(false)}>
+        {repeat ? text.schedule.skipSure : text.host.cancelSure}
+      </button>
+      {repeat && repeat.host === session.me && (
+        <button type="button" class="plain danger-words" disabled={busy} onClick={() => cancel(true)}>
+          {text.schedule.cancelAll}
+        </button>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,40 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { View } from "../../client/core/view.ts";
+import { text, when } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useApp } from "../shared/hooks.ts";
+
+/** A host who starts a room more than this many milliseconds before its time is asked to confirm. */
+const earlyMs = 10 * 60_000;
+
+/**
+ * useConfirmedStart wraps the function that starts a scheduled room. It returns the click handler of the start button,
+ * and the confirmation dialog to render. start is always called during a tap, so it may unlock audio.
+ */
+export function useConfirmedStart(view: View, start: () => void): [press: () => void, dialog: JSX.Element | null] {
+  const { clock } = useApp();
+  const [asking, setAsking] = useState(false);
+  const close = () => setAsking(false);
+  const confirm = () => {
+    close();
+    start();
+  };
+  const press = () => (Date.parse(view.startsAt ?? "") - clock.now > earlyMs ? setAsking(true) : start());
+  return [
+    press,
+    asking ? (
+      <Dialog key="early" title={text.schedule.earlyTitle} close={close}>
+        <p>{text.schedule.earlyLead({ when: when(view.startsAt, clock.now) })}</p>
+        <div class="actions">
+          <button type="button" class="plain" onClick={close}>
+            {text.create.cancel}
+          </button>
+          <button type="button" class="primary" onClick={confirm}>
+            {text.schedule.startNow}
+          </button>
+        </div>
+      </Dialog>
+    ) : null,
+  ];
+}

@@ -1,0 +1,46 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { duration } from "../../text/duration.ts";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useBusy } from "../shared/hooks.ts";
+
+/** The turn lengths on offer, in seconds. */
+const lengths = [30, 60, 120, 180, 300, 600];
+
+/** TurnsSheet starts, changes and stops timed turns. */
+export function TurnsSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const [seconds, setSeconds] = useState(view.rotation?.turnSeconds ?? view.policy?.turnSeconds ?? 120);
+  const [busy, run] = useBusy();
+  const act = (work: () => Promise<void>) => void run(work).then((done) => done && close());
+  const offered = lengths.includes(seconds) ? lengths : [...lengths, seconds].sort((a, b) => a - b);
+  return (
+    <Dialog title={text.turns.title} close={close}>
+      <div class="form">
+        <p class="soft">{text.turns.lead}</p>
+        <label class="field">
+          <span>{text.turns.seconds}</span>
+          <select value={seconds} onChange={(event) => setSeconds(Number(event.currentTarget.value))}>
+            {offered.map((each) => (
+              <option key={each} value={each}>
+                {duration(each)}
+              </option>
+            ))}
+          </select>
+        </label>
+        <div class="actions">
+          {view.rotation && (
+            <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.api.stopRotation())}>
+              {text.turns.stop}
+            </button>
+          )}
+          <button type="button" class="primary" disabled={busy} onClick={() => act(() => session.api.rotate(seconds))}>
+            {text.turns.start}
+          </button>
+        </div>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,151 @@
+import type { ComponentChildren, JSX } from "preact";
+import type { Summary } from "../../client/core/api.ts";
+import "../../style/cards.css";
+import { ago, day, text, when } from "../../text/text.ts";
+import { Avatar } from "../shared/avatar.tsx";
+import { CalendarLink } from "../shared/calendar.tsx";
+import { useApp, useNow, useStore } from "../shared/hooks.ts";
+import { Lock, Play } from "../shared/icons.tsx";
+import { Waiting } from "../shared/wait.tsx";
+
+/** RoomLink makes the whole card one real link, so that screen readers, new tabs and long-press sharing work. */
+function RoomLink({ room, children }: { room: string; children: ComponentChildren }): JSX.Element {
+  const app = useApp();
+  const open = (event: MouseEvent) => {
+    if (event.metaKey || event.ctrlKey || event.shiftKey || event.button !== 0) return; // let the browser open a new tab
+    event.preventDefault();
+    app.go(`/r/${room}`);
+  };
+  return (
+    <a class="card" href={`/r/${room}`} onClick={open}>
+      {children}
+    </a>
+  );
+}
+
+/** LiveCard shows a live room. */
+export function LiveCard({ room }: { room: Summary }): JSX.Element {
+  const now = useNow(30_000);
+  const host = room.hostName || room.host;
+  const since = ago(room.startedAt, now);
+  const others = (room.speakers ?? 1) - 1;
+  const { listeners = 0, faces = [] } = room;
+  return (
+    <RoomLink room={room.id}>
+      <span class="on-air">
+        <Avatar user={room.host} name={host} />
+      </span>
+      <span class="card-words">
+        <bdi class="card-title">{room.title}</bdi>
+        <span class="soft">
+          {others > 0 ? text.lobby.with({ host, n: others }) : <bdi>{host}</bdi>}
+          {since && ` · ${text.lobby.since({ ago: since })}`}
+          {room.visibility && ` · ${text.admission[room.visibility]}`}
+        </span>
+        {(faces.length > 0 || listeners > 0 || room.queue || room.locked) && (
+          <span class="card-people">
+            {faces.map(({ user, name }) => (
+              <Avatar key={user} user={user} name={name} size="small" />
+            ))}
+            {listeners > 0 && <span class="soft">{text.lobby.listening({ n: listeners })}</span>}
+            {room.queue && <Waiting view={{ state: "live", queue: room.queue }} />}
+            {room.locked && (
+              <span class="locked soft">
+                <Lock />
+                {text.room.locked}
+              </span>
+            )}
+          </span>
+        )}
+        <Tags tags={room.tags} />
+      </span>
+    </RoomLink>
+  );
+}
+
+/** ComingCard shows a scheduled room. */
+export function ComingCard({ room }: { room: Summary }): JSX.Element {
+  const now = useNow(30_000);
+  const host = room.hostName || room.host;
+  return (
+    <>
+      <RoomLink room={room.id}>
+        <Avatar user={room.host} name={host} />
+        <span class="card-words">
+          <bdi class="card-title">{room.title}</bdi>
+          <span>{when(room.startsAt, now)}</span>
+          <span class="soft">
+            {text.lobby.by({ host })}
+            {room.visibility && ` · ${text.admission[room.visibility]}`}
+          </span>
+          <Tags tags={room.tags} />
+        </span>
+      </RoomLink>
+      <CalendarLink room={room} />
+    </>
+  );
+}
+
+/** ReplayCard shows an ended room whose recording the user can play. */
+function ReplayCard({ room }: { room: Summary }): JSX.Element {
+  return (
+    <EndedCard room={room} status={day(room.startedAt ?? room.endedAt)}>
+      <span class="card-replay">
+        <Play />
+        {text.recording.hear}
+        {!room.replay && <span class="soft"> · {text.lists.unpublished}</span>}
+      </span>
+      <Tags tags={room.tags} />
+    </EndedCard>
+  );
+}
+
+/** PastCard shows an ended room. It mentions a recording only if that is public or the user's own. */
+function PastCard({ room }: { room: Summary }): JSX.Element {
+  const now = useNow(30_000);
+  const { identity } = useStore(useApp().state);
+  if (room.replay || (room.recorded && identity?.user === (room.recordingOwner ?? room.host))) return <ReplayCard room={room} />;
+  return <EndedCard room={room} status={room.cancelled ? text.schedule.cancelled : text.lobby.endedAgo({ ago: ago(room.endedAt, now) })} />;
+}
+
+function EndedCard({ room, status, children }: { room: Summary; status: string; children?: ComponentChildren }): JSX.Element {
+  const host = room.hostName || room.host;
+  return (
+    <RoomLink room={room.id}>
+      <Avatar user={room.host} name={host} />
+      <span class="card-words">
+        <bdi class="card-title">{room.title}</bdi>
+        <span class="soft">
+          <bdi>{host}</bdi> · {status}
+          {room.visibility && ` · ${text.admission[room.visibility]}`}
+        </span>
+        {children}
+      </span>
+    </RoomLink>
+  );
+}
+
+/** Cards lists rooms in any state. */
+export function Cards({ rooms }: { rooms: readonly Summary[] }): JSX.Element {
+  return (
+    <ul class="rooms">
+      {rooms.map((room) => (
+        <li key={room.id} class={room.state === "scheduled" ? "card-with" : undefined} data-room={room.state === "live" ? room.id : undefined}>
+          {room.state === "live" ? <LiveCard room={room} /> : room.state === "scheduled" ? <ComingCard room={room} /> : <PastCard room={room} />}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Tags({ tags }: { tags: string[] | undefined }): JSX.Element | null {
+  return tags && tags.length > 0 ? (
+    <span class="tags">
+      {tags.map((tag) => (
+        <bdi key={tag} class="tag">
+          {tag}
+        </bdi>
+      ))}
+    </span>
+  ) : null;
+}

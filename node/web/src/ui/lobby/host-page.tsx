@@ -1,0 +1,221 @@
+import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useId, useState } from "preact/hooks";
+import type { Profile, Summary } from "../../client/core/api.ts";
+import type { Host } from "../../client/core/hosts.ts";
+import { getHost } from "../../client/core/hosts.ts";
+import { following } from "../../client/room/following.ts";
+import "../../style/host-page.css";
+import { text } from "../../text/text.ts";
+import { Avatar } from "../shared/avatar.tsx";
+import { Cards } from "./cards.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { FollowButton } from "../shared/follow.tsx";
+import { useApp, useCopy, useStore, useTitle } from "../shared/hooks.ts";
+import { Back, Calendar, Copy, Pencil, Play, Share } from "../shared/icons.tsx";
+import { LanguageChoice } from "../settings/language.tsx";
+import { Legal } from "../shared/legal.tsx";
+import { Player } from "./mini-player.tsx";
+import { ProfileSheet } from "../settings/profile.tsx";
+import { useShareOrigin } from "../shared/share-origin.ts";
+import { Link, QR } from "../room/share.tsx";
+
+/** How often a visible page is reloaded, so that a room appears when it starts. */
+const refreshMs = 15_000;
+
+type Sheet = "share" | "calendar" | "podcast" | "profile";
+
+/** useHost polls a host's page. host is undefined until it has loaded, and null if the user has no public rooms. */
+function useHost(segment: string): { host: Host | null | undefined; failed: boolean; reload: () => void } {
+  const app = useApp();
+  const [host, setHost] = useState<Host | null>();
+  const [failed, setFailed] = useState(false);
+  const reload = () =>
+    void getHost(app.route.base, segment).then(
+      (next) => {
+        setHost(next);
+        setFailed(false);
+      },
+      () => setFailed(true),
+    );
+  useEffect(() => {
+    reload();
+    const poll = () => document.visibilityState === "visible" && reload();
+    const timer = setInterval(poll, refreshMs);
+    document.addEventListener("visibilitychange", poll);
+    return () => {
+      clearInterval(timer);
+      document.removeEventListener("visibilitychange", poll);
+    };
+  }, []);
+  return { host, failed, reload };
+}
+
+/** HostPage shows a host's profile and public rooms. segment is the part of the path that names the host. */
+export function HostPage({ segment }: { segment: string }): JSX.Element {
+  const app = useApp();
+  const origin = useShareOrigin();
+  const { host, failed, reload } = useHost(segment);
+  const [sheet, open] = useState<Sheet | null>(null);
+  const close = () => {
+    if (sheet === "profile") reload();
+    open(null);
+  };
+  const name = host?.name || text.roles.host;
+  useTitle(host ? `${name} · ${text.product}` : text.product);
+  const link = `${origin}/u/${host?.user}`;
+  return (
+    <div class="host-page">
+      <header class="bar">
+        <button type="button" class="round quiet" aria-label={text.room.back} title={text.room.back} onClick={() => app.go("/")}>
+          <Back />
+        </button>
+        {host && (
+          <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open("share")}>
+            <Share />
+          </button>
+        )}
+      </header>
+      <main>
+        {failed && (
+          <p class="notice" role="alert">
+            {text.hostPage.failed}
+            <button type="button" class="link" onClick={reload}>
+              {text.lobby.refresh}
+            </button>
+          </p>
+        )}
+        {host === undefined && <h1 class={failed ? "hidden" : "host-loading soft"}>{text.hostPage.loading}</h1>}
+        {host === null && <NoRooms user={segment} />}
+        {host && <Content host={host} name={name} open={open} />}
+      </main>
+      <footer class="foot">
+        <LanguageChoice />
+        <Legal />
+      </footer>
+      <Player />
+      {host && sheet === "share" && (
+        <Dialog title={text.hostPage.share} close={close}>
+          <Link label={name} url={link} title={name} />
+          <QR url={link} />
+        </Dialog>
+      )}
+      {host && sheet === "calendar" && <FeedSheet title={text.hostPage.calendar} lead={text.hostPage.calendarLead} url={origin + host.calendar} calendar close={close} />}
+      {host?.podcast && sheet === "podcast" && <FeedSheet title={text.hostPage.podcast} lead={text.hostPage.podcastLead} url={origin + host.podcast} close={close} />}
+      {sheet === "profile" && <ProfileSheet close={close} />}
+    </div>
+  );
+}
+
+function Content({ host, name, open }: { host: Host; name: string; open: (sheet: Sheet) => void }): JSX.Element {
+  const own = useStore(useApp().state).identity?.user === host.user;
+  return (
+    <>
+      <Head profile={host} name={name}>
+        <div class="actions start">
+          {own && (
+            <button type="button" class="plain" onClick={() => open("profile")}>
+              <Pencil />
+              {text.hostPage.edit}
+            </button>
+          )}
+          <button type="button" class="plain" onClick={() => open("calendar")}>
+            <Calendar />
+            {text.hostPage.calendar}
+          </button>
+          {host.podcast && host.replays.length > 0 && (
+            <button type="button" class="plain" onClick={() => open("podcast")}>
+              <Play />
+              {text.hostPage.podcast}
+            </button>
+          )}
+        </div>
+      </Head>
+      <Rooms title={text.lobby.live} rooms={host.live} />
+      <Rooms title={text.lobby.upcoming} rooms={host.upcoming} />
+      <Rooms title={text.hostPage.replays} rooms={host.replays} />
+      {host.live.length + host.upcoming.length + host.replays.length === 0 && <Empty lead={own ? text.hostPage.emptyOwn : text.hostPage.emptyLead} />}
+    </>
+  );
+}
+
+function Head({ profile, name, children }: { profile: Profile; name: string; children?: ComponentChildren }): JSX.Element {
+  return (
+    <header class="host-head">
+      <Avatar user={profile.user} name={name} size="large" picture={profile.avatar ?? ""} />
+      <div class="host-words">
+        <h1>
+          <bdi>{name}</bdi>
+        </h1>
+        {profile.bio && (
+          <p class="host-bio">
+            <bdi>{profile.bio}</bdi>
+          </p>
+        )}
+        <FollowButton host={profile.user} name={name} />
+        {children}
+      </div>
+    </header>
+  );
+}
+
+function Rooms({ title, rooms }: { title: string; rooms: Summary[] }): JSX.Element | null {
+  const id = useId();
+  if (rooms.length === 0) return null;
+  return (
+    <section class="host-rooms" aria-labelledby={id}>
+      <h2 id={id}>{title}</h2>
+      <Cards rooms={rooms} />
+    </section>
+  );
+}
+
+function Empty({ lead }: { lead: string }): JSX.Element {
+  return (
+    <div class="empty">
+      <p class="empty-title">{text.hostPage.empty}</p>
+      <p class="soft">{lead}</p>
+    </div>
+  );
+}
+
+/** NoRooms is the page of a user without public rooms. The node does not say whether that user exists. A follower can still unfollow. */
+function NoRooms({ user }: { user: string }): JSX.Element {
+  const app = useApp();
+  const own = useStore(app.state).identity?.user === user;
+  const followed = useStore(following).hosts.includes(user);
+  return (
+    <div class="empty">
+      <h1 class="empty-title">{text.hostPage.unknown}</h1>
+      <p class="soft">{own ? text.hostPage.emptyOwn : text.hostPage.unknownLead}</p>
+      {followed && <FollowButton host={user} name={app.names.get(user) ?? text.roles.host} />}
+      <button type="button" class="primary" onClick={() => app.go("/")}>
+        {text.gone.lobby}
+      </button>
+    </div>
+  );
+}
+
+/** FeedSheet shows the address of a calendar or podcast feed. */
+function FeedSheet({ title, lead, url, calendar = false, close }: { title: string; lead: string; url: string; calendar?: boolean; close: () => void }): JSX.Element {
+  const copy = useCopy();
+  return (
+    <Dialog title={title} close={close}>
+      <p>{lead}</p>
+      <p class="link-text" dir="ltr">
+        {url}
+      </p>
+      <div class="actions start">
+        {calendar && (
+          <a class="primary host-subscribe" href={url.replace(/^https?:/, "webcal:")}>
+            <Calendar />
+            {text.hostPage.subscribe}
+          </a>
+        )}
+        <button type="button" class="plain" onClick={() => void copy(url)}>
+          <Copy />
+          {text.share.copy}
+        </button>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,87 @@
+import { Fragment, type JSX } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import { following } from "../../client/room/following.ts";
+import { lobbyOf } from "../../client/room/lobby.ts";
+import { text } from "../../text/text.ts";
+import { Cards } from "./cards.tsx";
+import { useApp, useStore } from "../shared/hooks.ts";
+import { ListStatus, More, type Rooms, useRooms } from "./room-list.tsx";
+
+/** The text of an empty state. */
+interface EmptyText {
+  title: string;
+  lead: string;
+}
+
+/** Following lists the live rooms, scheduled rooms and replays of the hosts that the user follows. */
+export function Following(): JSX.Element {
+  const { hosts, loaded } = useStore(following);
+  if (hosts.length > 0) return <FollowedRooms hosts={hosts} />;
+  return <section class="live">{loaded && <Empty title={text.lists.noHosts} lead={text.lists.noHostsLead} />}</section>;
+}
+
+function FollowedRooms({ hosts }: { hosts: readonly string[] }): JSX.Element {
+  const rooms = useRooms((lobby) => lobby.following(hosts), 1);
+  return <Agenda rooms={rooms} past={text.lists.replays} empty={{ title: text.lists.quiet, lead: text.lists.quietLead }} />;
+}
+
+/** Replays lists the public replays, newest first. */
+export function Replays(): JSX.Element {
+  const rooms = useRooms((lobby) => lobby.replays(), 4);
+  return <Agenda rooms={rooms} past={text.lists.replays} empty={{ title: text.lists.noReplays, lead: text.lists.noReplaysLead }} />;
+}
+
+/** Mine lists the user's own rooms and recordings, including unlisted and private ones. */
+export function Mine(): JSX.Element {
+  const { identity } = useStore(useApp().state);
+  const empty = { title: text.lists.noRooms, lead: text.lists.noRoomsLead };
+  if (identity) return <OwnRooms user={identity.user} empty={empty} />;
+  return (
+    <section class="live">
+      <Empty {...empty} />
+    </section>
+  );
+}
+
+function OwnRooms({ user, empty }: { user: string; empty: EmptyText }): JSX.Element {
+  const rooms = useRooms((lobby) => lobby.mine(user), 1);
+  return <Agenda rooms={rooms} past={text.lists.past} empty={empty} />;
+}
+
+/** Agenda shows one list with a heading for each room state. past is the heading of the ended rooms. */
+function Agenda({ rooms: listed, past, empty }: { rooms: Rooms; past: string; empty: EmptyText }): JSX.Element {
+  const app = useApp();
+  const { search } = useStore(lobbyOf(app).wanted);
+  const { rooms, total, more, failed, list } = listed;
+  const announced = useRef(search);
+  useEffect(() => {
+    if (!rooms || announced.current === search) return;
+    announced.current = search;
+    app.say(text.lists.found({ n: total }));
+  }, [rooms, search]);
+  const groups = Object.entries({ live: text.lobby.live, scheduled: text.lobby.upcoming, ended: past })
+    .map(([state, title]) => ({ state, title, rooms: rooms?.filter((room) => room.state === state) ?? [] }))
+    .filter((group) => group.rooms.length > 0);
+  return (
+    <section class="live agenda" aria-busy={rooms === null && !failed}>
+      <ListStatus {...listed} />
+      {rooms?.length === 0 && !failed && <Empty {...(search === "" ? empty : { title: text.lobby.nothing, lead: text.lists.noMatch({ search }) })} />}
+      {groups.map((group) => (
+        <Fragment key={group.state}>
+          <h2>{group.title}</h2>
+          <Cards rooms={group.rooms} />
+        </Fragment>
+      ))}
+      {more && <More list={list} />}
+    </section>
+  );
+}
+
+function Empty({ title, lead }: EmptyText): JSX.Element {
+  return (
+    <div class="empty">
+      <p class="empty-title">{title}</p>
+      <p class="soft">{lead}</p>
+    </div>
+  );
+}

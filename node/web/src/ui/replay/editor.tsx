@@ -1,0 +1,140 @@
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { isPrivate } from "../../client/core/place.ts";
+import type { Access, ChapterName, Recorded, RecordingEdit } from "../../client/core/recorded.ts";
+import { timeOf } from "../../client/core/recorded.ts";
+import { chaptersEdit, chaptersMax, chapterTitleMax, editable } from "../../client/core/timeline.ts";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { day, span, text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useBusy } from "../shared/hooks.ts";
+import { Cross, Plus } from "../shared/icons.tsx";
+import { useShareOrigin } from "../shared/share-origin.ts";
+
+/** Editor saves the owner's edits. save resolves after the recording has been reloaded, and reports whether the edit was saved. */
+export interface Editor {
+  busy: boolean;
+  save: (edit: RecordingEdit) => Promise<boolean>;
+}
+
+interface ChapterEditorProps {
+  recorded: Recorded;
+  roomTitle: string;
+  position: number;
+  editor: Editor;
+  close: () => void;
+}
+
+/** ChapterEditor adds, renames and deletes chapters. It keeps the chapters that are outside the trim. */
+export function ChapterEditor({ recorded, roomTitle, position, editor, close }: ChapterEditorProps): JSX.Element {
+  const [all, setAll] = useState<readonly ChapterName[]>(recorded.allChapters ?? recorded.chapters);
+  const [focused, focus] = useState({ at: "" });
+  const form = useRef<HTMLFormElement>(null);
+  const shown = editable(recorded, all);
+  useEffect(() => form.current?.querySelector<HTMLElement>(`[data-at="${focused.at}"]`)?.focus(), [focused]);
+  const add = () => {
+    const from = Math.max(0, Math.min(position, recorded.duration - 1)); // a chapter at the very end would be empty
+    const existing = shown.find((chapter) => Math.round(chapter.from) === Math.round(from));
+    const at = existing?.at ?? timeOf(recorded, from);
+    if (!existing) setAll([...all, { at, title: "" }].sort((a, b) => Date.parse(a.at) - Date.parse(b.at)));
+    focus({ at });
+  };
+  const remove = (at: string) => {
+    setAll(all.filter((chapter) => chapter.at !== at));
+    focus({ at: "" });
+  };
+  const save = (event: Event) => {
+    event.preventDefault();
+    void editor.save(chaptersEdit(recorded, all, roomTitle)).then((saved) => saved && close());
+  };
+  return (
+    <form ref={form} class="chapter-editor" onSubmit={save}>
+      {shown.map(({ at, from, title }) => (
+        <div key={at} class="chapter-row">
+          <label class="field">
+            <span class="replay-time">{span(from)}</span>
+            <input data-at={at} dir="auto" maxLength={chapterTitleMax} value={title} onInput={({ currentTarget }) => setAll(all.map((each) => (each.at === at ? { at, title: currentTarget.value } : each)))} />
+          </label>
+          <button type="button" class="round quiet" aria-label={text.replay.deleteChapter({ position: span(from) })} onClick={() => remove(at)}>
+            <Cross />
+          </button>
+        </div>
+      ))}
+      <button type="button" class="plain" data-at="" disabled={all.length >= chaptersMax} onClick={add}>
+        <Plus />
+        {text.recording.chapter}
+        <span class="soft">{span(position)}</span>
+      </button>
+      <div class="actions">
+        <button type="button" class="plain" onClick={close}>
+          {text.replay.cancel}
+        </button>
+        <button type="submit" class="primary" disabled={editor.busy}>
+          {text.create.save}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+interface SettingsProps {
+  session: Session;
+  view: View;
+  recorded: Recorded | null; // null if there is no audio
+  editor: Editor;
+  deleted: () => void;
+}
+
+/** RecordingSettings lets the owner set who may play a recording, and delete it. */
+export function RecordingSettings({ session, view, recorded, editor, deleted }: SettingsProps): JSX.Element {
+  const origin = useShareOrigin();
+  const [asking, setAsking] = useState(false);
+  const [busy, run] = useBusy();
+  const says = text.recording;
+  const [saving, setSaving] = useState<Access | null>(null);
+  const setAccess = (access: Access) => {
+    setSaving(access);
+    void editor.save({ access }).then(() => setSaving(null));
+  };
+  const published = recorded?.access === "public";
+  const unlisted = view.visibility === "unlisted";
+  return (
+    <section class="replay-panel edition" aria-labelledby="replay-yours">
+      <h2 id="replay-yours">{text.replay.yours}</h2>
+      {recorded && (
+        <label class="field">
+          {says.access}
+          <select value={saving ?? recorded.access} onChange={(event) => setAccess(event.currentTarget.value as Access)}>
+            <option value="link">{says.byLink}</option>
+            {!isPrivate(view.id) && <option value="public">{says.public}</option>}
+            <option value="private">{says.private}</option>
+          </select>
+        </label>
+      )}
+      {published && <p class="soft fine">{unlisted ? text.replay.unlisted : text.replay.listed}</p>}
+      {recorded?.expires && <p class="soft fine">{text.replay.until({ date: day(recorded.expires) })}</p>}
+      {published && !unlisted && (
+        <a class="link" href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>
+          {says.feed}
+        </a>
+      )}
+      <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
+        {says.drop}
+      </button>
+      {asking && (
+        <Dialog title={text.replay.deleteTitle} close={() => setAsking(false)}>
+          <p>{text.replay.deleteLead}</p>
+          <div class="actions">
+            <button type="button" class="plain" onClick={() => setAsking(false)}>
+              {text.replay.cancel}
+            </button>
+            <button type="button" class="danger" disabled={busy} onClick={() => void run(() => session.api.dropRecording()).then((done) => done && deleted())}>
+              {text.gone.eraseConfirm}
+            </button>
+          </div>
+        </Dialog>
+      )}
+    </section>
+  );
+}

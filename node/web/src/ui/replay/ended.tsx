@@ -1,0 +1,85 @@
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text, when } from "../../text/text.ts";
+import { Farewell } from "../shared/farewell.tsx";
+import { useBusy, useLater } from "../shared/hooks.ts";
+
+/** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
+export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
+  const { recording } = view;
+  const [revision, setRevision] = useState(0);
+  const [deletedHere, setDeleted] = useState(false); // the response can arrive before the event
+  const last = useRef(recording);
+  last.current = recording ?? last.current;
+  const deleted = deletedHere || (!recording && last.current !== undefined);
+  const owns = (last.current?.owner ?? view.host) === session.me;
+  const playable = recording && !deleted && (recording.access !== "private" || owns);
+  const offered = useEver(playable === true);
+  const speaks = useEver(recording?.agreed.includes(session.me ?? "") === true) && !deleted; // Voice also confirms a withdrawal
+  const exists = recording !== undefined;
+  useEffect(() => (exists ? session.followEnded() : undefined), [session, exists]);
+  const replay = useLater(playable === true, () => import("./replay.tsx"));
+  const summary = useLater(view.host === session.me, () => import("./summary.tsx"));
+  const next = useLater(false, () => import("./ended-next.tsx"));
+  const actions = (
+    <>
+      {next && !playable && <next.EndedHost view={view} />}
+      {next && <next.ScheduleNext view={view} />}
+      {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary view={view} />}
+      {next && <next.AttendanceDownload session={session} view={view} />}
+      {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
+      {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
+      {view.host === session.me && <Erase session={session} />}
+    </>
+  );
+  if (view.cancelled) return <Farewell title={text.schedule.cancelled} lead={text.schedule.cancelledLead({ title: view.title, when: when(view.startsAt, Infinity) })} below={actions} />;
+  if (!playable && offered && !owns) return <Farewell title={deleted ? text.recording.wasDeleted : text.recording.isPrivate} lead={view.title} below={actions} />;
+  if (!playable) return <Farewell title={text.gone.ended} lead={`${view.title}. ${text.gone.endedLead}`} below={actions} />;
+  if (!replay) return <main class="room" aria-busy="true" />;
+  return (
+    <replay.Replay session={session} view={view} owns={owns} revision={revision} deleted={() => setDeleted(true)}>
+      {actions}
+    </replay.Replay>
+  );
+}
+
+/** useEver reports whether a condition has been true in this render or an earlier one. */
+function useEver(condition: boolean): boolean {
+  const ever = useRef(false);
+  return (ever.current ||= condition);
+}
+
+/** Voice loads the buttons that remove the user's voice from the recording. */
+export function Voice(props: { session: Session; room: string; removed?: () => void }): JSX.Element | null {
+  const part = useLater(true, () => import("../room/withdraw.tsx"));
+  return part && <part.WithdrawAfter {...props} />;
+}
+
+function Erase({ session }: { session: Session }): JSX.Element {
+  const [asking, setAsking] = useState(false);
+  const [busy, run] = useBusy();
+  if (!asking) {
+    return (
+      <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
+        {text.gone.erase}
+      </button>
+    );
+  }
+  const erase = () => void run(() => session.api.erase()).then((done) => done && session.shown.set({ gone: "erased" }));
+  return (
+    <section class="danger-zone" aria-labelledby="erasing">
+      <h2 id="erasing">{text.gone.eraseTitle}</h2>
+      <p class="soft">{text.gone.eraseLead}</p>
+      <div class="actions">
+        <button type="button" class="plain" onClick={() => setAsking(false)}>
+          {text.gone.eraseKeep}
+        </button>
+        <button type="button" class="danger" disabled={busy} onClick={erase}>
+          {text.gone.eraseConfirm}
+        </button>
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,112 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { sampledRuns } from "../../client/core/audience.ts";
+import type { Heads, View } from "../../client/core/view.ts";
+import "../../style/summary.css";
+import { count, span, text } from "../../text/text.ts";
+import { useApp } from "../shared/hooks.ts";
+import { TalkList } from "../host/moderation-log.tsx";
+
+/** When to refetch an ended room, in ms. Its home retries for a minute to report the final talk times. */
+const refetchDelays = [500, 2_000, 5_000, 15_000, 65_000];
+
+/**
+ * useSettled returns the view with the final talk times and totals. They reach the log after the room ends, when the feed is
+ * already closed.
+ */
+function useSettled(view: View): View {
+  const app = useApp();
+  const [later, setLater] = useState<View | null>(null);
+  const settled = later?.id === view.id && later.seq >= view.seq && JSON.stringify(later.talk) !== JSON.stringify(view.talk);
+  useEffect(() => {
+    if (settled) return undefined;
+    const refetch = () =>
+      void app.apiIn(view.id).room(view.id).then(setLater, () => {
+        // keep the current values
+      });
+    const timers = refetchDelays.map((ms) => setTimeout(refetch, ms));
+    return () => {
+      for (const timer of timers) clearTimeout(timer);
+    };
+  }, [app, view.id, settled]);
+  return settled ? { ...view, talk: later.talk, ...(later.totals && { totals: later.totals }) } : view;
+}
+
+/** RoomSummary shows the host an ended room's totals, duration, audience over time and talk times. */
+export function RoomSummary({ view }: { view: View }): JSX.Element {
+  const { startedAt, endedAt, audience = [] } = view;
+  const says = text.was;
+  const settled = useSettled(view);
+  const most = Math.max(...audience.map(({ listeners }) => listeners));
+  return (
+    <section class="stack" aria-labelledby="was">
+      <h2 id="was">{says.title}</h2>
+      {settled.totals && <Totals totals={settled.totals} />}
+      {startedAt && endedAt && (
+        <p>
+          {says.lasted({ time: span((Date.parse(endedAt) - Date.parse(startedAt)) / 1000) })}
+          <br />
+          {audience.length > 0 ? says.most({ n: most }) : says.uncounted}
+        </p>
+      )}
+      {startedAt && endedAt && most > 0 && audience.length > 1 && <Audience samples={audience} most={most} from={startedAt} until={endedAt} />}
+      <details class="fold" style={{ textAlign: "start" }}>
+        <summary>{text.host.talk}</summary>
+        <TalkList view={settled} />
+      </details>
+    </section>
+  );
+}
+
+/** Nodes count distinct users exactly below this number, and estimate them from there on. */
+const exactBelow = 250;
+
+/** Totals shows how many distinct users attended, spoke and reacted. Estimates are rounded to two digits. */
+function Totals({ totals }: { totals: NonNullable<View["totals"]> }): JSX.Element {
+  const estimate = (n: number) => (n < exactBelow ? count(n) : text.was.about({ count: count(Number(n.toPrecision(2))) }));
+  const rows = [
+    [text.was.came, estimate(totals.attended)],
+    [text.was.spoke, count(totals.spoke)],
+    [text.was.reacted, estimate(totals.reacted)],
+  ];
+  return (
+    <dl class="totals">
+      {rows.map(([label, value]) => (
+        <div key={label}>
+          <dt class="soft fine">{label}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/** Audience charts the number of listeners from the room's start to its end. It draws nothing for times without samples. */
+function Audience({ samples, most, from, until }: { samples: readonly Heads[]; most: number; from: string; until: string }): JSX.Element {
+  const began = Date.parse(from);
+  const long = Math.max(1, Date.parse(until) - began);
+  const x = ({ at }: Heads) => (((Date.parse(at) - began) / long) * 300).toFixed(1);
+  const point = (sample: Heads) => `${x(sample)},${(60 - (sample.listeners / most) * 58).toFixed(1)}`;
+  return (
+    <figure dir="ltr" style={{ margin: 0, color: "var(--accent)" }}>
+      <svg viewBox="0 0 300 60" width="100%" height="80" preserveAspectRatio="none" overflow="visible" role="img" aria-label={text.was.over}>
+        <path d="M0,60H300" stroke="var(--line)" vector-effect="non-scaling-stroke" />
+        {sampledRuns(samples).map((run) => {
+          const [first, last] = [run[0]!, run.at(-1)!];
+          const line = [first, ...run].map(point).join(" "); // the repeated point makes a single sample visible as a dot
+          return (
+            <g key={first.at}>
+              <polygon points={`${x(first)},60 ${line} ${x(last)},60`} fill="currentColor" opacity="0.25" />
+              <polyline points={line} fill="none" stroke="currentColor" stroke-width={run.length > 1 ? 2 : 6} stroke-linecap="round" vector-effect="non-scaling-stroke" />
+            </g>
+          );
+        })}
+      </svg>
+      <figcaption class="soft fine" style={{ display: "flex", justifyContent: "space-between" }}>
+        <span>{span(0)}</span>
+        <span dir="auto">{text.was.over}</span>
+        <span>{span(long / 1000)}</span>
+      </figcaption>
+    </figure>
+  );
+}

@@ -1,0 +1,81 @@
+import type { JSX } from "preact";
+import { languageName } from "../../client/core/captions.ts";
+import { onAir } from "../../client/core/channels.ts";
+import type { View } from "../../client/core/view.ts";
+import { moderates } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import "../../style/interpretation.css";
+import { bothNames, localName } from "../../text/language-name.ts";
+import { text } from "../../text/text.ts";
+import { BotTag } from "../shared/avatar.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { useStore } from "../shared/hooks.ts";
+import { icon } from "../shared/icons.tsx";
+import { Globe } from "../shared/menu-icons.tsx";
+import type { Sheet } from "./menu.tsx";
+
+const Expand = icon("M7 10l5 5 5-5");
+
+/** LanguageButton shows the audio language and who interprets it, and opens the picker. */
+export function LanguageButton({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
+  useStore(session.shown);
+  const { channel } = session;
+  return (
+    <div class="audio-language">
+      <button type="button" class="plain" aria-haspopup="dialog" onClick={() => open({ is: "language" })}>
+        <Globe />
+        <span>
+          <span class="soft">{text.interpretation.audio}</span> {channel ? <bdi lang={channel}>{languageName(channel)}</bdi> : text.interpretation.original}
+        </span>
+        <Expand />
+      </button>
+      <p class="soft fine" role="status">
+        {channel && <ChannelStatus view={view} language={channel} />}
+      </p>
+    </div>
+  );
+}
+
+/** ChannelStatus names the interpreter who is on air. Before the room starts, it renders nothing. */
+function ChannelStatus({ view, language }: { view: View; language: string }): JSX.Element | null {
+  if (view.state !== "live") return null;
+  const person = view.participants[onAir(view, language) ?? ""];
+  if (!person) return <>{text.interpretation.nobody}</>;
+  return (
+    <>
+      {text.interpretation.by({ name: person.name })} <BotTag bot={person.bot} />
+    </>
+  );
+}
+
+/** LanguageSheet lets the user choose between the original audio and the interpretation channels. */
+export function LanguageSheet({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet | null) => void }): JSX.Element {
+  useStore(session.shown);
+  const say = text.interpretation;
+  return (
+    <Dialog title={say.audio} close={() => open(null)}>
+      <div class="channel-choices" role="radiogroup" aria-label={say.audio}>
+        {["", ...(view.interpretation?.languages ?? [])].map((tag) => (
+          <label key={tag} class="check">
+            <input type="radio" name="audio-language" value={tag} checked={tag === session.channel} onChange={() => session.setLanguage(tag)} />
+            <span>
+              {tag ? bothNames(tag) : say.original}
+              <small class="soft">{tag ? <ChannelStatus view={view} language={tag} /> : view.language && localName(view.language)}</small>
+            </span>
+          </label>
+        ))}
+      </div>
+      <p class="soft fine">{say.audioLead}</p>
+      <div class="actions">
+        {moderates(session.role) && (
+          <button type="button" class="plain" onClick={() => open({ is: "interpretation" })}>
+            {say.manage}
+          </button>
+        )}
+        <button type="button" class="primary" onClick={() => open(null)}>
+          {text.mic.done}
+        </button>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,41 @@
+import { Store } from "../../client/core/store.ts";
+
+const key = "rotunda.captions";
+
+/** The available text sizes, relative to the default. */
+export const sizes = [0.85, 1, 1.25, 1.5, 2];
+
+/** CaptionSettings are the user's choices for captions. They apply to all rooms on this device. */
+interface CaptionSettings {
+  on: boolean;
+  language: string; // "" until the user chooses one
+  size: number; // one of sizes
+  announce: boolean; // final lines go to screen readers
+}
+
+export const captionSettings = new Store(load());
+
+/** changeCaptionSettings applies a change and stores the result. */
+export function changeCaptionSettings(change: Partial<CaptionSettings>): void {
+  captionSettings.set(change);
+  try {
+    localStorage.setItem(key, JSON.stringify(captionSettings.value));
+  } catch {
+    // Without storage, the settings last until the page closes.
+  }
+}
+
+function load(): CaptionSettings {
+  let stored: Partial<CaptionSettings> | null = null;
+  try {
+    stored = JSON.parse(localStorage.getItem(key) ?? "null") as Partial<CaptionSettings> | null;
+  } catch {
+    // The defaults apply.
+  }
+  return {
+    on: stored?.on === true,
+    language: typeof stored?.language === "string" ? stored.language : "",
+    size: sizes.find((size) => size === stored?.size) ?? 1,
+    announce: stored?.announce === true,
+  };
+}

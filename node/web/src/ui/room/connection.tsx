@@ -1,0 +1,44 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type { Path } from "../../client/core/path.ts";
+import { pathOf } from "../../client/core/path.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useStore } from "../shared/hooks.ts";
+
+const refreshMs = 1_000;
+
+/** ConnectionSheet shows which node carries the audio, how far away it is and how it is reached. */
+export function ConnectionSheet({ session, close }: { session: Session; close: () => void }): JSX.Element {
+  const { node, region, delayed } = useStore(session.shown);
+  const [path, setPath] = useState<Path>({});
+  useEffect(() => {
+    const refresh = async () => setPath(pathOf((await session.peer?.getStats().catch(() => undefined)) ?? []));
+    void refresh();
+    const timer = setInterval(() => void refresh(), refreshMs);
+    return () => clearInterval(timer);
+  }, [session]);
+  const words = text.connection;
+  const rows = [
+    [words.region, region],
+    [words.node, node],
+    [words.roundTrip, path.rtt === undefined ? null : words.milliseconds({ ms: Math.round(path.rtt) })],
+    [words.transport, delayed ? "HTTP" : path.transport],
+  ];
+  return (
+    <Dialog title={words.title} close={close}>
+      <dl class="connection">
+        {rows.map(([name, value]) => (
+          <div key={name}>
+            <dt class="soft">{name}</dt>
+            <dd>
+              <bdi>{value ?? "–"}</bdi>
+            </dd>
+          </div>
+        ))}
+      </dl>
+      {delayed && <p class="soft">{text.room.delayed}</p>}
+    </Dialog>
+  );
+}

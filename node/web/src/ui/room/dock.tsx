@@ -1,0 +1,246 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { grantOf } from "../../client/core/api.ts";
+import { assignment } from "../../client/core/interpretation.ts";
+import type { View } from "../../client/core/view.ts";
+import { asking, mayAsk, mayReact, moderates, onStage, place } from "../../client/core/view.ts";
+import { hasWebRTC } from "../../client/media/peer.ts";
+import type { Session } from "../../client/room/session.ts";
+import { count, text } from "../../text/text.ts";
+import { ActionButton } from "../shared/action-button.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
+import { Check, Cross, Door, Hand, HandDown, Pencil, Play, Share, Smile } from "../shared/icons.tsx";
+import type { Sheet } from "./menu.tsx";
+import { MicrophoneButton } from "./microphone.tsx";
+import { Legal } from "../shared/legal.tsx";
+import { NameField, useName } from "../shared/name.tsx";
+import { Reactions } from "./reactions.tsx";
+import { Wait } from "../shared/wait.tsx";
+
+/** Dock is the bar at the thumb: what this person can do now, in one row. Whatever there is to say about it stands above the row. */
+export function Dock({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
+  const { joined } = useStore(session.shown);
+  return (
+    <section class="dock" aria-label={text.room.dock}>
+      {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
+      {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
+      {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}
+      {view.state === "scheduled" ? <Scheduled session={session} view={view} open={open} /> : joined ? <Inside session={session} view={view} open={open} /> : <Join session={session} view={view} />}
+    </section>
+  );
+}
+
+/** Inside is the bar of somebody who hears the room: what they can do next, and then what is always in the same place. */
+function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
+  const app = useApp();
+  const { blocked } = useStore(session.shown);
+  const [reacting, setReacting] = useState(false);
+  const inviter = session.me === undefined ? undefined : view.invitations[session.me]?.by;
+  const waiting = place(view, session.me);
+  const reacts = mayReact(view, session.role);
+  const leave = () => {
+    session.leave();
+    app.say(text.announce.left);
+  };
+  return (
+    <>
+      <div class="dock-words">
+        <Missed session={session} />
+        {moderates(session.role) && <ToQueue view={view} />}
+        {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
+        {inviter === undefined && waiting > 0 && (
+          <p>
+            {waiting === 1 ? text.room.next : text.room.place({ n: waiting })}
+            <span class="soft">
+              <Wait view={view} place={waiting} />
+              {view.rotation && <> {text.turns.opens}</>}
+            </span>
+          </p>
+        )}
+      </div>
+      {reacting && reacts && <Reactions session={session} />}
+      <div class="dock-row">
+        {blocked ? (
+          <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
+        ) : inviter !== undefined ? (
+          <Invitation session={session} />
+        ) : onStage(session.role) ? (
+          <MicrophoneButton session={session} view={view} configure={() => open({ is: "microphone" })} />
+        ) : waiting > 0 ? (
+          <HandUp session={session} />
+        ) : (
+          <Ask session={session} view={view} write={() => open({ is: "ask" })} />
+        )}
+        {reacts && (
+          <button type="button" class="round quiet" aria-label={text.reactions.title} title={text.reactions.title} aria-expanded={reacting} onClick={() => setReacting(!reacting)}>
+            <Smile />
+          </button>
+        )}
+        <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
+          <Share />
+        </button>
+        <button type="button" class="round quiet danger-words" aria-label={text.room.leave} title={text.room.leave} onClick={session.role === "host" ? () => open({ is: "leave" }) : leave}>
+          <Door />
+        </button>
+      </div>
+    </>
+  );
+}
+
+/** Missed loads the controls for missed audio in advance, because they cannot load during an outage. */
+function Missed({ session }: { session: Session }): JSX.Element | null {
+  const earlier = useLater(false, () => import("./catch-up.tsx"));
+  return earlier && <earlier.CatchUpBar session={session} />;
+}
+
+/** Interpreter loads the bar of an interpreter. */
+function Interpreter(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("./menu.tsx"));
+  return part && <part.InterpreterBar {...props} />;
+}
+
+/** Captions loads the captions button or panel. Only rooms with captions render it. */
+export function Captions({ part, ...props }: { session: Session; view: View; part: "CaptionsButton" | "CaptionsPanel" }): JSX.Element | null {
+  const Part = useLater(true, () => import("./captions.tsx"))?.[part];
+  return Part ? <Part {...props} /> : null;
+}
+
+/** Scheduled loads the controls of a room that has not started. */
+function Scheduled(props: Parameters<typeof Dock>[0]): JSX.Element | null {
+  const part = useLater(true, () => import("./backstage.tsx"));
+  return part && <part.ScheduledDock {...props} />;
+}
+
+/** HandoffRequests loads the prompt for another host's request to send their listeners here. */
+function HandoffRequests(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("../host/handoff.tsx"));
+  return part && <part.IncomingHandoff {...props} />;
+}
+
+/** Which version of a room's rules this visit has agreed to. */
+export const agreedTo = new Map<string, number>();
+
+/** Join is the one tap: it says who comes in, and starts the sound. Rules of the house are shown once, before that. */
+export function Join({ session, view, label = text.room.listen }: { session: Session; view: View; label?: string }): JSX.Element {
+  const app = useApp();
+  const [name, setName] = useName();
+  const [reading, setReading] = useState(false);
+  const [busy, run] = useBusy();
+  const granted = grantOf(app.state.value.identity?.token, view.id); // by a personal link
+  const stage = onStage(session.role) || granted;
+  const version = view.rulesVersion ?? 1;
+  const rules = stage || agreedTo.get(view.id) === version ? "" : (view.rules ?? "");
+  const enter = () => {
+    session.unlock();
+    void run(async () => {
+      await app.identify(name);
+      agreedTo.set(view.id, version);
+      session.join();
+      const { place } = app.state.value;
+      if (granted && !onStage(session.role)) await session.api.request(""); // the node knows what the token gives
+      else if (place.key !== "" && !onStage(session.role)) await app.useKey(() => session.api.takeLink(place.key));
+      else if (place.speak && !onStage(session.role) && mayAsk(view, session.me)) await session.ask("");
+    });
+  };
+  const submit = (event: Event) => {
+    event.preventDefault();
+    if (rules === "") enter();
+    else setReading(true);
+  };
+  return (
+    <>
+      <form class="join dock-row wraps" onSubmit={submit}>
+        <NameField value={name} change={setName} slim />
+        <button type="submit" class="primary grow" disabled={busy}>
+          <Play />
+          {stage ? text.room.enter : label}
+        </button>
+      </form>
+      {!stage && <p class="soft fine">{hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
+      <Legal />
+      {reading && (
+        <Rules
+          rules={rules}
+          agree={() => {
+            setReading(false);
+            enter();
+          }}
+          close={() => setReading(false)}
+        />
+      )}
+    </>
+  );
+}
+
+/** Rules are the house's, to be agreed to at the door. */
+function Rules({ rules, agree, close }: { rules: string; agree: () => void; close: () => void }): JSX.Element {
+  return (
+    <Dialog title={text.room.rules} close={close}>
+      <p class="about" dir="auto" tabIndex={0}>
+        {rules}
+      </p>
+      <div class="actions">
+        <button type="button" class="primary" onClick={agree}>
+          <Check />
+          {text.room.rulesAgree}
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+/** Invitation waits for a yes or a no; nobody comes on stage without it. */
+export function Invitation({ session }: { session: Session }): JSX.Element {
+  const [busy, run] = useBusy();
+  const me = session.me ?? "";
+  return (
+    <>
+      <ActionButton icon={<Check />} label={assignment(session.shown.value.view, me) ? text.interpretation.accept : text.room.accept} disabled={busy} onClick={() => void run(() => session.api.accept(me))} />
+      <button
+        type="button"
+        class="round quiet"
+        disabled={busy}
+        aria-label={text.room.decline}
+        title={text.room.decline}
+        onClick={() => void run(() => session.api.decline(me))}
+      >
+        <Cross />
+      </button>
+    </>
+  );
+}
+
+/** HandUp takes the hand down again. */
+function HandUp({ session }: { session: Session }): JSX.Element {
+  const [busy, run] = useBusy();
+  return <ActionButton icon={<HandDown />} label={text.room.withdraw} class="plain" disabled={busy} onClick={() => void run(() => session.api.withdraw())} />;
+}
+
+/** Ask raises the hand, with a word on what for where somebody wants to say it. */
+function Ask({ session, view, write }: { session: Session; view: View; write: () => void }): JSX.Element {
+  const [busy, run] = useBusy();
+  if (!mayAsk(view, session.me)) return <p class="dock-closed">{view.policy?.requests === "closed" ? text.room.closed : text.room.invitedOnly}</p>;
+  return (
+    <>
+      <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => session.ask(""))} />
+      <button type="button" class="round quiet" aria-label={text.room.askNote} title={text.room.askNote} onClick={write}>
+        <Pencil />
+      </button>
+    </>
+  );
+}
+
+/** ToQueue is a link in the dock that scrolls to the queue, which the stage can push out of view. */
+function ToQueue({ view }: { view: View }): JSX.Element | null {
+  const hands = asking(view);
+  const n = hands + Object.values(view.pins).filter((pin) => !pin.approved).length;
+  if (n === 0) return null;
+  return (
+    <button type="button" class="link to-queue" onClick={() => document.querySelector(".queue h2")?.scrollIntoView({ block: "center" })}>
+      <Hand />
+      {hands > 0 ? text.queue.title : text.pins.proposed}
+      <span class="count">{count(hands || n)}</span>
+    </button>
+  );
+}

@@ -1,0 +1,38 @@
+import type { JSX } from "preact";
+import { assignment } from "../../client/core/interpretation.ts";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { Exits } from "./exits.tsx";
+import { useApp } from "../shared/hooks.ts";
+import { Door } from "../shared/icons.tsx";
+
+/** LeaveSheet asks the host whether to leave the room running or to end it. */
+export function LeaveSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const app = useApp();
+  const alone = Object.keys(view.participants).filter((user) => !assignment(view, user)).length === 1;
+  const leave = () => {
+    close();
+    session.leave();
+    app.go("/"); // the room counts the host as present while its page is open
+    app.say(text.announce.left);
+  };
+  return (
+    <Dialog title={text.leave.title} close={close}>
+      <p>{alone ? text.leave.alone : text.leave.others}</p>
+      <div class="stack">
+        <button type="button" class="plain" onClick={leave}>
+          <Door />
+          {text.leave.confirm}
+        </button>
+      </div>
+      <Exits session={session} close={close} />
+      <div class="actions">
+        <button type="button" class="primary" onClick={close}>
+          {text.leave.stay}
+        </button>
+      </div>
+    </Dialog>
+  );
+}

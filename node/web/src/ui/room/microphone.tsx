@@ -1,0 +1,115 @@
+import type { JSX } from "preact";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { ActionButton } from "../shared/action-button.tsx";
+import { useApp, useStore } from "../shared/hooks.ts";
+import { Mic, MicOff, Sliders } from "../shared/icons.tsx";
+
+/** MicrophoneButton is the one button that matters on stage: turn on, then unmute and mute. */
+export function MicrophoneButton({ session, view, configure }: { session: Session; view: View; configure: () => void }): JSX.Element {
+  const app = useApp();
+  const state = useStore(session.shown);
+  const push = session.pushToTalk;
+  const muted = session.me === undefined || view.participants[session.me]?.muted !== false || (push && !state.held);
+  const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
+  useEffect(() => {
+    if (!muted) app.unsay(text.announce.micOn);
+  }, [app, muted]);
+
+  const press = () => {
+    if (state.microphone === "off") {
+      void app.attempt(async () => {
+        await session.openMicrophone();
+        app.say(text.announce.micOn);
+      });
+    } else if (connected && !push) void app.attempt(() => session.setMuted(!muted));
+  };
+
+  const label =
+    state.microphone === "off" ? (state.elsewhere ? text.room.speakHere : text.room.micOpen)
+    : state.microphone === "asking" ? text.room.micAsking
+    : !connected ? text.room.micConnecting
+    : push ? text.room.hold
+    : muted ? text.room.unmute
+    : text.room.mute;
+  const hold = (held: boolean) => {
+    if (connected && push && held !== session.shown.value.held) void app.attempt(() => session.hold(held));
+  };
+  useKeys(connected, push ? hold : undefined, press);
+  const hint = state.elsewhere ? "elsewhere" : state.interrupted ? "interrupted" : connected && muted && state.mutedHint ? "mutedHint" : "";
+
+  return (
+    <>
+      <ActionButton
+        class={connected && !muted ? "mic-button open" : "mic-button shut"}
+        icon={
+          <>
+            <Level session={session} />
+            {connected && !muted ? <Mic /> : <MicOff />}
+          </>
+        }
+        label={label}
+        state={!connected ? "" : muted ? text.room.muted : view.backstage ? text.backstage.title : text.room.heard}
+        disabled={(state.muting && !push) || (state.microphone !== "off" && !connected)}
+        onClick={press}
+        onPointerDown={() => hold(true)}
+        onPointerUp={() => hold(false)}
+        onPointerCancel={() => hold(false)}
+        onPointerLeave={() => hold(false)}
+        onContextMenu={(event) => push && event.preventDefault()}
+      />
+      <button type="button" class="round quiet" aria-label={text.room.micSettings} title={text.room.micSettings} onClick={configure}>
+        <Sliders />
+      </button>
+      {hint !== "" && <p class="mic-hint">{text.room[hint]}</p>}
+    </>
+  );
+}
+
+/**
+ * useKeys listens to the keys of a microphone that is on: M mutes and unmutes, the space bar is held to talk. Keys that mean something
+ * where the focus is, in a field or on another button, are left alone.
+ */
+function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggle: () => void): void {
+  const latest = useRef({ hold, toggle });
+  latest.current = { hold, toggle };
+  useLayoutEffect(() => {
+    // not after the next picture: a key pressed as the button appears counts
+    if (!on) return;
+    const taken = (event: KeyboardEvent) =>
+      event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest("input, textarea, select, dialog, a, button:not(.mic-button)") !== null;
+    const down = (event: KeyboardEvent) => {
+      const { hold, toggle } = latest.current;
+      if (event.repeat || taken(event)) {
+        if (event.code === "Space" && hold && !taken(event)) event.preventDefault();
+        return;
+      }
+      if (event.code === "Space" && hold) {
+        event.preventDefault(); // the page would scroll, or the button be pressed
+        hold(true);
+      } else if (event.key.toLowerCase() === "m" && !hold) toggle();
+    };
+    const up = (event: KeyboardEvent) => {
+      if (event.code !== "Space" || !latest.current.hold) return;
+      if (!taken(event)) event.preventDefault();
+      latest.current.hold(false);
+    };
+    const away = () => latest.current.hold?.(false); // the key is let go where this page cannot see it
+    window.addEventListener("keydown", down);
+    window.addEventListener("keyup", up);
+    window.addEventListener("blur", away);
+    return () => {
+      window.removeEventListener("keydown", down);
+      window.removeEventListener("keyup", up);
+      window.removeEventListener("blur", away);
+    };
+  }, [on]);
+}
+
+/** Level is the meter behind the button; it has its own store, so that the room is not drawn again for it. */
+function Level({ session }: { session: Session }): JSX.Element {
+  const { level } = useStore(session.level);
+  return <span class="mic-level" style={{ transform: `scale(${(1 + level * 0.55).toFixed(2)})`, opacity: level > 0.05 ? 1 : 0 }} />;
+}

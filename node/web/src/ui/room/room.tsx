@@ -1,0 +1,302 @@
+import type { JSX } from "preact";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Phase } from "../../client/core/line.ts";
+import { crowded } from "../../client/core/line.ts";
+import type { News } from "../../client/core/news.ts";
+import { nobody } from "../../client/core/presence.ts";
+import { isPrivate } from "../../client/core/place.ts";
+import type { View } from "../../client/core/view.ts";
+import { moderates, onStage } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { attachMediaSession, attachWakeLock } from "../../client/room/system-controls.ts";
+import { tell } from "../../text/tell.ts";
+import { list, text, when } from "../../text/text.ts";
+import { About } from "../shared/about.tsx";
+import { Crowd } from "./crowd.tsx";
+import { Captions, Dock } from "./dock.tsx";
+import { Ended, Voice } from "../replay/ended.tsx";
+import { Farewell } from "../shared/farewell.tsx";
+import { useApp, useLater, useNow, useStore, useTitle } from "../shared/hooks.ts";
+import { HostLink, useHostPage } from "../shared/host-link.tsx";
+import { Back, Lock, More, Share } from "../shared/icons.tsx";
+import type { Sheet, Sheets } from "./menu.tsx";
+import type { Chosen } from "./person.tsx";
+import { Pins } from "./pins.tsx";
+import { Stage } from "./stage.tsx";
+import { Turn } from "./turns.tsx";
+import { Waiting } from "../shared/wait.tsx";
+
+/** What is seen anyway: it is said to those who do not see it, and no note covers the room for it. */
+const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitled", "your-turn-ends", "locked", "unlocked", "recorded", "unrecorded"]);
+
+/** Room is one room, from the first look to the last word. */
+export function Room({ room }: { room: string }): JSX.Element {
+  const app = useApp();
+  const { identity, door } = useStore(app.state); // who this person is decides what is shown
+  const [sheet, open] = useState<Sheet | null>(null);
+  const session = useMemo(() => app.background.of(room) ?? app.enter(room), [room]);
+  useEffect(
+    () =>
+      app.background.show(room, session, (news) => {
+        if (news.is === "you-role" && news.role === "host") return open({ is: "host" });
+        const words = tell(news);
+        // The queue and the dock show a new request. A note would cover it, unless they are out of view.
+        const queued = (news.is === "raised" || news.is === "pin-proposed") && innerHeight > 500 && session.shown.value.joined && !document.querySelector("dialog[open]");
+        if (queued || quiet.has(news.is)) app.say(words);
+        else app.note(words);
+      }),
+    [session],
+  );
+
+  const { view, gone, goneReason, kept, feed } = useStore(session.shown);
+  useEffect(() => {
+    if (app.nobody && session.shown.value.joined) session.leave(); // the field for a name is at the door
+  }, [identity]);
+  useTitle(view ? `${view.title} · ${text.product}` : text.product);
+  useEnterCreated(session, view);
+  useAnnouncedPhase(session);
+  useProfiles(session);
+  useLockScreen(session);
+  useEffect(() => attachWakeLock(session), [session]);
+
+  if (gone === "unknown" && isPrivate(room)) return <NoAccess />;
+  if (gone === "unknown") return <Farewell title={text.gone.unknown} lead={`${text.gone.unknownLead} ${text.refused.link({ room })}`} />;
+  if (gone === "erased") return <Farewell title={text.gone.erased} lead={text.gone.erasedLead} />;
+  // A banned user may be unable to read the room, and so to learn whether they are in its recording.
+  const voice = identity && (view ? view.recording?.agreed.includes(identity.user) : door?.record) && <Voice session={session} room={room} />;
+  if (gone === "banned") return <Farewell title={text.gone.banned} lead={text.gone.bannedLead} reason={goneReason} below={voice} />;
+  if (gone === "removed") {
+    const again = () => {
+      session.unlock();
+      session.join();
+    };
+    return (
+      <Farewell title={text.gone.removed} lead={text.gone.removedLead} reason={goneReason} below={voice}>
+        <button type="button" class="primary" onClick={again}>
+          {text.gone.again}
+        </button>
+      </Farewell>
+    );
+  }
+  if (!view && kept?.away) return <Farewell title={text.gone.away({ regions: list(kept.regions) })} lead={text.gone.awayLead} />;
+  if (view?.state === "ended") return <Ended session={session} view={view} />;
+  return (
+    <div class="room">
+      <Bar session={session} open={open} />
+      {view ? <Inside session={session} view={view} open={open} /> : <p class="opening soft">{kept ? text.room.going({ regions: list(kept.regions) }) : crowded(feed) ? text.refused.wait : text.room.loading}</p>}
+      {view && <Later session={session} view={view} sheet={sheet} open={open} />}
+    </div>
+  );
+}
+
+/** NoAccess is shown for a private room that does not admit the user, or does not exist. The node does not say which. */
+function NoAccess(): JSX.Element {
+  const app = useApp();
+  const { door } = useStore(app.state);
+  return (
+    <Farewell title={text.admission.unavailable} lead={text.admission.unavailableLead}>
+      {door?.signIn && (
+        <button type="button" class="primary" onClick={() => location.assign(app.signIn)}>
+          {text.name.signIn}
+        </button>
+      )}
+    </Farewell>
+  );
+}
+
+/** Later is the sheets, which come after the room itself: hearing it needs none of them. */
+function Later(props: Parameters<typeof Sheets>[0]): JSX.Element | null {
+  const menu = useLater(props.sheet !== null, () => import("./menu.tsx"));
+  return menu && <menu.Sheets {...props} />;
+}
+
+function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
+  const app = useApp();
+  const { joined, sound, restarts, delayed } = useStore(session.shown);
+  const choose = (person: Chosen) => {
+    app.names.set(person.user, person.name);
+    open({ is: "person", person: { user: person.user, name: person.name } });
+  };
+  const runs = joined && moderates(session.role);
+  const recorded = useLater(view.recording?.on === true || view.bots !== undefined || view.captions?.recognizer === true, () => import("./recording.tsx"));
+  const later = useLater(runs || view.interpretation !== undefined, () => import("./menu.tsx"));
+  return (
+    <>
+      <main class={`inside${joined ? " joined" : ""}${runs ? " with-queue" : ""}`}>
+        <header class="room-head">
+          <div class="room-title">
+            <h1 dir="auto">{view.title}</h1>
+            <Mode mode={view.mode} />
+            {recorded && <recorded.RecordingChip session={session} view={view} />}
+          </div>
+          <div class="room-details">
+            <Facts view={view} runs={runs} />
+            {view.description && <About words={view.description} />}
+          </div>
+          {view.interpretation && later && <later.LanguageButton session={session} view={view} open={open} />}
+          {view.state === "scheduled" && <Upcoming session={session} view={view} />}
+          <Held view={view} />
+          {crowded(sound) && <p class="held">{text.refused.wait}</p>}
+          {restarts && <p class="held">{text.room.restarts}</p>}
+          {delayed && <p class="held">{text.room.delayed}</p>}
+          <PoorUplink session={session} view={view} />
+          {recorded && <recorded.Recorded session={session} view={view} />}
+          {recorded && <recorded.BotNotice view={view} choose={choose} />}
+          {recorded && <recorded.RecognizerNotice view={view} />}
+          <Turn session={session} view={view} />
+          <Pins session={session} view={view} queued={runs} />
+        </header>
+        <Stage session={session} view={view} choose={choose} />
+        {runs && later && <later.Queue session={session} view={view} share={() => open({ is: "share" })} />}
+        <Crowd session={session} view={view} choose={choose} everybody={() => open({ is: "people" })} />
+      </main>
+      <Dock session={session} view={view} open={open} />
+    </>
+  );
+}
+
+/** Upcoming loads the parts that only a scheduled room shows. */
+function Upcoming(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("../host/prepare.tsx"));
+  return part && <part.Upcoming {...props} />;
+}
+
+/** Mode names the room's mode, unless it is the default. */
+function Mode({ mode }: { mode: string | undefined }): JSX.Element | null {
+  return mode === "qa" || mode === "lecture" || mode === "rotation" ? <span class="mode">{text.modeChips[mode]}</span> : null;
+}
+
+/** Held warns that the room will end unless a host returns. */
+function Held({ view }: { view: View }): JSX.Element | null {
+  const now = useNow(20_000);
+  return view.heldUntil ? <p class="held">{text.room.held({ when: when(view.heldUntil, now) })}</p> : null;
+}
+
+/** PoorUplink warns a speaker while their own connection is poor. */
+function PoorUplink({ session, view }: { session: Session; view: View }): JSX.Element | null {
+  const app = useApp();
+  const { poorUplinks } = useStore(session.presence);
+  const poor = poorUplinks.includes(view.participants[session.me ?? ""]?.ssrc ?? -1);
+  useEffect(() => {
+    if (poor) app.say(text.connection.yoursPoor);
+  }, [poor]);
+  return poor ? <p class="held">{text.connection.yoursPoor}</p> : null;
+}
+
+/** Facts are the small print under the title: host, who waits where the queue itself is not shown, the door, when it begins or ends, topics. */
+function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
+  const now = useNow(20_000);
+  const host = view.participants[view.host]?.name;
+  const hostedBy = host !== undefined && <bdi>{text.room.hostedBy({ host })}</bdi>;
+  const linked = useHostPage(view);
+  return (
+    <>
+      <p class="facts soft">
+        {hostedBy && (linked ? <HostLink user={view.host} class="soft">{hostedBy}</HostLink> : hostedBy)}
+        {view.state === "scheduled" && view.startsAt && <span>{text.room.begins({ when: when(view.startsAt, now) })}</span>}
+        {view.regions && view.regions.length > 0 && <span>{text.room.kept({ regions: list(view.regions) })}</span>}
+        {view.visibility && view.visibility !== "public" && <span>{text.admission[view.visibility]}</span>}
+        {view.attendance && <span>{text.room.attendance}</span>}
+        {!runs && <Waiting view={view} />}
+        {view.locked && (
+          <span class="locked">
+            <Lock />
+            {text.room.locked}. {text.room.lockedLead}
+          </span>
+        )}
+      </p>
+      {view.tags && view.tags.length > 0 && (
+        <p class="tags">
+          {view.tags.map((tag) => (
+            <bdi key={tag} class="tag">
+              {tag}
+            </bdi>
+          ))}
+        </p>
+      )}
+    </>
+  );
+}
+
+function Bar({ session, open }: { session: Session; open: (sheet: Sheet) => void }): JSX.Element {
+  const app = useApp();
+  const { view, joined, node } = useStore(session.shown);
+  return (
+    <header class="bar" data-node={node ?? undefined}>
+      <button type="button" class="round quiet" aria-label={text.room.back} title={text.room.back} onClick={() => app.go("/")}>
+        <Back />
+      </button>
+      <PhasePill phase={view?.state === "scheduled" ? "scheduled" : session.phase} stage={onStage(session.role)} />
+      <span class="bar-end">
+        {view?.captions && <Captions session={session} view={view} part="CaptionsButton" />}
+        {!joined && (
+          <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
+            <Share />
+          </button>
+        )}
+        <button type="button" class="round quiet" aria-label={text.room.more} title={text.room.more} onClick={() => open({ is: "menu" })}>
+          <More />
+        </button>
+      </span>
+    </header>
+  );
+}
+
+/** PhasePill is the one calm word for the connection; who listens from the stage is on stage. */
+function PhasePill({ phase, stage }: { phase: Phase | "scheduled"; stage: boolean }): JSX.Element {
+  return (
+    <span class={`pill ${phase}`} data-phase={phase}>
+      <span class="dot" aria-hidden="true" />
+      {phase === "live" && stage ? text.room.stage : text.phases[phase]}
+    </span>
+  );
+}
+
+/** useEnterCreated takes whoever opened the room straight in: opening it was the tap. */
+function useEnterCreated(session: Session, view: View | null): void {
+  const app = useApp();
+  useEffect(() => {
+    if (!view || app.state.value.created !== view.id) return;
+    app.state.set({ created: null });
+    session.unlock();
+    session.join();
+  }, [session, view?.id]);
+}
+
+/** Of a room's thousands not all ask at once who looks otherwise now. */
+const profilesMs = 2_000;
+
+/** useProfiles has those on stage and in the queue asked for again when one of them shows another picture or says something else. */
+function useProfiles(session: Session): void {
+  const app = useApp();
+  const presence = useStore(session.presence);
+  const profiles = presence === nobody ? undefined : presence.profiles;
+  const before = useRef(profiles);
+  useEffect(() => {
+    const { view } = session.shown.value;
+    const known = before.current;
+    before.current = profiles;
+    if (known === undefined || known === profiles || !view) return;
+    const timer = setTimeout(() => app.profiles.renew([...Object.keys(view.participants), ...Object.keys(view.requests)]), Math.random() * profilesMs);
+    return () => clearTimeout(timer);
+  }, [session, profiles]);
+}
+
+/** useAnnouncedPhase says when the connection comes and goes, once each. */
+function useAnnouncedPhase(session: Session): void {
+  const app = useApp();
+  const { phase } = session;
+  const connected = useRef(false); // since the user last started listening
+  useEffect(() => {
+    if (phase === "reconnecting" && connected.current) app.say(text.announce.reconnecting);
+    if (phase === "live" && connected.current) app.say(text.announce.back);
+    else if (phase === "live" && session.shown.value.view?.state !== "scheduled") app.say(text.announce.live); // a sound check has its own status
+    if (phase !== "reconnecting") connected.current = phase === "live";
+  }, [phase]);
+}
+
+/** useLockScreen shows the room and its controls on the lock screen. */
+export function useLockScreen(session: Session): void {
+  const app = useApp();
+  useEffect(() => attachMediaSession(session, { album: text.product, artwork: [{ src: "/favicon.svg", type: "image/svg+xml" }] }, (error) => app.trouble(error)), [session]);
+}

@@ -1,0 +1,124 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { linkOf, speakersLinkOf } from "../../client/core/place.ts";
+import type { View } from "../../client/core/view.ts";
+import { moderates } from "../../client/core/view.ts";
+import type { MadeLink } from "../../client/room/links.ts";
+import { keepLink, loadLink } from "../../client/room/links.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { Admission, freshKey, useInvitation } from "../host/admission.tsx";
+import { Dialog } from "../shared/dialog.tsx";
+import { useBusy, useCopy } from "../shared/hooks.ts";
+import { Copy, Share } from "../shared/icons.tsx";
+import { RevokedNote } from "../host/revoked-note.tsx";
+import { useShareOrigin } from "../shared/share-origin.ts";
+
+/** ShareSheet hands the room's link on: by the system's own sheet, as a copy, as a picture for another phone's camera. */
+export function ShareSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const origin = useShareOrigin();
+  const invitation = useInvitation(view);
+  const listeners = invitation || linkOf(origin, view.id);
+  return (
+    <Dialog title={text.share.title} close={close}>
+      <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} />
+      {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
+      {moderates(session.role) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
+      <QR url={listeners} />
+      {moderates(session.role) && view.state !== "ended" && <SpeakerLink session={session} view={view} inSheet />}
+    </Dialog>
+  );
+}
+
+/** SpeakerLink creates, shows and revokes the link that invites users to the stage. Only the browser that created the link can show it. */
+export function SpeakerLink({ session, view, inSheet = false }: { session: Session; view: View; inSheet?: boolean }): JSX.Element {
+  const Heading = inSheet ? "h3" : "h2";
+  const origin = useShareOrigin();
+  const [made, setMade] = useState<MadeLink | null>(null);
+  const [busy, run] = useBusy();
+  const at = view.speakerLink?.at ?? "";
+  const key = made?.at === at ? made.key : loadLink(view.id, at);
+  const make = () =>
+    void run(async () => {
+      const fresh = freshKey();
+      const link = { key: fresh, at: await session.api.openLink(fresh) };
+      keepLink(view.id, link);
+      setMade(link);
+    });
+  return (
+    <div class="share-link">
+      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} heading={Heading} /> : <Heading>{text.share.speakers}</Heading>}
+      <RevokedNote view={view} link="speakerLink" />
+      <p class="soft fine">{at !== "" && key === "" ? text.share.elsewhere : text.share.speakersLead}</p>
+      <div class="actions start">
+        {(at === "" || key === "") && (
+          <button type="button" class="plain" disabled={busy} onClick={make}>
+            {text.share.make}
+          </button>
+        )}
+        {at !== "" && (
+          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.closeLink())}>
+            {text.share.takeBack}
+          </button>
+        )}
+      </div>
+    </div>
+  );
+}
+
+export function Link({ label, url, title, heading: Heading = "h3" }: { label: string; url: string; title: string; heading?: "h2" | "h3" }): JSX.Element {
+  const copy = useCopy();
+  const send = async () => {
+    try {
+      await navigator.share({ title, url });
+    } catch (error) {
+      if (!(error instanceof DOMException && error.name === "AbortError")) await copy(url);
+    }
+  };
+  return (
+    <section class="share-link" aria-label={label}>
+      <Heading>{label}</Heading>
+      <p class="link-text" dir="ltr">
+        {url}
+      </p>
+      <div class="actions start">
+        <button type="button" class="plain" onClick={() => void copy(url)}>
+          <Copy />
+          {text.share.copy}
+        </button>
+        {"share" in navigator && (
+          <button type="button" class="plain" onClick={() => void send()}>
+            <Share />
+            {text.share.send}
+          </button>
+        )}
+      </div>
+    </section>
+  );
+}
+
+/** QR draws the link; what computes it comes only when somebody looks. */
+export function QR({ url }: { url: string }): JSX.Element | null {
+  const [code, setCode] = useState<{ size: number; path: string } | null>(null);
+  useEffect(() => {
+    let here = true;
+    void import("uqr").then(
+      ({ encode }) => {
+        const { data, size } = encode(url, { ecc: "M", border: 4 });
+        const path = data.map((row, y) => row.map((dark, x) => (dark ? `M${x} ${y}h1v1h-1z` : "")).join("")).join("");
+        if (here) setCode({ size, path });
+      },
+      () => undefined, // the link can still be copied
+    );
+    return () => {
+      here = false;
+    };
+  }, [url]);
+  if (!code) return null;
+  return (
+    <svg class="qr" role="img" aria-label={text.share.qr} viewBox={`0 0 ${code.size} ${code.size}`} shape-rendering="crispEdges">
+      <rect width={code.size} height={code.size} fill="#fff" />
+      <path d={code.path} fill="#000" />
+    </svg>
+  );
+}

@@ -1,0 +1,127 @@
+import type { JSX } from "preact";
+import { useEffect, useLayoutEffect, useReducer, useRef } from "preact/hooks";
+import { assignment } from "../../client/core/interpretation.ts";
+import { arrange, empty, frontMax } from "../../client/core/stage-order.ts";
+import type { Participant, View } from "../../client/core/view.ts";
+import { moderates, stage } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { Avatar, BotTag } from "../shared/avatar.tsx";
+import { Dome } from "../shared/dome.tsx";
+import { useStore } from "../shared/hooks.ts";
+import { Away, MicOff, WeakSignal } from "../shared/icons.tsx";
+import type { Chosen } from "./person.tsx";
+import { Floats } from "./reactions.tsx";
+
+type OnStage = Participant & { user: string };
+
+/** Stage shows who may be heard and, by a ring in step with the sound, who is. */
+export function Stage({ session, view, choose }: { session: Session; view: View; choose: (person: Chosen) => void }): JSX.Element {
+  const { speaking } = useStore(session.shown);
+  const { poorUplinks } = useStore(session.presence);
+  const poor = ({ user, ssrc }: OnStage) => poorUplinks.includes(ssrc) && (user === session.me || moderates(session.role));
+  const list = useRef<HTMLUListElement>(null);
+  const people = useArranged(stage(view).filter(({ user }) => !assignment(view, user)), speaking, list);
+  return (
+    <section class="stage" aria-labelledby="on-stage">
+      <Dome lit={speaking.length > 0} />
+      <h2 id="on-stage" class="stage-title">
+        {text.room.stage}
+      </h2>
+      <ul class="people" ref={list}>
+        {people.map((each) => (
+          <li key={each.user}>
+            <Tile person={each} self={each.user === session.me} speaking={speaking.includes(each.ssrc)} poor={poor(each)} choose={() => choose(each)} />
+          </li>
+        ))}
+      </ul>
+      <Floats session={session} />
+    </section>
+  );
+}
+
+/** How often it is looked who talks for long enough to come to the front. */
+const lookMs = 500;
+/** How long somebody takes to their new place. */
+const walkMs = 500;
+
+/** useArranged puts people where core/stage-order.ts has them, and lets them walk there. */
+function useArranged(people: readonly OnStage[], speaking: readonly number[], list: { current: HTMLUListElement | null }): OnStage[] {
+  const places = useRef(empty);
+  const [, look] = useReducer((n: number) => n + 1, 0);
+  const crowded = people.length > frontMax;
+  useEffect(() => {
+    if (!crowded) return;
+    const timer = setInterval(() => look(undefined), lookMs);
+    return () => clearInterval(timer);
+  }, [crowded]);
+
+  const before = places.current.order;
+  places.current = arrange(places.current, {
+    people: people.map(({ user }) => user),
+    speaking: people.filter(({ ssrc }) => speaking.includes(ssrc)).map(({ user }) => user),
+    now: performance.now(),
+    still: pointedAt(list.current),
+  });
+  const { order } = places.current;
+  const left = order === before ? null : spots(list.current); // where they stand until this is drawn
+  useLayoutEffect(() => {
+    if (!left || matchMedia("(prefers-reduced-motion: reduce)").matches) return;
+    for (const [element, now] of spots(list.current)) {
+      const was = left.get(element);
+      if (!was || (was.x === now.x && was.y === now.y)) continue;
+      element.animate([{ transform: `translate(${was.x - now.x}px, ${was.y - now.y}px)` }, { transform: "none" }], { duration: walkMs, easing: "ease-in-out" });
+    }
+  }, [order]);
+  const byUser = new Map(people.map((person) => [person.user, person]));
+  return order.flatMap((user) => byUser.get(user) ?? []);
+}
+
+/** pointedAt reports whether a mouse or the keyboard is on one of them. */
+function pointedAt(list: HTMLElement | null): boolean {
+  return list !== null && (list.querySelector(":focus-visible") !== null || (matchMedia("(hover: hover)").matches && list.matches(":hover")));
+}
+
+/** spots is where each stands on the stage. */
+function spots(list: HTMLElement | null): Map<HTMLElement, { x: number; y: number }> {
+  return new Map([...(list?.children ?? [])].map((element) => [element as HTMLElement, { x: (element as HTMLElement).offsetLeft, y: (element as HTMLElement).offsetTop }]));
+}
+
+/** Tile is one person. Who is away, whose microphone is off and who is muted look different from each other. */
+function Tile({ person, self, speaking, poor, choose }: { person: OnStage; self: boolean; speaking: boolean; poor: boolean; choose: () => void }): JSX.Element {
+  const role = self ? text.room.self({ role: text.roles[person.role] }) : text.roles[person.role];
+  const state = person.away ? "away" : !person.live ? "off" : person.muted ? "muted" : null;
+  return (
+    // What changes with every word is on the element, for the eye and for tests; a screen reader hears the words themselves.
+    <button
+      type="button"
+      class="person"
+      data-user={person.user}
+      data-speaking={speaking}
+      data-muted={person.muted}
+      data-live={person.live}
+      data-away={Boolean(person.away)}
+      onClick={choose}
+    >
+      <span class="ring">
+        <Avatar user={person.user} name={person.name} size="large" />
+        {state && <span class={`badge ${state}`}>{state === "away" ? <Away /> : <MicOff />}</span>}
+        {poor && (
+          <span class="badge poor" title={text.connection.poor}>
+            <WeakSignal />
+          </span>
+        )}
+      </span>
+      <span class="person-name">
+        <bdi>{person.name}</bdi>
+      </span>
+      <span class="hidden">, </span>
+      <span class={state === "away" || poor ? "hidden" : "person-role"}>{role}</span>
+      <BotTag bot={person.bot} />
+      {poor && <span class="hidden">, </span>}
+      {poor && <span class="person-role">{text.connection.poor}</span>}
+      {state && <span class="hidden">, </span>}
+      {state && <span class={state === "away" ? "person-role" : "hidden"}>{text.person[state]}</span>}
+    </button>
+  );
+}

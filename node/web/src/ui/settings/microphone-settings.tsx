@@ -1,0 +1,137 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { interprets } from "../../client/core/interpretation.ts";
+import type { Filters } from "../../client/media/capture.ts";
+import { MicrophoneTest } from "../../client/media/microphone-test.ts";
+import type { Session } from "../../client/room/session.ts";
+import type { Settings } from "../../client/room/settings.ts";
+import { keepSettings } from "../../client/room/settings.ts";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { Mic } from "../shared/icons.tsx";
+
+/** MicrophoneSettings lets the user choose audio devices and the browser's audio processing. */
+export function MicrophoneSettings({ session, close }: { session: Session; close: () => void }): JSX.Element {
+  const { settings } = useStore(session.shown);
+  const [devices, setDevices] = useState<MediaDeviceInfo[]>([]);
+  const [, run] = useBusy(); // controls stay enabled while busy, because disabling them would drop the focus
+
+  useEffect(() => {
+    const list = () =>
+      void navigator.mediaDevices
+        ?.enumerateDevices()
+        .then((all) => setDevices(all.filter((device) => device.deviceId !== "" && device.deviceId !== "default")))
+        .catch(() => setDevices([]));
+    list();
+    navigator.mediaDevices?.addEventListener("devicechange", list);
+    return () => navigator.mediaDevices?.removeEventListener("devicechange", list);
+  }, []);
+
+  const change = (next: typeof settings) => {
+    keepSettings(next);
+    void run(() => session.configure(next));
+  };
+  const choice = (label: string, kind: MediaDeviceKind, of: "device" | "speaker") => {
+    const offered = devices.filter((device) => device.kind === kind);
+    return (
+      offered.length > 0 && (
+        <label class="field">
+          <span>{label}</span>
+          <select value={settings[of]} onChange={(event) => change({ ...settings, [of]: event.currentTarget.value })}>
+            <option value="">{text.mic.usual}</option>
+            {offered.map((device) => (
+              <option key={device.deviceId} value={device.deviceId}>
+                {device.label || label}
+              </option>
+            ))}
+          </select>
+        </label>
+      )
+    );
+  };
+  const filter = (of: keyof Filters, label: string, lead: string) => (
+    <label class="check">
+      <input
+        type="checkbox"
+        role="switch"
+        checked={settings.filters[of]}
+        onChange={(event) => change({ ...settings, filters: { ...settings.filters, [of]: event.currentTarget.checked } })}
+      />
+      <span>
+        {label}
+        <small class="soft">{lead}</small>
+      </span>
+    </label>
+  );
+
+  return (
+    <Dialog title={text.mic.title} close={close}>
+      <div class="form">
+        {choice(text.mic.device, "audioinput", "device")}
+        {"setSinkId" in HTMLMediaElement.prototype && choice(text.mic.speaker, "audiooutput", "speaker")}
+        <Meter session={session} settings={settings} />
+        <label class="check">
+          <input type="checkbox" role="switch" checked={settings.music} onChange={(event) => change({ ...settings, music: event.currentTarget.checked })} />
+          <span>
+            {text.mic.music}
+            <small class="soft">{text.mic.musicLead}</small>
+          </span>
+        </label>
+        {!settings.music && (
+          <>
+            {filter("echo", text.mic.echo, text.mic.echoLead)}
+            {filter("noise", text.mic.noise, text.mic.noiseLead)}
+            {filter("gain", text.mic.gain, text.mic.gainLead)}
+          </>
+        )}
+        <label class="check">
+          <input type="checkbox" role="switch" checked={session.pushToTalk} disabled={interprets(session.shown.value.view, session.me) !== ""} onChange={(event) => change({ ...settings, push: event.currentTarget.checked })} />
+          <span>
+            {text.mic.push}
+            <small class="soft">{text.mic.pushLead}</small>
+          </span>
+        </label>
+        <p class="soft fine">{text.mic.keys}</p>
+        <div class="actions">
+          <button type="button" class="primary" onClick={close}>
+            {text.mic.done}
+          </button>
+        </div>
+      </div>
+    </Dialog>
+  );
+}
+
+/**
+ * Meter shows the microphone level. If the microphone is off, it offers a local test that sends nothing. Closing the
+ * dialog releases the device.
+ */
+function Meter({ session, settings }: { session: Session; settings: Settings }): JSX.Element {
+  const app = useApp();
+  const { microphone } = useStore(session.shown);
+  const own = useStore(session.level);
+  const [trial, setTrial] = useState<MicrophoneTest | null>(null);
+  const [level, setLevel] = useState(0);
+  useEffect(() => {
+    if (!trial) return;
+    const timer = setInterval(() => setLevel(trial.level()), 60);
+    return () => {
+      clearInterval(timer);
+      trial.close();
+    };
+  }, [trial]);
+  useEffect(() => setTrial(null), [settings]); // changing the settings ends the test
+  const shown = microphone === "on" ? own.level : level;
+  return microphone === "on" || trial ? (
+    <label class="field">
+      <span>{text.mic.level}</span>
+      <meter class="loudness" min={0} max={1} high={0.95} value={shown} />
+    </label>
+  ) : (
+    <button type="button" class="plain" disabled={microphone === "asking"} onClick={() => void app.attempt(async () => setTrial(await MicrophoneTest.open(settings)))}>
+      <Mic />
+      {text.mic.test}
+    </button>
+  );
+}

@@ -1,0 +1,80 @@
+import { createContext } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
+import type { App } from "../../app.ts";
+import { loadAllText, text } from "../../text/text.ts";
+
+export { useStore } from "./store.ts";
+
+/** AppContext carries the page's services to every component. */
+export const AppContext = createContext<App | null>(null);
+
+export function useApp(): App {
+  const app = useContext(AppContext);
+  if (!app) throw new Error("no App above this component");
+  return app;
+}
+
+/** useBusy is a button's own waiting state: run does the work once, and busy is true until it is done. */
+export function useBusy(): [busy: boolean, run: (work: () => Promise<unknown>) => Promise<boolean>] {
+  const app = useApp();
+  const [busy, setBusy] = useState(false);
+  const here = useRef(true);
+  useEffect(() => {
+    here.current = true;
+    return () => {
+      here.current = false;
+    };
+  }, []);
+  const run = async (work: () => Promise<unknown>): Promise<boolean> => {
+    setBusy(true);
+    const done = await app.attempt(work);
+    if (here.current) setBusy(false);
+    return done;
+  };
+  return [busy, run];
+}
+
+/** useTitle names the page, which is what a screen reader says on arrival. */
+export function useTitle(title: string): void {
+  useEffect(() => {
+    document.title = title;
+  }, [title]);
+}
+
+/** useNow is the time by the node's clock, and has what shows it drawn again at least every interval milliseconds. */
+export function useNow(interval: number): number {
+  const { clock } = useApp();
+  const [, draw] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => draw((n) => n + 1), interval);
+    return () => clearInterval(timer);
+  }, [interval]);
+  return clock.now;
+}
+
+/** useLater is a part of the client that comes after what is seen first: null until it is there. Where it did not come, it is asked for again once wanted. */
+export function useLater<T>(wanted: boolean, load: () => Promise<T>): T | null {
+  const app = useApp();
+  const [part, setPart] = useState<T | null>(null);
+  useEffect(() => {
+    if (part) return;
+    Promise.all([load(), loadAllText()]).then(
+      ([came]) => setPart(() => came),
+      (error: unknown) => wanted && app.trouble(error),
+    );
+  }, [wanted]);
+  return part;
+}
+
+/** useCopy answers a function that copies a link. Where the browser does not let it, the link is shown. */
+export function useCopy(): (link: string) => Promise<void> {
+  const app = useApp();
+  return async (link) => {
+    try {
+      await navigator.clipboard.writeText(link);
+      app.note(text.share.copied);
+    } catch {
+      app.note(link); // then at least it can be read
+    }
+  };
+}
