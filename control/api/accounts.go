@@ -7,4 +7,5 @@ func (a accounts) register() {
 	a.registerProfiles()
 	a.registerSignIn()
 	a.registerGuests()
+	a.registerHostToken()
 }

@@ -31,7 +31,7 @@ const (
 var (
 	roomURL = regexp.MustCompile(`^/v1/(?:rooms/|edges.*[?&]room=)([\w-]+)`)
 	// beyondRoomURL matches the routes of a room that also involve other rooms.
-	beyondRoomURL = regexp.MustCompile(`^/v1/rooms/[^/]+/(handoff|next|reminder)`)
+	beyondRoomURL = regexp.MustCompile(`^/v1/rooms/[^/]+/(handoff|host-token|next|reminder)`)
 )
 
 // trust keeps the user's token from edges. The token goes only to the node that the user named, and to the core nodes that
