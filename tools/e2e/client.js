@@ -194,13 +194,36 @@ const scenarios = {
     equal("the track is enabled", room.track.enabled, false);
   },
 
+  async "a speaker without a microphone is muted"() {
+    const before = await speaker();
+    await before.speak();
+    await until("the user is unmuted", () => !before.state.muted);
+    before.close();
+    const room = await speaker(); // as after a reload
+    equal("muted", room.state.muted, true);
+    await until("the others see the user as muted", () => room.state.room.participants.sam.muted);
+  },
+
+  async "a guest stays the same user"() {
+    const users = [];
+    for (const name of ["Grace", "Grace"]) {
+      const room = open({ name });
+      await room.listen();
+      users.push(room.state.user);
+      room.close();
+    }
+    equal("the user", users[1], users[0]);
+  },
+
   async "microphones"() {
     const room = await speaker();
     let level = 0;
     room.on("level", (value) => (level = Math.max(level, value)));
     await room.speak();
     await until("the meter moves", () => level > 0.2);
-    const { id } = (await room.microphones()).at(-1);
+    const listed = await room.microphones();
+    equal("the default microphone is listed", listed.some(({ id }) => id === room.state.microphone), true);
+    const { id } = listed.at(-1);
     const first = room.track;
     await room.setMicrophone(id);
     equal("the track's device", room.track.getSettings().deviceId, id);

@@ -90,8 +90,7 @@ func TestAListenerMovesWithoutAGap(t *testing.T) {
 	bob.hears(voice{440, 440}, false)
 	bob.wantSeamlessSwitch("nearer")
 
-	bob.press("More")
-	bob.press("Connection details")
+	bob.menu("Connection details")
 	bob.until("sees region, round trip and transport", `/Region\s+(us-east|eu-west|ap-south)\s[^]*Round trip\s+\d+ ms\s+Transport\s+UDP/.test(document.body.innerText)`, patience)
 	bob.screen("connection")
 

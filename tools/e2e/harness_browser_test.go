@@ -68,6 +68,7 @@ func openBrowser(t *testing.T, who, microphone string, more ...chromedp.ExecAllo
 		closePage()
 		<-silent
 	})
+	p.first(translatorScript)
 	p.show(phone, "light")
 	return p
 }

@@ -28,6 +28,7 @@ const axeRun = `scrollTo(0, document.documentElement.scrollHeight), axe.run(docu
 // accessible fails the test where axe finds something on the page as it is now that breaks one of the rules.
 func (p *page) accessible(screen, rules string) {
 	p.t.Helper()
+	p.keepsNames(screen)
 	if there, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`"axe" in window`)); err != nil || !there {
 		code, err := os.ReadFile(filepath.Join(root(p.t), "node", "web", "node_modules", "axe-core", "axe.min.js"))
 		if err != nil {

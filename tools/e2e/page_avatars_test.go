@@ -32,8 +32,7 @@ func TestPageAvatars(t *testing.T) {
 	bob.until("listens", phase("live"), patience)
 
 	// Ada's profile: a picture from a file, wider than it is high, another name and a line about herself.
-	ada.press("More")
-	ada.press("Your profile")
+	ada.menu("Your profile")
 	ada.uploads(broad(t))
 	ada.until("sees her picture", `document.querySelector("dialog .avatar img")?.naturalWidth === 256`, patience)
 	ada.fill("Your name", "Ada L.")
@@ -51,8 +50,7 @@ func TestPageAvatars(t *testing.T) {
 	bob.closes()
 
 	// What is not a picture in the browser's eyes is refused in words.
-	ada.press("More")
-	ada.press("Your profile")
+	ada.menu("Your profile")
 	text := filepath.Join(t.TempDir(), "not.png")
 	if err := os.WriteFile(text, []byte(`<svg xmlns="http://www.w3.org/2000/svg" onload="document.title='broken'">`), 0o644); err != nil {
 		t.Fatal(err)

@@ -40,10 +40,9 @@ func TestPageSoundCheck(t *testing.T) {
 
 	bob.open(mesh.urls[0] + "/r/" + room + "?raw#speak=" + key)
 	bob.fill("Your name", "Bob")
-	bob.press("Go backstage")
-	bob.press("Join as speaker")
+	bob.look("speaker-link")
+	bob.press("Join as speaker") // one press to join, and one to speak
 	bob.hears(adasVoice, true)
-	bob.press("Turn on microphone")
 	bob.press("Unmute")
 	ada.hears(bobsVoice, true)
 	ada.doesNotSee("You are live")

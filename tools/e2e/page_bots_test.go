@@ -38,9 +38,9 @@ func openVoicesSocket(t *testing.T, node, room, token string) *websocket.Conn {
 	return conn
 }
 
-// noticeNames is an expression that is true if the notice about separate voices names exactly these bots.
+// noticeNames is an expression that is true if the chip about separate voices names exactly these bots.
 func noticeNames(sorted ...string) string {
-	return fmt.Sprintf(`[...document.querySelectorAll(".bot-notice button")].map((b) => b.textContent).sort().join() === %q`, strings.Join(sorted, ","))
+	return fmt.Sprintf(`(document.querySelector(".chip.bots")?.title.match(/Scribe|Note taker|Assistant/g) ?? []).sort().join() === %q`, strings.Join(sorted, ","))
 }
 
 // TestBotsAreMarked checks that the page marks bots, and names those that receive separate voices for as long as they do.
@@ -79,6 +79,9 @@ func TestBotsAreMarked(t *testing.T) {
 	openVoicesSocket(t, mesh.urls[1], room, scribe)
 	openVoicesSocket(t, mesh.urls[2], room, signedAs(t, mesh, "notes", "Note taker"))
 	everyoneSees("two sockets have opened", "Note taker", "Scribe")
+	visitor.clickOn(`//button[contains(@class, "chip bots")]`)
+	visitor.sees("Note taker")
+	visitor.screen("bots-chip-sheet")
 	ada.press("See all participants")
 	ada.until("sees the bots first", `document.querySelectorAll(".roster li:nth-child(-n+2) .bot").length === 2`, patience)
 	ada.picture("bots-participants")

@@ -85,8 +85,7 @@ func TestPageCaptions(t *testing.T) {
 // setUpCaptions creates a caption URL in the host's page, posts a line to it and revokes it.
 func setUpCaptions(l *layoutChecker, ada *caller) {
 	l.t.Helper()
-	l.press("More")
-	l.press("Set up captions")
+	l.menu("Set up captions")
 	l.sees("Automatic captions are not available")
 	l.press("Create caption URL")
 	l.sees("Revoke caption URL")
@@ -112,8 +111,7 @@ func setUpCaptions(l *layoutChecker, ada *caller) {
 	l.check("captions of a host")
 	l.speaks("en")
 	l.press("Hide captions")
-	l.press("More")
-	l.press("Set up captions")
+	l.menu("Set up captions")
 	l.press("Revoke caption URL")
 	until(l.t, "the caption URL is revoked", answers(http.StatusForbidden))
 }

@@ -108,8 +108,7 @@ func TestPageHostTools(t *testing.T) {
 	cyd.sees("Locked")
 
 	// Turns, with the time left seen by everybody.
-	ada.press("More")
-	ada.press("Turns")
+	ada.menu("Turns")
 	ada.choose("Turn length", "60")
 	ada.screen("turns")
 	ada.press("Start turns")
@@ -121,16 +120,13 @@ func TestPageHostTools(t *testing.T) {
 	cyd.sees("You are now a listener.")
 
 	// A new title, told again, and the record of all that.
-	ada.press("More")
-	ada.press("Edit room")
+	ada.menu("Edit room")
 	ada.fill("Room title", "Tides only")
 	ada.press("Save")
 	cyd.until("sees the new title", `document.querySelector("h1").textContent === "Tides only"`, patience)
-	ada.press("More")
-	ada.press("Reintroduce the room")
+	ada.menu("Reintroduce the room")
 	cyd.sees("This room is about: Tides only")
-	ada.press("More")
-	ada.press("Moderation log")
+	ada.menu("Moderation log")
 	ada.sees("warned Cyd")
 	ada.sees("locked the room")
 	ada.sees("ended Cyd's turn")

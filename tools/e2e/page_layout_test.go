@@ -108,11 +108,11 @@ func TestPageLayout(t *testing.T) {
 		l.checkDialog(sheet)
 		l.closes()
 	}
-	for _, item := range []string{"", "Participants", "Pin a link", "Talk time", "Your profile", "Edit room", "Turns", "Moderation log", "End room"} {
-		l.press("More")
-		if item != "" {
-			l.press(item)
-		}
+	l.press("More")
+	l.checkDialog("menu")
+	l.closes()
+	for _, item := range []string{"Room settings", "Your settings", "Participants", "Pin a link", "Talk time", "Your profile", "Edit room", "Turns", "Moderation log", "End room"} {
+		l.menu(item)
 		l.checkDialog("menu, " + item)
 		l.closes()
 	}

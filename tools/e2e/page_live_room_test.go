@@ -22,7 +22,7 @@ func TestPageTurnOnSlowDevice(t *testing.T) {
 	bob.open(mesh.urls[0] + "/r/" + room.ID + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
-	bob.until("sees the mode", `document.querySelector(".room-title .mode")?.textContent === "Turns"`, patience)
+	bob.until("sees the mode", `document.querySelector(".chip.mode")?.textContent === "Turns"`, patience)
 	bob.press("Ask to speak")
 	bob.sees("Your turn:")
 	bob.until("is about to connect the microphone", `window.testHeld !== undefined`, patience)
@@ -50,8 +50,7 @@ func TestPageHostOnPhone(t *testing.T) {
 	ada.press("More")
 	ada.press("Start recording")
 	until(t, "enough audio is recorded", func() bool { return len(mesh.recordedSpeakers(t, 24_000, 1)) > 0 })
-	ada.press("More")
-	ada.press("Turns")
+	ada.menu("Turns")
 	ada.choose("Turn length", "600")
 	ada.run(`document.querySelector("dialog select").selectedOptions[0].text === "10 minutes"`)
 	ada.press("Start turns")
@@ -67,9 +66,9 @@ func TestPageHostOnPhone(t *testing.T) {
 		ada.show(s, "light")
 		ada.run(`(scrollTo(0, 0), true)`)
 		ada.until("sees the first face", inView(".person .avatar", `document.querySelector(".dock").getBoundingClientRect().top`), patience)
-		ada.run(`document.querySelector(".room-title").offsetHeight <= 48`)
+		ada.run(`document.querySelector(".chips").offsetHeight <= 48`)
 	}
-	ada.run(`(name => { const word = new Range(), text = name.firstChild; word.setStart(text, text.data.indexOf("W")); word.setEnd(text, text.length);
+	ada.run(`(name => { const word = new Range(), text = document.createTreeWalker(name, NodeFilter.SHOW_TEXT).nextNode(); word.setStart(text, text.data.indexOf("W")); word.setEnd(text, text.length);
 		return new Set([...word.getClientRects()].map((r) => r.top)).size === 1 })([...document.querySelectorAll(".person-name bdi")].at(-1))`)
 	ada.screen("live-host")
 	ada.check("host with recording, links and turns")
@@ -130,11 +129,12 @@ func listenFromStart(t *testing.T, mesh *mesh, link string) {
 	cyd := &layoutChecker{page: openBrowser(t, "Cyd", bobsVoice.record(t))}
 	// The recording loops, so that a slow test does not catch up before it presses the buttons.
 	cyd.first(`const play = HTMLMediaElement.prototype.play;
-		HTMLMediaElement.prototype.play = function () { this.loop = this.src.startsWith("blob:"); return play.call(this); }`)
+		HTMLMediaElement.prototype.play = function () { this.loop ||= this.src.startsWith("blob:"); return play.call(this); }`)
 	cyd.open(mesh.urls[0] + link + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
 	cyd.until("listens", phase("live"), patience)
+	cyd.press("REC")
 	cyd.press("Listen from the start")
 	const earlier = `document.querySelector("audio[src^=blob]")`
 	cyd.until("plays the recording", earlier+`?.currentTime > 0`, patience)
@@ -146,5 +146,6 @@ func listenFromStart(t *testing.T, mesh *mesh, link string) {
 	cyd.press("Resume")
 	cyd.until("has resumed", `!`+earlier+`.paused`, patience)
 	cyd.press("Jump to live")
+	cyd.press("REC")
 	cyd.sees("Listen from the start")
 }

@@ -148,8 +148,7 @@ func TestPageModeration(t *testing.T) {
 	bob.sees("You cannot rejoin this room")
 
 	// Ada lets him in again.
-	ada.press("More")
-	ada.press("Banned users")
+	ada.menu("Banned users")
 	ada.press("Unban Bob")
 	bob.open(bob.location())
 	bob.press("Start listening")

@@ -80,8 +80,7 @@ func TestPageModes(t *testing.T) {
 		p.until("sees nobody else's microphone open", `[...document.querySelectorAll("[data-muted=false]")].length <= 1`, patience)
 	}
 	ada.press("Next turn") // nobody else waits, and what that turn took says nothing of those of another length
-	ada.press("More")
-	ada.press("Turns")
+	ada.menu("Turns")
 	ada.choose("Turn length", "600")
 	ada.press("Start turns")
 	for _, p := range []*page{ada, bob} {
@@ -130,8 +129,7 @@ func mayAsk(may bool) string {
 // becomes makes the room one of another kind while it is live, and checks whom that lets ask.
 func (p *page) becomes(mode, asking string) {
 	p.t.Helper()
-	p.press("More")
-	p.press("Edit room")
+	p.menu("Edit room")
 	p.choose("Room type", mode)
 	p.chosen("Who can ask to speak", asking)
 	p.press("Save")

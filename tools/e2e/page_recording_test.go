@@ -33,7 +33,9 @@ func TestRecordAndReplay(t *testing.T) {
 	ada.press("REC")
 	ada.sees("Your voice is being recorded.")
 	bob.sees("Include your voice in the recording?")
-	bob.sees("Anyone with the link can play it, and Ada may publish it. It is kept for 30 days after the room ends.")
+	bob.sees("Anyone with the link can play it, and Ada may publish it.")
+	bob.sees("It is kept for 30 days after the room ends.")
+	bob.sees("separate")
 	ada.sees("Not recorded: Bob")
 	ada.screen("recorded-host")
 	ada.closes()
@@ -47,6 +49,7 @@ func TestRecordAndReplay(t *testing.T) {
 	cyd.open(mesh.urls[2] + link + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
+	cyd.press("REC")
 	cyd.press("Listen from the start")
 	for _, live := range []bool{false, true} {
 		if live {

@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,6 +59,7 @@ func TestPageReplay(t *testing.T) {
 	l.screen("replay-lobby-search")
 	l.press("How tides work")
 	l.playsReplay(index)
+	l.sharesPassage(ada.url+"/r/"+room, index)
 	l.press("Follow Ada")
 	l.sees("Unfollow")
 	l.open(mesh.urls[0])
@@ -78,6 +81,7 @@ func TestPageReplay(t *testing.T) {
 	l.until("remembers the speed", replayAudio+`?.playbackRate === 1.5 && `+replayAudio+`.readyState > 0`, patience)
 	l.trimsReplay(ada, path, index)
 	l.editsChapters()
+	l.downloadsTracks()
 
 	l.open(mesh.urls[0]) // the player must not load the file while its access changes
 	ada.call("DELETE", path+"/recording/agreement", "", http.StatusOK, nil)
@@ -224,4 +228,46 @@ func (p *page) dragByTouch(element string, pixels float64) {
 		}
 	}
 	p.show(phone, "light")
+}
+
+// sharesPassage copies the link of a passage and opens it. Playback stops at its end, and the link's preview names it.
+func (l *layoutChecker) sharesPassage(link string, index replayIndex) {
+	l.t.Helper()
+	l.run(`(navigator.clipboard.writeText = async (text) => { window.testCopied = text; }, ` + replayAudio + `.pause(), true)`)
+	l.seekReplay(4)
+	l.press("Share a passage")
+	l.seekReplay(7)
+	l.clickOn(`//div[@class="replay-ends"]/button[2]`)
+	l.screen("replay-choose-passage")
+	l.clickOn(`//div[@class="replay-trimmer"]//button[@class="primary"]`)
+	l.until("has copied a link", `window.testCopied !== undefined`, patience)
+	copied, err := chromedp.Run(l.ctx, chromedp.Evaluate[string](`testCopied`))
+	if err != nil || !strings.HasPrefix(copied, link+"?t=") {
+		l.t.Fatalf("the passage's link is %q (%v)", copied, err)
+	}
+	if page := fetched(l.t, copied); !bytes.Contains(page, []byte("Passage")) {
+		l.t.Errorf("the preview does not name the passage:\n%s", page)
+	}
+	l.open(copied)
+	l.sees("Passage from 0:0")
+	l.until("starts at the passage", replayAudio+`.currentTime > 2.9 && `+replayAudio+`.currentTime < 4.1`, patience)
+	l.screen("replay-passage")
+	l.checkDialog("passage")
+	l.clickOn(`//button[contains(@class, "replay-play")]`)
+	l.until("stops at its end", fmt.Sprintf(`%[1]s.paused && %[1]s.currentTime >= 6.9 && %[1]s.currentTime < %f`, replayAudio, min(9, index.Duration)), patience)
+}
+
+// downloadsTracks checks that the owner gets a file for each speaker who agreed, as long as the trimmed recording.
+func (l *layoutChecker) downloadsTracks() {
+	l.t.Helper()
+	l.clickOn(`//summary[contains(., "Separate tracks")]`)
+	l.until("is offered two tracks", `[...document.querySelectorAll(".tracks a")].map((a) => a.textContent).sort().join() === "Ada,Bob"`, patience)
+	l.screen("replay-tracks")
+	for i := range 2 {
+		longer := evalNumber(l.page, fmt.Sprintf(`fetch(document.querySelectorAll(".tracks a")[%d].href).then((r) => r.arrayBuffer())
+			.then((file) => new AudioContext().decodeAudioData(file)).then((track) => track.duration - %s.duration)`, i, replayAudio))
+		if math.Abs(longer) > 0.1 {
+			l.t.Errorf("track %d is %.2f s longer than the recording", i, longer)
+		}
+	}
 }

@@ -109,8 +109,7 @@ func (p *page) plans(m *mesh, title string) (link string, at time.Time) {
 
 	at = at.Add(time.Hour)
 	before := p.textNow()
-	p.press("More")
-	p.press("Edit room")
+	p.menu("Edit room")
 	p.beginsAt(at)
 	p.press("Save")
 	p.until("sees another time", fmt.Sprintf(`!document.querySelector("dialog") && document.body.innerText !== %q`, before), patience)
@@ -314,8 +313,7 @@ func (p *page) mutesAll(other *page) {
 // seesWhoTalked: the room's home reports twice a minute, so it is the last thing to be looked at.
 func (p *page) seesWhoTalked() {
 	p.t.Helper()
-	p.press("More")
-	p.press("Talk time")
+	p.menu("Talk time")
 	p.until("sees both who talked", `document.querySelectorAll(".talk li").length === 2`, time.Minute)
 	p.run(`Math.abs([...document.querySelectorAll(".talk progress")].reduce((sum, e) => sum + e.value, 0) - 1) < 0.01`)
 	p.look("talk-time")
@@ -325,14 +323,14 @@ func (p *page) seesWhoTalked() {
 // greetsNewcomers: the host sees how many have come, says again what the room is about, and the count begins anew.
 func (p *page) greetsNewcomers(others ...*page) {
 	p.t.Helper()
-	p.press("More")
+	p.menu("Room settings")
 	p.sees("people joined since the last introduction.")
 	p.look("newcomers")
 	p.press("Reintroduce the room")
 	for _, o := range others {
 		o.sees("This room is about:")
 	}
-	p.press("More")
+	p.menu("Room settings")
 	p.until("has nobody new", `!document.body.innerText.includes("joined since the last introduction")`, patience)
 	p.closes()
 }
@@ -364,11 +362,12 @@ func (p *page) handsOutALink(m *mesh, comes *page) {
 	for _, good := range []bool{true, false} {
 		comes.open("about:blank") // only the fragment differs: it would not be loaded anew
 		comes.open(link)
-		comes.press("Start listening")
+		comes.press("Join as speaker")
 		if good {
-			comes.sees("Ada invited you to speak.")
+			comes.sees("Unmute")
 			comes.run(`!location.href.includes("speak=")`)
-			comes.press("Decline")
+			comes.press("More")
+			comes.press("Stop speaking")
 			comes.sees("Ask to speak")
 			p.press("Share")
 			p.press("Revoke speaker link")
@@ -380,8 +379,7 @@ func (p *page) handsOutALink(m *mesh, comes *page) {
 		comes.doesNotSee("invited you")
 	}
 	comes.hears(adasVoice, false)
-	p.press("More")
-	p.press("Moderation log")
+	p.menu("Moderation log")
 	for _, words := range []string{"created a speaker link", "Cyd joined with the speaker link", "revoked the speaker link"} {
 		p.sees(words)
 	}

@@ -24,6 +24,8 @@ const pushPrefs = push && {
 };
 /** FIREFOX_MOCK_OUTPUT gives Firefox mock audio outputs. On a machine without an output, its AudioContexts stay suspended. */
 const outputPrefs = process.env.FIREFOX_MOCK_OUTPUT && { "media.cubeb.force_mock_context": true };
+/** FIREFOX_NO_COOKIES blocks all cookies, and with them all storage. */
+const cookiePrefs = process.env.FIREFOX_NO_COOKIES && { "network.cookie.cookieBehavior": 2 };
 const browser = await puppeteer.launch({
   browser: "firefox",
   executablePath: process.env.ROTUNDA_FIREFOX ?? "/usr/bin/firefox-esr",
@@ -31,7 +33,7 @@ const browser = await puppeteer.launch({
   acceptInsecureCerts: true,
   timeout: timeoutMs,
   args: push ? ["--remote-allow-system-access"] : [], // notifications are windows of the browser itself
-  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs, ...pushPrefs, ...outputPrefs },
+  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs, ...pushPrefs, ...outputPrefs, ...cookiePrefs },
 });
 let page = await browser.newPage();
 page.setDefaultTimeout(timeoutMs);

@@ -32,7 +32,7 @@ function Picker({ name, label, devices, value, onChange }: PickerProps) {
     <label>
       {label}
       <select name={name} value={value} onChange={(event) => onChange(event.target.value)}>
-        <option value="">System default</option>
+        {!devices.some(({ id }) => id === "") && <option value="">System default</option>}
         {devices.map((device, index) => (
           <option key={device.id} value={device.id}>
             {device.label || `${label} ${index + 1}`}

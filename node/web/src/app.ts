@@ -3,7 +3,7 @@ import { claimsOf, isGuest } from "./client/core/api.ts";
 import { Clock } from "./client/core/clock.ts";
 import { PageApi } from "./client/core/page-api.ts";
 import type { Place } from "./client/core/place.ts";
-import { isPrivate, placeOf, signInOf, withoutKey, withoutSignIn, withoutToken } from "./client/core/place.ts";
+import { isPrivate, placeOf, repaired, signInOf, withoutKey, withoutSignIn, withoutToken } from "./client/core/place.ts";
 import { inTurn, Problem } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
@@ -160,13 +160,30 @@ export class App {
 
   /** lastName is what the person was called the last time. */
   get lastName(): string {
-    return this.#identities.name;
+    return this.unnamed ? "" : this.#identities.name;
+  }
+
+  /** unnamed reports whether the user is a guest with a default name. They are asked for a real one when they join a room. */
+  get unnamed(): boolean {
+    return this.#identities.unnamed === this.state.value.identity?.user;
+  }
+
+  /** identifyUnnamed makes a stranger a guest with a default name. */
+  async identifyUnnamed(name: string): Promise<Identity> {
+    const guest = await this.identify(name);
+    this.#identities.unnamed = guest.user;
+    this.state.set({ identity: { ...guest } }); // so that name fields appear
+    return guest;
   }
 
   /** identify makes the person a guest of that name, unless there is an identity already. Where only accounts come in, it goes there. */
   async identify(name: string): Promise<Identity> {
     const { identity, door } = this.state.value;
-    if (identity) return identity;
+    if (identity && this.unnamed) {
+      this.renamed((await this.api.editProfile({ name: name.trim() })).name ?? name.trim());
+      this.#identities.unnamed = null;
+    }
+    if (identity) return this.state.value.identity ?? identity;
     if (door?.signIn && !door.guests) {
       location.assign(this.signIn);
       return new Promise(() => undefined); // the page is about to go
@@ -202,13 +219,14 @@ export class App {
 
   /** useKey comes into the room by the link for speakers, and forgets its key: it may have been taken back. */
   async useKey(take: () => Promise<void>): Promise<void> {
+    const { place } = this.state.value;
     try {
       await take();
     } catch (error) {
-      if (!(error instanceof Problem) || error.status !== 403) throw error;
-      this.note(text.share.taken, true);
+      if (error instanceof TypeError || (error instanceof Problem && error.status !== 403)) throw error; // the key may still be good
+      this.note(error instanceof Problem ? text.share.taken : explain(error), true);
     }
-    const { place } = this.state.value;
+    if (this.state.value.place !== place) return; // the user has gone elsewhere
     history.replaceState(null, "", withoutKey(location.href));
     if (place.room !== null) keepKey(place.room, "");
     this.state.set({ place: { ...place, key: "" } });
@@ -311,6 +329,7 @@ export class App {
   }
 
   #arrive(): void {
+    if (repaired(location.href) !== location.href) history.replaceState(null, "", repaired(location.href));
     const { signIn } = placeOf(location.href);
     if (signIn !== null) history.replaceState(null, "", withoutSignIn(location.href, loadKey(placeOf(location.href).room ?? "")));
     const place = placeOf(location.href);

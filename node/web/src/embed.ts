@@ -98,6 +98,7 @@ function show({ phase, people, bots, channels, language, needsTap, delayed, room
 function named(name: string, speaking: boolean): HTMLElement {
   const element = document.createElement(speaking ? "strong" : "span");
   element.dir = "auto";
+  element.translate = false;
   element.textContent = name;
   return element;
 }

@@ -2,10 +2,11 @@ import type { JSX } from "preact";
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { App } from "./app.ts";
-import { loadAllText, speak, wanted } from "./text/text.ts";
+import { loadAllText, markNames, speak, wanted } from "./text/text.ts";
 import { AppContext, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
 import { Notes } from "./ui/shared/notes.tsx";
 import { Room } from "./ui/room/room.tsx";
+import { surviveTranslation } from "./ui/shared/translation.ts";
 
 const loadLobby = () => import("./ui/lobby/lobby.tsx");
 
@@ -50,6 +51,8 @@ function Withdrawal(props: { room: string; token: string }): JSX.Element | null 
 
 /** Begins in the person's language, or in English where its messages do not come: a page with the wrong words is better than none. */
 async function begin(root: HTMLElement): Promise<void> {
+  surviveTranslation();
+  markNames();
   await speak(wanted()).catch(() => speak("en"));
   if (location.pathname === "/") await Promise.all([loadLobby(), loadAllText()]); // a failure reloads the page, as for the main script
   render(

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { calendarOf } from "../src/client/core/calendar.ts";
-import { suggestedStart } from "../src/client/core/repeat.ts";
+import { nextHour, suggestedStart } from "../src/client/core/repeat.ts";
 import type { Repeat } from "../src/client/core/view.ts";
 
 const now = Date.parse("2027-01-01T00:00:00Z");
@@ -54,4 +54,11 @@ void test("the suggested start is the next matching weekday in the future", () =
   const previous = new Date(2027, 2, 9, 19).getTime();
   assert.equal(suggestedStart(previous, previous + 3_600_000), new Date(2027, 2, 16, 19).getTime());
   assert.equal(suggestedStart(previous, new Date(2027, 2, 24).getTime()), new Date(2027, 2, 30, 19).getTime());
+});
+
+test("the form suggests a full hour that is at least half an hour away", () => {
+  const local = (hour: number, minute: number) => new Date(2027, 0, 4, hour, minute).getTime();
+  assert.equal(nextHour(local(18, 30)), local(19, 0));
+  assert.equal(nextHour(local(18, 31)), local(20, 0));
+  assert.equal(nextHour(local(23, 45)), local(25, 0));
 });

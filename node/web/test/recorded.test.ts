@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { placeOf } from "../src/client/core/place.ts";
-import { afterPause, momentOf, placeOfMoment, type Recorded, timeOf } from "../src/client/core/recorded.ts";
+import { afterPause, momentOf, passageOf, placeOfMoment, placeOfPassage, type Recorded, timeOf } from "../src/client/core/recorded.ts";
 
 const recorded: Recorded = {
   began: "2026-03-04T05:06:07.500Z",
@@ -49,4 +49,19 @@ test("a withdrawal link does not sign anyone in", () => {
   const old = { sub: "g_bob", room: "tides", role: "listener", name: "Бob?>" };
   for (const token of ["withdraw.g_bob.KEY", jwt(old)]) assert.deepEqual([read(token).token, read(token).withdrawal], [null, token]);
   for (const token of [jwt({ ...old, iat: 1 }), jwt({ ...old, sub: "u17" }), "nonsense"]) assert.deepEqual([read(token).token, read(token).withdrawal], [token, undefined]);
+});
+
+test("a link to a passage covers it, and only a passage inside the recording is played", () => {
+  const query = passageOf(recorded, { from: 4, until: 7 });
+  assert.deepEqual(placeOfPassage(recorded, query), { from: 3.5, until: 7.5 });
+  assert.deepEqual(placeOfPassage(recorded, `${query}.`), { from: 3.5, until: 7.5 });
+  assert.deepEqual(placeOfPassage({ ...recorded, duration: 5 }, query), { from: 3.5, until: 5 });
+  for (const search of [momentOf(recorded, 4), "?t=9&end=3", "?t=x&end=y", passageOf(recorded, { from: 70, until: 80 })]) assert.equal(placeOfPassage(recorded, search), null, search);
+});
+
+test("a link keeps its key after a mail filter or a sentence has changed it", () => {
+  for (const tail of ["#key=abc-DEF_1", "%23key=abc-DEF_1", "%2523key%253Dabc-DEF_1", "#KEY%3dabc-DEF_1", "#key=abc-DEF_1.", "#key=abc-DEF_1).", "#key=abc-DEF_1%E3%80%82"]) {
+    const { room, invitation } = placeOf(`https://audio.example.org/r/k3v9q7m2x4ab${tail}`);
+    assert.deepEqual([room, invitation], ["k3v9q7m2x4ab", "abc-DEF_1"], tail);
+  }
 });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Recorded } from "../src/client/core/recorded.ts";
-import { carriedOver, chaptersEdit, current, editable, hasChapters, moved, next, placed, previousChapter, speakersOf, speakingAt, trimTo } from "../src/client/core/timeline.ts";
+import { carriedOver, chaptersEdit, current, editable, hasChapters, moved, next, placed, previousChapter, speakerChanges, speakersOf, speakingAt, trimTo } from "../src/client/core/timeline.ts";
 
 const at = (seconds: number) => new Date(Date.UTC(2026, 2, 4, 5) + seconds * 1000).toISOString();
 
@@ -74,4 +74,12 @@ test("deleting every chapter does not restore the default chapters", () => {
   assert.deepEqual(chaptersEdit(whole, [], "Tides"), { chapters: [{ at: at(0), title: "Tides" }] });
   assert.equal(hasChapters({ ...whole, chapters: whole.chapters.slice(0, 1) }, "Tides"), false);
   assert.equal(hasChapters(whole, "Tides"), true);
+});
+
+test("a speaker's consecutive turns are one change of speaker", () => {
+  const turns = ["ada", "ada", "bob", "ada", "ada"].map((user, from) => ({ user, from, until: from + 0.5 }));
+  assert.deepEqual(
+    speakerChanges({ ...whole, turns }).map(({ from }) => from),
+    [0, 2, 3],
+  );
 });

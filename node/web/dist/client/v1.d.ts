@@ -5,7 +5,7 @@
 export interface Options {
     /** token identifies the user. A function is called when the client connects, and again when the node rejects the token. */
     token?: string | (() => string | Promise<string>);
-    /** name joins as a guest with this name, if the node accepts guests. */
+    /** name joins as a guest with this name, if the node accepts guests. The browser stays the same guest for the same name. */
     name?: string;
     /**
      * pin keeps the client on the node that the link names. The client then neither searches for a nearer node nor fails
@@ -25,6 +25,7 @@ export interface Options {
 }
 /** Device is a microphone or an audio output. */
 export interface Device {
+    /** "" is the system's default, which only some browsers list. */
     id: string;
     label: string;
 }
@@ -37,6 +38,7 @@ export interface Person {
     user: string;
     name: string;
     role: Role;
+    /** Whether the person is muted or has no microphone connected. */
     muted: boolean;
     /** Whether the person is audible now, synchronized with playback. */
     speaking: boolean;

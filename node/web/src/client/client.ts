@@ -14,9 +14,11 @@ import { RoomApi } from "./core/room-api.ts";
 import { Route } from "./core/route.ts";
 import { Trust } from "./core/trust.ts";
 import type { Change, Role, View } from "./core/view.ts";
+import { expired } from "./room/identity.ts";
 import { PublicRoom } from "./room/public-room.ts";
 import type { Gone, Auth } from "./room/session-state.ts";
 import { usual } from "./room/settings.ts";
+import { readStored, store } from "./room/storage.ts";
 
 export { emojis, Problem, RoomApi };
 export type { Caption, CaptionOptions, CaptionState, Change, Emoji, Gone, News, Phase, Role, View };
@@ -28,7 +30,7 @@ export type { Caption, CaptionOptions, CaptionState, Change, Emoji, Gone, News, 
 export interface Options {
   /** token identifies the user. A function is called when the client connects, and again when the node rejects the token. */
   token?: string | (() => string | Promise<string>);
-  /** name joins as a guest with this name, if the node accepts guests. */
+  /** name joins as a guest with this name, if the node accepts guests. The browser stays the same guest for the same name. */
   name?: string;
   /**
    * pin keeps the client on the node that the link names. The client then neither searches for a nearer node nor fails
@@ -49,6 +51,7 @@ export interface Options {
 
 /** Device is a microphone or an audio output. */
 export interface Device {
+  /** "" is the system's default, which only some browsers list. */
   id: string;
   label: string;
 }
@@ -64,6 +67,7 @@ export interface Person {
   user: string;
   name: string;
   role: Role;
+  /** Whether the person is muted or has no microphone connected. */
   muted: boolean;
   /** Whether the person is audible now, synchronized with playback. */
   speaking: boolean;
@@ -216,7 +220,7 @@ export function connect(link: string | URL, options: Options = {}): Room {
   const route = new Route(origin, options.pin ?? pin);
   const trust = new Trust(origin, (fresh) => visitor.renewed(fresh));
   const api: Api = new Api({ base: () => route.base, own: origin, trust, key: () => invitation || key, token: () => visitor.identity()?.token });
-  const visitor = new Visitor(api, { ...(token === null ? {} : { token }), ...options });
+  const visitor = new Visitor(api, origin, { ...(token === null ? {} : { token }), ...options });
   if (typeof document === "undefined") throw new Said("connect() needs a browser. With server-side rendering, call it after the page has mounted.");
   return new PublicRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor }, { ...options, language: options.language ?? searchParams.get("lang") ?? "" });
 }
@@ -226,14 +230,18 @@ class Visitor implements Auth {
   readonly eager: boolean;
   readonly #api: Api;
   readonly #options: Options;
+  readonly #guestKey: string | undefined; // under which the guest is stored
   #identity: Identity | undefined;
   #pending: Promise<void> | undefined;
 
-  constructor(api: Api, options: Options) {
+  constructor(api: Api, origin: string, options: Options) {
+    this.#guestKey = options.token === undefined && options.name !== undefined ? `rotunda.guest.${origin} ${options.name}` : undefined;
     this.#api = api;
     this.#options = options;
     this.eager = typeof options.token === "function";
     if (typeof options.token === "string") this.#identity = identityOf(options.token);
+    const stored = this.#guestKey && readStored(this.#guestKey);
+    if (stored && claimsOf(stored).user !== "" && !expired(stored, Date.now())) this.#identity = identityOf(stored);
   }
 
   identity(): Identity | undefined {
@@ -249,7 +257,7 @@ class Visitor implements Auth {
     const { token, name } = this.#options;
     if (this.#identity) return;
     if (token !== undefined) this.#identity = identityOf(typeof token === "function" ? await token() : token);
-    else if (name !== undefined) this.#identity = await this.#api.guest(name);
+    else if (name !== undefined) this.#keep(await this.#api.guest(name));
   }
 
   async renew(): Promise<boolean> {
@@ -260,12 +268,17 @@ class Visitor implements Auth {
   }
 
   renewed(token: string): void {
-    this.#identity = identityOf(token);
+    this.#keep(identityOf(token));
+  }
+
+  #keep(identity: Identity): void {
+    this.#identity = identity;
+    if (this.#guestKey) store(this.#guestKey, identity.token);
   }
 }
 
 function identityOf(token: string): Identity {
   const { user, name } = claimsOf(token);
-  if (user === "") throw new Said("The token does not say who it is for. Tokens are described in docs/reference/tokens.md.");
+  if (user === "") throw new Said("The token is not valid: it must be a JWT whose claim sub names the user.");
   return { user, name: name || user, token };
 }

@@ -17,7 +17,7 @@ export function Bans(): JSX.Element {
   const columns: Array<Column<Ban>> = [
     { name: "User", cell: (ban) => <User id={ban.user} name={ban.name} /> },
     { name: "Reason", kind: "text", cell: (ban) => <bdi>{ban.reason || none}</bdi> },
-    { name: "Banned by", cell: (ban) => <bdi>{ban.byName || ban.by}</bdi> },
+    { name: "Banned by", cell: (ban) => <bdi translate={false}>{ban.byName || ban.by}</bdi> },
     { name: "When", cell: (ban) => <Time at={ban.at} /> },
     { name: "Actions", kind: "actions", cell: (ban) => <button type="button" class="plain slim" onClick={() => setLifting(ban)}>Lift ban<span class="hidden"> on {ban.name || ban.user}</span>…</button> },
   ];
@@ -43,7 +43,7 @@ function LiftDialog({ ban, close }: { ban: Ban; close: () => void }): JSX.Elemen
     return `The ban on ${name} was lifted.`;
   };
   return (
-    <ActionDialog title={<>Lift the ban on <bdi>{name}</bdi>?</>} confirm="Lift the ban" run={run} close={close}>
+    <ActionDialog title={<>Lift the ban on <bdi translate={false}>{name}</bdi>?</>} confirm="Lift the ban" run={run} close={close}>
       <p class="soft">The user can join rooms again. Bans from individual rooms remain.</p>
     </ActionDialog>
   );
@@ -59,7 +59,7 @@ export function BanUserDialog({ user: known, close }: { user?: { user: string; n
     return `${known?.name || user.trim()} is banned.`;
   };
   return (
-    <ActionDialog title={known ? <>Ban <bdi>{known.name || known.user}</bdi>?</> : "Ban a user"} confirm="Ban the user" danger run={run} close={close}>
+    <ActionDialog title={known ? <>Ban <bdi translate={false}>{known.name || known.user}</bdi>?</> : "Ban a user"} confirm="Ban the user" danger run={run} close={close}>
       <p class="soft">{banEffect}</p>
       {!known && <Field label="User ID" required value={user} change={setUser} />}
       <Field label="Reason for the ban" value={reason} change={setReason} />

@@ -5,6 +5,7 @@ import { SessionContext, useSessionState } from "./hooks.ts";
 import { ConsoleSession } from "./session.ts";
 import { Shell } from "./shell.tsx";
 import { SignIn } from "./sign-in.tsx";
+import { surviveTranslation } from "../ui/shared/translation.ts";
 
 function Console(): JSX.Element {
   const { token } = useSessionState();
@@ -13,5 +14,6 @@ function Console(): JSX.Element {
 
 const session = new ConsoleSession();
 session.start();
+surviveTranslation();
 const root = document.getElementById("app");
 if (root) render(<SessionContext.Provider value={session}><Console /></SessionContext.Provider>, root);

@@ -157,7 +157,7 @@ export function User({ id, name }: { id: string; name?: string | undefined }): J
         {initials(name || id)}
       </span>
       <span>
-        <bdi>{name || id}</bdi>
+        <bdi translate={false}>{name || id}</bdi>
         {name && name !== id && <code>{id}</code>}
       </span>
     </span>

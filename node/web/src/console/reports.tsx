@@ -50,7 +50,7 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
   const room = (
     <>
       <a class="report-room" href={`#/rooms/${report.room}`}><bdi>{report.title || report.room}</bdi></a>
-      <span class="sub">Hosted by <bdi>{report.hostName || report.host}</bdi>{report.roomState && ` · ${report.roomState}`}</span>
+      <span class="sub">Hosted by <bdi translate={false}>{report.hostName || report.host}</bdi>{report.roomState && ` · ${report.roomState}`}</span>
     </>
   );
   return (
@@ -73,7 +73,7 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
       {report.note && <blockquote dir="auto">{report.note}</blockquote>}
       {report.closedAt && (
         <p>
-          <span class="sub">Answered by <bdi>{report.answeredByName || report.answeredBy}</bdi> <Time at={report.closedAt} /></span>
+          <span class="sub">Answered by <bdi translate={false}>{report.answeredByName || report.answeredBy}</bdi> <Time at={report.closedAt} /></span>
           <bdi>{report.answer || "Closed without a message."}</bdi>
         </p>
       )}
@@ -82,7 +82,7 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
         {!report.user && report.roomState === "live" && <a class="plain" href={`#/rooms/${report.room}`}>Inspect the room</a>}
         {report.user && !report.banned && (
           <button type="button" class="plain danger-words" onClick={() => act("ban")}>
-            <span>Ban <bdi>{report.name || report.user}</bdi>…</span>
+            <span>Ban <bdi translate={false}>{report.name || report.user}</bdi>…</span>
           </button>
         )}
       </div>
@@ -99,7 +99,7 @@ function AnswerDialog({ report, close }: { report: Report; close: () => void }):
   };
   return (
     <ActionDialog title="Answer the report" confirm="Send the answer" run={run} close={close}>
-      <p class="soft">This closes the report. <bdi>{report.byName || "The reporter"}</bdi> sees your answer, but not your name.</p>
+      <p class="soft">This closes the report. <bdi translate={false}>{report.byName || "The reporter"}</bdi> sees your answer, but not your name.</p>
       <Field label="Answer (optional)" value={answer} change={setAnswer} />
     </ActionDialog>
   );
@@ -122,7 +122,7 @@ function BanDialog({ report, close }: { report: Report; close: () => void }): JS
     return `${name} is banned, and the report was answered.`;
   };
   return (
-    <ActionDialog title={<>Ban <bdi>{name}</bdi>?</>} confirm={report.open ? "Ban and answer" : "Ban the user"} danger run={run} close={close}>
+    <ActionDialog title={<>Ban <bdi translate={false}>{name}</bdi>?</>} confirm={report.open ? "Ban and answer" : "Ban the user"} danger run={run} close={close}>
       <p class="soft">{banEffect}</p>
       <Field label="Reason for the ban" value={reason} change={setReason} />
       {report.open && <Field label="Answer to the reporter" value={answer} change={setAnswer} />}

@@ -43,7 +43,7 @@ function RoomName({ room }: { room: LiveRoom }): JSX.Element {
         {room.locked && <Badge tone="idle">Locked</Badge>}
       </span>
       <span class="sub">
-        {room.hostName && <>Hosted by <bdi>{room.hostName}</bdi>{room.regions && " · "}</>}
+        {room.hostName && <>Hosted by <bdi translate={false}>{room.hostName}</bdi>{room.regions && " · "}</>}
         {room.regions && `Restricted to ${room.regions.join(", ")}`}
       </span>
     </>

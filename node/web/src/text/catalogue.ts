@@ -1,4 +1,5 @@
 import type en from "./messages/en.ts";
+import { nameMark, withoutMarks } from "./marks.ts";
 
 /** The plural categories of Unicode (UTS #35); every language has `other`. */
 type Category = "zero" | "one" | "two" | "few" | "many" | "other";
@@ -30,9 +31,10 @@ const isolate = (value: string) => `\u2068${value}\u2069`;
 /**
  * inUse compiles a catalogue. What is filled in is set apart from the sentence around it (UAX #9, isolates) wherever their
  * directions may differ, so that a name can neither turn the sentence round nor be turned by it. Numbers are written as the
- * reader's locale has them. The product's name is replaced in messages that have no placeholders.
+ * reader's locale has them. The product's name is replaced in messages that have no placeholders. If marksNames is set, nameMark
+ * surrounds the names of users.
  */
-export function inUse(catalogue: Catalogue, language: string, locale = language, product = "Rotunda"): Text {
+export function inUse(catalogue: Catalogue, language: string, locale = language, product = "Rotunda", marksNames = false): Text {
   const plurals = new Intl.PluralRules(language);
   const numbers = new Intl.NumberFormat(locale);
   const mirrored = directionOf(language) === "rtl";
@@ -41,7 +43,8 @@ export function inUse(catalogue: Catalogue, language: string, locale = language,
       const value = args[name];
       if (value === undefined) return open;
       if (typeof value === "number") return numbers.format(value);
-      return mirrored !== rightToLeft.test(value) || (mirrored && /[A-Za-z]/.test(value)) ? isolate(value) : value;
+      const shown = mirrored !== rightToLeft.test(value) || (mirrored && /[A-Za-z]/.test(value)) ? isolate(value) : value;
+      return marksNames && /^(names?|host|owner)$/.test(name) ? nameMark + withoutMarks(shown) + nameMark : shown;
     });
   const walk = (part: unknown): unknown => {
     if (typeof part === "string") return part.includes("{") ? (args: Record<string, string | number>) => fill(part, args) : part.replaceAll("Rotunda", () => product);

@@ -16,3 +16,8 @@ export function duration(seconds: number): string {
   }
   return parts.join(" ");
 }
+
+/** length formats the length of a recording, such as "45 seconds" or "1 hour 5 minutes". Unlike "10:02", it cannot be taken for a time of day. */
+export function length(seconds: number): string {
+  return duration(seconds < 60 ? Math.max(1, Math.round(seconds)) : 60 * Math.round(seconds / 60));
+}

@@ -12,7 +12,7 @@ export function explain(error: unknown): string {
       case "NotSupportedError":
         return text.mic.listensOnly;
       case "SecurityError":
-        return text.mic.unsupported;
+        return globalThis.isSecureContext ? text.trouble.unknown : text.mic.unsupported;
       case "NotFoundError":
       case "OverconstrainedError":
         return text.mic.none;

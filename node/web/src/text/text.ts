@@ -1,3 +1,4 @@
+import { readStored, store } from "../client/room/storage.ts";
 import type { Catalogue, Language, Text } from "./catalogue.ts";
 import { directionOf, inUse, localeOf, pick } from "./catalogue.ts";
 
@@ -17,6 +18,12 @@ interface LanguageFile {
 /** The file of the current language, and whether any on-demand part of the page has asked for all messages. */
 let current: LanguageFile | undefined;
 let allWanted = false;
+let marksNames = false;
+
+/** markNames makes the messages of every later call of speak mark their names; see nameMark. */
+export function markNames(): void {
+  marksNames = true;
+}
 
 /** A language comes when it is wanted. */
 const catalogues: Record<Language, () => Promise<LanguageFile>> = {
@@ -33,7 +40,7 @@ const key = "rotunda.language";
 
 /** wanted is the language that the person chose here, or the first of the browser's that there is. */
 export function wanted(): Language {
-  return pick([kept(), ...navigator.languages]);
+  return pick([readStored(key), ...navigator.languages]);
 }
 
 /** speak goes over to a language. It rejects where its messages cannot be loaded; everything then stays as it was. `tags` are the browser's. */
@@ -42,7 +49,7 @@ export async function speak(next: Language, tags: readonly string[] = navigator.
   const catalogue = allWanted ? await complete(file) : file.default;
   current = file;
   locale = localeOf(next, tags);
-  text = inUse(catalogue, next, locale, productName());
+  text = inUse(catalogue, next, locale, productName(), marksNames);
   language = next;
   document.documentElement.lang = next;
   document.documentElement.dir = directionOf(next);
@@ -54,7 +61,7 @@ export async function loadAllText(): Promise<void> {
   const file = current;
   if (!file) return;
   const catalogue = await complete(file);
-  if (file === current) text = inUse(catalogue, language, locale, productName()); // otherwise speak has loaded another language in full
+  if (file === current) text = inUse(catalogue, language, locale, productName(), marksNames); // otherwise speak has loaded another language in full
 }
 
 async function complete({ default: first, rest }: LanguageFile): Promise<Catalogue> {
@@ -70,11 +77,7 @@ export function productName(): string | undefined {
 
 /** remember keeps a choice on this device. */
 export function remember(next: Language): void {
-  try {
-    localStorage.setItem(key, next);
-  } catch {
-    // it lasts as long as the page
-  }
+  store(key, next);
 }
 
 /** chosenElsewhere calls then when the person chooses another language in another tab: one choice holds for all of them. */
@@ -82,14 +85,6 @@ export function chosenElsewhere(then: (next: Language) => void): void {
   window.addEventListener("storage", (event) => {
     if (event.key === key && event.newValue !== null && pick([event.newValue]) !== language) then(pick([event.newValue]));
   });
-}
-
-function kept(): string | null {
-  try {
-    return localStorage.getItem(key);
-  } catch {
-    return null;
-  }
 }
 
 /** ago says how long ago a time was, in words: "12 minutes ago". Empty for a time that cannot be read. */

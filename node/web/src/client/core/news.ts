@@ -107,7 +107,8 @@ function ofRoom(before: View, after: View): News[] {
   if (before.state === "scheduled" && after.state === "live") news.push({ is: "started" });
   if (before.title !== after.title) news.push({ is: "retitled", title: after.title });
   if (!before.locked !== !after.locked) news.push({ is: after.locked ? "locked" : "unlocked" });
-  if (!before.recording?.on !== !after.recording?.on) news.push({ is: after.recording?.on ? "recorded" : "unrecorded" });
+  const records = ({ state, recording }: View) => state !== "scheduled" && recording?.on === true; // nothing is recorded before the start
+  if (records(before) !== records(after)) news.push({ is: records(after) ? "recorded" : "unrecorded" });
   if (after.refreshed && after.refreshed.at !== before.refreshed?.at) news.push({ is: "refreshed", title: after.title });
   return news;
 }

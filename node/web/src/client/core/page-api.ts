@@ -27,6 +27,11 @@ export class PageApi extends Api {
     return credential && credential !== true ? url : this.guarded(this.withKey(url)); // a download token needs no invitation
   }
 
+  /** track returns the URL of one speaker's track of a recording, given a download token. */
+  track(room: string, user: string, token: string): string {
+    return `${this.#options.base()}${roomPath(room)}/recording/tracks/${encodeURIComponent(user)}?token=${encodeURIComponent(token)}`;
+  }
+
   /** rooms returns one page of rooms, or null if the known page is unchanged. */
   async rooms({ state, filter = [], tag = "", search = "", languages, limit = 50, cursor = "", known = "" }: Listing): Promise<Page | null> {
     const headers: Record<string, string> = known === "" ? {} : { "If-None-Match": known };

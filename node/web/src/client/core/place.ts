@@ -36,7 +36,7 @@ export function isPrivate(room: string): boolean {
 
 /** whole is a token or key without the signs that a chat has put behind it. */
 function whole(value: string | null): string {
-  return (value ?? "").replace(/[^A-Za-z0-9_-]+$/, "");
+  return /^[\w.:-]*[\w-]/.exec(value ?? "")?.[0] ?? "";
 }
 
 /** withdraws reports whether a token is a withdrawal token. Older nodes issued these as a guest's listener JWT without iat. */
@@ -50,9 +50,14 @@ function withdraws(token: string): boolean {
   }
 }
 
+/** repaired undoes the escaping of a link's fragment by a mail filter, such as %23key= or #key%3D. */
+export function repaired(href: string): string {
+  return href.replace(/(?:#|%(?:25)*23)(key|speak|token)(?:=|%(?:25)*3D)/i, (_, name: string) => `#${name.toLowerCase()}=`);
+}
+
 /** placeOf reads a link: /r/{room}, ?token=… or #token=…, #key=… or ?key=…, #speak=…, ?speak, ?raw, ?pin. */
 export function placeOf(href: string): Place {
-  const url = new URL(href);
+  const url = new URL(repaired(href));
   const room = roomOf(url.pathname);
   const fragment = new URLSearchParams(url.hash.slice(1));
   const token = whole(fragment.get("token") ?? url.searchParams.get("token"));

@@ -10,6 +10,11 @@ export function suggestedStart(previous: number, now: number): number {
   return start.getTime();
 }
 
+/** nextHour returns the first full hour of local time that is at least half an hour away. */
+export function nextHour(now: number): number {
+  return new Date(now + 90 * 60_000 - 1).setMinutes(0, 0, 0);
+}
+
 /** utcOffsets returns a function that gives a time zone's offset from UTC at an instant. Both are in milliseconds. */
 export function utcOffsets(timeZone: string): (time: number) => number {
   const format = new Intl.DateTimeFormat("en-US", { timeZone, timeZoneName: "longOffset" });

@@ -93,3 +93,8 @@ export const chaptersMax = 100;
 export function hasChapters({ chapters }: Recorded, roomTitle: string): boolean {
   return chapters.some(({ from, title }) => from > 0 || !roomTitle.startsWith(title));
 }
+
+/** speakerChanges returns the turns that begin with another speaker than the one before. */
+export function speakerChanges({ turns }: Recorded): Recorded["turns"] {
+  return turns.filter(({ user }, i) => user !== turns[i - 1]?.user);
+}

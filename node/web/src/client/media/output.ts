@@ -51,6 +51,8 @@ export class Output {
       this.#open = new AbortController();
       const session = (navigator as { audioSession?: AudioSession }).audioSession;
       session?.addEventListener("statechange", () => this.interrupted(session.state === "interrupted"), { signal: this.#open.signal });
+      // A browser may pause the elements of a page that it freezes.
+      for (const type of ["freeze", "resume"]) document.addEventListener(type, () => this.interrupted(type === "freeze"), { signal: this.#open.signal });
       for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element(unused.pop()), this.#open));
       this.#mute();
     }

@@ -17,6 +17,7 @@ const fallbackMs = 8_000;
 /** How long the player waits before it tries WebRTC again. The wait doubles up to retryMaxMs. */
 const retryMinMs = 15_000;
 const retryMaxMs = 240_000;
+const visibilityPollMs = 2_000;
 
 /** A planned switchover waits up to pauseWaitMs for a pause in speech that lasts pauseMs. It checks every pollMs. */
 const pauseMs = 120;
@@ -63,7 +64,8 @@ export class Player {
   // still plays.
   #optional: AbortController | undefined;
   #failing: number | undefined; // when WebRTC connections to reachable nodes began to fail
-  #streams = false; // use the HTTP stream, because WebRTC has failed for fallbackMs
+  #streams = false; // use the HTTP stream, because WebRTC has failed
+  #streamsWhileHidden = false; // WebRTC has failed while the page was hidden, so it is not tried again before the page is visible
 
   constructor(options: PlayerOptions) {
     this.#options = options;
@@ -241,7 +243,7 @@ export class Player {
       this.#current = { peer, over, language };
       this.#opened(base, false);
       opened();
-      await over;
+      await over.finally(() => this.#lost(peer, signal));
     } finally {
       if (this.#current?.peer === peer) this.#current = undefined;
       peer.close();
@@ -268,6 +270,11 @@ export class Player {
       if (last !== spoken.last) spoken = { at: performance.now(), last };
     }
     swap();
+  }
+
+  /** lost handles the end of a connection. A phone may cut WebRTC off for a hidden page, but lets an HTTP stream play. */
+  #lost(peer: RTCPeerConnection, signal: AbortSignal): void {
+    if (document.hidden && !signal.aborted && this.#current?.peer === peer && this.#tracks === listenerTracks && playsFiles()) this.#streams = this.#streamsWhileHidden = true;
   }
 
   /** failed records that a node accepted a session whose media never connected. */
@@ -324,6 +331,8 @@ export class Player {
     const { route, recovered } = this.#options;
     for (let n = 0; ; n++) {
       await sleep(Math.min(retryMinMs * 2 ** n, retryMaxMs), signal);
+      while (this.#streamsWhileHidden && document.hidden && !signal.aborted) await sleep(visibilityPollMs, signal);
+      this.#streamsWhileHidden = false;
       if (signal.aborted) return;
       const bases = [route.base, ...route.others];
       const base = bases[n % bases.length]!;

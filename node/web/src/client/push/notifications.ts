@@ -2,6 +2,7 @@ import type { Identity } from "../core/api.ts";
 import { Problem } from "../core/problem.ts";
 import { Store } from "../core/store.ts";
 import { showFollowing } from "../room/following.ts";
+import { hasStorage } from "../room/storage.ts";
 import type { Following, PushApi } from "./api.ts";
 import { storage } from "./storage.ts";
 import type { Subscriber } from "./subscription.ts";
@@ -38,9 +39,9 @@ const subscriber: Subscriber = {
   subscribe: (options) => withTimeout(registerWorker().then((worker) => worker.pushManager.subscribe(options))),
 };
 
-/** permission returns the notification permission, or undefined if the browser has no Web Push. */
+/** permission returns the notification permission, or undefined if the browser has no Web Push or forbids the storage that it needs. */
 function permission(): NotificationPermission | undefined {
-  return "serviceWorker" in navigator && "PushManager" in window && "Notification" in window ? Notification.permission : undefined;
+  return "serviceWorker" in navigator && "PushManager" in window && "Notification" in window && hasStorage() ? Notification.permission : undefined;
 }
 
 /** Notifications manages the page's notification permission and push subscription, and the cached list of followed hosts and reminders. */

@@ -23,8 +23,14 @@ export interface Storage {
   update(change: (saved: Saved) => Saved): Promise<Saved>;
 }
 
-/** The BroadcastChannel on which each change is announced. */
-export const changesChannel = "rotunda.following";
+/** changesChannel opens the channel on which each change is announced. It returns undefined if the browser forbids storage. */
+export function changesChannel(): BroadcastChannel | undefined {
+  try {
+    return new BroadcastChannel("rotunda.following");
+  } catch {
+    return undefined;
+  }
+}
 
 const storeName = "following";
 const recordKey = "saved";
@@ -61,10 +67,10 @@ export const storage: Storage = {
   },
   async update(change) {
     const saved = (memory = await transact(change).catch(() => change(memory)));
-    const channel = new BroadcastChannel(changesChannel);
+    const channel = changesChannel();
     // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a channel has no target origin
-    channel.postMessage(null);
-    channel.close();
+    channel?.postMessage(null);
+    channel?.close();
     return saved;
   },
 };

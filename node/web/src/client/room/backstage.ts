@@ -1,4 +1,7 @@
 import type { RoomApi } from "../core/room-api.ts";
+import type { View } from "../core/view.ts";
+import { onStage } from "../core/view.ts";
+import { hasWebRTC } from "../media/peer.ts";
 import type { Session } from "./session.ts";
 
 /** openBackstage opens or extends the backstage of a scheduled room. */
@@ -13,15 +16,24 @@ export function openBackstage(room: RoomApi): Promise<unknown> {
 export async function enterBackstage(session: Session): Promise<void> {
   await openBackstage(session.api);
   if (!session.shown.value.joined) session.join();
-  if (await opened(session)) await session.openMicrophone();
+  if (await until(session, (view) => view.state !== "scheduled" || !!view.backstage)) await session.openMicrophone();
 }
 
-/** opened waits until the event feed reports the backstage or the room's start. It resolves to false if the user leaves first. */
-function opened({ shown }: Session): Promise<boolean> {
+/** enterByLink takes a user who has joined with a speaker link on stage, or backstage, and connects the microphone muted. */
+export async function enterByLink(session: Session, key: string): Promise<void> {
+  await session.api.takeLink(key);
+  if (!hasWebRTC()) return; // the invitation waits, for example for another device
+  await session.api.accept(session.me ?? "");
+  if (!(await until(session, () => onStage(session.role)))) return;
+  await (session.shown.value.view?.state === "scheduled" ? enterBackstage(session) : session.openMicrophone());
+}
+
+/** until waits until the room's view meets a condition. It resolves to false if the user leaves first. */
+function until({ shown }: Session, holds: (view: View) => boolean): Promise<boolean> {
   return new Promise((resolve) => {
     const check = () => {
       const { view, joined } = shown.value;
-      if (joined && view?.state === "scheduled" && !view.backstage) return;
+      if (joined && !(view && holds(view))) return;
       unsubscribe();
       resolve(joined);
     };

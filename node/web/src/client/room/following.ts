@@ -16,6 +16,6 @@ export function showFollowing(saved: Saved): void {
 
 if (typeof document !== "undefined") { // an open channel would keep a Node.js process alive
   const reload = () => void storage.load().then(showFollowing);
-  new BroadcastChannel(changesChannel).addEventListener("message", reload);
+  changesChannel()?.addEventListener("message", reload);
   reload();
 }

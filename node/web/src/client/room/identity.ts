@@ -1,8 +1,10 @@
 import type { Identity } from "../core/api.ts";
 import { claimsOf, isGuest } from "../core/api.ts";
+import { readStored, store } from "./storage.ts";
 
 const key = "rotunda.identity";
 const nameKey = "rotunda.name";
+const unnamedKey = "rotunda.unnamed";
 
 /** Seconds before its end from which a token is no longer used: nobody should fall out of a room they just joined. */
 const marginSeconds = 60;
@@ -18,8 +20,6 @@ export function expired(token: string, now: number): boolean {
  * before the general one there. Storage may be forbidden (private windows); then it lasts as long as the page.
  */
 export class Identities {
-  readonly #memory = new Map<string, string>();
-
   /**
    * load answers who the person is in a room, or in the lobby where room is null. Tokens that have expired by now are not answered;
    * where a node has not told the time yet, now is null, and all are: it is for the node to say. A guest's general token is returned even if it has
@@ -31,15 +31,25 @@ export class Identities {
 
   /** keep remembers a guest. */
   keep(identity: Identity): void {
-    this.#set(key, JSON.stringify(identity));
-    this.#set(nameKey, identity.name);
+    store(key, JSON.stringify(identity));
+    store(nameKey, identity.name);
   }
 
   /** rename keeps another name for an identity that there is, where it is kept already. */
   rename(room: string | null, identity: Identity): void {
-    const at = room !== null && this.#get(`${key}.${room}`) !== null ? `${key}.${room}` : key;
-    this.#set(at, JSON.stringify(identity));
-    this.#set(nameKey, identity.name);
+    const at = room !== null && readStored(`${key}.${room}`) !== null ? `${key}.${room}` : key;
+    if (identity.name !== this.#read(at, null)?.name) store(unnamedKey, null);
+    store(at, JSON.stringify(identity));
+    store(nameKey, identity.name);
+  }
+
+  /** unnamed is the guest who has a default name, because they have not been asked for one yet. It is null if there is none. */
+  get unnamed(): string | null {
+    return readStored(unnamedKey);
+  }
+
+  set unnamed(user: string | null) {
+    store(unnamedKey, user);
   }
 
   /** accept takes the token of a link. It answers undefined for one that says nothing about a person. */
@@ -47,55 +57,29 @@ export class Identities {
     const { user, name } = claimsOf(token);
     if (user === "") return undefined;
     const identity = { user, name: name || user, token };
-    this.#set(room === null ? key : `${key}.${room}`, JSON.stringify(identity));
+    store(room === null ? key : `${key}.${room}`, JSON.stringify(identity));
     return identity;
   }
 
   /** drop forgets an identity that a node no longer takes. The name stays, to be offered again. */
   drop(room: string | null): void {
-    if (room !== null && this.#get(`${key}.${room}`) !== null) this.#remove(`${key}.${room}`);
-    else this.#remove(key);
+    if (room !== null && readStored(`${key}.${room}`) !== null) store(`${key}.${room}`, null);
+    else store(key, null);
   }
 
   /** name is what the person was called the last time, or "". */
   get name(): string {
-    return this.#get(nameKey) ?? "";
+    return readStored(nameKey) ?? "";
   }
 
   #read(at: string, now: number | null): Identity | undefined {
     try {
-      const value = JSON.parse(this.#get(at) ?? "null") as Partial<Identity> | null;
+      const value = JSON.parse(readStored(at) ?? "null") as Partial<Identity> | null;
       if (typeof value?.user !== "string" || typeof value.name !== "string" || typeof value.token !== "string") return undefined;
       if (now !== null && expired(value.token, now) && !(at === key && isGuest(value.user))) return undefined;
       return { user: value.user, name: value.name, token: value.token };
     } catch {
       return undefined;
-    }
-  }
-
-  #get(at: string): string | null {
-    try {
-      return localStorage.getItem(at) ?? this.#memory.get(at) ?? null;
-    } catch {
-      return this.#memory.get(at) ?? null;
-    }
-  }
-
-  #set(at: string, value: string): void {
-    this.#memory.set(at, value);
-    try {
-      localStorage.setItem(at, value);
-    } catch {
-      // kept in memory
-    }
-  }
-
-  #remove(at: string): void {
-    this.#memory.delete(at);
-    try {
-      localStorage.removeItem(at);
-    } catch {
-      // it was only in memory
     }
   }
 }

@@ -1,25 +1,13 @@
-/**
- * The invitation keys of private rooms that this browser has opened or created, by room. This in-memory copy serves
- * browsers without storage.
- */
-const keys = new Map<string, string>();
+import { readStored, store } from "./storage.ts";
 
 const nameOf = (room: string): string => `rotunda.invitation.${room}`;
 
+/** keepInvitation stores the invitation key of a private room that this browser has opened or created. */
 export function keepInvitation(room: string, key: string): void {
-  keys.set(room, key);
-  try {
-    localStorage.setItem(nameOf(room), key);
-  } catch {
-    // without storage, the key is kept only until the page closes
-  }
+  store(nameOf(room), key);
 }
 
 /** loadInvitation returns the key for a room, or "" if there is none. */
 export function loadInvitation(room: string): string {
-  try {
-    return keys.get(room) ?? localStorage.getItem(nameOf(room)) ?? "";
-  } catch {
-    return "";
-  }
+  return readStored(nameOf(room)) ?? "";
 }

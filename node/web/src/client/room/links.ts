@@ -1,3 +1,5 @@
+import { readJSON, store } from "./storage.ts";
+
 /** A link for speakers that was made here, and when: another one made since is not this one. */
 export interface MadeLink {
   key: string;
@@ -8,21 +10,13 @@ const nameOf = (room: string): string => `rotunda.link.${room}`;
 
 /** keepLink stores a link that this browser created, because the room does not know its key. The host may need it days later. */
 export function keepLink(room: string, link: MadeLink): void {
-  try {
-    localStorage.setItem(nameOf(room), JSON.stringify(link));
-  } catch {
-    // a browser that keeps nothing shows it until the sheet is closed
-  }
+  store(nameOf(room), JSON.stringify(link));
 }
 
 /** loadLink is the key of the room's link if it was made here: at says which link the room has. */
 export function loadLink(room: string, at: string): string {
-  try {
-    const link = JSON.parse(localStorage.getItem(nameOf(room)) ?? "null") as MadeLink | null;
-    return link?.at === at && typeof link.key === "string" ? link.key : "";
-  } catch {
-    return "";
-  }
+  const link = readJSON<MadeLink>(nameOf(room));
+  return link?.at === at && typeof link.key === "string" ? link.key : "";
 }
 
 const keyOf = (room: string): string => `rotunda.key.${room}`;

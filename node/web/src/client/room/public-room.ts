@@ -1,6 +1,7 @@
 import type { Device, Options, Room, RoomState } from "../client.ts";
 import { claimsOf, grantOf } from "../core/api.ts";
 import { Downlink } from "../core/downlink.ts";
+import { linkOf } from "../core/place.ts";
 import type { Emoji } from "../core/presence.ts";
 import { Problem, Said } from "../core/problem.ts";
 import { reuse } from "../core/reuse.ts";
@@ -9,13 +10,20 @@ import type { Role, View } from "../core/view.ts";
 import { onStage, outranks } from "../core/view.ts";
 import type { OpenRoomOptions } from "./open-room.ts";
 import { OpenRoom } from "./open-room.ts";
-import type { Auth } from "./session-state.ts";
+import type { Auth, Gone } from "./session-state.ts";
 import type { Settings } from "./settings.ts";
 import { snapshotOf } from "./snapshot.ts";
 import { attachMediaSession, attachWakeLock } from "./system-controls.ts";
 
 /** How often the connection's quality is sampled during playback. */
 const qualityMs = 2_000;
+
+const goneMessages: Record<Gone, string> = {
+  unknown: "The room does not exist, or it is private.",
+  erased: "The room was deleted.",
+  removed: "You were removed from the room.",
+  banned: "You are banned from the room.",
+};
 
 /** PublicRoom implements the public Room interface. It is separate from OpenRoom so that our own page does not load it. */
 export class PublicRoom extends OpenRoom implements Room {
@@ -46,7 +54,7 @@ export class PublicRoom extends OpenRoom implements Room {
     this.on("error", (error) => (this.#lastError = error));
     this.on("news", ({ is }) => (is === "mic-gone" || is === "mic-usual") && this.#select({ device: "" }));
     navigator.mediaDevices?.addEventListener("devicechange", () => void this.#devicesChanged(), { signal: this.#lifetime.signal });
-    if (mediaSession) attachMediaSession(this, {}, (error) => this.fail(error)); // both release everything when the session closes
+    if (mediaSession) attachMediaSession(this, { link: linkOf(session.route.own, session.room) }, (error) => this.fail(error)); // both release everything when the session closes
     if (wakeLock) attachWakeLock(this);
     this.open();
     void this.#start();
@@ -128,7 +136,7 @@ export class PublicRoom extends OpenRoom implements Room {
   }
 
   setMicrophone(id: string): Promise<void> {
-    return cancellable(this.#lifetime.signal, () => this.#switch("device", id));
+    return cancellable(this.#lifetime.signal, () => this.#switch("device", ownID(id)));
   }
 
   setOutput(id: string): Promise<void> {
@@ -138,7 +146,7 @@ export class PublicRoom extends OpenRoom implements Room {
         if (!probe.setSinkId) throw new DOMException("This browser cannot select an audio output.", "NotSupportedError");
         await probe.setSinkId(id);
       }
-      await this.#switch("speaker", id);
+      await this.#switch("speaker", ownID(id));
     });
   }
 
@@ -161,7 +169,7 @@ export class PublicRoom extends OpenRoom implements Room {
     this.join();
     await this.#until(() => !this.shown.value.joined || this.phase === "live" || this.waits);
     const { joined, gone } = this.shown.value;
-    if (!joined) throw this.#lastError ?? new Said(gone === null ? "Playback was stopped." : `The room is unavailable: ${gone}.`);
+    if (!joined) throw this.#lastError ?? new Said(gone === null ? "Playback was stopped." : goneMessages[gone]);
     if (!this.waits) return;
     this.leave();
     throw new Problem(409, "The room is not live", "not-live");
@@ -301,5 +309,8 @@ function cancellable(signal: AbortSignal, work: (signal: AbortSignal) => Promise
 /** devices lists the devices of one kind. It omits the placeholders that browsers return before they have permission. */
 async function devices(kind: MediaDeviceKind): Promise<Device[]> {
   const all = (await navigator.mediaDevices?.enumerateDevices()) ?? [];
-  return all.filter((device) => device.kind === kind && device.deviceId !== "").map(({ deviceId, label }) => ({ id: deviceId, label }));
+  return all.filter((device) => device.kind === kind && device.deviceId !== "").map(({ deviceId, label }) => ({ id: ownID(deviceId), label }));
 }
+
+/** ownID converts a browser's device ID. Chromium calls the default device "default", whereas the state has "" for it. */
+const ownID = (id: string): string => (id === "default" ? "" : id);

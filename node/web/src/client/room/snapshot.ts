@@ -14,7 +14,7 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
   const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted } = session.shown.value;
   const { listeners, reactions, poorUplinks } = session.presence.value;
   const { phase } = session;
-  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, ssrc, bot = false }]) => ({ user, name, role, muted, bot, speaking: speaking.includes(ssrc), poorConnection: poorUplinks.includes(ssrc) }));
+  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, live, ssrc, bot = false }]) => ({ user, name, role, muted: muted || !live, bot, speaking: speaking.includes(ssrc), poorConnection: poorUplinks.includes(ssrc) }));
   const me = people.find(({ user }) => user === session.me);
   const poor = poorDownlink || delayed || me?.poorConnection;
   return {
@@ -33,7 +33,7 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     bots: Object.entries(view?.bots ?? {}).map(([user, { name, separateVoices }]) => ({ user, name, separateVoices })),
     user: session.me ?? null,
     role: session.role,
-    muted: me?.muted !== false,
+    muted: microphone !== "on" || view?.participants[session.me ?? ""]?.muted !== false,
     needsTap: blocked || paused,
     delayed,
     quality: phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",

@@ -1,33 +1,45 @@
 // The operating system's controls for a session: the Media Session API and the Screen Wake Lock API.
+import { silenceURL } from "../media/silence.ts";
 import type { Session } from "./session.ts";
 
 type MediaControls = MediaSession & { setMicrophoneActive?(active: boolean): Promise<void> | undefined };
 
 /**
  * attachMediaSession shows the room on the lock screen and in the browser's media controls while it plays or is paused
- * there. It returns a function that detaches it.
+ * there. link is the room's page, which has its picture. It returns a function that detaches it.
+ *
+ * Chromium gives no controls to a page that plays only a MediaStream, and Android may then stop its audio. A silent file
+ * therefore loops beside the stream.
  */
-export function attachMediaSession(session: Session, metadata: MediaMetadataInit, failed: (error: unknown) => void): () => void {
+export function attachMediaSession(session: Session, { link, album = "" }: { link: string; album?: string }, failed: (error: unknown) => void): () => void {
   const media = navigator.mediaSession as MediaControls | undefined;
   let current = ""; // identifies what is shown
   let own: MediaMetadata | null = null;
+  let silence: HTMLAudioElement | undefined;
   const update = (attached = true) => {
-    const { joined, paused, view, microphone, voice } = session.shown.value;
+    const { joined, paused, blocked, view, microphone, voice } = session.shown.value;
     const active = attached && (joined || paused);
+    const playing = active && joined && !blocked;
     const title = view?.title ?? "";
     const artist = view?.participants[view.host]?.name ?? "";
     const open = active && microphone === "on" && voice.at === "up";
     const muted = view?.participants[session.me ?? ""]?.muted !== false;
-    const next = active ? JSON.stringify([joined, title, artist, open, muted]) : "";
+    const next = active ? JSON.stringify([playing, title, artist, open, muted]) : "";
     if (!media || next === current) return;
     current = next;
+    silence = loopSilence(silence, active, playing);
     if (!active && media.metadata !== own) return; // another player on the page has taken over the controls
-    media.metadata = own = active ? new MediaMetadata({ ...metadata, title, artist }) : null;
-    media.playbackState = !active ? "none" : joined ? "playing" : "paused";
+    media.metadata = own = active ? new MediaMetadata({ title, artist, album, artwork: artworkOf(link) }) : null;
+    media.playbackState = !active ? "none" : playing ? "playing" : "paused";
+    try {
+      media.setPositionState(active ? { duration: Infinity } : undefined); // hides the length of the silent file
+    } catch {
+      // the browser does not support live streams here
+    }
     const handlers = {
       play: () => {
         session.unlock();
-        session.join();
+        if (!session.shown.value.joined) session.join();
       },
       pause: () => session.pause(),
       stop: () => session.leave(),
@@ -48,6 +60,24 @@ export function attachMediaSession(session: Session, metadata: MediaMetadataInit
     unsubscribe();
     update(false);
   };
+}
+
+/** artworkOf returns the picture of the room with the given link. */
+export function artworkOf(link: string): MediaImage[] {
+  return [{ src: `${link}/card.png`, sizes: "1200x630", type: "image/png" }];
+}
+
+/** loopSilence plays, pauses or releases the silent file, and returns its element while it is needed. */
+function loopSilence(element: HTMLAudioElement | undefined, needed: boolean, playing: boolean): HTMLAudioElement | undefined {
+  if (!needed) {
+    element?.removeAttribute("src");
+    element?.load();
+    return undefined;
+  }
+  element ??= Object.assign(new Audio(silenceURL()), { loop: true });
+  if (playing) element.play().catch(() => undefined); // the room plays without controls, for example if the page's policy forbids blob: URLs
+  else element.pause();
+  return element;
 }
 
 /**

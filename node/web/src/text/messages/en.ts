@@ -82,6 +82,7 @@ export default {
     save: "Save",
     cancel: "Cancel",
     unavailable: "New rooms cannot be started right now. Live rooms continue. Try again in a few minutes.",
+    noStorage: "This browser does not store data, so it will forget that you are the host. You will get a link to return with. Keep it.",
   },
 
   modes: { discussion: "Conversation", qa: "Q&A", lecture: "Presentation (no questions)", rotation: "Timed turns" },
@@ -176,6 +177,9 @@ export default {
     backToLive: "Jump to live",
     nothingMissed: "There is nothing to replay.",
     attendance: "The host sees which signed-in users listen, and for how long",
+    status: "Room status",
+    bySpeakerLink: "You join as a speaker. You stay muted until you unmute.",
+    crowdWaits: "Waiting",
   },
 
   admission: {
@@ -303,6 +307,9 @@ export default {
     youLead: "You can approve speakers, and mute, warn or remove people. Only you can end the room for everyone. If you leave, a co-host or the next speaker becomes the host.",
     youPass: "To transfer the room, tap someone on stage and choose “{action}”.",
     unban: "Unban",
+    settings: "Room settings",
+    moderation: "People and moderation",
+    own: "Your settings",
   },
 
   turns: {
@@ -366,6 +373,7 @@ export default {
     chapter: "Add chapter",
     feed: "Podcast feed (RSS)",
     chip: "REC",
+    termsTracks: "{owner} can also download each voice as a separate file.",
   },
 
   was: {
@@ -649,6 +657,15 @@ export default {
     deleteTitle: "Delete this recording?",
     deleteLead: "No one will be able to play it. This cannot be undone.",
     unlisted: "The room is unlisted, so only people with the link can find it.",
+    publish: "Publish",
+    tracks: "Separate tracks",
+    tracksLead: "One file for each speaker, for editing. All have the same start and length.",
+    passage: "Share a passage",
+    passageLead: "Drag the handles to choose the passage.",
+    passageStart: "Start of the passage",
+    passageEnd: "End of the passage",
+    passageNotice: "Passage from {from} to {until}",
+    continues: "Keep playing after it",
   },
 
   lists: {
@@ -705,6 +722,9 @@ export default {
     pending: "Scheduling the next room…",
     scheduleNext: "Schedule the next one",
     recordAgain: "Turn it on again for each occurrence.",
+    inZone: "Time zone: {zone}, where it is {time} now.",
+    returnTitle: "Your host link",
+    returnLead: "Save this link before you leave the page. You need it to start or cancel the room. Anyone who has it can act as the host.",
   },
 
   backstage: {
@@ -718,6 +738,7 @@ export default {
     closed: "The sound check has ended.",
     first: "Do a sound check first",
     join: "Go backstage",
+    waitingCount: "Waiting for the start: {n}",
   },
 
   handoff: {
@@ -791,6 +812,7 @@ export default {
     notice: { one: "{n} bot receives each speaker’s voice separately:", other: "{n} bots receive each speaker’s voice separately:" },
     about: "This is a computer program, not a person.",
     voices: "Receives each speaker’s voice separately.",
+    title: "Bots",
   },
 
   captions: {

@@ -1,12 +1,14 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { RoomDetails } from "../../client/core/api.ts";
+import { isGuest } from "../../client/core/api.ts";
 import { Problem } from "../../client/core/problem.ts";
-import { suggestedStart } from "../../client/core/repeat.ts";
+import { nextHour, suggestedStart } from "../../client/core/repeat.ts";
 import type { RepeatRule, View } from "../../client/core/view.ts";
 import { openBackstage } from "../../client/room/backstage.ts";
 import { keepInvitation } from "../../client/room/invitations.ts";
 import { nodeFor } from "../../client/room/kept.ts";
+import { hasStorage } from "../../client/room/storage.ts";
 import { language, text } from "../../text/text.ts";
 import { freshKey, VisibilityField } from "./admission.tsx";
 import type { Draft } from "./details.tsx";
@@ -31,7 +33,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
   const [later, setLater] = useState(previous !== undefined);
   const [soundCheck, setSoundCheck] = useState(false);
   const checks = soundCheck && !later; // the room is scheduled for now, and its backstage is opened
-  const [at, setAt] = useState(() => (previous ? localTime(suggestedStart(Date.parse(previous.startsAt ?? previous.startedAt ?? ""), app.clock.now)) : ""));
+  const [at, setAt] = useState(() => localTime(previous ? suggestedStart(Date.parse(previous.startsAt ?? previous.startedAt ?? ""), app.clock.now) : nextHour(app.clock.now)));
   const [rule, setRule] = useState<RepeatRule | "">("");
   const timeZone = ownTimeZone();
   const regions = useRegions();
@@ -39,6 +41,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
   const usual = useStore(app.state).door?.visibility;
   const [chosen, setChosen] = useState(previous?.visibility);
   const visibility = chosen ?? usual;
+  const forgets = useStore(app.state, ({ identity, door }) => (identity ? isGuest(identity.user) : door?.guests !== false)) && !hasStorage();
   const [busy, run] = useBusy();
   const [unavailable, setUnavailable] = useState(false);
 
@@ -90,6 +93,11 @@ export function Create({ close, previous }: { close: () => void; previous?: View
         )}
         {later && <StartField value={at} change={setAt} />}
         {later && <RepeatField value={rule} change={setRule} start={at} timeZone={timeZone} />}
+        {later && forgets && (
+          <p class="held" role="alert">
+            {text.create.noStorage}
+          </p>
+        )}
         <NameField value={name} change={setName} />
         {unavailable && <p role="alert">{text.create.unavailable}</p>}
         <div class="actions">

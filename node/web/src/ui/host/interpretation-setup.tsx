@@ -67,7 +67,7 @@ function AddLanguage({ session, languages }: { session: Session; languages: read
     <form class="form" onSubmit={submit}>
       <label class="field">
         <span>{say.newLanguage}</span>
-        <select required value={choice} onChange={(event) => setChoice(event.currentTarget.value)}>
+        <select required value={languages.includes(choice) ? "" : choice} onChange={(event) => setChoice(event.currentTarget.value)}>
           <option value="">{say.choose}</option>
           {options.sort((a, b) => a.name.localeCompare(b.name, locale)).map(({ tag, name }) => (
             <option key={tag} value={tag}>
@@ -147,7 +147,7 @@ function InterpreterRow({ session, view, user, status }: Props & Interpreter): J
     <div class="channel-row" data-status={status}>
       <Avatar user={user} name={name} />
       <span class="row-words">
-        <bdi class="row-name">{name}</bdi>
+        <bdi class="row-name" translate={false}>{name}</bdi>
         <span class="soft fine">{status === "onAir" && view.state !== "live" ? text.backstage.title : text.interpretation[status]}</span>
       </span>
       <BotTag bot={view.participants[user]?.bot ?? view.bots?.[user]} />

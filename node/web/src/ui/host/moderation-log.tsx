@@ -43,7 +43,7 @@ export function RecordSheet({ session, view, close }: { session: Session; view: 
               {clock(event.at)}
             </time>
             <span>
-              <bdi class="row-name">{who(event, nameOf)}</bdi> <bdi>{words(event, nameOf)}</bdi>
+              <bdi class="row-name" translate={false}>{who(event, nameOf)}</bdi> <bdi>{words(event, nameOf)}</bdi>
               {event.reason && (
                 <bdi class="soft record-reason">{event.reason}</bdi>
               )}
@@ -164,7 +164,7 @@ export function TalkList({ view }: { view: View }): JSX.Element {
     <ul class="talk">
       {shares.map(({ user, name, seconds, share }) => (
         <li key={user}>
-          <bdi class="row-name">{name}</bdi>
+          <bdi class="row-name" translate={false}>{name}</bdi>
           <span class="soft">{text.host.share({ percent: percent(share), time: span(seconds) })}</span>
           <progress max={1} value={share} aria-label={name} />
         </li>

@@ -11,9 +11,11 @@ import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Calendar } from "../shared/icons.tsx";
 import { CancelChoices, ScheduleSheet } from "./schedule.tsx";
 import { SpeakerLink } from "../room/share.tsx";
+import { ReturnLink } from "./return-link.tsx";
 
-/** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers everyone else a reminder. */
+/** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers a reminder to those who have not joined. */
 export function Upcoming({ session, view }: { session: Session; view: View }): JSX.Element {
+  const joined = useStore(session.shown, (state) => state.joined);
   return (
     <>
       {view.repeat && (
@@ -25,10 +27,12 @@ export function Upcoming({ session, view }: { session: Session; view: View }): J
       {session.role === "host" ? (
         <Prepare session={session} view={view} />
       ) : (
-        <div class="actions start">
-          <RemindButton room={view.id} />
-          <CalendarLink room={view} />
-        </div>
+        !joined && (
+          <div class="actions start">
+            <RemindButton room={view.id} />
+            <CalendarLink room={view} />
+          </div>
+        )
       )}
     </>
   );
@@ -42,6 +46,7 @@ function Prepare({ session, view }: { session: Session; view: View }): JSX.Eleme
   const close = () => open(null);
   return (
     <>
+      <ReturnLink session={session} view={view} />
       <details class="prepare fold" open={!joined}>
         <summary>{text.schedule.prepare}</summary>
         <div class="prepare-steps">

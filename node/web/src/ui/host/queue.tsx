@@ -22,7 +22,7 @@ export function Queue({ session, view, share }: { session: Session; view: View; 
         {text.queue.title}
         {requests.length > 0 && <span class="count">{count(asking(view))}</span>}
       </h2>
-      {requests.length === 0 && <p class="soft">{listeners === 0 ? text.queue.alone : text.queue.none}</p>}
+      {requests.length === 0 && <p class="soft">{view.state === "scheduled" ? text.backstage.waitingCount({ n: listeners }) : listeners === 0 ? text.queue.alone : text.queue.none}</p>}
       {requests.length === 0 && listeners === 0 && (
         <button type="button" class="plain" onClick={share}>
           <Share />
@@ -118,7 +118,7 @@ function Invited({ session, view }: { session: Session; view: View }): JSX.Eleme
             <li key={user} class="request">
               <Avatar user={user} name={name} />
               <span class="request-words">
-                <bdi class="request-name">{name}</bdi>
+                <bdi class="request-name" translate={false}>{name}</bdi>
                 <BotTag bot={view.bots?.[user]} />
               </span>
               <button type="button" class="round quiet" aria-label={text.queue.takeBack({ name })} onClick={() => void app.attempt(() => session.api.decline(user))}>
@@ -139,7 +139,7 @@ function Request(props: { session: Session; user: string; name: string; bot: boo
     <div class="request">
       <Avatar user={user} name={name} />
       <span class="request-words">
-        <bdi class="request-name">{name}</bdi>
+        <bdi class="request-name" translate={false}>{name}</bdi>
         <span class="soft">
           <BotTag bot={bot} /> <bdi>{note || since}</bdi>
         </span>

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { repeatRules } from "../../client/core/repeat.ts";
 import type { RepeatRule, View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
-import { text } from "../../text/text.ts";
+import { locale, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 
@@ -20,6 +20,8 @@ export function StartField({ value, change }: { value: string; change: (value: s
     <label class="field">
       <span>{text.create.when}</span>
       <input type="datetime-local" required {...range} value={value} onInput={(event) => change(event.currentTarget.value)} />
+      {/* A browser that hides its zone reports UTC. The current time makes that obvious. */}
+      <small class="soft">{text.schedule.inZone({ zone: ownTimeZone().replaceAll("_", " "), time: new Intl.DateTimeFormat(locale, { timeStyle: "short" }).format(clock.now) })}</small>
     </label>
   );
 }

@@ -38,7 +38,7 @@ export function LiveCard({ room }: { room: Summary }): JSX.Element {
       <span class="card-words">
         <bdi class="card-title">{room.title}</bdi>
         <span class="soft">
-          {others > 0 ? text.lobby.with({ host, n: others }) : <bdi>{host}</bdi>}
+          {others > 0 ? text.lobby.with({ host, n: others }) : <bdi translate={false}>{host}</bdi>}
           {since && ` · ${text.lobby.since({ ago: since })}`}
           {room.visibility && ` · ${text.admission[room.visibility]}`}
         </span>
@@ -116,7 +116,7 @@ function EndedCard({ room, status, children }: { room: Summary; status: string; 
       <span class="card-words">
         <bdi class="card-title">{room.title}</bdi>
         <span class="soft">
-          <bdi>{host}</bdi> · {status}
+          <bdi translate={false}>{host}</bdi> · {status}
           {room.visibility && ` · ${text.admission[room.visibility]}`}
         </span>
         {children}

@@ -144,7 +144,7 @@ function Head({ profile, name, children }: { profile: Profile; name: string; chi
       <Avatar user={profile.user} name={name} size="large" picture={profile.avatar ?? ""} />
       <div class="host-words">
         <h1>
-          <bdi>{name}</bdi>
+          <bdi translate={false}>{name}</bdi>
         </h1>
         {profile.bio && (
           <p class="host-bio">

@@ -15,7 +15,7 @@ export function Player(): JSX.Element | null {
 function Playing({ room, session }: { room: string; session: Session }): JSX.Element {
   const app = useApp();
   const { view, gone, joined, blocked } = useStore(session.shown);
-  useLockScreen(session);
+  useLockScreen(session, room);
   const over = gone !== null || view?.state === "ended";
   useEffect(() => {
     if (!over) return;

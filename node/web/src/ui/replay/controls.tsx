@@ -1,9 +1,9 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Recorded, Span } from "../../client/core/recorded.ts";
 import { current, moved, stepSeconds, trimMin, trimTo } from "../../client/core/timeline.ts";
 import { count, span, text } from "../../text/text.ts";
-import { icon, Pause, Play } from "../shared/icons.tsx";
+import { icon, Pause, Play, Share } from "../shared/icons.tsx";
 import { type Playback, speeds } from "./playback.ts";
 import type { Editor } from "./editor.tsx";
 import { Timeline } from "./timeline.tsx";
@@ -15,53 +15,85 @@ const Loud = icon(loudspeaker, "M15.5 9a4.2 4.2 0 0 1 0 6", "M18 6.5a7.8 7.8 0 0
 const Muted = icon(loudspeaker, "M16 9.5l5 5", "M21 9.5l-5 5");
 const Scissors = icon("M6 4a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z", "M6 15a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z", "M8 8l12 10", "M8 16 20 6");
 
+/** The length of a passage before the user moves its handles. */
+const passageSeconds = 60;
+
 interface Props {
   recorded: Recorded;
   playback: Playback;
   pins: ReadonlyArray<{ from: number }>;
   chapters: boolean; // whether to name the current chapter
   editor: Editor | null; // null unless the user owns the recording
+  share: (passage: Span) => void;
 }
 
-/** ReplayPlayer has the timeline and the playback controls. The owner also trims the recording here. */
-export function ReplayPlayer({ recorded, playback, pins, chapters, editor }: Props): JSX.Element {
+/** ReplayPlayer has the timeline and the playback controls. Users choose a passage to share here, and the owner trims the recording. */
+export function ReplayPlayer({ recorded, playback, pins, chapters, editor, share }: Props): JSX.Element {
+  const [sharing, setSharing] = useState(false); // whether the latest range was for a passage
   const [range, setRange] = useState<Span | null>(null);
   const card = useRef<HTMLElement>(null);
   const trimming = range !== null;
   const wasTrimming = useRef(false);
   useEffect(() => setRange(null), [recorded.began, recorded.duration]); // the range refers to the previous file
   useEffect(() => {
-    if (trimming !== wasTrimming.current) card.current?.querySelector<HTMLElement>(trimming ? ".timeline-handle" : ".replay-trim")?.focus();
+    if (trimming !== wasTrimming.current) card.current?.querySelector<HTMLElement>(trimming ? ".timeline-handle" : sharing ? ".replay-passage" : ".replay-trim")?.focus();
     wasTrimming.current = trimming;
   }, [trimming]);
   const { position } = playback;
   const { duration } = recorded;
+  const choose = (passage: boolean) => {
+    const from = passage ? Math.max(0, Math.min(position, duration - trimMin)) : 0;
+    setSharing(passage);
+    setRange({ from, until: passage ? Math.min(duration, from + passageSeconds) : duration });
+  };
+  const labels = sharing ? { from: text.replay.passageStart, until: text.replay.passageEnd } : { from: text.replay.trimStart, until: text.replay.trimEnd };
+  const chosen = range && { recorded, position, range, setRange };
+  const trim = range && trimTo(recorded, range);
   return (
     <section ref={card} class="replay-player" aria-labelledby="replay">
-      <Timeline recorded={recorded} pins={pins} position={position} seek={playback.seek} range={range} setRange={setRange} />
+      <Timeline recorded={recorded} pins={pins} position={position} seek={playback.seek} range={range} setRange={setRange} labels={labels} />
       <p class="replay-times soft" dir="ltr">
         <span>{span(position)}</span>
         <bdi class="replay-chapter">{chapters && current(recorded.chapters, position)?.title}</bdi>
         <span>{span(duration)}</span>
       </p>
-      {editor && range && <Trimmer recorded={recorded} position={position} range={range} setRange={setRange} editor={editor} />}
+      {chosen && sharing && (
+        <RangeEditor {...chosen} title={text.replay.passage} lead={text.replay.passageLead}>
+          <button type="button" class="primary" onClick={() => share(chosen.range)}>
+            {text.share.copy}
+          </button>
+        </RangeEditor>
+      )}
+      {chosen && trim && editor && !sharing && (
+        <RangeEditor {...chosen} title={text.replay.trim} lead={text.replay.trimLead}>
+          <button type="button" class="primary" disabled={editor.busy || Object.keys(trim).length === 0} onClick={() => void editor.save(trim).then((saved) => saved && setRange(null))}>
+            {text.create.save}
+          </button>
+        </RangeEditor>
+      )}
       <Transport playback={playback} />
       <div class="replay-options">
         <label class="check">
           <input type="checkbox" role="switch" checked={playback.skipPauses} onChange={(event) => playback.prefer({ skipPauses: event.currentTarget.checked })} />
           {text.recording.skip}
         </label>
-        {editor && !range && (
+        {!range && (
           <div class="actions">
-            {recorded.cut && (
+            <button type="button" class="plain replay-passage" disabled={duration <= trimMin} onClick={() => choose(true)}>
+              <Share />
+              {text.replay.passage}
+            </button>
+            {editor && recorded.cut && (
               <button type="button" class="plain" disabled={editor.busy} onClick={() => void editor.save({ whole: true })}>
                 {text.recording.whole}
               </button>
             )}
-            <button type="button" class="plain replay-trim" disabled={duration <= trimMin} onClick={() => setRange({ from: 0, until: duration })}>
-              <Scissors />
-              {text.replay.trim}
-            </button>
+            {editor && (
+              <button type="button" class="plain replay-trim" disabled={duration <= trimMin} onClick={() => choose(false)}>
+                <Scissors />
+                {text.replay.trim}
+              </button>
+            )}
           </div>
         )}
       </div>
@@ -113,17 +145,18 @@ function Transport({ playback }: { playback: Playback }): JSX.Element {
   );
 }
 
-interface TrimmerProps {
+interface RangeEditorProps {
   recorded: Recorded;
   position: number;
   range: Span;
   setRange: (range: Span | null) => void;
-  editor: Editor;
+  title: string;
+  lead: string;
+  children: ComponentChildren; // the button that confirms the range
 }
 
-/** Trimmer has the buttons that accompany the trim handles. They set an end at the playback position, which is more precise than dragging. */
-function Trimmer({ recorded, position, range, setRange, editor }: TrimmerProps): JSX.Element {
-  const edit = trimTo(recorded, range);
+/** RangeEditor has the buttons that accompany the handles. They set an end at the playback position, which is more precise than dragging. */
+function RangeEditor({ recorded, position, range, setRange, title, lead, children }: RangeEditorProps): JSX.Element {
   const here = (end: keyof Span, label: string) => (
     <button type="button" class="plain" onClick={() => setRange(moved(range, end, position, recorded.duration))}>
       {label}
@@ -131,19 +164,17 @@ function Trimmer({ recorded, position, range, setRange, editor }: TrimmerProps):
     </button>
   );
   return (
-    <div class="replay-trimmer" role="group" aria-label={text.replay.trim}>
+    <div class="replay-trimmer" role="group" aria-label={title}>
       <div class="replay-ends" dir="ltr">
         {here("from", text.recording.begin)}
         {here("until", text.recording.end)}
       </div>
-      <p class="soft fine">{text.replay.trimLead}</p>
+      <p class="soft fine">{lead}</p>
       <div class="actions">
         <button type="button" class="plain" onClick={() => setRange(null)}>
           {text.replay.cancel}
         </button>
-        <button type="button" class="primary" disabled={editor.busy || Object.keys(edit).length === 0} onClick={() => void editor.save(edit).then((saved) => saved && setRange(null))}>
-          {text.create.save}
-        </button>
+        {children}
       </div>
     </div>
   );

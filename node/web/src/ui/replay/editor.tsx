@@ -11,6 +11,7 @@ import { Dialog } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
+import { Tracks } from "./tracks.tsx";
 
 /** Editor saves the owner's edits. save resolves after the recording has been reloaded, and reports whether the edit was saved. */
 export interface Editor {
@@ -78,47 +79,65 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
   );
 }
 
+/** Publishing lets the owner set who may play a recording. It comes first on the page, because a new recording is not published. */
+export function Publishing({ session, view, recorded, editor }: { session: Session; view: View; recorded: Recorded; editor: Editor }): JSX.Element {
+  const origin = useShareOrigin();
+  const says = text.recording;
+  const [saving, setSaving] = useState<Access | null>(null);
+  const select = useRef<HTMLSelectElement>(null);
+  const setAccess = (access: Access) => {
+    setSaving(access);
+    select.current?.focus(); // the button is about to disappear
+    void editor.save({ access }).then(() => setSaving(null));
+  };
+  const published = recorded.access === "public";
+  const unlisted = view.visibility === "unlisted";
+  return (
+    <section class="replay-panel edition" aria-label={says.access}>
+      <label class="field">
+        {says.access}
+        <select ref={select} value={saving ?? recorded.access} onChange={(event) => setAccess(event.currentTarget.value as Access)}>
+          <option value="link">{says.byLink}</option>
+          {!isPrivate(view.id) && <option value="public">{says.public}</option>}
+          <option value="private">{says.private}</option>
+        </select>
+      </label>
+      {!published && !isPrivate(view.id) && (
+        <button type="button" class="primary" disabled={editor.busy} onClick={() => setAccess("public")}>
+          {text.replay.publish}
+        </button>
+      )}
+      {published && (
+        <p class="soft fine">
+          {unlisted ? text.replay.unlisted : text.replay.listed}{" "}
+          {!unlisted && (
+            <a class="link" href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>
+              {says.feed}
+            </a>
+          )}
+        </p>
+      )}
+    </section>
+  );
+}
+
 interface SettingsProps {
   session: Session;
   view: View;
   recorded: Recorded | null; // null if there is no audio
-  editor: Editor;
   deleted: () => void;
 }
 
-/** RecordingSettings lets the owner set who may play a recording, and delete it. */
-export function RecordingSettings({ session, view, recorded, editor, deleted }: SettingsProps): JSX.Element {
-  const origin = useShareOrigin();
+/** RecordingSettings lets the owner download a recording's tracks, and delete it. */
+export function RecordingSettings({ session, view, recorded, deleted }: SettingsProps): JSX.Element {
   const [asking, setAsking] = useState(false);
   const [busy, run] = useBusy();
   const says = text.recording;
-  const [saving, setSaving] = useState<Access | null>(null);
-  const setAccess = (access: Access) => {
-    setSaving(access);
-    void editor.save({ access }).then(() => setSaving(null));
-  };
-  const published = recorded?.access === "public";
-  const unlisted = view.visibility === "unlisted";
   return (
-    <section class="replay-panel edition" aria-labelledby="replay-yours">
+    <section class="replay-panel" aria-labelledby="replay-yours">
       <h2 id="replay-yours">{text.replay.yours}</h2>
-      {recorded && (
-        <label class="field">
-          {says.access}
-          <select value={saving ?? recorded.access} onChange={(event) => setAccess(event.currentTarget.value as Access)}>
-            <option value="link">{says.byLink}</option>
-            {!isPrivate(view.id) && <option value="public">{says.public}</option>}
-            <option value="private">{says.private}</option>
-          </select>
-        </label>
-      )}
-      {published && <p class="soft fine">{unlisted ? text.replay.unlisted : text.replay.listed}</p>}
       {recorded?.expires && <p class="soft fine">{text.replay.until({ date: day(recorded.expires) })}</p>}
-      {published && !unlisted && (
-        <a class="link" href={`${origin}/feeds/${encodeURIComponent(session.me ?? "")}.xml`}>
-          {says.feed}
-        </a>
-      )}
+      {recorded && <Tracks session={session} room={view.id} recorded={recorded} />}
       <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
         {says.drop}
       </button>

@@ -18,7 +18,7 @@ export function EndedHost({ view }: { view: View }): JSX.Element {
     <div class="ended-host">
       <HostLink user={view.host} class="ended-host-link">
         <Avatar user={view.host} name={name} size="small" />
-        <bdi>{name}</bdi>
+        <bdi translate={false}>{name}</bdi>
       </HostLink>
       <FollowButton host={view.host} name={name} />
     </div>

@@ -26,7 +26,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const actions = (
     <>
       {next && !playable && <next.EndedHost view={view} />}
-      {next && <next.ScheduleNext view={view} />}
+      {next && !playable && <next.ScheduleNext view={view} />}
       {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}

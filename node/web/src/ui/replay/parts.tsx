@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Recorded } from "../../client/core/recorded.ts";
-import { current, hasChapters, next, speakersOf, speakingAt } from "../../client/core/timeline.ts";
+import { current, hasChapters, next, speakerChanges, speakersOf, speakingAt } from "../../client/core/timeline.ts";
 import type { Pin, View } from "../../client/core/view.ts";
 import { span, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
@@ -48,7 +48,7 @@ export function ReplayStage({ view, recorded, playback, pins }: Props & { pins: 
                   <Avatar user={user} name={name} size="large" />
                 </span>
                 <span class="person-name">
-                  <bdi>{name}</bdi>
+                  <bdi translate={false}>{name}</bdi>
                 </span>
                 <span class="hidden">, </span>
                 <span class="person-role">{user === view.host ? text.roles.host : text.roles.speaker}</span>
@@ -83,11 +83,11 @@ function PinLink({ pin }: { pin: Pin }): JSX.Element | null {
 }
 
 /** Entry is a row that plays from its position. */
-function Entry({ from, label, active = false, play }: { from: number; label: string; active?: boolean; play: (from: number) => void }): JSX.Element {
+function Entry({ from, label, active = false, named = false, play }: { from: number; label: string; active?: boolean; named?: boolean; play: (from: number) => void }): JSX.Element {
   return (
     <li>
       <button type="button" class="replay-entry" aria-current={active} onClick={() => play(from)}>
-        <span class="replay-time">{span(from)}</span> <bdi>{label}</bdi>
+        <span class="replay-time">{span(from)}</span> <bdi translate={!named}>{label}</bdi>
       </button>
     </li>
   );
@@ -151,10 +151,10 @@ export function Links({ pins, playback }: { pins: readonly PlacedPin[]; playback
   );
 }
 
-/** Turns lists who speaks when. A long room has thousands of turns, so the list does not follow the playback position. */
+/** Turns lists the changes of speaker. A long room has thousands of turns, so the list does not follow the playback position. */
 export function Turns({ view, recorded, playback }: Props): JSX.Element | null {
-  const rows = useMemo(() => recorded.turns.map((turn, i) => <Entry key={i} from={turn.from} label={nameOf(view, turn)} play={playback.playFrom} />), [recorded, text]);
-  if (rows.length === 0) return null;
+  const rows = useMemo(() => speakerChanges(recorded).map((turn, i) => <Entry key={i} from={turn.from} label={nameOf(view, turn)} named play={playback.playFrom} />), [recorded, text]);
+  if (rows.length < 2) return null;
   return (
     <section class="replay-panel" aria-labelledby="replay-turns">
       <h2 id="replay-turns">{text.replay.turns}</h2>

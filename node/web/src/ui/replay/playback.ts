@@ -1,8 +1,10 @@
 import type { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useReducer, useRef, useState } from "preact/hooks";
-import { afterPause, placeOfMoment, type Recorded } from "../../client/core/recorded.ts";
+import { afterPause, placeOfMoment, placeOfPassage, type Recorded, type Span } from "../../client/core/recorded.ts";
 import { carriedOver, clamp, next, previousChapter, stepSeconds } from "../../client/core/timeline.ts";
 import { text } from "../../text/text.ts";
+import { readJSON, store } from "../../client/room/storage.ts";
+import { artworkOf } from "../../client/room/system-controls.ts";
 
 export const speeds = [0.75, 1, 1.25, 1.5, 1.75, 2];
 
@@ -15,20 +17,8 @@ interface Preferences {
 const preferencesKey = "rotunda.replay";
 
 function loadPreferences(): Preferences {
-  try {
-    const saved = JSON.parse(localStorage.getItem(preferencesKey) ?? "{}") as Partial<Preferences>;
-    return { speed: speeds.find((speed) => speed === saved.speed) ?? 1, skipPauses: saved.skipPauses === true };
-  } catch {
-    return { speed: 1, skipPauses: false };
-  }
-}
-
-function savePreferences(preferences: Preferences): void {
-  try {
-    localStorage.setItem(preferencesKey, JSON.stringify(preferences));
-  } catch {
-    // they last as long as the page
-  }
+  const saved = readJSON<Partial<Preferences>>(preferencesKey);
+  return { speed: speeds.find((speed) => speed === saved?.speed) ?? 1, skipPauses: saved?.skipPauses === true };
 }
 
 /** Playback is the state and the controls of a replay's audio element. */
@@ -38,6 +28,8 @@ export interface Playback extends Preferences {
   playing: boolean;
   buffering: boolean;
   failed: boolean; // no source could be loaded
+  passage: Span | null; // that the page's link selects; playback pauses at its end
+  leavePassage: () => void;
   seek: (position: number) => void;
   skip: (direction: 1 | -1) => void;
   skipChapter: (direction: 1 | -1) => void;
@@ -59,8 +51,10 @@ export function usePlayback(recorded: Recorded, sources: readonly string[] | nul
   const [, render] = useReducer((n: number) => n + 1, 0);
   const [preferences, setPreferences] = useState(loadPreferences);
   const [failed, setFailed] = useState(false);
-  const latest = useRef({ sources, preferences });
-  latest.current = { sources, preferences };
+  const [search, setSearch] = useState(location.search);
+  const passage = placeOfPassage(recorded, search);
+  const latest = useRef({ sources, preferences, passage });
+  latest.current = { sources, preferences, passage };
   const file = useRef<Recorded | null>(null); // the recording that the element has
   const pending = useRef<number | null>(placeOfMoment(recorded, location.search)); // the position while the file loads
   const position = () => pending.current ?? element.current?.currentTime ?? 0;
@@ -94,6 +88,10 @@ export function usePlayback(recorded: Recorded, sources: readonly string[] | nul
     on("timeupdate", () => {
       const after = latest.current.preferences.skipPauses && !audio.paused ? afterPause(recorded.pauses, audio.currentTime) : null;
       if (after !== null) audio.currentTime = after;
+      const { passage } = latest.current;
+      if (!passage || pending.current !== null || audio.currentTime < passage.until) return;
+      audio.pause();
+      audio.currentTime = passage.from;
     });
     for (const type of mediaEvents) on(type, () => render(undefined));
     setFailed(false);
@@ -115,8 +113,13 @@ export function usePlayback(recorded: Recorded, sources: readonly string[] | nul
     };
   }, []);
 
+  const leavePassage = () => {
+    latest.current.passage = null; // the element may report its new position before the next render
+    setSearch("");
+  };
   const seek = (to: number) => {
     const at = clamp(to, 0, recorded.duration);
+    if (passage && (at < passage.from || at >= passage.until)) leavePassage();
     if (pending.current !== null) pending.current = at;
     else if (element.current) element.current.currentTime = at;
     render(undefined);
@@ -129,6 +132,8 @@ export function usePlayback(recorded: Recorded, sources: readonly string[] | nul
     playing,
     buffering: playing && (element.current?.readyState ?? 0) < HTMLMediaElement.HAVE_FUTURE_DATA,
     failed,
+    passage,
+    leavePassage,
     seek,
     skip: (direction) => seek(position() + direction * stepSeconds),
     skipChapter: (direction) => seek(direction < 0 ? previousChapter(recorded, position()) : (next(recorded.chapters, position())?.from ?? position())),
@@ -139,7 +144,7 @@ export function usePlayback(recorded: Recorded, sources: readonly string[] | nul
     toggle: () => (element.current?.paused ? play() : element.current?.pause()),
     prefer: (change) => {
       setPreferences({ ...preferences, ...change });
-      savePreferences({ ...preferences, ...change });
+      store(preferencesKey, JSON.stringify({ ...preferences, ...change }));
     },
   };
 }
@@ -165,7 +170,7 @@ export function usePlaybackKeys(playback: Playback): void {
 }
 
 /** useLockScreen shows the replay on a phone's lock screen and in the browser's media controls. */
-export function useLockScreen(playback: Playback, title: string, artist: string): void {
+export function useLockScreen(playback: Playback, title: string, artist: string, link: string): void {
   const latest = useRef(playback);
   latest.current = playback;
   useEffect(() => {
@@ -180,7 +185,7 @@ export function useLockScreen(playback: Playback, title: string, artist: string)
       ["previoustrack", () => latest.current.skipChapter(-1)],
       ["nexttrack", () => latest.current.skipChapter(1)],
     ];
-    media.metadata = new MediaMetadata({ title, artist, album: text.product, artwork: [{ src: "/favicon.svg", type: "image/svg+xml" }] });
+    media.metadata = new MediaMetadata({ title, artist, album: text.product, artwork: artworkOf(link) });
     for (const [action, handler] of handlers) media.setActionHandler(action, handler);
     return () => {
       media.metadata = null;

@@ -2,22 +2,23 @@ import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { matchLanguage } from "../../client/core/interpretation.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
-import { momentOf, type Recorded } from "../../client/core/recorded.ts";
+import { momentOf, passageOf, type Recorded } from "../../client/core/recorded.ts";
 import { hasChapters, placed } from "../../client/core/timeline.ts";
 import type { View } from "../../client/core/view.ts";
 import { pins as pinsOf } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/replay.css";
+import { length } from "../../text/duration.ts";
 import { bothNames } from "../../text/language-name.ts";
 import { day, span, text } from "../../text/text.ts";
 import { About } from "../shared/about.tsx";
 import { useDownloadToken } from "./download-token.ts";
-import { EndedHost, hostName } from "./ended-next.tsx";
+import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
 import { useApp, useBusy, useCopy, useStore } from "../shared/hooks.ts";
 import { Back, Copy, icon, Share } from "../shared/icons.tsx";
 import { Legal } from "../shared/legal.tsx";
 import { useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
-import { type Editor, RecordingSettings } from "./editor.tsx";
+import { type Editor, Publishing, RecordingSettings } from "./editor.tsx";
 import { type Index, useIndex } from "./recording-index.ts";
 import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
 import { ReplayPlayer } from "./controls.tsx";
@@ -57,13 +58,17 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
       <Bar view={view} />
       <main class="replay-body">
         <Heading view={view} recorded={recorded} />
+        <div class="replay-first">
+          {owns && recorded && <Publishing session={session} view={view} recorded={recorded} editor={editor} />}
+          <ScheduleNext view={view} />
+        </div>
         {recorded && original ? (
           <Recording session={session} view={view} recorded={recorded} original={original} language={language} edition={edition} editor={owns ? editor : null} retry={retry} />
         ) : (
           <Unavailable failure={failure} editor={owns && cut ? editor : null} retry={retry} />
         )}
         <div class="replay-more">
-          {owns && (recorded || failure) && <RecordingSettings session={session} view={view} recorded={recorded} editor={editor} deleted={deleted} />}
+          {owns && (recorded || failure) && <RecordingSettings session={session} view={view} recorded={recorded} deleted={deleted} />}
           <div class="replay-panel replay-actions">{children}</div>
         </div>
       </main>
@@ -100,7 +105,7 @@ function Heading({ view, recorded }: { view: View; recorded: Recorded | null }):
       <h1 dir="auto">{view.title}</h1>
       <p class="soft">
         <time dateTime={date ?? undefined}>{day(date)}</time>
-        {recorded && ` · ${span(recorded.duration)}`}
+        {recorded && ` · ${length(recorded.duration)}`}
       </p>
       <EndedHost view={view} />
       {view.description && <About words={view.description} />}
@@ -171,7 +176,8 @@ function Recording({ session, view, recorded, original, language, edition, edito
   const { sources, download } = useFile(session, view.id, recorded, edition, language);
   const playback = usePlayback(recorded, sources);
   usePlaybackKeys(playback);
-  useLockScreen(playback, view.title, hostName(view));
+  useLockScreen(playback, view.title, hostName(view), linkOf(location.origin, view.id));
+  const share = (query: string) => void copy(linkOf(origin, view.id) + query + (language && `&lang=${language}`));
   const pins = useMemo(() => placed(recorded, pinsOf(view).filter(({ approved }) => approved)), [recorded, view]);
   const parts = { view, recorded, playback };
   return (
@@ -187,10 +193,18 @@ function Recording({ session, view, recorded, original, language, edition, edito
             </button>
           </p>
         )}
-        {sources?.length === 0 ? <p class="notice">{text.recording.cannot}</p> : <ReplayPlayer recorded={recorded} playback={playback} pins={pins} chapters={hasChapters(recorded, view.title)} editor={editor} />}
+        {playback.passage && (
+          <p class="turn passage">
+            {text.replay.passageNotice({ from: span(playback.passage.from), until: span(playback.passage.until) })}
+            <button type="button" class="link" onClick={playback.leavePassage}>
+              {text.replay.continues}
+            </button>
+          </p>
+        )}
+        {sources?.length === 0 ? <p class="notice">{text.recording.cannot}</p> : <ReplayPlayer recorded={recorded} playback={playback} pins={pins} chapters={hasChapters(recorded, view.title)} editor={editor} share={(range) => share(passageOf(recorded, range))} />}
         <ReplayLanguage session={session} languages={original.languages ?? []} playing={language} />
         <div class="actions centred">
-          <button type="button" class="plain" onClick={() => void copy(linkOf(origin, view.id) + momentOf(recorded, playback.position) + (language && `&lang=${language}`))}>
+          <button type="button" class="plain" onClick={() => share(momentOf(recorded, playback.position))}>
             <Copy />
             {text.recording.moment}
           </button>

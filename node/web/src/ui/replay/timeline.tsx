@@ -9,12 +9,13 @@ interface Props {
   pins: ReadonlyArray<{ from: number }>;
   position: number;
   seek: (position: number) => void;
-  range: Span | null; // the part to keep, while the owner is trimming
+  range: Span | null; // the part to keep or to share, while it is being chosen
   setRange: (range: Span) => void;
+  labels: Record<keyof Span, string>; // of the handles
 }
 
-/** Timeline is the seek bar. It marks chapters and pins. During trimming it shows the speech and two handles. */
-export function Timeline({ recorded, pins, position, seek, range, setRange }: Props): JSX.Element {
+/** Timeline is the seek bar. It marks chapters and pins. While a range is being chosen, it shows the speech and two handles. */
+export function Timeline({ recorded, pins, position, seek, range, setRange, labels }: Props): JSX.Element {
   const { duration, chapters, turns } = recorded;
   const percent = (seconds: number) => `${(100 * seconds) / (duration || 1)}%`;
   const speech = useMemo(() => turns.map(({ from, until }) => `M${from} 1H${until}V3H${from}Z`).join(""), [turns]);
@@ -25,7 +26,7 @@ export function Timeline({ recorded, pins, position, seek, range, setRange }: Pr
       seek(next[end]);
     };
     const limits = end === "from" ? { min: 0, max: kept.until - trimMin } : { min: kept.from + trimMin, max: duration };
-    return <Handle end={end} value={kept[end]} left={percent(kept[end])} duration={duration} move={move} {...limits} />;
+    return <Handle end={end} label={labels[end]} value={kept[end]} left={percent(kept[end])} duration={duration} move={move} {...limits} />;
   };
   return (
     <div class={range ? "timeline trimming" : "timeline"} dir="ltr">
@@ -60,6 +61,7 @@ export function Timeline({ recorded, pins, position, seek, range, setRange }: Pr
 
 interface HandleProps {
   end: keyof Span;
+  label: string;
   value: number;
   min: number;
   max: number;
@@ -68,8 +70,8 @@ interface HandleProps {
   move: (to: number) => void;
 }
 
-/** Handle is one end of the trim range. It follows the ARIA slider pattern; Shift makes the arrow keys take large steps. */
-function Handle({ end, value, min, max, left, duration, move }: HandleProps): JSX.Element {
+/** Handle is one end of the range. It follows the ARIA slider pattern; Shift makes the arrow keys take large steps. */
+function Handle({ end, label, value, min, max, left, duration, move }: HandleProps): JSX.Element {
   const grabbed = useRef({ x: 0, value: 0 });
   const grab = (event: TargetedPointerEvent<HTMLElement>) => {
     event.currentTarget.setPointerCapture(event.pointerId);
@@ -93,7 +95,7 @@ function Handle({ end, value, min, max, left, duration, move }: HandleProps): JS
       style={{ left }}
       role="slider"
       tabIndex={0}
-      aria-label={end === "from" ? text.replay.trimStart : text.replay.trimEnd}
+      aria-label={label}
       aria-valuemin={Math.round(min)}
       aria-valuemax={Math.round(max)}
       aria-valuenow={Math.round(value)}

@@ -1,5 +1,4 @@
 import type { JSX } from "preact";
-import { languageName } from "../../client/core/captions.ts";
 import { onAir } from "../../client/core/channels.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates } from "../../client/core/view.ts";
@@ -10,31 +9,7 @@ import { text } from "../../text/text.ts";
 import { BotTag } from "../shared/avatar.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { useStore } from "../shared/hooks.ts";
-import { icon } from "../shared/icons.tsx";
-import { Globe } from "../shared/menu-icons.tsx";
 import type { Sheet } from "./menu.tsx";
-
-const Expand = icon("M7 10l5 5 5-5");
-
-/** LanguageButton shows the audio language and who interprets it, and opens the picker. */
-export function LanguageButton({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
-  useStore(session.shown);
-  const { channel } = session;
-  return (
-    <div class="audio-language">
-      <button type="button" class="plain" aria-haspopup="dialog" onClick={() => open({ is: "language" })}>
-        <Globe />
-        <span>
-          <span class="soft">{text.interpretation.audio}</span> {channel ? <bdi lang={channel}>{languageName(channel)}</bdi> : text.interpretation.original}
-        </span>
-        <Expand />
-      </button>
-      <p class="soft fine" role="status">
-        {channel && <ChannelStatus view={view} language={channel} />}
-      </p>
-    </div>
-  );
-}
 
 /** ChannelStatus names the interpreter who is on air. Before the room starts, it renders nothing. */
 function ChannelStatus({ view, language }: { view: View; language: string }): JSX.Element | null {

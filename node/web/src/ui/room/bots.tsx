@@ -1,48 +1,28 @@
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
-import "../../style/bots.css";
-import { list, text } from "../../text/text.ts";
-import { useApp } from "../shared/hooks.ts";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
 import type { Chosen } from "./person.tsx";
+import type { StatusProps } from "./status.tsx";
 
-/** BotNotice names the bots that receive each speaker's voice separately. Each name opens the sheet in which a host can remove the bot. */
-export function BotNotice({ view, choose }: { view: View; choose: (person: Chosen) => void }): JSX.Element | null {
-  const app = useApp();
-  const bots = Object.entries(view.bots ?? {}).flatMap(([user, { name, separateVoices }]) => (separateVoices ? [{ user, name: name || user }] : []));
-  const title = text.bots.notice({ n: bots.length });
-  const names = list(bots.map(({ name }) => name));
-  useEffect(() => {
-    if (names !== "") app.say(`${title} ${names}`);
-  }, [names]);
-  if (bots.length === 0) return null;
-  return (
-    <section class="turn bot-notice" aria-labelledby="bot-notice">
-      <p id="bot-notice">{title}</p>
-      <ul>
-        {bots.map((bot) => (
-          <li key={bot.user}>
-            <button type="button" class="link" aria-haspopup="dialog" onClick={() => choose(bot)}>
-              <bdi>{bot.name}</bdi>
-            </button>
-          </li>
-        ))}
-      </ul>
-    </section>
-  );
+/** voiceReceivers returns the bots that receive each speaker's voice separately. */
+export function voiceReceivers(view: View): Chosen[] {
+  return Object.entries(view.bots ?? {}).flatMap(([user, { name, separateVoices }]) => (separateVoices ? [{ user, name: name || user }] : []));
 }
 
-/** RecognizerNotice tells everyone that the mesh's speech recognizer receives the speakers' audio, even if they have captions off. */
-export function RecognizerNotice({ view }: { view: View }): JSX.Element | null {
-  const app = useApp();
-  const on = view.captions?.recognizer === true && view.state !== "ended";
-  useEffect(() => {
-    if (on) app.say(text.captions.automaticLead);
-  }, [on]);
-  if (!on) return null;
+/** BotsSheet names those bots. Each name opens the sheet in which a host can remove the bot. */
+export function BotsSheet({ view, open }: StatusProps): JSX.Element {
+  const bots = voiceReceivers(view);
   return (
-    <p class="turn recognizer-notice">
-      <strong>{text.captions.automatic}</strong> <span>{text.captions.automaticLead}</span>
-    </p>
+    <Dialog title={text.bots.title} close={() => open(null)}>
+      <p>{text.bots.notice({ n: bots.length })}</p>
+      <div class="stack">
+        {bots.map((person) => (
+          <button key={person.user} type="button" class="plain" onClick={() => open({ is: "person", person })}>
+            <bdi translate={false}>{person.name}</bdi>
+          </button>
+        ))}
+      </div>
+    </Dialog>
   );
 }

@@ -1,4 +1,5 @@
 import { Store } from "../../client/core/store.ts";
+import { readJSON, store } from "../../client/room/storage.ts";
 
 const key = "rotunda.captions";
 
@@ -18,20 +19,11 @@ export const captionSettings = new Store(load());
 /** changeCaptionSettings applies a change and stores the result. */
 export function changeCaptionSettings(change: Partial<CaptionSettings>): void {
   captionSettings.set(change);
-  try {
-    localStorage.setItem(key, JSON.stringify(captionSettings.value));
-  } catch {
-    // Without storage, the settings last until the page closes.
-  }
+  store(key, JSON.stringify(captionSettings.value));
 }
 
 function load(): CaptionSettings {
-  let stored: Partial<CaptionSettings> | null = null;
-  try {
-    stored = JSON.parse(localStorage.getItem(key) ?? "null") as Partial<CaptionSettings> | null;
-  } catch {
-    // The defaults apply.
-  }
+  const stored = readJSON<Partial<CaptionSettings>>(key);
   return {
     on: stored?.on === true,
     language: typeof stored?.language === "string" ? stored.language : "",

@@ -54,6 +54,9 @@ function Panel({ session, view }: { session: Session; view: View }): JSX.Element
           <Cross />
         </button>
       </div>
+      <p class="captions-speaker" aria-hidden="true">
+        <bdi translate={false}>{state.lines.at(-1)?.name}</bdi>
+      </p>
       <History key={state.language} state={state} />
       <div class="captions-status" role="status">
         {state.status === "reconnecting" && text.captions.reconnecting}
@@ -133,7 +136,7 @@ function History({ state: { lines, status } }: { state: CaptionState }): JSX.Ele
           <p key={line.id} class={line.final ? "caption" : "caption partial"} dir={line.dir}>
             {startsTurn(lines, i) && line.name !== "" && (
               <span class="caption-name">
-                <bdi>{line.name}</bdi>:
+                <bdi translate={false}>{line.name}</bdi>:
               </span>
             )}{" "}
             {startsTurn(lines, i) && mixed && line.machine && <Machine />}{" "}

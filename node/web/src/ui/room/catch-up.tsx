@@ -22,9 +22,10 @@ function Missed({ session, seconds }: { session: Session; seconds: number }): JS
 }
 
 /** Earlier plays the missed audio, or the recording from its start if whole is set. */
-export function Earlier({ session, label, whole }: { session: Session; label: string; whole?: boolean }): JSX.Element {
+export function Earlier({ session, label, whole, started }: { session: Session; label: string; whole?: boolean; started?: () => void }): JSX.Element {
   const app = useApp();
   const play = async () => {
+    started?.();
     const end = await session.catchUp(CatchUp).play(whole);
     if (end === "nothing there") app.note(text.room.nothingMissed);
     else if (end === "caught up") app.say(text.announce.live);

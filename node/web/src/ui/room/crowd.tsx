@@ -15,7 +15,7 @@ export function Crowd({ session, view, choose, everybody }: { session: Session; 
   return (
     <section class="crowd" aria-labelledby="listening">
       <h2 id="listening">
-        {text.room.crowd}
+        {view.state === "scheduled" ? text.room.crowdWaits : text.room.crowd}
         <span class="count">{count(listeners)}</span>
       </h2>
       <ul class="faces">
@@ -24,7 +24,7 @@ export function Crowd({ session, view, choose, everybody }: { session: Session; 
             <button type="button" class="face" onClick={() => choose(one)}>
               <Avatar user={one.user} name={one.name} picture={one.avatar ?? ""} />
               <span class="face-name">
-                <bdi>{one.name}</bdi>
+                <bdi translate={false}>{one.name}</bdi>
               </span>
               <BotTag bot={view.bots?.[one.user]} />
             </button>

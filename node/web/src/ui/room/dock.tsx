@@ -129,6 +129,7 @@ export function Join({ session, view, label = text.room.listen }: { session: Ses
   const [busy, run] = useBusy();
   const granted = grantOf(app.state.value.identity?.token, view.id); // by a personal link
   const stage = onStage(session.role) || granted;
+  const linked = useStore(app.state, ({ place }) => place.key !== "") && !stage && hasWebRTC(); // by a speaker link
   const version = view.rulesVersion ?? 1;
   const rules = stage || agreedTo.get(view.id) === version ? "" : (view.rules ?? "");
   const enter = () => {
@@ -139,7 +140,7 @@ export function Join({ session, view, label = text.room.listen }: { session: Ses
       session.join();
       const { place } = app.state.value;
       if (granted && !onStage(session.role)) await session.api.request(""); // the node knows what the token gives
-      else if (place.key !== "" && !onStage(session.role)) await app.useKey(() => session.api.takeLink(place.key));
+      else if (place.key !== "" && !onStage(session.role)) await app.useKey(async () => (await import("../../client/room/backstage.ts")).enterByLink(session, place.key));
       else if (place.speak && !onStage(session.role) && mayAsk(view, session.me)) await session.ask("");
     });
   };
@@ -154,10 +155,10 @@ export function Join({ session, view, label = text.room.listen }: { session: Ses
         <NameField value={name} change={setName} slim />
         <button type="submit" class="primary grow" disabled={busy}>
           <Play />
-          {stage ? text.room.enter : label}
+          {stage ? text.room.enter : linked && view.state === "live" ? text.room.accept : label}
         </button>
       </form>
-      {!stage && <p class="soft fine">{hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
+      {!stage && <p class="soft fine">{linked ? text.room.bySpeakerLink : hasWebRTC() ? text.room.noMicrophoneYet : text.mic.listensOnly}</p>}
       <Legal />
       {reading && (
         <Rules

@@ -8,7 +8,6 @@ import { localName } from "../../text/language-name.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
-import { Stop } from "../shared/icons.tsx";
 
 /** InterpreterBar shows an interpreter their invitation, or their channel and who is on air in it. */
 export function InterpreterBar({ session, view }: { session: Session; view: View }): JSX.Element {
@@ -40,8 +39,8 @@ export function InterpreterBar({ session, view }: { session: Session; view: View
           <strong>{say.channel({ language })}</strong> {live && <span>{active === me ? say.youOnAir : partner ? say.partnerOnAir({ name: partner.name }) : say.nobody}</span>}
         </p>
         {!view.participants[me] ? action(say.start, () => session.api.request("")) : partner && action(say.takeOver, takeOver)}
-        <button type="button" class="round quiet" aria-label={say.stop} title={say.stop} aria-haspopup="dialog" onClick={() => setStopping(true)}>
-          <Stop />
+        <button type="button" class="link" aria-haspopup="dialog" onClick={() => setStopping(true)}>
+          {say.stop}
         </button>
       </div>
       {stopping && (

@@ -1,7 +1,7 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
-import { bans, moderates, onStage } from "../../client/core/view.ts";
+import { moderates, onStage } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { keepSettings, loadSettings } from "../../client/room/settings.ts";
 import { text } from "../../text/text.ts";
@@ -14,13 +14,13 @@ import { ConnectionSheet } from "./connection.tsx";
 import { changesOf, DetailsFields, draftOf } from "../host/details.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { Exits } from "./exits.tsx";
-import { useApp, useBusy, useStore } from "../shared/hooks.ts";
-import { Flag, Lock, MicOff, Pencil, Stop } from "../shared/icons.tsx";
+import { useBusy, useStore } from "../shared/hooks.ts";
+import { Flag, Pencil } from "../shared/icons.tsx";
 import { InterpretationSheet } from "../host/interpretation-setup.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
 import { LeaveSheet } from "./leave.tsx";
 import { Legal } from "../shared/legal.tsx";
-import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Record, Signal, Subtitles, Timer } from "../shared/menu-icons.tsx";
+import { Bars, Book, Globe, Link, People, Person, Signal, Subtitles } from "../shared/menu-icons.tsx";
 import { MicrophoneSettings } from "../settings/microphone-settings.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
@@ -32,15 +32,20 @@ import { RecordSheet, TalkSheet } from "../host/moderation-log.tsx";
 import { ReportSheet } from "./report.tsx";
 import { ShareSheet } from "./share.tsx";
 import { TurnsSheet } from "../host/turns-sheet.tsx";
+import { HostMenu, Moderation, RoomSettings } from "../host/menu.tsx";
+import { MenuItem } from "../shared/menu-item.tsx";
+import { BotsSheet } from "./bots.tsx";
+import { RecordingSheet } from "./recording.tsx";
+import type { StatusProps } from "./status.tsx";
 
 // These parts load with the sheets, because chunks of their own would split the first load further.
-export { LanguageButton } from "./audio-language.tsx";
 export { InterpreterBar } from "./interpreter-bar.tsx";
 export { Queue } from "../host/queue.tsx";
 
 /** Which sheet lies over the room; one at a time. */
 export type Sheet =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" | "language" | "interpretation" }
+  | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -48,9 +53,31 @@ export type Sheet =
 export function Sheets({ session, view, sheet, open }: { session: Session; view: View; sheet: Sheet | null; open: (sheet: Sheet | null) => void }): JSX.Element | null {
   if (!sheet) return null;
   const close = () => open(null);
+  const props = { session, view, open };
+  const titled = (title: string, content: ComponentChildren) => (
+    <Dialog key={sheet.is} title={title} close={close}>
+      {content}
+    </Dialog>
+  );
   switch (sheet.is) {
     case "menu":
       return <Menu session={session} view={view} open={open} />;
+    case "room-settings":
+      return titled(text.host.settings, <RoomSettings {...props} />);
+    case "moderation":
+      return titled(text.host.moderation, <Moderation {...props} />);
+    case "own-settings":
+      return titled(text.host.own, <OwnSettings {...props} />);
+    case "recording":
+      return <RecordingSheet session={session} view={view} close={close} />;
+    case "bots":
+      return <BotsSheet {...props} />;
+    case "recognizer":
+      return titled(text.captions.automatic, <p>{`${text.captions.automaticLead} ${text.captions.machineLead}`}</p>);
+    case "locked":
+      return titled(text.room.locked, <p>{text.room.lockedLead}</p>);
+    case "mode":
+      return titled(text.modes[view.mode as keyof typeof text.modes], <p>{`${text.create.requests}: ${text.requests[view.policy?.requests ?? "everyone"]}`}</p>);
     case "people":
       return <PeopleSheet session={session} view={view} choose={(person) => open({ is: "person", person })} close={close} />;
     case "person":
@@ -58,12 +85,11 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
     case "report":
       return <ReportSheet session={session} person={sheet.person} close={close} />;
     case "rules":
-      return (
-        <Dialog title={text.room.rules} close={close}>
-          <p class="about" dir="auto">
-            {view.rules}
-          </p>
-        </Dialog>
+      return titled(
+        text.room.rules,
+        <p class="about" dir="auto">
+          {view.rules}
+        </p>,
       );
     case "profile":
       return <ProfileSheet close={close} />;
@@ -100,46 +126,57 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
   }
 }
 
-/** Item returns a menu button that opens a sheet. */
-type Item = (icon: JSX.Element, label: string, sheet: Sheet) => JSX.Element;
-
-/** Menu holds the less frequent actions. Those of hosts and co-hosts come first. */
-function Menu({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet | null) => void }): JSX.Element {
-  const { joined } = useStore(session.shown);
+/** Menu holds the less frequent actions. */
+function Menu(props: StatusProps): JSX.Element {
+  const { session, view, open } = props;
+  const joined = useStore(session.shown, (state) => state.joined);
   const close = () => open(null);
-  const hosting = joined && moderates(session.role);
-  const item: Item = (icon, label, sheet) => (
-    <button type="button" class="plain" onClick={() => open(sheet)}>
-      {icon}
-      {label}
-    </button>
-  );
+  if (joined && moderates(session.role)) {
+    return (
+      <Dialog title={view.title} close={close}>
+        <HostMenu {...props} />
+      </Dialog>
+    );
+  }
+  const item = (icon: JSX.Element, label: string, sheet: Sheet) => <MenuItem icon={icon} label={label} onClick={() => open(sheet)} />;
   return (
     <Dialog title={view.title} close={close}>
-      {hosting && <Hosting session={session} view={view} open={open} item={item} />}
       {view.state === "scheduled" && moderates(session.role) && (
         <section class="stack" aria-labelledby="planned">
           <h3 id="planned">{text.host.title}</h3>
-          {!hosting && item(<Pencil />, text.host.edit, { is: "edit" })}
-          {!hosting && item(<Subtitles />, text.captions.setUp, { is: "captions" })}
-          {!hosting && item(<Globe />, text.interpretation.title, { is: "interpretation" })}
+          {item(<Pencil />, text.host.edit, { is: "edit" })}
+          {item(<Subtitles />, text.captions.setUp, { is: "captions" })}
+          {item(<Globe />, text.interpretation.title, { is: "interpretation" })}
           {session.role === "host" && <Cancel session={session} close={close} />}
         </section>
       )}
       <Exits session={session} close={close} />
-      <div class="stack">
+      <OwnSettings {...props}>
         {session.me !== undefined && item(<People />, text.people.title, { is: "people" })}
         {view.rules && item(<Book />, text.room.rules, { is: "rules" })}
         {joined && session.role === "speaker" && item(<Link />, text.pins.propose, { is: "pin" })}
         {onStage(session.role) && item(<Bars />, text.host.talk, { is: "talk" })}
-        {session.me !== undefined && item(<Person />, text.profile.title, { is: "profile" })}
-        {joined && item(<Signal />, text.connection.title, { is: "connection" })}
-        {session.me !== undefined && session.role !== "host" && item(<Flag />, text.report.room, { is: "report", person: null })}
+      </OwnSettings>
+    </Dialog>
+  );
+}
+
+/** OwnSettings has the items that concern only this user, after the given ones. */
+function OwnSettings({ session, open, children }: StatusProps & { children?: ComponentChildren }): JSX.Element {
+  const joined = useStore(session.shown, (state) => state.joined);
+  const known = session.me !== undefined;
+  return (
+    <>
+      <div class="stack">
+        {children}
+        {known && <MenuItem icon={<Person />} label={text.profile.title} onClick={() => open({ is: "profile" })} />}
+        {joined && <MenuItem icon={<Signal />} label={text.connection.title} onClick={() => open({ is: "connection" })} />}
+        {known && session.role !== "host" && <MenuItem icon={<Flag />} label={text.report.room} onClick={() => open({ is: "report", person: null })} />}
       </div>
       <SaveData session={session} />
       <LanguageChoice />
       <Legal />
-    </Dialog>
+    </>
   );
 }
 
@@ -159,51 +196,6 @@ function SaveData({ session }: { session: Session }): JSX.Element | null {
         <small class="soft">{text.connection.saveDataLead}</small>
       </span>
     </label>
-  );
-}
-
-/** Hosting has the actions of hosts and co-hosts, in two columns so that "End room" stays in view on a phone. */
-function Hosting(props: { session: Session; view: View; open: (sheet: Sheet | null) => void; item: Item }): JSX.Element {
-  const { session, view, open, item } = props;
-  const app = useApp();
-  const { joined } = useStore(session.presence);
-  const { door } = useStore(app.state);
-  const [busy, run] = useBusy();
-  const act = (icon: JSX.Element, label: string, work: () => Promise<void>, said = "") => (
-    <button
-      type="button"
-      class="plain"
-      disabled={busy}
-      onClick={() =>
-        void run(work).then((done) => {
-          if (!done) return;
-          open(null);
-          if (said !== "") app.note(said);
-        })
-      }
-    >
-      {icon}
-      {label}
-    </button>
-  );
-  return (
-    <section class="host-actions" aria-labelledby="hosting">
-      <h3 id="hosting">{text.host.title}</h3>
-      {act(<MicOff />, text.host.muteAll, () => session.api.muteAll(), text.host.mutedAll)}
-      {view.recording?.on
-        ? act(<Stop />, text.recording.stop, () => session.api.setRecorded(false))
-        : session.role === "host" && door?.record && act(<Record />, text.recording.start, () => session.api.setRecorded(true))}
-      {item(<Link />, text.pins.add, { is: "pin" })}
-      {item(<Timer />, text.turns.title, { is: "turns" })}
-      {act(<Lock />, view.locked ? text.host.unlock : text.host.lock, () => session.api.lock(!view.locked))}
-      {item(<Pencil />, text.host.edit, { is: "edit" })}
-      {item(<Subtitles />, text.captions.setUp, { is: "captions" })}
-      {item(<Globe />, text.interpretation.title, { is: "interpretation" })}
-      {item(<History />, text.host.record, { is: "record" })}
-      {bans(view).length > 0 && item(<Ban />, text.host.bans, { is: "bans" })}
-      {act(<Megaphone />, text.host.refresh, () => session.api.refresh())}
-      {joined > 0 && <p class="soft fine">{text.host.joined({ n: joined })}</p>}
-    </section>
   );
 }
 

@@ -67,7 +67,7 @@ export function Roster({ session, view, choose, only }: Props & { only?: (user: 
             <button type="button" class="row-button" onClick={() => choose(person)}>
               <Avatar user={person.user} name={person.name} picture={person.avatar ?? ""} />
               <span class="row-words">
-                <bdi class="row-name">{person.name}</bdi>
+                <bdi class="row-name" translate={false}>{person.name}</bdi>
                 <bdi class="soft fine">{view.bots?.[person.user]?.separateVoices ? text.bots.voices : interpreterLabel(view, person.user) || person.bio || text.roles[person.role]}</bdi>
               </span>
               <BotTag bot={person.bot} />

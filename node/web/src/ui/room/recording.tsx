@@ -1,9 +1,7 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { Store } from "../../client/core/store.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
-import { CatchUp } from "../../client/room/catch-up.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/recorded.css";
 import { language, list, text } from "../../text/text.ts";
@@ -11,8 +9,6 @@ import { Dialog } from "../shared/dialog.tsx";
 import { Earlier } from "./catch-up.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Withdraw } from "./withdraw.tsx";
-
-export { BotNotice, RecognizerNotice } from "./bots.tsx"; // the privacy notices load together
 
 interface Props {
   session: Session;
@@ -22,52 +18,26 @@ interface Props {
 /** Rooms in which the user has declined, so that they are not asked twice. */
 const refusals = new Store<Record<string, boolean>>({});
 
-/** titleOf says that recording is on. Nothing is recorded before the room is live. */
-function titleOf(view: View): string {
-  return view.state === "scheduled" ? text.schedule.willRecord : text.recording.on;
+/** recordingTitle says whether the room is being recorded. Nothing is recorded before it is live. */
+export function recordingTitle(view: View): string {
+  return !view.recording?.on ? text.recording.stopped : view.state === "scheduled" ? text.schedule.willRecord : text.recording.on;
 }
 
-function hasAgreed({ session, view }: Props): boolean {
+export function hasAgreed(session: Session, view: View): boolean {
   return session.me !== undefined && view.recording?.agreed.includes(session.me) === true;
 }
 
-/**
- * RecordingChip shows beside the title that a room is being recorded, and opens the details. It remains after recording has
- * stopped for users who may want to remove their voice.
- */
-export function RecordingChip(props: Props): JSX.Element | null {
-  const [open, setOpen] = useState(false);
-  const on = props.view.recording?.on === true;
-  const live = props.view.state === "live";
-  if (!on && !(live && hasAgreed(props))) return null;
-  const title = on ? titleOf(props.view) : text.recording.stopped;
-  return (
-    <>
-      <button type="button" class={on && live ? "rec on" : "rec"} aria-haspopup="dialog" title={title} onClick={() => setOpen(true)}>
-        <span class="rec-chip">
-          <span class="dot" aria-hidden="true" />
-          {text.recording.chip}
-        </span>
-        <span class="hidden">: {title}</span>
-      </button>
-      {open && (
-        <Dialog title={title} close={() => setOpen(false)}>
-          <Details {...props} />
-        </Dialog>
-      )}
-    </>
-  );
-}
-
-/** Details says whose voice is recorded, and lets a speaker give or withdraw consent. */
-function Details({ session, view }: Props): JSX.Element {
+/** RecordingSheet says whose voice is recorded. A speaker can give or withdraw consent there, and a listener can play the recording. */
+export function RecordingSheet({ session, view, close }: Props & { close: () => void }): JSX.Element {
+  const joined = useStore(session.shown, (state) => state.joined);
   const { door } = useStore(useApp().state);
   const says = text.recording;
-  const agreed = hasAgreed({ session, view });
+  const agreed = hasAgreed(session, view);
   const speaks = onStage(session.role);
   const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (view.recording?.agreed.includes(user) ? [] : [name || user]));
+  const playable = joined && !speaks && view.state === "live" && view.recording?.on && view.recording.access !== "private" && session.playsFiles;
   return (
-    <>
+    <Dialog title={recordingTitle(view)} close={close}>
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
       <p class="soft">{terms(view, door?.recordingKeepSeconds)}</p>
       {view.recording?.on && moderates(session.role) && missing.length > 0 && <p>{says.missing({ names: list(missing) })}</p>}
@@ -76,7 +46,8 @@ function Details({ session, view }: Props): JSX.Element {
           {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} />}
         </div>
       )}
-    </>
+      {playable && <Earlier session={session} label={says.fromStart} whole started={close} />}
+    </Dialog>
   );
 }
 
@@ -89,19 +60,12 @@ function Agree({ session }: { session: Session }): JSX.Element {
   );
 }
 
-/** Recorded asks a speaker for consent until they answer, and offers a listener the recording from its start. */
-export function Recorded({ session, view }: Props): JSX.Element | null {
-  const { joined } = useStore(session.shown);
-  const { seconds, playing } = useStore(session.catchUp(CatchUp).state); // the dock offers missed audio and controls playback
+/** Consent asks a speaker for consent until they answer. */
+export function Consent({ session, view }: Props): JSX.Element | null {
   const { door } = useStore(useApp().state);
   const refused = useStore(refusals)[view.id];
   const says = text.recording;
-  if (!view.recording?.on) return null;
-  if (!onStage(session.role)) {
-    const playable = view.state === "live" && view.recording.access !== "private" && session.playsFiles;
-    return playable && joined && seconds === 0 && !playing ? <Earlier session={session} label={says.fromStart} whole /> : null;
-  }
-  if (refused || hasAgreed({ session, view })) return null;
+  if (!view.recording?.on || !onStage(session.role) || refused || hasAgreed(session, view)) return null;
   return (
     <section class="turn consent" aria-label={says.on}>
       <p>
@@ -118,12 +82,12 @@ export function Recorded({ session, view }: Props): JSX.Element | null {
   );
 }
 
-/** terms says who can play the recording, that it may be published, and how long it is kept. keep is in seconds; older nodes do not report it. */
+/** terms says who can play the recording, that it may be published or split by speaker, and how long it is kept. keep is in seconds; older nodes do not report it. */
 function terms({ recording, participants, host }: View, keep = 0): string {
   const says = text.recording;
   const owner = recording?.ownerName || participants[recording?.owner ?? host]?.name || text.roles.host;
   const [unit, length] = keep >= 86_400 ? (["day", 86_400] as const) : (["hour", 3600] as const);
   const time = new Intl.NumberFormat(language, { style: "unit", unit, unitDisplay: "long" }).format(Math.ceil(keep / length));
   const who = { link: says.termsLink, public: says.termsPublic, private: says.termsPrivate }[recording?.access ?? ("link" as const)];
-  return [who({ owner }), keep > 0 ? says.termsKept({ time }) : ""].join(" ");
+  return [who({ owner }), says.termsTracks({ owner }), keep > 0 ? says.termsKept({ time }) : ""].join(" ");
 }

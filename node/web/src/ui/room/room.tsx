@@ -4,7 +4,7 @@ import type { Phase } from "../../client/core/line.ts";
 import { crowded } from "../../client/core/line.ts";
 import type { News } from "../../client/core/news.ts";
 import { nobody } from "../../client/core/presence.ts";
-import { isPrivate } from "../../client/core/place.ts";
+import { isPrivate, linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -18,13 +18,14 @@ import { Ended, Voice } from "../replay/ended.tsx";
 import { Farewell } from "../shared/farewell.tsx";
 import { useApp, useLater, useNow, useStore, useTitle } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
-import { Back, Lock, More, Share } from "../shared/icons.tsx";
+import { Back, More, Share } from "../shared/icons.tsx";
 import type { Sheet, Sheets } from "./menu.tsx";
 import type { Chosen } from "./person.tsx";
 import { Pins } from "./pins.tsx";
 import { Stage } from "./stage.tsx";
 import { Turn } from "./turns.tsx";
 import { Waiting } from "../shared/wait.tsx";
+import { Status } from "./status.tsx";
 
 /** What is seen anyway: it is said to those who do not see it, and no note covers the room for it. */
 const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitled", "your-turn-ends", "locked", "unlocked", "recorded", "unrecorded"]);
@@ -56,7 +57,7 @@ export function Room({ room }: { room: string }): JSX.Element {
   useEnterCreated(session, view);
   useAnnouncedPhase(session);
   useProfiles(session);
-  useLockScreen(session);
+  useLockScreen(session, room);
   useEffect(() => attachWakeLock(session), [session]);
 
   if (gone === "unknown" && isPrivate(room)) return <NoAccess />;
@@ -110,7 +111,7 @@ function Later(props: Parameters<typeof Sheets>[0]): JSX.Element | null {
   return menu && <menu.Sheets {...props} />;
 }
 
-function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
+function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet | null) => void }): JSX.Element {
   const app = useApp();
   const { joined, sound, restarts, delayed } = useStore(session.shown);
   const choose = (person: Chosen) => {
@@ -118,31 +119,25 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     open({ is: "person", person: { user: person.user, name: person.name } });
   };
   const runs = joined && moderates(session.role);
-  const recorded = useLater(view.recording?.on === true || view.bots !== undefined || view.captions?.recognizer === true, () => import("./recording.tsx"));
-  const later = useLater(runs || view.interpretation !== undefined, () => import("./menu.tsx"));
+  const recorded = useLater(view.recording?.on === true, () => import("./chips.tsx"));
+  const later = useLater(runs, () => import("./menu.tsx"));
   return (
     <>
       <main class={`inside${joined ? " joined" : ""}${runs ? " with-queue" : ""}`}>
         <header class="room-head">
-          <div class="room-title">
-            <h1 dir="auto">{view.title}</h1>
-            <Mode mode={view.mode} />
-            {recorded && <recorded.RecordingChip session={session} view={view} />}
-          </div>
+          <h1 dir="auto">{view.title}</h1>
+          <Status session={session} view={view} open={open} />
           <div class="room-details">
             <Facts view={view} runs={runs} />
             {view.description && <About words={view.description} />}
           </div>
-          {view.interpretation && later && <later.LanguageButton session={session} view={view} open={open} />}
           {view.state === "scheduled" && <Upcoming session={session} view={view} />}
           <Held view={view} />
           {crowded(sound) && <p class="held">{text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
           {delayed && <p class="held">{text.room.delayed}</p>}
           <PoorUplink session={session} view={view} />
-          {recorded && <recorded.Recorded session={session} view={view} />}
-          {recorded && <recorded.BotNotice view={view} choose={choose} />}
-          {recorded && <recorded.RecognizerNotice view={view} />}
+          {recorded && <recorded.Consent session={session} view={view} />}
           <Turn session={session} view={view} />
           <Pins session={session} view={view} queued={runs} />
         </header>
@@ -159,11 +154,6 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
 function Upcoming(props: { session: Session; view: View }): JSX.Element | null {
   const part = useLater(true, () => import("../host/prepare.tsx"));
   return part && <part.Upcoming {...props} />;
-}
-
-/** Mode names the room's mode, unless it is the default. */
-function Mode({ mode }: { mode: string | undefined }): JSX.Element | null {
-  return mode === "qa" || mode === "lecture" || mode === "rotation" ? <span class="mode">{text.modeChips[mode]}</span> : null;
 }
 
 /** Held warns that the room will end unless a host returns. */
@@ -183,7 +173,7 @@ function PoorUplink({ session, view }: { session: Session; view: View }): JSX.El
   return poor ? <p class="held">{text.connection.yoursPoor}</p> : null;
 }
 
-/** Facts are the small print under the title: host, who waits where the queue itself is not shown, the door, when it begins or ends, topics. */
+/** Facts are the small print under the title: host, who waits where the queue itself is not shown, when it begins or ends, topics. */
 function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
   const now = useNow(20_000);
   const host = view.participants[view.host]?.name;
@@ -198,12 +188,6 @@ function Facts({ view, runs }: { view: View; runs: boolean }): JSX.Element {
         {view.visibility && view.visibility !== "public" && <span>{text.admission[view.visibility]}</span>}
         {view.attendance && <span>{text.room.attendance}</span>}
         {!runs && <Waiting view={view} />}
-        {view.locked && (
-          <span class="locked">
-            <Lock />
-            {text.room.locked}. {text.room.lockedLead}
-          </span>
-        )}
       </p>
       {view.tags && view.tags.length > 0 && (
         <p class="tags">
@@ -296,7 +280,7 @@ function useAnnouncedPhase(session: Session): void {
 }
 
 /** useLockScreen shows the room and its controls on the lock screen. */
-export function useLockScreen(session: Session): void {
+export function useLockScreen(session: Session, room: string): void {
   const app = useApp();
-  useEffect(() => attachMediaSession(session, { album: text.product, artwork: [{ src: "/favicon.svg", type: "image/svg+xml" }] }, (error) => app.trouble(error)), [session]);
+  useEffect(() => attachMediaSession(session, { album: text.product, link: linkOf(location.origin, room) }, (error) => app.trouble(error)), [session]);
 }

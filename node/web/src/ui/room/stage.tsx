@@ -113,7 +113,7 @@ function Tile({ person, self, speaking, poor, choose }: { person: OnStage; self:
         )}
       </span>
       <span class="person-name">
-        <bdi>{person.name}</bdi>
+        <bdi translate={false}>{person.name}</bdi>
       </span>
       <span class="hidden">, </span>
       <span class={state === "away" || poor ? "hidden" : "person-role"}>{role}</span>

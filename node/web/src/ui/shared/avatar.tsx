@@ -21,7 +21,7 @@ export function Avatar({ user, name, size = "medium", picture }: { user: string;
   const path = picture ?? known.get(user)?.avatar ?? "";
   const shown = picturePath.test(path) && path !== broken;
   return (
-    <span class={`avatar ${size} tint-${tint(user)}`} aria-hidden="true">
+    <span class={`avatar ${size} tint-${tint(user)}`} aria-hidden="true" translate={false}>
       {shown ? <img src={path} alt="" loading="lazy" decoding="async" onError={() => setBroken(path)} /> : initials(name)}
     </span>
   );

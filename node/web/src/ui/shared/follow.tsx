@@ -29,7 +29,8 @@ async function identify(app: App): Promise<Identity> {
   if (identity) return identity;
   const known = door?.guests !== false ? await renewGuest() : undefined;
   if (known === null) throw new Said(text.follow.signedOut);
-  return app.identify(app.lastName || known?.name || text.follow.guest); // the default name must not replace a real one
+  const name = app.lastName || known?.name; // the default name must not replace a real one
+  return name ? app.identify(name) : app.identifyUnnamed(text.follow.guest);
 }
 
 /** change updates the followed hosts or reminders, and caches the result. */

@@ -1,6 +1,7 @@
 import { createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { App } from "../../app.ts";
+import { withoutMarks } from "../../text/marks.ts";
 import { loadAllText, text } from "../../text/text.ts";
 
 export { useStore } from "./store.ts";
@@ -37,7 +38,7 @@ export function useBusy(): [busy: boolean, run: (work: () => Promise<unknown>) =
 /** useTitle names the page, which is what a screen reader says on arrival. */
 export function useTitle(title: string): void {
   useEffect(() => {
-    document.title = title;
+    document.title = withoutMarks(title);
   }, [title]);
 }
 

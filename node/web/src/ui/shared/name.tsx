@@ -13,7 +13,7 @@ export const nameMax = 60;
 export function NameField({ value, change, slim = false }: { value: string; change: (name: string) => void; slim?: boolean }): JSX.Element {
   const app = useApp();
   const { identity, door } = useStore(app.state);
-  if (identity) {
+  if (identity && !app.unnamed) {
     return (
       <p class="as-whom">
         {text.name.as({ name: identity.name })}

@@ -1,1 +1,0 @@
-import{r as l}from"./chunk-RW6TGM7Q.js";import{c as a}from"./chunk-W5L2V7OW.js";function o(){let e=[...document.querySelectorAll("link[data-legal]")];return e.length===0?null:l("p",{class:"legal",children:e.map(({href:n,dataset:t})=>l("a",{href:n,target:"_blank",children:a.legal[t.legal]},t.legal))})}export{o as a};

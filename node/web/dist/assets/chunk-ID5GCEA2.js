@@ -1,1 +1,0 @@
-import{l,r as e}from"./chunk-RW6TGM7Q.js";import{b as t,c as n,d as o}from"./chunk-W5L2V7OW.js";function i(){let p=l();return e("label",{class:"language",children:[e("span",{class:"hidden",children:n.language}),e("select",{value:o,onChange:a=>{p.speak(a.currentTarget.value)},children:Object.entries(t).map(([a,g])=>e("option",{value:a,lang:a,children:g},a))})]})}export{i as a};

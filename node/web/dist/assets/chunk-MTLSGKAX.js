@@ -1,1 +1,0 @@
-var i=new Map,r=t=>`rotunda.invitation.${t}`;function e(t,n){i.set(t,n);try{localStorage.setItem(r(t),n)}catch{}}function a(t){try{return i.get(t)??localStorage.getItem(r(t))??""}catch{return""}}export{e as a,a as b};

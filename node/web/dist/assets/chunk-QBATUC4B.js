@@ -1,1 +1,0 @@
-function a(e){return e.send("PUT","/backstage")}async function s(e){await a(e.api),e.shown.value.joined||e.join(),await c(e)&&await e.openMicrophone()}function c({shown:e}){return new Promise(t=>{let o=()=>{let{view:n,joined:i}=e.value;i&&n?.state==="scheduled"&&!n.backstage||(r(),t(i))},r=e.subscribe(o);o()})}export{a,s as b};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-UJPEFOOZ.js";import"./chunk-KCHCPCUI.js";import"./chunk-KG6QDFAG.js";import"./chunk-I45NAIJD.js";import"./chunk-QMPBOBN5.js";import"./chunk-RW6TGM7Q.js";import"./chunk-W5L2V7OW.js";import"./chunk-GUXU4XDT.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};

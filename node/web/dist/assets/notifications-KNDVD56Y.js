@@ -1,1 +1,0 @@
-import{b as a}from"./chunk-6NBU76VK.js";import"./chunk-CVWAWAMO.js";import"./chunk-L7SJLYCT.js";import"./chunk-O36ZYSOG.js";import"./chunk-ME4VXXST.js";import"./chunk-W5L2V7OW.js";import"./chunk-GUXU4XDT.js";export{a as notificationsOf};

@@ -1,0 +1,86 @@
+import type { ComponentChildren, JSX } from "preact";
+import { bans } from "../../client/core/view.ts";
+import { text } from "../../text/text.ts";
+import { Exits } from "../room/exits.tsx";
+import type { StatusProps } from "../room/status.tsx";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
+import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
+import { MenuItem } from "../shared/menu-item.tsx";
+import { Cancel } from "./schedule.tsx";
+
+/**
+ * HostMenu is the menu of a host or co-host who has joined. It has four actions for the live moment, three groups and the exit.
+ * A new setting or log belongs in one of the groups.
+ */
+export function HostMenu(props: StatusProps): JSX.Element {
+  const { session, view, open } = props;
+  const records = useStore(useApp().state, ({ door }) => door?.record);
+  const close = () => open(null);
+  return (
+    <>
+      <section class="host-actions" aria-label={text.host.title}>
+        <Action {...props} icon={<MicOff />} label={text.host.muteAll} work={() => session.api.muteAll()} done={text.host.mutedAll} />
+        {view.recording?.on ? (
+          <Action {...props} icon={<Stop />} label={text.recording.stop} work={() => session.api.setRecorded(false)} />
+        ) : (
+          session.role === "host" && records && <Action {...props} icon={<Record />} label={text.recording.start} work={() => session.api.setRecorded(true)} />
+        )}
+        <Action {...props} icon={<Lock />} label={view.locked ? text.host.unlock : text.host.lock} work={() => session.api.lock(!view.locked)} />
+        <MenuItem icon={<Link />} label={text.pins.add} onClick={() => open({ is: "pin" })} />
+      </section>
+      <div class="stack">
+        <MenuItem icon={<Sliders />} label={text.host.settings} onClick={() => open({ is: "room-settings" })} />
+        <MenuItem icon={<People />} label={text.host.moderation} onClick={() => open({ is: "moderation" })} />
+        <MenuItem icon={<Person />} label={text.host.own} onClick={() => open({ is: "own-settings" })} />
+      </div>
+      {view.state === "scheduled" && session.role === "host" && (
+        <div class="stack">
+          <Cancel session={session} close={close} />
+        </div>
+      )}
+      <Exits session={session} close={close} />
+    </>
+  );
+}
+
+/** RoomSettings is the group of what a host sets up for the room. */
+export function RoomSettings(props: StatusProps): JSX.Element {
+  const { session, view, open } = props;
+  const newcomers = useStore(session.presence, ({ joined }) => joined);
+  return (
+    <div class="stack">
+      <MenuItem icon={<Pencil />} label={text.host.edit} onClick={() => open({ is: "edit" })} />
+      {view.rules && <MenuItem icon={<Book />} label={text.room.rules} onClick={() => open({ is: "rules" })} />}
+      <MenuItem icon={<Timer />} label={text.turns.title} onClick={() => open({ is: "turns" })} />
+      <MenuItem icon={<Subtitles />} label={text.captions.setUp} onClick={() => open({ is: "captions" })} />
+      <MenuItem icon={<Globe />} label={text.interpretation.title} onClick={() => open({ is: "interpretation" })} />
+      <Action {...props} icon={<Megaphone />} label={text.host.refresh} work={() => session.api.refresh()} />
+      {newcomers > 0 && <p class="soft fine">{text.host.joined({ n: newcomers })}</p>}
+    </div>
+  );
+}
+
+/** Moderation is the group of lists about the room's users. */
+export function Moderation({ view, open }: StatusProps): JSX.Element {
+  return (
+    <div class="stack">
+      <MenuItem icon={<People />} label={text.people.title} onClick={() => open({ is: "people" })} />
+      <MenuItem icon={<Bars />} label={text.host.talk} onClick={() => open({ is: "talk" })} />
+      <MenuItem icon={<History />} label={text.host.record} onClick={() => open({ is: "record" })} />
+      {bans(view).length > 0 && <MenuItem icon={<Ban />} label={text.host.bans} onClick={() => open({ is: "bans" })} />}
+    </div>
+  );
+}
+
+/** Action is a menu item that runs a command and closes the menu. done is the note that confirms it. */
+function Action({ icon, label, work, done, open }: StatusProps & { icon: ComponentChildren; label: string; work: () => Promise<void>; done?: string }): JSX.Element {
+  const app = useApp();
+  const [busy, run] = useBusy();
+  const act = async () => {
+    if (!(await run(work))) return;
+    open(null);
+    if (done) app.note(done);
+  };
+  return <MenuItem icon={icon} label={label} disabled={busy} onClick={() => void act()} />;
+}

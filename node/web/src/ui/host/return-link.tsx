@@ -1,0 +1,41 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { isGuest } from "../../client/core/api.ts";
+import { linkOf } from "../../client/core/place.ts";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { hasStorage } from "../../client/room/storage.ts";
+import { text } from "../../text/text.ts";
+import { useApp, useCopy } from "../shared/hooks.ts";
+import { Copy } from "../shared/icons.tsx";
+import { useShareOrigin } from "../shared/share-origin.ts";
+
+/** ReturnLink gives a guest whose browser stores nothing a link that makes them the host of their scheduled room again. */
+export function ReturnLink({ session, view }: { session: Session; view: View }): JSX.Element | null {
+  const app = useApp();
+  const origin = useShareOrigin();
+  const copy = useCopy();
+  const [token, setToken] = useState("");
+  const needed = !hasStorage() && isGuest(session.me ?? "");
+  useEffect(() => {
+    if (needed) void app.attempt(async () => setToken((await session.api.send<{ token: string }>("POST", "/host-token")).token));
+  }, [needed, view.startsAt]);
+  if (token === "") return null;
+  const link = `${linkOf(origin, view.id)}#token=${token}`;
+  return (
+    <div class="share-link return-link">
+      <h2>{text.schedule.returnTitle}</h2>
+      <p>{text.schedule.returnLead}</p>
+      <label class="field">
+        <span class="hidden">{text.schedule.returnTitle}</span>
+        <input readOnly dir="ltr" value={link} onFocus={(event) => event.currentTarget.select()} />
+      </label>
+      <div class="actions start">
+        <button type="button" class="primary" onClick={() => void copy(link)}>
+          <Copy />
+          {text.share.copy}
+        </button>
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,68 @@
+// The chips of the features that most rooms do not use. They load on demand.
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import { languageName } from "../../client/core/captions.ts";
+import { onStage } from "../../client/core/view.ts";
+import { count, list, text } from "../../text/text.ts";
+import { useApp, useStore } from "../shared/hooks.ts";
+import { icon } from "../shared/icons.tsx";
+import { Globe, Subtitles } from "../shared/menu-icons.tsx";
+import { voiceReceivers } from "./bots.tsx";
+import { hasAgreed, recordingTitle } from "./recording.tsx";
+import type { StatusProps } from "./status.tsx";
+import { Chip } from "./status.tsx";
+
+export { Consent } from "./recording.tsx";
+
+const Robot = icon("M6 8.5h12a1.5 1.5 0 0 1 1.5 1.5v8a1.5 1.5 0 0 1-1.5 1.5H6A1.5 1.5 0 0 1 4.5 18v-8A1.5 1.5 0 0 1 6 8.5Z", "M12 4.5v4", "M9 13v1.5", "M15 13v1.5");
+
+export function Chips(props: StatusProps): JSX.Element {
+  return (
+    <>
+      <RecordingChip {...props} />
+      {props.view.interpretation && <LanguageChip {...props} />}
+      <RecognizerChip {...props} />
+      <BotsChip {...props} />
+    </>
+  );
+}
+
+/** RecordingChip remains after the recording has stopped, for users who may want to remove their voice. */
+function RecordingChip({ session, view, open }: StatusProps): JSX.Element | null {
+  const on = view.recording?.on === true;
+  const live = view.state === "live";
+  if (!on && !(live && hasAgreed(session, view))) return null;
+  const dot = <span class="dot" aria-hidden="true" />;
+  return <Chip kind={on && live ? "rec on" : "rec"} icon={dot} label={text.recording.chip} detail={recordingTitle(view)} onClick={() => open({ is: "recording" })} />;
+}
+
+function LanguageChip({ session, open }: StatusProps): JSX.Element {
+  const channel = useStore(session.shown, () => session.channel);
+  const label = channel ? languageName(channel) : text.interpretation.original;
+  return <Chip kind="audio-language" icon={<Globe />} label={label} detail={text.interpretation.audio} onClick={() => open({ is: "language" })} />;
+}
+
+function RecognizerChip(props: StatusProps): JSX.Element | null {
+  const on = props.view.captions?.recognizer === true;
+  useDisclosure(props, on ? text.captions.automaticLead : "", on);
+  return on ? <Chip kind="recognizer" icon={<Subtitles />} label={text.captions.machine} detail={text.captions.automatic} onClick={() => props.open({ is: "recognizer" })} /> : null;
+}
+
+function BotsChip(props: StatusProps): JSX.Element | null {
+  const bots = voiceReceivers(props.view);
+  const names = list(bots.map(({ name }) => name));
+  const notice = names && `${text.bots.notice({ n: bots.length })} ${names}`;
+  useDisclosure(props, notice, names);
+  if (bots.length === 0) return null;
+  const label = bots.length === 1 ? text.bots.tag : `${text.bots.tag} ×${count(bots.length)}`;
+  return <Chip kind="bots" icon={<Robot />} label={label} detail={notice} onClick={() => props.open({ is: "bots" })} />;
+}
+
+/** useDisclosure says where the speakers' voices go, whenever subject changes. Users on stage also get a note, which a chip is too quiet for. */
+function useDisclosure({ session }: StatusProps, notice: string, subject: unknown): void {
+  const app = useApp();
+  const speaks = onStage(session.role);
+  useEffect(() => {
+    if (notice !== "") app[speaks ? "note" : "say"](notice);
+  }, [subject, speaks]);
+}
