@@ -2,7 +2,7 @@
 //
 // A [Tracker] detects speech and computes the gain that brings it to [Target]. A [Leveller] applies that gain without
 // amplifying pauses and without clipping. The web client has its own Tracker in src/client/core/loudness.ts, and both
-// are tested against testdata/vectors.json.
+// are tested against testdata/vectors.json. A [Meter] only measures, for the mixer.
 //
 // The package is pure. Its types are not safe for concurrent use. It cannot distinguish speech from music, so callers
 // must know what they are sending.
@@ -65,12 +65,7 @@ func NewTracker(rate int) *Tracker {
 
 // Add analyses the next 20 ms of audio. The samples must be finite.
 func (t *Tracker) Add(frame []float32) Analysis {
-	power := 0.0
-	for _, x := range frame {
-		y := t.highPass.step(t.shelf.step(float64(x)))
-		power += y * y
-	}
-	power /= float64(len(frame))
+	power := weightedPower(&t.shelf, &t.highPass, frame)
 	t.pitch.add(frame)
 	level, aboveFloor := lufs(power), 0.0
 	if level > silence {

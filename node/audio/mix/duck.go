@@ -1,34 +1,126 @@
 package mix
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/loudness"
 )
 
-// In an interpretation channel, the mixer ducks (attenuates) the other speakers while an interpreter speaks.
+// In an interpretation channel, the mixer ducks (attenuates) the floor speakers from an interpreter's first word until
+// the interpreter mutes or is silent for long. The attenuation depends on the loudness of both sides.
 const (
-	// duckGain is the gain of a ducked speaker: -16 dB.
-	duckGain = .16
-	// duckHold is how long ducking continues after the interpreter's last word. It bridges the pauses between sentences.
-	duckHold = 1500 * time.Millisecond
-	// duckRelease is how long the other speakers then take to return to full volume.
+	// duckMargin is the power ratio by which the interpreter exceeds the ducked floor: 14 dB. Listeners are promised
+	// 10 LU, and the rest allows for the variation of speech and for the codec.
+	duckMargin = 25
+	// duckGainMax and duckGainMin bound the gain of the ducked floor: -16 dB and -40 dB.
+	duckGainMax, duckGainMin = .16, .01
+	// duckRise is the factor by which that gain may rise in one window: 10 dB per second. It falls without delay.
+	duckRise = 1.023
+
+	// DuckHold is how long ducking continues after an unmuted interpreter's last word. Interpreters often wait several
+	// seconds for the end of the speaker's sentence.
+	DuckHold = 6 * time.Second
+	// duckHoldShort replaces DuckHold until the interpreter has been heard in wordWindows windows, so that a click does
+	// not lower the floor for long.
+	duckHoldShort = 1500 * time.Millisecond
+	wordWindows   = 15
+	// duckHandover is how long ducking continues after the last interpreter was removed. It bridges a handover.
+	duckHandover = time.Second
+	// duckRelease is how long the floor then takes to return to full volume.
 	duckRelease = 500 * time.Millisecond
 )
 
-// AddInterpreter is like Add, for a speaker whose voice ducks all speakers that were added with Add.
+// ducking is the state of the floor's attenuation. The zero value attenuates nothing.
+type ducking struct {
+	spoke   time.Time // when an interpreter last spoke
+	windows int       // in how many windows an interpreter was heard since the ducking began
+	removed time.Time // when the last interpreter was removed; zero if the mixer has one
+	power   float64   // loudness of the interpreter who spoke last; 0 if unknown
+	gain    float64   // of the floor, before the release
+}
+
+// releaseAt returns when the floor starts to return to full volume.
+func (d *ducking) releaseAt() time.Time {
+	at := d.spoke.Add(DuckHold)
+	if d.windows < wordWindows {
+		at = d.spoke.Add(duckHoldShort)
+	}
+	if over := d.removed.Add(duckHandover); !d.removed.IsZero() && over.Before(at) {
+		return over
+	}
+	return at
+}
+
+// AddInterpreter is like Add, for a speaker whose voice ducks all speakers that were added with Add. Remove an
+// interpreter who mutes, because the mixer takes missing packets for a pause.
 func (m *Mixer) AddInterpreter(ssrc rotunda.SSRC) bool { return m.addSpeaker(ssrc, true) }
 
-// trackInterpreter extends the ducking if s is an interpreter who has just spoken.
+// updateInterpreters must be called after a speaker was added or removed.
+func (m *Mixer) updateInterpreters() {
+	d := &m.duck
+	if d.spoke.IsZero() {
+		return
+	}
+	now := m.clock
+	if d.spoke.After(now) { // the clock stands still during a solo
+		now = d.spoke
+	}
+	switch present := slices.ContainsFunc(m.speakers, func(s *speaker) bool { return s.interpreter }); {
+	case !present && d.removed.IsZero():
+		d.removed = now
+	case present && now.Before(d.releaseAt()):
+		d.removed = time.Time{}
+	}
+}
+
+// trackInterpreter starts or extends the ducking if s is an interpreter who has just spoken.
 func (m *Mixer) trackInterpreter(s *speaker) {
-	if s.interpreter && s.voice.After(m.interpreted) {
-		m.interpreted = s.voice
+	d := &m.duck
+	if !s.interpreter || !s.voice.After(d.spoke) {
+		return
+	}
+	if !m.ducks(s.voice) {
+		*d = ducking{gain: duckGainMax}
+	}
+	d.spoke, d.removed, d.power = s.voice, time.Time{}, s.meter.Power()
+	d.windows++
+}
+
+// measureLoudness measures the current window of s if it holds a voice and ducking needs its loudness.
+func (m *Mixer) measureLoudness(s *speaker) {
+	if !s.voice.Equal(m.clock) || !s.interpreter && !m.ducks(m.clock) {
+		return
+	}
+	if s.meter == nil {
+		s.meter = loudness.NewMeter()
+	}
+	s.meter.Add(m.part[:])
+}
+
+// adaptDucking sets the floor's gain for the next window. All floor speakers share it, which preserves their balance.
+// It stays as it is while the floor is silent.
+func (m *Mixer) adaptDucking() {
+	d := &m.duck
+	if d.power == 0 || !m.ducks(m.clock) {
+		return
+	}
+	floor := 0.0
+	for _, s := range m.speakers {
+		if s.active && !s.interpreter {
+			floor += s.meter.Power()
+		}
+	}
+	if floor > 0 {
+		d.gain = max(duckGainMin, min(duckGainMax, d.gain*duckRise, math.Sqrt(d.power/(duckMargin*floor))))
 	}
 }
 
 // ducks reports whether any attenuation applies at the given time.
 func (m *Mixer) ducks(now time.Time) bool {
-	return !m.interpreted.IsZero() && now.Sub(m.interpreted) < duckHold+duckRelease
+	return !m.duck.spoke.IsZero() && now.Sub(m.duck.releaseAt()) < duckRelease
 }
 
 // gainOf returns the gain of an audible speaker in the current window.
@@ -36,13 +128,15 @@ func (m *Mixer) gainOf(s *speaker) float32 {
 	if s.interpreter || !m.ducks(m.clock) {
 		return 1
 	}
-	released := float32(max(0, m.clock.Sub(m.interpreted)-duckHold)) / float32(duckRelease)
-	return duckGain + (1-duckGain)*released
+	released := float64(max(0, m.clock.Sub(m.duck.releaseAt()))) / float64(duckRelease)
+	return float32(m.duck.gain + (1-m.duck.gain)*released)
 }
 
-// mayForward reports whether ducking allows the mixer to start forwarding s. A forwarded packet cannot be attenuated.
-// The interpreter is not forwarded either, because the next overlap is usually moments away. Only an overloaded mixer
-// forwards the interpreter, and it then omits the other speakers.
+// mayForward reports whether ducking allows the mixer to start forwarding s. A forwarded packet can be neither
+// attenuated nor measured. Only an overloaded mixer forwards an interpreter, and it then omits the other speakers.
 func (m *Mixer) mayForward(now time.Time, s *speaker) bool {
-	return !m.ducks(now) || m.overloaded && s.interpreter
+	if s.interpreter {
+		return m.overloaded
+	}
+	return !m.ducks(now)
 }

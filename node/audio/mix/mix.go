@@ -130,9 +130,9 @@ type Mixer struct {
 	heard      time.Time // window in which somebody was active last
 	rest       int       // frames still to follow the last voice
 
-	last        *speaker  // who was active last
-	crowd       time.Time // window in which more than one was active last
-	interpreted time.Time // when an interpreter last spoke; zero if none has
+	last  *speaker  // the speaker who was active most recently
+	crowd time.Time // window in which more than one was active last
+	duck  ducking
 	// For this many more frames, the current overlap counts as short and is encoded in the fast mode.
 	shortLeft, fastLeft int
 
@@ -174,6 +174,7 @@ func New(o Options, c Codecs, out func(*rotunda.Frame)) *Mixer {
 func (m *Mixer) Add(ssrc rotunda.SSRC) bool { return m.addSpeaker(ssrc, false) }
 
 func (m *Mixer) addSpeaker(ssrc rotunda.SSRC, interpreter bool) bool {
+	defer m.updateInterpreters()
 	i, ok := m.find(ssrc)
 	if ok {
 		m.solo.endFor(m, m.speakers[i])
@@ -198,6 +199,7 @@ func (m *Mixer) Remove(ssrc rotunda.SSRC) {
 			m.last = nil
 		}
 		m.speakers = slices.Delete(m.speakers, i, i+1)
+		m.updateInterpreters()
 	}
 }
 
@@ -411,6 +413,7 @@ func (m *Mixer) advance(now time.Time) bool {
 // mixSpeakers adds everybody's next 20 ms to sum and reports whether anybody is active.
 func (m *Mixer) mixSpeakers(now time.Time) (active bool) {
 	heard := 0
+	m.adaptDucking()
 	for _, s := range m.speakers {
 		s.loud = max(0, s.loud-loudFall)
 		m.fill(now, s)
@@ -434,6 +437,7 @@ func (m *Mixer) add(s *speaker) {
 	sounds := s.take(&m.part)
 	if sounds && !s.playing.paused {
 		s.hear(m.clock, pcm.Level(m.part[:]), m.threshold(s))
+		m.measureLoudness(s)
 		m.trackInterpreter(s)
 	}
 	talks := !s.voice.IsZero() && m.clock.Sub(s.voice) < m.opt.Hangover

@@ -5,6 +5,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/audio/jitter"
+	"rotunda/node/audio/loudness"
 	"rotunda/node/audio/pcm"
 )
 
@@ -44,7 +45,8 @@ type speaker struct {
 	level    uint8     // as measured here last, where it does not
 	guess    int       // packets of which that was to be found out
 
-	interpreter bool // added with AddInterpreter
+	interpreter bool            // added with AddInterpreter
+	meter       *loudness.Meter // nil until ducking needs it
 
 	aside  bool // talks, and is not mixed: others have all the places
 	active bool

@@ -36,12 +36,15 @@ type talker struct {
 	dtx   bool
 
 	interpreter bool
+	unmutesLate bool          // the interpreter is added at from, not at the start
+	mutes       time.Duration // when the talker is removed; 0: never
 }
 
 type arrival struct {
 	at    time.Duration
 	ssrc  rotunda.SSRC
 	frame rotunda.Frame
+	do    func() // replaces the frame
 }
 
 // utterance is what one encoder makes of some samples.
@@ -92,7 +95,7 @@ func (k talker) arrivals(t testing.TB, r *rand.Rand) (out []arrival) {
 		if late < 0 {
 			continue
 		}
-		out = append(out, arrival{sent + late, k.ssrc, rotunda.Frame{
+		out = append(out, arrival{at: sent + late, ssrc: k.ssrc, frame: rotunda.Frame{
 			Seq: seq, Timestamp: uint32(i*frame) + 4_294_900_000, Level: pcm.Level(k.audio[i*frame : (i+1)*frame]), Payload: slices.Clone(payload),
 		}})
 	}
@@ -145,10 +148,16 @@ func playOn(t testing.TB, m *tapped, length time.Duration, talkers ...talker) he
 	r := rand.New(rand.NewPCG(1, 2))
 	var all []arrival
 	for _, k := range talkers {
-		if k.interpreter {
+		switch {
+		case k.unmutesLate:
+			all = append(all, arrival{at: k.from, do: func() { m.AddInterpreter(k.ssrc) }})
+		case k.interpreter:
 			m.AddInterpreter(k.ssrc)
-		} else {
+		default:
 			m.Add(k.ssrc)
+		}
+		if k.mutes > 0 {
+			all = append(all, arrival{at: k.mutes, do: func() { m.Remove(k.ssrc) }})
 		}
 		all = append(all, k.arrivals(t, r)...)
 	}
@@ -161,8 +170,11 @@ func playOn(t testing.TB, m *tapped, length time.Duration, talkers ...talker) he
 			}
 			m.Mixer.Tick(now)
 		} else {
-			now = start.Add(all[0].at)
-			m.Push(now, all[0].ssrc, &all[0].frame)
+			if now = start.Add(all[0].at); all[0].do != nil {
+				all[0].do()
+			} else {
+				m.Push(now, all[0].ssrc, &all[0].frame)
+			}
 			all = all[1:]
 		}
 		for _, f := range m.frames {

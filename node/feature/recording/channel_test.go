@@ -116,8 +116,9 @@ func (c *cluster) expectLabels(want ...segment.Label) {
 	}
 }
 
-// In twoTurns, the interpreter 9 uses another tone for each floor speaker.
-var twoTurns = []utterance{{1, "", 450, 0, 1}, {9, "es", 1000, 1, 2}, {2, "", 700, 5, 6}, {9, "es", 1300, 6, 7}}
+// In twoTurns, the interpreter 9 uses another tone for each floor speaker. The second turn starts after the
+// ducking of the first has ended.
+var twoTurns = []utterance{{1, "", 450, 0, 1}, {9, "es", 1000, 1, 2}, {2, "", 700, 9, 10}, {9, "es", 1300, 10, 11}}
 
 func TestOneUserOnTheFloorAndInTwoChannels(t *testing.T) {
 	c := newCluster(t, "a", "b")
@@ -193,7 +194,7 @@ func TestInterpretationInTheBucket(t *testing.T) {
 		must(t, c.stores["a"].uploader.upload(t.Context(), time.Now().Add(uploadAfter)))
 		c.withdraw(2)
 		c.grantConsent(2)
-		c.perform("a", utterance{9, "es", 1300, 7, 9}, utterance{2, "", 700, 8, 24}, utterance{9, "es", 1600, 24, 25})
+		c.perform("a", utterance{9, "es", 1300, 11, 13}, utterance{2, "", 700, 12, 28}, utterance{9, "es", 1600, 28, 29})
 		c.end()
 		c.maintain()
 		c.expectLabels("es_1", "es_2")
@@ -229,7 +230,7 @@ func TestChannelPremix(t *testing.T) {
 	c := newCluster(t, "a", "b")
 	c.grantConsent(9)
 	c.perform("a", utterance{1, "", 450, 0, 1}, utterance{9, "es", 1000, 1, 2},
-		utterance{9, "es", 1600, 40, 41}, utterance{2, "", 700, 44, 45}, utterance{9, "es", 1300, 45, 46})
+		utterance{9, "es", 1600, 40, 41}, utterance{2, "", 700, 48, 49}, utterance{9, "es", 1300, 49, 50})
 	c.end()
 	_, unmixed := c.expectTones("a", "es", 450, 700, 1000, 1300, 1600)
 	a, later, mixes := c.stores["a"], began.Add(time.Hour), (&mesh{stores: c.stores}).countMixes("b")

@@ -40,6 +40,9 @@ type player struct {
 	latest time.Time             // time of the last packet
 	newest map[Track]rotunda.Seq // highest sequence number of each track
 	last   map[rotunda.SSRC]lastPacket
+
+	mutes      []mute    // those still to come, in order of time
+	encodeFrom time.Time // earlier frames are discarded, so they need not be encoded
 }
 
 type lastPacket struct {
@@ -51,6 +54,11 @@ type lastPacket struct {
 // newPlayer returns a player that calls out with each frame and the time at which it was mixed, until out returns an error.
 func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) error) *player {
 	p := &player{newest: map[Track]rotunda.Seq{}, last: map[rotunda.SSRC]lastPacket{}}
+	newEncoder := codecs.NewEncoder
+	codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
+		enc, err := newEncoder(o)
+		return lateEncoder{enc, p}, err
+	}
 	var frame rotunda.Frame
 	p.mixer = mix.New(mix.Options{}, codecs, func(f *rotunda.Frame) {
 		if p.err == nil {
@@ -88,6 +96,7 @@ func (p *player) push(packet trackPacket) {
 	if p.now.IsZero() {
 		p.now = at
 	}
+	p.applyMutes(at)
 	p.advance(at)
 	switch last, ok := p.last[v.SSRC]; {
 	case ok && last.epoch == v.Epoch && last.interpreter == interpreter && at.Sub(last.at) <= streamTimeout:

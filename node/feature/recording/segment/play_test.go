@@ -207,3 +207,21 @@ func TestLongRecordingStaysInSync(t *testing.T) {
 		t.Errorf("%d frames, up to %v out of sync, want at most %v; %d unreadable segments, error %v", frames, worst, most, unread, err)
 	}
 }
+
+// The interpreter sends nothing in a pause that contains the start of a span, as an audio socket does, and later mutes.
+func TestChannelDucksAcrossSpans(t *testing.T) {
+	cell := segment.TicksOf(began.UnixMicro()).Cell().Add(segment.SpanCell).Time().Sub(began) // when the second span starts
+	from := cell - 8*time.Second
+	packets := tone(t, 1300, from+time.Second, 10*time.Second)
+	interpreter := sourceOf(9, 1, slices.Concat(packets[:4*50], packets[9*50:]))
+	interpreter.Label = "es_1"
+	levels := toneLevels(t, 440, sourceOf(1, 1, tone(t, 440, from, 15*time.Second)), interpreter)
+	for second, level := range levels[:14] {
+		switch {
+		case second >= 2 && second <= 11 && (level < .1 || level > .2):
+			t.Errorf("second %d: the floor has the gain %.2f, want 0.16", second, level)
+		case (second == 0 || second == 13) && level < .8:
+			t.Errorf("second %d: the floor has the gain %.2f, want 1", second, level)
+		}
+	}
+}

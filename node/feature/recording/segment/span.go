@@ -27,18 +27,22 @@ const (
 	// warmUp is how much audio before a span is mixed and discarded, so that the mixer learns the speakers and their
 	// jitter.
 	warmUp = 2 * time.Second
+	// A span with an interpreter has more packets around it. channelLookback restores the ducking and the speakers'
+	// loudness at its start; that audio is decoded but not encoded. channelLookahead distinguishes pauses from mutes.
+	channelLookback, channelLookahead = 10 * time.Second, mix.DuckHold
 	// reorderMax is how long after the next packet in sequence a reordered packet can arrive. The speaker's node drops
 	// packets that arrive later.
 	reorderMax = 1500 * time.Millisecond
 	// idleMax is how long the mixer's output is kept after the last packet. It covers two DTX intervals.
 	idleMax = 900 * time.Millisecond
 	// SpanReach is how far a span's inputs extend past the start of its cell. Later packets do not affect the span.
-	SpanReach = SpanCell + cutSearch + warmUp
+	SpanReach = SpanCell + cutSearch + channelLookahead
 	// SegmentMax is an upper bound on the time from a segment's first packet to its last.
 	SegmentMax = 2 * time.Minute
 
 	// spanVersion is part of every span's digest. Change it when the same packets give different frames.
-	spanVersion = "rotunda span 1\n"
+	// channelVersion replaces it for spans with an interpreter.
+	spanVersion, channelVersion = "rotunda span 1\n", "rotunda channel span 2\n"
 )
 
 // Cell returns the start of the cell that contains t.
@@ -62,7 +66,7 @@ type Spans struct {
 
 // NewSpans returns an iterator over the spans of the sources, starting with the cell that contains from.
 func NewSpans(sources []Source, from Ticks) *Spans {
-	earliest := from.Cell().Add(-SegmentMax).Micros()
+	earliest := from.Cell().Add(-SegmentMax - channelLookback).Micros()
 	sources = slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.Begun < earliest })
 	slices.SortStableFunc(sources, func(a, b Source) int { return cmp.Compare(a.Begun, b.Begun) })
 	return &Spans{sources: sources, cell: from.Cell()}
@@ -74,10 +78,13 @@ func (s *Spans) Next() (Span, bool) {
 		cell := s.cell
 		s.cell = cell.Add(SpanCell)
 		s.read(cell.Add(SpanReach))
-		s.packets = s.packets[search(s.packets, cell.Add(-warmUp)):]
+		s.packets = s.packets[search(s.packets, cell.Add(-channelLookback)):]
 		span := Span{Cell: cell, From: cut(s.packets, cell), Until: cut(s.packets, s.cell)}
-		if near := s.packets[search(s.packets, span.From.Add(-warmUp)):search(s.packets, span.Until.Add(warmUp))]; len(near) > 0 {
-			span.packets = reorder(near)
+		if span.packets = between(s.packets, span.From.Add(-warmUp), span.Until.Add(warmUp)); len(span.packets) > 0 {
+			if span.Language() != "" {
+				span.packets = between(s.packets, span.From.Add(-channelLookback), span.Until.Add(channelLookahead))
+			}
+			span.packets = reorder(span.packets)
 			return span, true
 		}
 		next := int64(microsMax)
@@ -139,6 +146,11 @@ func search(packets []trackPacket, t Ticks) int {
 	return n
 }
 
+// between returns the packets in [from, until).
+func between(packets []trackPacket, from, until Ticks) []trackPacket {
+	return packets[search(packets, from):search(packets, until)]
+}
+
 // cut returns where the span of a cell starts.
 func cut(packets []trackPacket, cell Ticks) Ticks {
 	at := cell
@@ -176,7 +188,11 @@ func reorder(packets []trackPacket) []trackPacket {
 // Digest identifies the span's bounds and packets in 63 bits. Spans with the same digest have the same frames.
 func (s Span) Digest() uint64 {
 	h := sha256.New()
-	b := binary.BigEndian.AppendUint64([]byte(spanVersion), uint64(s.From))
+	version := spanVersion
+	if s.Language() != "" {
+		version = channelVersion
+	}
+	b := binary.BigEndian.AppendUint64([]byte(version), uint64(s.From))
 	h.Write(binary.BigEndian.AppendUint64(b, uint64(s.Until)))
 	for _, p := range s.packets {
 		b = binary.BigEndian.AppendUint32(b[:0], uint32(p.SSRC))
@@ -247,7 +263,13 @@ func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error)
 		}
 		return out(zero+Ticks(f.Timestamp), f)
 	})
-	for _, packet := range s.packets[search(s.packets, s.From.Add(-warmUp)):] {
+	lookback := warmUp
+	if s.Language() != "" {
+		lookback, p.encodeFrom = channelLookback, from.Add(-warmUp)
+	}
+	packets := s.packets[search(s.packets, s.From.Add(-lookback)):]
+	p.mutes = findMutes(packets)
+	for _, packet := range packets {
 		if p.push(packet); p.err != nil {
 			break
 		}
