@@ -96,7 +96,9 @@ func (m *maintenance) advanceSeries(ctx context.Context, id rotunda.RoomID) erro
 // createNext creates the occurrence after s and returns its ID, or "" if the series is abandoned. The idempotency key
 // determines the ID, so the log accepts only one node's attempt and the others get the existing room.
 func (m *maintenance) createNext(ctx context.Context, s *room.State) (rotunda.RoomID, error) {
-	host, cmd, ok, err := s.NextOccurrence(m.cfg.Now())
+	host, cmd, ok, err := s.NextOccurrence(m.cfg.Now(), func(u rotunda.UserID, since time.Time) bool {
+		return m.c.Barred(s.Series.Repeat.Host, u) || m.cfg.UserGone != nil && m.cfg.UserGone(u, since)
+	})
 	if err != nil || !ok {
 		return "", err
 	}

@@ -42,7 +42,7 @@ func (a *API) registerSeries() {
 	Command(a, Operation{
 		ID: "setRepeat", Method: http.MethodPut, Path: one + "/repeat", Tag: tag, Summary: "Make a room recurring, or change its schedule",
 		About: "The schedule begins at the room's startsAt. When the room ends or is cancelled, the next occurrence is created as a " +
-			"new room with the same settings. Requires the host role. Only the owner of an existing series can change it.",
+			"new room with the same settings and co-hosts. Requires the host role. Only the owner of an existing series can change it.",
 		Check: a.checkSeries,
 	}, func(in *RoomAnd[repeatBody]) (string, room.Command) { return in.Room, in.Body.command() })
 	Command(a, Operation{

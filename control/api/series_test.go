@@ -113,5 +113,14 @@ func TestNextOccurrenceDoesNotLeak(t *testing.T) {
 		n.want(200, "PATCH", second+"/admission", ada, `{"members":[],"key":""}`)
 		check("a revoked link", n.nextOccurrence(first+"/next?key="+key, ""), "")
 		check("a former member's token", n.nextOccurrence(first+"/next", bob), "")
+
+		n.want(200, "PATCH", second+"/admission", ada, `{"members":["bob"]}`)
+		n.want(200, "POST", second+"/requests", bob, `{}`)
+		n.want(200, "PUT", second+"/participants/bob/role", ada, `{"role":"cohost"}`)
+		n.want(200, "PATCH", second+"/admission", bob, `{"key":"`+key+`-of-bob"}`)
+		third := n.skip(n.skip(second, ada), ada)
+		check("a co-host's link", n.nextOccurrence(second+"/next?key="+key+"-of-bob", ""), third)
+		n.want(200, "PUT", third+"/participants/bob/role", ada, `{"role":"speaker"}`)
+		check("a former co-host's link", n.nextOccurrence(second+"/next?key="+key+"-of-bob", ""), "")
 	})
 }

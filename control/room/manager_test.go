@@ -57,7 +57,7 @@ func TestOccurrencesInheritTheSetup(t *testing.T) {
 		Host: AssignedHost{"grace", "Grace"}, Record: true, Attendance: true,
 	})
 	s.decide(Manager(), End{})
-	host, cmd, ok, err := s.state.NextOccurrence(now)
+	host, cmd, ok, err := s.state.NextOccurrence(now, nil)
 	if !ok || err != nil {
 		t.Fatalf("NextOccurrence: %v, %v", ok, err)
 	}

@@ -37,6 +37,9 @@ type Series struct {
 	// Owner holds the settings that the next occurrence inherits, if another user has changed this room's settings.
 	// Apply derives it, so it appears in snapshots but not in events.
 	Owner *OwnerSettings `json:"owner,omitempty"`
+	// Temporary lists the users who are host or co-host of this occurrence only. Apply derives it too, and never modifies
+	// it in place.
+	Temporary []rotunda.UserID `json:"temporary,omitempty"`
 }
 
 // Active reports whether another occurrence is still to be created from this room.
@@ -120,8 +123,9 @@ func (s *State) AwaitsNext() bool { return s.Phase == Ended && s.Series.Active()
 
 // NextOccurrence returns the command that creates the room after s, and the user who hosts it. The result ok is false
 // if the series is abandoned, which means that MissedMax occurrences in a row were neither started nor cancelled, or if
-// it has exceeded BurstMax.
-func (s *State) NextOccurrence(now time.Time) (host Actor, cmd Create, ok bool, err error) {
+// it has exceeded BurstMax. gone reports whether a user who has been a co-host since the given time has been banned
+// outside this room, or has deleted their profile; nil means that no user has.
+func (s *State) NextOccurrence(now time.Time, gone func(u rotunda.UserID, since time.Time) bool) (host Actor, cmd Create, ok bool, err error) {
 	series := Series{Seed: s.Series.Seed, Burst: max(0, s.Series.Burst+1-int(s.EndedAt.Sub(s.CreatedAt)/burstRefill))}
 	if s.Cancelled() && !s.EndedAt.Before(s.missedAt()) {
 		series.Missed = s.Series.Missed + 1
@@ -136,10 +140,13 @@ func (s *State) NextOccurrence(now time.Time) (host Actor, cmd Create, ok bool, 
 		return Actor{}, Create{}, false, err
 	}
 	host = Actor{User: series.Repeat.Host, Name: s.called(series.Repeat.Host, "")}
+	in := &inheritance{series: series, setup: s.Setup, policy: d.Policy, admission: own.Admission, cohosts: s.inheritedCohosts(d.Policy, gone)}
+	in.bans = s.inheritedBans(min(InheritedBansMax, inheritedUsersMax-len(in.cohosts)))
+	in.inheritLink(s)
 	return host, Create{
 		Title: d.Title, Description: d.Description, Rules: d.Rules, Mode: d.Mode, Tags: d.Tags, Language: d.Language, StartsAt: &start,
 		Askers: d.Askers, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Admission: SetAdmission{Visibility: new(s.Visibility())},
-		Record: s.Setup.Record, inherited: &inheritance{series: series, setup: s.Setup, policy: d.Policy, admission: own.Admission, bans: s.inheritedBans()},
+		Record: s.Setup.Record, inherited: in,
 	}, true, nil
 }
 
@@ -150,18 +157,22 @@ type inheritance struct {
 	policy    Policy
 	admission Admission
 	bans      []Event
+	cohosts   []Event
+
+	cohostLink string // hash of an invitation link that the co-host linkIssuer created; admission then has no link
+	linkIssuer rotunda.UserID
 }
 
 // inheritedBans returns the events that ban users from the next occurrence. Bans from all rooms of the series' host
 // apply there anyway.
-func (s *State) inheritedBans() []Event {
+func (s *State) inheritedBans(limit int) []Event {
 	host := s.Series.Repeat.Host
 	users := slices.SortedFunc(maps.Keys(s.removed), func(a, b rotunda.UserID) int {
 		return cmp.Or(s.removed[b].At.Compare(s.removed[a].At), cmp.Compare(a, b))
 	})
 	var bans []Event
 	for _, u := range users {
-		if r := s.removed[u]; r.Ban && r.Bar != host && u != host && len(bans) < InheritedBansMax {
+		if r := s.removed[u]; r.Ban && r.Bar != host && u != host && len(bans) < limit {
 			bans = append(bans, Event{Type: EventRemoved, User: u, Name: r.Name, Ban: true, Reason: r.Reason})
 		}
 	}
@@ -175,6 +186,7 @@ func (c Create) joinSeries(d *draft) error {
 		for _, ban := range c.inherited.bans {
 			d.emitAsNode(ban)
 		}
+		c.inherited.appointCohosts(d)
 		return nil
 	}
 	return c.Repeat.decide(d)

@@ -9,6 +9,7 @@ import (
 
 // OwnerSettings is the settings of a recurring room without the changes that co-hosts and substitute hosts have made.
 // Their changes apply to one occurrence only, because later ones are published under the owner's name.
+// The invitation link is an exception; see inheritLink.
 // A State never modifies its OwnerSettings in place.
 type OwnerSettings struct {
 	Details   Details   `json:"details"`
@@ -23,12 +24,12 @@ func (s *State) ownerSettings() OwnerSettings {
 	return OwnerSettings{s.Details, s.Admission}
 }
 
-// applySeries replaces the series. The owner's settings remain for as long as the series is active.
+// applySeries replaces the series. The owner's settings and the temporary co-hosts remain for as long as the series is active.
 func (s *State) applySeries(e Event) {
-	own := s.Series.Owner
+	own, temporary := s.Series.Owner, s.Series.Temporary
 	replace(&s.Series, e.Series)
-	if s.Series.Owner = nil; s.Series.Active() {
-		s.Series.Owner = own
+	if s.Series.Owner, s.Series.Temporary = nil, nil; s.Series.Active() {
+		s.Series.Owner, s.Series.Temporary = own, temporary
 	}
 }
 

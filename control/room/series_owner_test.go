@@ -52,7 +52,7 @@ func TestSkippingInALoopStopsASeries(t *testing.T) {
 			st.do(who("ada"), SetRepeat{})
 			st.do(who("ada"), SetRepeat{Rule: Daily, TimeZone: "UTC"})
 			st.do(who("ada"), End{})
-			host, cmd, ok, err := st.s.NextOccurrence(st.now)
+			host, cmd, ok, err := st.s.NextOccurrence(st.now, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -135,7 +135,7 @@ func (st *seriesTest) do(a Actor, cmd Command) []Event {
 // advance replaces the ended occurrence with the next one, and checks its start time.
 func (st *seriesTest) advance(want string) {
 	st.Helper()
-	host, cmd, ok, err := st.s.NextOccurrence(st.now)
+	host, cmd, ok, err := st.s.NextOccurrence(st.now, nil)
 	if !st.s.AwaitsNext() || !ok || err != nil {
 		st.Fatalf("no next occurrence: %v", err)
 	}
@@ -229,7 +229,7 @@ func TestAbandonedSeriesStops(t *testing.T) {
 		st.advance(next)
 		st.miss()
 	}
-	if _, _, ok, err := st.s.NextOccurrence(st.now); ok || err != nil {
+	if _, _, ok, err := st.s.NextOccurrence(st.now, nil); ok || err != nil {
 		t.Errorf("the series continues after %d missed occurrences: %v", MissedMax, err)
 	}
 }

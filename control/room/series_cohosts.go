@@ -1,0 +1,82 @@
+package room
+
+import (
+	"slices"
+	"time"
+
+	"rotunda"
+)
+
+const (
+	// InheritedCohostsMax is how many co-hosts an occurrence inherits, the earliest appointed first.
+	InheritedCohostsMax = 20
+	// inheritedUsersMax limits the inherited co-hosts and bans together, so that an occurrence's first events fit into one
+	// append.
+	inheritedUsersMax = 94
+)
+
+// trackCohosts updates Series.Temporary. It must be called before e is applied. Only the owner and managers appoint
+// co-hosts for the series. Such a co-host stays one while they stand in as host.
+func (s *State) trackCohosts(e Event) {
+	changesRole := e.Type == EventRole || e.Type == EventClaimed || e.Type == EventSucceeded
+	if !s.Series.Active() || !changesRole || e.Role.Rank() < rotunda.Cohost.Rank() {
+		return
+	}
+	appointed := e.Type == EventRole && e.Role == rotunda.Cohost && (e.By == "" || e.By == s.Series.Repeat.Host)
+	if !appointed && s.Moderates(e.User) {
+		return
+	}
+	temporary := slices.DeleteFunc(slices.Clone(s.Series.Temporary), func(u rotunda.UserID) bool { return u == e.User || !s.Moderates(u) })
+	if !appointed {
+		temporary = append(temporary, e.User)
+	}
+	if s.Series.Temporary = temporary; len(temporary) == 0 {
+		s.Series.Temporary = nil
+	}
+}
+
+// inheritedCohosts returns the events that appoint the co-hosts of the next occurrence, which has the given policy.
+func (s *State) inheritedCohosts(p Policy, gone func(rotunda.UserID, time.Time) bool) (appointments []Event) {
+	for _, c := range append([]Participant{s.stage[s.Host]}, s.line()...) {
+		switch {
+		case len(appointments) >= min(InheritedCohostsMax, p.CohostsMax, p.SpeakersMax-1):
+		case c.User == s.Series.Repeat.Host, !s.Moderates(c.User), slices.Contains(s.Series.Temporary, c.User):
+		case gone == nil || !gone(c.User, c.Since):
+			appointments = append(appointments, Event{Type: EventRole, User: c.User, Name: c.Name, Role: rotunda.Cohost, Bot: s.IsBot(c.User)})
+		}
+	}
+	return appointments
+}
+
+// inheritLink sets the next occurrence's invitation link. The link continues if its creator is a host or co-host there.
+// A link that was replaced or revoked never returns, with one exception: the owner regains their role in the next
+// occurrence, and with it a link that ended with that role.
+func (in *inheritance) inheritLink(s *State) {
+	owner, issuer := s.Series.Repeat.Host, s.Issuer(InvitationLink)
+	switch last := s.issues[InvitationLink]; {
+	case last.By == owner && !last.Revoked.IsZero(): // the owner's settings still have the link
+	case issuer == "" || issuer == owner:
+		in.admission.Link = s.Admission.Link
+	default:
+		in.admission.Link = ""
+		if slices.ContainsFunc(in.cohosts, func(e Event) bool { return e.User == issuer }) {
+			in.cohostLink, in.linkIssuer = s.Admission.Link, issuer
+		}
+	}
+}
+
+// appointCohosts adds the events that give a new occurrence its co-hosts, and the invitation link if one of them created
+// it. That event is attributed to the co-host, so that the link still ends with their role.
+func (in *inheritance) appointCohosts(d *draft) {
+	for _, e := range in.cohosts {
+		e.SSRC = d.ssrc(e.User)
+		d.emitAsNode(e)
+	}
+	if in.cohostLink == "" {
+		return
+	}
+	next, creator := d.Admission, d.actor
+	next.Link, d.actor = in.cohostLink, Actor{User: in.linkIssuer}
+	d.emit(Event{Type: EventAdmission, Admission: &next})
+	d.actor = creator
+}
