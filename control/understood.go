@@ -17,7 +17,7 @@ var knownTypes = []room.EventType{
 	room.EventMuted, room.EventUnmuted, room.EventMutedAll, room.EventWarned, room.EventRemoved, room.EventSettled, room.EventUnbanned,
 	room.EventReported, room.EventPublished, room.EventUnpublished, room.EventHomed, room.EventStandby, room.EventPresent,
 	room.EventAbsent, room.EventGone, room.EventHeld, room.EventSpoke, room.EventBotConnected, room.EventBotDisconnected, room.EventPinProposed, room.EventPinned,
-	room.EventPinMoved, room.EventUnpinned, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventRecordKept, room.EventRecordReady, room.EventRecordAgreed, room.EventRecordRefused, room.EventRecordKey,
+	room.EventPinMoved, room.EventUnpinned, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventRecordKept, room.EventRecordReady, room.EventRecordMeasured, room.EventRecordAgreed, room.EventRecordRefused, room.EventRecordKey,
 	room.EventAttendanceReady, room.EventCaptions, room.EventBackstageOpened, room.EventBackstageClosed,
 	room.EventHandoffRequested, room.EventHandoffAccepted, room.EventHandoffDeclined, room.EventHandoffsBlocked, room.EventHandedOff,
 	room.EventLanguageAdded, room.EventLanguageRemoved, room.EventInterpreterAssigned, room.EventInterpreterRemoved,

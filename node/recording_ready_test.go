@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rotunda"
 	"rotunda/control/room"
@@ -30,7 +31,7 @@ func TestRecordingReadyWebhook(t *testing.T) {
 		host.do("DELETE", path+"/participants/"+host.User+"/mute", nil, nil, http.StatusOK)
 		m.every(askAgain, "some audio is recorded", func() bool {
 			status, body := host.ask("GET", path+"/rewind.opus?recorded=true", nil, "")
-			return status == http.StatusOK && len(body) > 4000
+			return status == http.StatusOK && len(body) > 16000
 		})
 		stop()
 		host.do("POST", path+"/end", nil, nil, http.StatusOK)
@@ -43,8 +44,25 @@ func TestRecordingReadyWebhook(t *testing.T) {
 		}
 
 		decisions, id := m.nodes[1].services.Load().control, rotunda.RoomID(created.ID)
-		_, err := decisions.Do(t.Context(), id, room.Actor{System: true}, room.MarkRecordingReady{}) // as a second node would
+		ended, err := decisions.Do(t.Context(), id, room.Actor{System: true}, room.MarkRecordingReady{}) // as a second node would
 		must(t, err)
+		awaitDuration := func() (seconds room.Seconds) {
+			m.every(askAgain, "the list has the recording's length", func() bool {
+				var list struct{ Rooms []room.Summary }
+				host.do("GET", "/rooms?state=ended&mine=true", nil, &list, http.StatusOK)
+				if len(list.Rooms) == 1 && list.Rooms[0].Seq >= ended.Seq {
+					seconds = list.Rooms[0].Duration
+				}
+				return seconds > 0
+			})
+			return seconds
+		}
+		whole := awaitDuration()
+		ended, err = decisions.Do(t.Context(), id, room.Actor{User: rotunda.UserID(host.User)}, room.EditRecording{Ends: new(ended.EndedAt.Add(-2 * time.Second))})
+		must(t, err)
+		if trimmed := awaitDuration(); whole-trimmed != 2 {
+			t.Errorf("the length is %d s, and %d s without the last two seconds", whole, trimmed)
+		}
 		host.do("DELETE", path+"/recording.opus", nil, nil, http.StatusOK)
 		m.eventually("the endpoint has the later event", func() bool { return !endpoint.receivedAt("recording_deleted " + created.ID).IsZero() })
 		endpoint.mu.Lock()

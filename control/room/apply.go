@@ -82,7 +82,7 @@ func (s *State) applyRoom(e Event) {
 		s.Rotation.Until, s.Rotation.Warned = e.Until, false
 	case EventTurnEnded:
 		s.leave(e)
-	case EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey:
+	case EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordMeasured, EventRecordAgreed, EventRecordRefused, EventRecordKey:
 		s.applyRecording(e)
 	default:
 		s.applyPeople(e)

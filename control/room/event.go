@@ -78,7 +78,8 @@ const (
 	EventRecordDropped    EventType = "recording_deleted"   //
 	EventRecordEdited     EventType = "recording_edited"    // Edition
 	EventRecordKept       EventType = "recording_kept"      // Node
-	EventRecordReady      EventType = "recording_ready"     // Reason (ReadyIncomplete or nothing)
+	EventRecordReady      EventType = "recording_ready"     // Reason (ReadyIncomplete or nothing), Duration
+	EventRecordMeasured   EventType = "recording_measured"  // Duration
 	EventRecordAgreed     EventType = "recording_agreed"    // User, Name, Count = version of the words
 	EventRecordRefused    EventType = "recording_refused"   // User
 	EventRecordKey        EventType = "recording_key_added" // User, Note = hash of a withdrawal key
@@ -109,7 +110,7 @@ func EventTypes() []EventType {
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventBotConnected, EventBotDisconnected,
-		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions,
+		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordMeasured, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions,
 		EventLanguageAdded, EventLanguageRemoved, EventInterpreterAssigned, EventInterpreterRemoved, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
@@ -166,6 +167,9 @@ type Event struct {
 
 	// Unchanged names the long fields that Details omits because the edit leaves them as they are.
 	Unchanged []string `json:"unchanged,omitempty"`
+
+	// Duration is the length of the recording; 0 if it is unknown.
+	Duration Seconds `json:"duration,omitempty"`
 
 	// WithdrawnAt is the original time of a withdrawal of consent that was repeated after a restore.
 	WithdrawnAt time.Time `json:"withdrawnAt,omitzero"`

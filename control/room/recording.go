@@ -27,6 +27,10 @@ type Recording struct {
 	Edit  RecordingEdit `json:"edition,omitzero"`
 	Ready bool          `json:"ready,omitempty"` // the log has an EventRecordReady
 
+	Duration Seconds `json:"duration,omitempty"` // 0 if unknown
+	// Changed is the sequence number of the last trim or withdrawal after the end, until the recording is measured again.
+	Changed uint64 `json:"changed,omitempty"`
+
 	Owner       rotunda.UserID `json:"owner,omitempty"` // use State.RecordingOwner to read this field
 	OwnerName   string         `json:"ownerName,omitempty"`
 	PublishedBy rotunda.UserID `json:"publishedBy,omitempty"` // use State.Publisher to read this field
@@ -178,12 +182,18 @@ func (s *State) applyRecording(e Event) {
 		s.Recording.addNode(e.Node)
 	case EventRecordReady:
 		s.Recording.Ready = true
+		s.applyDuration(e)
+	case EventRecordMeasured:
+		s.applyDuration(e)
 	case EventRecordEdited:
 		if e.Edit == nil {
 			return
 		}
 		if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
 			s.Recording.PublishedBy = e.By
+		}
+		if was := s.Recording.Edit; !was.Begins.Equal(e.Edit.Begins) || !was.Ends.Equal(e.Edit.Ends) {
+			s.invalidateDuration(e)
 		}
 		s.Recording.Edit = *e.Edit
 	case EventRecordKey:
@@ -193,6 +203,9 @@ func (s *State) applyRecording(e Event) {
 	case EventRecordRefused:
 		delete(s.agreed, e.User)
 		s.Recording.withdraw(s.SSRC(e.User), cmp.Or(e.WithdrawnAt, e.At))
+		if s.SSRC(e.User) != 0 {
+			s.invalidateDuration(e)
+		}
 	}
 }
 
@@ -241,7 +254,7 @@ func (s *State) summarizeRecording(v *Summary) {
 		return
 	}
 	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private()
-	v.RecordingReady = s.Recording.Ready
+	v.RecordingReady, v.Duration, v.DurationPending = s.Recording.Ready, s.Recording.Duration, s.Recording.Changed != 0
 	if owner, _ := s.RecordingOwner(); owner != s.Host {
 		v.RecordingOwner = owner
 	}

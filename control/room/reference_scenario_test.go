@@ -2,6 +2,7 @@ package room
 
 import (
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -27,7 +28,9 @@ var exampleScenarios = [][]any{
 		step{"ada", AddWithdrawalKey{"a key of twenty bytes"}}, step{"ada", SetAdmission{Visibility: new(Unlisted)}},
 		step{"node", SetBot{User: "scribe", Node: "n1", Access: BotVoices}}, step{"node", SetBot{User: "scribe", Node: "n1", Access: BotDisconnected}},
 		step{"node", AddCaptionLanguage{"en"}},
-		"ada warn_publicly bob Loud", "ada record_stop", "ada end", "node record_ready", step{"node", MarkAttendanceReady{}}, "ada erase",
+		"ada warn_publicly bob Loud", "ada record_stop", "ada end", "node record_ready",
+		step{"ada", EditRecording{Begins: new(time.Date(2026, 11, 23, 20, 0, 10, 0, time.UTC))}}, step{"node", MarkRecordingReady{Duration: 20, Seq: math.MaxUint64}},
+		step{"node", MarkAttendanceReady{}}, "ada erase",
 	},
 	{
 		"ada schedule Tides", step{"ada", SetRepeat{Rule: Weekly, TimeZone: "Europe/Berlin", Seed: "the-seed-of-this-series"}},

@@ -32,7 +32,7 @@ const referenceIntro = "# Room events\n\n" +
 
 // afterTheEnd lists the events that can follow EventEnded.
 var afterTheEnd = []EventType{
-	EventSpoke, EventRecordReady, EventAttendanceReady, EventSeries, EventRecordKept, EventRecordEdited, EventRecordRefused, EventRecordKey, EventRecordDropped,
+	EventSpoke, EventRecordReady, EventRecordMeasured, EventAttendanceReady, EventSeries, EventRecordKept, EventRecordEdited, EventRecordRefused, EventRecordKey, EventRecordDropped,
 	EventAdmission, EventReported, EventUnbanned, EventSettled, EventErased,
 }
 
@@ -129,6 +129,7 @@ var eventDocs = []struct {
 		{EventRecordEdited, "The recording was trimmed, or its chapters or access changed."},
 		{EventRecordKept, "Another node stores a copy of the recording."},
 		{EventRecordReady, "The recording of an ended room [can be downloaded](../develop/webhooks.md#download-the-recording). `reason` is `incomplete` if part of the audio was unreachable."},
+		{EventRecordMeasured, "A node measured the recording again after a trim or a withdrawal. Room lists have the new `duration`."},
 		{EventRecordAgreed, "`user` consented to be recorded. `count` is the version of the consent text."},
 		{EventRecordRefused, "`user` refused or withdrew consent to be recorded. `withdrawnAt` is the original time, if a node repeats the event after a restore."},
 		{EventRecordKey, "`user` registered a key with which they can withdraw consent later. Only they and the hosts see the event."},

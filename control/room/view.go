@@ -311,10 +311,12 @@ type Summary struct {
 	Creator    rotunda.UserID `json:"creator,omitempty" doc:"The creator of an unlisted or private room, who can see it in lists." example:"ada"`
 	Publisher  rotunda.UserID `json:"publisher,omitempty" doc:"The user whose podcast feed lists the recording, if that is not the host." example:"g_7h2k9m4p"`
 	// Recorded and RecordingOwner keep a recording in its owner's list. Logs of older versions have neither.
-	Recorded       bool           `json:"recorded,omitempty" doc:"Whether the room has ended and has a recording, whoever may play it." example:"true"`
-	RecordingReady bool           `json:"recordingReady,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
-	RecordingOwner rotunda.UserID `json:"recordingOwner,omitempty" doc:"The user who owns the recording, if that is not the host." example:"g_7h2k9m4p"`
-	Backstage      bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
+	Recorded        bool           `json:"recorded,omitempty" doc:"Whether the room has ended and has a recording, whoever may play it." example:"true"`
+	RecordingReady  bool           `json:"recordingReady,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
+	RecordingOwner  rotunda.UserID `json:"recordingOwner,omitempty" doc:"The user who owns the recording, if that is not the host." example:"g_7h2k9m4p"`
+	Duration        Seconds        `json:"duration,omitempty" doc:"The length of the recording in seconds, after trimming. Omitted until it has been measured." example:"602"`
+	DurationPending bool           `json:"durationPending,omitempty" doc:"Whether the recording has changed and has yet to be measured again." example:"true"`
+	Backstage       bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
 	// AttendancePending lets every node find the reports that are still to be announced.
 	AttendancePending bool `json:"attendancePending,omitempty" doc:"Whether the room has ended and the event attendance_ready has yet to occur." example:"true"`
 	// Regions are those that the room's audio and content stay in. Nodes elsewhere do not list it.

@@ -30,10 +30,12 @@ const (
 // readyAttempt is the outcome of this node's latest attempt to build a room's recording.
 type readyAttempt struct {
 	retry   time.Time // no attempt is made before this time
+	seq     uint64    // the room's sequence number before the attempt
 	emptyAt uint64    // the room's sequence number when it was found to have no audio
 }
 
-// announcer appends the event recording_ready to the logs of recorded rooms.
+// announcer appends the event recording_ready to the logs of recorded rooms. It also measures a recording again
+// after a trim or a withdrawal.
 type announcer struct {
 	host  *feature.Host
 	store *Store
@@ -55,8 +57,8 @@ func (a announcer) run(ctx context.Context) error {
 			continue
 		}
 		age := a.host.Mesh.Now().Sub(*s.EndedAt)
-		err := announceRecording(ctx, a.host.Control, a.store, s.ID, age >= readyIncompleteAfter)
-		attempt := readyAttempt{retry: a.host.Mesh.Now().Add(max(readyScanEvery, age/4))}
+		err := announceRecording(ctx, a.host.Control, a.store, s.ID, age >= readyIncompleteAfter && !s.RecordingReady)
+		attempt := readyAttempt{retry: a.host.Mesh.Now().Add(max(readyScanEvery, age/4)), seq: s.Seq}
 		switch {
 		case errors.Is(err, ErrNone):
 			attempt.emptyAt = s.Seq
@@ -73,10 +75,13 @@ func (a announcer) run(ctx context.Context) error {
 func (a announcer) next(attempts map[rotunda.RoomID]readyAttempt) (next room.Summary, ok bool) {
 	now, ended, pending := a.host.Mesh.Now(), a.host.Control.List(room.Ended), map[rotunda.RoomID]bool{}
 	for _, e := range ended.Entries() {
-		if !e.Recorded || e.RecordingReady || e.EndedAt == nil || now.Sub(*e.EndedAt) > readyWindow {
+		if !e.Recorded || e.EndedAt == nil || e.RecordingReady && !e.DurationPending || !e.RecordingReady && now.Sub(*e.EndedAt) > readyWindow {
 			continue
 		}
 		pending[e.ID] = true
+		if e.RecordingReady && attempts[e.ID].seq < e.Seq {
+			delete(attempts, e.ID) // it may have changed again
+		}
 		if last := attempts[e.ID]; now.Before(last.retry) || last.emptyAt == e.Seq || ok && e.EndedAt.Before(*next.EndedAt) {
 			continue
 		}
@@ -100,13 +105,17 @@ func shouldAnnounce(self rotunda.NodeID, s room.Summary, members []rotunda.Membe
 		}
 	}
 	rank := slices.Index(order, self)
+	if s.RecordingReady { // only the length is missing, which does not justify several builds
+		return rank == 0
+	}
 	return rank >= 0 && now.Sub(*s.EndedAt) >= time.Duration(rank)*readyStagger
 }
 
 // announceRecording builds a room's recording and appends the event. It fails if the file is incomplete, unless
 // allowIncomplete is set.
 func announceRecording(ctx context.Context, log *control.Control, store *Store, id rotunda.RoomID, allowIncomplete bool) error {
-	if _, err := log.Sync(ctx, id); err != nil { // the directory can be ahead of the state that the store reads
+	state, err := log.Sync(ctx, id) // the directory can be ahead of the state that the store reads
+	if err != nil {
 		return err
 	}
 	f, err := store.File(ctx, id, "")
@@ -118,6 +127,11 @@ func announceRecording(ctx context.Context, log *control.Control, store *Store, 
 	if !complete && !allowIncomplete {
 		return errors.New("a node that stores part of it is unreachable or still recording")
 	}
-	_, err = log.Do(ctx, id, room.Actor{System: true}, room.MarkRecordingReady{Incomplete: !complete})
+	index, _, err := IndexOf(f)
+	if err != nil {
+		return err
+	}
+	duration := room.Seconds(max(1, index.Length.Round(time.Second)/time.Second))
+	_, err = log.Do(ctx, id, room.Actor{System: true}, room.MarkRecordingReady{Incomplete: !complete, Duration: duration, Seq: state.Seq})
 	return err
 }
