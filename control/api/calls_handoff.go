@@ -125,10 +125,7 @@ func (a *API) handOff(ctx context.Context, in *RoomAnd[handoffBody]) (*RoomRespo
 	if err != nil {
 		return nil, err
 	}
-	cmd := room.HandOff{To: to}
-	if a.cfg.Presence != nil {
-		cmd.End.Listeners, cmd.End.Heard = a.cfg.Presence.Listeners(id)
-	}
+	cmd := room.HandOff{To: to, End: EndCommand(a.cfg.Presence, id, "")}
 	actor = commandActor(c, s, actor, cmd, false)
 	// This refuses a private target before it is looked up. For an ended room, Do decides whether this is a retry.
 	if _, err := s.Decide(a.cfg.Now(), actor, cmd); err != nil && !errors.Is(err, room.ErrEnded) {

@@ -140,12 +140,7 @@ func (a *API) registerLife() {
 		About: "An ended room cannot be restarted. Ending a scheduled room cancels it. If the room is recurring, its next occurrence " +
 			"is created. Requires the host role or an operator token.", OperatorMay: true,
 	}, func(in *RoomAnd[*ReasonBody]) (string, room.Command) {
-		c := room.End{Reason: in.Body.Text()}
-		if a.cfg.Presence != nil {
-			c.Listeners, c.Heard = a.cfg.Presence.Listeners(rotunda.RoomID(in.Room)) // a short room is counted at no other time
-			c.Totals = a.cfg.Presence.Totals(rotunda.RoomID(in.Room))
-		}
-		return in.Room, c
+		return in.Room, EndCommand(a.cfg.Presence, rotunda.RoomID(in.Room), in.Body.Text())
 	})
 }
 

@@ -15,6 +15,8 @@ import (
 type Presence interface {
 	// Listeners is how many listen to a live room in the whole mesh; ok is false where this node does not know, which it then may soon.
 	Listeners(id rotunda.RoomID) (n int, ok bool)
+	// Peak returns the highest listener count that this node has seen in a room, or 0.
+	Peak(id rotunda.RoomID) int
 	// Turnout is about how many listen to each live room of the mesh, some seconds ago, as far as this node has been told. Nobody changes it after.
 	Turnout() map[rotunda.RoomID]int
 	// Totals returns how many distinct users have attended the room and reacted in it, or zero if this node does not
@@ -39,6 +41,17 @@ type Presence interface {
 	Roster(ctx context.Context, id rotunda.RoomID, q RosterQuery) (RosterPage, error)
 	// Attend says that somebody follows the room's events at this node. leave, called once, says that they have stopped.
 	Attend(id rotunda.RoomID, who Attendee) (leave func())
+}
+
+// EndCommand returns the command that ends a room and records its audience. p may be nil.
+func EndCommand(p Presence, id rotunda.RoomID, reason string) room.End {
+	c := room.End{Reason: reason}
+	if p != nil {
+		c.Listeners, c.Heard = p.Listeners(id)
+		c.Totals = p.Totals(id)
+		c.Peak = p.Peak(id) // after Totals, which may wait
+	}
+	return c
 }
 
 // Attendee is somebody who follows a room's events.

@@ -40,6 +40,8 @@ func (c *crowd) Turnout() map[rotunda.RoomID]int {
 	return c.turnout
 }
 
+func (c *crowd) Peak(rotunda.RoomID) int { return 0 }
+
 func (c *crowd) Totals(rotunda.RoomID) room.Totals { return room.Totals{} }
 
 func (c *crowd) Joined(rotunda.RoomID) int { return 3 }

@@ -170,7 +170,7 @@ func (s *State) applyCreated(e Event) {
 func (s *State) applyEnded(e Event) {
 	s.totals = s.totals.merge(e.Totals)
 	if e.Count > 0 {
-		s.addAudienceSample(Heads{e.At, e.Count - 1})
+		s.applyAudienceSample(e)
 	}
 	s.Phase, s.EndedAt, s.Standby, s.Recording.On = Ended, e.At, Standby{}, false
 	s.queue, s.invited, s.formers, s.HeldSince = speakerQueue{}, nil, nil, time.Time{}

@@ -5,14 +5,53 @@ import "time"
 // audienceMax is the maximum number of audience samples per room, which is enough for a chart.
 const audienceMax = 120
 
-// Heads is an audience sample: the listener count at one time.
+// Heads is an audience sample: the listener count at one time. If the count reached a new peak since the previous
+// sample, it is that peak instead, so the largest sample is the room's peak.
 type Heads struct {
 	At        time.Time `json:"at" doc:"When the sample was taken." example:"2026-11-23T12:20:00Z"`
-	Listeners int       `json:"listeners" doc:"The number of listeners." example:"42"`
+	Listeners int       `json:"listeners" doc:"The number of listeners, or the new peak if there was one since the previous sample." example:"42"`
 }
 
 // Audience returns the samples taken while the room was live, oldest first. The caller must not modify the slice.
 func (s *State) Audience() []Heads { return s.audience }
+
+// peak returns the largest sample.
+func (s *State) peak() (n int) {
+	for _, sample := range s.audience {
+		n = max(n, sample.Listeners)
+	}
+	return n
+}
+
+// LacksPeak reports whether the room has ended with samples that are all lower than peak. Its home then sends a final
+// report even if there is no talk time to report.
+func (s *State) LacksPeak(peak int) bool { return s.Phase == Ended && peak > s.peak() }
+
+// sampleCount returns the Count of an event that carries a sample, or 0 if there is no sample to add. known reports
+// whether listeners is the current count.
+func (s *State) sampleCount(known bool, listeners, peak int) int {
+	switch {
+	case s.StartedAt.IsZero():
+		return 0
+	case peak > s.peak():
+		return 1 + max(listeners, peak)
+	case known && s.Phase == Live:
+		return 1 + max(0, listeners)
+	}
+	return 0
+}
+
+// applyAudienceSample adds the sample of an event. One that arrives after the end counts as the sample of the end.
+func (s *State) applyAudienceSample(e Event) {
+	sample := Heads{e.At, e.Count - 1}
+	if s.Phase == Ended {
+		sample.At = s.EndedAt
+		if last := len(s.audience) - 1; last >= 0 && s.audience[last].At.Equal(sample.At) {
+			sample.Listeners, s.audience = max(sample.Listeners, s.audience[last].Listeners), s.audience[:last]
+		}
+	}
+	s.addAudienceSample(sample)
+}
 
 // addAudienceSample adds a sample. If there are too many, it merges adjacent pairs and keeps the larger count of each,
 // which preserves the peak.

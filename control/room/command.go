@@ -69,6 +69,7 @@ type End struct {
 	Reason    string
 	Heard     bool // Listeners is known
 	Listeners int
+	Peak      int    // the highest listener count so far; 0 if unknown
 	Totals    Totals // zero if unknown
 }
 

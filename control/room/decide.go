@@ -225,11 +225,7 @@ func (c End) decide(d *draft) error {
 		return err
 	}
 	if d.Phase != Ended {
-		e := Event{Type: EventEnded, Reason: reason, Totals: c.Totals}
-		if c.Heard {
-			e.Count = 1 + max(0, c.Listeners)
-		}
-		d.emit(e)
+		d.emit(Event{Type: EventEnded, Reason: reason, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
 	}
 	return nil
 }

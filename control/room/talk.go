@@ -33,6 +33,7 @@ type Speaking struct {
 
 	Heard     bool // Listeners is known
 	Listeners int  // how many there are now
+	Peak      int  // the highest listener count so far; 0 if unknown
 
 	Totals Totals // so far; zero if unknown
 }
@@ -62,23 +63,19 @@ func (c Speaking) decide(d *draft) error {
 		return fmt.Errorf("the final report was already received: %w", ErrEnded)
 	case c.Node != d.Home:
 		return fmt.Errorf("%s is not the room's home: %w", c.Node, ErrConflict)
-	case len(talk) == 0, !d.Erased.At.IsZero(): // an event after the erasure would keep the room in the log and the directory
+	case len(talk) == 0 && !d.LacksPeak(c.Peak), !d.Erased.At.IsZero(): // an event after the erasure would keep the room in the log and the directory
 		return nil
 	case d.Phase == Live && d.now.Before(d.spokeAt.Add(SpeakingEvery)):
 		return fmt.Errorf("less than %v after the last report: %w", SpeakingEvery, ErrConflict)
 	}
-	e := Event{Type: EventSpoke, Talk: talk, Totals: c.Totals}
-	if c.Heard && d.Phase == Live {
-		e.Count = 1 + max(0, c.Listeners)
-	}
-	d.emit(e)
+	d.emit(Event{Type: EventSpoke, Talk: talk, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
 	return nil
 }
 
 func (s *State) applySpoke(e Event) {
 	s.spokeAt, s.totals = e.At, s.totals.merge(e.Totals)
 	if e.Count > 0 { // older homes do not say it
-		s.addAudienceSample(Heads{e.At, e.Count - 1})
+		s.applyAudienceSample(e)
 	}
 	for u, n := range e.Talk {
 		s.talked(u, func(t *Talk) { t.Spoke += max(0, n.Duration()) })

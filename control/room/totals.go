@@ -8,7 +8,7 @@ type Totals struct {
 
 // ViewTotals is the host's summary of an ended room.
 type ViewTotals struct {
-	Attended int `json:"attended" doc:"The number of distinct users who listened or were on stage. From 250 on, it is an estimate with a standard error of about 6%. Listeners without a token count only as far as the peak listener count shows them." example:"84"`
+	Attended int `json:"attended" doc:"The number of distinct users who listened or were on stage, without bots that only listened. From 250 on, it is an estimate with a standard error of about 6%. Listeners without a token count only as far as the peak listener count shows them." example:"84"`
 	Spoke    int `json:"spoke" doc:"The number of users who were heard for at least a second." example:"6"`
 	Reacted  int `json:"reacted" doc:"The number of distinct users who reacted. From 250 on, it is an estimate." example:"31"`
 }
@@ -30,9 +30,6 @@ func (s *State) viewTotals() *ViewTotals {
 			v.Spoke++
 		}
 	}
-	v.Attended = max(s.totals.Attended, v.Spoke, v.Reacted)
-	for _, sample := range s.audience {
-		v.Attended = max(v.Attended, sample.Listeners)
-	}
+	v.Attended = max(s.totals.Attended, v.Spoke, v.Reacted, s.peak())
 	return v
 }

@@ -46,6 +46,15 @@ func (rs *Rooms) Listeners(id rotunda.RoomID) (n int, ok bool) {
 	return sum.Listeners, b != nil
 }
 
+// Peak returns the highest listener count that this node has seen while it served the room.
+func (rs *Rooms) Peak(id rotunda.RoomID) int {
+	r := rs.peek(id)
+	if r == nil {
+		return 0
+	}
+	return r.present.highest()
+}
+
 // Joined returns how many of the current listeners and speakers arrived after the room's topic was last announced with room.Refresh.
 func (rs *Rooms) Joined(id rotunda.RoomID) int {
 	r := rs.peek(id)
@@ -147,6 +156,7 @@ func (rs *Rooms) State(id rotunda.RoomID) *room.State {
 type housekeeping struct {
 	stage          stageTracker
 	nextCompare    time.Time // when to next compare the stage with the log
+	nextRootCheck  time.Time // when to next check the root of a scheduled room's presence tree
 	nextHandsCheck time.Time // when to next check for raised hands of users who have left
 	lowered        presence.Hands
 	release        func()      // drops the reference held while the log lists a speaker on this node; may be nil
@@ -165,6 +175,7 @@ func (r *server) housekeep(now time.Time) time.Time {
 		return time.Time{}
 	}
 	a := &r.housekeeping
+	r.reviewRoot(now)
 	r.report(now)
 	r.syncBots(now)
 	r.exchangeTally(now)
@@ -229,15 +240,29 @@ func (r *server) report(now time.Time) {
 	if waiting {
 		r.present.dirty.Store(true) // recompute at the next report, to count players that connect meanwhile
 	}
+	connected = slices.DeleteFunc(connected, r.listedAsBot)
 	if r.state.Phase == room.Live {
 		r.tally.attend(connected)
 		r.tally.attend(slices.Collect(maps.Keys(r.mics)))
 	}
 	guests := slices.DeleteFunc(connected, func(u rotunda.UserID) bool { return u == r.state.Host })
-	if part, changed := r.present.update(now, guests, onStage, r.inside(players), r.state.Refreshed.At, r.poorKinds()); changed && r.present.sub != nil {
+	unlisted := func(u rotunda.UserID) bool { return onStage(u) || r.listedAsBot(u) }
+	if part, changed := r.present.update(now, guests, unlisted, r.inside(players), r.state.Refreshed.At, r.extraKinds(unlisted)); changed && r.present.sub != nil {
 		r.present.sub.Report(part)
 	}
 	r.present.setNames(r.renamed())
+}
+
+// extraKinds returns the counts that this node adds to the aggregate as reaction kinds. The caller holds r.mu.
+func (r *server) extraKinds(unlisted func(rotunda.UserID) bool) (kinds map[string]int) {
+	kinds = map[string]int{}
+	for _, kind := range r.poorKinds() {
+		kinds[kind] = 1
+	}
+	if r.state.Phase == room.Scheduled {
+		kinds[waitingKind] = r.present.countFollowers(unlisted)
+	}
+	return kinds
 }
 
 // renamed returns the current names of the speakers and queued users who have changed their name since the log recorded

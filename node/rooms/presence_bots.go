@@ -82,6 +82,13 @@ func (r *server) connectSocket(ctx context.Context, user rotunda.UserID, name st
 	return disconnect, nil
 }
 
+// listedAsBot reports whether the room's log lists u as a connected bot. Such a user is no listener, even in a session
+// that is not a bot's. The caller holds r.mu.
+func (r *server) listedAsBot(u rotunda.UserID) bool {
+	_, listed := r.state.Bot(u)
+	return listed
+}
+
 // addIfBot calls addBot for a listener or follower if their token has the claim "bot".
 func (r *server) addIfBot(bot bool, user rotunda.UserID, name string) (remove func()) {
 	if !bot {

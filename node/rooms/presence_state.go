@@ -53,6 +53,7 @@ type roomPresence struct {
 	reactions  map[int64]map[string]int // counts by time bucket and emoji
 	lastReport []byte                   // the last summary sent to the mesh
 	sum        presence.Summary
+	peak       int                       // the highest listener count so far
 	profiles   uint32                    // changes when a user's avatar or bio changes
 	names      map[rotunda.UserID]string // current names of speakers and queued users, where the log has an older one
 	view       presenceView              // what followers receive; zero until the first aggregate arrives
@@ -122,7 +123,7 @@ func (c *roomPresence) receive(aggregate []byte) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sum = sum
+	c.sum, c.peak = sum, max(c.peak, sum.Listeners)
 	c.notify()
 }
 
@@ -157,6 +158,13 @@ func (c *roomPresence) newest() (sum presence.Summary, b json.RawMessage, change
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.sum, c.json, c.changed
+}
+
+// highest returns the highest listener count so far.
+func (c *roomPresence) highest() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.peak
 }
 
 // currentView returns the presence view that followers receive, which is zero before the first aggregate. changed is
@@ -262,9 +270,9 @@ func (c *roomPresence) presentUsers(sessions []rotunda.UserID) map[rotunda.UserI
 }
 
 // update records the users on this node and whether each counts as in the room. It returns this node's part of the
-// aggregate, and whether that part changed. The roster omits speakers, because they are shown on stage. connected lists the
-// users who receive audio, except the host. poor is the result of server.poorKinds.
-func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, onStage func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, poor []string) (part []byte, changed bool) {
+// aggregate, and whether that part changed. connected lists the users who receive audio, except the host and bots.
+// The listener count and the roster omit unlisted users. extra is the result of server.extraKinds.
+func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, unlisted func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, extra map[string]int) (part []byte, changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !refreshed.Equal(c.refreshed) {
@@ -297,13 +305,14 @@ func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, onStage
 			delete(c.left, u)
 		}
 	}
-	listeners := slices.DeleteFunc(slices.Clone(connected), onStage)
-	s := presence.Summary{Listeners: distinct(listeners), Joined: c.newcomers(connected), Reactions: c.recent(now), Roster: c.roster(onStage)}
-	for _, kind := range poor {
+	listeners := slices.DeleteFunc(slices.Clone(connected), unlisted)
+	s := presence.Summary{Listeners: distinct(listeners), Joined: c.newcomers(connected), Reactions: c.recent(now), Roster: c.roster(unlisted)}
+	c.peak = max(c.peak, s.Listeners) // the room may end before the next aggregate arrives
+	for kind, n := range extra {
 		if s.Reactions == nil {
 			s.Reactions = map[string]int{}
 		}
-		s.Reactions[kind] = 1
+		s.Reactions[kind] = n
 	}
 	part = s.Encode()
 	if len(c.reactions) > 0 { // report again until the reactions expire
@@ -354,13 +363,13 @@ func (c *roomPresence) recent(now time.Time) map[string]int {
 }
 
 // roster returns a sample of the users who may be listed. The caller holds c.mu.
-func (c *roomPresence) roster(onStage func(rotunda.UserID) bool) []presence.Person {
+func (c *roomPresence) roster(unlisted func(rotunda.UserID) bool) []presence.Person {
 	seen := map[rotunda.UserID]presence.Person{}
 	for a := range c.followers {
-		if !c.stays[a.User].inside || c.unconnected.failing(a.User) {
+		if a.Bot || !c.stays[a.User].inside || c.unconnected.failing(a.User) {
 			continue
 		}
-		if profile, known := c.room.cfg.Profile(a.User); !profile.Hidden && !onStage(a.User) {
+		if profile, known := c.room.cfg.Profile(a.User); !profile.Hidden && !unlisted(a.User) {
 			p := presence.Person{User: a.User, Name: cmp.Or(profile.Name, a.Name), Avatar: a.Avatar}
 			if known {
 				p.Avatar = api.PicturePath(profile.Avatar)

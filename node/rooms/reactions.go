@@ -35,7 +35,7 @@ func reactors(sum map[string]int) (counts map[string]int, by map[string][]rotund
 	counts, by = map[string]int{}, map[string][]rotunda.UserID{}
 	people := map[rotunda.UserID]struct{}{}
 	for kind, n := range sum {
-		if strings.HasPrefix(kind, poorPrefix) {
+		if strings.HasPrefix(kind, poorPrefix) || kind == waitingKind {
 			continue
 		}
 		r, size := utf8.DecodeRuneInString(kind)

@@ -93,9 +93,10 @@ func (r *server) localUsers() iter.Seq[rotunda.UserID] {
 func (r *server) query(ctx context.Context, question []byte) (answer []byte, complete bool) {
 	r.mu.Lock()
 	sub := r.present.sub
+	live := sub != nil && r.state.Phase == room.Live
 	r.mu.Unlock()
-	if sub == nil {
-		return nil, false // the room has no home, and so no tree
+	if !live {
+		return nil, false // the tree of a scheduled room only counts the users who wait
 	}
 	return sub.Ask(ctx, question)
 }

@@ -236,11 +236,7 @@ func (r *server) reconcile() {
 	for _, observe := range r.cfg.observers {
 		observe((*Room)(r), r.state)
 	}
-	if view.Live {
-		r.present.setHome(view.Home)
-	} else {
-		r.present.setHome("")
-	}
+	r.present.setHome(r.presenceRoot())
 	r.reportEpoch()
 }
 

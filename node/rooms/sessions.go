@@ -132,6 +132,7 @@ func (r *server) join(p *player, q access.Request) (err error) {
 	r.mu.Lock()
 	state := r.state
 	r.mu.Unlock()
+	p.bot = p.tap != nil || q.Claims.Bot
 	if p.lease, err = r.register(state, q, p.session); err != nil {
 		return err
 	}

@@ -50,12 +50,13 @@ func (r *server) submitTalk(ctx context.Context, h *home) error {
 	h.reporting.Lock()
 	defer h.reporting.Unlock()
 	talk := h.takeTalk()
-	if len(talk) == 0 {
+	r.mu.Lock()
+	report := room.Speaking{Node: r.state.Home, Talk: talk, Peak: r.present.highest(), Totals: r.tally.totals()}
+	due := len(talk) > 0 || r.state.LacksPeak(report.Peak)
+	r.mu.Unlock()
+	if !due {
 		return nil
 	}
-	r.mu.Lock()
-	report := room.Speaking{Node: r.state.Home, Talk: talk, Totals: r.tally.totals()}
-	r.mu.Unlock()
 	if sum, known, _ := r.present.newest(); known != nil && report.Node == r.cfg.Node {
 		report.Heard, report.Listeners = true, sum.Listeners
 	}

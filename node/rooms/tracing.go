@@ -63,7 +63,7 @@ func (r *server) localTrace() trace.Part {
 	var lost float64
 	reports := 0
 	players := *r.audience.players.Load()
-	p.Listeners = len(players)
+	p.Listeners, p.Channels = len(players), r.channelListeners(players)
 	silent, waited := r.silentListeners()
 	p.Silent, p.SilentFor = silent, waited.Round(time.Second).Seconds()
 	for _, one := range players {
@@ -87,6 +87,26 @@ func (r *server) localTrace() trace.Part {
 		p.RTT = milliseconds(rtts[len(rtts)/2])
 	}
 	return p
+}
+
+// channelListeners counts the listeners of each interpretation channel among the players, as presence counts listeners.
+func (r *server) channelListeners(players []*player) map[string]int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.state == nil {
+		return nil
+	}
+	counts := map[string]int{}
+	for _, language := range r.state.Interpretation.Languages {
+		var users []rotunda.UserID
+		for _, p := range players {
+			if p.delivery.language == language && p.connected() && !p.bot && !r.listedAsBot(p.user) && !r.state.Role(p.user).OnStage() {
+				users = append(users, p.user)
+			}
+		}
+		counts[language] = distinct(users)
+	}
+	return counts
 }
 
 // streamsOf converts the mesh's streams to their trace form. It omits the presence stream (the program with epoch 0)
@@ -152,6 +172,12 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 		// Older nodes list the caption stream if they relay it.
 		p.Streams = slices.DeleteFunc(p.Streams, func(s trace.Stream) bool { return s.Epoch&trace.CaptionEpochBit != 0 })
 		out.Nodes = append(out.Nodes, p)
+		for i, c := range out.Channels {
+			out.Channels[i].Listeners += p.Channels[c.Language]
+		}
+	}
+	if sum, known, _ := r.present.newest(); known != nil {
+		out.Listeners = &sum.Listeners
 	}
 	slices.SortFunc(out.Nodes, func(a, b trace.Part) int { return cmp.Compare(a.Node, b.Node) })
 	if rs.cfg.Members != nil {
@@ -194,7 +220,17 @@ func newRoomTrace(s *room.State) trace.Room {
 		Stage: []trace.Voice{}, Nodes: []trace.Part{},
 	}
 	for _, p := range s.Stage() {
-		out.Stage = append(out.Stage, trace.Voice{User: p.User, Name: p.Name, Role: p.Role, Muted: p.Muted, Live: p.Live, Node: p.Node, Epoch: p.Epoch, Language: s.Interprets(p.User)})
+		out.Stage = append(out.Stage, trace.Voice{User: p.User, Name: p.Name, Role: p.Role, Muted: p.Muted, Live: p.Live, Node: p.Node, Epoch: p.Epoch, Language: s.Interprets(p.User), Bot: s.IsBot(p.User)})
+	}
+	for _, language := range s.Interpretation.Languages {
+		c := trace.Channel{Language: language, Interpreters: []rotunda.UserID{}}
+		for u, assigned := range s.Interpretation.Interpreters {
+			if assigned == language {
+				c.Interpreters = append(c.Interpreters, u)
+			}
+		}
+		slices.Sort(c.Interpreters)
+		out.Channels = append(out.Channels, c)
 	}
 	return out
 }

@@ -41,7 +41,7 @@ type unconnected struct {
 type attempts struct{ first, last time.Time }
 
 // update records which of a room's players are connected. It returns the users of the connected players, and whether
-// any player is still connecting.
+// any player is still connecting. It ignores bots.
 func (u *unconnected) update(now time.Time, players []*player) (connected []rotunda.UserID, waiting bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -51,7 +51,7 @@ func (u *unconnected) update(now time.Time, players []*player) (connected []rotu
 		}
 	}
 	for _, p := range players {
-		if p.internal() {
+		if p.bot {
 			continue
 		}
 		if p.connected() {

@@ -154,7 +154,7 @@ func (t *Top) addTraces(nodes map[rotunda.NodeID]*NodeRow, traces []trace.Room) 
 				raise(&n.Lost, s.Lost())
 			}
 		}
-		r.Listeners = &listeners
+		r.Listeners = cmp.Or(room.Listeners, &listeners) // older nodes count only sessions
 	}
 }
 

@@ -68,7 +68,8 @@ func (a *routes) registerOperatorRooms() {
 	}, a.listLiveRooms)
 	registerConsole(a, api.Operation{
 		ID: "traceRoom", Method: http.MethodGet, Path: "/rooms/{room}/trace", Summary: "Trace a room",
-		About: "Returns the paths of the room's audio, with delay and loss at each hop, in the format of `rotunda trace --json`." + outside,
+		About: "Returns the paths of the room's audio, with delay and loss at each hop, in the format of `rotunda trace --json`. The room's " +
+			"listeners is the count that the room shows. A node's listeners counts sessions, including those of speakers and bots." + outside,
 	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[any], error) {
 		if _, err := a.Enter(ctx, rotunda.RoomID(in.Room)); err != nil {
 			return nil, err
@@ -141,11 +142,7 @@ func (a *routes) endRoom(ctx context.Context, id rotunda.RoomID, reason string) 
 	if _, err := a.Enter(ctx, id); err != nil {
 		return err
 	}
-	cmd := room.End{Reason: reason}
-	if a.cfg.Presence != nil {
-		cmd.Listeners, cmd.Heard = a.cfg.Presence.Listeners(id)
-		cmd.Totals = a.cfg.Presence.Totals(id)
-	}
+	cmd := api.EndCommand(a.cfg.Presence, id, reason)
 	_, err := a.cfg.Control.Do(ctx, id, api.OperatorActor(), cmd)
 	return a.Audited(ctx, api.CommandEntry("endRoom", id, cmd), err)
 }

@@ -12,18 +12,29 @@ const CaptionEpochBit rotunda.Epoch = 1 << 31
 
 // Room is the whole of a room at one moment, as far as the nodes that have a part in it have said.
 type Room struct {
-	Room     rotunda.RoomID `json:"room"`
-	Title    string         `json:"title"`
-	State    string         `json:"state"`
-	At       time.Time      `json:"at"`
-	Home     rotunda.NodeID `json:"home"`
-	Epoch    rotunda.Epoch  `json:"epoch"` // of the program
-	Standby  rotunda.NodeID `json:"standby,omitempty"`
-	Stage    []Voice        `json:"stage"`
-	Nodes    []Part         `json:"nodes"`
-	Complete bool           `json:"complete"` // every node that has a part has answered in time
+	Room    rotunda.RoomID `json:"room"`
+	Title   string         `json:"title"`
+	State   string         `json:"state"`
+	At      time.Time      `json:"at"`
+	Home    rotunda.NodeID `json:"home"`
+	Epoch   rotunda.Epoch  `json:"epoch"` // of the program
+	Standby rotunda.NodeID `json:"standby,omitempty"`
+	// Listeners is the count that the room shows, which omits speakers and bots. It is nil if the node does not know it.
+	Listeners *int      `json:"listeners,omitempty"`
+	Channels  []Channel `json:"channels,omitempty"`
+	Stage     []Voice   `json:"stage"`
+	Nodes     []Part    `json:"nodes"`
+	Complete  bool      `json:"complete"` // every node that has a part has answered in time
 	// Failed lists the nodes that have a problem and did not answer. Whether they have listeners in this room is unknown.
 	Failed []Failed `json:"failed,omitempty"`
+}
+
+// Channel is an interpretation channel.
+type Channel struct {
+	Language string `json:"language"`
+	// Interpreters lists the assigned users, including those who are not on stage.
+	Interpreters []rotunda.UserID `json:"interpreters"`
+	Listeners    int              `json:"listeners"` // the sum of Part.Channels
 }
 
 // Failed is a node that is missing from a trace because of a problem.
@@ -44,6 +55,7 @@ type Voice struct {
 	Epoch rotunda.Epoch  `json:"epoch"`
 
 	Language string `json:"language,omitempty" doc:"The channel of an interpreter." example:"es"`
+	Bot      bool   `json:"bot,omitempty"`
 }
 
 // Program is the program that the listeners of a node hear: the one of the highest epoch of which a frame has come, or that

@@ -24,9 +24,10 @@ const Kind = 3
 
 // Limits.
 const (
-	PageMax    = 12<<10 - 128 // octets of an answer
-	streamsMax = 48           // streams that a node tells of
-	waysMax    = 4            // ways of a stream
+	PageMax     = 12<<10 - 128 // octets of an answer
+	streamsMax  = 48           // streams that a node tells of
+	channelsMax = 16           // entries of Part.Channels
+	waysMax     = 4            // ways of a stream
 )
 
 // ErrMalformed is what every error of this package wraps.
@@ -42,6 +43,9 @@ type Part struct {
 	Silent    int            `json:"silent,omitempty"`          // listeners who are waiting for a program that does not arrive
 	SilentFor float64        `json:"silent_seconds,omitempty"`  // how long they have waited
 	Streams   []Stream       `json:"streams"`
+
+	// Channels counts the listeners of each interpretation channel by language, without speakers and bots.
+	Channels map[string]int `json:"channels,omitempty"`
 }
 
 // Stream is one stream of the room on a node.
@@ -142,6 +146,11 @@ func Decode(b []byte) (Page, error) {
 func (p Part) good() bool {
 	if p.Node.Valid() != nil || p.Region.Valid() != nil || p.Listeners < 0 || p.Silent < 0 || len(p.Streams) > streamsMax || !measures(p.RTT, p.Lost, p.SilentFor) {
 		return false
+	}
+	for language, n := range p.Channels {
+		if len(p.Channels) > channelsMax || rotunda.ProgramIn(language).Valid() != nil || n < 0 {
+			return false
+		}
 	}
 	for _, s := range p.Streams {
 		if s.Track.Valid() != nil || s.Origin.Valid() != nil || s.Outs < 0 || len(s.Ways) > waysMax || !numbers(s.Age, s.Oldest) {
