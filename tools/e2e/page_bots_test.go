@@ -82,7 +82,7 @@ func TestBotsAreMarked(t *testing.T) {
 	visitor.clickOn(`//button[contains(@class, "chip bots")]`)
 	visitor.sees("Note taker")
 	visitor.screen("bots-chip-sheet")
-	ada.press("See all participants")
+	ada.menu("Participants")
 	ada.until("sees the bots first", `document.querySelectorAll(".roster li:nth-child(-n+2) .bot").length === 2`, patience)
 	ada.picture("bots-participants")
 	ada.clickOn(`//dialog//button[contains(., "Scribe")]`)

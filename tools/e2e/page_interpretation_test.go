@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 	"time"
+	"strings"
 )
 
 // The interpreters' tones, in Hz. Cyd is a bot, and Bob uses the page.
@@ -163,6 +164,7 @@ func (r *interpretedRoom) handOver() {
 	bob.tick("Spanish")
 	bob.hearsInterpreter(cydsTone)
 	bob.until("has lowered the floor", lowered, patience)
+	bob.until("has lowered it further, by the measured levels", strings.Replace(lowered, "0.2", "0.15", 1), patience)
 	r.dee.until("plays the mix at full volume", "!"+lowered, patience)
 	bob.tick("Original")
 	bob.until("has restored the floor", "!"+lowered, patience)

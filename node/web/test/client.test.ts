@@ -36,5 +36,5 @@ test("the client's room types match the OpenAPI schemas", async () => {
 test("connect explains an invalid link or token", () => {
   Object.assign(globalThis, { location: { href: "https://blog.example.org/" } });
   assert.throws(() => connect("https://audio.example.org/"), /is not a room's link/);
-  assert.throws(() => connect("https://audio.example.org/r/k3v9", { token: "nonsense" }), /does not say who/);
+  assert.throws(() => connect("https://audio.example.org/r/k3v9", { token: "nonsense" }), /claim sub names the user/);
 });

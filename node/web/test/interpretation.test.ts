@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { interpretersOf, onAir } from "../src/client/core/channels.ts";
-import { assignment, Ducking, interprets, matchLanguage } from "../src/client/core/interpretation.ts";
+import { Ducking } from "../src/client/core/ducking.ts";
+import { assignment, interprets, matchLanguage } from "../src/client/core/interpretation.ts";
 import type { Json } from "../src/client/core/merge-patch.ts";
 import { newsOf } from "../src/client/core/news.ts";
 import { PageApi } from "../src/client/core/page-api.ts";
@@ -48,14 +49,29 @@ test("a new interpreter is notified of the language, and is not announced as a s
   assert.deepEqual(newsOf(view, patched({ participants: { dee: speaker("Dee", true) } }), null, "eve"), []);
 });
 
-test("the floor is lowered until 1.5 s after the interpreter stops, except in a mix", () => {
+test("the floor stays lowered in an interpreter's pauses, except in a mix", () => {
   const ducking = new Ducking();
-  assert.equal(ducking.volume([1]), 1);
-  ducking.observe(1_000, [2]);
-  ducking.observe(2_500, []);
-  assert.deepEqual([[1], [2], [1, 2]].map((sources) => ducking.volume(sources)), [0.16, 1, 1]);
-  ducking.observe(2_550, []);
-  assert.equal(ducking.volume([1]), 1);
+  const volumeAt = (now: number, interpreters: number[], unmuted = true) => (ducking.observe(now, interpreters, [1], unmuted), ducking.volume([1]));
+  assert.equal(volumeAt(0, []), 1);
+  assert.equal(volumeAt(1_000, [2]), 0.16);
+  assert.equal(volumeAt(4_000, []), 0.16);
+  assert.deepEqual([ducking.volume([2]), ducking.volume([1, 2])], [1, 1]);
+  assert.equal(volumeAt(7_500, []), 1, "after a long silence");
+  volumeAt(8_000, [2]);
+  volumeAt(8_100, [], false);
+  assert.equal(volumeAt(9_600, [], false), 1, "after a mute");
+});
+
+test("a loud floor stays at least 10 dB below a quiet interpreter", () => {
+  const ducking = new Ducking();
+  const [floor, interpreter] = [10 ** (-14 / 20), 10 ** (-30 / 20)];
+  for (let i = 0; i < 200; i++) {
+    ducking.measure(1, floor);
+    ducking.measure(2, i % 4 === 0 ? 0 : interpreter);
+  }
+  ducking.observe(0, [2], [1], true);
+  const lead = 20 * Math.log10(interpreter / (floor * ducking.volume([1])));
+  assert.ok(lead > 10 && lead < 15, `the interpreter leads by ${lead} dB`);
 });
 
 test("requests name the channel, and a rewind falls back to the original", async () => {

@@ -50,7 +50,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
       <Stats
         items={[
           { label: "Nodes up", value: `${up} of ${expected.length}`, note: `in ${plural(regions.length, "region")}`, tone: up < expected.length ? "bad" : undefined },
-          { label: "Listeners", value: count(sum(nodes, "listeners")), ...(silent > 0 && { note: `${count(silent)} without audio`, tone: "bad" }) },
+          { label: "Listening sessions", value: count(sum(nodes, "listeners")), ...(silent > 0 && { note: `${count(silent)} without audio`, tone: "bad" }) },
           { label: "Live rooms", value: count(sum(nodes, "rooms")), note: plural(sum(nodes, "speakers"), "speaker") },
           { label: "Control log", value: mesh.log.available ? "Available" : "Unavailable", tone: mesh.log.available ? undefined : "bad" },
         ]}

@@ -19,7 +19,7 @@ export function NodeDialog({ node, mesh, close }: Props): JSX.Element {
   const [Confirmation, confirm] = useState<((props: Props) => JSX.Element) | null>(null);
   if (Confirmation) return <Confirmation node={node} mesh={mesh} close={close} />;
   const load = {
-    Listeners: count(node.listeners),
+    "Listening sessions": count(node.listeners),
     Speakers: count(node.speakers),
     CPU: <Meter share={node.cpu} tone={cpuTone(node.cpu)} />,
     "Home of": plural(node.rooms, "room"),

@@ -65,7 +65,7 @@ function Path({ trace }: { trace: Trace }): JSX.Element {
     { name: "Node", cell: (hop) => <HopName hop={hop} trace={trace} /> },
     { name: "Hop delay", kind: "number", cell: (hop) => delay(hop.addedMs) },
     { name: "Loss", kind: "number", cell: (hop) => <Loss share={hop.lost} /> },
-    { name: "Listeners", kind: "number", cell: (hop) => count(hop.listeners) },
+    { name: "Sessions", kind: "number", cell: (hop) => count(hop.listeners) },
     { name: "Last mile", kind: "number", cell: (hop) => delay(hop.lastMileMs) },
     { name: "Client loss", kind: "number", cell: (hop) => <Loss share={hop.lastMileLost} /> },
     { name: "Total", kind: "number", cell: (hop) => <strong>{delay(total(hop))}</strong> },
@@ -77,13 +77,14 @@ function Path({ trace }: { trace: Trace }): JSX.Element {
       {trace.failed && <p class="notice bad">These nodes have a problem, and may have listeners who are not shown: {trace.failed.map(({ node, problem }) => `${node} (${problem})`).join(", ")}.</p>}
       <Stats
         items={[
-          { label: "Listeners", value: count(path.reduce((sum, hop) => sum + hop.listeners, 0)) },
+          { label: "Listeners", value: count(trace.listeners ?? path.reduce((sum, hop) => sum + hop.listeners, 0)) },
           { label: "Longest network delay", value: millis(longest) },
           { label: "Home", value: trace.home || none },
           { label: "Standby", value: trace.standby || "None" },
         ]}
       />
       <Stage trace={trace} />
+      <Channels trace={trace} />
       <Panel title="From the home to the listeners">
         {path.length === 0 ? <Empty title="No node carries this room yet" /> : <Table label="Hops" columns={columns} rows={path} id={(hop) => hop.node} />}
         <ul class="legend" aria-hidden="true">
@@ -128,7 +129,7 @@ function Stage({ trace }: { trace: Trace }): JSX.Element {
   const stage = trace.stage ?? [];
   const columns: Array<Column<Speaker>> = [
     { name: "Speaker", cell: (speaker) => <User id={speaker.user} name={speaker.name} /> },
-    { name: "Role", cell: (speaker) => roles[speaker.role] ?? speaker.role },
+    { name: "Role", cell: ({ role, language, bot }) => `${language ? `Interpreter (${language})` : (roles[role] ?? role)}${bot ? ", bot" : ""}` },
     { name: "Microphone", cell: ({ live, muted }) => <Badge tone={live && !muted ? "good" : "idle"}>{!live ? "Off" : muted ? "Muted" : "On"}</Badge> },
     { name: "Node", cell: (speaker) => speaker.node || none },
     { name: "Delay to home", kind: "number", cell: (speaker) => delay(uplink(trace, speaker.user)?.ageMs ?? null) },
@@ -139,6 +140,21 @@ function Stage({ trace }: { trace: Trace }): JSX.Element {
     <Panel title="From the speakers to the home">
       {stage.length === 0 ? <Empty title="No one is on stage" /> : <Table label="Speakers" columns={columns} rows={stage} id={(speaker) => speaker.user} />}
       {banning && <BanUserDialog user={banning} close={() => setBanning(null)} />}
+    </Panel>
+  );
+}
+
+function Channels({ trace: { channels = [], stage } }: { trace: Trace }): JSX.Element | null {
+  const nameOf = (id: string) => stage?.find(({ user }) => user === id)?.name ?? ""; // an interpreter may be off stage
+  const columns: Array<Column<(typeof channels)[number]>> = [
+    { name: "Language", cell: ({ language }) => language },
+    { name: "Interpreters", cell: ({ interpreters }) => (interpreters.length === 0 ? none : interpreters.map((id) => <User key={id} id={id} name={nameOf(id)} />)) },
+    { name: "Listeners", kind: "number", cell: ({ listeners }) => count(listeners) },
+  ];
+  if (channels.length === 0) return null;
+  return (
+    <Panel title="Interpretation channels">
+      <Table label="Channels" columns={columns} rows={channels} id={({ language }) => language} />
     </Panel>
   );
 }

@@ -71,7 +71,10 @@ export interface Trace {
   state: string;
   home: string;
   standby?: string;
-  stage: Array<{ user: string; name: string; role: string; muted: boolean; live: boolean; node?: string }> | null;
+  stage: Array<{ user: string; name: string; role: string; muted: boolean; live: boolean; node?: string; language?: string; bot?: boolean }> | null;
+  /** The number that the room shows. Older nodes omit it. */
+  listeners?: number;
+  channels?: Array<{ language: string; interpreters: string[]; listeners: number }>;
   nodes: TraceNode[] | null;
   /** The nodes that have a problem and did not respond. */
   failed?: Array<{ node: string; region: string; problem: string }>;

@@ -189,12 +189,12 @@ export class Player {
   }
 
   /**
-   * mix sets each track's volume to what volumeOf returns for its recent sources, or keeps it if that is undefined.
+   * mix sets each track's volume to what volumeOf returns for it and its recent sources, or keeps it if that is undefined.
    * Phones that only allow hardware volume control ignore it.
    */
-  mix(volumeOf: (sources: number[]) => number | undefined): void {
+  mix(volumeOf: (sources: number[], track: MediaStreamTrack) => number | undefined): void {
     this.#receivers.forEach((receiver, i) => {
-      const volume = volumeOf(receiver.getContributingSources().map(({ source }) => source));
+      const volume = volumeOf(receiver.getContributingSources().map(({ source }) => source), receiver.track);
       if (volume !== undefined) this.#output.setTrackVolume(i, volume);
     });
   }

@@ -1,7 +1,10 @@
-import { assignment, Ducking } from "../core/interpretation.ts";
+import { Ducking } from "../core/ducking.ts";
+import { assignment } from "../core/interpretation.ts";
 import { TalkingWhileMuted } from "../core/level.ts";
 import { sameSet, Speaking } from "../core/speaking.ts";
+import { onStage } from "../core/view.ts";
 import type { Player } from "../media/player.ts";
+import { TrackLevels } from "../media/track-levels.ts";
 import type { Publisher } from "./publisher.ts";
 import type { SessionContext } from "./session-state.ts";
 
@@ -13,13 +16,17 @@ export class Activity {
   readonly #session: SessionContext;
   readonly #player: Player;
   readonly #publisher: Publisher;
+  readonly #channel: () => string;
   readonly #speaking = new Speaking();
   readonly #ducking = new Ducking();
+  readonly #levels = new TrackLevels();
   readonly #mutedHint = new TalkingWhileMuted();
   readonly #volumes = new Map<string, number>(); // by user; the default is 1
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  constructor(session: SessionContext, player: Player, publisher: Publisher) {
+  /** channel returns the language that the user hears. */
+  constructor(session: SessionContext, player: Player, publisher: Publisher, channel: () => string) {
+    this.#channel = channel;
     this.#session = session;
     this.#player = player;
     this.#publisher = publisher;
@@ -39,6 +46,7 @@ export class Activity {
   /** reset forgets the sources of the previous connection. */
   reset(): void {
     this.#speaking.reset();
+    this.#levels.release();
   }
 
   setUserVolume(user: string, volume: number): void {
@@ -77,8 +85,15 @@ export class Activity {
   #mix(now: number, active: ReadonlySet<number>): void {
     const { view } = this.#session.shown.value;
     const speakers = Object.entries(view?.participants ?? {}).filter(([, { ssrc }]) => active.has(ssrc));
-    this.#ducking.observe(now, speakers.filter(([user]) => view?.state === "live" && assignment(view, user)).map(([, { ssrc }]) => ssrc));
-    this.#player.mix((sources) => {
+    const interprets = (user: string) => view?.state === "live" && assignment(view, user) !== "";
+    const ssrcs = (interpreters: boolean) => speakers.filter(([user]) => interprets(user) === interpreters).map(([, { ssrc }]) => ssrc);
+    const unmuted = Object.entries(view?.participants ?? {}).some(([user, { muted }]) => !muted && interprets(user) && assignment(view, user) === this.#channel());
+    this.#ducking.observe(now, ssrcs(true), ssrcs(false), unmuted);
+    const ducks = this.#channel() !== "" && onStage(view?.participants[this.#session.me ?? ""]?.role ?? "listener");
+    if (!ducks) this.#levels.release();
+    this.#player.mix((sources, track) => {
+      const [only, ...others] = sources.filter((ssrc) => active.has(ssrc));
+      if (ducks && only !== undefined && others.length === 0) this.#ducking.measure(only, this.#levels.of(track));
       const volumes = speakers.filter(([, { ssrc }]) => sources.includes(ssrc)).map(([user]) => this.userVolume(user));
       return sources.some((ssrc) => active.has(ssrc)) ? Math.min(1, ...volumes) * this.#ducking.volume(sources) : undefined;
     });

@@ -91,7 +91,7 @@ export class Session implements SessionContext {
     });
     this.#publisher = new Publisher(this, options, this.#player);
     this.level = this.#publisher.level;
-    this.#activity = new Activity(this, this.#player, this.#publisher);
+    this.#activity = new Activity(this, this.#player, this.#publisher, () => this.channel);
     this.#router = new Router(this, options, { feed: this.#feed, player: this.#player, publisher: this.#publisher }, (ms, base) => {
       if (!onStage(this.role) && this.playsFiles) this.#catchUp?.missed(ms, base);
     });

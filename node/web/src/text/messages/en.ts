@@ -179,7 +179,6 @@ export default {
     attendance: "The host sees which signed-in users listen, and for how long",
     status: "Room status",
     bySpeakerLink: "You join as a speaker. You stay muted until you unmute.",
-    crowdWaits: "Waiting",
   },
 
   admission: {
@@ -201,6 +200,7 @@ export default {
     closed: "This room is private. This link works only for people who already have access.",
     unavailable: "This room is not available",
     unavailableLead: "It does not exist, or it is private. Ask the host for an invitation link.",
+    series: "The link also works for the later rooms of this series.",
   },
 
   share: {

@@ -36,13 +36,15 @@ export function VisibilityField({ value, change }: { value: Visibility; change: 
 export function useInvitation(view: View): string {
   const origin = useShareOrigin();
   const hash = view.admission?.link ?? "";
-  const key = loadInvitation(view.id);
-  const [known, setKnown] = useState({ key: "", hash: "" });
+  const keys = [view.id, view.series ?? ""].map(loadInvitation).filter((key) => key !== ""); // the rooms of a series share one link
+  const [verified, setVerified] = useState({ key: "", hash: "" });
   useEffect(() => {
-    if (hash !== "" && crypto.subtle) void crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)).then((sum) => setKnown({ key, hash: newKey(new Uint8Array(sum)) }));
-  }, [key, hash]);
-  const current = hash !== "" && key !== "" && (!crypto.subtle || (known.key === key && known.hash === hash)); // plain HTTP pages cannot hash
-  return current ? `${linkOf(origin, view.id)}#key=${key}` : "";
+    for (const key of crypto.subtle ? keys : []) {
+      void crypto.subtle.digest("SHA-256", new TextEncoder().encode(key)).then((sum) => newKey(new Uint8Array(sum)) === hash && setVerified({ key, hash }));
+    }
+  }, [keys.join(), hash]);
+  const key = hash === "" ? "" : !crypto.subtle ? (keys[0] ?? "") : verified.hash === hash ? verified.key : ""; // plain HTTP pages cannot hash
+  return key && `${linkOf(origin, view.id)}#key=${key}`;
 }
 
 /** Admission holds the host's controls over who can find and enter the room. */
@@ -61,12 +63,14 @@ export function Admission({ session, view, invitation }: { session: Session; vie
     const key = freshKey();
     await session.api.admit({ key });
     keepInvitation(view.id, key);
+    if (view.series) keepInvitation(view.series, key);
   };
   return (
     <div class="share-link">
       {invitation === "" && <h3>{text.admission.invitation}</h3>}
       <RevokedNote view={view} link="invitationLink" />
       <p class="soft fine">{invitation !== "" ? text.admission.invitationLead : admission.link !== "" ? text.admission.elsewhere : text.admission.none}</p>
+      {view.repeat && <p class="soft fine">{text.admission.series}</p>}
       <div class="actions start">
         {invitation === "" && (
           <button type="button" class="plain" disabled={busy} onClick={() => void run(create)}>

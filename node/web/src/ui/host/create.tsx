@@ -60,7 +60,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
       });
       setUnavailable(!room); // this stays in the form, because the outage outlasts a note
       if (!room) return;
-      if (key !== "") keepInvitation(room.id, key);
+      for (const id of [room.id, room.series]) if (id && key !== "") keepInvitation(id, key);
       if (checks) await app.attempt(() => openBackstage(app.api.of(room.id))); // after a failure, the room's page offers it again
       app.go(`/r/${room.id}`, later ? null : room.id);
     });

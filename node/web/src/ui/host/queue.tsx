@@ -12,7 +12,7 @@ import { Waiting } from "../shared/wait.tsx";
 /** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
 export function Queue({ session, view, share }: { session: Session; view: View; share: () => void }): JSX.Element {
   const now = useNow(20_000);
-  const { listeners } = useStore(session.presence);
+  const { listeners, waiting } = useStore(session.presence);
   const requests = queue(view);
   const hidden = asking(view) - requests.length;
   return (
@@ -22,8 +22,8 @@ export function Queue({ session, view, share }: { session: Session; view: View; 
         {text.queue.title}
         {requests.length > 0 && <span class="count">{count(asking(view))}</span>}
       </h2>
-      {requests.length === 0 && <p class="soft">{view.state === "scheduled" ? text.backstage.waitingCount({ n: listeners }) : listeners === 0 ? text.queue.alone : text.queue.none}</p>}
-      {requests.length === 0 && listeners === 0 && (
+      {requests.length === 0 && <p class="soft">{view.state === "scheduled" ? text.backstage.waitingCount({ n: waiting }) : listeners === 0 ? text.queue.alone : text.queue.none}</p>}
+      {requests.length === 0 && listeners + waiting === 0 && (
         <button type="button" class="plain" onClick={share}>
           <Share />
           {text.share.title}

@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import type { Summary } from "../../client/core/api.ts";
 import "../../style/cards.css";
+import { length } from "../../text/duration.ts";
 import { ago, day, text, when } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { CalendarLink } from "../shared/calendar.tsx";
@@ -93,6 +94,7 @@ function ReplayCard({ room }: { room: Summary }): JSX.Element {
       <span class="card-replay">
         <Play />
         {text.recording.hear}
+        {room.duration ? ` · ${length(room.duration)}` : ""}
         {!room.replay && <span class="soft"> · {text.lists.unpublished}</span>}
       </span>
       <Tags tags={room.tags} />

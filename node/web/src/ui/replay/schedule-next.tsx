@@ -47,13 +47,14 @@ export function ScheduleNext({ view }: { view: View }): JSX.Element | null {
   const [creating, setCreating] = useState(false);
   if (found?.next) {
     const { id, state, startsAt } = found.next;
+    const key = loadInvitation(id); // for a new tab or a copied link
     const go = (event: MouseEvent) => {
       if (event.ctrlKey || event.metaKey || event.shiftKey) return;
       event.preventDefault();
       app.go(`/r/${id}`);
     };
     return (
-      <a class="next-occurrence" href={`/r/${id}`} onClick={go}>
+      <a class="next-occurrence" href={`/r/${id}${key && `#key=${key}`}`} onClick={go}>
         <Calendar />
         <span>
           <strong>{text.schedule.next}</strong>

@@ -15,7 +15,7 @@ export function Crowd({ session, view, choose, everybody }: { session: Session; 
   return (
     <section class="crowd" aria-labelledby="listening">
       <h2 id="listening">
-        {view.state === "scheduled" ? text.room.crowdWaits : text.room.crowd}
+        {text.room.crowd}
         <span class="count">{count(listeners)}</span>
       </h2>
       <ul class="faces">

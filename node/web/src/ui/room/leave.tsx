@@ -11,7 +11,7 @@ import { Door } from "../shared/icons.tsx";
 /** LeaveSheet asks the host whether to leave the room running or to end it. */
 export function LeaveSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
   const app = useApp();
-  const alone = Object.keys(view.participants).filter((user) => !assignment(view, user)).length === 1;
+  const alone = Object.entries(view.participants).every(([user, { away }]) => user === view.host || away || assignment(view, user));
   const leave = () => {
     close();
     session.leave();
