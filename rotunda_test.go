@@ -95,7 +95,7 @@ func TestRoomOfALink(t *testing.T) {
 	const id = "k3v9q7m2x4ab"
 	for _, path := range []string{
 		id, id + "/", id + ".", id + ")", id + ",", id + "/,", "K3V9Q7M2X4AB", id + `"`, id + "'", id + "\u201d", id + "\u00bb.", "<" + id + ">", id + "*", id + "_",
-		id + " and", id + "\u3002", id + "\u200b", "\u201c" + id, id + ")\u00a0.", "/" + id,
+		id + " and", id + "\u3002", id + "\u200b", "\u201c" + id, id + ")\u00a0.", "/" + id, id + "#key=a/b", id + "%23key%3DK",
 	} {
 		for _, start := range []string{"/r/", "/R/"} {
 			if r, ok := RoomOf(start + path); r != id || !ok {

@@ -87,7 +87,7 @@ func Serve(ctx context.Context, cfg Config) error {
 		}
 		mux.Handle(pattern, h)
 	}
-	public, run := cfg.Attach(s.withPublicName(api.Identified(s.withReadiness(mux))))
+	public, run := cfg.Attach(s.withPublicName(api.Identified(s.withReadiness(repairLinks(mux)))))
 	h := httpserver.New(public, cfg.Node.HTTP.IdleTimeout, cfg.Logger)
 	h.ConnContext = withConnection
 	h.RegisterOnShutdown(cfg.API.CloseStreams)

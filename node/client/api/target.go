@@ -23,20 +23,18 @@ type Target struct {
 	Network network.Network // how the node is reached, which is not part of the link; nil: the system's
 }
 
-// ParseLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin.
+// ParseLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin. It accepts
+// links that a mail filter has changed (see [rotunda.CutFragment]). Errors do not quote the fragment.
 func ParseLink(link string) (Target, error) {
-	u, err := url.Parse(strings.TrimSpace(link))
+	link, fragment := rotunda.CutFragment(strings.TrimSpace(link))
+	u, err := url.Parse(link)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return Target{}, fmt.Errorf("%q is not a room's link or a node's address: expected a URL like http://127.0.0.1:8080/r/k3v9", link)
 	}
 	p := Target{Base: u.Scheme + "://" + u.Host}
-	fragment, err := url.ParseQuery(u.Fragment)
-	if err != nil {
-		fragment = url.Values{} // like the web client, ignore a malformed fragment
-	}
 	p.Pin = u.Query().Has("pin") && u.Query().Get("pin") != "0" && u.Query().Get("pin") != "false"
-	p.Token = cmp.Or(fragment.Get("token"), u.Query().Get("token"))
-	p.Invitation = cmp.Or(fragment.Get("key"), u.Query().Get("key"))
+	p.Token = cmp.Or(fragment.Get("token"), rotunda.TrimKey(u.Query().Get("token")))
+	p.Invitation = cmp.Or(fragment.Get("key"), rotunda.TrimKey(u.Query().Get("key")))
 	if key := fragment.Get("speak"); len(key) >= room.LinkKeyMin && len(key) <= room.LinkKeyMax {
 		p.Key = key
 	}

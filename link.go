@@ -1,0 +1,60 @@
+package rotunda
+
+import (
+	"net/url"
+	"regexp"
+	"strings"
+)
+
+// escapesMax is how many layers of percent-encoding CutFragment removes from a fragment.
+const escapesMax = 4
+
+var (
+	// fragmentStart matches a '#', or a percent-encoded one that is followed by a parameter of a room's link.
+	fragmentStart = regexp.MustCompile(`(?i)#|%(?:25)*23(?:key|speak|token)(?:=|%(?:25)*3d)`)
+	// appendedQuery matches a query that was appended to a link after its fragment.
+	appendedQuery = regexp.MustCompile(`\?[\w-]+=.*`)
+)
+
+// CutFragment splits a link, or the target of an HTTP request, into the parameters key, speak and token of its fragment
+// and the link without the fragment. It undoes what mail filters do to links: they percent-encode the fragment once or
+// several times, change its case, and append a query or the punctuation that followed the link.
+func CutFragment(link string) (rest string, params url.Values) {
+	params = url.Values{}
+	start := fragmentStart.FindStringIndex(link)
+	if start == nil {
+		return link, params
+	}
+	rest, fragment := link[:start[0]], link[start[0]:]
+	if i := strings.IndexByte(fragment[1:], '#'); i >= 0 {
+		fragment = fragment[:1+i] + "&" + fragment[2+i:]
+	}
+	if query := appendedQuery.FindString(fragment); query != "" {
+		fragment = strings.TrimSuffix(fragment, query)
+		if strings.Contains(rest, "?") {
+			query = "&" + query[1:]
+		}
+		rest += query
+	}
+	for range escapesMax {
+		if plain, err := url.PathUnescape(fragment); err == nil {
+			fragment = plain
+		}
+	}
+	for field := range strings.SplitSeq(strings.TrimPrefix(fragment, "#"), "&") {
+		name, value, _ := strings.Cut(field, "=")
+		name, value = strings.ToLower(name), TrimKey(value)
+		if (name == "key" || name == "speak" || name == "token") && value != "" && !params.Has(name) {
+			params.Set(name, value)
+		}
+	}
+	return rest, params
+}
+
+// TrimKey removes the punctuation that followed a link from the key or token at its end. It keeps the characters of both
+// base64 alphabets.
+func TrimKey(value string) string {
+	return strings.TrimRightFunc(value, func(r rune) bool {
+		return r > 0x7f || !isRoomByte(byte(r)) && r != '=' && r != '+' && r != '/'
+	})
+}

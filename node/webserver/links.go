@@ -1,0 +1,66 @@
+package webserver
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"rotunda"
+)
+
+// repairLinks redirects requests for a page whose fragment a mail filter has percent-encoded, such as /r/ROOM%23key=KEY.
+// It runs before routing, so that the key reaches no handler, log or link preview.
+func repairLinks(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		to, ok := repairedLink(r)
+		if !ok {
+			next.ServeHTTP(w, r)
+			return
+		}
+		h := w.Header()
+		h.Set("Cache-Control", "no-store")
+		h.Set("Referrer-Policy", "no-referrer")
+		h.Set("Location", to)
+		w.WriteHeader(http.StatusFound) // http.Redirect would repeat the key in a body
+	})
+}
+
+// repairedLink returns the link that a request was meant to open. It reports false if the request needs no repair.
+func repairedLink(r *http.Request) (string, bool) {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead || strings.HasPrefix(r.URL.Path, "/v1/") {
+		return "", false
+	}
+	rest, params := rotunda.CutFragment(r.URL.RequestURI())
+	if len(params) == 0 {
+		return "", false
+	}
+	to, err := url.ParseRequestURI(rest)
+	if err != nil {
+		return "", false
+	}
+	embedded, isEmbed := strings.CutPrefix(to.Path, "/embed/")
+	if isEmbed {
+		to.Path = "/r/" + embedded
+	}
+	switch id, isRoom := rotunda.RoomOf(to.Path); {
+	case to.Path == "/" || isRoom && id == "":
+		to.Path = "/"
+	case !isRoom:
+		return "", false
+	case isEmbed:
+		to.Path = "/embed/" + string(id)
+		if id.Private() { // the node checks admission before it serves the player, and does not receive fragments
+			query := to.Query()
+			for _, name := range []string{"key", "token"} {
+				if params.Has(name) {
+					query.Set(name, params.Get(name))
+					params.Del(name)
+				}
+			}
+			to.RawQuery = query.Encode()
+		}
+	default:
+		to.Path = "/r/" + string(id)
+	}
+	return strings.TrimSuffix(to.RequestURI()+"#"+params.Encode(), "#"), true
+}

@@ -1,0 +1,41 @@
+package webserver
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+)
+
+func TestRepairLinks(t *testing.T) {
+	h := repairLinks(http.NotFoundHandler())
+	for target, want := range map[string]string{
+		"/r/pv-k3v9%23key=K":                   "/r/pv-k3v9#key=K",
+		"/R/PV-K3V9/%2523KEY%253dK).":          "/r/pv-k3v9#key=K",
+		"/r/k3v9%23speak%3DS%26token%3Da.b.c":  "/r/k3v9#speak=S&token=a.b.c",
+		"/r/pv-k3v9?t=10&end=20%23key=K":       "/r/pv-k3v9?t=10&end=20#key=K",
+		"/r/pv-k3v9%23key=K?utm_source=x":      "/r/pv-k3v9?utm_source=x#key=K",
+		"/r/pv-k3v9%23key=a//b":                "/r/pv-k3v9#key=a%2F%2Fb",
+		"/%23token=a.b.c":                      "/#token=a.b.c",
+		"/r/%23key=K":                          "/#key=K",
+		"/embed/pv-k3v9%23key=K":               "/embed/pv-k3v9?key=K",
+		"/embed/pv-k3v9?lang=es%23token=a.b.c": "/embed/pv-k3v9?lang=es&token=a.b.c",
+		"/embed/k3v9%23token=a.b.c":            "/embed/k3v9#token=a.b.c",
+
+		"/r/pv-k3v9":                    "",
+		"/r/pv-k3v9?key=K":              "",
+		"/r/k3v9%23other=K":             "",
+		"/r/k3v9/card.png%23key=K":      "",
+		"//other.example/%23key=K":      "",
+		"/oembed?url=/r/k3v9%23key%3DK": "",
+		"/v1/rooms/k3v9%23key=K":        "",
+	} {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest("GET", target, nil))
+		if got := w.Header().Get("Location"); got != want || (w.Code == http.StatusFound) != (want != "") {
+			t.Errorf("GET %s = %d to %q, want %q", target, w.Code, got, want)
+		}
+		if want != "" && (w.Body.Len() > 0 || w.Header().Get("Cache-Control") != "no-store") {
+			t.Errorf("GET %s has the body %q and the headers %v, want no body and no-store", target, w.Body, w.Header())
+		}
+	}
+}
