@@ -69,8 +69,8 @@ type asset struct {
 // it can be the last resort of the node's mux. Only GET and HEAD are answered.
 //
 // Tags answers the lines that the head of the page of a room has for those who show a preview of its link, HTML and already
-// escaped; "" is the lobby's. Nil: there are none.
-func Handler(b brand.Brand, tags func(room rotunda.RoomID) string) http.Handler {
+// escaped; "" is the lobby's. query is that of the link. Nil: there are none.
+func Handler(b brand.Brand, tags func(room rotunda.RoomID, query url.Values) string) http.Handler {
 	if devDir != "" {
 		return devHandler(os.DirFS(devDir), b, tags)
 	}
@@ -93,7 +93,7 @@ func WithHead(r *http.Request, head string) *http.Request {
 }
 
 // devHandler reads the bundle again for every request, so a running node serves each new build.
-func devHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) http.Handler {
+func devHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID, url.Values) string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h, err := newHandler(files, b, tags)
 		if err != nil {
@@ -127,7 +127,7 @@ func loadAssets(files fs.FS, b brand.Brand) (map[string]*asset, error) {
 	return assets, err
 }
 
-func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) (http.Handler, error) {
+func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID, url.Values) string) (http.Handler, error) {
 	assets, err := loadAssets(files, b)
 	if err != nil {
 		return nil, fmt.Errorf("read the bundle: %w", err)
@@ -139,7 +139,7 @@ func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID) string) (h
 		if head, ok := r.Context().Value(headKey{}).(string); ok && a != nil {
 			a = a.withHead(head)
 		} else if a != nil && tags != nil {
-			a = a.withHead(tags(room))
+			a = a.withHead(tags(room, r.URL.Query()))
 		}
 		servePage(w, r, a)
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -87,7 +88,7 @@ func TestPolicyForbidsWhatIsInlineOrForeign(t *testing.T) {
 // The script that stands in the page is named by its hash, and no other one may.
 func TestPolicyNamesTheScriptInThePage(t *testing.T) {
 	h, err := newHandler(fstest.MapFS{"index.html": {Data: []byte("<html><head><script>alert(1)</script></head></html>")}},
-		brand.Brand{}, func(rotunda.RoomID) string { return "<script>alert(2)</script>" })
+		brand.Brand{}, func(rotunda.RoomID, url.Values) string { return "<script>alert(2)</script>" })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +174,7 @@ func TestHandlerServesTheEmbeddedBundleOrSaysThatThereIsNone(t *testing.T) {
 func TestTagsOfAPage(t *testing.T) {
 	said := map[rotunda.RoomID]string{"k3v9": `<meta property="og:title" content="Tides" />`, "": `<meta property="og:title" content="Rotunda" />`}
 	h, err := newHandler(fstest.MapFS{"index.html": {Data: []byte("<!doctype html><html><head><title>Rotunda</title></head><body></body></html>")}},
-		brand.Brand{}, func(room rotunda.RoomID) string { return said[room] })
+		brand.Brand{}, func(room rotunda.RoomID, _ url.Values) string { return said[room] })
 	if err != nil {
 		t.Fatal(err)
 	}

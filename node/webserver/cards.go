@@ -3,6 +3,7 @@ package webserver
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"rotunda"
 	"rotunda/control/room"
@@ -13,6 +14,9 @@ import (
 type Replays interface {
 	// Describe returns the replay of a room, or the zero value if it has none that is public.
 	Describe(ctx context.Context, s room.Summary) preview.Replay
+	// Measure returns how long a passage lasts in a replay that Describe has just reported as playable, or 0 if that is not
+	// known yet. It reports false if the passage is outside the replay.
+	Measure(id rotunda.RoomID, p preview.Passage) (time.Duration, bool)
 	// Embeddable reports whether a room has a replay that anyone with its link may play.
 	Embeddable(s *room.State) bool
 }

@@ -9,8 +9,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -102,14 +104,15 @@ func (s *server) addPages(ctx context.Context, mux *http.ServeMux, branding bran
 	cfg := s.Node.HTTP
 	cards := preview.New(preview.Config{
 		Brand: branding, URL: cfg.Public(), Logger: s.Logger,
-		Look: func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
+		Look:    func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
+		Measure: func(id rotunda.RoomID, p preview.Passage) (time.Duration, bool) { return s.Replays.Measure(id, p) },
 	})
 	embeds := embedding.Server{Config: embedding.Config{
 		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard,
 		Look:     func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardOf(ctx, id) },
 		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) },
 	}}
-	pages := web.Handler(branding, func(id rotunda.RoomID) string { return cards.Tags(id) + embeds.Discovery(id) })
+	pages := web.Handler(branding, func(id rotunda.RoomID, query url.Values) string { return cards.Tags(id, query) + embeds.Discovery(id) })
 	mux.Handle("/", pages)
 	serveHostPages(mux, s.API, cards, pages)
 	mux.Handle("GET /embed/{room}", s.API.Admit(http.HandlerFunc(embeds.Player)))

@@ -28,7 +28,9 @@ type previews struct {
 }
 
 type cachedReplay struct {
-	seq uint64 // of the room; every edit and withdrawal increases it
+	seq      uint64 // of the room; every edit and withdrawal increases it
+	final    bool   // false if a later load may return more
+	timeline Index  // only Began, Length and Skips; zero until the file is built
 	preview.Replay
 }
 
@@ -46,29 +48,47 @@ func (p *previews) Describe(ctx context.Context, s room.Summary) preview.Replay 
 	if !s.Recorded && !s.Replay || s.EndedAt == nil || p.expired(*s.EndedAt) {
 		return preview.Replay{}
 	}
-	if known, ok := p.cache.Get(s.ID); ok && known.seq == s.Seq {
+	if known, ok := p.cache.Get(s.ID); ok && known.final && known.seq == s.Seq {
 		return known.Replay
 	}
-	replay, final := p.load(ctx, s.ID)
-	if final {
-		p.cache.Add(s.ID, cachedReplay{s.Seq, replay})
-	}
-	return replay
+	loaded := p.load(ctx, s.ID)
+	loaded.seq = s.Seq
+	p.cache.Add(s.ID, loaded)
+	return loaded.Replay
 }
 
-// load describes a room's replay. final is false if a later call may return more.
-func (p *previews) load(ctx context.Context, id rotunda.RoomID) (r preview.Replay, final bool) {
+// Measure implements webserver.Replays. It reads only what Describe has cached.
+func (p *previews) Measure(id rotunda.RoomID, passage preview.Passage) (time.Duration, bool) {
+	known, _ := p.cache.Get(id)
+	if known.timeline.Length == 0 {
+		return 0, true
+	}
+	length := passageLength(known.timeline, passage)
+	return length, length > 0
+}
+
+// passageLength returns the playing time of a passage, which excludes removed silence and anything outside the file.
+func passageLength(index Index, passage preview.Passage) time.Duration {
+	file := RecordedIndex{Index: index}
+	return max(0, min(file.Position(passage.End), file.Length)-file.Position(passage.Start))
+}
+
+// load describes a room's replay.
+func (p *previews) load(ctx context.Context, id rotunda.RoomID) cachedReplay {
 	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
 	defer cancel()
 	s, err := p.host.Control.Get(ctx, id)
 	if err != nil || s.Recording.Edit.Access == room.AccessPrivate {
-		return r, err == nil
+		return cachedReplay{final: err == nil}
 	}
 	index, err := p.files.Index(ctx, id, "")
 	if errors.Is(err, ErrNone) {
-		return r, false // no audio; the last segments may still be on their way
+		return cachedReplay{} // no audio; the last segments may still be on their way
 	}
-	return preview.Replay{Playable: true, Length: index.Length}, err == nil && index.Complete
+	return cachedReplay{
+		final: err == nil && index.Complete, timeline: Index{Began: index.Began, Length: index.Length, Skips: index.Skips},
+		Replay: preview.Replay{Playable: true, Length: index.Length},
+	}
 }
 
 // Embeddable implements webserver.Replays.

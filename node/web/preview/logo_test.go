@@ -72,7 +72,7 @@ func TestBrandedImages(t *testing.T) {
 
 func TestBrandedTags(t *testing.T) {
 	tags := func(b brand.Brand, id rotunda.RoomID) string {
-		return New(Config{Brand: b, Look: func(id rotunda.RoomID) (Preview, bool) { return tides, id == tides.Room }}).Tags(id)
+		return New(Config{Brand: b, Look: func(id rotunda.RoomID) (Preview, bool) { return tides, id == tides.Room }}).Tags(id, nil)
 	}
 	b := brand.Brand{Name: `"Harbour"`}
 	for _, id := range []rotunda.RoomID{"", tides.Room} {

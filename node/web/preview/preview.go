@@ -28,6 +28,8 @@ type Preview struct {
 	Cancelled bool    // the room ended without having started
 	Replay    Replay  // zero, except for an ended room with a recording
 	Profile   Profile // zero, except for a host's page
+
+	passage bool // the link names a passage, and Replay describes that passage
 }
 
 // Replay describes the recording of an ended room.
@@ -46,28 +48,28 @@ func (r Replay) label(w words) string {
 
 // words are what a card says in one language. Each is a label before a figure or a name, so that no plural is needed.
 type words struct {
-	live, begins, ended, hosted, listening, onStage, locked, open, cancelled, listen, minutes string
+	live, begins, ended, hosted, listening, onStage, locked, open, cancelled, listen, minutes, seconds, passage string
 }
 
 // english is said where the room's language has no words here.
-var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room", "Cancelled", "Listen", "{} min"}
+var english = words{"Live now", "Starts {}", "This room has ended", "Hosted by {}", "Listening: {}", "On stage: {}", "Locked", "Open room", "Cancelled", "Listen", "{} min", "{} s", "Passage"}
 
 // wordsOf are the words in the languages of the web client, by primary subtag.
 func wordsOf(language string) words {
 	primary, _, _ := strings.Cut(strings.ToLower(language), "-")
 	switch primary {
 	case "es":
-		return words{"En directo", "Empieza {}", "Esta sala ha terminado", "Anfitrión: {}", "Escuchan: {}", "En el escenario: {}", "Cerrada", "Ir a la sala", "Cancelada", "Escuchar", "{} min"}
+		return words{"En directo", "Empieza {}", "Esta sala ha terminado", "Anfitrión: {}", "Escuchan: {}", "En el escenario: {}", "Cerrada", "Ir a la sala", "Cancelada", "Escuchar", "{} min", "{} s", "Fragmento"}
 	case "pt":
-		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala", "Cancelada", "Ouvir", "{} min"}
+		return words{"Ao vivo", "Começa {}", "Esta sala terminou", "Anfitrião: {}", "Ouvindo: {}", "No palco: {}", "Trancada", "Ir para a sala", "Cancelada", "Ouvir", "{} min", "{} s", "Trecho"}
 	case "fr":
-		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon", "Annulé", "Écouter", "{} min"}
+		return words{"En direct", "Commence {}", "Ce salon est terminé", "Hôte : {}", "À l’écoute : {}", "Sur scène : {}", "Verrouillé", "Aller au salon", "Annulé", "Écouter", "{} min", "{} s", "Extrait"}
 	case "id":
-		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang", "Dibatalkan", "Dengarkan", "{} mnt"}
+		return words{"Sedang langsung", "Mulai {}", "Ruang ini telah berakhir", "Host: {}", "Mendengarkan: {}", "Di panggung: {}", "Terkunci", "Buka ruang", "Dibatalkan", "Dengarkan", "{} mnt", "{} dtk", "Cuplikan"}
 	case "ar":
-		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة", "أُلغيت", "استمع", "{} د"}
+		return words{"مباشر الآن", "تبدأ {}", "انتهت هذه الغرفة", "المضيف: {}", "المستمعون: {}", "على المنصة: {}", "مقفلة", "انتقل إلى الغرفة", "أُلغيت", "استمع", "{} د", "{} ث", "مقطع"}
 	case "hi":
-		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ", "रद्द", "सुनें", "{} मिनट"}
+		return words{"अभी लाइव", "शुरुआत: {}", "यह रूम समाप्त हुआ", "होस्ट: {}", "सुन रहे हैं: {}", "मंच पर: {}", "लॉक है", "रूम में जाएँ", "रद्द", "सुनें", "{} मिनट", "{} सेकंड", "अंश"}
 	}
 	return english
 }
@@ -87,6 +89,9 @@ func (c Preview) state(w words) string {
 	case room.Ended:
 		if c.Cancelled {
 			return w.cancelled
+		}
+		if c.passage {
+			return passageLabel(w, c.Replay.Length)
 		}
 		if c.Replay.Playable {
 			return c.Replay.label(w)

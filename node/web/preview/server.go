@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strconv"
 	"sync"
 	"time"
@@ -31,10 +32,13 @@ const (
 
 // Config is what a Server needs.
 type Config struct {
-	URL    string                                  // of this node, as browsers have it, without a slash at the end
-	Look   func(id rotunda.RoomID) (Preview, bool) // false: there is no such room, or it is not to be spoken of
-	Brand  brand.Brand
-	Logger *slog.Logger
+	URL  string                                  // of this node, as browsers have it, without a slash at the end
+	Look func(id rotunda.RoomID) (Preview, bool) // false: there is no such room, or it is not to be spoken of
+	// Measure returns how long a passage of a playable replay lasts, or 0 if that is not known yet. It reports false if the
+	// passage is outside the replay.
+	Measure func(id rotunda.RoomID, p Passage) (time.Duration, bool)
+	Brand   brand.Brand
+	Logger  *slog.Logger
 }
 
 // Server answers for the previews of rooms' links: Tags for their pages, ServeHTTP for their pictures.
@@ -94,11 +98,17 @@ func (c Preview) version() string {
 }
 
 // Tags are the lines of HTML that the page of a room, or with "" the page of none, has in its head. All of it is escaped.
-func (s *Server) Tags(id rotunda.RoomID) string {
+// query is that of the page's link, and may name a passage of the room's replay.
+func (s *Server) Tags(id rotunda.RoomID, query url.Values) string {
 	p, separator := pageOfNone(s.cfg.URL, id), "?"
 	p.title = s.cfg.Brand.Title()
 	if c, ok := s.cfg.Look(id); ok {
 		p, separator = pageOf(s.cfg.URL, c), "&"
+		if passage, named := PassageOf(query); named && c.Replay.Playable {
+			if length, inside := s.cfg.Measure(id, passage); inside {
+				p = pageOfPassage(s.cfg.URL, c, passage, length)
+			}
+		}
 	}
 	return s.branded(p, separator)
 }
@@ -129,6 +139,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		http.NotFound(w, r)
 		return
+	}
+	if c.Replay.Playable && r.URL.Query().Has("passage") {
+		c = c.asPassage(0)
 	}
 	shown, fresh := s.pictureOf(c, func(p *painter) ([]byte, error) { return p.paint(c) }), pictureFresh
 	if shown.of != c {
@@ -165,9 +178,17 @@ func serve(w http.ResponseWriter, r *http.Request, p picture, fresh time.Duratio
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(p.png))
 }
 
+// cacheKey returns the key of the preview's image. A room has one image for its own link, and one for all its passages.
+func (c Preview) cacheKey() rotunda.RoomID {
+	if c.passage {
+		return "passage/" + c.Room
+	}
+	return c.Room
+}
+
 // pictureOf is the room's picture: the one that is kept, a new one, or, where too many are wanted, the nearest to it that there is.
 func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) picture {
-	known, ok := s.kept.Get(c.Room)
+	known, ok := s.kept.Get(c.cacheKey())
 	if ok && known.of == c {
 		return known
 	}
@@ -179,7 +200,7 @@ func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) pict
 	}
 	s.drawing.Lock()
 	defer s.drawing.Unlock()
-	if now, ok := s.kept.Get(c.Room); ok && now.of == c { // a concurrent request has drawn it
+	if now, ok := s.kept.Get(c.cacheKey()); ok && now.of == c { // a concurrent request has drawn it
 		return now
 	}
 	b, err := s.draw(paint)
@@ -188,7 +209,7 @@ func (s *Server) pictureOf(c Preview, paint func(*painter) ([]byte, error)) pict
 		return known
 	}
 	drawn := newPicture(c, b)
-	s.kept.Add(c.Room, drawn)
+	s.kept.Add(c.cacheKey(), drawn)
 	return drawn
 }
 

@@ -136,7 +136,7 @@ func TestTags(t *testing.T) {
 		"other": {`<meta property="og:url" content="https://fra-1.example.org/r/other" />`, `<meta property="og:title" content="Rotunda" />`, `content="https://fra-1.example.org/card.png" />`},
 		"":      {`<meta property="og:url" content="https://fra-1.example.org/" />`, `<meta property="og:title" content="Rotunda" />`},
 	} {
-		tags := s.Tags(id)
+		tags := s.Tags(id, nil)
 		for _, w := range want {
 			if !strings.Contains(tags, w) {
 				t.Errorf("%q: no %s in\n%s", id, w, tags)
