@@ -127,7 +127,7 @@ func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifet
 	caller, v := ClaimsOf(ctx), VisitorOf(ctx)
 	c := token.Claims{
 		User: caller.User, Room: id, Role: caller.Role, Manage: caller.Administers(id), ID: caller.ID, Issued: caller.Issued,
-		Expires: a.derivedExpiry(caller, lifetime),
+		Expires: a.derivedExpiry(caller, lifetime), FromOperator: caller.Operator,
 	}
 	if id.Private() && !v.Ticket {
 		c.Via = cmp.Or(v.Proof, token.ViaUser)

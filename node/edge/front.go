@@ -50,7 +50,7 @@ func placeOf(r *http.Request) place {
 		return inRoom
 	case route == "rewind.opus" && !r.URL.Query().Has("recorded"):
 		return inRoom
-	case r.Method == http.MethodGet && (route == "recording.opus" || route == "recording.m4a" || strings.HasPrefix(route, "recording/files/")):
+	case r.Method == http.MethodGet && (route == "recording.opus" || route == "recording.m4a" || strings.HasPrefix(route, "recording/files/") || strings.HasPrefix(route, "recording/tracks/")):
 		return download
 	case path == "/" || under("/r", "/u", "/embed", "/console", "/v1/sign-in") && !strings.HasSuffix(path, ".png"):
 		return atCoreOnly

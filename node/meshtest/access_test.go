@@ -35,10 +35,11 @@ const (
 	onStage      credential = "on-stage"
 	invited      credential = "invited" // to the stage
 	operatorRole credential = "operator"
+	backEnd      credential = "back-end"  // of the room that has ended
 	bystander    credential = "bystander" // a member whom no decision names
 )
 
-var credentials = []credential{member, signedIn, roomToken, invitation, linkOnly, speakerLink, captionURL, onStage, invited, operatorRole, bystander}
+var credentials = []credential{member, signedIn, roomToken, invitation, linkOnly, speakerLink, captionURL, onStage, invited, operatorRole, backEnd, bystander}
 
 const (
 	invitationKey = "invitation-key-0123456789"
@@ -163,7 +164,7 @@ var losses = []loss{
 	}},
 	{name: "issuer banned from the room", hits: issuedByCohost, in: []place{liveRoom}, apply: func(s *scene) { remove(s, s.live, s.cohost.User, `{"ban":true}`) }},
 	{name: "issuer banned from the mesh", hits: issuedByCohost, in: bothRooms, apply: func(s *scene) { banFromMesh(s, s.cohost.User) }},
-	{name: "recording made private", hits: func(c credential) bool { return c != operatorRole }, in: []place{replay}, apply: func(s *scene) {
+	{name: "recording made private", hits: func(c credential) bool { return c != operatorRole && c != backEnd }, in: []place{replay}, apply: func(s *scene) {
 		s.host.Expect(http.StatusOK, "PATCH", api.RoomPath(s.replay, "/recording"), `{"access":"private"}`)
 	}},
 	{name: "recording deleted", hits: func(credential) bool { return true }, in: []place{replay}, apply: func(s *scene) {
@@ -193,6 +194,9 @@ func newScene(t *testing.T) *scene {
 			}
 			if c == roomToken {
 				claims.Room = s.live
+			}
+			if c == backEnd {
+				claims.Room, claims.Manage = s.replay, true
 			}
 			h := &holder{n.WithToken(name, claims), c, s, slow}
 			if c == linkOnly || c == captionURL {
@@ -256,7 +260,7 @@ func TestLosingAccess(t *testing.T) {
 
 			hit := 0
 			for _, c := range connections {
-				c.lost = l.hits(c.credential) && slices.Contains(l.in, c.place) && !(l.byHost && c.forOperators && c.credential == operatorRole)
+				c.lost = l.hits(c.credential) && slices.Contains(l.in, c.place) && !(l.byHost && (c.forOperators && c.credential == operatorRole || c.credential == backEnd))
 				if c.lost {
 					hit++
 				}

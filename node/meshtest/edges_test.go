@@ -97,6 +97,9 @@ func TestRoomOnEdges(t *testing.T) {
 			if audio, err := opus.DecodeFile(file.Body, 60*pcm.Rate); err != nil || len(audio) < 4*pcm.Rate {
 				t.Errorf("the recording has %d s of audio (%v), want at least 4 s", len(audio)/pcm.Rate, err)
 			}
+			if r := ada.Request("GET", api.RoomPath(room, "/recording/tracks/"+string(ada.User)), ""); r.Status != http.StatusTemporaryRedirect {
+				t.Errorf("the edge responds to a request for a track with %d, want a redirect", r.Status)
+			}
 			if got := recordedPackets(t, room, m.near, other); len(got) > 0 {
 				t.Errorf("the edges store %d recorded packets", len(got))
 			}

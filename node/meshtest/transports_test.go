@@ -45,8 +45,8 @@ type transport struct {
 	prepare func(t *testing.T, h *holder) dialer
 }
 
-func anyClient(c credential) bool { return c != captionURL }
-func withToken(c credential) bool { return c != captionURL && c != linkOnly }
+func anyClient(c credential) bool { return c != captionURL && c != backEnd }
+func withToken(c credential) bool { return anyClient(c) && c != linkOnly }
 
 // playsReplay reports whether a credential is valid in the room that has ended.
 func playsReplay(c credential) bool { return c != captionURL && c != roomToken && c != invited }
@@ -121,6 +121,9 @@ var transports = []transport{
 			return h.download(h.Anonymous(h.Base), api.RoomPath(h.scene.replay, "/recording/files/board.opus?token="+link.Token))
 		},
 	},
+	{name: "separate track", kind: access.Download, operations: []string{"getSpeakerTrack"}, place: replay, accepts: only(backEnd), prepare: func(_ *testing.T, h *holder) dialer {
+		return h.download(h.Client, api.RoomPath(h.scene.replay, "/recording/tracks/"+string(h.scene.host.User)))
+	}},
 	{name: "caption URL", accepts: only(captionURL), prepare: func(_ *testing.T, h *holder) dialer {
 		return func(ctx context.Context) (func() bool, error) { // it has no connection, so a refused post counts as its end
 			post := func() error {

@@ -132,6 +132,7 @@ func (k *Keyring) check(now time.Time, raw string, audiences ...string) (Claims,
 	}
 	if audiences[0] == AudienceDownload {
 		c.Via, _ = decoded.MapClaims["via"].(string)
+		c.FromOperator, _ = decoded.MapClaims["operator"].(bool)
 	}
 	return c, nil
 }

@@ -20,7 +20,11 @@ func (s *Signer) MintDownload(c Claims) (string, error) {
 	if c.Room == "" {
 		return "", errors.New("mint: a download token needs a room")
 	}
-	return s.mintWith(c, AudienceDownload, jwt.MapClaims{"via": c.Via})
+	extra := jwt.MapClaims{"via": c.Via}
+	if c.FromOperator {
+		extra["operator"] = true
+	}
+	return s.mintWith(c, AudienceDownload, extra)
 }
 
 // CheckDownload is like Check, but accepts only download tokens.

@@ -93,6 +93,8 @@ type Claims struct {
 	// Via is set only in a download token. It says what admitted the holder to a private room: ViaUser, or the hash of a link's
 	// key. It is empty if the holder's own token was for that room.
 	Via string
+	// FromOperator is set only in a download token. It says that Manage stands for an operator, and not for the room's backend.
+	FromOperator bool `json:",omitempty"`
 	// Only is set only in a room token. Unlike Room, it grants nothing.
 	Only rotunda.RoomID `json:",omitempty"`
 	// Raw is the token itself. It is not a claim, and is set only at an edge, which passes it on with the holder's commands.

@@ -25,7 +25,8 @@ import (
 	"rotunda/node/feature/recording/segment"
 )
 
-// A cached file is named recording-KEY[-LANGUAGE][.part]=HASH, and a file derived from it has +NAME=HASH appended.
+// A cached file is named recording-KEY[-VARIANT][.part]=HASH, and a file derived from it has +NAME=HASH appended.
+// VARIANT is empty for the floor, the language of a channel, or track_DIGEST for a speaker's track.
 // KEY identifies the consents and trim points, .part marks an incomplete recording, and HASH is the hash of the content.
 const (
 	filePrefix, tempPrefix = "recording-", "making-"
@@ -53,10 +54,10 @@ type builder struct {
 
 	builds      singleflight.Group // keyed by the file's path
 	buildSlot   chan struct{}      // semaphore: one file is built at a time, which leaves CPU time for live rooms
-	channelSlot chan struct{}      // like buildSlot, for channels: one without premixes takes minutes, and must not delay other replays
+	channelSlot chan struct{}      // like buildSlot, for channels and tracks: a channel without premixes takes minutes, and must not delay other replays
 	stopped     chan struct{}      // closed when Store.Run ends
 
-	incomplete perRoom[map[string]incompleteFile] // by language; the maps are never modified in place
+	incomplete perRoom[map[string]incompleteFile] // by variant; the maps are never modified in place
 }
 
 // cacheStem returns the path prefix that the room's current cached files share.
@@ -65,12 +66,12 @@ func (d *disk) cacheStem(id rotunda.RoomID, room Room) string {
 	return filepath.Join(d.dir(id), filePrefix+key)
 }
 
-// fileStem returns the path prefix of the floor's or a channel's file.
-func (d *disk) fileStem(id rotunda.RoomID, room Room, language string) string {
-	if language == "" {
+// fileStem returns the path prefix of the floor's file or of a variant.
+func (d *disk) fileStem(id rotunda.RoomID, room Room, variant string) string {
+	if variant == "" {
 		return d.cacheStem(id, room)
 	}
-	return d.cacheStem(id, room) + "-" + language
+	return d.cacheStem(id, room) + "-" + variant
 }
 
 // Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of
@@ -102,6 +103,11 @@ func (s *Store) File(ctx context.Context, id rotunda.RoomID, language string) (*
 
 // file implements Store.File.
 func (b *builder) file(ctx context.Context, id rotunda.RoomID, language string) (*os.File, error) {
+	return b.open(ctx, id, language, func(ctx context.Context, room Room) (string, error) { return b.buildFile(ctx, id, room, language) })
+}
+
+// open opens the current file of a variant. If there is none, it calls build, which returns the file's path.
+func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, build func(context.Context, Room) (string, error)) (*os.File, error) {
 	for {
 		room, err := b.catalog.room(ctx, id)
 		if err != nil {
@@ -110,22 +116,22 @@ func (b *builder) file(ctx context.Context, id rotunda.RoomID, language string) 
 		if len(room.Speakers) == 0 || room.Delete != "" {
 			return nil, ErrNone
 		}
-		stem := b.disk.fileStem(id, room, language)
+		stem := b.disk.fileStem(id, room, variant)
 		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
 			return f, err
 		}
 		if f, err := openCached(stem + partSuffix); err == nil {
-			if !b.improvable(ctx, id, room, language) {
+			if !b.improvable(ctx, id, room, variant) {
 				return f, nil
 			}
 			f.Close()
 		}
-		f, err := b.buildAndOpen(ctx, stem, language, func() (string, error) { return b.buildFile(context.WithoutCancel(ctx), id, room, language) })
+		f, err := b.buildAndOpen(ctx, stem, variant, func() (string, error) { return build(context.WithoutCancel(ctx), room) })
 		if err == nil || ctx.Err() != nil {
 			return f, err
 		}
 		// Try again only if a trim or a withdrawal has changed the recording meanwhile.
-		if now, late := b.catalog.room(ctx, id); late != nil || b.disk.fileStem(id, now, language) == stem {
+		if now, late := b.catalog.room(ctx, id); late != nil || b.disk.fileStem(id, now, variant) == stem {
 			return nil, err
 		}
 	}
@@ -138,8 +144,8 @@ type incompleteFile struct {
 }
 
 // improvable reports whether rebuilding an incomplete file may add audio.
-func (b *builder) improvable(ctx context.Context, id rotunda.RoomID, room Room, language string) bool {
-	st := b.incomplete.get(id)[language]
+func (b *builder) improvable(ctx context.Context, id rotunda.RoomID, room Room, variant string) bool {
+	st := b.incomplete.get(id)[variant]
 	if len(st.missing) == 0 {
 		return !time.Now().Before(st.retry)
 	}
@@ -188,9 +194,9 @@ type built struct {
 
 // start builds a file, or joins the build in progress for the same stem. The build continues if the caller stops
 // waiting. done is called when the build has ended.
-func (b *builder) start(stem, language string, build func() (path string, err error), done func()) <-chan built {
+func (b *builder) start(stem, variant string, build func() (path string, err error), done func()) <-chan built {
 	result, slot := make(chan built, 1), b.buildSlot
-	if language != "" {
+	if variant != "" {
 		slot = b.channelSlot
 	}
 	go func() {
@@ -222,8 +228,8 @@ func await(ctx context.Context, result <-chan built) (*os.File, error) {
 }
 
 // buildAndOpen builds a file and opens it.
-func (b *builder) buildAndOpen(ctx context.Context, stem, language string, build func() (path string, err error)) (*os.File, error) {
-	return await(ctx, b.start(stem, language, build, func() {}))
+func (b *builder) buildAndOpen(ctx context.Context, stem, variant string, build func() (path string, err error)) (*os.File, error) {
+	return await(ctx, b.start(stem, variant, build, func() {}))
 }
 
 // openCached opens the file whose path is stem followed by a hash, and marks it as recently used.
@@ -309,7 +315,6 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 	if err != nil {
 		return "", err
 	}
-	incomplete := func() bool { return len(v.missing) > 0 || v.failed.Load() }
 	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
 	sources := b.surveyor.allSources(ctx, id, v, slowLimits)
 	p.Languages = languages(sources, room)
@@ -317,14 +322,19 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
 		path, err = b.cache(id, func(w io.Writer) error { return b.play(w, id, from, &p) }, func(hash string) (string, error) {
-			stem := b.disk.fileStem(id, room, language)
-			if now, err := b.catalog.room(ctx, id); err != nil || b.disk.fileStem(id, now, language) != stem {
-				return "", cmp.Or(err, errChanged)
+			path, err := b.place(ctx, id, room, language, hash, v)
+			if err != nil {
+				return "", err
 			}
-			return b.disk.placeFile(id, stem, hash, !incomplete(), &p)
+			return path, b.disk.writeIndex(path, &p)
 		})
 	}
-	if !incomplete() {
+	return b.noteIncomplete(id, language, v, path, err)
+}
+
+// noteIncomplete returns the result of a build from the view v. If v is incomplete, it records when to build again.
+func (b *builder) noteIncomplete(id rotunda.RoomID, variant string, v *view, path string, err error) (string, error) {
+	if !v.incomplete() {
 		return path, err
 	}
 	if errors.Is(err, ErrNone) {
@@ -338,15 +348,20 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 	b.incomplete.update(id, func(old *map[string]incompleteFile) {
 		files := map[string]incompleteFile{}
 		maps.Copy(files, *old)
-		files[language], *old = file, files
+		files[variant], *old = file, files
 	})
 	return path, err
 }
 
-// placeFile returns the path for a newly built file. It writes the file's index and removes earlier incomplete builds.
-func (d *disk) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p *fileWriter) (string, error) {
+// place returns the path for a file that was built from the view v, and removes earlier incomplete builds. It fails if the
+// recording has changed meanwhile.
+func (b *builder) place(ctx context.Context, id rotunda.RoomID, room Room, variant, hash string, v *view) (string, error) {
+	d, stem := b.disk, b.disk.fileStem(id, room, variant)
+	if now, err := b.catalog.room(ctx, id); err != nil || d.fileStem(id, now, variant) != stem {
+		return "", cmp.Or(err, errChanged)
+	}
 	path := stem + "=" + hash
-	if !complete {
+	if v.incomplete() {
 		path = stem + partSuffix + "=" + hash
 	}
 	d.changing.Lock()
@@ -358,6 +373,13 @@ func (d *disk) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p 
 			}
 		}
 	}
+	return path, nil
+}
+
+// writeIndex writes the index of the file at path.
+func (d *disk) writeIndex(path string, p *fileWriter) error {
+	d.changing.Lock()
+	defer d.changing.Unlock()
 	// The same content may be cached already. Its index is replaced, because another holder may have added languages.
 	_, replaced, _ := measure(path + indexSuffix)
 	index, err := p.encodeIndex()
@@ -366,7 +388,7 @@ func (d *disk) placeFile(id rotunda.RoomID, stem, hash string, complete bool, p 
 	}
 	_, n, _ := measure(path + indexSuffix)
 	d.cached.Add(n - replaced)
-	return path, err
+	return err
 }
 
 // play writes the trimmed program to out.

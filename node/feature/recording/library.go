@@ -22,6 +22,10 @@ type files interface {
 	Export(ctx context.Context, s *room.State, language string, format AudioFormat) (f RecordedFile, name string, err error)
 	// Index describes the recording's content.
 	Index(ctx context.Context, id rotunda.RoomID, language string) (RecordedIndex, error)
+	// Speakers returns the speakers who have a separate track. An interpreter maps to a language, and others to "".
+	Speakers(ctx context.Context, id rotunda.RoomID) (map[rotunda.SSRC]string, error)
+	// Track returns a speaker's separate track and a name for the file. The error wraps errNoTrack if the user has none.
+	Track(ctx context.Context, s *room.State, user rotunda.UserID) (f RecordedFile, name string, err error)
 }
 
 // library implements files with a Store.

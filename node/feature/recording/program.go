@@ -38,13 +38,18 @@ func newProgram(all []segment.Source, language string, consenting map[rotunda.SS
 func languages(all []segment.Source, room Room) []string {
 	found := map[string]bool{}
 	for _, s := range all {
-		begun := time.UnixMicro(s.Begun)
-		trimmed := begun.Add(segmentDuration+writeEvery).Before(room.TrimStart) || !room.TrimEnd.IsZero() && begun.After(room.TrimEnd)
-		if s.Label != "" && s.SSRC != premixSSRC && !trimmed && infoOf(s).consented(room.Speakers) {
+		if s.Label != "" && room.plays(s) {
 			found[s.Label.Language()] = true
 		}
 	}
 	return sortedKeys(found)
+}
+
+// plays reports whether a segment has a speaker's audio with all consents, and may lie between the trim points.
+func (r Room) plays(s segment.Source) bool {
+	begun := time.UnixMicro(s.Begun)
+	trimmed := begun.Add(segmentDuration+writeEvery).Before(r.TrimStart) || !r.TrimEnd.IsZero() && begun.After(r.TrimEnd)
+	return s.SSRC != premixSSRC && !trimmed && infoOf(s).consented(r.Speakers)
 }
 
 // premixName returns the identity of the segment that stores a mixed span. It contains the digest of the span's

@@ -63,6 +63,7 @@ func (a *routes) register() {
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
 	a.registerConsent()
 	a.registerDownloads()
+	a.registerTracks()
 	a.registerOperator()
 	api.Register(a, api.Operation{
 		ID: "getRecordingIndex", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a recording's index",

@@ -93,8 +93,17 @@ func (a *routes) download(ctx context.Context, id, language string, format Audio
 		return nil, err
 	}
 	who, _ := api.OptionalClaims(ctx)
-	rule := func(now *room.State) error {
-		if err := a.mayPlay(now, who); err != nil {
+	rule := untilWithdrawal(s, func(now *room.State) error { return a.mayPlay(now, who) })
+	return a.Download(s, access.Download, rule, func(w http.ResponseWriter, r *http.Request) error {
+		return a.serveFile(w, r, s, channel, format)
+	}), nil
+}
+
+// untilWithdrawal returns the rule of a download that began in the state s. It lasts while allowed returns nil and no
+// speaker withdraws.
+func untilWithdrawal(s *room.State, allowed func(*room.State) error) func(*room.State) error {
+	return func(now *room.State) error {
+		if err := allowed(now); err != nil {
 			return err
 		}
 		if withdrawn(s, now) {
@@ -102,9 +111,6 @@ func (a *routes) download(ctx context.Context, id, language string, format Audio
 		}
 		return nil
 	}
-	return a.Download(s, access.Download, rule, func(w http.ResponseWriter, r *http.Request) error {
-		return a.serveFile(w, r, s, channel, format)
-	}), nil
 }
 
 // withdrawn reports whether a speaker has withdrawn their consent between two states of a room.
@@ -125,18 +131,23 @@ func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State
 	if err != nil {
 		return a.recordingError(s, err)
 	}
+	a.sendFile(w, r, f, format, "inline", name)
+	return nil
+}
+
+// sendFile responds with a file or a range of it, and closes the file.
+func (a *routes) sendFile(w http.ResponseWriter, r *http.Request, f RecordedFile, format AudioFormat, disposition, name string) {
 	defer f.File.Close()
 	_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
 	h := w.Header()
 	h.Set("Content-Type", contentTypes[format])
-	h.Set("Content-Disposition", mime.FormatMediaType("inline", map[string]string{"filename": name}))
+	h.Set("Content-Disposition", mime.FormatMediaType(disposition, map[string]string{"filename": name}))
 	h.Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
 	if !f.Complete {
 		h.Set("Cache-Control", "no-store")
 	}
 	http.ServeContent(w, r, "", time.Time{}, f.File) // no Last-Modified: it would differ between nodes
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
-	return nil
 }
 
 func (a *routes) createDownloadToken(ctx context.Context, in *downloadCall) (*api.BodyOf[downloadToken], error) {

@@ -45,6 +45,14 @@ func (s *fakeRecordings) Index(context.Context, rotunda.RoomID, string) (Recorde
 	}}}, nil
 }
 
+func (s *fakeRecordings) Speakers(context.Context, rotunda.RoomID) (map[rotunda.SSRC]string, error) {
+	return map[rotunda.SSRC]string{s.ada: ""}, s.err
+}
+
+func (s *fakeRecordings) Track(ctx context.Context, state *room.State, _ rotunda.UserID) (RecordedFile, string, error) {
+	return s.Export(ctx, state, "", FormatOpus)
+}
+
 // serve adds the routes of recordings to an API.
 func (s *fakeRecordings) serve(c *api.Config, allowed bool) {
 	a := &routes{files: s, offer: api.RecordingOffer{Allowed: allowed, Keep: time.Hour}}

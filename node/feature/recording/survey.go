@@ -104,6 +104,20 @@ func (v *view) recording() bool {
 	return open
 }
 
+// incomplete reports whether audio may be missing because a holder was unreachable or a read has failed.
+func (v *view) incomplete() bool { return len(v.missing) > 0 || v.failed.Load() }
+
+// keep removes all segments from the view except the wanted ones.
+func (v *view) keep(wanted func(segmentInfo) bool) {
+	unwanted := func(p segmentInfo) bool { return !wanted(p) }
+	v.own.Segments = slices.DeleteFunc(slices.Clone(v.own.Segments), unwanted)
+	for node, l := range v.peers {
+		l.Segments = slices.DeleteFunc(l.Segments, unwanted)
+		v.peers[node] = l
+	}
+	v.bucket.objects = slices.DeleteFunc(v.bucket.objects, func(o object) bool { return unwanted(o.segmentInfo) })
+}
+
 // valid returns the segments in l that no known withdrawal excludes.
 func (v *view) valid(l listing) []segmentInfo {
 	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.held()) })

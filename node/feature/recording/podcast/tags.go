@@ -48,7 +48,7 @@ func line(s string) string {
 // FileName returns a name without extension that is unique to the room and safe on every file system: the date, the title's
 // letters and digits, and the room's id.
 func (t Tags) FileName(id rotunda.RoomID) string {
-	return t.name(id, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) })
+	return t.name(id, inFileName)
 }
 
 // URLName is like FileName, but has only ASCII characters. Some podcast clients do not decode escapes in URLs.
@@ -57,9 +57,22 @@ func (t Tags) URLName(id rotunda.RoomID) string {
 }
 
 func (t Tags) name(id rotunda.RoomID, keep func(rune) bool) string {
-	slug := []rune(strings.Join(strings.FieldsFunc(strings.ToLower(t.Title), func(r rune) bool { return !keep(r) }), "-"))
-	prefix := t.Date.UTC().Format(time.DateOnly) + "-" + string(slug[:min(len(slug), slugMax)])
-	return strings.TrimSuffix(prefix, "-") + "-" + string(id)
+	return strings.TrimSuffix(t.Date.UTC().Format(time.DateOnly)+"-"+slug(t.Title, slugMax, keep), "-") + "-" + string(id)
+}
+
+// TrackName is like FileName for the separate track of the speaker t.Author. It shortens the title to make room for the
+// speaker's name.
+func (t Tags) TrackName(id rotunda.RoomID) string {
+	t.Title = slug(t.Title, slugMax/2, inFileName)
+	return strings.TrimRight(t.FileName(id)+"-"+slug(t.Author, slugMax/2, inFileName), "-")
+}
+
+func inFileName(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) }
+
+// slug returns up to limit characters of text in lower case, with a hyphen for each run of characters that it does not keep.
+func slug(text string, limit int, keep func(rune) bool) string {
+	runes := []rune(strings.Join(strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !keep(r) }), "-"))
+	return string(runes[:min(len(runes), limit)])
 }
 
 var errNotOpus = errors.New("not an Ogg Opus file with a one-page comment header")
@@ -97,6 +110,26 @@ func (t Tags) WriteOgg(dst io.Writer, src io.Reader) error {
 	}
 	_, err = io.Copy(dst, src)
 	return err
+}
+
+// NewOggTagger returns a writer that does the work of WriteOgg. The first write must contain both header pages.
+func (t Tags) NewOggTagger(dst io.Writer) io.Writer { return &oggTagger{dst: dst, tags: t} }
+
+type oggTagger struct {
+	dst    io.Writer
+	tags   Tags
+	tagged bool
+}
+
+func (w *oggTagger) Write(b []byte) (int, error) {
+	if w.tagged {
+		return w.dst.Write(b)
+	}
+	w.tagged = true
+	if err := w.tags.WriteOgg(w.dst, bytes.NewReader(b)); err != nil {
+		return 0, err
+	}
+	return len(b), nil
 }
 
 // readPage reads exactly one Ogg page (RFC 3533 §6) and returns its bytes.

@@ -19,6 +19,8 @@ var tags = Tags{
 func TestFileNames(t *testing.T) {
 	for _, c := range [][2]string{
 		{tags.FileName("k3v9"), "2026-03-04-q-a-live-2-3-встреча-k3v9"},
+		{tags.TrackName("k3v9"), "2026-03-04-q-a-live-2-3-встреча-k3v9-ada"},
+		{Tags{Author: "../🎙", Date: tags.Date}.TrackName("k3v9"), "2026-03-04-k3v9"},
 		{tags.URLName("k3v9"), "2026-03-04-q-a-live-2-3-k3v9"},
 		{Tags{Title: "🎙", Date: tags.Date}.URLName("k3v9"), "2026-03-04-k3v9"},
 	} {
