@@ -13,12 +13,14 @@ const (
 	controlRooms       = 5000
 	decisionsPerSecond = 1000
 	coresPerRegion     = 2
+	logNodes           = 5 // the first core nodes store the log, and watch all of it
 )
 
 // The bytes of one decision on the wire, measured with edits of titles between real nodes.
 const (
-	watchBytes = 1700 // from etcd to one core node; also an upper bound for the watch of a single room
-	feedBytes  = 1700 // from a core node to an edge that serves the room
+	summaryBytes = 700  // from etcd to every core node, for the lobby
+	watchBytes   = 1000 // from etcd to a core node that watches the room
+	feedBytes    = 1700 // from a core node to an edge that serves the room
 )
 
 // ControlReport is the traffic that decisions cause when the listeners are spread over many rooms.
@@ -27,7 +29,7 @@ type ControlReport struct {
 	Edges           int     `json:"edges"`
 	EdgesPerRoom    float64 `json:"edges_per_room"`
 	EtcdMB          float64 `json:"etcd_sends_mb_per_s"`
-	EtcdWithoutMB   float64 `json:"etcd_sends_without_edges_mb_per_s"` // if every node were a core node
+	EtcdWithoutMB   float64 `json:"etcd_sends_without_edges_mb_per_s"` // at least, if every node were a core node
 	BusiestUpdates  float64 `json:"busiest_core_updates_per_s"`
 	BusiestMB       float64 `json:"busiest_core_sends_mb_per_s"`
 	BusiestReceives float64 `json:"busiest_core_receives_mb_per_s"`
@@ -35,7 +37,7 @@ type ControlReport struct {
 
 // controlLoad places the listeners of many rooms on random edges, and counts the messages that decisions cause.
 func controlLoad(cfg Large) ControlReport {
-	r := ControlReport{Cores: coresPerRegion * cfg.Regions, EtcdWithoutMB: float64(cfg.Nodes) * decisionsPerSecond * watchBytes / 1e6}
+	r := ControlReport{Cores: coresPerRegion * cfg.Regions, EtcdWithoutMB: float64(cfg.Nodes) * decisionsPerSecond * summaryBytes / 1e6}
 	r.Edges = cfg.Nodes - r.Cores
 	coreOf := make([]int, r.Edges)
 	for e := range coreOf {
@@ -60,12 +62,17 @@ func controlLoad(cfg Large) ControlReport {
 			}
 		}
 	}
-	for _, extra := range watches {
-		r.EtcdMB += (decisionsPerSecond + extra) * watchBytes / 1e6
+	receives := make([]float64, r.Cores)
+	for core, watched := range watches {
+		if core < logNodes {
+			watched = decisionsPerSecond
+		}
+		receives[core] = (decisionsPerSecond*summaryBytes + watched*watchBytes) / 1e6
+		r.EtcdMB += receives[core]
 	}
 	r.BusiestUpdates = slices.Max(updates)
 	r.BusiestMB = r.BusiestUpdates * feedBytes / 1e6
-	r.BusiestReceives = (decisionsPerSecond + watches[slices.Index(updates, r.BusiestUpdates)]) * watchBytes / 1e6
+	r.BusiestReceives = slices.Max(receives)
 	return r
 }
 
@@ -85,15 +92,15 @@ func (r ControlReport) page(p func(string, ...any)) {
 	p("## Control plane")
 	p("")
 	p("This section counts messages, and does not run the control plane. The listeners are in %s rooms, of which the nth largest has a share proportional to 1/n.", thousands(controlRooms))
-	p("Each listener uses a random edge. The rooms share %s decisions a second equally, and each decision takes %s bytes on each connection, as measured between", thousands(decisionsPerSecond), thousands(feedBytes))
-	p("real nodes. Every core node watches all rooms, and also each room that one of its edges serves.")
+	p("Each listener uses a random edge. The rooms share %s decisions a second equally. The sizes are those of edited titles between real nodes.", thousands(decisionsPerSecond))
+	p("Every core node receives a summary of %d bytes, and %s bytes more if it stores the log or one of its edges serves the room. Such an edge receives %s bytes.", summaryBytes, thousands(watchBytes), thousands(feedBytes))
 	p("")
 	p("| | |")
 	p("|---|---|")
 	p("| core nodes and edges | %d and %s |", r.Cores, thousands(r.Edges))
 	p("| edges that serve a room, mean | %.0f |", r.EdgesPerRoom)
 	p("| etcd sends | %.0f MB/s |", r.EtcdMB)
-	p("| etcd would send if every node were a core node | %s MB/s |", thousands(int(r.EtcdWithoutMB)))
+	p("| etcd would send if every node were a core node | at least %s MB/s |", thousands(int(r.EtcdWithoutMB)))
 	p("| the busiest core node receives from etcd | %.1f MB/s |", r.BusiestReceives)
 	p("| the busiest core node sends to its edges | %s updates a second, %.1f MB/s |", thousands(int(r.BusiestUpdates)), r.BusiestMB)
 }

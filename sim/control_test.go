@@ -7,8 +7,8 @@ import (
 
 func TestControlLoad(t *testing.T) {
 	idle := controlLoad(Large{Seed: 1, Nodes: 2000, Regions: 30})
-	if math.Abs(idle.EtcdMB-60*1.7) > 1e-6 || idle.BusiestUpdates != 0 {
-		t.Errorf("without listeners: %+v, want one watch for each of 60 core nodes and no updates", idle)
+	if math.Abs(idle.EtcdMB-(60*0.7+5*1.0)) > 1e-6 || idle.BusiestUpdates != 0 {
+		t.Errorf("without listeners: %+v, want summaries for 60 core nodes, entries for 5 and no updates", idle)
 	}
 	// The only edge serves every room, so its core node passes on every decision.
 	if one := controlLoad(Large{Seed: 1, Nodes: 7, Regions: 3, Listeners: 100_000}); math.Abs(one.BusiestUpdates-decisionsPerSecond) > 1e-6 {
