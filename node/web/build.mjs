@@ -6,6 +6,7 @@ import { build, transform } from "esbuild";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
+import { wholeFirstLoad } from "./first-load.mjs";
 import { readCatalogue, references, splitLanguages, staticImports } from "./messages.mjs";
 import { onDemandStyles } from "./styles.mjs";
 import { clientTypes } from "./types.mjs";
@@ -41,7 +42,7 @@ const styles = onDemandStyles(options.target);
 // The first pass finds the sources of the first screens, and the second builds only their messages into the first load.
 const { inputs } = (await build({ ...options, plugins: [styles], write: false })).metafile;
 const firstSources = await Promise.all([...staticImports(inputs, "src/main.tsx")].filter((file) => file.startsWith("src/")).map((file) => readFile(path.join(here, file), "utf8")));
-const { metafile } = await build({ ...options, plugins: [styles, splitLanguages(references(firstSources))] });
+const { metafile } = await build({ ...options, plugins: [styles, splitLanguages(references(firstSources)), wholeFirstLoad(inputs)] });
 
 const relative = (file) => path.relative(dist, path.join(here, file)).replaceAll("\\", "/");
 const outputs = Object.entries(metafile.outputs);

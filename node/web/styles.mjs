@@ -12,12 +12,18 @@ export function onDemandStyles(target) {
   return {
     name: "on-demand-styles",
     setup({ onLoad, onResolve }) {
-      onResolve({ filter: /\.css$/ }, (asked) => (asked.kind === "import-statement" ? { path: path.resolve(asked.resolveDir, asked.path), suffix: "?script" } : undefined));
+      onResolve({ filter: /\.css$/ }, (asked) =>
+        asked.kind === "import-statement" ? { path: path.resolve(asked.resolveDir, asked.path), suffix: "?script" } : undefined,
+      );
       onLoad({ filter: /\.css$/ }, async (file) => {
         if (file.suffix !== "?script") return undefined;
         const { code } = await transform(await readFile(file.path, "utf8"), { loader: "css", minify: true, charset: "utf8", target });
         const rule = JSON.stringify(`@media all{${code.trim()}}`); // insertRule accepts only one rule
-        return { contents: `const { sheet } = document.querySelector("link[rel=stylesheet]"); sheet.insertRule(${rule}, sheet.cssRules.length);`, loader: "js", watchFiles: [file.path] };
+        return {
+          contents: `const { sheet } = document.querySelector("link[rel=stylesheet]"); sheet.insertRule(${rule}, sheet.cssRules.length);`,
+          loader: "js",
+          watchFiles: [file.path],
+        };
       });
     },
   };

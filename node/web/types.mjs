@@ -6,13 +6,18 @@ import path from "node:path";
 
 const here = import.meta.dirname;
 /** Matches a top-level declaration in tsc's output, with its doc comment. */
-const declaration = /(?:^\/\*\*[^\n]*(?:\n [^\n]*)*\n)?^(?:export )?(?:declare )?(?:interface|type|const|function|class|abstract class) (\w+)[^\n]*(?:\n(?!\/\*\*|export|declare|import)[^\n]*)*/gm;
+const declaration =
+  /(?:^\/\*\*[^\n]*(?:\n [^\n]*)*\n)?^(?:export )?(?:declare )?(?:interface|type|const|function|class|abstract class) (\w+)[^\n]*(?:\n(?!\/\*\*|export|declare|import)[^\n]*)*/gm;
 
 /** clientTypes returns the text of two .d.ts files. The client's is self-contained, and the hooks' imports from it. */
 export async function clientTypes() {
   const out = await mkdtemp(path.join(tmpdir(), "rotunda-types-"));
   try {
-    const { status, stdout } = spawnSync(path.join(here, "node_modules/.bin/tsc"), ["-p", here, "--rootDir", here, "--noCheck", "--declaration", "--emitDeclarationOnly", "--noEmit", "false", "--outDir", out], { encoding: "utf8" });
+    const { status, stdout } = spawnSync(
+      path.join(here, "node_modules/.bin/tsc"),
+      ["-p", here, "--rootDir", here, "--noCheck", "--declaration", "--emitDeclarationOnly", "--noEmit", "false", "--outDir", out],
+      { encoding: "utf8" },
+    );
     if (status !== 0) throw new Error(`tsc: ${stdout}`);
     const react = await readFile(path.join(out, "src/client/react.d.ts"), "utf8");
     return { client: await bundle(path.join(out, "src/client/client.d.ts")), react: react.replaceAll('"./client.ts"', '"./v1.js"') };
@@ -56,7 +61,10 @@ async function bundle(entry) {
 /** parse returns a file's declarations, imports and re-exports. */
 function parse(text) {
   const from = new Map();
-  for (const [, names, file] of text.matchAll(/^import (?:type )?\{([^}]*)\} from "([^"]+)"/gm)) for (const name of names.split(",")) from.set(name.trim(), file);
-  const reexports = [...text.matchAll(/^export \{([^}]*)\};/gm)].flatMap(([, names]) => names.split(",").map((name) => name.trim())).filter((name) => name !== "");
+  for (const [, names, file] of text.matchAll(/^import (?:type )?\{([^}]*)\} from "([^"]+)"/gm))
+    for (const name of names.split(",")) from.set(name.trim(), file);
+  const reexports = [...text.matchAll(/^export \{([^}]*)\};/gm)]
+    .flatMap(([, names]) => names.split(",").map((name) => name.trim()))
+    .filter((name) => name !== "");
   return { own: new Map([...text.matchAll(declaration)].map(([whole, name]) => [name, whole.trimEnd()])), from, reexports };
 }

@@ -201,7 +201,7 @@ const scenarios = {
     before.close();
     const room = await speaker(); // as after a reload
     equal("muted", room.state.muted, true);
-    await until("the others see the user as muted", () => room.state.room.participants.sam.muted);
+    await until("the others see the user as muted", () => room.state.people.find(({ user }) => user === "sam").muted);
   },
 
   async "a guest stays the same user"() {

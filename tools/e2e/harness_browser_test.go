@@ -344,9 +344,9 @@ func (p *page) speaks(language string) {
 	p.until("is written in "+language, fmt.Sprintf(`document.documentElement.lang === %q`, language), patience)
 }
 
-// painted waits for two frames: the layout after a change, and its painting.
+// painted waits for two frames: the layout after a change, and its painting. A hidden page has no frames.
 func (p *page) painted() {
-	const painted = `new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))`
+	const painted = `document.hidden ? Promise.resolve(true) : new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))`
 	_, _ = chromedp.Run(p.ctx, chromedp.Evaluate[bool](painted, chromedp.EvalAwaitPromise))
 }
 

@@ -56,7 +56,14 @@ func TestSystemMediaControls(t *testing.T) {
 	}
 	shows := func(want string) {
 		t.Helper()
-		until(t, "the system shows "+want, func() bool { return playerctl("metadata", "--format", "{{status}}: {{title}} by {{artist}}") == want })
+		last := ""
+		until(t, "the system shows "+want, func() bool {
+			if got := playerctl("metadata", "--format", "{{status}}: {{title}} by {{artist}}"); got != last {
+				last = got
+				t.Logf("the system shows %q", got)
+			}
+			return last == want
+		})
 	}
 	bob := openBrowser(t, "Bob", bobsVoice.record(t), chromedp.ExecPath("chromium"), chromedp.Env(bus, "DISPLAY=:"+display),
 		chromedp.Flag("headless", false), chromedp.Flag("mute-audio", false))

@@ -41,12 +41,13 @@ func TestPageSoundCheck(t *testing.T) {
 	bob.open(mesh.urls[0] + "/r/" + room + "?raw#speak=" + key)
 	bob.fill("Your name", "Bob")
 	bob.look("speaker-link")
-	bob.press("Join as speaker") // one press to join, and one to speak
+	bob.press("Go backstage") // one press to join, and one to speak
 	bob.hears(adasVoice, true)
 	bob.press("Unmute")
 	ada.hears(bobsVoice, true)
 	ada.doesNotSee("You are live")
 	ada.until("has no link that would close her microphone", `!document.querySelector('main a[href^="/u/"]')`, patience)
+	ada.sees("Waiting for the start: 1")
 	cyd.hearsNothing()
 	cyd.screen("backstage-waiting")
 	ada.screen("backstage")

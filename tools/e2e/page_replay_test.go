@@ -59,7 +59,7 @@ func TestPageReplay(t *testing.T) {
 	l.screen("replay-lobby-search")
 	l.press("How tides work")
 	l.playsReplay(index)
-	l.sharesPassage(ada.url+"/r/"+room, index)
+	l.sharesPassage(ada.url+"/r/"+room)
 	l.press("Follow Ada")
 	l.sees("Unfollow")
 	l.open(mesh.urls[0])
@@ -231,7 +231,7 @@ func (p *page) dragByTouch(element string, pixels float64) {
 }
 
 // sharesPassage copies the link of a passage and opens it. Playback stops at its end, and the link's preview names it.
-func (l *layoutChecker) sharesPassage(link string, index replayIndex) {
+func (l *layoutChecker) sharesPassage(link string) {
 	l.t.Helper()
 	l.run(`(navigator.clipboard.writeText = async (text) => { window.testCopied = text; }, ` + replayAudio + `.pause(), true)`)
 	l.seekReplay(4)
@@ -245,8 +245,8 @@ func (l *layoutChecker) sharesPassage(link string, index replayIndex) {
 	if err != nil || !strings.HasPrefix(copied, link+"?t=") {
 		l.t.Fatalf("the passage's link is %q (%v)", copied, err)
 	}
-	if page := fetched(l.t, copied); !bytes.Contains(page, []byte("Passage")) {
-		l.t.Errorf("the preview does not name the passage:\n%s", page)
+	if !bytes.Contains(fetched(l.t, copied), []byte("Passage")) {
+		l.t.Error("the preview does not name the passage")
 	}
 	l.open(copied)
 	l.sees("Passage from 0:0")
@@ -254,7 +254,7 @@ func (l *layoutChecker) sharesPassage(link string, index replayIndex) {
 	l.screen("replay-passage")
 	l.checkDialog("passage")
 	l.clickOn(`//button[contains(@class, "replay-play")]`)
-	l.until("stops at its end", fmt.Sprintf(`%[1]s.paused && %[1]s.currentTime >= 6.9 && %[1]s.currentTime < %f`, replayAudio, min(9, index.Duration)), patience)
+	l.until("stops at its end", fmt.Sprintf(`%[1]s.paused && %[1]s.played.length > 0 && %[1]s.played.end(0) >= 6.9 && %[1]s.played.end(0) < 9`, replayAudio), patience)
 }
 
 // downloadsTracks checks that the owner gets a file for each speaker who agreed, as long as the trimmed recording.

@@ -115,7 +115,7 @@ func (p *page) screen(name string) {
 func (p *page) fits(name string) {
 	p.t.Helper()
 	p.show(size{"small", 320, 568}, "light")
-	const wide = `[...document.querySelectorAll("body *")].filter(e => e.checkVisibility() && !e.closest("svg, .hidden") && e.getBoundingClientRect().right > 321).map(e => e.className || e.tagName).join(", ")`
+	const wide = `[...document.querySelectorAll("body *")].filter(e => e.checkVisibility() && !e.closest("svg, .hidden, font") && e.getBoundingClientRect().right > 321).map(e => e.className || e.tagName).join(", ")`
 	if got, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](wide)); err != nil || got != "" {
 		p.t.Errorf("%s: on 320 pixels these stand out: %s (%v)", name, got, err)
 	}

@@ -28,7 +28,7 @@ func TestPageStatusChips(t *testing.T) {
 		calm := func(what string) {
 			l.t.Helper()
 			l.until("has the stage in the top quarter "+what, `scrollY === 0 && document.querySelector(".stage").getBoundingClientRect().top <= innerHeight / 4`, patience)
-			l.run(`(e => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight + 1)(document.querySelector("h1"))`)
+			l.run(`(e => e.scrollWidth <= e.clientWidth && e.scrollHeight <= e.clientHeight + 4)(document.querySelector("h1"))`) // the clip margin is 4 px
 			l.run(`new Set([...document.querySelectorAll(".chip")].map((e) => e.offsetTop)).size === 1`)
 		}
 		calm("without captions")

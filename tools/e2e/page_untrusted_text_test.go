@@ -59,7 +59,7 @@ func TestPageUntrustedText(t *testing.T) {
 				t.Fatal(err)
 			}
 			p.until("shows the title as it was written", fmt.Sprintf(`document.querySelector("h1")?.textContent === %s.normalize("NFC")`, title), patience)
-			if ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`!document.querySelector("#app script, #app img:not(.avatar img), #app b, h1 *") && !document.title.startsWith("broken")`)); err != nil || !ok {
+			if ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`!document.querySelector("#app script, #app img:not(.avatar img), #app b, h1 :not(font)") && !document.title.startsWith("broken")`)); err != nil || !ok {
 				t.Errorf("room %d: words became elements (%v)", i, err)
 			}
 			p.fits(fmt.Sprintf("hostile room %d, %s", i, language))

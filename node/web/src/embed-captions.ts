@@ -43,7 +43,8 @@ export class EmbedCaptions {
     this.#button.hidden = !captions && !this.on;
     const languages = captions?.languages ?? [];
     // Languages are only ever added.
-    if (languages.length > this.#select.length) this.#select.replaceChildren(...languages.map((tag) => new Option(languageName(tag), tag, false, tag === this.#shown)));
+    if (languages.length > this.#select.length)
+      this.#select.replaceChildren(...languages.map((tag) => new Option(languageName(tag), tag, false, tag === this.#shown)));
     this.#select.hidden = !this.on || this.#select.length < 2;
   }
 
@@ -69,7 +70,7 @@ export class EmbedCaptions {
       const p = unused.get(id) ?? log.appendChild(document.createElement("p"));
       unused.delete(id);
       Object.assign(p, { dir, lang }).dataset["id"] = id;
-      const label = name && Object.assign(document.createElement("bdi"), { textContent: name });
+      const label = name && Object.assign(document.createElement("bdi"), { textContent: name, translate: false });
       const content = label ? [label, `: ${text}`] : [text];
       if (p.textContent !== (name ? `${name}: ${text}` : text)) p.replaceChildren(...content);
       return p;
@@ -79,7 +80,8 @@ export class EmbedCaptions {
       show(line.id, line.dir, line.lang, name, line.text).className = line.final ? "final" : "";
     });
     const words = this.#words;
-    const notice = status === "failed" || status === "reconnecting" ? words[status] : lines.length > 0 ? "" : status === "connecting" ? words.connecting : words.noCaptions;
+    const notice =
+      status === "failed" || status === "reconnecting" ? words[status] : lines.length > 0 ? "" : status === "connecting" ? words.connecting : words.noCaptions;
     if (notice) show("", "auto", document.documentElement.lang, "", notice);
     for (const p of unused.values()) p.remove();
     this.#automatic!.hidden = !lines.some(({ machine }) => machine);

@@ -26,7 +26,10 @@ const node = new Api({ base: () => own, key: () => place.invitation, token: () =
 const button = document.querySelector("button");
 const status = document.querySelector<HTMLElement>("[role=status]");
 const volume = document.querySelector<HTMLInputElement>("input[type=range]");
-const described = status?.textContent ?? "";
+/** The room's description from the node. The host's name in it is between isolates, and must not be translated. */
+const described = (status?.textContent ?? "").split(/[\u2068\u2069]/);
+const describe = () => status?.replaceChildren(...described.map((part, i) => (i % 2 === 1 ? named(part, false) : part)));
+describe();
 
 const captions = new EmbedCaptions(says, open, () => playing || stop());
 const languages = new EmbedLanguage();
@@ -66,7 +69,7 @@ function stop(): void {
     room = undefined;
   }
   if (button) button.textContent = says.listen;
-  if (status) status.textContent = described;
+  describe();
 }
 
 /** update offers the room's captions and audio languages. */
@@ -87,12 +90,22 @@ function show({ phase, people, bots, channels, language, needsTap, delayed, room
   button.textContent = needsTap ? says.listen : says.pause;
   if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
   else if (delayed) status.textContent = says.delayed;
-  else if (people.length > 0) status.replaceChildren(...people.slice(0, namesMax).flatMap(({ name, speaking, bot }, i) => [i === 0 ? "" : " · ", named(name, speaking), bot ? ` (${says.bot})` : ""]), people.length > namesMax ? " …" : "");
-  else status.textContent = described;
+  else if (people.length > 0)
+    status.replaceChildren(
+      ...people.slice(0, namesMax).flatMap(({ name, speaking, bot }, i) => [i === 0 ? "" : " · ", named(name, speaking), bot ? ` (${says.bot})` : ""]),
+      people.length > namesMax ? " …" : "",
+    );
+  else describe();
   if (channels.some((channel) => channel.language === language && !channel.onAir)) status.append(` · ${says.noInterpreter}`);
   if (view?.attendance && place.token) status.append(document.createElement("br"), says.attendance);
   const receivers = bots.filter(({ separateVoices }) => separateVoices);
-  if (receivers.length > 0) status.append(document.createElement("br"), says.voices, ...receivers.slice(0, namesMax).flatMap(({ user, name }, i) => [i === 0 ? " " : ", ", named(name || user, false)]), receivers.length > namesMax ? " …" : "");
+  if (receivers.length > 0)
+    status.append(
+      document.createElement("br"),
+      says.voices,
+      ...receivers.slice(0, namesMax).flatMap(({ user, name }, i) => [i === 0 ? " " : ", ", named(name || user, false)]),
+      receivers.length > namesMax ? " …" : "",
+    );
 }
 
 function named(name: string, speaking: boolean): HTMLElement {
@@ -154,4 +167,8 @@ if (shown === "ended") {
   else recorded?.addEventListener("loadedmetadata", offerLanguages, { once: true });
 } else setInterval(() => void poll(), pollMs);
 // The page does not say whether the room has captions or interpretation, and a user who needs them should not wait for the first poll.
-if (shown === "live") void node.room(id).then((view) => update(view), () => undefined);
+if (shown === "live")
+  void node.room(id).then(
+    (view) => update(view),
+    () => undefined,
+  );

@@ -3,7 +3,7 @@ import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { App } from "./app.ts";
 import { loadAllText, markNames, speak, wanted } from "./text/text.ts";
-import { AppContext, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
+import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
 import { Notes } from "./ui/shared/notes.tsx";
 import { Room } from "./ui/room/room.tsx";
 import { surviveTranslation } from "./ui/shared/translation.ts";
@@ -17,6 +17,7 @@ function Page(): JSX.Element {
   const lobby = useLater(place.room === null, loadLobby);
   // The lobby shows what the user follows, and any visit repairs a push subscription. A failure is retried on the next visit.
   useEffect(() => {
+    if (place.room === null) prefetching.set({ on: true });
     if (place.room === null || globalThis.Notification?.permission === "granted") import("./notifications.ts").then((part) => part.notificationsOf(app), () => undefined);
   }, [place.room]);
   return (

@@ -62,7 +62,16 @@ describe("a microphone", () => {
       return response instanceof Error ? Promise.reject(response) : response;
     });
     const ignore = () => undefined;
-    const microphone = new Microphone({ api, room: "k3", route: new Route("http://a"), sound: usual, changed: ({ at }, error) => Object.assign(seen, { line: at, error }), captured: ignore, unplugged: ignore, interrupted: ignore });
+    const microphone = new Microphone({
+      api,
+      room: "k3",
+      route: new Route("http://a"),
+      sound: usual,
+      changed: ({ at }, error) => Object.assign(seen, { line: at, error }),
+      captured: ignore,
+      unplugged: ignore,
+      interrupted: ignore,
+    });
     t.after(() => microphone.close());
     microphone.connect();
     return { microphone, seen };
@@ -141,7 +150,10 @@ describe("reading one's own writes", () => {
     for (const tag of [null, '"5f0c"', '"0"', ""]) writes.record("other", tag);
     assert.equal(writes.after("other"), undefined);
     for (let i = 0; i < 100; i++) for (const room of ["busy", `r${i}`]) writes.record(room, '"1"');
-    assert.deepEqual(["r0", "r99", "busy"].map((room) => writes.after(room)), [undefined, '"1"', '"1"']);
+    assert.deepEqual(
+      ["r0", "r99", "busy"].map((room) => writes.after(room)),
+      [undefined, '"1"', '"1"'],
+    );
   });
 });
 
@@ -149,7 +161,11 @@ describe("finding other nodes", () => {
   function watch(t: TestContext, route: Route) {
     t.mock.method(Math, "random", () => 0);
     const node = { lists: 0, edges: [] as object[] };
-    const nodes = new Nodes(apiOf(async (url) => (url.includes("edges") && node.lists++, Response.json({ edges: node.edges }))), "k3", route);
+    const nodes = new Nodes(
+      apiOf(async (url) => (url.includes("edges") && node.lists++, Response.json({ edges: node.edges }))),
+      "k3",
+      route,
+    );
     nodes.keepWarm();
     return { node, nodes };
   }
@@ -223,5 +239,7 @@ test("hosts and co-hosts are notified once of a link that ended with its creator
   for (const me of ["eve", "cyd"]) assert.deepEqual(notices(before, after, me), [], me);
   assert.deepEqual(notices(after, after, "ada"), []);
   assert.deepEqual(notices(after, before, "ada"), []);
-  assert.deepEqual(notices(after, view(roles, { speakerLink: entry, captionUrl: { user: "dan", at: entry.at } }), "ada"), [{ is: "link-revoked", link: "captionUrl", name: "" }]);
+  assert.deepEqual(notices(after, view(roles, { speakerLink: entry, captionUrl: { user: "dan", at: entry.at } }), "ada"), [
+    { is: "link-revoked", link: "captionUrl", name: "" },
+  ]);
 });

@@ -45,12 +45,22 @@ describe("caption lines", () => {
 
   test("a turn starts when the speaker or the source changes", () => {
     const lines = [{ speaker: "ada" }, { speaker: "ada" }, { speaker: "bob" }, { speaker: "bob", machine: true }].map((more, i) => line(`${i}`, "x", more));
-    assert.deepEqual(lines.map((_, i) => startsTurn(lines, i)), [true, false, true, true]);
+    assert.deepEqual(
+      lines.map((_, i) => startsTurn(lines, i)),
+      [true, false, true, true],
+    );
   });
 
   test("the closest language is chosen", () => {
     const available = ["en-US", "es", "pt-PT", "pt-BR"];
-    for (const [preferred, want] of [["es-MX", "es"], ["PT_br", "pt-BR"], ["pt", "pt-PT"], ["de,en-GB,es", "en-US"], [",es", "es"], ["de", "en-US"]] as const) {
+    for (const [preferred, want] of [
+      ["es-MX", "es"],
+      ["PT_br", "pt-BR"],
+      ["pt", "pt-PT"],
+      ["de,en-GB,es", "en-US"],
+      [",es", "es"],
+      ["de", "en-US"],
+    ] as const) {
       assert.equal(pickLanguage(preferred.split(","), available), want, preferred);
     }
     assert.equal(pickLanguage(["en"], []), "");
@@ -106,7 +116,13 @@ describe("the caption reader", () => {
     assert.deepEqual(await post(1, "Hello."), ["live", "Hello."]);
     await offer("en", "es");
     assert.deepEqual(await post(2, "Hola."), ["live", "Hola."]);
-    assert.deepEqual(requests.map(({ url, signal }) => [new URL(url).search, signal.aborted]), [["?lang=en", true], ["?lang=es", false]]);
+    assert.deepEqual(
+      requests.map(({ url, signal }) => [new URL(url).search, signal.aborted]),
+      [
+        ["?lang=en", true],
+        ["?lang=es", false],
+      ],
+    );
   });
 
   test("it follows the session to another node and resumes after the last line, with the pass for a locked room", async (t) => {
@@ -133,7 +149,10 @@ describe("the caption reader", () => {
     assert.equal(requests.length, 5);
   });
 
-  for (const [reason, want] of [["ended", "idle"], ["forbidden", "failed"]]) {
+  for (const [reason, want] of [
+    ["ended", "idle"],
+    ["forbidden", "failed"],
+  ]) {
     test(`it keeps its lines and stops after the end event "${reason}"`, async (t) => {
       const { requests, settle, offer, post } = reading(t, ["en"]);
       await offer("en");
@@ -151,6 +170,9 @@ describe("the caption reader", () => {
     await offer("en");
     stopped.abort();
     await offer("en", "es");
-    assert.deepEqual(requests.map(({ signal }) => signal.aborted), [true, true]);
+    assert.deepEqual(
+      requests.map(({ signal }) => signal.aborted),
+      [true, true],
+    );
   });
 });

@@ -14,7 +14,13 @@ cpSync(path.join(web, "dist/client"), app, { recursive: true });
 const hooks = readFileSync(path.join(app, "v1-react.js"), "utf8");
 const imported = /import\{([^}]*)\}from"react"/.exec(hooks)?.[1] ?? "";
 mkdirSync(path.join(app, "node_modules/react"), { recursive: true });
-writeFileSync(path.join(app, "node_modules/react/index.js"), imported.split(",").map((name) => `exports.${name.split(" ")[0]} = null;\n`).join(""));
+writeFileSync(
+  path.join(app, "node_modules/react/index.js"),
+  imported
+    .split(",")
+    .map((name) => `exports.${name.split(" ")[0]} = null;\n`)
+    .join(""),
+);
 writeFileSync(path.join(app, "package.json"), '{"type": "module"}');
 
 for (const entry of ["v1", "v1-react"]) {
@@ -22,7 +28,10 @@ for (const entry of ["v1", "v1-react"]) {
     const names = Object.keys((await import(pathToFileURL(path.join(app, `${entry}.js`)).href)) as object);
     assert.notEqual(names.length, 0);
     // The compiler reports both missing and excess properties.
-    writeFileSync(path.join(app, "check.ts"), `import * as entry from "./${entry}.js";\nexport const names: Record<keyof typeof entry, 0> = { ${names.map((name) => `${name}: 0`).join()} };\n`);
+    writeFileSync(
+      path.join(app, "check.ts"),
+      `import * as entry from "./${entry}.js";\nexport const names: Record<keyof typeof entry, 0> = { ${names.map((name) => `${name}: 0`).join()} };\n`,
+    );
     const flags = "--noEmit --strict --target es2022 --module nodenext --lib es2023,dom check.ts";
     const { status, stdout } = spawnSync(path.join(web, "node_modules/.bin/tsc"), flags.split(" "), { cwd: app, encoding: "utf8" });
     assert.equal(status, 0, stdout);

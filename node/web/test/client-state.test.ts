@@ -4,9 +4,23 @@ import { Downlink } from "../src/client/core/downlink.ts";
 import { reuse } from "../src/client/core/reuse.ts";
 
 test("reuse keeps the identity of unchanged parts", () => {
-  const before = { title: "Tides", people: [{ user: "ada", muted: true }, { user: "bob", muted: true }], reactions: { "👏": 1 } };
+  const before = {
+    title: "Tides",
+    people: [
+      { user: "ada", muted: true },
+      { user: "bob", muted: true },
+    ],
+    reactions: { "👏": 1 },
+  };
   assert.equal(reuse(before, structuredClone(before)), before);
-  const next = { ...structuredClone(before), people: [{ user: "cyd", muted: true }, { user: "ada", muted: true }, { user: "bob", muted: false }] };
+  const next = {
+    ...structuredClone(before),
+    people: [
+      { user: "cyd", muted: true },
+      { user: "ada", muted: true },
+      { user: "bob", muted: false },
+    ],
+  };
   const after = reuse(before, next);
   assert.deepEqual(after, next);
   assert.equal(after.reactions, before.reactions);
@@ -15,7 +29,24 @@ test("reuse keeps the identity of unchanged parts", () => {
 });
 
 test("reuse returns a value equal to the new one", () => {
-  const values = ["null", "0", "{}", "[]", "[1]", "[1,2]", "[null]", '{"0":1}', '{"a":null}', '{"b":null}', '{"a":{}}', '{"a":[]}', '{"__proto__":{}}', '{"constructor":{}}', '[{"user":"a"},{"user":"b"}]', '[{"user":"b"},{"user":"a"}]'];
+  const values = [
+    "null",
+    "0",
+    "{}",
+    "[]",
+    "[1]",
+    "[1,2]",
+    "[null]",
+    '{"0":1}',
+    '{"a":null}',
+    '{"b":null}',
+    '{"a":{}}',
+    '{"a":[]}',
+    '{"__proto__":{}}',
+    '{"constructor":{}}',
+    '[{"user":"a"},{"user":"b"}]',
+    '[{"user":"b"},{"user":"a"}]',
+  ];
   for (const before of values) for (const next of values) assert.equal(JSON.stringify(reuse(JSON.parse(before), JSON.parse(next))), next, `after ${before}`);
 });
 

@@ -23,13 +23,19 @@ const described: Record<string, string> = {
 
 test("the client's room types match the OpenAPI schemas", async () => {
   const types = await readFile(path.join(web, "dist/client/v1.d.ts"), "utf8");
-  const api = JSON.parse(await readFile(path.join(web, "../../docs/reference/openapi.json"), "utf8")) as { components: { schemas: Record<string, { properties: object; required?: string[] }> } };
+  const api = JSON.parse(await readFile(path.join(web, "../../docs/reference/openapi.json"), "utf8")) as {
+    components: { schemas: Record<string, { properties: object; required?: string[] }> };
+  };
   for (const [name, schema] of Object.entries(described)) {
     const body = new RegExp(`^export interface ${name} \\{\\n([\\s\\S]*?)^\\}`, "m").exec(types)?.[1] ?? "";
     const fields = [...body.matchAll(/^ {4}(\w+)\??:/gm)].map(([, field]) => field ?? "");
     assert.notEqual(fields.length, 0, `${name} has fields`);
     const known = Object.keys(api.components.schemas[schema]?.properties ?? {});
-    assert.deepEqual(fields.filter((field) => !known.includes(field)), [], `fields of ${name} that ${schema} does not have`);
+    assert.deepEqual(
+      fields.filter((field) => !known.includes(field)),
+      [],
+      `fields of ${name} that ${schema} does not have`,
+    );
   }
 });
 

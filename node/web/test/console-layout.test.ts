@@ -30,10 +30,17 @@ describe("the mesh diagram", () => {
       for (let regions = 1; regions <= 24; regions++) {
         for (const prefix of ["eu", "northamerica-northeast"]) {
           const what = `${regions} regions named ${prefix} at ${width} px`;
-          const nodes = mesh(Array.from({ length: regions }, (_, i) => [3, 1, 2, 6, 7, 40][i % 6] ?? 1), prefix);
+          const nodes = mesh(
+            Array.from({ length: regions }, (_, i) => [3, 1, 2, 6, 7, 40][i % 6] ?? 1),
+            prefix,
+          );
           const layout = layOut(nodes, width);
           const inside = (p: Point, r: number) => p.x >= r && p.y >= r && p.x <= width - r && p.y <= layout.height - r;
-          assert.deepEqual(layout.regions.flatMap((region) => region.nodes.map((node) => node.id)), nodes.map((node) => node.id), what);
+          assert.deepEqual(
+            layout.regions.flatMap((region) => region.nodes.map((node) => node.id)),
+            nodes.map((node) => node.id),
+            what,
+          );
           assertApart(layout.regions, what);
           for (const region of layout.regions) {
             assert.ok(inside(region, region.r), `${what}: ${region.name} is outside`);
@@ -42,8 +49,14 @@ describe("the mesh diagram", () => {
             const others = layout.regions.filter((other) => other !== region).flatMap((other) => glyphs(other.label, layout.fontSize));
             for (const glyph of glyphs(region.label, layout.fontSize)) {
               assert.ok(inside(glyph, 2), `${what}: the label of ${region.name} is cut off`);
-              assert.ok(layout.regions.every((other) => distance(glyph, other) > other.r), `${what}: the label of ${region.name} covers a region`);
-              assert.ok(others.every((other) => distance(glyph, other) > layout.fontSize * 0.7), `${what}: the label of ${region.name} touches another`);
+              assert.ok(
+                layout.regions.every((other) => distance(glyph, other) > other.r),
+                `${what}: the label of ${region.name} covers a region`,
+              );
+              assert.ok(
+                others.every((other) => distance(glyph, other) > layout.fontSize * 0.7),
+                `${what}: the label of ${region.name} touches another`,
+              );
             }
           }
         }
@@ -52,7 +65,13 @@ describe("the mesh diagram", () => {
   });
 
   test("60 nodes in 20 regions are visible on a phone", () => {
-    const { regions, fontSize } = layOut(mesh(Array.from({ length: 20 }, () => 3), "ap-south"), 326);
+    const { regions, fontSize } = layOut(
+      mesh(
+        Array.from({ length: 20 }, () => 3),
+        "ap-south",
+      ),
+      326,
+    );
     assert.ok(fontSize >= 10);
     for (const region of regions) {
       assert.equal(region.label.text, region.name);
@@ -62,7 +81,13 @@ describe("the mesh diagram", () => {
   });
 
   test("shortened names stay distinct", () => {
-    const { regions } = layOut(mesh(Array.from({ length: 12 }, () => 1), "northamerica-northeast"), 326);
+    const { regions } = layOut(
+      mesh(
+        Array.from({ length: 12 }, () => 1),
+        "northamerica-northeast",
+      ),
+      326,
+    );
     assert.equal(new Set(regions.map((region) => region.label.text)).size, 12);
   });
 

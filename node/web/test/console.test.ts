@@ -11,8 +11,20 @@ import { tokenIn } from "../src/console/session.ts";
 describe("the state of the mesh", () => {
   const node = (id: string, links: Array<Partial<MeshLink> & { peer: string }>, more: Partial<MeshNode> = {}) =>
     viewOf({
-      id, region: id.slice(0, 2), state: "alive", health: "ok", answer: "ok", url: "", version: "", listeners: 5, speakers: 0, cpu: 0.5, rooms: 0, certificates: [],
-      links: links.map((link) => ({ state: "up", rttMs: 80, loss: 0, ...link })), ...more,
+      id,
+      region: id.slice(0, 2),
+      state: "alive",
+      health: "ok",
+      answer: "ok",
+      url: "",
+      version: "",
+      listeners: 5,
+      speakers: 0,
+      cpu: 0.5,
+      rooms: 0,
+      certificates: [],
+      links: links.map((link) => ({ state: "up", rttMs: 80, loss: 0, ...link })),
+      ...more,
     });
 
   test("both directions make one link, and links within a region make none", () => {
@@ -29,8 +41,16 @@ describe("the state of the mesh", () => {
 
   test("the console offers healthy nodes of different regions first", () => {
     const url = "https://example.org";
-    const nodes = [node("af1", [], { url, health: "critical" }), node("ap1", [], { url, state: "dead" }), node("ca1", [], { url: "javascript:0" }), ...["eu1", "eu2", "us1", "us2"].map((id) => node(id, [], { url }))];
-    assert.deepEqual(alternatives(nodes, "us1").map(({ id }) => id), ["eu1", "us2", "eu2", "af1"]);
+    const nodes = [
+      node("af1", [], { url, health: "critical" }),
+      node("ap1", [], { url, state: "dead" }),
+      node("ca1", [], { url: "javascript:0" }),
+      ...["eu1", "eu2", "us1", "us2"].map((id) => node(id, [], { url })),
+    ];
+    assert.deepEqual(
+      alternatives(nodes, "us1").map(({ id }) => id),
+      ["eu1", "us2", "eu2", "af1"],
+    );
   });
 
   test("a missing node has no load, and does not make the network look broken", () => {
@@ -47,8 +67,23 @@ describe("a room's path", () => {
   const trace = (...nodes: TraceNode[]): Trace => ({ room: "r", title: "", state: "live", home: "home", stage: null, nodes, complete: true });
 
   test("each node follows its sender, with the delay that the hop adds", () => {
-    const path = hops(trace(node("a", program(100, way("home", 0.1, 0.2), way("z", 0.9, 0.01))), node("b", program(30, way("home"))), node("home", program(0)), node("z", program(40, way("home")))));
-    assert.deepEqual(path.map((hop) => [hop.node, hop.depth, hop.addedMs]), [["home", 0, null], ["b", 1, 30], ["z", 1, 40], ["a", 2, 60]]);
+    const path = hops(
+      trace(
+        node("a", program(100, way("home", 0.1, 0.2), way("z", 0.9, 0.01))),
+        node("b", program(30, way("home"))),
+        node("home", program(0)),
+        node("z", program(40, way("home"))),
+      ),
+    );
+    assert.deepEqual(
+      path.map((hop) => [hop.node, hop.depth, hop.addedMs]),
+      [
+        ["home", 0, null],
+        ["b", 1, 30],
+        ["z", 1, 40],
+        ["a", 2, 60],
+      ],
+    );
     assert.deepEqual([path[3]?.from, path[3]?.alsoFrom, path[3]?.lost], ["z", ["home"], 0.01]);
   });
 
@@ -59,7 +94,14 @@ describe("a room's path", () => {
 
   test("nodes in a cycle or without a program are listed once", () => {
     const path = hops(trace(node("a", program(5, way("b"))), node("b", program(9, way("a"))), { ...node("c"), streams: null, silent: 1 }));
-    assert.deepEqual(path.map((hop) => [hop.node, hop.ageMs, hop.silent]), [["a", 5, false], ["b", 9, false], ["c", null, true]]);
+    assert.deepEqual(
+      path.map((hop) => [hop.node, hop.ageMs, hop.silent]),
+      [
+        ["a", 5, false],
+        ["b", 9, false],
+        ["c", null, true],
+      ],
+    );
   });
 
   test("a speaker's delay is measured at the home", () => {
@@ -70,7 +112,15 @@ describe("a room's path", () => {
 });
 
 test("a token is found in what users paste", () => {
-  for (const text of ["a-1.b_2.c", " a-1.b_2.c\r\n", '"a-1.b_2.c"', "a-1.b\n_2.c", "\ufeffa-1.b_2.c", "Authorization: bearer a-1.b_2.c", "https://example.org/console#token=a-1.b_2.c&x=1"]) {
+  for (const text of [
+    "a-1.b_2.c",
+    " a-1.b_2.c\r\n",
+    '"a-1.b_2.c"',
+    "a-1.b\n_2.c",
+    "\ufeffa-1.b_2.c",
+    "Authorization: bearer a-1.b_2.c",
+    "https://example.org/console#token=a-1.b_2.c&x=1",
+  ]) {
     assert.equal(tokenIn(text), "a-1.b_2.c", JSON.stringify(text));
   }
 });
@@ -80,12 +130,17 @@ describe("the operator API", () => {
 
   test("a room that is restricted to other regions is reached through a node there", async (t) => {
     const elsewhere = { type: "urn:rotunda:problem:elsewhere", regions: ["eu"], edges: [{ url: "https://eu.example" }] };
-    const respond = mock.fn(async (url: string) => (url.startsWith("https://us.") ? Response.json(elsewhere, { status: 421 }) : Response.json({ url: "/audio" })));
+    const respond = mock.fn(async (url: string) =>
+      url.startsWith("https://us.") ? Response.json(elsewhere, { status: 421 }) : Response.json({ url: "/audio" }),
+    );
     t.mock.method(globalThis, "fetch", respond);
     const client = api();
     await client.trace("r");
     assert.equal(await client.listen("r"), "https://eu.example/audio");
-    assert.deepEqual(respond.mock.calls.map((call) => new URL(call.arguments[0]).host), ["us.example", "eu.example", "eu.example"]);
+    assert.deepEqual(
+      respond.mock.calls.map((call) => new URL(call.arguments[0]).host),
+      ["us.example", "eu.example", "eu.example"],
+    );
   });
 
   test("a proxy's error page means that the node is unreachable", async (t) => {

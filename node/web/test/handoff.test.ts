@@ -21,7 +21,16 @@ test("the end of a room names the next room to everyone but its host", () => {
 });
 
 test("the host is shown the oldest request that can still be answered", () => {
-  const request = (user: string, status: HandoffRequest["status"], until: number) => ({ user, name: user, listeners: 1, status, until: new Date(until).toISOString() });
+  const request = (user: string, status: HandoffRequest["status"], until: number) => ({
+    user,
+    name: user,
+    listeners: 1,
+    status,
+    until: new Date(until).toISOString(),
+  });
   const view = room({ handoffRequests: { a: request("a", "pending", 3_000), b: request("b", "declined", 1_500), c: request("c", "pending", 2_000) } });
-  assert.deepEqual([1_000, 2_000, 3_000].map((now) => pendingRequest(view, now)?.user), ["c", "a", undefined]);
+  assert.deepEqual(
+    [1_000, 2_000, 3_000].map((now) => pendingRequest(view, now)?.user),
+    ["c", "a", undefined],
+  );
 });

@@ -24,11 +24,17 @@ const patched = (patch: Json) => follow(view, { seq: 2, type: "", patch });
 
 test("a language matches exactly, then by its base, then by a variant", () => {
   const wanted = ["PT_br", "pt-AO", "zh", "f", "de", ""];
-  assert.deepEqual(wanted.map((tag) => matchLanguage(["pt-BR", "pt", "zh-Hant", "fr"], tag)), ["pt-BR", "pt", "zh-Hant", "", "", ""]);
+  assert.deepEqual(
+    wanted.map((tag) => matchLanguage(["pt-BR", "pt", "zh-Hant", "fr"], tag)),
+    ["pt-BR", "pt", "zh-Hant", "", "", ""],
+  );
 });
 
 test("an interpreter is on air only with a connected, unmuted microphone", () => {
-  assert.deepEqual(interpretersOf(view, "es").map(({ status }) => status), ["onAir", "standby"]);
+  assert.deepEqual(
+    interpretersOf(view, "es").map(({ status }) => status),
+    ["onAir", "standby"],
+  );
   assert.equal(onAir(patched({ participants: { bob: { live: false } } }), "es"), undefined);
   assert.deepEqual([assignment(view, "dee"), interprets(view, "dee"), assignment(view, "constructor")], ["fr", "", ""]);
 });
@@ -90,14 +96,18 @@ test("requests name the channel, and a rewind falls back to the original", async
 
 test("catching up continues at the same position in another language", async () => {
   const asked: object[] = [];
-  const rewind = async (_: string, from: object) => (asked.push(from) > 1 ? null : { sound: new Blob(), until: "2030-01-01T00:00:30Z", said: performance.now() });
-  const catchUp: CatchUp = new CatchUp({ rewind }, {
-    base: "",
-    aside: (_, created) => {
-      created?.({ duration: 30, currentTime: 10 } as HTMLAudioElement);
-      return () => new Promise(() => catchUp.reload());
+  const rewind = async (_: string, from: object) =>
+    asked.push(from) > 1 ? null : { sound: new Blob(), until: "2030-01-01T00:00:30Z", said: performance.now() };
+  const catchUp: CatchUp = new CatchUp(
+    { rewind },
+    {
+      base: "",
+      aside: (_, created) => {
+        created?.({ duration: 30, currentTime: 10 } as HTMLAudioElement);
+        return () => new Promise(() => catchUp.reload());
+      },
     },
-  });
+  );
   await catchUp.play(true);
   assert.deepEqual(asked[1], { recorded: "true", since: "2030-01-01T00:00:10.000Z" });
 });

@@ -80,7 +80,9 @@ describe("a list of rooms", () => {
       fetch: async (url, init = {}) => {
         const known = (init.headers as Record<string, string>)["If-None-Match"];
         asked.push([url, known]);
-        return known === 'W/"1"' ? new Response(null, { status: 304 }) : Response.json({ rooms: [room("a")], total: 612, nextCursor: "n" }, { headers: { ETag: 'W/"1"' } });
+        return known === 'W/"1"'
+          ? new Response(null, { status: 304 })
+          : Response.json({ rooms: [room("a")], total: 612, nextCursor: "n" }, { headers: { ETag: 'W/"1"' } });
       },
     });
     const lobby = new Lobby(api);
@@ -90,7 +92,10 @@ describe("a list of rooms", () => {
     await list.refresh();
     assert.equal(lobby.list("live", ["pt-BR", "en"]), list, "the same list is kept for the way back");
     const url = "http://node/v1/rooms?state=live&limit=30&q=old+radios&order=suggested&languages=pt-BR%2Cen";
-    assert.deepEqual(asked, [[url, undefined], [url, 'W/"1"']]);
+    assert.deepEqual(asked, [
+      [url, undefined],
+      [url, 'W/"1"'],
+    ]);
     assert.deepEqual([list.state.value.total, ids(list.state.value.rooms), list.state.value.more], [612, "a", true]);
   });
 });

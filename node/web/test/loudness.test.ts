@@ -96,7 +96,10 @@ describe("the leveller", () => {
     assert.equal(start(t).leveller.output.enabled, false);
   });
 
-  for (const [where, framesPerPoll] of [["foreground", 5], ["background", 50]] as const) {
+  for (const [where, framesPerPoll] of [
+    ["foreground", 5],
+    ["background", 50],
+  ] as const) {
     test(`attenuates a loud speaker from the next pause, in the ${where}`, (t) => {
       const { context, changes, play } = start(t, framesPerPoll);
       play(3, speech(-12));

@@ -32,7 +32,14 @@ test("the most fundamental obstacle is reported", () => {
 describe("subscribe", () => {
   /** A browser, a mesh and a record. Like a real browser, it refuses a second subscription. */
   function world() {
-    const state = { key: "AQID-_8" as string | null, saved: nothing, registered: [] as unknown[], current: null as BrowserSubscription | null, made: 0, down: false };
+    const state = {
+      key: "AQID-_8" as string | null,
+      saved: nothing,
+      registered: [] as unknown[],
+      current: null as BrowserSubscription | null,
+      made: 0,
+      down: false,
+    };
     const storage: Storage = { load: async () => state.saved, update: async (change) => (state.saved = change(state.saved)) };
     const subscriber: Subscriber = {
       getSubscription: async () => state.current,
@@ -62,7 +69,10 @@ describe("subscribe", () => {
     await run();
     state.current = null;
     await run();
-    assert.deepEqual(state.registered, [1, 1, 2, 3].map((n) => `https://push.example/${n}`));
+    assert.deepEqual(
+      state.registered,
+      [1, 1, 2, 3].map((n) => `https://push.example/${n}`),
+    );
     assert.equal(state.saved.endpoint, "https://push.example/3");
   });
 
@@ -118,7 +128,8 @@ describe("a push message", () => {
 
 test("the offline page replaces only the app's pages", async () => {
   for (const path of ["/", "/r/k3v9", "/u/g_ada"]) assert.ok(isPage(path), path);
-  for (const path of ["/v1/rooms/k3v9/recording.opus", "/v1/sign-in", "/r/k3v9/card.png", "/embed/k3v9", "/console", "/feeds/ada.xml"]) assert.ok(!isPage(path), path);
+  for (const path of ["/v1/rooms/k3v9/recording.opus", "/v1/sign-in", "/r/k3v9/card.png", "/embed/k3v9", "/console", "/feeds/ada.xml"])
+    assert.ok(!isPage(path), path);
   const page = await offlinePage("ar", { ...words, offline: "<b>" }, "nonce").text();
   assert.ok(page.includes(`dir="rtl"`) && !page.includes("<b>"));
 });

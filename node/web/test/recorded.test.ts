@@ -36,7 +36,13 @@ test("a link to a moment still works after the start is trimmed", () => {
 });
 
 test("times and links account for removed silence", () => {
-  const shortened = { ...recorded, skips: [{ at: 10, length: 180 }, { at: 40, length: 60 }] };
+  const shortened = {
+    ...recorded,
+    skips: [
+      { at: 10, length: 180 },
+      { at: 40, length: 60 },
+    ],
+  };
   assert.equal(timeOf(shortened, 5), "2026-03-04T05:06:12.500Z");
   assert.equal(timeOf(shortened, 30), "2026-03-04T05:09:37.500Z");
   for (const place of [5.5, 30.5, 50.5]) assert.equal(placeOfMoment(shortened, momentOf(shortened, place)), place);
@@ -48,7 +54,8 @@ test("a withdrawal link does not sign anyone in", () => {
   const read = (token: string) => placeOf(`https://a.example/r/tides#token=${token}`);
   const old = { sub: "g_bob", room: "tides", role: "listener", name: "Бob?>" };
   for (const token of ["withdraw.g_bob.KEY", jwt(old)]) assert.deepEqual([read(token).token, read(token).withdrawal], [null, token]);
-  for (const token of [jwt({ ...old, iat: 1 }), jwt({ ...old, sub: "u17" }), "nonsense"]) assert.deepEqual([read(token).token, read(token).withdrawal], [token, undefined]);
+  for (const token of [jwt({ ...old, iat: 1 }), jwt({ ...old, sub: "u17" }), "nonsense"])
+    assert.deepEqual([read(token).token, read(token).withdrawal], [token, undefined]);
 });
 
 test("a link to a passage covers it, and only a passage inside the recording is played", () => {
@@ -56,11 +63,20 @@ test("a link to a passage covers it, and only a passage inside the recording is 
   assert.deepEqual(placeOfPassage(recorded, query), { from: 3.5, until: 7.5 });
   assert.deepEqual(placeOfPassage(recorded, `${query}.`), { from: 3.5, until: 7.5 });
   assert.deepEqual(placeOfPassage({ ...recorded, duration: 5 }, query), { from: 3.5, until: 5 });
-  for (const search of [momentOf(recorded, 4), "?t=9&end=3", "?t=x&end=y", passageOf(recorded, { from: 70, until: 80 })]) assert.equal(placeOfPassage(recorded, search), null, search);
+  for (const search of [momentOf(recorded, 4), "?t=9&end=3", "?t=x&end=y", passageOf(recorded, { from: 70, until: 80 })])
+    assert.equal(placeOfPassage(recorded, search), null, search);
 });
 
 test("a link keeps its key after a mail filter or a sentence has changed it", () => {
-  for (const tail of ["#key=abc-DEF_1", "%23key=abc-DEF_1", "%2523key%253Dabc-DEF_1", "#KEY%3dabc-DEF_1", "#key=abc-DEF_1.", "#key=abc-DEF_1).", "#key=abc-DEF_1%E3%80%82"]) {
+  for (const tail of [
+    "#key=abc-DEF_1",
+    "%23key=abc-DEF_1",
+    "%2523key%253Dabc-DEF_1",
+    "#KEY%3dabc-DEF_1",
+    "#key=abc-DEF_1.",
+    "#key=abc-DEF_1).",
+    "#key=abc-DEF_1%E3%80%82",
+  ]) {
     const { room, invitation } = placeOf(`https://audio.example.org/r/k3v9q7m2x4ab${tail}`);
     assert.deepEqual([room, invitation], ["k3v9q7m2x4ab", "abc-DEF_1"], tail);
   }

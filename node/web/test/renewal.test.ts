@@ -17,7 +17,11 @@ async function request(token: string, next: string | undefined): Promise<{ statu
     return new Response(null, { status: sent.at(-1) === fresh ? 200 : 401 });
   });
   let renewals = 0;
-  const send = renewing(() => (renewals ? next : token), { now }, async () => void renewals++);
+  const send = renewing(
+    () => (renewals ? next : token),
+    { now },
+    async () => void renewals++,
+  );
   const { status } = await send("http://n/v1/profile", { headers: { Authorization: `Bearer ${token}` } });
   return { status, sent, renewals };
 }
@@ -26,7 +30,8 @@ describe("a guest's token", () => {
   afterEach(() => mock.restoreAll());
 
   test("is renewed before use if it has expired", async () => assert.deepEqual(await request(old, fresh), { status: 200, sent: [fresh], renewals: 1 }));
-  test("is renewed after a node has rejected it", async () => assert.deepEqual(await request(valid, fresh), { status: 200, sent: [valid, fresh], renewals: 1 }));
+  test("is renewed after a node has rejected it", async () =>
+    assert.deepEqual(await request(valid, fresh), { status: 200, sent: [valid, fresh], renewals: 1 }));
   test("is left alone while it works", async () => assert.deepEqual(await request(fresh, fresh), { status: 200, sent: [fresh], renewals: 0 }));
   test("is not retried if the renewal failed", async () => assert.deepEqual(await request(valid, valid), { status: 401, sent: [valid], renewals: 1 }));
   test("is omitted if the guest is gone", async () => assert.deepEqual((await request(old, undefined)).sent, [""]));

@@ -18,7 +18,7 @@ function stage(n: number) {
     },
     /** talk lets these people speak for ms, and updates the order every 500 ms. */
     talk(ms: number, speaking: string[], still = false) {
-      for (const end = now + ms; now < end; ) {
+      for (const end = now + ms; now < end;) {
         now += 500;
         look(speaking, still);
       }
@@ -35,7 +35,10 @@ test("a speaker swaps with the front person who was silent longest", () => {
   s.talk(5_000, ["p1"]);
   s.talk(5_000, ["p5"]);
   s.talk(5_000, ["p12"]);
-  assert.deepEqual(s.order, people(20).map((user) => (user === "p12" ? "p7" : user === "p7" ? "p12" : user)));
+  assert.deepEqual(
+    s.order,
+    people(20).map((user) => (user === "p12" ? "p7" : user === "p7" ? "p12" : user)),
+  );
 });
 
 test("brief speech does not change the order", () => {

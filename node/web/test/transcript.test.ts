@@ -3,7 +3,14 @@ import { test } from "node:test";
 import { fold, splitMatches } from "../src/client/core/transcript.ts";
 
 test("search ignores case and accents", () => {
-  for (const [text, query] of [["Café", "CAFE"], ["Straße", "strasse"], ["İzmir", "izmir"], ["ΟΔΌΣ", "οδος"], ["أَهْلًا", "اهلا"], ["l’eau", "l'eau"]] as const) {
+  for (const [text, query] of [
+    ["Café", "CAFE"],
+    ["Straße", "strasse"],
+    ["İzmir", "izmir"],
+    ["ΟΔΌΣ", "οδος"],
+    ["أَهْلًا", "اهلا"],
+    ["l’eau", "l'eau"],
+  ] as const) {
     assert.equal(fold(text), fold(query));
   }
   assert.notEqual(fold("कुल"), fold("कल"));

@@ -17,7 +17,9 @@ function mesh(answer: object | number = {}) {
       if (state.down.has(new URL(url).origin)) throw new TypeError("unreachable");
       state.sent.push(`${url} ${new Headers(init?.headers).get("Authorization")?.slice(7) ?? "-"}`);
       if (!url.endsWith("/v1/room-tokens")) return new Response();
-      return typeof answer === "number" ? new Response(null, { status: answer }) : Response.json({ cores: [core], token: `room${++issued}`, expiresIn: 1800, ...answer });
+      return typeof answer === "number"
+        ? new Response(null, { status: answer })
+        : Response.json({ cores: [core], token: `room${++issued}`, expiresIn: 1800, ...answer });
     },
   );
   return { ...state, trust };
@@ -36,8 +38,17 @@ describe("the user's token", () => {
 
   test("is replaced at an edge, in the header and in the query", async () => {
     const { trust, sent } = mesh();
-    await Promise.all([trust.fetch(`${edge}/v1/rooms/r1/whep`, signed), trust.fetch(`${edge}/v1/rooms/r1?token=full`), trust.fetch(`${edge}/v1/edges?room=r1`, signed)]);
-    assert.deepEqual(sent, [`${own}/v1/room-tokens full`, `${edge}/v1/rooms/r1/whep room1`, `${edge}/v1/rooms/r1?token=room1 -`, `${edge}/v1/edges?room=r1 room1`]);
+    await Promise.all([
+      trust.fetch(`${edge}/v1/rooms/r1/whep`, signed),
+      trust.fetch(`${edge}/v1/rooms/r1?token=full`),
+      trust.fetch(`${edge}/v1/edges?room=r1`, signed),
+    ]);
+    assert.deepEqual(sent, [
+      `${own}/v1/room-tokens full`,
+      `${edge}/v1/rooms/r1/whep room1`,
+      `${edge}/v1/rooms/r1?token=room1 -`,
+      `${edge}/v1/edges?room=r1 room1`,
+    ]);
   });
 
   test("does not go to a node that an edge calls a core node", async () => {

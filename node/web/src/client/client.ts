@@ -222,7 +222,10 @@ export function connect(link: string | URL, options: Options = {}): Room {
   const api: Api = new Api({ base: () => route.base, own: origin, trust, key: () => invitation || key, token: () => visitor.identity()?.token });
   const visitor = new Visitor(api, origin, { ...(token === null ? {} : { token }), ...options });
   if (typeof document === "undefined") throw new Said("connect() needs a browser. With server-side rendering, call it after the page has mounted.");
-  return new PublicRoom({ room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor }, { ...options, language: options.language ?? searchParams.get("lang") ?? "" });
+  return new PublicRoom(
+    { room, api, route, settings: { ...usual, saveData: options.saveData === true }, auth: visitor },
+    { ...options, language: options.language ?? searchParams.get("lang") ?? "" },
+  );
 }
 
 /** Visitor provides the user's identity from the options passed to connect. */

@@ -121,7 +121,11 @@ export function useRoomState(room: Room | null, select: (state: RoomState) => un
       return cached.selected;
     };
   }, [select]);
-  const selected = useSyncExternalStore(room?.subscribe ?? subscribeToNothing, () => read(room?.state ?? initialState), () => read(initialState));
+  const selected = useSyncExternalStore(
+    room?.subscribe ?? subscribeToNothing,
+    () => read(room?.state ?? initialState),
+    () => read(initialState),
+  );
   useInsertionEffect(() => {
     previous.current = selected;
   }, [selected]);
@@ -140,7 +144,11 @@ export function useRoomEvent<Type extends keyof RoomEvents>(room: Room | null, t
  */
 export function useLevel(room: Room | null): number {
   const subscribe = useCallback((notify: () => void) => room?.on("level", notify) ?? noop, [room]);
-  return useSyncExternalStore(subscribe, () => room?.microphoneLevel ?? 0, () => 0);
+  return useSyncExternalStore(
+    subscribe,
+    () => room?.microphoneLevel ?? 0,
+    () => 0,
+  );
 }
 
 /**

@@ -25,14 +25,40 @@ function describe(action: string): string {
 
 function Subject({ entry: { user, userName, room, target } }: { entry: AuditEntry }): JSX.Element {
   const link = room && <a href={`#/rooms/${room}`}>{room}</a>;
-  if (user) return <><bdi translate={false}>{userName || user}</bdi>{userName && <span class="sub">{user}</span>}</>;
+  if (user)
+    return (
+      <>
+        <bdi translate={false}>{userName || user}</bdi>
+        {userName && <span class="sub">{user}</span>}
+      </>
+    );
   return <>{link || target || none}</>;
 }
 
 const columns: Array<Column<AuditEntry>> = [
-  { name: "Action", cell: ({ action, unconfirmed, detail }) => <>{describe(action)} {unconfirmed && <Badge tone="warn">Outcome unknown</Badge>}{detail && <span class="sub"><bdi>{detail}</bdi></span>}</> },
+  {
+    name: "Action",
+    cell: ({ action, unconfirmed, detail }) => (
+      <>
+        {describe(action)} {unconfirmed && <Badge tone="warn">Outcome unknown</Badge>}
+        {detail && (
+          <span class="sub">
+            <bdi>{detail}</bdi>
+          </span>
+        )}
+      </>
+    ),
+  },
   { name: "Subject", kind: "text", cell: (entry) => <Subject entry={entry} /> },
-  { name: "Operator", cell: ({ by, byName, address }) => <><bdi translate={false}>{byName || by || "Admin port"}</bdi><span class="sub">{byName ? by : address}</span></> },
+  {
+    name: "Operator",
+    cell: ({ by, byName, address }) => (
+      <>
+        <bdi translate={false}>{byName || by || "Admin port"}</bdi>
+        <span class="sub">{byName ? by : address}</span>
+      </>
+    ),
+  },
   { name: "When", kind: "text", cell: ({ at }) => <time dateTime={at}>{absolute(at)}</time> },
 ];
 
@@ -44,7 +70,13 @@ export function Audit(): JSX.Element {
     <Screen title="Audit log" lead="What operators have done in the console, through the API and with commands, newest first.">
       <div class="panel">
         <Loaded polled={polled} what="the audit log">
-          {(entries) => (entries.length === 0 ? <Empty title="No actions yet">Every action of an operator is recorded here.</Empty> : <Table label="Audit log" columns={columns} rows={entries} id={(entry) => entry.id} />)}
+          {(entries) =>
+            entries.length === 0 ? (
+              <Empty title="No actions yet">Every action of an operator is recorded here.</Empty>
+            ) : (
+              <Table label="Audit log" columns={columns} rows={entries} id={(entry) => entry.id} />
+            )
+          }
         </Loaded>
         {more}
       </div>

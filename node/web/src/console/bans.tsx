@@ -19,13 +19,35 @@ export function Bans(): JSX.Element {
     { name: "Reason", kind: "text", cell: (ban) => <bdi>{ban.reason || none}</bdi> },
     { name: "Banned by", cell: (ban) => <bdi translate={false}>{ban.byName || ban.by}</bdi> },
     { name: "When", cell: (ban) => <Time at={ban.at} /> },
-    { name: "Actions", kind: "actions", cell: (ban) => <button type="button" class="plain slim" onClick={() => setLifting(ban)}>Lift ban<span class="hidden"> on {ban.name || ban.user}</span>…</button> },
+    {
+      name: "Actions",
+      kind: "actions",
+      cell: (ban) => (
+        <button type="button" class="plain slim" onClick={() => setLifting(ban)}>
+          Lift ban<span class="hidden"> on {ban.name || ban.user}</span>…
+        </button>
+      ),
+    },
   ];
   return (
-    <Screen title="Bans" lead="Users who cannot join any room of this mesh." tools={<button type="button" class="plain" onClick={() => setAdding(true)}>Ban a user…</button>}>
+    <Screen
+      title="Bans"
+      lead="Users who cannot join any room of this mesh."
+      tools={
+        <button type="button" class="plain" onClick={() => setAdding(true)}>
+          Ban a user…
+        </button>
+      }
+    >
       <div class="panel">
         <Loaded polled={polled} what="the bans">
-          {(bans) => (bans.length === 0 ? <Empty title="No one is banned">Bans that hosts set for their own rooms are not listed here.</Empty> : <Table label="Bans" columns={columns} rows={bans} id={(ban) => ban.user} />)}
+          {(bans) =>
+            bans.length === 0 ? (
+              <Empty title="No one is banned">Bans that hosts set for their own rooms are not listed here.</Empty>
+            ) : (
+              <Table label="Bans" columns={columns} rows={bans} id={(ban) => ban.user} />
+            )
+          }
         </Loaded>
         {more}
       </div>
@@ -43,7 +65,16 @@ function LiftDialog({ ban, close }: { ban: Ban; close: () => void }): JSX.Elemen
     return `The ban on ${name} was lifted.`;
   };
   return (
-    <ActionDialog title={<>Lift the ban on <bdi translate={false}>{name}</bdi>?</>} confirm="Lift the ban" run={run} close={close}>
+    <ActionDialog
+      title={
+        <>
+          Lift the ban on <bdi translate={false}>{name}</bdi>?
+        </>
+      }
+      confirm="Lift the ban"
+      run={run}
+      close={close}
+    >
       <p class="soft">The user can join rooms again. Bans from individual rooms remain.</p>
     </ActionDialog>
   );
@@ -59,7 +90,21 @@ export function BanUserDialog({ user: known, close }: { user?: { user: string; n
     return `${known?.name || user.trim()} is banned.`;
   };
   return (
-    <ActionDialog title={known ? <>Ban <bdi translate={false}>{known.name || known.user}</bdi>?</> : "Ban a user"} confirm="Ban the user" danger run={run} close={close}>
+    <ActionDialog
+      title={
+        known ? (
+          <>
+            Ban <bdi translate={false}>{known.name || known.user}</bdi>?
+          </>
+        ) : (
+          "Ban a user"
+        )
+      }
+      confirm="Ban the user"
+      danger
+      run={run}
+      close={close}
+    >
       <p class="soft">{banEffect}</p>
       {!known && <Field label="User ID" required value={user} change={setUser} />}
       <Field label="Reason for the ban" value={reason} change={setReason} />

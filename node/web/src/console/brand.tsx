@@ -6,7 +6,10 @@ export function Brand(): JSX.Element {
   return (
     <div class="brand">
       <Mark />
-      <span><bdi>{brand}</bdi><small>Operator console</small></span>
+      <span>
+        <bdi>{brand}</bdi>
+        <small>Operator console</small>
+      </span>
     </div>
   );
 }

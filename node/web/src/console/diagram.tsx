@@ -45,7 +45,12 @@ export function Diagram({ nodes, links, selected, select, openNode }: Props): JS
       <div class="diagram" ref={ref}>
         <svg role="img" aria-label={description} viewBox={`0 0 ${layout.width} ${layout.height}`} font-size={layout.fontSize}>
           {chords.map(({ link, key, path }) => (
-            <path key={key} d={path} class={`diagram-link ${link.tone} ${inFocus(link) ? "" : "dimmed"}`} stroke-width={crowded && link.tone !== "bad" && link.tone !== "warn" ? 1 : 2} />
+            <path
+              key={key}
+              d={path}
+              class={`diagram-link ${link.tone} ${inFocus(link) ? "" : "dimmed"}`}
+              stroke-width={crowded && link.tone !== "bad" && link.tone !== "warn" ? 1 : 2}
+            />
           ))}
           {layout.regions.map(({ name, x, y, r, label, nodes: placed }) => (
             <g
@@ -57,16 +62,23 @@ export function Diagram({ nodes, links, selected, select, openNode }: Props): JS
             >
               <title>{name}</title>
               <circle cx={x} cy={y} r={r} />
-              <text transform={`translate(${label.x} ${label.y}) rotate(${label.angle})`} text-anchor={label.anchor}>{label.text}</text>
+              <text transform={`translate(${label.x} ${label.y}) rotate(${label.angle})`} text-anchor={label.anchor}>
+                {label.text}
+              </text>
               {placed.map((place) => {
                 const node = byId.get(place.id);
                 return node && <NodeGlyph key={node.id} node={node} at={place} open={() => openNode(node.id)} />;
               })}
             </g>
           ))}
-          {labelled && chords.filter(({ link }) => inFocus(link)).map(({ link, key, middle }) => (
-            <text key={key} class={`diagram-rtt ${link.tone}`} x={middle.x} y={middle.y}>{link.tone === "bad" ? "down" : link.rttMs > 0 ? millis(link.rttMs) : ""}</text>
-          ))}
+          {labelled &&
+            chords
+              .filter(({ link }) => inFocus(link))
+              .map(({ link, key, middle }) => (
+                <text key={key} class={`diagram-rtt ${link.tone}`} x={middle.x} y={middle.y}>
+                  {link.tone === "bad" ? "down" : link.rttMs > 0 ? millis(link.rttMs) : ""}
+                </text>
+              ))}
         </svg>
       </div>
       <Legend />
@@ -95,8 +107,16 @@ function NodeGlyph({ node, at, open }: { node: Pick<NodeView, "tone" | "cpu" | "
       ) : (
         <>
           <circle class="gauge" r={r} stroke-width={stroke} stroke-dasharray={`${2 * Math.PI * r * Math.min(node.cpu, 1)} 1000`} transform="rotate(-90)" />
-          {at.r >= labelledRadiusMin && <text y={large ? -6 : 0} font-size={Math.min(at.r * 0.56, 19)}>{compact(node.listeners)}</text>}
-          {large && <text class="unit" y={11} font-size={10.5}>{node.listeners === 1 ? "listener" : "listeners"}</text>}
+          {at.r >= labelledRadiusMin && (
+            <text y={large ? -6 : 0} font-size={Math.min(at.r * 0.56, 19)}>
+              {compact(node.listeners)}
+            </text>
+          )}
+          {large && (
+            <text class="unit" y={11} font-size={10.5}>
+              {node.listeners === 1 ? "listener" : "listeners"}
+            </text>
+          )}
         </>
       )}
     </g>
@@ -104,19 +124,32 @@ function NodeGlyph({ node, at, open }: { node: Pick<NodeView, "tone" | "cpu" | "
 }
 
 function Legend(): JSX.Element {
-  const glyphs = [["good", "Node and CPU use"], ["warn", "Warning"], ["bad", "Failing"], ["idle", "Draining"]] as const;
-  const lines = [["good", "Link"], ["warn", "Degraded link"], ["bad", "Link down"]] as const;
+  const glyphs = [
+    ["good", "Node and CPU use"],
+    ["warn", "Warning"],
+    ["bad", "Failing"],
+    ["idle", "Draining"],
+  ] as const;
+  const lines = [
+    ["good", "Link"],
+    ["warn", "Degraded link"],
+    ["bad", "Link down"],
+  ] as const;
   return (
     <ul class="legend" aria-hidden="true">
       {glyphs.map(([tone, name]) => (
         <li key={name}>
-          <svg width="16" height="16"><NodeGlyph node={{ id: "", status: "", tone, cpu: 0.65, listeners: 0 }} at={{ x: 8, y: 8, r: 7.5 }} /></svg>
+          <svg width="16" height="16">
+            <NodeGlyph node={{ id: "", status: "", tone, cpu: 0.65, listeners: 0 }} at={{ x: 8, y: 8, r: 7.5 }} />
+          </svg>
           {name}
         </li>
       ))}
       {lines.map(([tone, name]) => (
         <li key={name}>
-          <svg width="24" height="16"><path class={`diagram-link ${tone}`} d="M1 8H23" stroke-width="2" /></svg>
+          <svg width="24" height="16">
+            <path class={`diagram-link ${tone}`} d="M1 8H23" stroke-width="2" />
+          </svg>
           {name}
         </li>
       ))}

@@ -68,7 +68,10 @@ export function layOut(nodes: ReadonlyArray<{ id: string; region: string }>, wid
     const angle = angles[i] ?? 0;
     const circle = { ...polar(centre, ring, angle), r };
     const text = shorten(name, characters);
-    const ids = nodes.filter((node) => node.region === name).map((node) => node.id).sort(byName);
+    const ids = nodes
+      .filter((node) => node.region === name)
+      .map((node) => node.id)
+      .sort(byName);
     const label = radial ? radialLabel(text, polar(centre, outer + labelGap, angle), angle) : horizontalLabel(text, circle, angle, fontSize, width);
     return { name, ...circle, label, nodes: pack(ids.length, circle).map((place, j) => ({ id: ids[j] ?? "", ...place })) };
   });

@@ -16,4 +16,10 @@ const session = new ConsoleSession();
 session.start();
 surviveTranslation();
 const root = document.getElementById("app");
-if (root) render(<SessionContext.Provider value={session}><Console /></SessionContext.Provider>, root);
+if (root)
+  render(
+    <SessionContext.Provider value={session}>
+      <Console />
+    </SessionContext.Provider>,
+    root,
+  );

@@ -20,7 +20,9 @@ const regionsRanked = 6;
 export function MeshScreen({ polled }: { polled: Polled<Mesh> }): JSX.Element {
   return (
     <Screen title="Mesh">
-      <Loaded polled={polled} what="the mesh">{(mesh) => <Overview mesh={mesh} />}</Loaded>
+      <Loaded polled={polled} what="the mesh">
+        {(mesh) => <Overview mesh={mesh} />}
+      </Loaded>
     </Screen>
   );
 }
@@ -42,14 +44,23 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
   const regionPicker = (
     <select class="search" aria-label="Region" value={region} onChange={(event) => setRegion(event.currentTarget.value)}>
       <option value="">All regions</option>
-      {regions.map((name) => <option key={name} value={name}>{name}</option>)}
+      {regions.map((name) => (
+        <option key={name} value={name}>
+          {name}
+        </option>
+      ))}
     </select>
   );
   return (
     <>
       <Stats
         items={[
-          { label: "Nodes up", value: `${up} of ${expected.length}`, note: `in ${plural(regions.length, "region")}`, tone: up < expected.length ? "bad" : undefined },
+          {
+            label: "Nodes up",
+            value: `${up} of ${expected.length}`,
+            note: `in ${plural(regions.length, "region")}`,
+            tone: up < expected.length ? "bad" : undefined,
+          },
           { label: "Listening sessions", value: count(sum(nodes, "listeners")), ...(silent > 0 && { note: `${count(silent)} without audio`, tone: "bad" }) },
           { label: "Live rooms", value: count(sum(nodes, "rooms")), note: plural(sum(nodes, "speakers"), "speaker") },
           { label: "Control log", value: mesh.log.available ? "Available" : "Unavailable", tone: mesh.log.available ? undefined : "bad" },
@@ -60,12 +71,26 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
         <Panel title="Regions and links" tools={regionPicker}>
           <Diagram nodes={nodes} links={regionLinks(nodes)} selected={region} select={setRegion} openNode={open} />
         </Panel>
-        <Ranking totals={regions.map((name) => ({ name, listeners: sum(nodes.filter((each) => each.region === name), "listeners") }))} />
+        <Ranking
+          totals={regions.map((name) => ({
+            name,
+            listeners: sum(
+              nodes.filter((each) => each.region === name),
+              "listeners",
+            ),
+          }))}
+        />
       </div>
       <Panel title={region ? `Nodes in ${region}` : "Nodes"} tools={<Search label="Filter nodes" value={query} change={setQuery} />}>
-        {listed.length === 0 ? <Empty title="No nodes match the filter" /> : <p class="soft fine">Bars show CPU use. Select a node to see its links, or to drain it.</p>}
+        {listed.length === 0 ? (
+          <Empty title="No nodes match the filter" />
+        ) : (
+          <p class="soft fine">Bars show CPU use. Select a node to see its links, or to drain it.</p>
+        )}
         <div class="regions">
-          {regions.map((name) => <Region key={name} name={name} nodes={listed.filter((each) => each.region === name)} open={open} />)}
+          {regions.map((name) => (
+            <Region key={name} name={name} nodes={listed.filter((each) => each.region === name)} open={open} />
+          ))}
         </div>
       </Panel>
       {node && <NodeDialog key={node.id} node={node} mesh={mesh} close={() => open("")} />}
@@ -87,22 +112,36 @@ function Problems({ problems, open }: { problems: MeshProblem[]; open: (node: st
       {problems.length === 0 ? (
         <div class="all-clear">
           <Check />
-          <p><strong>No problems</strong><span class="sub">The nodes, their links and the control log are healthy.</span></p>
+          <p>
+            <strong>No problems</strong>
+            <span class="sub">The nodes, their links and the control log are healthy.</span>
+          </p>
         </div>
       ) : (
         <ul class="problems">
           {problems.slice(0, all ? undefined : problemsShown).map(({ severity, kind, text, region, nodes = [] }) => (
             <li key={`${kind} ${region} ${nodes.join()}`} class={severity === "critical" ? "bad" : "warn"}>
               <div>
-                <p><span class="hidden">{severity}: </span>{text}</p>
-                {nodes.slice(0, nodesLinked).map((id) => <button key={id} type="button" onClick={() => open(id)}>{id}</button>)}
+                <p>
+                  <span class="hidden">{severity}: </span>
+                  {text}
+                </p>
+                {nodes.slice(0, nodesLinked).map((id) => (
+                  <button key={id} type="button" onClick={() => open(id)}>
+                    {id}
+                  </button>
+                ))}
                 {nodes.length > nodesLinked && <span class="soft fine">and {nodes.length - nodesLinked} more</span>}
               </div>
             </li>
           ))}
         </ul>
       )}
-      {problems.length > problemsShown && <button type="button" class="plain slim more" onClick={() => setAll(!all)}>{all ? "Show fewer" : `Show all ${problems.length}`}</button>}
+      {problems.length > problemsShown && (
+        <button type="button" class="plain slim more" onClick={() => setAll(!all)}>
+          {all ? "Show fewer" : `Show all ${problems.length}`}
+        </button>
+      )}
     </Panel>
   );
 }
@@ -117,7 +156,9 @@ function Ranking({ totals }: { totals: Array<{ name: string; listeners: number }
         {largest.map(({ name, listeners }) => (
           <li key={name}>
             <span>{name}</span>
-            <span class="meter-track"><span style={{ inlineSize: percent(listeners / most) }} /></span>
+            <span class="meter-track">
+              <span style={{ inlineSize: percent(listeners / most) }} />
+            </span>
             <strong>{count(listeners)}</strong>
           </li>
         ))}
@@ -140,7 +181,12 @@ function Region({ name, nodes, open }: { name: string; nodes: NodeView[]; open: 
             <button type="button" class={`node-row ${node.tone}`} onClick={() => open(node.id)}>
               <span class="node-name">{node.id}</span>{" "}
               {node.tone === "good" ? <span class="node-listeners">{plural(node.listeners, "listener")}</span> : <Badge tone={node.tone}>{node.status}</Badge>}{" "}
-              {node.running && <><span class="hidden">CPU </span><Meter share={node.cpu} tone={cpuTone(node.cpu)} /></>}
+              {node.running && (
+                <>
+                  <span class="hidden">CPU </span>
+                  <Meter share={node.cpu} tone={cpuTone(node.cpu)} />
+                </>
+              )}
             </button>
           </li>
         ))}

@@ -28,17 +28,46 @@ export function NodeDialog({ node, mesh, close }: Props): JSX.Element {
   };
   return (
     <Dialog title={node.id} close={close}>
-      {mesh.problems.filter((problem) => problem.nodes?.includes(node.id)).map(({ severity, text }) => (
-        <p key={text} class={`notice ${severity === "critical" ? "bad" : "warn"}`}>{text}</p>
-      ))}
-      <Facts items={{ Status: <Badge tone={node.tone}>{node.status}</Badge>, Region: node.region, Role: roleOf(node), "Went missing": node.missingSince && <Time at={node.missingSince} />, ...(node.running && load), Version: node.version }} />
+      {mesh.problems
+        .filter((problem) => problem.nodes?.includes(node.id))
+        .map(({ severity, text }) => (
+          <p key={text} class={`notice ${severity === "critical" ? "bad" : "warn"}`}>
+            {text}
+          </p>
+        ))}
+      <Facts
+        items={{
+          Status: <Badge tone={node.tone}>{node.status}</Badge>,
+          Region: node.region,
+          Role: roleOf(node),
+          "Went missing": node.missingSince && <Time at={node.missingSince} />,
+          ...(node.running && load),
+          Version: node.version,
+        }}
+      />
       <Facts items={{ Address: node.url }} />
       {node.running && <Links node={node} />}
       <div class="actions">
-        {node.state === "alive" && <button type="button" class="plain danger-words" onClick={() => confirm(() => DrainDialog)}>Drain…</button>}
-        {node.state === "draining" && <button type="button" class="plain" onClick={() => confirm(() => CancelDrainDialog)}>Cancel the drain…</button>}
-        {node.state === "dead" && <button type="button" class="plain danger-words" onClick={() => confirm(() => ForgetDialog)}>Forget…</button>}
-        {(node.edge || node.ephemeral) && <button type="button" class="plain danger-words" onClick={() => confirm(() => RevokeDialog)}>Revoke…</button>}
+        {node.state === "alive" && (
+          <button type="button" class="plain danger-words" onClick={() => confirm(() => DrainDialog)}>
+            Drain…
+          </button>
+        )}
+        {node.state === "draining" && (
+          <button type="button" class="plain" onClick={() => confirm(() => CancelDrainDialog)}>
+            Cancel the drain…
+          </button>
+        )}
+        {node.state === "dead" && (
+          <button type="button" class="plain danger-words" onClick={() => confirm(() => ForgetDialog)}>
+            Forget…
+          </button>
+        )}
+        {(node.edge || node.ephemeral) && (
+          <button type="button" class="plain danger-words" onClick={() => confirm(() => RevokeDialog)}>
+            Revoke…
+          </button>
+        )}
       </div>
     </Dialog>
   );
@@ -57,22 +86,36 @@ function Links({ node }: { node: NodeView }): JSX.Element {
   return (
     <table class="table links">
       <thead>
-        <tr><th scope="col">Link to</th><th scope="col" data-kind="number">Round trip</th><th scope="col" data-kind="number">Loss</th></tr>
+        <tr>
+          <th scope="col">Link to</th>
+          <th scope="col" data-kind="number">
+            Round trip
+          </th>
+          <th scope="col" data-kind="number">
+            Loss
+          </th>
+        </tr>
       </thead>
       <tbody>
-        {[...node.links].sort((a, b) => byName(a.peer, b.peer)).map((link) => (
-          <tr key={link.peer}>
-            <th scope="row">{link.peer}</th>
-            {link.state === "up" ? (
-              <>
-                <td data-kind="number">{millis(link.rttMs)}</td>
-                <td data-kind="number" class={`toned ${linkTone(link)}`}>{loss(link.loss)}</td>
-              </>
-            ) : (
-              <td data-kind="number" colSpan={2}><Badge tone={linkTone(link)}>{link.state === "down" ? "Down" : "No recent packets"}</Badge></td>
-            )}
-          </tr>
-        ))}
+        {[...node.links]
+          .sort((a, b) => byName(a.peer, b.peer))
+          .map((link) => (
+            <tr key={link.peer}>
+              <th scope="row">{link.peer}</th>
+              {link.state === "up" ? (
+                <>
+                  <td data-kind="number">{millis(link.rttMs)}</td>
+                  <td data-kind="number" class={`toned ${linkTone(link)}`}>
+                    {loss(link.loss)}
+                  </td>
+                </>
+              ) : (
+                <td data-kind="number" colSpan={2}>
+                  <Badge tone={linkTone(link)}>{link.state === "down" ? "Down" : "No recent packets"}</Badge>
+                </td>
+              )}
+            </tr>
+          ))}
       </tbody>
     </table>
   );
@@ -95,7 +138,8 @@ function DrainDialog({ node, mesh, close }: Props): JSX.Element {
       {!last && node.id === mesh.node && <p class="notice warn">This node serves the console. You will have to continue on another node.</p>}
       {voters.some((member) => member.name === node.id) && (
         <p class={majorityLost ? "notice bad" : "notice warn"}>
-          This node stores the control log. {majorityLost ? "Without it, the log has no majority, and no new rooms can be opened." : "The other members keep a majority without it."}
+          This node stores the control log.{" "}
+          {majorityLost ? "Without it, the log has no majority, and no new rooms can be opened." : "The other members keep a majority without it."}
         </p>
       )}
       <label class="check">

@@ -8,7 +8,11 @@ import { usePoll } from "./hooks.ts";
  * usePages polls the first pages of a list, and reloads them when refresh changes. It also returns a button that adds the
  * next page, or null at the end of the list.
  */
-export function usePages<T>(key: string, load: (cursor: string) => Promise<Page<T>>, { intervalMs = 3_000, refresh = "" } = {}): [Polled<T[]>, JSX.Element | null] {
+export function usePages<T>(
+  key: string,
+  load: (cursor: string) => Promise<Page<T>>,
+  { intervalMs = 3_000, refresh = "" } = {},
+): [Polled<T[]>, JSX.Element | null] {
   const [wanted, setWanted] = useState({ key, pages: 1 });
   const pages = wanted.key === key ? wanted.pages : 1;
   const loadAll = async (): Promise<Page<T>> => {
@@ -20,6 +24,10 @@ export function usePages<T>(key: string, load: (cursor: string) => Promise<Page<
     return all;
   };
   const { data, ...rest } = usePoll(key, intervalMs, loadAll, `${pages} ${refresh}`);
-  const more = <button type="button" class="plain more" onClick={() => setWanted({ key, pages: pages + 1 })}>Show more</button>;
+  const more = (
+    <button type="button" class="plain more" onClick={() => setWanted({ key, pages: pages + 1 })}>
+      Show more
+    </button>
+  );
   return [data ? { ...rest, data: data.items } : rest, data?.next ? more : null];
 }

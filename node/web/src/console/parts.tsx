@@ -14,7 +14,19 @@ import { explain } from "./session.ts";
 export const brand = document.title;
 
 /** Screen is a page of the console. It moves the focus to its heading, so that screen readers announce the navigation. */
-export function Screen({ title, lead, back, tools, children }: { title: string; lead?: ComponentChildren; back?: ComponentChildren; tools?: ComponentChildren; children: ComponentChildren }): JSX.Element {
+export function Screen({
+  title,
+  lead,
+  back,
+  tools,
+  children,
+}: {
+  title: string;
+  lead?: ComponentChildren;
+  back?: ComponentChildren;
+  tools?: ComponentChildren;
+  children: ComponentChildren;
+}): JSX.Element {
   const heading = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => {
     heading.current?.focus({ preventScroll: true });
@@ -69,7 +81,10 @@ export function Loaded<T>({ polled, what, children }: { polled: Polled<T>; what:
     const final = error instanceof Problem && error.final;
     return (
       <div role="alert">
-        <Empty title={`Could not load ${what}`}>{explain(error)}{final ? "" : " The console keeps trying."}</Empty>
+        <Empty title={`Could not load ${what}`}>
+          {explain(error)}
+          {final ? "" : " The console keeps trying."}
+        </Empty>
       </div>
     );
   }
@@ -77,7 +92,10 @@ export function Loaded<T>({ polled, what, children }: { polled: Polled<T>; what:
     <>
       {error !== undefined && (
         <p class="notice warn refresh-failed">
-          <span role="alert">Could not refresh {what}. {explain(error)}</span> This data is {duration((clock.now - at) / 1000)} old.
+          <span role="alert">
+            Could not refresh {what}. {explain(error)}
+          </span>{" "}
+          This data is {duration((clock.now - at) / 1000)} old.
         </p>
       )}
       {children(data)}
@@ -118,12 +136,14 @@ export function Stats({ items }: { items: Array<{ label: string; value: string; 
 export function Facts({ items }: { items: Record<string, ComponentChildren> }): JSX.Element {
   return (
     <dl class="facts">
-      {Object.entries(items).filter(([, value]) => Boolean(value)).map(([label, value]) => (
-        <div key={label}>
-          <dt>{label}</dt>
-          <dd>{value}</dd>
-        </div>
-      ))}
+      {Object.entries(items)
+        .filter(([, value]) => Boolean(value))
+        .map(([label, value]) => (
+          <div key={label}>
+            <dt>{label}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
     </dl>
   );
 }
@@ -172,7 +192,17 @@ export interface Column<Row> {
 }
 
 /** Table shows rows in columns. On a narrow screen, each row becomes a block of labelled values. The first column names the row. */
-export function Table<Row>({ label, columns, rows, id }: { label: string; columns: Array<Column<Row>>; rows: readonly Row[]; id: (row: Row, index: number) => string }): JSX.Element {
+export function Table<Row>({
+  label,
+  columns,
+  rows,
+  id,
+}: {
+  label: string;
+  columns: Array<Column<Row>>;
+  rows: readonly Row[];
+  id: (row: Row, index: number) => string;
+}): JSX.Element {
   return (
     <table class="table" aria-label={label}>
       <thead>
@@ -188,7 +218,15 @@ export function Table<Row>({ label, columns, rows, id }: { label: string; column
         {rows.map((row, index) => (
           <tr key={id(row, index)}>
             {columns.map(({ name, cell, kind }, i) =>
-              i === 0 ? <th key={name} scope="row">{cell(row)}</th> : <td key={name} data-kind={kind} data-label={name}>{cell(row)}</td>,
+              i === 0 ? (
+                <th key={name} scope="row">
+                  {cell(row)}
+                </th>
+              ) : (
+                <td key={name} data-kind={kind} data-label={name}>
+                  {cell(row)}
+                </td>
+              ),
             )}
           </tr>
         ))}
@@ -246,7 +284,21 @@ export function Dialog({ title, close, children }: { title: ComponentChildren; c
  * ActionDialog asks for confirmation and then calls run, which resolves to the message that announces the result. If run
  * fails, the dialog stays open and shows the error.
  */
-export function ActionDialog({ title, confirm, danger = false, run, close, children }: { title: ComponentChildren; confirm: string; danger?: boolean; run: () => Promise<string>; close: () => void; children: ComponentChildren }): JSX.Element {
+export function ActionDialog({
+  title,
+  confirm,
+  danger = false,
+  run,
+  close,
+  children,
+}: {
+  title: ComponentChildren;
+  confirm: string;
+  danger?: boolean;
+  run: () => Promise<string>;
+  close: () => void;
+  children: ComponentChildren;
+}): JSX.Element {
   const session = useSession();
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
@@ -268,10 +320,18 @@ export function ActionDialog({ title, confirm, danger = false, run, close, child
     <Dialog title={title} close={close}>
       <form class="form" onSubmit={(event) => void submit(event)}>
         {children}
-        {error && <p class="notice bad" role="alert">{error}</p>}
+        {error && (
+          <p class="notice bad" role="alert">
+            {error}
+          </p>
+        )}
         <div class="actions">
-          <button type="button" class="plain" onClick={close}>Cancel</button>
-          <button type="submit" class={danger ? "danger" : "primary"} aria-disabled={busy}>{busy ? "Working…" : confirm}</button>
+          <button type="button" class="plain" onClick={close}>
+            Cancel
+          </button>
+          <button type="submit" class={danger ? "danger" : "primary"} aria-disabled={busy}>
+            {busy ? "Working…" : confirm}
+          </button>
         </div>
       </form>
     </Dialog>
@@ -282,7 +342,17 @@ export function ActionDialog({ title, confirm, danger = false, run, close, child
 const lineMax = 280;
 
 /** Field is a labelled input for one line of text. */
-export function Field({ label, value, change, required = false }: { label: string; value: string; change: (value: string) => void; required?: boolean }): JSX.Element {
+export function Field({
+  label,
+  value,
+  change,
+  required = false,
+}: {
+  label: string;
+  value: string;
+  change: (value: string) => void;
+  required?: boolean;
+}): JSX.Element {
   return (
     <label class="field">
       <span>{label}</span>

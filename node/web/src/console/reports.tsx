@@ -19,17 +19,31 @@ export function Reports({ state }: { state: "open" | "answered" }): JSX.Element 
   const close = () => setAction(null);
   const tabs = (
     <nav class="segments" aria-label="Report state">
-      <a href="#/reports" aria-current={state === "open" ? "page" : undefined}>Open</a>
-      <a href="#/reports/answered" aria-current={state === "answered" ? "page" : undefined}>Answered</a>
+      <a href="#/reports" aria-current={state === "open" ? "page" : undefined}>
+        Open
+      </a>
+      <a href="#/reports/answered" aria-current={state === "answered" ? "page" : undefined}>
+        Answered
+      </a>
     </nav>
   );
   return (
-    <Screen title="Reports" lead={state === "open" ? "What users have reported, oldest first. The reporter sees your answer." : "Reports that an operator has answered, newest first."} tools={tabs}>
+    <Screen
+      title="Reports"
+      lead={
+        state === "open" ? "What users have reported, oldest first. The reporter sees your answer." : "Reports that an operator has answered, newest first."
+      }
+      tools={tabs}
+    >
       <Loaded polled={polled} what="the reports">
         {(reports) =>
           reports.length === 0 ? (
             <div class="panel">
-              {state === "open" ? <Empty title="No open reports">New reports appear here as soon as users send them.</Empty> : <Empty title="No answered reports">Reports are kept for 90 days.</Empty>}
+              {state === "open" ? (
+                <Empty title="No open reports">New reports appear here as soon as users send them.</Empty>
+              ) : (
+                <Empty title="No answered reports">Reports are kept for 90 days.</Empty>
+              )}
             </div>
           ) : (
             reports.map((report) => <ReportCard key={report.id} report={report} act={(kind) => setAction({ kind, report })} />)
@@ -49,18 +63,27 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
   const overdue = report.open && clock.now - Date.parse(report.at) > overdueMs;
   const room = (
     <>
-      <a class="report-room" href={`#/rooms/${report.room}`}><bdi>{report.title || report.room}</bdi></a>
-      <span class="sub">Hosted by <bdi translate={false}>{report.hostName || report.host}</bdi>{report.roomState && ` · ${report.roomState}`}</span>
+      <a class="report-room" href={`#/rooms/${report.room}`}>
+        <bdi>{report.title || report.room}</bdi>
+      </a>
+      <span class="sub">
+        Hosted by <bdi translate={false}>{report.hostName || report.host}</bdi>
+        {report.roomState && ` · ${report.roomState}`}
+      </span>
     </>
   );
   return (
     <article class="panel report" aria-labelledby={id}>
       <div class="panel-head">
-        <h2 id={id}><bdi>{report.reason}</bdi></h2>
+        <h2 id={id}>
+          <bdi>{report.reason}</bdi>
+        </h2>
         <div class="tools">
           {report.related > 0 && <Badge tone="warn">{plural(report.related, "related report")}</Badge>}
           {report.banned && <Badge tone="bad">{report.user ? "User" : "Host"} is banned</Badge>}
-          <Badge tone={overdue ? "warn" : "idle"}>Sent <Time at={report.at} /></Badge>
+          <Badge tone={overdue ? "warn" : "idle"}>
+            Sent <Time at={report.at} />
+          </Badge>
         </div>
       </div>
       <Facts
@@ -73,16 +96,26 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
       {report.note && <blockquote dir="auto">{report.note}</blockquote>}
       {report.closedAt && (
         <p>
-          <span class="sub">Answered by <bdi translate={false}>{report.answeredByName || report.answeredBy}</bdi> <Time at={report.closedAt} /></span>
+          <span class="sub">
+            Answered by <bdi translate={false}>{report.answeredByName || report.answeredBy}</bdi> <Time at={report.closedAt} />
+          </span>
           <bdi>{report.answer || "Closed without a message."}</bdi>
         </p>
       )}
       <div class="actions">
-        <button type="button" class={report.open ? "primary" : "plain"} onClick={() => act("answer")}>{report.open ? "Answer…" : "Change the answer…"}</button>
-        {!report.user && report.roomState === "live" && <a class="plain" href={`#/rooms/${report.room}`}>Inspect the room</a>}
+        <button type="button" class={report.open ? "primary" : "plain"} onClick={() => act("answer")}>
+          {report.open ? "Answer…" : "Change the answer…"}
+        </button>
+        {!report.user && report.roomState === "live" && (
+          <a class="plain" href={`#/rooms/${report.room}`}>
+            Inspect the room
+          </a>
+        )}
         {report.user && !report.banned && (
           <button type="button" class="plain danger-words" onClick={() => act("ban")}>
-            <span>Ban <bdi translate={false}>{report.name || report.user}</bdi>…</span>
+            <span>
+              Ban <bdi translate={false}>{report.name || report.user}</bdi>…
+            </span>
           </button>
         )}
       </div>
@@ -99,7 +132,9 @@ function AnswerDialog({ report, close }: { report: Report; close: () => void }):
   };
   return (
     <ActionDialog title="Answer the report" confirm="Send the answer" run={run} close={close}>
-      <p class="soft">This closes the report. <bdi translate={false}>{report.byName || "The reporter"}</bdi> sees your answer, but not your name.</p>
+      <p class="soft">
+        This closes the report. <bdi translate={false}>{report.byName || "The reporter"}</bdi> sees your answer, but not your name.
+      </p>
       <Field label="Answer (optional)" value={answer} change={setAnswer} />
     </ActionDialog>
   );
@@ -122,7 +157,17 @@ function BanDialog({ report, close }: { report: Report; close: () => void }): JS
     return `${name} is banned, and the report was answered.`;
   };
   return (
-    <ActionDialog title={<>Ban <bdi translate={false}>{name}</bdi>?</>} confirm={report.open ? "Ban and answer" : "Ban the user"} danger run={run} close={close}>
+    <ActionDialog
+      title={
+        <>
+          Ban <bdi translate={false}>{name}</bdi>?
+        </>
+      }
+      confirm={report.open ? "Ban and answer" : "Ban the user"}
+      danger
+      run={run}
+      close={close}
+    >
       <p class="soft">{banEffect}</p>
       <Field label="Reason for the ban" value={reason} change={setReason} />
       {report.open && <Field label="Answer to the reporter" value={answer} change={setAnswer} />}

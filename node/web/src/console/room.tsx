@@ -32,15 +32,47 @@ export function Room({ id }: { id: string }): JSX.Element {
   };
   const tools = live && (
     <>
-      <button type="button" class="plain" onClick={() => (audio ? setAudio("") : setDialog("listen"))}>{audio ? <><Stop />Stop listening</> : <><Play />Listen in…</>}</button>
-      <button type="button" class="plain danger-words" onClick={() => setDialog("end")}>End room…</button>
+      <button type="button" class="plain" onClick={() => (audio ? setAudio("") : setDialog("listen"))}>
+        {audio ? (
+          <>
+            <Stop />
+            Stop listening
+          </>
+        ) : (
+          <>
+            <Play />
+            Listen in…
+          </>
+        )}
+      </button>
+      <button type="button" class="plain danger-words" onClick={() => setDialog("end")}>
+        End room…
+      </button>
     </>
   );
   return (
-    <Screen title={title} lead={<code>{id}</code>} back={<a class="back" href="#/rooms"><Back />Live rooms</a>} tools={tools}>
+    <Screen
+      title={title}
+      lead={<code>{id}</code>}
+      back={
+        <a class="back" href="#/rooms">
+          <Back />
+          Live rooms
+        </a>
+      }
+      tools={tools}
+    >
       {live && audio && <Player url={audio} />}
       <Loaded polled={polled} what="the room">
-        {(trace) => (live ? <Path trace={trace} /> : <div class="panel"><Empty title={trace.state === "ended" ? "This room has ended" : "This room is not live"}>Only a live room has an audio path.</Empty></div>)}
+        {(trace) =>
+          live ? (
+            <Path trace={trace} />
+          ) : (
+            <div class="panel">
+              <Empty title={trace.state === "ended" ? "This room has ended" : "This room is not live"}>Only a live room has an audio path.</Empty>
+            </div>
+          )
+        }
       </Loaded>
       {dialog === "listen" && (
         <ActionDialog title="Listen to this room?" confirm="Start listening" run={listen} close={close}>
@@ -74,7 +106,11 @@ function Path({ trace }: { trace: Trace }): JSX.Element {
   return (
     <>
       {!trace.complete && <p class="notice warn">Some nodes did not respond, so the path may be incomplete.</p>}
-      {trace.failed && <p class="notice bad">These nodes have a problem, and may have listeners who are not shown: {trace.failed.map(({ node, problem }) => `${node} (${problem})`).join(", ")}.</p>}
+      {trace.failed && (
+        <p class="notice bad">
+          These nodes have a problem, and may have listeners who are not shown: {trace.failed.map(({ node, problem }) => `${node} (${problem})`).join(", ")}.
+        </p>
+      )}
       <Stats
         items={[
           { label: "Listeners", value: count(trace.listeners ?? path.reduce((sum, hop) => sum + hop.listeners, 0)) },
@@ -88,9 +124,18 @@ function Path({ trace }: { trace: Trace }): JSX.Element {
       <Panel title="From the home to the listeners">
         {path.length === 0 ? <Empty title="No node carries this room yet" /> : <Table label="Hops" columns={columns} rows={path} id={(hop) => hop.node} />}
         <ul class="legend" aria-hidden="true">
-          <li><i class="bar-before" />Earlier hops</li>
-          <li><i class="bar-hop" />This hop</li>
-          <li><i class="bar-last" />Last mile to the listeners</li>
+          <li>
+            <i class="bar-before" />
+            Earlier hops
+          </li>
+          <li>
+            <i class="bar-hop" />
+            This hop
+          </li>
+          <li>
+            <i class="bar-last" />
+            Last mile to the listeners
+          </li>
         </ul>
       </Panel>
     </>
@@ -107,7 +152,9 @@ function HopName({ hop, trace }: { hop: Hop; trace: Trace }): JSX.Element {
           {hop.node === trace.standby && <Badge tone="idle">Standby</Badge>}
           {hop.silent && <Badge tone="bad">No audio</Badge>}
         </span>
-        <span class="sub">{hop.from ? `from ${[hop.from, ...hop.alsoFrom].join(" and ")}` : hop.node === trace.home ? "mixes the room" : "receives no program"}</span>
+        <span class="sub">
+          {hop.from ? `from ${[hop.from, ...hop.alsoFrom].join(" and ")}` : hop.node === trace.home ? "mixes the room" : "receives no program"}
+        </span>
       </span>
     </span>
   );
@@ -119,7 +166,9 @@ function Waterfall({ hop, uplinkMs, scaleMs }: { hop: Hop; uplinkMs: number; sca
   const parts = { "bar-before": uplinkMs + hop.ageMs - added, "bar-hop": added, "bar-last": hop.lastMileMs ?? 0 };
   return (
     <span class="waterfall" aria-hidden="true">
-      {Object.entries(parts).map(([name, ms]) => <span key={name} class={name} style={{ inlineSize: `${(100 * ms) / scaleMs}%` }} />)}
+      {Object.entries(parts).map(([name, ms]) => (
+        <span key={name} class={name} style={{ inlineSize: `${(100 * ms) / scaleMs}%` }} />
+      ))}
     </span>
   );
 }
@@ -134,7 +183,20 @@ function Stage({ trace }: { trace: Trace }): JSX.Element {
     { name: "Node", cell: (speaker) => speaker.node || none },
     { name: "Delay to home", kind: "number", cell: (speaker) => delay(uplink(trace, speaker.user)?.ageMs ?? null) },
     { name: "Loss", kind: "number", cell: (speaker) => <Loss share={uplink(trace, speaker.user)?.lost ?? null} /> },
-    { name: "Actions", kind: "actions", cell: (speaker) => <button type="button" class="plain slim" onClick={() => setBanning(speaker)}>Ban<span class="hidden"> {speaker.name}</span>…</button> },
+    {
+      name: "Actions",
+      kind: "actions",
+      cell: (speaker) => (
+        <button type="button" class="plain slim" onClick={() => setBanning(speaker)}>
+          Ban
+          <span class="hidden" translate={false}>
+            {" "}
+            {speaker.name}
+          </span>
+          …
+        </button>
+      ),
+    },
   ];
   return (
     <Panel title="From the speakers to the home">
@@ -148,7 +210,10 @@ function Channels({ trace: { channels = [], stage } }: { trace: Trace }): JSX.El
   const nameOf = (id: string) => stage?.find(({ user }) => user === id)?.name ?? ""; // an interpreter may be off stage
   const columns: Array<Column<(typeof channels)[number]>> = [
     { name: "Language", cell: ({ language }) => language },
-    { name: "Interpreters", cell: ({ interpreters }) => (interpreters.length === 0 ? none : interpreters.map((id) => <User key={id} id={id} name={nameOf(id)} />)) },
+    {
+      name: "Interpreters",
+      cell: ({ interpreters }) => (interpreters.length === 0 ? none : interpreters.map((id) => <User key={id} id={id} name={nameOf(id)} />)),
+    },
     { name: "Listeners", kind: "number", cell: ({ listeners }) => count(listeners) },
   ];
   if (channels.length === 0) return null;
@@ -167,7 +232,17 @@ function EndDialog({ id, title, close }: { id: string; title: string; close: () 
     return "The room has ended.";
   };
   return (
-    <ActionDialog title={<>End “<bdi>{title}</bdi>”?</>} confirm="End the room" danger run={run} close={close}>
+    <ActionDialog
+      title={
+        <>
+          End “<bdi>{title}</bdi>”?
+        </>
+      }
+      confirm="End the room"
+      danger
+      run={run}
+      close={close}
+    >
       <p class="soft">The audio stops for all participants. An ended room cannot be reopened.</p>
       <Field label="Reason (optional)" value={reason} change={setReason} />
     </ActionDialog>

@@ -23,9 +23,15 @@ export function Rooms(): JSX.Element {
   const [polled, more] = usePages("rooms", (cursor) => api.rooms(search, cursor), { refresh: search });
   const empty = search ? <Empty title="No live rooms match the search" /> : <Empty title="No live rooms">Rooms appear here when they start.</Empty>;
   return (
-    <Screen title="Live rooms" lead="All live rooms, including private and unlisted ones, largest first." tools={<Search label="Search rooms" value={query} change={setQuery} />}>
+    <Screen
+      title="Live rooms"
+      lead="All live rooms, including private and unlisted ones, largest first."
+      tools={<Search label="Search rooms" value={query} change={setQuery} />}
+    >
       <div class="panel">
-        <Loaded polled={polled} what="the rooms">{(rooms) => (rooms.length === 0 ? empty : <Table label="Live rooms" columns={columns} rows={rooms} id={(room) => room.id} />)}</Loaded>
+        <Loaded polled={polled} what="the rooms">
+          {(rooms) => (rooms.length === 0 ? empty : <Table label="Live rooms" columns={columns} rows={rooms} id={(room) => room.id} />)}
+        </Loaded>
         {more}
       </div>
     </Screen>
@@ -36,14 +42,21 @@ function RoomName({ room }: { room: LiveRoom }): JSX.Element {
   return (
     <>
       <span class="tools">
-        <a href={`#/rooms/${room.id}`}><bdi>{room.title || room.id}</bdi></a>
+        <a href={`#/rooms/${room.id}`}>
+          <bdi>{room.title || room.id}</bdi>
+        </a>
         {room.openReports > 0 && <Badge tone="bad">{plural(room.openReports, "open report")}</Badge>}
         {room.visibility === "private" && <Badge tone="idle">Private</Badge>}
         {room.visibility === "unlisted" && <Badge tone="idle">Unlisted</Badge>}
         {room.locked && <Badge tone="idle">Locked</Badge>}
       </span>
       <span class="sub">
-        {room.hostName && <>Hosted by <bdi translate={false}>{room.hostName}</bdi>{room.regions && " · "}</>}
+        {room.hostName && (
+          <>
+            Hosted by <bdi translate={false}>{room.hostName}</bdi>
+            {room.regions && " · "}
+          </>
+        )}
         {room.regions && `Restricted to ${room.regions.join(", ")}`}
       </span>
     </>

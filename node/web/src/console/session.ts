@@ -38,7 +38,10 @@ export function explain(error: unknown): string {
 
 /** tokenIn extracts a token from pasted text: a token, an Authorization header or a console link, possibly quoted or wrapped. */
 export function tokenIn(text: string): string {
-  return text.replace(/^.*(token=|bearer\s)/is, "").replace(/&.*/s, "").replaceAll(/[^\w.-]/g, "");
+  return text
+    .replace(/^.*(token=|bearer\s)/is, "")
+    .replace(/&.*/s, "")
+    .replaceAll(/[^\w.-]/g, "");
 }
 
 /** ConsoleSession holds the operator's token and the API clients that use it. */

@@ -22,7 +22,11 @@ const alternativesMax = 3;
 
 /** The sections of the console. Each icon is an SVG path on a 24-unit grid. */
 const sections = [
-  { path: "mesh", name: "Mesh", icon: "M12 3.5a2.5 2.5 0 1 0 .01 0M5.5 15a2.5 2.5 0 1 0 .01 0M18.5 15a2.5 2.5 0 1 0 .01 0M10.8 8.3 6.7 15.2M13.2 8.3l4.1 6.9M8 17.5h8" },
+  {
+    path: "mesh",
+    name: "Mesh",
+    icon: "M12 3.5a2.5 2.5 0 1 0 .01 0M5.5 15a2.5 2.5 0 1 0 .01 0M18.5 15a2.5 2.5 0 1 0 .01 0M10.8 8.3 6.7 15.2M13.2 8.3l4.1 6.9M8 17.5h8",
+  },
   { path: "rooms", name: "Rooms", icon: "M4 10.5v3M8 7.5v9M12 4.5v15M16 8.5v7M20 10.5v3" },
   { path: "reports", name: "Reports", icon: "M6 20.5V4M6 4.5h11l-2.5 4 2.5 4H6" },
   { path: "bans", name: "Bans", icon: "M12 4a8 8 0 1 0 .01 0M6.4 6.4l11.2 11.2" },
@@ -49,23 +53,48 @@ export function Shell(): JSX.Element {
         <nav aria-label="Console">
           {sections.map(({ path, name, icon }) => (
             <a key={path} href={`#/${path}`} aria-current={path === section ? "page" : undefined}>
-              <svg class="icon" viewBox="0 0 24 24" fill="none" stroke="currentColor" stroke-width="1.8" stroke-linecap="round" stroke-linejoin="round" aria-hidden="true"><path d={icon} /></svg>
+              <svg
+                class="icon"
+                viewBox="0 0 24 24"
+                fill="none"
+                stroke="currentColor"
+                stroke-width="1.8"
+                stroke-linecap="round"
+                stroke-linejoin="round"
+                aria-hidden="true"
+              >
+                <path d={icon} />
+              </svg>
               {name}{" "}
-              {Boolean(counts[path]) && <span class="nav-count">{counts[path]}<span class="hidden"> open</span></span>}
+              {Boolean(counts[path]) && (
+                <span class="nav-count">
+                  {counts[path]}
+                  <span class="hidden"> open</span>
+                </span>
+              )}
             </a>
           ))}
         </nav>
         <div class="account">
-          <p class={`connection-state ${tone}`}><span>{connection}{mesh.data && <span> · {mesh.data.node}</span>}</span></p>
+          <p class={`connection-state ${tone}`}>
+            <span>
+              {connection}
+              {mesh.data && <span> · {mesh.data.node}</span>}
+            </span>
+          </p>
           <User id={session.user.user} name={session.user.name} />
-          <button type="button" class="round quiet" aria-label="Sign out" title="Sign out" onClick={() => session.signOut()}><Door /></button>
+          <button type="button" class="round quiet" aria-label="Sign out" title="Sign out" onClick={() => session.signOut()}>
+            <Door />
+          </button>
         </div>
       </header>
       <main class={unreachable ? "content stale" : "content"}>
         {unreachable && <Unreachable mesh={mesh} />}
         {screenOf(section, detail, mesh)}
       </main>
-      <div class="toast" role="status">{toast && <p class="note">{toast}</p>}</div>
+      <div class="toast" role="status">
+        {toast && <p class="note">{toast}</p>}
+      </div>
     </div>
   );
 }
@@ -98,7 +127,9 @@ function Unreachable({ mesh: { data, at } }: { mesh: Polled<Mesh> }): JSX.Elemen
       {others.length > 0 && (
         <div class="tools">
           {others.map(({ id, url }) => (
-            <button key={id} type="button" class="plain slim" onClick={() => location.assign(new URL(`/console#token=${session.state.value.token}`, url))}>Continue on {id}</button>
+            <button key={id} type="button" class="plain slim" onClick={() => location.assign(new URL(`/console#token=${session.state.value.token}`, url))}>
+              Continue on {id}
+            </button>
           ))}
         </div>
       )}

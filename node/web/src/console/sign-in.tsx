@@ -12,7 +12,10 @@ export function SignIn(): JSX.Element {
   const [text, setText] = useState("");
   const [singleSignOn, setSingleSignOn] = useState(false);
   useEffect(() => {
-    session.publicApi.door().then((door) => setSingleSignOn(door.signIn), () => setSingleSignOn(false));
+    session.publicApi.door().then(
+      (door) => setSingleSignOn(door.signIn),
+      () => setSingleSignOn(false),
+    );
   }, []);
   const submit = (event: Event) => {
     event.preventDefault();
@@ -23,12 +26,27 @@ export function SignIn(): JSX.Element {
       <Brand />
       <div class="panel">
         <Screen title="Sign in" lead="This console is for the operators of this mesh.">
-          {refusal && <p class="notice bad" role="alert">{refusal}</p>}
-          {singleSignOn && <a class="primary" href="/v1/sign-in?return=/console">Continue with single sign-on</a>}
+          {refusal && (
+            <p class="notice bad" role="alert">
+              {refusal}
+            </p>
+          )}
+          {singleSignOn && (
+            <a class="primary" href="/v1/sign-in?return=/console">
+              Continue with single sign-on
+            </a>
+          )}
           <form class="form" onSubmit={submit}>
             <label class="field">
               <span>Operator token</span>
-              <input type="password" required autocomplete="off" aria-describedby="token-help" value={text} onInput={(event) => setText(event.currentTarget.value)} />
+              <input
+                type="password"
+                required
+                autocomplete="off"
+                aria-describedby="token-help"
+                value={text}
+                onInput={(event) => setText(event.currentTarget.value)}
+              />
             </label>
             <button type="submit" class={singleSignOn ? "plain" : "primary"} aria-disabled={pending}>
               {pending ? "Signing in…" : "Sign in with the token"}

@@ -37,7 +37,15 @@ export function System({ polled }: { polled: Polled<Mesh> }): JSX.Element {
 }
 
 const memberColumns: Array<Column<ControlLog["members"][number]>> = [
-  { name: "Member", cell: ({ name, peer }) => <>{name || "Not started"}<span class="sub">{peer}</span></> },
+  {
+    name: "Member",
+    cell: ({ name, peer }) => (
+      <>
+        {name || "Not started"}
+        <span class="sub">{peer}</span>
+      </>
+    ),
+  },
   { name: "Role", cell: ({ leader, learner }) => (leader ? "Leader" : learner ? "Learner" : "Voter") },
   { name: "Status", cell: ({ answers }) => <Badge tone={answers ? "good" : "bad"}>{answers ? "Responding" : "No response"}</Badge> },
   { name: "Database", kind: "number", cell: (member) => (member.bytes ? bytes(member.bytes) : none) },
@@ -53,7 +61,9 @@ function Log({ log }: { log: ControlLog }): JSX.Element {
         {log.external && "The log is stored in your own etcd cluster. "}
         {voters.length > 0 && `Voting members that respond: ${responding} of ${voters.length}. The log needs ${Math.floor(voters.length / 2) + 1}.`}
       </p>
-      {log.members.length > 0 && <Table label="Members of the control log" columns={memberColumns} rows={log.members} id={(member) => member.peer + member.name} />}
+      {log.members.length > 0 && (
+        <Table label="Members of the control log" columns={memberColumns} rows={log.members} id={(member) => member.peer + member.name} />
+      )}
     </Panel>
   );
 }
@@ -63,7 +73,9 @@ type Certificate = MeshNode["certificates"][number] & { node: string };
 function Certificates({ mesh }: { mesh: Mesh }): JSX.Element {
   const { clock } = useSession();
   const [all, setAll] = useState(false);
-  const rows = mesh.nodes.flatMap((node) => node.certificates.map((each) => ({ ...each, node: node.id }))).sort((a, b) => Date.parse(a.expires) - Date.parse(b.expires));
+  const rows = mesh.nodes
+    .flatMap((node) => node.certificates.map((each) => ({ ...each, node: node.id })))
+    .sort((a, b) => Date.parse(a.expires) - Date.parse(b.expires));
   const unknown = mesh.nodes.filter((node) => node.answer !== "ok" && node.state !== "left").length;
   const status = ({ issued, expires }: Certificate) => {
     const left = Date.parse(expires) - clock.now;
@@ -80,13 +92,31 @@ function Certificates({ mesh }: { mesh: Mesh }): JSX.Element {
   return (
     <Panel title="Certificates">
       {unknown > 0 && <p class="soft">{plural(unknown, "node")} did not report certificates.</p>}
-      {rows.length === 0 ? <Empty title="No certificates were reported" /> : <Table label="Certificates, by expiry" columns={columns} rows={rows.slice(0, all ? undefined : certificatesShown)} id={(each, i) => `${each.node} ${i}`} />}
-      {rows.length > certificatesShown && <button type="button" class="plain slim more" onClick={() => setAll(!all)}>{all ? "Show fewer" : `Show all ${rows.length}`}</button>}
+      {rows.length === 0 ? (
+        <Empty title="No certificates were reported" />
+      ) : (
+        <Table
+          label="Certificates, by expiry"
+          columns={columns}
+          rows={rows.slice(0, all ? undefined : certificatesShown)}
+          id={(each, i) => `${each.node} ${i}`}
+        />
+      )}
+      {rows.length > certificatesShown && (
+        <button type="button" class="plain slim more" onClick={() => setAll(!all)}>
+          {all ? "Show fewer" : `Show all ${rows.length}`}
+        </button>
+      )}
     </Panel>
   );
 }
 
-const webhookStates: Record<Webhook["state"], [Tone, string]> = { new: ["idle", "Nothing sent yet"], ok: ["good", "Delivering"], failing: ["bad", "Failing"], ended: ["warn", "Disabled by the receiver"] };
+const webhookStates: Record<Webhook["state"], [Tone, string]> = {
+  new: ["idle", "Nothing sent yet"],
+  ok: ["good", "Delivering"],
+  failing: ["bad", "Failing"],
+  ended: ["warn", "Disabled by the receiver"],
+};
 
 function Webhooks(): JSX.Element {
   const { api, clock } = useSession();
@@ -103,16 +133,38 @@ function Webhooks(): JSX.Element {
     return "Pending messages are being retried.";
   };
   const columns: Array<Column<Webhook>> = [
-    { name: "Endpoint", cell: ({ id, url, events, reason }) => <>{url} <code>{id}</code><span class="sub">{reason ? sentence(reason) : (events?.join(", ") ?? "All events")}</span></> },
-    { name: "Status", cell: ({ state, since }) => <><Badge tone={webhookStates[state][0]}>{webhookStates[state][1]}</Badge>{since && <span class="sub">for {duration((clock.now - Date.parse(since)) / 1000)}</span>}</> },
+    {
+      name: "Endpoint",
+      cell: ({ id, url, events, reason }) => (
+        <>
+          {url} <code>{id}</code>
+          <span class="sub">{reason ? sentence(reason) : (events?.join(", ") ?? "All events")}</span>
+        </>
+      ),
+    },
+    {
+      name: "Status",
+      cell: ({ state, since }) => (
+        <>
+          <Badge tone={webhookStates[state][0]}>{webhookStates[state][1]}</Badge>
+          {since && <span class="sub">for {duration((clock.now - Date.parse(since)) / 1000)}</span>}
+        </>
+      ),
+    },
     { name: "Rooms waiting", kind: "number", cell: (hook) => count(hook.waiting) },
     {
       name: "Actions",
       kind: "actions",
       cell: (hook) => (
         <span class="tools">
-          {(hook.state === "failing" || hook.state === "ended") && <button type="button" class="plain slim" onClick={() => setAction({ kind: "retry", hook })}>Retry…</button>}
-          <button type="button" class="plain slim" onClick={() => setAction({ kind: "test", hook })}>Test…</button>
+          {(hook.state === "failing" || hook.state === "ended") && (
+            <button type="button" class="plain slim" onClick={() => setAction({ kind: "retry", hook })}>
+              Retry…
+            </button>
+          )}
+          <button type="button" class="plain slim" onClick={() => setAction({ kind: "test", hook })}>
+            Test…
+          </button>
         </span>
       ),
     },
@@ -120,7 +172,13 @@ function Webhooks(): JSX.Element {
   return (
     <Panel title="Webhooks">
       <Loaded polled={polled} what="the webhooks">
-        {(hooks) => (hooks.length === 0 ? <Empty title="No webhooks">Add endpoints in the configuration or through the API.</Empty> : <Table label="Webhooks" columns={columns} rows={hooks} id={(hook) => hook.id} />)}
+        {(hooks) =>
+          hooks.length === 0 ? (
+            <Empty title="No webhooks">Add endpoints in the configuration or through the API.</Empty>
+          ) : (
+            <Table label="Webhooks" columns={columns} rows={hooks} id={(hook) => hook.id} />
+          )
+        }
       </Loaded>
       {action?.kind === "test" && (
         <ActionDialog title="Test the webhook" confirm="Send a test message" run={() => test(action.hook)} close={close}>
@@ -146,7 +204,15 @@ const recordingStates: Record<string, [Tone, string]> = {
 };
 
 const recordingColumns: Array<Column<Recording>> = [
-  { name: "Room", cell: ({ room, title }) => <><bdi>{title || room}</bdi>{title && <span class="sub">{room}</span>}</> },
+  {
+    name: "Room",
+    cell: ({ room, title }) => (
+      <>
+        <bdi>{title || room}</bdi>
+        {title && <span class="sub">{room}</span>}
+      </>
+    ),
+  },
   {
     name: "Status",
     cell: ({ state }) => {
@@ -156,7 +222,16 @@ const recordingColumns: Array<Column<Recording>> = [
   },
   { name: "Ended", cell: ({ endedAt }) => (endedAt ? <Time at={endedAt} /> : none) },
   { name: "Size", cell: (recording) => bytes(recording.bytes) },
-  { name: "Copies", kind: "text", cell: ({ nodes, bucket, unreachable }) => <>{[...nodes, ...(bucket ? ["the bucket"] : [])].join(", ") || none}{unreachable && <span class="sub">No response from {unreachable.join(", ")}</span>}</> },
+  {
+    name: "Copies",
+    kind: "text",
+    cell: ({ nodes, bucket, unreachable }) => (
+      <>
+        {[...nodes, ...(bucket ? ["the bucket"] : [])].join(", ") || none}
+        {unreachable && <span class="sub">No response from {unreachable.join(", ")}</span>}
+      </>
+    ),
+  },
 ];
 
 function Recordings(): JSX.Element {
@@ -165,7 +240,13 @@ function Recordings(): JSX.Element {
   return (
     <Panel title="Recordings">
       <Loaded polled={polled} what="the recordings">
-        {(rows) => (rows.length === 0 ? <Empty title="No recordings">Rooms that their hosts record appear here.</Empty> : <Table label="Recordings" columns={recordingColumns} rows={rows} id={(row) => row.room} />)}
+        {(rows) =>
+          rows.length === 0 ? (
+            <Empty title="No recordings">Rooms that their hosts record appear here.</Empty>
+          ) : (
+            <Table label="Recordings" columns={recordingColumns} rows={rows} id={(row) => row.room} />
+          )
+        }
       </Loaded>
       {more}
     </Panel>

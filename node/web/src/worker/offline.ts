@@ -24,5 +24,8 @@ export function offlinePage(language: string, words: Text["worker"], nonce: stri
 <meta name="viewport" content="width=device-width, initial-scale=1"><title>${escaped(words.offline)}</title><style nonce="${nonce}">${style}</style>
 <main><h1>${escaped(words.offline)}</h1><p>${escaped(words.offlineHint)}</p><button>${escaped(words.retry)}</button></main><script nonce="${nonce}">${script}</script>`;
   const policy = `default-src 'none'; style-src 'nonce-${nonce}'; script-src 'nonce-${nonce}'; connect-src 'self'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'`;
-  return new Response(page, { status: 503, headers: { "Content-Type": "text/html; charset=utf-8", "Cache-Control": "no-store", "Content-Security-Policy": policy } });
+  return new Response(page, {
+    status: 503,
+    headers: { "Content-Type": "text/html; charset=utf-8", "Cache-Control": "no-store", "Content-Security-Policy": policy },
+  });
 }

@@ -27,7 +27,16 @@ async function notify(payload: string): Promise<void> {
   const { language, words } = wordsFor(saved);
   const notice = noticeOf(payload, saved, words);
   const actions = notice.unfollow === undefined ? [] : [{ action: "unfollow", title: words.unfollow }];
-  const options = { body: notice.body, tag: notice.tag, data: notice, actions, lang: language, dir: directionOf(language), icon: "/icons/192.png", badge: "/icons/badge.png" };
+  const options = {
+    body: notice.body,
+    tag: notice.tag,
+    data: notice,
+    actions,
+    lang: language,
+    dir: directionOf(language),
+    icon: "/icons/192.png",
+    badge: "/icons/badge.png",
+  };
   await self.registration.showNotification(notice.title, options);
 }
 
@@ -42,7 +51,11 @@ async function open(path: string): Promise<void> {
 async function userApi(): Promise<PushApi> {
   const saved = await storage.load();
   const apiWith = (token?: string) => new Api({ base: () => location.origin, token: () => token });
-  const renewed = isGuest(saved.user ?? "") ? await apiWith().request<{ guest?: Identity }>("POST", "/v1/guests/token", {}).catch(() => undefined) : undefined;
+  const renewed = isGuest(saved.user ?? "")
+    ? await apiWith()
+        .request<{ guest?: Identity }>("POST", "/v1/guests/token", {})
+        .catch(() => undefined)
+    : undefined;
   return new PushApi(apiWith(renewed?.guest?.user === saved.user ? renewed?.guest?.token : saved.token));
 }
 

@@ -58,7 +58,18 @@ export function parseCaption(data: string): Caption | null {
   const string = (name: string) => (typeof fields[name] === "string" ? fields[name] : "");
   const [lang, text] = [string("lang"), string("text")];
   const [final, machine] = [fields["final"] === true, fields["machine"] === true];
-  return { id: string("id"), lang, dir: directionOf(lang), speaker: string("speaker"), name: string("name"), text, final, machine, start: string("start"), end: string("end") };
+  return {
+    id: string("id"),
+    lang,
+    dir: directionOf(lang),
+    speaker: string("speaker"),
+    name: string("name"),
+    text,
+    final,
+    machine,
+    start: string("start"),
+    end: string("end"),
+  };
 }
 
 /** merge adds a line, or replaces the line with the same ID in place. A line without text is removed. */

@@ -19,7 +19,9 @@ export function handoffStatus(target: RoomApi, user: string): Promise<HandoffReq
 
 /** answerHandoff answers the request of user. "block" also declines all later requests. Users can decline their own. */
 export function answerHandoff(target: RoomApi, user: string, answer: "accept" | "decline" | "block"): Promise<unknown> {
-  return answer === "accept" ? target.send("POST", `${requestOf(user)}/accept`) : target.send("POST", `${requestOf(user)}/decline`, { block: answer === "block" });
+  return answer === "accept"
+    ? target.send("POST", `${requestOf(user)}/accept`)
+    : target.send("POST", `${requestOf(user)}/decline`, { block: answer === "block" });
 }
 
 /** handOff ends the source room and sends its listeners to the room `to`. */

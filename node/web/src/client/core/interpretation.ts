@@ -15,5 +15,7 @@ export function interprets(view: View | null, user = ""): string {
 export function matchLanguage(offered: readonly string[] | undefined, wanted: string): string {
   const lower = wanted.toLowerCase().replaceAll("_", "-");
   const [base] = lower.split("-");
-  return offered?.find((tag) => tag.toLowerCase() === lower) ?? offered?.find((tag) => tag === base) ?? offered?.find((tag) => tag.startsWith(`${base}-`)) ?? "";
+  return (
+    offered?.find((tag) => tag.toLowerCase() === lower) ?? offered?.find((tag) => tag === base) ?? offered?.find((tag) => tag.startsWith(`${base}-`)) ?? ""
+  );
 }

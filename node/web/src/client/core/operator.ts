@@ -184,14 +184,16 @@ export class OperatorApi {
     return new URL(url, this.#roomBases.get(room) ?? this.#options.base).href;
   }
 
-  reports = (state: "open" | "answered", cursor: string): Promise<Page<Report>> => this.#page("/reports", "reports", { state, order: state === "open" ? "oldest" : "newest", cursor });
+  reports = (state: "open" | "answered", cursor: string): Promise<Page<Report>> =>
+    this.#page("/reports", "reports", { state, order: state === "open" ? "oldest" : "newest", cursor });
   answer = (report: string, answer: string): Promise<void> => this.#call("POST", `/reports/${segment(report)}/ack`, { answer });
   bans = (cursor: string): Promise<Page<Ban>> => this.#page("/bans", "bans", { cursor });
   ban = (user: string, reason: string): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason });
   unban = (user: string): Promise<void> => this.#call("DELETE", `/bans/${segment(user)}`);
 
   webhooks = async (): Promise<Webhook[]> => (await this.#call<{ webhooks: Webhook[] }>("GET", "/webhooks")).webhooks;
-  testWebhook = (id: string): Promise<{ accepted: boolean; seconds: number; reason?: string }> => this.#call("POST", `/webhooks/${segment(id)}/test`, undefined, slowTimeoutMs);
+  testWebhook = (id: string): Promise<{ accepted: boolean; seconds: number; reason?: string }> =>
+    this.#call("POST", `/webhooks/${segment(id)}/test`, undefined, slowTimeoutMs);
   retryWebhook = (id: string): Promise<void> => this.#call("POST", `/webhooks/${segment(id)}/replay`, {});
   recordings = (cursor: string): Promise<Page<Recording>> => this.#page("/recordings", "recordings", { cursor }, slowTimeoutMs);
   logSpace = (): Promise<LogSpace> => this.#call("GET", "/log/space", undefined, wholeLogTimeoutMs);

@@ -96,7 +96,8 @@ export function placeOfMoment(recorded: Recorded, search: string): number {
 export const momentOf = (recorded: Recorded, place: number): string => `?t=${Math.floor(Date.parse(timeOf(recorded, place)) / 1000)}`;
 
 /** passageOf returns the query string that links to a passage. Its ends are rounded outwards to whole seconds. */
-export const passageOf = (recorded: Recorded, { from, until }: Span): string => `${momentOf(recorded, from)}&end=${Math.ceil(Date.parse(timeOf(recorded, until)) / 1000)}`;
+export const passageOf = (recorded: Recorded, { from, until }: Span): string =>
+  `${momentOf(recorded, from)}&end=${Math.ceil(Date.parse(timeOf(recorded, until)) / 1000)}`;
 
 /** placeOfPassage returns the passage that a link's parameters `t` and `end` select, or null if no part of it is in the recording. */
 export function placeOfPassage(recorded: Recorded, search: string): Span | null {

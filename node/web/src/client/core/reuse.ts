@@ -10,7 +10,8 @@ export function reuse<T>(previous: unknown, next: T): T {
     return Object.hasOwn(previous, key) ? previous[key] : undefined;
   };
   const entries = Object.entries(next).map(([key, value]) => [key, reuse(counterpart(key, value), value)] as const);
-  if (entries.length === Object.keys(previous).length && entries.every(([key, value]) => Object.hasOwn(previous, key) && previous[key] === value)) return previous as T;
+  if (entries.length === Object.keys(previous).length && entries.every(([key, value]) => Object.hasOwn(previous, key) && previous[key] === value))
+    return previous as T;
   return (Array.isArray(next) ? entries.map(([, value]) => value) : Object.fromEntries(entries)) as T;
 }
 

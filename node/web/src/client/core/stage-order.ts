@@ -53,9 +53,16 @@ export function arrange(before: Places, { people, speaking, now, still }: Snapsh
   if (still || now - before.moved < cooldownMs) return next;
 
   const begun = (user: string) => speech.get(user)?.since ?? Infinity;
-  const promoted = order.slice(frontMax).filter((user) => speaking.includes(user) && now - begun(user) >= talkMs).sort((a, b) => begun(a) - begun(b))[0];
+  const promoted = order
+    .slice(frontMax)
+    .filter((user) => speaking.includes(user) && now - begun(user) >= talkMs)
+    .sort((a, b) => begun(a) - begun(b))[0];
   const last = (user: string) => speech.get(user)?.last ?? -Infinity;
-  const demoted = order.slice(1, frontMax).filter((user) => !speaking.includes(user)).reverse().sort((a, b) => (last(a) < last(b) ? -1 : last(a) > last(b) ? 1 : 0))[0];
+  const demoted = order
+    .slice(1, frontMax)
+    .filter((user) => !speaking.includes(user))
+    .reverse()
+    .sort((a, b) => (last(a) < last(b) ? -1 : last(a) > last(b) ? 1 : 0))[0];
   if (promoted === undefined || demoted === undefined) return next;
   return { order: order.map((user) => (user === promoted ? demoted : user === demoted ? promoted : user)), speech, moved: now };
 }

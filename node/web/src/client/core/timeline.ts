@@ -57,7 +57,9 @@ export function carriedOver(before: Recorded, after: Recorded, position: number)
 
 /** retimed converts spans from positions in one file of a room to positions in another. */
 export function retimed<T extends Span>(before: Recorded, after: Recorded, spans: readonly T[]): readonly T[] {
-  return before === after ? spans : spans.map((span) => ({ ...span, from: carriedOver(before, after, span.from), until: carriedOver(before, after, span.until) }));
+  return before === after
+    ? spans
+    : spans.map((span) => ({ ...span, from: carriedOver(before, after, span.from), until: carriedOver(before, after, span.until) }));
 }
 
 /** moved returns a trim range with one of its ends moved as near to a position as possible. */

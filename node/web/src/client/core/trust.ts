@@ -21,7 +21,9 @@ const originOf = (url: string): string => new URL(url).origin;
 
 /** roomOf returns the room that a URL is about, or "" if it is about none or also involves other rooms. */
 function roomOf({ pathname, search }: URL): string {
-  return /^\/v1\/rooms\/[^/]+\/(handoff|host-token|next|reminder)/.test(pathname) ? "" : (/^\/v1\/(?:rooms\/|edges.*[?&]room=)([\w-]+)/.exec(pathname + search)?.[1] ?? "");
+  return /^\/v1\/rooms\/[^/]+\/(handoff|host-token|next|reminder)/.test(pathname)
+    ? ""
+    : (/^\/v1\/(?:rooms\/|edges.*[?&]room=)([\w-]+)/.exec(pathname + search)?.[1] ?? "");
 }
 
 /**

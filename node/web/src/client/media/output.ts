@@ -104,6 +104,7 @@ export class Output {
       if (this.#prepared !== sources) this.#load(sources); // another connection has used the spare elements meanwhile
       [this.#audible, this.#spare] = [this.#spare, this.#audible];
       this.#mute();
+      this.#play(this.#audible); // Chromium pauses a muted element while the page is hidden
       this.#load([]);
     };
     return { element: this.#spare[0], swap };
@@ -176,18 +177,26 @@ export class Output {
    * play through the loudspeaker. The listeners also detect when the browser resumes playback after a call.
    */
   #watched(element: HTMLAudioElement, { signal }: AbortController): HTMLAudioElement {
-    element.addEventListener("pause", () => {
-      if (this.#paused || !element.paused || element.ended || !hasSound(element) || !this.#audible.includes(element)) return;
-      this.#paused = true;
-      this.#pausedAt = performance.now();
-      for (const other of this.#all) other.pause();
-      this.#blocked(true);
-    }, { signal });
-    element.addEventListener("playing", () => {
-      if (element.paused || !hasSound(element) || !this.#audible.includes(element)) return;
-      if (this.#paused) this.#resume();
-      this.#blocked(false);
-    }, { signal });
+    element.addEventListener(
+      "pause",
+      () => {
+        if (this.#paused || !element.paused || element.ended || !hasSound(element) || !this.#audible.includes(element)) return;
+        this.#paused = true;
+        this.#pausedAt = performance.now();
+        for (const other of this.#all) other.pause();
+        this.#blocked(true);
+      },
+      { signal },
+    );
+    element.addEventListener(
+      "playing",
+      () => {
+        if (element.paused || !hasSound(element) || !this.#audible.includes(element)) return;
+        if (this.#paused) this.#resume();
+        this.#blocked(false);
+      },
+      { signal },
+    );
     return element;
   }
 

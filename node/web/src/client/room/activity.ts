@@ -87,7 +87,9 @@ export class Activity {
     const speakers = Object.entries(view?.participants ?? {}).filter(([, { ssrc }]) => active.has(ssrc));
     const interprets = (user: string) => view?.state === "live" && assignment(view, user) !== "";
     const ssrcs = (interpreters: boolean) => speakers.filter(([user]) => interprets(user) === interpreters).map(([, { ssrc }]) => ssrc);
-    const unmuted = Object.entries(view?.participants ?? {}).some(([user, { muted }]) => !muted && interprets(user) && assignment(view, user) === this.#channel());
+    const unmuted = Object.entries(view?.participants ?? {}).some(
+      ([user, { muted }]) => !muted && interprets(user) && assignment(view, user) === this.#channel(),
+    );
     this.#ducking.observe(now, ssrcs(true), ssrcs(false), unmuted);
     const ducks = this.#channel() !== "" && onStage(view?.participants[this.#session.me ?? ""]?.role ?? "listener");
     if (!ducks) this.#levels.release();

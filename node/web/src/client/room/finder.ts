@@ -170,7 +170,9 @@ const hintKey = (mesh: string): string => `rotunda.nearest ${mesh}`;
 function loadHint(mesh: string): Hint | undefined {
   try {
     const { region, rtt, at } = JSON.parse(localStorage.getItem(hintKey(mesh)) ?? "{}") as Record<string, unknown>;
-    return typeof region === "string" && typeof rtt === "number" && typeof at === "number" && Math.abs(Date.now() - at) < hintAgeMaxMs ? { region, rtt } : undefined;
+    return typeof region === "string" && typeof rtt === "number" && typeof at === "number" && Math.abs(Date.now() - at) < hintAgeMaxMs
+      ? { region, rtt }
+      : undefined;
   } catch {
     return undefined; // a sandboxed frame has no storage
   }
@@ -183,7 +185,8 @@ function loadHint(mesh: string): Hint | undefined {
 function saveHint(mesh: string, hint: Hint): void {
   try {
     const known = loadHint(mesh);
-    if (known?.region !== hint.region || Math.abs(known.rtt - hint.rtt) > noise) localStorage.setItem(hintKey(mesh), JSON.stringify({ ...hint, at: Date.now() }));
+    if (known?.region !== hint.region || Math.abs(known.rtt - hint.rtt) > noise)
+      localStorage.setItem(hintKey(mesh), JSON.stringify({ ...hint, at: Date.now() }));
   } catch {
     // without storage, the next visit runs a full search
   }

@@ -14,7 +14,8 @@ export function showFollowing(saved: Saved): void {
   following.set({ hosts: stable("hosts"), rooms: stable("rooms"), subscribed: saved.endpoint !== undefined, loaded: true });
 }
 
-if (typeof document !== "undefined") { // an open channel would keep a Node.js process alive
+if (typeof document !== "undefined") {
+  // an open channel would keep a Node.js process alive
   const reload = () => void storage.load().then(showFollowing);
   changesChannel()?.addEventListener("message", reload);
   reload();

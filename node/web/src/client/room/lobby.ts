@@ -105,7 +105,15 @@ export class Lobby {
 
   /** mine returns the rooms of the current user. Each user has a separate cached list. */
   mine(user: string): RoomList {
-    return this.#cached({ filter: [["order", "agenda"], ["mine", "true"]] }, user);
+    return this.#cached(
+      {
+        filter: [
+          ["order", "agenda"],
+          ["mine", "true"],
+        ],
+      },
+      user,
+    );
   }
 
   #cached(selection: Listing, user = ""): RoomList {

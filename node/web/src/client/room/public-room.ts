@@ -155,7 +155,9 @@ export class PublicRoom extends OpenRoom implements Room {
     if (this.#auth.eager) {
       this.#local.set({ identifying: true });
       // The token function runs after connect has returned. If it fails, listen calls it again and reports the error.
-      await Promise.resolve().then(() => this.#lifetime.signal.aborted || this.#auth.identify()).catch(() => undefined);
+      await Promise.resolve()
+        .then(() => this.#lifetime.signal.aborted || this.#auth.identify())
+        .catch(() => undefined);
       if (this.me !== undefined) this.followAsUser();
       this.#local.set({ identifying: false });
     }
@@ -301,7 +303,9 @@ function cancellable(signal: AbortSignal, work: (signal: AbortSignal) => Promise
     };
     if (signal.aborted) return abort();
     signal.addEventListener("abort", abort);
-    void work(signal).then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+    void work(signal)
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener("abort", abort));
   });
   return result;
 }

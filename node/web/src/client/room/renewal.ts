@@ -8,7 +8,12 @@ import { expired } from "./identity.ts";
  * if that node cannot tell.
  */
 export async function renewGuest(name?: string): Promise<Identity | null | undefined> {
-  const response = await fetch("/v1/guests/token", { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ name }), signal: AbortSignal.timeout(5_000) });
+  const response = await fetch("/v1/guests/token", {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ name }),
+    signal: AbortSignal.timeout(5_000),
+  });
   if (!response.ok && response.status !== 403) throw new Error();
   const body = (await response.json()) as { guest?: Identity; signedOut?: boolean };
   return body.signedOut ? null : body.guest;
@@ -18,7 +23,12 @@ export async function renewGuest(name?: string): Promise<Identity | null | undef
  * renewing returns a fetch function that keeps a guest's token valid. It calls renew before it would send an expired token,
  * and after a node has rejected the token, in which case it retries once. token returns the current token.
  */
-export function renewing(token: () => string | undefined, clock: { now: number }, renew: () => Promise<void>, send: Fetch = (url, init) => fetch(url, init)): Fetch {
+export function renewing(
+  token: () => string | undefined,
+  clock: { now: number },
+  renew: () => Promise<void>,
+  send: Fetch = (url, init) => fetch(url, init),
+): Fetch {
   return async (url, init) => {
     const headers = new Headers(init?.headers);
     const sent = headers.get("Authorization")?.slice("Bearer ".length) ?? "";

@@ -198,16 +198,15 @@ export class Session implements SessionContext {
   }
 
   /** leave stops playback and the microphone but keeps following the room. A speaker stays on stage. */
-  leave(over = false): void {
+  leave(over = false, paused = false): void {
     this.#stopMedia();
     this.#player.close(over);
-    this.shown.set({ joined: false, paused: false, blocked: false, delayed: false, restarts: false });
+    this.shown.set({ joined: false, paused, blocked: false, delayed: false, restarts: false });
   }
 
   /** pause is like leave, but the system's media controls stay visible so that the user can resume. */
   pause(): void {
-    this.leave();
-    this.shown.set({ paused: true });
+    this.leave(false, true); // in one change, or the controls would be released in between
   }
 
   /** pauseOutput pauses the audio elements until the next unlock. The connections stay open. */

@@ -14,7 +14,15 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
   const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted } = session.shown.value;
   const { listeners, reactions, poorUplinks } = session.presence.value;
   const { phase } = session;
-  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, live, ssrc, bot = false }]) => ({ user, name, role, muted: muted || !live, bot, speaking: speaking.includes(ssrc), poorConnection: poorUplinks.includes(ssrc) }));
+  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, live, ssrc, bot = false }]) => ({
+    user,
+    name,
+    role,
+    muted: muted || !live,
+    bot,
+    speaking: speaking.includes(ssrc),
+    poorConnection: poorUplinks.includes(ssrc),
+  }));
   const me = people.find(({ user }) => user === session.me);
   const poor = poorDownlink || delayed || me?.poorConnection;
   return {
@@ -22,7 +30,12 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     gone: identifying ? null : gone,
     title: view?.title ?? "",
     people: people.filter(({ user }) => !assignment(view, user)).sort((a, b) => order.indexOf(a.role) - order.indexOf(b.role)),
-    channels: view?.interpretation?.languages.map((language) => ({ language, onAir: !!onAir(view, language), interpreters: people.filter(({ user }) => assignment(view, user) === language) })) ?? [],
+    channels:
+      view?.interpretation?.languages.map((language) => ({
+        language,
+        onAir: !!onAir(view, language),
+        interpreters: people.filter(({ user }) => assignment(view, user) === language),
+      })) ?? [],
     language: session.channel,
     interprets: assignment(view, session.me),
     listeners: Math.max(listeners, view?.listeners ?? 0),

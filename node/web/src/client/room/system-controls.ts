@@ -1,4 +1,5 @@
 // The operating system's controls for a session: the Media Session API and the Screen Wake Lock API.
+import { isPrivate } from "../core/place.ts";
 import { silenceURL } from "../media/silence.ts";
 import type { Session } from "./session.ts";
 
@@ -62,8 +63,9 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
   };
 }
 
-/** artworkOf returns the picture of the room with the given link. */
+/** artworkOf returns the picture of the room with the given link. A private room has none, and gets the app's icon. */
 export function artworkOf(link: string): MediaImage[] {
+  if (isPrivate(link.slice(link.lastIndexOf("/") + 1))) return [{ src: new URL("/apple-touch-icon.png", link).href, sizes: "180x180", type: "image/png" }];
   return [{ src: `${link}/card.png`, sizes: "1200x630", type: "image/png" }];
 }
 
@@ -75,7 +77,8 @@ function loopSilence(element: HTMLAudioElement | undefined, needed: boolean, pla
     return undefined;
   }
   element ??= Object.assign(new Audio(silenceURL()), { loop: true });
-  if (playing) element.play().catch(() => undefined); // the room plays without controls, for example if the page's policy forbids blob: URLs
+  if (playing)
+    element.play().catch(() => undefined); // the room plays without controls, for example if the page's policy forbids blob: URLs
   else element.pause();
   return element;
 }

@@ -58,7 +58,8 @@ export function Admission({ session, view, invitation }: { session: Session; vie
       <span>{label}</span>
     </label>
   );
-  if (!admission) return check(text.admission.listed, view.visibility !== "unlisted", (listed) => session.api.admit({ visibility: listed ? "public" : "unlisted" }));
+  if (!admission)
+    return check(text.admission.listed, view.visibility !== "unlisted", (listed) => session.api.admit({ visibility: listed ? "public" : "unlisted" }));
   const create = async () => {
     const key = freshKey();
     await session.api.admit({ key });

@@ -24,7 +24,9 @@ export function BansSheet({ session, view, close }: { session: Session; view: Vi
           <li key={user} class="request">
             <Avatar user={user} name={name} />
             <span class="request-words">
-              <bdi class="request-name" translate={false}>{name}</bdi>
+              <bdi class="request-name" translate={false}>
+                {name}
+              </bdi>
               <bdi class="soft">{reason || ago(at, now)}</bdi>
             </span>
             <button type="button" class="plain" disabled={busy} aria-label={text.host.lift({ name })} onClick={() => void run(() => session.api.unban(user))}>

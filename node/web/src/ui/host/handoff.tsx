@@ -111,7 +111,9 @@ function Answer({ session, target, request, update }: Asked & { session: Session
     if (!open) return;
     let current = true;
     const poll = async () => {
-      const next = await handoffStatus(api, request.user).catch((error: unknown) => (error instanceof Problem && error.final ? { ...request, status: "declined" as const } : request));
+      const next = await handoffStatus(api, request.user).catch((error: unknown) =>
+        error instanceof Problem && error.final ? { ...request, status: "declined" as const } : request,
+      );
       if (current) update({ target, request: { ...next } }); // a new object schedules the next poll
     };
     const timer = setTimeout(() => void poll(), pollMs);
@@ -173,7 +175,11 @@ export function IncomingHandoff({ session, view }: { session: Session; view: Vie
     <div class="handoff-request" role="group" aria-label={words}>
       <p>{words}</p>
       <p class="soft">
-        {request.title && <><bdi>{request.title}</bdi> · </>}
+        {request.title && (
+          <>
+            <bdi>{request.title}</bdi> ·{" "}
+          </>
+        )}
         <span role="timer">{text.handoff.left({ n: secondsLeft(request, now) })}</span>
       </p>
       <div class="actions centred">

@@ -69,18 +69,29 @@ function AddLanguage({ session, languages }: { session: Session; languages: read
         <span>{say.newLanguage}</span>
         <select required value={languages.includes(choice) ? "" : choice} onChange={(event) => setChoice(event.currentTarget.value)}>
           <option value="">{say.choose}</option>
-          {options.sort((a, b) => a.name.localeCompare(b.name, locale)).map(({ tag, name }) => (
-            <option key={tag} value={tag}>
-              {name}
-            </option>
-          ))}
+          {options
+            .sort((a, b) => a.name.localeCompare(b.name, locale))
+            .map(({ tag, name }) => (
+              <option key={tag} value={tag}>
+                {name}
+              </option>
+            ))}
           <option value={other}>{say.another}</option>
         </select>
       </label>
       {choice === other && (
         <label class="field">
           <span>{say.code}</span>
-          <input required dir="ltr" pattern=".*\w.*" maxLength={35} autocapitalize="none" spellcheck={false} value={code} onInput={(event) => setCode(event.currentTarget.value)} />
+          <input
+            required
+            dir="ltr"
+            pattern=".*\w.*"
+            maxLength={35}
+            autocapitalize="none"
+            spellcheck={false}
+            value={code}
+            onInput={(event) => setCode(event.currentTarget.value)}
+          />
         </label>
       )}
       <button type="submit" class="primary" disabled={busy}>
@@ -141,17 +152,31 @@ function InterpreterRow({ session, view, user, status }: Props & Interpreter): J
   const [busy, run] = useBusy();
   useEffect(() => app.profiles.want([user]), [user]);
   // The room stores no name for a user who is off stage.
-  const name = (view.participants[user] ?? view.bots?.[user] ?? roster.find((each) => each.user === user))?.name || app.names.get(user) || known.get(user)?.name || view.talk[user]?.name || user;
+  const name =
+    (view.participants[user] ?? view.bots?.[user] ?? roster.find((each) => each.user === user))?.name ||
+    app.names.get(user) ||
+    known.get(user)?.name ||
+    view.talk[user]?.name ||
+    user;
   const label = text.interpretation.remove({ name });
   return (
     <div class="channel-row" data-status={status}>
       <Avatar user={user} name={name} />
       <span class="row-words">
-        <bdi class="row-name" translate={false}>{name}</bdi>
+        <bdi class="row-name" translate={false}>
+          {name}
+        </bdi>
         <span class="soft fine">{status === "onAir" && view.state !== "live" ? text.backstage.title : text.interpretation[status]}</span>
       </span>
       <BotTag bot={view.participants[user]?.bot ?? view.bots?.[user]} />
-      <button type="button" class="round quiet" aria-label={label} title={label} disabled={busy} onClick={() => void run(() => explained(session.api.removeInterpreter(user), {}))}>
+      <button
+        type="button"
+        class="round quiet"
+        aria-label={label}
+        title={label}
+        disabled={busy}
+        onClick={() => void run(() => explained(session.api.removeInterpreter(user), {}))}
+      >
         <Cross />
       </button>
     </div>

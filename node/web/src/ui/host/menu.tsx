@@ -74,7 +74,13 @@ export function Moderation({ view, open }: StatusProps): JSX.Element {
 }
 
 /** Action is a menu item that runs a command and closes the menu. done is the note that confirms it. */
-function Action({ icon, label, work, done, open }: StatusProps & { icon: ComponentChildren; label: string; work: () => Promise<void>; done?: string }): JSX.Element {
+function Action({
+  icon,
+  label,
+  work,
+  done,
+  open,
+}: StatusProps & { icon: ComponentChildren; label: string; work: () => Promise<void>; done?: string }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
   const act = async () => {

@@ -20,7 +20,16 @@ export function PinForm({ session, close }: { session: Session; close: () => voi
       <form class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.pins.url}</span>
-          <input inputMode="url" required maxLength={2048} dir="ltr" placeholder="https://" autocapitalize="off" value={url} onInput={(event) => setURL(event.currentTarget.value)} />
+          <input
+            inputMode="url"
+            required
+            maxLength={2048}
+            dir="ltr"
+            placeholder="https://"
+            autocapitalize="off"
+            value={url}
+            onInput={(event) => setURL(event.currentTarget.value)}
+          />
         </label>
         <label class="field">
           <span>{text.pins.note}</span>

@@ -21,7 +21,9 @@ export function StartField({ value, change }: { value: string; change: (value: s
       <span>{text.create.when}</span>
       <input type="datetime-local" required {...range} value={value} onInput={(event) => change(event.currentTarget.value)} />
       {/* A browser that hides its zone reports UTC. The current time makes that obvious. */}
-      <small class="soft">{text.schedule.inZone({ zone: ownTimeZone().replaceAll("_", " "), time: new Intl.DateTimeFormat(locale, { timeStyle: "short" }).format(clock.now) })}</small>
+      <small class="soft">
+        {text.schedule.inZone({ zone: ownTimeZone().replaceAll("_", " "), time: new Intl.DateTimeFormat(locale, { timeStyle: "short" }).format(clock.now) })}
+      </small>
     </label>
   );
 }

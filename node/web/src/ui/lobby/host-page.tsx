@@ -99,8 +99,12 @@ export function HostPage({ segment }: { segment: string }): JSX.Element {
           <QR url={link} />
         </Dialog>
       )}
-      {host && sheet === "calendar" && <FeedSheet title={text.hostPage.calendar} lead={text.hostPage.calendarLead} url={origin + host.calendar} calendar close={close} />}
-      {host?.podcast && sheet === "podcast" && <FeedSheet title={text.hostPage.podcast} lead={text.hostPage.podcastLead} url={origin + host.podcast} close={close} />}
+      {host && sheet === "calendar" && (
+        <FeedSheet title={text.hostPage.calendar} lead={text.hostPage.calendarLead} url={origin + host.calendar} calendar close={close} />
+      )}
+      {host?.podcast && sheet === "podcast" && (
+        <FeedSheet title={text.hostPage.podcast} lead={text.hostPage.podcastLead} url={origin + host.podcast} close={close} />
+      )}
       {sheet === "profile" && <ProfileSheet close={close} />}
     </div>
   );
@@ -196,7 +200,19 @@ function NoRooms({ user }: { user: string }): JSX.Element {
 }
 
 /** FeedSheet shows the address of a calendar or podcast feed. */
-function FeedSheet({ title, lead, url, calendar = false, close }: { title: string; lead: string; url: string; calendar?: boolean; close: () => void }): JSX.Element {
+function FeedSheet({
+  title,
+  lead,
+  url,
+  calendar = false,
+  close,
+}: {
+  title: string;
+  lead: string;
+  url: string;
+  calendar?: boolean;
+  close: () => void;
+}): JSX.Element {
   const copy = useCopy();
   return (
     <Dialog title={title} close={close}>

@@ -52,7 +52,7 @@ export function Lobby(): JSX.Element {
         {identity && (
           <button type="button" class="who" onClick={() => setSheet("profile")}>
             <Avatar user={identity.user} name={identity.name} size="small" />
-            <bdi class="who-name" aria-hidden="true">
+            <bdi class="who-name" aria-hidden="true" translate={false}>
               {identity.name}
             </bdi>
             <span class="hidden">{text.lobby.you({ name: identity.name })}</span>

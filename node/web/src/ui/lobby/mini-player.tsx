@@ -38,7 +38,13 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
           {joined ? text.phases[view?.state === "scheduled" ? "scheduled" : session.phase] : text.player.paused}
         </span>
       </button>
-      <button type="button" class="round" aria-label={plays ? text.player.pause : text.player.play} title={plays ? text.player.pause : text.player.play} onClick={press}>
+      <button
+        type="button"
+        class="round"
+        aria-label={plays ? text.player.pause : text.player.play}
+        title={plays ? text.player.pause : text.player.play}
+        onClick={press}
+      >
         {plays ? <Pause /> : <Play />}
       </button>
       <button type="button" class="round quiet" aria-label={text.room.leave} title={text.room.leave} onClick={() => app.background.stop()}>

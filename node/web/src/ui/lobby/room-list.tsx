@@ -69,7 +69,9 @@ export function More({ list }: { list: RoomList }): JSX.Element {
   const button = useRef<HTMLButtonElement>(null);
   useEffect(() => {
     if (!button.current || failed) return;
-    const observer = new IntersectionObserver((seen) => seen.some(({ isIntersecting }) => isIntersecting) && void list.loadMore(), { rootMargin: "0px 0px 1200px 0px" });
+    const observer = new IntersectionObserver((seen) => seen.some(({ isIntersecting }) => isIntersecting) && void list.loadMore(), {
+      rootMargin: "0px 0px 1200px 0px",
+    });
     observer.observe(button.current);
     return () => observer.disconnect();
   }, [list, rooms, failed]);

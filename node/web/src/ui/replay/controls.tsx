@@ -36,7 +36,8 @@ export function ReplayPlayer({ recorded, playback, pins, chapters, editor, share
   const wasTrimming = useRef(false);
   useEffect(() => setRange(null), [recorded.began, recorded.duration]); // the range refers to the previous file
   useEffect(() => {
-    if (trimming !== wasTrimming.current) card.current?.querySelector<HTMLElement>(trimming ? ".timeline-handle" : sharing ? ".replay-passage" : ".replay-trim")?.focus();
+    if (trimming !== wasTrimming.current)
+      card.current?.querySelector<HTMLElement>(trimming ? ".timeline-handle" : sharing ? ".replay-passage" : ".replay-trim")?.focus();
     wasTrimming.current = trimming;
   }, [trimming]);
   const { position } = playback;
@@ -66,7 +67,12 @@ export function ReplayPlayer({ recorded, playback, pins, chapters, editor, share
       )}
       {chosen && trim && editor && !sharing && (
         <RangeEditor {...chosen} title={text.replay.trim} lead={text.replay.trimLead}>
-          <button type="button" class="primary" disabled={editor.busy || Object.keys(trim).length === 0} onClick={() => void editor.save(trim).then((saved) => saved && setRange(null))}>
+          <button
+            type="button"
+            class="primary"
+            disabled={editor.busy || Object.keys(trim).length === 0}
+            onClick={() => void editor.save(trim).then((saved) => saved && setRange(null))}
+          >
             {text.create.save}
           </button>
         </RangeEditor>
@@ -74,7 +80,12 @@ export function ReplayPlayer({ recorded, playback, pins, chapters, editor, share
       <Transport playback={playback} />
       <div class="replay-options">
         <label class="check">
-          <input type="checkbox" role="switch" checked={playback.skipPauses} onChange={(event) => playback.prefer({ skipPauses: event.currentTarget.checked })} />
+          <input
+            type="checkbox"
+            role="switch"
+            checked={playback.skipPauses}
+            onChange={(event) => playback.prefer({ skipPauses: event.currentTarget.checked })}
+          />
           {text.recording.skip}
         </label>
         {!range && (
@@ -115,7 +126,12 @@ function Transport({ playback }: { playback: Playback }): JSX.Element {
   );
   return (
     <div class="replay-transport" dir="ltr">
-      <select aria-label={text.recording.speed} title={text.recording.speed} value={playback.speed} onChange={(event) => playback.prefer({ speed: Number(event.currentTarget.value) })}>
+      <select
+        aria-label={text.recording.speed}
+        title={text.recording.speed}
+        value={playback.speed}
+        onChange={(event) => playback.prefer({ speed: Number(event.currentTarget.value) })}
+      >
         {speeds.map((speed) => (
           <option key={speed} value={speed}>
             {count(speed)}×
@@ -128,7 +144,14 @@ function Transport({ playback }: { playback: Playback }): JSX.Element {
       </button>
       {skip(1, text.replay.forward)}
       <span class="replay-volume">
-        <button type="button" class="round quiet" aria-label={text.replay.mute} title={text.replay.mute} aria-pressed={muted} onClick={() => audio && (audio.muted = !muted)}>
+        <button
+          type="button"
+          class="round quiet"
+          aria-label={text.replay.mute}
+          title={text.replay.mute}
+          aria-pressed={muted}
+          onClick={() => audio && (audio.muted = !muted)}
+        >
           {muted ? <Muted /> : <Loud />}
         </button>
         <input

@@ -55,7 +55,13 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
         <div key={at} class="chapter-row">
           <label class="field">
             <span class="replay-time">{span(from)}</span>
-            <input data-at={at} dir="auto" maxLength={chapterTitleMax} value={title} onInput={({ currentTarget }) => setAll(all.map((each) => (each.at === at ? { at, title: currentTarget.value } : each)))} />
+            <input
+              data-at={at}
+              dir="auto"
+              maxLength={chapterTitleMax}
+              value={title}
+              onInput={({ currentTarget }) => setAll(all.map((each) => (each.at === at ? { at, title: currentTarget.value } : each)))}
+            />
           </label>
           <button type="button" class="round quiet" aria-label={text.replay.deleteChapter({ position: span(from) })} onClick={() => remove(at)}>
             <Cross />

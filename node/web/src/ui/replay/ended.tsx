@@ -34,8 +34,16 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {view.host === session.me && <Erase session={session} />}
     </>
   );
-  if (view.cancelled) return <Farewell title={text.schedule.cancelled} lead={text.schedule.cancelledLead({ title: view.title, when: when(view.startsAt, Infinity) })} below={actions} />;
-  if (!playable && offered && !owns) return <Farewell title={deleted ? text.recording.wasDeleted : text.recording.isPrivate} lead={view.title} below={actions} />;
+  if (view.cancelled)
+    return (
+      <Farewell
+        title={text.schedule.cancelled}
+        lead={text.schedule.cancelledLead({ title: view.title, when: when(view.startsAt, Infinity) })}
+        below={actions}
+      />
+    );
+  if (!playable && offered && !owns)
+    return <Farewell title={deleted ? text.recording.wasDeleted : text.recording.isPrivate} lead={view.title} below={actions} />;
   if (!playable) return <Farewell title={text.gone.ended} lead={`${view.title}. ${text.gone.endedLead}`} below={actions} />;
   if (!replay) return <main class="room" aria-busy="true" />;
   return (

@@ -21,7 +21,8 @@ interface Props {
 }
 
 /** nameOf returns a speaker's name. The recordings of earlier releases may have none, but the room may still know it. */
-const nameOf = (view: View, { user, name }: { user: string; name?: string }): string => name || view.participants[user]?.name || view.talk[user]?.name || text.roles.speaker;
+const nameOf = (view: View, { user, name }: { user: string; name?: string }): string =>
+  name || view.participants[user]?.name || view.talk[user]?.name || text.roles.speaker;
 
 /** ReplayStage shows the speakers, highlights who speaks at the playback position, and shows the latest pin up to there. */
 export function ReplayStage({ view, recorded, playback, pins }: Props & { pins: readonly PlacedPin[] }): JSX.Element | null {
@@ -43,7 +44,15 @@ export function ReplayStage({ view, recorded, playback, pins }: Props & { pins: 
           const name = nameOf(view, speaker);
           return (
             <li key={user}>
-              <button type="button" class="person" data-user={user} data-speaking={speaking.includes(user)} aria-current={speaking.includes(user)} title={text.replay.nextTurn({ name })} onClick={() => playNext(user)}>
+              <button
+                type="button"
+                class="person"
+                data-user={user}
+                data-speaking={speaking.includes(user)}
+                aria-current={speaking.includes(user)}
+                title={text.replay.nextTurn({ name })}
+                onClick={() => playNext(user)}
+              >
                 <span class="ring">
                   <Avatar user={user} name={name} size="large" />
                 </span>
@@ -83,7 +92,19 @@ function PinLink({ pin }: { pin: Pin }): JSX.Element | null {
 }
 
 /** Entry is a row that plays from its position. */
-function Entry({ from, label, active = false, named = false, play }: { from: number; label: string; active?: boolean; named?: boolean; play: (from: number) => void }): JSX.Element {
+function Entry({
+  from,
+  label,
+  active = false,
+  named = false,
+  play,
+}: {
+  from: number;
+  label: string;
+  active?: boolean;
+  named?: boolean;
+  play: (from: number) => void;
+}): JSX.Element {
   return (
     <li>
       <button type="button" class="replay-entry" aria-current={active} onClick={() => play(from)}>
@@ -140,7 +161,12 @@ export function Links({ pins, playback }: { pins: readonly PlacedPin[]; playback
       <ol class="replay-links">
         {pins.map((pin, i) => (
           <li key={i}>
-            <button type="button" class="replay-entry" aria-label={text.replay.playFrom({ position: span(pin.from) })} onClick={() => playback.playFrom(pin.from)}>
+            <button
+              type="button"
+              class="replay-entry"
+              aria-label={text.replay.playFrom({ position: span(pin.from) })}
+              onClick={() => playback.playFrom(pin.from)}
+            >
               <span class="replay-time">{span(pin.from)}</span>
             </button>
             <PinLink pin={pin} />
@@ -153,7 +179,10 @@ export function Links({ pins, playback }: { pins: readonly PlacedPin[]; playback
 
 /** Turns lists the changes of speaker. A long room has thousands of turns, so the list does not follow the playback position. */
 export function Turns({ view, recorded, playback }: Props): JSX.Element | null {
-  const rows = useMemo(() => speakerChanges(recorded).map((turn, i) => <Entry key={i} from={turn.from} label={nameOf(view, turn)} named play={playback.playFrom} />), [recorded, text]);
+  const rows = useMemo(
+    () => speakerChanges(recorded).map((turn, i) => <Entry key={i} from={turn.from} label={nameOf(view, turn)} named play={playback.playFrom} />),
+    [recorded, text],
+  );
   if (rows.length < 2) return null;
   return (
     <section class="replay-panel" aria-labelledby="replay-turns">

@@ -37,7 +37,8 @@ export function useIndex(session: Session, revision: number): [Index, () => Prom
         const original = await session.api.recorded();
         language = matchLanguage(original.languages, session.shown.value.language);
         const recorded = language ? await session.api.recorded(language) : original;
-        if (load === loads.current) setIndex({ recorded, original, language, failure: null, edition: Date.parse(recorded.began) + (recorded.size ?? 0) + load });
+        if (load === loads.current)
+          setIndex({ recorded, original, language, failure: null, edition: Date.parse(recorded.began) + (recorded.size ?? 0) + load });
         return;
       } catch (error) {
         if (error instanceof DOMException && attempt < attemptsMax) continue; // a timeout

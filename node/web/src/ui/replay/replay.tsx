@@ -63,7 +63,16 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
           <ScheduleNext view={view} />
         </div>
         {recorded && original ? (
-          <Recording session={session} view={view} recorded={recorded} original={original} language={language} edition={edition} editor={owns ? editor : null} retry={retry} />
+          <Recording
+            session={session}
+            view={view}
+            recorded={recorded}
+            original={original}
+            language={language}
+            edition={edition}
+            editor={owns ? editor : null}
+            retry={retry}
+          />
         ) : (
           <Unavailable failure={failure} editor={owns && cut ? editor : null} retry={retry} />
         )}
@@ -178,7 +187,14 @@ function Recording({ session, view, recorded, original, language, edition, edito
   usePlaybackKeys(playback);
   useLockScreen(playback, view.title, hostName(view), linkOf(location.origin, view.id));
   const share = (query: string) => void copy(linkOf(origin, view.id) + query + (language && `&lang=${language}`));
-  const pins = useMemo(() => placed(recorded, pinsOf(view).filter(({ approved }) => approved)), [recorded, view]);
+  const pins = useMemo(
+    () =>
+      placed(
+        recorded,
+        pinsOf(view).filter(({ approved }) => approved),
+      ),
+    [recorded, view],
+  );
   const parts = { view, recorded, playback };
   return (
     <>
@@ -201,7 +217,18 @@ function Recording({ session, view, recorded, original, language, edition, edito
             </button>
           </p>
         )}
-        {sources?.length === 0 ? <p class="notice">{text.recording.cannot}</p> : <ReplayPlayer recorded={recorded} playback={playback} pins={pins} chapters={hasChapters(recorded, view.title)} editor={editor} share={(range) => share(passageOf(recorded, range))} />}
+        {sources?.length === 0 ? (
+          <p class="notice">{text.recording.cannot}</p>
+        ) : (
+          <ReplayPlayer
+            recorded={recorded}
+            playback={playback}
+            pins={pins}
+            chapters={hasChapters(recorded, view.title)}
+            editor={editor}
+            share={(range) => share(passageOf(recorded, range))}
+          />
+        )}
         <ReplayLanguage session={session} languages={original.languages ?? []} playing={language} />
         <div class="actions centred">
           <button type="button" class="plain" onClick={() => share(momentOf(recorded, playback.position))}>

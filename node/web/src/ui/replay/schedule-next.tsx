@@ -22,7 +22,10 @@ function useNextOccurrence(view: View): NextOccurrence | null {
     let mounted = true;
     let timer: ReturnType<typeof setTimeout> | undefined;
     const load = async (pause: number) => {
-      const result = await app.api.of(view.id).next().catch(() => null);
+      const result = await app.api
+        .of(view.id)
+        .next()
+        .catch(() => null);
       if (!mounted) return;
       // All occurrences of a private room accept the same invitation key.
       const key = loadInvitation(view.id);

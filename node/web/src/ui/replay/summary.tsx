@@ -21,9 +21,12 @@ function useSettled(view: View): View {
   useEffect(() => {
     if (settled) return undefined;
     const refetch = () =>
-      void app.apiIn(view.id).room(view.id).then(setLater, () => {
-        // keep the current values
-      });
+      void app
+        .apiIn(view.id)
+        .room(view.id)
+        .then(setLater, () => {
+          // keep the current values
+        });
     const timers = refetchDelays.map((ms) => setTimeout(refetch, ms));
     return () => {
       for (const timer of timers) clearTimeout(timer);
@@ -97,7 +100,14 @@ function Audience({ samples, most, from, until }: { samples: readonly Heads[]; m
           return (
             <g key={first.at}>
               <polygon points={`${x(first)},60 ${line} ${x(last)},60`} fill="currentColor" opacity="0.25" />
-              <polyline points={line} fill="none" stroke="currentColor" stroke-width={run.length > 1 ? 2 : 6} stroke-linecap="round" vector-effect="non-scaling-stroke" />
+              <polyline
+                points={line}
+                fill="none"
+                stroke="currentColor"
+                stroke-width={run.length > 1 ? 2 : 6}
+                stroke-linecap="round"
+                vector-effect="non-scaling-stroke"
+              />
             </g>
           );
         })}

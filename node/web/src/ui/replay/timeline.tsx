@@ -83,7 +83,16 @@ function Handle({ end, label, value, min, max, left, duration, move }: HandlePro
   };
   const pressed = (event: TargetedKeyboardEvent<HTMLElement>) => {
     const step = event.shiftKey ? stepSeconds : 1;
-    const steps: Record<string, number> = { ArrowLeft: -step, ArrowDown: -step, ArrowRight: step, ArrowUp: step, PageDown: -60, PageUp: 60, Home: -duration, End: duration };
+    const steps: Record<string, number> = {
+      ArrowLeft: -step,
+      ArrowDown: -step,
+      ArrowRight: step,
+      ArrowUp: step,
+      PageDown: -60,
+      PageUp: 60,
+      Home: -duration,
+      End: duration,
+    };
     const by = steps[event.key];
     if (by === undefined || event.altKey || event.ctrlKey || event.metaKey) return;
     event.preventDefault();

@@ -95,14 +95,21 @@ function Block({ rows, active, stop, query, lang, dir, play, edit }: Props & { s
           <li key={row.id} data-line={row.id}>
             <button type="button" class="replay-entry" tabIndex={row === stop ? 0 : -1} aria-current={row === active} onClick={() => play(row.from)}>
               <span class="transcript-about">
-                <span class="replay-time">{row.time}</span> {row.speaker && <bdi translate={false}>{row.name || text.roles.speaker}</bdi>} {row.edited && <i>{text.transcript.edited}</i>}
+                <span class="replay-time">{row.time}</span> {row.speaker && <bdi translate={false}>{row.name || text.roles.speaker}</bdi>}{" "}
+                {row.edited && <i>{text.transcript.edited}</i>}
               </span>{" "}
               <span class="transcript-text" lang={lang} dir={dir}>
                 {splitMatches(row.text, query).map((part, i) => (i % 2 === 1 ? <mark key={i}>{part}</mark> : part))}
               </span>
             </button>
             {edit && (
-              <button type="button" class="round quiet" tabIndex={row === stop ? 0 : -1} aria-label={text.transcript.edit({ position: row.time })} onClick={() => edit(row)}>
+              <button
+                type="button"
+                class="round quiet"
+                tabIndex={row === stop ? 0 : -1}
+                aria-label={text.transcript.edit({ position: row.time })}
+                onClick={() => edit(row)}
+              >
                 <Pencil />
               </button>
             )}

@@ -114,7 +114,14 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
       <div class="transcript-tools">
         <label class="field">
           <span class="hidden">{text.transcript.search}</span>
-          <input type="search" dir={search === "" ? undefined : "auto"} placeholder={text.transcript.search} value={search} maxLength={100} onInput={(event) => setSearch(event.currentTarget.value)} />
+          <input
+            type="search"
+            dir={search === "" ? undefined : "auto"}
+            placeholder={text.transcript.search}
+            value={search}
+            maxLength={100}
+            onInput={(event) => setSearch(event.currentTarget.value)}
+          />
         </label>
         {transcript.languages.length > 1 && (
           <label class="field">
@@ -132,7 +139,15 @@ export function TranscriptPanel(props: Props): JSX.Element | null {
       <p class={query === "" ? "hidden" : "soft fine"} role="status">
         {query !== "" && (found.length > 0 ? text.lists.found({ n: found.length }) : text.lists.noMatch({ search }))}
       </p>
-      <TranscriptLines rows={found} active={current(rows, playback.position)} query={query} lang={lang} dir={directionOf(lang)} play={playback.playFrom} edit={owns ? setEditing : null} />
+      <TranscriptLines
+        rows={found}
+        active={current(rows, playback.position)}
+        query={query}
+        lang={lang}
+        dir={directionOf(lang)}
+        play={playback.playFrom}
+        edit={owns ? setEditing : null}
+      />
       {transcript.truncated && <p class="soft fine">{text.transcript.truncated}</p>}
       {download && (
         <div class="actions">
@@ -170,7 +185,15 @@ function LineEditor({ session, row, lang, saved, close }: { session: Session; ro
       <form class="transcript-editor" onSubmit={submit}>
         <label class="field">
           <span>{text.transcript.line}</span>
-          <textarea autofocus rows={4} lang={lang} dir={directionOf(lang)} value={draft} maxLength={lineMax} onInput={(event) => setDraft(event.currentTarget.value)} />
+          <textarea
+            autofocus
+            rows={4}
+            lang={lang}
+            dir={directionOf(lang)}
+            value={draft}
+            maxLength={lineMax}
+            onInput={(event) => setDraft(event.currentTarget.value)}
+          />
         </label>
         <p class="soft fine">{text.transcript.editLead}</p>
         <div class="actions">

@@ -21,7 +21,14 @@ const recentMs = 5_000;
 export function CaptionsButton(): JSX.Element {
   const { on } = useStore(captionSettings);
   return (
-    <button type="button" class="round quiet captions-button" aria-label={text.captions.title} title={text.captions.title} aria-pressed={on} onClick={() => changeCaptionSettings({ on: !on })}>
+    <button
+      type="button"
+      class="round quiet captions-button"
+      aria-label={text.captions.title}
+      title={text.captions.title}
+      aria-pressed={on}
+      onClick={() => changeCaptionSettings({ on: !on })}
+    >
       <Subtitles />
     </button>
   );
@@ -47,7 +54,14 @@ function Panel({ session, view }: { session: Session; view: View }): JSX.Element
       <div class="captions-head">
         <LanguageSelect languages={view.captions?.languages ?? []} current={state.language} />
         {state.lines.at(-1)?.machine && <Machine />}
-        <button type="button" class="round quiet" aria-label={text.captions.settings} title={text.captions.settings} aria-haspopup="dialog" onClick={() => setConfiguring(true)}>
+        <button
+          type="button"
+          class="round quiet"
+          aria-label={text.captions.settings}
+          title={text.captions.settings}
+          aria-haspopup="dialog"
+          onClick={() => setConfiguring(true)}
+        >
           <Sliders />
         </button>
         <button type="button" class="round quiet" aria-label={text.captions.hide} title={text.captions.hide} onClick={hide}>
@@ -130,7 +144,15 @@ function History({ state: { lines, status } }: { state: CaptionState }): JSX.Ele
   return (
     <div class="captions-history">
       {/* Partial lines change several times a second, so this is not a live region. See Announcer. */}
-      <div ref={element} class="captions-log" role="log" aria-live="off" aria-label={text.captions.title} tabIndex={0} onScroll={(event) => scrolled(event.currentTarget)}>
+      <div
+        ref={element}
+        class="captions-log"
+        role="log"
+        aria-live="off"
+        aria-label={text.captions.title}
+        tabIndex={0}
+        onScroll={(event) => scrolled(event.currentTarget)}
+      >
         {lines.length === 0 && status !== "failed" && <p class="soft">{status === "connecting" ? text.captions.loading : text.captions.empty}</p>}
         {lines.map((line, i) => (
           <p key={line.id} class={line.final ? "caption" : "caption partial"} dir={line.dir}>
@@ -165,7 +187,8 @@ function Announcer({ lines }: { lines: readonly Caption[] }): JSX.Element {
           line.final &&
           Date.parse(line.end) >= since && (
             <p key={line.id} lang={line.lang}>
-              {startsTurn(lines, i) && line.name !== "" ? `${line.name}: ${line.text}` : line.text}
+              {startsTurn(lines, i) && line.name !== "" && <span translate={false}>{line.name}: </span>}
+              {line.text}
             </p>
           ),
       )}

@@ -14,7 +14,12 @@ import { Chip } from "./status.tsx";
 
 export { Consent } from "./recording.tsx";
 
-const Robot = icon("M6 8.5h12a1.5 1.5 0 0 1 1.5 1.5v8a1.5 1.5 0 0 1-1.5 1.5H6A1.5 1.5 0 0 1 4.5 18v-8A1.5 1.5 0 0 1 6 8.5Z", "M12 4.5v4", "M9 13v1.5", "M15 13v1.5");
+const Robot = icon(
+  "M6 8.5h12a1.5 1.5 0 0 1 1.5 1.5v8a1.5 1.5 0 0 1-1.5 1.5H6A1.5 1.5 0 0 1 4.5 18v-8A1.5 1.5 0 0 1 6 8.5Z",
+  "M12 4.5v4",
+  "M9 13v1.5",
+  "M15 13v1.5",
+);
 
 export function Chips(props: StatusProps): JSX.Element {
   return (
@@ -33,7 +38,9 @@ function RecordingChip({ session, view, open }: StatusProps): JSX.Element | null
   const live = view.state === "live";
   if (!on && !(live && hasAgreed(session, view))) return null;
   const dot = <span class="dot" aria-hidden="true" />;
-  return <Chip kind={on && live ? "rec on" : "rec"} icon={dot} label={text.recording.chip} detail={recordingTitle(view)} onClick={() => open({ is: "recording" })} />;
+  return (
+    <Chip kind={on && live ? "rec on" : "rec"} icon={dot} label={text.recording.chip} detail={recordingTitle(view)} onClick={() => open({ is: "recording" })} />
+  );
 }
 
 function LanguageChip({ session, open }: StatusProps): JSX.Element {
@@ -45,7 +52,15 @@ function LanguageChip({ session, open }: StatusProps): JSX.Element {
 function RecognizerChip(props: StatusProps): JSX.Element | null {
   const on = props.view.captions?.recognizer === true;
   useDisclosure(props, on ? text.captions.automaticLead : "", on);
-  return on ? <Chip kind="recognizer" icon={<Subtitles />} label={text.captions.machine} detail={text.captions.automatic} onClick={() => props.open({ is: "recognizer" })} /> : null;
+  return on ? (
+    <Chip
+      kind="recognizer"
+      icon={<Subtitles />}
+      label={text.captions.machine}
+      detail={text.captions.automatic}
+      onClick={() => props.open({ is: "recognizer" })}
+    />
+  ) : null;
 }
 
 function BotsChip(props: StatusProps): JSX.Element | null {

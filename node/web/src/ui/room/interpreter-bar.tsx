@@ -36,7 +36,8 @@ export function InterpreterBar({ session, view }: { session: Session; view: View
     <>
       <div class="interpreter-bar" data-on-air={live && active === me}>
         <p role="status">
-          <strong>{say.channel({ language })}</strong> {live && <span>{active === me ? say.youOnAir : partner ? say.partnerOnAir({ name: partner.name }) : say.nobody}</span>}
+          <strong>{say.channel({ language })}</strong>{" "}
+          {live && <span>{active === me ? say.youOnAir : partner ? say.partnerOnAir({ name: partner.name }) : say.nobody}</span>}
         </p>
         {!view.participants[me] ? action(say.start, () => session.api.request("")) : partner && action(say.takeOver, takeOver)}
         <button type="button" class="link" aria-haspopup="dialog" onClick={() => setStopping(true)}>

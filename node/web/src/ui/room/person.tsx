@@ -36,7 +36,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const bot = connection ?? view.participants[person.user]?.bot ?? view.requests[person.user]?.bot;
   const warnings = view.warnings[person.user]?.count ?? 0;
   return (
-    <Dialog title={person.name} close={close}>
+    <Dialog title={<bdi translate={false}>{person.name}</bdi>} close={close}>
       <div class="sheet-person">
         <Avatar user={person.user} name={person.name} size="large" />
         <div>

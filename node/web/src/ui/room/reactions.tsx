@@ -73,7 +73,7 @@ export function Floats({ session }: { session: Session }): JSX.Element {
         <p class="tally">
           {counted.map((emoji) => (
             <span key={emoji}>
-              {emoji} <bdi>{whose(emoji)}</bdi>
+              {emoji} <bdi translate={false}>{whose(emoji)}</bdi>
             </span>
           ))}
         </p>

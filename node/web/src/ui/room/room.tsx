@@ -16,7 +16,7 @@ import { Crowd } from "./crowd.tsx";
 import { Captions, Dock } from "./dock.tsx";
 import { Ended, Voice } from "../replay/ended.tsx";
 import { Farewell } from "../shared/farewell.tsx";
-import { useApp, useLater, useNow, useStore, useTitle } from "../shared/hooks.ts";
+import { prefetching, useApp, useLater, useNow, useStore, useTitle } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
 import { Back, More, Share } from "../shared/icons.tsx";
 import type { Sheet, Sheets } from "./menu.tsx";
@@ -54,6 +54,10 @@ export function Room({ room }: { room: string }): JSX.Element {
     if (app.nobody && session.shown.value.joined) session.leave(); // the field for a name is at the door
   }, [identity]);
   useTitle(view ? `${view.title} · ${text.product}` : text.product);
+  const settled = session.phase === "live" || gone !== null || (view !== null && view.state !== "live");
+  useEffect(() => {
+    if (settled) prefetching.set({ on: true });
+  }, [settled]);
   useEnterCreated(session, view);
   useAnnouncedPhase(session);
   useProfiles(session);

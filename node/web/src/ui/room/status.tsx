@@ -27,7 +27,9 @@ export function Status(props: StatusProps): JSX.Element {
     <div class="chips" role="group" aria-label={text.room.status}>
       {more && <more.Chips {...props} />}
       {view.locked && <Chip kind="lock" icon={<Lock />} label={text.room.locked} onClick={() => open({ is: "locked" })} />}
-      {(mode === "qa" || mode === "lecture" || mode === "rotation") && <Chip kind="mode" icon={<Format />} label={text.modeChips[mode]} onClick={() => open({ is: "mode" })} />}
+      {(mode === "qa" || mode === "lecture" || mode === "rotation") && (
+        <Chip kind="mode" icon={<Format />} label={text.modeChips[mode]} onClick={() => open({ is: "mode" })} />
+      )}
     </div>
   );
 }

@@ -86,7 +86,13 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
           </>
         )}
         <label class="check">
-          <input type="checkbox" role="switch" checked={session.pushToTalk} disabled={interprets(session.shown.value.view, session.me) !== ""} onChange={(event) => change({ ...settings, push: event.currentTarget.checked })} />
+          <input
+            type="checkbox"
+            role="switch"
+            checked={session.pushToTalk}
+            disabled={interprets(session.shown.value.view, session.me) !== ""}
+            onChange={(event) => change({ ...settings, push: event.currentTarget.checked })}
+          />
           <span>
             {text.mic.push}
             <small class="soft">{text.mic.pushLead}</small>
@@ -129,7 +135,12 @@ function Meter({ session, settings }: { session: Session; settings: Settings }):
       <meter class="loudness" min={0} max={1} high={0.95} value={shown} />
     </label>
   ) : (
-    <button type="button" class="plain" disabled={microphone === "asking"} onClick={() => void app.attempt(async () => setTrial(await MicrophoneTest.open(settings)))}>
+    <button
+      type="button"
+      class="plain"
+      disabled={microphone === "asking"}
+      onClick={() => void app.attempt(async () => setTrial(await MicrophoneTest.open(settings)))}
+    >
       <Mic />
       {text.mic.test}
     </button>

@@ -8,7 +8,7 @@ import { Notes } from "./notes.tsx";
  * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape; a tap beside it closes
  * it too.
  */
-export function Dialog({ title, close, children }: { title: string; close: () => void; children: ComponentChildren }): JSX.Element {
+export function Dialog({ title, close, children }: { title: ComponentChildren; close: () => void; children: ComponentChildren }): JSX.Element {
   const element = useRef<HTMLDialogElement>(null);
   const here = useRef(true);
   const id = useId();

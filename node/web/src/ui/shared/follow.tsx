@@ -105,7 +105,14 @@ export function RemindButton({ room, hosting = false }: { room: string; hosting?
   const [reason, setReason] = useState<Reason | null>(null);
   const [busy, run] = useBusy();
   const [off, setOff] = useState(false);
-  useEffect(() => void notifications.obstacle().then((obstacle) => setOff(obstacle === "disabled"), () => undefined), []);
+  useEffect(
+    () =>
+      void notifications.obstacle().then(
+        (obstacle) => setOff(obstacle === "disabled"),
+        () => undefined,
+      ),
+    [],
+  );
   const set = rooms.includes(room);
   if (off && !set) return null;
 
@@ -169,7 +176,13 @@ function Remedy({ reason, retry }: { reason: Reason; retry: () => void }): JSX.E
 function Bell(): JSX.Element {
   return (
     <svg class="icon" viewBox="0 0 24 24" width="24" height="24" fill="none" aria-hidden="true" focusable="false">
-      <path d="M5 17h14l-1.5-2.5V10a5.5 5.5 0 0 0-11 0v4.5L5 17ZM10 20h4" stroke="currentColor" stroke-width="1.8" stroke-linecap="round" stroke-linejoin="round" />
+      <path
+        d="M5 17h14l-1.5-2.5V10a5.5 5.5 0 0 0-11 0v4.5L5 17ZM10 20h4"
+        stroke="currentColor"
+        stroke-width="1.8"
+        stroke-linecap="round"
+        stroke-linejoin="round"
+      />
     </svg>
   );
 }

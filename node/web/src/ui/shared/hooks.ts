@@ -1,10 +1,12 @@
 import { createContext } from "preact";
 import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { App } from "../../app.ts";
+import { Store } from "../../client/core/store.ts";
 import { withoutMarks } from "../../text/marks.ts";
 import { loadAllText, text } from "../../text/text.ts";
+import { useStore } from "./store.ts";
 
-export { useStore } from "./store.ts";
+export { useStore };
 
 /** AppContext carries the page's services to every component. */
 export const AppContext = createContext<App | null>(null);
@@ -53,17 +55,21 @@ export function useNow(interval: number): number {
   return clock.now;
 }
 
-/** useLater is a part of the client that comes after what is seen first: null until it is there. Where it did not come, it is asked for again once wanted. */
+/** prefetching is true once parts may load before they are wanted. In a live room, that is after the first audio. */
+export const prefetching = new Store({ on: false });
+
+/** useLater returns an on-demand part, or null until it has loaded. If a prefetch fails, it tries again when the part is wanted. */
 export function useLater<T>(wanted: boolean, load: () => Promise<T>): T | null {
   const app = useApp();
   const [part, setPart] = useState<T | null>(null);
+  const { on } = useStore(prefetching);
   useEffect(() => {
-    if (part) return;
+    if (part || !(wanted || on)) return;
     Promise.all([load(), loadAllText()]).then(
       ([came]) => setPart(() => came),
       (error: unknown) => wanted && app.trouble(error),
     );
-  }, [wanted]);
+  }, [wanted, wanted || on]);
   return part;
 }
 

@@ -23,7 +23,14 @@ export function ReportAnswer({ reports }: { reports: readonly SentReport[] }): J
       // A personal link is valid for one room, so the reports may belong to several identities.
       const rooms = new Map(reports.map(({ room }) => [app.identityIn(room)?.token, room]));
       rooms.delete(undefined);
-      const lists = await Promise.all([...rooms.values()].map((room) => app.apiIn(room).reports().catch(() => [])));
+      const lists = await Promise.all(
+        [...rooms.values()].map((room) =>
+          app
+            .apiIn(room)
+            .reports()
+            .catch(() => []),
+        ),
+      );
       if (stopped) return;
       const found = lists.flat().find((report) => !report.open && reports.some(({ id }) => id === report.id));
       setAnswered(found ?? null);

@@ -1,0 +1,1 @@
+import"./chunk-OMGD4TSU.js";

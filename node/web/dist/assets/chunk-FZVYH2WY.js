@@ -1,1 +1,0 @@
-import{a as i}from"./chunk-GUXU4XDT.js";function o(n,e){return e.includes(n.own)?"":n.regions.find(({region:t})=>e.includes(t))?.url??""}function a(n,e,t){return e.at==="up"?null:t instanceof i&&t.regions.length>0?{regions:t.regions,away:n?.away===!0||t.bases.length===0}:n&&e.at==="waiting"?{...n,away:!0}:n}export{o as a,a as b};

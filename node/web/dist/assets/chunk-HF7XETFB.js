@@ -1,1 +1,0 @@
-import{j as o}from"./chunk-VR7R2AEG.js";import{f as n}from"./chunk-NYROR5QY.js";function a(e){try{return new Intl.DisplayNames([o],{type:"language"}).of(e)??e}catch{return e}}function u(e){let r=a(e).replace(/^./u,t=>t.toLocaleUpperCase(o));return r===n(e)?r:`${r} · ⁨${n(e)}⁩`}export{a,u as b};

@@ -1,1 +1,0 @@
-import{t as l}from"./chunk-5TC7H426.js";import{h as a}from"./chunk-VR7R2AEG.js";function o(){let e=[...document.querySelectorAll("link[data-legal]")];return e.length===0?null:l("p",{class:"legal",children:e.map(({href:n,dataset:t})=>l("a",{href:n,target:"_blank",children:a.legal[t.legal]},t.legal))})}export{o as a};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-DM4RWWTS.js";import"./chunk-KCHCPCUI.js";import"./chunk-6XB5N6BM.js";import"./chunk-IFUTSSGZ.js";import"./chunk-D2IGCESY.js";import"./chunk-5TC7H426.js";import"./chunk-VR7R2AEG.js";import"./chunk-GUXU4XDT.js";export{b as Handoff,c as IncomingHandoff,a as isHandingOff};

@@ -1,1 +1,0 @@
-import{b as a}from"./chunk-ZKUBIZV7.js";import"./chunk-UY33JG73.js";import"./chunk-CAH7HDXT.js";import"./chunk-O36ZYSOG.js";import"./chunk-VR7R2AEG.js";import"./chunk-GUXU4XDT.js";export{a as notificationsOf};
