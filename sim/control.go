@@ -92,7 +92,7 @@ func (r ControlReport) page(p func(string, ...any)) {
 	p("## Control plane")
 	p("")
 	p("This section counts messages, and does not run the control plane. The listeners are in %s rooms, of which the nth largest has a share proportional to 1/n.", thousands(controlRooms))
-	p("Each listener uses a random edge. The rooms share %s decisions a second equally. The sizes are those of edited titles between real nodes.", thousands(decisionsPerSecond))
+	p("Each listener uses a random edge. The rooms share %s decisions a second equally. Message sizes were measured by editing room titles on real nodes.", thousands(decisionsPerSecond))
 	p("Every core node receives a summary of %d bytes, and %s bytes more if it stores the log or one of its edges serves the room. Such an edge receives %s bytes.", summaryBytes, thousands(watchBytes), thousands(feedBytes))
 	p("")
 	p("| | |")

@@ -300,8 +300,8 @@ func (r *runner) tell(t *terminal, took time.Duration) {
 	fmt.Fprintln(t.out)
 	_ = t.printTable(rows) // nobody is there to be told that nobody is there
 	listen := ""
-	if len(m.ids) > 1 {
-		listen = fmt.Sprintf(" Listen to it from another node at %s.", m.url(len(m.ids)-1))
+	if cores := len(m.ids) - m.edges; cores > 1 { // an edge redirects its pages to a core node
+		listen = fmt.Sprintf(" Listen to it from another node at %s.", m.url(cores-1))
 	}
 	fmt.Fprintf(t.out, `
 Open %s and start a room.%s

@@ -65,7 +65,7 @@ func (a *API) registerLobby() {
 			"other rooms are added or removed. Unlisted and private rooms, and rooms that ended locked, appear only with the " +
 			"token of their host or creator, a token for that room, or an operator token. An ended room is listed for a week, and a public " +
 			"replay for as long as its recording is kept.",
-		lenient: true, Errors: []int{http.StatusNotModified, http.StatusUnauthorized},
+		lenient: true, Errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden},
 	}, a.listRooms)
 }
 
@@ -131,7 +131,7 @@ func (a *API) lobbyQuery(in *listCall) (lobby.Query, error) {
 		f.Hosts = append(f.Hosts, rotunda.UserID(host))
 	}
 	q := a.asOfNow(lobby.NewQuery(tag, in.Search, in.External).Where(f))
-	c, err := a.Authenticate(&http.Request{Header: http.Header{"Authorization": {in.Authorization}}})
+	c, err := a.Authenticate(&http.Request{URL: &url.URL{Path: "/v1/rooms"}, Header: http.Header{"Authorization": {in.Authorization}}})
 	switch {
 	case err == nil:
 		q = q.For(lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator})

@@ -28,8 +28,9 @@ func TestRoomTokenIsConfined(t *testing.T) {
 	confined := n.roomToken(ada, own)
 	n.want(http.StatusOK, "PATCH", own, confined, `{"title":"Changed"}`)
 	n.want(http.StatusOK, "GET", "/v1/edges?room="+path.Base(own), confined, "")
+	n.want(http.StatusOK, "GET", "/v1/rooms", confined, "") // as for a caller without a token
 	for _, call := range [][3]string{
-		{"PATCH", other, `{"title":"Changed"}`}, {"POST", "/v1/rooms", `{"title":"New"}`}, {"GET", "/v1/profile"}, {"DELETE", "/v1/profile"},
+		{"GET", "/v1/rooms?mine=true"}, {"PATCH", other, `{"title":"Changed"}`}, {"POST", "/v1/rooms", `{"title":"New"}`}, {"GET", "/v1/profile"}, {"DELETE", "/v1/profile"},
 		{"POST", "/v1/profile/sign-out"}, {"POST", "/v1/guests/transfers"}, {"POST", "/v1/room-tokens", fmt.Sprintf(`{"room":%q}`, path.Base(own))},
 	} {
 		if got := n.want(http.StatusForbidden, call[0], call[1], confined, call[2]).slug(); got != "wrong-room" {

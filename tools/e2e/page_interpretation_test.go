@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
-	"strings"
 )
 
 // The interpreters' tones, in Hz. Cyd is a bot, and Bob uses the page.
@@ -35,6 +36,33 @@ func TestPageInterpretation(t *testing.T) {
 	r.useOtherPlayers()
 	r.removeLanguage()
 	r.replay()
+}
+
+// A speaker with a microphone receives the floor and the interpreter on separate tracks, so the page must lower the floor by their levels.
+func TestPageLowersFloorUnderQuietInterpreter(t *testing.T) {
+	node := sharedNode(t).urls[0]
+	ada, bob, cyd := newCaller(t, node, "Ada"), newCaller(t, node, "Bob"), newCaller(t, node, "Cyd")
+	room := ada.room("Tides")
+	link, path := node+"/r/"+room, "/v1/rooms/"+room
+	bob.stage(ada, room)
+	cyd.stage(ada, room)
+	ada.call("PUT", path+"/languages/es", "", http.StatusOK, nil)
+	ada.call("PUT", path+"/interpreters/"+cyd.User, `{"language":"es"}`, http.StatusOK, nil)
+	for speaker, filter := range map[*caller]string{ada: "sine=440:d=300,volume=6dB", cyd: "sine=950:d=300,volume=-10dB"} {
+		file := filepath.Join(t.TempDir(), "tone.wav")
+		if out, err := exec.Command("ffmpeg", "-v", "error", "-f", "lavfi", "-i", filter, "-ar", "8000", file).CombinedOutput(); err != nil {
+			t.Fatalf("ffmpeg: %v: %s", err, out)
+		}
+		terminal(t, "speak", link, "--token", speaker.Token, "--file", file)
+	}
+	p := openBrowser(t, "Bob", bobsVoice.record(t))
+	p.open(link + "?raw&lang=es#token=" + bob.Token)
+	p.clickOn(`//form[contains(@class, "join")]//button[@type="submit"]`)
+	p.press("Turn on microphone")
+	// The floor is 16 dB louder than the interpreter, and must be 10 to 18 dB quieter.
+	p.until("has lowered the floor by 26 to 34 dB", `[...document.querySelectorAll("audio")].some((a) => !a.muted && a.volume > 0.02 && a.volume < 0.05)`, patience)
+	cyd.call("POST", path+"/participants/"+cyd.User+"/mute", "", http.StatusOK, nil)
+	p.until("has restored the floor", `[...document.querySelectorAll("audio")].every((a) => a.muted || a.volume === 1)`, patience)
 }
 
 // url returns the address of the room's page or embed.
@@ -164,7 +192,6 @@ func (r *interpretedRoom) handOver() {
 	bob.tick("Spanish")
 	bob.hearsInterpreter(cydsTone)
 	bob.until("has lowered the floor", lowered, patience)
-	bob.until("has lowered it further, by the measured levels", strings.Replace(lowered, "0.2", "0.15", 1), patience)
 	r.dee.until("plays the mix at full volume", "!"+lowered, patience)
 	bob.tick("Original")
 	bob.until("has restored the floor", "!"+lowered, patience)

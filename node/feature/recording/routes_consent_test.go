@@ -151,7 +151,7 @@ func TestRecordingFiles(t *testing.T) {
 	}
 	n.Want(404, "GET", path+"/recording/files/talk.wav", "", "")
 	h := n.Want(200, "GET", path+"/recording.opus", "", "").Header
-	if h.Get("Content-Disposition") != "inline; filename*=utf-8''Ebbe%20&%20Fl%C3%BCt.opus" || h.Get("ETag") != `"abc"` || h.Get("Last-Modified") != "" {
+	if h.Get("Content-Disposition") != `inline; filename="Ebbe & Flut.opus"; filename*=utf-8''Ebbe%20&%20Fl%C3%BCt.opus` || h.Get("ETag") != `"abc"` || h.Get("Last-Modified") != "" {
 		t.Errorf("got headers %v, want the file name and ETag, and no Last-Modified", h)
 	}
 	store.file = ""

@@ -9,6 +9,9 @@ import (
 	"path"
 	"strings"
 	"time"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"rotunda"
 	"rotunda/control/access"
@@ -141,7 +144,7 @@ func (a *routes) sendFile(w http.ResponseWriter, r *http.Request, f RecordedFile
 	_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
 	h := w.Header()
 	h.Set("Content-Type", contentTypes[format])
-	h.Set("Content-Disposition", mime.FormatMediaType(disposition, map[string]string{"filename": name}))
+	h.Set("Content-Disposition", contentDisposition(disposition, name))
 	h.Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
 	if !f.Complete {
 		h.Set("Cache-Control", "no-store")
@@ -160,4 +163,25 @@ func (a *routes) createDownloadToken(ctx context.Context, in *downloadCall) (*ap
 		return nil, err
 	}
 	return &api.BodyOf[downloadToken]{Body: downloadToken{raw, expires}}, nil
+}
+
+// contentDisposition formats the header with a file's name. A name that is not ASCII also gets an ASCII form, because curl
+// reads only that (RFC 6266 §4.3).
+func contentDisposition(disposition, name string) string {
+	plain := strings.Map(func(r rune) rune {
+		switch {
+		case unicode.Is(unicode.Mn, r):
+			return -1
+		case r > unicode.MaxASCII:
+			return '_'
+		}
+		return r
+	}, norm.NFD.String(name))
+	format := func(name string) string {
+		return mime.FormatMediaType(disposition, map[string]string{"filename": name})
+	}
+	if plain == name {
+		return format(name)
+	}
+	return format(plain) + strings.TrimPrefix(format(name), disposition)
 }

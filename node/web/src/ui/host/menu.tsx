@@ -44,7 +44,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
   );
 }
 
-/** RoomSettings is the group of what a host sets up for the room. */
+/** RoomSettings is the group with the settings of the room. */
 export function RoomSettings(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
   const newcomers = useStore(session.presence, ({ joined }) => joined);
