@@ -159,3 +159,16 @@ func flagTags(s string) int {
 	}
 	return 0
 }
+
+// ASCII removes the accents from s, and replaces any other character outside ASCII with an underscore.
+func ASCII(s string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.Is(unicode.Mn, r):
+			return -1
+		case r > unicode.MaxASCII:
+			return '_'
+		}
+		return r
+	}, norm.NFD.String(s))
+}

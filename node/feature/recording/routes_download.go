@@ -9,14 +9,12 @@ import (
 	"path"
 	"strings"
 	"time"
-	"unicode"
-
-	"golang.org/x/text/unicode/norm"
 
 	"rotunda"
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/room"
+	"rotunda/control/sanitize"
 )
 
 const (
@@ -168,15 +166,7 @@ func (a *routes) createDownloadToken(ctx context.Context, in *downloadCall) (*ap
 // contentDisposition formats the header with a file's name. A name that is not ASCII also gets an ASCII form, because curl
 // reads only that (RFC 6266 §4.3).
 func contentDisposition(disposition, name string) string {
-	plain := strings.Map(func(r rune) rune {
-		switch {
-		case unicode.Is(unicode.Mn, r):
-			return -1
-		case r > unicode.MaxASCII:
-			return '_'
-		}
-		return r
-	}, norm.NFD.String(name))
+	plain := sanitize.ASCII(name)
 	format := func(name string) string {
 		return mime.FormatMediaType(disposition, map[string]string{"filename": name})
 	}
