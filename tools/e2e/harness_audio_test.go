@@ -72,6 +72,9 @@ const ear = `(asked) => {
 		}
 		const samples = new Float32Array(analyser.fftSize);
 		analyser.getFloatTimeDomainData(samples);
+		// Chromium can also give silence to a capture that began just after playback. A new capture of a silent element is silent too, so this hides no fault.
+		if (live || samples.some((x) => x !== 0)) analyser.testHeard = true;
+		else if (!analyser.testHeard && performance.now() - (analyser.testSince ??= performance.now()) > 3000) audio.testStream = undefined;
 		const spectrum = new Float32Array(analyser.frequencyBinCount);
 		analyser.getFloatFrequencyData(spectrum);
 		const width = ears.context.sampleRate / analyser.fftSize;

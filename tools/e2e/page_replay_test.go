@@ -59,7 +59,7 @@ func TestPageReplay(t *testing.T) {
 	l.screen("replay-lobby-search")
 	l.press("How tides work")
 	l.playsReplay(index)
-	l.sharesPassage(ada.url+"/r/"+room)
+	l.sharesPassage(ada.url + "/r/" + room)
 	l.press("Follow Ada")
 	l.sees("Unfollow")
 	l.open(mesh.urls[0])
