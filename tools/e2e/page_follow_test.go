@@ -111,3 +111,27 @@ func (p *page) follows(node string, hosts, reminders int) {
 		p.t.Errorf("%s follows %+v, want %d hosts and %d reminders", p.who, got, hosts, reminders)
 	}
 }
+
+// Following makes a stranger a guest with a default name. The page must still ask for a name before the user joins a room.
+func TestPageAsksFollowerForName(t *testing.T) {
+	node := sharedNode(t).urls[0]
+	ada := newCaller(t, node, "Ada")
+	room := ada.room("Tides")
+	sam := openBrowser(t, "Sam", bobsVoice.record(t))
+	sam.open(node + "/u/" + ada.User)
+	sam.press("Follow Ada")
+	sam.sees("Unfollow")
+	sam.open(node + "/r/" + room + "?raw")
+	sam.fill("Your name", "Sam")
+	sam.press("Start listening")
+	sam.press("Ask to speak")
+	sam.sees("You are next")
+	var view struct {
+		Requests map[string]struct{ Name string }
+	}
+	ada.call("GET", "/v1/rooms/"+room, "", http.StatusOK, &view)
+	if got := view.Requests[sam.storedGuest(node).User].Name; got != "Sam" {
+		t.Errorf("the request to speak is from %q, want Sam", got)
+	}
+	sam.follows(node, 1, 0)
+}

@@ -39,8 +39,10 @@ func TestPageInterpretation(t *testing.T) {
 }
 
 // A speaker with a microphone receives the floor and the interpreter on separate tracks, so the page must lower the floor by their levels.
+// The console shows the interpreter and the channel.
 func TestPageLowersFloorUnderQuietInterpreter(t *testing.T) {
-	node := sharedNode(t).urls[0]
+	mesh := sharedNode(t)
+	node := mesh.urls[0]
 	ada, bob, cyd := newCaller(t, node, "Ada"), newCaller(t, node, "Bob"), newCaller(t, node, "Cyd")
 	room := ada.room("Tides")
 	link, path := node+"/r/"+room, "/v1/rooms/"+room
@@ -63,6 +65,13 @@ func TestPageLowersFloorUnderQuietInterpreter(t *testing.T) {
 	p.until("has lowered the floor by 26 to 34 dB", `[...document.querySelectorAll("audio")].some((a) => !a.muted && a.volume > 0.02 && a.volume < 0.05)`, patience)
 	cyd.call("POST", path+"/participants/"+cyd.User+"/mute", "", http.StatusOK, nil)
 	p.until("has restored the floor", `[...document.querySelectorAll("audio")].every((a) => a.muted || a.volume === 1)`, patience)
+
+	olga := openConsole(t, node, consoleOperator(t, mesh))
+	olga.press("Rooms")
+	olga.press("Tides")
+	olga.sees("Interpreter (es)")
+	olga.until("sees the channel", `document.querySelector("[aria-label=Channels]")?.textContent.includes("Cyd")`, patience)
+	olga.checkConsole("channels")
 }
 
 // url returns the address of the room's page or embed.

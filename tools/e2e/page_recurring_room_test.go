@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -75,6 +76,42 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.roomStarts(node, beforeSummerTime(15, 18))
 	ada.schedulesAnother(node)
 	ada.noErrors()
+}
+
+// The host of a private series has its invitation link in the next room too, even if she goes there from the lobby.
+func TestPagePrivateSeries(t *testing.T) {
+	node := sharedNode(t).urls[0]
+	ada := openBrowser(t, "Ada", adasVoice.record(t))
+	ada.open(node + "/?raw")
+	ada.press("Start a room")
+	ada.fill("Room title", "Tides")
+	ada.fill("Your name", "Ada")
+	ada.tick("Private")
+	ada.click(`//label[normalize-space(.)="Later"]//input`, "Later")
+	ada.choose("Repeat", "weekly")
+	ada.press("Schedule room")
+	ada.sees("Prepare your room")
+	first, host := roomOf(ada), ada.storedGuest(node)
+	key, err := chromedp.Run(ada.ctx, chromedp.Evaluate[string](`localStorage.getItem("rotunda.invitation.`+first+`")`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ada.open("about:blank")
+	host.call("POST", "/v1/rooms/"+first+"/end", "", http.StatusOK, nil)
+	var found struct{ Next struct{ ID string } }
+	until(t, "the next room exists", func() bool {
+		host.call("GET", "/v1/rooms/"+first+"/next", "", http.StatusOK, &found)
+		return found.Next.ID != ""
+	})
+	ada.open(node + "/r/" + found.Next.ID + "?raw")
+	ada.press("Share")
+	ada.sees("The link also works for the later rooms of this series.")
+	link := node + "/r/" + found.Next.ID + "#key=" + key
+	ada.until("has the same key", fmt.Sprintf(`[...document.querySelectorAll("dialog *")].some((e) => (e.value ?? e.textContent) === %q)`, link), patience)
+
+	bob := openBrowser(t, "Bob", bobsVoice.record(t))
+	bob.open(strings.Replace(link, "#", "%23", 1) + ".") // as a mail filter and a sentence change it
+	bob.sees("Hosted by")
 }
 
 // beforeSummerTime returns an hour in UTC, some days after the Tuesday before European summer time begins next year.

@@ -94,7 +94,7 @@ func TestPeopleSignIn(t *testing.T) {
 		t.Errorf("in another browser she is %s, and was %s", other, user)
 	}
 
-	// By the link for speakers she is invited, though she is not known before she has signed in.
+	// By the link for speakers she joins the stage, though she is not known before she has signed in.
 	ada.press("Go on stage")
 	key := ada.linkForSpeakers()
 	invited := openBrowser(t, "Bea", bobsVoice.record(t))
@@ -103,8 +103,8 @@ func TestPeopleSignIn(t *testing.T) {
 	issuer.Next(func(k *oidctest.Token) { k.Claims["sub"], k.Claims["name"] = "bea", "Bea" })
 	invited.signIn()
 	invited.sees("You are signed in as Bea.")
-	invited.press("Start listening")
-	invited.sees("Ada Lovelace invited you to speak.")
+	invited.press("Join as speaker")
+	invited.until("is on stage, muted", tile("Bea", "muted", "true"), patience)
 
 	// What the provider gave for somebody else's site.
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))

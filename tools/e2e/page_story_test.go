@@ -65,6 +65,7 @@ func TestAudienceComesBack(t *testing.T) {
 	service.deliver(service.next())
 	sam.notifies(title + ": Ada is live now. Tap to listen.")
 	sam.do("tap " + link)
+	sam.do("name Sam") // he has only followed so far
 	sam.do("press Start listening")
 	sam.until("hears Ada", func(s firefoxState) bool { return s.Phase == "live" && s.Level > loud })
 

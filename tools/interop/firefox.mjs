@@ -98,6 +98,7 @@ const steps = {
     await (await page.waitForSelector("form.join input")).type("Fay");
     await press("Start listening");
   },
+  name: async (name) => (await page.waitForSelector("form.join input")).type(name),
   look: async () => undefined,
   listen: async () => undefined,
   press,

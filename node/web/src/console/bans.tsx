@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Ban } from "../client/core/operator.ts";
+import { marked } from "../text/marks.ts";
 import { none } from "./format.ts";
 import { useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
@@ -24,7 +25,7 @@ export function Bans(): JSX.Element {
       kind: "actions",
       cell: (ban) => (
         <button type="button" class="plain slim" onClick={() => setLifting(ban)}>
-          Lift ban<span class="hidden"> on {ban.name || ban.user}</span>…
+          Lift ban<span class="hidden"> on {marked(ban.name || ban.user)}</span>…
         </button>
       ),
     },
@@ -62,7 +63,7 @@ function LiftDialog({ ban, close }: { ban: Ban; close: () => void }): JSX.Elemen
   const name = ban.name || ban.user;
   const run = async () => {
     await api.unban(ban.user);
-    return `The ban on ${name} was lifted.`;
+    return `The ban on ${marked(name)} was lifted.`;
   };
   return (
     <ActionDialog
@@ -87,7 +88,7 @@ export function BanUserDialog({ user: known, close }: { user?: { user: string; n
   const [reason, setReason] = useState("");
   const run = async () => {
     await api.ban(user.trim(), reason.trim());
-    return `${known?.name || user.trim()} is banned.`;
+    return `${marked(known?.name || user.trim())} is banned.`;
   };
   return (
     <ActionDialog

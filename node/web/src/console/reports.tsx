@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import type { Report } from "../client/core/operator.ts";
+import { marked } from "../text/marks.ts";
 import { Problem } from "../client/core/problem.ts";
 import { plural } from "./format.ts";
 import { useSession } from "./hooks.ts";
@@ -148,13 +149,13 @@ function BanDialog({ report, close }: { report: Report; close: () => void }): JS
   const name = report.name || report.user;
   const run = async () => {
     await api.ban(report.user ?? "", reason.trim());
-    if (!report.open) return `${name} is banned.`;
+    if (!report.open) return `${marked(name ?? "")} is banned.`;
     try {
       await api.answer(report.id, answer.trim());
     } catch (error) {
       throw new Problem(0, `The user is banned, but the report is still open. ${explain(error)}`);
     }
-    return `${name} is banned, and the report was answered.`;
+    return `${marked(name ?? "")} is banned, and the report was answered.`;
   };
   return (
     <ActionDialog

@@ -6,3 +6,6 @@ export const nameMark = "\ufdd0";
 
 /** withoutMarks returns a message as plain text. */
 export const withoutMarks = (message: string): string => message.replaceAll(nameMark, "");
+
+/** marked returns a name with marks around it, for use in a message. */
+export const marked = (name: string): string => nameMark + withoutMarks(name) + nameMark;

@@ -31,6 +31,6 @@ export function Notes({ answers = false }: { answers?: boolean }): JSX.Element {
 
 /** Answers loads the part that watches for answers to the user's reports. */
 function Answers(props: { reports: readonly SentReport[] }): JSX.Element | null {
-  const part = useLater(false, () => import("./report-answers.tsx"));
+  const part = useLater(true, () => import("./report-answers.tsx"));
   return part && <part.ReportAnswer {...props} />;
 }

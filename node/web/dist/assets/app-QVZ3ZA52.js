@@ -1,0 +1,1 @@
+import"./chunk-U42HVZ4N.js";

@@ -1,1 +1,0 @@
-import"./chunk-OMGD4TSU.js";

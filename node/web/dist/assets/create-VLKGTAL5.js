@@ -1,1 +1,0 @@
-import{a}from"./chunk-JAB2BMRN.js";import"./chunk-GKRPYG7O.js";import"./chunk-7AWJ3J3G.js";import"./chunk-VOGRXC3F.js";import"./chunk-SSEKP7DF.js";import"./chunk-ELUX4AZ6.js";import"./chunk-P2DXLNC7.js";import"./chunk-OMGD4TSU.js";export{a as Create};

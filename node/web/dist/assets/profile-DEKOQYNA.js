@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-T7FATHXL.js";import"./chunk-3VPVB7F2.js";import"./chunk-VOGRXC3F.js";import"./chunk-ELUX4AZ6.js";import"./chunk-S47KR2JG.js";import"./chunk-SRPQPDKC.js";import"./chunk-OMGD4TSU.js";export{a as ProfileSheet};
