@@ -92,14 +92,20 @@ func launchBrowser(t *testing.T, microphone string, more ...chromedp.ExecAllocat
 		chromedp.Flag("use-file-for-fake-audio-capture", microphone),
 		chromedp.WindowSize(phone.width, phone.height),
 	)
-	allocator, kill := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(options, more...)...)
-	browser, quit := chromedp.NewContext(allocator)
-	stop = func() { quit(); kill() }
-	if err := chromedp.Do(browser); err != nil {
-		stop()
-		t.Fatalf("start the browser: %v", err)
+	for crashed := false; ; crashed = true {
+		allocator, kill := chromedp.NewExecAllocator(context.WithoutCancel(t.Context()), append(options, more...)...)
+		browser, quit := chromedp.NewContext(allocator)
+		stop := func() { quit(); kill() }
+		err := chromedp.Do(browser)
+		if err == nil {
+			return browser, stop
+		}
+		// Chromium rarely crashes while it starts, before it has loaded any page of ours.
+		if stop(); crashed || !strings.Contains(err.Error(), "Segmentation fault") {
+			t.Fatalf("start the browser: %v", err)
+		}
+		t.Logf("the browser crashed while it started: %v", err)
 	}
-	return browser, stop
 }
 
 // unmirror stops the browser from reporting each change of the document and its styles. Tests ask the page by scripts.
