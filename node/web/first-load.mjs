@@ -1,5 +1,5 @@
 // esbuild makes one chunk for each set of entry points that share code. The first load would consist of 30 small files, whose
-// headers and poor compression cost 15 kB.
+// headers and poor compression cost about 20 kB.
 import { readFile } from "node:fs/promises";
 import path from "node:path";
 
