@@ -102,7 +102,7 @@ func beepsOf(t *testing.T, file string) (length int, beeps []time.Duration) {
 func TestSeparateTracksLineUp(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("ffmpeg"); err != nil {
-		t.Skip("ffmpeg is not installed")
+		t.Fatal("ffmpeg is not installed; `make packages` installs it")
 	}
 	beepers := []beeper{
 		newBeeper(t, 20*time.Millisecond, false, "-b:a 32k"),

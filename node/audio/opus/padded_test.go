@@ -25,7 +25,7 @@ func runFFmpeg(t *testing.T, input []byte, args string) []byte {
 // position, silence between them, and exactly the file's length.
 func TestPaddedWriterInFFmpeg(t *testing.T) {
 	if _, err := exec.LookPath("ffmpeg"); err != nil {
-		t.Skip("ffmpeg is not installed")
+		t.Fatal("ffmpeg is not installed; `make packages` installs it")
 	}
 	const spacing, length = 48000 + 777, 6*48000 + 123
 	var file bytes.Buffer
