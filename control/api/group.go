@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"runtime"
 	"sync"
 	"time"
 
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 const (
@@ -21,6 +23,11 @@ const (
 	queueEvery = 2 * time.Second
 	// groupTick is how often a group checks whether a queue event or a keepalive is due.
 	groupTick = time.Second
+	// presencePause is the pause after a presence event, as a multiple of the time that it took to send. It limits the CPU share
+	// of presence in a large room.
+	presencePause = 10
+	// writeBatch is how many readers are written to before yielding, so that they do not crowd out the audio.
+	writeBatch = 256
 )
 
 // group is the set of clients that follow a room on this node in brief mode (see room.Reader). Each event is encoded once for all of them and
@@ -101,7 +108,12 @@ func (g *group) run(ctx context.Context) {
 	defer wg.Wait()
 	if p := g.api.cfg.Presence; p != nil {
 		wg.Go(func() {
-			_ = p.Changes(ctx, g.id, g.onPresence) // ends only with ctx, because onPresence never fails
+			_ = p.Changes(ctx, g.id, func(change json.RawMessage) error { // ends only with ctx
+				began := time.Now()
+				g.onPresence(change)
+				wait.Sleep(ctx, min(presencePause*time.Since(began), queueEvery)) // later changes are merged meanwhile
+				return nil
+			})
 		})
 	}
 	wg.Go(func() {
@@ -144,11 +156,24 @@ func (g *group) onChange(c control.Change) error {
 	g.state = c.State
 	close(g.changed)
 	g.changed = make(chan struct{})
-	for r := range g.readers {
+	for r := range g.each {
 		g.sendChange(r, c)
 	}
 	g.sendQueue(time.Now())
 	return nil
+}
+
+// each yields every reader. The caller holds g.mu.
+func (g *group) each(yield func(*reader) bool) {
+	n := 0
+	for r := range g.readers {
+		if n++; n%writeBatch == 0 {
+			runtime.Gosched()
+		}
+		if !yield(r) {
+			return
+		}
+	}
 }
 
 // sendChange writes the events for c to one reader. The caller holds g.mu.
@@ -169,7 +194,7 @@ func (g *group) sendChange(r *reader, c control.Change) {
 }
 
 // onPresence records a presence change and sends it to all readers.
-func (g *group) onPresence(change json.RawMessage) error {
+func (g *group) onPresence(change json.RawMessage) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	fields := map[string]json.RawMessage{}
@@ -181,12 +206,11 @@ func (g *group) onPresence(change json.RawMessage) error {
 	}
 	maps.Copy(g.presence, fields)
 	g.broadcast(time.Now(), encodeAside("presence_change", change))
-	return nil
 }
 
 // broadcast writes b to every reader. The caller holds g.mu.
 func (g *group) broadcast(now time.Time, b []byte) {
-	for r := range g.readers {
+	for r := range g.each {
 		_ = r.write(b) // a failed write disconnects the reader
 	}
 	g.wrote = now
@@ -220,7 +244,7 @@ func (g *group) sendQueue(now time.Time) {
 	}
 	wait := g.state.Wait()
 	others := encodeQueue(waitBody{Wait: wait})
-	for r := range g.readers {
+	for r := range g.each {
 		b := others
 		if place := places[r.claims.User]; place > 0 {
 			b = encodeQueue(waitBody{wait, place})

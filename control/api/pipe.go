@@ -1,9 +1,9 @@
 package api
 
 import (
+	"bytes"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"time"
@@ -70,9 +70,9 @@ func hijack(w http.ResponseWriter, r *http.Request) net.Conn {
 	h := w.Header()
 	h.Set("Connection", "close")
 	h.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-	_ = conn.SetWriteDeadline(time.Now().Add(writeMax)) // on failure, the next write fails too
-	fmt.Fprint(conn, "HTTP/1.1 200 OK\r\n")
-	_ = h.Write(conn)
-	fmt.Fprint(conn, "\r\n")
+	head := bytes.NewBufferString("HTTP/1.1 200 OK\r\n") // Header.Write makes four writes for each line
+	_ = h.Write(head)
+	head.WriteString("\r\n")
+	_, _ = connPipe{conn}.write(head.Bytes(), writeMax) // on failure, the next write fails too
 	return conn
 }

@@ -18,6 +18,7 @@ import (
 type clocks []*clock
 
 type clock struct {
+	yields       bool          // other goroutines run between two timers
 	delay        time.Duration // moving average of how late timers fire; owned by run
 	overloaded   atomic.Bool   // whether delay exceeded delayMax within the last overloadHold
 	overloadedAt time.Time     // when delay last exceeded delayMax; owned by run
@@ -88,6 +89,9 @@ func (c *clock) run(ctx context.Context, wakeup *timer.Alarm) {
 			c.observeDelay(now, now.Sub(due))
 			if next := h.fire(now); !next.IsZero() {
 				h.schedule(next)
+			}
+			if c.yields {
+				runtime.Gosched()
 			}
 		}
 		select {

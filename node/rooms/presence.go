@@ -21,6 +21,9 @@ import (
 const (
 	// recomputeEvery is how often presence is recomputed even if no user has joined or left.
 	recomputeEvery = 2 * time.Second
+	// housekeepingPause is the pause after a room's housekeeping, as a multiple of the time that it took. It limits the CPU
+	// share of a large room's presence while users arrive.
+	housekeepingPause = 50
 	// stageEvery is how often a node compares its connected speakers with those that the log lists for it.
 	stageEvery = time.Second
 	// absentAfter is how long a speaker may have no session on this node before the node records them as absent in the
@@ -201,7 +204,7 @@ func (r *server) housekeep(now time.Time) time.Time {
 		a.nextHandsCheck = now.Add(r.cfg.HandsEvery)
 		r.lowerHands()
 	}
-	return onGrid(now.Add(reportEvery))
+	return onGrid(now.Add(min(max(reportEvery, housekeepingPause*time.Since(now)), stageEvery)))
 }
 
 // submitStage writes stage changes to the log in the background.

@@ -364,9 +364,9 @@ func (c *roomPresence) recent(now time.Time) map[string]int {
 
 // roster returns a sample of the users who may be listed. The caller holds c.mu.
 func (c *roomPresence) roster(unlisted func(rotunda.UserID) bool) []presence.Person {
-	seen := map[rotunda.UserID]presence.Person{}
+	var sample presence.Sampler
 	for a := range c.followers {
-		if a.Bot || !c.stays[a.User].inside || c.unconnected.failing(a.User) {
+		if !sample.Wants(a.User) || a.Bot || !c.stays[a.User].inside || c.unconnected.failing(a.User) {
 			continue
 		}
 		if profile, known := c.room.cfg.Profile(a.User); !profile.Hidden && !unlisted(a.User) {
@@ -374,12 +374,8 @@ func (c *roomPresence) roster(unlisted func(rotunda.UserID) bool) []presence.Per
 			if known {
 				p.Avatar = api.PicturePath(profile.Avatar)
 			}
-			seen[a.User] = p
+			sample.Add(p)
 		}
 	}
-	people := make([]presence.Person, 0, len(seen))
-	for _, p := range seen {
-		people = append(people, p)
-	}
-	return slices.Clip(presence.Sample(people))
+	return sample.People
 }

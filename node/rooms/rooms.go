@@ -34,6 +34,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -94,7 +95,8 @@ type Config struct {
 // Rooms holds the rooms that this node serves: those in which it has a session, and those whose home or standby it is.
 type Rooms struct {
 	cfg    *Config
-	clocks clocks
+	clocks clocks // for mixing
+	chores clocks // for housekeeping, which takes milliseconds in a large room
 
 	mu      sync.Mutex // guards what follows, and refs of every server
 	served  map[rotunda.RoomID]*server
@@ -112,7 +114,7 @@ type Rooms struct {
 func New(cfg Config) *Rooms {
 	cfg.HandsEvery = cmp.Or(cfg.HandsEvery, presence.HandsEvery)
 	rs := &Rooms{
-		cfg: &cfg, clocks: newClocks(), served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
+		cfg: &cfg, clocks: newClocks(), chores: clocks{{yields: true}}, served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
 	}
 	rs.sockets.open, rs.sockets.byQuota = map[*Socket]struct{}{}, map[quotaKey]int{}
 	rs.rings.Store(rewindRoomsMax)
@@ -142,7 +144,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	}
 	r.audience = newAudience(rs.newDelivery(r, ""))
 	r.life, r.end = context.WithCancel(context.Background())
-	r.timer = rs.clocks.newTimer(r.housekeep)
+	r.timer = rs.chores.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
 	r.audience.taps.tasks, r.audience.taps.metrics = rs.cfg.Tasks, rs.cfg.Metrics
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
@@ -252,7 +254,7 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 // Run serves the rooms whose home or standby this node is, until ctx ends.
 func (rs *Rooms) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return rs.clocks.run(ctx, rs.cfg.NewTimer) })
+	g.Go(func() error { return slices.Concat(rs.clocks, rs.chores).run(ctx, rs.cfg.NewTimer) })
 	var seen uint64
 	for {
 		if placed := rs.cfg.Control.Placements(); placed != seen {

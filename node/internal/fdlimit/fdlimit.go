@@ -13,7 +13,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -27,6 +29,9 @@ const (
 	answerWait = 20 * time.Millisecond
 	// answerTimeout bounds the handshake, request and response of a refused connection.
 	answerTimeout = 2 * time.Second
+	// acceptBatch is how many connections are accepted before yielding. Each starts a goroutine, and hundreds at once would
+	// delay the audio.
+	acceptBatch = 8
 	// requestMax is how many bytes of a refused request are read.
 	requestMax = 64 << 10
 
@@ -51,9 +56,10 @@ type Config struct {
 
 // Listener is a TCP listener that refuses connections while descriptors are scarce. Create it with New.
 type Listener struct {
-	tcp     net.Listener
-	cfg     Config
-	answers chan struct{} // semaphore for the refused connections being answered; never closed
+	accepted atomic.Uint32
+	tcp      net.Listener
+	cfg      Config
+	answers  chan struct{} // semaphore for the refused connections being answered; never closed
 
 	mu        sync.Mutex // guards closed, and additions to answering
 	closed    bool
@@ -72,6 +78,9 @@ func New(tcp net.Listener, cfg Config) *Listener {
 // Accept returns the next admitted connection.
 func (l *Listener) Accept() (net.Conn, error) {
 	for {
+		if l.accepted.Add(1)%acceptBatch == 0 {
+			runtime.Gosched()
+		}
 		conn, err := l.tcp.Accept()
 		if err != nil || l.cfg.Limit == 0 || descriptor(conn) < Admitted(l.cfg.Limit) {
 			return conn, err

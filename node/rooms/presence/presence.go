@@ -99,6 +99,26 @@ func Sample(people []Person) []Person {
 	return slices.Clip(people[:min(len(people), RosterMax)])
 }
 
+// Sampler selects the same users as Sample, one at a time. The zero value is ready for use.
+type Sampler struct {
+	People []Person
+	last   uint64 // the hash of the last of People
+}
+
+// Wants reports whether u could be in the sample. It lets the caller skip the work for most users of a large room.
+func (s *Sampler) Wants(u rotunda.UserID) bool { return len(s.People) < RosterMax || hash(u) <= s.last }
+
+// Add offers a user for the sample. It ignores a user who is in it already.
+func (s *Sampler) Add(p Person) {
+	if slices.ContainsFunc(s.People, func(o Person) bool { return o.User == p.User }) {
+		return
+	}
+	i, _ := slices.BinarySearchFunc(s.People, p, compare)
+	s.People = slices.Insert(s.People, i, p)
+	s.People = s.People[:min(len(s.People), RosterMax)]
+	s.last = hash(s.People[len(s.People)-1].User)
+}
+
 func compare(a, b Person) int {
 	return cmp.Or(cmp.Compare(hash(a.User), hash(b.User)), cmp.Compare(a.User, b.User), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Avatar, b.Avatar))
 }
