@@ -20,7 +20,8 @@ const (
 	CapabilityProfileRows      Capability = 9  // reads profiles from rows, paged snapshots, and edits that omit unchanged texts
 	CapabilityArchive          Capability = 10 // reads older ended rooms, reports and sign-outs from rows, and transcripts from recordings
 	CapabilityEdges            Capability = 11 // serves edges, limits what they may do, and refuses revoked nodes
+	CapabilityQuestions        Capability = 12 // serves written questions and polls, and enforces policy.participation
 
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityEdges
+	CapabilityCurrent = CapabilityQuestions
 )

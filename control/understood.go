@@ -9,21 +9,8 @@ import (
 	"rotunda/control/room"
 )
 
-// knownTypes are the events that this version's Apply knows what to do with. A test compares them with package room.
-var knownTypes = []room.EventType{
-	room.EventCreated, room.EventStarted, room.EventEnded, room.EventErased, room.EventEdited, room.EventSeries, room.EventRefreshed, room.EventLocked,
-	room.EventUnlocked, room.EventAdmission, room.EventRequested, room.EventWithdrawn, room.EventApproved, room.EventDenied, room.EventDeniedAll,
-	room.EventLinkOpened, room.EventLinkClosed, room.EventInvited, room.EventAccepted, room.EventDeclined, room.EventRole, room.EventClaimed, room.EventSucceeded,
-	room.EventMuted, room.EventUnmuted, room.EventMutedAll, room.EventWarned, room.EventRemoved, room.EventSettled, room.EventUnbanned,
-	room.EventReported, room.EventPublished, room.EventUnpublished, room.EventHomed, room.EventStandby, room.EventPresent,
-	room.EventAbsent, room.EventGone, room.EventHeld, room.EventSpoke, room.EventBotConnected, room.EventBotDisconnected, room.EventPinProposed, room.EventPinned,
-	room.EventPinMoved, room.EventUnpinned, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventRecordKept, room.EventRecordReady, room.EventRecordMeasured, room.EventRecordAgreed, room.EventRecordRefused, room.EventRecordKey,
-	room.EventAttendanceReady, room.EventCaptions, room.EventBackstageOpened, room.EventBackstageClosed,
-	room.EventHandoffRequested, room.EventHandoffAccepted, room.EventHandoffDeclined, room.EventHandoffsBlocked, room.EventHandedOff,
-	room.EventLanguageAdded, room.EventLanguageRemoved, room.EventInterpreterAssigned, room.EventInterpreterRemoved,
-	room.EventRotationStarted, room.EventRotationStopped, room.EventTurn,
-	room.EventTurnWarned, room.EventTurnExtended, room.EventTurnEnded,
-}
+// knownTypes are the events that this version can apply.
+var knownTypes = room.EventTypes()
 
 // decode reads an event. What does not parse was written by a newer version and is passed on as an event of unknown type.
 //

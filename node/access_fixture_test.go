@@ -20,6 +20,7 @@ const accessKey = "the-key-of-the-invitation-link"
 // a user affects no other room.
 type accessRoom struct {
 	id, title string
+	question  string             // an approved one, by the listener
 	users     map[string]*person // keyed by caller; "target" is the speaker used for {user} in routes
 }
 
@@ -42,7 +43,7 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 		mint(name, token.Claims{}, signer.Mint)
 	}
 	owner, host, speaker := r.users["owner"], r.users["host"], r.users["speaker"]
-	create := map[string]any{"title": r.title, "externalId": r.title, "visibility": visibility, "attendance": true}
+	create := map[string]any{"title": r.title, "externalId": r.title, "visibility": visibility, "attendance": true, "policy": map[string]any{"questions": "automatic"}}
 	if visibility == "private" {
 		create["admission"] = map[string]any{"members": []string{r.users["listener"].User, r.users["banned"].User}}
 	}
@@ -71,6 +72,10 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 	if visibility == "private" { // a link of the owner would have ended with their role
 		host.do("PATCH", path+"/admission", map[string]any{"key": accessKey}, nil, http.StatusOK)
 	}
+	var asked struct{ ID string }
+	r.users["listener"].do("POST", path+"/questions", map[string]any{"text": r.title}, &asked, http.StatusCreated)
+	r.question = asked.ID
+	host.do("POST", path+"/polls", map[string]any{"text": r.title, "options": []string{"Yes", "No"}}, nil, http.StatusOK)
 	if audio {
 		stop := speaker.sayTone(r.id, 440)
 		speaker.do("DELETE", path+"/participants/"+speaker.User+"/mute", nil, nil, http.StatusOK)
@@ -101,6 +106,8 @@ var accessBodies = map[string]string{
 	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT /v1/push/subscription": `{"subscription":{"endpoint":"not a URL","keys":{"p256dh":"","auth":""}}}`, "POST /v1/push/unsubscribe": `{"endpoint":"none"}`,
 	"POST ~/captions": `{"lines":[{"text":"Hello"}]}`, "PATCH ~/captions/settings": `{"language":"en"}`, "PUT ~/interpreters/{user}": `{"language":"es"}`,
+	"POST ~/questions": `{"text":"Why?"}`, "POST ~/questions/{question}/reports": `{"reason":"Spam"}`,
+	"POST ~/polls": `{"text":"Why?","options":["A","B"]}`, "PUT ~/polls/{poll}/vote": `{"option":1}`,
 	"PUT ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`, "POST ~/speaker-link": `{"key":"a-key-for-the-link-for-speakers"}`,
 }
 
@@ -124,6 +131,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].User, "{file}", r.users["owner"].User+".xml", "{pin}", "p1",
 		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none", "{lang}", "es",
+		"{question}", r.question, "{poll}", "1",
 	).Replace(strings.TrimSuffix(path+"?"+strings.TrimPrefix(query, "&"), "?"))
 	body, contentType := accessBodies[route], "application/json"
 	switch {

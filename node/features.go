@@ -7,6 +7,7 @@ import (
 	"rotunda/node/feature/captions"
 	"rotunda/node/feature/operator"
 	"rotunda/node/feature/push"
+	"rotunda/node/feature/questions"
 	"rotunda/node/feature/recording"
 	"rotunda/node/feature/transcript"
 	"rotunda/node/feature/webhook"
@@ -25,5 +26,6 @@ func Features() []feature.Definition {
 		transcript.Feature(),
 		recording.Feature(),
 		bots.Feature(),
+		questions.Feature(),
 	}
 }

@@ -170,7 +170,7 @@ func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 	}
 	s.api, err = api.New(api.Config{
 		Control: s.control, People: s.people, Access: s.access, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
-		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), Supports: n.peers.Support,
+		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), AudioLate: n.media.Late, Supports: n.peers.Support,
 		Keyring: keys.keyring, Signer: keys.signer, RenewAtCore: renew, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
 		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,

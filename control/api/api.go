@@ -58,7 +58,9 @@ type Config struct {
 	Visibility room.Visibility
 	// Supports reports whether every live node of the mesh has a capability; nil: they do.
 	Supports func(rotunda.Capability) bool
-	SignIn   *oidc.Provider // the operator's accounts; nil: nobody signs in here
+	// AudioLate reports whether audio packets wait for CPU time. It may be nil.
+	AudioLate func() bool
+	SignIn    *oidc.Provider // the operator's accounts; nil: nobody signs in here
 	// Stopping is closed when the node is about to stop: whoever reads events is told. nil: never.
 	Stopping <-chan struct{}
 	Self     rotunda.Member // this node; its newest coordinate is taken from Mesh

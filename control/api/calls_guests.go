@@ -83,12 +83,12 @@ type (
 func (a accounts) registerGuests() {
 	const tag = "People"
 	Register(a, Operation{
-		ID: "createGuest", Method: http.MethodPost, Path: "/v1/guests", Tag: tag, Summary: "Create a guest",
+		ID: "createGuest", Crowd: true, Method: http.MethodPost, Path: "/v1/guests", Tag: tag, Summary: "Create a guest",
 		About: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
 			"return the same guest.", Status: http.StatusCreated, once: true, Rate: a.limits.guests, Errors: WriteErrors,
 	}, a.createGuest)
 	Register(a, Operation{
-		ID: "renewGuest", Method: http.MethodPost, Path: "/v1/guests/token", Tag: tag, Summary: "Renew a guest's token",
+		ID: "renewGuest", Crowd: true, Method: http.MethodPost, Path: "/v1/guests/token", Tag: tag, Summary: "Renew a guest's token",
 		About:     "Returns a new token for the guest that the browser's cookies identify. It never creates a guest.",
 		addressed: true, Rate: a.limits.guests, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 	}, a.renewGuest)
@@ -131,11 +131,13 @@ func guestName(name string) (string, error) {
 }
 
 // issueGuest returns a bearer token for a guest, and the cookies that keep the browser signed in. secret may be empty.
-func (a accounts) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, name, secret string) (*guestAnswer, error) {
+// since is when the guest was created, or zero for now.
+func (a accounts) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, name, secret string, since time.Time) (*guestAnswer, error) {
 	c, err := a.newClaims(user, name)
 	if err != nil {
 		return nil, err
 	}
+	c.GuestSince = cmp.Or(since, c.Issued)
 	out := &guestAnswer{Body: guestAnswerBody{User: user, Name: name, Expires: c.Expires}}
 	if out.Body.Token, err = k.keyring.Mint(a.cfg.Now(), k.signer, c); err != nil {
 		return nil, err
@@ -168,16 +170,18 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 		}
 		a.cfg.People.NoteNew(guestOf(secret))
 	}
-	user := guestOf(secret)
-	if c, ok := a.refreshClaims(ctx, in.Cookies); ok && c.User != user { // the browser has redeemed a transfer token
+	user, since := guestOf(secret), time.Time{}
+	if c, ok := a.refreshClaims(ctx, in.Cookies); ok && c.User == user {
+		since = c.GuestCreated()
+	} else if ok { // the browser has redeemed a transfer token
 		switch err := a.cfg.People.Check(ctx, c); {
 		case err == nil:
-			user = c.User
+			user, since = c.User, c.GuestCreated()
 		case !errors.Is(err, people.ErrRevoked):
 			return nil, err
 		}
 	}
-	out, err := a.issueGuest(ctx, k, user, name, secret)
+	out, err := a.issueGuest(ctx, k, user, name, secret, since)
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +224,7 @@ func (a accounts) resumeGuest(ctx context.Context, k *keys, c token.Claims, secr
 	p, _ := a.profileOf(ctx, c.User)
 	name := cmp.Or(p.Name, c.Name)
 	a.touchProfile(ctx, c.User, name)
-	return a.issueGuest(ctx, k, c.User, name, secret)
+	return a.issueGuest(ctx, k, c.User, name, secret, c.GuestCreated())
 }
 
 func (a accounts) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestResponse, error) {
@@ -289,7 +293,7 @@ func (a accounts) createTransfer(ctx context.Context, in *cookieCall) (*BodyOf[t
 	if err != nil {
 		return nil, err
 	}
-	c.Expires = c.Issued.Add(transferLife).UTC().Truncate(time.Second)
+	c.Expires, c.GuestSince = c.Issued.Add(transferLife).UTC().Truncate(time.Second), who.GuestCreated()
 	raw, err := k.signer.MintGuest(token.Transfer, c)
 	return &BodyOf[transferBody]{transferBody{raw, c.Expires}}, err
 }

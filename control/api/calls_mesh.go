@@ -56,7 +56,7 @@ type (
 
 func (a *API) registerMesh() {
 	Register(a, Operation{
-		ID: "getDoor", Method: http.MethodGet, Path: "/v1/door", Tag: "People", Summary: "Get the sign-in options",
+		ID: "getDoor", Crowd: true, Method: http.MethodGet, Path: "/v1/door", Tag: "People", Summary: "Get the sign-in options",
 		About: "Returns whether clients should offer guest access, sign-in, or both.",
 	}, func(context.Context, *struct{}) (*BodyOf[doorBody], error) {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.CheckRecording() == nil,
@@ -66,7 +66,7 @@ func (a *API) registerMesh() {
 	})
 	const tag = "Mesh"
 	Register(a, Operation{
-		ID: "listEdges", Method: http.MethodGet, Path: "/v1/edges", Tag: tag, Summary: "List nodes to try",
+		ID: "listEdges", Crowd: true, Method: http.MethodGet, Path: "/v1/edges", Tag: tag, Summary: "List nodes to try",
 		About: "Returns nodes that clients can fail over to, best first: this node's region, then by distance, then by load. Busy " +
 			"nodes come last, and draining nodes are omitted. For a room that is restricted to regions, only nodes in those " +
 			"regions are listed. To find the nearest node, use /v1/edges/regions.",

@@ -98,7 +98,7 @@ func (in *withdrawCall) brief() bool { return in.Brief }
 func (a *API) registerRequests() {
 	const tag, all, one = "Requests to speak", "/v1/rooms/{room}/requests", "/v1/rooms/{room}/requests/{user}"
 	Command(a, Operation{
-		ID: "request", Method: http.MethodPost, Path: all, Tag: tag, Summary: "Ask to speak",
+		ID: "request", Crowd: true, Method: http.MethodPost, Path: all, Tag: tag, Summary: "Ask to speak",
 		About: "Repeating the request has no effect.",
 	}, func(in *requestCall) (string, room.Command) {
 		c := room.Request{}

@@ -56,7 +56,7 @@ type (
 func (a accounts) registerProfiles() {
 	const tag, me = "Profiles", "/v1/profile"
 	Register(a, Operation{
-		ID: "listPeople", Method: http.MethodGet, Path: "/v1/people", Tag: tag, Summary: "Get user profiles",
+		ID: "listPeople", Crowd: true, Method: http.MethodGet, Path: "/v1/people", Tag: tag, Summary: "Get user profiles",
 		About: "Returns the names, avatars and bios of up to 100 users.",
 	}, a.listPeople)
 	Register(a, Operation{
@@ -79,7 +79,7 @@ func (a accounts) registerProfiles() {
 		})
 	})
 	Register(a, Operation{
-		ID: "forgetProfile", cost: replicatedCost, Storage: Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
+		ID: "forgetProfile", Cost: replicatedCost, Storage: Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
 		About:      "Also deletes your audio from all recordings, on all nodes within a minute.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
@@ -98,7 +98,7 @@ func (a accounts) registerProfiles() {
 		return a.editProfile(ctx, func(p *people.Profile) { p.Avatar, p.Origin = "", "" })
 	})
 	Register(a, Operation{
-		ID: "signOut", cost: replicatedCost, Storage: Personal, Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
+		ID: "signOut", Cost: replicatedCost, Storage: Personal, Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
 		About:      "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {

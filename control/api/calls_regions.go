@@ -35,7 +35,7 @@ type (
 
 func (a *API) registerRegionEdges() {
 	Register(a, Operation{
-		ID: "listRegionEdges", Method: http.MethodGet, Path: "/v1/edges/regions", Tag: "Mesh", Summary: "List one node for each region",
+		ID: "listRegionEdges", Crowd: true, Method: http.MethodGet, Path: "/v1/edges/regions", Tag: "Mesh", Summary: "List one node for each region",
 		About: "Clients measure the latency of /v1/ping on these nodes to find the nearest region. The choice within a region is random and favours nodes with " +
 			"less load. Busy, draining and unresponsive nodes are left out. For a room that is restricted to regions, only those regions are listed.",
 		Errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},

@@ -1,12 +1,14 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
 
 	"rotunda"
 	"rotunda/control/people"
+	"rotunda/control/room"
 )
 
 type (
@@ -34,12 +36,11 @@ type (
 
 func (a *API) registerReports() {
 	const tag = "Reports"
-	Register(a, Operation{
-		ID: "report", cost: reportCost, Storage: Reserved, Method: http.MethodPost, Path: "/v1/rooms/{room}/reports", Tag: tag, Summary: "Report a room or a user",
+	Register(a, a.ReportOperation(Operation{
+		ID: "report", Path: "/v1/rooms/{room}/reports", Tag: tag, Summary: "Report a room or a user",
 		About: "Sends a report to the mesh operator, even if the room has ended. No one in the room is notified. A user can have at " +
 			"most 20 open reports. Reports are stored in the control log without encryption, even for rooms that are restricted to regions.",
-		NeedsToken: true, Status: http.StatusCreated, Rate: a.limits.reports, Errors: WriteErrors,
-	}, a.report)
+	}), a.report)
 	Register(a, Operation{
 		ID: "listOwnReports", Method: http.MethodGet, Path: "/v1/reports", Tag: tag, Summary: "List your reports",
 		About: "Returns your reports and their answers. A report is kept for 90 days after its answer, or for 180 days if it gets none.", NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
@@ -63,6 +64,9 @@ const listMax = 100
 // ReportOf is a report as its reporter sees it.
 func ReportOf(r people.Report) Report {
 	out := Report{ID: r.ID, At: r.At, Room: r.Room, User: r.User, Reason: r.Reason, Note: r.Note, Open: r.Open(), Answer: r.Answer}
+	if r.Anonymous {
+		out.User = ""
+	}
 	if !r.Open() {
 		out.Closed = &r.Closed
 	}
@@ -78,9 +82,22 @@ func (a *API) report(ctx context.Context, in *RoomAnd[reportBody]) (*BodyOf[Repo
 	if err != nil {
 		return nil, err
 	}
-	r := people.Report{By: c.User, Room: id, Host: s.Host, Seq: s.Seq, User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note}
-	if !id.Fenced() { // reports are stored in every region, so they must not copy a restricted room's content
-		r.Title, r.HostName, r.ByName, r.Name = s.Details.Title, s.NameOf(s.Host), c.Name, a.nameInRoom(ctx, s, r.User)
+	return a.FileReport(ctx, s, people.Report{User: in.Body.User, Reason: in.Body.Reason, Note: in.Body.Note})
+}
+
+// ReportOperation completes an operation that calls FileReport, with the limits that all reports share.
+func (a *Router) ReportOperation(op Operation) Operation {
+	op.Method, op.NeedsToken, op.Status, op.Errors = http.MethodPost, true, http.StatusCreated, WriteErrors
+	op.Cost, op.Storage, op.Rate = reportCost, Reserved, a.limits.reports
+	return op
+}
+
+// FileReport sends the caller's report about a room to the operator. r holds its subject, reason and note.
+func (a *Router) FileReport(ctx context.Context, s *room.State, r people.Report) (_ *BodyOf[Report], err error) {
+	c := ClaimsOf(ctx)
+	r.By, r.Room, r.Host, r.Seq = c.User, s.ID, s.Host, s.Seq
+	if !s.ID.Fenced() { // reports are stored in every region, so they must not copy a restricted room's content
+		r.Title, r.HostName, r.ByName, r.Name = s.Details.Title, s.NameOf(s.Host), c.Name, cmp.Or(r.Name, a.nameInRoom(ctx, s, r.User))
 	}
 	if r, err = a.cfg.People.Report(ctx, r); err != nil {
 		return nil, err

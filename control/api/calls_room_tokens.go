@@ -35,7 +35,7 @@ type (
 
 func (a *API) registerRoomTokens() {
 	Register(a, Operation{
-		ID: "createRoomToken", Method: http.MethodPost, Path: "/v1/room-tokens", Tag: "Mesh", Summary: "Get a token to present to edges",
+		ID: "createRoomToken", Crowd: true, Method: http.MethodPost, Path: "/v1/room-tokens", Tag: "Mesh", Summary: "Get a token to present to edges",
 		About: "Returns a token that has the caller's rights in one room, for at most 30 minutes, and cannot be renewed. Send this " +
 			"request to a core node. The room does not have to exist.",
 		NeedsToken: true, Storage: Unbudgeted, Errors: []int{http.StatusForbidden},

@@ -44,6 +44,10 @@ type (
 		HoldMax     *room.Seconds  `json:"holdMaxSeconds,omitempty" example:"300" doc:"How long the room stays open while no one on stage can become host, in seconds."`
 		ReturnMax   *room.Seconds  `json:"returnMaxSeconds,omitempty" example:"600" doc:"How long a disconnected host can still regain the role by returning, in seconds."`
 		ArriveMax   *room.Seconds  `json:"arriveMaxSeconds,omitempty" example:"3600" doc:"How long a room that has started waits for the first user to connect to the stage, in seconds. Defaults to one hour."`
+
+		Questions       *room.QuestionPolicy `json:"questions,omitempty" enum:"off,manual,automatic" example:"manual" doc:"Whether listeners can write questions, and whether a host must approve them. Defaults to manual in the mode qa, and to off otherwise."`
+		Participation   *room.Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" example:"established" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. Defaults to everyone."`
+		NewGuestMinutes *int                 `json:"newGuestMinutes,omitempty" minimum:"1" maximum:"10080" example:"10" doc:"For how many minutes a guest's identity counts as new. Defaults to 10."`
 	}
 	createBody struct {
 		Title       string            `json:"title" minLength:"1" maxLength:"480" example:"What the tide leaves behind" doc:"1 to 120 characters."`
@@ -109,7 +113,7 @@ func (p *policyBody) edit() room.PolicyEdit {
 	return room.PolicyEdit{
 		SpeakersMax: p.SpeakersMax, CohostsMax: p.CohostsMax, Requests: p.Requests, FloorLock: p.FloorLock, MuteOnEntry: p.MuteOnEntry,
 		Reactions: p.Reactions, WarningsMax: p.WarningsMax, Sanction: p.Sanction, Turn: p.Turn, HostHold: p.HostHold, HoldMax: p.HoldMax,
-		ReturnMax: p.ReturnMax, ArriveMax: p.ArriveMax,
+		ReturnMax: p.ReturnMax, ArriveMax: p.ArriveMax, Questions: p.Questions, Participation: p.Participation, NewGuestMinutes: p.NewGuestMinutes,
 	}
 }
 
@@ -151,7 +155,7 @@ func (a *API) registerRooms() {
 	a.registerAdmission()
 	a.registerSeries()
 	Register(a, Operation{
-		ID: "createRoom", cost: replicatedCost, Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
+		ID: "createRoom", Cost: replicatedCost, Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
 		About: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted, unless " +
 			"host names another user. If the operator restricts room creation, the token needs the scope room:create or room:assign-host.",
 		Status: http.StatusCreated, NeedsToken: true, Rate: a.limits.rooms,
@@ -197,7 +201,7 @@ func (a *API) registerRooms() {
 		return in.Room, c
 	})
 	Register(a, Operation{
-		ID: "followRoom", Method: http.MethodGet, Path: one + "/events", Tag: tag, Summary: "Stream a room's events",
+		ID: "followRoom", Crowd: true, Method: http.MethodGet, Path: one + "/events", Tag: tag, Summary: "Stream a room's events",
 		About: "A Server-Sent Events stream. It starts with a snapshot of the room, as getRoom returns it. Each change follows as " +
 			"{seq, type, at, by, user, patch}, where patch is a JSON merge patch (RFC 7396) to the room. The event ID is the " +
 			"room's sequence number, and Last-Event-ID resumes without a gap on any node. The token identifies the client; " +

@@ -114,7 +114,7 @@ func (a *API) registerStage() {
 	a.registerPins()
 	a.registerRotation()
 	Register(a, Operation{
-		ID: "react", Storage: Unbudgeted, Method: http.MethodPost, Path: "/v1/rooms/{room}/reactions", Tag: "Rooms", Summary: "React",
+		ID: "react", Crowd: true, Storage: Unbudgeted, Method: http.MethodPost, Path: "/v1/rooms/{room}/reactions", Tag: "Rooms", Summary: "React",
 		About:      "Reactions are counted, and the totals are sent to everyone a few times a second in the presence event.",
 		NeedsToken: true, Status: http.StatusAccepted, Rate: a.limits.reactions, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 	}, a.react)

@@ -25,6 +25,7 @@ func document(registry huma.Registry) *huma.OpenAPI {
 			{Name: "People", Description: "Guests, participants, roles and moderation."},
 			{Name: "Invitations", Description: "Invite users to the stage."},
 			{Name: "Pins", Description: "Links pinned in a room."},
+			{Name: "Questions and polls", Description: "Written questions, polls and votes."},
 			{Name: "Rotation", Description: "Timed turns."},
 			{Name: "Notifications", Description: "Follow hosts, set reminders and subscribe to push notifications."},
 			{Name: "Profiles", Description: "Names, avatars and bios."},

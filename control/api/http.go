@@ -53,6 +53,11 @@ func (a *Router) admit(w http.ResponseWriter, r *http.Request) error {
 	if err := allow(b, a.cfg.Now(), a.ClientAddress(r)); err != nil {
 		return err
 	}
+	if a.operations[pattern].Crowd {
+		if err := a.AwaitTurn(r.Context()); err != nil {
+			return err
+		}
+	}
 	longest := int64(cmp.Or(a.operations[pattern].bodyMax, BodyMax))
 	if r.ContentLength > longest {
 		return ErrTooLarge
@@ -66,8 +71,13 @@ func (a *Router) admit(w http.ResponseWriter, r *http.Request) error {
 }
 
 // AdmitSession reports whether a media session may be opened, changed or ended by the address of a request: not if it asks too often.
+// A listener's request also waits for its turn.
 func (a *Router) AdmitSession(r *http.Request) error {
-	return allow(a.limits.sessions, a.cfg.Now(), a.ClientAddress(r))
+	err := allow(a.limits.sessions, a.cfg.Now(), a.ClientAddress(r))
+	if err == nil && strings.Contains(r.URL.Path, "/whep") {
+		err = a.AwaitTurn(r.Context())
+	}
+	return err
 }
 
 // AdmitRead applies the rate limit of reads to a request outside the API that may read the log.

@@ -111,7 +111,9 @@ func Actor(c token.Claims, id rotunda.RoomID) (room.Actor, error) {
 	if err := c.For(id); err != nil {
 		return room.Actor{}, err
 	}
-	return room.Actor{User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage(), Token: c.Raw}, nil
+	return room.Actor{
+		User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage(), GuestSince: c.GuestCreated(), Token: c.Raw,
+	}, nil
 }
 
 // RoomActor is the person of a token in a room, which it returns as this node knows it. Errors: token.ErrWrongRoom, those of

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 )
 
 // Some core routes depend on what the node's features and the other nodes of the mesh support.
@@ -14,6 +15,9 @@ var (
 	errAttendanceUpgrading     = errors.New("attendance needs every node of the mesh to run a version that supports it")
 	errSeriesUpgrading         = errors.New("recurring rooms need every node of the mesh to run a version that supports them")
 	errInterpretationUpgrading = errors.New("some nodes do not support interpretation")
+
+	// ErrQuestionsUpgrading means that a node does not support written questions, polls or policy.participation.
+	ErrQuestionsUpgrading = errors.New("some nodes do not support questions and polls")
 )
 
 // offers lists the optional room settings that a feature has declared. Without a feature, the core refuses them.
@@ -66,8 +70,19 @@ func (a *API) checkOptions(b createBody) error {
 	if b.Attendance && (!a.offers.attendance || a.require(rotunda.CapabilityAttendance, errAttendanceUpgrading) != nil) {
 		return errAttendanceUpgrading
 	}
+	if err := a.checkPolicy(b.Policy.edit()); err != nil {
+		return err
+	}
 	if b.Repeat != nil {
 		return a.checkSeries()
 	}
 	return nil
+}
+
+// checkPolicy returns an error if e sets a field that an older node would ignore.
+func (a *Router) checkPolicy(e room.PolicyEdit) error {
+	if e.Questions == nil && e.Participation == nil && e.NewGuestMinutes == nil {
+		return nil
+	}
+	return a.require(rotunda.CapabilityQuestions, ErrQuestionsUpgrading)
 }

@@ -30,8 +30,11 @@ type Operation struct {
 	OperatorOnly        bool    // the token must have the operator scope; needs NeedsToken
 	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
 	IgnoresUnknownQuery bool
+	Nameless            bool        // the request does not use the caller's name, so it does not wait for their profile
+	Crowd               bool        // a whole audience may call it at once; see Router.AwaitTurn
 	Consistency         Consistency // how new the state of the room in the path must be
 	Storage             Storage     // how the request counts against the storage budgets
+	Cost                int64       // bytes charged to the budgets besides the body; 0: 1 KiB
 	// Rate applies in addition to the limits of all routes. It counts per user, or per address if no token is needed.
 	Rate *Limiter
 
@@ -48,7 +51,6 @@ type Operation struct {
 	lenient   bool                      // the handler checks an optional token itself
 	addressed bool                      // Rate applies per address, without a token
 	bodyMax   int                       // the longest body; 0: BodyMax
-	cost      int64                     // charged to the storage budgets besides the body; 0: requestCost
 	more      map[string]*huma.Response // responses that Responses cannot describe
 }
 
@@ -137,7 +139,7 @@ func (a *Router) pass(op Operation, w http.ResponseWriter, r *http.Request, do f
 		if op.OperatorOnly && !c.Operator {
 			return errOperator
 		}
-		if op.NeedsToken && op.Method != http.MethodGet && op.Consistency != Urgent { // the command may record the user's name
+		if op.NeedsToken && op.Method != http.MethodGet && op.Consistency != Urgent && !op.Nameless { // the command may record the user's name
 			c = a.withProfileName(ctx, c)
 		}
 		ctx = context.WithValue(ctx, claimsKey{}, c)

@@ -13,7 +13,7 @@ import (
 const rosterLookupTimeout = time.Second
 
 // nameInRoom returns the name under which a user takes part in a room, or "" if it is unknown.
-func (a *API) nameInRoom(ctx context.Context, s *room.State, u rotunda.UserID) string {
+func (a *Router) nameInRoom(ctx context.Context, s *room.State, u rotunda.UserID) string {
 	if p, _ := a.profileOf(ctx, u); p.Name != "" || u == "" {
 		return p.Name
 	}

@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/access"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 // Router holds what all handlers share: registration, authentication, access checks, rate limits and problem types.
@@ -23,6 +24,7 @@ type Router struct {
 	budgets      atomic.Pointer[Budgets]
 	answers      *answers
 	seats        *seats
+	crowd        *wait.Turnstile
 	recentAccess recentAccess
 	untold       atomic.Uint64 // refusals since the last one that was logged
 
@@ -42,7 +44,7 @@ func (a *Router) router() *Router { return a }
 
 func newRouter(cfg Config) (*Router, error) {
 	a := &Router{
-		cfg: cfg, limits: newLimiters(cfg.Limits), answers: newAnswers(), problems: problemTable(cfg.Extensions),
+		cfg: cfg, limits: newLimiters(cfg.Limits), answers: newAnswers(), crowd: wait.NewTurnstile(cfg.AudioLate), problems: problemTable(cfg.Extensions),
 		seats: &seats{
 			perAddress: cfg.Limits.Streams, perUser: cfg.Limits.UserStreams, total: cfg.Limits.StreamsTotal,
 			byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{},
@@ -72,6 +74,11 @@ func (a *Router) execute(ctx context.Context, op Operation, id rotunda.RoomID, c
 	if _, takes := cmd.(room.TakeLink); takes && a.cfg.Access.Banned(s, s.Issuer(room.SpeakerLinkKey)) {
 		return nil, fmt.Errorf("the link's creator is banned: %w", room.ErrForbidden)
 	}
+	if edit, ok := cmd.(room.Edit); ok {
+		if err := a.checkPolicy(edit.Policy); err != nil {
+			return nil, err
+		}
+	}
 	actor = commandActor(ClaimsOf(ctx), s, actor, cmd, op.OperatorMay)
 	next, err := a.cfg.Control.Do(ctx, id, actor, cmd)
 	if err == nil {
@@ -90,6 +97,15 @@ func (a *Router) RoomResponse(s *room.State, reader room.Reader) *RoomResponse {
 
 // Allow counts a request against a limiter, under the given name. The error tells the client when to retry.
 func (a *Router) Allow(l *Limiter, name string) error { return allow(l, a.cfg.Now(), name) }
+
+// AwaitTurn delays a request that a whole audience may send at once, so that audio and the hosts' commands go first. It
+// returns ErrOverloaded if the client gives up meanwhile.
+func (a *Router) AwaitTurn(ctx context.Context) error {
+	if !a.crowd.Pass(ctx) {
+		return ErrOverloaded
+	}
+	return nil
+}
 
 // NewLimiter returns a Limiter that allows each caller the given rate.
 func NewLimiter(r Rate) *Limiter { return newBuckets(r, bucketsMax) }

@@ -155,7 +155,7 @@ func (a *Router) metered(op Operation, do http.HandlerFunc) http.HandlerFunc {
 		r.Body = body
 		do(response, r)
 		if response.status < http.StatusBadRequest || response.status == http.StatusGatewayTimeout {
-			charge(cmp.Or(op.cost, requestCost) + min(body.bytes, chargedBodyMax))
+			charge(cmp.Or(op.Cost, requestCost) + min(body.bytes, chargedBodyMax))
 		}
 	}
 }

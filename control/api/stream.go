@@ -229,6 +229,21 @@ func (a *Router) MayFollow(s *room.State, who token.Claims) error {
 	return nil
 }
 
+// MayListen is like MayFollow, but also refuses the users whom a lock keeps out. pass is from the event "stay", and may be empty.
+func (a *Router) MayListen(s *room.State, who token.Claims, pass string) error {
+	if err := a.MayFollow(s, who); err != nil {
+		return err
+	}
+	if !s.Locked() || who.Administers(s.ID) || who.Caption || s.Passes(who.User, pass) {
+		return nil
+	}
+	var since time.Time
+	if a.cfg.Presence != nil {
+		since = a.cfg.Presence.Since(s.ID, who.User)
+	}
+	return s.Admitted(who.User, since)
+}
+
 // follow writes the room's events until the reader leaves, is cut, removed or banned. How it ends is nobody's error: who may
 // resumes where they like.
 func (a *API) follow(ctx context.Context, o *outlet, f *feed, id rotunda.RoomID, after uint64, place *seat) {

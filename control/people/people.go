@@ -90,13 +90,14 @@ type Report struct {
 	At         time.Time      `json:"at"`
 	By         rotunda.UserID `json:"by"`
 	Room       rotunda.RoomID `json:"room"`
-	Title      string         `json:"title"`              // of the room at the time
-	Host       rotunda.UserID `json:"host"`               // of the room at the time
-	Seq        uint64         `json:"seq"`                // of the room at the time: what had happened by then
-	User       rotunda.UserID `json:"user,omitempty"`     // the reported user; empty if the room is reported
-	Name       string         `json:"name,omitempty"`     // of User at the time, where known
-	ByName     string         `json:"byName,omitempty"`   // of By at the time; absent in reports of older versions
-	HostName   string         `json:"hostName,omitempty"` // of Host at the time; likewise
+	Title      string         `json:"title"`               // of the room at the time
+	Host       rotunda.UserID `json:"host"`                // of the room at the time
+	Seq        uint64         `json:"seq"`                 // of the room at the time: what had happened by then
+	User       rotunda.UserID `json:"user,omitempty"`      // the reported user; empty if the room is reported
+	Name       string         `json:"name,omitempty"`      // of User at the time, where known
+	ByName     string         `json:"byName,omitempty"`    // of By at the time; absent in reports of older versions
+	HostName   string         `json:"hostName,omitempty"`  // of Host at the time; likewise
+	Anonymous  bool           `json:"anonymous,omitempty"` // By must not learn who User is
 	Reason     string         `json:"reason"`
 	Note       string         `json:"note,omitempty"`
 	Answer     string         `json:"answer,omitempty"` // what became of it

@@ -142,6 +142,10 @@ func (s *State) applyPeople(e Event) {
 		s.applyBot(e)
 	case EventLanguageAdded, EventLanguageRemoved, EventInterpreterAssigned, EventInterpreterRemoved:
 		s.applyInterpretation(e)
+	case EventQuestionShown, EventQuestionHidden, EventQuestionAnswered, EventQuestionRemoved:
+		s.applyQuestion(e)
+	case EventPollOpened, EventPollCounted, EventPollClosed, EventPollHidden, EventPollRemoved:
+		s.applyPoll(e)
 	case EventHeld:
 		s.HeldSince = e.At
 	case EventSpoke:

@@ -20,6 +20,8 @@ type Actor struct {
 	Barred bool
 	// Bot is set if the actor's token has the claim "bot".
 	Bot bool `json:",omitempty"`
+	// GuestSince is when the actor's guest identity was created. It is zero if the actor is not a guest.
+	GuestSince time.Time `json:",omitzero"`
 	// System is the node itself, on nobody's behalf; User is empty then.
 	System bool
 	// Manager is set, together with System, for the room's back end. See [Manager].

@@ -33,10 +33,13 @@ func (c Request) decide(d *draft) error {
 	if err := d.mayAsk(u); err != nil {
 		return err
 	}
+	if err := d.CheckParticipation(d.now, d.actor); err != nil && d.Details.Policy.Requests == Everyone { // otherwise the host chose the user
+		return err
+	}
 	if d.queue.n >= QueueMax {
 		return fmt.Errorf("the queue already has %d requests: %w", QueueMax, ErrFull)
 	}
-	d.emit(Event{Type: EventRequested, User: u, Name: sanitize.Name(d.actor.Name), Note: note})
+	d.emit(Event{Type: EventRequested, User: u, Name: sanitize.Name(d.actor.Name), Note: note, NewGuest: d.IsNewGuest(d.now, d.actor)})
 	return nil
 }
 

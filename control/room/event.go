@@ -30,7 +30,7 @@ const (
 	EventHandoffsBlocked  EventType = "handoffs_blocked"  //
 	EventHandedOff        EventType = "handed_off"        // Room
 
-	EventRequested  EventType = "requested"         // User, Name, Note
+	EventRequested  EventType = "requested"         // User, Name, Note, NewGuest
 	EventWithdrawn  EventType = "withdrawn"         // User
 	EventApproved   EventType = "approved"          // User, Name, SSRC, Note (ByLink or nothing)
 	EventDenied     EventType = "denied"            // User, Reason
@@ -87,6 +87,17 @@ const (
 	EventAttendanceReady EventType = "attendance_ready" //
 	EventCaptions        EventType = "captions_changed" // Captions, whole
 
+	EventQuestionShown    EventType = "question_shown"    // Question
+	EventQuestionHidden   EventType = "question_hidden"   //
+	EventQuestionAnswered EventType = "question_answered" // Question, with the title and the start of its chapter
+	EventQuestionRemoved  EventType = "question_removed"  // Question.ID
+
+	EventPollOpened  EventType = "poll_opened"  // Poll
+	EventPollCounted EventType = "poll_counted" // PollTotals, without Counts if they are hidden
+	EventPollClosed  EventType = "poll_closed"  // PollTotals
+	EventPollHidden  EventType = "poll_hidden"  //
+	EventPollRemoved EventType = "poll_removed" // PollTotals.ID
+
 	EventLanguageAdded       EventType = "language_added"       // Language
 	EventLanguageRemoved     EventType = "language_removed"     // Language
 	EventInterpreterAssigned EventType = "interpreter_assigned" // User, Name, Language
@@ -111,6 +122,8 @@ func EventTypes() []EventType {
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventBotConnected, EventBotDisconnected,
 		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordMeasured, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions,
+		EventQuestionShown, EventQuestionHidden, EventQuestionAnswered, EventQuestionRemoved,
+		EventPollOpened, EventPollCounted, EventPollClosed, EventPollHidden, EventPollRemoved,
 		EventLanguageAdded, EventLanguageRemoved, EventInterpreterAssigned, EventInterpreterRemoved, EventRotationStarted, EventRotationStopped, EventTurn, EventTurnWarned,
 		EventTurnExtended, EventTurnEnded,
 	}
@@ -173,6 +186,11 @@ type Event struct {
 
 	// WithdrawnAt is the original time of a withdrawal of consent that was repeated after a restore.
 	WithdrawnAt time.Time `json:"withdrawnAt,omitzero"`
+
+	NewGuest   bool        `json:"newGuest,omitempty"` // see State.IsNewGuest
+	Question   *Question   `json:"question,omitempty"`
+	Poll       *Poll       `json:"poll,omitempty"`
+	PollTotals *PollTotals `json:"pollTotals,omitempty"`
 
 	Admission *Admission `json:"admission,omitempty"`
 	Series    *Series    `json:"series,omitempty"`

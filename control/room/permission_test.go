@@ -110,6 +110,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 		Unban{u}, Report{User: u, Reason: "Spam"}, ProposePin{URL: "https://example.org"}, ApprovePin{"p1"}, MovePin{"p1", 1},
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{User: u}, MarkAttendanceReady{},
 		SetCaptions{Recognizer: new(true)}, SetCaptionKey{linkKey}, AddCaptionLanguage{"en"},
+		ShowQuestion{}, HideQuestion{}, AnswerQuestion{}, RemoveQuestion{}, OpenPoll{}, CountPoll{}, ClosePoll{}, HidePoll{}, RemovePoll{},
 		AddLanguage{"es"}, RemoveLanguage{"es"}, AssignInterpreter{u, "es"}, RemoveInterpreter{u},
 		Unpin{"p-" + PinID(u)}, Rotate{Turn: 60}, NextTurn{}, ExtendTurn{10}, StopRotation{}, Publish{Node: "n1"}, Unpublish{User: u, Epoch: 1}, Claim{},
 		Present{User: u, Node: "n1"}, Absent{u, "n1"}, SetBot{User: u, Node: "n1"}, Restart{"n1"}, Lost{"n1"}, StandBy{Node: "n2", By: "n1"}, TakeHome{"n2", 2}, HandOver{"n1"}, Speaking{Node: "n1"}, Tick{},

@@ -36,6 +36,11 @@ type Policy struct {
 	ReturnMax   Seconds  `json:"returnMaxSeconds" doc:"How long a disconnected host can still regain the role by returning, in seconds." example:"600"`       // 0 to 24 h
 
 	ArriveMax Seconds `json:"arriveMaxSeconds" doc:"How long a room that has started waits for the first user to connect to the stage, in seconds." example:"3600"` // 1 min to 24 h
+
+	// The following fields are omitted until they are set, so that older nodes can still read the policies of other rooms.
+	Questions       QuestionPolicy `json:"questions,omitempty" enum:"off,manual,automatic" doc:"Whether listeners can write questions, and whether a host must approve them. If omitted, it is manual in the mode qa and off otherwise." example:"manual"`
+	Participation   Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. If omitted, everyone may." example:"established"`
+	NewGuestMinutes int            `json:"newGuestMinutes,omitempty" doc:"For how many minutes a guest's identity counts as new. If omitted, it is 10." example:"10"`
 }
 
 // Asking says who may ask to speak.
@@ -90,6 +95,10 @@ type PolicyEdit struct {
 	HoldMax     *Seconds
 	ReturnMax   *Seconds
 	ArriveMax   *Seconds
+
+	Questions       *QuestionPolicy
+	Participation   *Participation
+	NewGuestMinutes *int
 }
 
 func (p Policy) with(e PolicyEdit) Policy {
@@ -106,6 +115,9 @@ func (p Policy) with(e PolicyEdit) Policy {
 	set(&p.HoldMax, e.HoldMax)
 	set(&p.ReturnMax, e.ReturnMax)
 	set(&p.ArriveMax, e.ArriveMax)
+	set(&p.Questions, e.Questions)
+	set(&p.Participation, e.Participation)
+	set(&p.NewGuestMinutes, e.NewGuestMinutes)
 	return p
 }
 
@@ -185,5 +197,5 @@ func (p Policy) check() error {
 	default:
 		return fmt.Errorf("policy.sanction: %w: must be mute, remove or ban", ErrInvalid)
 	}
-	return nil
+	return p.checkAudience()
 }

@@ -42,7 +42,7 @@ func (s *State) listed(r Reader) int {
 func (s *State) queueFor(r Reader) ViewQueue {
 	line := ViewQueue{Seq: s.Seq, Requests: map[rotunda.UserID]ViewRequest{}, Queue: s.Wait()}
 	list := func(a Ask) {
-		line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note, Bot: s.IsBot(a.User)}
+		line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note, Bot: s.IsBot(a.User), NewGuest: a.NewGuest}
 	}
 	for _, a := range s.queue.first(s.listed(r)) {
 		list(a)

@@ -102,7 +102,8 @@ func (e RecordingEdit) equal(o RecordingEdit) bool {
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }
 
-// Chapters returns the owner's chapters or, by default, chapters derived from the room's titles and pinned links.
+// Chapters returns the owner's chapters or, by default, chapters derived from the room's titles, pinned links and answered
+// questions. There are at most ChaptersMax.
 func (s *State) Chapters() []Chapter {
 	if own := s.Recording.Edit.Chapters; own != nil {
 		return own
@@ -117,6 +118,9 @@ func (s *State) Chapters() []Chapter {
 	for _, p := range shown {
 		all = append(all, Chapter{p.At, cmp.Or(p.Note, p.URL)})
 	}
+	for _, q := range s.Questions.Answered {
+		all = append(all, Chapter{q.At, q.Text})
+	}
 	slices.SortStableFunc(all, func(a, b Chapter) int { return a.At.Compare(b.At) })
-	return all
+	return all[:min(len(all), ChaptersMax)]
 }

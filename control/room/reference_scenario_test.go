@@ -21,6 +21,8 @@ type step struct {
 	cmd   Command
 }
 
+var exampleQuestion = Question{ID: "7m2x4abk3v9q5h1d", Text: "Why are there two tides a day?", Name: "Bob"}
+
 // exampleScenarios cause the events that the stories in testdata do not. A string is a line of a story.
 var exampleScenarios = [][]any{
 	{
@@ -39,6 +41,12 @@ var exampleScenarios = [][]any{
 	{
 		"ada create Tides", "node present ada n1", step{"bob", RequestHandoff{Source: "other", Title: "Ebb", Listeners: 12}}, step{"ada", AcceptHandoff{"bob"}},
 		step{"ada", DeclineHandoff{User: "bob", Block: true}}, step{"ada", HandOff{To: "p7w2c5n8r3de"}},
+	},
+	{
+		"ada create Tides", step{"ada", Edit{Mode: new(Questions)}}, step{"ada", ShowQuestion{exampleQuestion}}, step{"ada", HideQuestion{}},
+		step{"ada", ShowQuestion{exampleQuestion}}, step{"ada", AnswerQuestion{exampleQuestion}}, step{"ada", RemoveQuestion{exampleQuestion.ID}},
+		step{"ada", OpenPoll{"Which coast?", []string{"East", "West"}, true}}, step{"node", CountPoll{1, []int{60, 41}}},
+		step{"ada", ClosePoll{1, []int{70, 50}}}, step{"ada", HidePoll{}}, step{"ada", RemovePoll{1}},
 	},
 	{"ada create Tides", step{"ada", AddLanguage{"es"}}, step{"ada", AssignInterpreter{"bob", "es"}}, step{"ada", RemoveLanguage{"es"}}},
 }

@@ -33,7 +33,7 @@ const referenceIntro = "# Room events\n\n" +
 // afterTheEnd lists the events that can follow EventEnded.
 var afterTheEnd = []EventType{
 	EventSpoke, EventRecordReady, EventRecordMeasured, EventAttendanceReady, EventSeries, EventRecordKept, EventRecordEdited, EventRecordRefused, EventRecordKey, EventRecordDropped,
-	EventAdmission, EventReported, EventUnbanned, EventSettled, EventErased,
+	EventPollClosed, EventPollRemoved, EventQuestionRemoved, EventAdmission, EventReported, EventUnbanned, EventSettled, EventErased,
 }
 
 const referenceAfterTheEnd = "\n## Events after the end\n\n" +
@@ -121,6 +121,17 @@ var eventDocs = []struct {
 		{EventPinned, "A pin was added or approved."},
 		{EventPinMoved, "A pin moved to another position."},
 		{EventUnpinned, "A pin was removed."},
+	}},
+	{"Questions and polls", []eventDoc{
+		{EventQuestionShown, "A [written question](../develop/questions.md) became the current one."},
+		{EventQuestionHidden, "The current question was hidden without an answer."},
+		{EventQuestionAnswered, "A question was marked as answered. The patch names it in `lastAnswered`."},
+		{EventQuestionRemoved, "A question that had been shown or answered was removed, together with its chapter."},
+		{EventPollOpened, "A poll opened."},
+		{EventPollCounted, "The open poll has more votes. The event occurs at most twice a second."},
+		{EventPollClosed, "The poll closed, and its counts are final. The patch omits the counts if they did not change."},
+		{EventPollHidden, "The closed poll is no longer shown."},
+		{EventPollRemoved, "A poll was deleted with its results."},
 	}},
 	{"Recording", []eventDoc{
 		{EventRecording, "Recording started."},

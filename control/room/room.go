@@ -105,6 +105,8 @@ type State struct {
 	Captions     Captions
 
 	Interpretation Interpretation
+	Questions      WrittenQuestions
+	Polls          Polls
 
 	stage     map[rotunda.UserID]Participant
 	queue     speakerQueue
@@ -177,6 +179,8 @@ type Ask struct {
 	Order uint64 // grows with every request of the room: the queue's order
 	Note  string
 	Bot   bool `json:",omitempty"` // the token that made the request has the claim "bot"
+
+	NewGuest bool `json:",omitempty"` // see State.IsNewGuest
 }
 
 // Removal says that a person was taken out of the room.

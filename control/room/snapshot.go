@@ -71,7 +71,9 @@ type snapshot struct {
 	Attendance Attendance `json:"attendance,omitzero"`
 	Captions   Captions   `json:"captions,omitzero"`
 
-	Interpretation Interpretation `json:"interpretation,omitzero"`
+	Interpretation Interpretation   `json:"interpretation,omitzero"`
+	Questions      WrittenQuestions `json:"questions,omitzero"`
+	Polls          Polls            `json:"polls,omitzero"`
 
 	BackstageUntil time.Time `json:"backstageUntil,omitzero"`
 	Handoffs       handoffs  `json:"handoffs,omitzero"`
@@ -113,7 +115,7 @@ func (s *State) Encode() ([]byte, error) {
 		SpokeAt: s.spokeAt, Standby: s.Standby, Given: s.given, Fence: s.Fence, Hitless: s.Hitless, External: s.External, Pace: s.pace, Erased: s.Erased,
 		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
-		Issues: s.issues, Edges: s.Edges,
+		Issues: s.issues, Edges: s.Edges, Questions: s.Questions, Polls: s.Polls,
 	}
 	for u, v := range s.voices {
 		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device}
@@ -147,7 +149,7 @@ func Decode(b []byte) (*State, error) {
 		epochFloor: in.EpochFloor, spokeAt: in.SpokeAt, Standby: in.Standby, given: max(in.Given, in.Epoch, in.Standby.Epoch), Fence: in.Fence, Hitless: in.Hitless, External: in.External, pace: in.Pace, Erased: in.Erased,
 		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions, Interpretation: in.Interpretation,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
-		issues: in.Issues, Edges: in.Edges,
+		issues: in.Issues, Edges: in.Edges, Questions: in.Questions, Polls: in.Polls,
 	}
 	for u, v := range in.Voices {
 		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, device: v.Device, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})

@@ -66,6 +66,10 @@ type View struct {
 	Captions       *ViewCaptions       `json:"captions,omitempty" doc:"Set if the room has live captions or is set up to receive them."`
 	Interpretation *ViewInterpretation `json:"interpretation,omitempty" doc:"Set if the room has interpretation channels."`
 
+	Questions *ViewQuestions `json:"questions,omitempty" doc:"Set if the room accepts written questions, or has done so."`
+	Poll      *Poll          `json:"poll,omitempty" doc:"The poll that everyone sees. It stays after it closes, until the host hides it or opens another."`
+	Polls     int            `json:"polls,omitempty" doc:"The number of polls so far." example:"2"`
+
 	Attendance      *ViewAttendance                   `json:"attendance,omitempty" doc:"Set if the room keeps track of which signed-in users listen, and for how long. Clients must tell their users."`
 	Backstage       *ViewBackstage                    `json:"backstage,omitempty" doc:"Set while the users on the stage of a scheduled room can hear each other."`
 	Handoff         *ViewHandoff                      `json:"handoff,omitempty" doc:"Set if the host ended the room and sent its listeners to another room."`
@@ -97,6 +101,8 @@ type ViewRequest struct {
 	Order uint64    `json:"order"`
 	Note  string    `json:"note"`
 	Bot   bool      `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
+
+	NewGuest bool `json:"newGuest,omitempty" doc:"Whether the user was a new guest at the time of the request. See policy.newGuestMinutes." example:"true"`
 }
 
 // ViewRemoval is a person who was taken out of the room.
@@ -223,6 +229,8 @@ func (s *State) ViewAs(r Reader) View {
 	s.viewBots(&v)
 	s.viewCaptions(&v)
 	s.viewInterpretation(&v)
+	s.viewQuestions(&v)
+	s.viewPoll(&v)
 	return v
 }
 

@@ -3,6 +3,7 @@
 package roomtable
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,6 +27,8 @@ type Table struct {
 	Room  rotunda.RoomID
 	Rooms *control.Control // must have loaded the room
 	Rows  eventlog.Table
+	// PageRows is the number of rows that Scan reads at a time. The default is BatchRows.
+	PageRows int
 }
 
 func (t Table) storeError(err error) error {
@@ -58,13 +61,19 @@ func (t Table) Decode(row eventlog.Row, v any) error {
 
 // Get returns a row. Its version is 0 if it does not exist.
 func (t Table) Get(ctx context.Context, key string) (eventlog.Row, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	rows, err := t.Rows.Get(ctx, key)
+	rows, err := t.GetAll(ctx, key)
 	if err != nil {
-		return eventlog.Row{}, t.storeError(err)
+		return eventlog.Row{}, err
 	}
 	return rows[0], nil
+}
+
+// GetAll is like Get, for up to eventlog.RowsMax keys.
+func (t Table) GetAll(ctx context.Context, keys ...string) ([]eventlog.Row, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	rows, err := t.Rows.Get(ctx, keys...)
+	return rows, t.storeError(err)
 }
 
 // Update applies u. The error wraps eventlog.ErrConflict if a row in u.If has changed.
@@ -76,9 +85,10 @@ func (t Table) Update(ctx context.Context, u eventlog.Update) error {
 
 // Scan calls visit with each row whose key has the prefix, in the order of their keys.
 func (t Table) Scan(ctx context.Context, prefix string, visit func(eventlog.Row) error) error {
+	limit := cmp.Or(t.PageRows, BatchRows)
 	for after := ""; ; {
 		read, cancel := context.WithTimeout(ctx, timeout)
-		rows, err := t.Rows.Scan(read, prefix, after, BatchRows)
+		rows, err := t.Rows.Scan(read, prefix, after, limit)
 		cancel()
 		if err != nil {
 			return t.storeError(err)
@@ -89,7 +99,7 @@ func (t Table) Scan(ctx context.Context, prefix string, visit func(eventlog.Row)
 			}
 			after = row.Key
 		}
-		if len(rows) < BatchRows {
+		if len(rows) < limit {
 			return nil
 		}
 	}

@@ -1,6 +1,7 @@
 package media
 
 import (
+	"slices"
 	"time"
 
 	"rotunda"
@@ -105,4 +106,12 @@ func (s *Server) grace() time.Duration {
 func (s *Server) setFrames(frames int) {
 	s.frames.Store(int32(frames))
 	s.metrics.EgressFrames.Set(float64(frames))
+}
+
+// lateAfter is the wait of a packet at which the node's other work must give way.
+const lateAfter = staleAfter / 8
+
+// Late reports whether packets wait so long for their turn that they may soon be dropped.
+func (s *Server) Late() bool {
+	return slices.ContainsFunc(s.shards, func(sh *shard) bool { return time.Duration(sh.waited.Load()) > lateAfter })
 }

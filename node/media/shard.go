@@ -17,6 +17,7 @@ type shard struct {
 	index    int
 	sessions atomic.Int32
 	lag      atomic.Int64  // mean wait of a job before its turn, ns
+	waited   atomic.Int64  // wait of the latest job, ns
 	busy     atomic.Int64  // total time spent on jobs, ns
 	load     atomic.Uint32 // share of the last second spent on jobs, in thousandths
 	measured struct {      // used by measure's caller alone
@@ -127,8 +128,9 @@ const lagWeight = 16
 
 // begun records that a job's turn has come. The time that the job itself takes depends on the room's size and is no delay.
 func (sh *shard) begun(now time.Time, j *job) {
-	lag := sh.lag.Load()
-	sh.lag.Store(lag + (int64(now.Sub(j.queuedAt))-lag)/lagWeight)
+	lag, waited := sh.lag.Load(), int64(now.Sub(j.queuedAt))
+	sh.lag.Store(lag + (waited-lag)/lagWeight)
+	sh.waited.Store(waited)
 }
 
 // measure updates the shard's load since the last call, about a second ago. It has one caller.
@@ -143,6 +145,7 @@ func (sh *shard) measure(now time.Time) {
 	sh.mu.Unlock()
 	if busy == m.busy && idle { // nothing is sent, so nothing waits
 		sh.lag.Store(0)
+		sh.waited.Store(0)
 	}
 	m.at, m.busy = now, busy
 }

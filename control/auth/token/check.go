@@ -98,7 +98,7 @@ func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
 	if c.Name, err = sanitize.Line(c.Name, sanitize.NameMax); err != nil {
 		return "", err
 	}
-	c.Expires = c.Expires.UTC().Truncate(time.Second)
+	c.Expires, c.GuestSince = c.Expires.UTC().Truncate(time.Second), c.GuestSince.UTC().Truncate(time.Second)
 	if !c.Issued.IsZero() {
 		c.Issued = c.Issued.UTC().Truncate(time.Second)
 	}
@@ -225,6 +225,9 @@ func claims(decoded jwt.MapClaims) (c Claims, err error) {
 	}
 	// Other values are ignored rather than rejected, because a back end may already use the name for a claim of its own.
 	c.Bot = decoded["bot"] == true || decoded["bot"] == "true" || decoded["bot"] == 1.0
+	if since, _ := decoded["guest_since"].(float64); since >= 1 && since <= secondsMax {
+		c.GuestSince = time.Unix(int64(since), 0).UTC()
+	}
 	timestamp("nbf")
 	if err != nil {
 		return Claims{}, err

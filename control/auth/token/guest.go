@@ -1,7 +1,9 @@
 package token
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -25,4 +27,13 @@ func (k *Keyring) CheckGuest(use GuestUse, now time.Time, raw string) (Claims, e
 		return Claims{}, fmt.Errorf("%w: longer than %d bytes", ErrInvalid, SizeMax)
 	}
 	return k.check(now, raw, string(use))
+}
+
+// GuestCreated returns when the holder's guest identity was created, or the zero time if the holder is not a guest. For a
+// token of an older version, it returns the earliest time at which the identity is known to have existed.
+func (c Claims) GuestCreated() time.Time {
+	if !strings.HasPrefix(string(c.User), GuestPrefix) {
+		return time.Time{}
+	}
+	return cmp.Or(c.GuestSince, c.Issued, c.Expires)
 }

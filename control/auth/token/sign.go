@@ -77,6 +77,9 @@ func (s *Signer) mintWith(c Claims, audience string, extra jwt.MapClaims) (strin
 	if scope := c.scope(); scope != "" {
 		m["scope"] = scope
 	}
+	if !c.GuestSince.IsZero() {
+		m["guest_since"] = c.GuestSince.Unix()
+	}
 	if !c.Issued.IsZero() {
 		m["iat"] = c.Issued.Unix()
 	}

@@ -12,6 +12,7 @@
 //	         room the only room that the token is valid for optional
 //	         role the highest role that the token allows    optional
 //	         bot  true if the holder is a bot               optional
+//	         guest_since when a guest was created           optional; see Claims.GuestCreated
 //	         iat, nbf                                       optional; never more than Leeway ahead
 //
 // An optional claim that is null or an empty string is treated as absent.
@@ -90,6 +91,8 @@ type Claims struct {
 	AssignHost bool
 	// Bot is set if the holder is a bot and not a person. Rooms mark such users.
 	Bot bool
+	// GuestSince is when the holder's guest identity was created, in whole seconds, UTC. It is zero if absent.
+	GuestSince time.Time `json:",omitzero"`
 	// Via is set only in a download token. It says what admitted the holder to a private room: ViaUser, or the hash of a link's
 	// key. It is empty if the holder's own token was for that room.
 	Via string

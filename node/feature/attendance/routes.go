@@ -1,13 +1,10 @@
 package attendance
 
 import (
-	"bytes"
 	"context"
-	"encoding/csv"
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"rotunda"
@@ -43,11 +40,6 @@ type (
 		JoinedAt time.Time      `json:"joinedAt" example:"2026-11-23T12:01:00Z" doc:"When the user first connected."`
 		LeftAt   time.Time      `json:"leftAt" example:"2026-11-23T13:00:00Z" doc:"When the user last disconnected, or the room ended."`
 		Seconds  int64          `json:"seconds" example:"3480" doc:"How long the user was connected. Time on several devices at once counts once."`
-	}
-	csvAnswer struct {
-		Type        string `header:"Content-Type" example:"text/csv; charset=utf-8" doc:"The media type."`
-		Disposition string `header:"Content-Disposition" example:"attachment; filename=\"attendance-k3v9q7m2x4ab.csv\"" doc:"The file name."`
-		Body        []byte
 	}
 )
 
@@ -109,7 +101,7 @@ func attendanceEntryOf(u ledger.Attendee) attendanceEntry {
 	return attendanceEntry{User: u.User, Name: u.Name, JoinedAt: time.Unix(u.First, 0).UTC(), LeftAt: time.Unix(u.Last, 0).UTC(), Seconds: u.Seconds}
 }
 
-func (a *routes) getAttendanceCSV(ctx context.Context, in *api.RoomCall) (*csvAnswer, error) {
+func (a *routes) getAttendanceCSV(ctx context.Context, in *api.RoomCall) (*api.CSV, error) {
 	s, report, err := a.attendanceReport(ctx, rotunda.RoomID(in.Room))
 	if err != nil {
 		return nil, err
@@ -118,29 +110,8 @@ func (a *routes) getAttendanceCSV(ctx context.Context, in *api.RoomCall) (*csvAn
 	for _, u := range report.Attendees {
 		e := attendanceEntryOf(u)
 		records = append(records, []string{
-			spreadsheetText(string(e.User)), spreadsheetText(e.Name), e.JoinedAt.Format(time.RFC3339), e.LeftAt.Format(time.RFC3339), strconv.FormatInt(e.Seconds, 10),
+			string(e.User), e.Name, e.JoinedAt.Format(time.RFC3339), e.LeftAt.Format(time.RFC3339), strconv.FormatInt(e.Seconds, 10),
 		})
 	}
-	file := bytes.NewBufferString("\ufeff") // without a byte order mark, Excel does not read the file as UTF-8
-	w := csv.NewWriter(file)
-	w.UseCRLF = true
-	if err := w.WriteAll(records); err != nil {
-		return nil, err
-	}
-	return &csvAnswer{Type: "text/csv; charset=utf-8", Disposition: `attachment; filename="attendance-` + string(s.ID) + `.csv"`, Body: file.Bytes()}, nil
-}
-
-// spreadsheetText returns s with an apostrophe before each character that could start a formula. A cell can begin at the
-// start of s, and also after a semicolon or a tab, because spreadsheets use those as separators in many locales.
-func spreadsheetText(s string) string {
-	var b strings.Builder
-	start := true
-	for _, r := range s {
-		if start && strings.ContainsRune("=+-@＝＋－＠", r) {
-			b.WriteByte('\'')
-		}
-		b.WriteRune(r)
-		start = strings.ContainsRune(";\t\r\n", r) || start && (r == ' ' || r == '"')
-	}
-	return b.String()
+	return api.CSVFile("attendance-"+string(s.ID), records)
 }

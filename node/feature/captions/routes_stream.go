@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"reflect"
 	"strconv"
-	"time"
 
 	"rotunda"
 	"rotunda/control"
@@ -57,7 +56,7 @@ func (a *routes) streamCaptions(w http.ResponseWriter, r *http.Request, in *capt
 	if err != nil {
 		return err
 	}
-	if err := a.mayReadCaptions(s, who, in.Pass); err != nil {
+	if err := a.MayListen(s, who, in.Pass); err != nil {
 		return err
 	}
 	reader.opened = s.Seq
@@ -65,21 +64,6 @@ func (a *routes) streamCaptions(w http.ResponseWriter, r *http.Request, in *capt
 		reader.lease, reader.write = lease, write
 		_ = a.service.follow(ctx, s.ID, reader.send) // the client reconnects unless it received the end event
 	})
-}
-
-// mayReadCaptions refuses the users who may not listen to the room.
-func (a *routes) mayReadCaptions(s *room.State, who token.Claims, pass string) error {
-	if err := a.MayFollow(s, who); err != nil {
-		return err
-	}
-	if !s.Locked() || who.Administers(s.ID) || who.Caption || s.Passes(who.User, pass) {
-		return nil
-	}
-	var since time.Time
-	if a.cfg.Presence != nil {
-		since = a.cfg.Presence.Since(s.ID, who.User)
-	}
-	return s.Admitted(who.User, since)
 }
 
 // captionReader is the state of one caption stream.

@@ -161,6 +161,7 @@ func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedRe
 		}
 		nameOf := func(u rotunda.UserID, stored string) string { return cmp.Or(stored, nameInSummary(s, u), names.of(u)) }
 		fence, _ := a.cfg.Control.Fence(r.Room)
+		r.Anonymous = false // operators see every author
 		out = append(out, queuedReport{
 			Report: api.ReportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
 			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names.of(r.AnsweredBy),

@@ -92,7 +92,7 @@ type (
 		Access   string             `json:"access" enum:"link,public,private" doc:"Who can play the recording: anyone with the room's link, everyone through the owner's podcast feed, or only the owner." example:"link"`
 		Cut      bool               `json:"cut" doc:"Whether the recording is trimmed." example:"false"`
 		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
-		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"The chapters that the owner has set. By default, they are derived from the room's titles and pinned links."`
+		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"The chapters that the owner has set. By default, they are derived from the room's titles, pinned links and answered questions."`
 
 		Languages []string `json:"languages,omitempty" nullable:"false" doc:"The interpretation channels that have recorded audio. Select one with the lang parameter." example:"[\"es\"]"`
 
@@ -122,7 +122,7 @@ type (
 			Ends     *time.Time     `json:"ends,omitempty" doc:"The wall-clock time at which the trimmed recording ends." example:"2026-11-23T13:00:00Z"`
 			Whole    bool           `json:"whole,omitempty" doc:"Undoes trimming and restores the whole recording." example:"false"`
 			Access   *string        `json:"access,omitempty" enum:"link,public,private" doc:"Who can play the recording." example:"public"`
-			Chapters *[]chapterName `json:"chapters,omitempty" maxItems:"100" doc:"The chapters. An empty list restores the default chapters, derived from the room's titles and pinned links."`
+			Chapters *[]chapterName `json:"chapters,omitempty" maxItems:"100" doc:"The chapters. An empty list restores the default chapters, derived from the room's titles, pinned links and answered questions."`
 		}
 	}
 	chapterName struct {
