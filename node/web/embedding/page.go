@@ -34,6 +34,15 @@ select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; paddi
 .captioned input { flex: 1 }
 .captioned button:first-child { flex: none; min-inline-size: 5rem; padding-inline: 12px }
 .captioned [role=status] { font-size: .75rem }
+#spotlight { max-block-size: max(2.8rem, 100vh - 122px); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
+#spotlight p { font-size: .8125rem; line-height: 1.25; font-weight: 600; color: inherit }
+#spotlight bdi + bdi { margin-inline-start: .5em; font-weight: 400 }
+#spotlight ul { display: flex; flex-wrap: wrap; gap: 0 16px; margin: 0; padding: 0; list-style: none; font-size: .8125rem }
+#spotlight li bdi + bdi { font-weight: 600; color: var(--accent) }
+.spotlit { grid-template-columns: minmax(0, 1fr); gap: 4px; padding-block: 8px }
+.spotlit h1 { position: absolute; clip-path: inset(50%) }
+.spotlit [role=status] { font-size: .75rem }
+.spotlit.captioned :is(#spotlight, #captions) { block-size: max(1.4rem, 50vh - 63px) }
 strong { color: light-dark(#2a1f18, #f6ebdd) }
 footer { display: flex; flex-wrap: wrap; align-items: center; gap: 2px 12px; font-size: .75rem; color: light-dark(#6b5a4c, #bca997) }
 footer p { margin-inline-end: auto }
@@ -56,7 +65,8 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
   <body data-room="{{.Room}}" data-state="{{.State}}" data-words="{{.WordsJSON}}">
     <h1 dir="auto">{{.Title}}</h1>
     <p dir="auto" role="status">{{.Status}}</p>
-    {{if .Live}}<div><button type="button">{{.Words.Listen}}</button><input type="range" min="0" max="1" step="0.05" value="1" aria-label="{{.Words.Volume}}" /><button type="button" id="cc" aria-label="{{.Words.Captions}}" title="{{.Words.Captions}}" aria-pressed="false" hidden>CC</button><select aria-label="{{.Words.Language}}" hidden></select></div>
+    {{if .Live}}<section id="spotlight" aria-label="{{.Words.Spotlight}}" tabindex="0" hidden></section>
+    <div><button type="button">{{.Words.Listen}}</button><input type="range" min="0" max="1" step="0.05" value="1" aria-label="{{.Words.Volume}}" /><button type="button" id="cc" aria-label="{{.Words.Captions}}" title="{{.Words.Captions}}" aria-pressed="false" hidden>CC</button><select aria-label="{{.Words.Language}}" hidden></select></div>
     <section id="captions" role="log" aria-live="off" aria-label="{{.Words.Captions}}" tabindex="0" hidden></section>
     <noscript><audio controls preload="none" src="/v1/rooms/{{.Room}}/listen.opus{{.Access}}"></audio></noscript>
     {{else if .Over}}<audio controls preload="metadata">

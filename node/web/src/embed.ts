@@ -6,6 +6,7 @@ import { placeOf } from "./client/core/place.ts";
 import type { CaptionWords } from "./embed-captions.ts";
 import { EmbedCaptions } from "./embed-captions.ts";
 import { EmbedLanguage } from "./embed-language.ts";
+import { showSpotlight } from "./embed-spotlight.ts";
 
 /**
  * How often an idle player polls the room's state. Idle players poll instead of keeping an event stream open, because a
@@ -72,8 +73,9 @@ function stop(): void {
   describe();
 }
 
-/** update offers the room's captions and audio languages. */
+/** update shows the current question and poll, and offers the room's captions and audio languages. */
 function update(view: View): void {
+  showSpotlight(view);
   captions.update(view);
   languages.update(view.interpretation?.languages);
 }

@@ -1,4 +1,4 @@
-import type { CaptionOptions, CaptionState, Device, Options, Room, RoomEvents, RoomState } from "./v1.js";
+import type { CaptionOptions, CaptionState, Device, Options, Poll, QuestionOptions, QuestionState, Room, RoomEvents, RoomState } from "./v1.js";
 /** RoomConnection is the result of useRoom. */
 export interface RoomConnection {
     /** The room. It is null on a server, during the first render for a link, without a link, and if the link is invalid. */
@@ -11,6 +11,15 @@ export interface AudioDevices {
     microphones: readonly Device[];
     /** The list is empty in browsers that cannot choose an output. */
     outputs: readonly Device[];
+}
+/** PollState is the result of usePoll. */
+export interface PollState {
+    /** The poll that the host shows, or null. */
+    poll: Poll | null;
+    /** The index of the option that the user chose, or null. */
+    choice: number | null;
+    /** vote chooses an option by its index. It rejects if the node refuses. */
+    vote(option: number): Promise<void>;
 }
 /**
  * useRoom connects to a room while the component is mounted. It does not connect if link is null or undefined.
@@ -42,3 +51,7 @@ export declare function useDevices(room: Room | null): AudioDevices;
  * nothing. The options may be a new object on every render.
  */
 export declare function useCaptions(room: Room | null, options?: CaptionOptions): CaptionState;
+/** useQuestions returns a list of the room's written questions, and keeps it up to date while the component is mounted. */
+export declare function useQuestions(room: Room | null, options?: QuestionOptions): QuestionState;
+/** usePoll returns the current poll and the user's vote in it, which survives a reload. */
+export declare function usePoll(room: Room | null): PollState;

@@ -89,6 +89,10 @@ export interface RoomState {
         name: string;
         separateVoices: boolean;
     }[];
+    /** The written question that the host shows to everyone. */
+    question: CurrentQuestion | null;
+    /** The poll that the host shows to everyone. */
+    poll: Poll | null;
     /** The user's own ID, or null while the user is anonymous. */
     user: string | null;
     /** The user's own role. */
@@ -138,6 +142,8 @@ export interface Room {
     readonly id: string;
     /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
     readonly api: RoomApi;
+    /** questions provides written questions and polls. The current ones are in state. */
+    readonly questions: Questions;
     /** state returns the same object until something changes. */
     readonly state: RoomState;
     /** track is the user's microphone track, or null. It is silent while muted. The client owns it, so do not stop it. */
@@ -224,6 +230,8 @@ export declare class RoomApi {
     constructor(path: string, call: Call);
     /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
     send: <T>(method: string, path: string, body?: unknown) => Promise<T>;
+    /** read gets one of the room's resources. The status is 304 if etag is still its tag. */
+    read: (path: string, etag?: string) => Promise<Response>;
     end: () => Promise<void>;
     /** erase deletes what is known of a room that is over, for good. */
     erase: () => Promise<void>;
@@ -331,6 +339,30 @@ export type Phase = "preview" | "connecting" | "live" | "reconnecting" | "ended"
 /** Why a room is unavailable. */
 export type Gone = "unknown" | "erased" | "removed" | "banned";
 export type Emoji = (typeof emojis)[number];
+/** CurrentQuestion is the question that the host shows to everyone. It has no name if its author chose to hide it. */
+export interface CurrentQuestion {
+    id: string;
+    text: string;
+    name?: string;
+    at: string;
+}
+/** Poll is a question from the host with a choice of answers. */
+export interface Poll {
+    id: number;
+    text: string;
+    options: string[];
+    /** Whether everyone sees the counts while the poll is open. */
+    live: boolean;
+    /** The number of users who have voted. */
+    votes: number;
+    /** The votes for each option. They are absent while the results are hidden. */
+    counts?: number[];
+    openedAt: string;
+    /** It is absent while the poll is open. */
+    closedAt?: string;
+    /** The index of the user's choice. Only the results of Questions.poll and Questions.voteInPoll have it. */
+    choice?: number;
+}
 /** View is what everybody sees of a room: GET /v1/rooms/{room}, and the feed's snapshot. */
 export interface View {
     id: string;
@@ -356,7 +388,7 @@ export interface View {
         requests?: Asking;
         reactions?: "everyone" | "stage" | "nobody";
         turnSeconds?: number;
-    };
+    } & AudiencePolicy;
     askers?: string[];
     startsAt?: string | null;
     cancelled?: boolean;
@@ -411,6 +443,12 @@ export interface View {
         languages: string[];
         interpreters: Record<string, string>;
     };
+    questions?: {
+        policy: QuestionPolicy;
+        current?: CurrentQuestion;
+    };
+    poll?: Poll;
+    polls?: number;
     listeners?: number;
     backstage?: {
         until: string;
@@ -530,6 +568,50 @@ export type News = {
 } | {
     is: "mic-taken";
 };
+/** Questions provides a room's written questions and polls. Its methods reject with a Problem if the node refuses. */
+export interface Questions {
+    /** watch calls listener with a list and whenever that changes, until the returned function is called. */
+    watch(listener: (state: QuestionState) => void, options?: QuestionOptions): () => void;
+    /** ask submits a question of up to 280 characters. anonymous hides the user's name from listeners, but not from hosts. */
+    ask(text: string, options?: {
+        anonymous?: boolean;
+    }): Promise<Question>;
+    /** vote votes for a question, or withdraws the vote if up is false. */
+    vote(id: string, up?: boolean): Promise<Question>;
+    /** remove deletes a question. Listeners can remove only their own. */
+    remove(id: string): Promise<void>;
+    /** report reports a question to the operator. */
+    report(id: string, reason: string, note?: string): Promise<{
+        id: string;
+        room: string;
+    }>;
+    /** voteInPoll chooses an option by its index. Only the first vote counts, and the result's choice names it. */
+    voteInPoll(id: number, option: number): Promise<Poll>;
+    /** poll returns a poll with the user's choice. */
+    poll(id: number): Promise<Poll>;
+    /** polls returns the room's polls, oldest first. */
+    polls(): Promise<Poll[]>;
+    /** approve, like the remaining methods, requires the host or co-host role. */
+    approve(id: string): Promise<void>;
+    /** show makes a question the current one, or hides the current one if id is null. */
+    show(id: string | null): Promise<void>;
+    /** invite invites a question's author to speak. */
+    invite(id: string): Promise<void>;
+    /** answer marks a question as answered, which adds a chapter to the replay. */
+    answer(id: string): Promise<void>;
+    /** openPoll starts a poll with two to six options. If live is false, the results appear when it closes. */
+    openPoll(poll: {
+        text: string;
+        options: string[];
+        live?: boolean;
+    }): Promise<void>;
+    closePoll(id: number): Promise<void>;
+    /** hidePoll stops showing the closed poll. */
+    hidePoll(): Promise<void>;
+    removePoll(id: number): Promise<void>;
+    /** csv returns all questions, or the results of all polls, as a file for spreadsheets. */
+    csv(what: "questions" | "polls"): Promise<Blob>;
+}
 /** CaptionState is an immutable snapshot of a room's captions in one language. Unchanged lines keep their identity. */
 export interface CaptionState {
     /** The status is "idle" while there is no stream to read, for example before the room's first line and after its end. */
@@ -548,7 +630,7 @@ export interface CaptionOptions {
     languages?: readonly string[];
 }
 /** Call asks the node at base, or the one that is used now. */
-export type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
+export type Call = (method: string, path: string, body?: unknown, base?: string, etag?: string) => Promise<Response>;
 /** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
 export interface NextOccurrence {
     next?: {
@@ -616,6 +698,7 @@ export interface SpeakRequest {
     order: number;
     note?: string;
     bot?: boolean;
+    newGuest?: boolean;
 }
 /** Somebody who was removed. */
 export interface Removal {
@@ -685,6 +768,49 @@ export interface Heads {
     at: string;
     listeners: number;
 }
+/** QuestionState is one page of a list of questions. */
+export interface QuestionState {
+    /** After a failure, the status is "failed" and the questions are the last known ones. The client keeps trying. */
+    status: "loading" | "live" | "failed";
+    questions: readonly Question[];
+    /** The user's own questions, of any status. */
+    own: readonly Question[];
+    /** The length of each list. pending is 0 unless the user is a host. */
+    counts: Record<QuestionStatus, number>;
+    /** It is "" on the last page. */
+    nextCursor: string;
+}
+/** QuestionOptions selects a list of questions. */
+export interface QuestionOptions {
+    /** The default is "approved". Only hosts can list "pending". */
+    status?: QuestionStatus;
+    /** The default is "ranked", which is "top" with new questions mixed in. */
+    order?: "ranked" | "top" | "newest" | "oldest";
+    /** Part of the text or of the author's name. Only hosts can search. */
+    search?: string;
+    /** The page size, from 1 to 100. The default is 20. */
+    limit?: number;
+    /** The nextCursor of the previous page. */
+    cursor?: string;
+}
+/** Question is a written question. Its text and name are plain text, not HTML. */
+export interface Question {
+    id: string;
+    text: string;
+    status: QuestionStatus;
+    at: string;
+    votes: number;
+    /** Whether the user votes for it. */
+    voted?: boolean;
+    /** Whether the user asked it. */
+    own?: boolean;
+    /** Whether the name is hidden from listeners. */
+    anonymous?: boolean;
+    name?: string;
+    /** Only hosts receive user and newGuest. */
+    user?: string;
+    newGuest?: boolean;
+}
 /** Caption is one line of a room's captions. */
 export interface Caption {
     /** Identifies the line. It stays the same while the text changes. */
@@ -722,7 +848,7 @@ export interface RoomDetails {
     policy?: {
         requests?: Asking;
         turnSeconds?: number;
-    };
+    } & AudiencePolicy;
     regions?: string[];
     visibility?: Visibility;
     admission?: Omit<AdmissionEdit, "visibility">;
@@ -768,12 +894,22 @@ export interface AdmissionEdit {
     members?: string[];
     key?: string;
 }
+/** AudiencePolicy is the part of a room's policy that concerns questions and votes. */
+export interface AudiencePolicy {
+    questions?: QuestionPolicy;
+    participation?: Participation;
+    /** For how many minutes a guest counts as new. The default is 10. */
+    newGuestMinutes?: number;
+}
 /** The interval between the occurrences of a recurring room. */
 export type RepeatRule = "daily" | "weekly" | "biweekly" | "monthly";
+/** Whether listeners can write questions, and whether a host must approve them. */
+export type QuestionPolicy = "off" | "manual" | "automatic";
 /** A JSON value. */
 export type Json = null | boolean | number | string | Json[] | {
     [key: string]: Json;
 };
+export type QuestionStatus = "pending" | "approved" | "answered";
 /** Who may play a recording: anyone with the link, everyone, or only its owner. */
 export type Access = "link" | "public" | "private";
 export interface Chapter extends ChapterName {
@@ -793,4 +929,6 @@ export interface Turn extends Span {
     user: string;
     name?: string;
 }
+/** Who may write questions, vote and ask to speak. "established" excludes new guests. */
+export type Participation = "everyone" | "established" | "accounts";
 export {};

@@ -10,6 +10,7 @@ import { placeOf } from "./core/place.ts";
 import type { Emoji } from "./core/presence.ts";
 import { emojis } from "./core/presence.ts";
 import { Problem, Said } from "./core/problem.ts";
+import type { CurrentQuestion, Poll, QuestionOptions, Questions, QuestionState } from "./core/questions.ts";
 import { RoomApi } from "./core/room-api.ts";
 import { Route } from "./core/route.ts";
 import { Trust } from "./core/trust.ts";
@@ -21,7 +22,23 @@ import { usual } from "./room/settings.ts";
 import { readStored, store } from "./room/storage.ts";
 
 export { emojis, Problem, RoomApi };
-export type { Caption, CaptionOptions, CaptionState, Change, Emoji, Gone, News, Phase, Role, View };
+export type {
+  Caption,
+  CaptionOptions,
+  CaptionState,
+  Change,
+  CurrentQuestion,
+  Emoji,
+  Gone,
+  News,
+  Phase,
+  Poll,
+  QuestionOptions,
+  Questions,
+  QuestionState,
+  Role,
+  View,
+};
 
 /**
  * Options says how the user joins a room. Without a token or a name, the user listens anonymously if the node allows
@@ -111,6 +128,10 @@ export interface RoomState {
   asking: readonly { user: string; name: string; note: string; bot: boolean }[];
   /** The connected bots, including those that only listen. Show a notice for each that receives separate voices. */
   bots: readonly { user: string; name: string; separateVoices: boolean }[];
+  /** The written question that the host shows to everyone. */
+  question: CurrentQuestion | null;
+  /** The poll that the host shows to everyone. */
+  poll: Poll | null;
   /** The user's own ID, or null while the user is anonymous. */
   user: string | null;
   /** The user's own role. */
@@ -162,6 +183,8 @@ export interface Room {
   readonly id: string;
   /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
   readonly api: RoomApi;
+  /** questions provides written questions and polls. The current ones are in state. */
+  readonly questions: Questions;
   /** state returns the same object until something changes. */
   readonly state: RoomState;
   /** track is the user's microphone track, or null. It is silent while muted. The client owns it, so do not stop it. */

@@ -2,7 +2,7 @@
 // React hooks for the public client, published as rotunda-client/react. The hooks use only the client's public API, and
 // touch the browser only in effects, so they also render on a server.
 import { useCallback, useEffect, useInsertionEffect, useMemo, useRef, useState, useSyncExternalStore } from "react";
-import type { CaptionOptions, CaptionState, Device, Options, Room, RoomEvents, RoomState } from "./client.ts";
+import type { CaptionOptions, CaptionState, Device, Options, Poll, QuestionOptions, QuestionState, Room, RoomEvents, RoomState } from "./client.ts";
 import { connect } from "./client.ts";
 
 /** RoomConnection is the result of useRoom. */
@@ -20,8 +20,19 @@ export interface AudioDevices {
   outputs: readonly Device[];
 }
 
+/** PollState is the result of usePoll. */
+export interface PollState {
+  /** The poll that the host shows, or null. */
+  poll: Poll | null;
+  /** The index of the option that the user chose, or null. */
+  choice: number | null;
+  /** vote chooses an option by its index. It rejects if the node refuses. */
+  vote(option: number): Promise<void>;
+}
+
 const disconnected: RoomConnection = { room: null, error: null };
 const noCaptions: CaptionState = { status: "idle", language: "", lines: [] };
+const noQuestions: QuestionState = { status: "loading", questions: [], own: [], counts: { pending: 0, approved: 0, answered: 0 }, nextCursor: "" };
 const noDevices: AudioDevices = { microphones: [], outputs: [] };
 
 /** The state that useRoomState reports while there is no room. */
@@ -37,6 +48,8 @@ const initialState: RoomState = {
   reactions: {},
   asking: [],
   bots: [],
+  question: null,
+  poll: null,
   user: null,
   role: "listener",
   muted: true,
@@ -191,6 +204,42 @@ export function useCaptions(room: Room | null, options: CaptionOptions = {}): Ca
     };
   }, [room, key, latest]);
   return room ? state : noCaptions;
+}
+
+/** useQuestions returns a list of the room's written questions, and keeps it up to date while the component is mounted. */
+export function useQuestions(room: Room | null, options: QuestionOptions = {}): QuestionState {
+  const key = JSON.stringify(options);
+  const latest = useLatest(options);
+  const [state, setState] = useState(noQuestions);
+  useEffect(() => {
+    const stop = room?.questions.watch(setState, latest.current);
+    return () => {
+      stop?.();
+      setState(noQuestions);
+    };
+  }, [room, key, latest]);
+  return room ? state : noQuestions;
+}
+
+/** usePoll returns the current poll and the user's vote in it, which survives a reload. */
+export function usePoll(room: Room | null): PollState {
+  const poll = useRoomState(room, (state) => state.poll);
+  const user = useRoomState(room, (state) => state.user);
+  const [known, setKnown] = useState<{ room: Room; id: number; user: string | null; choice: number }>();
+  const id = poll?.id;
+  const keep = useCallback((from: Room, { id, choice }: Poll) => {
+    if (choice !== undefined) setKnown({ room: from, id, user: from.state.user, choice });
+  }, []);
+  useEffect(() => {
+    if (room && id !== undefined && user !== null && room.state.poll?.votes) room.questions.poll(id).then((own) => keep(room, own), noop);
+  }, [room, id, user, keep]);
+  const vote = useCallback(
+    async (option: number) => {
+      if (room && id !== undefined) keep(room, await room.questions.voteInPoll(id, option));
+    },
+    [room, id, keep],
+  );
+  return { poll, choice: known && known.room === room && known.id === id && known.user === user ? known.choice : null, vote };
 }
 
 /** connectionKey returns a string that changes whenever a new connection is needed. */

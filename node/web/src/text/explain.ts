@@ -40,6 +40,10 @@ function refusal({ slug, code }: Problem): string {
     case "banned":
     case "banned-everywhere":
       return text.gone.banned;
+    case "new-guest":
+      return say.newGuest;
+    case "account-required":
+      return say.account;
     case "guests-off":
       return text.name.accounts;
     case "unknown-room":

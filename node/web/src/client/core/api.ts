@@ -2,6 +2,7 @@ import type { Clock } from "./clock.ts";
 import { isPrivate } from "./place.ts";
 import { RoomApi } from "./room-api.ts";
 import { Problem, readProblem, withAdded } from "./problem.ts";
+import type { AudiencePolicy } from "./questions.ts";
 import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
 import type { Schema } from "./schema.ts";
@@ -67,7 +68,7 @@ export interface RoomDetails {
   startsAt?: string;
   repeat?: Pick<Repeat, "rule" | "timeZone">; // only for a new room
   askers?: string[];
-  policy?: { requests?: Asking; turnSeconds?: number };
+  policy?: { requests?: Asking; turnSeconds?: number } & AudiencePolicy;
   regions?: string[];
   visibility?: Visibility; // only for a new room
   admission?: Omit<AdmissionEdit, "visibility">; // only for a new private room
@@ -267,8 +268,8 @@ export class Api {
     return this.#json("POST", path, body);
   }
 
-  async #call(method: string, path: string, body?: unknown, base?: string): Promise<Response> {
-    const init: RequestInit = { method, signal: AbortSignal.timeout(timeoutMs), headers: { Accept: "application/json" } };
+  async #call(method: string, path: string, body?: unknown, base?: string, etag?: string): Promise<Response> {
+    const init: RequestInit = { method, signal: AbortSignal.timeout(timeoutMs), headers: { Accept: "application/json", ...(etag && { "If-None-Match": etag }) } };
     if (body !== undefined) {
       init.headers = { Accept: "application/json", "Content-Type": "application/json" };
       init.body = JSON.stringify(body);

@@ -52,7 +52,7 @@ export interface NextOccurrence {
 }
 
 /** Call asks the node at base, or the one that is used now. */
-type Call = (method: string, path: string, body?: unknown, base?: string) => Promise<Response>;
+type Call = (method: string, path: string, body?: unknown, base?: string, etag?: string) => Promise<Response>;
 
 /**
  * RoomApi is what people do in one room, as far as the room's record keeps it or answers from it. Each call rejects as Api's do;
@@ -69,6 +69,8 @@ export class RoomApi {
 
   /** send calls one of the room's routes and returns the response body. Parts that load on demand build their calls on it. */
   send = <T>(method: string, path: string, body?: unknown): Promise<T> => this.#json(path, method, body);
+  /** read gets one of the room's resources. The status is 304 if etag is still its tag. */
+  read = (path: string, etag = ""): Promise<Response> => this.#call("GET", this.#path + path, undefined, undefined, etag);
   end = (): Promise<void> => this.#do("POST", "/end");
   /** erase deletes what is known of a room that is over, for good. */
   erase = (): Promise<void> => this.#do("DELETE", "");
@@ -89,7 +91,7 @@ export class RoomApi {
   /** downloadToken returns a token that opens only the recording's audio files, for an hour. */
   downloadToken = async (): Promise<string> => (await this.#json<{ token: string }>("/recording/download-token", "POST")).token;
   /** attendance returns the attendance report of an ended room as a CSV file. */
-  attendance = async (): Promise<Blob> => (await this.#call("GET", `${this.#path}/attendance.csv`)).blob();
+  attendance = async (): Promise<Blob> => (await this.read("/attendance.csv")).blob();
   /** recorded returns the index of the recording, or of one of its interpretation channels. */
   recorded = (language = ""): Promise<Recorded> => this.#json<Recorded>(`/recording${language && `?lang=${encodeURIComponent(language)}`}`);
   /** editRecording trims it, names its chapters, or says who may hear it. */
@@ -192,7 +194,8 @@ export class RoomApi {
   }
 
   async #json<T>(path: string, method = "GET", body?: unknown): Promise<T> {
-    return (await (await this.#call(method, this.#path + path, body)).json()) as T;
+    const response = await this.#call(method, this.#path + path, body);
+    return (response.status === 204 ? undefined : await response.json()) as T;
   }
 
   async #do(method: string, path: string, body?: unknown): Promise<void> {

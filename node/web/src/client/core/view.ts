@@ -1,5 +1,6 @@
 import type { Json } from "./merge-patch.ts";
 import { mergePatch } from "./merge-patch.ts";
+import type { AudiencePolicy, CurrentQuestion, Poll, QuestionPolicy } from "./questions.ts";
 
 /** Who can find and enter a room. */
 export type Visibility = "public" | "unlisted" | "private";
@@ -26,6 +27,7 @@ export interface SpeakRequest {
   order: number;
   note?: string;
   bot?: boolean;
+  newGuest?: boolean;
 }
 
 /** How many ask to speak, and what is known of how long that takes. */
@@ -121,7 +123,7 @@ export interface View {
   participants: Record<string, Participant>;
   requests: Record<string, SpeakRequest>;
   removed: Record<string, Removal>;
-  policy?: { speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number };
+  policy?: { speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number } & AudiencePolicy;
   askers?: string[];
   startsAt?: string | null;
   cancelled?: boolean; // the room ended without having started
@@ -145,6 +147,9 @@ export interface View {
   bots?: Record<string, { name: string; separateVoices: boolean }>; // the connected bots, by user
   captions?: { languages: string[]; recognizer: boolean; url: boolean }; // set if the room has captions or is set up to receive them
   interpretation?: { languages: string[]; interpreters: Record<string, string> }; // interpreters maps users, also those off stage, to languages
+  questions?: { policy: QuestionPolicy; current?: CurrentQuestion }; // set if the room accepts written questions, or has done so
+  poll?: Poll; // the poll that everyone sees
+  polls?: number; // how many the room has had
   listeners?: number;
   backstage?: { until: string }; // set while the users on the stage of a scheduled room can hear each other
   handoff?: { room: string }; // the room to which the host sent the listeners at the end

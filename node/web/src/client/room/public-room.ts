@@ -4,12 +4,14 @@ import { Downlink } from "../core/downlink.ts";
 import { linkOf } from "../core/place.ts";
 import type { Emoji } from "../core/presence.ts";
 import { Problem, Said } from "../core/problem.ts";
+import type { Questions } from "../core/questions.ts";
 import { reuse } from "../core/reuse.ts";
 import { Store } from "../core/store.ts";
 import type { Role, View } from "../core/view.ts";
 import { onStage, outranks } from "../core/view.ts";
 import type { OpenRoomOptions } from "./open-room.ts";
 import { OpenRoom } from "./open-room.ts";
+import { QuestionClient } from "./questions.ts";
 import type { Auth, Gone } from "./session-state.ts";
 import type { Settings } from "./settings.ts";
 import { snapshotOf } from "./snapshot.ts";
@@ -28,6 +30,7 @@ const goneMessages: Record<Gone, string> = {
 /** PublicRoom implements the public Room interface. It is separate from OpenRoom so that our own page does not load it. */
 export class PublicRoom extends OpenRoom implements Room {
   readonly id: string;
+  readonly questions: Questions = new QuestionClient(this, () => this.#identify(this.#lifetime.signal));
   readonly #auth: Auth;
   readonly #applyRole: boolean;
   readonly #local = new Store({ poorDownlink: false, identifying: false });

@@ -130,6 +130,11 @@ export class Session implements SessionContext {
     return view?.state === "scheduled" && !(view.backstage && onStage(this.role));
   }
 
+  /** pass admits the user to a locked room at any node. It is "" unless the user was in the room when it was locked. */
+  get pass(): string {
+    return this.#pass;
+  }
+
   /** peer is the WebRTC connection that carries the room's audio, if there is one. */
   get peer(): RTCPeerConnection | undefined {
     return this.#player.peer;

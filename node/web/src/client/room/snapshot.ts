@@ -44,6 +44,8 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
       .sort(([, a], [, b]) => a.order - b.order)
       .map(([user, { name, note = "", bot = false }]) => ({ user, name, note, bot })),
     bots: Object.entries(view?.bots ?? {}).map(([user, { name, separateVoices }]) => ({ user, name, separateVoices })),
+    question: view?.questions?.current ?? null,
+    poll: view?.poll ?? null,
     user: session.me ?? null,
     role: session.role,
     muted: microphone !== "on" || view?.participants[session.me ?? ""]?.muted !== false,

@@ -5,7 +5,7 @@ import { Exits } from "../room/exits.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
-import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
+import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Question, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { Cancel } from "./schedule.tsx";
 
@@ -52,6 +52,7 @@ export function RoomSettings(props: StatusProps): JSX.Element {
     <div class="stack">
       <MenuItem icon={<Pencil />} label={text.host.edit} onClick={() => open({ is: "edit" })} />
       {view.rules && <MenuItem icon={<Book />} label={text.room.rules} onClick={() => open({ is: "rules" })} />}
+      <MenuItem icon={<Question />} label={text.questions.setUp} onClick={() => open({ is: "questions" })} />
       <MenuItem icon={<Timer />} label={text.turns.title} onClick={() => open({ is: "turns" })} />
       <MenuItem icon={<Subtitles />} label={text.captions.setUp} onClick={() => open({ is: "captions" })} />
       <MenuItem icon={<Globe />} label={text.interpretation.title} onClick={() => open({ is: "interpretation" })} />

@@ -33,7 +33,7 @@ export function Queue({ session, view, share }: { session: Session; view: View; 
       <ol>
         {requests.map((request) => (
           <li key={request.user}>
-            <Request session={session} user={request.user} name={request.name} bot={request.bot === true} note={request.note ?? ""} since={ago(request.at, now)} />
+            <Request session={session} user={request.user} name={request.name} bot={request.bot === true} newGuest={request.newGuest === true} note={request.note ?? ""} since={ago(request.at, now)} />
           </li>
         ))}
       </ol>
@@ -132,8 +132,8 @@ function Invited({ session, view }: { session: Session; view: View }): JSX.Eleme
   );
 }
 
-function Request(props: { session: Session; user: string; name: string; bot: boolean; note: string; since: string }): JSX.Element {
-  const { session, user, name, bot, note, since } = props;
+function Request(props: { session: Session; user: string; name: string; bot: boolean; newGuest: boolean; note: string; since: string }): JSX.Element {
+  const { session, user, name, bot, newGuest, note, since } = props;
   const [busy, run] = useBusy();
   return (
     <div class="request">
@@ -141,7 +141,7 @@ function Request(props: { session: Session; user: string; name: string; bot: boo
       <span class="request-words">
         <bdi class="request-name" translate={false}>{name}</bdi>
         <span class="soft">
-          <BotTag bot={bot} /> <bdi>{note || since}</bdi>
+          <BotTag bot={bot} /> {newGuest && <span class="tag">{text.queue.newGuest}</span>} <bdi>{note || since}</bdi>
         </span>
       </span>
       <button type="button" class="round quiet" disabled={busy} aria-label={text.queue.deny({ name })} title={text.queue.denyShort} onClick={() => void run(() => session.api.deny(user))}>

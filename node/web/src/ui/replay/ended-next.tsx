@@ -7,6 +7,7 @@ import { FollowButton } from "../shared/follow.tsx";
 import { HostLink } from "../shared/host-link.tsx";
 
 export { AttendanceDownload } from "./attendance.tsx";
+export { EndedQuestions } from "../questions/entry.tsx";
 export { ScheduleNext } from "./schedule-next.tsx";
 
 export const hostName = (view: View): string => view.participants[view.host]?.name || view.host;

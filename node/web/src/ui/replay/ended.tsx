@@ -29,6 +29,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && !playable && <next.ScheduleNext view={view} />}
       {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
+      {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
       {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
       {view.host === session.me && <Erase session={session} />}

@@ -14,10 +14,10 @@ import { day, span, text } from "../../text/text.ts";
 import { About } from "../shared/about.tsx";
 import { useDownloadToken } from "./download-token.ts";
 import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
-import { useApp, useBusy, useCopy, useStore } from "../shared/hooks.ts";
+import { useApp, useBusy, useCopy, useLater, useStore } from "../shared/hooks.ts";
 import { Back, Copy, icon, Share } from "../shared/icons.tsx";
 import { Legal } from "../shared/legal.tsx";
-import { useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
+import { type Playback, useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
 import { type Editor, Publishing, RecordingSettings } from "./editor.tsx";
 import { type Index, useIndex } from "./recording-index.ts";
 import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
@@ -229,6 +229,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
             share={(range) => share(passageOf(recorded, range))}
           />
         )}
+        {view.polls && <Polls session={session} {...parts} />}
         <ReplayLanguage session={session} languages={original.languages ?? []} playing={language} />
         <div class="actions centred">
           <button type="button" class="plain" onClick={() => share(momentOf(recorded, playback.position))}>
@@ -251,6 +252,12 @@ function Recording({ session, view, recorded, original, language, edition, edito
       </div>
     </>
   );
+}
+
+/** Polls loads the part that shows the room's polls. */
+function Polls(props: { session: Session; view: View; recorded: Recorded; playback: Playback }): JSX.Element | null {
+  const part = useLater(true, () => import("../questions/replay-polls.tsx"));
+  return part && <part.ReplayPolls {...props} />;
 }
 
 /** ReplayLanguage offers the recorded interpretation channels. The previous language plays until the chosen one has loaded. */

@@ -7,6 +7,7 @@ import { count, list, text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { icon } from "../shared/icons.tsx";
 import { Globe, Subtitles } from "../shared/menu-icons.tsx";
+import { QuestionsChip } from "../questions/entry.tsx";
 import { voiceReceivers } from "./bots.tsx";
 import { hasAgreed, recordingTitle } from "./recording.tsx";
 import type { StatusProps } from "./status.tsx";
@@ -25,6 +26,7 @@ export function Chips(props: StatusProps): JSX.Element {
   return (
     <>
       <RecordingChip {...props} />
+      <QuestionsChip {...props} />
       {props.view.interpretation && <LanguageChip {...props} />}
       <RecognizerChip {...props} />
       <BotsChip {...props} />

@@ -20,7 +20,7 @@ import { InterpretationSheet } from "../host/interpretation-setup.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
 import { LeaveSheet } from "./leave.tsx";
 import { Legal } from "../shared/legal.tsx";
-import { Bars, Book, Globe, Link, People, Person, Signal, Subtitles } from "../shared/menu-icons.tsx";
+import { Bars, Book, Globe, Link, People, Person, Question, Signal, Subtitles } from "../shared/menu-icons.tsx";
 import { MicrophoneSettings } from "../settings/microphone-settings.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
@@ -34,6 +34,7 @@ import { ShareSheet } from "./share.tsx";
 import { TurnsSheet } from "../host/turns-sheet.tsx";
 import { HostMenu, Moderation, RoomSettings } from "../host/menu.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
+import { QuestionSheets } from "../questions/entry.tsx";
 import { BotsSheet } from "./bots.tsx";
 import { RecordingSheet } from "./recording.tsx";
 import type { StatusProps } from "./status.tsx";
@@ -45,7 +46,7 @@ export { Queue } from "../host/queue.tsx";
 /** Which sheet lies over the room; one at a time. */
 export type Sheet =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" | "language" | "interpretation" }
-  | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" }
+  | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -70,6 +71,9 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
       return titled(text.host.own, <OwnSettings {...props} />);
     case "recording":
       return <RecordingSheet session={session} view={view} close={close} />;
+    case "questions":
+    case "poll":
+      return <QuestionSheets is={sheet.is} {...props} />;
     case "bots":
       return <BotsSheet {...props} />;
     case "recognizer":
@@ -145,6 +149,7 @@ function Menu(props: StatusProps): JSX.Element {
         <section class="stack" aria-labelledby="planned">
           <h3 id="planned">{text.host.title}</h3>
           {item(<Pencil />, text.host.edit, { is: "edit" })}
+          {item(<Question />, text.questions.setUp, { is: "questions" })}
           {item(<Subtitles />, text.captions.setUp, { is: "captions" })}
           {item(<Globe />, text.interpretation.title, { is: "interpretation" })}
           {session.role === "host" && <Cancel session={session} close={close} />}

@@ -13,6 +13,12 @@ type Reason = keyof typeof reasons;
 
 /** ReportSheet tells the operator of the mesh about a person, or about the room where there is none. */
 export function ReportSheet({ session, person, close }: { session: Session; person: { user: string; name: string } | null; close: () => void }): JSX.Element {
+  const title = person ? text.report.title({ name: person.name }) : text.report.room;
+  return <ReportForm title={title} report={(reason, note) => session.api.report(person?.user ?? null, reason, note)} close={close} />;
+}
+
+/** ReportForm asks for a reason and a note, and passes them to report. */
+export function ReportForm({ title, report, close }: { title: string; report: (reason: string, note: string) => Promise<{ id: string; room: string }>; close: () => void }): JSX.Element {
   const app = useApp();
   const [reason, setReason] = useState<Reason | null>(null);
   const [note, setNote] = useState("");
@@ -21,7 +27,7 @@ export function ReportSheet({ session, person, close }: { session: Session; pers
     event.preventDefault();
     if (!reason) return;
     const send = async (): Promise<void> => {
-      const { id, room } = await session.api.report(person?.user ?? null, reasons[reason], note.trim());
+      const { id, room } = await report(reasons[reason], note.trim());
       updateSentReports((all) => [...all, { id, room, at: Date.now() }]);
     };
     void run(send).then((done) => {
@@ -31,7 +37,7 @@ export function ReportSheet({ session, person, close }: { session: Session; pers
     });
   };
   return (
-    <Dialog title={person ? text.report.title({ name: person.name }) : text.report.room} close={close}>
+    <Dialog title={title} close={close}>
       <form class="form" onSubmit={submit}>
         <p class="soft">{text.report.lead}</p>
         <fieldset class="choice">
@@ -45,7 +51,7 @@ export function ReportSheet({ session, person, close }: { session: Session; pers
         </fieldset>
         <label class="field">
           <span>{text.report.note}</span>
-          <textarea rows={3} maxLength={2000} value={note} onInput={(event) => setNote(event.currentTarget.value)} />
+          <textarea rows={3} maxLength={1500} value={note} onInput={(event) => setNote(event.currentTarget.value)} />
         </label>
         <div class="actions">
           <button type="submit" class="primary" disabled={busy}>

@@ -143,6 +143,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           <PoorUplink session={session} view={view} />
           {recorded && <recorded.Consent session={session} view={view} />}
           <Turn session={session} view={view} />
+          {(view.questions?.current ?? view.poll) && <Spotlight session={session} view={view} />}
           <Pins session={session} view={view} queued={runs} />
         </header>
         <Stage session={session} view={view} choose={choose} />
@@ -158,6 +159,12 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
 function Upcoming(props: { session: Session; view: View }): JSX.Element | null {
   const part = useLater(true, () => import("../host/prepare.tsx"));
   return part && <part.Upcoming {...props} />;
+}
+
+/** Spotlight loads the current question and poll. Rooms without either never fetch its code. */
+function Spotlight(props: { session: Session; view: View }): JSX.Element | null {
+  const part = useLater(true, () => import("../questions/spotlight.tsx"));
+  return part && <part.Spotlight {...props} />;
 }
 
 /** Held warns that the room will end unless a host returns. */

@@ -22,12 +22,12 @@ export interface StatusProps {
 export function Status(props: StatusProps): JSX.Element {
   const { view, open } = props;
   const { mode } = view;
-  const more = useLater(!!(view.recording ?? view.bots ?? view.interpretation ?? view.captions?.recognizer), () => import("./chips.tsx"));
+  const more = useLater(!!(view.recording ?? view.bots ?? view.questions ?? view.interpretation ?? view.captions?.recognizer), () => import("./chips.tsx"));
   return (
     <div class="chips" role="group" aria-label={text.room.status}>
       {more && <more.Chips {...props} />}
       {view.locked && <Chip kind="lock" icon={<Lock />} label={text.room.locked} onClick={() => open({ is: "locked" })} />}
-      {(mode === "qa" || mode === "lecture" || mode === "rotation") && (
+      {((mode === "qa" && (view.questions?.policy ?? "off") === "off") || mode === "lecture" || mode === "rotation") && (
         <Chip kind="mode" icon={<Format />} label={text.modeChips[mode]} onClick={() => open({ is: "mode" })} />
       )}
     </div>

@@ -1,0 +1,1 @@
+import"./chunk-CGKZP5AJ.js";

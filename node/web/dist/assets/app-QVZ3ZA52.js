@@ -1,1 +1,0 @@
-import"./chunk-U42HVZ4N.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-SSMDQWEA.js";import"./chunk-VZWX5DYX.js";import"./chunk-IL5E4EQY.js";import"./chunk-PRQK422Y.js";import"./chunk-SSEKP7DF.js";import"./chunk-6MTUXFTK.js";import"./chunk-5KYOVHO7.js";import"./chunk-U42HVZ4N.js";export{a as Create};

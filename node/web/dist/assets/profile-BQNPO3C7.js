@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-U33GTZSH.js";import"./chunk-LCF6K3RR.js";import"./chunk-PRQK422Y.js";import"./chunk-6MTUXFTK.js";import"./chunk-VLECWNRF.js";import"./chunk-IQTJETEV.js";import"./chunk-U42HVZ4N.js";export{a as ProfileSheet};
