@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -76,6 +77,10 @@ func rollingUpgrade(t *testing.T, mesh *mesh) {
 	listen(1, room, upgrade(2)).wantComplete(t, "at an old node, while another is upgraded", 100)
 	listen(2, room, upgrade(1)).wantComplete(t, "at a new node with an old home, while another is upgraded", 100)
 
+	poll := `{"text":"Which?","options":["a","b"]}`
+	ada.at(mesh.urls[1]).call("POST", "/v1/rooms/"+room+"/polls", poll, http.StatusServiceUnavailable, nil)
+	ada.at(mesh.urls[1]).call("PATCH", "/v1/rooms/"+room, `{"policy":{"participation":"accounts"}}`, http.StatusServiceUnavailable, nil)
+
 	bob := newCaller(t, mesh.urls[1], "Bob")
 	other := bob.room("The other way round")
 	speak := terminal(t, "speak", mesh.urls[1]+"/r/"+other, "--token", bob.Token, "--tone", "660")
@@ -107,6 +112,10 @@ func rollingUpgrade(t *testing.T, mesh *mesh) {
 	}
 
 	// All nodes are new now.
+	until(t, "polls are available", func() bool {
+		status, _ := ada.at(mesh.urls[1]).ask("POST", "/v1/rooms/"+room+"/polls", "application/json", poll)
+		return status == http.StatusOK
+	})
 	for i := range regions {
 		drain(i, (i+1)%3)
 	}

@@ -38,7 +38,7 @@ func TestPageStatusChips(t *testing.T) {
 		l.sees("Good evening, and welcome.")
 		calm("with captions")
 		l.screen("status-captions-" + name)
-		for kind, want := range map[string]string{"rec": "It is kept for 30 days", "audio-language": "No interpreter on air", "bots": "Scribe", "mode": "Who can ask to speak"} {
+		for kind, want := range map[string]string{"rec": "It is kept for 30 days", "audio-language": "No interpreter on air", "bots": "Scribe", "questions": "Unanswered"} {
 			l.clickOn(`//button[contains(@class, "chip ` + kind + `")]`)
 			l.until("sees the sheet of "+kind, `document.querySelector("dialog")?.innerText.includes("`+want+`")`, patience)
 			l.closes()

@@ -1,6 +1,6 @@
 // Command figures measures Rotunda against its goals and prints a line for each: name, value, target. It runs the built
 // binary as real processes on loopback and the Go benchmarks of the checkout, one thing at a time, and writes the table into
-// docs/internals/performance.md. Named groups (idle, nearby, enforcement, edges, crowded, conversations, small, large, faraway, hands, finish, reactions, page, benchmarks) are measured alone; the table keeps its other lines.
+// docs/internals/performance.md. Named groups (idle, nearby, enforcement, edges, crowded, conversations, small, large, faraway, hands, votes, finish, reactions, page, benchmarks) are measured alone; the table keeps its other lines.
 //
 // Figures are measurements, never tests: a busy machine makes them worse, and nothing fails.
 package main
@@ -44,7 +44,7 @@ func run(ctx context.Context) error {
 		name    string
 		measure func(context.Context, string) ([]figure, error)
 	}{{"idle", idle}, {"nearby", inMesh(nearby)}, {"enforcement", inMesh(enforcement)},
-		{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"crowded", crowded}, {"conversations", conversations}, {"small", smallRooms}, {"large", largeRooms}, {"faraway", faraway}, {"hands", hands}, {"finish", roomEnd}, {"reactions", reactions}, {"page", page}, {"benchmarks", benchmarks}, {"soak", soak}} {
+		{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"crowded", crowded}, {"conversations", conversations}, {"small", smallRooms}, {"large", largeRooms}, {"faraway", faraway}, {"hands", hands}, {"votes", votes}, {"finish", roomEnd}, {"reactions", reactions}, {"page", page}, {"benchmarks", benchmarks}, {"soak", soak}} {
 		if wanted := slices.Contains(named, group.name); !wanted && (len(named) > 0 || group.name == "soak") {
 			continue
 		}

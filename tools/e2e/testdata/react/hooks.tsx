@@ -4,7 +4,7 @@ import { flushSync } from "react-dom";
 import { createRoot, hydrateRoot } from "react-dom/client";
 import { renderToString } from "react-dom/server";
 import type { Options, Room } from "rotunda-client";
-import { useLevel, useRoom, useRoomEvent, useRoomState } from "rotunda-client/react";
+import { useLevel, usePoll, useQuestions, useRoom, useRoomEvent, useRoomState } from "rotunda-client/react";
 import Guide from "./Guide.tsx";
 
 declare global {
@@ -41,6 +41,7 @@ function Probe({ link, options, onEvent }: Props) {
     <>
       <Title room={room} />
       <Level room={room} />
+      <Audience room={room} />
     </>
   );
 }
@@ -52,6 +53,13 @@ const Title = memo(({ room }: { room: Room | null }) => {
 
 function Level({ room }: { room: Room | null }) {
   renders.levels.add(useLevel(room));
+  return null;
+}
+
+let audience: { list: ReturnType<typeof useQuestions>; poll: ReturnType<typeof usePoll> };
+
+function Audience({ room }: { room: Room | null }) {
+  audience = { list: useQuestions(room, { order: "top" }), poll: usePoll(room) };
   return null;
 }
 
@@ -96,8 +104,19 @@ async function run({ first, second, host, other }: Fixture): Promise<void> {
   check("only the latest listener is called", !calls.includes("stale"));
   check("other state and the level do not render the title", renders.title === titleRenders);
 
+  await room.api.edit({ policy: { questions: "automatic" } });
+  const { id } = await room.questions.ask("Why?");
+  await room.questions.vote(id);
+  await room.questions.show(id);
+  await until("the question is listed and shown", () => audience.list.questions[0]?.votes === 1 && room.state.question?.text === "Why?");
+  await room.questions.openPoll({ text: "Which?", options: ["East", "West"] });
+  await until("the poll is open", () => audience.poll.poll !== null);
+  await audience.poll.vote(1);
+  await until("the vote counts", () => audience.poll.choice === 1 && audience.poll.poll?.counts?.join() === "0,1");
+
   render({ link: second, options: { token: host } });
   await shows("Second");
+  check("another room has no questions and no vote", audience.list.questions.length === 0 && audience.poll.choice === null);
   await until("only the second room is open", () => testOpen().sort().join() === "feed,room");
 
   const hostId = seen.user;
