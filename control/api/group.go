@@ -26,7 +26,7 @@ const (
 	// presencePause is the pause after a presence event, as a multiple of the time that it took to send. It limits the CPU share
 	// of presence in a large room.
 	presencePause = 10
-	// writeBatch is how many readers are written to before yielding, so that they do not crowd out the audio.
+	// writeBatch is the number of readers to write to before yielding, so that they do not crowd out the audio.
 	writeBatch = 256
 )
 

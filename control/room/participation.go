@@ -23,7 +23,7 @@ var (
 	// ErrAccountRequired is the ErrForbidden of a guest in a room that admits only accounts to take part.
 	ErrAccountRequired = fmt.Errorf("only signed-in users may take part: %w", ErrForbidden)
 	// ErrNewGuest is the ErrForbidden of a guest whose identity is too new to take part.
-	ErrNewGuest = fmt.Errorf("new guests may not take part: %w", ErrForbidden)
+	ErrNewGuest = fmt.Errorf("new guests may not take part%.0w", ErrForbidden)
 )
 
 // newGuestWait returns how much longer a counts as a new guest. The result is not positive for any other user.
@@ -47,7 +47,7 @@ func (s *State) CheckParticipation(now time.Time, a Actor) error {
 	case policy == ParticipationAccounts:
 		return ErrAccountRequired
 	case policy == ParticipationEstablished && wait > 0:
-		return fmt.Errorf("try again in %d min: %w", (wait+time.Minute-1)/time.Minute, ErrNewGuest)
+		return fmt.Errorf("%w for another %d min", ErrNewGuest, (wait+time.Minute-1)/time.Minute)
 	}
 	return nil
 }

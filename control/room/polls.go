@@ -130,7 +130,7 @@ func (c OpenPoll) decide(d *draft) error {
 			return err
 		}
 		if slices.Contains(p.Options, option) {
-			return fmt.Errorf("options: %w: two are the same", ErrInvalid)
+			return fmt.Errorf("options: %w: each option must be different", ErrInvalid)
 		}
 		p.Options = append(p.Options, option)
 	}

@@ -152,6 +152,26 @@ func TestQuestionFromAskingToChapter(t *testing.T) {
 }
 
 // Listeners vote at three nodes and an edge. One node fails meanwhile, and its users repeat their votes elsewhere, with another choice.
+func TestAskingTheSameQuestionAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, us, eu, ap := threeContinents(t)
+		ada, bob := us.Guest("ada"), eu.Guest("bob")
+		p := panel{t, ada.CreateRoomWith(`{"title":"Tides","policy":{"questions":"automatic"}}`)}
+		named := p.ask(bob, "Why?", false)
+		p.expect(bob, http.StatusConflict, "POST", "/questions", `{"text":"Why?","anonymous":true}`)
+		p.expect(bob, http.StatusNoContent, "DELETE", "/questions/"+named.ID, "")
+		time.Sleep(15 * time.Second)
+		hidden := p.ask(bob, "Why?", true)
+		if retried := p.ask(bob.At(ap), "Why?", true); hidden.ID == named.ID || retried.ID != hidden.ID {
+			t.Errorf("the IDs are %s, %s after the removal and %s for its retry", named.ID, hidden.ID, retried.ID)
+		}
+		if got := p.list(eu.Guest("cyd"), "").Questions; len(got) != 1 || got[0].Name != "" {
+			t.Errorf("a listener sees %+v, want one question without a name", got)
+		}
+	})
+}
+
 func TestEachVoteCountsOnce(t *testing.T) {
 	t.Parallel()
 	for name, victim := range map[string]int{"the home is killed": 0, "another node is killed": 2} {

@@ -16,7 +16,7 @@ const (
 	writeInterval = 50 * time.Millisecond
 	// queueMax is how many requests may wait in a batcher. Further ones are refused.
 	queueMax = 16_384
-	// wakeBatch is how many requests are woken before yielding, so that they do not crowd out the audio.
+	// wakeBatch is the number of requests to wake before yielding, so that they do not crowd out the audio.
 	wakeBatch = 32
 	// submitTimeout is how long a request waits for its write.
 	submitTimeout = 10 * time.Second

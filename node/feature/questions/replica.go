@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// changedMax is how many changed keys a replica remembers. Beyond that, it reads the whole table again.
+	// changedMax limits the changed keys that a replica remembers. Beyond that, it reads the whole table again.
 	changedMax = 10_000
 	// readRetry is the pause after a failed read.
 	readRetry = 500 * time.Millisecond

@@ -2,6 +2,7 @@ package questions
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 
@@ -25,7 +26,7 @@ func (a *routes) registerModeration() {
 	api.Register(a, operation("showQuestion", http.MethodPost, questionPath+"/show", "Show a question to everyone",
 		"Approves the question, and makes it the room's current question. "+hostsOnly), a.show)
 	api.Register(a, operation("inviteQuestionAuthor", http.MethodPost, questionPath+"/invite", "Invite a question's author to speak",
-		"Everyone can see an invitation, so it can reveal an author whose name is hidden. "+hostsOnly), a.invite)
+		"Everyone can see the invited user's ID at once, so this reveals an author whose name is hidden. "+hostsOnly), a.invite)
 	api.Register(a, operation("answerQuestion", http.MethodPost, questionPath+"/answer", "Mark a question as answered",
 		"Adds a chapter to the replay. It starts when the question was shown, or now if it is not the current question. "+hostsOnly), a.answer)
 	api.Register(a, operation("hideQuestion", http.MethodDelete, "/v1/rooms/{room}/current-question", "Stop showing the current question",
@@ -123,7 +124,7 @@ func (a *routes) remove(ctx context.Context, in *QuestionCall) (*struct{}, error
 		case q.ID != "" && (c.seesAll() || c.wrote(q)):
 			return q.WithStatus(board.Removed, a.cfg.Now()), nil
 		case q.Public():
-			return q, errNotHost
+			return q, fmt.Errorf("only its author, the host or a co-host can remove a question: %w", room.ErrForbidden)
 		}
 		return q, board.ErrUnknown
 	}})

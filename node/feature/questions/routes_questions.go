@@ -183,10 +183,11 @@ func (a *routes) page(b *board.Board, c caller, in *listCall) questionList {
 
 var idLetters = base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
 
-// questionID is the same for each attempt to ask a question. Its key is the log's ID, so that no listener can test who asked.
-func (a *routes) questionID(c caller, text string) room.QuestionID {
+// questionID is the same for each attempt to ask a question. removals is the number of times that the user's question with this
+// text has been removed. The key is the log's ID, so that no listener can test who asked.
+func (a *routes) questionID(c caller, text string, removals int) room.QuestionID {
 	mac := hmac.New(sha256.New, []byte(a.sv.host.Log.ID()))
-	fmt.Fprintf(mac, "question %s %s %s", c.state.ID, c.claims.User, text)
+	fmt.Fprintf(mac, "question %s %s %d %s", c.state.ID, c.claims.User, removals, text)
 	return room.QuestionID(idLetters.EncodeToString(mac.Sum(nil)[:10]))
 }
 
@@ -208,26 +209,36 @@ func (a *routes) ask(ctx context.Context, in *askCall) (*api.BodyOf[questionBody
 	}
 	now := a.cfg.Now().UTC().Truncate(time.Millisecond)
 	q := board.Question{
-		ID: a.questionID(c, text), Status: board.Pending, At: now, User: c.claims.User, Name: sanitize.Name(c.claims.Name),
+		Status: board.Pending, At: now, User: c.claims.User, Name: sanitize.Name(c.claims.Name),
 		Anonymous: in.Body.Anonymous, NewGuest: !c.host && c.state.IsNewGuest(now, c.actor), Text: text,
 	}
 	if c.host || c.state.QuestionPolicy() == room.QuestionsAutomatic {
-		q = q.WithStatus(board.Approved, now)
+		q.Status, q.Published = board.Approved, now
 	}
-	q, err = r.edit(ctx, &edit{id: q.ID, change: func(stored board.Question, unsaved []board.Question) (_ board.Question, err error) {
-		switch {
-		case stored.Status == board.Removed:
-			return stored, fmt.Errorf("this question was removed: %w", room.ErrConflict)
-		case stored.Exists():
+	for removals := range board.UserQuestionsMax {
+		q.ID = a.questionID(c, text, removals)
+		switch stored, err := r.insert(ctx, q, c.host); {
+		case err != nil:
+			return nil, err
+		case !stored.Exists():
+		case stored.Anonymous != q.Anonymous:
+			return nil, fmt.Errorf("you have already asked this question; remove it before you change whether it shows your name: %w", room.ErrConflict)
+		default:
+			return r.respond(c, stored), nil
+		}
+	}
+	return nil, fmt.Errorf("this question was removed too often: %w", room.ErrConflict)
+}
+
+// insert stores q unless there is a question with its ID, and returns the stored one. exempt lifts the limits of one user.
+func (r *replica) insert(ctx context.Context, q board.Question, exempt bool) (board.Question, error) {
+	return r.edit(ctx, &edit{id: q.ID, change: func(stored board.Question, unsaved []board.Question) (_ board.Question, err error) {
+		if stored.ID != "" {
 			return stored, nil
 		}
-		r.with(func(b *board.Board) { err = b.Admit(q, unsaved, c.host) })
+		r.with(func(b *board.Board) { err = b.Admit(q, unsaved, exempt) })
 		return q, err
 	}})
-	if err != nil {
-		return nil, err
-	}
-	return r.respond(c, q), nil
 }
 
 func (a *routes) upvote(ctx context.Context, in *QuestionCall, up bool) (*api.BodyOf[questionBody], error) {

@@ -19,7 +19,7 @@ const (
 	// countFallback is how long the totals may lag before a node other than the room's home updates them. Each node adds up to
 	// countJitter, so that few try at once.
 	countFallback, countJitter = 700 * time.Millisecond, 300 * time.Millisecond
-	// sealedTimeout is how long a node has to record the result of a poll that it has sealed, before others do.
+	// sealedTimeout is the time after which other nodes record the result of a sealed poll, if the closing node has not.
 	sealedTimeout = 3 * time.Second
 	// tendEvery is how often a replica looks for questions to remove, and for a poll to count.
 	tendEvery = 500 * time.Millisecond

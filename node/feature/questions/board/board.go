@@ -33,7 +33,7 @@ type Board struct {
 type entry struct {
 	Question
 	version int64
-	folded  string // the text and the name, as searches compare them
+	search  string // the text and the name, as searches compare them
 	votes   *tally
 }
 
@@ -63,7 +63,7 @@ func (b *Board) Put(q Question, version int64) {
 	if e.Published.IsZero() && !q.Published.IsZero() {
 		b.published = append(b.published, e)
 	}
-	e.Question, e.version, e.folded = q, version, sanitize.Fold(q.Text+" "+q.Name)
+	e.Question, e.version, e.search = q, version, sanitize.Fold(q.Text+" "+q.Name)
 	b.statuses[q.Status]++
 	b.changes++
 	b.unsorted = true

@@ -47,7 +47,7 @@ type Query struct {
 func (b *Board) List(now time.Time, q Query) iter.Seq[Question] {
 	b.refresh(now)
 	search := sanitize.Fold(q.Search)
-	matches := func(e *entry) bool { return e.Status == q.Status && strings.Contains(e.folded, search) }
+	matches := func(e *entry) bool { return e.Status == q.Status && strings.Contains(e.search, search) }
 	order, fresh := slices.All(b.byVotes), []*entry(nil)
 	switch q.Order {
 	case Newest:
