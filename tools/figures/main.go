@@ -40,6 +40,9 @@ func run(ctx context.Context) error {
 	}
 	var all []figure
 	named := os.Args[1:]
+	if slices.Equal(named, []string{pollArgument}) {
+		return printPoll(ctx, root)
+	}
 	for _, group := range []struct {
 		name    string
 		measure func(context.Context, string) ([]figure, error)

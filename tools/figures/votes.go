@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -33,14 +35,14 @@ const (
 
 // votesResult is the result of one poll.
 type votesResult struct {
-	took          time.Duration // until the last vote is acknowledged
-	seen, mute    time.Duration // from the last vote until the last listener has the result; p99 of mutes
-	miscounted    int
-	lost, packets int64
+	Took          time.Duration // until the last vote is acknowledged
+	Seen, Mute    time.Duration // from the last vote until the last listener has the result; p99 of mutes
+	Miscounted    int
+	Lost, Packets int64
 }
 
 // votes measures a poll of 10,000 listeners on three nodes, one of which is killed while they vote.
-func votes(ctx context.Context, root string) ([]figure, error) {
+func votes(ctx context.Context, _ string) ([]figure, error) {
 	var took, seen, mutes []time.Duration
 	var total votesResult
 	runs, err := number("RUNS", votesRuns)
@@ -48,23 +50,59 @@ func votes(ctx context.Context, root string) ([]figure, error) {
 		return nil, err
 	}
 	for range runs {
-		r, err := runPoll(ctx, root)
+		r, err := pollInChild(ctx)
 		if err != nil {
 			return nil, err
 		}
-		took, seen, mutes = append(took, r.took), append(seen, r.seen), append(mutes, r.mute)
-		total.miscounted, total.lost, total.packets = total.miscounted+r.miscounted, total.lost+r.lost, total.packets+r.packets
+		took, seen, mutes = append(took, r.Took), append(seen, r.Seen), append(mutes, r.Mute)
+		total.Miscounted, total.Lost, total.Packets = total.Miscounted+r.Miscounted, total.Lost+r.Lost, total.Packets+r.Packets
 	}
 	spread := func(all []time.Duration) string {
 		return fmt.Sprintf("median of %d runs (%.0f to %.0f)", runs, percentile(all, 0), percentile(all, 1))
 	}
 	return []figure{
 		{"poll: 10,000 votes within 5 s while a node is killed: last vote until all see the result", fmt.Sprintf("%.0f ms", percentile(seen, .5)), "≤ 2 s, each vote counts once",
-			fmt.Sprintf("%s; %d votes miscounted; the last is acknowledged after %.1f s, because three nodes and 10,000 clients with event feeds share two cores",
-				spread(seen), total.miscounted, percentile(took, .5)/1000)},
+			fmt.Sprintf("%s; %d votes miscounted; the last is acknowledged after %.1f s, because three nodes and 10,000 clients with event feeds share two cores; those clients have a lower priority",
+				spread(seen), total.Miscounted, percentile(took, .5)/1000)},
 		{"poll: mute to last packet during the votes, p99", fmt.Sprintf("%.0f ms", percentile(mutes, .5)), "≤ 100 ms, no audio lost",
-			fmt.Sprintf("%s of three mutes each; %d listeners with audio at the other two nodes lost %d of %d packets", spread(mutes), votersHearing, total.lost, total.packets)},
+			fmt.Sprintf("%s of three mutes each; %d listeners with audio at the other two nodes lost %d of %d packets", spread(mutes), votersHearing, total.Lost, total.Packets)},
 	}, nil
+}
+
+// pollArgument makes the program run one poll and print its result.
+const pollArgument = "--one-poll"
+
+// pollInChild runs one poll in a new process, because a process cannot raise its priority again.
+func pollInChild(ctx context.Context) (r votesResult, err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return r, err
+	}
+	child := exec.CommandContext(ctx, self, pollArgument)
+	child.Stderr, child.Cancel = os.Stderr, func() error { return child.Process.Signal(os.Interrupt) }
+	out, err := child.Output()
+	if err != nil {
+		return r, err
+	}
+	return r, json.Unmarshal(out, &r)
+}
+
+func printPoll(ctx context.Context, root string) error {
+	r, err := runPoll(ctx, root)
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(os.Stdout).Encode(r)
+}
+
+// lowerPriority lets the other processes run before this one. Real voters do not take CPU time from the nodes.
+func lowerPriority() error {
+	threads, _ := os.ReadDir("/proc/self/task") // only Linux has a priority for each thread
+	for _, thread := range threads {
+		id, _ := strconv.Atoi(thread.Name())
+		_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, 10) // the thread may have ended
+	}
+	return syscall.Setpriority(syscall.PRIO_PROCESS, 0, 10)
 }
 
 func runPoll(ctx context.Context, root string) (r votesResult, err error) {
@@ -94,28 +132,28 @@ func runPoll(ctx context.Context, root string) (r votesResult, err error) {
 	path := "/v1/rooms/" + room
 	before, err1 := m.nodes[0].histogram(ctx, "rotunda_enforcement_seconds")
 	err2 := pause(ctx, 8*time.Second) // the listeners join
-	if err := errors.Join(err1, err2, host.call(ctx, "POST", path+"/polls", map[string]any{"text": "Which?", "options": []string{"a", "b", "c", "d"}}, nil)); err != nil {
+	if err := errors.Join(err1, err2, lowerPriority(), host.call(ctx, "POST", path+"/polls", map[string]any{"text": "Which?", "options": []string{"a", "b", "c", "d"}}, nil)); err != nil {
 		return r, err
 	}
 	var polling errgroup.Group
 	polling.Go(func() error { return muteEachSecond(ctx, host, path) })
-	polling.Go(func() (err error) { r.took, r.seen, err = audience.vote(ctx, m.nodes[2].pid); return err })
+	polling.Go(func() (err error) { r.Took, r.Seen, err = audience.vote(ctx, m.nodes[2].pid); return err })
 	var closed struct{ Poll struct{ Counts []int } }
 	if err := errors.Join(polling.Wait(), host.call(ctx, "POST", path+"/polls/1/close", nil, &closed), hearing.Wait()); err != nil {
 		return r, err
 	}
 	for _, n := range closed.Poll.Counts {
-		r.miscounted += max(n-voters/pollOptions, voters/pollOptions-n)
+		r.Miscounted += max(n-voters/pollOptions, voters/pollOptions-n)
 	}
 	for _, h := range heard {
-		r.lost, r.packets = r.lost+h.Lost, r.packets+int64(h.Packets)+h.Lost
+		r.Lost, r.Packets = r.Lost+h.Lost, r.Packets+int64(h.Packets)+h.Lost
 	}
 	after, err := m.nodes[0].histogram(ctx, "rotunda_enforcement_seconds")
 	if err != nil {
 		return r, err
 	}
 	p99, _ := after.since(before).quantile(.99)
-	r.mute = time.Duration(p99 * float64(time.Second))
+	r.Mute = time.Duration(p99 * float64(time.Second))
 	return r, nil
 }
 
