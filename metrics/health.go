@@ -16,7 +16,8 @@ type Health struct {
 	Silence         *Counter
 	SilentJoins     *Counter
 
-	view *viewCollector
+	view         *viewCollector
+	dependencies *dependencyCollector
 }
 
 func newHealth(f factory) Health {
@@ -27,8 +28,9 @@ func newHealth(f factory) Health {
 		Silence:         f.counter("rotunda_listener_silence_seconds_total", "Time that listeners have spent in rotunda_listeners_silent, summed over listeners. It grows while the silence lasts."),
 		SilentJoins:     f.counter("rotunda_joins_silent_total", "Listeners who joined successfully but did not receive the room within 5 s. They also count as ok in rotunda_joins_total."),
 		view:            &viewCollector{},
+		dependencies:    &dependencyCollector{},
 	}
-	f.r.MustRegister(h.view)
+	f.r.MustRegister(h.view, h.dependencies)
 	return h
 }
 

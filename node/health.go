@@ -12,6 +12,7 @@ import (
 	"rotunda/cascade/clock"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
+	"rotunda/internal/dependency"
 	"rotunda/metrics"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
@@ -91,7 +92,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}
 	degraded = append(degraded, n.certs.Faults(time.Now())...)
-	degraded = slices.Concat(degraded, n.machineWarnings(), n.storageWarnings())
+	degraded = slices.Concat(degraded, n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())
 	if len(degraded) > 0 {
 		body["degraded"] = strings.Join(degraded, "; ")
 	}
@@ -118,10 +119,10 @@ func logErrorDetail(err error) string {
 	return strings.TrimSuffix(text, ": "+context.DeadlineExceeded.Error())
 }
 
-// healthz reports that the process is alive, and any problems of its machine.
+// healthz reports that the process is alive, any problems of its machine, and the status of its dependencies.
 func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
-	body := map[string]any{"ok": true}
-	if warnings := n.machineWarnings(); len(warnings) > 0 {
+	body := map[string]any{"ok": true, "dependencies": append([]dependency.Status{}, n.dependencies.All()...)}
+	if warnings := slices.Concat(n.machineWarnings(), n.dependencies.Warnings()); len(warnings) > 0 {
 		body["degraded"] = strings.Join(warnings, "; ")
 	}
 	httpserver.JSON(w, http.StatusOK, body)
@@ -159,14 +160,14 @@ func skewWarning(skew time.Duration) string {
 // Status implements feature.Node.
 func (n *Node) Status() feature.Status {
 	leaves, uncertified := n.certs.Status()
-	warnings := slices.Concat(n.machineWarnings(), uncertified, n.storageWarnings())
+	warnings := slices.Concat(n.machineWarnings(), n.dependencies.Warnings(), uncertified, n.storageWarnings())
 	if split := n.peers.Split(); len(split.Others) > 0 {
 		warnings = append(warnings, split.String())
 	}
 	if problem := n.logStorageProblem(); problem != "" {
 		warnings = append(warnings, problem)
 	}
-	return feature.Status{Began: n.began, Certificates: leaves, Warnings: warnings}
+	return feature.Status{Began: n.began, Certificates: leaves, Dependencies: n.dependencies.All(), Warnings: warnings}
 }
 
 // publishHealth passes this node's health to gossip, and its view of the mesh to the metrics.

@@ -24,6 +24,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/outbox"
+	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
 	"rotunda/metrics"
 	"rotunda/node/certs"
@@ -66,22 +67,23 @@ type Node struct {
 	began   time.Time
 	ready   chan struct{} // closed when the node serves rooms
 
-	certs      *certs.Store
-	isEdge     bool                // according to the certificate at startup
-	regionKeys identity.RegionKeys // empty if this node serves no restricted rooms
-	sockets    sockets
-	media      *media.Server
-	mesh       *cascade.Mesh
-	uplink     *edge.Uplink // nil on a core node
-	monitor    *cascade.Monitor
-	floods     floods.Floods
-	jobs       *jobstatus.Board
-	reserve    *outbox.Reserve // disk space for offline decisions
-	unique     *membership.Uniqueness
-	members    *membership.Members
-	peers      *membership.Peers
-	drain      *drain.Drainer
-	joins      *joins.Service
+	certs        *certs.Store
+	isEdge       bool                // according to the certificate at startup
+	regionKeys   identity.RegionKeys // empty if this node serves no restricted rooms
+	sockets      sockets
+	media        *media.Server
+	mesh         *cascade.Mesh
+	uplink       *edge.Uplink // nil on a core node
+	monitor      *cascade.Monitor
+	floods       floods.Floods
+	jobs         *jobstatus.Board
+	dependencies *dependency.Board
+	reserve      *outbox.Reserve // disk space for offline decisions
+	unique       *membership.Uniqueness
+	members      *membership.Members
+	peers        *membership.Peers
+	drain        *drain.Drainer
+	joins        *joins.Service
 
 	reloading sync.Mutex               // serializes reloads with each other and with the start of the services
 	settings  atomic.Pointer[settings] // replaced by each successful reload
@@ -98,7 +100,8 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 		reserve: outbox.NewReserve(filepath.Join(cfg.Data, "spare")),
 	}
 	n.metrics.SetRegion(string(cfg.Region))
-	n.jobs = jobstatus.New(n.logAvailable)
+	n.jobs, n.dependencies = jobstatus.New(n.logAvailable), new(dependency.Board)
+	n.metrics.SetDependencies(n.dependencies)
 	var err error
 	if n.certs, err = certs.Open(cfg, n.env.Network, n.metrics, n.logger); err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/peercall"
 	"rotunda/metrics"
@@ -40,6 +41,9 @@ type Definition struct {
 	// Check reads the files that the feature's configuration names, and returns the problems that would prevent a start.
 	// It may be nil.
 	Check func(config.Config) config.Problems
+	// Probes returns a probe for each outside service that a valid configuration gives the feature. "rotunda doctor" runs them
+	// without a node. It may be nil.
+	Probes func(config.Config, env.Env) []dependency.Probe
 	// Open creates the feature. The node calls it once, after it has opened the control log and before it serves. Open
 	// starts no goroutine.
 	Open func(*Host) (Feature, error)
@@ -106,10 +110,11 @@ type Host struct {
 	// RegionSecret is known only in this node's region. It is nil if the node serves no restricted rooms.
 	RegionSecret []byte
 
-	Tasks   *tasks.Tasks     // for work that outlives a request
-	Jobs    *jobstatus.Board // receives the results of maintenance, for health checks
-	Metrics *metrics.Set
-	Logger  *slog.Logger
+	Tasks        *tasks.Tasks      // for work that outlives a request
+	Jobs         *jobstatus.Board  // receives the results of maintenance, for health checks
+	Dependencies *dependency.Board // receives the results of requests to outside services
+	Metrics      *metrics.Set
+	Logger       *slog.Logger
 
 	Features Set // complete once every feature is open, so do not use it in Definition.Open
 }
@@ -138,6 +143,7 @@ type LogMember struct {
 type Status struct {
 	Began        time.Time
 	Certificates []certs.Leaf
+	Dependencies []dependency.Status
 	Warnings     []string
 }
 
