@@ -3,6 +3,7 @@ package metrics
 import (
 	"flag"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"regexp"
@@ -11,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"rotunda/internal/dependency"
 )
 
 const referenceFile = "../docs/reference/metrics.md"
@@ -41,7 +44,8 @@ func reference(t *testing.T) (page string, signatures []string) {
 	s.Members("eu-west", "alive").Set(1) // metrics with a region label appear on first use
 	s.LinkRTT("eu-west").Set(.08)
 	s.PeerBytes("eu-west").Inc()
-	s.SetRegion("eu-west")
+	s.SetPlace("fra-1", "eu-west")
+	s.SetDependencies(sampleDependencies())
 	s.SetView(sampleView)
 	families, err := s.registry.Gather()
 	if err != nil {
@@ -109,4 +113,11 @@ func TestReference(t *testing.T) {
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Errorf("%s is stale; run make reference (-want +got):\n%s", referenceFile, diff)
 	}
+}
+
+func sampleDependencies() *dependency.Board {
+	b := new(dependency.Board)
+	b.Record(dependency.Bucket, "", nil)
+	b.Record(dependency.Bucket, "", io.EOF)
+	return b
 }

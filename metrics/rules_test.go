@@ -19,7 +19,8 @@ func TestRulesNameWhatIsThere(t *testing.T) {
 	set.Members("eu", "alive").Set(1) // there once there are others
 	set.LinkRTT("eu").Set(1)
 	set.PeerBytes("eu").Inc()
-	set.SetRegion("eu")
+	set.SetPlace("fra-1", "eu")
+	set.SetDependencies(sampleDependencies())
 	set.SetView(sampleView)
 	families, err := set.registry.Gather()
 	if err != nil {

@@ -54,9 +54,9 @@ type Set struct {
 	Push       Push
 	Recognizer Recognizer
 
-	members *byRegion[*GaugeVec]
-	linkRTT *byRegion[*Gauge]
-	region  *prometheus.GaugeVec
+	members    *byRegion[*GaugeVec]
+	linkRTT    *byRegion[*Gauge]
+	id, region *prometheus.GaugeVec
 
 	Health
 
@@ -163,7 +163,7 @@ func New(version, revision string) *Set {
 		ConfigLoaded:   f.gauge("rotunda_config_reload_success_timestamp_seconds", "Time of the last successful configuration load, as Unix time.", nil),
 		Listeners:      f.gauge("rotunda_listeners", "Media sessions on this node that receive audio.", nil),
 		Speakers:       f.gauge("rotunda_speakers", "Media sessions on this node that send audio.", nil),
-		Joins:          f.counters("rotunda_joins_total", "Requests for a media session, by result.", "result", joinResults),
+		Joins:          f.counters("rotunda_joins_total", "Requests for a media session, by result, except those of the probe. A WebRTC session counts as ok when it connects, and as failed if it never does.", "result", joinResults),
 		JoinTime:       f.histogram("rotunda_join_seconds", "Time from a listener's session request to its first audio packet.", joinBuckets),
 		IngestPackets:  f.counter("rotunda_ingest_packets_total", "RTP packets received from speakers."),
 		IngestDropped:  f.counters("rotunda_ingest_dropped_total", "RTP packets from speakers that were dropped, by reason.", "reason", ingestDrops),
@@ -240,14 +240,18 @@ func (s *Set) ofEgress(f factory) {
 func (s *Set) ofPlacement(f factory) {
 	s.Transports = f.gauges("rotunda_sessions", "Connected media sessions on this node, by transport.", "transport", transports)
 	s.Moves = f.counters("rotunda_moves_total", "Media sessions that moved to this node because it is nearer (nearer), the previous node sent them (sent) or failed (failed), or GeoIP redirected them (geoip).", "reason", MoveReasons())
+	s.id = f.gaugeVec("rotunda_node_id", "Always 1; the label is this node's ID.", "node")
 	s.region = f.gaugeVec("rotunda_node_info", "Always 1; the label is this node's region.", "region")
 }
 
 // MoveReasons returns the values of the label reason of rotunda_moves_total.
 func MoveReasons() []string { return []string{"nearer", "sent", "failed", "geoip"} }
 
-// SetRegion exports the node's own region, so that queries can group other metrics by it.
-func (s *Set) SetRegion(region string) { s.region.WithLabelValues(region).Set(1) }
+// SetPlace exports the node's own ID and region, so that queries and alerts can name them.
+func (s *Set) SetPlace(id, region string) {
+	s.id.WithLabelValues(id).Set(1)
+	s.region.WithLabelValues(region).Set(1)
+}
 
 // ofRecordings adds what a node says of the recordings that it has.
 func (s *Set) ofRecordings(f factory) {

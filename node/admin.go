@@ -13,6 +13,8 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/node/internal/httpserver"
+	"rotunda/node/internal/portcheck"
+	"rotunda/node/media"
 )
 
 // serveAdmin serves the admin port from the node's start until ctx ends, and the metrics port if there is one.
@@ -23,6 +25,9 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	n.joins.AdminRoutes(mux)
 	mux.HandleFunc("POST /v1/members/{node}/revoke", httpserver.When(n.Started, n.revokeNode))
 	mux.HandleFunc("GET /v1/rooms", n.listRooms)
+	mux.HandleFunc(portcheck.Route, func(w http.ResponseWriter, _ *http.Request) {
+		httpserver.JSON(w, http.StatusOK, portcheck.Access{Username: media.PortCheckUser, Password: n.media.PortCheckPassword()})
+	})
 	mux.HandleFunc("GET /v1/rooms/{room}/trace", httpserver.When(n.Started, n.traceRoom))
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)

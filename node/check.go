@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda/control/eventlog/etcd"
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
@@ -116,12 +117,15 @@ func CheckMedia(ctx context.Context, cfg config.Config) error {
 
 // CheckSignIn reads the metadata of the identity provider, and returns an error if users would be unable to sign in.
 func CheckSignIn(ctx context.Context, cfg config.Config) error {
-	p, err := openSignIn(cfg.OIDC, network.System(), nil)
+	p, err := openSignIn(cfg.OIDC, network.System(), nil, nil)
 	if p == nil || err != nil {
 		return err
 	}
 	defer p.Close()
-	return p.Check(ctx)
+	if _, err := p.Probe().Try(ctx); err != nil {
+		return fmt.Errorf("sign-in: %s", dependency.Diagnose(err).Explain())
+	}
+	return nil
 }
 
 // checkLogTimeout is the timeout of CheckLog's requests.
@@ -133,19 +137,24 @@ func CheckLog(ctx context.Context, cfg config.Config, logger *slog.Logger) error
 	if len(cfg.Log.Endpoints) == 0 {
 		return nil
 	}
-	c := etcd.Config{User: cfg.Log.User, PasswordFile: cfg.Log.PasswordFile, Logger: logger}
-	c.Endpoints, c.TLS = externalEtcd(cfg)
-	log, err := etcd.Open(ctx, c)
-	if err != nil {
-		return fmt.Errorf("log.endpoints: %w", err)
-	}
-	defer log.Close()
-	ctx, cancel := context.WithTimeout(ctx, checkLogTimeout)
-	defer cancel()
-	if err := log.CheckAccess(ctx); errors.Is(err, etcd.ErrDenied) {
+	if err := tryEtcd(ctx, cfg, logger); errors.Is(err, etcd.ErrDenied) {
 		return config.Problems{{Key: "log.user", Text: err.Error()}}
 	} else if err != nil {
 		return fmt.Errorf("log.endpoints: %s", logErrorDetail(err))
 	}
 	return nil
+}
+
+// tryEtcd connects to the external etcd and checks the node's access.
+func tryEtcd(ctx context.Context, cfg config.Config, logger *slog.Logger) error {
+	c := etcd.Config{User: cfg.Log.User, PasswordFile: cfg.Log.PasswordFile, Logger: logger}
+	c.Endpoints, c.TLS = externalEtcd(cfg)
+	log, err := etcd.Open(ctx, c)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	ctx, cancel := context.WithTimeout(ctx, checkLogTimeout)
+	defer cancel()
+	return log.CheckAccess(ctx)
 }

@@ -160,7 +160,8 @@ func skewWarning(skew time.Duration) string {
 // Status implements feature.Node.
 func (n *Node) Status() feature.Status {
 	leaves, uncertified := n.certs.Status()
-	warnings := slices.Concat(n.machineWarnings(), n.dependencies.Warnings(), uncertified, n.storageWarnings())
+	services := n.dependencies.Warnings(dependency.Webhook) // failing webhooks are reported once for the whole mesh
+	warnings := slices.Concat(n.machineWarnings(), services, uncertified, n.storageWarnings())
 	if split := n.peers.Split(); len(split.Others) > 0 {
 		warnings = append(warnings, split.String())
 	}

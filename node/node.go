@@ -99,7 +99,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 		metrics: metrics.New(opts.Build.Version, opts.Build.Revision), tasks: tasks.New(), began: time.Now(), ready: make(chan struct{}),
 		reserve: outbox.NewReserve(filepath.Join(cfg.Data, "spare")),
 	}
-	n.metrics.SetRegion(string(cfg.Region))
+	n.metrics.SetPlace(string(cfg.ID), string(cfg.Region))
 	n.jobs, n.dependencies = jobstatus.New(n.logAvailable), new(dependency.Board)
 	n.metrics.SetDependencies(n.dependencies)
 	var err error
@@ -146,7 +146,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.serveAdmin,
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
-		n.monitor.Run, n.peers.Run, n.joins.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates,
+		n.monitor.Run, n.peers.Run, n.joins.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd,
 		n.runServices,
 	)
 	stopMedia()

@@ -13,6 +13,7 @@ import (
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
 	"rotunda/internal/wait"
@@ -39,14 +40,17 @@ func (n *Node) openPeople(s *services) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.signIn, err = openSignIn(n.cfg.OIDC, n.env.Network, n.logger); s.signIn != nil {
-		n.tasks.Start(func(ctx context.Context) { _ = s.signIn.Check(ctx) }) // logs any problem before a user tries to sign in
+	if s.signIn, err = openSignIn(n.cfg.OIDC, n.env.Network, n.dependencies, n.logger); s.signIn != nil {
+		n.tasks.Start(func(ctx context.Context) { n.dependencies.Monitor(ctx, s.signIn.Probe(), signInProbeEvery) })
 	}
 	return err
 }
 
+// signInProbeEvery is how often an unused identity provider is probed. The provider may log each probe as a failed sign-in.
+const signInProbeEvery = 24 * time.Hour
+
 // openSignIn returns the operator's identity provider, or nil if there is none.
-func openSignIn(cfg config.OIDC, n network.Network, logger *slog.Logger) (*oidc.Provider, error) {
+func openSignIn(cfg config.OIDC, n network.Network, board *dependency.Board, logger *slog.Logger) (*oidc.Provider, error) {
 	if cfg.Issuer == "" {
 		return nil, nil
 	}
@@ -59,7 +63,7 @@ func openSignIn(cfg config.OIDC, n network.Network, logger *slog.Logger) (*oidc.
 	}
 	return oidc.New(oidc.Config{
 		Issuer: cfg.Issuer, ClientID: cfg.ClientID, ClientSecret: strings.TrimSpace(string(secret)), RedirectURL: cfg.RedirectURL, Scopes: cfg.Scopes, Logger: logger,
-		OperatorGroup: cfg.OperatorGroup, GroupsClaim: cfg.GroupsClaim, Network: n,
+		OperatorGroup: cfg.OperatorGroup, GroupsClaim: cfg.GroupsClaim, Network: n, Dependencies: board,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda/internal/dependency"
 	"rotunda/node/client/api"
 )
 
@@ -17,9 +18,9 @@ const healthWithin = 3 * time.Second
 
 func newHealth(t *terminal) *cobra.Command {
 	var admin string
-	var ready bool
+	var ready, all bool
 	c := &cobra.Command{
-		Use:   "health [--ready]",
+		Use:   "health [--ready | --dependencies]",
 		Short: "Check a node's liveness or readiness",
 		Long: `Check that a node's process is alive. With --ready, check that it accepts new clients, which it does not
 while it starts or drains. Use the first form for liveness probes and the second for readiness probes and
@@ -28,6 +29,7 @@ load balancers. The command needs no shell, so it works in minimal container ima
   rotunda health
   rotunda health --ready --admin 127.0.0.1:9091
 
+A failing outside service, such as a bucket, is printed with its likely cause but does not fail the check.
 The exit status is 0 if the check passes. Otherwise it is 1 and the reason is printed.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -37,7 +39,10 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 			if ready {
 				path = "/readyz"
 			}
-			var said struct{ Reason, Degraded string }
+			var said struct {
+				Reason, Degraded string
+				Dependencies     []dependency.Status
+			}
 			err := fromAdmin(ctx, admin, path, &said)
 			var refused *api.Error
 			switch {
@@ -50,10 +55,17 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 			default:
 				fmt.Fprintln(t.out, "good")
 			}
+			for _, s := range said.Dependencies {
+				if all {
+					fmt.Fprintln(t.out, s)
+				}
+			}
 			return nil
 		},
 	}
 	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of the node")
 	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
+	c.Flags().BoolVar(&all, "dependencies", false, "also print the last success and the last error of each outside service")
+	c.MarkFlagsMutuallyExclusive("ready", "dependencies")
 	return c
 }

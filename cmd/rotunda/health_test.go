@@ -12,7 +12,9 @@ func TestHealth(t *testing.T) {
 	ready := `{"ready":true}`
 	status := http.StatusOK
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{"ok":true}`)) })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		w.Write([]byte(`{"ok":true,"dependencies":[{"kind":"bucket","name":"b","lastSuccess":"2026-01-02T03:04:05Z"}]}`))
+	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status); w.Write([]byte(ready)) })
 	node := httptest.NewServer(mux)
 	defer node.Close()
@@ -24,6 +26,7 @@ func TestHealth(t *testing.T) {
 		}
 	}
 	expect(exitDone, "good")
+	expect(exitDone, "good\nbucket b: last success 2026-01-02T03:04:05Z\n", "--dependencies")
 	expect(exitDone, "good", "--ready")
 	ready = `{"ready":true,"degraded":"no new decisions, because the control log is not available"}`
 	expect(exitDone, "good, but no new decisions, because the control log is not available", "--ready")

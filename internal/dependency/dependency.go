@@ -142,10 +142,10 @@ func (b *Board) Status(kind Kind, name string) Status {
 	return Status{}
 }
 
-// Warnings describes each failing dependency.
-func (b *Board) Warnings() (warnings []string) {
+// Warnings describes each failing dependency, except those of some kinds.
+func (b *Board) Warnings(except ...Kind) (warnings []string) {
 	for _, s := range b.All() {
-		if s.Failing() {
+		if s.Failing() && !slices.Contains(except, s.Kind) {
 			warnings = append(warnings, s.String())
 		}
 	}

@@ -106,13 +106,13 @@ func (k Keys) Status(status int, detail string) *Fault {
 }
 
 // Fault adds a cause to the error of a request that had no valid response. It removes the request's URL, which may contain
-// secrets. It returns err itself if that is nil or already wraps a *Fault.
+// secrets. It returns nil for nil, and keeps a cause that err already has.
 func (k Keys) Fault(err error) error {
-	if _, diagnosed := errors.AsType[*Fault](err); diagnosed || err == nil {
-		return err
-	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		err = request.Err
+	}
+	if _, diagnosed := errors.AsType[*Fault](err); diagnosed || err == nil {
+		return err
 	}
 	f := &Fault{Cause: Failing, Key: k.Address, Remedy: "check " + k.Address, Err: err}
 	op, _ := errors.AsType[*net.OpError](err)

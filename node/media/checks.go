@@ -74,7 +74,7 @@ func (s *Server) checked(now time.Time, b []byte, from origin) (ours bool) {
 	}
 	s.mu.RUnlock()
 	if n == nil {
-		return false
+		return string(fragment) == PortCheckUser && s.answerPortCheck(r, from)
 	}
 	if !r.Authentic(password) {
 		return true
@@ -170,4 +170,17 @@ func (n *Session) Restart() (fragment string, ok bool) {
 	n.credentials = newCredentials()
 	s.byFragment[n.fragment] = n
 	return n.describeICE(), true
+}
+
+// PortCheckUser is the user name of a STUN request that only tests whether the media port is reachable.
+const PortCheckUser = "port-check"
+
+// PortCheckPassword returns the password of PortCheckUser. It is random for each Server.
+func (s *Server) PortCheckPassword() string { return s.portCheckPassword }
+
+func (s *Server) answerPortCheck(r stun.Request, from origin) (authentic bool) {
+	if authentic = r.Authentic(s.portCheckPassword); authentic {
+		s.reply(from, stun.AppendSuccess(nil, r.ID, from.mapped(), s.portCheckPassword))
+	}
+	return authentic
 }

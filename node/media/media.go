@@ -23,6 +23,7 @@ package media
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -120,6 +121,7 @@ type Server struct {
 	losses                    losses
 	handshakes                handshakes
 	cert                      certificates
+	portCheckPassword         string
 	merged                    sync.Pool // of *egress.Merged
 	newTranscoder             func() (Transcoder, error)
 	transcoders               atomic.Int32             // rooms that have a transcoder
@@ -157,7 +159,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("media: %v", err)
 	}
 	s := &Server{
-		metrics: cfg.Metrics, logger: cfg.Logger, socket: sock, newTranscoder: cfg.NewTranscoder,
+		metrics: cfg.Metrics, logger: cfg.Logger, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
 		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
 	}
 	s.addresses.Store(&cfg.Addresses)
@@ -405,5 +407,8 @@ func (s *Server) remove(n *Session) {
 	n.addresses = nil
 	if !n.wasUp {
 		s.pending.Add(-1)
+	}
+	if !n.wasUp && n.counts && time.Since(n.asked) > abandonedWithin {
+		s.metrics.Joins.With("failed").Inc()
 	}
 }

@@ -46,6 +46,7 @@ type Session struct {
 	credentials                  // guarded by Server.mu
 	former      credentials      // from before a restart of ICE, until the new ones are used; guarded by Server.mu
 	addresses   []netip.AddrPort // proved ones, the newest last; guarded by Server.mu
+	counts      bool             // see CountJoin; guarded by Server.mu
 	wasUp       bool             // no longer pending; guarded by Server.mu
 
 	mu        sync.Mutex // guards what follows
@@ -264,6 +265,17 @@ func (n *Session) Hear(program bool) {
 	n.shard.order(order{kind: kind, session: n})
 }
 
+// abandonedWithin is the time in which a client may close a session that has not connected, without that counting as a failure.
+const abandonedWithin = 2 * time.Second
+
+// CountJoin makes the session count in rotunda_joins_total: as ok when it connects, and as failed if it never does. Call it
+// before the client has the answer.
+func (n *Session) CountJoin() {
+	n.server.mu.Lock()
+	defer n.server.mu.Unlock()
+	n.counts = true
+}
+
 // SaveData makes the session receive the program's low-bitrate rendition, whatever its network.
 func (n *Session) SaveData() {
 	n.savesData.Store(true)
@@ -305,6 +317,9 @@ func (n *Session) connectedNow(sender *srtp.Sender, secrets *secrets) {
 	if _, ok := n.server.sessions[n]; ok && !n.wasUp {
 		n.wasUp = true
 		n.server.pending.Add(-1)
+		if n.counts {
+			n.server.metrics.Joins.With("ok").Inc()
+		}
 	}
 	n.server.mu.Unlock()
 	n.heard.Store(time.Now().UnixNano())

@@ -46,6 +46,9 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		return nil, "", err
 	}
 	s.AfterDone(lease.Close)
+	if !q.Probe {
+		s.CountJoin()
+	}
 	if m.session, m.lease = s, lease; q.Named != nil {
 		q.Named(cmd.Device.String())
 	}

@@ -33,7 +33,7 @@ type player struct {
 	fanned   programReceiver // nil: receives no program
 
 	joined     time.Time // guarded by server.mu
-	silentJoin bool      // counted in rotunda_joins_silent_total; guarded by server.mu
+	silentJoin bool      // counted in rotunda_joins_silent_total, or exempt from it; guarded by server.mu
 
 	mu      sync.Mutex // guards what follows; no other lock of this package is taken while it is held
 	hearing desired.Hearing

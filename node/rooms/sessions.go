@@ -110,9 +110,13 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 		s.SaveData()
 	}
 	p := newPlayer(q.Claims.User, q.Claims.Name, s, d)
+	p.silentJoin = q.Probe
 	if err := r.join(p, requestOf(ctx, access.WHEP, q.Claims)); err != nil {
 		s.Close()
 		return nil, "", err
+	}
+	if !q.Probe {
+		s.CountJoin()
 	}
 	rs.sessions.listeners.Add(1)
 	removeBot := r.addIfBot(q.Claims.Bot, p.user, p.name)

@@ -31,6 +31,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/sanitize"
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 )
 
@@ -70,6 +71,8 @@ type Config struct {
 
 	OperatorGroup string // the group whose members are operators; empty: none
 	GroupsClaim   string // the claim that lists a user's groups; required with OperatorGroup
+
+	Dependencies *dependency.Board // receives the results of sign-ins; may be nil
 
 	Network network.Network  // nil: the system's
 	Logger  *slog.Logger     // logs provider failures; nil: no logging
@@ -143,12 +146,6 @@ func New(cfg Config) (*Provider, error) {
 	}, nil
 }
 
-// Check runs provider discovery unless it has already succeeded. An error explains why users cannot sign in.
-func (p *Provider) Check(ctx context.Context) error {
-	_, err := p.discover(ctx)
-	return err
-}
-
 // Origin returns the scheme and host of the redirect URL. A sign-in must start at this origin, because the browser sends its secret to no
 // other host.
 func (p *Provider) Origin() string {
@@ -166,11 +163,16 @@ func (p *Provider) Close() {
 	}
 }
 
-// bounded is a transport that truncates response bodies to answerMax bytes.
+// bounded is a transport that truncates response bodies to answerMax bytes. It turns a failed read, a rate limit and a server
+// error into a *dependency.Fault, because the libraries would report only their text.
 type bounded struct{ *http.Transport }
 
 func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	res, err := b.Transport.RoundTrip(r)
+	if err == nil && (res.StatusCode >= http.StatusInternalServerError || res.StatusCode == http.StatusTooManyRequests ||
+		r.Method == http.MethodGet && res.StatusCode >= http.StatusMultipleChoices) {
+		return nil, errors.Join(dependency.Keys{Address: keys.Address}.Status(res.StatusCode, ""), res.Body.Close())
+	}
 	if err == nil {
 		res.Body = struct {
 			io.Reader
@@ -227,11 +229,12 @@ func (p *Provider) redeem(ctx context.Context, f flow, code string) (Identity, e
 	}
 	ctx = oidc.ClientContext(ctx, p.client)
 	answer, err := d.oauth.Exchange(ctx, code, oauth2.VerifierOption(f.verifier()))
-	var refused *oauth2.RetrieveError
-	switch {
-	case errors.As(err, &refused) && refused.Response != nil && refused.Response.StatusCode < http.StatusInternalServerError:
+	if ctx.Err() == nil {
+		p.cfg.Dependencies.Record(dependency.SignIn, p.cfg.Issuer, exchangeFault(err))
+	}
+	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		return Identity{}, fmt.Errorf("%w: the provider rejected the authorization code: %.80q", ErrRefused, refused.ErrorCode)
-	case err != nil:
+	} else if err != nil {
 		return Identity{}, fmt.Errorf("%w: %v", ErrUnavailable, err)
 	}
 	raw, ok := answer.Extra("id_token").(string)
@@ -375,13 +378,19 @@ func (p *Provider) discover(ctx context.Context) (*discovered, error) {
 	if err != nil {
 		if ctx.Err() == nil {
 			p.failed = p.cfg.Now()
+			p.cfg.Dependencies.Record(dependency.SignIn, p.cfg.Issuer, err)
 			p.cfg.Logger.Warn("sign-in is unavailable", "issuer", p.cfg.Issuer, "error", err)
 		}
 		return nil, fmt.Errorf("%w: %v", ErrUnavailable, err)
 	}
+	p.discovered = p.configure(provider)
+	return p.discovered, nil
+}
+
+func (p *Provider) configure(provider *oidc.Provider) *discovered {
 	endpoint := provider.Endpoint()
 	endpoint.AuthStyle = p.style(provider)
-	p.discovered = &discovered{
+	return &discovered{
 		provider: provider,
 		oauth: oauth2.Config{
 			ClientID: p.cfg.ClientID, ClientSecret: p.cfg.ClientSecret, Endpoint: endpoint, RedirectURL: p.cfg.RedirectURL,
@@ -389,7 +398,6 @@ func (p *Provider) discover(ctx context.Context) (*discovered, error) {
 		},
 		verifier: provider.Verifier(&oidc.Config{ClientID: p.cfg.ClientID, SupportedSigningAlgs: algorithms, Now: p.cfg.Now}),
 	}
-	return p.discovered, nil
 }
 
 // ask fetches the provider's discovery document. It tolerates a missing or extra trailing slash in the issuer, which is a common mistake.
@@ -402,9 +410,12 @@ func (p *Provider) ask(ctx context.Context) (*oidc.Provider, error) {
 	}
 	switch {
 	case errors.As(err, &other):
-		err = fmt.Errorf("oidc.issuer: the provider reports its issuer as %.200q; use that value", other.Discovered)
+		err = &dependency.Fault{
+			Cause: dependency.Configuration, Key: keys.Address, Remedy: "use that value as oidc.issuer",
+			Err: fmt.Errorf("the provider reports its issuer as %.200q", other.Discovered),
+		}
 	case err != nil:
-		err = fmt.Errorf("%s/.well-known/openid-configuration: %.300v", strings.TrimSuffix(p.cfg.Issuer, "/"), err)
+		err = fmt.Errorf("%s/.well-known/openid-configuration: %.300w", strings.TrimSuffix(p.cfg.Issuer, "/"), keys.Fault(err))
 	}
 	return provider, err
 }

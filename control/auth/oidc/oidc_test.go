@@ -280,7 +280,7 @@ func TestIssuerIsFound(t *testing.T) {
 		c.Issuer = strings.Replace(c.Issuer, "127.0.0.1", "localhost", 1)
 		c.Logger = slog.New(slog.NewTextHandler(&said, nil))
 	})
-	if err := p.Check(t.Context()); !errors.Is(err, oidc.ErrUnavailable) || !strings.Contains(err.Error(), issuer.URL) || !strings.Contains(said.String(), issuer.URL) {
+	if _, _, err := p.Begin(t.Context(), "/"); !errors.Is(err, oidc.ErrUnavailable) || !strings.Contains(err.Error(), issuer.URL) || !strings.Contains(said.String(), issuer.URL) {
 		t.Errorf("another issuer: %v, log %q", err, said.String())
 	}
 }

@@ -72,9 +72,13 @@ func parseEndpoint(endpoint string) (u *url.URL, ok bool) {
 // Service is the origin of a push service. A host that starts with "*." matches all subdomains.
 type Service string
 
-// KnownServices returns the push services of Chrome, Firefox, Safari and Edge.
+// KnownServices returns the push services of Chrome, Firefox, Safari and Edge. Chromium and Chrome's other channels use the
+// second one.
 func KnownServices() []Service {
-	return []Service{"https://fcm.googleapis.com", "https://updates.push.services.mozilla.com", "https://*.push.apple.com", "https://*.notify.windows.com"}
+	return []Service{
+		"https://fcm.googleapis.com", "https://jmt17.google.com", "https://updates.push.services.mozilla.com", "https://*.push.apple.com",
+		"https://*.notify.windows.com",
+	}
 }
 
 // ParseService parses an origin. The scheme defaults to https.

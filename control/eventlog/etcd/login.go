@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"sync"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"rotunda/control/eventlog"
 	"rotunda/internal/textfile"
 )
 
@@ -157,34 +155,4 @@ func isOneOf(err error, targets ...error) bool {
 		}
 	}
 	return false
-}
-
-// CheckAccess checks that this client may read and write the log, and that etcd has raised no alarm. It changes nothing.
-// The error wraps ErrDenied if etcd refuses the client, and eventlog.ErrUnavailable otherwise.
-func (l *Log) CheckAccess(ctx context.Context) error {
-	// etcd checks the permissions for both branches of a transaction, and this condition is never true.
-	never := clientv3.Compare(clientv3.Version(idKey), "<", 0)
-	_, err := l.client().Txn(ctx).If(never).Then(
-		clientv3.OpGet(prefix, clientv3.WithPrefix(), clientv3.WithCountOnly()), clientv3.OpPut(idKey, ""), clientv3.OpPut(prefix+"check", ""),
-	).Commit()
-	var alarms []string
-	if err == nil {
-		alarms, err = l.alarms(ctx)
-	}
-	switch {
-	case isOneOf(err, rpctypes.ErrAuthFailed):
-		return fmt.Errorf("%w: wrong user name or password", ErrDenied)
-	case isOneOf(err, rpctypes.ErrUserEmpty):
-		return fmt.Errorf("%w: it requires a user name and password", ErrDenied)
-	case isOneOf(err, rpctypes.ErrPermissionDenied):
-		return fmt.Errorf("%w: the user needs a role with this permission: etcdctl role grant-permission ROLE --prefix readwrite %s", ErrDenied, rootPrefix)
-	case err != nil:
-		if why := l.session.Load().failureReason(); why != "" {
-			err = errors.New(why)
-		}
-		return fmt.Errorf("%w: %v", eventlog.ErrUnavailable, err)
-	case len(alarms) > 0:
-		return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, describeAlarms(alarms))
-	}
-	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/dependency"
 )
 
 // startExternal runs an etcd that has authentication enabled. The user "rotunda" may read and write the log's prefix, and
@@ -71,7 +72,7 @@ func TestCheckAccess(t *testing.T) {
 	} {
 		l := open(t, Config{Endpoints: []string{"http://" + address}, User: tc.user, PasswordFile: writePassword(t, filepath.Join(t.TempDir(), "password"), tc.password)})
 		err := l.CheckAccess(t.Context())
-		if tc.want == "" && err != nil || tc.want != "" && (!errors.Is(err, ErrDenied) || !strings.Contains(err.Error(), tc.want)) {
+		if tc.want == "" && err != nil || tc.want != "" && (!errors.Is(err, ErrDenied) || dependency.Diagnose(err).Cause != dependency.Credentials || !strings.Contains(err.Error(), tc.want)) {
 			t.Errorf("user %q, password %q: %v, want %q", tc.user, tc.password, err, tc.want)
 		}
 	}

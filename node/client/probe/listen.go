@@ -56,7 +56,7 @@ func (p *Probe) listenAt(ctx context.Context, at api.Edge) Result {
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.Timeout)
 	defer cancel()
 	packets, requested := make(chan rtc.Received, queuedMax), time.Now() // never closed
-	whep := rtc.ClientConfig{URL: at.URL + api.RoomPath(p.room.id, "/whep?pin"), Token: p.listener.Token(), Guard: p.listener.Guard}
+	whep := rtc.ClientConfig{URL: at.URL + api.RoomPath(p.room.id, "/whep?pin&probe"), Token: p.listener.Token(), Guard: p.listener.Guard}
 	player, err := rtc.DialPlayer(ctx, whep, func(packet rtc.Received) {
 		packet.Payload = bytes.Clone(packet.Payload)
 		select {

@@ -29,7 +29,7 @@ func (p *Probe) speakAt(ctx context.Context, at api.Edge) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.Timeout)
 	defer cancel()
-	session, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: at.URL + api.RoomPath(p.room.id, "/whip?pin"), Token: p.host.Token(), Guard: p.host.Guard})
+	session, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: at.URL + api.RoomPath(p.room.id, "/whip?pin&probe"), Token: p.host.Token(), Guard: p.host.Guard})
 	if err != nil {
 		return fmt.Errorf("connect the speaker: %w", err)
 	}

@@ -144,6 +144,7 @@ func (c *collector) serveReport(context.Context, []byte) []byte {
 func (c *collector) ownReport() peerReport {
 	status := c.host.Node.Status()
 	r := peerReport{NodeReport: overview.NodeReport{Started: status.Began.UTC(), Links: c.measure(time.Now(), c.host.Mesh.Links()), Warnings: status.Warnings}}
+	r.Dependencies = status.Dependencies
 	r.DrainUntil, _ = c.host.Drain.Deadline()
 	for _, leaf := range status.Certificates {
 		r.Certificates = append(r.Certificates, overview.NodeCertificate{Kind: leaf.Kind, Issued: leaf.NotBefore, Expires: leaf.NotAfter})

@@ -6,10 +6,12 @@ package operator
 import (
 	"context"
 	"net/http"
+	"reflect"
 
 	"rotunda"
 	"rotunda/control/access"
 	"rotunda/control/api"
+	"rotunda/internal/dependency"
 	"rotunda/internal/peercall"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
@@ -59,6 +61,7 @@ func (a *routes) extension() api.Extension {
 			a.Router, a.cfg = r, r.Config()
 			a.register()
 		},
+		SchemaNames: map[reflect.Type]string{reflect.TypeFor[dependency.Status](): "DependencyStatus"},
 		Problems: []api.ProblemType{
 			api.Unknown(membership.ErrUnknownNode), conflict(membership.ErrNotMissing), conflict(membership.ErrNotRevocable), conflict(drain.ErrRefused),
 			{Status: http.StatusServiceUnavailable, Type: "operations-off", Title: "This node does not provide mesh operations", Before: "elsewhere"},

@@ -10,7 +10,9 @@ import (
 )
 
 // Feature lets users follow hosts and set reminders, and sends them Web Push notifications.
-func Feature() feature.Definition { return feature.Definition{Name: "push", Open: open} }
+func Feature() feature.Definition {
+	return feature.Definition{Name: "push", Open: open, Probes: probes}
+}
 
 func open(h *feature.Host) (feature.Feature, error) {
 	cfg := h.Config.Push
@@ -18,7 +20,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Log: h.Log, Table: h.Log.Table(KeyStream), Rooms: h.Control, People: h.People, Node: h.Config.ID, RegionSecret: h.RegionSecret,
 		Contact: h.Config.PushContact(), Services: cfg.AllowedServices(), Networks: cfg.Prefixes(), StorageMax: int64(cfg.StorageMiB) << 20,
 		Network: h.Env.Network, Members: h.Mesh.Cores, Jobs: h.Jobs, PeersCompatible: h.Supported(rotunda.CapabilityCompactedLogs),
-		Now: h.Mesh.Now, Metrics: h.Metrics, Logger: h.Logger,
+		Now: h.Mesh.Now, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{API: n.extension(), AutoStreams: []rotunda.RoomID{KeyStream, JobStream}, Run: n.Run}, nil
 }

@@ -88,6 +88,9 @@ func (n *Notifier) RemoveReminder(ctx context.Context, u rotunda.UserID, id rotu
 
 // Subscribe adds a browser's subscription.
 func (n *Notifier) Subscribe(ctx context.Context, u rotunda.UserID, s webpush.Subscription) (Following, error) {
+	if err := n.admit(s); err != nil {
+		return Following{}, err
+	}
 	return n.edit(ctx, u, &s, func(*record) error { return nil })
 }
 
@@ -96,15 +99,10 @@ func (n *Notifier) Unsubscribe(ctx context.Context, u rotunda.UserID, endpoint s
 	return n.edit(ctx, u, nil, func(r *record) error { r.unsubscribe(endpoint); return nil })
 }
 
-// edit makes a change that the user requested, and adds the subscription s unless it is nil.
+// edit makes a change that the user requested. It also adds the subscription s, unless that is nil or its service is not allowed.
 func (n *Notifier) edit(ctx context.Context, u rotunda.UserID, s *webpush.Subscription, change func(*record) error) (Following, error) {
-	if s != nil {
-		if len(n.cfg.Services) == 0 {
-			return Following{}, ErrDisabled
-		}
-		if _, err := webpush.ServiceOf(n.cfg.Services, s.Endpoint); err != nil {
-			return Following{}, err
-		}
+	if s != nil && n.admit(*s) != nil {
+		s = nil
 	}
 	r, err := n.update(ctx, u, func(r *record) error {
 		now := n.cfg.Now()

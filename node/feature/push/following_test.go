@@ -2,7 +2,9 @@ package push
 
 import (
 	"errors"
+	"log/slog"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +41,22 @@ func TestChurnLeavesNothing(t *testing.T) {
 		m.wantEmpty("after unfollowing")
 		if streams, err := m.log.Rooms(m.t.Context(), ""); err != nil || len(streams) != 1 || streams[0] != KeyStream {
 			m.t.Errorf("the log has the streams %v (%v), want only the key", streams, err)
+		}
+	})
+}
+
+func TestRefusedServiceKeepsTheFollow(t *testing.T) {
+	inBubble(t, func(m *mesh, _ *node) {
+		var log strings.Builder
+		m.adjust = func(_ *control.Config, c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }
+		n := m.start("n2")
+		for _, u := range users("u", 3) {
+			if f, err := n.Follow(m.t.Context(), u, "ada", m.subscription("https://unlisted.invalid", u)); err != nil || len(f.Hosts) != 1 || f.Subscriptions != 0 {
+				m.t.Errorf("got %+v, %v; want the follow without the subscription", f, err)
+			}
+		}
+		if got := log.String(); strings.Count(got, "https://unlisted.invalid ") != 1 || strings.Contains(got, "u0000") {
+			m.t.Errorf("the log must name the origin once, and no subscription:\n%s", got)
 		}
 	})
 }

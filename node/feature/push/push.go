@@ -3,7 +3,7 @@
 // Followers are rows of a table in the control log's store. Nodes read them on demand and do not keep them in memory.
 // Every node derives the tasks that are due from the room directory. One node claims a task as a job by appending to a
 // stream, and saves its cursor there once a second. If it dies, another node resumes from that cursor. A repeated
-// message has the same topic and tag, so it replaces the first. ADR 29 describes the design and the stored formats.
+// message has the same topic and tag, so it replaces the first, except on iOS. ADR 29 describes the design and the stored formats.
 //
 // Invariant: a message is sent only while its room is in the state that the message announces, and only to a user who
 // may know of the room.
@@ -27,6 +27,7 @@ import (
 	"rotunda/control/delivery/webpush"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
+	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
@@ -72,6 +73,7 @@ type Config struct {
 	Members         func() []rotunda.Member // nil for a standalone node
 	PeersCompatible func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
 	Jobs            *jobstatus.Board        // receives the results of compactions; may be nil
+	Dependencies    *dependency.Board       // receives the results of deliveries; may be nil
 	Now             func() time.Time        // nil: time.Now
 	Metrics         *metrics.Set            // nil disables metrics
 	Logger          *slog.Logger            // nil disables logging
@@ -86,6 +88,7 @@ type Notifier struct {
 	services map[webpush.Service]*service // never changed after New
 	peers    delivery.Peers               // set by Run
 	key      keyCache
+	refusals refusedOrigins
 	writing  [buckets]wait.Mutex // keeps this node's writes to one bucket from conflicting
 }
 

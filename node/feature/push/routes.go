@@ -37,7 +37,7 @@ type (
 		Keys           pushKeys `json:"keys" doc:"The keys for encrypting messages."`
 	}
 	followBody struct {
-		Subscription *pushSubscription `json:"subscription,omitempty" doc:"This browser's subscription, from PushSubscription.toJSON. If omitted, only the browsers that you subscribed before are notified."`
+		Subscription *pushSubscription `json:"subscription,omitempty" doc:"This browser's subscription, from PushSubscription.toJSON. If it is omitted or its push service is not allowed, the request still succeeds, and only the browsers that you subscribed before are notified."`
 	}
 	subscribeBody struct {
 		Subscription pushSubscription `json:"subscription" doc:"This browser's subscription, from PushSubscription.toJSON."`

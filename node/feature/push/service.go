@@ -1,6 +1,7 @@
 package push
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 	"rotunda/control/delivery"
 	"rotunda/control/delivery/webpush"
+	"rotunda/internal/dependency"
 	"rotunda/internal/wait"
 )
 
@@ -193,12 +195,13 @@ func (b *broadcast) deliver(ctx context.Context, s *service, to recipient) error
 		if wanted, err := b.wait(ctx, s, to, retryAt); !wanted {
 			return err
 		}
-		answer, err := b.post(ctx, to.Subscription)
+		answer, err := post(ctx, b.client, b.signer, b.cfg.Now, to.Subscription, b.message)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		r, now, backoff := classify(answer.status, err), b.cfg.Now(), firstBackoff<<try
 		retryAt = now.Add(max(min(answer.retryAfter, sendWindow), backoff/2+rand.N(backoff/2)))
+		b.cfg.Dependencies.Record(dependency.Push, string(s.name), fault(answer, err))
 		b.cfg.Metrics.Push.Tries.With(string(r)).Inc()
 		v := s.observe(now, outcome{endpoint: to.Endpoint, result: r, first: try == 0, retryAt: retryAt})
 		if v.warn {
@@ -247,16 +250,16 @@ func (b *broadcast) wait(ctx context.Context, s *service, to recipient, retryAt 
 type response struct {
 	status     int
 	retryAfter time.Duration
-	text       string // the start of the body
+	text       string // the start of the service's explanation
 }
 
 // post makes one attempt. It returns an error only if there was no response.
-func (b *broadcast) post(ctx context.Context, to webpush.Subscription) (response, error) {
-	request, err := b.signer.Request(ctx, b.cfg.Now(), to, b.message)
+func post(ctx context.Context, client *http.Client, signer *webpush.Signer, now func() time.Time, to webpush.Subscription, m webpush.Message) (response, error) {
+	request, err := signer.Request(ctx, now(), to, m)
 	if err != nil {
 		return response{}, err
 	}
-	resp, err := b.client.Do(request)
+	resp, err := client.Do(request)
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapped.Err // the URL identifies a browser and must not be logged
 	}
@@ -264,6 +267,7 @@ func (b *broadcast) post(ctx context.Context, to webpush.Subscription) (response
 		return response{}, err
 	}
 	defer resp.Body.Close()
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, responseMax)) // the body is only logged
-	return response{resp.StatusCode, delivery.RetryAfter(resp.Header.Get("Retry-After"), b.cfg.Now()), string(body[:min(len(body), 200)])}, nil
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, responseMax))            // the body is only logged
+	text := cmp.Or(resp.Header.Get("X-WNS-Error-Description"), string(body)) // Windows sends an empty body
+	return response{resp.StatusCode, delivery.RetryAfter(resp.Header.Get("Retry-After"), now()), text[:min(len(text), 200)]}, nil
 }

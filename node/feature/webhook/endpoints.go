@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/control/delivery"
 	"rotunda/control/room"
+	"rotunda/internal/dependency"
 	"rotunda/node/feature/webhook/queue"
 )
 
@@ -223,7 +223,7 @@ func (h *Hooks) target(id string) *target {
 	}
 	h.store.View(func(s *queue.State) {
 		if e, ok := s.Endpoints[id]; ok { // created too recently to be in h.created
-			t = h.newTarget(id, targetOf(e), false)
+			t = h.cfg.newTarget(id, targetOf(e), false)
 		}
 	})
 	return t
@@ -244,11 +244,8 @@ func (h *Hooks) Test(ctx context.Context, id string) (Tried, error) {
 		return Tried{}, ErrUnknownEndpoint
 	}
 	now := h.cfg.Now()
-	body, err := json.Marshal(map[string]any{"type": "test", "at": now.UTC().Truncate(time.Millisecond)})
-	if err != nil {
-		return Tried{}, err
-	}
-	response, err := t.post(ctx, now, message{id: "test_" + rand.Text(), body: body})
+	response, err := t.postTest(ctx, now)
+	h.cfg.Dependencies.Record(dependency.Webhook, t.name(), fault(response, err))
 	out := Tried{Status: response.Status, Accepted: err == nil && response.Verdict() == queue.Accepted, Seconds: h.cfg.Now().Sub(now).Seconds()}
 	if !out.Accepted {
 		out.Reason = explain(response, err)

@@ -15,7 +15,7 @@ import (
 
 // Feature delivers room events to the endpoints that the configuration and the operator API name.
 func Feature() feature.Definition {
-	return feature.Definition{Name: "webhooks", Open: open, Check: func(cfg config.Config) config.Problems {
+	return feature.Definition{Name: "webhooks", Open: open, Probes: probes, Check: func(cfg config.Config) config.Problems {
 		_, problems := openTargets(cfg.Webhooks)
 		return problems
 	}}
@@ -25,7 +25,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{
 		Log: h.Log, Rooms: h.Control, Node: h.Config.ID, ServesRestricted: h.RegionSecret != nil, Members: h.Mesh.Cores,
 		Jobs: h.Jobs, PeersCompatible: h.Supported(rotunda.CapabilityCompactedLogs), PeersSupportUniqueIDs: h.Supported(rotunda.CapabilityUniqueWebhookIDs),
-		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: api.Message, Metrics: h.Metrics, Logger: h.Logger,
+		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: api.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{
 		API:     hooks.extension(),

@@ -15,6 +15,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/internal/dependency"
 	"rotunda/node/feature/webhook/queue"
 )
 
@@ -281,6 +282,7 @@ func (p *sender) sendOne(ctx context.Context, job queue.Job, c control.Change) e
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	h.cfg.Dependencies.Record(dependency.Webhook, p.to.name(), fault(response, err))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := h.cfg.Now()

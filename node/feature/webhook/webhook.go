@@ -38,6 +38,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/delivery"
 	"rotunda/control/eventlog"
+	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
@@ -84,6 +85,7 @@ type Config struct {
 	Members          func() []rotunda.Member // nil for a standalone node
 	PeersCompatible  func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
 	Jobs             *jobstatus.Board        // receives the results of compactions; may be nil
+	Dependencies     *dependency.Board       // receives the results of deliveries; may be nil
 	// PeersSupportUniqueIDs reports whether all nodes honour queue.Shard.UniqueFrom; nil means true.
 	PeersSupportUniqueIDs func() bool
 	// Proxy returns the proxy for endpoints that have none of their own; nil means no proxy.
@@ -124,10 +126,10 @@ type target struct {
 
 // newTarget prepares an endpoint for sending. configured is false for an endpoint created through the API, whose URL is
 // less trusted.
-func (h *Hooks) newTarget(id string, t Target, configured bool) *target {
-	route := delivery.Route{Networks: t.Networks, Roots: t.Roots, Proxy: t.Proxy, AllowUnresolved: configured, Network: h.cfg.Network}
+func (cfg Config) newTarget(id string, t Target, configured bool) *target {
+	route := delivery.Route{Networks: t.Networks, Roots: t.Roots, Proxy: t.Proxy, AllowUnresolved: configured, Network: cfg.Network}
 	if !t.Direct {
-		route.DefaultProxy = h.cfg.Proxy
+		route.DefaultProxy = cfg.Proxy
 	}
 	return &target{Target: t, id: id, secrets: t.Secrets, client: route.Client(queue.ParallelMax)}
 }
@@ -166,7 +168,7 @@ func (h *Hooks) SetTargets(targets []Target) {
 	defer h.mu.Unlock()
 	configured := map[string]*target{}
 	for _, t := range targets {
-		configured[t.ID()] = h.newTarget(t.ID(), t, true)
+		configured[t.ID()] = h.cfg.newTarget(t.ID(), t, true)
 	}
 	h.configured = configured
 	h.notify()
@@ -216,6 +218,7 @@ func (h *Hooks) supervise(ctx context.Context, g *errgroup.Group) error {
 			if want[id] != r.target {
 				r.stop()
 				<-r.done
+				h.cfg.Dependencies.Forget(dependency.Webhook, r.target.name())
 				delete(shards, id)
 			}
 		}
@@ -252,7 +255,7 @@ func (h *Hooks) shards() (want map[queue.ShardID]*target, reconfigured, changed 
 	want = map[queue.ShardID]*target{}
 	for id, e := range created {
 		if t := h.created[id]; t == nil || !slices.Equal(t.encodedSecrets, e.Secrets) {
-			h.created[id] = h.newTarget(id, targetOf(e), false)
+			h.created[id] = h.cfg.newTarget(id, targetOf(e), false)
 			h.created[id].encodedSecrets = e.Secrets
 		}
 		want[queue.ShardOf(id, nil)] = h.created[id]

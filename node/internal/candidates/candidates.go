@@ -6,8 +6,10 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"time"
 
 	"rotunda/internal/network"
@@ -186,6 +188,21 @@ func Check(ctx context.Context, n network.Network, cfg config.Config) error {
 		return fmt.Errorf("media.advertise: needed if clients cannot reach this machine at its interface addresses: %w", err)
 	}
 	return nil
+}
+
+// Public returns the addresses at which the configuration says that clients reach the media port: media.advertise, or else
+// those of host.
+func Public(ctx context.Context, n network.Network, cfg config.Config) ([]netip.AddrPort, error) {
+	listen, err := network.ResolveUDP(ctx, n, cfg.Media.Listen)
+	if err != nil || len(cfg.Media.Advertise) > 0 {
+		list, invalid := advertised(cfg.Media.Advertise, listen.Port())
+		return list, cmp.Or(err, invalid)
+	}
+	if !listen.Addr().IsUnspecified() {
+		return []netip.AddrPort{listen}, nil
+	}
+	address, err := network.ResolveUDP(ctx, n, net.JoinHostPort(cfg.Host, strconv.Itoa(int(listen.Port()))))
+	return []netip.AddrPort{address}, err
 }
 
 // Refresh keeps the ICE candidates of new sessions up to date as the machine's addresses change, until ctx ends.

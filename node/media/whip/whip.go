@@ -47,6 +47,7 @@ type Request struct {
 	Pass     string       // the parameter "pass", unchecked: proves to a locked room that the user was in it
 	Muted    bool         // the publisher has its own mute button and starts muted
 	SaveData bool         // the listener asks for the low-bitrate rendition
+	Probe    bool         // the client is a monitor, whose joins do not count in the metrics
 	Language string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
 	// Replaces is the name of the session that a publisher reconnects from, not yet validated. It is empty for a new device.
 	Replaces string
@@ -64,6 +65,9 @@ const (
 	SilentOnEntry Silence = "entry"  // the room mutes everybody who comes in
 	SilentBefore  Silence = "before" // the person was muted already
 )
+
+// ProbeParameter sets Request.Probe.
+const ProbeParameter = "probe"
 
 // mutedHeader carries it.
 const mutedHeader = "Rotunda-Muted"
@@ -180,7 +184,9 @@ func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 	case http.MethodPost:
 		counted := &statusWriter{ResponseWriter: w}
 		h.open(counted, r, kind)
-		h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
+		if counted.status != http.StatusCreated && !isSet(r.URL.Query(), ProbeParameter) { // a session counts when it connects, or fails to
+			h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
+		}
 		h.refused(counted, r, kind)
 	case http.MethodOptions:
 		w.Header().Set("Accept-Post", offerType)
@@ -288,7 +294,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	}
 	session, answer, err := h.Open(r.Context(), Request{
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: isSet(r.URL.Query(), saveData),
-		Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
+		Probe: isSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
 		Replaces: r.URL.Query().Get(ReplacesParameter), Named: func(name string) { w.Header().Set(SessionHeader, name) },
 	})
 	if err != nil {

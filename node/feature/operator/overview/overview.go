@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/dependency"
 )
 
 // MeshOverview is the state of the whole mesh as one node sees it.
@@ -68,11 +69,12 @@ type NodeOverview struct {
 
 // NodeReport holds the details that a node sends on request.
 type NodeReport struct {
-	Started      time.Time         `json:"startedAt,omitzero" doc:"When the node's process started."`
-	DrainUntil   time.Time         `json:"drainUntil,omitzero" doc:"The deadline of the current drain."`
-	Links        []MeshLink        `json:"links" nullable:"false" doc:"The node's links to other nodes. A link exists only while it is needed."`
-	Certificates []NodeCertificate `json:"certificates" nullable:"false" doc:"The node's certificates."`
-	Warnings     []string          `json:"warnings" nullable:"false" doc:"The problems that the node has detected itself."`
+	Started      time.Time           `json:"startedAt,omitzero" doc:"When the node's process started."`
+	DrainUntil   time.Time           `json:"drainUntil,omitzero" doc:"The deadline of the current drain."`
+	Links        []MeshLink          `json:"links" nullable:"false" doc:"The node's links to other nodes. A link exists only while it is needed."`
+	Certificates []NodeCertificate   `json:"certificates" nullable:"false" doc:"The node's certificates."`
+	Dependencies []dependency.Status `json:"dependencies,omitempty" doc:"The outside services that the node has used."`
+	Warnings     []string            `json:"warnings" nullable:"false" doc:"The problems that the node has detected itself."`
 }
 
 // MeshLink is a link from one node to another.

@@ -9,6 +9,7 @@ import { usePoll, useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
 import type { Column } from "./parts.tsx";
 import { ActionDialog, Badge, Empty, Loaded, Panel, Screen, Table, Time } from "./parts.tsx";
+import { Services } from "./services.tsx";
 import { Space } from "./space.tsx";
 
 const webhooksIntervalMs = 5_000;
@@ -17,15 +18,16 @@ const recordingsIntervalMs = 60_000;
 const certificatesShown = 6;
 const dayMs = 86_400_000;
 
-/** System shows the health of the control log, the certificates, the webhooks and the recordings. */
+/** System shows the health of the control log, the outside services, the certificates, the webhooks and the recordings. */
 export function System({ polled }: { polled: Polled<Mesh> }): JSX.Element {
   return (
-    <Screen title="System" lead="The control log, certificates, webhooks and recordings.">
+    <Screen title="System" lead="The control log, outside services, certificates, webhooks and recordings.">
       <Loaded polled={polled} what="the mesh">
         {(mesh) => (
           <>
             <Log log={mesh.log} />
             <Space />
+            <Services mesh={mesh} />
             <Certificates mesh={mesh} />
           </>
         )}

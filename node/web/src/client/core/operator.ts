@@ -12,6 +12,18 @@ export interface Mesh {
   openReports: number;
 }
 
+/** Dependency is the status of an outside service at one node. cause, error and remedy describe the last failure. */
+export interface Dependency {
+  kind: string;
+  name: string;
+  lastSuccess?: string | undefined;
+  lastFailure?: string;
+  failingSince?: string;
+  cause?: string;
+  error?: string;
+  remedy?: string;
+}
+
 export interface MeshNode {
   id: string;
   region: string;
@@ -25,6 +37,7 @@ export interface MeshNode {
   cpu: number;
   rooms: number;
   notReady?: boolean;
+  dependencies?: Dependency[];
   silent?: number;
   isolated?: boolean;
   control?: boolean;
