@@ -152,3 +152,10 @@ func TestOutageIsNamed(t *testing.T) {
 	r.Failed = []trace.Failed{{Node: "sa-east-1", Region: "sa-east", Problem: "isolated"}, {Node: "sa-east-2", Region: "sa-east", Problem: "isolated"}}
 	golden(t, "trace-outage.txt", Trace(r, 80))
 }
+
+func TestTopOmitsNodesThatLeft(t *testing.T) {
+	members := []rotunda.Member{{ID: "a", Region: "eu", State: rotunda.Alive}, {ID: "b", Region: "eu", State: rotunda.Dead}, {ID: "c", Region: "us", State: rotunda.Left}}
+	if head := Sum(time.Time{}, "a", members, nil, nil).Render(100, 0)[0]; !strings.HasPrefix(head, "1 of 2 nodes up, 1 region,") {
+		t.Errorf("the first line is %q", head)
+	}
+}

@@ -78,6 +78,9 @@ func Sum(at time.Time, node rotunda.NodeID, members []rotunda.Member, rooms []Ro
 	}
 	nodes, regions := map[rotunda.NodeID]*NodeRow{}, map[rotunda.Region]*RegionRow{}
 	for _, m := range members {
+		if m.State == rotunda.Left { // it was stopped on purpose
+			continue
+		}
 		n := &NodeRow{
 			Node: m.ID, Region: m.Region, State: m.State, Version: m.Version, Listeners: int(m.Load.Listeners), Speakers: int(m.Load.Speakers),
 			CPU: float64(m.Load.CPU), RTT: rtt(self, m), Silent: int(m.Health.Silent), Problem: Problem(m),

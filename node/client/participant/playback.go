@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"net/url"
 	"sync"
 	"time"
 
@@ -43,11 +42,11 @@ func (l *listener) removed(v room.View) bool {
 	return !at.Equal(*l.removal.Load())
 }
 
-// open opens a session at base. It fails with errEnded if the room has ended, and with errRemoved if a host removed the
+// open opens a session. It fails with errEnded if the room has ended, and with errRemoved if a host removed the
 // listener.
-func (l *listener) open(ctx context.Context, base string, query url.Values, within time.Duration) (*playback, error) {
-	at := l.Client.At(base)
-	dctx, cancel := context.WithTimeout(ctx, within)
+func (l *listener) open(ctx context.Context, a attempt) (*playback, error) {
+	at, query := l.Client.At(a.base), a.query
+	dctx, cancel := context.WithTimeout(ctx, a.within)
 	defer cancel()
 	v, err := at.Room(dctx, l.room)
 	switch {
@@ -73,7 +72,7 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 	}
 	whep := at.URL(withQuery(api.RoomPath(l.room, "/whep"), query))
 	h := &playback{at: at, title: v.Title, packets: make(chan rtc.Received, receivedMax), since: time.Now()}
-	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Guard: at.Guard, Network: at.Network, Logger: l.log}, func(r rtc.Received) {
+	h.player, err = rtc.DialPlayer(dctx, rtc.ClientConfig{URL: whep, Token: at.Token(), Guard: at.Guard, Network: at.Network, Logger: l.log, MediaTimeout: a.media}, func(r rtc.Received) {
 		r.Payload = bytes.Clone(r.Payload) // the payload outlives this call
 		select {
 		case h.packets <- r:
@@ -83,7 +82,7 @@ func (l *listener) open(ctx context.Context, base string, query url.Values, with
 	if err != nil {
 		return nil, err
 	}
-	if err := checkPin(query, base, h.player.NodeURL()); err != nil {
+	if err := checkPin(query, a.base, h.player.NodeURL()); err != nil {
 		return nil, errors.Join(err, h.player.Close(dctx))
 	}
 	h.at = at.At(originOf(h.player.NodeURL())) // the node may have redirected the session

@@ -351,7 +351,7 @@ func (v *publisher) publish(ctx context.Context, base string, why reason) (*rtc.
 	if v.name != "" {
 		query.Set(whip.ReplacesParameter, v.name)
 	}
-	pub, err := v.p.publish(ctx, base, query)
+	pub, err := v.p.publish(ctx, attempt{base: base, query: query, within: connectTimeout})
 	refusal, refused := errors.AsType[*rtc.HTTPError](err)
 	switch {
 	case err == nil:

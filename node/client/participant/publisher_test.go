@@ -84,7 +84,7 @@ func (s *stage) replace() {
 func speakAt(t *testing.T, s *stage) *publisher {
 	t.Helper()
 	p := &speaker{Client: api.New(s.url, &http.Client{}), room: "k3v9q7m2x4ab", log: slog.New(slog.DiscardHandler)}
-	first, err := p.publish(t.Context(), p.Base, nil)
+	first, err := p.publish(t.Context(), attempt{base: p.Base, within: connectTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -234,7 +234,7 @@ func (c *reconnector) open(ctx context.Context, now time.Time) {
 			c.openings <- opened{err: errNoNode}
 			return
 		}
-		h, err := l.open(ctx, base, sessionQuery(pinned, why, here, base), nextSessionMax)
+		h, err := l.open(ctx, attempt{base: base, query: sessionQuery(pinned, why, here, base), within: nextSessionMax})
 		c.openings <- opened{base, h, err}
 	}()
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -232,26 +231,29 @@ func (p *speaker) connect(ctx context.Context) (*rtc.Publisher, error) {
 			return nil, err
 		}
 	}
-	query := sessionQuery(p.placement.Pin, healthy, "", p.Base)
-	connection, err := p.publish(ctx, p.Base, query)
+	publish := func() (*rtc.Publisher, error) {
+		return openFirst(ctx, p.Client, p.room, p.placement.Pin, p.log, func(a attempt) (*rtc.Publisher, error) { return p.publish(ctx, a) })
+	}
+	connection, err := publish()
 	if refusal, ok := errors.AsType[*rtc.HTTPError](err); ok && refusal.Status == http.StatusForbidden { // a host has overridden the token's speaker role
 		if err := p.joinStage(ctx); err != nil {
 			return nil, err
 		}
-		return p.publish(ctx, p.Base, query)
+		return publish()
 	}
 	return connection, err
 }
 
-// publish opens a WHIP session at base.
-func (p *speaker) publish(ctx context.Context, base string, query url.Values) (*rtc.Publisher, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+// publish opens a WHIP session.
+func (p *speaker) publish(ctx context.Context, a attempt) (*rtc.Publisher, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.within)
 	defer cancel()
-	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: p.At(base).URL(withQuery(api.RoomPath(p.room, "/whip"), query)), Token: p.Token(), Guard: p.Guard, Network: p.Network, Logger: p.log})
+	whip := p.At(a.base).URL(withQuery(api.RoomPath(p.room, "/whip"), a.query))
+	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: whip, Token: p.Token(), Guard: p.Guard, Network: p.Network, Logger: p.log, MediaTimeout: a.media})
 	if err != nil {
 		return nil, err
 	}
-	if err := checkPin(query, base, pub.NodeURL()); err != nil {
+	if err := checkPin(a.query, a.base, pub.NodeURL()); err != nil {
 		return nil, errors.Join(err, pub.Close(ctx))
 	}
 	return pub, nil

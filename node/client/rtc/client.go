@@ -32,6 +32,9 @@ type ClientConfig struct {
 	Tracks int          // players: audio tracks to ask for, 1 to edge.SlotsMax; 0 means 1
 	Logger *slog.Logger // nil: silent
 
+	// MediaTimeout, if not zero, limits the time from the answer until the media connection is up.
+	MediaTimeout time.Duration
+
 	// Guard, if not nil, wraps the HTTP transport; see api.Client.Guard.
 	Guard func(http.RoundTripper) http.RoundTripper
 	// Network, if not nil, replaces the system's network. Media then uses only UDP.
@@ -112,8 +115,25 @@ func (c *client) connect(ctx context.Context, prepare func(*client) error) (err 
 	return c.awaitMedia(ctx, answer, tcp)
 }
 
+// NoMediaError means that a node accepted a session, but that no media connection came up.
+type NoMediaError struct {
+	Node string // the URL of the endpoint that answered
+	Err  error  // why the client stopped waiting; may be nil
+}
+
+func (e *NoMediaError) Error() string {
+	return e.Node + " answered, but no media connection to it came up: is its media port open to UDP or TCP?"
+}
+
+func (e *NoMediaError) Unwrap() error { return e.Err }
+
 // awaitMedia waits until DTLS is up. It tries the TCP candidates if UDP has not connected after udpHeadStart.
 func (c *client) awaitMedia(ctx context.Context, answer string, tcp []string) error {
+	if c.cfg.MediaTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.cfg.MediaTimeout)
+		defer cancel()
+	}
 	fallback := time.NewTimer(udpHeadStart)
 	defer fallback.Stop()
 	look := time.NewTimer(hurryFirst)
@@ -123,9 +143,9 @@ func (c *client) awaitMedia(ctx context.Context, answer string, tcp []string) er
 		case <-c.connected:
 			return nil
 		case <-c.done:
-			return fmt.Errorf("%s answered, but no media connection to it came up: is its media port open to UDP or TCP?", c.node)
+			return &NoMediaError{Node: c.node}
 		case <-ctx.Done():
-			return fmt.Errorf("%s answered, but no media connection to it came up: is its media port open to UDP or TCP? %w", c.node, ctx.Err())
+			return &NoMediaError{Node: c.node, Err: ctx.Err()}
 		case <-fallback.C:
 			c.tryTCP(tcp)
 		case <-look.C:

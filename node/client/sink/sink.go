@@ -199,7 +199,7 @@ func (e *Sink) Finish(requested, stopped time.Time) Summary {
 	if e.first.IsZero() {
 		e.tally.gapMax = stopped.Sub(requested)
 	}
-	e.tally.idleUntil(stopped)
+	e.tally.stop(stopped)
 	s := e.tally.summary(e.first.Sub(requested))
 	s.Seconds = stopped.Sub(requested).Round(time.Millisecond).Seconds()
 	return s

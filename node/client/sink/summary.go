@@ -25,8 +25,8 @@ const (
 
 // Summary says what a listener heard, in the contract's words. A pointer is nil if nothing was measured.
 type Summary struct {
-	Expected   uint64   `json:"expected"`       // packets from the first to the last that came
-	Missing    uint64   `json:"missing"`        // of these, packets that never came
+	Expected   uint64   `json:"expected"`       // packets that came, and the missing ones
+	Missing    uint64   `json:"missing"`        // packets that never came, including those that an outage would have had
 	Late       uint64   `json:"late"`           // packets too late for a player that buffers playoutDelay and waits if it has nothing
 	LongestGap float64  `json:"longest_gap_ms"` // most audio in a row that was missing, too late, or skipped; or the longest outage
 	Age        Ages     `json:"age_ms"`
@@ -128,6 +128,20 @@ func (t *tally) idleUntil(now time.Time) {
 	}
 }
 
+// packetsOfOutage returns how many packets are missing in a time without audio. It returns 0 if a quiet room can explain it.
+func (t *tally) packetsOfOutage(d time.Duration) uint64 {
+	if d < outageMin || !t.begun {
+		return 0
+	}
+	return uint64(d / max(t.last.duration, rotunda.FrameDuration))
+}
+
+// stop records the end of listening. Call it after all packets have been played.
+func (t *tally) stop(now time.Time) {
+	t.missing += t.packetsOfOutage(now.Sub(t.lastArrival))
+	t.idleUntil(now)
+}
+
 // turn starts judging times afresh, because the next packet comes from another node with another delay.
 func (t *tally) turn() { t.started, t.earliest = time.Time{}, 0 }
 
@@ -140,8 +154,8 @@ func (t *tally) played(p packet) {
 	t.audio += p.duration
 	if t.begun {
 		hole := p.seq - t.last.seq - 1
-		t.missing += hole
 		skipped := ticksToDuration(p.at-t.last.at) - t.last.duration
+		t.missing += max(hole, t.packetsOfOutage(skipped))
 		switch {
 		case hole > 0: // silence (DTX) inside a hole looks like loss: count no more than the packets that are missing
 			t.gap += min(max(0, skipped), time.Duration(hole)*max(t.last.duration, p.duration))

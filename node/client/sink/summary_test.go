@@ -81,6 +81,8 @@ func TestTally(t *testing.T) {
 		"silence":               {append([]came{{0, 0, 0, 127}}, steady(1, 20, 400, 10)...), 11, 0, 0, 0},
 		"cut off":               {append([]came{{0, 0, 0, 20}}, steady(1, 20, 400, 10)...), 11, 0, 0, 380},
 		"lost in silence":       {append([]came{{0, 0, 0, 127}}, steady(2, 20, 400, 10)...), 12, 1, 0, 20},
+		"outage in silence":     {append([]came{{0, 0, 0, 127}}, steady(1, 231, 4620, 10)...), 241, 230, 0, 4620},
+		"outage with loss":      {append(steady(0, 0, 0, 1), steady(231, 231, 4620, 10)...), 241, 230, 0, 4620},
 		"earlier as time goes":  {append(steady(0, 0, 100, 10), steady(10, 10, 240, 10)...), 20, 0, 0, 0},
 		"nothing":               {nil, 0, 0, 0, 0},
 	} {
@@ -91,6 +93,14 @@ func TestTally(t *testing.T) {
 				t.Errorf("expected, missing, late, longest gap = %v, want %v", got, want)
 			}
 		})
+	}
+}
+
+func TestOutageUntilTheEndIsMissing(t *testing.T) {
+	tl := play(steady(0, 0, 0, 10))
+	tl.stop(tl.lastArrival.Add(4600 * time.Millisecond))
+	if s := tl.summary(0); s.Missing != 230 || s.Expected != 240 || s.LongestGap != 4600 {
+		t.Errorf("got %+v, want 230 of 240 packets missing", s)
 	}
 }
 
