@@ -6,6 +6,10 @@ groups:
     rules:
       - record: rotunda:joins:failed_ratio_5m
         expr: (sum(rate(rotunda_joins_total{result=~"busy|failed"}[5m])) + (sum(rate(rotunda_joins_silent_total[5m])) or vector(0))) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[5m]))
+      - record: rotunda:joins:region_failed_ratio_5m
+        expr: |
+          sum by (region) (sum by (instance) (rate(rotunda_joins_total{result=~"busy|failed"}[5m]) or rate(rotunda_joins_silent_total[5m])) * on (instance) group_left (region) rotunda:place)
+            / sum by (region) (sum by (instance) (rate(rotunda_joins_total{result=~"ok|busy|failed"}[5m])) * on (instance) group_left (region) rotunda:place)
       # The share of program time that was lost to gaps, measured at the receiving nodes. One frame is 20 ms.
       - record: rotunda:program:gap_ratio_5m
         expr: sum(rate(rotunda_program_gap_seconds_sum[5m])) / (sum(rate(rotunda_program_gap_seconds_sum[5m])) + 0.02 * sum(rate(rotunda_frame_age_seconds_count[5m])))
@@ -63,25 +67,41 @@ groups:
       # Present while no node that is connected to the mesh can write to the control log.
       - record: rotunda:log:down
         expr: max(rotunda_log_available unless on (instance) rotunda_isolated == 1) == 0
+      # Each node's ID and region. Nodes of earlier versions have only the region.
+      - record: rotunda:place
+        expr: |
+          max by (instance, region) (rotunda_node_info) * on (instance) group_left (node) max by (instance, node) (rotunda_node_id)
+            or on (instance) max by (instance, region, node) (rotunda_node_info)
+      - record: rotunda:region:down
+        expr: |
+          count by (region) (rotunda:node:missing) unless on (region)
+            label_replace(rotunda_region_reachable_nodes > 0 and on (instance) rotunda:observer, "region", "$1", "peer_region", "(.*)")
+      - record: rotunda:region:isolated
+        expr: count by (region) (rotunda_node_info and on (instance) rotunda_isolated == 1) or count by (region) (rotunda:node:unreachable)
+      # A region's outage pages once. The alerts for its symptoms wait longer than RotundaRegionDown and RotundaIsolated, and
+      # do not fire during the outage.
+      - record: rotunda:region:outage
+        expr: rotunda:region:down or rotunda:region:isolated
+      # Present in the first 15 minutes of an outage, which also disturbs the rooms of other regions.
+      - record: rotunda:outage:recent
+        expr: count(max_over_time(rotunda:region:outage[15m]) unless rotunda:region:outage offset 15m)
       # Clients reconnect while they receive nothing, so the count is smoothed over 30 s.
       - alert: RotundaListenersSilent
-        expr: max by (region) (label_replace(max_over_time(rotunda_region_silent_listeners[30s]), "region", "$1", "peer_region", "(.*)")) > 0
-        for: 45s
+        expr: max by (region) (label_replace(max_over_time(rotunda_region_silent_listeners[30s]), "region", "$1", "peer_region", "(.*)")) > 0 unless rotunda:region:outage
+        for: 1m
         labels: {severity: page}
         annotations:
           summary: "At least {{ $value }} listener(s) receive no audio because of a fault in {{ $labels.region }}"
           runbook: docs/runbooks/RotundaListenersSilent.md
       - alert: RotundaIsolated
-        expr: count by (region) (rotunda_node_info and on (instance) rotunda_isolated == 1) or count by (region) (rotunda:node:unreachable)
-        for: 30s
+        expr: rotunda:region:isolated unless rotunda:region:down
+        for: 1m
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} node(s) in {{ $labels.region }} are running but cut off from most of the mesh"
           runbook: docs/runbooks/RotundaIsolated.md
       - alert: RotundaRegionDown
-        expr: |
-          count by (region) (rotunda:node:missing) unless on (region)
-            label_replace(rotunda_region_reachable_nodes > 0 and on (instance) rotunda:observer, "region", "$1", "peer_region", "(.*)")
+        expr: rotunda:region:down
         for: 30s
         labels: {severity: page}
         annotations:
@@ -105,11 +125,11 @@ groups:
             {{- if $i }},{{ else }}; missing control nodes:{{ end }} {{ $n.Labels.node }} in {{ $n.Labels.region }}{{ end }}
           runbook: docs/runbooks/RotundaLogDown.md
       - alert: RotundaLogUnavailable
-        expr: min by (instance) (rotunda_log_available) == 0 unless on () rotunda:log:down
+        expr: (min by (instance) (rotunda_log_available) == 0) * on (instance) group_left (node, region) rotunda:place unless on () rotunda:log:down unless on (region) rotunda:region:outage
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} cannot reach the control log, so it cannot commit decisions"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} cannot reach the control log, so it cannot commit decisions"
           runbook: docs/runbooks/RotundaLogUnavailable.md
       - alert: RotundaNoMetrics
         expr: absent(rotunda_build_info)
@@ -120,14 +140,14 @@ groups:
           runbook: docs/runbooks/RotundaNoMetrics.md
       # With several probes, a region fails only if none of the probes that can speak hears it.
       - alert: RotundaProbeFails
-        expr: max by (region) (rotunda_probe_success and on (instance) rotunda_probe_speaker_success == 1) == 0
-        for: 45s
+        expr: max by (region) (rotunda_probe_success and on (instance) rotunda_probe_speaker_success == 1) == 0 unless rotunda:region:outage
+        for: 1m
         labels: {severity: page}
         annotations:
           summary: "The probe's listener in {{ $labels.region }} does not hear the test tone"
           runbook: docs/runbooks/RotundaProbeFails.md
       - alert: RotundaProbeCannotSpeak
-        expr: max by (instance) (rotunda_probe_speaker_success) == 0
+        expr: max by (instance) (rotunda_probe_speaker_success) == 0 unless on () rotunda:outage:recent
         for: 1m
         labels: {severity: page}
         annotations:
@@ -137,10 +157,14 @@ groups:
     rules:
       # The objective is 99.9 %. A burn rate of 14.4 uses 2 % of the monthly error budget in an hour.
       - alert: RotundaJoinsFail
-        expr: rotunda:joins:failed_ratio_5m > 14.4 * 0.001 and rotunda:joins:failed_ratio_1h > 14.4 * 0.001
+        expr: |
+          rotunda:joins:region_failed_ratio_5m > 14.4 * 0.001
+            and on () rotunda:joins:failed_ratio_5m > 14.4 * 0.001 and on () rotunda:joins:failed_ratio_1h > 14.4 * 0.001
+            unless on (region) max_over_time(rotunda:region:outage[10m]) unless on () rotunda:outage:recent
+        for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of attempts to listen or speak are failing"
+          summary: "{{ $value | humanizePercentage }} of attempts to listen or speak in {{ $labels.region }} are failing"
           runbook: docs/runbooks/RotundaJoinsFail.md
       - alert: RotundaReportsWaiting
         expr: max(rotunda_report_age_seconds) > 3600
@@ -149,39 +173,39 @@ groups:
           summary: "The oldest abuse report has waited {{ $value | humanizeDuration }} for an answer"
           runbook: docs/runbooks/RotundaReportsWaiting.md
       - alert: RotundaLogDamaged
-        expr: increase(rotunda_log_damaged_total[10m]) > 0
+        expr: (increase(rotunda_log_damaged_total[10m]) > 0) * on (instance) group_left (node, region) rotunda:place
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} found a damaged room log and cannot repair it"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} found a damaged room log and cannot repair it"
           runbook: docs/runbooks/RotundaLogDamaged.md
       - alert: RotundaEnforcementSlow
-        expr: histogram_quantile(0.99, sum by (le) (rate(rotunda_enforcement_seconds_bucket[10m]))) > 0.25
+        expr: histogram_quantile(0.99, sum by (le) (rate(rotunda_enforcement_seconds_bucket[10m]))) > 0.25 unless on () rotunda:outage:recent
         for: 10m
         labels: {severity: page}
         annotations:
           summary: "A mute takes {{ $value | humanizeDuration }} to take effect (p99; the target is 250 ms)"
           runbook: docs/runbooks/RotundaEnforcementSlow.md
       - alert: RotundaCertificateExpires
-        expr: (rotunda_cert_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        expr: ((rotunda_cert_expiry_timestamp_seconds > 0) - time() < 14 * 86400) * on (instance) group_left (node, region) rotunda:place
         for: 1h
         labels: {severity: ticket}
         annotations:
-          summary: "The {{ $labels.cert }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          summary: "The {{ $labels.cert }} certificate of {{ or $labels.node $labels.instance }} in {{ $labels.region }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/RotundaCertificateExpires.md
       # The 10-minute delay gives a new node time to obtain its first certificate.
       - alert: RotundaCertificateMissing
-        expr: rotunda_cert_missing > 0
+        expr: (rotunda_cert_missing > 0) * on (instance) group_left (node, region) rotunda:place
         for: 10m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} has no certificate for {{ $value }} of its host names, so browsers cannot connect to them"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} has no certificate for {{ $value }} of its host names, so browsers cannot connect to them"
           runbook: docs/runbooks/RotundaCertificateMissing.md
       - alert: RotundaReloadFailed
-        expr: rotunda_config_reload_successful == 0
+        expr: (rotunda_config_reload_successful == 0) * on (instance) group_left (node, region) rotunda:place
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} failed to reload its configuration"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} failed to reload its configuration"
           runbook: docs/runbooks/RotundaReloadFailed.md
   # Burn-rate alerts for the monthly error budgets. A burn rate of 14.4 (2 % of the budget in an hour) pages. A burn rate of 3
   # (10 % in a day) opens a ticket.
@@ -194,7 +218,8 @@ groups:
           summary: "{{ $value | humanizePercentage }} of joins failed in the last two hours, and the one-day failure rate is over budget"
           runbook: docs/runbooks/RotundaJoinsBudget.md
       - alert: RotundaProgramGaps
-        expr: rotunda:program:gap_ratio_5m > 14.4 * 0.001 and rotunda:program:gap_ratio_1h > 14.4 * 0.001
+        expr: rotunda:program:gap_ratio_5m > 14.4 * 0.001 and rotunda:program:gap_ratio_1h > 14.4 * 0.001 unless on () rotunda:outage:recent
+        for: 1m
         labels: {severity: page}
         annotations:
           summary: "{{ $value | humanizePercentage }} of program audio is lost to gaps"
@@ -218,65 +243,72 @@ groups:
           summary: "The control log was unavailable for {{ $value | humanizePercentage }} of the last two hours"
           runbook: docs/runbooks/RotundaLogBudget.md
       - alert: RotundaLogSplit
-        expr: max by (instance) (rotunda_log_others) > 0
+        expr: (max by (instance) (rotunda_log_others) > 0) * on (instance) group_left (node, region) rotunda:place
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} uses a different control log from {{ $value }} other node(s) in its mesh, so they cannot see each other's rooms"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} uses a different control log from {{ $value }} other node(s) in its mesh, so they cannot see each other's rooms"
           runbook: docs/runbooks/RotundaLogSplit.md
       - alert: RotundaLogNearlyFull
-        expr: max by (instance) (rotunda_log_size_bytes / (rotunda_log_size_max_bytes > 0)) > 0.7
+        expr: (max by (instance) (rotunda_log_size_bytes / (rotunda_log_size_max_bytes > 0)) > 0.7) * on (instance) group_left (node, region) rotunda:place
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: "The control log of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its size limit"
+          summary: "The control log of {{ or $labels.node $labels.instance }} in {{ $labels.region }} is at {{ $value | humanizePercentage }} of its size limit"
           runbook: docs/runbooks/RotundaLogNearlyFull.md
       - alert: RotundaMaintenanceFails
-        expr: max by (instance, kind) (rotunda_maintenance_failing) > 0
+        expr: (max by (instance, kind) (rotunda_maintenance_failing) > 0) * on (instance) group_left (node, region) rotunda:place
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The maintenance job {{ $labels.kind }} keeps failing on {{ $labels.instance }}"
+          summary: "The maintenance job {{ $labels.kind }} keeps failing on {{ or $labels.node $labels.instance }} in {{ $labels.region }}"
           runbook: docs/runbooks/RotundaMaintenanceFails.md
       - alert: RotundaRecordingFails
-        expr: sum by (instance) (increase(rotunda_recordings_failed_total[15m])) > 0
+        expr: (sum by (instance) (increase(rotunda_recordings_failed_total[15m])) > 0) * on (instance) group_left (node, region) rotunda:place
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} failed to record one or more rooms"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} failed to record one or more rooms"
           runbook: docs/runbooks/RotundaRecordingFails.md
       - alert: RotundaRecordingsUnderReplicated
-        expr: max by (instance) (rotunda_recordings_under_replicated) > 0
+        expr: (max by (instance) (rotunda_recordings_under_replicated) > 0) * on (instance) group_left (node, region) rotunda:place
         for: 20m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} has the only copy of {{ $value }} recordings"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} has the only copy of {{ $value }} recordings"
           runbook: docs/runbooks/RotundaRecordingsUnderReplicated.md
       - alert: RotundaRecordingsUnknown
-        expr: max by (instance) (rotunda_recordings_unknown) > 0
+        expr: (max by (instance) (rotunda_recordings_unknown) > 0) * on (instance) group_left (node, region) rotunda:place
         for: 30m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} keeps {{ $value }} recordings that are unknown to the control log"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} keeps {{ $value }} recordings that are unknown to the control log"
           runbook: docs/runbooks/RotundaRecordingsUnknown.md
       - alert: RotundaRecordingStoreFails
-        expr: max by (instance) (rotunda_recordings_store_failing) > 0
+        expr: (max by (instance) (rotunda_recordings_store_failing) > 0) * on (instance) group_left (node, region) rotunda:place
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} cannot write to the bucket for recordings"
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} cannot write to the bucket for recordings"
           runbook: docs/runbooks/RotundaRecordingStoreFails.md
+      - alert: RotundaDependencyFails
+        expr: (max by (instance, kind, cause) (rotunda_dependency_failing{kind!="webhook"}) > 0) * on (instance) group_left (node, region) rotunda:place
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The {{ $labels.kind }} dependency of {{ or $labels.node $labels.instance }} in {{ $labels.region }} is failing ({{ $labels.cause }})"
+          runbook: docs/runbooks/RotundaDependencyFails.md
       - alert: RotundaClockSkew
-        expr: max by (instance) (abs(rotunda_clock_skew_seconds)) > 1
+        expr: (max by (instance) (abs(rotunda_clock_skew_seconds)) > 1) * on (instance) group_left (node, region) rotunda:place
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "The clock of {{ $labels.instance }} differs from the other nodes by {{ $value | humanizeDuration }}"
+          summary: "The clock of {{ or $labels.node $labels.instance }} in {{ $labels.region }} differs from the other nodes by {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/RotundaClockSkew.md
       - alert: RotundaWebhookFails
-        expr: max by (instance) (rotunda_webhook_failing_seconds) > 900
+        expr: (max by (instance) (rotunda_webhook_failing_seconds) > 900) * on (instance) group_left (node, region) rotunda:place
         labels: {severity: ticket}
         annotations:
-          summary: "A webhook endpoint has accepted no messages from {{ $labels.instance }} for {{ $value | humanizeDuration }}"
+          summary: "A webhook endpoint has accepted no messages from {{ or $labels.node $labels.instance }} in {{ $labels.region }} for {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/RotundaWebhookFails.md
       - alert: RotundaPushStorageFull
         expr: sum(increase(rotunda_push_storage_rejections_total[1h])) > 0
@@ -285,8 +317,8 @@ groups:
           summary: "Users cannot follow hosts or set reminders, because push.storage_mib has been reached"
           runbook: docs/runbooks/RotundaPushStorageFull.md
       - alert: RotundaDiskFull
-        expr: max by (instance) (rotunda_log_disk_full) > 0
+        expr: (max by (instance) (rotunda_log_disk_full) > 0) * on (instance) group_left (node, region) rotunda:place
         labels: {severity: page}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full or failing, so the node has stopped serving the control log"
+          summary: "The disk of {{ or $labels.node $labels.instance }} in {{ $labels.region }} is full or failing, so the node has stopped serving the control log"
           runbook: docs/runbooks/RotundaDiskFull.md

@@ -7,6 +7,8 @@ tests:
   - name: certificates
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x4321'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x4321'}
       - {series: 'rotunda_cert_expiry_timestamp_seconds{instance="a",cert="node"}', values: '1382400x4400'}
       - {series: 'rotunda_cert_expiry_timestamp_seconds{instance="a",cert="web"}', values: '0x4400'}
     alert_rule_test:
@@ -14,8 +16,8 @@ tests:
       - eval_time: 72h
         alertname: RotundaCertificateExpires
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a, cert: node}
-            exp_annotations: {summary: "The node certificate of a expires in 13d 0h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu, cert: node}
+            exp_annotations: {summary: "The node certificate of fra-a in eu expires in 13d 0h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
   - name: one-day budgets
     interval: 5m
     input_series:

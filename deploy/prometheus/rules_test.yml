@@ -5,6 +5,7 @@ tests:
   - name: joins
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x120'}
       - {series: 'rotunda_joins_total{instance="a",result="ok"}', values: '0+98x120'}
       - {series: 'rotunda_joins_total{instance="a",result="failed"}', values: '0x60 2+2x59'}
       - {series: 'rotunda_joins_total{instance="a",result="unauthorized"}', values: '0+500x120'}
@@ -13,11 +14,13 @@ tests:
       - eval_time: 119m
         alertname: RotundaJoinsFail
         exp_alerts:
-          - exp_labels: {severity: page}
-            exp_annotations: {summary: "2% of attempts to listen or speak are failing", runbook: docs/runbooks/RotundaJoinsFail.md}
+          - exp_labels: {severity: page, region: eu}
+            exp_annotations: {summary: "2% of attempts to listen or speak in eu are failing", runbook: docs/runbooks/RotundaJoinsFail.md}
   - name: log
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x15'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x15'}
       - {series: 'rotunda_log_available{instance="a"}', values: '1x10 0x10'}
       - {series: 'rotunda_log_available{instance="b"}', values: '1x20'}
     alert_rule_test:
@@ -25,11 +28,13 @@ tests:
       - eval_time: 14m
         alertname: RotundaLogUnavailable
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a cannot reach the control log, so it cannot commit decisions", runbook: docs/runbooks/RotundaLogUnavailable.md}
+          - exp_labels: {severity: page, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu cannot reach the control log, so it cannot commit decisions", runbook: docs/runbooks/RotundaLogUnavailable.md}
   - name: split
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x15'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x15'}
       - {series: 'rotunda_log_others{instance="a"}', values: '0x10 1x20'}
       - {series: 'rotunda_log_others{instance="b"}', values: '0x30'}
     alert_rule_test:
@@ -37,23 +42,27 @@ tests:
       - eval_time: 14m
         alertname: RotundaLogSplit
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a uses a different control log from 1 other node(s) in its mesh, so they cannot see each other's rooms", runbook: docs/runbooks/RotundaLogSplit.md}
+          - exp_labels: {severity: page, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu uses a different control log from 1 other node(s) in its mesh, so they cannot see each other's rooms", runbook: docs/runbooks/RotundaLogSplit.md}
   - name: recordings
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x41'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x41'}
       - {series: 'rotunda_recordings_failed_total{instance="a"}', values: '0x10 1x30'}
     alert_rule_test:
       - {eval_time: 10m, alertname: RotundaRecordingFails}
       - eval_time: 13m
         alertname: RotundaRecordingFails
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a failed to record one or more rooms", runbook: docs/runbooks/RotundaRecordingFails.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu failed to record one or more rooms", runbook: docs/runbooks/RotundaRecordingFails.md}
       - {eval_time: 40m, alertname: RotundaRecordingFails}
   - name: RotundaRecordingsUnderReplicated
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x36'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x36'}
       - {series: 'rotunda_recordings_under_replicated{instance="a"}', values: '0x4 2x25 0x10'}
       - {series: 'rotunda_recordings_under_replicated{instance="b"}', values: '0x40'}
     alert_rule_test:
@@ -61,12 +70,14 @@ tests:
       - eval_time: 27m
         alertname: RotundaRecordingsUnderReplicated
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a has the only copy of 2 recordings", runbook: docs/runbooks/RotundaRecordingsUnderReplicated.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu has the only copy of 2 recordings", runbook: docs/runbooks/RotundaRecordingsUnderReplicated.md}
       - {eval_time: 35m, alertname: RotundaRecordingsUnderReplicated}
   - name: RotundaRecordingsUnknown
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x46'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x46'}
       - {series: 'rotunda_recordings_unknown{instance="a"}', values: '0x4 2x35 0x10'}
       - {series: 'rotunda_recordings_unknown{instance="b"}', values: '0x50'}
     alert_rule_test:
@@ -74,12 +85,14 @@ tests:
       - eval_time: 37m
         alertname: RotundaRecordingsUnknown
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a keeps 2 recordings that are unknown to the control log", runbook: docs/runbooks/RotundaRecordingsUnknown.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu keeps 2 recordings that are unknown to the control log", runbook: docs/runbooks/RotundaRecordingsUnknown.md}
       - {eval_time: 45m, alertname: RotundaRecordingsUnknown}
   - name: RotundaRecordingStoreFails
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x31'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x31'}
       - {series: 'rotunda_recordings_store_failing{instance="a"}', values: '0x4 1x20 0x10'}
       - {series: 'rotunda_recordings_store_failing{instance="b"}', values: '0x35'}
     alert_rule_test:
@@ -87,12 +100,14 @@ tests:
       - eval_time: 22m
         alertname: RotundaRecordingStoreFails
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a cannot write to the bucket for recordings", runbook: docs/runbooks/RotundaRecordingStoreFails.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu cannot write to the bucket for recordings", runbook: docs/runbooks/RotundaRecordingStoreFails.md}
       - {eval_time: 30m, alertname: RotundaRecordingStoreFails}
   - name: RotundaClockSkew
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x21'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x21'}
       - {series: 'rotunda_clock_skew_seconds{instance="a"}', values: '0x4 -10x10 0x10'}
       - {series: 'rotunda_clock_skew_seconds{instance="b"}', values: '0x25'}
     alert_rule_test:
@@ -100,12 +115,14 @@ tests:
       - eval_time: 12m
         alertname: RotundaClockSkew
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "The clock of a differs from the other nodes by 10s", runbook: docs/runbooks/RotundaClockSkew.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "The clock of fra-a in eu differs from the other nodes by 10s", runbook: docs/runbooks/RotundaClockSkew.md}
       - {eval_time: 20m, alertname: RotundaClockSkew}
   - name: webhooks
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x36'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x36'}
       - {series: 'rotunda_webhook_failing_seconds{instance="a"}', values: '0x10 0+60x20 0x10'}
       - {series: 'rotunda_webhook_failing_seconds{instance="b"}', values: '0x40'}
     alert_rule_test:
@@ -113,8 +130,8 @@ tests:
       - eval_time: 29m
         alertname: RotundaWebhookFails
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "A webhook endpoint has accepted no messages from a for 18m 0s", runbook: docs/runbooks/RotundaWebhookFails.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "A webhook endpoint has accepted no messages from fra-a in eu for 18m 0s", runbook: docs/runbooks/RotundaWebhookFails.md}
       - {eval_time: 35m, alertname: RotundaWebhookFails}
   - name: followers
     interval: 1m
@@ -131,18 +148,22 @@ tests:
   - name: disk
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x21'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x21'}
       - {series: 'rotunda_log_disk_full{instance="a"}', values: '0x10 1x5 0x10'}
     alert_rule_test:
       - {eval_time: 10m, alertname: RotundaDiskFull}
       - eval_time: 12m
         alertname: RotundaDiskFull
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "The disk of a is full or failing, so the node has stopped serving the control log", runbook: docs/runbooks/RotundaDiskFull.md}
+          - exp_labels: {severity: page, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "The disk of fra-a in eu is full or failing, so the node has stopped serving the control log", runbook: docs/runbooks/RotundaDiskFull.md}
       - {eval_time: 20m, alertname: RotundaDiskFull}
   - name: nearly full
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x26'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x26'}
       - {series: 'rotunda_log_size_bytes{instance="a"}', values: '700x10 900x30'}
       - {series: 'rotunda_log_size_max_bytes{instance="a"}', values: '1000x40'}
       - {series: 'rotunda_log_size_bytes{instance="b"}', values: '0x40'}
@@ -152,11 +173,13 @@ tests:
       - eval_time: 25m
         alertname: RotundaLogNearlyFull
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "The control log of a is at 90% of its size limit", runbook: docs/runbooks/RotundaLogNearlyFull.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "The control log of fra-a in eu is at 90% of its size limit", runbook: docs/runbooks/RotundaLogNearlyFull.md}
   - name: maintenance
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x23'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x23'}
       - {series: 'rotunda_maintenance_failing{instance="a",kind="user-retention"}', values: '0x5 1x10 0x10'}
       - {series: 'rotunda_maintenance_failing{instance="a",kind="room-compaction"}', values: '0x27'}
     alert_rule_test:
@@ -164,12 +187,14 @@ tests:
       - eval_time: 14m
         alertname: RotundaMaintenanceFails
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a, kind: user-retention}
-            exp_annotations: {summary: "The maintenance job user-retention keeps failing on a", runbook: docs/runbooks/RotundaMaintenanceFails.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu, kind: user-retention}
+            exp_annotations: {summary: "The maintenance job user-retention keeps failing on fra-a in eu", runbook: docs/runbooks/RotundaMaintenanceFails.md}
       - {eval_time: 22m, alertname: RotundaMaintenanceFails}
   - name: damaged
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x26'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x26'}
       - {series: 'rotunda_log_damaged_total{instance="a"}', values: '0x10 1x20'}
       - {series: 'rotunda_log_damaged_total{instance="b"}', values: '3x30'}
     alert_rule_test:
@@ -177,8 +202,8 @@ tests:
       - eval_time: 12m
         alertname: RotundaLogDamaged
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a found a damaged room log and cannot repair it", runbook: docs/runbooks/RotundaLogDamaged.md}
+          - exp_labels: {severity: page, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu found a damaged room log and cannot repair it", runbook: docs/runbooks/RotundaLogDamaged.md}
       - {eval_time: 25m, alertname: RotundaLogDamaged}
   - name: enforcement
     interval: 1m
@@ -196,6 +221,8 @@ tests:
   - name: no certificate
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x16'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x16'}
       - {series: 'rotunda_cert_missing{instance="a"}', values: '2x4 1x20'}
       - {series: 'rotunda_cert_missing{instance="b"}', values: '1x2 0x22'}
     alert_rule_test:
@@ -203,19 +230,21 @@ tests:
       - eval_time: 15m
         alertname: RotundaCertificateMissing
         exp_alerts:
-          - exp_labels: {severity: page, instance: a}
-            exp_annotations: {summary: "a has no certificate for 1 of its host names, so browsers cannot connect to them", runbook: docs/runbooks/RotundaCertificateMissing.md}
+          - exp_labels: {severity: page, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu has no certificate for 1 of its host names, so browsers cannot connect to them", runbook: docs/runbooks/RotundaCertificateMissing.md}
   - name: reload
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x16'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x16'}
       - {series: 'rotunda_config_reload_successful{instance="a"}', values: '1x5 0x20'}
     alert_rule_test:
       - {eval_time: 8m, alertname: RotundaReloadFailed}
       - eval_time: 15m
         alertname: RotundaReloadFailed
         exp_alerts:
-          - exp_labels: {severity: ticket, instance: a}
-            exp_annotations: {summary: "a failed to reload its configuration", runbook: docs/runbooks/RotundaReloadFailed.md}
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu failed to reload its configuration", runbook: docs/runbooks/RotundaReloadFailed.md}
   - name: gaps
     interval: 1m
     input_series:
@@ -247,6 +276,7 @@ tests:
       - {eval_time: 6m, alertname: RotundaRegionDown}
       - {eval_time: 6m, alertname: RotundaIsolated}
       - {eval_time: 16m, alertname: RotundaMemberDead}
+  # Every symptom is present, and only RotundaRegionDown pages.
   - name: region cut off, both sides scraped
     interval: 1m
     input_series:
@@ -261,16 +291,17 @@ tests:
       - {series: 'rotunda_peer_missing{instance="ap-1",region="ap",node="ap-1",peer="us-1",peer_region="us",role="edge"}', values: '_x5 1x15'}
       - {series: 'rotunda_region_reachable_nodes{instance="us-1",peer_region="ap"}', values: '1x4 0x15'}
       - {series: 'rotunda_region_reachable_nodes{instance="ap-1",peer_region="ap"}', values: '1x20'}
+      - {series: 'rotunda_region_silent_listeners{instance="ap-1",peer_region="ap"}', values: '0x4 40x15'}
       - {series: 'rotunda_log_available{instance="us-1"}', values: '1x20'}
       - {series: 'rotunda_log_available{instance="ap-1"}', values: '1x4 0x15'}
+      - {series: 'rotunda_probe_speaker_success{instance="p"}', values: '1x20'}
+      - {series: 'rotunda_probe_success{instance="p",region="ap"}', values: '1x4 0x15'}
+      - {series: 'rotunda_joins_total{instance="ap-1",result="ok"}', values: '0+10x4 40x15'}
+      - {series: 'rotunda_joins_total{instance="ap-1",result="busy"}', values: '0x4 10+10x15'}
+      - {series: 'rotunda_program_gap_seconds_sum{instance="us-1"}', values: '0x4 30x15'}
+      - {series: 'rotunda_frame_age_seconds_count{instance="us-1"}', values: '0+3000x20'}
     alert_rule_test:
-      - {eval_time: 4m, alertname: RotundaIsolated}
       - {eval_time: 4m, alertname: RotundaRegionDown}
-      - eval_time: 6m
-        alertname: RotundaIsolated
-        exp_alerts:
-          - exp_labels: {severity: page, region: ap}
-            exp_annotations: {summary: "1 node(s) in ap are running but cut off from most of the mesh", runbook: docs/runbooks/RotundaIsolated.md}
       - eval_time: 6m
         alertname: RotundaRegionDown
         exp_alerts:
@@ -281,7 +312,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, region: ap, node: ap-1}
             exp_annotations: {summary: "Node ap-1 in ap is missing", runbook: docs/runbooks/RotundaMemberDead.md}
-      - {eval_time: 19m, alertname: RotundaLogDown}
+    promql_expr_test:
+      - eval_time: 19m
+        expr: count by (alertname, region) (max_over_time(ALERTS{severity="page",alertstate="firing",alertname!="RotundaNoMetrics"}[20m]))
+        exp_samples: [{labels: '{alertname="RotundaRegionDown",region="ap"}', value: 1}]
   - name: region cut off, only that region scraped
     interval: 1m
     input_series:
@@ -325,12 +359,20 @@ tests:
       - {series: 'rotunda_region_silent_listeners{instance="us-1",region="us",peer_region="ap"}', values: '0x4 40x5 0x10'}
       - {series: 'rotunda_region_silent_listeners{instance="us-1",region="us",peer_region="us"}', values: '0x4 3 0x15'}
     alert_rule_test:
-      - {eval_time: 4m, alertname: RotundaListenersSilent}
       - eval_time: 6m
         alertname: RotundaIsolated
         exp_alerts:
           - exp_labels: {severity: page, region: ap}
             exp_annotations: {summary: "1 node(s) in ap are running but cut off from most of the mesh", runbook: docs/runbooks/RotundaIsolated.md}
+      - {eval_time: 7m, alertname: RotundaListenersSilent}
+      - {eval_time: 6m, alertname: RotundaRegionDown}
+  - name: silent listeners without an outage
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_region_silent_listeners{instance="us-1",region="us",peer_region="ap"}', values: '0x4 40x5 0x10'}
+      - {series: 'rotunda_region_silent_listeners{instance="us-1",region="us",peer_region="us"}', values: '0x4 3 0x15'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RotundaListenersSilent}
       - eval_time: 6m
         alertname: RotundaListenersSilent
         exp_alerts:
@@ -378,6 +420,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations: {summary: "No node can write to the control log", runbook: docs/runbooks/RotundaLogDown.md}
+  - name: dependencies
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x17'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x17'}
+      - {series: 'rotunda_dependency_failing{instance="a",kind="bucket",cause="credentials"}', values: '1x20'}
+      - {series: 'rotunda_dependency_failing{instance="a",kind="push",cause="failing"}', values: '1x10 stale'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: RotundaDependencyFails}
+      - eval_time: 16m
+        alertname: RotundaDependencyFails
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu, kind: bucket, cause: credentials}
+            exp_annotations: {summary: "The bucket dependency of fra-a in eu is failing (credentials)", runbook: docs/runbooks/RotundaDependencyFails.md}
   - name: no metrics
     interval: 1m
     input_series:
@@ -425,6 +481,7 @@ tests:
   - name: silent joins
     interval: 1m
     input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x120'}
       - {series: 'rotunda_joins_total{instance="a",result="ok"}', values: '0+100x70'}
       - {series: 'rotunda_joins_total{instance="a",result="failed"}', values: '0x70'}
       - {series: 'rotunda_joins_silent_total{instance="a"}', values: '0+10x70'}
@@ -432,5 +489,5 @@ tests:
       - eval_time: 65m
         alertname: RotundaJoinsFail
         exp_alerts:
-          - exp_labels: {severity: page}
-            exp_annotations: {summary: "10% of attempts to listen or speak are failing", runbook: docs/runbooks/RotundaJoinsFail.md}
+          - exp_labels: {severity: page, region: eu}
+            exp_annotations: {summary: "10% of attempts to listen or speak in eu are failing", runbook: docs/runbooks/RotundaJoinsFail.md}

@@ -27,27 +27,29 @@ type outage struct {
 	begin  func(*drillMesh)
 	failed []string // the nodes that alerts may name
 	// alerts lists the alerts that must fire, by the node on whose host Prometheus runs; "" is outside the mesh's network.
-	alerts map[string][]string
-	shown  string               // what top, trace and members must say about the failed nodes
-	then   func(*drill, string) // further checks, given the room's ID; may be nil
+	alerts    map[string][]string
+	pagesOnce bool                 // no other alert may page
+	shown     string               // what top, trace and members must say about the failed nodes
+	then      func(*drill, string) // further checks, given the room's ID; may be nil
 }
 
 var outages = []outage{
 	{
 		name: "no_udp", begin: func(m *drillMesh) { m.block("ap", "meta l4proto udp") }, failed: []string{"ap-1", "ap-2"}, shown: "isolated",
 		alerts: map[string][]string{
-			"":     {"RotundaIsolated ap", "RotundaListenersSilent ap", "RotundaProbeFails ap"},
-			"us-2": {"RotundaIsolated ap", "RotundaListenersSilent ap"},
+			"": {"RotundaIsolated ap"}, "us-2": {"RotundaIsolated ap"},
 		},
+		pagesOnce: true,
 	},
 	{
 		name: "cut_off", begin: func(m *drillMesh) { m.block("ap", "") }, failed: []string{"ap-1", "ap-2"}, shown: "missing",
 		alerts: map[string][]string{
-			"":     {"RotundaRegionDown ap", "RotundaIsolated ap", "RotundaListenersSilent ap", "RotundaProbeFails ap"},
+			"":     {"RotundaRegionDown ap"},
 			"us-2": {"RotundaRegionDown ap", "RotundaMemberDead ap-1", "RotundaMemberDead ap-2"},
-			"ap-2": {"RotundaIsolated ap", "RotundaListenersSilent ap"},
+			"ap-2": {"RotundaIsolated ap"},
 		},
-		then: (*drill).outlastGossip,
+		pagesOnce: true,
+		then:      (*drill).outlastGossip,
 	},
 	{
 		name: "lost_majority", begin: func(m *drillMesh) { m.powerOff("eu-1"); m.powerOff("ap-1") }, failed: []string{"eu-1", "ap-1"}, shown: "missing",
@@ -127,7 +129,7 @@ func (d *drill) play() {
 	d.await("the alerts that name a place have resolved", func() bool {
 		// The error budget alerts use windows of minutes to days.
 		return !slices.ContainsFunc(d.firing(), func(a string) bool {
-			return !strings.Contains(a, "Budget") && !strings.HasSuffix(a, "RotundaProgramGaps") && !strings.HasSuffix(a, "RotundaJoinsFail")
+			return !strings.Contains(a, "Budget") && !strings.HasSuffix(a, "RotundaProgramGaps") && !strings.Contains(a, "RotundaJoinsFail")
 		})
 	})
 	fmt.Printf("%-14s resolved %.0f s after the repair\n", d.name, time.Since(repaired).Seconds())
@@ -222,6 +224,9 @@ func (d *drill) firing() (all []string) {
 			}
 			d.fired[alert] = time.Since(d.began)
 			fmt.Printf("%-14s %3.0f s  %-42s %s\n", d.name, d.fired[alert].Seconds(), alert, a.Annotations["summary"])
+			if d.pagesOnce && a.Labels["severity"] == "page" && !slices.Contains(d.required(), alert) {
+				d.t.Errorf("%s is a second page for one outage", alert)
+			}
 			if healthy {
 				d.t.Errorf("%s blames a healthy place", alert)
 			}
