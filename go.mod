@@ -39,20 +39,25 @@ require (
 
 require github.com/pion/srtp/v3 v3.1.3
 
-require github.com/go-fonts/dejavu v0.3.2
+require (
+	github.com/go-fonts/dejavu v0.3.2
+	github.com/minio/minio-go/v7 v7.4.1
+)
 
 require (
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/johannesboyne/gofakes3 v1.4.0
 	github.com/oschwald/maxminddb-golang/v2 v2.9.0
-	github.com/rhnvrm/simples3 v0.11.1
 	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
 )
 
 require (
+	github.com/klauspost/cpuid/v2 v2.4.0 // indirect
+	github.com/minio/md5-simd v1.1.2 // indirect
 	github.com/ryszard/goskiplist v0.0.0-20150312221310-2dfbae5fcf46 // indirect
 	go.shabbyrobe.org/gocovmerge v0.0.0-20230507111327-fa4f82cfbf4d // indirect
 	golang.org/x/tools v0.52.0 // indirect
+	gopkg.in/ini.v1 v1.67.3 // indirect
 )
 
 require (
@@ -99,7 +104,7 @@ require (
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
-	github.com/sirupsen/logrus v1.9.4 // indirect
+	github.com/sirupsen/logrus v1.10.2 // indirect
 	github.com/soheilhy/cmux v0.1.5 // indirect
 	github.com/spf13/pflag v1.0.10
 	github.com/tmc/grpc-websocket-proxy v0.0.0-20220101234140-673ab2c3ae75 // indirect

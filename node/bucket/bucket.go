@@ -1,7 +1,10 @@
 // Package bucket is a client for one S3-compatible bucket.
 //
-// It contacts only the configured endpoint, follows no redirects and never looks for credentials elsewhere. Delete
-// removes every version of an object, so deleted data does not survive in a versioned bucket.
+// It follows no redirects, and looks for credentials outside its configuration only if Config.Credentials says so. Delete
+// removes every version of an object, or reports that versions may remain. Errors of requests wrap a *dependency.Fault.
+//
+// minio-go signs the requests, finds credentials and knows the regions of AWS. Its client is not used, because it rejects
+// Google's listing of versions and a status of 200 for DELETE, and never ends a listing that does not advance.
 //
 // A Bucket may be used concurrently.
 package bucket
@@ -10,39 +13,56 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"net/http"
+	"net/netip"
 	"net/url"
+	"regexp"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/rhnvrm/simples3"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
-)
-
-const (
-	requestTimeout = 30 * time.Second
-	// responseMax bounds an object or one page of a listing, in bytes.
-	responseMax = 32 << 20
 )
 
 // Config identifies a bucket.
 type Config struct {
-	URL                  string // scheme://endpoint/bucket, optionally followed by a key prefix
-	Region               string // the region in signatures; default: taken from a host name s3.REGION.DOMAIN.TLD, else us-east-1
-	AccessKey, SecretKey string
+	// URL is scheme://ENDPOINT/BUCKET or scheme://BUCKET.ENDPOINT, optionally followed by a key prefix.
+	URL                  string
+	Region               string // the region in signatures; default: taken from the host name, else us-east-1
+	Credentials          Source
+	AccessKey, SecretKey string          // for SourceKey
+	Roots                *x509.CertPool  // nil means the system's
 	Network              network.Network // nil means the system's
+	RetryDelay           time.Duration   // the longest delay before the first retry; default: 200 ms
 }
 
 // Bucket is the part of a bucket below the configured prefix. Keys are relative to that prefix.
 type Bucket struct {
-	cfg                    Config
-	endpoint, name, prefix string
-	transport              *http.Transport
+	cfg       Config
+	endpoint  string
+	path      string // empty, or ends in a slash
+	transport *http.Transport
+	signer    *keySource
+	probeKey  string
+
+	// An object has the same URL in both styles, but listings differ. The first successful listing selects the style.
+	styles []style // the possible ones, most likely first
+	style  atomic.Pointer[style]
+}
+
+// style is a way to divide the URL's path into a bucket name and a key prefix.
+type style struct {
+	name   string // the bucket's name in the path; empty if the host name identifies the bucket
+	prefix string
 }
 
 // Object is an entry of a listing.
@@ -50,6 +70,9 @@ type Object struct {
 	Key  string
 	Size int64
 }
+
+// hostedBucket matches a host name that starts with a bucket name. Its group is the provider's endpoint.
+var hostedBucket = regexp.MustCompile(`^.+\.(s3[.-].+|storage\.googleapis\.com|[^.]+\.digitaloceanspaces\.com)$`)
 
 // New checks cfg and returns a client. It sends no request.
 func New(cfg Config) (*Bucket, error) {
@@ -60,198 +83,113 @@ func New(cfg Config) (*Bucket, error) {
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return nil, errors.New("the URL must not contain credentials, a query or a fragment")
 	}
-	parts := strings.FieldsFunc(u.Path, func(r rune) bool { return r == '/' })
-	if len(parts) == 0 {
-		return nil, fmt.Errorf("the URL names no bucket: want %s://%s/BUCKET", u.Scheme, u.Host)
-	}
-	b := &Bucket{cfg: cfg, endpoint: u.Scheme + "://" + strings.ToLower(u.Host), name: parts[0]}
-	for _, part := range parts[1:] {
+	b := &Bucket{cfg: cfg, endpoint: u.Scheme + "://" + strings.ToLower(u.Host), probeKey: "_probe/" + rand.Text()}
+	for part := range strings.FieldsFuncSeq(u.Path, func(r rune) bool { return r == '/' }) {
 		if part == "." || part == ".." || strings.ContainsFunc(part, func(r rune) bool { return r <= ' ' }) {
 			return nil, fmt.Errorf("the prefix must not contain %q", part)
 		}
-		b.prefix += part + "/"
+		b.path += part + "/"
 	}
-	b.cfg.Region = cmp.Or(strings.ToLower(cfg.Region), regionOf(strings.ToLower(u.Hostname())))
-	b.transport = &http.Transport{
-		DialContext: network.DialContext(cfg.Network, network.DialOptions{}), ForceAttemptHTTP2: true,
-		Proxy: network.OrSystem(cfg.Network).Proxy, MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
+	host := strings.ToLower(u.Hostname())
+	if b.styles = stylesOf(host, b.path); len(b.styles) == 0 {
+		return nil, fmt.Errorf("the URL names no bucket: want %s://%s/BUCKET", u.Scheme, u.Host)
 	}
+	b.cfg.Region = cmp.Or(strings.ToLower(cfg.Region), regionOf(host))
+	b.cfg.RetryDelay = cmp.Or(cfg.RetryDelay, 200*time.Millisecond)
+	b.transport = network.Transport(cfg.Network)
+	b.transport.TLSClientConfig, b.transport.MaxIdleConnsPerHost = &tls.Config{RootCAs: cfg.Roots}, 4
+	b.signer = newKeySource(b.cfg)
 	return b, nil
 }
 
-// regionOf returns the signing region for an endpoint. AWS, Backblaze, Wasabi and Scaleway name it in the host.
+// stylesOf returns the styles that a URL can have.
+func stylesOf(host, path string) (all []style) {
+	if name, prefix, ok := strings.Cut(path, "/"); ok {
+		all = append(all, style{name, prefix})
+	}
+	_, notAddress := netip.ParseAddr(host)
+	switch {
+	case hostedBucket.MatchString(host):
+		return slices.Insert(all, 0, style{prefix: path})
+	case notAddress == nil, !strings.Contains(host, "."), strings.HasPrefix(host, "s3."), host == "storage.googleapis.com":
+		return all
+	}
+	return append(all, style{prefix: path})
+}
+
+// regionOf returns the signing region for a host. AWS, Backblaze, Wasabi and Scaleway name it there.
 func regionOf(host string) string {
+	if region := s3utils.GetRegionFromURL(url.URL{Host: host}); region != "" && !strings.Contains(region, ".") {
+		return region
+	}
 	if labels := strings.Split(host, "."); len(labels) == 4 && labels[0] == "s3" && strings.Contains(labels[1], "-") {
 		return labels[1]
+	}
+	if m := hostedBucket.FindStringSubmatch(host); m != nil {
+		return regionOf(m[1])
 	}
 	return "us-east-1"
 }
 
-// String returns the bucket's normalized URL.
-func (b *Bucket) String() string { return b.endpoint + "/" + b.name + "/" + b.prefix }
+// String returns the bucket's normalized URL. Upload receipts contain its hash, so it must not change.
+func (b *Bucket) String() string { return b.endpoint + "/" + b.path }
 
 // Close closes idle connections.
-func (b *Bucket) Close() { b.transport.CloseIdleConnections() }
-
-// statusError is a response other than 2xx.
-type statusError struct {
-	status int
-	code   string // the S3 error code, if any
-}
-
-func (e *statusError) Error() string {
-	return strings.TrimSpace(fmt.Sprintf("status %d %s", e.status, e.code))
-}
-
-// Is reports a missing object as fs.ErrNotExist. A missing bucket is a different error.
-func (e *statusError) Is(target error) bool {
-	return target == fs.ErrNotExist && e.status == http.StatusNotFound && e.code != "NoSuchBucket"
-}
-
-type roundTripper func(*http.Request) (*http.Response, error)
-
-func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
-
-// client returns an S3 client whose requests are canceled when ctx ends. The S3 library supports neither contexts,
-// response size limits nor typed errors, so the client's HTTP transport adds them.
-func (b *Bucket) client(ctx context.Context) *simples3.S3 {
-	send := func(r *http.Request) (*http.Response, error) {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		res, err := b.transport.RoundTrip(r.WithContext(ctx))
-		if err != nil {
-			return nil, err
-		}
-		defer res.Body.Close()
-		body, err := io.ReadAll(io.LimitReader(res.Body, responseMax+1))
-		switch {
-		case err != nil:
-			return nil, err
-		case len(body) > responseMax:
-			return nil, fmt.Errorf("the response exceeds %d bytes", responseMax)
-		case res.StatusCode/100 != 2:
-			_, code, _ := bytes.Cut(body, []byte("<Code>"))
-			code, _, _ = bytes.Cut(code, []byte("<"))
-			return nil, &statusError{res.StatusCode, string(code[:min(len(code), 64)])}
-		}
-		if r.URL.Query().Has("versions") { // some stores use another name for the root element
-			body = bytes.ReplaceAll(body, []byte("ListBucketVersionsResult"), []byte("ListVersionsResult"))
-		}
-		buffered := *res
-		buffered.Body = io.NopCloser(bytes.NewReader(body))
-		if r.Method == http.MethodDelete {
-			buffered.StatusCode = http.StatusNoContent // some stores answer 200, which the library rejects
-		}
-		return &buffered, nil
-	}
-	s3 := simples3.New(b.cfg.Region, b.cfg.AccessKey, b.cfg.SecretKey)
-	return s3.SetEndpoint(b.endpoint).SetClient(&http.Client{Transport: roundTripper(send)})
+func (b *Bucket) Close() {
+	b.transport.CloseIdleConnections()
+	b.signer.client.CloseIdleConnections()
 }
 
 // Put stores an object, which must not be empty.
 func (b *Bucket) Put(ctx context.Context, key string, data []byte) error {
-	_, err := b.client(ctx).FilePut(simples3.UploadInput{Bucket: b.name, ObjectKey: b.prefix + key, Body: bytes.NewReader(data)})
+	if b.path == "" { // if the host is only an endpoint, it would take the start of the key for a bucket name
+		if _, err := b.resolve(ctx); err != nil {
+			return err
+		}
+	}
+	_, err := b.do(ctx, http.MethodPut, b.path+key, nil, data)
 	return err
 }
 
 // Get returns an object. If there is none, the error wraps fs.ErrNotExist.
 func (b *Bucket) Get(ctx context.Context, key string) ([]byte, error) {
-	body, err := b.client(ctx).FileDownload(simples3.DownloadInput{Bucket: b.name, ObjectKey: b.prefix + key})
-	if err != nil {
-		return nil, err
-	}
-	defer body.Close()
-	return io.ReadAll(body)
+	return b.do(ctx, http.MethodGet, b.path+key, nil, nil)
 }
 
-// List returns the objects whose keys start with prefix.
-func (b *Bucket) List(ctx context.Context, prefix string) (all []Object, err error) {
-	err = b.pages(ctx, prefix, "", func(page simples3.ListResponse) {
-		for _, o := range page.Objects {
-			all = append(all, Object{strings.TrimPrefix(o.Key, b.prefix), o.Size})
+// Probe returns a probe that puts, gets, lists and deletes an object. Its runs must not overlap.
+func (b *Bucket) Probe() dependency.Probe {
+	return dependency.Probe{Kind: dependency.Bucket, Name: b.String(), Try: func(ctx context.Context) (string, error) {
+		content := []byte(rand.Text())
+		if err := b.Put(ctx, b.probeKey, content); err != nil {
+			return "", fmt.Errorf("put an object: %w", err)
 		}
-	})
-	return all, err
-}
-
-// Folders returns the first path elements of all keys.
-func (b *Bucket) Folders(ctx context.Context) (all []string, err error) {
-	err = b.pages(ctx, "", "/", func(page simples3.ListResponse) {
-		for _, p := range page.CommonPrefixes {
-			all = append(all, strings.TrimSuffix(strings.TrimPrefix(p, b.prefix), "/"))
-		}
-	})
-	return all, err
-}
-
-func (b *Bucket) pages(ctx context.Context, prefix, delimiter string, each func(simples3.ListResponse)) error {
-	in := simples3.ListInput{Bucket: b.name, Prefix: b.prefix + prefix, Delimiter: delimiter}
-	for {
-		page, err := b.client(ctx).List(in)
-		if err != nil {
-			return err
-		}
-		each(page)
-		if !page.IsTruncated {
-			return nil
-		}
-		if page.NextContinuationToken == "" || page.NextContinuationToken == in.ContinuationToken {
-			return errors.New("the listing is truncated and has no continuation token")
-		}
-		in.ContinuationToken = page.NextContinuationToken
-	}
-}
-
-// Delete removes all versions of the objects below prefix for which match returns true. It returns how many versions it
-// removed.
-func (b *Bucket) Delete(ctx context.Context, prefix string, match func(key string) bool) (n int, err error) {
-	versions, err := b.versions(ctx, prefix)
-	if err != nil {
-		return 0, err
-	}
-	for _, v := range versions {
-		if !match(strings.TrimPrefix(v.ObjectKey, b.prefix)) {
-			continue
-		}
-		if err := b.client(ctx).FileDelete(v); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return n, err
-		}
-		n++
-	}
-	return n, nil
-}
-
-// versions lists all versions and delete markers below prefix. If the store does not implement versioning, it lists the
-// objects.
-func (b *Bucket) versions(ctx context.Context, prefix string) (all []simples3.DeleteInput, err error) {
-	add := func(key, version string) {
-		all = append(all, simples3.DeleteInput{Bucket: b.name, ObjectKey: key, VersionId: version})
-	}
-	in := simples3.ListVersionsInput{Bucket: b.name, Prefix: b.prefix + prefix}
-	for {
-		page, err := b.client(ctx).ListVersions(in)
-		if status, ok := errors.AsType[*statusError](err); ok && status.status == http.StatusNotImplemented {
-			objects, err := b.List(ctx, prefix)
-			for _, o := range objects {
-				add(b.prefix+o.Key, "")
-			}
-			return all, err
+		err := b.readProbe(ctx, content)
+		if _, deleteErr := b.Delete(ctx, b.probeKey, func(string) bool { return true }); err == nil && deleteErr != nil {
+			return "", fmt.Errorf("delete an object: %w", deleteErr)
 		}
 		if err != nil {
-			return nil, err
+			_ = b.remove(ctx, version{key: b.probeKey}) // Delete needs a listing; err already describes the failure
+			return "", err
 		}
-		for _, v := range page.Versions {
-			add(v.Key, v.VersionId)
-		}
-		for _, m := range page.DeleteMarkers {
-			add(m.Key, m.VersionId)
-		}
-		if !page.IsTruncated {
-			return all, nil
-		}
-		if page.NextKeyMarker == in.KeyMarker && page.NextVersionIdMarker == in.VersionIdMarker {
-			return nil, errors.New("the listing of versions is truncated and does not advance")
-		}
-		in.KeyMarker, in.VersionIdMarker = page.NextKeyMarker, page.NextVersionIdMarker
+		return "put, read, listed and deleted an object", nil
+	}}
+}
+
+// readProbe checks that the probe's object can be read and is listed.
+func (b *Bucket) readProbe(ctx context.Context, content []byte) error {
+	got, err := b.Get(ctx, b.probeKey)
+	if err == nil && !bytes.Equal(got, content) {
+		err = misconfigured(errors.New("the content differs from what was stored"))
 	}
+	if err != nil {
+		return fmt.Errorf("read an object: %w", err)
+	}
+	objects, err := b.List(ctx, b.probeKey)
+	if err == nil && len(objects) == 0 {
+		err = misconfigured(errors.New("the listing lacks an object that was just stored"))
+	}
+	if err != nil {
+		return fmt.Errorf("list objects: %w", err)
+	}
+	return nil
 }

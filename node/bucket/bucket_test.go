@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -15,14 +16,23 @@ import (
 
 func TestURLs(t *testing.T) {
 	for url, want := range map[string]string{
-		"https://s3.example.org/b":                "https://s3.example.org/b/ us-east-1",
-		"HTTPS://S3.Example.org//b/Some/prefix/":  "https://s3.example.org/b/Some/prefix/ us-east-1",
-		"https://s3.eu-central-1.amazonaws.com/b": "https://s3.eu-central-1.amazonaws.com/b/ eu-central-1",
-		"s3://b":                             "want the endpoint",
-		"":                                   "want the endpoint",
-		"https://s3.example.org/":            "names no bucket",
-		"https://id:secret@s3.example.org/b": "credentials",
-		"https://s3.example.org/b/../c":      "prefix",
+		"https://s3.example.org/b":                               "https://s3.example.org/b/ us-east-1",
+		"HTTPS://S3.Example.org//b/Some/prefix/":                 "https://s3.example.org/b/Some/prefix/ us-east-1",
+		"https://s3.eu-central-1.amazonaws.com/b":                "https://s3.eu-central-1.amazonaws.com/b/ eu-central-1",
+		"https://b.s3.eu-west-2.amazonaws.com/p":                 "https://b.s3.eu-west-2.amazonaws.com/p/ eu-west-2",
+		"https://a.b.s3.us-west-004.backblazeb2.com":             "https://a.b.s3.us-west-004.backblazeb2.com/ us-west-004",
+		"https://b.s3.amazonaws.com":                             "https://b.s3.amazonaws.com/ us-east-1",
+		"https://s3.dualstack.eu-west-1.amazonaws.com/b":         "/b/ eu-west-1",
+		"https://b.s3.dualstack.eu-west-1.amazonaws.com":         "/ eu-west-1",
+		"https://s3.cn-north-1.amazonaws.com.cn/b":               "/b/ cn-north-1",
+		"https://b.s3.dualstack.cn-northwest-1.amazonaws.com.cn": "/ cn-northwest-1",
+		"https://s3-fips.us-gov-west-1.amazonaws.com/b":          "/b/ us-gov-west-1",
+		"http://127.0.0.1:9000":                                  "names no bucket",
+		"s3://b":                                                 "want the endpoint",
+		"":                                                       "want the endpoint",
+		"https://s3.example.org/":                                "names no bucket",
+		"https://id:secret@s3.example.org/b":                     "credentials",
+		"https://s3.example.org/b/../c":                          "prefix",
 	} {
 		b, err := New(Config{URL: url})
 		got := fmt.Sprint(err)
@@ -38,7 +48,7 @@ func TestURLs(t *testing.T) {
 func open(t *testing.T, h http.Handler, path string) *Bucket {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	b, err := New(Config{URL: server.URL + path, AccessKey: "id", SecretKey: "secret"})
+	b, err := New(Config{URL: server.URL + path, AccessKey: "id", SecretKey: "secret", RetryDelay: time.Microsecond})
 	if err != nil {
 		t.Fatal(err)
 	}
