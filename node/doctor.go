@@ -16,7 +16,7 @@ import (
 // Probes returns a probe for each outside service that a valid configuration names, and for the node's public ports.
 func Probes(cfg config.Config, e env.Env) (probes []dependency.Probe) {
 	e = e.WithDefaults()
-	probes = portcheck.Probes(cfg, e.Network)
+	probes = append(diskProbes(cfg, e), portcheck.Probes(cfg, e.Network)...)
 	if usesExternalEtcd(cfg, e) {
 		probes = append(probes, etcdProbe(cfg))
 	}

@@ -146,7 +146,7 @@ func (n *Node) Run(ctx context.Context) error {
 		n.serveAdmin,
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
-		n.monitor.Run, n.peers.Run, n.joins.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd,
+		n.monitor.Run, n.peers.Run, n.joins.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
 		n.runServices,
 	)
 	stopMedia()

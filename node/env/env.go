@@ -12,6 +12,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/internal/network"
 	"rotunda/node/internal/cputime"
+	"rotunda/node/internal/disk"
 	"rotunda/node/internal/timer"
 )
 
@@ -24,6 +25,8 @@ type Env struct {
 	NewTimer func() *timer.Alarm
 	// CPU returns the processor time that the node has used. The result never decreases.
 	CPU func() time.Duration
+	// Disks reports the free space of the machine's disks, and whether they are writable.
+	Disks disk.Disks
 	// OpenLog opens the control log, which the node closes when it stops. If it is nil, the node opens etcd as configured.
 	OpenLog func(ctx context.Context) (Log, error)
 }
@@ -45,7 +48,7 @@ type Log interface {
 
 // System returns the environment of the real machine.
 func System() Env {
-	return Env{Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU}
+	return Env{Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU, Disks: disk.System{}}
 }
 
 // WithDefaults returns e with each nil field replaced by that of System.
@@ -59,6 +62,9 @@ func (e Env) WithDefaults() Env {
 	}
 	if e.CPU == nil {
 		e.CPU = system.CPU
+	}
+	if e.Disks == nil {
+		e.Disks = system.Disks
 	}
 	return e
 }

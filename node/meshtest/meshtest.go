@@ -94,6 +94,7 @@ type Node struct {
 type machine struct {
 	host      *memnet.Host
 	edge      bool
+	disk      simulatedDisk
 	logAccess gate // closed while the control log is unreachable
 	timers    gate // closed while the node is frozen
 }
@@ -213,6 +214,7 @@ func (n *Node) options(ctx context.Context) node.Options {
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
+			Disks: &n.disk,
 			OpenLog: func(context.Context) (env.Log, error) {
 				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait, &n.connection), nil
 			},

@@ -1,0 +1,41 @@
+package meshtest
+
+import (
+	"sync"
+
+	"rotunda/node/config"
+	"rotunda/node/env"
+)
+
+const diskSize = 1 << 40
+
+// simulatedDisk is the disk of a machine as its node's checks see it. The node's files are in a real directory.
+type simulatedDisk struct {
+	mu   sync.Mutex // guards what follows
+	used int64
+	err  error
+}
+
+func (d *simulatedDisk) Space(string) (free, total int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return diskSize - d.used, diskSize
+}
+
+func (d *simulatedDisk) TryWrite(string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.err
+}
+
+// SetDisk makes the node's disk report free bytes, and makes its trial writes return err.
+func (n *Node) SetDisk(free int64, err error) {
+	n.disk.mu.Lock()
+	defer n.disk.mu.Unlock()
+	n.disk.used, n.disk.err = diskSize-free, err
+}
+
+// Setup returns the node's configuration and environment, as node.Probes needs them.
+func (n *Node) Setup() (config.Config, env.Env) {
+	return n.mesh.config(n), env.Env{Network: n.host, Disks: &n.disk}
+}
