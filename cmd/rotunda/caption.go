@@ -74,7 +74,7 @@ func newCaption(t *terminal) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&o.recognizer.URL, "server", "", "`URL` of an OpenAI-compatible, whisper.cpp or Vosk server")
-	c.Flags().StringVar(&o.recognizer.Model, "model", "", "model to request from an OpenAI-compatible server (default: whisper-1)")
+	c.Flags().StringVar(&o.recognizer.Model, "model", "", "model to request from an OpenAI-compatible server (default: gpt-transcribe at OpenAI, else whisper-1)")
 	c.Flags().StringVar(&o.keyFile, "api-key-file", "", "`file` with the server's API key (default: $"+envRecognizerKey+")")
 	c.Flags().StringVar(&o.lang, "lang", "", "language of the speech, as a BCP 47 `tag` such as en or pt-BR (default: the room's caption language)")
 	c.Flags().IntVar(&o.speakers, "speakers", recognize.DefaultSpeakersMax, "how many speakers are recognized at once")

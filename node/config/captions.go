@@ -29,7 +29,8 @@ type Captions struct {
 	// URL (captions.url) is the URL of a recognition server: http or https for an OpenAI-compatible server or
 	// whisper.cpp, ws or wss for a Vosk server. Default: none.
 	URL string `yaml:"url" help:"speech recognition server: http(s):// for OpenAI-compatible, ws(s):// for Vosk" example:"https://speech.example.org/v1"`
-	// Model (captions.model) is the model to request from an OpenAI-compatible server. Default: whisper-1.
+	// Model (captions.model) is the model to request from an OpenAI-compatible server. Default: gpt-transcribe at api.openai.com,
+	// otherwise whisper-1.
 	Model string `yaml:"model" help:"model of an OpenAI-compatible recognition server" example:"whisper-large-v3"`
 	// KeyFile (captions.key_file) is the file with the server's API key. Default: none.
 	KeyFile string `yaml:"key_file" help:"file with the API key of the recognition server" example:"/etc/rotunda/speech.key" file:"secret"`

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"rotunda/internal/dependency"
 	"rotunda/internal/wait"
 )
 
@@ -47,7 +48,7 @@ func (c command) Recognize(parent context.Context, language string, audio <-chan
 		err = cmd.Start()
 	}
 	if err != nil {
-		return fmt.Errorf("start the recognizer: %w", err)
+		return commandFault(dependency.Configuration, fmt.Errorf("start the recognizer: %w", err))
 	}
 	var times aligner
 	var complete bool
@@ -70,7 +71,15 @@ func (c command) Recognize(parent context.Context, language string, audio <-chan
 	case err == nil:
 		err = errors.New("it exited before the end of its input")
 	}
-	return fmt.Errorf("recognizer %s: %w%s", c.args[0], err, stderr.quote())
+	return commandFault(dependency.Failing, fmt.Errorf("recognizer %s: %w%s", c.args[0], err, stderr.quote()))
+}
+
+func (c command) name() string { return c.args[0] }
+
+const commandKey = "captions.command"
+
+func commandFault(cause dependency.Cause, err error) error {
+	return &dependency.Fault{Cause: cause, Key: commandKey, Remedy: "check " + commandKey + ", and run it as the node's user", Err: err}
 }
 
 // feed writes audio to a process until ctx ends, and kills a process that hangs. It reports whether it wrote all audio.

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"strings"
 
+	"rotunda/internal/dependency"
 	"rotunda/internal/wait"
 	"rotunda/node/audio/pcm"
 )
@@ -20,7 +21,8 @@ import (
 // same form.
 type openAI struct {
 	server
-	model string
+	model   string
+	learned *dialect
 }
 
 func newOpenAI(s server, model string) openAI {
@@ -30,7 +32,12 @@ func newOpenAI(s server, model string) openAI {
 	case strings.HasSuffix(path, "/v1"):
 		s.url.Path = path + "/audio/transcriptions"
 	}
-	return openAI{s, cmp.Or(model, "whisper-1")}
+	if host := strings.ToLower(s.url.Hostname()); host == "api.openai.com" || strings.HasSuffix(host, ".api.openai.com") {
+		model = cmp.Or(model, "gpt-transcribe") // OpenAI removes whisper-1 on 26 February 2027
+	}
+	o := openAI{s, cmp.Or(model, "whisper-1"), new(dialect)}
+	o.learned.whisperCPP.Store(strings.HasSuffix(strings.TrimRight(s.url.Path, "/"), "/inference"))
+	return o
 }
 
 func (o openAI) Recognize(ctx context.Context, language string, audio <-chan Chunk, emit func(Result)) error {
@@ -46,10 +53,11 @@ func (o openAI) Recognize(ctx context.Context, language string, audio <-chan Chu
 		if !c.Last || len(samples) == 0 {
 			continue
 		}
-		text, retry, err := o.transcribe(ctx, language, samples)
-		if retry && wait.Sleep(ctx, retryMin) {
-			text, _, err = o.transcribe(ctx, language, samples)
+		if steadyTone(samples) { // Whisper invents words for it
+			samples, speech = samples[:0], span{}
+			continue
 		}
+		text, err := o.utterance(ctx, language, samples)
 		if err != nil {
 			return o.describe(err)
 		}
@@ -60,39 +68,76 @@ func (o openAI) Recognize(ctx context.Context, language string, audio <-chan Chu
 	}
 }
 
-// transcribe sends one request. If it fails, retry reports whether the failure may be temporary.
-func (o openAI) transcribe(ctx context.Context, language string, samples []float32) (text string, retry bool, err error) {
+// utterance transcribes one utterance. It retries once after a temporary failure, and once without the language if the server
+// may have refused that.
+func (o openAI) utterance(ctx context.Context, language string, samples []float32) (string, error) {
+	code, whisperCPP := o.learned.code(language), o.learned.whisperCPP.Load()
+	text, retry, err := o.transcribe(ctx, code, samples)
+	if retry && wait.Sleep(ctx, retryMin) || code == "" && !whisperCPP && o.learned.whisperCPP.Load() { // it has assumed English
+		text, _, err = o.transcribe(ctx, code, samples)
+	}
+	if code != "" && errors.Is(err, errLanguage) {
+		if text, _, err = o.transcribe(ctx, "", samples); err == nil {
+			o.learned.refused.Store(code, true)
+		}
+	}
+	return text, err
+}
+
+// transcribe sends one request with a language code, which may be empty. If it fails, retry reports whether the failure may be
+// temporary.
+func (o openAI) transcribe(ctx context.Context, code string, samples []float32) (text string, retry bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	req, err := o.request(ctx, language, samples)
+	req, err := o.request(ctx, code, samples)
 	if err != nil {
 		return "", false, err
 	}
 	res, err := o.client.Do(req)
 	if err != nil {
-		if ctx.Err() != nil {
-			return "", false, fmt.Errorf("no response within %v", responseTimeout)
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return "", false, fmt.Errorf("no response in time: %w", ctx.Err())
 		}
-		return "", true, err
+		return "", ctx.Err() == nil, err
 	}
 	defer res.Body.Close()
+	if res.Header.Get("Server") == "whisper.cpp" { // its path is configurable
+		o.learned.whisperCPP.Store(true)
+	}
 	body, err := io.ReadAll(io.LimitReader(res.Body, responseMax))
 	if err != nil {
 		return "", ctx.Err() == nil, err
 	}
-	text, err = parseTranscription(res.Header.Get("Content-Type"), body)
-	if res.StatusCode != http.StatusOK {
-		err = fmt.Errorf("status %d: %.200s", res.StatusCode, cleanText(o.redact(errorMessage(body))))
-		return "", res.StatusCode >= 500 || res.StatusCode == http.StatusTooManyRequests, err
+	if text, err = parseTranscription(res.Header.Get("Content-Type"), body); res.StatusCode == http.StatusOK && err == nil {
+		return text, false, nil
 	}
-	return text, false, err
+	message := cleanText(o.redact(errorMessage(body)))
+	fault := keys.Status(res.StatusCode, message)
+	if res.StatusCode == http.StatusOK {
+		fault.Err = err
+	}
+	switch message = strings.ToLower(message); {
+	case fault.Cause == dependency.RateLimited, res.StatusCode == http.StatusUnauthorized:
+	case strings.Contains(message, "language") && code != "":
+		fault.Err = fmt.Errorf("%w: %w", errLanguage, fault.Err)
+		return "", false, fault
+	case strings.Contains(message, "model") && res.StatusCode < http.StatusInternalServerError:
+		fault.Cause, fault.Key, fault.Remedy = dependency.Configuration, "captions.model", "set captions.model to a model that the server offers to this key"
+	}
+	return "", res.StatusCode >= 500 || res.StatusCode == http.StatusTooManyRequests, fault
 }
 
-func (o openAI) request(ctx context.Context, language string, samples []float32) (*http.Request, error) {
+func (o openAI) request(ctx context.Context, code string, samples []float32) (*http.Request, error) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	err := errors.Join(form.WriteField("model", o.model), form.WriteField("response_format", "json"))
-	if code, _, _ := strings.Cut(language, "-"); code != "" && code != "und" { // these servers accept no region
+	switch {
+	case o.learned.whisperCPP.Load():
+		// Without a language it assumes English, and with timestamps some versions break lines inside words.
+		err = errors.Join(err, form.WriteField("language", cmp.Or(code, "auto")), form.WriteField("no_timestamps", "true"))
+	case code != "" && strings.HasPrefix(o.model, "gpt-transcribe"):
+		err = errors.Join(err, form.WriteField("languages[]", code))
+	case code != "":
 		err = errors.Join(err, form.WriteField("language", code))
 	}
 	file, fileErr := form.CreateFormFile("file", "speech.wav")

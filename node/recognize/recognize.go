@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/node/audio/pcm"
 )
@@ -64,7 +65,7 @@ type Config struct {
 	// URL is the http or https URL of an OpenAI-compatible transcription endpoint or of whisper.cpp's /inference, or the
 	// ws or wss URL of a Vosk server. An http URL with no path, or one that ends in /v1, gets OpenAI's path.
 	URL string
-	// Model is the model that an OpenAI-compatible server is asked for. Default: whisper-1.
+	// Model is the model that an OpenAI-compatible server is asked for. Default: gpt-transcribe at OpenAI, else whisper-1.
 	Model string
 	// APIKey is sent to the server as a bearer token. It never appears in errors.
 	APIKey string
@@ -132,12 +133,14 @@ func (s server) header() http.Header {
 	return h
 }
 
-// describe adds the server's address to err. It omits the key and the URL's password and query.
+func (s server) name() string { return s.url.Scheme + "://" + s.url.Host + s.url.Path }
+
+// describe adds the server's address and the likely cause to err. It omits the key and the URL's password and query.
 func (s server) describe(err error) error {
-	if failed, ok := errors.AsType[*url.Error](err); ok {
-		err = failed.Err
-	}
-	return fmt.Errorf("recognizer %s://%s%s: %s", s.url.Scheme, s.url.Host, s.url.Path, s.redact(err.Error()))
+	fault, _ := errors.AsType[*dependency.Fault](keys.Fault(err))
+	described := *fault
+	described.Err = fmt.Errorf("recognizer %s: %s", s.name(), s.redact(fault.Error()))
+	return &described
 }
 
 func (s server) redact(text string) string {

@@ -81,7 +81,10 @@ func (v vosk) utterance(ctx context.Context, c Chunk, audio <-chan Chunk, emit f
 func (v vosk) dial(ctx context.Context) (*websocket.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	conn, _, err := websocket.Dial(ctx, v.url.String(), &websocket.DialOptions{HTTPClient: v.client, HTTPHeader: v.header()})
+	conn, res, err := websocket.Dial(ctx, v.url.String(), &websocket.DialOptions{HTTPClient: v.client, HTTPHeader: v.header()})
+	if err != nil && res != nil {
+		return nil, keys.Status(res.StatusCode, "")
+	}
 	if err != nil {
 		return nil, err
 	}

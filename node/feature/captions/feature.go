@@ -5,6 +5,8 @@
 package captions
 
 import (
+	"context"
+	"fmt"
 	"net/http"
 	"reflect"
 	"strings"
@@ -13,14 +15,17 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/caption"
+	"rotunda/internal/dependency"
 	"rotunda/internal/peercall"
 	"rotunda/node/config"
+	"rotunda/node/env"
 	"rotunda/node/feature"
+	"rotunda/node/recognize"
 )
 
 // Feature accepts caption lines from hosts, captioners and the recognizer, and streams them to listeners.
 func Feature() feature.Definition {
-	return feature.Definition{Name: "captions", Check: check, Open: open}
+	return feature.Definition{Name: "captions", Check: check, Probes: probes, Open: open}
 }
 
 func check(cfg config.Config) config.Problems {
@@ -30,6 +35,20 @@ func check(cfg config.Config) config.Problems {
 	}
 	key, _, _ := strings.Cut(err.Error(), ": ")
 	return config.ProblemOf(key, err)
+}
+
+func probes(cfg config.Config, e env.Env) []dependency.Probe {
+	r, err := openRecognizer(cfg, e.Network)
+	switch {
+	case err != nil:
+		return []dependency.Probe{{Kind: dependency.Recognizer, Try: func(context.Context) (string, error) { return "", err }}}
+	case r == nil:
+		return nil
+	}
+	return []dependency.Probe{{Kind: dependency.Recognizer, Name: recognize.Name(r.engine), Try: func(ctx context.Context) (string, error) {
+		text, err := recognize.RecognizeSample(ctx, r.engine, r.language)
+		return fmt.Sprintf(`recognized the spoken words "one two three" as %.80q`, text), err
+	}}}
 }
 
 func open(h *feature.Host) (feature.Feature, error) {

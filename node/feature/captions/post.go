@@ -39,6 +39,7 @@ type captionResponse struct {
 	Limited bool            `json:"limited,omitempty"`
 	Entries []caption.Entry `json:"entries,omitempty"`
 	URLSeq  uint64          `json:"urlSeq,omitempty"`
+	Problem string          `json:"problem,omitempty"` // with Entries: why this node's recognizer produces no captions
 }
 
 // post validates up to caption.BatchMax lines and publishes them in a live room. It may be called at any node
@@ -201,6 +202,9 @@ func (c *roomCaptions) serve(q captionRequest) captionResponse {
 	response := captionResponse{OK: true}
 	switch {
 	case len(q.Posts) == 0 && q.URL.KeyHash == "":
+		if problem := c.recognizerProblem.Load(); problem != nil {
+			response.Problem, _ = problem.Load().(string)
+		}
 		for _, e := range c.history.After(q.After) {
 			response.Entries = append(response.Entries, *e)
 		}

@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
+	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -13,7 +16,9 @@ import (
 	"rotunda"
 	"rotunda/control/caption"
 	"rotunda/control/room"
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
+	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/media/audiosocket"
@@ -77,6 +82,35 @@ type recognition struct {
 	stop     context.CancelFunc // ends that task
 }
 
+// The reasons why a recognizer that is switched on produces no captions.
+const (
+	problemFailing     = "failing"
+	problemWaiting     = "waiting"
+	problemUnavailable = "unavailable"
+)
+
+// recognizerProblem returns why a room has no machine captions although they are switched on. It returns "" if there is no
+// problem, or if the room's home does not say.
+func (sv *service) recognizerProblem(ctx context.Context, s *room.State) string {
+	if !s.Captions.Recognizer || s.Phase != room.Live {
+		return ""
+	}
+	// The request reads the history after its end, so a home of an earlier version returns nothing.
+	q := captionRequest{Protocol: peercall.Captions, Room: s.ID, After: math.MaxUint64}
+	request, _ := json.Marshal(q) // strings and numbers always encode
+	var b []byte
+	if s.Home == sv.host.Config.ID {
+		b = sv.serve(ctx, request)
+	} else {
+		ctx, cancel := context.WithTimeout(ctx, captionCallTimeout)
+		defer cancel()
+		b, _ = sv.host.Mesh.Fetch(ctx, s.Home, request) // the settings are useful without the problem
+	}
+	var response captionResponse
+	_ = json.Unmarshal(b, &response) // likewise
+	return response.Problem
+}
+
 // updateRecognizer starts, restarts or stops a room's recognition task. The caller holds the room's lock.
 func (sv *service) updateRecognizer(c *roomCaptions, s *room.State) {
 	current, language := &c.recognition, ""
@@ -90,12 +124,15 @@ func (sv *service) updateRecognizer(c *roomCaptions, s *room.State) {
 		current.stop()
 	}
 	if current.language = language; language != "" {
-		current.stop = c.room.Go(func(ctx context.Context) { sv.transcribe(ctx, s, language) })
+		problem := new(atomic.Value)
+		c.recognizerProblem.Store(problem)
+		current.stop = c.room.Go(func(ctx context.Context) { sv.transcribe(ctx, s, language, problem) })
 	}
 }
 
-// transcribe produces a room's machine captions until ctx ends.
-func (sv *service) transcribe(ctx context.Context, s *room.State, language string) {
+// transcribe produces a room's machine captions until ctx ends. It keeps the current problem, or "", in problem.
+func (sv *service) transcribe(ctx context.Context, s *room.State, language string, problem *atomic.Value) {
+	defer problem.Store("")
 	rec, logger := sv.recognizer, sv.host.Logger.With("room", s.ID)
 	count := func(state string) (undo func()) {
 		gauge := sv.host.Metrics.Recognizer.Rooms.With(state)
@@ -104,6 +141,7 @@ func (sv *service) transcribe(ctx context.Context, s *room.State, language strin
 	}
 	if rec == nil || len(s.Fence) > 0 && !(rec.restricted && s.Fence.Holds(sv.host.Config.Region)) {
 		logger.Warn("no machine captions: this node has no recognizer that the room may use; see captions.command, captions.url and captions.residency")
+		problem.Store(problemUnavailable)
 		defer count("unavailable")()
 		<-ctx.Done()
 		return
@@ -112,6 +150,7 @@ func (sv *service) transcribe(ctx context.Context, s *room.State, language strin
 	case rec.slots <- struct{}{}:
 	default:
 		logger.Warn("machine captions are waiting: captions.rooms is reached", "limit", cap(rec.slots))
+		problem.Store(problemWaiting)
 		undo := count("waiting")
 		select {
 		case rec.slots <- struct{}{}:
@@ -122,12 +161,13 @@ func (sv *service) transcribe(ctx context.Context, s *room.State, language strin
 		}
 	}
 	defer func() { <-rec.slots }()
+	problem.Store("")
 	defer count("running")()
 	language = cmp.Or(rec.language, language)
 	logger.Info("machine captions started", "language", language)
 	defer logger.Info("machine captions stopped")
 
-	pipeline := recognize.NewPipeline(sv.pipelineOptions(ctx, s.ID, language))
+	pipeline := recognize.NewPipeline(sv.pipelineOptions(ctx, s.ID, language, problem))
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { pipeline.Run(ctx) })
@@ -142,12 +182,15 @@ func (sv *service) transcribe(ctx context.Context, s *room.State, language strin
 }
 
 // pipelineOptions returns the options of a pipeline that posts its lines to a room.
-func (sv *service) pipelineOptions(ctx context.Context, id rotunda.RoomID, language string) recognize.Options {
+func (sv *service) pipelineOptions(ctx context.Context, id rotunda.RoomID, language string, problem *atomic.Value) recognize.Options {
 	logger, counts := sv.host.Logger.With("room", id), &sv.host.Metrics.Recognizer
 	failures, drops := &rate.Sometimes{Interval: recognizerLogEvery}, &rate.Sometimes{Interval: recognizerLogEvery}
+	name := recognize.Name(sv.recognizer.engine)
 	o := recognize.Options{
 		Recognizer: sv.recognizer.engine,
 		OnLine: func(line recognize.Line) {
+			problem.Store("")
+			sv.host.Dependencies.Record(dependency.Recognizer, name, nil)
 			if err := sv.postRecognized(ctx, id, language, line); err == nil {
 				counts.Lines.With("posted").Inc()
 			} else if ctx.Err() == nil {
@@ -156,6 +199,8 @@ func (sv *service) pipelineOptions(ctx context.Context, id rotunda.RoomID, langu
 			}
 		},
 		OnError: func(_ rotunda.UserID, err error) {
+			problem.Store(problemFailing)
+			sv.host.Dependencies.Record(dependency.Recognizer, name, err)
 			counts.Failures.Inc()
 			failures.Do(func() { logger.Warn("the recognizer failed and will be restarted", "error", err) })
 		},

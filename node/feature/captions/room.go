@@ -37,6 +37,8 @@ type roomCaptions struct {
 	room        *rooms.Room
 	recognition recognition // guarded by the room's lock
 
+	recognizerProblem atomic.Pointer[atomic.Value] // of the latest recognition task; see service.transcribe
+
 	snapshot atomic.Pointer[captionSnapshot] // what readers see; stored under mu
 	changed  chan struct{}                   // capacity 1; makes run reconsider this node's role
 	unread   chan struct{}                   // capacity 1; makes wakeReaders run

@@ -35,6 +35,7 @@ type (
 	captionSettings struct {
 		Recognizer          bool   `json:"recognizer" example:"false" doc:"Whether the mesh's speech recognizer is switched on."`
 		RecognizerAvailable bool   `json:"recognizerAvailable" example:"true" doc:"Whether the operator has configured a recognizer for this room."`
+		RecognizerProblem   string `json:"recognizerProblem,omitempty" example:"failing" doc:"Why the recognizer produces no captions although it is on: failing, waiting (for capacity) or unavailable. Only GET returns it."`
 		Language            string `json:"language" example:"en" doc:"The language of the recognizer and of lines that name none. It is und if unknown."`
 		URL                 bool   `json:"url" example:"false" doc:"Whether the room has a caption URL."`
 	}
@@ -62,7 +63,9 @@ func (a *routes) register() {
 		if err != nil {
 			return nil, err
 		}
-		return a.captionSettings(s), nil
+		answer := a.captionSettings(s)
+		answer.Body.RecognizerProblem = a.service.recognizerProblem(ctx, s)
+		return answer, nil
 	})
 	api.Register(a, api.Operation{
 		ID: "setCaptionSettings", Method: http.MethodPatch, Path: path + "/settings", Tag: captionsTag, Summary: "Change the caption settings",

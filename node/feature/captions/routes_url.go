@@ -145,7 +145,7 @@ func (a *routes) postCaptionText(r *http.Request, in *captionTextCall) error {
 	if err != nil || rotunda.Blank(text) { // captioning software sends empty posts to test the connection
 		return err
 	}
-	post, from := caption.Post{Text: text, Language: in.Language}, caption.URLPost{}
+	post, from := caption.Post{Text: text, Language: fromZoomLanguage(in.Language)}, caption.URLPost{}
 	if in.Seq != "" {
 		from.KeyHash = captionKeyID(s)
 		if from.Seq, err = strconv.ParseUint(strings.TrimSpace(in.Seq), 10, 64); err != nil {
@@ -159,6 +159,14 @@ func (a *routes) postCaptionText(r *http.Request, in *captionTextCall) error {
 		return err
 	}
 	return a.service.postFromURL(r.Context(), s.ID, []caption.Post{post}, from)
+}
+
+// fromZoomLanguage corrects the tag jp-JP, which Zoom's caption API documents for Japanese.
+func fromZoomLanguage(tag string) string {
+	if parsed, err := caption.ParseLanguage(tag); err == nil && (parsed == "jp" || strings.HasPrefix(parsed, "jp-")) {
+		return "ja" + parsed[len("jp"):]
+	}
+	return tag
 }
 
 // windows1252 holds the characters of the bytes 0x80 to 0x9F. The other bytes are their own code points.

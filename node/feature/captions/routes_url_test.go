@@ -33,3 +33,11 @@ func FuzzDecodeCaptionText(f *testing.F) {
 		}
 	})
 }
+
+func TestZoomLanguage(t *testing.T) {
+	for tag, want := range map[string]string{"jp-JP": "ja-JP", "JP": "ja", "jp_jp": "ja-JP", "jpr": "jpr", "en-US": "en-US", "": ""} {
+		if got := fromZoomLanguage(tag); got != want {
+			t.Errorf("fromZoomLanguage(%q) = %q, want %q", tag, got, want)
+		}
+	}
+}
