@@ -140,6 +140,7 @@ type Set struct {
 	RecordingsUnknown *Gauge
 	UploadBacklog     *Gauge
 	BucketFailing     *Gauge
+	DeletionOverdue   *Gauge
 	ClockSkew         *Gauge
 }
 
@@ -260,6 +261,7 @@ func (s *Set) ofRecordings(f factory) {
 	s.RecordingsUnknown = f.gauge("rotunda_recordings_unknown", "Recordings on this node whose room or consent the control log does not know. They are kept and not served.", nil)
 	s.UploadBacklog = f.gauge("rotunda_recordings_upload_backlog_bytes", "Recorded audio on this node that is not in the bucket yet.", nil)
 	s.BucketFailing = f.gauge("rotunda_recordings_store_failing", "1 while uploads to the bucket or deletions in it fail.", nil)
+	s.DeletionOverdue = f.gauge("rotunda_recordings_deletion_overdue_seconds", "How long this node has been unable to delete withdrawn, erased or expired audio from its disk or the bucket.", nil)
 	s.ClockSkew = f.gauge("rotunda_clock_skew_seconds", "How far this node's clock is ahead of the median of the other nodes' clocks; negative if it is behind.", nil)
 	s.Unrecorded = f.counter("rotunda_recordings_failed_total", "Rooms that this node stopped recording because recording.space or the disk was full, or the disk was too slow.")
 }

@@ -137,7 +137,7 @@ push-bench: build packages interop ## Notify FOLLOWERS followers through a mock 
 
 # SEAWEEDFS is a directory that contains bin/weed. If it does not, micromamba installs conda-forge's build there.
 SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs
-test-seaweedfs: ## Run the object storage tests against SeaweedFS, with and without versioning
+test-seaweedfs: ## Run the object storage tests against SeaweedFS, with and without versioning, in both URL styles
 	@test -x '$(SEAWEEDFS)/bin/weed' || micromamba create -q -y -p '$(SEAWEEDFS)' -c conda-forge seaweedfs
 	@$(GO) test -vet=off -c -o bin/recordings.test ./node/feature/recording
 	cd node/feature/recording && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../../tools/apart ../../../tools/seaweedfs ../../../bin/recordings.test -test.v -test.run '^TestBucket'

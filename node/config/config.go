@@ -278,17 +278,23 @@ type Recording struct {
 	Keep Span `yaml:"keep" help:"retention period of recordings" example:"90d"`
 	// Space (recording.space) is the disk space in gigabytes for recordings and their cached files in the data
 	// directory. One hour of one speaker uses 15 MB on each of two nodes. Cached files are evicted first. When this
-	// space or the disk is full, rooms continue without being recorded. Default: 10.
+	// space or the disk is full, other nodes or the bucket take the audio. Default: 10.
 	Space int `yaml:"space" help:"disk space for recordings, in gigabytes" example:"200"`
-	// Store (recording.store) is the URL of an S3-compatible bucket for recordings: the endpoint, the bucket name and an
-	// optional prefix. The nodes' disks then act as a buffer and a cache. Default: none; recordings stay on the nodes'
+	// Store (recording.store) is the URL of an S3-compatible bucket for recordings: https://ENDPOINT/BUCKET or
+	// https://BUCKET.ENDPOINT, with an optional prefix. The nodes' disks then act as a buffer and a cache. Default: none; recordings stay on the nodes'
 	// disks.
 	Store string `yaml:"store" help:"S3-compatible bucket for recordings: https://ENDPOINT/BUCKET[/PREFIX]" example:"https://s3.example.org/rotunda/recordings"`
-	// StoreKeyID (recording.store_key_id) is the access key ID for the bucket. Required if recording.store is set.
+	// StoreCredentials (recording.store_credentials) is the source of the bucket's credentials: key (recording.store_key_id and
+	// recording.store_secret_file), environment (AWS_ACCESS_KEY_ID and related variables, or the shared credentials file) or role
+	// (IRSA, EKS Pod Identity, or the role of the ECS task or EC2 instance). Default: key.
+	StoreCredentials string `yaml:"store_credentials" help:"source of the bucket's credentials: key, environment or role" example:"key"`
+	// StoreKeyID (recording.store_key_id) is the access key ID for the bucket. Required if the credentials are a key.
 	StoreKeyID string `yaml:"store_key_id" help:"access key ID for the bucket" example:"rotunda"`
 	// StoreSecretFile (recording.store_secret_file) is the file with the secret access key for the bucket. Required if
-	// recording.store is set.
+	// the credentials are a key.
 	StoreSecretFile string `yaml:"store_secret_file" help:"file with the secret access key for the bucket" example:"/etc/rotunda/store.secret" file:"secret"`
+	// StoreCAFile (recording.store_ca_file) is a PEM file with the CA certificates to trust for the bucket. Default: the system's.
+	StoreCAFile string `yaml:"store_ca_file" help:"file with the CA certificates of the bucket's endpoint" example:"/etc/rotunda/store-ca.crt" file:"public"`
 	// StoreRegion (recording.store_region) is the provider's name for the bucket's region, used to sign requests.
 	// Default: the region in a host name such as s3.eu-central-1.amazonaws.com, otherwise us-east-1.
 	StoreRegion string `yaml:"store_region" help:"provider's region of the bucket, used to sign requests" example:"eu-central-1"`

@@ -40,7 +40,7 @@ func (c *Config) checkRecording(k *checker) {
 
 func (r Recording) checkStore(k *checker) {
 	if r.Store == "" {
-		if r.StoreKeyID+r.StoreSecretFile+r.StoreRegion+r.StoreResidency != "" {
+		if r.StoreKeyID+r.StoreSecretFile+r.StoreRegion+r.StoreResidency+r.StoreCredentials+r.StoreCAFile != "" {
 			k.fail("recording.store", "required when other recording.store_* keys are set")
 		}
 		return
@@ -48,11 +48,20 @@ func (r Recording) checkStore(k *checker) {
 	if _, err := bucket.New(bucket.Config{URL: r.Store}); err != nil {
 		k.fail("recording.store", "%v", err)
 	}
-	if r.StoreKeyID == "" {
-		k.fail("recording.store_key_id", "required when recording.store is set")
-	}
-	if r.StoreSecretFile == "" {
-		k.fail("recording.store_secret_file", "required when recording.store is set")
+	switch bucket.Source(r.StoreCredentials) {
+	case "", bucket.SourceKey:
+		if r.StoreKeyID == "" {
+			k.fail("recording.store_key_id", "required when recording.store is set, unless recording.store_credentials is environment or role")
+		}
+		if r.StoreSecretFile == "" {
+			k.fail("recording.store_secret_file", "required when recording.store is set, unless recording.store_credentials is environment or role")
+		}
+	case bucket.SourceEnvironment, bucket.SourceRole:
+		if r.StoreKeyID+r.StoreSecretFile != "" {
+			k.fail("recording.store_credentials", "%s cannot be combined with recording.store_key_id or recording.store_secret_file", r.StoreCredentials)
+		}
+	default:
+		k.fail("recording.store_credentials", "%.40q is not key, environment or role", r.StoreCredentials)
 	}
 	if err := rotunda.Region(r.StoreResidency).Valid(); err != nil && r.StoreResidency != "" {
 		k.fail("recording.store_residency", "%v", err)

@@ -120,6 +120,9 @@ func TestRecordingSurvivesNodeLoss(t *testing.T) {
 		m.Await("Ada's feed lists the room", func() bool {
 			return strings.Contains(ada.Request("GET", "/feeds/"+string(ada.User)+".xml", "").Body, files)
 		})
+		if feed := ada.Expect(http.StatusOK, "GET", "/feeds/"+string(ada.User)+".xml", ""); !strings.Contains(feed, "may be missing") {
+			t.Errorf("the feed does not say that the episode is incomplete without the dead holder: %s", feed)
+		}
 		_, noFFmpeg := exec.LookPath("ffmpeg")
 		for _, name := range []string{"talk.opus", "talk.m4a", "talk.mp3"} {
 			if name == "talk.mp3" && noFFmpeg != nil {

@@ -335,7 +335,7 @@ type stageTracker struct {
 }
 
 // stageCommands compares the log with what this node observes, and returns the commands that bring the log up to date.
-// The commands record speakers who joined or left this node, report dead nodes, and name a better standby.
+// The commands record speakers who joined or left this node, report dead nodes, and name a better standby or home.
 func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	members := r.cfg.Mesh.Members()
 	r.mu.Lock()
@@ -399,6 +399,8 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 	n.absent, n.dead = away, dead
 	if cmd, needed := r.standbyCommand(members); needed && live {
 		cmds = append(cmds, cmd)
+	} else if live && r.yieldsForSpace(members) {
+		cmds = append(cmds, room.HandOver{By: r.cfg.Node})
 	}
 	return cmds
 }

@@ -2,6 +2,7 @@ package rooms
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -13,7 +14,7 @@ import (
 // RecordAfter is the delay between announcing the recording and recording the first packet.
 const RecordAfter = 2 * time.Second
 
-// A Recorder stores the speakers' audio in the rooms whose home or standby this node is. Record, Observe and Stop are called
+// A Recorder stores the speakers' audio in the rooms whose home or standby this node is. All methods but Rewind are called
 // with the room's lock held, so they must not block.
 type Recorder interface {
 	// Record starts or updates the recording of a room. It returns the function that receives the frames from now on.
@@ -22,6 +23,8 @@ type Recorder interface {
 	Observe(s *room.State)
 	// Stop ends the recording of a room, if there is one.
 	Stop(id rotunda.RoomID)
+	// Full reports whether a node has no space for recordings.
+	Full(node rotunda.NodeID) bool
 	// Rewind returns a part of a room's recording, for a listener who plays the room from its start.
 	Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (api.Rewound, error)
 }
@@ -81,4 +84,20 @@ func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	}
 	started := f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-RecordAfter/2))
 	t.sink(now, &p.Pull, f, started && p.voice.audible())
+}
+
+// cannotRecord reports whether the room is being recorded and a node has no space for it. The caller holds r.mu.
+func (r *server) cannotRecord(node rotunda.NodeID) bool {
+	return r.state.Recording.On && r.cfg.recorder != nil && r.cfg.recorder.Full(node)
+}
+
+// yieldsForSpace reports whether this node is the home, has no space for the recording, and should hand the room to its standby,
+// which can then choose a second node with space. The caller holds r.mu.
+func (r *server) yieldsForSpace(members []rotunda.Member) bool {
+	s := r.state
+	if s.Home != r.cfg.Node || s.Standby.Node == "" || !r.cannotRecord(s.Home) || r.cannotRecord(s.Standby.Node) {
+		return false
+	}
+	able := slices.DeleteFunc(rotunda.Cores(s.Fence.Within(members)), func(m rotunda.Member) bool { return m.State != rotunda.Alive || r.cannotRecord(m.ID) })
+	return len(able) >= 2 && slices.ContainsFunc(able, func(m rotunda.Member) bool { return m.ID == s.Standby.Node })
 }

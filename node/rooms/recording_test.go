@@ -29,6 +29,8 @@ func (f *fakeRecorder) Record(s *room.State) FrameSink {
 	}
 }
 
+func (f *fakeRecorder) Full(rotunda.NodeID) bool { return false }
+
 func (f *fakeRecorder) Observe(*room.State) {}
 func (f *fakeRecorder) Stop(rotunda.RoomID) { f.recording.Store(false) }
 

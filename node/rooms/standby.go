@@ -325,6 +325,11 @@ func (r *server) standbyCommand(members []rotunda.Member) (cmd room.StandBy, nee
 		}
 		c.StageNodes = append(c.StageNodes, p.Nodes...)
 	}
+	for _, m := range c.Members {
+		if r.cannotRecord(m.ID) {
+			c.Full = append(c.Full, m.ID)
+		}
+	}
 	cmd = room.StandBy{Node: desired.Choose(c), By: r.cfg.Node}
 	return cmd, cmd.Node != r.state.Standby.Node
 }

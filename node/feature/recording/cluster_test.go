@@ -26,6 +26,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/atomicfile"
+	"rotunda/internal/network"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/bucket"
@@ -349,13 +350,39 @@ func (c *cluster) useBucket(h http.Handler, path string) {
 		h.ServeHTTP(w, q)
 	}))
 	c.Cleanup(server.Close)
+	cfg := bucket.Config{URL: server.URL + path + "/" + rand.Text(), AccessKey: "rotunda", SecretKey: "test-secret", RetryDelay: time.Microsecond}
+	if name, hosted := strings.CutSuffix(path, hostedSuffix); hosted {
+		cfg.URL, cfg.Network = "http://"+name[1:]+hostedSuffix+"/recordings/"+rand.Text(), proxied{network.System(), server.URL}
+	}
 	var err error
-	c.bucket, err = bucket.New(bucket.Config{URL: server.URL + path + "/" + rand.Text(), AccessKey: "rotunda", SecretKey: "test-secret"})
+	c.bucket, err = bucket.New(cfg)
 	must(c.T, err)
 	c.Cleanup(c.bucket.Close)
 	for id := range c.stores {
 		c.start(id)
 	}
+}
+
+// hostedSuffix, at the end of a bucket's path, makes useBucket put the bucket's name into the host name. tools/seaweedfs serves
+// this domain.
+const hostedSuffix = ".s3.test"
+
+// proxied sends all HTTP requests to one server.
+type proxied struct {
+	network.Network
+	server string
+}
+
+func (p proxied) Proxy(*http.Request) (*url.URL, error) { return url.Parse(p.server) }
+
+// hostStyle lets a path-style server that checks no signatures accept the bucket's name in the host name.
+func hostStyle(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if name, hosted := strings.CutSuffix(q.Host, hostedSuffix); hosted {
+			q.URL.Path = "/" + name + q.URL.Path
+		}
+		h.ServeHTTP(w, q)
+	})
 }
 
 func fakeBucket(t *testing.T, versioned bool) (h http.Handler, path string) {
@@ -368,17 +395,21 @@ func fakeBucket(t *testing.T, versioned bool) (h http.Handler, path string) {
 	return gofakes3.New(backend).Server(), "/test"
 }
 
-// eachBucket runs a test with a plain and a versioned bucket: those in ROTUNDA_TEST_BUCKETS (see tools/seaweedfs), or
+// eachBucket runs a test with a plain and a versioned bucket, in both URL styles: those in ROTUNDA_TEST_BUCKETS (see tools/seaweedfs), or
 // else those of gofakes3.
 func eachBucket(t *testing.T, test func(t *testing.T, h http.Handler, path string)) {
 	external := strings.Fields(os.Getenv("ROTUNDA_TEST_BUCKETS"))
-	for i, name := range []string{"plain", "versioned"} {
+	for i, name := range []string{"plain", "versioned", "plain in the host name", "versioned in the host name"} {
 		t.Run(name, func(t *testing.T) {
-			h, path := fakeBucket(t, i == 1)
+			h, path := fakeBucket(t, i%2 == 1)
+			h = hostStyle(h)
 			if len(external) == 2 {
-				u, err := url.Parse(external[i])
+				u, err := url.Parse(external[i%2])
 				must(t, err)
 				h, path = httputil.NewSingleHostReverseProxy(&url.URL{Scheme: u.Scheme, Host: u.Host}), u.Path
+			}
+			if i >= 2 {
+				path += hostedSuffix
 			}
 			test(t, h, path)
 		})

@@ -31,6 +31,8 @@ type comparison struct {
 func (s *Store) Compare(ctx context.Context) {
 	s.comparer.compare(ctx)
 	s.comparer.rooms.prune(s.disk)
+	s.eraser.pending.prune(s.disk)
+	s.disk.overflowed.prune(s.disk)
 	s.eraser.remixDue.prune(s.disk)
 	s.uploader.rooms.prune(s.disk)
 	s.replicator.rooms.prune(s.disk)

@@ -19,19 +19,24 @@ import (
 
 // disk owns the recordings directory: its layout, the state files and keys, and the count of the space in use.
 type disk struct {
-	cfg       *Config
-	files     atomicfile.Disk
-	diskSpace func(dir string) (free, total int64)
-	legacy    map[rotunda.RoomID]bool // directories that had no state file at startup; read-only
-	used      atomic.Int64            // bytes of segments and keys
-	cached    atomic.Int64            // bytes of files that can be rebuilt
+	cfg        *Config
+	files      atomicfile.Disk
+	diskSpace  func(dir string) (free, total int64)
+	legacy     map[rotunda.RoomID]bool // directories that had no state file at startup; read-only
+	used       atomic.Int64            // bytes of segments and keys
+	cached     atomic.Int64            // bytes of files that can be rebuilt
+	low        atomic.Bool             // only the reserve for the control log is free
+	overflowed perRoom[bool]           // state.Overflow, which a full disk may be unable to store
 
 	changing wait.Mutex // serializes state file changes, deletions and the storing of premixes; taken before a recorder's writing
 }
 
 // openDisk measures the stored rooms and removes the temporary files that a crash has left.
 func openDisk(cfg *Config) (*disk, error) {
-	d := &disk{cfg: cfg, diskSpace: diskSpace, legacy: map[rotunda.RoomID]bool{}}
+	d := &disk{cfg: cfg, diskSpace: cfg.Space, legacy: map[rotunda.RoomID]bool{}}
+	if d.diskSpace == nil {
+		d.diskSpace = func(string) (free, total int64) { return 0, 0 }
+	}
 	if _, err := os.ReadDir(cfg.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -61,6 +66,11 @@ func (d *disk) reserve(n int) error {
 		return ErrFull
 	}
 	return nil
+}
+
+// atLimit reports whether the segments are within the given number of margins of Config.Max. A margin holds a round of writes.
+func (d *disk) atLimit(margins int64) bool {
+	return d.used.Load() > d.cfg.Max-margins*min(4<<20, d.cfg.Max/20)
 }
 
 // release undoes reserve for bytes that were not written.

@@ -81,7 +81,8 @@ func (l library) export(ctx context.Context, s *room.State, language string, tag
 		return RecordedFile{}, errors.ErrUnsupported
 	}
 	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", exportVersion, encoder, tags))
-	return recordedFile(l.store.Derived(ctx, s.ID, language, fmt.Sprintf("%x%s", sum[:8], format), write))
+	f, err := l.store.Derived(ctx, s.ID, language, fmt.Sprintf("%x%s", sum[:8], format), write)
+	return l.store.builder.download(s.ID, f, err)
 }
 
 // ffmpegProbe caches mp3Encoder's result for the process.

@@ -2,8 +2,11 @@ package recording
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +17,8 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/api"
+	"rotunda/control/room"
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/peercall"
 	"rotunda/internal/textfile"
@@ -22,6 +27,7 @@ import (
 	"rotunda/node/bucket"
 	"rotunda/node/config"
 	"rotunda/node/drain"
+	"rotunda/node/env"
 	"rotunda/node/feature"
 	"rotunda/node/webserver"
 )
@@ -29,10 +35,31 @@ import (
 // Feature records rooms, replicates their recordings, and serves them as replays, downloads and podcast feeds. If
 // recording is not allowed, existing recordings stay until they expire.
 func Feature() feature.Definition {
-	return feature.Definition{Name: "recordings", Open: open, Check: func(cfg config.Config) config.Problems {
-		_, err := openBucket(cfg.Recording, nil)
-		return config.ProblemOf("recording.store_secret_file", err)
-	}}
+	return feature.Definition{Name: "recordings", Open: open, Check: check, Probes: probes}
+}
+
+func check(cfg config.Config) config.Problems {
+	_, err := openBucket(cfg.Recording, nil)
+	if err == nil {
+		return nil
+	}
+	key, _, _ := strings.Cut(err.Error(), ": ")
+	return config.ProblemOf(key, err)
+}
+
+func probes(cfg config.Config, e env.Env) []dependency.Probe {
+	if cfg.Recording.Store == "" {
+		return nil
+	}
+	b, err := openBucket(cfg.Recording, e.Network)
+	if err != nil {
+		return []dependency.Probe{{Kind: dependency.Bucket, Try: func(context.Context) (string, error) { return "", err }}}
+	}
+	p := b.Probe()
+	return []dependency.Probe{{Kind: p.Kind, Name: p.Name, Try: func(ctx context.Context) (string, error) {
+		defer b.Close()
+		return p.Try(ctx)
+	}}}
 }
 
 func open(h *feature.Host) (feature.Feature, error) {
@@ -43,7 +70,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	h.Rooms.SetRecorder(liveRecorder{store, h.Mesh.Now})
 	files, copies := library{store: store}, copies{h, store}
 	a := &routes{
-		files: files, locate: copies.locate,
+		files: files, locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
 		offer: api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Config.Recording.Retention()},
 	}
 	return feature.Feature{
@@ -69,16 +96,30 @@ type provided struct {
 	webserver.Replays
 }
 
-// openBucket returns the configured bucket, or nil if there is none.
-func openBucket(cfg config.Recording, n network.Network) (*bucket.Bucket, error) {
+// openBucket returns the configured bucket, or nil if there is none. An error starts with the key at fault.
+func openBucket(cfg config.Recording, n network.Network) (b *bucket.Bucket, err error) {
 	if cfg.Store == "" {
 		return nil, nil
 	}
-	secret, err := textfile.Line(cfg.StoreSecretFile)
-	if err != nil {
-		return nil, fmt.Errorf("recording.store_secret_file: %w", err)
+	c := bucket.Config{URL: cfg.Store, Region: cfg.StoreRegion, Credentials: bucket.Source(cfg.StoreCredentials), AccessKey: strings.TrimSpace(cfg.StoreKeyID), Network: n}
+	if cfg.StoreSecretFile != "" {
+		if c.SecretKey, err = textfile.Line(cfg.StoreSecretFile); err != nil {
+			return nil, fmt.Errorf("recording.store_secret_file: %w", err)
+		}
 	}
-	return bucket.New(bucket.Config{URL: cfg.Store, Region: cfg.StoreRegion, AccessKey: strings.TrimSpace(cfg.StoreKeyID), SecretKey: secret, Network: n})
+	if cfg.StoreCAFile != "" {
+		pem, err := os.ReadFile(cfg.StoreCAFile)
+		if c.Roots = x509.NewCertPool(); err == nil && !c.Roots.AppendCertsFromPEM(pem) {
+			err = errors.New("the file contains no PEM certificate")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("recording.store_ca_file: %w", err)
+		}
+	}
+	if b, err = bucket.New(c); err != nil {
+		return nil, fmt.Errorf("recording.store: %w", err)
+	}
+	return b, nil
 }
 
 func openStore(h *feature.Host) (store *Store, err error) {
@@ -88,27 +129,71 @@ func openStore(h *feature.Host) (store *Store, err error) {
 		return nil, err
 	}
 	log := logView{node: self, control: h.Control, forgotten: h.People.Forgotten, keep: cfg.Retention(), now: h.Mesh.Now, tasks: h.Tasks, logger: h.Logger}
-	down := downSince{}
+	down, dir := downSince{}, filepath.Join(h.Config.Data, "recordings")
 	return New(Config{
-		Node: self, Dir: filepath.Join(h.Config.Data, "recordings"), Max: cfg.Bytes(), Codecs: opus.Codecs(), Jobs: h.Jobs, Logger: h.Logger,
-		Bucket: b, BucketRegion: rotunda.Region(cfg.StoreResidency),
+		Node: self, Dir: dir, Max: cfg.Bytes(), Codecs: opus.Codecs(), Jobs: h.Jobs, Logger: h.Logger,
+		Dependencies: h.Dependencies, Bucket: b, BucketRegion: rotunda.Region(cfg.StoreResidency),
 		Version: log.version, Room: log.room, RestoreWithdrawal: log.restoreWithdrawal, Copied: log.addCopy,
 		Call: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
 			return callHolder(ctx, h.Mesh, node, request)
 		},
+		Space:      h.Env.Disks.Space,
+		Unwritable: func() bool { return unwritable(h.Dependencies, h.Config.Data, dir) },
 		Failed: func(id rotunda.RoomID, _ error) {
-			h.Metrics.Unrecorded.Inc()
-			log.stop(id)
+			if !recordableElsewhere(h, store, id) {
+				h.Metrics.Unrecorded.Inc()
+				log.stop(id)
+			}
 		},
 		Peers: func(id rotunda.RoomID, r Room) []rotunda.NodeID {
-			return replicaCandidates(id, []rotunda.NodeID{self}, r.Residency.Within(h.Mesh.Cores()))
+			all := replicaCandidates(id, []rotunda.NodeID{self}, r.Residency.Within(h.Mesh.Cores()))
+			return slices.Concat(slices.DeleteFunc(slices.Clone(all), store.Full), slices.DeleteFunc(all, func(n rotunda.NodeID) bool { return !store.Full(n) }))
 		},
 		Replacement: func(id rotunda.RoomID, r Room) rotunda.NodeID {
-			return down.replacement(time.Now(), id, append(r.Others, self), r.Residency.Within(h.Mesh.Cores()))
+			holders := slices.DeleteFunc(append(r.Others, self), store.Full) // a full holder cannot complete its copy
+			return down.replacement(time.Now(), id, holders, store.withSpace(r.Residency.Within(h.Mesh.Cores())))
 		},
 		Used: func(bytes int64) { exportStats(h.Metrics, bytes, store.Stats()) },
 	})
 }
+
+// unwritable reports whether the disk of the recordings fails for a reason other than space, which the store measures itself. That
+// disk has its own status only if it differs from that of the data directory.
+func unwritable(board *dependency.Board, data, recordings string) bool {
+	s := board.Status(dependency.Disk, recordings)
+	if s.Name == "" {
+		s = board.Status(dependency.Disk, data)
+	}
+	return s.Failing() && s.Cause != dependency.Full
+}
+
+// recordableElsewhere reports whether another node records a room that this node cannot, or can be chosen to record it.
+func recordableElsewhere(h *feature.Host, store *Store, id rotunda.RoomID) bool {
+	s, listed := h.Control.Room(id)
+	residency, known := h.Control.Fence(id)
+	cores := residency.Within(h.Mesh.Cores())
+	// An edge does not record, and does not learn which nodes are full, so it would keep its standby.
+	if !listed || !known || !slices.ContainsFunc(cores, func(m rotunda.Member) bool { return m.ID == s.Home }) {
+		return false
+	}
+	// The home alone decides, because it chooses the standby, and nodes receive notices at different times.
+	return s.Home != h.Config.ID || slices.ContainsFunc(store.withSpace(cores), func(m rotunda.Member) bool {
+		return m.ID != h.Config.ID && (m.State == rotunda.Alive || m.State.Up() && m.ID == s.Standby)
+	})
+}
+
+// checkSpace returns errNoSpace if no node and no bucket can take a new recording.
+func checkSpace(h *feature.Host, store *Store) error {
+	if store.cfg.Bucket != nil && !h.Dependencies.Status(dependency.Bucket, store.cfg.Bucket.String()).Failing() {
+		return nil
+	}
+	if slices.ContainsFunc(store.withSpace(h.Mesh.Cores()), func(m rotunda.Member) bool { return m.State.Up() }) {
+		return nil
+	}
+	return errNoSpace
+}
+
+var errNoSpace = fmt.Errorf("no node has space for a recording; ask the operator: %w", room.ErrConflict)
 
 // holderTimeout bounds one request to another node about recordings.
 const holderTimeout = 10 * time.Second
@@ -128,5 +213,6 @@ func exportStats(m *metrics.Set, bytes int64, stats Stats) {
 	m.RecordingsAtRisk.Set(float64(stats.UnderReplicated))
 	m.RecordingsUnknown.Set(float64(stats.Unknown))
 	m.UploadBacklog.Set(float64(stats.Backlog))
+	m.DeletionOverdue.Set(stats.DeletionOverdue.Seconds())
 	m.BucketFailing.Set(metrics.Bool(stats.BucketFailing))
 }

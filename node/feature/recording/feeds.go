@@ -30,6 +30,9 @@ const (
 	feedsMax = 256
 	// feedTimeout is how long a request waits for files that are being built.
 	feedTimeout = 10 * time.Second
+
+	// incompleteNotice starts the description of an episode that has an unreachable holder, which may never return.
+	incompleteNotice = "Parts of this recording may be missing."
 )
 
 // feeds serves the podcast feeds of users' public recordings. A request builds any missing audio files, and an episode
@@ -167,6 +170,9 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 		return e, err
 	}
 	defer file.File.Close()
+	if !file.Complete {
+		e.Description = strings.TrimSpace(incompleteNotice + "\n\n" + e.Description)
+	}
 	e.Size, err = file.Size()
 	return e, err
 }

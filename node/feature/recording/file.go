@@ -35,6 +35,8 @@ const (
 	// If a file is incomplete because a read from a holder failed during its build, the store serves it for
 	// rebuildPause before it tries to build it again.
 	rebuildPause = 10 * time.Second
+	// withholdFor limits how long unreadable segments block a download. After that, the rest is served as an incomplete file.
+	withholdFor = time.Hour
 	// stopWait is how long a build waits for holders that have not yet seen the end of the room.
 	stopWait = 2 * time.Second
 )
@@ -141,6 +143,17 @@ func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, b
 type incompleteFile struct {
 	missing []rotunda.NodeID // holders that were unreachable when it was built
 	retry   time.Time        // if missing is empty, it is not rebuilt before this time
+	unread  time.Time        // since when builds have failed to read a segment; zero if the latest read all
+}
+
+// withholds reports whether a room's incomplete files are likely to be complete after another build.
+func (b *builder) withholds(id rotunda.RoomID) bool {
+	for _, f := range b.incomplete.get(id) {
+		if !f.unread.IsZero() && time.Since(f.unread) < withholdFor {
+			return true
+		}
+	}
+	return false
 }
 
 // improvable reports whether rebuilding an incomplete file may add audio.
@@ -335,13 +348,20 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 // noteIncomplete returns the result of a build from the view v. If v is incomplete, it records when to build again.
 func (b *builder) noteIncomplete(id rotunda.RoomID, variant string, v *view, path string, err error) (string, error) {
 	if !v.incomplete() {
+		b.incomplete.update(id, func(files *map[string]incompleteFile) {
+			*files = maps.Clone(*files)
+			delete(*files, variant)
+		})
 		return path, err
 	}
 	if errors.Is(err, ErrNone) {
 		return "", ErrUnavailable
 	}
 	b.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.failed.Load())
-	file := incompleteFile{v.missing, time.Now().Add(rebuildPause)}
+	file := incompleteFile{missing: v.missing, retry: time.Now().Add(rebuildPause)}
+	if v.unread.Load() {
+		file.unread = cmp.Or(b.incomplete.get(id)[variant].unread, time.Now())
+	}
 	if v.failed.Load() {
 		file.missing = nil
 	}

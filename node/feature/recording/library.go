@@ -3,6 +3,7 @@ package recording
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"time"
@@ -112,6 +113,17 @@ func recordedFile(f *os.File, err error) (RecordedFile, error) {
 	}
 	etag, complete := Describe(f)
 	return RecordedFile{File: f, ETag: etag, Complete: complete}, nil
+}
+
+// download returns a file for a user to keep. It fails if the file lacks segments that could not be read just now, because
+// podcast apps do not download an episode twice.
+func (b *builder) download(id rotunda.RoomID, opened *os.File, err error) (RecordedFile, error) {
+	f, err := recordedFile(opened, err)
+	if err == nil && !f.Complete && b.withholds(id) {
+		f.File.Close()
+		return RecordedFile{}, fmt.Errorf("some segments cannot be read: %w", ErrUnavailable)
+	}
+	return f, err
 }
 
 // Index implements files.

@@ -45,6 +45,9 @@ func (l liveRecorder) Observe(s *room.State) { l.store.Observe(s.ID, s.Recording
 // Stop implements rooms.Recorder.
 func (l liveRecorder) Stop(id rotunda.RoomID) { l.store.Stop(id) }
 
+// Full implements rooms.Recorder.
+func (l liveRecorder) Full(node rotunda.NodeID) bool { return l.store.Full(node) }
+
 // Rewind implements rooms.Recorder.
 func (l liveRecorder) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (api.Rewound, error) {
 	e, err := l.store.Since(ctx, id, q.Language, q.Since)

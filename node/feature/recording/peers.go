@@ -32,6 +32,7 @@ type request struct {
 	Segments  []segmentInfo  `json:"pieces,omitempty"`
 	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
 	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
+	Full      rotunda.NodeID `json:"full,omitempty"`      // the caller, which has no space for recordings; the response is empty
 
 	Attachment *attachmentRequest `json:"attachment,omitempty"`
 }
@@ -87,6 +88,8 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 		return nil
 	}
 	switch {
+	case q.Full.Valid() == nil:
+		s.full.add(q.Full, time.Now())
 	case q.Inventory:
 		response, _ = json.Marshal(s.disk.inventory()) // numbers and strings always encode
 	case q.Room.Valid() != nil:
@@ -121,7 +124,9 @@ func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
 	if err != nil {
 		return listing{}, err
 	}
-	_, open := sv.recorders.get(id)
+	held.Overflow = held.Overflow || sv.disk.overflowed.get(id)
+	t, open := sv.recorders.get(id)
+	open = open || t != nil && t.uploading()
 	segments, err := sv.recorders.listSegments(id)
 	return listing{segments, &held, open, sv.disk.heldAttachment(id, held)}, err
 }

@@ -86,12 +86,21 @@ func (a announcer) next(attempts map[rotunda.RoomID]readyAttempt) (next room.Sum
 			continue
 		}
 		residency, known := a.host.Control.Fence(e.ID)
-		if known && shouldAnnounce(a.host.Config.ID, e.Summary, residency.Within(a.host.Mesh.Cores()), now) {
+		if known && shouldAnnounce(a.host.Config.ID, e.Summary, a.builders(residency), now) {
 			next, ok = e.Summary, true
 		}
 	}
 	maps.DeleteFunc(attempts, func(id rotunda.RoomID, _ readyAttempt) bool { return !pending[id] })
 	return next, ok
+}
+
+// builders returns the nodes that may build a recording. It omits those that have no space, unless that applies to all.
+func (a announcer) builders(residency rotunda.Fence) []rotunda.Member {
+	all := residency.Within(a.host.Mesh.Cores())
+	if able := a.store.withSpace(all); slices.ContainsFunc(able, func(m rotunda.Member) bool { return m.State == rotunda.Alive }) {
+		return able
+	}
+	return all
 }
 
 // shouldAnnounce reports whether it is the turn of the node self to build an ended room's recording. The home and the

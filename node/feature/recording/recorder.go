@@ -35,12 +35,14 @@ type Recorder struct {
 	cfg     *Config
 	disk    *disk
 	id      rotunda.RoomID
+	started time.Time
 	stopped bool // Stop was called; guarded by recorderSet.mu
 
 	attribution attribution
 
-	writing sync.Mutex // held during writes, and guards failing; taken before mu
-	failing time.Time  // when writes started to fail; zero if the last ones succeeded
+	writing    sync.Mutex // held during writes, and guards failing and diskFailed; taken before mu
+	failing    time.Time  // when writes started to fail; zero if the last ones succeeded
+	diskFailed time.Time  // when a write last failed
 
 	mu        sync.Mutex // guards what follows
 	segments  map[labeledTrack]*openSegment
@@ -50,6 +52,10 @@ type Recorder struct {
 	reported  time.Time      // when Config.Failed was last called
 	origin    int64          // the last packet's Origin
 	arrived   time.Time      // when that packet was added
+
+	mayOverflow bool               // the room may be stored in the bucket
+	overflow    []*overflowSegment // oldest first
+	writeFailed bool               // the latest round of writes has failed
 }
 
 // labeledTrack identifies an open segment. An interpreter's track continues in another segment when its label changes.
@@ -68,6 +74,8 @@ type openSegment struct {
 	// The recorder's writing mutex guards the rest.
 	blocks    []segment.Block // not encrypted yet
 	unwritten []byte          // encrypted but not written; already counted in disk.used
+	partial   segment.Block   // the packets of unwritten
+	overflows bool            // the remaining blocks bypass the disk
 	sealing   *segment.Writer // nil until the file is created
 	file      *os.File
 }
@@ -111,12 +119,18 @@ func (t *Recorder) now(now time.Time) (time.Time, bool) {
 func (t *Recorder) write(now time.Time, over bool) (done bool) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
-	closing, open := t.collect(now, over)
+	overflows := t.overflows(now)
+	closing, open := t.collect(now, over, overflows)
 	abandon := !t.failing.IsZero() && now.Sub(t.failing) >= abandonAfter
 	var failure error
 	finished := map[*openSegment]bool{}
 	for i, v := range slices.Concat(closing, open) {
-		err := t.flush(v)
+		var err error
+		if v.overflows = v.overflows || overflows; !v.overflows {
+			err = t.flush(v)
+		} else if i < len(closing) {
+			t.queueOverflow(now, v)
+		}
 		if errors.Is(err, ErrFull) {
 			failure = err
 		}
@@ -128,7 +142,8 @@ func (t *Recorder) write(now time.Time, over bool) (done bool) {
 	}
 	t.mu.Lock()
 	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool { return finished[v] })
-	done = len(t.closing) == 0
+	t.checkOverflow(now)
+	done = len(t.closing)+len(t.overflow) == 0
 	t.mu.Unlock()
 	if len(closing)+len(open) > 0 {
 		t.noteResult(now, failure)
@@ -137,11 +152,15 @@ func (t *Recorder) write(now time.Time, over bool) (done bool) {
 }
 
 // collect hands the buffered packets to the writer, and returns the segments that are finished and those that stay open.
-func (t *Recorder) collect(now time.Time, over bool) (closing, open []*openSegment) {
+func (t *Recorder) collect(now time.Time, over, overflows bool) (closing, open []*openSegment) {
+	duration := segmentDuration
+	if overflows {
+		duration = overflowDuration
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, v := range t.segments {
-		if over || t.failed != nil || now.Sub(v.since) >= segmentDuration || now.Sub(v.last) >= segmentIdleTimeout {
+		if over || t.failed != nil || now.Sub(v.since) >= duration || now.Sub(v.last) >= segmentIdleTimeout {
 			delete(t.segments, id)
 			t.closing = append(t.closing, v)
 		} else {
@@ -167,8 +186,12 @@ func (t *Recorder) noteResult(now time.Time, err error) {
 		t.cfg.Logger.Warn("cannot write a recording; buffering and retrying", "room", t.id, "error", err)
 		t.failing = now
 	}
+	if err != nil {
+		t.diskFailed = now
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.writeFailed = err != nil
 	switch {
 	case full:
 		t.failed, t.transient = err, false
@@ -177,6 +200,28 @@ func (t *Recorder) noteResult(now time.Time, err error) {
 	case err != nil && t.failed == nil && now.Sub(t.failing) >= retryFor:
 		t.failed, t.transient = err, true
 	}
+}
+
+// noteSpace fails the recording if the disk is low and the bucket is no alternative. Otherwise it resumes a failed recording that
+// has no writes left to retry, because the room may have continued on other nodes.
+func (t *Recorder) noteSpace(now time.Time, low, atLimit bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	undecided := t.cfg.Bucket != nil && now.Sub(t.started) < 2*uploadEvery // the uploader may not have seen the room yet
+	switch {
+	case low && !t.mayOverflow && !undecided:
+		t.failed = cmp.Or(t.failed, errDiskLow)
+	case t.failed != nil && t.failed != errNoStorage && len(t.segments)+len(t.closing) == 0 && (t.mayOverflow || !low && !atLimit):
+		t.cfg.Logger.Info("recording of a room resumes on this node", "room", t.id)
+		t.failed, t.transient, t.writeFailed, t.reported = nil, false, false, time.Time{}
+	}
+}
+
+// troubled reports whether the recording has failed, or its writes are being retried.
+func (t *Recorder) troubled() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failed != nil || t.writeFailed
 }
 
 // flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte
@@ -194,14 +239,14 @@ func (t *Recorder) flush(v *openSegment) error {
 				v.blocks = nil
 				return err
 			}
-			v.unwritten, v.blocks = sealed, v.blocks[1:]
+			v.unwritten, v.partial, v.blocks = sealed, v.blocks[0], v.blocks[1:]
 		}
 		n, err := v.file.Write(v.unwritten)
 		if v.unwritten = v.unwritten[n:]; err != nil {
 			return err
 		}
 	}
-	v.blocks, v.unwritten = nil, nil
+	v.blocks, v.unwritten, v.partial = nil, nil, segment.Block{}
 	return nil
 }
 
@@ -247,6 +292,7 @@ func (t *Recorder) drop(ssrc rotunda.SSRC) {
 			t.closing = append(t.closing, v)
 		}
 	}
+	t.overflow = slices.DeleteFunc(t.overflow, func(o *overflowSegment) bool { return o.involves(ssrc) })
 	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool {
 		if v.involves(ssrc) {
 			_ = t.close(v) // the file is about to be deleted

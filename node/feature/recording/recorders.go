@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -37,7 +36,7 @@ func (rs *recorderSet) start(id rotunda.RoomID) *Recorder {
 	defer rs.mu.Unlock()
 	t := rs.recorders[id]
 	if t == nil {
-		t = &Recorder{cfg: rs.cfg, disk: rs.disk, id: id, segments: map[labeledTrack]*openSegment{}}
+		t = &Recorder{cfg: rs.cfg, disk: rs.disk, id: id, segments: map[labeledTrack]*openSegment{}, started: time.Now()}
 		rs.recorders[id] = t
 	}
 	if t.stopped {
@@ -103,7 +102,7 @@ func (rs *recorderSet) reportFailures(now time.Time) {
 		}
 		t.mu.Unlock()
 		if err != nil && again {
-			rs.cfg.Logger.Error("recording of a room failed", "room", t.id, "error", err)
+			rs.cfg.Logger.Error("recording of a room failed on this node", "room", t.id, "error", err)
 			rs.cfg.Failed(t.id, err)
 		}
 	}
@@ -169,13 +168,4 @@ func (rs *recorderSet) allObserved() map[rotunda.RoomID]times {
 	defer rs.mu.Unlock()
 	maps.DeleteFunc(rs.observed, func(id rotunda.RoomID, _ times) bool { return rs.recorders[id] == nil })
 	return maps.Clone(rs.observed)
-}
-
-// fail makes all recorders discard their packets.
-func (rs *recorderSet) fail(err error) {
-	for _, t := range rs.all() {
-		t.mu.Lock()
-		t.failed = cmp.Or(t.failed, err)
-		t.mu.Unlock()
-	}
 }

@@ -29,6 +29,7 @@ type eraser struct {
 	disk      *disk
 	recorders *recorderSet
 
+	pending  pendingDeletions
 	sweepDue atomic.Bool   // a deletion has not reached the bucket yet; the uploader clears it
 	remixDue perRoom[bool] // a withdrawal has deleted premixes of a channel; the premixer clears it
 }
@@ -85,7 +86,7 @@ func (e *eraser) withdraw(id rotunda.RoomID, known state, complete bool) error {
 	known.Legacy = held.Legacy && !complete
 	changed := !slices.Equal(known.encode(), held.encode())
 	if len(known.Withdrawn)+len(known.Cutoffs) > 0 {
-		if err := e.purge(id, known, held); err != nil {
+		if err := e.pending.record(deletion{room: id}, e.purge(id, known, held)); err != nil {
 			return err
 		}
 	}
@@ -146,6 +147,10 @@ func (e *eraser) purge(id rotunda.RoomID, known, held state) error {
 
 // deleteRoom deletes everything that this node has of a room.
 func (e *eraser) deleteRoom(id rotunda.RoomID, why Reason) error {
+	if e.cfg.Bucket != nil {
+		e.pending.add(deletion{id, true})
+	}
+	e.sweepDue.Store(true)
 	e.disk.changing.Lock()
 	defer e.disk.changing.Unlock()
 	all, err := e.disk.scan(id)
@@ -164,10 +169,9 @@ func (e *eraser) deleteRoom(id rotunda.RoomID, why Reason) error {
 		}
 		keys = append(keys, filepath.Join(e.disk.speakerDir(id, g.SSRC), keyName))
 	}
-	if err := e.disk.remove(append(slices.Compact(keys), e.disk.dir(id))...); err != nil {
+	if err := e.pending.record(deletion{room: id}, e.disk.remove(append(slices.Compact(keys), e.disk.dir(id))...)); err != nil {
 		return err
 	}
-	e.sweepDue.Store(true)
 	e.cfg.Logger.Info("deleted recorded audio", "room", id, "reason", why, "segments", len(all))
 	return nil
 }

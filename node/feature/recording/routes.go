@@ -24,6 +24,8 @@ type routes struct {
 	files  files
 	locate func(context.Context) []Location
 	offer  api.RecordingOffer
+
+	checkSpace func() error // may be nil
 }
 
 func (a *routes) extension() api.Extension {
@@ -43,14 +45,22 @@ func (a *routes) extension() api.Extension {
 	}
 }
 
+// checkStart returns an error if recording is disabled or has no storage.
+func (a *routes) checkStart() error {
+	if err := a.CheckRecording(); err != nil || a.checkSpace == nil {
+		return err
+	}
+	return a.checkSpace()
+}
+
 func (a *routes) register() {
 	const tag, root = "Recording", "/v1/rooms/{room}/recording"
 	api.Command(a, api.Operation{
 		ID: "startRecording", Method: http.MethodPost, Path: root, Tag: tag, Summary: "Start recording",
 		About: "Notifies everyone in the room and starts recording two seconds later. Only users who consent are recorded; this " +
 			"call counts as the host's consent only if the host makes it. The host owns the recording. Requires the host role. Returns 403 recording-off if the operator has disabled " +
-			"recording.",
-		Check: a.CheckRecording,
+			"recording, and 409 if no node has space for it.",
+		Check: a.checkStart,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.Record{} })
 	api.Command(a, api.Operation{
 		ID: "stopRecording", Method: http.MethodDelete, Path: root, Tag: tag, Summary: "Stop recording",

@@ -74,8 +74,14 @@ func (d *disk) shortage(reserves int64) int64 {
 	return reserves*min(reserveMax, total/10) - free
 }
 
-// freeSpace evicts cached files, then segments that are in the bucket. If the disk is still nearly full, it stops all
-// recorders.
+// reserved returns the bytes that are left free for the control log.
+func (d *disk) reserved() int64 {
+	_, total := d.diskSpace(d.cfg.Dir)
+	return min(reserveMax, total/10)
+}
+
+// freeSpace evicts cached files, then segments that are in the bucket. While the disk is still nearly full, it fails the recorders
+// that cannot use the bucket instead.
 func (s *Store) freeSpace(now time.Time) {
 	if excess := max(s.disk.used.Load()+s.disk.cached.Load()-s.cfg.Max, s.disk.shortage(2)); excess > 0 && s.disk.cached.Load() > 0 {
 		s.disk.evict(s.disk.cachedFiles(now), excess)
@@ -85,8 +91,10 @@ func (s *Store) freeSpace(now time.Time) {
 	if excess := max(s.disk.used.Load()-s.cfg.Max/4*3, s.disk.shortage(2)); excess > 0 && s.cfg.Bucket != nil {
 		s.disk.evict(s.uploadedSegments(now), excess)
 	}
-	if s.disk.shortage(1) > 0 {
-		s.recorders.fail(errDiskLow)
+	low := s.disk.shortage(1) > 0
+	s.disk.low.Store(low)
+	for _, t := range s.recorders.all() {
+		t.noteSpace(now, low, s.disk.atLimit(1))
 	}
 }
 

@@ -67,12 +67,15 @@ type state struct {
 	Covers map[rotunda.NodeID]string `json:"covers,omitempty"`
 	// Attachment is the latest version of the attachment that is known to be committed. This holder may lack its file.
 	Attachment int64 `json:"attachment,omitempty"`
+	// Overflow is set if a holder has uploaded segments that were never on its disk, and are therefore not in its listing.
+	Overflow bool `json:"overflow,omitempty"`
 }
 
-// merge returns st with the withdrawals and the committed attachment of other added.
+// merge returns st with the withdrawals, the committed attachment and the overflow of other added.
 func (st state) merge(other state) state {
 	st.Withdrawn, st.Renewed, st.Cutoffs = st.Withdrawn.latest(other.Withdrawn), st.Renewed.latest(other.Renewed), st.Cutoffs.latest(other.Cutoffs)
 	st.Attachment = max(st.Attachment, other.Attachment)
+	st.Overflow = st.Overflow || other.Overflow
 	return st
 }
 

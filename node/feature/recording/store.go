@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/wait"
 	"rotunda/node/audio/mix"
@@ -57,6 +58,9 @@ type Config struct {
 	Max    int64 // bytes that segments and cached files may use together
 	Codecs mix.Codecs
 
+	Space      func(dir string) (free, total int64) // of the disk; nil: unknown
+	Unwritable func() bool                          // reports that the disk refuses writes; may be nil
+
 	Bucket       *bucket.Bucket // nil: recordings stay on the nodes' disks
 	BucketRegion rotunda.Region // where the bucket is, for residency; empty: unknown
 
@@ -76,10 +80,12 @@ type Config struct {
 	Replacement func(rotunda.RoomID, Room) rotunda.NodeID
 	Copied      func(context.Context, rotunda.RoomID) error
 
-	Failed func(rotunda.RoomID, error) // called repeatedly, until Stop, when a room can no longer be recorded
+	Failed func(rotunda.RoomID, error) // called repeatedly, until Stop, while this node cannot record a room
 	Used   func(bytes int64)           // called periodically with the disk usage
 	Jobs   *jobstatus.Board            // receives the results of deletions; may be nil
 	Logger *slog.Logger
+
+	Dependencies *dependency.Board // receives the status of the bucket; may be nil
 }
 
 // Room is the control log's record of a room's recording. With the zero Room, nothing is played and nothing is deleted.
@@ -107,6 +113,8 @@ type Stats struct {
 	Unknown         int   // recordings on this node with audio that the log does not account for
 	Backlog         int64 // bytes that wait for upload
 	BucketFailing   bool  // the latest upload or deletion failed
+
+	DeletionOverdue time.Duration // how long the oldest pending deletion has been failing
 }
 
 // Store holds this node's recordings. Create it with New. Each of its parts uses only those listed before it.
@@ -124,6 +132,7 @@ type Store struct {
 	builder    *builder
 
 	attachments *attachments
+	full        fullNodes
 }
 
 // New opens the recordings in config.Dir. The directory is created when it is first needed.
@@ -164,8 +173,10 @@ func (s *Store) Run(ctx context.Context) error {
 	jobs.Go(func() { repeat(ctx, writeEvery, compareEvery, func() { s.Compare(ctx) }) })
 	jobs.Go(func() { repeat(ctx, compareEvery, replicateEvery, func() { s.replicator.replicate(ctx, time.Now()) }) })
 	jobs.Go(func() { repeat(ctx, writeEvery, writeEvery, func() { s.freeSpace(time.Now()) }) })
+	jobs.Go(func() { s.announceFull(ctx) })
 	if s.cfg.Bucket != nil {
 		jobs.Go(func() { s.uploader.run(ctx) })
+		jobs.Go(func() { s.uploader.monitor(ctx) })
 	}
 	repeat(ctx, writeEvery, writeEvery, func() {
 		now := time.Now()
@@ -186,7 +197,7 @@ func repeat(ctx context.Context, first, pause time.Duration, f func()) {
 
 // Stats returns the results of the latest background checks.
 func (s *Store) Stats() Stats {
-	stats := Stats{BucketFailing: s.uploader.failing.Load()}
+	stats := Stats{BucketFailing: s.uploader.failing.Load(), DeletionOverdue: s.eraser.pending.overdue(time.Now())}
 	for _, st := range s.replicator.rooms.all() {
 		if st.underReplicated {
 			stats.UnderReplicated++

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"rotunda"
+	"rotunda/internal/dependency"
 	"rotunda/node/feature/recording/segment"
 )
 
@@ -30,7 +31,8 @@ type view struct {
 	bucket  bucketListing
 	known   state            // the withdrawals of the log and of all reachable holders
 	missing []rotunda.NodeID // unreachable holders whose audio has no complete reachable copy
-	failed  atomic.Bool      // a listed segment could not be fetched
+	failed  atomic.Bool      // a listed segment could not be fetched, or a holder is still recording
+	unread  atomic.Bool      // a listed segment could not be fetched
 }
 
 // survey lists the room's segments on this node and on the holders in room.Others. It also applies the withdrawals that
@@ -77,10 +79,11 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 			v.missing = append(v.missing, node)
 		}
 	}
-	// If the bucket is unreachable, it counts as missing only if a holder is missing too, or if no holder has a
-	// segment. Otherwise the holders' listings already cover all audio, including the segments that they have evicted
+	// If the bucket is unreachable, it counts as missing only if a holder is missing too, if no holder has a
+	// segment, or if segments have overflowed. Otherwise the holders' listings already cover all audio, including the segments that they have evicted
 	// to the bucket.
-	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing) > 0 || v.empty()) {
+	overflowed := slices.ContainsFunc(states, func(st state) bool { return st.Overflow })
+	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing) > 0 || v.empty() || overflowed) {
 		v.missing = append(v.missing, bucketHolder)
 	}
 	return v, nil
@@ -130,6 +133,7 @@ func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sea
 		if err != nil {
 			if p.SSRC != premixSSRC { // an unreadable premix loses no audio, because its span can be mixed again
 				v.failed.Store(true)
+				v.unread.Store(true)
 			}
 			return nil, err
 		}
@@ -269,6 +273,9 @@ func (sv *surveyor) listBucket(ctx context.Context, id rotunda.RoomID) (l bucket
 func (sv *surveyor) download(ctx context.Context, o object) (key [segment.KeySize]byte, sealed []byte, err error) {
 	b, err := sv.cfg.Bucket.Get(ctx, o.key())
 	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			sv.cfg.Dependencies.Record(dependency.Bucket, sv.cfg.Bucket.String(), err)
+		}
 		return key, nil, err
 	}
 	return key, b[copy(key[:], b):], nil

@@ -139,9 +139,10 @@ func (s *Store) Track(ctx context.Context, id rotunda.RoomID, ssrc rotunda.SSRC,
 		return RecordedFile{}, ErrNone
 	}
 	variant := "track_" + digest(trackVersion, ssrc, t, tags)
-	f, err := recordedFile(b.open(ctx, id, variant, func(ctx context.Context, room Room) (string, error) {
+	opened, err := b.open(ctx, id, variant, func(ctx context.Context, room Room) (string, error) {
 		return b.buildTrack(ctx, id, room, variant, ssrc, t, tags)
-	}))
+	})
+	f, err := b.download(id, opened, err)
 	f.Complete = f.Complete && complete
 	return f, err
 }

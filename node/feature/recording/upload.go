@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/dependency"
 )
 
 const (
@@ -32,6 +34,8 @@ const (
 	// applied. This removes withdrawn audio that a node uploaded after that sweep and could not delete because it
 	// crashed.
 	resweepEvery = 6 * time.Hour
+	// probeEvery is how long the bucket may be unused before it is probed.
+	probeEvery = 15 * time.Minute
 )
 
 // object is a segment in the bucket. Its content is the key followed by the segment.
@@ -100,9 +104,12 @@ type uploader struct {
 	recorders *recorderSet
 	eraser    *eraser
 
-	rooms    perRoom[uploadStatus]
-	failing  atomic.Bool               // see Stats.BucketFailing
-	enforced map[rotunda.RoomID]string // digest of the withdrawals last applied to the bucket; owned by run
+	rooms       perRoom[uploadStatus]
+	failing     atomic.Bool               // see Stats.BucketFailing
+	fault       atomic.Pointer[error]     // the bucket's error in the latest round of run; may be nil
+	probeFailed atomic.Bool               // the latest probe has failed
+	used        bool                      // a segment was uploaded in this round; owned by run
+	enforced    map[rotunda.RoomID]string // digest of the withdrawals last applied to the bucket; owned by run
 }
 
 // uploadStatus is the progress of a room's upload.
@@ -133,6 +140,7 @@ func (u *uploader) run(ctx context.Context) {
 			sweepErr, swept = u.sweep(ctx), time.Now()
 		}
 		err = errors.Join(err, sweepErr)
+		u.report(err)
 		was := u.failing.Swap(err != nil)
 		switch {
 		case ctx.Err() != nil || was == (err != nil):
@@ -144,9 +152,40 @@ func (u *uploader) run(ctx context.Context) {
 	})
 }
 
+// report passes the result of a round to the dependency board. Successful uploads do not hide a probe's failure, because they
+// do not show that listing and deleting work.
+func (u *uploader) report(err error) {
+	if _, ok := errors.AsType[*dependency.Fault](err); !ok {
+		err = nil // the disk has its own status
+	}
+	if u.fault.Store(&err); err != nil || u.used && !u.probeFailed.Load() {
+		u.cfg.Dependencies.Record(dependency.Bucket, u.cfg.Bucket.String(), err)
+	}
+	u.used = false
+}
+
+// monitor probes the bucket until ctx ends. A successful probe does not hide failing uploads or deletions.
+func (u *uploader) monitor(ctx context.Context) {
+	defer u.cfg.Bucket.Close()
+	p := u.cfg.Bucket.Probe()
+	try := p.Try
+	p.Try = func(ctx context.Context) (string, error) {
+		done, err := try(ctx)
+		if was := u.probeFailed.Swap(err != nil); err != nil && !was && !errors.Is(err, context.Canceled) {
+			u.cfg.Logger.Warn("the bucket for recordings fails its probe", "bucket", p.Name, "error", dependency.Diagnose(err).Explain())
+		}
+		if fault := u.fault.Load(); err == nil && fault != nil {
+			err = *fault
+		}
+		return done, err
+	}
+	u.cfg.Dependencies.Monitor(ctx, p, probeEvery)
+}
+
 // upload uploads the closed segments of all rooms. After the first failure it stops uploading and only updates the
 // backlog of the remaining rooms.
 func (u *uploader) upload(ctx context.Context, now time.Time) (failure error) {
+	failure = u.uploadOverflow(ctx)
 	for _, id := range u.disk.stored() {
 		version := u.cfg.Version(id)
 		t, _ := u.recorders.get(id)
@@ -230,6 +269,7 @@ func (u *uploader) uploadSegment(ctx context.Context, o object) error {
 	if err := u.cfg.Bucket.Put(ctx, o.key(), append(key[:], sealed...)); err != nil {
 		return err
 	}
+	u.used = true
 	u.disk.changing.Lock()
 	defer u.disk.changing.Unlock()
 	held, err := u.disk.readState(o.room)
@@ -274,20 +314,28 @@ func (u *uploader) inBucket(id rotunda.RoomID, room Room) bool {
 // sweep applies erasures, withdrawals and expiries to all rooms in the bucket, including those whose holders no longer
 // exist.
 func (u *uploader) sweep(ctx context.Context) error {
-	folders, err := u.cfg.Bucket.Folders(ctx)
-	if err != nil {
-		return err
+	rooms := u.eraser.pending.inBucket()
+	folders, unavailable := u.cfg.Bucket.Folders(ctx)
+	if unavailable == nil {
+		older, _ := u.cfg.Bucket.VersionFolders(ctx) // the probe reports a store that does not list versions
+		folders = append(folders, older...)
+	} else {
+		rooms = append(rooms, u.disk.stored()...)
 	}
-	var errs []error
 	for _, folder := range folders {
-		if id := rotunda.RoomID(folder); id.Valid() == nil && ctx.Err() == nil {
-			errs = append(errs, u.sweepRoom(ctx, id))
+		rooms = append(rooms, rotunda.RoomID(folder))
+	}
+	failure := unavailable
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(rooms))) {
+		if id.Valid() == nil && ctx.Err() == nil {
+			failure = cmp.Or(failure, u.sweepRoom(ctx, id, unavailable))
 		}
 	}
-	return errors.Join(errs...)
+	return failure
 }
 
-func (u *uploader) sweepRoom(ctx context.Context, id rotunda.RoomID) error {
+// sweepRoom applies a room's deletions to the bucket. If the bucket is unavailable, it only notes that they are pending.
+func (u *uploader) sweepRoom(ctx context.Context, id rotunda.RoomID, unavailable error) error {
 	room, err := u.catalog.room(ctx, id)
 	if err != nil {
 		return nil // the log is unavailable, or the room is confined to other regions
@@ -300,6 +348,12 @@ func (u *uploader) sweepRoom(ctx context.Context, id rotunda.RoomID) error {
 	applied := digest(known.Withdrawn, known.Cutoffs, known.Attachment)
 	done := u.enforced[id] == applied || len(known.Withdrawn)+len(known.Cutoffs) == 0 && known.Attachment == 0
 	if done && room.Delete == "" {
+		return u.eraser.pending.record(deletion{id, true}, nil)
+	}
+	if unavailable != nil {
+		if room.Delete != "" || u.cfg.usesBucket(room) {
+			return u.eraser.pending.record(deletion{id, true}, unavailable)
+		}
 		return nil
 	}
 	n, err := u.cfg.Bucket.Delete(ctx, string(id)+"/", func(key string) bool {
@@ -316,5 +370,5 @@ func (u *uploader) sweepRoom(ctx context.Context, id rotunda.RoomID) error {
 	if err == nil && room.Delete == "" {
 		u.enforced[id] = applied
 	}
-	return err
+	return u.eraser.pending.record(deletion{id, true}, err)
 }

@@ -17,15 +17,18 @@ type Choice struct {
 	// SpeakerNodes lists the nodes that receive the speakers' microphones. StageNodes lists the nodes to which users on
 	// stage are connected.
 	SpeakerNodes, StageNodes []rotunda.NodeID
+	// Full lists the nodes that have no space for the room's recording. It is empty unless the room is being recorded.
+	Full []rotunda.NodeID
 }
 
 // Choose returns the best standby, or "" if no core node is eligible. In order of priority, it prefers:
 //
-//  1. a node outside the home's region, because a whole region can fail;
-//  2. the current standby;
-//  3. a node with a speaker, because that speaker stays connected if the home fails;
-//  4. a node to which another user on stage is connected;
-//  5. the highest hash of room and node, which spreads rooms over the nodes.
+//  1. a node that has space for the recording;
+//  2. a node outside the home's region, because a whole region can fail;
+//  3. the current standby;
+//  4. a node with a speaker, because that speaker stays connected if the home fails;
+//  5. a node to which another user on stage is connected;
+//  6. the highest hash of room and node, which spreads rooms over the nodes.
 func Choose(c Choice) rotunda.NodeID {
 	var region rotunda.Region
 	for _, m := range c.Members {
@@ -35,7 +38,7 @@ func Choose(c Choice) rotunda.NodeID {
 	}
 	rank := func(m rotunda.Member) int {
 		n := 0
-		for i, better := range []bool{slices.Contains(c.StageNodes, m.ID), slices.Contains(c.SpeakerNodes, m.ID), m.ID == c.Current, m.Region != region} {
+		for i, better := range []bool{slices.Contains(c.StageNodes, m.ID), slices.Contains(c.SpeakerNodes, m.ID), m.ID == c.Current, m.Region != region, !slices.Contains(c.Full, m.ID)} {
 			if better {
 				n |= 1 << i
 			}
