@@ -845,6 +845,8 @@ export default {
     once: "The URL is shown only once. Creating a new one revokes the current one.",
     spoken: "Spoken language",
     unspecified: "Not specified",
+    recognizerFails: "Automatic captions are not working right now. If this continues, contact the site’s operator.",
+    waitingForRecognizer: "Speech recognition is busy with other rooms. Captions start when it is free.",
   },
 
   transcript: {

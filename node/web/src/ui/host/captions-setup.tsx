@@ -15,8 +15,12 @@ import { Link } from "../room/share.tsx";
 interface Setup {
   recognizer: boolean;
   recognizerAvailable: boolean;
+  recognizerProblem?: "failing" | "waiting" | "unavailable";
   language: string; // of the recognizer, and of lines that name none
 }
+
+/** problemPollMs is how often the open sheet asks whether the recognizer works. */
+const problemPollMs = 5000;
 
 /** CaptionsSheet lets hosts and co-hosts switch automatic captions and manage the caption URL. */
 export function CaptionsSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
@@ -34,8 +38,19 @@ function Recognizer({ session, view }: { session: Session; view: View }): JSX.El
   const [busy, run] = useBusy();
   const on = view.captions?.recognizer === true;
   useEffect(() => {
-    session.api.send<Setup>("GET", "/captions/settings").then(setSetup, (error: unknown) => setFailure(explain(error)));
-  }, [session]);
+    let stale = false; // a response must not replace the result of a later change
+    const load = () =>
+      void session.api.send<Setup>("GET", "/captions/settings").then(
+        (loaded) => stale || setSetup(loaded),
+        (error: unknown) => setFailure(explain(error)),
+      );
+    if (!busy) load();
+    const timer = on && !busy ? setInterval(load, problemPollMs) : undefined;
+    return () => {
+      stale = true;
+      clearInterval(timer);
+    };
+  }, [session, on, busy]);
   if (!setup) return <p class="soft">{failure || text.captions.loading}</p>;
   if (!setup.recognizerAvailable && !on) return <p class="soft">{text.captions.unavailable}</p>;
   const change = (patch: Partial<Setup>) => void run(async () => setSetup(await session.api.send<Setup>("PATCH", "/captions/settings", patch)));
@@ -51,6 +66,9 @@ function Recognizer({ session, view }: { session: Session; view: View }): JSX.El
           </small>
         </span>
       </label>
+      <p class="soft" role="status">
+        {on && setup.recognizerProblem && (setup.recognizerProblem === "waiting" ? text.captions.waitingForRecognizer : text.captions.recognizerFails)}
+      </p>
       <label class="field">
         {text.captions.spoken}
         <select value={current} onChange={(event) => change({ language: event.currentTarget.value })}>
