@@ -283,13 +283,12 @@ groups:
         annotations:
           summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} keeps {{ $value }} recordings that are unknown to the control log"
           runbook: docs/runbooks/RotundaRecordingsUnknown.md
-      - alert: RotundaRecordingStoreFails
-        expr: (max by (instance) (rotunda_recordings_store_failing) > 0) * on (instance) group_left (node, region) rotunda:place
-        for: 15m
+      - alert: RotundaDeletionOverdue
+        expr: (max by (instance) (rotunda_recordings_deletion_overdue_seconds) > 900) * on (instance) group_left (node, region) rotunda:place
         labels: {severity: ticket}
         annotations:
-          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} cannot write to the bucket for recordings"
-          runbook: docs/runbooks/RotundaRecordingStoreFails.md
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} cannot delete withdrawn, erased or expired audio"
+          runbook: docs/runbooks/RotundaDeletionOverdue.md
       - alert: RotundaDependencyFails
         expr: (max by (instance, kind, cause) (rotunda_dependency_failing{kind!="webhook"}) > 0) * on (instance) group_left (node, region) rotunda:place
         for: 15m

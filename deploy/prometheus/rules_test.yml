@@ -88,21 +88,21 @@ tests:
           - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
             exp_annotations: {summary: "fra-a in eu keeps 2 recordings that are unknown to the control log", runbook: docs/runbooks/RotundaRecordingsUnknown.md}
       - {eval_time: 45m, alertname: RotundaRecordingsUnknown}
-  - name: RotundaRecordingStoreFails
+  - name: RotundaDeletionOverdue
     interval: 1m
     input_series:
       - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x31'}
       - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x31'}
-      - {series: 'rotunda_recordings_store_failing{instance="a"}', values: '0x4 1x20 0x10'}
-      - {series: 'rotunda_recordings_store_failing{instance="b"}', values: '0x35'}
+      - {series: 'rotunda_recordings_deletion_overdue_seconds{instance="a"}', values: '0x4 60+60x20 0x10'}
+      - {series: 'rotunda_recordings_deletion_overdue_seconds{instance="b"}', values: '0x35'}
     alert_rule_test:
-      - {eval_time: 19m, alertname: RotundaRecordingStoreFails}
+      - {eval_time: 19m, alertname: RotundaDeletionOverdue}
       - eval_time: 22m
-        alertname: RotundaRecordingStoreFails
+        alertname: RotundaDeletionOverdue
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
-            exp_annotations: {summary: "fra-a in eu cannot write to the bucket for recordings", runbook: docs/runbooks/RotundaRecordingStoreFails.md}
-      - {eval_time: 30m, alertname: RotundaRecordingStoreFails}
+            exp_annotations: {summary: "fra-a in eu cannot delete withdrawn, erased or expired audio", runbook: docs/runbooks/RotundaDeletionOverdue.md}
+      - {eval_time: 30m, alertname: RotundaDeletionOverdue}
   - name: RotundaClockSkew
     interval: 1m
     input_series:
