@@ -1,1 +1,0 @@
-import"./chunk-CGKZP5AJ.js";

@@ -1,0 +1,1 @@
+import"./chunk-7N777RS2.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-BON3BQJY.js";import"./chunk-46IUIEZ5.js";import"./chunk-RGWUPYW2.js";import"./chunk-HWGM5VAK.js";import"./chunk-MN6Z5U6P.js";import"./chunk-6SJZXOJR.js";import"./chunk-SSEKP7DF.js";import"./chunk-CGKZP5AJ.js";export{a as Create};

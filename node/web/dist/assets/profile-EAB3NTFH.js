@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-PGHDBJU2.js";import"./chunk-5KGWV2G5.js";import"./chunk-HWGM5VAK.js";import"./chunk-MN6Z5U6P.js";import"./chunk-A5SAIT6B.js";import"./chunk-HIYOMAOK.js";import"./chunk-CGKZP5AJ.js";export{a as ProfileSheet};
