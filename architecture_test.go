@@ -26,6 +26,7 @@ var homes = map[string][]string{
 	"github.com/go-fonts/dejavu":              {"node/web/preview"},
 	"github.com/goccy/go-yaml":                {"node/config"},
 	"github.com/golang-jwt/jwt/v5":            {"control/auth/token"},
+	"github.com/hajimehoshi/go-mp3":           {"node/audio/demux"},
 	"github.com/hashicorp/golang-lru/v2":      {"*"},
 	"github.com/hashicorp/memberlist":         {"cascade/gossip"},
 	"github.com/hashicorp/serf":               {"cascade/gossip"},
@@ -37,6 +38,7 @@ var homes = map[string][]string{
 	"github.com/pion/logging":                 {"node/media", "node/media/turn"},
 	"github.com/pion/sdp/v3":                  {"node/media"},
 	"github.com/pion/turn/v5":                 {"node/media/turn"},
+	"github.com/pires/go-proxyproto":          {"node/internal/proxyprotocol"},
 	"github.com/prometheus/client_golang":     {"metrics"},
 	"github.com/quic-go/quic-go":              {"cascade/link"},
 	"github.com/spf13/":                       {"cmd/rotunda"},
@@ -64,9 +66,9 @@ var testOnly = []string{
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
+	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "internal/zoneinfo", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
 	"node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
-	"node/media/audiosocket/pacer", "node/media/ingest", "node/audio/conversation", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
+	"node/media/audiosocket/pacer", "node/media/ingest", "node/audio/conversation", "node/audio/demux", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
 }
 
 // impure names what a pure package may not import or call.
