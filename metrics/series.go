@@ -85,6 +85,7 @@ type Set struct {
 
 	// node
 	CertExpiry        *GaugeVec // cert
+	CertOverdue       *GaugeVec // cert
 	CertMissing       *Gauge
 	ConfigGood        *Gauge
 	ConfigLoaded      *Gauge
@@ -158,8 +159,6 @@ func New(version, revision string) *Set {
 		Enforcement:    f.histogram("rotunda_enforcement_seconds", "Time from a mute or removal to the last packet of that speaker that this node forwarded; 0 if none followed.", enforceBuckets),
 		Reports:        f.gauge("rotunda_reports", "Open reports about users and rooms in the whole mesh.", nil),
 		ReportAge:      f.gauge("rotunda_report_age_seconds", "Age of the oldest open report; 0 if there is none.", nil),
-		CertExpiry:     f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node), for browsers (web) or for issuing those of autoscaled nodes (issuer), as Unix time; 0 if there is no such certificate. An autoscaled node reports its issuer's expiry as node.", "cert", certs),
-		CertMissing:    f.gauge("rotunda_cert_missing", "Names in acme.hosts that have no certificate. Browsers cannot connect to these names.", nil),
 		ConfigGood:     f.gauge("rotunda_config_reload_successful", "1 if the last configuration load succeeded, 0 if it failed and changed nothing.", nil),
 		ConfigLoaded:   f.gauge("rotunda_config_reload_success_timestamp_seconds", "Time of the last successful configuration load, as Unix time.", nil),
 		Listeners:      f.gauge("rotunda_listeners", "Media sessions on this node that receive audio.", nil),
@@ -214,7 +213,15 @@ func New(version, revision string) *Set {
 	s.linkRTT = &byRegion[*Gauge]{seen: map[string]*Gauge{}, make: func(region string) *Gauge {
 		return &Gauge{rtt.WithLabelValues(region)}
 	}}
+	s.ofCertificates(f)
 	return s
+}
+
+// ofCertificates adds the metrics of the node's certificates.
+func (s *Set) ofCertificates(f factory) {
+	s.CertExpiry = f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node), for browsers (web) or for issuing those of autoscaled nodes (issuer), as Unix time; 0 if there is no such certificate. An autoscaled node reports its issuer's expiry as node.", "cert", certs)
+	s.CertOverdue = f.gauges("rotunda_cert_overdue_timestamp_seconds", "Time from which the renewal of a web certificate is overdue, as Unix time: 14 days before its expiry, or a sixth of its lifetime if that is shorter; 0 if there is no such certificate.", "cert", []string{"web"})
+	s.CertMissing = f.gauge("rotunda_cert_missing", "Names in acme.hosts that have no certificate. Browsers cannot connect to these names.", nil)
 }
 
 // ofUplinks adds the metrics of packet loss between speakers and this node.

@@ -53,6 +53,10 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		_, err := acme.Roots(cfg.ACME.Roots)
 		fail("acme.roots", err)
 	}
+	if cfg.ACME.EABKeyFile != "" {
+		_, err := acme.BindingKey(cfg.ACME.EABKeyFile)
+		fail("acme.eab_key_file", err)
+	}
 	for key, relays := range map[string]config.TURN{
 		"turn.secret_file": {SecretFile: cfg.TURN.SecretFile}, "turn.password_file": {PasswordFile: cfg.TURN.PasswordFile},
 	} {

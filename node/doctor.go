@@ -8,6 +8,7 @@ import (
 
 	"rotunda/internal/dependency"
 	"rotunda/internal/wait"
+	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/internal/portcheck"
@@ -23,6 +24,7 @@ func Probes(cfg config.Config, e env.Env) (probes []dependency.Probe) {
 	if cfg.OIDC.Issuer != "" {
 		probes = append(probes, signInProbe(cfg, e))
 	}
+	probes = append(probes, certs.Probes(cfg, e.Network)...)
 	for _, d := range Features() {
 		if d.Probes != nil {
 			probes = append(probes, d.Probes(cfg, e)...)

@@ -31,6 +31,7 @@ const (
 	causeDraining = "draining"
 	causeOtherLog = "misconfigured"
 	causeIsolated = "isolated"
+	causeNoHTTPS  = "no-certificate"
 )
 
 // unready returns why new clients should not be sent to this node, as a cause and as a description for the operator.
@@ -45,6 +46,9 @@ func (n *Node) unready(now time.Time) (cause, description string) {
 	if split := n.peers.Split(); split.Abandon {
 		return causeOtherLog, split.String()
 	}
+	if why := n.certs.NoHTTPS(); why != "" { // the web port still answers the CA's challenge
+		return causeNoHTTPS, why
+	}
 	// An isolated node without an unmuted speaker reports itself as not ready, but only for a limited time. The other
 	// nodes may be dead or isolated too, and then clients would have no node to go to.
 	if partition := n.monitor.Partition(); partition.Recent(now) && !n.drain.Audible() {
@@ -56,7 +60,7 @@ func (n *Node) unready(now time.Time) (cause, description string) {
 // refusesClients returns the value of Health.NotReady. Gossip reports draining and isolation separately.
 func (n *Node) refusesClients(now time.Time) bool {
 	cause, _ := n.unready(now)
-	return cause == causeOtherLog || cause == causeStarting && now.Sub(n.began) >= startGrace
+	return cause == causeOtherLog || (cause == causeStarting || cause == causeNoHTTPS) && now.Sub(n.began) >= startGrace
 }
 
 // readyz reports to the operator whether new clients should be sent to this node, and if not, why.

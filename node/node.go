@@ -103,7 +103,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n.jobs, n.dependencies = jobstatus.New(n.logAvailable), new(dependency.Board)
 	n.metrics.SetDependencies(n.dependencies)
 	var err error
-	if n.certs, err = certs.Open(cfg, n.env.Network, n.metrics, n.logger); err != nil {
+	if n.certs, err = certs.Open(cfg, n.env.Network, n.dependencies, n.metrics, n.logger); err != nil {
 		return nil, err
 	}
 	n.isEdge = n.certs.Identity().Edge()

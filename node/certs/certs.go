@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
@@ -31,6 +33,9 @@ const (
 	kindNode = "node" // tls.cert, shown to other nodes
 	kindWeb  = "web"  // whichever of http.cert and the ACME certificates expires first
 )
+
+// overdueBefore is the remaining validity at which a renewal is overdue. For a short certificate, it is a sixth of the lifetime.
+const overdueBefore = 14 * 24 * time.Hour
 
 // Store holds a node's certificates.
 type Store struct {
@@ -48,7 +53,7 @@ type Store struct {
 }
 
 // Open reads the certificates that cfg names. Call Attach before the node runs.
-func Open(cfg config.Config, n network.Network, m *metrics.Set, logger *slog.Logger) (*Store, error) {
+func Open(cfg config.Config, n network.Network, board *dependency.Board, m *metrics.Set, logger *slog.Logger) (*Store, error) {
 	s := &Store{cfg: cfg, metrics: m, logger: logger}
 	id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
 	if err != nil {
@@ -62,7 +67,7 @@ func Open(cfg config.Config, n network.Network, m *metrics.Set, logger *slog.Log
 		return nil, err
 	}
 	if len(cfg.ACME.Hosts) > 0 {
-		s.acme, err = s.openACME(n)
+		s.acme, err = s.openACME(n, board)
 	}
 	return s, err
 }
@@ -116,6 +121,7 @@ func (s *Store) LoadWeb(cfg config.HTTP) error {
 
 // reportWebExpiry exports the earliest expiry of the web certificates.
 func (s *Store) reportWebExpiry() {
+	s.reportWebOverdue()
 	first := s.acmeExpiry.Load()
 	if c := s.webCertificate.Load(); c != nil && (first == nil || c.Leaf.NotAfter.Before(*first)) {
 		first = &c.Leaf.NotAfter
@@ -125,25 +131,71 @@ func (s *Store) reportWebExpiry() {
 	}
 }
 
-func (s *Store) openACME(n network.Network) (*acme.Manager, error) {
-	c := s.cfg.ACME
+// reportWebOverdue exports the earliest time at which the renewal of a web certificate is overdue.
+func (s *Store) reportWebOverdue() {
+	var leaves []*x509.Certificate
+	if s.acme != nil {
+		leaves = s.acme.Certificates()
+	}
+	if c := s.webCertificate.Load(); c != nil {
+		leaves = append(leaves, c.Leaf)
+	}
+	var times []time.Time
+	for _, c := range leaves {
+		times = append(times, c.NotAfter.Add(-min(overdueBefore, c.NotAfter.Sub(c.NotBefore)/6)))
+	}
+	if len(times) > 0 {
+		s.metrics.CertOverdue.With(kindWeb).Set(metrics.Unix(slices.MinFunc(times, time.Time.Compare)))
+	}
+}
+
+func acmeConfig(cfg config.Config, n network.Network) acme.Config {
+	c := cfg.ACME
+	return acme.Config{
+		Hosts: c.Hosts, Shared: cfg.SharedHosts(), Email: c.Email, Directory: c.Directory, Roots: c.Roots,
+		BindingKeyID: c.EABKeyID, BindingKeyFile: c.EABKeyFile, Folder: filepath.Join(cfg.Data, "acme"), Network: n,
+	}
+}
+
+// Probes returns the probe of the ACME CA, if cfg uses one.
+func Probes(cfg config.Config, n network.Network) []dependency.Probe {
+	if len(cfg.ACME.Hosts) == 0 {
+		return nil
+	}
+	return []dependency.Probe{acme.Probe(acmeConfig(cfg, n))}
+}
+
+func (s *Store) openACME(n network.Network, board *dependency.Board) (*acme.Manager, error) {
+	c := acmeConfig(s.cfg, n)
 	s.metrics.CertMissing.Set(float64(len(c.Hosts)))
-	return acme.New(acme.Config{
-		Hosts: c.Hosts, Shared: s.cfg.SharedHosts(), Email: c.Email, Directory: c.Directory, Roots: c.Roots, Folder: filepath.Join(s.cfg.Data, "acme"), Network: n, Logger: s.logger,
-		Mesh: acme.Mesh{
-			Self: s.cfg.ID, Peers: s.acmePeers,
-			Call: func(ctx context.Context, peer rotunda.NodeID, request []byte) ([]byte, error) {
-				return s.mesh.Fetch(ctx, peer, request) // Attach sets s.mesh later
-			},
+	c.Logger, c.Dependencies = s.logger, board
+	c.Mesh = acme.Mesh{
+		Self: s.cfg.ID, Peers: s.acmePeers,
+		Call: func(ctx context.Context, peer rotunda.NodeID, request []byte) ([]byte, error) {
+			return s.mesh.Fetch(ctx, peer, request) // Attach sets s.mesh later
 		},
-		OnStatus: func(until time.Time, missing int) {
-			if !until.IsZero() {
-				s.acmeExpiry.Store(&until)
-			}
-			s.reportWebExpiry()
-			s.metrics.CertMissing.Set(float64(missing))
-		},
-	})
+	}
+	c.OnStatus = func(until time.Time, missing int) {
+		if !until.IsZero() {
+			s.acmeExpiry.Store(&until)
+		}
+		s.reportWebExpiry()
+		s.metrics.CertMissing.Set(float64(missing))
+	}
+	return acme.New(c)
+}
+
+// NoHTTPS returns why clients cannot connect to the node's own URL, or "" if it has a certificate or needs none. A shared
+// name does not count, because its load balancer would not pass the CA's challenge to nodes that are not ready.
+func (s *Store) NoHTTPS() string {
+	u, err := url.Parse(s.cfg.HTTP.URL)
+	if s.acme == nil || s.webCertificate.Load() != nil || err != nil || slices.Contains(s.cfg.SharedHosts(), u.Hostname()) {
+		return ""
+	}
+	if why := s.acme.Lacks(u.Hostname()); why != "" {
+		return "no certificate for the page at " + why
+	}
+	return ""
 }
 
 // acmePeers implements acme.Mesh.Peers.
@@ -158,8 +210,7 @@ func (s *Store) acmePeers() (peers []rotunda.NodeID, joined bool) {
 	return peers, (len(peers) > 0 || len(s.cfg.Gossip.Seeds) == 0) && !slices.ContainsFunc(s.cfg.Log.Control, unseen)
 }
 
-// Faults lists the certificates that are missing or have expired. The node stays ready, because the CA must reach it
-// and a load balancer sends no connections to a node that is not ready.
+// Faults lists the certificates that are missing or have expired. Only NoHTTPS affects readiness.
 func (s *Store) Faults(now time.Time) (faults []string) {
 	if s.acme != nil {
 		for _, name := range s.acme.Missing() {

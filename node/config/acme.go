@@ -26,6 +26,12 @@ type ACME struct {
 	// Roots (acme.roots) are the PEM root certificates that verify the ACME server's own TLS certificate. Default: the
 	// system's roots.
 	Roots string `yaml:"roots" help:"PEM root certificates for a private ACME CA" example:"/etc/rotunda/ca.crt" file:"public"`
+	// EABKeyID (acme.eab_key_id) is the key identifier for external account binding, which some CAs require to create
+	// an account. It requires acme.eab_key_file. Default: none.
+	EABKeyID string `yaml:"eab_key_id" help:"key ID for external account binding" example:"kid-1"`
+	// EABKeyFile (acme.eab_key_file) is a file with the HMAC key for acme.eab_key_id, in base64url as the CA provides
+	// it. Default: none.
+	EABKeyFile string `yaml:"eab_key_file" help:"file with the HMAC key for external account binding" example:"/etc/rotunda/eab.key" file:"secret"`
 }
 
 // SharedHosts returns the names in acme.hosts whose certificates this node shares with the other nodes.
@@ -39,6 +45,9 @@ func (c Config) SharedHosts() []string {
 
 func (c *Config) checkACME(k *checker) {
 	k.url("acme.directory", c.ACME.Directory)
+	if (c.ACME.EABKeyID == "") != (c.ACME.EABKeyFile == "") {
+		k.fail("acme.eab_key_id", "acme.eab_key_id and acme.eab_key_file must be set together")
+	}
 	if len(c.ACME.Hosts) == 0 {
 		if c.ACME.Email != "" || c.ACME.Roots != "" {
 			k.fail("acme.hosts", "required when acme.email or acme.roots is set")

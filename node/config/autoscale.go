@@ -177,6 +177,10 @@ func (c *Config) setPage(from Config, n AutoscaledNode, own map[string]string) e
 		c.ACME.Roots = "node-acme.crt"
 		own[c.ACME.Roots] = from.ACME.Roots
 	}
+	if c.ACME.EABKeyFile != "" {
+		c.ACME.EABKeyFile = "node-acme.key"
+		own[c.ACME.EABKeyFile] = from.ACME.EABKeyFile
+	}
 	return nil
 }
 

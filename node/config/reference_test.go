@@ -230,7 +230,7 @@ func TestReferenceDefaults(t *testing.T) {
 
 // Every example can be given as it stands: in a file, and one by one beside a good configuration.
 func TestReferenceExamples(t *testing.T) {
-	excludes := map[string]bool{"log.endpoints": true, "log.ca": true, "log.cert": true, "log.key": true, "log.user": true, "log.password_file": true, "log.quota_mib": true, "log.join": true, "acme.hosts": true, "acme.email": true, "acme.roots": true,
+	excludes := map[string]bool{"log.endpoints": true, "log.ca": true, "log.cert": true, "log.key": true, "log.user": true, "log.password_file": true, "log.quota_mib": true, "log.join": true, "acme.hosts": true, "acme.email": true, "acme.roots": true, "acme.eab_key_id": true, "acme.eab_key_file": true,
 		"turn.username": true, "turn.password_file": true, "captions.command": true} // of log.control, of a node that keeps a log for itself, of http.cert, of turn.secret_file and of captions.url
 	var all strings.Builder
 	section := ""
@@ -268,7 +268,7 @@ func TestReferenceExamples(t *testing.T) {
 	if _, err := Load(path, nil, nil); err != nil {
 		t.Errorf("the examples together:\n%v\nin\n%s", err, all.String())
 	}
-	for _, alone := range []string{"log:\n  endpoints: ['etcd-1.example.org:2379']\n  ca: ca.crt\n  cert: node.crt\n  key: node.key\n  user: rotunda\n  password_file: node.key\n  quota_mib: 8192\n", "log:\n  join: true\n", "http: {url: 'https://fra-1.example.org'}\nacme: {hosts: [fra-1.example.org], email: ops@example.org, roots: ca.crt}\n",
+	for _, alone := range []string{"log:\n  endpoints: ['etcd-1.example.org:2379']\n  ca: ca.crt\n  cert: node.crt\n  key: node.key\n  user: rotunda\n  password_file: node.key\n  quota_mib: 8192\n", "log:\n  join: true\n", "http: {url: 'https://fra-1.example.org'}\nacme: {hosts: [fra-1.example.org], email: ops@example.org, roots: ca.crt, eab_key_id: kid-1, eab_key_file: node.key}\n",
 		"turn: {urls: ['turns:turn.example.org:443?transport=tcp'], username: rotunda, password_file: node.key}\n", "captions: {command: [pocketsphinx_continuous, -infile, /dev/stdin]}\n"} {
 		if _, err := Load(folder(t, good+alone), nil, nil); err != nil {
 			t.Errorf("%s: %v", alone, err)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -35,13 +36,21 @@ const (
 
 // authority is Let's Encrypt's own test server, for which the names are this machine.
 type authority struct {
-	server *httptest.Server
-	roots  *x509.CertPool
-	ready  atomic.Bool // second leads here too
-	orders atomic.Int32
+	server    *httptest.Server
+	roots     *x509.CertPool
+	ready     atomic.Bool // second leads here too
+	orders    atomic.Int32
+	store     *db.MemoryStore
+	lastOrder atomic.Pointer[[]byte] // the request's body
+	limited   atomic.Bool            // orders are refused for an hour
 }
 
 func startAuthority(t *testing.T, tlsPort int) *authority {
+	t.Helper()
+	return startPebble(t, tlsPort, false)
+}
+
+func startPebble(t *testing.T, tlsPort int, requireBinding bool) *authority {
 	t.Helper()
 	t.Setenv("PEBBLE_VA_NOSLEEP", "1")
 	t.Setenv("PEBBLE_WFE_NONCEREJECT", "0") // or every twentieth request is sent twice
@@ -62,12 +71,24 @@ func startAuthority(t *testing.T, tlsPort int) *authority {
 	t.Cleanup(func() { _ = names.Shutdown(); <-served })
 	quiet := log.New(io.Discard, "", 0)
 	store := db.NewMemoryStore()
+	if a.store = store; requireBinding {
+		if err := store.AddExternalAccountKeyByID(bindingID, bindingKey); err != nil {
+			t.Fatal(err)
+		}
+	}
 	signer := ca.New(quiet, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {Description: "default", ValidityPeriod: 90 * 24 * 3600}})
-	front := wfe.New(quiet, store, va.New(quiet, 0, tlsPort, true, listener.Addr().String(), store), signer, []string{"example.org"}, true, false, 1, 1)
+	front := wfe.New(quiet, store, va.New(quiet, 0, tlsPort, true, listener.Addr().String(), store), signer, []string{"example.org"}, true, requireBinding, 1, 1)
 	handler := front.Handler()
 	a.server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/order-plz" {
 			a.orders.Add(1)
+			body, _ := io.ReadAll(q.Body) // Pebble rejects an incomplete one
+			a.lastOrder.Store(&body)
+			if q.Body = io.NopCloser(bytes.NewReader(body)); a.limited.Load() {
+				w.Header().Set("Retry-After", "3600")
+				http.Error(w, `{"type":"urn:ietf:params:acme:error:rateLimited","detail":"too many new orders"}`, http.StatusTooManyRequests)
+				return
+			}
 		}
 		if id, ok := strings.CutPrefix(q.URL.Path, "/my-order/"); ok {
 			awaitOrder(q.Context(), store, id)

@@ -21,7 +21,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +31,7 @@ import (
 
 	"golang.org/x/crypto/acme"
 
+	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
 )
@@ -39,8 +39,8 @@ import (
 const (
 	// checkEvery is how often to check whether a certificate is due for renewal.
 	checkEvery = time.Minute
-	// renewBefore is the remaining validity at which renewal starts. A certificate with a lifetime below 90 days is
-	// renewed when a third of its lifetime is left.
+	// renewBefore is the remaining validity at which renewal starts if the CA suggests no time. A certificate with a
+	// lifetime below 90 days is renewed when a third of its lifetime is left.
 	renewBefore = 30 * 24 * time.Hour
 	// retryMin and retryMax bound the backoff after a failed order. CAs allow five failures per name and hour.
 	retryMin = time.Minute
@@ -59,6 +59,9 @@ type Config struct {
 	Directory string   // the CA's ACME directory URL
 	Roots     string   // PEM file of the root CAs that verify the ACME server; "": the system roots
 	Folder    string   // cache directory for certificates and account keys, with one subdirectory per CA
+	// BindingKeyID and BindingKeyFile are the credentials for external account binding; optional.
+	BindingKeyID, BindingKeyFile string
+	Dependencies                 *dependency.Board // receives the result of each use of the CA; optional
 	// OnStatus, if set, receives the earliest expiry of all certificates and the number of hosts without one. until is
 	// zero if there are no certificates. Run calls it, never concurrently.
 	OnStatus func(until time.Time, missing int)
@@ -68,12 +71,13 @@ type Config struct {
 
 // Manager obtains, renews and serves the certificates.
 type Manager struct {
-	cfg   Config
-	order orderFunc
-	roots *x509.CertPool // read from Config.Roots; nil if that is not set
-	hosts []*hostState
+	cfg     Config
+	account *account
+	order   orderFunc
+	roots   *x509.CertPool // read from Config.Roots; nil if that is not set
+	hosts   []*hostState
 
-	statusMu sync.Mutex // serializes calls of Config.OnStatus
+	statusMu sync.Mutex // serializes calls of Config.OnStatus and updates of Config.Dependencies
 }
 
 // hostState is the certificate status of one host name.
@@ -89,9 +93,15 @@ type hostState struct {
 	unable      atomic.Bool                     // the last order failed for a reason that may not affect other nodes
 	cached      atomic.Bool                     // certificate was read from or written to file
 
+	suggested  atomic.Pointer[suggestion]       // nil if the CA has suggested no renewal time
+	orderFault atomic.Pointer[dependency.Fault] // of the last order; nil if it succeeded
+	infoFault  atomic.Pointer[dependency.Fault] // of the last request for renewal information
+
 	// The remaining fields are owned by maintain.
 	backoff      time.Duration // the wait after the last failed order
 	retryAt      time.Time     // no order is placed before this time
+	infoBackoff  time.Duration // the wait after the last failed request for renewal information
+	infoAt       time.Time     // no renewal information is requested before this time
 	partialSince time.Time     // since when some peers have not answered; zero if all did
 }
 
@@ -104,27 +114,27 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.OnStatus == nil {
 		cfg.OnStatus = func(time.Time, int) {}
 	}
-	transport := network.Transport(cfg.Network)
-	var roots *x509.CertPool
-	if cfg.Roots != "" {
-		var err error
-		if roots, err = Roots(cfg.Roots); err != nil {
-			return nil, err
-		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
+	a, roots, err := newAccount(cfg)
+	if err != nil {
+		return nil, err
 	}
 	folder, err := cacheDir(cfg.Folder, cfg.Directory)
 	if err != nil {
 		return nil, err
 	}
-	a := &account{directory: cfg.Directory, email: cfg.Email, folder: folder, http: &http.Client{Timeout: requestTimeout, Transport: transport}}
-	m := &Manager{cfg: cfg, order: a.order, roots: roots}
+	m := &Manager{cfg: cfg, account: a, order: a.order, roots: roots}
 	for _, host := range slices.Compact(slices.Sorted(slices.Values(cfg.Hosts))) {
 		h := &hostState{host: host, file: filepath.Join(folder, host), shared: slices.Contains(cfg.Shared, host)}
 		if err := h.load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			cfg.Logger.Warn("ignoring a cached web certificate", "file", h.file, "error", err)
 		}
 		m.hosts = append(m.hosts, h)
+		if f, err := loadWait(h.file); err != nil {
+			cfg.Logger.Warn("ignoring a stored wait for the CA", "file", h.file+waitSuffix, "error", err)
+		} else if f != nil {
+			h.setFailure(f)
+			m.record()
+		}
 	}
 	return m, nil
 }
@@ -157,7 +167,7 @@ func (h *hostState) valid(now time.Time) *tls.Certificate {
 // due reports whether the host needs a new certificate. An operator can request one by deleting the cached file.
 func (h *hostState) due(now time.Time) bool {
 	c := h.certificate.Load()
-	if c == nil || c.Leaf.NotAfter.Sub(now) < min(renewBefore, c.Leaf.NotAfter.Sub(c.Leaf.NotBefore)/3) {
+	if c == nil || now.After(h.renewalTime(c.Leaf)) {
 		return true
 	}
 	_, err := os.Stat(h.file)
@@ -198,11 +208,20 @@ func (m *Manager) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 func (m *Manager) Missing() []string {
 	var missing []string
 	for _, h := range m.hosts {
-		if h.valid(time.Now()) == nil {
-			missing = append(missing, h.host+" ("+*cmp.Or(h.reason.Load(), new("the request is in progress"))+")")
+		if why := m.Lacks(h.host); why != "" {
+			missing = append(missing, why)
 		}
 	}
 	return missing
+}
+
+// Lacks returns the name and the reason if host is a configured name without a valid certificate, and otherwise "".
+func (m *Manager) Lacks(host string) string {
+	h := m.find(host)
+	if h == nil || h.valid(time.Now()) != nil {
+		return ""
+	}
+	return h.host + " (" + *cmp.Or(h.reason.Load(), new("the request is in progress")) + ")"
 }
 
 // Run obtains and renews the certificates until ctx ends.
@@ -220,6 +239,7 @@ func (m *Manager) Run(ctx context.Context) error {
 func (m *Manager) maintain(ctx context.Context, h *hostState) {
 	for poll := pollMin; ; {
 		wait := checkEvery
+		m.refreshSuggestion(ctx, h)
 		if h.due(time.Now()) {
 			if !h.shared || m.elect(ctx, h) {
 				m.renew(ctx, h)
@@ -243,7 +263,11 @@ func (m *Manager) renew(ctx context.Context, h *hostState) {
 	if time.Now().Before(h.retryAt) {
 		return
 	}
-	bundle, err := m.order(ctx, h.host, func(c *tls.Certificate) {
+	var replaces *x509.Certificate
+	if c := h.valid(time.Now()); c != nil {
+		replaces = c.Leaf
+	}
+	bundle, err := m.order(ctx, h.host, replaces, func(c *tls.Certificate) {
 		h.challenge.Store(c)
 		if h.shared {
 			m.sendChallenge(ctx, h.host, c)
@@ -260,12 +284,24 @@ func (m *Manager) renew(ctx context.Context, h *hostState) {
 			h.retryAt = time.Now().Add(retryMax)
 		}
 	case ctx.Err() == nil:
-		h.backoff = min(max(2*h.backoff, retryMin), retryMax)
-		h.retryAt = time.Now().Add(h.backoff)
-		h.reason.Store(new(err.Error()))
-		h.unable.Store(!errors.Is(err, errRejected))
-		m.cfg.Logger.Warn("no certificate for the page", "host", h.host, "error", err, "again_in", h.backoff)
+		m.postpone(h, faultOf(err))
 	}
+}
+
+// postpone records a failed order. A wait that the CA has imposed is stored. Other waits end with a restart, which usually
+// follows a correction.
+func (m *Manager) postpone(h *hostState, f *dependency.Fault) {
+	imposed := f.Wait > 0 || f.Cause == dependency.RateLimited
+	h.backoff = min(max(2*h.backoff, retryMin), retryMax)
+	if f.Wait = max(f.Wait, h.backoff); imposed {
+		f.Err = fmt.Errorf("no new order before %s: %w", time.Now().Add(f.Wait).UTC().Format(time.RFC3339), f.Err)
+		if err := saveWait(h.file, f); err != nil {
+			m.cfg.Logger.Warn("cannot store the wait that the CA has asked for", "host", h.host, "error", err)
+		}
+	}
+	h.setFailure(f)
+	m.record()
+	m.cfg.Logger.Warn("no certificate for the page", "host", h.host, "error", f, "remedy", f.Remedy, "again_in", f.Wait)
 }
 
 // install serves and caches a new certificate. from is "ca" or the ID of the node that sent it.
@@ -279,6 +315,11 @@ func (m *Manager) install(h *hostState, c *tls.Certificate, bundle []byte, from 
 	h.certificate.Store(c)
 	h.reason.Store(nil)
 	h.unable.Store(false)
+	h.infoAt = time.Now().Add(retryMax) // a CA that always suggests an immediate renewal gets one order an hour
+	_ = os.Remove(h.file + waitSuffix)  // it usually does not exist, and it expires
+	if failed := cmp.Or(h.orderFault.Swap(nil), h.infoFault.Swap(nil)); failed != nil || from == "ca" {
+		m.record()
+	}
 	m.cfg.Logger.Info("obtained a web certificate", "host", h.host, "from", from, "good_until", c.Leaf.NotAfter.UTC())
 }
 

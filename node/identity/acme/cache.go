@@ -57,28 +57,34 @@ func parseBundle(bundle []byte, host string, now time.Time) (*tls.Certificate, e
 	return &c, nil
 }
 
-// loadAccountKey reads the account key in folder, or creates it.
-func loadAccountKey(folder string) (*ecdsa.PrivateKey, error) {
+// readAccountKey reads the account key in folder.
+func readAccountKey(folder string) (*ecdsa.PrivateKey, error) {
 	name := filepath.Join(folder, accountFile)
 	text, err := os.ReadFile(name)
-	if err == nil {
-		block, _ := pem.Decode(text)
-		if block == nil {
-			return nil, fmt.Errorf("%s contains no key: delete it to create a new account", name)
-		}
-		return x509.ParseECPrivateKey(block.Bytes)
-	}
-	if !errors.Is(err, fs.ErrNotExist) {
+	if err != nil {
 		return nil, err
+	}
+	block, _ := pem.Decode(text)
+	if block == nil {
+		return nil, fmt.Errorf("%s contains no key: delete it to create a new account", name)
+	}
+	return x509.ParseECPrivateKey(block.Bytes)
+}
+
+// loadAccountKey reads the account key in folder, or creates it.
+func loadAccountKey(folder string) (*ecdsa.PrivateKey, error) {
+	if key, err := readAccountKey(folder); !errors.Is(err, fs.ErrNotExist) {
+		return key, err
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
-	if text, err = encodeKey(key); err != nil {
+	text, err := encodeKey(key)
+	if err != nil {
 		return nil, err
 	}
-	return key, writeSecret(name, text)
+	return key, writeSecret(filepath.Join(folder, accountFile), text)
 }
 
 // writeSecret atomically replaces a file that only its owner can read.
@@ -95,20 +101,28 @@ func writeSecret(name string, data []byte) error {
 	return os.Rename(f.Name(), name)
 }
 
-// cacheDir returns the cache directory under base for a CA's directory URL. Each CA has its own directory, so that a
-// staging certificate is not served once the production CA is configured. Older versions stored files directly in base;
-// cacheDir moves those into the new directory.
-func cacheDir(base, directory string) (string, error) {
+// cachePath returns the cache directory under base for a CA's directory URL. Each CA has its own directory, so that a
+// staging certificate is not served once the production CA is configured.
+func cachePath(base, directory string) (string, error) {
 	u, err := url.Parse(directory)
 	if err != nil {
 		return "", fmt.Errorf("acme: invalid directory URL: %w", err)
 	}
-	folder := filepath.Join(base, strings.Map(func(r rune) rune {
+	return filepath.Join(base, strings.Map(func(r rune) rune {
 		if r == '.' || r == '-' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' {
 			return r
 		}
 		return '-'
-	}, strings.ToLower(u.Host+u.Path)))
+	}, strings.ToLower(u.Host+u.Path))), nil
+}
+
+// cacheDir creates the directory that cachePath names. Older versions stored files directly in base; cacheDir moves those
+// into the new directory.
+func cacheDir(base, directory string) (string, error) {
+	folder, err := cachePath(base, directory)
+	if err != nil {
+		return "", err
+	}
 	if _, err := os.Stat(folder); err == nil {
 		return folder, nil
 	}

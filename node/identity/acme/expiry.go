@@ -11,3 +11,13 @@ func (m *Manager) NextToExpire() (leaf *x509.Certificate) {
 	}
 	return leaf
 }
+
+// Certificates returns the current certificate of each host that has one.
+func (m *Manager) Certificates() (leaves []*x509.Certificate) {
+	for _, h := range m.hosts {
+		if c := h.certificate.Load(); c != nil {
+			leaves = append(leaves, c.Leaf)
+		}
+	}
+	return leaves
+}

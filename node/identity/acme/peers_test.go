@@ -77,7 +77,7 @@ func (c *cluster) start(ids ...rotunda.NodeID) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		m.order = func(ctx context.Context, _ string, present func(*tls.Certificate)) ([]byte, error) {
+		m.order = func(ctx context.Context, _ string, _ *x509.Certificate, present func(*tls.Certificate)) ([]byte, error) {
 			return c.order(ctx, id, present)
 		}
 		ctx, cancel := context.WithCancel(c.t.Context())
