@@ -186,7 +186,7 @@ groups:
           summary: "A mute takes {{ $value | humanizeDuration }} to take effect (p99; the target is 250 ms)"
           runbook: docs/runbooks/RotundaEnforcementSlow.md
       - alert: RotundaCertificateExpires
-        expr: ((rotunda_cert_expiry_timestamp_seconds > 0) - time() < 14 * 86400) * on (instance) group_left (node, region) rotunda:place
+        expr: ((rotunda_cert_expiry_timestamp_seconds > 0) - time() < 14 * 86400 unless rotunda_cert_overdue_timestamp_seconds > time()) * on (instance) group_left (node, region) rotunda:place
         for: 1h
         labels: {severity: ticket}
         annotations:

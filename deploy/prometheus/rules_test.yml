@@ -2,6 +2,20 @@
 rule_files: [rules.yml]
 evaluation_interval: 1m
 tests:
+  - name: short certificates
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x181'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x181'}
+      - {series: 'rotunda_cert_expiry_timestamp_seconds{instance="a",cert="web"}', values: '93600x200'}
+      - {series: 'rotunda_cert_overdue_timestamp_seconds{instance="a",cert="web"}', values: '7200x200'}
+    alert_rule_test:
+      - {eval_time: 170m, alertname: RotundaCertificateExpires}
+      - eval_time: 3h
+        alertname: RotundaCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu, cert: web}
+            exp_annotations: {summary: "The web certificate of fra-a in eu expires in 23h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
   - name: joins
     interval: 1m
     input_series:
