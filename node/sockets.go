@@ -13,7 +13,9 @@ import (
 
 	"rotunda/internal/network"
 	"rotunda/node/audio/opus"
+	"rotunda/node/config"
 	"rotunda/node/internal/candidates"
+	"rotunda/node/internal/proxyprotocol"
 	"rotunda/node/media"
 	"rotunda/node/webserver"
 )
@@ -49,6 +51,7 @@ func (n *Node) openSockets() (err error) {
 	if s.web, err = listen(n.cfg.HTTP.Listen); err != nil {
 		return fmt.Errorf("http.listen: %w", err)
 	}
+	s.web = proxyprotocol.Listen(s.web, config.Networks(n.cfg.HTTP.ProxyProtocol), n.logger)
 	return n.openMedia()
 }
 
@@ -58,7 +61,7 @@ func (n *Node) openMedia() error {
 		return fmt.Errorf("media.listen: %w", err)
 	}
 	if tcp != nil {
-		tcp = n.reserveDescriptors(tcp, false, nil)
+		tcp = n.reserveDescriptors(proxyprotocol.Listen(tcp, config.Networks(n.cfg.Media.ProxyProtocol), n.logger), false, nil)
 	}
 	s := &n.sockets
 	_, tlsPort := webserver.PublicTLS(n.cfg)

@@ -167,7 +167,7 @@ examples/react/node_modules/.package-lock.json: examples/react/package.json exam
 PACKAGES := fc-list:fontconfig DejaVuSans:fonts-dejavu-core NotoSans-Regular:fonts-noto-core \
   chromium-headless-shell:chromium-headless-shell firefox-esr:firefox-esr espeak-ng:espeak-ng ip:iproute2 tmux:tmux systemd-analyze:systemd promtool:prometheus etcd:etcd-server rpm:rpm \
   chromium:chromium Xvfb:xvfb dbus-daemon:dbus-daemon playerctl:playerctl \
-  /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/nginx:nginx-light caddy:caddy ffmpeg:ffmpeg sox:sox /usr/lib/python3/dist-packages/websockets:python3-websockets \
+  /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/haproxy:haproxy /usr/sbin/nginx:nginx-light caddy:caddy ffmpeg:ffmpeg sox:sox /usr/lib/python3/dist-packages/websockets:python3-websockets \
   /usr/lib/python3/dist-packages/jwt:python3-jwt /usr/lib/python3/dist-packages/cryptography:python3-cryptography \
   pocketsphinx_continuous:pocketsphinx /usr/share/pocketsphinx/model/en-us:pocketsphinx-en-us /usr/share/pocketsphinx/test/data/librivox:pocketsphinx-testdata
 APT := $(if $(shell id -u | grep '^0$$'),,sudo )env DEBIAN_FRONTEND=noninteractive apt-get

@@ -82,6 +82,9 @@ type Media struct {
 	// Advertise (media.advertise) are the IP addresses, with optional ports, to which clients send media. Default: the
 	// addresses that host resolves to, or the one in media.listen, plus the machine's current addresses.
 	Advertise []string `yaml:"advertise" help:"IP addresses to which clients send media" example:"[192.0.2.7]"`
+	// ProxyProtocol (media.proxy_protocol) is like http.proxy_protocol, for TCP connections to media.listen. If both
+	// listeners share a port, only http.proxy_protocol applies. Default: none.
+	ProxyProtocol []string `yaml:"proxy_protocol" help:"load balancers that send the PROXY protocol to the media port" example:"[10.0.1.0/24]"`
 }
 
 // Cascade configures the QUIC links that carry audio between nodes.

@@ -39,6 +39,10 @@ type HTTP struct {
 	// from one of them, the client address is the rightmost untrusted address in X-Forwarded-For or Forwarded. Without
 	// this setting, all clients behind a proxy share the limits of one address. Default: none; the headers are ignored.
 	TrustedProxies []string `yaml:"trusted_proxies" help:"addresses or networks of trusted reverse proxies" example:"[10.0.0.0/8, 192.0.2.9]"`
+	// ProxyProtocol (http.proxy_protocol) are the addresses and CIDR networks of your TCP load balancers. A connection
+	// from one of them to http.listen must start with a PROXY protocol header, version 1 or 2, which names the client.
+	// Other addresses connect without a header. Default: none.
+	ProxyProtocol []string `yaml:"proxy_protocol" help:"addresses or networks of load balancers that send the PROXY protocol" example:"[10.0.1.0/24]"`
 	// Embed (http.embed) are the origins that may embed rooms in an iframe, such as `https://blog.example.org` or
 	// `https://*.example.org`, or `*` for any origin. This enables the player at /embed/{room} and oEmbed for room
 	// links. Default: none.
@@ -85,9 +89,12 @@ func checkEmbedOrigin(s string) error {
 }
 
 // Proxies returns http.trusted_proxies as prefixes. The configuration must be valid.
-func (h HTTP) Proxies() []netip.Prefix {
+func (h HTTP) Proxies() []netip.Prefix { return Networks(h.TrustedProxies) }
+
+// Networks returns a list of addresses and networks from a valid configuration as prefixes.
+func Networks(list []string) []netip.Prefix {
 	var out []netip.Prefix
-	for _, s := range h.TrustedProxies {
+	for _, s := range list {
 		if p, err := proxy(s); err == nil {
 			out = append(out, p)
 		}
@@ -112,11 +119,9 @@ func proxy(s string) (netip.Prefix, error) {
 
 func (c *Config) checkHTTP(k *checker) {
 	k.listen("http.listen", c.HTTP.Listen)
-	for i, s := range c.HTTP.TrustedProxies {
-		if _, err := proxy(s); err != nil {
-			k.fail(fmt.Sprintf("http.trusted_proxies[%d]", i), "%v", err)
-		}
-	}
+	k.networks("http.trusted_proxies", c.HTTP.TrustedProxies)
+	k.networks("http.proxy_protocol", c.HTTP.ProxyProtocol)
+	k.networks("media.proxy_protocol", c.Media.ProxyProtocol)
 	for i, s := range c.HTTP.Embed {
 		if err := checkEmbedOrigin(s); err != nil {
 			k.fail(fmt.Sprintf("http.embed[%d]", i), "%v", err)
@@ -136,6 +141,15 @@ func (c *Config) checkHTTP(k *checker) {
 		k.fail("http.url", "required unless host is set: the public URL of this node")
 	case !k.madeOfHost(c.HTTP.URL):
 		k.baseURL("http.url", c.HTTP.URL, "https://node.example.org")
+	}
+}
+
+// networks checks a list of trusted addresses and networks.
+func (k *checker) networks(key string, list []string) {
+	for i, s := range list {
+		if _, err := proxy(s); err != nil {
+			k.fail(fmt.Sprintf("%s[%d]", key, i), "%v", err)
+		}
 	}
 }
 

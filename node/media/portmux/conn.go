@@ -29,8 +29,11 @@ func (f *firstByte) read(r io.Reader, p []byte) (int, error) {
 
 // replay returns a connection that reads the held byte and then continues with conn.
 func (f firstByte) replay(conn net.Conn) net.Conn {
-	if tcp, ok := conn.(*net.TCPConn); ok {
-		return &tcpConn{TCPConn: tcp, first: f}
+	switch c := conn.(type) {
+	case *net.TCPConn:
+		return &tcpConn{TCPConn: c, first: f, remote: c.RemoteAddr()}
+	case interface{ Socket() *net.TCPConn }: // from a load balancer
+		return &tcpConn{TCPConn: c.Socket(), first: f, remote: conn.RemoteAddr()}
 	}
 	return &plainConn{Conn: conn, first: f}
 }
@@ -46,8 +49,11 @@ func (c *plainConn) Read(p []byte) (int, error) { return c.first.read(c.Conn, p)
 // tcpConn is a TCP connection whose first byte has been read. It keeps SyscallConn and ReadFrom (sendfile).
 type tcpConn struct {
 	*net.TCPConn
-	first firstByte
+	first  firstByte
+	remote net.Addr
 }
+
+func (c *tcpConn) RemoteAddr() net.Addr { return c.remote }
 
 func (c *tcpConn) Read(p []byte) (int, error) { return c.first.read(c.TCPConn, p) }
 
