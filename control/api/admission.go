@@ -115,7 +115,7 @@ func (a *Router) visit(r *http.Request, id rotunda.RoomID) (*http.Request, error
 	if op.Purpose == ForCaptionURL {
 		return r, nil
 	}
-	if r.Header.Get("Authorization") == "" && r.URL.Query().Get(KeyParameter) == "" {
+	if !HasToken(r) && r.URL.Query().Get(KeyParameter) == "" {
 		return r, control.ErrUnknownRoom
 	}
 	if op.Consistency == Urgent {
@@ -151,7 +151,7 @@ func withVisitor(r *http.Request, v room.Visitor) *http.Request {
 // checkVisitor returns a request's credentials and this node's state of a private room, if that state admits them.
 func (a *Router) checkVisitor(r *http.Request, id rotunda.RoomID, p Purpose) (h access.Holder, s *room.State, err error) {
 	h.Visitor.Proof = room.KeyProof(r.URL.Query().Get(KeyParameter))
-	if r.Header.Get("Authorization") != "" {
+	if HasToken(r) {
 		c, err := a.authenticateFor(p, r)
 		if err != nil {
 			return h, nil, err

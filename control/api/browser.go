@@ -16,8 +16,8 @@ import (
 	"rotunda/control/people"
 )
 
-// Two cookies identify a guest. Browsers send them only to the routes under /v1/guests, whose responses other sites
-// cannot read. See docs/adr/0008-a-guest-is-a-browser.md.
+// Two cookies identify a guest. Only the routes under /v1/guests use them, and other sites cannot read those responses.
+// Over HTTPS, each is set twice: with hostPrefix, and without it for nodes of older versions. See docs/adr/0008-a-guest-is-a-browser.md.
 const (
 	// browserCookie holds a secret whose hash is the user ID of the browser's own guest. A banned guest who asks for a
 	// new identity therefore gets the banned one.
@@ -27,6 +27,8 @@ const (
 	refreshCookie = "rotunda_refresh"
 	// browserLife is how long the cookies and a guest's profile last after the guest's last visit.
 	browserLife = people.GuestTokenLifeMax
+	// hostPrefix makes browsers refuse a cookie that a sibling host sets for this one (RFC 6265bis §4.1.3.2).
+	hostPrefix  = "__Host-"
 	browserSize = 16 // bytes of a browser's secret
 )
 
@@ -53,8 +55,24 @@ func (a accounts) cookieName(ctx context.Context, name string) string {
 
 // cookiesNamed returns the cookies of that name in a Cookie header. It skips malformed cookies, which other
 // applications on the same domain may have set.
+//
+// Over HTTPS, a cookie without the prefix may be from a sibling host. It counts only if the browser has no cookie with the
+// prefix yet, and no second one of that name.
 func (a accounts) cookiesNamed(ctx context.Context, header, name string) []*http.Cookie {
-	return (&http.Request{Header: http.Header{"Cookie": {header}}}).CookiesNamed(a.cookieName(ctx, name))
+	r := &http.Request{Header: http.Header{"Cookie": {header}}}
+	named := func(name string) []*http.Cookie { return r.CookiesNamed(a.cookieName(ctx, name)) }
+	switch {
+	case !a.overHTTPS(ctx):
+	case len(named(hostPrefix+browserCookie))+len(named(hostPrefix+refreshCookie)) > 0:
+		return named(hostPrefix + name)
+	case len(named(name)) > 1:
+		return nil
+	}
+	return named(name)
+}
+
+func (a accounts) overHTTPS(ctx context.Context) bool {
+	return strings.HasPrefix(a.requestBase(ctx), "https://")
 }
 
 // browserSecret returns the browser's secret, or "" if it has none.
@@ -91,14 +109,19 @@ func guestOf(secret string) rotunda.UserID {
 	return rotunda.UserID(guestPrefix + letters.EncodeToString(sum[:16]))
 }
 
-// setCookie returns the Set-Cookie header that stores a guest cookie, or deletes it if value is empty.
-func (a accounts) setCookie(ctx context.Context, name, value string) string {
+// setCookie returns the Set-Cookie headers that store a guest cookie, or delete it if value is empty.
+func (a accounts) setCookie(ctx context.Context, name, value string) []string {
 	c := &http.Cookie{
 		Name: a.cookieName(ctx, name), Value: value, Path: "/v1/guests", MaxAge: int(browserLife.Seconds()), HttpOnly: true,
-		SameSite: http.SameSiteStrictMode, Secure: strings.HasPrefix(a.requestBase(ctx), "https://"),
+		SameSite: http.SameSiteStrictMode, Secure: a.overHTTPS(ctx),
 	}
 	if value == "" {
 		c.MaxAge = -1
 	}
-	return c.String()
+	if !c.Secure { // the prefix requires Secure, which not all browsers accept from http://localhost
+		return []string{c.String()}
+	}
+	prefixed := *c
+	prefixed.Name, prefixed.Path = hostPrefix+c.Name, "/"
+	return []string{prefixed.String(), c.String()}
 }

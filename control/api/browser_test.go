@@ -17,7 +17,7 @@ func TestABannedGuestAsksForAnotherIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cookie.Name != browserCookie+"_8443" || cookie.Path != "/v1/guests" || !cookie.HttpOnly || !cookie.Secure || cookie.SameSite != http.SameSiteStrictMode || cookie.MaxAge <= 0 {
+	if cookie.Name != hostPrefix+browserCookie+"_8443" || cookie.Path != "/" || !cookie.HttpOnly || !cookie.Secure || cookie.SameSite != http.SameSiteStrictMode || cookie.MaxAge <= 0 {
 		t.Errorf("cookie %+v", cookie)
 	}
 	if strings.Contains(eve.raw, cookie.Value) {

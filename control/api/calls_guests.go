@@ -148,9 +148,9 @@ func (a accounts) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, 
 		return nil, err
 	}
 	if secret != "" {
-		out.SetCookie = append(out.SetCookie, a.setCookie(ctx, browserCookie, secret))
+		out.SetCookie = append(out.SetCookie, a.setCookie(ctx, browserCookie, secret)...)
 	}
-	out.SetCookie = append(out.SetCookie, a.setCookie(ctx, refreshCookie, refresh))
+	out.SetCookie = append(out.SetCookie, a.setCookie(ctx, refreshCookie, refresh)...)
 	return out, nil
 }
 
@@ -273,7 +273,7 @@ func (a accounts) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGue
 	if err := a.checkNotBanned(ctx, in.Cookies); err != nil {
 		return nil, err
 	}
-	return &signOutGuestResponse{SetCookie: []string{a.setCookie(ctx, refreshCookie, "")}}, nil
+	return &signOutGuestResponse{SetCookie: a.setCookie(ctx, refreshCookie, "")}, nil
 }
 
 // createTransfer requires the cookies as well as the bearer token. Otherwise a leaked bearer token, which expires within
@@ -321,5 +321,5 @@ func (a accounts) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAns
 	case err != nil:
 		return nil, err
 	}
-	return a.resumeGuest(ctx, k, c, "")
+	return a.resumeGuest(ctx, k, c, a.browserSecret(ctx, in.Cookies)) // this browser's own secret may still lack the prefix
 }

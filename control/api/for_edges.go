@@ -105,7 +105,10 @@ func (a *Router) ProvesPresence(id rotunda.RoomID, u rotunda.UserID, raw string,
 func (a *Router) Credentials(r *http.Request) (raw string, c token.Claims) {
 	r = r.Clone(r.Context())
 	useQueryToken(r)
-	raw, _ = bearerToken(r) // without a token, both results are empty
+	if !HasToken(r) {
+		return "", c
+	}
+	raw, _ = bearerToken(r)
 	c, _ = a.Authenticate(r)
 	return raw, c
 }
@@ -137,7 +140,7 @@ func (a *Router) SendTo(w http.ResponseWriter, r *http.Request, to rotunda.Membe
 // drop the header Authorization when they follow a redirect to another host.
 func (a *Router) RedirectDownload(w http.ResponseWriter, r *http.Request, to rotunda.Member) {
 	target := *r.URL
-	if raw, err := bearerToken(r); err == nil {
+	if raw, err := bearerToken(r); err == nil && HasToken(r) {
 		query := target.Query()
 		query.Set("token", raw)
 		target.RawQuery = query.Encode()

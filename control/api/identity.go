@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"rotunda"
@@ -61,9 +62,25 @@ func (a *Router) withProfileName(ctx context.Context, c token.Claims) token.Clai
 	return c
 }
 
+// HasToken reports whether a request's Authorization header has a token for a mesh, valid or not. A route that needs no token
+// ignores other credentials, which are usually those of a proxy.
+func HasToken(r *http.Request) bool {
+	return slices.ContainsFunc(r.Header.Values("Authorization"), func(value string) bool {
+		return isOwnCredential(value) || value == "Bearer "+r.URL.Query().Get("token") // see useQueryToken
+	})
+}
+
+func isOwnCredential(value string) bool {
+	scheme, raw, _ := strings.Cut(value, " ")
+	return strings.EqualFold(scheme, "Bearer") && (strings.HasPrefix(raw, WithdrawalPrefix) || !token.Foreign(strings.TrimSpace(raw)))
+}
+
 // bearerToken returns the token of the request's Authorization header, or ErrNoToken.
 func bearerToken(r *http.Request) (string, error) {
 	values := r.Header.Values("Authorization")
+	if len(values) > 1 { // a proxy may have added its own
+		values = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !isOwnCredential(v) })
+	}
 	if len(values) != 1 {
 		return "", ErrNoToken
 	}

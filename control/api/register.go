@@ -127,10 +127,10 @@ func (a *Router) gate(op Operation) func(huma.Context, func(huma.Context)) {
 func (a *Router) pass(op Operation, w http.ResponseWriter, r *http.Request, do func(http.ResponseWriter, *http.Request)) error {
 	address := a.ClientAddress(r)
 	who, ctx := "address "+address, context.WithValue(context.WithValue(r.Context(), addressKey{}, address), hostKey{}, r.Host)
-	if raw := r.URL.Query().Get("token"); op.TokenInQuery && raw != "" && r.Header.Get("Authorization") == "" {
-		r.Header.Set("Authorization", "Bearer "+raw)
+	if op.TokenInQuery {
+		useQueryToken(r)
 	}
-	if op.NeedsToken || op.AcceptsToken && r.Header.Get("Authorization") != "" {
+	if op.NeedsToken || op.AcceptsToken && HasToken(r) {
 		c, err := a.authenticateFor(op.Purpose, r)
 		if err != nil {
 			a.tokenRefused(r, err)

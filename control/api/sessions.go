@@ -31,9 +31,9 @@ func (a *Router) AuthenticateSession(r *http.Request) (token.Claims, error) {
 	return c, err
 }
 
-// useQueryToken copies the query parameter token to the Authorization header, unless the request has that header.
+// useQueryToken copies the query parameter token to the Authorization header, unless that has a token already.
 func useQueryToken(r *http.Request) {
-	if raw := r.URL.Query().Get("token"); raw != "" && r.Header.Get("Authorization") == "" {
+	if raw := r.URL.Query().Get("token"); raw != "" && !HasToken(r) {
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}
 }

@@ -46,7 +46,7 @@ func (s *server) openStream(r *http.Request, id rotunda.RoomID, language string)
 		return nil, drain.ErrDraining
 	}
 	h := access.Holder{Visitor: api.VisitorOf(r.Context())}
-	if raw := r.URL.Query().Get("token"); raw != "" && r.Header.Get("Authorization") == "" {
+	if raw := r.URL.Query().Get("token"); raw != "" && !api.HasToken(r) {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+raw)
 	}

@@ -137,7 +137,7 @@ func (s *server) addAPI(mux *http.ServeMux) {
 func (s *server) addMedia(mux *http.ServeMux, external, embedded whip.Relays) {
 	a := s.API
 	sessions := whip.New(whip.Config{
-		Relays: external, EmbeddedRelay: embedded, Admit: a.AdmitSession, Authenticate: a.Authenticate, Problem: api.WriteProblem,
+		Relays: external, EmbeddedRelay: embedded, Admit: a.AdmitSession, Authenticate: a.Authenticate, HasToken: api.HasToken, Problem: api.WriteProblem,
 		Open: s.openSession, Page: s.isMeshOrigin, SessionBase: s.sessionBase, Metrics: s.Metrics,
 		Refused: func(r *http.Request, q whip.Refusal) { LogRefusal(a.Router, s.Logger, r, q) },
 	})

@@ -18,7 +18,7 @@ import (
 // Limits of every server, so that slow clients cannot hold connections. Streaming responses set their own write deadlines.
 const (
 	headerTimeout = 5 * time.Second
-	headerMax     = 16 << 10
+	headerMax     = 64 << 10 // authenticating proxies add large tokens and cookies
 	stopTimeout   = 3 * time.Second
 	// bodyMax limits the JSON body of a request to the admin port, in bytes.
 	bodyMax = 4 << 10

@@ -115,6 +115,8 @@ type Config struct {
 	Admit func(*http.Request) error
 	// Authenticate checks the bearer token of a request.
 	Authenticate func(*http.Request) (token.Claims, error)
+	// HasToken reports whether the Authorization header is meant for Authenticate. If it is nil, any value is.
+	HasToken func(*http.Request) bool
 	// Problem writes the answer to an error of Authenticate or Open that this package does not know.
 	Problem func(http.ResponseWriter, *http.Request, error)
 	// Open checks whether the session may be and opens it. ctx ends with the request.
@@ -262,7 +264,7 @@ func (h *handler) caller(w http.ResponseWriter, r *http.Request, kind Kind) (tok
 			return token.Claims{}, err
 		}
 	}
-	if kind == Play && r.Header.Get("Authorization") == "" {
+	if kind == Play && (r.Header.Get("Authorization") == "" || h.HasToken != nil && !h.HasToken(r)) {
 		return token.Claims{}, nil
 	}
 	c, err := h.Authenticate(r)
