@@ -40,7 +40,7 @@ func newSpeak(t *terminal) *cobra.Command {
   rotunda speak http://127.0.0.1:8080 --tone 440 --duration 30s
   rotunda speak http://127.0.0.1:8080 --tone 440 --regions eu-west,eu-central
 
-WAV and Ogg Opus are read directly. Other formats, such as MP3, need ffmpeg in PATH. With --pcm, the input is
+WAV, MP3 and Ogg Opus are read directly. Other formats need ffmpeg in PATH. With --pcm, the input is
 signed 16-bit little-endian mono PCM, from stdin unless --file is given. If live audio from a pipe falls
 behind, the command catches up by shortening pauses.
 
@@ -75,7 +75,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 			return speak(c.Context(), t, args[0], o)
 		},
 	}
-	c.Flags().StringVar(&o.file, "file", "", "audio file or pipe to stream, or - for stdin; formats other than WAV and Ogg Opus need ffmpeg")
+	c.Flags().StringVar(&o.file, "file", "", "audio file or pipe to stream, or - for stdin; formats other than WAV, MP3 and Ogg Opus need ffmpeg")
 	c.Flags().IntVar(&o.pcm, "pcm", 0, "read raw PCM (s16le, mono) at this sample `rate`, 8000 to 192000 Hz")
 	c.Flags().BoolVar(&o.level, "level", false, "level the loudness of the speech in the input; not for music")
 	c.Flags().Float64Var(&o.tone, "tone", 0, "frequency of a test tone, in Hz")

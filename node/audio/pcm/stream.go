@@ -70,6 +70,9 @@ func NewWAVDecoder(b []byte) (d *StreamDecoder, rest []byte, err error) {
 // Rate returns the sample rate in Hz.
 func (d *StreamDecoder) Rate() int { return d.format.rate }
 
+// Left returns how many more bytes of audio the decoder accepts.
+func (d *StreamDecoder) Left() int64 { return d.left }
+
 // Done reports whether the decoder has reached the end of a WAV file's audio. It ignores any further input.
 func (d *StreamDecoder) Done() bool { return d.left == 0 }
 

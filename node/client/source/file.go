@@ -2,17 +2,18 @@ package source
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/demux"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
@@ -128,17 +129,20 @@ func decode(magic string, r io.Reader, o Options) (Source, error) {
 	switch {
 	case magic == "OggS":
 		return newOggOpus(r, o.Level)
-	case magic == "RIFF", magic == "RF64", magic == "BW64":
-		return newWAV(r, o.Level)
-	case o.PCM != 0:
-		var header bytes.Buffer // a WAV header without samples stands for a stream of unknown length
-		if err := pcm.WriteWAV(&header, o.PCM, nil); err != nil {
-			return nil, err
-		}
-		return newWAV(io.MultiReader(&header, r), o.Level)
+	case magic == "RIFF", magic == "RF64", magic == "BW64", o.PCM != 0:
+		return newSequence(r, o)
 	}
-	return nil, errors.New("it is neither WAV nor Ogg Opus")
+	if _, err := exec.LookPath("ffmpeg"); err == nil && isRegular(o) { // ffmpeg removes the padding of an MP3 file
+		return nil, errNeedsFFmpeg
+	}
+	s, err := newSequence(r, o)
+	if errors.Is(err, demux.ErrFormat) {
+		err = errNeedsFFmpeg
+	}
+	return s, err
 }
+
+var errNeedsFFmpeg = errors.New("it is not WAV, MP3 or Ogg Opus")
 
 // newConverted reads the output of ffmpeg.
 func newConverted(wav io.Reader, level bool) (Source, error) {

@@ -1,11 +1,11 @@
 package audiosocket
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
 	"rotunda"
+	"rotunda/node/audio/demux"
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
 )
@@ -13,8 +13,6 @@ import (
 const (
 	// decodeStep is how many bytes are decoded at a time. It bounds the decoder's buffers.
 	decodeStep = 16 << 10
-	// headerMax is the longest WAV header that may be split across chunks.
-	headerMax = 4 << 10
 	// opusPacketMax is the size of a TOC byte and the largest Opus frame (RFC 6716 §3.2.1).
 	opusPacketMax = 1 + packet.FrameBytesMax
 )
@@ -25,18 +23,10 @@ var wavRates = []int{8000, 11025, 12000, 16000, 22050, 24000, 32000, 44100, 4800
 // containers maps the first bytes of compressed audio files to their names.
 var containers = map[string]string{"OggS\x00": "an Ogg", "ID3\x03\x00": "an MP3", "ID3\x04\x00": "an MP3", "fLaC\x00": "a FLAC", "\x1a\x45\xdf\xa3\x9f": "a WebM"}
 
-// checkContainer returns an error if b starts a compressed file, which would be loud noise if it were played as samples.
-func checkContainer(b []byte, want Encoding) error {
-	if name := containers[string(b[:min(len(b), 5)])]; name != "" {
-		return fmt.Errorf("the audio is %s file, want raw %s", name, want)
-	}
-	return nil
-}
-
 // checkOpus returns an error unless b is one Opus packet of 20 ms.
 func checkOpus(b []byte) error {
-	if err := checkContainer(b, Opus); err != nil {
-		return err
+	if name := containers[string(b[:min(len(b), 5)])]; name != "" {
+		return fmt.Errorf("the audio is %s file, want raw %s", name, Opus)
 	}
 	if len(b) > opusPacketMax {
 		return fmt.Errorf("the Opus packet has %d bytes, want one packet of at most %d in each message", len(b), opusPacketMax)
@@ -51,78 +41,55 @@ func checkOpus(b []byte) error {
 	return nil
 }
 
-// A decoder converts a client's PCM16 or μ-law chunks to samples. A WAV header in the stream overrides the format.
+// A decoder converts a client's PCM16 or μ-law chunks to samples. A WAV or MP3 file in the stream overrides the format.
 type decoder struct {
-	format  Format
-	stream  *pcm.StreamDecoder // nil: the next byte starts headerless audio
-	header  []byte             // the start of a WAV header that continues in the next chunk
-	samples []float32
+	format   Format
+	splitter demux.Splitter
+	stream   *pcm.StreamDecoder // of the current file
+	samples  []float32
+	expanded int // bytes of samples that MP3 frames have been decoded to; the caller resets it
 }
 
-// reset discards incomplete input and the format of a WAV header.
-func (d *decoder) reset() { d.stream, d.header = nil, nil }
+// reset discards incomplete input and the format of the current file.
+func (d *decoder) reset() { d.splitter.Reset() }
 
-// decode passes the samples of a chunk to emit, in one or more calls. It stops at the first error.
+// decode passes the samples of a chunk to emit, in any number of calls. It stops at the first error.
 func (d *decoder) decode(b []byte, emit func(x []float32, rate int) error) error {
-	if err := checkContainer(b, d.format.Encoding); err != nil {
-		return err
-	}
-	if d.header != nil {
-		b, d.header = append(d.header, b...), nil
-	}
-	for {
-		at := indexWAV(b)
-		if err := d.decodeSamples(b[:at], emit); err != nil {
-			return err
+	d.splitter.Raw = true
+	return d.splitter.Write(b, func(p demux.Piece) error {
+		if p.Start {
+			return d.start(p.Header)
 		}
-		if b = b[at:]; len(b) == 0 {
-			return nil
+		if p.Decoded {
+			d.expanded += len(p.Data)
 		}
-		stream, rest, err := pcm.NewWAVDecoder(b)
-		if err != nil {
-			if len(b) < headerMax && !bytes.Contains(b[:len(b)-4], []byte("data")) {
-				d.header = bytes.Clone(b)
-				return nil
+		for part := range slices.Chunk(p.Data, decodeStep) {
+			d.samples = d.stream.Decode(d.samples[:0], part)
+			if err := emit(d.samples, d.stream.Rate()); err != nil {
+				return err
 			}
+		}
+		if len(p.Data) == 0 { // the caller reports a skipped frame as dropped
+			return emit(nil, d.stream.Rate())
+		}
+		return nil
+	})
+}
+
+// start selects the format of a WAV header, or the socket's format if header is nil.
+func (d *decoder) start(header []byte) (err error) {
+	switch {
+	case header != nil:
+		if d.stream, _, err = pcm.NewWAVDecoder(header); err != nil {
 			return err
 		}
-		if rate := stream.Rate(); rate != d.format.Rate && !slices.Contains(wavRates, rate) {
+		if rate := d.stream.Rate(); rate != d.format.Rate && !slices.Contains(wavRates, rate) {
 			return fmt.Errorf("the WAV header has %d Hz, want sendRate or a standard rate from 8000 to 48000", rate)
 		}
-		d.stream, b = stream, rest
-	}
-}
-
-// decodeSamples decodes bytes that contain no header. It ignores those that follow the audio of a WAV file.
-func (d *decoder) decodeSamples(b []byte, emit func(x []float32, rate int) error) error {
-	switch {
-	case d.stream != nil:
 	case d.format.Encoding == MuLaw:
 		d.stream = pcm.NewMuLawDecoder(d.format.Rate)
 	default:
 		d.stream = pcm.NewInt16Decoder(d.format.Rate)
 	}
-	for piece := range slices.Chunk(b, decodeStep) {
-		d.samples = d.stream.Decode(d.samples[:0], piece)
-		if err := emit(d.samples, d.stream.Rate()); err != nil {
-			return err
-		}
-	}
-	if d.stream.Done() {
-		d.stream = nil
-	}
 	return nil
-}
-
-// indexWAV returns the position of the first WAV header in b, or len(b) if there is none.
-func indexWAV(b []byte) int {
-	for at := 0; ; at++ {
-		i := bytes.Index(b[at:], []byte("RIFF"))
-		if at += i; i < 0 || len(b)-at < 12 {
-			return len(b)
-		}
-		if string(b[at+8:at+12]) == "WAVE" {
-			return at
-		}
-	}
 }

@@ -161,9 +161,13 @@ func (r *reader) handleAudio(b []byte) error {
 	case len(b) == 0:
 		return nil
 	case s.cfg.Send.Encoding != Opus:
-		return r.decoder.decode(b, func(x []float32, rate int) error {
+		r.decoder.splitter.SkipMP3 = !s.acceptsAudio()
+		err := r.decoder.decode(b, func(x []float32, rate int) error {
 			return s.enqueue(func() error { return s.queue.PushSamples(time.Now(), x, rate) })
 		})
+		r.bytes.ReserveN(time.Now(), min(r.decoder.expanded, byteBurst)) // MP3 counts with its decoded size, and delays the next read
+		r.decoder.expanded = 0
+		return err
 	}
 	if err := checkOpus(b); err != nil {
 		return err

@@ -265,7 +265,7 @@ func TestInvalidInputClosesTheSocket(t *testing.T) {
 		{"", `{"event":"media","media":{"payload":"b'AAAA'"}}`, "not base64"},
 		{"", `{"event":"mark"}`, "mark.name is missing"},
 		{"", `{"event":"mark","mark":{"name":"` + strings.Repeat("é", 129) + `"}}`, "exceeds 256 bytes"},
-		{"", mediaMessage([]byte("ID3\x04\x00 tags")), "an MP3 file"},
+		{"", mediaMessage([]byte("fLaC\x00\x00\x00\x22")), "a FLAC file"},
 		{"", mediaMessage(wav(96000, nil)), "96000 Hz"},
 		{"encoding=opus", mediaMessage([]byte("OggS\x00 page")), "an Ogg file"},
 		{"encoding=opus", mediaMessage([]byte{0x18, 1, 2}), "60 ms"},
