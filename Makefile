@@ -10,7 +10,7 @@ export CGO_ENABLED ?= 0
 # The binary, the tests and the linters use the same flags, so they share Go's build cache, even across checkouts.
 export GOFLAGS := -trimpath -buildvcs=false $(GOFLAGS)
 
-.PHONY: help build run dev web release reference fmt clean bench soak year mutes loss scale
+.PHONY: help build run dev web release zones reference fmt clean bench soak year mutes loss scale
 .DEFAULT_GOAL := build
 
 help: ## List the targets
@@ -46,6 +46,11 @@ $(WEB_CHECKED): $(WEB_PACKAGES) $(shell find node/web -name node_modules -prune 
 
 release: $(WEB_CHECKED) ## Build reproducible archives, packages, SBOMs and checksums in dist/
 	cd tools/deploy && $(GO) run . -version '$(VERSION)' -revision '$(REVISION)' -time $$(git log -1 --format=%ct)
+
+zones: ## Update the built-in time zone database from Debian's newest tzdata, or from TZDATA=/path/to/tzdata.zi
+	@set -e; d=$$(mktemp -d); trap 'rm -r $$d' EXIT; \
+	  test -n '$(TZDATA)' || (cd $$d && apt-get download -qq tzdata && dpkg-deb -x tzdata_*.deb .); \
+	  cd tools && PATH="$$PATH:/usr/sbin" $(GO) run ./zones $(or $(TZDATA),$$d/usr/share/zoneinfo/tzdata.zi) ../internal/zoneinfo/zoneinfo.zip
 
 reference: ## Regenerate the generated pages in docs/reference
 	$(GO) test ./node/config ./cmd/rotunda ./metrics ./control/room -count=1 -run '^TestReference$$' -update

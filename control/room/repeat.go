@@ -2,11 +2,10 @@ package room
 
 import (
 	"fmt"
-	"regexp"
 	"time"
-	_ "time/tzdata" // the static binary also runs on systems without a time zone database
 
 	"rotunda"
+	"rotunda/internal/zoneinfo"
 )
 
 // RepeatRule is the interval between the occurrences of a series.
@@ -35,15 +34,9 @@ type Repeat struct {
 	Since     time.Time      `json:"since" doc:"When the schedule was set." example:"2026-11-23T12:00:00Z"`
 }
 
-// zoneName matches the names of the IANA database. It excludes the other files of a system's zoneinfo directory, such
-// as localtime and right/UTC, whose meaning differs between nodes.
-var zoneName = regexp.MustCompile(`^[A-Z][A-Za-z0-9_+/-]{1,63}$`)
-
 func loadZone(name string) (*time.Location, error) {
-	if zoneName.MatchString(name) && name != "Local" {
-		if zone, err := time.LoadLocation(name); err == nil {
-			return zone, nil
-		}
+	if zone, err := zoneinfo.Load(name); err == nil {
+		return zone, nil
 	}
 	return nil, fmt.Errorf("timeZone: %w: %.64q is not an IANA time zone; names are case-sensitive, such as Europe/Berlin or UTC", ErrInvalid, name)
 }
