@@ -27,7 +27,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # go-version-file would select the exact version in go.mod
+          check-latest: true
           cache-dependency-path: "**/go.sum"
       - uses: actions/setup-node@v4
         with:
