@@ -21,7 +21,13 @@ runcmd:
     set -e
     curl --fail --location --retry 5 --output /run/rotunda.deb https://packages.example.org/rotunda-VERSION-linux-amd64.deb
     echo "REPLACE-WITH-THE-SHA256  /run/rotunda.deb" | sha256sum --check
-    apt-get install --yes /run/rotunda.deb
+    # Automatic upgrades often run at the first boot. The timeout covers dpkg's lock, and the loop covers apt's other locks.
+    tries=0
+    until apt-get -o DPkg::Lock::Timeout=60 install --yes /run/rotunda.deb; do
+      tries=$((tries + 1))
+      [ "$tries" -lt 120 ] || exit 1
+      sleep 5
+    done
     chown root:rotunda /etc/rotunda/join.token
     chmod 0640 /etc/rotunda/join.token
     systemctl enable --now --no-block rotunda
