@@ -316,6 +316,7 @@ Watch and moderate the mesh in the operator console:
 
 `, m.url(0), listen, m.url(0), m.url(0), r.operatorToken)
 	r.webhooks.print(t, m.admin(0))
+	fmt.Fprint(t.out, mediaNotice(m.config(0)))
 	fmt.Fprintln(t.out, "Ctrl-C stops all nodes.")
 	if m.wan {
 		fmt.Fprintf(t.out, "%s\n", farthest(m.regions))

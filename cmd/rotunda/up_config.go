@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 
 	"rotunda/node/config"
@@ -43,4 +44,15 @@ func (m *localMesh) writeConfig(i int) error {
 		return err
 	}
 	return os.WriteFile(name+checksumSuffix, checksum(text), 0o600)
+}
+
+// mediaNotice explains why a node whose page is on loopback opens its media port on all interfaces. It returns "" for other nodes.
+func mediaNotice(c config.Config) string {
+	web, _, _ := net.SplitHostPort(c.HTTP.Listen) // both addresses are valid
+	media, _, _ := net.SplitHostPort(c.Media.Listen)
+	if web != "localhost" && !net.ParseIP(web).IsLoopback() || media != "" && !net.ParseIP(media).IsUnspecified() {
+		return ""
+	}
+	return "The media ports are open on all interfaces, because Firefox sends no WebRTC audio to a loopback address.\n" +
+		"They accept only sessions that were opened through the URLs above.\n"
 }

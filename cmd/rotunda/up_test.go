@@ -390,6 +390,9 @@ func TestUpOnLocalhost(t *testing.T) {
 		if port := m.ports[0]; c.HTTP.Listen != address(loopback, port.HTTP) || c.Media.Listen != address("", port.Media) || c.Host != loopback {
 			t.Errorf("%s: the page listens at %s, media at %s, host is %q", host, c.HTTP.Listen, c.Media.Listen, c.Host)
 		}
+		if !strings.Contains(mediaNotice(c), "all interfaces") {
+			t.Errorf("%s: the output does not explain the open media port", host)
+		}
 	}
 }
 
