@@ -28,7 +28,7 @@ type frame struct {
 	frameFormat
 }
 
-// frameFormat is what the frames of one file have in common.
+// frameFormat holds the properties that all frames of a file share.
 type frameFormat struct {
 	rate, channels, samples int
 	unsupported             string // the name of a format that cannot be decoded
