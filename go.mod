@@ -41,8 +41,8 @@ require github.com/pion/srtp/v3 v3.1.3
 
 require (
 	github.com/go-fonts/dejavu v0.3.2
-	github.com/minio/minio-go/v7 v7.4.1
 	github.com/hajimehoshi/go-mp3 v0.3.4
+	github.com/minio/minio-go/v7 v7.4.1
 	github.com/pires/go-proxyproto v0.15.0
 )
 

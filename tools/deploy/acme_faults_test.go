@@ -113,7 +113,9 @@ func (n *boundNode) await(what string, done func() bool) {
 // doctor runs "rotunda doctor" and returns its result for the CA.
 func (n *boundNode) doctor(file string) diagnosis {
 	n.t.Helper()
-	out, _ := exec.Command(filepath.Join(n.root, "usr/bin/rotunda"), "doctor", "--json", "--config", file).Output() // exits with 1 after a failure
+	doctor := exec.Command(filepath.Join(n.root, "usr/bin/rotunda"), "doctor", "--json", "--config", file)
+	doctor.Env = append(os.Environ(), "ROTUNDA_PUSH_NOTIFICATIONS=off") // or it would try the real push services
+	out, _ := doctor.Output()                                           // exits with 1 after a failure
 	var all []diagnosis
 	for line := range strings.Lines(string(out)) {
 		var d diagnosis
