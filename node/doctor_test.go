@@ -87,7 +87,7 @@ func (m *testMesh) wantDiagnoses(kind dependency.Kind, service *brittle, use fun
 	t.Helper()
 	for _, b := range breakages {
 		service.broken.Store(&b)
-		if got := examine(t, n.cfg, n.env, kind)[0]; got.OK || got.Cause != b.cause || got.Key == "" {
+		if got := examine(t, n.cfg, n.env, kind)[0]; got.OK || got.Cause != b.cause || got.Key == "" || got.Remedy == "" {
 			t.Errorf("%s: doctor reports %+v", b.cause, got)
 		}
 		use()

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"os"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -30,7 +31,9 @@ The exit status is 1 if any service fails. See docs/operate/dependencies.md for 
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, err := config.Load(file, configEnviron(), nil, node.CheckFiles, checkIdentity)
-			if err != nil {
+			if err != nil && file == "" && os.Getenv("ROTUNDA_ID") == "" {
+				return usagef("--config is required")
+			} else if err != nil {
 				return err
 			}
 			return t.printResults(dependency.Examine(c.Context(), node.Probes(cfg, env.System())), asJSON)

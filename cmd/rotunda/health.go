@@ -56,7 +56,7 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 				fmt.Fprintln(t.out, "good")
 			}
 			for _, s := range said.Dependencies {
-				if all {
+				if all && !s.Failing() { // the first line has the failing ones
 					fmt.Fprintln(t.out, s)
 				}
 			}

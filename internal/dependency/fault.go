@@ -94,7 +94,7 @@ func (k Keys) Status(status int, detail string) *Fault {
 	switch {
 	case status == http.StatusUnauthorized, status == http.StatusForbidden:
 		f.Cause, f.Key = Credentials, cmp.Or(k.Credentials, k.Address)
-		f.Remedy = "check " + f.Key + " and its permissions"
+		f.Remedy = "check that the credentials in " + f.Key + " are valid and allow this request"
 	case status == http.StatusProxyAuthRequired:
 		f.Cause, f.Key, f.Remedy = Credentials, "", "check the user name and password in the proxy's URL"
 	case status == http.StatusTooManyRequests:
@@ -129,7 +129,9 @@ func (k Keys) Fault(err error) error {
 		f.Cause, f.Key, f.Remedy = Unreachable, "", "check the proxy in HTTPS_PROXY"
 	case errors.As(err, new(*net.DNSError)):
 		f.Cause, f.Remedy = Unreachable, "check the host name in "+k.Address+" and this machine's DNS server"
-	case errors.As(err, new(net.Error)), errors.Is(err, context.DeadlineExceeded), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+	case errors.Is(err, context.DeadlineExceeded) && op == nil:
+		f.Cause, f.Remedy = Unreachable, "check the firewall and the load of the service at "+k.Address+", because it did not respond in time"
+	case errors.As(err, new(net.Error)), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		f.Cause, f.Remedy = Unreachable, "check "+k.Address+", the firewall, and that the service is running"
 	}
 	return f

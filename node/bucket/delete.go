@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"rotunda/internal/dependency"
+	"rotunda/internal/english"
 )
 
 // deletePasses limits how often Delete deletes what a listing still shows.
@@ -51,7 +52,7 @@ func (b *Bucket) Delete(ctx context.Context, prefix string, match func(key strin
 			return n, b.versionsMayRemain(ctx, unlisted)
 		case pass == deletePasses:
 			refused = cmp.Or(refused, keys.Fault(errors.New("the store lists them after their deletion")))
-			return n, fmt.Errorf("%d objects and %d versions remain: %w", len(doomed)-versions, versions, refused)
+			return n, fmt.Errorf("%s and %s remain: %w", english.Count(len(doomed)-versions, "object"), english.Count(versions, "version"), refused)
 		}
 		refused = nil
 		for _, v := range doomed {

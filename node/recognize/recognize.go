@@ -144,10 +144,13 @@ func (s server) describe(err error) error {
 }
 
 func (s server) redact(text string) string {
-	if s.key == "" {
-		return text
+	if s.url.RawQuery != "" { // a server may repeat the request's URL
+		text = strings.ReplaceAll(text, s.url.RawQuery, "[query]")
 	}
-	return strings.ReplaceAll(text, s.key, "[API key]")
+	if s.key != "" {
+		text = strings.ReplaceAll(text, s.key, "[API key]")
+	}
+	return text
 }
 
 // span is the time range of the speech in a sequence of chunks. It is zero if they contain no speech.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -140,5 +141,12 @@ func TestVosk(t *testing.T) {
 	got = slices.DeleteFunc(got, func(r Result) bool { return !r.Final })
 	if len(got) != 2 || got[1].Text != "bom dia" || !near(got[1].Start, epoch.Add(2*time.Second)) || !near(got[1].End, epoch.Add(3*time.Second)) {
 		t.Errorf("final results %+v, want one for each utterance", got)
+	}
+}
+
+func TestErrorsOmitTheQuery(t *testing.T) {
+	s := server{url: &url.URL{Scheme: "http", Host: "stt", Path: "/v1", RawQuery: "key=s3cret"}}
+	if got := s.describe(keys.Status(http.StatusNotFound, "Cannot POST /v1?key=s3cret")).Error(); strings.Contains(got, "s3cret") {
+		t.Errorf("the error is %q", got)
 	}
 }

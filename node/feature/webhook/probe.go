@@ -19,20 +19,21 @@ var keys = dependency.Keys{Address: "webhooks[].url", Credentials: "webhooks[].s
 // name identifies the endpoint among the node's dependencies.
 func (t *target) name() string { return t.id + " at " + Origin(t.URL) }
 
-// fault returns the cause of a failed delivery, or nil if the message was accepted. Its text includes the remedy.
+// fault returns the cause of a failed delivery, or nil if the message was accepted.
 func fault(response queue.Response, err error) error {
 	f := keys.Status(response.Status, "")
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, delivery.ErrPrivate):
-		f.Cause, f.Key = dependency.Configuration, "webhooks[].networks"
+		f.Cause, f.Key, f.Remedy = dependency.Configuration, "webhooks[].networks", "check webhooks[].networks"
 	case err != nil:
 		errors.As(keys.Fault(err), &f)
 	case response.Verdict() == queue.Accepted:
 		return nil
 	}
-	return &dependency.Fault{Cause: f.Cause, Key: f.Key, Wait: response.RetryAfter, Err: errors.New(explain(response, err))}
+	f.Wait, f.Err = response.RetryAfter, errors.New(explain(response, err)) // the original may contain the URL
+	return f
 }
 
 // postTest sends one signed message of type "test".

@@ -87,7 +87,7 @@ func diagnose(err error) error {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		f.Cause, f.Remedy = dependency.Full, freeSpace
 	case errors.Is(err, syscall.EROFS):
-		f.Cause, f.Remedy = dependency.Configuration, "check the kernel's log for disk errors and mount the disk writable, or set data to a writable directory"
+		f.Cause, f.Remedy = dependency.Configuration, "check the kernel's log for disk errors and make this mount writable, or move the directory to another disk"
 	case errors.Is(err, fs.ErrPermission):
 		f.Cause, f.Remedy = dependency.Credentials, "allow the node's user to write to this directory, or set data to another one"
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):

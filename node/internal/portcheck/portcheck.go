@@ -112,7 +112,7 @@ func (c checker) web(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", keys.Fault(err)
 	}
-	return "accepts connections; start the node to check HTTP and TLS too", conn.Close()
+	return "the port is free and reachable; start the node to check HTTP and TLS too", conn.Close()
 }
 
 func (c checker) media(ctx context.Context) (string, error) {
@@ -140,7 +140,7 @@ func (c checker) media(ctx context.Context) (string, error) {
 			}
 		}
 	}
-	return fmt.Sprintf("responds over UDP at %v", addresses), nil
+	return fmt.Sprintf("reachable over UDP at %v", addresses), nil
 }
 
 // answer responds to the authentic requests that conn receives, until it is closed.
