@@ -62,19 +62,19 @@ const clusterToken = "rotunda-1"
 
 func openEmbedded(ctx context.Context, cfg Config) (*Log, error) {
 	if _, err := cfg.embedded(); err != nil { // validate before creating the directory
-		return nil, fmt.Errorf("control log: %w", err)
+		return nil, err
 	}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
-		return nil, fmt.Errorf("control log: %w", err)
+		return nil, err
 	}
 	unlock, err := lock(filepath.Join(cfg.DataDir, "lock"))
 	if err != nil {
-		return nil, fmt.Errorf("control log: %s is in use: %w", cfg.DataDir, err)
+		return nil, fmt.Errorf("%s is in use: %w", cfg.DataDir, err)
 	}
 	s, err := cfg.start(ctx)
 	if err != nil {
 		unlock()
-		return nil, fmt.Errorf("control log: %w", err)
+		return nil, err
 	}
 	l := newLog(s, cfg.Logger)
 	l.unlock = unlock
