@@ -21,7 +21,8 @@ const (
 	CapabilityArchive          Capability = 10 // reads older ended rooms, reports and sign-outs from rows, and transcripts from recordings
 	CapabilityEdges            Capability = 11 // serves edges, limits what they may do, and refuses revoked nodes
 	CapabilityQuestions        Capability = 12 // serves written questions and polls, and enforces policy.participation
+	CapabilityQuality          Capability = 13 // applies policy.quality
 
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityQuestions
+	CapabilityCurrent = CapabilityQuality
 )

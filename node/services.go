@@ -109,10 +109,14 @@ func (n *Node) openCore(s *services) (err error) {
 		Media: n.media, SubscribeOptions: n.subscribeOptions, Tasks: n.tasks, NewTimer: n.env.NewTimer,
 		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Access: s.access,
 		Players: func() int { return n.settings.Load().cfg.Limits.Players }, SocketLimits: n.socketLimits,
-		BotsShown: n.supported(rotunda.CapabilityBots), ListenerCountsKind: floods.ListenerCounts,
+		BotsShown: n.supported(rotunda.CapabilityBots), ListenerCountsKind: floods.ListenerCounts, Quality: n.quality(),
 		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Metrics: n.metrics, Logger: n.logger,
 	})
 	return nil
+}
+
+func (n *Node) quality() room.QualityLimits {
+	return room.QualityLimits{Default: room.Quality(n.cfg.Rooms.Quality), Max: room.Quality(n.cfg.Rooms.QualityMax)}
 }
 
 // controlConfig configures the control plane. Its hooks read s.features, which is set before the control plane runs.
@@ -173,7 +177,7 @@ func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 		Control: s.control, People: s.people, Access: s.access, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
 		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), AudioLate: n.media.Late, Supports: n.peers.Support,
 		Keyring: keys.keyring, Signer: keys.signer, RenewAtCore: renew, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
-		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility),
+		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility), Quality: n.quality(),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
 		Log: s.log, Ledger: s.ledger, Extensions: s.features.API(), Metrics: n.metrics, Logger: n.logger,
 	})

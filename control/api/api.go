@@ -56,6 +56,8 @@ type Config struct {
 	Creator     Creator // who may open rooms; "": everybody
 	// Visibility is that of new rooms that ask for none; empty: public.
 	Visibility room.Visibility
+	// Quality holds the default and the ceiling of policy.quality.
+	Quality room.QualityLimits
 	// Supports reports whether every live node of the mesh has a capability; nil: they do.
 	Supports func(rotunda.Capability) bool
 	// AudioLate reports whether audio packets wait for CPU time. It may be nil.

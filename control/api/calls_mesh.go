@@ -23,6 +23,9 @@ type (
 		Visibility room.Visibility `json:"visibility" enum:"public,unlisted,private" example:"public" doc:"The default visibility of new rooms."`
 		Record     bool            `json:"record" doc:"Whether hosts may record their rooms."`
 
+		Quality    room.Quality `json:"quality,omitempty" enum:"economy,standard,studio" example:"standard" doc:"The audio quality of rooms that do not set one."`
+		QualityMax room.Quality `json:"qualityMax,omitempty" enum:"economy,standard,studio" example:"studio" doc:"The highest audio quality that a room can have."`
+
 		RecordingKeep int64 `json:"recordingKeepSeconds,omitempty" doc:"How long a recording is kept after its room has ended, in seconds." example:"2592000"`
 
 		PublicURL string `json:"publicUrl,omitempty" format:"uri" example:"https://rooms.example.org" doc:"The base URL for links that are shared. Omitted if the mesh has no public name."`
@@ -61,6 +64,7 @@ func (a *API) registerMesh() {
 	}, func(context.Context, *struct{}) (*BodyOf[doorBody], error) {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.CheckRecording() == nil,
 			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL}
+		door.Quality, door.QualityMax = a.cfg.Quality.Apply(""), a.cfg.Quality.Ceiling()
 		door.RecordingKeep = int64(a.offers.recordingKeep() / time.Second)
 		return &BodyOf[doorBody]{door}, nil
 	})

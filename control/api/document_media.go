@@ -32,7 +32,8 @@ func (a *API) documentMedia() {
 			parameter("replaces", "query", "For an automatic reconnect: the header Rotunda-Session of the previous session's response. The reconnect is "+
 				"refused with 409 replaced if the user now speaks from another device.", "k3v9q7m2x4ab.1"),
 		}},
-		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language}},
+		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language,
+			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true")}},
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"
 		session := func() []*huma.Param {
@@ -59,7 +60,8 @@ func (a *API) documentMedia() {
 	}
 	a.documentSession(huma.Operation{
 		OperationID: "streamRoom", Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Summary: "Listen over HTTP",
-		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: append(placement(), language),
+		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: append(placement(), language,
+			parameter("unpadded", "query", "Send no padding. This saves most of the bytes, but players that buffer by bytes start much later.", "true")),
 		Responses: map[string]*huma.Response{"200": {Description: "The stream.", Content: content("audio/ogg")}, "307": redirect},
 	}, true, http.StatusConflict, http.StatusServiceUnavailable)
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"rotunda"
@@ -79,8 +80,19 @@ func (a *API) checkOptions(b createBody) error {
 	return nil
 }
 
-// checkPolicy returns an error if e sets a field that an older node would ignore.
+// errQualityUpgrading means that a node would ignore policy.quality.
+var errQualityUpgrading = errors.New("a node does not support policy.quality")
+
+// checkPolicy returns an error if e sets a field that an older node would ignore, or a quality that the operator does not allow.
 func (a *Router) checkPolicy(e room.PolicyEdit) error {
+	if e.Quality != nil {
+		if ceiling := a.cfg.Quality.Ceiling(); e.Quality.Above(ceiling) {
+			return fmt.Errorf("policy.quality: %w: the operator allows at most %s", room.ErrInvalid, ceiling)
+		}
+		if err := a.require(rotunda.CapabilityQuality, errQualityUpgrading); err != nil {
+			return err
+		}
+	}
 	if e.Questions == nil && e.Participation == nil && e.NewGuestMinutes == nil {
 		return nil
 	}

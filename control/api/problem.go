@@ -157,6 +157,7 @@ var rules = []rule{
 	{err: errSeriesUpgrading, status: 503, slug: "upgrading", title: "Recurring rooms are available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: errAttendanceUpgrading, status: 503, slug: "upgrading", title: "Attendance is available once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: ErrQuestionsUpgrading, status: 503, slug: "upgrading", title: "Questions, polls and limits on participation are available once every node of the mesh is upgraded", retry: 5 * time.Second},
+	{err: errQualityUpgrading, status: 503, slug: "upgrading", title: "The audio quality can be set once every node of the mesh is upgraded", retry: 5 * time.Second},
 	{err: errPictures, status: 403, slug: "pictures-off", title: "Avatars are disabled"},
 	{err: token.ErrWrongRoom, status: 403, slug: "wrong-room", title: "The token is for another room"},
 	{err: errCreator, status: 403, slug: "may-not-create", title: "You are not allowed to create rooms"},

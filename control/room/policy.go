@@ -41,6 +41,7 @@ type Policy struct {
 	Questions       QuestionPolicy `json:"questions,omitempty" enum:"off,manual,automatic" doc:"Whether listeners can write questions, and whether a host must approve them. If omitted, it is manual in the mode qa and off otherwise." example:"manual"`
 	Participation   Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. If omitted, everyone may." example:"established"`
 	NewGuestMinutes int            `json:"newGuestMinutes,omitempty" doc:"For how many minutes a guest's identity counts as new. If omitted, it is 10." example:"10"`
+	Quality         Quality        `json:"quality,omitempty" enum:"economy,standard,studio" doc:"The audio quality. If omitted, it is the operator's default. The operator's ceiling can lower it." example:"economy"`
 }
 
 // Asking says who may ask to speak.
@@ -99,6 +100,7 @@ type PolicyEdit struct {
 	Questions       *QuestionPolicy
 	Participation   *Participation
 	NewGuestMinutes *int
+	Quality         *Quality
 }
 
 func (p Policy) with(e PolicyEdit) Policy {
@@ -118,6 +120,7 @@ func (p Policy) with(e PolicyEdit) Policy {
 	set(&p.Questions, e.Questions)
 	set(&p.Participation, e.Participation)
 	set(&p.NewGuestMinutes, e.NewGuestMinutes)
+	set(&p.Quality, e.Quality)
 	return p
 }
 
@@ -197,5 +200,5 @@ func (p Policy) check() error {
 	default:
 		return fmt.Errorf("policy.sanction: %w: must be mute, remove or ban", ErrInvalid)
 	}
-	return p.checkAudience()
+	return cmp.Or(p.checkAudience(), p.Quality.check())
 }

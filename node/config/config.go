@@ -328,6 +328,12 @@ type Rooms struct {
 	// Visibility (rooms.visibility) is the visibility of new rooms that do not specify one: public (listed), unlisted
 	// (open to anyone with the link) or private (open only to admitted users). Default: public.
 	Visibility string `yaml:"visibility" help:"default visibility of new rooms: public, unlisted or private" example:"private"`
+	// Quality (rooms.quality) is the audio quality of rooms that do not set one: economy, standard or studio. Use the same
+	// value on all nodes. Default: standard, or rooms.quality_max if that is lower.
+	Quality string `yaml:"quality" help:"default audio quality of rooms: economy, standard or studio" example:"economy"`
+	// QualityMax (rooms.quality_max) is the highest audio quality of any room. Below studio, it also limits music mode and
+	// encoders. Use the same value on all nodes. Default: studio.
+	QualityMax string `yaml:"quality_max" help:"highest audio quality of rooms: economy, standard or studio" example:"standard"`
 }
 
 // Rate is a rate limit with a burst size, such as "5/s burst 200".

@@ -3,6 +3,8 @@ package media
 import (
 	"bytes"
 	"context"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -206,4 +208,17 @@ func (m *microphone) reported(now time.Time, p rtp.Packet) {
 	if middle, ok := p.Sent(); ok {
 		m.report, m.reportReceived = middle, now
 	}
+}
+
+// WithBitrates returns a publisher's answer that asks for a bitrate for speech (RFC 7587 §6.1), and tells the web client its
+// bitrate in music mode. A bitrate of 0 is left to the sender.
+func WithBitrates(answer string, speech, music int) string {
+	format := opusFormat
+	if speech > 0 {
+		format += ";maxaveragebitrate=" + strconv.Itoa(speech)
+	}
+	if music > 0 {
+		format += ";x-music-bitrate=" + strconv.Itoa(music)
+	}
+	return strings.ReplaceAll(answer, opusFormat, format)
 }

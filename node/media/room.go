@@ -30,6 +30,7 @@ type Room struct {
 	seats     []*seats      // by shard
 	listeners atomic.Int32  // sessions
 	speakers  atomic.Int32  // who are mixed here
+	framesMin atomic.Int32  // see SetFramesMin
 	changes   atomic.Uint32 // counts changes after which sessions may take another rendition
 
 	mu      sync.Mutex     // guards what follows
@@ -93,6 +94,9 @@ const speakerCost = 30
 // Mixes sets how many speakers this node mixes for the room. It may be called at any time.
 func (r *Room) Mixes(speakers int) { r.speakers.Store(int32(speakers)) }
 
+// SetFramesMin sets the least number of frames in a packet, up to egress.MergeMax. It may be called at any time.
+func (r *Room) SetFramesMin(frames int) { r.framesMin.Store(int32(frames)) }
+
 // size is the room's cost for this node, in listeners.
 func (r *Room) size() int { return int(r.listeners.Load() + speakerCost*r.speakers.Load()) }
 
@@ -121,7 +125,7 @@ func (r *Room) Program(now time.Time, p *egress.Packet) {
 	if !r.newer.has() || int16(p.Sequence-r.newer.sequence) > 0 {
 		r.newer.set(recipients{}, now, p)
 	}
-	if frames := max(framesFor(r.size(), r.frames), int(r.server.frames.Load())); frames != r.frames {
+	if frames := max(framesFor(r.size(), r.frames), int(r.server.frames.Load()), int(r.framesMin.Load())); frames != r.frames {
 		r.frames = frames
 		r.changes.Add(1)
 	}

@@ -42,13 +42,13 @@ func requestOf(ctx context.Context, t access.Transport, c token.Claims) access.R
 
 // register adds a session to the registry of open access, which closes it when it loses access. state is the state that
 // admitted it. The caller must not hold r.mu, and must close the lease when the session has ended.
-func (r *server) register(state *room.State, q access.Request, s closer) (*access.Lease, error) {
+func (r *server) register(state *room.State, q access.Request, a admission, s closer) (*access.Lease, error) {
 	u := q.Claims.User
 	q.Rule = func(state *room.State) error {
 		switch {
 		case state.Phase == room.Ended:
 			return room.ErrEnded
-		case !state.CanHear(u): // the user is no longer backstage
+		case !a.allows(state, u): // the user is no longer backstage
 			return room.ErrNotLive
 		}
 		return nil

@@ -28,9 +28,10 @@ func newAudience(floor *delivery) *audience {
 	return a
 }
 
-// with and without return a modified copy of a list.
+// with and without return a modified list, and do not change what readers of the old one see. with must receive the newest
+// list, because it appends in place: a copy for each join would make a large room's joins quadratic.
 func with[T comparable](list *[]T, p T) *[]T {
-	grown := append(slices.Clip(*list), p)
+	grown := append(*list, p)
 	return &grown
 }
 

@@ -20,6 +20,7 @@ type delivery struct {
 	metrics  *metrics.Set
 	fan      *media.Room           // for WebRTC sessions
 	plain    *httpstream.Broadcast // for plain HTTP players
+	unpadded *httpstream.Broadcast // for those that ask for no padding
 	taps     *tapWorker            // nil except for the floor
 	enforced *enforcement
 	rewind   rewindBuffer
@@ -91,6 +92,7 @@ func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame
 	d.fan.Program(now, &d.packet)
 	d.rewind.push(now, &d.packet)
 	d.plain.Program(now, &d.packet)
+	d.unpadded.Program(now, &d.packet)
 	if d.taps != nil {
 		d.taps.program(now, &d.packet)
 	}

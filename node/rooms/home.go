@@ -115,6 +115,16 @@ func (h *home) set(sources []desired.Pull, languages []string, other *desired.Pu
 	h.updateSubscriptions()
 }
 
+// setEncoding sets the bitrates of the floor and of the channels.
+func (h *home) setEncoding(e room.Encoding) {
+	h.mixMu.Lock()
+	defer h.mixMu.Unlock()
+	h.mixer.SetBitrates(e.Mix, e.ForwardMax)
+	for _, c := range h.channels {
+		c.mixer.SetBitrates(e.Mix, e.ForwardMax)
+	}
+}
+
 // talkCountSpeakersMin is the number of speakers from which a home mixes even if the program has no subscribers, in
 // order to count each speaker's talk time.
 const talkCountSpeakersMin = 2

@@ -45,10 +45,16 @@ func (r *server) checkListenable(ctx context.Context) error {
 	return r.checkPartition("")
 }
 
-// Listen opens a room's program as an HTTP stream. language selects an interpretation channel, and may be empty. The
+// StreamOptions selects an HTTP stream of a room.
+type StreamOptions struct {
+	Language string // the interpretation channel; empty: the floor
+	Unpadded bool
+}
+
+// Listen opens a room's program as an HTTP stream. The
 // stream counts towards the attendance of the holder in q, and ends when they lose access. For every other purpose, it is
 // anonymous.
-func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string, q access.Request) (*httpstream.Stream, error) {
+func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, o StreamOptions, q access.Request) (*httpstream.Stream, error) {
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
 	}
@@ -59,7 +65,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string,
 		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
 	}
 	r := rs.hold(id)
-	s, err := rs.joinStream(ctx, r, language, q)
+	s, err := rs.joinStream(ctx, r, o, q)
 	if err != nil {
 		rs.release(r)
 		rs.sessions.players.Add(-1)
@@ -69,15 +75,19 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, language string,
 }
 
 // joinStream adds an HTTP stream player to the room's audience until its stream ends.
-func (rs *Rooms) joinStream(ctx context.Context, r *server, language string, q access.Request) (*httpstream.Stream, error) {
+func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q access.Request) (*httpstream.Stream, error) {
 	if err := r.checkListenable(ctx); err != nil {
 		return nil, err
 	}
-	d, err := rs.deliveryFor(ctx, r, language)
+	d, err := rs.deliveryFor(ctx, r, o.Language)
 	if err != nil {
 		return nil, err
 	}
-	s := d.plain.Player()
+	broadcast := d.plain
+	if o.Unpadded {
+		broadcast = d.unpadded
+	}
+	s := broadcast.Player()
 	p := newPlayer("", "", s, d)
 	if !q.Visitor.Inspecting {
 		p.bearer = bearer{q.Claims.User, q.Claims.Name}

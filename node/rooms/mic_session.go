@@ -15,6 +15,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
+	"rotunda/node/media"
 	"rotunda/node/media/whip"
 )
 
@@ -40,7 +41,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	if err != nil {
 		return nil, "", err
 	}
-	lease, err := r.register(state, requestOf(ctx, access.WHIP, q.Claims), s)
+	lease, err := r.register(state, requestOf(ctx, access.WHIP, q.Claims), admission{}, s)
 	if err != nil {
 		s.Close()
 		return nil, "", err
@@ -59,7 +60,8 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 		}
 	}
 	rs.runMic(r, m, actor, cmd, !q.Muted && unmutesAtStart(state, m.user))
-	return s, answer, nil
+	encoding := rs.cfg.Quality.Encoding(state.Details.Policy.Quality)
+	return s, media.WithBitrates(answer, encoding.Speech, encoding.Music), nil
 }
 
 // checkMicRole returns an error if a token's role does not allow a microphone.

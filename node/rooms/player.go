@@ -24,6 +24,7 @@ type programReceiver interface{ Hear(program bool) }
 type player struct {
 	user     rotunda.UserID // empty for an anonymous listener, who receives the program
 	name     string         // from the token
+	waits    bool           // see admission
 	bot      bool           // the session is an audio socket, or its token has the claim "bot"; set by join
 	lease    *access.Lease  // set by join
 	bearer   bearer         // of an HTTP stream; zero if its request had no token

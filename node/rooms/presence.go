@@ -247,6 +247,8 @@ func (r *server) report(now time.Time) {
 	if r.state.Phase == room.Live {
 		r.tally.attend(connected)
 		r.tally.attend(slices.Collect(maps.Keys(r.mics)))
+	} else { // sessions that wait for the start are not listeners yet
+		connected = slices.DeleteFunc(connected, func(u rotunda.UserID) bool { return !r.state.CanHear(u) })
 	}
 	guests := slices.DeleteFunc(connected, func(u rotunda.UserID) bool { return u == r.state.Host })
 	unlisted := func(u rotunda.UserID) bool { return onStage(u) || r.listedAsBot(u) }

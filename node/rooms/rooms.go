@@ -73,6 +73,7 @@ type Config struct {
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
 	Players   func() int // returns the limit on open HTTP streams and audio sockets
 
+	Quality      room.QualityLimits
 	SocketLimits func() SocketLimits
 	// BotsShown reports whether every live node shows which bots receive separate voices; nil: they do.
 	BotsShown func() bool

@@ -285,8 +285,13 @@ func (r *server) mix(d desired.Duties) {
 	}
 	r.record()
 	r.audience.floor.fan.Mixes(d.Talkers())
+	encoding := r.cfg.Quality.Encoding(r.state.Details.Policy.Quality)
+	for _, d := range *r.audience.deliveries.Load() {
+		d.fan.SetFramesMin(encoding.Frames)
+	}
 	if r.home != nil {
 		r.home.set(d.Mix, r.state.Interpretation.Languages, d.Watch)
+		r.home.setEncoding(encoding)
 		if d.Home {
 			r.home.promote()
 		}

@@ -46,7 +46,7 @@ func (rs *Rooms) Sessions() Sessions {
 
 // openIn opens a session in r. The session releases r when it ends.
 func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, q.Kind == whip.Play); err != nil {
+	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, admission{listens: q.Kind == whip.Play, waits: q.Wait}); err != nil {
 		return nil, "", err
 	}
 	if q.Kind == whip.Publish {
@@ -55,12 +55,22 @@ func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Se
 	return rs.openPlayer(ctx, r, q)
 }
 
+// admission describes a session that is to be admitted.
+type admission struct {
+	listens bool // it receives audio
+	waits   bool // it may be open before the room starts, and receives nothing until then
+}
+
+// allows reports whether the room's phase allows u to have the session.
+func (a admission) allows(state *room.State, u rotunda.UserID) bool {
+	return state.CanHear(u) || a.waits && state.Phase == room.Scheduled
+}
+
 // admit returns nil if a user may open a session in r, and records their arrival. u is empty for an anonymous listener.
-// listens is set if the session receives audio.
-func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass string, listens bool) error {
+func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass string, a admission) error {
 	state, err := r.decide(ctx, func(state *room.State) error {
 		switch {
-		case !state.CanHear(u):
+		case !a.allows(state, u):
 			return room.ErrNotLive
 		case rs.cfg.Control.Barred(state.Host, u):
 			return room.ErrBanned
@@ -73,7 +83,7 @@ func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass st
 	if err != nil {
 		return err
 	}
-	if listens || state.CanSpeak(u) {
+	if a.listens || state.CanSpeak(u) {
 		if err := r.checkPartition(u); err != nil {
 			return err
 		}
@@ -110,7 +120,7 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 		s.SaveData()
 	}
 	p := newPlayer(q.Claims.User, q.Claims.Name, s, d)
-	p.silentJoin = q.Probe
+	p.silentJoin, p.waits = q.Probe, q.Wait
 	if err := r.join(p, requestOf(ctx, access.WHEP, q.Claims)); err != nil {
 		s.Close()
 		return nil, "", err
@@ -137,7 +147,7 @@ func (r *server) join(p *player, q access.Request) (err error) {
 	state := r.state
 	r.mu.Unlock()
 	p.bot = p.tap != nil || q.Claims.Bot
-	if p.lease, err = r.register(state, q, p.session); err != nil {
+	if p.lease, err = r.register(state, q, admission{waits: p.waits}, p.session); err != nil {
 		return err
 	}
 	if err = r.addPlayer(p, q.Visitor.Inspecting || p.internal()); err != nil {

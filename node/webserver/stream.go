@@ -10,6 +10,7 @@ import (
 	"rotunda/node/drain"
 	"rotunda/node/media/httpstream"
 	"rotunda/node/media/whip"
+	"rotunda/node/rooms"
 )
 
 // serveStream serves a room's program as an endless Ogg Opus stream. The listener is anonymous: a token counts only towards
@@ -24,7 +25,8 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 		httpstream.SetHeaders(w.Header())
 		return
 	}
-	stream, err := s.openStream(r, id, language)
+	options := rooms.StreamOptions{Language: language, Unpadded: whip.IsSet(r.URL.Query(), "unpadded")}
+	stream, err := s.openStream(r, id, options)
 	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(r) {
 		if base := Elsewhere(s.API.Router, err, id); base != "" {
 			http.Redirect(w, r, whip.Onwards(base, r), http.StatusTemporaryRedirect)
@@ -36,12 +38,16 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	whip.CountMove(s.Metrics, r)
-	stream.Serve(r.Context(), w, httpstream.KindOf(r))
+	kind := httpstream.KindOf(r)
+	if options.Unpadded {
+		kind = httpstream.Plain
+	}
+	stream.Serve(r.Context(), w, kind)
 }
 
 // openStream opens the stream. If the request has a valid token for the room, in its header or its query, the stream
 // belongs to that user, as [rooms.Rooms.Listen] describes.
-func (s *server) openStream(r *http.Request, id rotunda.RoomID, language string) (*httpstream.Stream, error) {
+func (s *server) openStream(r *http.Request, id rotunda.RoomID, o rooms.StreamOptions) (*httpstream.Stream, error) {
 	if s.Draining() {
 		return nil, drain.ErrDraining
 	}
@@ -53,5 +59,5 @@ func (s *server) openStream(r *http.Request, id rotunda.RoomID, language string)
 	if c, err := s.API.Authenticate(r); err == nil && c.For(id) == nil {
 		h.Claims = c
 	}
-	return s.Rooms.Listen(r.Context(), id, language, access.Request{Holder: h})
+	return s.Rooms.Listen(r.Context(), id, o, access.Request{Holder: h})
 }

@@ -46,6 +46,7 @@ type Codecs struct {
 // Options are the mixer's settings; the zero value is the default.
 type Options struct {
 	Bitrate     int           // of the program, bit/s; 0 means 32,000
+	ForwardMax  int           // the highest mean bitrate of a speaker that is forwarded, bit/s; 0 means 200,000
 	LossPercent int           // loss that its in-band error correction is sized for; 0 means 10, negative: no error correction
 	Complexity  int           // how hard the encoder tries, 1 to 10; 0 means 2: more costs a tenth of the mixing for what measures the same
 	Threshold   uint8         // level in -dBov up to which a speaker is heard; 0 means 55
@@ -57,6 +58,9 @@ type Options struct {
 func (o Options) filled() Options {
 	if o.Bitrate == 0 {
 		o.Bitrate = 32000
+	}
+	if o.ForwardMax == 0 {
+		o.ForwardMax = forwardBitrateMax
 	}
 	if o.LossPercent == 0 {
 		o.LossPercent = 10
@@ -226,7 +230,7 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 	s := m.speakers[i]
 	level := m.levelOf(s, f)
 	s.noise.observe(f.Payload, level)
-	plain := s.arriving.observe(f.Payload, level)
+	plain := s.arriving.observe(f.Payload, level, m.opt.ForwardMax)
 	if m.solo.speaker == s && plain {
 		m.forward(now, s, f, level)
 		return

@@ -101,3 +101,12 @@ func (m *Mixer) listSpeakers(to *rotunda.Sources) {
 		to.Add(s.ssrc)
 	}
 }
+
+// SetBitrates changes Options.Bitrate and Options.ForwardMax.
+func (m *Mixer) SetBitrates(bitrate, forwardMax int) {
+	before := m.opt.Bitrate
+	m.opt.Bitrate, m.opt.ForwardMax = bitrate, forwardMax
+	if m.opt = m.opt.filled(); m.opt.Bitrate != before {
+		m.enc = nil // the next frame gets a new one
+	}
+}

@@ -16,9 +16,12 @@ const (
 	primePackets = 3
 	// sizeWeight is the weight of the newest packet in the running mean of packet sizes.
 	sizeWeight = 1. / 16
-	// forwardBitrateMax is the highest mean bitrate, in bit/s, that is forwarded. It allows stereo music at 128 kbit/s
+	// forwardBitrateMax is the default of Options.ForwardMax. It allows stereo music at 128 kbit/s
 	// and the default of OBS. Higher rates are re-encoded to protect listeners on slow networks.
 	forwardBitrateMax = 200_000
+	// oversizedFor is the number of packets for which a speaker is re-encoded after exceeding Options.ForwardMax. Otherwise
+	// every pause would lower the mean, and every sentence would start with a switch from forwarding to mixing.
+	oversizedFor = 500
 	// pauseMax is how long a speaker may send no packet before they count as muted. During a pause, Opus DTX sends a
 	// packet every 400 ms.
 	pauseMax = time.Second
@@ -75,6 +78,7 @@ type solo struct {
 // packets as they are played.
 type packetStats struct {
 	meanSize  float64 // running mean, in bytes
+	oversized int     // the number of further packets that must be re-encoded
 	level     uint8   // level of the last packet, in -dBov
 	previous  uint8   // level of the packet before it
 	paused    bool    // the last packet was empty or a comfort noise update
@@ -82,7 +86,7 @@ type packetStats struct {
 }
 
 // observe updates the statistics with a packet, and reports whether the packet can be forwarded without re-encoding.
-func (p *packetStats) observe(payload []byte, level uint8) bool {
+func (p *packetStats) observe(payload []byte, level uint8, bitrateMax int) bool {
 	info, err := packet.Parse(payload)
 	// The isolated packets that Opus DTX sends during a pause must not count as speech.
 	p.dtxUpdate = !info.Empty && p.paused && !p.dtxUpdate && level > onsetLevel
@@ -90,7 +94,12 @@ func (p *packetStats) observe(payload []byte, level uint8) bool {
 	p.previous, p.level = p.level, level
 	p.meanSize += (float64(len(payload)) - p.meanSize) * sizeWeight
 	const perSecond = rotunda.ClockRate / window
-	return err == nil && info.Ticks() == window && p.meanSize <= forwardBitrateMax/8/perSecond
+	if p.meanSize*8*perSecond > float64(bitrateMax) {
+		p.oversized = oversizedFor
+	} else if p.oversized > 0 && !p.paused {
+		p.oversized--
+	}
+	return err == nil && info.Ticks() == window && p.oversized == 0
 }
 
 // startsSolo reports whether the mixer should start to forward the speaker s, whose packet with the given level has
@@ -107,7 +116,7 @@ func (m *Mixer) startsSolo(s *speaker, level uint8) bool {
 // trySolo starts to forward the speaker s, beginning with the given packet from the jitter buffer, if maySwitchToSolo
 // allows that. It reports whether it switched.
 func (m *Mixer) trySolo(now time.Time, s *speaker, it jitter.Item) bool {
-	if it.Kind != jitter.Play || !s.playing.observe(it.Payload, it.Level) || !m.mayForward(now, s) || !m.maySwitchToSolo(s, it) {
+	if it.Kind != jitter.Play || !s.playing.observe(it.Payload, it.Level, m.opt.ForwardMax) || !m.mayForward(now, s) || !m.maySwitchToSolo(s, it) {
 		return false
 	}
 	m.forwardFrom(now, s, it)

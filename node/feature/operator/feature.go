@@ -17,6 +17,7 @@ import (
 	"rotunda/node/feature"
 	"rotunda/node/media/httpstream"
 	"rotunda/node/membership"
+	"rotunda/node/rooms"
 )
 
 // Feature serves the routes below /v1/operator for reports, bans, nodes, live rooms and the audit log.
@@ -40,7 +41,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		if h.Drain.Draining() {
 			return nil, drain.ErrDraining
 		}
-		s, err := h.Rooms.Listen(ctx, id, "", q)
+		s, err := h.Rooms.Listen(ctx, id, rooms.StreamOptions{}, q)
 		return func(w http.ResponseWriter, r *http.Request) { s.Serve(r.Context(), w, httpstream.KindOf(r)) }, err
 	}
 	calls := peercall.Table{peercall.Report: a.collector.serveReport}

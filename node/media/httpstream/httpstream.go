@@ -89,6 +89,13 @@ func New(m *metrics.Set) *Broadcast {
 	return &Broadcast{metrics: m, newest: none, recent: none}
 }
 
+// NewUnpadded is like New, but the stream has only the program's own bytes. Players that buffer by bytes start much later.
+func NewUnpadded(m *metrics.Set) *Broadcast {
+	b := New(m)
+	b.timeline.unpadded = true
+	return b
+}
+
 // Program adds the next packet of the room's program. It copies p and never blocks.
 func (b *Broadcast) Program(now time.Time, p *egress.Packet) {
 	b.mu.Lock()
@@ -104,7 +111,11 @@ func (b *Broadcast) join() (g *group, recent *chunk) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.headers == nil {
-		b.timeline.pages = opus.NewPages(rand.Uint32(), headerPadding)
+		padding := headerPadding
+		if b.timeline.unpadded {
+			padding = 0
+		}
+		b.timeline.pages = opus.NewPages(rand.Uint32(), padding)
 		b.headers = b.timeline.pages.Headers()
 	}
 	if b.players++; b.players == 1 {

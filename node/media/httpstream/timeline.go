@@ -30,20 +30,21 @@ const (
 )
 
 // silencePacket is an Opus packet with 20 ms of digital silence.
-var silencePacket = packet.Pad(nil, []byte{0xf8, 0xff, 0xfe}, packetMin)
+var silencePacket = []byte{0xf8, 0xff, 0xfe}
 
 // timeline turns a program's packets into Ogg pages. The output advances in real time: when no packets arrive, it is
 // filled with silence. A timeline does no I/O and reads no clock.
 type timeline struct {
-	pages   *opus.Pages
-	began   time.Time
-	ticks   int64  // ticks of audio written since began
-	known   bool   // a packet has arrived since began
-	next    uint32 // timestamp that follows the newest packet
-	silence int64  // ticks of silence written since the newest packet
-	toc     byte   // TOC byte of the newest packet
-	dtx     bool   // the newest packet was DTX, so empty frames continue its comfort noise
-	buf     []byte
+	pages    *opus.Pages
+	unpadded bool
+	began    time.Time
+	ticks    int64  // ticks of audio written since began
+	known    bool   // a packet has arrived since began
+	next     uint32 // timestamp that follows the newest packet
+	silence  int64  // ticks of silence written since the newest packet
+	toc      byte   // TOC byte of the newest packet
+	dtx      bool   // the newest packet was DTX, so empty frames continue its comfort noise
+	buf      []byte
 }
 
 // ahead returns how far the written audio is ahead of the clock.
@@ -76,8 +77,7 @@ func (t *timeline) add(now time.Time, timestamp uint32, payload []byte) bool {
 		return false
 	}
 	t.toc, t.dtx = payload[0], len(payload) <= 2
-	t.buf = packet.Pad(t.buf[:0], payload, packetMin*info.Ticks()/rotunda.FrameTicks)
-	t.put(t.buf, info.Ticks())
+	t.put(payload, info.Ticks())
 	return true
 }
 
@@ -85,14 +85,8 @@ func (t *timeline) add(now time.Time, timestamp uint32, payload []byte) bool {
 func (t *timeline) conceal(now time.Time, missing int64) {
 	info, _ := packet.Parse([]byte{t.toc &^ 3}) // a lone TOC byte is always a valid packet
 	for n := int64(info.FrameTicks); missing >= n && t.ahead(now) < aheadMax; missing -= n {
-		t.put(t.empty(info.FrameTicks), info.FrameTicks)
+		t.put([]byte{t.toc &^ 3}, info.FrameTicks)
 	}
-}
-
-// empty returns a packet with one zero-length frame.
-func (t *timeline) empty(ticks int) []byte {
-	t.buf = packet.Pad(t.buf[:0], []byte{t.toc &^ 3}, packetMin*ticks/rotunda.FrameTicks)
-	return t.buf
 }
 
 // writeSilence writes up to ticks of silence and returns how many ticks it wrote. It stops early if the stream would
@@ -101,15 +95,21 @@ func (t *timeline) writeSilence(now time.Time, ticks int64, ahead time.Duration)
 	for ; written <= ticks-rotunda.FrameTicks && t.ahead(now)+rotunda.FrameDuration <= ahead; written += rotunda.FrameTicks {
 		b := silencePacket
 		if info, _ := packet.Parse([]byte{t.toc &^ 3}); t.dtx && info.FrameTicks == rotunda.FrameTicks {
-			b = t.empty(rotunda.FrameTicks)
+			b = []byte{t.toc &^ 3}
 		}
 		t.put(b, rotunda.FrameTicks)
 	}
 	return written
 }
 
+// put pads a packet and appends it.
 func (t *timeline) put(b []byte, ticks int) {
-	t.pages.Add(b, ticks)
+	size := packetMin * ticks / rotunda.FrameTicks
+	if t.unpadded {
+		size = 0
+	}
+	t.buf = packet.Pad(t.buf[:0], b, size)
+	t.pages.Add(t.buf, ticks)
 	t.ticks += int64(ticks)
 }
 
@@ -120,4 +120,6 @@ func (t *timeline) cut(now time.Time) (pages []byte, packets int) {
 }
 
 // begin restarts the timeline after a period without listeners.
-func (t *timeline) begin(now time.Time) { *t = timeline{pages: t.pages, began: now} }
+func (t *timeline) begin(now time.Time) {
+	*t = timeline{pages: t.pages, unpadded: t.unpadded, began: now}
+}

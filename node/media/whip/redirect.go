@@ -32,7 +32,7 @@ const Moved = "moved"
 // MustStay reports whether a request must be served or refused here: the client is pinned, or another node has already redirected it.
 func MustStay(r *http.Request) bool {
 	query := r.URL.Query()
-	return query.Has(sentOn) || isSet(query, "pin")
+	return query.Has(sentOn) || IsSet(query, "pin")
 }
 
 // saveData is the parameter for Request.SaveData.
@@ -41,8 +41,8 @@ const saveData = "save-data"
 // LanguageParameter is the query parameter that selects an interpretation channel.
 const LanguageParameter = "lang"
 
-// isSet reports whether a Boolean parameter is present with any value other than "false" and "0".
-func isSet(query url.Values, name string) bool {
+// IsSet reports whether a Boolean parameter is present with any value other than "false" and "0".
+func IsSet(query url.Values, name string) bool {
 	return query.Has(name) && !strings.EqualFold(query.Get(name), "false") && query.Get(name) != "0"
 }
 
@@ -65,7 +65,7 @@ func onwards(r *http.Request) string {
 			query += "&" + name + "=" + url.QueryEscape(value)
 		}
 	}
-	if isSet(r.URL.Query(), saveData) {
+	if IsSet(r.URL.Query(), saveData) {
 		query += "&" + saveData
 	}
 	return query

@@ -47,6 +47,7 @@ type Request struct {
 	Pass     string       // the parameter "pass", unchecked: proves to a locked room that the user was in it
 	Muted    bool         // the publisher has its own mute button and starts muted
 	SaveData bool         // the listener asks for the low-bitrate rendition
+	Wait     bool         // the listener wants to connect before the room starts
 	Probe    bool         // the client is a monitor, whose joins do not count in the metrics
 	Language string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
 	// Replaces is the name of the session that a publisher reconnects from, not yet validated. It is empty for a new device.
@@ -186,7 +187,7 @@ func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 	case http.MethodPost:
 		counted := &statusWriter{ResponseWriter: w}
 		h.open(counted, r, kind)
-		if counted.status != http.StatusCreated && !isSet(r.URL.Query(), ProbeParameter) { // a session counts when it connects, or fails to
+		if counted.status != http.StatusCreated && !IsSet(r.URL.Query(), ProbeParameter) { // a session counts when it connects, or fails to
 			h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
 		}
 		h.refused(counted, r, kind)
@@ -295,8 +296,8 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 		return
 	}
 	session, answer, err := h.Open(r.Context(), Request{
-		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: isSet(r.URL.Query(), saveData),
-		Probe: isSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
+		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: IsSet(r.URL.Query(), saveData),
+		Wait: kind == Play && IsSet(r.URL.Query(), "wait"), Probe: IsSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
 		Replaces: r.URL.Query().Get(ReplacesParameter), Named: func(name string) { w.Header().Set(SessionHeader, name) },
 	})
 	if err != nil {
@@ -324,7 +325,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 // other people's pages have no button that would open the microphone in the room.
 func (h *handler) beginsMuted(r *http.Request) bool {
 	if q := r.URL.Query(); q.Has("muted") {
-		return isSet(q, "muted")
+		return IsSet(q, "muted")
 	}
 	origin := r.Header.Get("Origin")
 	return origin != "" && h.Page != nil && h.Page(origin)
