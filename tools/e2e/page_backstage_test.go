@@ -32,6 +32,7 @@ func TestPageSoundCheck(t *testing.T) {
 	const key = "a-key-for-the-link-for-speakers"
 	host.call("PUT", "/v1/rooms/"+room+"/speaker-link", `{"key":"`+key+`"}`, http.StatusOK, nil)
 
+	cyd.watchConnections()
 	cyd.open(mesh.urls[0] + "/r/" + room + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.look("scheduled-listener")
@@ -48,7 +49,9 @@ func TestPageSoundCheck(t *testing.T) {
 	ada.doesNotSee("You are live")
 	ada.until("has no link that would close her microphone", `!document.querySelector('main a[href^="/u/"]')`, patience)
 	ada.sees("Waiting for the start: 1")
+	cyd.until("is connected before the start", `window.testPeers[0]?.connectionState === "connected"`, patience)
 	cyd.hearsNothing()
+	cyd.sees("You will hear the room when it starts.")
 	cyd.screen("backstage-waiting")
 	ada.screen("backstage")
 	layout.checkDialog("backstage")
@@ -72,9 +75,44 @@ func TestPageSoundCheck(t *testing.T) {
 	bob.picture("backstage-live")
 	cyd.hears(adasVoice, false)
 	cyd.hears(bobsVoice, false)
+	cyd.until("is live on the same connection", phase("live")+` && window.testPeers.length === 1`, patience)
 	bob.sees("You are live")
 	bob.hears(adasVoice, true)
 	cyd.noErrors()
+}
+
+// watchConnections collects the WebRTC connections of the next pages in window.testPeers.
+func (p *page) watchConnections() {
+	p.t.Helper()
+	p.first(`window.testPeers = [];
+		window.RTCPeerConnection = class extends RTCPeerConnection { constructor(...a) { super(...a); window.testPeers.push(this); } }`)
+}
+
+// TestPageAudioQuality changes a live room's quality, and checks the bitrate that the host's browser then sends.
+func TestPageAudioQuality(t *testing.T) {
+	mesh := sharedNode(t)
+	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
+	ada.watchConnections()
+	link := ada.opensRoom(mesh.urls[0], "Thrift")
+	ada.speaksUp()
+	bob.open(mesh.urls[0] + link + "?raw")
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.hears(adasVoice, true)
+	ada.run(`(setInterval(async () => {
+		const peer = window.testPeers.findLast((c) => c.connectionState === "connected" && c.getSenders().some((s) => s.track));
+		window.testTarget = [...(await peer?.getStats())?.values() ?? []].find((s) => s.type === "outbound-rtp")?.targetBitrate;
+	}, 100), true)`)
+	ada.press("More")
+	ada.press("Room settings")
+	for quality, bitrate := range map[string]int{"economy": 16_000, "studio": 64_000} {
+		ada.choose("Audio quality", quality)
+		ada.until("sends at the bitrate of "+quality, fmt.Sprintf(`window.testTarget === %d`, bitrate), patience)
+		bob.hears(adasVoice, true)
+	}
+	ada.picture("audio-quality")
+	ada.noErrors()
+	bob.noErrors()
 }
 
 // expects watches for text that appears only briefly. The returned function waits until it has appeared.

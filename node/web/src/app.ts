@@ -50,7 +50,7 @@ export interface AppState {
   announcement: string;
   language: Language; // of all that is said; whoever shows words draws again when it changes
   visit: number; // changes when the user becomes known after a screen has loaded, which then loads again
-  handoff: { from: string; to: string } | null; // an ended room whose host sends its listeners to another
+  handoff: { from: string; to: string; listeners: number } | null; // an ended room whose host sends its listeners to another
   created: string | null; // a room this person opened just now, to be entered without another tap
 }
 
@@ -118,7 +118,7 @@ export class App {
     });
     rememberLanguage(entered, room);
     entered.on("news", (news) => {
-      if (news.is === "ended" && news.next && entered.shown.value.joined) this.state.set({ handoff: { from: room, to: news.next } });
+      if (news.is === "ended" && news.next && entered.shown.value.joined) this.state.set({ handoff: { from: room, to: news.next, listeners: entered.presence.value.listeners } });
       this.background.news(news);
     });
     entered.on("error", (error) => this.trouble(error));

@@ -33,7 +33,7 @@ function Page(): JSX.Element {
 }
 
 /** Handoff loads the offer to continue in another room. */
-function Handoff(props: { from: string; to: string }): JSX.Element | null {
+function Handoff(props: { from: string; to: string; listeners: number }): JSX.Element | null {
   const part = useLater(true, () => import("./ui/room/handoff-offer.tsx"));
   return part && <part.HandoffOffer {...props} />;
 }

@@ -129,6 +129,8 @@ describe("api", () => {
 test("music is sent in stereo, at up to 128 kbit/s and without pauses", () => {
   const answer = "a=rtpmap:111 opus/48000/2\r\na=fmtp:111 minptime=10;useinbandfec=1;usedtx=1\r\na=ptime:20\r\n";
   assert.equal(asMusic(answer), answer.replace("usedtx=1", "stereo=1;maxaveragebitrate=128000"));
+  const limited = answer.replace("usedtx=1", "maxaveragebitrate=16000;x-music-bitrate=48000");
+  assert.equal(asMusic(limited), answer.replace("usedtx=1", "x-music-bitrate=48000;stereo=1;maxaveragebitrate=48000"));
 });
 
 test("whoever has to wait is told so, and gets in by themselves", async (t) => {

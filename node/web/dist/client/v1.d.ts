@@ -388,6 +388,7 @@ export interface View {
         requests?: Asking;
         reactions?: "everyone" | "stage" | "nobody";
         turnSeconds?: number;
+        quality?: AudioQuality;
     } & AudiencePolicy;
     askers?: string[];
     startsAt?: string | null;
@@ -709,6 +710,8 @@ export interface Removal {
 }
 /** Who may ask to speak. */
 export type Asking = "everyone" | "list" | "invited" | "closed";
+/** AudioQuality selects the bitrate of a room's audio. */
+export type AudioQuality = "economy" | "standard" | "studio";
 /** The schedule of a recurring room. */
 export interface Repeat {
     rule: RepeatRule;
@@ -848,6 +851,7 @@ export interface RoomDetails {
     policy?: {
         requests?: Asking;
         turnSeconds?: number;
+        quality?: AudioQuality;
     } & AudiencePolicy;
     regions?: string[];
     visibility?: Visibility;

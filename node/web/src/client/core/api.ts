@@ -7,7 +7,7 @@ import type { Relay } from "./relays.ts";
 import { relaysOf } from "./relays.ts";
 import type { Schema } from "./schema.ts";
 import type { Trust } from "./trust.ts";
-import type { Asking, Repeat, View, Visibility } from "./view.ts";
+import type { Asking, AudioQuality, Repeat, View, Visibility } from "./view.ts";
 import { asView } from "./view.ts";
 import { Writes } from "./writes.ts";
 
@@ -68,7 +68,7 @@ export interface RoomDetails {
   startsAt?: string;
   repeat?: Pick<Repeat, "rule" | "timeZone">; // only for a new room
   askers?: string[];
-  policy?: { requests?: Asking; turnSeconds?: number } & AudiencePolicy;
+  policy?: { requests?: Asking; turnSeconds?: number; quality?: AudioQuality } & AudiencePolicy;
   regions?: string[];
   visibility?: Visibility; // only for a new room
   admission?: Omit<AdmissionEdit, "visibility">; // only for a new private room
@@ -216,8 +216,8 @@ export class Api {
    * moved says why a listener comes from another node. language selects an interpretation channel. replaces names the
    * session from which a microphone reconnects.
    */
-  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = "", replaces = ""): Promise<Offered> {
-    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data", language && `lang=${language}`].filter(Boolean).join("&");
+  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = "", replaces = "", wait = false): Promise<Offered> {
+    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data", wait && "wait", language && `lang=${language}`].filter(Boolean).join("&");
     const path = withParameter(`${roomPath(room)}/${kind}${query && `?${query}`}`, "replaces", replaces);
     const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
     const response = await this.ask(path, init, base);

@@ -123,7 +123,7 @@ export interface View {
   participants: Record<string, Participant>;
   requests: Record<string, SpeakRequest>;
   removed: Record<string, Removal>;
-  policy?: { speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number } & AudiencePolicy;
+  policy?: { speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number; quality?: AudioQuality } & AudiencePolicy;
   askers?: string[];
   startsAt?: string | null;
   cancelled?: boolean; // the room ended without having started
@@ -336,3 +336,6 @@ export function talkShares(view: View): Array<{ user: string; name: string; seco
 function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
+
+/** AudioQuality selects the bitrate of a room's audio. */
+export type AudioQuality = "economy" | "standard" | "studio";

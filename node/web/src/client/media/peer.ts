@@ -45,6 +45,7 @@ export async function negotiate(options: {
   moved?: string; // why the listener moved here from another node
   music?: boolean; // send in stereo, without DTX, at up to 128 kbit/s
   saveData?: boolean; // receive the low-bitrate rendition
+  wait?: boolean; // connect although the room has not started
   language?: string; // receive this interpretation channel
   replaces?: () => string; // returns the name of the session from which a microphone reconnects, or ""
   accepted: (session: string | null, name: string | null) => void;
@@ -62,7 +63,7 @@ export async function negotiate(options: {
   // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
-    const { answer, session, name, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.());
+    const { answer, session, name, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.wait);
     options.accepted(session, name);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
     await peer.setLocalDescription({ type: "offer", sdp });
@@ -162,7 +163,8 @@ function inStereo(sdp: string): string {
   return sdp.replace(/^a=fmtp:\d+ (?=.*useinbandfec=1)(?!.*\bstereo=)[^\r\n]*/gm, "$&;stereo=1");
 }
 
-/** asMusic makes the browser send stereo at 128 kbit/s without DTX, which would cut off fading notes. */
+/** asMusic makes the browser send stereo without DTX, which would cut off fading notes. The node may limit the bitrate. */
 export function asMusic(sdp: string): string {
-  return sdp.replace(/^a=fmtp:\d+ (?=.*useinbandfec=1)[^\r\n]*/gm, (line) => `${line.replace(/;?(usedtx|stereo|maxaveragebitrate)=\d+/g, "")};stereo=1;maxaveragebitrate=128000`);
+  const bitrate = /x-music-bitrate=(\d+)/.exec(sdp)?.[1] ?? 128_000;
+  return sdp.replace(/^a=fmtp:\d+ (?=.*useinbandfec=1)[^\r\n]*/gm, (line) => `${line.replace(/;?(usedtx|stereo|maxaveragebitrate)=\d+/g, "")};stereo=1;maxaveragebitrate=${bitrate}`);
 }

@@ -35,6 +35,8 @@ export interface PlayerOptions {
   pass: () => string;
   /** Returns whether new connections ask for the low-bitrate rendition. */
   saveData?: () => boolean;
+  /** Returns whether new connections must wait for the room to start. */
+  wait?: () => boolean;
   /** Returns whether the room keeps attendance. The HTTP stream must then identify the listener. */
   attendance?: () => boolean;
   changed: (line: Line, error: unknown) => void;
@@ -177,10 +179,15 @@ export class Player {
    */
   close(over = false): void {
     this.#over = over;
+    this.disconnect();
+    this.#output.close();
+  }
+
+  /** disconnect is like close, but play works again without an unlock. */
+  disconnect(): void {
     this.#reconnector.stop();
     this.#receivers = [];
     this.#failing = undefined;
-    this.#output.close();
   }
 
   /** sources returns the recent contributing sources of all tracks. */
@@ -228,7 +235,7 @@ export class Player {
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
-      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, language, accepted }).catch((error: unknown) => {
+      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, wait: this.#options.wait?.() ?? false, language, accepted }).catch((error: unknown) => {
         if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
         throw error;
       });

@@ -66,7 +66,7 @@ export class Router {
     });
   }
 
-  /** playing is false before the user joins, and while a user who has joined waits for the room to start. */
+  /** playing is false before the user joins, and until a user who waits for the room to start has connected. */
   get #playing(): boolean {
     return this.#player.line.at !== "off";
   }
@@ -112,7 +112,7 @@ export class Router {
    * this one to restart.
    */
   leaving(): void {
-    if (!this.#playing) return;
+    if (!this.#playing || this.#session.waits) return;
     this.#session.shown.set({ restarts: this.#options.route.others.length === 0 });
     this.#guard.leaving();
   }

@@ -76,6 +76,7 @@ export interface SessionContext {
   readonly me: string | undefined;
   readonly role: Role;
   readonly pushToTalk: boolean;
+  readonly waits: boolean;
 }
 
 export function initialState(settings: Settings): SessionState {

@@ -16,6 +16,7 @@ import { Activity } from "./activity.ts";
 import type { CatchUp } from "./catch-up.ts";
 import { feed } from "./feed.ts";
 import { keptOf } from "./kept.ts";
+import { HeadStart } from "./head-start.ts";
 import { Publisher } from "./publisher.ts";
 import { Reconnector } from "./reconnector.ts";
 import { Router } from "./router.ts";
@@ -46,6 +47,7 @@ export class Session implements SessionContext {
   readonly #publisher: Publisher;
   readonly #activity: Activity;
   readonly #router: Router;
+  readonly #headStart = new HeadStart(() => this.#player.play(listenerTracks));
   #catchUp: CatchUp | undefined;
   #lastChange: Change | null = null;
   #received: View | null = null; // the view as received, before name changes are applied
@@ -83,6 +85,7 @@ export class Session implements SessionContext {
       route,
       pass: () => this.#pass,
       saveData: () => this.shown.value.settings.saveData,
+      wait: () => this.waits,
       attendance: () => !!this.shown.value.view?.attendance,
       changed: (line, error) => void this.#playerChanged(line, error),
       blocked: (blocked) => this.shown.set({ blocked }),
@@ -358,6 +361,7 @@ export class Session implements SessionContext {
     this.#syncLanguage(before, view);
     this.#publisher.syncTurn(before, view);
     this.#publisher.syncMute();
+    if (before && before.policy?.quality !== view.policy?.quality) this.#publisher.microphone?.move(); // the bitrate is negotiated
     if (this.shown.value.joined) this.#syncPlayback();
   }
 
@@ -372,16 +376,22 @@ export class Session implements SessionContext {
 
   /** syncPlayback plays the room for a user who has joined. Until the room starts, only users who are backstage hear it. */
   #syncPlayback(): void {
+    const { view } = this.shown.value;
+    const waited = this.#headStart.active;
     const idle = this.#player.line.at === "off";
-    if (!this.waits) {
-      this.#player.play(this.#tracks());
-      this.#activity.start();
-      if (idle) this.#router.startWatching();
-    } else if (!idle) {
-      this.#stopMedia();
-      this.#player.close();
-      this.#player.unlock();
+    if (view && this.waits) {
+      if (!idle && !waited) {
+        this.#stopMedia();
+        this.#player.close();
+        this.#player.unlock();
+      }
+      return this.#headStart.plan(view, this.presence.value.waiting);
     }
+    this.#headStart.cancel();
+    if (waited && !idle) void this.#playerChanged(this.#player.line, undefined);
+    this.#player.play(this.#tracks());
+    this.#activity.start();
+    if (idle || waited) this.#router.startWatching();
   }
 
   /** identityRejected renews a listener's identity. If the user has not joined or renewal fails, it reports the error. */
@@ -412,6 +422,12 @@ export class Session implements SessionContext {
   }
 
   async #playerChanged(line: Line, error: unknown): Promise<void> {
+    if (this.#headStart.active) {
+      // A listener who waits is not told about the connection, and after a failure tries again much later.
+      if (line.at !== "waiting" && line.at !== "refused") return;
+      this.#headStart.retry();
+      return queueMicrotask(() => this.#player.disconnect());
+    }
     this.shown.set({ sound: line });
     if (line.at === "up") {
       this.#router.connected();
@@ -432,6 +448,7 @@ export class Session implements SessionContext {
   }
 
   #stopMedia(): void {
+    this.#headStart.cancel();
     this.#publisher.close();
     this.#catchUp?.stop();
     this.#router.stopWatching();

@@ -311,6 +311,10 @@ export default {
     settings: "Room settings",
     moderation: "People and moderation",
     own: "Your settings",
+    quality: "Audio quality",
+    economy: "Economy: uses less data",
+    standard: "Standard",
+    studio: "Studio: uses more data",
   },
 
   turns: {

@@ -7,6 +7,7 @@ import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
 import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Question, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
+import { QualityField } from "./quality.tsx";
 import { Cancel } from "./schedule.tsx";
 
 /**
@@ -58,6 +59,7 @@ export function RoomSettings(props: StatusProps): JSX.Element {
       <MenuItem icon={<Globe />} label={text.interpretation.title} onClick={() => open({ is: "interpretation" })} />
       <Action {...props} icon={<Megaphone />} label={text.host.refresh} work={() => session.api.refresh()} />
       {newcomers > 0 && <p class="soft fine">{text.host.joined({ n: newcomers })}</p>}
+      <QualityField {...props} />
     </div>
   );
 }

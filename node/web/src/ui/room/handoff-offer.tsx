@@ -13,14 +13,19 @@ import { useApp, useBusy } from "../shared/hooks.ts";
 /** If the countdown ends this late, the device was asleep, and the user no longer expects audio. */
 const staleMs = 30_000;
 
+/** The countdowns of an audience end over this time for each listener, up to spreadMaxMs, so that they do not all join at once. */
+const perListenerMs = 2;
+const spreadMaxMs = 20_000;
+
 /**
- * HandoffOffer gives a listener of the ended room `from` ten seconds to decline the room `to`, and then joins it. If
+ * HandoffOffer gives a listener of the ended room `from` at least ten seconds to decline the room `to`, and then joins it. If
  * that room has rules, it waits until the listener agrees to them. If the listener cannot enter it, it shows nothing.
  */
-export function HandoffOffer({ from, to }: { from: string; to: string }): JSX.Element | null {
+export function HandoffOffer({ from, to, listeners }: { from: string; to: string; listeners: number }): JSX.Element | null {
   const app = useApp();
   const [target, setTarget] = useState<View | null>(null);
-  const [left, setLeft] = useState(declineSeconds);
+  const [seconds] = useState(() => declineSeconds + (Math.random() * Math.min(spreadMaxMs, listeners * perListenerMs)) / 1000);
+  const [left, setLeft] = useState(Math.round(seconds));
   const [busy, run] = useBusy();
   const close = () => app.state.set({ handoff: null });
   const rules = target && agreedTo.get(to) !== (target.rulesVersion ?? 1) ? (target.rules ?? "") : "";
@@ -36,7 +41,7 @@ export function HandoffOffer({ from, to }: { from: string; to: string }): JSX.El
   useEffect(() => void loadTarget(app, to).then((view) => (view ? setTarget(view) : close())), []);
   useEffect(() => {
     if (!target || rules !== "") return;
-    const due = Date.now() + declineSeconds * 1000;
+    const due = Date.now() + seconds * 1000;
     const timer = setInterval(() => {
       const ms = due - Date.now();
       setLeft(Math.max(0, Math.ceil(ms / 1000)));
@@ -62,7 +67,7 @@ export function HandoffOffer({ from, to }: { from: string; to: string }): JSX.El
         {rules === "" ? (
           <>
             <p role="timer">{text.handoff.joining({ n: left })}</p>
-            <progress aria-hidden="true" max={declineSeconds} value={left} />
+            <progress aria-hidden="true" max={Math.round(seconds)} value={left} />
           </>
         ) : (
           <>

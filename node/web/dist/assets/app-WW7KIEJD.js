@@ -1,1 +1,0 @@
-import"./chunk-7N777RS2.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-M6OVSRPU.js";import"./chunk-57VTRUXJ.js";import"./chunk-MWMD7UEG.js";import"./chunk-VFWD6DL2.js";import"./chunk-OVE7UTHW.js";import"./chunk-L75XOVXO.js";import"./chunk-SSEKP7DF.js";import"./chunk-7N777RS2.js";export{a as Create};

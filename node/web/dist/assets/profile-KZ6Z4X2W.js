@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-WY6LQGKX.js";import"./chunk-A2NNZPBP.js";import"./chunk-VFWD6DL2.js";import"./chunk-OVE7UTHW.js";import"./chunk-4VAFVMWC.js";import"./chunk-C6COIWSK.js";import"./chunk-7N777RS2.js";export{a as ProfileSheet};

@@ -1,0 +1,39 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { AudioQuality } from "../../client/core/view.ts";
+import { text } from "../../text/text.ts";
+import type { StatusProps } from "../room/status.tsx";
+import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+
+const qualities: readonly AudioQuality[] = ["economy", "standard", "studio"];
+
+/** QualityField lets a host choose among the audio qualities that the operator allows. */
+export function QualityField({ session, view }: StatusProps): JSX.Element | null {
+  const door = useStore(useApp().state, (state) => state.door);
+  const [, run] = useBusy();
+  const [chosen, choose] = useState<AudioQuality>(); // shown while it is being saved
+  const allowed = qualities.slice(0, qualities.indexOf(door?.qualityMax ?? "economy") + 1); // older nodes name no ceiling
+  if (allowed.length < 2) return null;
+  const wanted = chosen ?? view.policy?.quality ?? door?.quality ?? "standard";
+  const save = async (quality: AudioQuality) => {
+    choose(quality);
+    await run(() => session.api.edit({ policy: { quality } }));
+    choose(undefined);
+  };
+  return (
+    <label class="field">
+      <span>{text.host.quality}</span>
+      <select
+        name="quality"
+        value={allowed.includes(wanted) ? wanted : allowed.at(-1)}
+        onChange={(event) => void save(event.currentTarget.value as AudioQuality)}
+      >
+        {allowed.map((quality) => (
+          <option key={quality} value={quality}>
+            {text.host[quality]}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
