@@ -32,6 +32,8 @@ const benchHelp = `Connect many listeners to a live room or any WHEP endpoint, a
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 500
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 2000 --ramp 200 --duration 1m --json
   rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 1000 --duration 30m --admin 127.0.0.1:9090
+  rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 5000 --concurrency 256   # a crowd arrives together
+  rotunda bench http://127.0.0.1:8080/r/k3v9 --listeners 5000 --wait              # before the room starts
   rotunda bench https://example.org/whep --token T --listeners 50
   rotunda bench http://127.0.0.1:8080 --rooms 300 --speakers 1 --listeners 2
   rotunda bench http://127.0.0.1:8080 --rooms 15 --listeners 10 --talk conversation --speech a.wav,b.wav
@@ -53,6 +55,7 @@ The speech is synthetic unless --speech names WAV files. Use a --duration of 24s
 Result fields:
   lost          packets missing between each listener's first and last packet
   join_ms       time from the request to the first audio packet
+  start_ms      with --wait: time from the room's start to the first packet with speech
   age_ms        age of the audio on arrival, by the sender's clock and this machine's
   spread_ms     delay after the first listener received the same packet, by kernel timestamps
   server_…      total usage of the server process, if it runs on this machine (see --pid);
@@ -98,6 +101,7 @@ func newBench(t *terminal) *cobra.Command {
 	c.Flags().DurationVar(&o.PacketMax, "packet-max", 0, "maximum audio per packet, such as 20ms (default: chosen by the server)")
 	c.Flags().BoolVar(&o.Raw, "raw", true, "also measure a bare send loop as a baseline")
 	c.Flags().StringVar(&o.Token, "token", "", "bearer token for the media sessions (default: join as guests)")
+	c.Flags().BoolVar(&o.Wait, "wait", false, "connect to a scheduled room, and measure once its host has started it")
 	c.Flags().BoolVar(&o.feeds, "feeds", true, "open an event feed for each listener of a room")
 	c.Flags().Float64Var(&o.Churn, "churn", -1, "listeners replaced per second; -1 means one in a thousand")
 	c.Flags().IntVar(&o.Hands, "hands", -1, "listeners who ask to speak at the halfway point; -1 means one in a hundred")
@@ -201,6 +205,9 @@ func whepOf(ctx context.Context, link string, o *benchOptions) (*url.URL, error)
 	if o.feeds {
 		o.Room = at.Base + api.RoomPath(at.Room, "")
 	}
+	if o.Wait {
+		return url.Parse(at.Base + api.RoomPath(at.Room, "/whep?wait"))
+	}
 	return url.Parse(at.Base + api.RoomPath(at.Room, "/whep"))
 }
 
@@ -247,6 +254,9 @@ func tellBench(t *terminal, r bench.Result) {
 		say("deferred", "%d joins were asked to retry later", r.Deferred)
 	}
 	say("joins", "%.0f per second; %s; %d packets lost while joining", r.JoinsPerSecond, spoken(r.Joins), r.LostJoining)
+	if r.Start != nil || r.StartMissed > 0 {
+		say("start", "%s; %d received no speech", spoken(r.Start), r.StartMissed)
+	}
 	share := 0.0
 	if n := float64(r.Packets) + float64(r.Lost); n > 0 {
 		share = float64(r.Lost) / n * 100

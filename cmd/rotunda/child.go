@@ -111,11 +111,15 @@ func (c *child) ready(ctx context.Context, admin string, members int) error {
 	}
 }
 
+// sharedSections are the sections of the configuration that are the same on all nodes.
+var sharedSections = []string{"PUSH", "CAPTIONS", "LIMITS", "ROOMS"}
+
 // childEnvironment is the environment without what would override the configuration that `up` wrote.
 func childEnvironment(environ []string, colour bool) []string {
 	var kept []string
 	for _, v := range environ {
-		if !strings.HasPrefix(v, "ROTUNDA_") || strings.HasPrefix(v, "ROTUNDA_PUSH_") || strings.HasPrefix(v, "ROTUNDA_CAPTIONS_") { // these settings are the same on all nodes
+		key, ours := strings.CutPrefix(v, "ROTUNDA_")
+		if section, _, _ := strings.Cut(key, "_"); !ours || slices.Contains(sharedSections, section) {
 			kept = append(kept, v)
 		}
 	}

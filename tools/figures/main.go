@@ -47,7 +47,7 @@ func run(ctx context.Context) error {
 		name    string
 		measure func(context.Context, string) ([]figure, error)
 	}{{"idle", idle}, {"nearby", inMesh(nearby)}, {"enforcement", inMesh(enforcement)},
-		{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"crowded", crowded}, {"conversations", conversations}, {"small", smallRooms}, {"large", largeRooms}, {"faraway", faraway}, {"hands", hands}, {"votes", votes}, {"finish", roomEnd}, {"reactions", reactions}, {"page", page}, {"benchmarks", benchmarks}, {"soak", soak}} {
+		{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"crowded", crowded}, {"conversations", conversations}, {"small", smallRooms}, {"large", largeRooms}, {"arrivals", arrivals}, {"bandwidth", bandwidth}, {"faraway", faraway}, {"hands", hands}, {"votes", votes}, {"finish", roomEnd}, {"reactions", reactions}, {"page", page}, {"benchmarks", benchmarks}, {"soak", soak}} {
 		if wanted := slices.Contains(named, group.name); !wanted && (len(named) > 0 || group.name == "soak") {
 			continue
 		}

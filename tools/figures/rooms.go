@@ -51,7 +51,7 @@ func smallRooms(ctx context.Context, root string) ([]figure, error) {
 	}
 	return slices.Concat([]figure{
 		{fmt.Sprintf("%d small rooms: CPU per packet sent", typicalRooms),
-			fmt.Sprintf("%.1f µs (%.2f × the baseline)", middle(func(r bench.Result) float64 { return *r.Ratio * *r.RawPerPacket }), middle(func(r bench.Result) float64 { return *r.Ratio })), "≤ 2 × the baseline",
+			fmt.Sprintf("%.1f µs (%.2f × the baseline)", middle(func(r bench.Result) float64 { return *r.Ratio * *r.RawPerPacket }), middle(func(r bench.Result) float64 { return *r.Ratio })), "≤ 1.7 × the baseline",
 			fmt.Sprintf("median of %d runs (%s); total CPU time; this baseline also receives and decrypts", len(usual), strings.Join(ratios, ", "))},
 		{fmt.Sprintf("%d small rooms: latency from speaker to listener on one node, p50", typicalRooms),
 			fmt.Sprintf("%.1f ms (p99 %.1f)", middle(func(r bench.Result) float64 { return r.Delays.P50 }), middle(func(r bench.Result) float64 { return r.Delays.P99 })), "≤ 1 ms, p99 ≤ 5 ms",

@@ -25,7 +25,7 @@ import (
 const (
 	// ListenersMax is limited by the number of source ports available for one destination address.
 	ListenersMax   = 20_000
-	ConcurrencyMax = 256
+	ConcurrencyMax = 4096
 	holdMin        = time.Second
 )
 
@@ -48,6 +48,7 @@ type Config struct {
 	Speakers    int              // with Rooms: speakers per room
 	Voices      [][]SpeechPacket // with Rooms: the audio that speakers send in a loop; one for all of them, or one for each speaker of a room
 	Room        string           // the room's API URL; if set, each listener is a guest with an event feed; empty: audio only
+	Wait        bool             // with Room: connect while the room is scheduled, and measure the time from its start to the first speech
 	Churn       float64          // with Room: listeners replaced per second
 	Hands       int              // with Room: how many listeners ask to speak at once, at the halfway point
 	Progress    func(Progress)
@@ -70,6 +71,7 @@ type Phase string
 const (
 	Opening   Phase = "opening rooms"
 	Joining   Phase = "joining"
+	Waiting   Phase = "waiting" // for a scheduled room to start
 	Listening Phase = "listening"
 	Raw       Phase = "measuring the baseline"
 	Leaving   Phase = "leaving"
@@ -107,6 +109,9 @@ func (c Config) Validate() error {
 	}
 	if c.Churn < 0 || c.Hands < 0 || c.Hands > max(0, c.Listeners) {
 		errs = append(errs, fmt.Errorf("invalid churn %v or hands %d: neither may be negative, and hands must not exceed listeners", c.Churn, c.Hands))
+	}
+	if c.Wait && c.Rooms > 0 {
+		errs = append(errs, errors.New("cannot wait for rooms that the load test creates"))
 	}
 	if c.Sample < 0 {
 		errs = append(errs, fmt.Errorf("invalid sampling interval %d: must be at least 1", c.Sample))

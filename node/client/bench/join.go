@@ -180,6 +180,9 @@ func (c *crowd) join(ctx context.Context, i int, deferred func()) (time.Duration
 	}
 	defer end()
 	l.keys.Store(k)
+	if c.cfg.Wait {
+		return c.now() - began, nil
+	}
 	select {
 	case first := <-j.first:
 		if c.rooms.speaks(i) {

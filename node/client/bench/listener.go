@@ -48,20 +48,21 @@ type listener struct {
 	keys    atomic.Pointer[keys]
 	heard   atomic.Bool // audio has arrived
 
-	fate    fate
-	tally   tally
-	then    counts // counts at the start of listening
-	streams uint32 // SSRC of the stream; 0: none yet
-	transit uint32 // RFC 3550 §A.8, 48 kHz ticks
-	jitter  uint32 // of the same, times 16
-	clock   clock
-	shift   uint32 // from the pilot's timestamps to this listener's
-	matched bool   // shift is known
-	sampled uint64 // hash of the last decrypted payload that has not been matched; 0: none
-	at      uint32 // its timestamp
-	due     time.Duration
-	consent [stun.TransactionIDSize]byte
-	agreed  time.Duration // when a check was last answered
+	speechAt time.Duration // when the first packet that names a speaker arrived; 0: none has
+	fate     fate
+	tally    tally
+	then     counts // counts at the start of listening
+	streams  uint32 // SSRC of the stream; 0: none yet
+	transit  uint32 // RFC 3550 §A.8, 48 kHz ticks
+	jitter   uint32 // of the same, times 16
+	clock    clock
+	shift    uint32 // from the pilot's timestamps to this listener's
+	matched  bool   // shift is known
+	sampled  uint64 // hash of the last decrypted payload that has not been matched; 0: none
+	at       uint32 // its timestamp
+	due      time.Duration
+	consent  [stun.TransactionIDSize]byte
+	agreed   time.Duration // when a check was last answered
 }
 
 // clock ties timestamps to the sender's clock, from the last sender report (RFC 3550 §6.4.1) or capture time.
@@ -134,6 +135,9 @@ func (c *crowd) audio(i int, l *listener, b []byte, now time.Duration) {
 			default:
 			}
 		}
+	}
+	if l.speechAt == 0 && b[0]&0x0f > 0 { // the CSRC count
+		l.speechAt = now
 	}
 	if !l.tally.take(seq) {
 		return

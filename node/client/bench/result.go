@@ -13,10 +13,12 @@ type Result struct {
 	Gone      int               `json:"gone"`             // joined, and gone before the end
 	Silent    int               `json:"silent"`           // received nothing in the last two seconds, while others did
 
-	Joins          *Percentiles `json:"join_ms"`          // from the request to the first audio packet
-	JoinSeconds    float64      `json:"join_seconds"`     // until all had joined
-	JoinsPerSecond float64      `json:"joins_per_second"` // over that time
-	LostJoining    int64        `json:"lost_joining"`     // by earlier listeners, while others joined
+	Start          *Percentiles `json:"start_ms,omitempty"`     // with Config.Wait: from the room's start to the first speech
+	StartMissed    int          `json:"start_missed,omitempty"` // listeners who received no speech within startMax
+	Joins          *Percentiles `json:"join_ms"`                // from the request to the first audio packet
+	JoinSeconds    float64      `json:"join_seconds"`           // until all had joined
+	JoinsPerSecond float64      `json:"joins_per_second"`       // over that time
+	LostJoining    int64        `json:"lost_joining"`           // by earlier listeners, while others joined
 
 	Began       time.Time    `json:"began"`   // when all had joined
 	Seconds     float64      `json:"seconds"` // in which everybody listened

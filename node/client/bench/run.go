@@ -49,6 +49,12 @@ func (r *run) all(ctx context.Context) (Result, error) {
 		r.leave(ctx)
 		return r.result, err
 	}
+	if r.cfg.Wait {
+		if err := r.awaitStart(ctx); err != nil {
+			r.leave(ctx)
+			return r.result, err
+		}
+	}
 	r.listen(ctx)
 	var err error
 	if r.cfg.Raw && ctx.Err() == nil {
