@@ -135,7 +135,7 @@ func descriptors(cfg Config) error {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return nil
 	}
-	need, what := uint64(cfg.speakers()+cfg.Listeners+descriptorsMore), "listeners"
+	need, what := uint64(cfg.speakers()+cfg.Listeners+2*cfg.Concurrency+descriptorsMore), "listeners"
 	if cfg.Room != "" {
 		need, what = need+uint64(cfg.Listeners), "listeners with their event feeds"
 	}
@@ -148,5 +148,5 @@ func descriptors(cfg Config) error {
 	return nil
 }
 
-// descriptorsMore is what else a load opens: mostly HTTP connections.
-const descriptorsMore = 2*ConcurrencyMax + 64
+// descriptorsMore is what a load opens besides its listeners and their joins: mostly HTTP connections.
+const descriptorsMore = 512
