@@ -33,6 +33,7 @@ const (
 // attempt is this node's state for a task.
 type attempt struct {
 	seen, tried time.Time   // owned by supervise
+	recheck     bool        // task.recheck; owned by supervise
 	running     atomic.Bool // a goroutine is working on the task
 	idle        atomic.Bool // the task has no work
 	full        atomic.Bool // the job table had no space at the last claim
@@ -51,9 +52,13 @@ func (n *Notifier) supervise(ctx context.Context, running *sync.WaitGroup) {
 			}
 			return n.cfg.Members()
 		})
-		for _, t := range n.tasks(now) {
+		skip := func(id string) bool {
+			due[id] = true
+			return attempts[id] != nil && n.settled(now, id, attempts[id])
+		}
+		for _, t := range n.tasks(now, skip) {
 			if attempts[t.id] == nil {
-				attempts[t.id] = &attempt{seen: now}
+				attempts[t.id] = &attempt{seen: now, recheck: t.recheck}
 			}
 			a := attempts[t.id]
 			due[t.id] = true
@@ -86,15 +91,23 @@ func (n *Notifier) job(id string) (j jobs.Job, exists bool) {
 	return j, exists
 }
 
+// settled reports whether a task needs nothing from this node: it has no work, is finished, or another node runs it.
+func (n *Notifier) settled(now time.Time, id string, a *attempt) bool {
+	if j, exists := n.job(id); exists {
+		return !j.Runnable(now, n.cfg.Node, n.peers.Up)
+	}
+	return a.idle.Load() && !a.recheck
+}
+
 // shouldTry reports whether this node should try to claim a task now.
 func (n *Notifier) shouldTry(now time.Time, t task, a *attempt, members func() []rotunda.Member) bool {
-	if a.running.Load() || now.Sub(a.tried) < retryEvery {
+	if a.running.Load() || now.Sub(a.tried) < retryEvery || n.settled(now, t.id, a) {
 		return false
 	}
-	if j, exists := n.job(t.id); exists {
-		return j.Runnable(now, n.cfg.Node, n.peers.Up)
+	if _, exists := n.job(t.id); exists {
+		return true
 	}
-	if a.idle.Load() && !t.recheck || a.full.Load() && now.Sub(a.tried) < fullRetryEvery {
+	if a.full.Load() && now.Sub(a.tried) < fullRetryEvery {
 		return false
 	}
 	first := preferred(t, members())

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -74,12 +75,13 @@ func (n *Notifier) ownerOf(s room.Summary) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:9])
 }
 
-// tasks returns the tasks that are due. The directory omits rooms that are restricted to other regions.
-func (n *Notifier) tasks(now time.Time) (due []task) {
+// tasks returns the tasks that are due. The directory omits rooms that are restricted to other regions. It omits the
+// notifications for whose ID skip returns true, because building one for every live room twice a second is expensive.
+func (n *Notifier) tasks(now time.Time, skip func(id string) bool) (due []task) {
 	for kind, phase := range map[Kind]room.Phase{Started: room.Live, Soon: room.Scheduled} {
 		index := n.cfg.Rooms.List(phase)
 		for _, e := range index.Entries() {
-			if at, ok := dueAt(kind, e.Summary, now); ok && len(n.services) > 0 {
+			if at, ok := dueAt(kind, e.Summary, now); ok && len(n.services) > 0 && !skip(notificationID(kind, e.Summary.ID, at)) {
 				due = append(due, n.notification(kind, e.Summary, at))
 			}
 		}
@@ -93,9 +95,13 @@ func (n *Notifier) tasks(now time.Time) (due []task) {
 	return append(due, sweep)
 }
 
+func notificationID(kind Kind, id rotunda.RoomID, at time.Time) string {
+	return string(kind) + "/" + string(id) + "/" + strconv.FormatInt(at.Unix(), 10)
+}
+
 // notification returns the task that sends one notification about a room.
 func (n *Notifier) notification(kind Kind, s room.Summary, at time.Time) task {
-	t := task{id: fmt.Sprintf("%s/%s/%d", kind, s.ID, at.Unix()), home: s.Home, regions: s.Regions, recheck: kind == Soon}
+	t := task{id: notificationID(kind, s.ID, at), home: s.Home, regions: s.Regions, recheck: kind == Soon}
 	t.job = jobs.Job{Owner: n.ownerOf(s), Expires: at.Add(sendWindow + expiryMargin), Followers: kind == Started && announces(s)}
 	t.needed = func(ctx context.Context) (bool, error) {
 		if kind == Started {
