@@ -463,5 +463,5 @@ func (m *Mixer) add(s *speaker) {
 
 // behind reports whether the room behind a speaker who pauses is heard: until one of them can be passed on, or has been away for too long.
 func (m *Mixer) behind(s *speaker) bool {
-	return s.playing.paused && s.gain > 0 && m.clock.Sub(s.voice) < m.opt.Hangover+behindMax
+	return s.playing.paused && s.playing.sound < skipLevel && s.gain > 0 && m.clock.Sub(s.voice) < m.opt.Hangover+behindMax
 }

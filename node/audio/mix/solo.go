@@ -81,6 +81,7 @@ type packetStats struct {
 	oversized int     // the number of further packets that must be re-encoded
 	level     uint8   // level of the last packet, in -dBov
 	previous  uint8   // level of the packet before it
+	sound     uint8   // level of the last packet that was not empty; during a pause, that of the background
 	paused    bool    // the last packet was empty or a comfort noise update
 	dtxUpdate bool    // the last packet was a comfort noise update
 }
@@ -92,6 +93,9 @@ func (p *packetStats) observe(payload []byte, level uint8, bitrateMax int) bool 
 	p.dtxUpdate = !info.Empty && p.paused && !p.dtxUpdate && level > onsetLevel
 	p.paused = info.Empty || p.dtxUpdate
 	p.previous, p.level = p.level, level
+	if !info.Empty {
+		p.sound = level
+	}
 	p.meanSize += (float64(len(payload)) - p.meanSize) * sizeWeight
 	const perSecond = rotunda.ClockRate / window
 	if p.meanSize*8*perSecond > float64(bitrateMax) {

@@ -119,7 +119,7 @@ func (m *Mixer) measure(s *speaker, it *jitter.Item) (x []float32) {
 
 // pause fills the window of a speaker who pauses while the others talk with the noise of the room behind them, and reports whether it did.
 func (m *Mixer) pause(s *speaker) bool {
-	if !s.playing.paused || s.dec == nil || !s.active && !m.behind(s) {
+	if !s.playing.paused || s.playing.sound >= skipLevel || s.dec == nil || !s.active && !m.behind(s) {
 		return false
 	}
 	s.n += copy(s.fifo[s.n:window], m.decode(s, jitter.Item{Kind: jitter.Conceal, Ticks: window}))
@@ -131,7 +131,8 @@ func (m *Mixer) skip(s *speaker, it jitter.Item) bool {
 	if s.active || m.behind(s) {
 		return false
 	}
-	if it.Level < skipLevel && !s.playing.paused {
+	noise := s.noise.level != 0 && it.Level > m.threshold(s) && s.gain == 0 // it would be decoded and then not mixed
+	if it.Level < skipLevel && !s.playing.paused && !noise {
 		if s.aside = !m.place(s, it.Level); !s.aside || s.gain > 0 { // who has just lost the place is faded out
 			return false
 		}

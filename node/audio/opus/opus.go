@@ -77,9 +77,9 @@ func (c EncoderConfig) Validate() error {
 
 // Encoder makes Opus packets of 48 kHz audio. For one channel it holds 431 kB.
 type Encoder struct {
-	enc     *gopus.Encoder
-	size    int // values of 20 ms
-	bitrate int
+	enc                 *gopus.Encoder
+	size                int // values of 20 ms
+	bitrate, complexity int
 }
 
 // NewEncoder makes an encoder; the error is that of Validate.
@@ -108,7 +108,7 @@ func NewEncoder(c EncoderConfig) (*Encoder, error) {
 		enc.SetFrameSize(FrameSamples)); err != nil {
 		return nil, fmt.Errorf("opus encoder: %v", err)
 	}
-	return &Encoder{enc, channels * FrameSamples, c.Bitrate}, nil
+	return &Encoder{enc, channels * FrameSamples, c.Bitrate, c.Complexity}, nil
 }
 
 // Encode writes the packet of 20 ms of audio (FrameSamples values of -1 to 1 for each channel) into b, which has room for PacketMax bytes,
@@ -132,14 +132,14 @@ func (e *Encoder) Reset() { e.enc.Reset() }
 // bits, or lets them depend on those before again.
 func (e *Encoder) Independent(yes bool) { e.enc.SetPredictionDisabled(yes) }
 
-// SetFast restricts the encoder to CELT, or lets it choose its mode again. CELT takes a fraction of the CPU time, but has no
+// SetFast restricts the encoder to CELT at the lowest complexity, or lets it choose its mode again. CELT takes a fraction of the CPU time, but has no
 // in-band error correction.
 func (e *Encoder) SetFast(fast bool) {
-	mode := gopus.EncoderModeAuto
+	mode, complexity := gopus.EncoderModeAuto, e.complexity
 	if fast {
-		mode = gopus.EncoderModeCELT
+		mode, complexity = gopus.EncoderModeCELT, 1
 	}
-	_ = e.enc.SetMode(mode) // both modes are valid
+	_, _ = e.enc.SetMode(mode), e.enc.SetComplexity(complexity) // the values are valid
 }
 
 // Spread has an encoder of two channels spend a packet's bytes on both, at the bitrate it was made for, or on one at half of that.
