@@ -109,6 +109,7 @@ func (r *Report) page() string {
 	r.pageCopies(p)
 	r.pageLost(p)
 	r.Control.page(p)
+	arrivalsPage(r.Arrivals, p)
 	p("")
 	p("## Assumptions")
 	p("")

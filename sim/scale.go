@@ -31,8 +31,9 @@ type Report struct {
 	FanOut    []int `json:"-"`           // by node, the most first
 	Hops      []int `json:"hops"`        // nodes by the links that a frame has crossed
 
-	Lost    LossReport    `json:"region_lost"`
-	Control ControlReport `json:"control_plane"`
+	Lost     LossReport      `json:"region_lost"`
+	Control  ControlReport   `json:"control_plane"`
+	Arrivals []ArrivalReport `json:"arrivals"`
 
 	ageCurve, distanceCurve, gapCurve [][2]float64
 	between                           [][]float64 // by Continents
@@ -102,7 +103,7 @@ func Scale(cfg Large, progress func(done float64) bool) (*Report, error) {
 	until(largeSettle + largeMeasure)
 	l.measuring = false
 	r := w.report(cfg, l)
-	r.Control = controlLoad(cfg)
+	r.Control, r.Arrivals = controlLoad(cfg), arrivalLoads(cfg.Seed)
 	l.begin(w)
 	w.loseRegion(l.loss(w), &r.Lost)
 	until(end)
