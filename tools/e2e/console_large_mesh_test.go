@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/dependency"
 	"rotunda/node/feature/operator/overview"
 	"rotunda/node/feature/recording"
 	"rotunda/node/feature/webhook"
@@ -44,6 +45,11 @@ func largeMesh(now time.Time) overview.MeshOverview {
 			}
 			n.CPU, n.Started = float64(n.Listeners)/6000, now.Add(-50*time.Hour)
 			n.Certificates = []overview.NodeCertificate{{Kind: "web", Expires: now.AddDate(0, 0, 9+3*r+20*(i-1))}}
+			n.Dependencies = []dependency.Status{{Kind: dependency.Bucket, Name: "https://s3.example.org/rooms", LastSuccess: now.Add(-time.Hour)}}
+			if bucket := &n.Dependencies[0]; region == "sa-east" {
+				bucket.LastFailure, bucket.FailingSince = now, now
+				bucket.Diagnosis = dependency.Diagnose(dependency.Keys{Address: "recording.store"}.Status(http.StatusTooManyRequests, "<b>SlowDown</b>"))
+			}
 			for _, peer := range []int{r, []int{4, hub, 15}[i-1], min(r+1, len(worldRegions)-1)} {
 				link := overview.MeshLink{Peer: worldNode(peer, i%3+1), State: overview.LinkUp, RTT: worldRTT(r, peer)}
 				if (r == cutOff) != (peer == cutOff) {
@@ -150,6 +156,7 @@ func TestPageConsoleWithSixtyNodes(t *testing.T) {
 	olga.sees("check that both sides have the same secret")
 	olga.sees("Only one copy")
 	olga.sees("Expires soon")
+	olga.sees("HTTP status 429: <b>SlowDown</b>. Wait, or raise the rate limit")
 	olga.checkConsole("system-60")
 	olga.press("Test…")
 	olga.press("Send a test message")
