@@ -44,9 +44,9 @@ func idle(ctx context.Context, root string) ([]figure, error) {
 		cost       idleCost
 	}{{"idle control node", "one of three control nodes", control}, {"idle non-control node", "the fourth node of four", edge}} {
 		figures = append(figures,
-			figure{n.name + ": resident memory", fmt.Sprintf("%.0f MiB, of which %.0f private", mebi(n.cost.resident), mebi(n.cost.own)), "≤ 40 MiB",
+			figure{n.name + ": resident memory", fmt.Sprintf("%.0f MiB, of which %.0f private", mebi(n.cost.resident), mebi(n.cost.own)), "–",
 				n.what + "; the rest is the mapped binary, which is shared and reclaimable"},
-			figure{n.name + ": CPU, share of one core", fmt.Sprintf("%.2f %%", 100*n.cost.share), "≤ 0.5 %", fmt.Sprintf("%s, over %v", n.what, idleFor)})
+			figure{n.name + ": CPU, share of one core", fmt.Sprintf("%.2f %%", 100*n.cost.share), "–", fmt.Sprintf("%s, over %v", n.what, idleFor)})
 	}
 	return figures, nil
 }
