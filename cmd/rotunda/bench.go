@@ -55,7 +55,8 @@ The speech is synthetic unless --speech names WAV files. Use a --duration of 24s
 Result fields:
   lost          packets missing between each listener's first and last packet
   join_ms       time from the request to the first audio packet
-  start_ms      with --wait: time from the room's start to the first packet with speech
+  start_ms      with --wait: time from the room's start to the first packet with speech;
+                start_missed counts the listeners who received none within 10 s
   age_ms        age of the audio on arrival, by the sender's clock and this machine's
   spread_ms     delay after the first listener received the same packet, by kernel timestamps
   server_…      total usage of the server process, if it runs on this machine (see --pid);
@@ -101,7 +102,7 @@ func newBench(t *terminal) *cobra.Command {
 	c.Flags().DurationVar(&o.PacketMax, "packet-max", 0, "maximum audio per packet, such as 20ms (default: chosen by the server)")
 	c.Flags().BoolVar(&o.Raw, "raw", true, "also measure a bare send loop as a baseline")
 	c.Flags().StringVar(&o.Token, "token", "", "bearer token for the media sessions (default: join as guests)")
-	c.Flags().BoolVar(&o.Wait, "wait", false, "connect to a scheduled room, and measure once its host has started it")
+	c.Flags().BoolVar(&o.Wait, "wait", false, "connect before a scheduled room starts, and begin measuring when it starts")
 	c.Flags().BoolVar(&o.feeds, "feeds", true, "open an event feed for each listener of a room")
 	c.Flags().Float64Var(&o.Churn, "churn", -1, "listeners replaced per second; -1 means one in a thousand")
 	c.Flags().IntVar(&o.Hands, "hands", -1, "listeners who ask to speak at the halfway point; -1 means one in a hundred")

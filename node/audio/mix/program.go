@@ -104,9 +104,14 @@ func (m *Mixer) listSpeakers(to *rotunda.Sources) {
 
 // SetBitrates changes Options.Bitrate and Options.ForwardMax.
 func (m *Mixer) SetBitrates(bitrate, forwardMax int) {
-	before := m.opt.Bitrate
+	before := m.opt
 	m.opt.Bitrate, m.opt.ForwardMax = bitrate, forwardMax
-	if m.opt = m.opt.filled(); m.opt.Bitrate != before {
+	if m.opt = m.opt.filled(); m.opt.Bitrate != before.Bitrate {
 		m.enc = nil // the next frame gets a new one
+	}
+	if m.opt.ForwardMax > before.ForwardMax {
+		for _, s := range m.speakers {
+			s.arriving.oversized, s.playing.oversized = 0, 0
+		}
 	}
 }

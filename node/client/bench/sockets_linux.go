@@ -148,5 +148,5 @@ func descriptors(cfg Config) error {
 	return nil
 }
 
-// descriptorsMore is what a load opens besides its listeners and their joins: mostly HTTP connections.
+// descriptorsMore is the number of descriptors for other uses, mostly HTTP connections.
 const descriptorsMore = 512

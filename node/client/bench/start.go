@@ -21,11 +21,15 @@ func (r *run) awaitStart(ctx context.Context) error {
 		return errors.New("waiting requires a room's link and event feeds")
 	}
 	r.enter(Waiting, 0)
-	var room struct{ StartedAt time.Time }
+	r.cfg.Logger.Info("waiting for the room to start", "listeners", r.result.Listeners)
+	var room struct{ StartedAt, EndedAt time.Time }
 	for wait.Sleep(ctx, progressEvery) {
 		if room.StartedAt.IsZero() {
 			if err := c.pages.call(ctx, 0, http.MethodGet, r.cfg.Room, nil, &room); err != nil {
 				return fmt.Errorf("read the room: %w", err)
+			}
+			if room.StartedAt.IsZero() && !room.EndedAt.IsZero() {
+				return errors.New("the room was cancelled")
 			}
 			continue
 		}
