@@ -9,6 +9,7 @@ import (
 
 	"rotunda/node/config"
 	"rotunda/node/feature/attendance"
+	"rotunda/node/feature/questions"
 	"rotunda/node/feature/recording"
 )
 
@@ -18,7 +19,7 @@ func TestLinksUsePublicName(t *testing.T) {
 		const public = "https://rooms.example"
 		m := startNodesWith(t, 1, func(c *config.Config, _ *Options) {
 			c.HTTP.PublicURL, c.Recording.Allowed, c.HTTP.Embed = public, true, []string{"*"}
-		}, recording.Feature(), attendance.Feature())
+		}, recording.Feature(), attendance.Feature(), questions.Feature())
 		own, r := m.urls[0], m.newAccessRoom("public", "ended", true)
 		link := public + "/r/" + r.id
 		for path, wants := range map[string][]string{

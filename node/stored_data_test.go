@@ -37,7 +37,8 @@ type usedRoom struct {
 
 // storingFeatures lists what useEveryFeature covers. A feature that stores nothing has the value false.
 var storingFeatures = map[string]bool{
-	"operator": true, "webhooks": true, "push": true, "attendance": true, "transcripts": true, "recordings": true, "captions": false, "bots": false,
+	"operator": true, "webhooks": true, "push": true, "attendance": true, "transcripts": true, "recordings": true, "questions": true,
+	"captions": false, "bots": false,
 }
 
 func useEveryFeature(t *testing.T, m *testMesh) usedRoom {
@@ -54,6 +55,7 @@ func useEveryFeature(t *testing.T, m *testMesh) usedRoom {
 	var created struct{ ID rotunda.RoomID }
 	m.signedIn(0, token.Claims{User: "backend", AssignHost: true}).do("POST", "/rooms", map[string]any{
 		"title": "Marker title", "description": "Marker description", "language": "en", "attendance": true, "host": map[string]string{"id": "ada", "name": "Ada"},
+		"policy": map[string]string{"questions": "automatic"},
 	}, &created, http.StatusCreated)
 	r.id, r.path = created.ID, "/rooms/"+string(created.ID)
 	r.olga.do("POST", "/operator/webhooks", map[string]any{"url": "https://hooks.invalid/", "events": []string{"unbanned"}}, nil, http.StatusCreated)
@@ -77,12 +79,24 @@ func useEveryFeature(t *testing.T, m *testMesh) usedRoom {
 	lines := []any{line("ada", "Marker one.", 600), line("ada", "Marker two.", 300), line("bob", "BobMarker speaks.", 0)}
 	ada.do("POST", r.path+"/captions", map[string]any{"lines": lines}, nil, http.StatusNoContent)
 	stop()
+	r.askAndVote()
 	m.signedIn(0, token.Claims{User: "cyd", Name: "Cyd"}).do("POST", r.path+"/reports", map[string]any{"reason": "Reported"}, nil, http.StatusCreated)
 	r.olga.do("PUT", "/operator/bans/eve", map[string]any{"reason": "Spam"}, nil, http.StatusNoContent)
 	ada.do("POST", r.path+"/end", nil, nil, http.StatusOK)
 	ada.do("PATCH", r.path+"/recording", map[string]any{"access": "public"}, nil, http.StatusOK)
 	m.every(askAgain, "the transcript is served", func() bool { return len(r.transcript().Lines) == len(lines) })
 	return r
+}
+
+func (r usedRoom) askAndVote() {
+	var question struct{ ID string }
+	r.bob.do("POST", r.path+"/questions", map[string]any{"text": "BobMarker wonders."}, nil, http.StatusCreated)
+	r.ada.do("POST", r.path+"/questions", map[string]any{"text": "Marker question"}, &question, http.StatusCreated)
+	r.bob.do("PUT", r.path+"/questions/"+question.ID+"/vote", nil, nil, http.StatusOK)
+	r.ada.do("POST", r.path+"/questions/"+question.ID+"/answer", nil, nil, http.StatusOK)
+	r.ada.do("POST", r.path+"/polls", map[string]any{"text": "Marker poll", "options": []string{"Marker yes", "Marker no"}}, nil, http.StatusOK)
+	r.bob.do("PUT", r.path+"/polls/1/vote", map[string]any{"option": 1}, nil, http.StatusOK)
+	r.ada.do("POST", r.path+"/polls/1/close", nil, nil, http.StatusOK)
 }
 
 func (p *person) uploadAvatar() (path string) {
@@ -229,7 +243,7 @@ func TestDeletedDataLeavesAllStorage(t *testing.T) {
 
 		r.bob.do("DELETE", "/profile", nil, nil, http.StatusNoContent)
 		expect("[Ada: Marker corrected.]")
-		for _, gone := range []string{"BobMarker sails.", "BobMarker speaks.", strings.TrimPrefix(r.avatar, "/avatars/")} {
+		for _, gone := range []string{"BobMarker sails.", "BobMarker speaks.", "BobMarker wonders.", strings.TrimPrefix(r.avatar, "/avatars/")} {
 			m.awaitOnly(gone)
 		}
 		time.Sleep(10 * time.Minute) // until the history of push jobs is deleted
@@ -256,6 +270,7 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	reads := map[string]*person{
 		"/rooms": r.ada, r.path: r.ada, r.path + "/recording": r.ada, r.path + "/recording.opus": r.ada, r.path + "/recording/transcript": r.ada,
 		r.path + "/attendance": r.ada, "/hosts/ada": r.ada, "/profile": r.bob, r.avatar: r.bob, "/following": r.bob, "/push/key": r.bob,
+		r.path + "/questions.csv": r.ada, r.path + "/polls": r.ada,
 		"/operator/reports?state=answered": r.olga, "/operator/bans": r.olga, "/reports": m.signedIn(0, token.Claims{User: "cyd"}),
 	}
 	var open struct{ Reports []struct{ ID string } }

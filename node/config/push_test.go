@@ -9,7 +9,7 @@ func TestPushSettings(t *testing.T) {
 		contact  string // empty if the settings are invalid
 		services int
 	}{
-		{Push{}, "https://rooms.example.org", "https://rooms.example.org", 4},
+		{Push{}, "https://rooms.example.org", "https://rooms.example.org", 5},
 		{Push{Notifications: "off"}, "http://localhost:8080", "mailto:postmaster@localhost", 0},
 		{Push{Contact: " Ops <ops@example.org>", Services: []string{"push.example.org"}}, "", "mailto:ops@example.org", 1},
 		{Push{Contact: "MAILTO:ops@example.org", Services: []string{"http://127.0.0.1:9"}, Networks: []string{"127.0.0.0/8"}}, "", "mailto:ops@example.org", 1},
