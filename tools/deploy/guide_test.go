@@ -316,10 +316,10 @@ func TestGuide(t *testing.T) {
 			t.Errorf("%s\ngot %q, want it to contain %q", text, got, want)
 		}
 	}
+	check(fra, "good", withKeys(config, g.take(`http: {listen: ":8443"`))) // first, because the next prefix matches it too
 	check(fra, "page at https://fra-1.example.org", withKeys(config, g.take("http: {listen")))
 	fra.mustRun("/etc/rotunda", "umask 077; echo secret >turn.secret; cp ca.crt etcd-ca.crt; cp fra-1.crt etcd-client.crt; cp fra-1.key etcd-client.key")
 	check(fra, "good", withKeys(config, g.take("turn:")))
-	check(fra, "good", withKeys(config, g.take(`http: {listen: ":8443"`)))
 	check(fra, "good", withKeys(config, g.take("log:")))
 	fra.mustRun("/etc/rotunda", "umask 077; rotunda keygen webhook")
 	check(fra, "good", withKeys(config, g.take("webhooks:")))
