@@ -58,18 +58,22 @@ export function useNow(interval: number): number {
 /** prefetching is true once parts may load before they are wanted. In a live room, that is after the first audio. */
 export const prefetching = new Store({ on: false });
 
-/** useLater returns an on-demand part, or null until it has loaded. If a prefetch fails, it tries again when the part is wanted. */
+/** useLater returns an on-demand part, or null until it has loaded. If a prefetch fails, it tries again when the part is wanted or the network returns. */
 export function useLater<T>(wanted: boolean, load: () => Promise<T>): T | null {
   const app = useApp();
   const [part, setPart] = useState<T | null>(null);
   const { on } = useStore(prefetching);
   useEffect(() => {
     if (part || !(wanted || on)) return;
-    Promise.all([load(), loadAllText()]).then(
-      ([came]) => setPart(() => came),
-      (error: unknown) => wanted && app.trouble(error),
-    );
-  }, [wanted, wanted || on]);
+    const attempt = () =>
+      void Promise.all([load(), loadAllText()]).then(
+        ([came]) => setPart(() => came),
+        (error: unknown) => wanted && app.trouble(error),
+      );
+    attempt();
+    addEventListener("online", attempt);
+    return () => removeEventListener("online", attempt);
+  }, [wanted, wanted || on, !part]);
   return part;
 }
 

@@ -1,0 +1,1 @@
+import"./chunk-XVI4NBYF.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-HI3AIEK3.js";import"./chunk-K2DBISMC.js";import"./chunk-DQEPFQ7F.js";import"./chunk-ZG4BOZOW.js";import"./chunk-VLODLNOF.js";import"./chunk-ZJ73UPQZ.js";import"./chunk-SSEKP7DF.js";import"./chunk-GPZTZPMM.js";export{a as Create};

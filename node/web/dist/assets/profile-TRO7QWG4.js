@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-S73RJT3H.js";import"./chunk-LGZONBQ3.js";import"./chunk-ZG4BOZOW.js";import"./chunk-VLODLNOF.js";import"./chunk-7AK5MALV.js";import"./chunk-R6KFUQOI.js";import"./chunk-GPZTZPMM.js";export{a as ProfileSheet};
