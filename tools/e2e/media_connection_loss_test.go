@@ -38,6 +38,8 @@ func TestPageCatchUpAfterOutage(t *testing.T) {
 		t.Errorf("the page offers to replay an outage of less than %v", replayThreshold)
 	}
 
+	// The first outage may have interrupted the prefetch of the controls, which the page then repeats.
+	bob.until("has finished loading", `performance.getEntriesByType("resource").every((r) => !r.name.includes("/assets/") || r.responseEnd < performance.now() - 500)`, patience)
 	bob.away(true)
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", cyd.Token, "--file", bobsVoice.record(t)).wait(patience)
 	bob.away(false)

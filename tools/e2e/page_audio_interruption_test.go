@@ -53,7 +53,7 @@ func TestPageAudioInterruptions(t *testing.T) {
 	othersSee(false)
 
 	cyd := openBrowser(t, "Cyd", bobsVoice.record(t))
-	cyd.first(`localStorage.getItem("rotunda.identity") ?? localStorage.setItem("rotunda.identity", JSON.stringify({user: "g_cyd", name: "Cyd", token: "of.yesterdays.mesh"}))`)
+	cyd.first(`localStorage.getItem("rotunda.identity") ?? localStorage.setItem("rotunda.identity", JSON.stringify({user: "g_cyd", name: "Cyd", token: "` + staleToken + `"}))`)
 	cyd.open(mesh.urls[0] + "/r/" + room)
 	cyd.sees("Enter your name again") // the saved token is not valid in this mesh
 	cyd.fill("Your name", "Cyd")      // the name field appears without another tap
@@ -68,3 +68,6 @@ func TestPageAudioInterruptions(t *testing.T) {
 	cyd.hears(adasVoice, true)
 	cyd.until("is asked for no more taps", `!document.body.innerText.includes("Tap to play audio")`, patience)
 }
+
+// staleToken has the header and the issuer of our tokens, but no valid signature.
+const staleToken = "eyJhbGciOiJFZERTQSJ9.eyJpc3MiOiJyb3R1bmRhIn0.b2xk"

@@ -56,7 +56,7 @@ func TestPageHostOnPhone(t *testing.T) {
 	ada.press("Start turns")
 	zoe.call("POST", path+"/requests", "{}", http.StatusOK, nil)
 	ada.sees("+1 min")
-	ada.sees("Q&A")
+	ada.sees("Questions")
 	ada.sees("REC")
 
 	zoe.call("POST", path+"/pins", `{"url":"https://museum.example.org/sets", "note":"My collection of crystal sets from the twenties"}`, http.StatusOK, nil)
