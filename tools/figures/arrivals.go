@@ -158,6 +158,8 @@ func twiceTheCapacity(ctx context.Context, root string, m *mesh) ([]figure, erro
 		return nil, err
 	}
 	return []figure{{"twice the capacity arrives in 10 s: response time of the host's commands, p99", fmt.Sprintf("%.0f ms", percentile(commands.samples, .99)), "≤ 250 ms, no packet lost",
-		fmt.Sprintf("one run with `limits.listeners` at %d; the %d current listeners lost %d of %d packets; %d newcomers joined, and %d requests were told to retry",
-			overloadCapacity, current.Listeners, current.Lost, int64(current.Packets)+current.Lost, newcomers.Listeners, newcomers.Deferred)}}, nil
+		fmt.Sprintf("one run with `limits.listeners` at %d; the %d current listeners lost %d of %d packets; "+
+			"%d of %d newcomers joined within 13 s and lost %d of %d packets in the next second; %d requests were told to retry",
+			overloadCapacity, current.Listeners, current.Lost, int64(current.Packets)+current.Lost,
+			newcomers.Listeners, newcomers.Wanted, newcomers.Lost, int64(newcomers.Packets)+newcomers.Lost, newcomers.Deferred)}}, nil
 }
