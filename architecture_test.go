@@ -50,7 +50,7 @@ var homes = map[string][]string{
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
 	"golang.org/x/sync/singleflight":          {"node/feature/recording", "node/web"},
-	"golang.org/x/sys/unix":                   {"node/internal/timer", "node/media"},
+	"golang.org/x/sys/unix":                   {"internal/hugepage", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
 	"golang.org/x/time/rate":                  {"*"},

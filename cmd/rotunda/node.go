@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda/internal/hugepage"
 	"rotunda/node"
 	"rotunda/node/config"
 	"rotunda/node/identity"
@@ -98,6 +99,7 @@ func newNode(t *terminal) *cobra.Command {
 			ctx, stop := context.WithCancel(c.Context())
 			defer stop()
 			go thrift(n.Ready(), ctx.Done())
+			go hugepage.Run(ctx)
 			go reportState(n.Ready(), ctx.Done())
 			if joiner != nil {
 				joiner.Logger = r.log

@@ -1,0 +1,96 @@
+package hugepage
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"rotunda/internal/wait"
+)
+
+const (
+	pageSize   = 4 << 10
+	blockSize  = 2 << 20
+	blockPages = blockSize / pageSize
+
+	scanEvery = 5 * time.Second
+	// blockPause separates two calls to the kernel. Copying a block takes a fraction of a millisecond, and blocks its users.
+	blockPause = 10 * time.Millisecond
+	// retryScans is the number of scans after which a block is collapsed again. The runtime may have split it to return memory.
+	retryScans = 60
+)
+
+// Run collapses dense blocks into huge pages until ctx ends. It returns at once if the system's settings do not call for that.
+func Run(ctx context.Context) {
+	mode, err := os.ReadFile("/sys/kernel/mm/transparent_hugepage/enabled")
+	if err != nil || !bytes.Contains(mode, []byte("[madvise]")) || os.Getpagesize() != pageSize {
+		return
+	}
+	tried := map[uintptr]bool{}
+	for scan := 1; wait.Sleep(ctx, scanEvery); scan++ {
+		if scan%retryScans == 0 {
+			clear(tried)
+		}
+		blocks, err := denseBlocks(tried)
+		if err != nil {
+			return
+		}
+		for _, block := range blocks {
+			tried[block] = true
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, block, blockSize, unix.MADV_COLLAPSE) // after a failure, the block keeps its small pages
+			if !wait.Sleep(ctx, blockPause) {
+				return
+			}
+		}
+	}
+}
+
+// denseBlocks returns the addresses of the aligned blocks of anonymous memory that are at least 7/8 resident, except those in skip.
+func denseBlocks(skip map[uintptr]bool) (blocks []uintptr, err error) {
+	maps, err := os.ReadFile("/proc/self/maps")
+	if err != nil {
+		return nil, err
+	}
+	pagemap, err := os.Open("/proc/self/pagemap")
+	if err != nil {
+		return nil, err
+	}
+	defer pagemap.Close()
+	var entries [blockPages * 8]byte
+	for line := range strings.Lines(string(maps)) {
+		start, end := anonymousRange(line)
+		for block := (start + blockSize - 1) &^ (blockSize - 1); block+blockSize <= end; block += blockSize {
+			if skip[block] {
+				continue
+			}
+			if _, err := pagemap.ReadAt(entries[:], int64(block/pageSize*8)); err != nil {
+				return nil, err
+			}
+			resident := 0
+			for page := range blockPages {
+				resident += int(binary.NativeEndian.Uint64(entries[page*8:]) >> 63) // see proc_pid_pagemap(5)
+			}
+			if resident >= blockPages*7/8 {
+				blocks = append(blocks, block)
+			}
+		}
+	}
+	return blocks, nil
+}
+
+// anonymousRange returns the addresses in a line of /proc/self/maps if it describes private, writable memory without a file.
+// Otherwise it returns an empty range.
+func anonymousRange(line string) (start, end uintptr) {
+	var permissions, device string
+	var offset, inode uint64
+	if _, err := fmt.Sscanf(line, "%x-%x %s %x %s %d", &start, &end, &permissions, &offset, &device, &inode); err != nil || permissions != "rw-p" || inode != 0 {
+		return 0, 0
+	}
+	return start, end
+}
