@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"sync/atomic"
 	"syscall"
 	"time"
 	"unsafe"
@@ -12,7 +13,8 @@ import (
 // sockets are the listeners' UDP sockets. Each listener has one, because a server tells listeners apart by address. They share
 // one epoll, because a goroutine each would cost more than the reading.
 type sockets struct {
-	epoll int
+	epoll   int
+	watched atomic.Int32
 
 	// what follows is the reader's
 	events  []syscall.EpollEvent
@@ -23,6 +25,14 @@ type sockets struct {
 }
 
 const eventsMax = 512
+
+// The reader of at least pauseFrom sockets pauses for readPause when it has caught up. If it waited in epoll instead, a node on
+// the same machine would have to wake it for every few packets. That takes a fifth of the node's core, which real listeners do
+// not. The kernel records arrival times, so the pause does not change them.
+const (
+	pauseFrom = 2000
+	readPause = time.Millisecond
+)
 
 // errNothing says that a socket has nothing to read.
 var errNothing = errors.New("nothing to read")
@@ -77,12 +87,16 @@ func (s *sockets) closeOne(fd int) { _ = syscall.Close(fd) }
 
 // watch makes wait return i when the socket has something to read.
 func (s *sockets) watch(fd, i int) error {
+	s.watched.Add(1)
 	return syscall.EpollCtl(s.epoll, syscall.EPOLL_CTL_ADD, fd, &syscall.EpollEvent{Events: syscall.EPOLLIN, Fd: int32(i)})
 }
 
 // wait returns the sockets that can be read, after at most atMost. The result is valid until the next call. Only the reader
 // calls it.
 func (s *sockets) wait(atMost time.Duration) []int {
+	if len(s.ready) < eventsMax && s.watched.Load() >= pauseFrom {
+		time.Sleep(readPause)
+	}
 	s.ready = s.ready[:0]
 	n, err := syscall.EpollWait(s.epoll, s.events, int(atMost.Milliseconds()))
 	if err != nil { // interrupted by a signal
