@@ -16,6 +16,9 @@ const (
 	// mergeMoreAt is the CPU utilization at which a node puts one more frame into each packet. The remaining quarter of
 	// a core is needed when the garbage collector runs.
 	mergeMoreAt = 0.75
+	// sendingMin is the share of a core that sending must take before other work, such as a burst of joins, makes a node
+	// merge frames. Merging saves at most half of it, and less would not be worth the delay.
+	sendingMin = 0.25
 	// mergeLessBelow is the predicted utilization below which a node returns to fewer frames per packet.
 	mergeLessBelow = 0.7
 	// processFull is the CPU utilization of the process above which the node stops sending redundant audio.
@@ -31,9 +34,11 @@ const (
 
 // load describes a node's utilization in the last second.
 type load struct {
-	busy     float64 // highest utilization of the reader, any shard and the whole process
-	sending  float64 // the part of busy that grows with the number of packets
-	sessions int
+	media      float64 // highest utilization of the reader and any shard
+	busy       float64 // the higher of media and the utilization of the whole process
+	sending    float64 // the part of busy that grows with the number of packets
+	sessions   int
+	overloaded bool // the reader is behind or loses packets, or the cores are full
 }
 
 // frames returns the number of frames per packet for this load, given the current number.
@@ -41,7 +46,7 @@ func (l load) frames(current int) int {
 	switch {
 	case l.sessions < overloadSessionsMin:
 		return 1
-	case l.busy >= mergeMoreAt:
+	case l.media >= mergeMoreAt, l.busy >= mergeMoreAt && (l.overloaded || l.sending >= sendingMin):
 		return min(current+1, egress.MergeMax)
 	}
 	for fewer := 1; fewer < current; fewer++ {
@@ -80,23 +85,25 @@ func (p *processLoad) measure(now time.Time) float64 {
 // once a second, after checkDrops.
 func (s *Server) controlOverload(now time.Time) {
 	reader, process := s.backlog.evaluate(now), s.process.measure(now)
-	l := load{busy: max(reader, process)}
+	l := load{media: reader}
 	// When the reader drops packets, listeners report them as lost. Sending those listeners redundant audio would put
 	// the reader further behind, so an overloaded node grants no redundancy.
-	overloaded := s.backlog.behind.Load() || s.dropped.sessionAt.Equal(now) || process > processFull
+	l.overloaded = s.backlog.behind.Load() || s.dropped.sessionAt.Equal(now) || process > processFull
 	for _, sh := range s.shards {
 		sh.measure(now)
 		n := int(sh.sessions.Load())
-		sh.budget.renew(n, max(reader, process, sh.share()), sh.full() || overloaded)
-		l = load{max(l.busy, sh.share()), l.sending + sh.share(), l.sessions + n}
+		sh.budget.renew(n, max(reader, process, sh.share()), sh.full() || l.overloaded)
+		l.media, l.sending, l.sessions = max(l.media, sh.share()), l.sending+sh.share(), l.sessions+n
 	}
+	l.busy = max(l.media, process)
 	l.sending = min(l.sending, l.busy) // the shards' shares can add up to more, if the reader does their work
 	s.setFrames(l.frames(int(s.frames.Load())))
 }
 
-// grace returns how much longer than usual a room waits for the remaining frames of a merged packet.
-func (s *Server) grace() time.Duration {
-	if s.frames.Load() > 1 {
+// grace returns how much longer than usual the room waits for the remaining frames of a merged packet. In a large room, they
+// often wait for the previous packet's fan-out, and an incomplete group costs thousands of extra packets.
+func (r *Room) grace() time.Duration {
+	if r.server.frames.Load() > 1 || r.size() >= threeFrom {
 		return overloadGrace
 	}
 	return 0

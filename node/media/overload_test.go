@@ -94,6 +94,8 @@ func TestABusyNodeSendsFewerPackets(t *testing.T) {
 			{"it lasts", .5, .3, .85, 2},
 			{"it still lasts", .5, .3, .8, 3},
 			{"the load ends", .2, .1, .3, 1},
+			{"many users join", .3, .1, .85, 1},
+			{"they keep joining, and sending is not the cause", .3, .1, .85, 1},
 		} {
 			r.shards[0].busy.Add(int64(part(c.sending)))
 			r.used += 2 * part(c.process)

@@ -33,15 +33,16 @@ type Room struct {
 	framesMin atomic.Int32  // see SetFramesMin
 	changes   atomic.Uint32 // counts changes after which sessions may take another rendition
 
-	mu      sync.Mutex     // guards what follows
-	newer   job            // the program's newest packet; without payload: there is none
-	frames  int            // frames that share a packet from the next group on
-	merger  *egress.Merger // nil until it is needed
-	merging bool
-	timer   *time.Timer          // of the merger
-	earlier *[historyLen]earlier // indexed by sequence number; nil until it is needed
-	buf     []byte
-	low     *lowRendition // nil until it is needed
+	mu        sync.Mutex     // guards what follows
+	newer     job            // the program's newest packet; without payload: there is none
+	frames    int            // frames that share a packet from the next group on
+	merger    *egress.Merger // nil until it is needed
+	merging   bool
+	repeating bool                 // earlier holds frames
+	timer     *time.Timer          // of the merger
+	earlier   *[historyLen]earlier // indexed by sequence number; nil until it is needed
+	buf       []byte
+	low       *lowRendition // nil until it is needed
 }
 
 // earlier is a frame that redundant packets repeat.
@@ -157,7 +158,7 @@ func (r *Room) merge(now time.Time, p *egress.Packet) {
 	if due := r.merger.NextTimeout(); due.IsZero() {
 		r.timer.Stop()
 	} else if begins {
-		r.timer.Reset(due.Sub(now) + r.server.grace())
+		r.timer.Reset(due.Sub(now) + r.grace())
 	}
 	made, older := out.Packets(), 0
 	for begins && older < len(made) && int32(made[older].Timestamp-p.Timestamp) < 0 {
@@ -205,13 +206,15 @@ func (r *Room) timeout() {
 // again sends the packet, with earlier ones repeated, to listeners who lose packets. It keeps no frames while nobody needs them.
 func (r *Room) again(now time.Time, p *egress.Packet) {
 	if r.taken(redundant) == 0 && !r.unsettled() {
-		if r.earlier != nil {
+		if r.repeating {
+			r.repeating = false
 			for i := range r.earlier {
 				r.earlier[i].payload = r.earlier[i].payload[:0]
 			}
 		}
 		return
 	}
+	r.repeating = true
 	if r.earlier == nil {
 		r.earlier = new([historyLen]earlier)
 	}

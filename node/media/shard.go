@@ -172,12 +172,13 @@ func (sh *shard) run(ctx context.Context) error {
 }
 
 // help does the shard's work, if there is any and nobody is at it. The reader calls it after what it has received: to wake another goroutine for a few
-// packets costs more than to send them.
+// packets costs more than to send them. It leaves the work to a shard that has been woken, as for a large room, because the socket
+// would not be read meanwhile.
 func (sh *shard) help() {
 	sh.mu.Lock()
 	idle := sh.queue.n == 0
 	sh.mu.Unlock()
-	if idle {
+	if idle || len(sh.wake) > 0 {
 		return
 	}
 	if !sh.turn.TryLock() {
