@@ -58,12 +58,7 @@ type microphone struct {
 // other offer would help.
 func (s *Server) Publish(_ context.Context, offer string, sink func(ingest.Packet)) (*Session, string, error) {
 	m := new(microphone)
-	m.repair.Deliver = func(p ingest.Packet) {
-		if p.Repaired != "" {
-			s.metrics.IngestRepaired.With(string(p.Repaired)).Inc()
-		}
-		sink(p)
-	}
+	m.repair.Deliver = sink
 	return s.open(s.publishers, offer, m)
 }
 

@@ -9,27 +9,25 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// audience holds the players on this node that receive one room's audio. The media path reads the lists without a lock;
-// joining and leaving replace them.
+// audience holds the players on this node that receive one room's audio. The media path reads the
+// copy-on-write lists without a lock.
 type audience struct {
 	floor      *delivery
 	deliveries atomic.Pointer[[]*delivery] // the floor and the requested channels; copy-on-write
-	players    atomic.Pointer[[]*player]   // copy-on-write
-	stage      atomic.Pointer[[]*player]   // the players that receive the stage; copy-on-write
-	taps       tapWorker
+	players    playerList
+	stage      atomic.Pointer[[]*player] // the players that receive the stage; copy-on-write
+	taps       *tapWorker                // the floor's
 }
 
 func newAudience(floor *delivery) *audience {
-	a := &audience{floor: floor}
-	floor.taps = &a.taps
+	a := &audience{floor: floor, taps: &floor.taps}
 	a.deliveries.Store(&[]*delivery{floor})
-	a.players.Store(&[]*player{})
 	a.stage.Store(&[]*player{})
 	return a
 }
 
 // with and without return a modified list, and do not change what readers of the old one see. with must receive the newest
-// list, because it appends in place: a copy for each join would make a large room's joins quadratic.
+// list, because it appends in place.
 func with[T comparable](list *[]T, p T) *[]T {
 	grown := append(*list, p)
 	return &grown
@@ -49,7 +47,7 @@ func (a *audience) add(p *player) (changed bool) {
 	if all := a.deliveries.Load(); !slices.Contains(*all, p.delivery) { // it was dropped while the session was opened
 		a.deliveries.Store(with(all, p.delivery))
 	}
-	a.players.Store(with(a.players.Load(), p))
+	a.players.add(p)
 	if p.hears() == desired.Stage {
 		changed = !a.hasStagePlayer(p.delivery)
 		a.stage.Store(with(a.stage.Load(), p))
@@ -61,12 +59,9 @@ func (a *audience) add(p *player) (changed bool) {
 }
 
 func (a *audience) remove(p *player) (changed bool) {
-	before := a.players.Load()
-	after := without(before, p)
-	if after == before {
+	if !a.players.remove(p) {
 		return false
 	}
-	a.players.Store(after)
 	if p.hears() == desired.Stage {
 		a.stage.Store(without(a.stage.Load(), p))
 		return !a.hasStagePlayer(p.delivery)
@@ -117,8 +112,9 @@ func (a *audience) set(p *player, h desired.Hearing) {
 }
 
 func (a *audience) users() []rotunda.UserID {
-	var users []rotunda.UserID
-	for _, p := range *a.players.Load() {
+	players := *a.players.load()
+	users := make([]rotunda.UserID, 0, len(players))
+	for _, p := range players {
 		users = append(users, p.user)
 	}
 	return users

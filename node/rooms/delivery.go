@@ -3,6 +3,7 @@ package rooms
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -21,7 +22,8 @@ type delivery struct {
 	fan      *media.Room           // for WebRTC sessions
 	plain    *httpstream.Broadcast // for plain HTTP players
 	unpadded *httpstream.Broadcast // for those that ask for no padding
-	taps     *tapWorker            // nil except for the floor
+	streamed atomic.Bool           // whether such a player has ever joined
+	taps     tapWorker             // runs only for the floor
 	enforced *enforcement
 	rewind   rewindBuffer
 	onNewer  func(rotunda.Epoch) // called with each new epoch; must not block
@@ -91,11 +93,11 @@ func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame
 	}
 	d.fan.Program(now, &d.packet)
 	d.rewind.push(now, &d.packet)
-	d.plain.Program(now, &d.packet)
-	d.unpadded.Program(now, &d.packet)
-	if d.taps != nil {
-		d.taps.program(now, &d.packet)
+	if d.streamed.Load() {
+		d.plain.Program(now, &d.packet)
+		d.unpadded.Program(now, &d.packet)
 	}
+	d.taps.program(now, &d.packet)
 	d.enforced.mixed(now, &f.Sources)
 }
 

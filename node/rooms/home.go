@@ -38,8 +38,8 @@ type home struct {
 	onStall    func(h *home, handOver bool) // called after a stall, to check in the log who is home; must not block
 	report     func(h *home)                // called when talk times are due; must not block
 
-	roomTime func(time.Time) time.Time // converts a reading of time.Now to the room's timeline
-	start    recordingStart            // guarded by server.mu
+	timeline *timeline
+	start    recordingStart // guarded by server.mu
 
 	mu       sync.Mutex // guards what follows
 	sources  []desired.Pull
@@ -78,7 +78,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 	}
 	now := time.Now()
 	h := &home{
-		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, roomTime: r.roomTime, onSpeech: &r.onSpeech,
+		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, timeline: &r.timeline, onSpeech: &r.onSpeech,
 		onTakeover: func() { r.claim(stream.Epoch) }, onStall: r.verifyHome, report: r.reportTalk, role: failover.New(now, stream.Epoch, active, r.backoff.MinTenure(now)), ignoreOverload: r.cfg.IgnoreOverload, idle: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
 
 		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},

@@ -83,6 +83,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	if err != nil {
 		return nil, err
 	}
+	d.streamed.Store(true)
 	broadcast := d.plain
 	if o.Unpadded {
 		broadcast = d.unpadded

@@ -34,10 +34,9 @@ type micSession interface {
 // mic is one microphone session. It publishes the session's packets as frames while its gate is open, which it is while
 // the room's log allows the user to be heard.
 type mic struct {
-	user    rotunda.UserID
-	metrics *metrics.Set
-	// roomTime converts arrival times to the room's timeline; nil leaves them unchanged. It is set before the first packet.
-	roomTime func(time.Time) time.Time
+	user     rotunda.UserID
+	metrics  *metrics.Set
+	timeline *timeline   // converts arrival times; nil leaves them unchanged. It is set before the first packet
 	actor    room.Actor  // set by runMic
 	device   room.Device // set by runMic
 
@@ -70,6 +69,9 @@ func (m *mic) desired() desired.Mic { return desired.Mic{User: m.user, Epoch: m.
 // packet receives the session's packets.
 func (m *mic) packet(p ingest.Packet) {
 	m.metrics.IngestPackets.Inc()
+	if p.Repaired != "" {
+		m.metrics.IngestRepaired.With(string(p.Repaired)).Inc()
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !p.Delayed {
@@ -81,8 +83,8 @@ func (m *mic) packet(p ingest.Packet) {
 		m.metrics.IngestDropped.With(string(drop)).Inc()
 		return
 	}
-	if m.roomTime != nil {
-		m.frame.Origin = rotunda.Micros(m.roomTime(p.Arrival))
+	if m.timeline != nil {
+		m.frame.Origin = rotunda.Micros(m.timeline.at(p.Arrival))
 	}
 	if m.backstage != nil && m.goLive.over(p.Arrival) {
 		m.backstage.Close()

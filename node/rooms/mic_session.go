@@ -36,7 +36,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	}
 	before, _ := state.Participant(q.Claims.User)
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
-	m.roomTime = r.roomTime
+	m.timeline = &r.timeline
 	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m.packet)
 	if err != nil {
 		return nil, "", err

@@ -134,7 +134,7 @@ func (r *server) evacuate(e *Evacuation) {
 	if !d.Listeners {
 		return
 	}
-	for _, p := range *r.audience.players.Load() {
+	for _, p := range *r.audience.players.load() {
 		if (!feeds[p.user] || p.tap != nil) && !r.state.CanSpeak(p.user) && !p.internal() {
 			p.session.Close()
 		}
@@ -143,7 +143,7 @@ func (r *server) evacuate(e *Evacuation) {
 
 // socketsOf returns a user's audio sockets.
 func (r *server) socketsOf(u rotunda.UserID) (sockets []*Socket) {
-	for _, p := range *r.audience.players.Load() {
+	for _, p := range *r.audience.players.load() {
 		if p.user == u && p.tap != nil && p.tap.socket != nil {
 			sockets = append(sockets, p.tap.socket)
 		}

@@ -232,7 +232,7 @@ func (r *server) report(now time.Time) {
 	if r.state == nil {
 		return
 	}
-	a, list := &r.housekeeping, r.audience.players.Load()
+	a, list := &r.housekeeping, r.audience.players.load()
 	if !r.present.dirty.Swap(false) && list == a.players && r.state == a.state && now.Before(a.nextReport) {
 		return
 	}

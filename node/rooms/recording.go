@@ -64,7 +64,7 @@ type recordingTarget struct {
 func (h *home) record(t *recordingTarget) {
 	if t != nil {
 		now := time.Now()
-		t.from = h.start.update(t.from, h.mesh.Correct(now), h.roomTime(now))
+		t.from = h.start.update(t.from, h.mesh.Correct(now), h.timeline.at(now))
 	}
 	if h.recordTarget.Swap(t) == nil && t == nil {
 		return
@@ -82,7 +82,7 @@ func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	if t == nil {
 		return
 	}
-	started := f.Origin >= t.from.UnixMicro() && h.roomTime(now).After(t.from.Add(-RecordAfter/2))
+	started := f.Origin >= t.from.UnixMicro() && h.timeline.at(now).After(t.from.Add(-RecordAfter/2))
 	t.sink(now, &p.Pull, f, started && p.voice.audible())
 }
 

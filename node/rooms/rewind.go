@@ -105,15 +105,16 @@ func (r *server) withholdFromRewind(now time.Time, ssrc rotunda.SSRC) {
 type rewindBuffer struct {
 	budget *atomic.Int32 // how many more rings the node may allocate; if nil, nothing is buffered
 
-	mu   sync.Mutex // guards ring; held while up to a second of audio is copied
-	ring *egress.Ring
+	mu      sync.Mutex // guards what follows; held while up to a second of audio is copied
+	charged bool       // ring counts against the budget, and may grow
+	ring    egress.Ring
 }
 
 // push stores a packet that is sent to the listeners.
 func (t *rewindBuffer) push(now time.Time, p *egress.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ring == nil {
+	if !t.charged {
 		if t.budget == nil {
 			return
 		}
@@ -121,7 +122,7 @@ func (t *rewindBuffer) push(now time.Time, p *egress.Packet) {
 			t.budget.Add(1)
 			return
 		}
-		t.ring = new(egress.Ring)
+		t.charged = true
 	}
 	t.ring.Push(now, p)
 }
@@ -130,7 +131,7 @@ func (t *rewindBuffer) push(now time.Time, p *egress.Packet) {
 func (t *rewindBuffer) withhold(now time.Time, ssrc rotunda.SSRC) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ring != nil {
+	if t.charged {
 		t.ring.Withhold(now, ssrc)
 	}
 }
@@ -140,8 +141,8 @@ func (t *rewindBuffer) withhold(now time.Time, ssrc rotunda.SSRC) {
 func (t *rewindBuffer) expire(now time.Time, over bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ring != nil && (over || t.ring.Over(now)) {
-		t.ring = nil
+	if t.charged && (over || t.ring.Over(now)) {
+		t.charged, t.ring = false, egress.Ring{}
 		t.budget.Add(1)
 	}
 }
@@ -170,8 +171,5 @@ func (t *rewindBuffer) replay(now time.Time, q api.RewindQuery) (kept []egress.K
 func (t *rewindBuffer) readChunk(kept []egress.Kept, n uint64, since time.Time) ([]egress.Kept, uint64, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ring == nil {
-		return kept, n, false
-	}
 	return t.ring.Read(kept, n, since)
 }

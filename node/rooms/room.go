@@ -18,7 +18,7 @@ func (r *Room) ID() rotunda.RoomID { return r.id }
 func (r *Room) Context() context.Context { return r.life }
 
 // Time converts a reading of time.Now to the room's timeline, which timestamps its audio.
-func (r *Room) Time(now time.Time) time.Time { return (*server)(r).roomTime(now) }
+func (r *Room) Time(now time.Time) time.Time { return r.timeline.at(now) }
 
 // Go runs task on a new goroutine. Its context ends when this node stops serving the room, or when stop is called.
 func (r *Room) Go(task func(context.Context)) (stop context.CancelFunc) {

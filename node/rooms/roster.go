@@ -41,7 +41,7 @@ func (r *server) answer(question []byte) []byte {
 // listening lists the local users who receive audio or follow the events. A user may appear more than once.
 func (r *server) listening() []presence.Named {
 	var all []presence.Named
-	for _, p := range *r.audience.players.Load() {
+	for _, p := range *r.audience.players.load() {
 		all = append(all, presence.Named{User: p.user, Name: p.name})
 	}
 	r.present.mu.Lock()

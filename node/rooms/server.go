@@ -196,7 +196,7 @@ func (r *server) reconcile() {
 	r.dropBackstageStreams(view)
 	r.silence(view)
 	local := desired.Local{Node: r.cfg.Node, Taken: r.takeoverEpoch}
-	for _, p := range *r.audience.players.Load() {
+	for _, p := range *r.audience.players.load() {
 		if p.wantsMix() {
 			local.Players = append(local.Players, p.user)
 		} else if p.tap.receive == audiosocket.ReceiveSpeakers {
@@ -222,7 +222,7 @@ func (r *server) reconcile() {
 		}
 	}
 	r.replace(d)
-	for _, p := range *r.audience.players.Load() {
+	for _, p := range *r.audience.players.load() {
 		if !slices.Contains(lingering, p) {
 			r.audience.set(p, p.hearingIn(view))
 		}
@@ -305,7 +305,7 @@ func (r *server) shutDown() {
 	for _, m := range slices.Concat(slices.Collect(maps.Values(r.mics)), r.oldMics, slices.Collect(maps.Keys(r.suspended))) {
 		m.end()
 	}
-	for _, p := range *r.audience.players.Load() {
+	for _, p := range *r.audience.players.load() {
 		p.session.Close()
 	}
 	for _, d := range *r.audience.deliveries.Load() {

@@ -99,7 +99,7 @@ func (r *server) measureSilence(now time.Time, partition plan.Partition) (silent
 		return 0, ""
 	}
 	r.cfg.Metrics.Silence.Add(added.Seconds() * float64(listeners))
-	for _, p := range *r.audience.players.Load() {
+	for _, p := range *r.audience.players.load() {
 		if !p.silentJoin && p.joined.After(p.delivery.lastFrame()) && p.hears() == desired.Mixed {
 			p.silentJoin = true
 			r.cfg.Metrics.SilentJoins.Inc()

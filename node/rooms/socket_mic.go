@@ -120,7 +120,7 @@ func (s *Socket) maintainMic(state *room.State) {
 	sp.opened, sp.unmutes = time.Now(), sp.unmutes || unmutesAtStart(state, user)
 	r := rs.hold(s.request.Room)
 	m := newMic(user, rs.cfg.Metrics)
-	m.roomTime, m.session = r.roomTime, sp.session
+	m.timeline, m.session = &r.timeline, sp.session
 	sp.mic.Store(m)
 	rs.runMic(r, m, s.actor, sp.publish, sp.unmutes)
 }

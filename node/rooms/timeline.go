@@ -4,12 +4,15 @@ import (
 	"sync"
 	"time"
 
+	"rotunda/cascade"
 	meshclock "rotunda/cascade/clock"
 )
 
 // timeline is the clock used to timestamp and record one room's packets. It follows the mesh's wall clock but never
-// goes backward. The zero value is ready for use, and is safe for concurrent use.
+// goes backward. It is safe for concurrent use.
 type timeline struct {
+	mesh *cascade.Mesh
+
 	mu   sync.Mutex // guards core
 	core meshclock.Timeline
 }
@@ -22,10 +25,10 @@ func (t *timeline) lead(meshNow time.Time, elapsed time.Duration) time.Duration 
 	return t.core.Lead(meshNow, elapsed)
 }
 
-// roomTime converts a reading of time.Now to the room's timeline.
-func (r *server) roomTime(now time.Time) time.Time {
-	meshNow := r.cfg.Mesh.Correct(now)
-	return meshNow.Round(0).Add(r.timeline.lead(meshNow, now.Sub(processStart)))
+// at converts a reading of time.Now to the timeline.
+func (t *timeline) at(now time.Time) time.Time {
+	meshNow := t.mesh.Correct(now)
+	return meshNow.Round(0).Add(t.lead(meshNow, now.Sub(processStart)))
 }
 
 // recordingStart holds the start time of a recording.

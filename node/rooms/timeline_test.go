@@ -33,7 +33,7 @@ func TestRoomTimeAfterAStepBack(t *testing.T) {
 	r, now := startNode(t).open("Stepped"), time.Now()
 	before := now.Round(0).Add(20 * time.Second) // what the clock showed before the step
 	r.timeline.lead(before, now.Sub(processStart))
-	if got := r.roomTime(now.Add(time.Second)).Sub(before); got != time.Second {
+	if got := r.timeline.at(now.Add(time.Second)).Sub(before); got != time.Second {
 		t.Errorf("one second after the step, the room's time has advanced by %v, want 1s", got)
 	}
 }

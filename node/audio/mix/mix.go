@@ -222,12 +222,15 @@ func (m *Mixer) find(ssrc rotunda.SSRC) (int, bool) {
 // Push takes a frame of a speaker that arrived now. It is the program's next one, or kept until its time. Frames of somebody who was not
 // added are dropped. Afterwards Next may be earlier than it was.
 func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
-	i, ok := m.find(ssrc)
-	if !ok {
-		m.stats.Unknown++
-		return
+	s := m.last // usually the same, which saves the search
+	if s == nil || s.ssrc != ssrc {
+		i, ok := m.find(ssrc)
+		if !ok {
+			m.stats.Unknown++
+			return
+		}
+		s = m.speakers[i]
 	}
-	s := m.speakers[i]
 	level := m.levelOf(s, f)
 	s.noise.observe(f.Payload, level)
 	plain := s.arriving.observe(f.Payload, level, m.opt.ForwardMax)

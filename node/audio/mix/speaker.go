@@ -28,7 +28,6 @@ const (
 // speaker is one person's way into the mix.
 type speaker struct {
 	ssrc rotunda.SSRC
-	jit  *jitter.Buffer
 	dec  Decoder   // nil until needed, and again after a long silence
 	used time.Time // window in which it decoded last
 
@@ -54,12 +53,14 @@ type speaker struct {
 	loud   float64   // level in dB above silence, falling slowly
 	gain   float32   // at the end of the last window
 
+	jit jitter.Buffer
+
 	primer  [rotunda.PayloadMax]byte // the last packet that was not decoded: the decoder's run-up
 	primerN int
 }
 
 func newSpeaker(ssrc rotunda.SSRC) *speaker {
-	return &speaker{ssrc: ssrc, jit: jitter.New(), level: pcm.Silence, guess: -1}
+	return &speaker{ssrc: ssrc, jit: *jitter.New(), level: pcm.Silence, guess: -1}
 }
 
 // restart forgets the audio on its way. The decoder stays: what follows is usually the same voice.

@@ -102,12 +102,17 @@ func (h *Handover[T]) stopped(now time.Time) bool { return now.Sub(h.speech) >= 
 
 // played reports whether the same packet was passed recently. Both homes forward a single speaker's packets unchanged.
 func (h *Handover[T]) played(f *rotunda.Frame) bool {
-	return len(f.Payload) >= speakingMin && slices.Contains(h.recent[:], crc32.ChecksumIEEE(f.Payload))
+	return len(f.Payload) >= speakingMin && slices.Contains(h.recent[:], checksum(f.Payload))
 }
 
 func (h *Handover[T]) record(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
 	if h.epoch, h.speech = epoch, (time.Time{}); f.Sources.Len() > 0 {
 		h.speech = now
 	}
-	h.recent[h.next], h.next = crc32.ChecksumIEEE(f.Payload), (h.next+1)%handoverFrames
+	h.recent[h.next], h.next = checksum(f.Payload), (h.next+1)%handoverFrames
 }
+
+// castagnoli selects the polynomial that processors compute in hardware, without lookup tables.
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func checksum(payload []byte) uint32 { return crc32.Checksum(payload, castagnoli) }

@@ -29,8 +29,8 @@ const withheldFor = time.Second
 type Ring struct {
 	next     uint64 // number of the piece that will be begun next
 	withheld []withheld
-	open     piece            // the newest
-	pieces   [piecesMax]piece // the others: n is in pieces[n % piecesMax]
+	open     piece   // the newest
+	pieces   []piece // the others: n is in pieces[n % piecesMax]; nil while the ring is empty
 }
 
 // piece is the packets that came within a second.
@@ -91,6 +91,9 @@ func (r *Ring) newest() *piece {
 }
 
 func (r *Ring) begin(now time.Time) *piece {
+	if r.pieces == nil {
+		r.pieces = make([]piece, piecesMax)
+	}
 	q := &r.open
 	if before := *q; r.next > 0 {
 		oldest := &r.pieces[r.next%uint64(piecesMax)]

@@ -12,8 +12,6 @@ package ingest
 import (
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"rotunda"
 	"rotunda/node/audio/opus/packet"
 )
@@ -73,8 +71,11 @@ type Gate struct {
 	shut   Drop // why nothing passes; None when open
 	reduce func([]byte) ([]byte, error)
 
-	limiter *rate.Limiter
-	latest  time.Time // the latest arrival so far
+	// rate limit
+	interval time.Duration // between two packets at the sustained rate
+	lead     time.Duration // how far paid may be ahead of latest
+	paid     time.Time     // when the packets so far would have arrived at the sustained rate
+	latest   time.Time     // the latest arrival so far
 
 	// sequence (RFC 3550 §A.1)
 	running bool        // newest and seen are those of the current run
@@ -100,7 +101,8 @@ func New(c Config) *Gate {
 	if c.Burst <= 0 {
 		c.Burst = 50
 	}
-	return &Gate{shut: NotGranted, reduce: c.Reduce, limiter: rate.NewLimiter(rate.Limit(c.RateMax), c.Burst)}
+	interval := time.Duration(float64(time.Second) / c.RateMax)
+	return &Gate{shut: NotGranted, reduce: c.Reduce, interval: interval, lead: interval * time.Duration(c.Burst-1)}
 }
 
 // SetOpen opens the gate, or shuts it with Muted.
@@ -174,12 +176,20 @@ func (g *Gate) Packet(p Packet) (rotunda.Frame, Drop) {
 	return f, None
 }
 
-// admit applies the rate limit. A clock that goes back adds no tokens.
+// admit applies the rate limit. A clock that goes back admits no more packets. The limit is kept in the Gate, because
+// a separate rate.Limiter costs a cache miss for each packet.
 func (g *Gate) admit(now time.Time) bool {
 	if now.After(g.latest) {
 		g.latest = now
 	}
-	return g.limiter.AllowN(g.latest, 1)
+	if g.paid.Before(g.latest) {
+		g.paid = g.latest
+	}
+	if g.paid.Sub(g.latest) > g.lead {
+		return false
+	}
+	g.paid = g.paid.Add(g.interval)
+	return true
 }
 
 // extend gives a packet its number in the stream.
