@@ -98,7 +98,8 @@ func (c *crowd) now() time.Duration { return time.Since(c.base) }
 
 const (
 	datagramMax = 1500
-	readWait    = 5 * time.Millisecond // how long the reader sleeps at most
+	readWait    = 5 * time.Millisecond   // how long the reader sleeps at most
+	behindAfter = 100 * time.Millisecond // a datagram this old is probably not the last in its socket
 	lookEvery   = 20 * time.Millisecond
 	lookRound   = 50 // lookEvery times this, a second, is the time for all listeners' duties
 )
@@ -115,22 +116,32 @@ func (c *crowd) read() {
 			f()
 		default:
 		}
-		ready := c.sockets.wait(readWait)
-		for _, i := range ready {
-			l := &c.listeners[i]
-			if !l.open.Load() {
-				continue
-			}
-			switch n, at, err := c.sockets.read(l.fd, buf); {
-			case err == nil:
-				c.receive(i, buf[:n], c.arrival(at))
-			case !errors.Is(err, errNothing):
-				c.stats.Refused++
+		waited := c.now()
+		for _, i := range c.sockets.wait(readWait) {
+			if c.listeners[i].open.Load() {
+				c.readSocket(i, buf, waited-behindAfter)
 			}
 		}
 		if now := c.now(); now-c.looked >= lookEvery {
-			c.looked = now
 			c.look(now)
+		}
+	}
+}
+
+// readSocket reads a datagram of listener i, and continues while they arrived before stale. A reader that competes with
+// thousands of goroutines would otherwise fall seconds behind.
+func (c *crowd) readSocket(i int, buf []byte, stale time.Duration) {
+	for {
+		n, at, err := c.sockets.read(c.listeners[i].fd, buf)
+		if err != nil {
+			if !errors.Is(err, errNothing) {
+				c.stats.Refused++
+			}
+			return
+		}
+		arrived := c.arrival(at)
+		if c.receive(i, buf[:n], arrived); arrived >= stale {
+			return
 		}
 	}
 }
@@ -150,9 +161,12 @@ func (c *crowd) ask(f func()) {
 	<-ran
 }
 
-// look does what is due for some of the listeners.
+// look does what is due for some of the listeners. Their number follows the time since the last call. Otherwise a busy reader
+// would send consent checks so late that the node pauses their audio.
 func (c *crowd) look(now time.Duration) {
-	share := (len(c.listeners) + lookRound - 1) / lookRound
+	turns := min(lookRound, int((now-c.looked)/lookEvery))
+	c.looked = now
+	share := (len(c.listeners)*turns + lookRound - 1) / lookRound
 	for range share {
 		l := &c.listeners[c.turn]
 		if c.rooms == nil && c.pilot < 0 && l.fate == there && l.heard.Load() && l.keys.Load() != nil {

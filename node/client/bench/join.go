@@ -22,7 +22,7 @@ const (
 	checkFirst   = 100 * time.Millisecond
 	checksMax    = 4 // for one candidate: 100, 200, 400, 800 ms
 	deferralsMax = 20
-	waitMax      = 10 * time.Second // the longest wait that a server may ask for
+	waitMax      = time.Minute // the longest wait that a server may ask for
 	goodbyeMax   = 5 * time.Second
 )
 
