@@ -98,3 +98,11 @@ func (a *Router) checkPolicy(e room.PolicyEdit) error {
 	}
 	return a.require(rotunda.CapabilityQuestions, ErrQuestionsUpgrading)
 }
+
+// qualityEdit translates a request's quality into a policy's, where the default is the empty value.
+func qualityEdit(q *room.Quality) *room.Quality {
+	if q != nil && *q == "default" {
+		return new(room.Quality)
+	}
+	return q
+}

@@ -84,6 +84,9 @@ func TestOperatorSetsTheDefaultAndTheCeiling(t *testing.T) {
 		}
 		wantText(t, "the door", ada.Expect(http.StatusOK, "GET", "/v1/door", ""), true, `"quality":"economy"`, `"qualityMax":"standard"`)
 		setQuality(ada, id, "studio", http.StatusUnprocessableEntity)
+		setQuality(ada, id, "standard", http.StatusOK)
+		setQuality(ada, id, "default", http.StatusOK)
+		wantText(t, "the room after a reset", ada.Expect(http.StatusOK, "GET", api.RoomPath(id, ""), ""), false, `"quality"`)
 		ada.Expect(http.StatusUnprocessableEntity, "POST", "/v1/rooms", `{"title":"Tides","policy":{"quality":"studio"}}`)
 
 		for query, limits := range map[string][2]int64{"": {60_000, 110_000}, "?unpadded": {4_000, 13_000}} {
