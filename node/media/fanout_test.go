@@ -73,6 +73,23 @@ func testGreeting(t *testing.T) {
 	}
 }
 
+// A packet that still waits for the shard reaches a newcomer once, and after the older ones.
+func TestGreetingDoesNotOvertakeTheQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, w := still(t, nil, 1)
+		r := s.Room()
+		join(t, s, w, r, offered(), srtp.GCM)
+		s.work()
+		r.Program(time.Now(), speech(7))
+		r.Program(time.Now(), speech(8))
+		e := join(t, s, w, r, offered(), srtp.GCM)
+		s.work()
+		if got := e.got(); len(got) != 2 || got[0].seq != 7 || got[1].seq != 8 {
+			t.Errorf("the newcomer receives %+v, want packets 7 and 8", got)
+		}
+	})
+}
+
 // Nobody is greeted with what was said when somebody listened here last.
 func TestNothingOldGreets(t *testing.T) {
 	s, w := still(t, nil, 1)

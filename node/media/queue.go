@@ -97,3 +97,13 @@ func (q *queue) pop(j *job) (ok bool) {
 	}
 	return true
 }
+
+// contains reports whether any job satisfies match.
+func (q *queue) contains(match func(*job) bool) bool {
+	for i := range q.n {
+		if match(&q.jobs[(q.head+i)%len(q.jobs)]) {
+			return true
+		}
+	}
+	return false
+}

@@ -34,6 +34,7 @@ type Session struct {
 	asked  time.Time
 
 	up        atomic.Bool   // the handshake is done
+	untimed   atomic.Bool   // see Untimed
 	lossy     atomic.Bool   // it loses packets
 	congested atomic.Bool   // its downlink is too narrow for the program
 	savesData atomic.Bool   // it asked for the low-bitrate rendition
@@ -275,6 +276,10 @@ func (n *Session) CountJoin() {
 	defer n.server.mu.Unlock()
 	n.counts = true
 }
+
+// Untimed excludes the session from rotunda_join_seconds, because its client has asked to wait for audio. Call it before the
+// client has the answer.
+func (n *Session) Untimed() { n.untimed.Store(true) }
 
 // SaveData makes the session receive the program's low-bitrate rendition, whatever its network.
 func (n *Session) SaveData() {
