@@ -100,3 +100,42 @@ func TestFull(t *testing.T) {
 		}
 	})
 }
+
+// A place that becomes free goes to the listener who has waited longest. Users on stage do not wait in line.
+func TestWaitingForAPlace(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		m := startNodes(t, 1)
+		ada := m.guest(0, "Ada")
+		room := ada.createRoom("Full house")
+		offer := m.playersOffer()
+		limit := func(listeners int) {
+			cfg := m.nodes[0].cfg
+			cfg.Limits.Listeners = listeners
+			must(t, m.nodes[0].Reload(cfg))
+		}
+		want := func(who *person, status int, position string) {
+			t.Helper()
+			a := who.asks(room+"/whep", offer)
+			if got := a.Header.Get("Rotunda-Position"); a.StatusCode != status || got != position || position != "" && a.Header.Get("Retry-After") != "2" {
+				t.Errorf("status %d, position %q, Retry-After %q; want %d and %q", a.StatusCode, got, a.Header.Get("Retry-After"), status, position)
+			}
+		}
+		bob, cyd, dee, mallory := m.guest(0, "Bob"), m.guest(0, "Cyd"), m.guest(0, "Dee"), m.guest(0, "Mallory")
+		ada.do("DELETE", "/rooms/"+room+"/participants/"+mallory.User, map[string]bool{"ban": true}, nil, http.StatusOK)
+		limit(1)
+		want(m.guest(0, "Eve"), http.StatusCreated, "")
+		want(mallory, http.StatusForbidden, "")
+		want(bob, http.StatusServiceUnavailable, "1")
+		want(cyd, http.StatusServiceUnavailable, "2")
+
+		limit(2)
+		want(dee, http.StatusServiceUnavailable, "3")
+		want(cyd, http.StatusServiceUnavailable, "2")
+		want(bob, http.StatusCreated, "")
+		want(dee, http.StatusServiceUnavailable, "2")
+
+		limit(3)
+		want(ada, http.StatusCreated, "")
+		want(cyd, http.StatusServiceUnavailable, "1")
+	})
+}

@@ -21,6 +21,9 @@ func (a *API) documentMedia() {
 			parameter("moved", "query", "Why the client left its previous node: nearer, sent or failed. Any value disables the GeoIP redirect.", "nearer"),
 		}
 	}
+	session := func() []*huma.Param {
+		return []*huma.Param{parameter("session", "path", "The session ID, from the Location header.", "6229d9c6e2964cfe9becba7b7bf9a88f")}
+	}
 	language := parameter("lang", "query", "The language of an interpretation channel. Omit it for the original audio.", "es")
 	redirect := &huma.Response{Description: redirectDescription}
 	for _, kind := range []struct {
@@ -33,12 +36,10 @@ func (a *API) documentMedia() {
 				"refused with 409 replaced if the user now speaks from another device.", "k3v9q7m2x4ab.1"),
 		}},
 		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language,
-			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true")}},
+			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true"),
+			parameter("hold", "query", "Connect without joining the room or receiving audio, until the session is started. It ends after a minute otherwise.", "true")}},
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"
-		session := func() []*huma.Param {
-			return []*huma.Param{parameter("session", "path", "The session ID, from the Location header.", "6229d9c6e2964cfe9becba7b7bf9a88f")}
-		}
 		a.documentSession(huma.Operation{
 			OperationID: "start" + kind.id, Method: http.MethodPost, Path: endpoint, Summary: "Open a " + kind.name + " session", Description: kind.about,
 			Parameters: append(placement(), kind.extra...), RequestBody: &huma.RequestBody{Required: true, Description: "The SDP offer.", Content: content("application/sdp")},
@@ -58,6 +59,11 @@ func (a *API) documentMedia() {
 			Responses:   map[string]*huma.Response{"200": {Description: "The session has ended."}},
 		}, listens)
 	}
+	a.documentSession(huma.Operation{
+		OperationID: "startHeldListening", Method: http.MethodPost, Path: "/v1/rooms/{room}/whep/{session}/start", Summary: "Start a held WHEP session",
+		Description: "Joins the room with a session that was opened with hold. A refusal ends the session.", Parameters: session(),
+		Responses: map[string]*huma.Response{"204": {Description: "The session receives the room's audio."}},
+	}, true, http.StatusConflict, http.StatusServiceUnavailable)
 	a.documentSession(huma.Operation{
 		OperationID: "streamRoom", Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Summary: "Listen over HTTP",
 		Description: "A continuous Ogg Opus stream for any media player, delayed by a few seconds. A private room requires the token or key parameter.", Parameters: append(placement(), language,

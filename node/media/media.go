@@ -348,10 +348,30 @@ func (s *Server) SetMax(listeners, speakers int) {
 	s.speakersMax.Store(int64(speakers))
 }
 
+// overloaded reports whether the node has no CPU time for another listener.
+func (s *Server) overloaded() bool {
+	return s.backlog.behind.Load() || slices.ContainsFunc(s.shards, (*shard).full)
+}
+
+// FreePlaces returns how many more listeners the server would admit now.
+func (s *Server) FreePlaces() int {
+	if s.overloaded() {
+		return 0
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.withinLimits()
+}
+
+// withinLimits returns how many more listeners the limits allow. The caller holds s.mu.
+func (s *Server) withinLimits() int {
+	return max(0, min(int(s.listenersMax.Load())-(len(s.sessions)-s.speakers), pendingMax-int(s.pending.Load())))
+}
+
 // admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits speakers, because
 // other users depend on their audio.
 func (s *Server) admit(n *Session) error {
-	if n.mic == nil && (s.backlog.behind.Load() || slices.ContainsFunc(s.shards, (*shard).full)) {
+	if n.mic == nil && s.overloaded() {
 		return fmt.Errorf("%w: the node is overloaded", ErrBusy)
 	}
 	s.mu.Lock()
@@ -361,7 +381,7 @@ func (s *Server) admit(n *Session) error {
 		return ErrClosed
 	case n.mic != nil && s.speakers >= int(s.speakersMax.Load()):
 		return ErrBusy
-	case n.mic == nil && (len(s.sessions)-s.speakers >= int(s.listenersMax.Load()) || s.pending.Load() >= pendingMax):
+	case n.mic == nil && s.withinLimits() == 0:
 		return ErrBusy
 	}
 	if n.mic != nil {

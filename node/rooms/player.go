@@ -66,6 +66,13 @@ func (p *player) setHearing(h desired.Hearing) (changed bool) {
 	return true
 }
 
+// applyHearing tells a session that has been held what it receives.
+func (p *player) applyHearing() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.fanned.Hear(p.hearing == desired.Mixed)
+}
+
 func (p *player) hears() desired.Hearing {
 	p.mu.Lock()
 	defer p.mu.Unlock()

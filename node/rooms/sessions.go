@@ -46,7 +46,7 @@ func (rs *Rooms) Sessions() Sessions {
 
 // openIn opens a session in r. The session releases r when it ends.
 func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, admission{listens: q.Kind == whip.Play, waits: q.Wait}); err != nil {
+	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, admission{listens: q.Kind == whip.Play, waits: q.Wait, held: q.Hold}); err != nil {
 		return nil, "", err
 	}
 	if q.Kind == whip.Publish {
@@ -59,6 +59,7 @@ func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Se
 type admission struct {
 	listens bool // it receives audio
 	waits   bool // it may be open before the room starts, and receives nothing until then
+	held    bool // its user does not arrive in the room yet
 }
 
 // allows reports whether the room's phase allows u to have the session.
@@ -88,7 +89,7 @@ func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass st
 			return err
 		}
 	}
-	if u != "" {
+	if u != "" && !a.held {
 		r.present.arrive(u)
 	}
 	return nil
@@ -100,7 +101,9 @@ func mediaError(err error) error {
 	case errors.Is(err, media.ErrOffer):
 		_, why, _ := strings.Cut(err.Error(), ": ") // drop the prefix, which whip.ErrOffer repeats
 		return fmt.Errorf("%w: %s", whip.ErrOffer, why)
-	case errors.Is(err, media.ErrBusy), errors.Is(err, media.ErrClosed):
+	case errors.Is(err, media.ErrBusy):
+		return fmt.Errorf("%w: %v", whip.ErrFull, err)
+	case errors.Is(err, media.ErrClosed):
 		return fmt.Errorf("%w: %v", whip.ErrBusy, err)
 	}
 	return err
@@ -112,6 +115,9 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if err != nil {
 		return nil, "", err
 	}
+	if state, _ := r.current(ctx); q.OutOfTurn && (state == nil || !state.Role(q.Claims.User).OnStage()) {
+		return nil, "", media.ErrBusy
+	}
 	s, answer, err := rs.cfg.Media.Play(ctx, d.fan, q.Offer)
 	if err != nil {
 		return nil, "", err
@@ -119,26 +125,41 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if q.SaveData {
 		s.SaveData()
 	}
-	p := newPlayer(q.Claims.User, q.Claims.Name, s, d)
+	if q.Wait || q.Hold {
+		s.Untimed()
+	}
+	p, request := newPlayer(q.Claims.User, q.Claims.Name, s, d), requestOf(ctx, access.WHEP, q.Claims)
 	p.silentJoin, p.waits = q.Probe, q.Wait
-	if err := r.join(p, requestOf(ctx, access.WHEP, q.Claims)); err != nil {
+	var session whip.Session = s
+	if q.Hold {
+		pass := q.Pass // capturing q in the closure would keep the SDP offer in memory
+		session = holdSession(s, func(ctx context.Context) error { return rs.startHeld(ctx, r, p, s, request, pass) })
+		s.AfterDone(func() { rs.release(r) })
+	} else if err := rs.seat(r, p, s, request); err != nil {
 		s.Close()
 		return nil, "", err
 	}
 	if !q.Probe {
 		s.CountJoin()
 	}
+	return session, answer, nil
+}
+
+// seat adds a WebRTC player to the room's audience until its session ends. Unless it fails, it releases r at that time.
+func (rs *Rooms) seat(r *server, p *player, s *media.Session, q access.Request) error {
+	if err := r.join(p, q); err != nil {
+		return err
+	}
 	rs.sessions.listeners.Add(1)
 	removeBot := r.addIfBot(q.Claims.Bot, p.user, p.name)
-	kind := q.Kind // capturing q in the closure would keep the SDP offer in memory
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
 		removeBot()
 		r.leave(p)
 		rs.release(r)
-		rs.cfg.Logger.Info("media session ended", "kind", kind, "room", r.id, "user", p.user, "session", s.ID())
+		rs.cfg.Logger.Info("media session ended", "kind", whip.Play, "room", r.id, "user", p.user, "session", s.ID())
 	})
-	return s, answer, nil
+	return nil
 }
 
 // join registers a player's access, and adds the player to the room's audience. After an error, the caller must not call leave.

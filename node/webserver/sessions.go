@@ -29,12 +29,26 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (whip.Session,
 			return nil, "", err
 		}
 	}
+	q.OutOfTurn = q.Kind == whip.Play && !s.waiting.mayEnter(q, s.Media.FreePlaces())
 	session, answer, err := s.Rooms.Open(ctx, q)
 	if err != nil {
-		return nil, "", s.redirectIfBusy(err, q)
+		return nil, "", s.refuse(err, q)
+	}
+	if q.Kind == whip.Play {
+		s.waiting.remove(q)
 	}
 	s.Logger.Info("media session opened", "kind", q.Kind, "room", q.Room, "user", q.Claims.User, "session", session.ID(), "request", api.RequestID(ctx))
 	return session, answer, nil
+}
+
+// refuse returns the refusal of a session. A listener whom a full node cannot send elsewhere gets a position in its line.
+func (s *server) refuse(err error, q whip.Request) error {
+	refusal := s.redirectIfBusy(err, q)
+	_, redirected := errors.AsType[*whip.Redirect](refusal)
+	if !errors.Is(err, whip.ErrFull) || q.Kind != whip.Play || q.Probe || q.Hold || redirected && !q.Stays {
+		return refusal
+	}
+	return s.waiting.wait(q, refusal)
 }
 
 // redirectIfBusy turns a refusal for lack of capacity into a redirect, if another node can take the session.

@@ -64,11 +64,14 @@ type Config struct {
 }
 
 // server is the state of Serve.
-type server struct{ Config }
+type server struct {
+	Config
+	waiting waiting
+}
 
 // Serve serves the public port until ctx ends.
 func Serve(ctx context.Context, cfg Config) error {
-	s := &server{cfg}
+	s := &server{Config: cfg}
 	relays, err := OpenRelays(cfg.Node.TURN)
 	if err != nil {
 		return err
@@ -137,7 +140,7 @@ func (s *server) addAPI(mux *http.ServeMux) {
 func (s *server) addMedia(mux *http.ServeMux, external, embedded whip.Relays) {
 	a := s.API
 	sessions := whip.New(whip.Config{
-		Relays: external, EmbeddedRelay: embedded, Admit: a.AdmitSession, Authenticate: a.Authenticate, HasToken: api.HasToken, Problem: api.WriteProblem,
+		Relays: external, EmbeddedRelay: embedded, Admit: a.AdmitSession, Address: a.ClientAddress, Authenticate: a.Authenticate, HasToken: api.HasToken, Problem: api.WriteProblem,
 		Open: s.openSession, Page: s.isMeshOrigin, SessionBase: s.sessionBase, Metrics: s.Metrics,
 		Refused: func(r *http.Request, q whip.Refusal) { LogRefusal(a.Router, s.Logger, r, q) },
 	})
@@ -145,6 +148,7 @@ func (s *server) addMedia(mux *http.ServeMux, external, embedded whip.Relays) {
 		mux.Handle("/v1/rooms/{room}/"+string(kind), a.Within(s.redirectToNearer(sessions)))
 		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", sessions)
 	}
+	mux.Handle("/v1/rooms/{room}/whep/{session}/start", sessions)
 	mux.Handle("GET /v1/rooms/{room}/listen.opus", a.Within(s.redirectToNearer(http.HandlerFunc(s.serveStream))))
 }
 

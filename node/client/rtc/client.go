@@ -251,6 +251,9 @@ func (c *client) Why(ctx context.Context) string {
 // NodeURL returns the endpoint that answered, after redirects.
 func (c *client) NodeURL() string { return c.node }
 
+// SessionURL returns the URL of the session's resource.
+func (c *client) SessionURL() string { return c.resource }
+
 // Came counts the bytes received from the server, without path checks. A live server sends something every 140 ms.
 func (c *client) Came() (bytes uint64) {
 	for _, transceiver := range c.pc.GetTransceivers() { // all tracks share one transport (BUNDLE)

@@ -35,8 +35,8 @@ func MustStay(r *http.Request) bool {
 	return query.Has(sentOn) || IsSet(query, "pin")
 }
 
-// saveData is the parameter for Request.SaveData.
-const saveData = "save-data"
+// These are the parameters for Request.SaveData, Request.Wait and Request.Hold.
+const saveData, waitParameter, holdParameter = "save-data", "wait", "hold"
 
 // LanguageParameter is the query parameter that selects an interpretation channel.
 const LanguageParameter = "lang"
@@ -57,7 +57,7 @@ func CountMove(m *metrics.Set, r *http.Request) {
 	}
 }
 
-// onwards returns the query of a request that is redirected to another node. It keeps what admits the client, lang, replaces and save-data.
+// onwards returns the query of a request that is redirected to another node. It keeps what admits the client and selects its session.
 func onwards(r *http.Request) string {
 	query := sentOn
 	for _, name := range []string{passed, "key", "token", LanguageParameter, ReplacesParameter} {
@@ -65,8 +65,10 @@ func onwards(r *http.Request) string {
 			query += "&" + name + "=" + url.QueryEscape(value)
 		}
 	}
-	if IsSet(r.URL.Query(), saveData) {
-		query += "&" + saveData
+	for _, name := range []string{saveData, waitParameter, holdParameter} {
+		if IsSet(r.URL.Query(), name) {
+			query += "&" + name
+		}
 	}
 	return query
 }

@@ -90,7 +90,7 @@ func (r *registry) find(id string, room rotunda.RoomID, kind Kind, user rotunda.
 	r.mu.Unlock()
 	switch {
 	case e == nil || e.room != room || e.kind != kind || e.user != user && e.ended():
-		return nil, errUnknown
+		return nil, ErrUnknown
 	case e.user != user:
 		return nil, errForeign
 	}

@@ -3,6 +3,7 @@
 //
 //	GET POST OPTIONS         /v1/rooms/{room}/whip            /v1/rooms/{room}/whep
 //	GET PATCH DELETE OPTIONS /v1/rooms/{room}/whip/{session}  /v1/rooms/{room}/whep/{session}
+//	POST OPTIONS                                             /v1/rooms/{room}/whep/{session}/start
 //
 // A session belongs to the user who opened it: nobody else ends or changes it, whoever learns its address. What is refused
 // is refused before it costs anything: media type, length and token come before the offer is looked at.
@@ -40,16 +41,20 @@ const (
 
 // Request is what is asked for when a session is to be opened.
 type Request struct {
-	Kind     Kind
-	Room     rotunda.RoomID
-	Claims   token.Claims // checked: the token is valid, and for this room
-	Offer    string       // SDP, at most OfferMax bytes, otherwise unchecked
-	Pass     string       // the parameter "pass", unchecked: proves to a locked room that the user was in it
-	Muted    bool         // the publisher has its own mute button and starts muted
-	SaveData bool         // the listener asks for the low-bitrate rendition
-	Wait     bool         // the listener wants to connect before the room starts
-	Probe    bool         // the client is a monitor, whose joins do not count in the metrics
-	Language string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
+	Kind      Kind
+	Room      rotunda.RoomID
+	Claims    token.Claims // checked: the token is valid, and for this room
+	Offer     string       // SDP, at most OfferMax bytes, otherwise unchecked
+	Pass      string       // the parameter "pass", unchecked: proves to a locked room that the user was in it
+	Muted     bool         // the publisher has its own mute button and starts muted
+	SaveData  bool         // the listener asks for the low-bitrate rendition
+	Wait      bool         // the listener wants to connect before the room starts
+	Hold      bool         // the listener wants to connect now and join later; Open then returns a Held
+	Stays     bool         // the client must be served or refused at this node; see MustStay
+	Address   string       // of the client; see Config.Address
+	OutOfTurn bool         // other listeners have waited longer for the free places; set by the caller of the rooms
+	Probe     bool         // the client is a monitor, whose joins do not count in the metrics
+	Language  string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
 	// Replaces is the name of the session that a publisher reconnects from, not yet validated. It is empty for a new device.
 	Replaces string
 	// Named sends a publisher the name of its session. Open may call it before it returns. It may be nil.
@@ -106,7 +111,8 @@ const endedHeader = "Rotunda-Ended"
 var (
 	ErrOffer   = errors.New("the offer cannot be answered")        // 422
 	ErrBusy    = errors.New("no capacity for another session")     // 503 and Retry-After
-	errUnknown = errors.New("no such media session")               // 404
+	ErrFull    = fmt.Errorf("%w", ErrBusy)                         // the same, if a place can become free
+	ErrUnknown = errors.New("no such media session")               // 404
 	errForeign = errors.New("the session belongs to another user") // 403
 )
 
@@ -114,6 +120,8 @@ var (
 type Config struct {
 	// Admit may refuse a request before anything of it is looked at; nil admits all.
 	Admit func(*http.Request) error
+	// Address returns the address of a request's client. It may be nil.
+	Address func(*http.Request) string
 	// Authenticate checks the bearer token of a request.
 	Authenticate func(*http.Request) (token.Claims, error)
 	// HasToken reports whether the Authorization header is meant for Authenticate. If it is nil, any value is.
@@ -172,6 +180,7 @@ func New(cfg Config) http.Handler {
 		mux.HandleFunc(endpoint, func(w http.ResponseWriter, r *http.Request) { h.endpoint(w, r, kind) })
 		mux.HandleFunc(endpoint+"/{session}", func(w http.ResponseWriter, r *http.Request) { h.resource(w, r, kind) })
 	}
+	mux.HandleFunc("/v1/rooms/{room}/whep/{session}/start", h.start)
 	return mux
 }
 
@@ -233,15 +242,18 @@ func (h *handler) refused(w *statusWriter, r *http.Request, kind Kind) {
 	h.Refused(r, q)
 }
 
-// change patches or ends a session.
-func (h *handler) change(w http.ResponseWriter, r *http.Request, kind Kind) {
+// ownSession returns the session that a request names, if it belongs to the caller.
+func (h *handler) ownSession(w http.ResponseWriter, r *http.Request, kind Kind) (*entry, error) {
 	claims, err := h.caller(w, r, kind)
 	if err != nil {
-		h.fail(w, r, err)
-		return
+		return nil, err
 	}
-	id, room := r.PathValue("session"), rotunda.RoomID(r.PathValue("room"))
-	e, err := h.sessions.find(id, room, kind, claims.User)
+	return h.sessions.find(r.PathValue("session"), rotunda.RoomID(r.PathValue("room")), kind, claims.User)
+}
+
+// change patches or ends a session.
+func (h *handler) change(w http.ResponseWriter, r *http.Request, kind Kind) {
+	e, err := h.ownSession(w, r, kind)
 	switch {
 	case err != nil:
 		h.fail(w, r, err)
@@ -251,7 +263,7 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, kind Kind) {
 		}
 		w.WriteHeader(http.StatusOK) // OBS takes nothing else
 	case e.ended():
-		h.fail(w, r, errUnknown)
+		h.fail(w, r, ErrUnknown)
 	default:
 		h.patch(w, r, e)
 	}
@@ -295,9 +307,14 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	if !ok {
 		return
 	}
+	var address string
+	if h.Address != nil {
+		address = h.Address(r)
+	}
 	session, answer, err := h.Open(r.Context(), Request{
+		Address: address, Stays: MustStay(r), Hold: kind == Play && IsSet(r.URL.Query(), holdParameter),
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: IsSet(r.URL.Query(), saveData),
-		Wait: kind == Play && IsSet(r.URL.Query(), "wait"), Probe: IsSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
+		Wait: kind == Play && IsSet(r.URL.Query(), waitParameter), Probe: IsSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
 		Replaces: r.URL.Query().Get(ReplacesParameter), Named: func(name string) { w.Header().Set(SessionHeader, name) },
 	})
 	if err != nil {
@@ -371,7 +388,7 @@ func (h *handler) restart(w http.ResponseWriter, e *entry, fragment string) {
 	}
 	answer, ok := e.session.Restart()
 	if !ok {
-		h.fail(w, nil, errUnknown)
+		h.fail(w, nil, ErrUnknown)
 		return
 	}
 	w.Header().Set("ETag", h.sessions.retag(e, ufrag))
@@ -425,10 +442,16 @@ func body(w http.ResponseWriter, r *http.Request, want string, limit int64) (str
 // fail is the one place where this package's errors become answers.
 func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	because(w, err.Error())
+	retry := retryAfter
+	if waiting, ok := errors.AsType[*Waiting](err); ok {
+		if retry = waiting.Retry; waiting.Position > 0 {
+			w.Header().Set(PositionHeader, strconv.Itoa(waiting.Position))
+		}
+	}
 	var elsewhere *Redirect
 	switch {
 	case errors.As(err, &elsewhere) && (r.Header.Get("Origin") != "" || MustStay(r)):
-		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter/time.Second)))
+		w.Header().Set("Retry-After", strconv.Itoa(int(retry/time.Second)))
 		problem(w, http.StatusServiceUnavailable, "elsewhere", err.Error())
 	case errors.As(err, &elsewhere):
 		maps.Copy(w.Header(), elsewhere.Header)
@@ -437,9 +460,9 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	case errors.Is(err, ErrOffer):
 		problem(w, http.StatusUnprocessableEntity, "offer", err.Error())
 	case errors.Is(err, ErrBusy):
-		w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter/time.Second)))
+		w.Header().Set("Retry-After", strconv.Itoa(int(retry/time.Second)))
 		problem(w, http.StatusServiceUnavailable, "busy", err.Error())
-	case errors.Is(err, errUnknown):
+	case errors.Is(err, ErrUnknown):
 		problem(w, http.StatusNotFound, "unknown-session", err.Error())
 	case errors.Is(err, errForeign):
 		problem(w, http.StatusForbidden, "not-yours", err.Error())

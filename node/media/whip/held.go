@@ -1,0 +1,47 @@
+package whip
+
+import (
+	"context"
+	"net/http"
+)
+
+// Held is a session that was opened with Request.Hold. It is connected, but its user is not in the room and receives no audio.
+type Held interface {
+	Session
+	// Start joins the room. It does nothing if the session has already started. After an error, the session is closed.
+	Start(ctx context.Context) error
+}
+
+// start serves the address at which a held session joins its room.
+func (h *handler) start(w http.ResponseWriter, r *http.Request) {
+	cors(w.Header())
+	const allowed = "POST, OPTIONS"
+	switch r.Method {
+	case http.MethodPost:
+		counted := &statusWriter{ResponseWriter: w}
+		if err := h.startHeld(counted, r); err != nil {
+			h.fail(counted, r, err)
+		} else {
+			counted.WriteHeader(http.StatusNoContent)
+		}
+		h.refused(counted, r, Play)
+	case http.MethodOptions:
+		options(w, allowed)
+	default:
+		notAllowed(w, allowed)
+	}
+}
+
+func (h *handler) startHeld(w http.ResponseWriter, r *http.Request) error {
+	e, err := h.ownSession(w, r, Play)
+	if err != nil {
+		return err
+	}
+	if e.ended() {
+		return ErrUnknown
+	}
+	if held, ok := e.session.(Held); ok {
+		return held.Start(r.Context())
+	}
+	return nil
+}
