@@ -47,6 +47,10 @@ func TestPageHandoff(t *testing.T) {
 	countdown()
 	cyd.picture("handoff-countdown")
 	cyd.hears(bobsVoice, true)
+	cyd.until("has connected during the countdown", `(() => {
+		const requests = performance.getEntriesByType("resource").filter((r) => r.name.includes("`+second+`/whep"));
+		return requests.length === 2 && requests[0].name.includes("hold") && requests[1].name.endsWith("/start") && requests[1].startTime - requests[0].startTime > 5000;
+	})()`, patience)
 	cyd.sees("Ask to speak")
 	if got := roomOf(cyd); got != second {
 		t.Errorf("Cyd is in room %s, want %s", got, second)

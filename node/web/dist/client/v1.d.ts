@@ -212,6 +212,8 @@ export declare class Problem extends Error {
     readonly reason: string;
     /** What is wrong with a text that somebody wrote: "too-long" or "blank"; "" where something else is. */
     readonly code: string;
+    /** The listener's position among those who wait for a place on the node, from 1. It is 0 if they are not in line. */
+    position: number;
     constructor(status: number, message: string, slug?: string, bases?: readonly string[], regions?: readonly string[], after?: number, reason?: string, code?: string);
     /** full reports whether the node lives and has no place now: who waits gets in. */
     get full(): boolean;

@@ -26,6 +26,12 @@ export interface Listing {
   known?: string; // the tag of the page as it is known; "": it is not
 }
 
+/**
+ * OfferFlag is an option of a listener's session. "wait" connects before the room starts, and "hold" before the user joins.
+ * "sent-on" asks a full node for a position in its line instead of a referral to another node.
+ */
+export type OfferFlag = "wait" | "hold" | "sent-on";
+
 /** A media session as the node has answered for it. */
 export interface Offered {
   answer: string; // SDP
@@ -216,8 +222,8 @@ export class Api {
    * moved says why a listener comes from another node. language selects an interpretation channel. replaces names the
    * session from which a microphone reconnects.
    */
-  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = "", replaces = "", wait = false): Promise<Offered> {
-    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data", wait && "wait", language && `lang=${language}`].filter(Boolean).join("&");
+  async offer(base: string, room: string, kind: "whip" | "whep", sdp: string, signal: AbortSignal, pass = "", moved = "", saveData = false, language = "", replaces = "", flags: readonly OfferFlag[] = []): Promise<Offered> {
+    const query = kind === "whip" ? "muted" : [pass && `pass=${pass}`, moved && `moved=${moved}`, saveData && "save-data", ...flags, language && `lang=${language}`].filter(Boolean).join("&");
     const path = withParameter(`${roomPath(room)}/${kind}${query && `?${query}`}`, "replaces", replaces);
     const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
     const response = await this.ask(path, init, base);
@@ -228,6 +234,11 @@ export class Api {
       name: response.headers.get("Rotunda-Session"),
       relays: relaysOf(response.headers.get("Link") ?? ""),
     };
+  }
+
+  /** start makes a session that was opened with "hold" join its room. */
+  async start(session: string, signal: AbortSignal): Promise<void> {
+    await this.ask("/start", { method: "POST", signal }, session);
   }
 
   /** hangUp ends a session. It is the last thing said on a page that may be closing, so nobody waits for it. */

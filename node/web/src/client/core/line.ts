@@ -4,16 +4,16 @@
  */
 export type Line =
   | { at: "off" } // not wanted
-  | { at: "connecting"; attempt: number; full?: true } // attempt 0 is the first time
+  | { at: "connecting"; attempt: number; full?: true; position?: number } // attempt 0 is the first time
   | { at: "up" }
-  | { at: "waiting"; attempt: number; until: number; full?: true } // lost; tries again at `until` (milliseconds, caller's clock); full: the node lives, and takes nobody else now
+  | { at: "waiting"; attempt: number; until: number; full?: true; position?: number } // lost; tries again at `until` (milliseconds, caller's clock); full: the node lives, and takes nobody else now
   | { at: "refused"; status: number }; // the node said no, and asking again would not help
 
 export type LineEvent =
   | { is: "wanted" }
   | { is: "unwanted" }
   | { is: "opened" }
-  | { is: "lost"; now: number; delay: number; full?: boolean }
+  | { is: "lost"; now: number; delay: number; full?: boolean; position?: number }
   | { is: "due" } // the wait is over, or there is a reason not to wait (the network came back)
   | { is: "refused"; status: number };
 
@@ -29,15 +29,25 @@ export function advance(line: Line, event: LineEvent): Line {
     case "connecting":
       if (event.is === "opened") return { at: "up" };
       if (event.is === "refused") return { at: "refused", status: event.status };
-      if (event.is === "lost") return { at: "waiting", attempt: line.attempt + 1, until: event.now + event.delay, ...(event.full && { full: true }) };
+      if (event.is === "lost") return { at: "waiting", attempt: line.attempt + 1, until: event.now + event.delay, ...crowding(event) };
       return line;
     case "up":
-      if (event.is === "lost") return { at: "waiting", attempt: 1, until: event.now + event.delay, ...(event.full && { full: true }) };
+      if (event.is === "lost") return { at: "waiting", attempt: 1, until: event.now + event.delay, ...crowding(event) };
       if (event.is === "refused") return { at: "refused", status: event.status };
       return line;
     case "waiting":
-      return event.is === "due" ? { at: "connecting", attempt: line.attempt, ...(line.full && { full: true }) } : line;
+      return event.is === "due" ? { at: "connecting", attempt: line.attempt, ...crowding(line) } : line;
   }
+}
+
+/** crowding returns the fields that say that a node is full, and the user's position in its line. */
+function crowding({ full, position }: { full?: boolean; position?: number }): { full?: true; position?: number } {
+  return { ...(full && { full: true }), ...(position && { position }) };
+}
+
+/** positionOf returns the user's position among those who wait for a place on the node, or 0 if they are not in line. */
+export function positionOf(line: Line): number {
+  return line.at === "connecting" || line.at === "waiting" ? (line.position ?? 0) : 0;
 }
 
 /** attempts counts the tries since the line was last up. */
@@ -61,6 +71,7 @@ export function phaseOf(lines: { feed: Line; sound: Line; ended: boolean; silent
   const { feed, sound, ended, silent } = lines;
   if (ended) return "ended";
   if (silent) return "reconnecting"; // the browser takes up to ten seconds to notice
+  if (positionOf(sound) > 0) return "connecting";
   switch (sound.at) {
     case "off":
       return attempts(feed) > 1 && !crowded(feed) ? "reconnecting" : "preview";

@@ -24,6 +24,8 @@ export class Problem extends Error {
   readonly reason: string;
   /** What is wrong with a text that somebody wrote: "too-long" or "blank"; "" where something else is. */
   readonly code: string;
+  /** The listener's position among those who wait for a place on the node, from 1. It is 0 if they are not in line. */
+  position = 0;
 
   constructor(status: number, message: string, slug = "", bases: readonly string[] = [], regions: readonly string[] = [], after = 0, reason = "", code = "") {
     super(message);
@@ -39,7 +41,7 @@ export class Problem extends Error {
 
   /** full reports whether the node lives and has no place now: who waits gets in. */
   get full(): boolean {
-    return ["rate-limited", "too-many-streams", "overloaded"].includes(this.slug);
+    return this.position > 0 || ["rate-limited", "too-many-streams", "overloaded"].includes(this.slug);
   }
 
   /**
@@ -90,7 +92,9 @@ export async function readProblem(response: Response): Promise<Problem> {
     const text = [body?.detail, body?.title].find((value) => typeof value === "string" && value !== "") as string | undefined;
     const type = typeof body?.type === "string" ? body.type : "";
     const reason = typeof body?.reason === "string" ? body.reason : "";
-    return new Problem(response.status, (text ?? fallback).slice(0, textMax), type.slice(type.lastIndexOf(":") + 1), basesOf(body?.edges), regionsOf(body?.regions), after, reason, codeOf(body?.errors));
+    const problem = new Problem(response.status, (text ?? fallback).slice(0, textMax), type.slice(type.lastIndexOf(":") + 1), basesOf(body?.edges), regionsOf(body?.regions), after, reason, codeOf(body?.errors));
+    problem.position = Number(response.headers.get("Rotunda-Position")) || 0;
+    return problem;
   } catch {
     return new Problem(response.status, fallback, "", [], [], after);
   }

@@ -1,4 +1,4 @@
-import type { Api } from "../core/api.ts";
+import type { Api, OfferFlag } from "../core/api.ts";
 
 /** Longest wait from the offer to the first encrypted packet. */
 const connectMs = 10_000;
@@ -45,7 +45,7 @@ export async function negotiate(options: {
   moved?: string; // why the listener moved here from another node
   music?: boolean; // send in stereo, without DTX, at up to 128 kbit/s
   saveData?: boolean; // receive the low-bitrate rendition
-  wait?: boolean; // connect although the room has not started
+  flags?: readonly OfferFlag[];
   language?: string; // receive this interpretation channel
   replaces?: () => string; // returns the name of the session from which a microphone reconnects, or ""
   accepted: (session: string | null, name: string | null) => void;
@@ -63,7 +63,7 @@ export async function negotiate(options: {
   // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
     const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
-    const { answer, session, name, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.wait);
+    const { answer, session, name, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.flags);
     options.accepted(session, name);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
     await peer.setLocalDescription({ type: "offer", sdp });

@@ -1,5 +1,6 @@
-import type { Api } from "../core/api.ts";
+import type { Api, OfferFlag } from "../core/api.ts";
 import type { Line } from "../core/line.ts";
+import { Problem } from "../core/problem.ts";
 import type { MoveReason, Route } from "../core/route.ts";
 import type { Source } from "../core/speaking.ts";
 import { receivedOf } from "../core/liveness.ts";
@@ -18,6 +19,8 @@ const fallbackMs = 8_000;
 const retryMinMs = 15_000;
 const retryMaxMs = 240_000;
 const visibilityPollMs = 2_000;
+/** After this many nodes in a row have referred the listener to another, the listener waits in line at the next one. */
+const referralsMax = 3;
 
 /** A planned switchover waits up to pauseWaitMs for a pause in speech that lasts pauseMs. It checks every pollMs. */
 const pauseMs = 120;
@@ -37,6 +40,8 @@ export interface PlayerOptions {
   saveData?: () => boolean;
   /** Returns whether new connections must wait for the room to start. */
   wait?: () => boolean;
+  /** If the user has not joined yet, returns a promise that resolves when they do. New connections are held until then. */
+  joining?: () => Promise<void> | undefined;
   /** Returns whether the room keeps attendance. The HTTP stream must then identify the listener. */
   attendance?: () => boolean;
   changed: (line: Line, error: unknown) => void;
@@ -66,6 +71,7 @@ export class Player {
   // still plays.
   #optional: AbortController | undefined;
   #failing: number | undefined; // when WebRTC connections to reachable nodes began to fail
+  #referrals = 0; // refusals by nodes that named another, since a node last accepted a session
   #streams = false; // use the HTTP stream, because WebRTC has failed
   #streamsWhileHidden = false; // WebRTC has failed while the page was hidden, so it is not tried again before the page is visible
 
@@ -230,16 +236,24 @@ export class Player {
     let session: string | null = null;
     const accepted = (url: string | null) => {
       session = url;
+      this.#referrals = 0;
       route.answered(base);
     };
     try {
       const receivers = Array.from({ length: this.#tracks }, () => peer.addTransceiver("audio", { direction: "recvonly" }).receiver);
       const moved = base === (this.base || route.own) ? "" : reason;
-      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, wait: this.#options.wait?.() ?? false, language, accepted }).catch((error: unknown) => {
+      const joining = this.#options.joining?.();
+      await negotiate({ peer, api, base, room, kind: "whep", signal, pass: pass(), moved, saveData: saveData?.() ?? false, flags: this.#flags(!!joining), language, accepted }).catch((error: unknown) => {
+        if (error instanceof Problem && error.slug === "elsewhere") this.#referrals++;
         if (session !== null && !signal.aborted && !this.#current) this.#failed(began);
         throw error;
       });
       this.#failing = undefined;
+      if (joining) {
+        if (!(await Promise.race([joining.then(() => true), ended(peer, signal)]))) return;
+        // After a refusal, an ordinary session either succeeds or gives the reason. An older node does not know the route.
+        if (!(await api.start(session ?? "", signal).then(() => true, () => false))) return;
+      }
       const tracks = receivers.map(({ track }) => track);
       choice.throwIfAborted();
       const switching = language !== this.#current?.language;
@@ -256,6 +270,11 @@ export class Player {
       peer.close();
       if (session !== null && !this.#over) api.hangUp(session);
     }
+  }
+
+  #flags(hold: boolean): OfferFlag[] {
+    const flags = { wait: this.#options.wait?.(), hold, "sent-on": this.#referrals >= referralsMax && !this.#current };
+    return (Object.keys(flags) as OfferFlag[]).filter((flag) => flags[flag]);
   }
 
   /**

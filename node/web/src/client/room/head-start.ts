@@ -17,7 +17,7 @@ export function connectDelay(view: Pick<View, "startsAt" | "backstage">, waiting
   return Math.min(timerMaxMs, Math.max(0, left - leadMs) + random * spread);
 }
 
-/** HeadStart connects a waiting listener before the room starts, so that the audience does not connect all at once. */
+/** HeadStart connects a listener before the room starts or before they join, so that the audience does not connect all at once. */
 export class HeadStart {
   readonly #connect: () => void;
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -36,6 +36,12 @@ export class HeadStart {
     const plan = `${view.startsAt} ${!!view.backstage}`;
     if (plan !== this.#plan) this.#schedule(connectDelay(view, waiting, Date.now(), Math.random()));
     this.#plan = plan;
+  }
+
+  /** prepare schedules the connection of a user who may join soon. */
+  prepare(ms: number): void {
+    this.#plan = "prepared";
+    this.#schedule(ms);
   }
 
   /** retry schedules another connection after a failure. */

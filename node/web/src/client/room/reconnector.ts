@@ -215,12 +215,13 @@ export class Reconnector {
     }
     const moved = this.#move(base, failure);
     const delay = moved ? 0 : wait(attempts(this.#line) + 1, failure);
-    this.#step({ is: "lost", now: performance.now(), delay, full: failure instanceof Problem && failure.full }, failure);
+    this.#step({ is: "lost", now: performance.now(), delay, full: failure instanceof Problem && failure.full, position: positionIn(failure) }, failure);
     this.#timer = setTimeout(() => this.kick(), delay);
   }
 
   /** move goes on to another node where that is called for: one that the node itself has named, or the next. */
   #move(base: string, failure: unknown): boolean {
+    if (positionIn(failure) > 0) return false; // the position is valid only at this node
     if (base === this.#route.base && failure instanceof Problem && elsewhere(failure) && failure.bases.length > 0) {
       return this.#route.move(failure.bases);
     }
@@ -238,7 +239,12 @@ export class Reconnector {
 /** wait is how many ms to wait before attempt n: at least as long as the node asks for. */
 function wait(n: number, failure: unknown): number {
   const asked = failure instanceof Problem ? failure.after : 0;
-  return Math.max(backoff(n, Math.random()), Math.round(asked * (1 + Math.random() / 3)));
+  return Math.max(positionIn(failure) > 0 ? 0 : backoff(n, Math.random()), Math.round(asked * (1 + Math.random() / 3)));
+}
+
+/** positionIn returns the position in a full node's line that a refusal gives, or 0. */
+function positionIn(failure: unknown): number {
+  return failure instanceof Problem ? failure.position : 0;
 }
 
 /** elsewhere reports whether a node says that it takes nobody and another has to be asked. */

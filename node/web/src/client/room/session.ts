@@ -11,6 +11,7 @@ import { Store } from "../core/store.ts";
 import type { Change, Role, View } from "../core/view.ts";
 import { named, onStage, roleOf } from "../core/view.ts";
 import { speakerTracks } from "../media/output.ts";
+import { hasWebRTC } from "../media/peer.ts";
 import { listenerTracks, Player, playsFiles } from "../media/player.ts";
 import { Activity } from "./activity.ts";
 import type { CatchUp } from "./catch-up.ts";
@@ -48,6 +49,7 @@ export class Session implements SessionContext {
   readonly #activity: Activity;
   readonly #router: Router;
   readonly #headStart = new HeadStart(() => this.#player.play(listenerTracks));
+  #prepared: { joining: Promise<void>; join: () => void } | undefined; // set between prepare and join
   #catchUp: CatchUp | undefined;
   #lastChange: Change | null = null;
   #received: View | null = null; // the view as received, before name changes are applied
@@ -86,6 +88,7 @@ export class Session implements SessionContext {
       pass: () => this.#pass,
       saveData: () => this.shown.value.settings.saveData,
       wait: () => this.waits,
+      joining: () => this.#prepared?.joining,
       attendance: () => !!this.shown.value.view?.attendance,
       changed: (line, error) => void this.#playerChanged(line, error),
       blocked: (blocked) => this.shown.set({ blocked }),
@@ -172,6 +175,18 @@ export class Session implements SessionContext {
     if (!this.#closed) this.#player.unlock();
   }
 
+  /**
+   * prepare connects after ms milliseconds, so that a later join needs no handshake. Until then, the user hears nothing, and
+   * the room does not see them.
+   */
+  prepare(ms: number): void {
+    if (this.#closed || this.shown.value.joined || !hasWebRTC()) return;
+    let join = (): void => undefined;
+    const joining = new Promise<void>((resolve) => (join = resolve));
+    this.#prepared ??= { joining, join };
+    this.#headStart.prepare(ms);
+  }
+
   /** join starts playback, or waits until a scheduled room starts. The caller has already obtained the identity. */
   join(): void {
     if (this.#closed) return;
@@ -179,6 +194,8 @@ export class Session implements SessionContext {
     const me = this.me;
     this.#joinedRemoval = me === undefined ? undefined : view?.removed[me]?.at;
     this.shown.set({ joined: true, paused: false });
+    this.#prepared?.join();
+    this.#prepared = undefined;
     this.followAsUser();
     this.#syncPlayback();
   }

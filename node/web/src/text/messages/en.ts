@@ -555,6 +555,7 @@ export default {
     blank: "This field cannot be blank.",
     forbidden: "You do not have permission to do that.",
     full: "The limit has been reached.",
+    inLine: "There is no free place right now. You are number {position} in line, and will be connected automatically.",
     wait: "Many people are joining right now. You will be connected automatically.",
     link: "The link points to the room “{room}”.",
     unavailable: "Changes cannot be saved right now. Live rooms continue. Try again in a few minutes.",

@@ -1,9 +1,10 @@
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { App } from "../../app.ts";
 import { canFollow, declineSeconds } from "../../client/core/handoff.ts";
 import { Problem } from "../../client/core/problem.ts";
 import type { View } from "../../client/core/view.ts";
+import type { OpenRoom } from "../../client/room/open-room.ts";
 import "../../style/handoff.css";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
@@ -13,9 +14,13 @@ import { useApp, useBusy } from "../shared/hooks.ts";
 /** If the countdown ends this late, the device was asleep, and the user no longer expects audio. */
 const staleMs = 30_000;
 
-/** The countdowns of an audience end over this time for each listener, up to spreadMaxMs, so that they do not all join at once. */
+/**
+ * An audience connects to the next room during the countdown, spread over perListenerMs for each listener and at most spreadMaxMs.
+ * A countdown ends no sooner than connectMs after its connection has begun.
+ */
 const perListenerMs = 2;
 const spreadMaxMs = 20_000;
+const connectMs = 2_000;
 
 /**
  * HandoffOffer gives a listener of the ended room `from` at least ten seconds to decline the room `to`, and then joins it. If
@@ -24,7 +29,9 @@ const spreadMaxMs = 20_000;
 export function HandoffOffer({ from, to, listeners }: { from: string; to: string; listeners: number }): JSX.Element | null {
   const app = useApp();
   const [target, setTarget] = useState<View | null>(null);
-  const [seconds] = useState(() => declineSeconds + (Math.random() * Math.min(spreadMaxMs, listeners * perListenerMs)) / 1000);
+  const [delayMs] = useState(() => Math.random() * Math.min(spreadMaxMs, listeners * perListenerMs));
+  const seconds = Math.max(declineSeconds, (delayMs + connectMs) / 1000);
+  const prepared = useRef<OpenRoom | undefined>(undefined);
   const [left, setLeft] = useState(Math.round(seconds));
   const [busy, run] = useBusy();
   const close = () => app.state.set({ handoff: null });
@@ -34,13 +41,14 @@ export function HandoffOffer({ from, to, listeners }: { from: string; to: string
     const latest = await loadTarget(app, to);
     if (!app.state.value.handoff) return; // the user declined meanwhile
     if (latest?.rules && latest.rulesVersion !== target?.rulesVersion) return setTarget(latest);
+    if (!latest) app.note(text.handoff.unavailable);
+    else if (enter(app, from, latest, prepared.current)) prepared.current = undefined;
     close();
-    if (latest) enter(app, from, latest);
-    else app.note(text.handoff.unavailable);
   };
   useEffect(() => void loadTarget(app, to).then((view) => (view ? setTarget(view) : close())), []);
   useEffect(() => {
     if (!target || rules !== "") return;
+    if (app.identityIn(to)) (prepared.current = app.enter(to)).prepare(delayMs);
     const due = Date.now() + seconds * 1000;
     const timer = setInterval(() => {
       const ms = due - Date.now();
@@ -50,7 +58,11 @@ export function HandoffOffer({ from, to, listeners }: { from: string; to: string
       if (ms < -staleMs) close();
       else void run(follow);
     }, 200);
-    return () => clearInterval(timer);
+    return () => {
+      clearInterval(timer);
+      prepared.current?.close();
+      prepared.current = undefined;
+    };
   }, [target]);
 
   if (!target) return null;
@@ -105,17 +117,24 @@ async function loadTarget(app: App, room: string): Promise<View | null> {
   }
 }
 
-/** enter joins the target as a listener. A user who is not on the ended room's page stays there, with the mini player. */
-function enter(app: App, from: string, target: View): void {
+/**
+ * enter joins the target as a listener, and reports whether it has taken over the prepared session. A user who is not on the
+ * ended room's page stays there, with the mini player.
+ */
+function enter(app: App, from: string, target: View, prepared: OpenRoom | undefined): boolean {
   const { room: shown } = app.state.value.place;
-  if (shown !== null && shown !== from) return; // the user has opened another room
+  if (shown !== null && shown !== from) return false; // the user has opened another room
   agreedTo.set(target.id, target.rulesVersion ?? 1);
-  if (!app.identityIn(target.id)) return app.go(`/r/${target.id}`); // a personal link is valid only in its own room
+  if (!app.identityIn(target.id)) {
+    app.go(`/r/${target.id}`); // a personal link is valid only in its own room
+    return false;
+  }
   app.background.stop();
-  const session = app.enter(target.id);
+  const session = prepared ?? app.enter(target.id);
   session.open();
   session.unlock();
   session.join();
   app.background.state.set({ room: target.id, session });
   if (shown === from) app.go(`/r/${target.id}`);
+  return true;
 }

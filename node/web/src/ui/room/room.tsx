@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Phase } from "../../client/core/line.ts";
-import { crowded } from "../../client/core/line.ts";
+import { crowded, positionOf } from "../../client/core/line.ts";
 import type { News } from "../../client/core/news.ts";
 import { nobody } from "../../client/core/presence.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
@@ -137,7 +137,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           </div>
           {view.state === "scheduled" && <Upcoming session={session} view={view} />}
           <Held view={view} />
-          {crowded(sound) && <p class="held">{text.refused.wait}</p>}
+          {crowded(sound) && <p class="held">{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
           {delayed && <p class="held">{text.room.delayed}</p>}
           <PoorUplink session={session} view={view} />

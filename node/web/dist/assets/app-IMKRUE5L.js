@@ -1,0 +1,1 @@
+import"./chunk-3J4M5RXP.js";

@@ -1,1 +1,0 @@
-import"./chunk-XVI4NBYF.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-T5UPDC53.js";import"./chunk-VQJAGVTV.js";import"./chunk-ZKZ74TIK.js";import"./chunk-GWWZGMWK.js";import"./chunk-RPI7ZQZY.js";import"./chunk-3AGGOHTW.js";import"./chunk-SSEKP7DF.js";import"./chunk-XVI4NBYF.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-PTFF6PZW.js";import"./chunk-N62GJWNJ.js";import"./chunk-GWWZGMWK.js";import"./chunk-RPI7ZQZY.js";import"./chunk-355O5XTH.js";import"./chunk-2YBEZUDH.js";import"./chunk-XVI4NBYF.js";export{a as ProfileSheet};
