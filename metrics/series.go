@@ -90,6 +90,7 @@ type Set struct {
 	ConfigGood        *Gauge
 	ConfigLoaded      *Gauge
 	Listeners         *Gauge
+	ListenersWaiting  *Gauge
 	Speakers          *Gauge
 	Joins             *CounterVec // result
 	JoinTime          *Histogram
@@ -233,6 +234,7 @@ func (s *Set) ofUplinks(f factory) {
 
 // ofEgress adds the series of what a node sends to its listeners.
 func (s *Set) ofEgress(f factory) {
+	s.ListenersWaiting = f.gauge("rotunda_listeners_waiting", "Listeners who wait in line for a place on this node.", nil)
 	s.EgressPackets = f.counter("rotunda_egress_packets_total", "RTP packets sent to listeners and speakers.")
 	s.EgressDropped = f.counters("rotunda_egress_dropped_total", "RTP packets not sent to a listener or speaker, by reason.", "reason", egressDrops)
 	s.EgressLost = f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil)

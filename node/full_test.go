@@ -134,8 +134,10 @@ func TestWaitingForAPlace(t *testing.T) {
 		want(bob, http.StatusCreated, "")
 		want(dee, http.StatusServiceUnavailable, "2")
 
-		limit(3)
 		want(ada, http.StatusCreated, "")
 		want(cyd, http.StatusServiceUnavailable, "1")
+		if waiting, busy := m.counted(0, "rotunda_listeners_waiting"), m.counted(0, `rotunda_joins_total{result="busy"}`); waiting != 2 || busy != 3 {
+			t.Errorf("%v listeners wait and %v joins count as busy, want 2 and 3", waiting, busy)
+		}
 	})
 }

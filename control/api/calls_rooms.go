@@ -48,7 +48,7 @@ type (
 		Questions       *room.QuestionPolicy `json:"questions,omitempty" enum:"off,manual,automatic" example:"manual" doc:"Whether listeners can write questions, and whether a host must approve them. Defaults to manual in the mode qa, and to off otherwise."`
 		Participation   *room.Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" example:"established" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. Defaults to everyone."`
 		NewGuestMinutes *int                 `json:"newGuestMinutes,omitempty" minimum:"1" maximum:"10080" example:"10" doc:"For how many minutes a guest's identity counts as new. Defaults to 10."`
-		Quality         *room.Quality        `json:"quality,omitempty" enum:"economy,standard,studio,default" example:"economy" doc:"The audio quality. The value default follows the operator's setting again. GET /v1/door has that setting and the highest allowed value."`
+		Quality         *room.Quality        `json:"quality,omitempty" enum:"economy,standard,studio,default" example:"economy" doc:"The audio quality. Set it to default to use the operator's setting. GET /v1/door has that setting and the highest allowed value."`
 	}
 	createBody struct {
 		Title       string            `json:"title" minLength:"1" maxLength:"480" example:"What the tide leaves behind" doc:"1 to 120 characters."`

@@ -37,7 +37,8 @@ func (a *API) documentMedia() {
 		}},
 		{"whep", "Listening", "WHEP", "Receives the room's audio. It needs no token, except in a private room.", []*huma.Param{parameter("pass", "query", "The pass from the stay event, for rejoining a locked room.", ""), language,
 			parameter("wait", "query", "Connect to a scheduled room, and receive its audio once it starts. Without it, the response is 409 not-live.", "true"),
-			parameter("hold", "query", "Connect without joining the room or receiving audio, until the session is started. It ends after a minute otherwise.", "true")}},
+			parameter("sent-on", "query", "If the node is full, wait in its line. The response is then 503 busy, with the headers Rotunda-Position and Retry-After.", "true"),
+			parameter("hold", "query", "Connect without joining the room or receiving audio, until the session is started. A session that is not started within a minute ends.", "true")}},
 	} {
 		endpoint, listens := "/v1/rooms/{room}/"+kind.path, kind.path == "whep"
 		a.documentSession(huma.Operation{

@@ -56,6 +56,8 @@ const (
 	// listenersMaxDefault and speakersMaxDefault are the default limits on receiving and sending sessions. Each session
 	// takes 16 KiB.
 	listenersMaxDefault, speakersMaxDefault = 20_000, 4000
+	// stageReserve is how many receiving sessions of users on stage may exceed the limit on listeners.
+	stageReserve = 256
 	// pendingMax limits the sessions that have not finished their handshake.
 	pendingMax = 2048
 	// addressesMax is the maximum number of ICE candidates in an answer.
@@ -368,10 +370,10 @@ func (s *Server) withinLimits() int {
 	return max(0, min(int(s.listenersMax.Load())-(len(s.sessions)-s.speakers), pendingMax-int(s.pending.Load())))
 }
 
-// admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits speakers, because
-// other users depend on their audio.
-func (s *Server) admit(n *Session) error {
-	if n.mic == nil && s.overloaded() {
+// admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits users on stage,
+// because the room depends on them.
+func (s *Server) admit(n *Session, onStage bool) error {
+	if !onStage && s.overloaded() {
 		return fmt.Errorf("%w: the node is overloaded", ErrBusy)
 	}
 	s.mu.Lock()
@@ -381,7 +383,7 @@ func (s *Server) admit(n *Session) error {
 		return ErrClosed
 	case n.mic != nil && s.speakers >= int(s.speakersMax.Load()):
 		return ErrBusy
-	case n.mic == nil && s.withinLimits() == 0:
+	case n.mic == nil && len(s.sessions)-s.speakers >= int(s.listenersMax.Load())+stageReserve, !onStage && s.withinLimits() == 0:
 		return ErrBusy
 	}
 	if n.mic != nil {

@@ -59,7 +59,7 @@ type microphone struct {
 func (s *Server) Publish(_ context.Context, offer string, sink func(ingest.Packet)) (*Session, string, error) {
 	m := new(microphone)
 	m.repair.Deliver = sink
-	return s.open(s.publishers, offer, m)
+	return s.open(s.publishers, offer, m, true)
 }
 
 // PoorUplink reports whether the session sends audio over a poor connection; see ingest.Quality.

@@ -127,11 +127,16 @@ var (
 // ctx bounds the negotiation, not the session. An error wraps ErrOffer if the offer is at fault; after ErrBusy or ErrClosed no
 // other offer would help.
 func (s *Server) Play(_ context.Context, room *Room, offer string) (*Session, string, error) {
-	return s.open(room, offer, nil)
+	return s.open(room, offer, nil, false)
+}
+
+// PlayOnStage is like Play for a user on stage, who must hear the others. A full node still admits stageReserve such sessions.
+func (s *Server) PlayOnStage(_ context.Context, room *Room, offer string) (*Session, string, error) {
+	return s.open(room, offer, nil, true)
 }
 
 // open answers an offer. With a microphone, the client sends audio.
-func (s *Server) open(room *Room, offer string, mic *microphone) (*Session, string, error) {
+func (s *Server) open(room *Room, offer string, mic *microphone, onStage bool) (*Session, string, error) {
 	facts, err := readOffer(offer, mic != nil)
 	if err != nil {
 		return nil, "", err
@@ -164,7 +169,7 @@ func (s *Server) open(room *Room, offer string, mic *microphone) (*Session, stri
 		return nil, "", fmt.Errorf("%w: %v", ErrOffer, err)
 	}
 	n.handshake = newHandshake(n, cert, facts.fingerprint, facts.passive)
-	if err := s.admit(n); err != nil {
+	if err := s.admit(n, onStage); err != nil {
 		return nil, "", err
 	}
 	n.shard.sessions.Add(1)

@@ -66,7 +66,7 @@ func (p *player) setHearing(h desired.Hearing) (changed bool) {
 	return true
 }
 
-// applyHearing tells a session that has been held what it receives.
+// applyHearing selects the audio that a held session receives once it starts.
 func (p *player) applyHearing() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

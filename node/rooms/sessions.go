@@ -115,10 +115,13 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 	if err != nil {
 		return nil, "", err
 	}
-	if state, _ := r.current(ctx); q.OutOfTurn && (state == nil || !state.Role(q.Claims.User).OnStage()) {
+	play := rs.cfg.Media.Play
+	if state, err := r.current(ctx); err == nil && state.Role(q.Claims.User).OnStage() {
+		play = rs.cfg.Media.PlayOnStage
+	} else if q.OutOfTurn {
 		return nil, "", media.ErrBusy
 	}
-	s, answer, err := rs.cfg.Media.Play(ctx, d.fan, q.Offer)
+	s, answer, err := play(ctx, d.fan, q.Offer)
 	if err != nil {
 		return nil, "", err
 	}

@@ -48,7 +48,7 @@ func (s *server) refuse(err error, q whip.Request) error {
 	if !errors.Is(err, whip.ErrFull) || q.Kind != whip.Play || q.Probe || q.Hold || redirected && !q.Stays {
 		return refusal
 	}
-	return s.waiting.wait(q, refusal)
+	return s.waiting.wait(q)
 }
 
 // redirectIfBusy turns a refusal for lack of capacity into a redirect, if another node can take the session.

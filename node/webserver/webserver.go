@@ -71,7 +71,7 @@ type server struct {
 
 // Serve serves the public port until ctx ends.
 func Serve(ctx context.Context, cfg Config) error {
-	s := &server{Config: cfg}
+	s := &server{Config: cfg, waiting: waiting{gauge: cfg.Metrics.ListenersWaiting}}
 	relays, err := OpenRelays(cfg.Node.TURN)
 	if err != nil {
 		return err
@@ -98,6 +98,7 @@ func Serve(ctx context.Context, cfg Config) error {
 	h.RegisterOnShutdown(cfg.API.CloseStreams)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return run(ctx) })
+	g.Go(func() error { s.waiting.run(ctx); return nil })
 	g.Go(func() error { return httpserver.Run(ctx, h, func() error { return port.serve(h) }) })
 	return g.Wait()
 }

@@ -128,7 +128,7 @@ func (c *crowd) read() {
 	}
 }
 
-// readSocket reads a datagram of listener i, and continues while they arrived before stale. A reader that competes with
+// readSocket reads a datagram of listener i, and keeps reading while they are older than stale. A reader that competes with
 // thousands of goroutines would otherwise fall seconds behind.
 func (c *crowd) readSocket(i int, buf []byte, stale time.Duration) {
 	for {
@@ -161,8 +161,8 @@ func (c *crowd) ask(f func()) {
 	<-ran
 }
 
-// look does what is due for some of the listeners. Their number follows the time since the last call. Otherwise a busy reader
-// would send consent checks so late that the node pauses their audio.
+// look runs the periodic tasks of a batch of listeners, whose size is proportional to the time since the last call. Otherwise a
+// busy reader would send consent checks so late that the node pauses their audio.
 func (c *crowd) look(now time.Duration) {
 	turns := min(lookRound, int((now-c.looked)/lookEvery))
 	c.looked = now

@@ -27,8 +27,8 @@ type sockets struct {
 const eventsMax = 512
 
 // The reader of at least pauseFrom sockets pauses for readPause when it has caught up. If it waited in epoll instead, a node on
-// the same machine would have to wake it for every few packets. That takes a fifth of the node's core, which real listeners do
-// not. The kernel records arrival times, so the pause does not change them.
+// the same machine would have to wake it for every few packets. These wakeups use a fifth of the node's core, and remote
+// listeners do not cause them. The kernel records arrival times, so the pause does not change them.
 const (
 	pauseFrom = 2000
 	readPause = time.Millisecond

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/url"
 	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/client/rtc"
 )
@@ -52,4 +54,25 @@ func openFirst[S any](ctx context.Context, c *api.Client, room rotunda.RoomID, p
 		}
 	}
 	return own(0)
+}
+
+// openInTurn opens a session. If a full node gives the client a position in its line, it retries there until a place is free.
+func openInTurn[S any](ctx context.Context, log *slog.Logger, a attempt, open func(context.Context, attempt) (S, error)) (S, error) {
+	for position := 0; ; {
+		session, err := open(ctx, a)
+		refusal, ok := errors.AsType[*rtc.HTTPError](err)
+		if !ok || refusal.Position <= 0 {
+			return session, err
+		}
+		if refusal.Position != position {
+			position = refusal.Position
+			log.Info("the node is full: waiting in line", "position", position)
+		}
+		if !wait.Sleep(ctx, withRetryAfter(time.Second, err)) {
+			return session, err
+		}
+		query := url.Values{"sent-on": {""}}
+		maps.Copy(query, a.query)
+		a.base, a.query = originOf(refusal.URL), query // the first node may have redirected the request
+	}
 }

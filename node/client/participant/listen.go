@@ -95,7 +95,7 @@ const receivedMax = 100
 // listen receives the room's audio until ctx, the duration or the room ends. It returns the last node used.
 func (l *listener) listen(ctx context.Context, duration time.Duration, p Placement) (node string, err error) {
 	l.updates, l.sessions = newUpdates(), 1
-	first, err := openFirst(ctx, l.Client, l.room, p.Pin, l.log, func(a attempt) (*playback, error) { return l.open(ctx, a) })
+	first, err := openFirst(ctx, l.Client, l.room, p.Pin, l.log, func(a attempt) (*playback, error) { return openInTurn(ctx, l.log, a, l.open) })
 	if err != nil {
 		return "", err
 	}

@@ -32,6 +32,7 @@ type Error struct {
 	Status              int
 	Type, Title, Detail string
 	RetryAfter          time.Duration // 0: not given
+	Position            int           // in the line of a full node; 0: not in line
 }
 
 func (e *Error) Error() string {
@@ -157,6 +158,7 @@ func Refusal(res *http.Response, body []byte) error {
 	if s, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil && s > 0 {
 		e.RetryAfter = time.Duration(s) * time.Second
 	}
+	e.Position, _ = strconv.Atoi(res.Header.Get("Rotunda-Position")) // 0 if it is absent
 	var problem struct{ Type, Title, Detail string }
 	if json.Unmarshal(body, &problem) == nil {
 		e.Type, e.Title, e.Detail = problem.Type, problem.Title, problem.Detail

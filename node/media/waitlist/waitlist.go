@@ -3,7 +3,7 @@
 // Listeners hold no connection while they wait. They ask again at a time that the list gives them, and less often the further
 // back they are, so that their requests grow much more slowly than the list.
 //
-// Its invariant: a listener never takes a place that someone who came earlier, and still asks, would need.
+// Its invariant: a listener is admitted only if enough places remain for all earlier listeners who are still retrying.
 //
 // The package is pure: time is an argument. A List is not safe for concurrent use.
 package waitlist
@@ -15,8 +15,8 @@ const LenMax = 65_536
 
 const (
 	retryMin, retryMax = 2 * time.Second, time.Minute
-	// The wait for the next request assumes that the list advances by one place per fastStep. While the listener's position
-	// improves by less than a tenth, it grows towards the wait for slowStep.
+	// The wait for the next request assumes that the list advances by one place per fastStep. Until the position improves
+	// by a tenth, the wait grows, up to slowStep for each listener ahead.
 	fastStep, slowStep = time.Second / 400, time.Second / 50
 	// frontLen is the number of listeners who may enter in any order while that many places are free. It matters on a node that
 	// is limited by its CPU, and so has no fixed number of places.
@@ -80,6 +80,15 @@ func (l *List) Wait(now time.Time, key string) (position int, retry time.Duratio
 	retry = min(retry, retryMax).Truncate(time.Second)
 	e.deadline = now.Add(retry*3/2 + lateMax)
 	return e.ahead + 1, retry
+}
+
+// Contains reports whether a listener has a position.
+func (l *List) Contains(key string) bool { return l.entries[key] != nil }
+
+// Len returns the number of listeners who are still retrying.
+func (l *List) Len(now time.Time) int {
+	l.count(now)
+	return l.present
 }
 
 // Remove removes a listener who has got a place. It does nothing if they were not waiting.

@@ -39,7 +39,7 @@ func TestAnAbsentListenerHoldsUpNobody(t *testing.T) {
 	l.Wait(noon, "bob")
 	later := noon.Add(7 * time.Second)
 	if position, _ := l.Wait(later, "bob"); position != 1 || !l.MayEnter(later, "bob", 1) {
-		t.Errorf("while Ada is away, Bob is number %d", position)
+		t.Errorf("after Ada has missed her retry, Bob is number %d", position)
 	}
 	if position, _ := l.Wait(later, "ada"); position != 1 || l.MayEnter(later, "bob", 1) {
 		t.Errorf("Ada returns as number %d, want 1 and ahead of Bob", position)

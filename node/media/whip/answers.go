@@ -66,9 +66,10 @@ func JoinResult(status int) string {
 // statusWriter remembers the status that was answered, to whom and why.
 type statusWriter struct {
 	http.ResponseWriter
-	status int
-	user   rotunda.UserID // "": not known
-	why    string
+	status   int
+	user     rotunda.UserID // "": not known
+	why      string
+	repeated bool // see Waiting.Repeated
 }
 
 // because notes why w is about to say no.

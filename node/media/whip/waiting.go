@@ -12,15 +12,15 @@ const PositionHeader = "Rotunda-Position"
 type Waiting struct {
 	Position int           // counted from 1; 0 if too many are waiting
 	Retry    time.Duration // when to ask again
-	Why      error         // ErrFull, or a Redirect that the client must not follow
+	Repeated bool          // the listener was already in line
 }
 
 func (w *Waiting) Error() string {
 	if w.Position == 0 {
-		return w.Why.Error()
+		return "the node is full, and so is its waiting line"
 	}
-	return fmt.Sprintf("number %d in line: %v", w.Position, w.Why)
+	return fmt.Sprintf("the node is full: you are number %d in line", w.Position)
 }
 
-// Unwrap returns w.Why.
-func (w *Waiting) Unwrap() error { return w.Why }
+// Unwrap returns ErrFull.
+func (w *Waiting) Unwrap() error { return ErrFull }

@@ -52,7 +52,7 @@ type Request struct {
 	Hold      bool         // the listener wants to connect now and join later; Open then returns a Held
 	Stays     bool         // the client must be served or refused at this node; see MustStay
 	Address   string       // of the client; see Config.Address
-	OutOfTurn bool         // other listeners have waited longer for the free places; set by the caller of the rooms
+	OutOfTurn bool         // other listeners have waited longer for the free places; set by Config.Open
 	Probe     bool         // the client is a monitor, whose joins do not count in the metrics
 	Language  string       // the interpretation channel that the listener asks for, not yet validated; empty: the floor
 	// Replaces is the name of the session that a publisher reconnects from, not yet validated. It is empty for a new device.
@@ -111,7 +111,7 @@ const endedHeader = "Rotunda-Ended"
 var (
 	ErrOffer   = errors.New("the offer cannot be answered")        // 422
 	ErrBusy    = errors.New("no capacity for another session")     // 503 and Retry-After
-	ErrFull    = fmt.Errorf("%w", ErrBusy)                         // the same, if a place can become free
+	ErrFull    = fmt.Errorf("%w", ErrBusy)                         // ErrBusy at the capacity limit; a listener may wait in line
 	ErrUnknown = errors.New("no such media session")               // 404
 	errForeign = errors.New("the session belongs to another user") // 403
 )
@@ -195,7 +195,9 @@ func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 		w.WriteHeader(http.StatusNoContent)
 	case http.MethodPost:
 		counted := &statusWriter{ResponseWriter: w}
-		h.open(counted, r, kind)
+		if h.open(counted, r, kind); counted.repeated {
+			return // a listener in line is counted and logged once
+		}
 		if counted.status != http.StatusCreated && !IsSet(r.URL.Query(), ProbeParameter) { // a session counts when it connects, or fails to
 			h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
 		}
@@ -444,6 +446,9 @@ func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	because(w, err.Error())
 	retry := retryAfter
 	if waiting, ok := errors.AsType[*Waiting](err); ok {
+		if s, ok := w.(*statusWriter); ok {
+			s.repeated = waiting.Repeated
+		}
 		if retry = waiting.Retry; waiting.Position > 0 {
 			w.Header().Set(PositionHeader, strconv.Itoa(waiting.Position))
 		}

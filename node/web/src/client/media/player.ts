@@ -251,7 +251,7 @@ export class Player {
       this.#failing = undefined;
       if (joining) {
         if (!(await Promise.race([joining.then(() => true), ended(peer, signal)]))) return;
-        // After a refusal, an ordinary session either succeeds or gives the reason. An older node does not know the route.
+        // If start fails, reconnect without hold. That reports the reason, and works on older nodes that lack the route.
         if (!(await api.start(session ?? "", signal).then(() => true, () => false))) return;
       }
       const tracks = receivers.map(({ track }) => track);
