@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,10 +25,12 @@ const (
 
 // arrivals measures audiences that arrive at once.
 func arrivals(ctx context.Context, root string) ([]figure, error) {
-	all, err := pinned(ctx, root, waitingAudience, together)
+	var crowds crowdRuns
+	all, err := pinned(ctx, root, waitingAudience, crowds.measure, crowds.measure, crowds.measure, crowds.measure, crowds.measure)
 	if err != nil {
 		return nil, err
 	}
+	all = append(all, crowds.figure())
 	const limit = "ROTUNDA_LIMITS_LISTENERS"
 	if err := os.Setenv(limit, strconv.Itoa(overloadCapacity)); err != nil {
 		return nil, err
@@ -99,8 +102,16 @@ func waitingAudience(ctx context.Context, root string, m *mesh) ([]figure, error
 		fmt.Sprintf("one run; includes the second for which a backstage microphone stays sealed; %d heard nothing, %d packets lost", missed, lost)}}, nil
 }
 
-// together compares the join rate of a crowd with that of the first 500 listeners of an idle node.
-func together(ctx context.Context, root string, m *mesh) ([]figure, error) {
+// crowdRun holds the results of the first 500 listeners of an idle node, and of a crowd that arrives there afterwards.
+type crowdRun struct{ idle, crowd bench.Result }
+
+func (r crowdRun) percent() float64 { return 100 * r.crowd.JoinsPerSecond / r.idle.JoinsPerSecond }
+
+// crowdRuns compares the join rates of crowds with those of an idle node.
+type crowdRuns []crowdRun
+
+// measure adds a run.
+func (runs *crowdRuns) measure(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	var rates [2]bench.Result
 	for i, args := range [][]string{{"--listeners", strconv.Itoa(crowd)}, {"--listeners", strconv.Itoa(crowdTogether), "--concurrency", "256"}} {
 		room, stop, err := talk(ctx, m.nodes[0].url, 1)
@@ -116,9 +127,23 @@ func together(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	if idle.ServerPerJoin == nil || r.ServerPerJoin == nil {
 		return nil, errors.New("rotunda bench measured no joins")
 	}
-	return []figure{{"5,000 arrive together: join rate", fmt.Sprintf("%.0f %% of the idle rate", 100*r.JoinsPerSecond/idle.JoinsPerSecond), "≥ 60 %, no packet lost",
-		fmt.Sprintf("one run, with guest tokens and event feeds; %.0f joins/s against %.0f; %.1f ms of CPU each, with the audio meanwhile, against %.1f; %d joined, %d packets lost",
-			r.JoinsPerSecond, idle.JoinsPerSecond, *r.ServerPerJoin, *idle.ServerPerJoin, r.Listeners, r.LostJoining+r.Lost)}}, nil
+	*runs = append(*runs, crowdRun{idle, r})
+	return nil, nil
+}
+
+// figure reports the median run, and the losses of all.
+func (runs *crowdRuns) figure() figure {
+	sorted := slices.SortedFunc(slices.Values(*runs), func(a, b crowdRun) int { return cmp.Compare(a.percent(), b.percent()) })
+	var lost int64
+	var failed int
+	for _, r := range sorted {
+		lost, failed = lost+r.crowd.LostJoining+r.crowd.Lost, failed+r.crowd.Wanted-r.crowd.Listeners
+	}
+	m := sorted[len(sorted)/2]
+	return figure{"5,000 arrive together: join rate", fmt.Sprintf("%.0f %% of the idle rate", m.percent()), "≥ 60 %, no packet lost",
+		fmt.Sprintf("median of %d runs (%.0f to %.0f), with guest tokens and event feeds; %.0f joins/s against %.0f; %.1f ms of CPU each, with the audio meanwhile, against %.1f; "+
+			"in all runs, %d joins failed and %d packets were lost", len(sorted), sorted[0].percent(), sorted[len(sorted)-1].percent(),
+			m.crowd.JoinsPerSecond, m.idle.JoinsPerSecond, *m.crowd.ServerPerJoin, *m.idle.ServerPerJoin, failed, lost)}
 }
 
 // twiceTheCapacity measures the current listeners and the host's commands while too many listeners arrive.

@@ -7,6 +7,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -39,6 +40,7 @@ func run(ctx context.Context) error {
 		return err
 	}
 	var all []figure
+	var failed error
 	named := os.Args[1:]
 	if slices.Equal(named, []string{pollArgument}) {
 		return printPoll(ctx, root)
@@ -52,15 +54,17 @@ func run(ctx context.Context) error {
 			continue
 		}
 		figures, err := group.measure(ctx, root)
-		if err != nil {
-			return fmt.Errorf("%s: %w", group.name, err)
+		if err != nil { // the other groups' results took too long to discard
+			if failed = errors.Join(failed, fmt.Errorf("%s: %w", group.name, err)); ctx.Err() != nil {
+				break
+			}
 		}
 		for _, f := range figures {
 			fmt.Printf("%-56s %-22s %s\n", f.name, f.value, f.target)
 		}
 		all = append(all, figures...)
 	}
-	return write(filepath.Join(root, "docs", "internals", "performance.md"), all, len(named) > 0)
+	return errors.Join(failed, write(filepath.Join(root, "docs", "internals", "performance.md"), all, len(named) > 0 || failed != nil))
 }
 
 // The table stands between these lines of docs/internals/performance.md.
