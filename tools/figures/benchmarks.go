@@ -31,7 +31,7 @@ var wanted = []struct {
 var measured = regexp.MustCompile(`^(Benchmark\S+?)(?:-\d+)?\s+\d+\s+(.*)$`)
 
 // reactionsResult matches the log line of TestReactionsCostNoAudio.
-var reactionsResult = regexp.MustCompile(`figure: (\d+ reactions in \S+) .*?; (\d+ of \d+) packets lost, (\d+) in \S+ without; at most ([0-9.]+) messages a second to a reader`)
+var reactionsResult = regexp.MustCompile(`figure: (\d+ reactions in \S+) .*?; (\d+ of \d+) packets lost; at most ([0-9.]+) messages a second to a reader`)
 
 // reactions runs the test that measures what reactions do to the sound beside them.
 func reactions(ctx context.Context, root string) ([]figure, error) {
@@ -43,8 +43,8 @@ func reactions(ctx context.Context, root string) ([]figure, error) {
 		return nil, fmt.Errorf("TestReactionsCostNoAudio: %w\n%s", err, out)
 	}
 	f := all[len(all)-1]
-	return []figure{{"reactions: audio packets lost", f[2], "no more than without reactions",
-		fmt.Sprintf("%s in one room with three listeners, on three nodes in one process; %s lost without reactions; each event feed receives %s messages/s", f[1], f[3], f[4])}}, nil
+	return []figure{{"reactions: audio packets lost", f[2], "0",
+		fmt.Sprintf("%s in one room with three listeners, on three nodes in virtual time; each event feed receives %s messages/s", f[1], f[3])}}, nil
 }
 
 // benchmarks runs the Go benchmarks.
