@@ -127,17 +127,27 @@ func (n *boundNode) doctor(file string) diagnosis {
 	return diagnosisOfCA(all)
 }
 
-// wantFault runs the node, and checks that /healthz and doctor name the fault. It returns the reason in /readyz, if any.
-func (n *boundNode) wantFault(file, cause, key string) (unready string) {
+// start starts the node. The returned function stops it, and shows its log if the test has failed.
+func (n *boundNode) start(file string) (stop func()) {
 	n.t.Helper()
 	node := exec.Command(filepath.Join(n.root, "usr/bin/rotunda"), "node", "--config", file)
+	var output strings.Builder
+	node.Stderr = &output
 	if err := node.Start(); err != nil {
 		n.t.Fatal(err)
 	}
-	defer func() {
+	return func() {
 		_ = node.Process.Signal(syscall.SIGTERM)
-		_ = node.Wait()
-	}()
+		if err := node.Wait(); n.t.Failed() {
+			n.t.Logf("the node ended with error %v after logging:\n%s", err, output.String())
+		}
+	}
+}
+
+// wantFault runs the node, and checks that /healthz and doctor name the fault. It returns the reason in /readyz, if any.
+func (n *boundNode) wantFault(file, cause, key string) (unready string) {
+	n.t.Helper()
+	defer n.start(file)()
 	var health struct{ Dependencies []diagnosis }
 	n.await("the CA's status", func() bool { return n.get("/healthz", &health) != 0 && diagnosisOfCA(health.Dependencies).Cause != "" })
 	want := diagnosis{Kind: "acme", Cause: cause, Key: key}
@@ -153,7 +163,8 @@ func (n *boundNode) wantFault(file, cause, key string) (unready string) {
 	return unready
 }
 
-// Pebble requires external account binding. The node names each fault, obtains its certificate, and renews it when the CA asks.
+// Pebble requires external account binding. The node names each fault, obtains its certificate, and renews it when the CA asks,
+// even if the CA cannot find the old certificate.
 func TestACMEBindingAndRenewal(t *testing.T) {
 	n := newBoundNode(t)
 	if got := n.doctor(n.configure(bindingKey)); !strings.Contains(got.Done, "first start") {
@@ -174,12 +185,12 @@ func TestACMEBindingAndRenewal(t *testing.T) {
 		t.Errorf("the CA received %d orders, want 1", got)
 	}
 
-	past := func(d time.Duration) string { return time.Now().Add(-d).UTC().Format(time.RFC3339) }
-	window := fmt.Sprintf(`{"suggestedWindow":{"start":%q,"end":%q}}`, past(2*time.Hour), past(time.Hour))
-	if err := n.ca.store.SetARIResponse(first.SerialNumber, window); err != nil {
-		t.Fatal(err)
+	second := n.renew(file, first)
+	if got, last := n.ca.orders.Load()-1, *n.ca.lastOrder.Load(); got != 1 || !replaces(last) {
+		t.Errorf("the renewal took %d orders, want one that names the old certificate; the last is %s", got, last)
 	}
-	n.wantRenewal(file, first)
+	n.ca.forgetful.Store(true)
+	n.renew(file, second)
 
 	n.ca.server.Close()
 	if reason := n.wantFault(file, "unreachable", "acme.directory"); reason != "" {
@@ -187,29 +198,32 @@ func TestACMEBindingAndRenewal(t *testing.T) {
 	}
 }
 
-// wantRenewal runs the node until it has replaced a certificate with one order that names it.
-func (n *boundNode) wantRenewal(file string, old *x509.Certificate) {
+// renew makes the CA ask for the renewal of a certificate, runs the node until it serves another one, and returns that.
+func (n *boundNode) renew(file string, old *x509.Certificate) (leaf *x509.Certificate) {
 	n.t.Helper()
-	before := n.ca.orders.Load()
-	node := exec.Command(filepath.Join(n.root, "usr/bin/rotunda"), "node", "--config", file)
-	if err := node.Start(); err != nil {
+	past := func(d time.Duration) string { return time.Now().Add(-d).UTC().Format(time.RFC3339) }
+	window := fmt.Sprintf(`{"suggestedWindow":{"start":%q,"end":%q}}`, past(2*time.Hour), past(time.Hour))
+	if err := n.ca.store.SetARIResponse(old.SerialNumber, window); err != nil {
 		n.t.Fatal(err)
 	}
-	defer func() {
-		_ = node.Process.Signal(syscall.SIGTERM)
-		_ = node.Wait()
-	}()
+	defer n.start(file)()
 	awaitReady(n.t, n.admin)
 	n.await("the renewal", func() bool {
-		leaf, err := pageOf(n.t, n.page, certified, n.ca)
+		var err error
+		leaf, err = pageOf(n.t, n.page, certified, n.ca)
 		return err == nil && !leaf.Equal(old)
 	})
+	return leaf
+}
+
+// replaces reports whether the request for a new order names a certificate to replace.
+func replaces(request []byte) bool {
 	var jws struct{ Payload string }
-	err := json.Unmarshal(*n.ca.lastOrder.Load(), &jws)
-	order, _ := base64.RawURLEncoding.DecodeString(jws.Payload)
-	if got := n.ca.orders.Load() - before; err != nil || got != 1 || !strings.Contains(string(order), `"replaces":"`) {
-		n.t.Errorf("the renewal took %d orders, the last of them %s; error %v", got, order, err)
+	if json.Unmarshal(request, &jws) != nil {
+		return false
 	}
+	order, err := base64.RawURLEncoding.DecodeString(jws.Payload)
+	return err == nil && strings.Contains(string(order), `"replaces":"`)
 }
 
 func TestACMERetryAfterSurvivesRestarts(t *testing.T) {

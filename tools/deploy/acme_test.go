@@ -43,6 +43,7 @@ type authority struct {
 	store     *db.MemoryStore
 	lastOrder atomic.Pointer[[]byte] // the request's body
 	limited   atomic.Bool            // orders are refused for an hour
+	forgetful atomic.Bool            // orders that name a certificate to replace fail with an internal error
 }
 
 func startAuthority(t *testing.T, tlsPort int) *authority {
@@ -89,9 +90,10 @@ func startPebble(t *testing.T, tlsPort int, requireBinding bool) *authority {
 				http.Error(w, `{"type":"urn:ietf:params:acme:error:rateLimited","detail":"too many new orders"}`, http.StatusTooManyRequests)
 				return
 			}
-		}
-		if id, ok := strings.CutPrefix(q.URL.Path, "/my-order/"); ok {
-			awaitOrder(q.Context(), store, id)
+			if a.forgetful.Load() && replaces(body) {
+				http.Error(w, `{"type":"urn:ietf:params:acme:error:serverInternal","detail":"no such certificate"}`, http.StatusInternalServerError)
+				return
+			}
 		}
 		handler.ServeHTTP(w, q)
 	}))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -83,28 +82,12 @@ func serveACME(t *testing.T, folder string) {
 			if q.URL.Path == "/directory" {
 				q.URL.Path = "/dir"
 			}
-			if id, ok := strings.CutPrefix(q.URL.Path, "/my-order/"); ok {
-				awaitOrder(q.Context(), store, id)
-			}
 			handler.ServeHTTP(w, q)
 		}))
 	}()
 	pems := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), signer.GetRootCert(0).PEM()...)
 	if err := os.WriteFile(filepath.Join(folder, "roots.crt"), pems, 0o644); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// awaitOrder waits while Pebble issues the order's certificate. Pebble's order handler takes the order's read lock
-// twice, and deadlocks if the issuer requests the write lock in between.
-func awaitOrder(ctx context.Context, store *db.MemoryStore, id string) {
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
-	for ctx.Err() == nil {
-		if order := store.GetOrderByID(id); order == nil || order.Status != "processing" {
-			return
-		}
-		<-poll.C
 	}
 }
 

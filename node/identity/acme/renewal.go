@@ -188,8 +188,11 @@ func (a *account) newOrder(ctx context.Context, client *acme.Client, host string
 		httpClient.Transport = replacing{a.http.Transport, d.NewOrder, certificateID(replaces), client.Key.(*ecdsa.PrivateKey)}
 		renewer := a.newClient(client.Key)
 		renewer.HTTPClient = &httpClient
-		// The CA refuses the field if the certificate belongs to another node's account or has been replaced already.
-		if order, err := renewer.AuthorizeOrder(ctx, acme.DomainIDs(host)); !isRefusal(err) {
+		// The CA refuses the field if the certificate belongs to another node's account or has been replaced already. Some CAs
+		// report a certificate that they cannot find as an internal error, which would prevent every renewal.
+		order, err := renewer.AuthorizeOrder(ctx, acme.DomainIDs(host))
+		problem, ok := errors.AsType[*acme.Error](err)
+		if internal := ok && problem.StatusCode == http.StatusInternalServerError; !internal && !isRefusal(err) {
 			return order, err
 		}
 	}
