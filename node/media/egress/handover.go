@@ -28,7 +28,8 @@ type Handover[T any] struct {
 	speech time.Time              // when that frame was passed; zero if it had no speaker
 	recent [handoverFrames]uint32 // checksums of the last payloads
 	next   int                    // index in recent
-	held   []heldFrame[T]         // frames of newer epochs, in order of arrival
+	held   []heldFrame[T]         // frames of newer epochs; those of one epoch are in order
+	resume rotunda.Seq            // the current epoch's frames before this one were skipped, because the old home has played them
 	since  time.Time              // when the wait for the current epoch to end began
 }
 
@@ -46,6 +47,10 @@ func (h *Handover[T]) Frame(now time.Time, from T, epoch rotunda.Epoch, f *rotun
 	switch {
 	case epoch < h.epoch:
 		return
+	case epoch == h.epoch && f.Seq < h.resume && now.Sub(h.since) < handoverWait:
+		// If this late frame began the epoch, the skipped frames would be a hole. The time limit protects other tracks,
+		// which have their own sequence numbers.
+		return
 	case epoch == h.epoch, len(h.held) == 0 && (h.stopped(now) || h.played(f)):
 		h.record(now, epoch, f)
 		pass(now, from, f)
@@ -61,12 +66,17 @@ func (h *Handover[T]) hold(now time.Time, w heldFrame[T]) {
 	if len(h.held) == 0 {
 		h.since = now
 	}
-	first := slices.IndexFunc(h.held, func(o heldFrame[T]) bool { return o.epoch == w.epoch })
+	w.frame.Payload = bytes.Clone(w.frame.Payload)
+	sameEpoch := func(o heldFrame[T]) bool { return o.epoch == w.epoch }
+	first := slices.IndexFunc(h.held, sameEpoch)
+	at := slices.IndexFunc(h.held, func(o heldFrame[T]) bool { return sameEpoch(o) && o.frame.Seq > w.frame.Seq })
+	if at < 0 {
+		at = len(h.held)
+	}
+	h.held = slices.Insert(h.held, at, w)
 	if first >= 0 && h.held[first].frame.Sources.Len() == 0 {
 		h.held = slices.Delete(h.held, first, first+1)
 	}
-	w.frame.Payload = bytes.Clone(w.frame.Payload)
-	h.held = append(h.held, w)
 }
 
 // release switches to the epoch of the first held frame if that is due, and reports whether it did.
@@ -83,12 +93,14 @@ func (h *Handover[T]) release(now time.Time, pass PassFunc[T]) bool {
 	if now.Sub(h.speech) <= 2*handoverStall { // the wait must not leave a hole in the timestamps
 		due = h.speech
 	}
-	h.epoch, h.held, h.since = held[0].epoch, nil, now
+	h.epoch, h.held, h.since, h.resume = held[0].epoch, nil, now, 0
 	for i := range held {
 		switch w := &held[i]; {
 		case w.epoch > h.epoch:
 			h.held = append(h.held, *w)
-		case w.epoch < h.epoch, overlap && h.played(&w.frame):
+		case w.epoch < h.epoch:
+		case overlap && h.played(&w.frame):
+			h.resume = w.frame.Seq + 1
 		default:
 			h.record(now, w.epoch, &w.frame)
 			pass(due, w.from, &w.frame)
@@ -106,7 +118,7 @@ func (h *Handover[T]) played(f *rotunda.Frame) bool {
 }
 
 func (h *Handover[T]) record(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
-	if h.epoch, h.speech = epoch, (time.Time{}); f.Sources.Len() > 0 {
+	if h.epoch, h.speech, h.resume = epoch, (time.Time{}), 0; f.Sources.Len() > 0 {
 		h.speech = now
 	}
 	h.recent[h.next], h.next = checksum(f.Payload), (h.next+1)%handoverFrames

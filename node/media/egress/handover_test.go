@@ -11,13 +11,18 @@ import (
 
 func TestHandover(t *testing.T) {
 	// A frame is written as its epoch and a letter for its audio, with "-" for silence. A comma stands for 20 ms.
+	// Sequence numbers follow the alphabet, and silence has the lowest.
 	for name, c := range map[string]struct{ in, want string }{
 		"shorter path":           {"1a, 1b 2d, 1c 2e, 1d 2f, 1e 2g", "1a, 1b, 1c, 1d 2e 2f, 2g"},
 		"longer path":            {"1a, 1b, 1c 2b, 1d 2c", "1a, 1b, 1c 2b, 2c"},
-		"different mixes":        {"1a 2x, 1b 2y, 2z, 2w", "1a, 1b,, 2x 2y 2z 2w"},
+		"different mixes":        {"1a 2w, 1b 2x, 2y, 2z", "1a, 1b,, 2w 2x 2y 2z"},
 		"failed home":            {"1a,,, 2x", "1a,,, 2x"},
 		"silent room":            {"1- 2-", "1- 2-"},
 		"new home starts silent": {"1a 2-, 1b 2c, 1c 2d", "1a, 1b, 1c 2d"},
+		"silence is overtaken":   {"1a 2b, 1b 2-, 2c", "1a, 1b, 2c"},
+		"silence is late":        {"1a 2c 2-, 1b, 1c 2d", "1a, 1b, 1c 2d"},
+		"speech is overtaken":    {"1a 2c 2b,, 2d", "1a,, 2b 2c 2d"},
+		"a repeat is overtaken":  {"1a, 1b 2c, 1c 2b, 2d", "1a, 1b, 1c, 2d"},
 		"two moves":              {"1a 2b 3d, 1b 2c 3e, 2d 3f", "1a, 1b 2c, 2d 3e 3f"},
 		"both homes continue":    {strings.Repeat("1a 2x, ", 21) + "1a 2y", strings.Repeat("1a, ", 20) + "1a 2x 2x, 2y"},
 	} {
@@ -28,6 +33,7 @@ func TestHandover(t *testing.T) {
 			for _, text := range strings.Fields(tick) {
 				f := rotunda.Frame{Payload: fmt.Appendf(nil, "%8c", text[1])}
 				if text[1] != '-' {
+					f.Seq = rotunda.Seq(text[1])
 					f.Sources.Add(1)
 				}
 				h.Frame(now, text, rotunda.Epoch(text[0]-'0'), &f, func(_ time.Time, from string, _ *rotunda.Frame) { passed += " " + from })
