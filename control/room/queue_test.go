@@ -1,6 +1,7 @@
 package room
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -43,10 +44,10 @@ func TestSpeakerQueueIsCopyOnWrite(t *testing.T) {
 				t.Fatalf("copy %d: %s is %+v, %v", i, u, got, ok)
 			}
 		}
-		sorted := c.line.sorted()
-		for i := 1; i < len(sorted); i++ {
-			if sorted[i-1].Order >= sorted[i].Order {
-				t.Fatalf("out of order at %d", i)
+		sorted := slices.SortedFunc(maps.Values(c.asks), func(a, b Ask) int { return cmp.Compare(a.Order, b.Order) })
+		for place, a := range sorted {
+			if got := (&State{queue: c.line}).QueuePosition(a.User); got != place+1 {
+				t.Fatalf("copy %d: %s is at position %d, want %d", i, a.User, got, place+1)
 			}
 		}
 		for _, n := range []int{0, 1, 2, len(sorted) / 2, len(sorted), len(sorted) + 1} {
@@ -57,6 +58,24 @@ func TestSpeakerQueueIsCopyOnWrite(t *testing.T) {
 	}
 	if l.has("nobody") {
 		t.Error("the queue has a user who never asked to speak")
+	}
+}
+
+// Requests arrive in the order of their age, which would turn a plain search tree into a list.
+func TestSpeakerQueueStaysBalanced(t *testing.T) {
+	var l speakerQueue
+	for i := range QueueMax {
+		l.put(Ask{User: rotunda.UserID(fmt.Sprintf("g_%026d", i)), Order: uint64(i + 1)})
+	}
+	var depth func(*askTree) int
+	depth = func(t *askTree) int {
+		if t == nil {
+			return 0
+		}
+		return 1 + max(depth(t.left), depth(t.right))
+	}
+	if users, ages := depth(l.users), depth(l.ages); max(users, ages) > 100 {
+		t.Errorf("the trees of %d requests have depths of %d and %d, want at most 100", l.n, users, ages)
 	}
 }
 
@@ -72,5 +91,5 @@ func BenchmarkRequestAmongThousands(b *testing.B) {
 	}
 }
 
-// Equal lets cmp.Diff ignore the shard layout, which depends on insertion order.
+// Equal lets cmp.Diff ignore the trees.
 func (l speakerQueue) Equal(o speakerQueue) bool { return maps.Equal(l.byUser(), o.byUser()) }

@@ -234,7 +234,7 @@ func (s *State) Stage() []Participant {
 }
 
 // Queue lists the requests to speak, the oldest first.
-func (s *State) Queue() []Ask { return s.queue.sorted() }
+func (s *State) Queue() []Ask { return s.queue.first(s.queue.n) }
 
 // CanSpeak reports whether u may have a mic session now: on the stage of a live room or an open backstage, and not banned.
 func (s *State) CanSpeak(u rotunda.UserID) bool {
