@@ -22,6 +22,10 @@ const (
 	scanEvery = 5 * time.Second
 	// blockPause separates two calls to the kernel. Copying a block takes a fraction of a millisecond, and blocks its users.
 	blockPause = 10 * time.Millisecond
+	// faultsMax is the number of page faults during one blockPause above which the process counts as growing. A collapse delays
+	// all page faults, so it waits for growthPause then.
+	faultsMax   = 10
+	growthPause = 500 * time.Millisecond
 	// retryScans is the number of scans after which a block is collapsed again. The runtime may have split it to return memory.
 	retryScans = 60
 )
@@ -42,13 +46,31 @@ func Run(ctx context.Context) {
 			return
 		}
 		for _, block := range blocks {
-			tried[block] = true
-			_, _, _ = unix.Syscall(unix.SYS_MADVISE, block, blockSize, unix.MADV_COLLAPSE) // after a failure, the block keeps its small pages
-			if !wait.Sleep(ctx, blockPause) {
+			if !awaitSteady(ctx, pageFaults) {
 				return
 			}
+			tried[block] = true
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, block, blockSize, unix.MADV_COLLAPSE) // after a failure, the block keeps its small pages
 		}
 	}
+}
+
+// awaitSteady waits for at least blockPause, and until the process no longer grows. It returns false if ctx ends first.
+func awaitSteady(ctx context.Context, faults func() int64) bool {
+	for before := faults(); wait.Sleep(ctx, blockPause); before = faults() {
+		if faults()-before <= faultsMax {
+			return true
+		}
+		wait.Sleep(ctx, growthPause)
+	}
+	return false
+}
+
+// pageFaults returns the number of minor page faults that the process has had.
+func pageFaults() int64 {
+	var usage unix.Rusage
+	_ = unix.Getrusage(unix.RUSAGE_SELF, &usage) // cannot fail with these arguments
+	return int64(usage.Minflt)
 }
 
 // denseBlocks returns the addresses of the aligned blocks of anonymous memory that are at least 7/8 resident, except those in skip.

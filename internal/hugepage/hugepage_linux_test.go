@@ -3,6 +3,8 @@ package hugepage
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -45,4 +47,19 @@ func TestFilesAndReservationsAreLeftAlone(t *testing.T) {
 			t.Errorf("%q: %#x bytes, want %#x", line, end-start, want)
 		}
 	}
+}
+
+func TestCollapseWaitsWhileTheProcessGrows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const growsFor = 3 * time.Second
+		began := time.Now()
+		faults := func() int64 { return int64(min(time.Since(began), growsFor) / (100 * time.Microsecond)) }
+		if ok, took := awaitSteady(t.Context(), faults), time.Since(began); !ok || took < growsFor || took > growsFor+time.Second {
+			t.Errorf("awaitSteady returned %v after %v, want true within a second after %v", ok, took, growsFor)
+		}
+		steady := time.Now()
+		if awaitSteady(t.Context(), faults); time.Since(steady) != blockPause {
+			t.Errorf("a steady process waited for %v, want %v", time.Since(steady), blockPause)
+		}
+	})
 }
