@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"runtime/debug"
 	"time"
 
@@ -98,7 +97,7 @@ func newNode(t *terminal) *cobra.Command {
 			defer r.start(c.Context())()
 			ctx, stop := context.WithCancel(c.Context())
 			defer stop()
-			go thrift(n.Ready(), ctx.Done())
+			go freeStartMemory(n.Ready(), ctx.Done())
 			go hugepage.Run(ctx)
 			go reportState(n.Ready(), ctx.Done())
 			if joiner != nil {
@@ -136,15 +135,8 @@ func (t *terminal) good(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// gcPercent is how much garbage may lie beside what is in use, in percent of that: less than Go's 100, because packets leave no
-// garbage, so that collecting is rare, while memory is what an idle node and its listeners cost.
-const gcPercent = 50
-
-// thrift keeps the process small. What only the start has needed, some 20 MiB, goes back to the system when the node is ready.
-func thrift(ready, stop <-chan struct{}) {
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent)
-	}
+// freeStartMemory returns the memory that only the start has needed, about 20 MiB, to the system when the node is ready.
+func freeStartMemory(ready, stop <-chan struct{}) {
 	select {
 	case <-ready:
 		debug.FreeOSMemory()
