@@ -2,9 +2,10 @@ package sim
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
-	"rotunda/node/client/liveness"
+	"rotunda/node/media/waitlist"
 )
 
 // The model of a node at which a crowd arrives.
@@ -15,8 +16,6 @@ const (
 	arrivalTick     = 10 * time.Millisecond
 	// crowdJoinCost is the measured CPU time of a join in a crowd. refusalCost is an estimate.
 	crowdJoinCost, refusalCost = 2 * time.Millisecond, 200 * time.Microsecond
-	// fullRetryAfter is the Retry-After of a full node.
-	fullRetryAfter = 2 * time.Second
 	// headStartSpread is the time over which the page spreads the connections of arrivalCapacity listeners during a sound check.
 	headStartSpread = 32 * time.Second
 )
@@ -52,19 +51,20 @@ func arrivalLoads(seed uint64) (all []ArrivalReport) {
 
 type joinRequest struct {
 	first time.Duration // when the listener first asked
-	tries int
+	key   string        // in the waiting line
 }
 
 // arrive lets each node serve its requests in order, as fast as its core allows.
 func (c crowd) arrive(d *dice) ArrivalReport {
 	const lastPeriod = 30 * time.Second
 	due := map[time.Duration][]joinRequest{} // by tick
-	for range c.listeners {
+	for i := range c.listeners {
 		at := time.Duration(d.unit() * float64(c.within)).Truncate(arrivalTick)
-		due[at] = append(due[at], joinRequest{first: at})
+		due[at] = append(due[at], joinRequest{at, strconv.Itoa(i)})
 	}
 	r, queues, admitted := ArrivalReport{Case: c.name}, make([][]joinRequest, c.nodes), make([]int, c.nodes)
 	var waits []time.Duration
+	var line waitlist.List // at the last node
 	for now := time.Duration(0); now < arrivalWatched; now += arrivalTick {
 		queues[0] = append(queues[0], due[now]...)
 		for n := range queues {
@@ -75,8 +75,9 @@ func (c crowd) arrive(d *dice) ArrivalReport {
 				case n+1 < c.nodes:
 					queues[n+1], spent = append(queues[n+1], q), spent+refusalCost
 				default:
-					q.tries, spent = q.tries+1, spent+refusalCost
-					again := (now + max(liveness.Backoff(q.tries, d.unit()), d.time(fullRetryAfter, fullRetryAfter*4/3))).Truncate(arrivalTick)
+					spent += refusalCost
+					_, retry := line.Wait(time.Time{}.Add(now), q.key)
+					again := (now + d.time(retry, retry*4/3)).Truncate(arrivalTick)
 					if due[again] = append(due[again], q); now >= arrivalWatched-lastPeriod {
 						r.Retries += 1 / lastPeriod.Seconds()
 					}
@@ -93,7 +94,7 @@ func arrivalsPage(all []ArrivalReport, p func(string, ...any)) {
 	p("")
 	p("## Arrivals")
 	p("")
-	p("This section is a queueing model with the clients' retry policy. A node has one core for joins and room for %s listeners. A join takes %v, and a refusal %v.",
+	p("This section is a queueing model with the nodes' waiting line. A node has one core for joins and room for %s listeners. A join takes %v, and a refusal %v.",
 		thousands(arrivalCapacity), crowdJoinCost, refusalCost)
 	p("")
 	p("| crowd | admitted | wait for a connection, p95 | retries a second after two minutes |")

@@ -28,6 +28,8 @@ const (
 	presencePause = 10
 	// writeBatch is the number of readers to write to before yielding, so that they do not crowd out the audio.
 	writeBatch = 256
+	// latePause is the pause between batches while audio is late. It leaves the audio about four fifths of a core.
+	latePause = 20 * time.Millisecond
 )
 
 // group is the set of clients that follow a room on this node in brief mode (see room.Reader). Each event is encoded once for all of them and
@@ -168,12 +170,21 @@ func (g *group) each(yield func(*reader) bool) {
 	n := 0
 	for r := range g.readers {
 		if n++; n%writeBatch == 0 {
-			runtime.Gosched()
+			g.giveWay()
 		}
 		if !yield(r) {
 			return
 		}
 	}
+}
+
+// giveWay lets the node send audio.
+func (g *group) giveWay() {
+	if late := g.api.cfg.AudioLate; late != nil && late() {
+		time.Sleep(latePause)
+		return
+	}
+	runtime.Gosched()
 }
 
 // sendChange writes the events for c to one reader. The caller holds g.mu.

@@ -18,7 +18,7 @@ type Transcoder interface {
 const (
 	// lowFrames is the number of frames in a packet of the low-bitrate rendition. With one frame per packet, the headers
 	// alone would take 27 kbit/s.
-	lowFrames = egress.MergeMax
+	lowFrames = 3
 	// transcodersMax limits the rooms that a node transcodes. Transcoding runs on the goroutine that delivers the
 	// program, which other rooms may share, so the limit does not grow with the number of cores.
 	transcodersMax = 16

@@ -120,6 +120,7 @@ type Server struct {
 	shards                    []*shard
 	backlog                   backlog
 	process                   processLoad // used only by controlOverload
+	capacity                  capacity
 	losses                    losses
 	handshakes                handshakes
 	cert                      certificates
@@ -367,7 +368,7 @@ func (s *Server) FreePlaces() int {
 
 // withinLimits returns how many more listeners the limits allow. The caller holds s.mu.
 func (s *Server) withinLimits() int {
-	return max(0, min(int(s.listenersMax.Load())-(len(s.sessions)-s.speakers), pendingMax-int(s.pending.Load())))
+	return max(0, min(s.listenersLimit()-(len(s.sessions)-s.speakers), pendingMax-int(s.pending.Load())))
 }
 
 // admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits users on stage,

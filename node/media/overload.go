@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/media/egress"
 )
 
 // These constants tune overload control: an overloaded node puts two or three frames into each packet, in every room.
@@ -13,6 +12,8 @@ import (
 // Adding a second frame delays the first by 20 ms, but a saturated core delays all frames for longer and eventually
 // drops them.
 const (
+	// usualFramesMax is the most frames per packet, unless the node has too many listeners for that; see capacity.
+	usualFramesMax = 3
 	// mergeMoreAt is the CPU utilization at which a node puts one more frame into each packet. The remaining quarter of
 	// a core is needed when the garbage collector runs.
 	mergeMoreAt = 0.75
@@ -47,7 +48,7 @@ func (l load) frames(current int) int {
 	case l.sessions < overloadSessionsMin:
 		return 1
 	case l.media >= mergeMoreAt, l.busy >= mergeMoreAt && (l.overloaded || l.sending >= sendingMin):
-		return min(current+1, egress.MergeMax)
+		return min(current+1, usualFramesMax)
 	}
 	for fewer := 1; fewer < current; fewer++ {
 		if l.busy+l.sending*float64(current-fewer)/float64(fewer) < mergeLessBelow {
@@ -81,8 +82,8 @@ func (p *processLoad) measure(now time.Time) float64 {
 	return min(before, p.last)
 }
 
-// controlOverload measures the load and adjusts the redundancy budgets and the frames per packet. Run calls it about
-// once a second, after checkDrops.
+// controlOverload measures the load and adjusts the redundancy budgets, the frames per packet and the capacity.
+// Run calls it about once a second, after checkDrops.
 func (s *Server) controlOverload(now time.Time) {
 	reader, process := s.backlog.evaluate(now), s.process.measure(now)
 	l := load{media: reader}
@@ -97,7 +98,10 @@ func (s *Server) controlOverload(now time.Time) {
 	}
 	l.busy = max(l.media, process)
 	l.sending = min(l.sending, l.busy) // the shards' shares can add up to more, if the reader does their work
-	s.setFrames(l.frames(int(s.frames.Load())))
+	s.capacity.evaluate()
+	current := int(s.frames.Load())
+	s.setFrames(max(l.frames(min(current, usualFramesMax)), s.capacity.longFrames(l.sessions/len(s.shards), current)))
+	s.metrics.ListenersLimit.Set(float64(s.listenersLimit()))
 }
 
 // grace returns how much longer than usual the room waits for the remaining frames of a merged packet. In a large room, they
@@ -116,9 +120,9 @@ func (s *Server) setFrames(frames int) {
 }
 
 // lateAfter is the wait of a packet at which the node's other work must give way.
-const lateAfter = staleAfter / 8
+const lateAfter = 25 * time.Millisecond
 
-// Late reports whether packets wait so long for their turn that they may soon be dropped.
+// Late reports whether packets wait too long for their turn.
 func (s *Server) Late() bool {
 	return slices.ContainsFunc(s.shards, func(sh *shard) bool { return time.Duration(sh.waited.Load()) > lateAfter })
 }

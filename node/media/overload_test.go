@@ -64,7 +64,7 @@ func (r *smallRooms) second(t *testing.T, busy float64, batch int) (last gotPack
 			r.framesReceived++
 		}
 	}
-	if r.sent-r.framesReceived > 2 {
+	if r.sent-r.framesReceived >= int(r.frames.Load()) {
 		t.Fatalf("%d of %d frames arrived", r.framesReceived, r.sent)
 	}
 	return last

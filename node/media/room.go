@@ -17,7 +17,7 @@ type rendition uint8
 const (
 	undecided    rendition = iota // new: gets single frames until a group begins
 	singleFrames                  // one frame in a packet
-	mergedFrames                  // two or three frames in a packet
+	mergedFrames                  // several frames in a packet
 	redundant                     // one frame in a packet, with two earlier ones repeated
 	lowBitrate                    // three re-encoded frames in a packet; see lowRendition
 	renditions   = iota
@@ -29,6 +29,7 @@ type Room struct {
 	home      int           // the shard of a small room's sessions
 	seats     []*seats      // by shard
 	listeners atomic.Int32  // sessions
+	limited   atomic.Int32  // sessions that accept usualFramesMax frames in a packet, but not egress.MergeMax
 	speakers  atomic.Int32  // who are mixed here
 	framesMin atomic.Int32  // see SetFramesMin
 	changes   atomic.Uint32 // counts changes after which sessions may take another rendition
@@ -119,6 +120,27 @@ func framesFor(size, now int) int {
 	return 1
 }
 
+// count adds a session to the room's counts, or removes it if change is -1.
+func (r *Room) count(n *Session, change int32) {
+	r.listeners.Add(change)
+	if n.frames >= usualFramesMax && n.frames < egress.MergeMax {
+		r.limited.Add(change)
+	}
+}
+
+// limitedOneIn is the proportion of limited sessions above which packets longer than usualFramesMax save nothing, because
+// those sessions then need single frames.
+const limitedOneIn = 10
+
+// overloadFrames returns the number of frames per packet that the node's load requires in this room.
+func (r *Room) overloadFrames() int {
+	frames := int(r.server.frames.Load())
+	if frames > usualFramesMax && r.limited.Load()*limitedOneIn > r.listeners.Load() {
+		return usualFramesMax
+	}
+	return frames
+}
+
 // Program sends a packet of the program to everybody who hears it. It copies p, never blocks, and allocates only when a rendition starts.
 func (r *Room) Program(now time.Time, p *egress.Packet) {
 	r.mu.Lock()
@@ -126,7 +148,7 @@ func (r *Room) Program(now time.Time, p *egress.Packet) {
 	if !r.newer.has() || int16(p.Sequence-r.newer.sequence) > 0 {
 		r.newer.set(recipients{}, now, p)
 	}
-	if frames := max(framesFor(r.size(), r.frames), int(r.server.frames.Load()), int(r.framesMin.Load())); frames != r.frames {
+	if frames := max(framesFor(r.size(), r.frames), r.overloadFrames(), int(r.framesMin.Load())); frames != r.frames {
 		r.frames = frames
 		r.changes.Add(1)
 	}

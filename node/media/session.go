@@ -173,7 +173,7 @@ func (s *Server) open(room *Room, offer string, mic *microphone, onStage bool) (
 		return nil, "", err
 	}
 	n.shard.sessions.Add(1)
-	room.listeners.Add(1)
+	room.count(n, 1)
 	return n, answer, nil
 }
 
@@ -251,7 +251,7 @@ func (n *Session) finish() {
 	}
 	n.server.losses.forget(n)
 	n.shard.sessions.Add(-1)
-	n.seats.room.listeners.Add(-1)
+	n.seats.room.count(n, -1)
 	if len(after) > 0 {
 		n.server.running.Go(func() {
 			for _, f := range after {

@@ -120,8 +120,9 @@ func (sh *shard) share() float64 { return float64(sh.load.Load()) / 1000 }
 // full reports whether the shard cannot keep up, or only just.
 func (sh *shard) full() bool { return sh.late() > lateMax || sh.share() > busyMax }
 
-// staleAfter is how long a packet may wait for its turn. Who gets it later has given it up, and the others wait for it.
-const staleAfter = 200 * time.Millisecond
+// staleAfter is how long a packet may wait for its turn before it is dropped. Players wait for a stream that is late as a
+// whole, so a short stall costs them latency rather than words.
+const staleAfter = 500 * time.Millisecond
 
 // lagWeight is the inverse weight of the newest job in the mean wait.
 const lagWeight = 16
@@ -129,6 +130,11 @@ const lagWeight = 16
 // begun records that a job's turn has come. The time that the job itself takes depends on the room's size and is no delay.
 func (sh *shard) begun(now time.Time, j *job) {
 	lag, waited := sh.lag.Load(), int64(now.Sub(j.queuedAt))
+	if j.room != nil && j.rendition != mergedFrames { // it may have waited for the room's own merged packet
+		if crowd := len(j.room.seats[sh.index].lists[mergedFrames]); crowd > smallRoom {
+			waited = max(0, waited-int64(crowd)*sh.server.capacity.cost.Load())
+		}
+	}
 	sh.lag.Store(lag + (waited-lag)/lagWeight)
 	sh.waited.Store(waited)
 }
@@ -347,7 +353,13 @@ func (sh *shard) flush() {
 		return
 	}
 	failed := 0
-	if sh.batch.n > 0 { // otherwise all went by TCP
+	switch sh.batch.n {
+	case 0: // all went by TCP
+	case batchLen:
+		began := time.Now()
+		failed = sh.sender.send(&sh.batch)
+		sh.server.capacity.record(time.Since(began))
+	default:
 		failed = sh.sender.send(&sh.batch)
 	}
 	m := sh.server.metrics

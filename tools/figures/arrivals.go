@@ -21,6 +21,8 @@ const (
 	// overloadCapacity is limits.listeners while twice as many arrive. The load generator cannot send twice a core's real capacity.
 	overloadCapacity = 2000
 	overloadWithin   = 10 * time.Second
+	// fillMax limits the joins of a large room, because a node on a slow core does not admit all listeners.
+	fillMax = 2 * time.Minute
 )
 
 // arrivals measures audiences that arrive at once.
@@ -39,9 +41,9 @@ func arrivals(ctx context.Context, root string) ([]figure, error) {
 	return append(all, overload...), errors.Join(err, os.Unsetenv(limit))
 }
 
-// awaitListeners returns when a node has at least n listeners.
+// awaitListeners returns when a node has at least n listeners, or after fillMax.
 func awaitListeners(ctx context.Context, at node, n int) error {
-	for {
+	for end := time.Now().Add(fillMax); time.Now().Before(end); {
 		if got, err := at.series(ctx, "rotunda_listeners"); err != nil || got >= float64(n) {
 			return err
 		}
@@ -49,6 +51,7 @@ func awaitListeners(ctx context.Context, at node, n int) error {
 			return err
 		}
 	}
+	return nil
 }
 
 // waitingAudience starts a scheduled room whose host is already talking backstage.
@@ -79,7 +82,7 @@ func waitingAudience(ctx context.Context, root string, m *mesh) ([]figure, error
 	for i := range loads {
 		g.Go(func() (err error) {
 			loads[i], err = load(gctx, loadMax, root, at, room.ID, "--wait", "--listeners", strconv.Itoa(largeRoomListeners/loadGenerators),
-				"--join-within", "2m", "--raw=false", "--hands", "0", "--churn", "0", "--duration", "3s")
+				"--join-within", fillMax.String(), "--raw=false", "--hands", "0", "--churn", "0", "--duration", "3s")
 			return err
 		})
 	}
@@ -90,16 +93,16 @@ func waitingAudience(ctx context.Context, root string, m *mesh) ([]figure, error
 		return nil, err
 	}
 	var p95 float64
-	var missed int
+	var missed, refused int
 	var lost int64
 	for _, r := range loads {
 		if r.Start == nil {
 			return nil, errors.New("no waiting listener heard the start")
 		}
-		p95, missed, lost = max(p95, r.Start.P95), missed+r.StartMissed+r.Wanted-r.Listeners, lost+r.Lost+r.LostJoining
+		p95, missed, refused, lost = max(p95, r.Start.P95), missed+r.StartMissed, refused+r.Wanted-r.Listeners, lost+r.Lost+r.LostJoining
 	}
 	return []figure{{"10,000 waiting listeners: from the start to the first speech, p95", fmt.Sprintf("%.1f s", p95/1000), "≤ 2 s",
-		fmt.Sprintf("one run; includes the second for which a backstage microphone stays sealed; %d heard nothing, %d packets lost", missed, lost)}}, nil
+		fmt.Sprintf("one run; includes the second for which a backstage microphone stays sealed; %d were not admitted, %d heard nothing, %d packets lost", refused, missed, lost)}}, nil
 }
 
 // crowdRun holds the results of the first 500 listeners of an idle node, and of a crowd that arrives there afterwards.

@@ -65,7 +65,7 @@ func largeRoom(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	g, gctx := errgroup.WithContext(ctx)
 	for i := range loads {
 		g.Go(func() (err error) {
-			loads[i], err = load(gctx, loadMax, root, m.nodes[0], room, "--listeners", strconv.Itoa(largeRoomListeners/loadGenerators), "--join-within", "2m",
+			loads[i], err = load(gctx, loadMax, root, m.nodes[0], room, "--listeners", strconv.Itoa(largeRoomListeners/loadGenerators), "--join-within", fillMax.String(),
 				"--raw=false", "--hands", "0", "--duration", crowdFor.String())
 			return err
 		})

@@ -17,7 +17,7 @@ const (
 	roomEndListeners = 10_000
 	roomEndWatch     = 10 * time.Second
 	// roomEndFill limits the joins. On a slow machine, the nodes' shared core is full before all listeners have joined.
-	roomEndFill = 45 * time.Second
+	roomEndFill = 90 * time.Second
 )
 
 // roomEnd measures ending a large room, which disconnects all listeners at once, while another room is created.

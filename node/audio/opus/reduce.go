@@ -21,7 +21,7 @@ type Reducer struct {
 	dec     *gopus.Decoder
 	enc     *Encoder
 	samples []float32
-	parts   [packet.MergeMax][]byte
+	parts   [3][]byte // the frames of up to 60 ms
 	out     []byte
 }
 

@@ -11,7 +11,7 @@ import (
 // The delay of a packet with several frames is measured from its oldest frame.
 func TestDelayOfMergedFrames(t *testing.T) {
 	var voice []SpeechPacket
-	for i := range byte(5) {
+	for i := range byte(packet.MergeMax + 2) {
 		voice = append(voice, SpeechPacket{Packet: []byte{0x78, i, i}})
 	}
 	talk := newTalk(Config{Rooms: 1, Speakers: 1, Voices: [][]SpeechPacket{voice}})

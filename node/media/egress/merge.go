@@ -17,7 +17,7 @@ const (
 	mergedMax = 1150
 )
 
-// Merger combines two or three consecutive frames of a program into one packet without re-encoding them. Merged packets
+// Merger combines up to MergeMax consecutive frames of a program into one packet without re-encoding them. Merged packets
 // have their own sequence numbers (Maker.Series), which have a gap only where frames were lost. They keep the program's
 // timestamps.
 //

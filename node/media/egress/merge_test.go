@@ -146,7 +146,7 @@ func TestMergerProperties(t *testing.T) {
 			now = now.Add(20 * ms)
 			switch rapid.IntRange(0, 9).Draw(t, "what") {
 			case 0:
-				m.SetFrames(rapid.IntRange(1, 3).Draw(t, "to a group"))
+				m.SetFrames(rapid.IntRange(1, MergeMax).Draw(t, "to a group"))
 			case 1:
 				m.Timeout(now, &merged)
 				take()

@@ -130,7 +130,7 @@ func (s *Switchover) emit(f *rotunda.Frame, by source) {
 func (s *Switchover) pass(now time.Time, f *rotunda.Frame) {
 	m := mark{f.Seq + s.cur.seq, f.Timestamp + s.cur.ts, f.Origin, now}
 	if !s.any || m.seq > s.newest.seq {
-		if step := m.ts - s.newest.ts; s.any && m.seq == s.newest.seq+1 && step <= 3*rotunda.FrameTicks && step%rotunda.FrameTicks == 0 {
+		if step := m.ts - s.newest.ts; s.any && m.seq == s.newest.seq+1 && step <= MergeMax*rotunda.FrameTicks && step%rotunda.FrameTicks == 0 {
 			s.step = step
 		}
 		s.newest, s.any = m, true

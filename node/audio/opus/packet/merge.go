@@ -1,7 +1,7 @@
 package packet
 
-// MergeMax is how many packets Merge puts together at most: 60 ms of the mesh's frames.
-const MergeMax = 3
+// MergeMax is how many packets Merge puts together at most: 100 ms of the mesh's frames.
+const MergeMax = 5
 
 // Mergeable reports whether b can share a packet with others like it: it is one frame of the given length, and the frame has
 // bytes.

@@ -59,6 +59,7 @@ func TestMerge(t *testing.T) {
 		{"three alike", [][]byte{frame(10, 1), frame(10, 2), frame(10, 3)}, 3},
 		{"three", [][]byte{frame(251, 1), frame(252, 2), frame(0, 3)}, 3},
 		{"three, long", [][]byte{frame(300, 1), frame(301, 2), frame(299, 3)}, 3},
+		{"five", [][]byte{frame(80, 1), frame(300, 2), frame(1, 3), frame(80, 4), frame(79, 5)}, 3},
 	} {
 		b, ok := Merge(nil, c.packets)
 		if !ok || b[0]&3 != c.code {
@@ -82,7 +83,7 @@ func TestMergeRefuses(t *testing.T) {
 	a := []byte{15 << 3, 1}
 	for name, packets := range map[string][][]byte{
 		"nothing": nil, "an empty packet": {a, {}}, "another bandwidth": {a, {13 << 3, 1}}, "stereo and mono": {a, {15<<3 | 4, 1}},
-		"two frames in one": {a, {15<<3 | 1, 1, 1}}, "four": {a, a, a, a}, "180 ms": {{3 << 3, 1}, {3 << 3, 1}, {3 << 3, 1}},
+		"two frames in one": {a, {15<<3 | 1, 1, 1}}, "six": {a, a, a, a, a, a}, "180 ms": {{3 << 3, 1}, {3 << 3, 1}, {3 << 3, 1}},
 		"a frame that is too long": {a, append([]byte{15 << 3}, make([]byte, 1276)...)},
 	} {
 		if b, ok := Merge([]byte("x"), packets); ok || string(b) != "x" {
