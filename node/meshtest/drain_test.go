@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"sync"
 	"testing"
@@ -219,4 +220,34 @@ func TestRollingRestartOnBusyMachines(t *testing.T) {
 			})
 		})
 	}
+}
+
+// In economy quality, the old and the new node of a listener merge the frames into different packets.
+func TestDrainMovesListenersOfMergedPackets(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east", "eu-west", "ap-south")
+		ada := m.Node("us-east").Guest("ada")
+		room := ada.CreateRoom()
+		setQuality(ada, room, "economy", http.StatusOK)
+		ada.SpeakWithFailover(room, 440)
+		var listeners []*meshtest.FailoverListener
+		for _, n := range m.Nodes() {
+			listeners = append(listeners, n.Guest("listener-"+string(n.Region)).ListenWithFailover(room))
+			time.Sleep(time.Second + rotunda.FrameDuration)
+		}
+
+		for _, n := range m.Nodes()[1:] {
+			began := time.Now()
+			if m.Drain(n); time.Since(began) > 6*time.Second {
+				t.Errorf("the drain of %s took %v, want at most 6s", n.ID, time.Since(began))
+			}
+		}
+		time.Sleep(time.Second)
+		for _, l := range listeners {
+			if s := l.Stop(); s.Missing > 0 {
+				t.Errorf("%d packets are missing in %d sessions", s.Missing, s.Sessions)
+			}
+		}
+	})
 }

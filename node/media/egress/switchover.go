@@ -48,6 +48,7 @@ type Switchover struct {
 	newest   mark // of what was passed, numbered as it was passed
 	step     uint32
 	out      rotunda.Frame
+	resume   resumption
 
 	next  rotunda.Epoch // expected; 0: none
 	since time.Time     // when its first frame came; zero: none has
@@ -89,8 +90,10 @@ func (s *Switchover) Expect(epoch rotunda.Epoch) {
 // Frame takes a frame of the session of that epoch, which arrived now.
 func (s *Switchover) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
 	switch {
-	case epoch == s.cur.epoch && s.before(f, s.cur): // the old session had it
 	case epoch == s.cur.epoch:
+		if f = s.unplayed(f); f == nil {
+			return
+		}
 		s.pass(now, f)
 		if s.next != 0 {
 			s.past = keep(s.past, sample{mark: s.newest, payload: bytes.Clone(f.Payload)})
@@ -148,18 +151,28 @@ func (s *Switchover) join(now time.Time) {
 		s.begin(now)
 		return
 	}
-	if by, ok := s.matched(); ok {
-		s.turn(now, by, 0)
+	if by, ok := s.matched(s.wait, s.past); ok {
+		s.turn(now, by, 0, resumption{})
 		return
+	}
+	merged := s.hasMerged()
+	if merged {
+		if by, ok := s.matched(perFrame(s.wait), perFrame(s.past)); ok {
+			s.cutOver(now, by.ts, false)
+			return
+		}
 	}
 	continues := quiet < switchoverStall || s.Planned && quiet < switchoverWait
 	if now.Sub(s.since) < switchoverWait && continues {
 		return
 	}
-	shift, step := s.byTime(), max(s.step, rotunda.FrameTicks)
+	shift, end := s.byTime(), s.end()
 	for i, h := range s.wait {
-		late := int32(h.ts + shift - s.newest.ts - step) // behind where the present session's next frame would be
+		late := int32(h.ts + shift - end) // behind where the present session's next frame would be
 		switch {
+		case late < -rotunda.FrameTicks/2 && (merged || s.Planned): // the old session may stay ahead for as long as it lasts
+			s.cutOver(now, shift, true)
+			return
 		case late < -rotunda.FrameTicks/2: // it has been said
 			continue
 		case late > rotunda.FrameTicks/2 && i == 0 && continues && len(s.wait) < switchoverHeld:
@@ -170,7 +183,7 @@ func (s *Switchover) join(now time.Time) {
 		if s.ByTime != nil {
 			s.ByTime()
 		}
-		s.turn(now, source{s.next, s.newest.seq + 1 - h.seq, shift}, i)
+		s.turn(now, source{s.next, s.newest.seq + 1 - h.seq, shift}, i, resumption{})
 		return
 	}
 }
@@ -179,13 +192,15 @@ func (s *Switchover) join(now time.Time) {
 func (s *Switchover) begin(now time.Time) {
 	s.Fresh()
 	s.any = false
-	s.turn(now, source{epoch: s.next}, 0)
+	s.turn(now, source{epoch: s.next}, 0, resumption{})
 	s.old, s.from = source{}, 0
 }
 
 // turn goes over to the next session, from the i-th of the frames that wait. Those that were passed already are left out.
-func (s *Switchover) turn(now time.Time, to source, i int) {
+func (s *Switchover) turn(now time.Time, to source, i int, how resumption) {
 	wait := s.wait[i:]
+	how.pending, how.at = s.any, s.end()
+	s.resume = how
 	s.old, s.cur = s.cur, to
 	s.next, s.since, s.wait, s.past = 0, time.Time{}, nil, nil
 	s.from = wait[0].seq + to.seq
@@ -193,8 +208,8 @@ func (s *Switchover) turn(now time.Time, to source, i int) {
 		s.from = max(s.from, s.newest.seq+1)
 	}
 	for _, h := range wait {
-		if f := (rotunda.Frame{Seq: h.seq, Timestamp: h.ts, Origin: h.origin, Level: h.level, Payload: h.payload}); !s.before(&f, to) {
-			s.pass(now, &f)
+		if f := s.unplayed(&rotunda.Frame{Seq: h.seq, Timestamp: h.ts, Origin: h.origin, Level: h.level, Payload: h.payload}); f != nil {
+			s.pass(now, f)
 		}
 	}
 	if s.Joined != nil {
@@ -205,16 +220,16 @@ func (s *Switchover) turn(now time.Time, to source, i int) {
 // matched finds two packets in a row that both sessions have had, and what the new one's numbers are to be moved by. A steady
 // sound may have the same packets again and again: of several places the one that fits the times best counts, unless the next one after
 // all that was heard would fit better.
-func (s *Switchover) matched() (by source, ok bool) {
+func (s *Switchover) matched(wait, past []sample) (by source, ok bool) {
 	best, again := int32(0), int32(math.MaxInt32) // off the times; from there to the nearest other place
 	shift := s.byTime()
-	for i := 1; i < len(s.wait); i++ {
-		b, a := s.wait[i], s.wait[i-1]
+	for i := 1; i < len(wait); i++ {
+		b, a := wait[i], wait[i-1]
 		if b.seq != a.seq+1 || len(a.payload) < speakingMin || bytes.Equal(a.payload, b.payload) {
 			continue
 		}
-		for j := 1; j < len(s.past); j++ {
-			y, x := s.past[j], s.past[j-1]
+		for j := 1; j < len(past); j++ {
+			y, x := past[j], past[j-1]
 			if y.seq != x.seq+1 || y.ts-x.ts != b.ts-a.ts || !bytes.Equal(y.payload, b.payload) || !bytes.Equal(x.payload, a.payload) {
 				continue
 			}

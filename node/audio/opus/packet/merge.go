@@ -49,6 +49,31 @@ func Merge(dst []byte, packets [][]byte) (merged []byte, ok bool) {
 	return dst, true
 }
 
+// Split is the inverse of Merge: it returns a packet for each frame of b, or nil if b is malformed.
+func Split(b []byte) (packets [][]byte) {
+	in, err := Parse(b)
+	if err != nil {
+		return nil
+	}
+	rest, varies := b[1:], b[0]&3 == 2
+	if b[0]&3 == 3 {
+		if rest, varies = rest[1:], b[1]&0x80 != 0; hasPadding(b) {
+			rest, _ = unpad(rest)
+		}
+	}
+	sizes := make([]int, in.Frames-1) // the last frame has the remaining bytes
+	for i := range sizes {
+		if sizes[i] = len(rest) / in.Frames; varies {
+			n, used := length(rest)
+			sizes[i], rest = n, rest[used:]
+		}
+	}
+	for _, n := range sizes {
+		packets, rest = append(packets, append([]byte{b[0] &^ 3}, rest[:n]...)), rest[n:]
+	}
+	return append(packets, append([]byte{b[0] &^ 3}, rest...))
+}
+
 // appendLength is the inverse of length, RFC 6716 §3.2.1.
 func appendLength(dst []byte, n int) []byte {
 	if n < 252 {

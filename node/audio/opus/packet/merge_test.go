@@ -123,3 +123,28 @@ func TestMergeAllocatesNothing(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+func FuzzSplit(f *testing.F) {
+	a, b := []byte{15 << 3, 1, 2}, append([]byte{15 << 3}, make([]byte, 300)...)
+	for _, packets := range [][][]byte{{a}, {a, a}, {b, a}, {a, a, a}, {a, b, a, b, b}} {
+		merged, _ := Merge(nil, packets)
+		f.Add(merged)
+		f.Add(Pad(nil, merged, 1000))
+	}
+	f.Add([]byte{15<<3 | 3})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		packets := Split(b)
+		in, _ := Parse(b) // a malformed packet has no frames
+		if len(packets) != in.Frames {
+			t.Fatalf("Split returns %d packets for %d frames", len(packets), in.Frames)
+		}
+		for i, p := range packets {
+			if one, err := Parse(p); err != nil || one.Frames != 1 || one.FrameTicks != in.FrameTicks {
+				t.Fatalf("packet %d is %+v, %v", i, one, err)
+			}
+			if !hasPadding(b) && !bytes.Equal(p[1:], frames(t, b)[i]) {
+				t.Fatalf("packet %d is %x, want the frame %x", i, p, frames(t, b)[i])
+			}
+		}
+	})
+}
