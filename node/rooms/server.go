@@ -138,6 +138,10 @@ func (r *server) change(c control.Change) {
 	defer r.mu.Unlock()
 	was := r.state
 	r.advance(c.State)
+	if was != nil && was == c.Before && c.Event.ChangesOnlyQueue() && len(c.OfflineEvents) == 0 {
+		r.notifyObservers() // thousands of hands must not each cause a pass over all listeners
+		return
+	}
 	r.enforce(was, c)
 	r.countTurn(c)
 }
@@ -233,11 +237,16 @@ func (r *server) reconcile() {
 	r.subscribePrograms(view, d.Listen, lingering)
 	r.stage.set(d.Stage)
 	r.mix(d)
+	r.notifyObservers()
+	r.present.setHome(r.presenceRoot())
+	r.reportEpoch()
+}
+
+// notifyObservers passes the room's state to the features that observe it. The caller holds r.mu.
+func (r *server) notifyObservers() {
 	for _, observe := range r.cfg.observers {
 		observe((*Room)(r), r.state)
 	}
-	r.present.setHome(r.presenceRoot())
-	r.reportEpoch()
 }
 
 // desiredRoom returns the part of a room's state that package desired needs.

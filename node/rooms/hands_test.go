@@ -1,0 +1,22 @@
+package rooms
+
+import (
+	"testing"
+
+	"rotunda/control"
+	"rotunda/control/room"
+)
+
+// A raised or lowered hand reaches the features, but causes no work for each session. This server has no audience, so such work
+// would panic.
+func TestHandsDoNotTouchSessions(t *testing.T) {
+	var observed *room.State
+	r := &server{state: room.New("k3v9q7m2x4ab"), cfg: &Config{observers: []func(*Room, *room.State){func(_ *Room, s *room.State) { observed = s }}}}
+	for _, kind := range []room.EventType{room.EventRequested, room.EventWithdrawn} {
+		c := control.Change{Before: r.state, State: r.state.Clone(), Event: room.Event{Type: kind, User: "bob", Seq: r.state.Seq + 1}}
+		c.State.Apply(c.Event)
+		if r.change(c); r.state != c.State || observed != c.State {
+			t.Errorf("after %s, the server or its observer has an old state", kind)
+		}
+	}
+}
