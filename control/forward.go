@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 
 	"rotunda"
@@ -213,14 +212,10 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 		cmds = append(cmds, p)
 	}
 	wr.enqueue(f, cmds...)
-	var all sync.WaitGroup
 	for i, p := range cmds {
-		all.Go(func() { // returns at the latest when ctx ends
-			_, err := wr.await(f, p)
-			d.Committed[i] = err == nil
-		})
+		_, err := wr.await(f, p) // returns at the latest when ctx ends
+		d.Committed[i] = err == nil
 	}
-	all.Wait()
 	s, _ := f.current()
 	d.Seq = s.Seq
 	return d, nil

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -100,9 +101,9 @@ func entrySeq(room rotunda.RoomID, key string) (uint64, error) { return seqOf(en
 
 // seqOf reads the number that follows prefix in key.
 func seqOf(prefix, key string) (uint64, error) {
-	var seq uint64
 	digits, ok := strings.CutPrefix(key, prefix)
-	if _, err := fmt.Sscanf(digits, "%016x", &seq); !ok || err != nil || numbered(prefix, seq) != key {
+	seq, err := strconv.ParseUint(digits, 16, 64)
+	if !ok || err != nil || len(digits) != 16 || digits != strings.ToLower(digits) {
 		return 0, fmt.Errorf("key %.100q: %w", key, errFormat)
 	}
 	return seq, nil
