@@ -1,9 +1,12 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -81,6 +84,8 @@ func hands(ctx context.Context, root string) ([]figure, error) {
 }
 
 func runHandsBurst(ctx context.Context, root string) (q handsResult, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	m, err := startMesh(ctx, root)
 	if err != nil {
 		return q, err
@@ -134,13 +139,36 @@ func runHandsBurst(ctx context.Context, root string) (q handsResult, err error) 
 	return handsResult{&raised, &decided, now.Queue.Waiting}, nil
 }
 
-// newGuests creates n guests spread over the nodes. Each already has an open connection, as a loaded page does.
+// newGuests creates n guests spread over the nodes. Each already has an open connection, as a loaded page does. The
+// connections close when ctx ends.
 func newGuests(ctx context.Context, m *mesh, n int) ([]*guest, error) {
 	all := make([]*guest, n)
 	for i := range all {
-		all[i] = &guest{url: m.nodes[i%len(m.nodes)].url, http: &http.Client{Transport: &http.Transport{ReadBufferSize: 1 << 10, WriteBufferSize: 1 << 10}}}
+		all[i] = &guest{url: m.nodes[i%len(m.nodes)].url, http: &http.Client{Transport: &oneConnection{life: ctx}}}
 	}
 	return all, forEachGuest(all, func(g *guest) error { return g.call(ctx, "POST", "/v1/guests", map[string]string{"name": "Person"}, g) })
+}
+
+// oneConnection sends requests over one connection, one at a time. Unlike http.Transport, it starts no goroutines, so that
+// thousands of clients take less CPU time from the nodes.
+type oneConnection struct {
+	life context.Context
+	conn *bufio.ReadWriter // nil until the first request
+}
+
+func (c *oneConnection) RoundTrip(r *http.Request) (*http.Response, error) {
+	if c.conn == nil {
+		conn, err := new(net.Dialer).DialContext(r.Context(), "tcp", r.URL.Host)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(c.life, func() { conn.Close() })
+		c.conn = bufio.NewReadWriter(bufio.NewReaderSize(conn, 1<<10), bufio.NewWriterSize(conn, 1<<10))
+	}
+	if err := errors.Join(r.Write(c.conn.Writer), c.conn.Flush()); err != nil {
+		return nil, err
+	}
+	return http.ReadResponse(c.conn.Reader, r)
 }
 
 // forEachGuest calls do for every guest with limited concurrency, and returns an error if any call fails.
