@@ -7,7 +7,7 @@ import (
 	"rotunda"
 )
 
-// These constants tune overload control: an overloaded node puts two or three frames into each packet, in every room.
+// These constants tune overload control: an overloaded node puts several frames into each packet, in every room.
 // That helps because sending takes half of a node's CPU time, and the kernel's cost depends on the number of packets.
 // Adding a second frame delays the first by 20 ms, but a saturated core delays all frames for longer and eventually
 // drops them.
