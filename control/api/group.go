@@ -28,8 +28,9 @@ const (
 	presencePause = 10
 	// writeBatch is the number of readers to write to before yielding, so that they do not crowd out the audio.
 	writeBatch = 256
-	// latePause is the pause between batches while audio is late. It leaves the audio about four fifths of a core.
-	latePause = 20 * time.Millisecond
+	// While audio is late, a group pauses after each batch for latePause times as long as the batch took, and at most latePauseMax.
+	latePause    = 4
+	latePauseMax = 20 * time.Millisecond
 )
 
 // group is the set of clients that follow a room on this node in brief mode (see room.Reader). Each event is encoded once for all of them and
@@ -167,10 +168,11 @@ func (g *group) onChange(c control.Change) error {
 
 // each yields every reader. The caller holds g.mu.
 func (g *group) each(yield func(*reader) bool) {
-	n := 0
+	n, began := 0, time.Now()
 	for r := range g.readers {
 		if n++; n%writeBatch == 0 {
-			g.giveWay()
+			g.yieldToAudio(time.Since(began))
+			began = time.Now()
 		}
 		if !yield(r) {
 			return
@@ -178,11 +180,10 @@ func (g *group) each(yield func(*reader) bool) {
 	}
 }
 
-// giveWay lets the node send audio.
-func (g *group) giveWay() {
+// yieldToAudio sleeps if audio is late, and otherwise yields the processor. worked is the time since the previous call.
+func (g *group) yieldToAudio(worked time.Duration) {
 	if late := g.api.cfg.AudioLate; late != nil && late() {
-		time.Sleep(latePause)
-		return
+		time.Sleep(min(latePause*worked, latePauseMax))
 	}
 	runtime.Gosched()
 }
