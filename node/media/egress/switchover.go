@@ -95,7 +95,7 @@ func (s *Switchover) Frame(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame)
 			return
 		}
 		s.pass(now, f)
-		if s.next != 0 {
+		if s.next != 0 && f.Seq+s.cur.seq == s.newest.seq { // late frames are not compared
 			s.past = keep(s.past, sample{mark: s.newest, payload: bytes.Clone(f.Payload)})
 			s.join(now)
 		}

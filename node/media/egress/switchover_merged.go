@@ -15,7 +15,7 @@ import (
 type resumption struct {
 	pending    bool
 	at         uint32 // the timestamp at which the old session's audio ends
-	unnumbered bool   // the new session's sequence numbers are not related to the stream's yet
+	unnumbered bool   // the offset for the new session's sequence numbers is not known yet
 	byTime     bool   // the sessions have no audio in common
 }
 
@@ -91,6 +91,7 @@ func (s *Switchover) unplayed(f *rotunda.Frame) *rotunda.Frame {
 	}
 	if r.unnumbered || s.before(f, s.cur) {
 		s.cur.seq = s.from - f.Seq
+		r.byTime = r.byTime || overlap < -half // only the timestamp shows that a packet was lost
 	}
 	if r.byTime && s.ByTime != nil {
 		s.ByTime()

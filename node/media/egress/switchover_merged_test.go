@@ -82,3 +82,44 @@ func TestSwitchoverOfMergedPackets(t *testing.T) {
 		}
 	})
 }
+
+// mergedFrom returns a packet of three frames that begins with the given one.
+func mergedFrom(first int) *rotunda.Frame {
+	var parts [][]byte
+	for i := range 3 {
+		parts = append(parts, []byte{15 << 3, byte(first + i), 1, 2, 3, 4, 5, 6, 7})
+	}
+	payload, _ := packet.Merge(nil, parts)
+	return &rotunda.Frame{Seq: rotunda.Seq(1 + first/3), Timestamp: uint32(first) * rotunda.FrameTicks, Payload: payload}
+}
+
+func TestMergedSwitchoverWithBadNetworks(t *testing.T) {
+	for name, c := range map[string]struct {
+		old, new []int // the first frames of the packets, in order of arrival
+		want     []int // the first frames of what is passed from the new session
+		lost     bool
+	}{
+		"the old session is reordered": {old: []int{0, 6, 3}, new: []int{1, 4, 7, 10}, want: []int{9, 10}},
+		"the first new audio is lost":  {old: []int{0, 3}, new: []int{1, 7}, want: []int{7}, lost: true},
+	} {
+		var got []int
+		lost := false
+		s := Switchover{Planned: true, ByTime: func() { lost = true }, Pass: func(f *rotunda.Frame) {
+			first := int(packet.Split(f.Payload)[0][1])
+			if got = append(got, first); f.Timestamp != uint32(first)*rotunda.FrameTicks {
+				t.Errorf("%s: frame %d has the timestamp %d", name, first, f.Timestamp)
+			}
+		}}
+		s.Expect(1)
+		s.Expect(2)
+		for epoch, packets := range [][]int{c.old, c.new} {
+			got = nil
+			for _, first := range packets {
+				s.Frame(time.Unix(1, 0), rotunda.Epoch(1+epoch), mergedFrom(first))
+			}
+		}
+		if !slices.Equal(got, c.want) || lost != c.lost {
+			t.Errorf("%s: passed %v and reported a loss: %v; want %v and %v", name, got, lost, c.want, c.lost)
+		}
+	}
+}
