@@ -236,12 +236,12 @@ func (s *Set) ofUplinks(f factory) {
 // ofEgress adds the series of what a node sends to its listeners.
 func (s *Set) ofEgress(f factory) {
 	s.ListenersWaiting = f.gauge("rotunda_listeners_waiting", "Listeners who wait in line for a place on this node.", nil)
-	s.ListenersLimit = f.gauge("rotunda_listeners_limit", "WebRTC listeners that this node admits: limits.listeners, or fewer if it has measured that its cores cannot serve so many.", nil)
+	s.ListenersLimit = f.gauge("rotunda_listeners_limit", "WebRTC listeners that this node admits: limits.listeners, or fewer if it has measured that its cores cannot serve that many.", nil)
 	s.EgressPackets = f.counter("rotunda_egress_packets_total", "RTP packets sent to listeners and speakers.")
 	s.EgressDropped = f.counters("rotunda_egress_dropped_total", "RTP packets not sent to a listener or speaker, by reason.", "reason", egressDrops)
 	s.EgressLost = f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil)
 	s.EgressResent = f.counter("rotunda_egress_resent_total", "RTP packets sent again because a listener missed them.")
-	s.EgressFrames = f.gauge("rotunda_egress_packet_frames", "Minimum number of frames per packet to listeners: normally 1, and 2 to 5 while the node is overloaded.", nil)
+	s.EgressFrames = f.gauge("rotunda_egress_packet_frames", "Minimum number of frames per packet to listeners: normally 1, and 2 to 5 while the node is overloaded or almost full.", nil)
 	s.EgressListeners = f.gauges("rotunda_egress_listeners", "WebRTC listeners on this node, by the rendition of the program that they receive.", "rendition", renditions)
 	s.EgressTranscoders = f.gauge("rotunda_egress_transcoders", "Rooms for which this node re-encodes the program at a low bitrate.", nil)
 	s.EgressRTT = f.histogram("rotunda_egress_rtt_seconds", "Round-trip time to listeners, from their receiver reports.", ageBuckets)

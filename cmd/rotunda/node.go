@@ -135,7 +135,7 @@ func (t *terminal) good(ctx context.Context, cfg config.Config) error {
 	return nil
 }
 
-// freeStartMemory returns the memory that only the start has needed, about 20 MiB, to the system when the node is ready.
+// freeStartMemory returns about 20 MiB of startup memory to the operating system once the node is ready.
 func freeStartMemory(ready, stop <-chan struct{}) {
 	select {
 	case <-ready:

@@ -223,7 +223,7 @@ type TURN struct {
 // per-user limits are lower. Lowering a limit does not disconnect existing clients.
 type Limits struct {
 	// Listeners (limits.listeners) is the maximum number of WebRTC listeners on this node. The node admits fewer if it
-	// measures that its cores cannot serve so many; rotunda_listeners_limit has the result.
+	// measures that its cores cannot serve that many; rotunda_listeners_limit reports the effective limit.
 	// Further listeners go to another node or wait in line, but up to 256 users on stage are still admitted. Default: 20000.
 	Listeners int `yaml:"listeners" help:"maximum WebRTC listeners on this node" example:"5000" reload:"true"`
 	// Speakers (limits.speakers) is the maximum number of speakers on this node. Default: 4000.

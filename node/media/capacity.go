@@ -14,8 +14,9 @@ import (
 // Shares of a core that the kernel may take to send packets. Encryption, consent checks and event feeds add about a third to
 // them. The rest of the core is for joins, garbage collection and changes in the machine's speed.
 const (
-	// Above longerAt, packets hold more than usualFramesMax frames. They get shorter again if the share stays below shorterBelow.
-	longerAt, shorterBelow = 0.5, 0.45
+	// Above lengthenAbove, packets hold more than usualFramesMax frames. The node shortens them again if the share
+	// would then stay below shortenBelow.
+	lengthenAbove, shortenBelow = 0.5, 0.45
 	// Above sendingMax with the longest packets, the server admits no more listeners.
 	sendingMax = 0.6
 )
@@ -33,7 +34,8 @@ const (
 // tell that, because listeners cost little while their room is silent or has not started. Their keepalives take as long to
 // send as audio. A capacity is safe for concurrent use.
 type capacity struct {
-	cost atomic.Int64 // running mean time to send a packet, in ns; 0: unknown
+	cost  atomic.Int64 // running mean time to send a packet, in ns; 0: unknown
+	extra atomic.Int64 // the sum of all sessions' extraWeight
 
 	mu      sync.Mutex // guards samples
 	samples []time.Duration
@@ -77,14 +79,29 @@ func (c *capacity) listeners() int {
 // is the number in use.
 func (c *capacity) longFrames(listeners, current int) (frames int) {
 	for fewer := usualFramesMax; fewer < egress.MergeMax; fewer++ {
-		if share := float64(listeners) * c.share(fewer); share > longerAt || fewer < current && share > shorterBelow {
+		if share := float64(listeners) * c.share(fewer); share > lengthenAbove || fewer < current && share > shortenBelow {
 			frames = fewer + 1
 		}
 	}
 	return frames
 }
 
-// listenersLimit returns how many listeners the server admits: the configured limit, or fewer if its cores cannot serve so many.
+// listenerWeight is the weight of a listener who accepts the longest packets. Every smaller number of frames divides 60.
+const listenerWeight = 60 / egress.MergeMax
+
+// extraWeight returns how much more than listenerWeight a session costs, because its offer limits the frames in a packet.
+func (n *Session) extraWeight() int64 {
+	switch {
+	case n.mic != nil:
+		return 0
+	case n.frames < usualFramesMax: // it receives single frames on a busy node
+		return 60 - listenerWeight
+	}
+	return int64(60/n.frames - listenerWeight)
+}
+
+// listenersLimit returns how many listeners the server admits: the configured limit, or fewer if its cores cannot serve that many.
 func (s *Server) listenersLimit() int {
-	return int(min(int64(s.capacity.listeners())*int64(len(s.shards)), s.listenersMax.Load()))
+	served := int64(s.capacity.listeners())*int64(len(s.shards)) - s.capacity.extra.Load()/listenerWeight
+	return int(max(0, min(served, s.listenersMax.Load())))
 }

@@ -157,3 +157,27 @@ func TestOwnFanOutIsNoLateness(t *testing.T) {
 		}
 	})
 }
+
+func TestShortPacketsTakeMoreCapacity(t *testing.T) {
+	s, w := still(t, nil, 1)
+	s.capacity.measureAt(time.Millisecond)
+	r := s.Room()
+	for _, c := range []struct {
+		offer  string
+		places int // that three such listeners take
+	}{{offered(), 3}, {offered("a=maxptime:60"), 5}, {offered("a=maxptime:20"), 15}} {
+		limit, listeners := s.listenersLimit(), []*testReceiver{}
+		for range 3 {
+			listeners = append(listeners, join(t, s, w, r, c.offer, srtp.GCM))
+		}
+		if got := 3 + limit - s.listenersLimit(); got != c.places {
+			t.Errorf("three listeners take %d places, want %d", got, c.places)
+		}
+		for _, l := range listeners {
+			l.n.Close()
+		}
+		if s.work(); s.listenersLimit() != limit {
+			t.Errorf("after they have left, the limit is %d, want %d", s.listenersLimit(), limit)
+		}
+	}
+}

@@ -54,7 +54,7 @@ var (
 // Server limits.
 const (
 	// listenersMaxDefault and speakersMaxDefault are the default limits on receiving and sending sessions. Each session
-	// takes 16 KiB.
+	// takes 25 KiB.
 	listenersMaxDefault, speakersMaxDefault = 20_000, 4000
 	// stageReserve is how many receiving sessions of users on stage may exceed the limit on listeners.
 	stageReserve = 256
@@ -167,7 +167,6 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.addresses.Store(&cfg.Addresses)
 	s.OfferTCP(nil)
-	s.SetMax(cmp.Or(cfg.ListenersMax, listenersMaxDefault), cmp.Or(cfg.SpeakersMax, speakersMaxDefault))
 	if s.metrics == nil {
 		s.metrics = metrics.Discard()
 	}
@@ -188,6 +187,7 @@ func New(cfg Config) (*Server, error) {
 		s.shards = append(s.shards, newShard(s, i))
 	}
 	s.publishers = s.Room()
+	s.SetMax(cmp.Or(cfg.ListenersMax, listenersMaxDefault), cmp.Or(cfg.SpeakersMax, speakersMaxDefault))
 	return s, nil
 }
 
@@ -349,6 +349,7 @@ func (s *Server) sweep(now time.Time) {
 func (s *Server) SetMax(listeners, speakers int) {
 	s.listenersMax.Store(int64(listeners))
 	s.speakersMax.Store(int64(speakers))
+	s.metrics.ListenersLimit.Set(float64(s.listenersLimit()))
 }
 
 // overloaded reports whether the node has no CPU time for another listener.

@@ -123,6 +123,7 @@ func framesFor(size, now int) int {
 // count adds a session to the room's counts, or removes it if change is -1.
 func (r *Room) count(n *Session, change int32) {
 	r.listeners.Add(change)
+	r.server.capacity.extra.Add(int64(change) * n.extraWeight())
 	if n.frames >= usualFramesMax && n.frames < egress.MergeMax {
 		r.limited.Add(change)
 	}

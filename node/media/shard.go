@@ -120,8 +120,8 @@ func (sh *shard) share() float64 { return float64(sh.load.Load()) / 1000 }
 // full reports whether the shard cannot keep up, or only just.
 func (sh *shard) full() bool { return sh.late() > lateMax || sh.share() > busyMax }
 
-// staleAfter is how long a packet may wait for its turn before it is dropped. Players wait for a stream that is late as a
-// whole, so a short stall costs them latency rather than words.
+// staleAfter is the maximum time that a packet may be queued. Jitter buffers absorb a uniform delay, so a short stall adds
+// latency but loses no audio.
 const staleAfter = 500 * time.Millisecond
 
 // lagWeight is the inverse weight of the newest job in the mean wait.
