@@ -37,6 +37,8 @@ const (
 	joinWarnEvery = 5 * time.Second
 	// joinTimeout is the timeout for one request to the other nodes.
 	joinTimeout = 2 * time.Second
+	// listedTimeout limits the wait until all other nodes know of a new member.
+	listedTimeout = 10 * time.Second
 	// standaloneProbeTimeout is used instead of peerProbeTimeout when a node that had a standalone log looks for the
 	// other control nodes. It is longer because a node that mistook slow peers for absent ones would keep running a
 	// second, separate log.
@@ -177,12 +179,13 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 				return fmt.Sprintf("this node lost its data and cannot remove its old membership: %v", err), nil
 			}
 		}
-		ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+		addCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
-		resp, err := log.client().MemberAddAsLearner(ctx, []string{peer})
+		resp, err := log.client().MemberAddAsLearner(addCtx, []string{peer})
 		if err != nil {
 			return fmt.Sprintf("the cluster has not accepted this node yet: %v", err), nil
 		}
+		awaitListed(ctx, resp.Member.ID, c.otherURLs(), func(url string) ([]*membership.Member, error) { return c.membersAt(peerProbeTimeout, url) })
 		c.configureJoin(ec, resp.Members)
 		return "", nil
 	}
@@ -192,6 +195,22 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 	}
 	c.configureJoin(ec, all)
 	return "", nil
+}
+
+// awaitListed waits until each of the peers that respond lists the new member id, for at most listedTimeout. A starting etcd
+// asks one of them, and fails if that one has not applied the addition yet.
+func awaitListed(ctx context.Context, id uint64, peers []string, membersAt func(url string) ([]*membership.Member, error)) {
+	ctx, cancel := context.WithTimeout(ctx, listedTimeout)
+	defer cancel()
+	for _, url := range peers {
+		for ctx.Err() == nil {
+			members, err := membersAt(url)
+			if err != nil || slices.ContainsFunc(members, func(m *membership.Member) bool { return uint64(m.ID) == id }) {
+				break
+			}
+			wait.Sleep(ctx, createRetry)
+		}
+	}
 }
 
 // hasStarted reports whether a member has ever started in dir. Its store lists no members until the first batch is
@@ -321,17 +340,26 @@ func walkFile(file, bucket string, fn func(key, value []byte) error) error {
 	return b.bucket(bucket, fn)
 }
 
-// otherMembers fetches the member list from the other control nodes.
-func (c Config) otherMembers(within time.Duration) ([]*membership.Member, error) {
-	config, err := c.TLS.clientConfig()
-	if err != nil {
-		return nil, err
-	}
-	var urls []string
+// otherURLs returns the peer URLs of the other control nodes.
+func (c Config) otherURLs() (urls []string) {
 	for _, name := range slices.Sorted(maps.Keys(c.Peers)) {
 		if name != c.Name {
 			urls = append(urls, c.Peers[name])
 		}
+	}
+	return urls
+}
+
+// otherMembers fetches the member list from the other control nodes.
+func (c Config) otherMembers(within time.Duration) ([]*membership.Member, error) {
+	return c.membersAt(within, c.otherURLs()...)
+}
+
+// membersAt fetches the member list from the first of the peer URLs that responds.
+func (c Config) membersAt(within time.Duration, urls ...string) ([]*membership.Member, error) {
+	config, err := c.TLS.clientConfig()
+	if err != nil {
+		return nil, err
 	}
 	transport := &http.Transport{
 		TLSClientConfig: config, DialContext: (&net.Dialer{Timeout: within}).DialContext, TLSHandshakeTimeout: within, ResponseHeaderTimeout: joinTimeout,
