@@ -96,7 +96,7 @@ func mergedFrom(first int) *rotunda.Frame {
 func TestMergedSwitchoverWithBadNetworks(t *testing.T) {
 	for name, c := range map[string]struct {
 		old, new []int // the first frames of the packets, in order of arrival
-		want     []int // the first frames of what is passed from the new session
+		want     []int // the first frames of the packets passed from the new session
 		lost     bool
 	}{
 		"the old session is reordered": {old: []int{0, 6, 3}, new: []int{1, 4, 7, 10}, want: []int{9, 10}},
