@@ -18,8 +18,8 @@ const (
 	// The wait for the next request assumes that the list advances by one place per fastStep. Until the position improves
 	// by a tenth, the wait grows, up to slowStep for each listener ahead.
 	fastStep, slowStep = time.Second / 400, time.Second / 50
-	// frontLen is the number of listeners who may enter in any order while that many places are free. It matters on a node that
-	// is limited by its CPU, and so has no fixed number of places.
+	// frontLen is the number of listeners who may enter in any order while that many places are free. It matters when many
+	// places become free at once, as after an overload.
 	frontLen = 1000
 
 	// A listener who does not ask again within 1.5 times their wait, plus lateMax, no longer holds up others. They keep their
