@@ -202,6 +202,18 @@ func TestHostile(t *testing.T) {
 	}
 }
 
+// The replay attack does not depend on a periodic consent check, which one listener rarely sends in so short a load.
+func TestReplayStartsAtOnce(t *testing.T) {
+	r := newRoom(t)
+	got, err := Run(t.Context(), Config{URL: r.URL + "/whep", Token: "good", Listeners: 1, Duration: time.Second, Hostile: []Attack{Replay}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if h := got.Hostile[Replay]; h.Sent == 0 {
+		t.Errorf("the attack sent nothing: %+v", h)
+	}
+}
+
 // A load that cannot be says why: what is wrong with it, or what the first of each kind of failure was.
 func TestRefused(t *testing.T) {
 	noLeaks(t)

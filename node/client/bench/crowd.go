@@ -32,8 +32,7 @@ type crowd struct {
 
 	packets atomic.Uint64 // for whoever shows progress
 
-	overhear  atomic.Bool            // an attack wants to overhear checks
-	overheard atomic.Pointer[[]byte] // the newest check
+	lastCheck atomic.Pointer[[]byte] // the newest consent check, which the replay attack repeats
 
 	// what follows belongs to the reader
 	stats    stats
@@ -211,15 +210,18 @@ func (c *crowd) duties(l *listener, now time.Duration) {
 		c.gone(l, unheard)
 		return
 	}
+	c.checkConsent(l)
+	if l.tally.begun {
+		c.report(l, now)
+	}
+}
+
+// checkConsent sends a consent check (RFC 7675). The reader runs it.
+func (c *crowd) checkConsent(l *listener) {
 	_, _ = rand.Read(l.consent[:])
 	if b, err := l.session.check(l.consent); err == nil {
 		c.send(l, b)
-		if c.overhear.Load() {
-			c.overheard.Store(&b)
-		}
-	}
-	if l.tally.begun {
-		c.report(l, now)
+		c.lastCheck.Store(&b)
 	}
 }
 

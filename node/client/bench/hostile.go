@@ -42,7 +42,6 @@ const (
 	halfOpenRate  = 100  // sessions a second
 	halfOpenMax   = 1024 // handshakes under way
 	halfOpenFor   = 8 * time.Second
-	overhearEvery = 50 * time.Millisecond
 )
 
 var attacks = map[Attack]func(*assault, context.Context, *Assault){
@@ -65,10 +64,10 @@ type assault struct {
 func startAssault(ctx context.Context, cfg Config, c *crowd) *assault {
 	ctx, cancel := context.WithCancel(ctx)
 	a := &assault{crowd: c, cancel: cancel, result: map[Attack]*Assault{}}
-	c.overhear.Store(true)
 	for i := range c.listeners {
 		if l := &c.listeners[i]; l.open.Load() && l.keys.Load() != nil {
 			a.victim = &l.session
+			c.ask(func() { c.checkConsent(l) }) // the next periodic check may be seconds away
 			break
 		}
 	}
@@ -164,18 +163,14 @@ func (a *assault) wrongPassword(ctx context.Context, r *Assault) {
 	})
 }
 
-// replay waits for a listener's next check, which comes within seconds, and repeats the newest one.
+// replay repeats the newest consent check that a listener sent.
 func (a *assault) replay(ctx context.Context, r *Assault) {
-	tick := time.NewTicker(overhearEvery)
-	defer tick.Stop()
-	for a.crowd.overheard.Load() == nil {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
+	a.flood(ctx, r, func() []byte {
+		if b := a.crowd.lastCheck.Load(); b != nil {
+			return *b
 		}
-	}
-	a.flood(ctx, r, func() []byte { return *a.crowd.overheard.Load() })
+		return nil
+	})
 }
 
 // unchecked sends first flights of handshakes and fragments of later ones.
