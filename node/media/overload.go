@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/media/egress"
 )
 
 // These constants tune overload control: an overloaded node puts several frames into each packet, in every room.
@@ -12,7 +13,7 @@ import (
 // Adding a second frame delays the first by 20 ms, but a saturated core delays all frames for longer and eventually
 // drops them.
 const (
-	// usualFramesMax is the most frames per packet, unless the node has too many listeners for that; see capacity.
+	// usualFramesMax is the most frames per packet, unless the node is saturated or has too many listeners; see capacity.
 	usualFramesMax = 3
 	// mergeMoreAt is the CPU utilization at which a node puts one more frame into each packet. The remaining quarter of
 	// a core is needed when the garbage collector runs.
@@ -22,7 +23,11 @@ const (
 	sendingMin = 0.25
 	// mergeLessBelow is the predicted utilization below which a node returns to fewer frames per packet.
 	mergeLessBelow = 0.7
-	// processFull is the CPU utilization of the process above which the node stops sending redundant audio.
+	// longLessBelow replaces mergeLessBelow for packets of more than usualFramesMax frames, which add much more delay.
+	longLessBelow = 0.85
+	// savingMin is the share of a core that each frame beyond usualFramesMax must save.
+	savingMin = 0.03
+	// processFull is the CPU utilization at which the node is saturated, and stops sending redundant audio.
 	processFull = 0.92
 	// overloadSessionsMin is the minimum number of sessions for overload control. With fewer, the load does not come
 	// from packets, and merging would not help.
@@ -47,11 +52,16 @@ func (l load) frames(current int) int {
 	switch {
 	case l.sessions < overloadSessionsMin:
 		return 1
+	case current >= usualFramesMax:
+		if l.overloaded && l.busy >= processFull && l.sending/float64(current+1) >= savingMin {
+			return min(current+1, egress.MergeMax)
+		}
 	case l.media >= mergeMoreAt, l.busy >= mergeMoreAt && (l.overloaded || l.sending >= sendingMin):
-		return min(current+1, usualFramesMax)
+		return current + 1
 	}
 	for fewer := 1; fewer < current; fewer++ {
-		if l.busy+l.sending*float64(current-fewer)/float64(fewer) < mergeLessBelow {
+		predicted := l.busy + l.sending*float64(current-fewer)/float64(fewer)
+		if predicted < mergeLessBelow || fewer >= usualFramesMax && predicted < longLessBelow {
 			return fewer
 		}
 	}
@@ -100,7 +110,7 @@ func (s *Server) controlOverload(now time.Time) {
 	l.sending = min(l.sending, l.busy) // the shards' shares can add up to more, if the reader does their work
 	s.capacity.evaluate()
 	current := int(s.frames.Load())
-	s.setFrames(max(l.frames(min(current, usualFramesMax)), s.capacity.longFrames(l.sessions/len(s.shards), current)))
+	s.setFrames(max(l.frames(current), s.capacity.longFrames(l.sessions/len(s.shards), current)))
 	s.metrics.ListenersLimit.Set(float64(s.listenersLimit()))
 }
 
