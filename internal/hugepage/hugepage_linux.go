@@ -20,8 +20,11 @@ const (
 	blockPages = blockSize / pageSize
 
 	scanEvery = 5 * time.Second
-	// blockPause separates two calls to the kernel. Copying a block takes a fraction of a millisecond, and blocks its users.
+	// blockPause separates two calls to the kernel. Copying a block blocks its users.
 	blockPause = 10 * time.Millisecond
+	// restFactor is how much longer than a copy the rest after it lasts. A copy can take milliseconds in a virtual machine, and
+	// a busy node has only a few percent of a core to spare.
+	restFactor = 50
 	// faultsMax is the number of page faults during one blockPause above which the process counts as growing. A collapse delays
 	// all page faults, so it waits for growthPause then.
 	faultsMax   = 10
@@ -50,7 +53,9 @@ func Run(ctx context.Context) {
 				return
 			}
 			tried[block] = true
+			began := time.Now()
 			_, _, _ = unix.Syscall(unix.SYS_MADVISE, block, blockSize, unix.MADV_COLLAPSE) // after a failure, the block keeps its small pages
+			wait.Sleep(ctx, min(restFactor*time.Since(began), growthPause))
 		}
 	}
 }
