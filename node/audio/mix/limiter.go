@@ -42,7 +42,9 @@ func (l *limiter) process(x []float32) {
 func needed(block []float32) float64 {
 	peak := float32(0)
 	for _, v := range block {
-		peak = max(peak, v, -v)
+		if v*v > peak*peak { // rarely true, and much faster than max, which must handle NaN and signed zeros
+			peak = max(v, -v)
+		}
 	}
 	if peak <= ceiling {
 		return 1

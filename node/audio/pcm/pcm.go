@@ -26,16 +26,12 @@ func Power(x []float32) float64 {
 		return 0
 	}
 	n := len(x)
-	var sum float32 // of one block at a time: exact enough, and twice as fast as in float64
 	total := 0.0
-	for len(x) > 0 {
-		block := x[:min(len(x), 240)]
-		x = x[len(block):]
-		sum = 0
-		for _, v := range block {
-			sum += v * v
-		}
-		total += float64(sum)
+	for ; len(x) >= 8; x = x[8:] { // a sum in pairs is faster, because its additions do not wait for each other
+		total += float64((x[0]*x[0] + x[1]*x[1]) + (x[2]*x[2] + x[3]*x[3]) + ((x[4]*x[4] + x[5]*x[5]) + (x[6]*x[6] + x[7]*x[7])))
+	}
+	for _, v := range x {
+		total += float64(v * v)
 	}
 	return total / float64(n)
 }
