@@ -33,6 +33,16 @@ type Frame struct {
 	Payload   []byte
 }
 
+// A FrameWriter receives the frames of one stream. It is an interface because a function value would cost every frame another
+// cache miss, for its closure.
+type FrameWriter interface{ WriteFrame(*Frame) }
+
+// FrameWriterFunc adapts a function to a FrameWriter.
+type FrameWriterFunc func(*Frame)
+
+// WriteFrame calls fn(f).
+func (fn FrameWriterFunc) WriteFrame(f *Frame) { fn(f) }
+
 // Sources is the list of speakers who are heard in a frame, loudest first: the CSRC list of a mixer (RFC 3550 §7.1).
 // The zero value is empty. It has a fixed size so that frames need no memory of their own.
 type Sources struct {

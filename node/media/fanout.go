@@ -14,7 +14,7 @@ func (sh *shard) do(now time.Time, j *job) {
 		sh.send(now, j.session, j.track, separately, j)
 		return
 	}
-	st := j.room.seats[sh.index]
+	st := &j.room.seats[sh.index]
 	st.sentAt = now
 	if j.begins {
 		st.reseat(j.frames, j.lowBegins)
@@ -40,19 +40,19 @@ func (sh *shard) do(now time.Time, j *job) {
 // in memory each is (its page), if not for what is there.
 const some = 8
 
-// each makes a packet for every session of a list, and asks for the memory of those whose turn comes later, step by step: first for their
-// outlets, then for what these refer to, then for the keys. Nothing of a session is in a cache any more when its turn comes.
+// each makes a packet for every session of a list. No session is still in the cache from the previous packet, so each
+// prefetches the sessions ahead in two steps: first their outlets, then what those refer to.
 func (sh *shard) each(now time.Time, list []*Session, maker egress.Maker, j *job) {
+	if len(list) == 0 {
+		return
+	}
 	part := func(i int) []*Session { return list[min(max(i, 0), len(list)):min(max(i+some, 0), len(list))] }
-	for i := -3 * some; i < len(list); i += some {
-		for _, n := range part(i + 3*some) {
+	for i := -2 * some; i < len(list); i += some {
+		for _, n := range part(i + 2*some) {
 			fetchOutlet(n)
 		}
-		for _, n := range part(i + 2*some) {
-			n.fetchFurther()
-		}
 		for _, n := range part(i + some) {
-			n.fetchKeys()
+			n.fetchFurther()
 		}
 		for _, n := range part(i) {
 			sh.send(now, n, 0, maker, j)

@@ -45,8 +45,8 @@ type lowRendition struct {
 
 // needsLow reports whether any listener receives the low-bitrate rendition or is waiting for it.
 func (r *Room) needsLow() bool {
-	for _, st := range r.seats {
-		if st.awaitsLow.Load() && st.any() || st.counts[lowBitrate].Load() > 0 {
+	for i := range r.seats {
+		if st := &r.seats[i]; st.awaitsLow.Load() && st.any() || st.counts[lowBitrate].Load() > 0 {
 			return true
 		}
 	}

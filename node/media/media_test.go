@@ -206,7 +206,7 @@ func TestSharedSocket(t *testing.T) {
 	var mic *media.Session
 	mux.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
 		offer, _ := io.ReadAll(r.Body)
-		s, answer, err := d.media.Publish(r.Context(), string(offer), func(p ingest.Packet) { packets <- p.Payload[1] })
+		s, answer, err := d.media.Publish(r.Context(), string(offer), ingest.PacketWriterFunc(func(p ingest.Packet) { packets <- p.Payload[1] }))
 		if err != nil {
 			http.Error(w, err.Error(), 500)
 			return

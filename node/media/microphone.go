@@ -27,38 +27,42 @@ const (
 	blocksMax = 8
 )
 
-// microphone is the part of a session that receives a speaker's audio. Session.mu guards it.
+// microphone is the part of a session that receives a speaker's audio. Session.mu guards it. The fields that every packet
+// needs come first, so that they share cache lines.
 type microphone struct {
 	types payloadTypes
-	audio *srtp.Stream // nil until the handshake is done
-	early [][]byte     // packets from before: the client finishes the handshake a moment sooner
-	ssrc  uint32       // of the stream, after its first packet
-	told  time.Time    // when the speaker was last told how their packets arrive
+	keyed bool        // the handshake is done, and audio is valid
+	poor  atomic.Bool // the latest result of quality; read without Session.mu
+	ssrc  uint32      // of the stream, after its first packet
 
-	repair  ingest.Repairer
-	timer   *time.Timer // calls repair.Tick; nil until a packet is lost
+	transit       uint32 // of the newest packet, in ticks from an arbitrary start
+	jitter        uint32 // ticks, times jitterWeight
+	first, newest uint64 // indices (package srtp)
+	received      uint64
+
+	audio   srtp.Stream
 	quality ingest.Quality
-	poor    atomic.Bool // the latest result of quality; read without Session.mu
+	repair  ingest.Repairer
 
-	first, newest  uint64 // indices (package srtp)
-	received       uint64
-	expectedThen   uint64 // at that time
+	timer *time.Timer // calls repair.Tick; nil until a packet is lost
+	early [][]byte    // packets that arrived before the keys: the client finishes the handshake a moment sooner
+
+	told           time.Time // when the speaker was last told how their packets arrive
+	expectedThen   uint64    // at that time
 	receivedThen   uint64
-	transit        uint32 // of the newest packet, in ticks from an arbitrary start
-	jitter         uint32 // ticks, times jitterWeight
 	report         uint32 // middle of the NTP time in the speaker's last sender report; 0: none arrived
 	reportReceived time.Time
 }
 
 // Publish answers the offer of a client that sends exactly one track of audio. sink receives each packet once, including
-// recovered ones (see ingest.Repairer), one at a time. It must not block, and its payload is valid until it returns.
+// recovered ones (see ingest.Repairer), one at a time. It must not block.
 // sink may be called before Publish returns and is not called after Done.
 //
 // ctx bounds the negotiation, not the session. An error wraps ErrOffer if the offer is at fault; after ErrBusy or ErrClosed no
 // other offer would help.
-func (s *Server) Publish(_ context.Context, offer string, sink func(ingest.Packet)) (*Session, string, error) {
+func (s *Server) Publish(_ context.Context, offer string, sink ingest.PacketWriter) (*Session, string, error) {
 	m := new(microphone)
-	m.repair.Deliver = sink
+	m.repair.Out = sink
 	return s.open(s.publishers, offer, m, true)
 }
 
@@ -71,7 +75,7 @@ func (n *Session) spoken(now time.Time, b []byte) {
 	defer n.mu.Unlock()
 	switch m := n.mic; {
 	case n.over:
-	case m.audio != nil:
+	case m.keyed:
 		n.hear(now, b)
 	case len(m.early) < earlyMax:
 		m.early = append(m.early, bytes.Clone(b))
@@ -81,7 +85,7 @@ func (n *Session) spoken(now time.Time, b []byte) {
 // audible gives the microphone its keys and reads the early packets. The caller holds n.mu.
 func (n *Session) audible(audio *srtp.Stream) {
 	early := n.mic.early
-	n.mic.audio, n.mic.early = audio, nil
+	n.mic.audio, n.mic.keyed, n.mic.early = *audio, true, nil
 	for _, b := range early {
 		n.hear(time.Now(), b)
 	}
@@ -125,7 +129,9 @@ func (n *Session) hear(now time.Time, b []byte) {
 	}
 	n.tickRepair(now)
 	jitter := time.Duration(m.jitter/jitterWeight) * time.Second / rotunda.ClockRate
-	m.poor.Store(m.quality.Update(now, m.newest-m.first+1, m.repair.Missed(), jitter))
+	if poor := m.quality.Update(now, m.newest-m.first+1, m.repair.Missed(), jitter); poor != m.poor.Load() {
+		m.poor.Store(poor)
+	}
 }
 
 // closeOnPanic is deferred so that a packet that causes a panic ends only its own session.
@@ -139,7 +145,8 @@ func (n *Session) closeOnPanic() {
 // tickRepair requests the missing packets that are due, and schedules its next call. The caller holds n.mu.
 func (n *Session) tickRepair(now time.Time) {
 	m := n.mic
-	if missing, ok := m.repair.Tick(now); ok {
+	// A reader that is behind has probably lost the packets itself, and retransmissions would put it further behind.
+	if missing, ok := m.repair.Tick(now); ok && !n.server.backlog.behind.Load() {
 		n.shard.order(order{kind: orderNACK, session: n, ssrc: m.ssrc, missing: missing})
 	}
 	switch due := m.repair.NextTimeout(); {

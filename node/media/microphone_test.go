@@ -23,7 +23,7 @@ type testPublisher struct {
 
 func speak(t testing.TB, s *Server, sink func(ingest.Packet)) *testPublisher {
 	t.Helper()
-	n, _, err := s.Publish(t.Context(), chromiumMicrophone, sink)
+	n, _, err := s.Publish(t.Context(), chromiumMicrophone, ingest.PacketWriterFunc(sink))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -86,7 +86,7 @@ func TestReadOffer(t *testing.T) {
 // A microphone is asked for packets that are heard: one of 10 or 120 ms would not be.
 func TestAnswerToAMicrophone(t *testing.T) {
 	s, _ := still(t, nil, 1)
-	_, answer, err := s.Publish(t.Context(), offerHead+credentialsOffered+audio("a=sendonly", "a=mid:0", "a=ptime:120"), func(ingest.Packet) {})
+	_, answer, err := s.Publish(t.Context(), offerHead+credentialsOffered+audio("a=sendonly", "a=mid:0", "a=ptime:120"), ingest.PacketWriterFunc(func(ingest.Packet) {}))
 	if err != nil || !strings.Contains(answer, "a=ptime:20\r\na=maxptime:60\r\n") {
 		t.Errorf("%v\n%s", err, answer)
 	}

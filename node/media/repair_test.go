@@ -17,7 +17,7 @@ import (
 func TestAnswerEnablesUplinkRepair(t *testing.T) {
 	s, _ := still(t, nil, 1)
 	for offer, formats := range map[string]string{strings.Replace(offered(), "recvonly", "sendonly", 1): "63 111", chromiumMicrophone: "111"} {
-		_, answer, err := s.Publish(t.Context(), offer, func(ingest.Packet) {})
+		_, answer, err := s.Publish(t.Context(), offer, ingest.PacketWriterFunc(func(ingest.Packet) {}))
 		if err != nil || !strings.Contains(answer, "SAVPF "+formats+"\r\n") || !strings.Contains(answer, "a=rtcp-fb:111 nack\r\n") {
 			t.Errorf("got %v and\n%s\nwant formats %s and NACK", err, answer, formats)
 		}
@@ -75,7 +75,13 @@ func TestUplinkRepair(t *testing.T) {
 		if got := delivered(); !slices.Equal(got[5:], []byte{7, 8}) || len(requests()) < 2 {
 			t.Errorf("delivered %v, want 7 and 8 after repeated requests for packet 6", got[5:])
 		}
-		for i := byte(10); i < 250; i += 2 {
+		s.backlog.behind.Store(true)
+		send(12)
+		if got := requests(); len(got) > 0 {
+			t.Errorf("a reader that is behind requested %v, want nothing", got)
+		}
+		s.backlog.behind.Store(false)
+		for i := byte(14); i < 250; i += 2 {
 			time.Sleep(2 * rotunda.FrameDuration)
 			synctest.Wait()
 			send(i)

@@ -27,23 +27,23 @@ const (
 type Room struct {
 	server    *Server
 	home      int           // the shard of a small room's sessions
-	seats     []*seats      // by shard
+	seats     []seats       // by shard
 	listeners atomic.Int32  // sessions
 	limited   atomic.Int32  // sessions that accept usualFramesMax frames in a packet, but not egress.MergeMax
 	speakers  atomic.Int32  // who are mixed here
 	framesMin atomic.Int32  // see SetFramesMin
 	changes   atomic.Uint32 // counts changes after which sessions may take another rendition
 
-	mu        sync.Mutex     // guards what follows
-	newer     job            // the program's newest packet; without payload: there is none
-	frames    int            // frames that share a packet from the next group on
-	merger    *egress.Merger // nil until it is needed
+	mu        sync.Mutex // guards what follows
+	frames    int        // frames that share a packet from the next group on
 	merging   bool
 	repeating bool                 // earlier holds frames
+	low       *lowRendition        // nil until it is needed
+	newer     job                  // the program's newest packet; without payload: there is none
+	merger    *egress.Merger       // nil until it is needed
 	timer     *time.Timer          // of the merger
 	earlier   *[historyLen]earlier // indexed by sequence number; nil until it is needed
 	buf       []byte
-	low       *lowRendition // nil until it is needed
 }
 
 // earlier is a frame that redundant packets repeat.
@@ -66,9 +66,9 @@ var renditionLabels = [renditions]string{singleFrames: "single", mergedFrames: "
 
 // Room makes the fan-out of one room. It holds nothing that needs closing.
 func (s *Server) Room() *Room {
-	r := &Room{server: s, home: rand.IntN(len(s.shards)), frames: 1}
-	for _, sh := range s.shards {
-		r.seats = append(r.seats, &seats{room: r, budget: &sh.budget})
+	r := &Room{server: s, home: rand.IntN(len(s.shards)), frames: 1, seats: make([]seats, len(s.shards))}
+	for i, sh := range s.shards {
+		r.seats[i].room, r.seats[i].budget = r, &sh.budget
 	}
 	return r
 }
@@ -261,16 +261,16 @@ func (r *Room) again(now time.Time, p *egress.Packet) {
 
 // taken returns how many sessions take a rendition.
 func (r *Room) taken(what rendition) (n int) {
-	for _, st := range r.seats {
-		n += int(st.counts[what].Load())
+	for i := range r.seats {
+		n += int(r.seats[i].counts[what].Load())
 	}
 	return n
 }
 
 // spread queues a packet for the shards that have somebody for it, or may have soon.
 func (r *Room) spread(now time.Time, for_ recipients, p *egress.Packet) {
-	for i, st := range r.seats {
-		if st.counts[for_.rendition].Load() > 0 || st.unsettled() {
+	for i := range r.seats {
+		if st := &r.seats[i]; st.counts[for_.rendition].Load() > 0 || st.unsettled() {
 			r.server.shards[i].push(for_, now, p)
 		}
 	}
@@ -278,8 +278,8 @@ func (r *Room) spread(now time.Time, for_ recipients, p *egress.Packet) {
 
 // unsettled reports whether somebody may be about to change their rendition.
 func (r *Room) unsettled() bool {
-	for _, st := range r.seats {
-		if st.unsettled() {
+	for i := range r.seats {
+		if r.seats[i].unsettled() {
 			return true
 		}
 	}
@@ -299,16 +299,18 @@ func (r *Room) newest(now time.Time, j *job) (ok bool) {
 
 // seats are the listeners of a room on one shard. Only the shard's goroutine uses them, except for the atomic fields.
 type seats struct {
-	room      *Room
-	budget    *redundancyBudget // the shard's
-	lists     [renditions][]*Session
-	recent    [3]recent // by series
-	sentAt    time.Time // when they last got something
-	keptAlive bool      // is in the shard's keepalive list
+	room   *Room
+	budget *redundancyBudget // the shard's
 
 	counts    [renditions]atomic.Int32 // lengths of the lists
 	seen      atomic.Uint32            // changes at the last reseating
 	awaitsLow atomic.Bool              // a session waits for the next group of the low-bitrate rendition, to join or leave it
+
+	lists     [renditions][]*Session
+	few       [4]*Session // backs the list for single frames while it fits, which saves small rooms a cache miss
+	sentAt    time.Time   // when they last got something
+	keptAlive bool        // is in the shard's keepalive list
+	recent    [3]recent   // by series
 }
 
 // changes counts the changes after which a listener may take another rendition.
@@ -324,7 +326,13 @@ func (st *seats) add(n *Session) {
 
 func (st *seats) put(n *Session, what rendition) {
 	n.takes, n.place = what, len(st.lists[what])
+	if what == singleFrames && n.place == 0 {
+		st.lists[what] = st.few[:0]
+	}
 	st.lists[what] = append(st.lists[what], n)
+	if what == singleFrames && n.place == len(st.few) {
+		clear(st.few[:]) // the list has moved
+	}
 	st.counts[what].Add(1)
 	st.room.server.listeners[what].Add(1)
 }

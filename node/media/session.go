@@ -22,15 +22,15 @@ import (
 
 // Session is one listener, or one speaker.
 type Session struct {
+	mic *microphone // nil: receives audio. It shares a cache line with heard, which a speaker's packet also needs
 	outlet
 
 	id     string
 	server *Server
 	shard  *shard
-	seats  *seats      // of its room, in its shard
-	frames int         // that may share a packet, by the offer
-	mid    string      // of its first track
-	mic    *microphone // nil: receives audio
+	seats  *seats // of its room, in its shard
+	frames int    // that may share a packet, by the offer
+	mid    string // of its first track
 	asked  time.Time
 
 	up        atomic.Bool   // the handshake is done
@@ -76,26 +76,21 @@ type outlet struct {
 	ended atomic.Bool          // sends nothing more
 
 	// What follows belongs to the shard's goroutine.
-	changed bool // nothing has been sent since its rendition changed
-	first   bool // something has been sent
-	sender  *srtp.Sender
+	changed bool         // nothing has been sent since its rendition changed
+	first   bool         // something has been sent
+	sender  *srtp.Sender // points to keys while the session is connected
 	tracks  []track
 	only    [1]track // what tracks is of who takes no more than one
+	keys    srtp.Sender
 }
 
-// fetchOutlet prefetches a session's outlet. fetchFurther then prefetches what the outlet refers to, and fetchKeys the keys.
-// They are no methods of outlet: a method would read the session first, and wait for it.
-func fetchOutlet(n *Session) { prefetch.First(n, unsafe.Sizeof(outlet{})) }
+// fetchOutlet prefetches a session's outlet. It is not a method of outlet, because a method would first read the session.
+func fetchOutlet(n *Session) { prefetch.First(n, unsafe.Offsetof(n.outlet)+unsafe.Sizeof(n.outlet)) }
 
+// fetchFurther prefetches what the outlet refers to.
 func (o *outlet) fetchFurther() {
 	prefetch.Fetch(o.to.Load())
-	prefetch.Fetch(o.sender)
-}
-
-func (o *outlet) fetchKeys() {
-	if o.sender != nil {
-		o.sender.Fetch()
-	}
+	o.keys.Fetch()
 }
 
 // credentials are those of ICE.
@@ -163,7 +158,7 @@ func (s *Server) open(room *Room, offer string, mic *microphone, onStage bool) (
 		mic.types = facts.tracks[0]
 	}
 	n.shard = room.shard()
-	n.seats = room.seats[n.shard.index]
+	n.seats = &room.seats[n.shard.index]
 	answer, err := facts.answer(n, cert.fingerprint)
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %v", ErrOffer, err)
@@ -321,6 +316,7 @@ func (n *Session) connectedNow(sender *srtp.Sender, secrets *secrets) {
 	n.secrets, n.handshake = secrets, nil
 	if n.mic != nil {
 		n.audible(secrets.audio)
+		secrets.audio = nil
 	}
 	n.mu.Unlock()
 	n.server.mu.Lock()

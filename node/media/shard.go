@@ -130,7 +130,7 @@ const lagWeight = 16
 // begun records that a job's turn has come. The time that the job itself takes depends on the room's size and is no delay.
 func (sh *shard) begun(now time.Time, j *job) {
 	lag, waited := sh.lag.Load(), int64(now.Sub(j.queuedAt))
-	if j.room != nil && j.rendition != mergedFrames { // it may have waited for the room's own merged packet
+	if j.room != nil && j.rendition != mergedFrames && j.room.listeners.Load() > smallRoom { // it may have waited for the room's own merged packet
 		if crowd := len(j.room.seats[sh.index].lists[mergedFrames]); crowd > smallRoom {
 			waited = max(0, waited-int64(crowd)*sh.server.capacity.cost.Load())
 		}
@@ -251,7 +251,7 @@ func (sh *shard) obey() {
 		n := o.session
 		switch o.kind {
 		case orderUp:
-			n.sender = o.sender
+			n.keys, n.sender = *o.sender, &n.keys
 			if n.ended.Load() { // ended during the handshake: tell the client
 				sh.farewell(n)
 			} else if n.hears {

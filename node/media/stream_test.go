@@ -206,7 +206,7 @@ func TestSpeakOverTCP(t *testing.T) {
 	s, at := onLoopback(t)
 	offer, cert := certified(t, chromiumMicrophone)
 	got := make(chan string, 1)
-	n, _, err := s.Publish(t.Context(), offer, func(p ingest.Packet) { got <- string(p.Payload) })
+	n, _, err := s.Publish(t.Context(), offer, ingest.PacketWriterFunc(func(p ingest.Packet) { got <- string(p.Payload) }))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -137,3 +137,15 @@ func (a *audience) voiceGone(v voice) {
 	}
 	a.taps.voiceGone(v)
 }
+
+// stageSink passes the speakers' own streams to the players who receive them.
+type stageSink struct{ audience *audience }
+
+func (s stageSink) add(desired.Pull)      {}
+func (s stageSink) remove(p desired.Pull) { s.audience.voiceGone(voiceOf(p)) }
+
+func (s stageSink) frame(now time.Time, p *desired.Pull, f *rotunda.Frame) {
+	s.audience.voice(now, voiceOf(*p), f)
+}
+
+func (s stageSink) recordFrame(time.Time, *pulled, *rotunda.Frame) {}

@@ -44,7 +44,6 @@ type roomTimer struct {
 	clock *clock
 	fire  func(now time.Time) (next time.Time) // returns when to fire next, or zero to wait for a call of schedule
 	at    time.Time                            // guarded by clock.mu
-	order int64                                // the deadline in nanoseconds since processStart; the heap's sort key
 	index int                                  // index in clock.due, or none; guarded by clock.mu
 }
 
@@ -129,7 +128,7 @@ func (c *clock) next() (h *roomTimer, due time.Time) {
 	if len(c.due) == 0 {
 		return nil, due
 	}
-	if wait := time.Until(c.due[0].at); wait > 0 {
+	if wait := time.Until(c.due[0].timer.at); wait > 0 {
 		c.alarm.Set(wait)
 		return nil, due
 	}
@@ -145,10 +144,10 @@ func (h *roomTimer) schedule(at time.Time) {
 	defer c.mu.Unlock()
 	switch {
 	case h.index == none:
-		h.at, h.order = at, int64(at.Sub(processStart))
+		h.at = at
 		heap.Push(&c.due, h)
 	case at.Before(h.at):
-		h.at, h.order = at, int64(at.Sub(processStart))
+		h.at, c.due[h.index].order = at, at.Sub(processStart)
 		heap.Fix(&c.due, h.index)
 	default:
 		return
@@ -169,27 +168,33 @@ func (h *roomTimer) stop() {
 }
 
 // timerHeap is a min-heap of timers, ordered by deadline.
-type timerHeap []*roomTimer
+type timerHeap []heapEntry
+
+// heapEntry holds a timer's sort key, so that comparisons do not read the timers, which are rarely in the cache.
+type heapEntry struct {
+	order time.Duration // from processStart to the deadline
+	timer *roomTimer
+}
 
 func (l timerHeap) Len() int           { return len(l) }
 func (l timerHeap) Less(i, j int) bool { return l[i].order < l[j].order }
 func (l timerHeap) Swap(i, j int) {
 	l[i], l[j] = l[j], l[i]
-	l[i].index, l[j].index = i, j
+	l[i].timer.index, l[j].timer.index = i, j
 }
 
 // Push implements heap.Interface.
 func (l *timerHeap) Push(x any) {
 	h := x.(*roomTimer)
 	h.index = len(*l)
-	*l = append(*l, h)
+	*l = append(*l, heapEntry{h.at.Sub(processStart), h})
 }
 
 // Pop implements heap.Interface.
 func (l *timerHeap) Pop() any {
 	last := len(*l) - 1
-	h := (*l)[last]
-	(*l)[last] = nil
+	h := (*l)[last].timer
+	(*l)[last] = heapEntry{}
 	*l = (*l)[:last]
 	h.index = none
 	return h

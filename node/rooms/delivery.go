@@ -17,33 +17,36 @@ import (
 // delivery sends one of a room's programs, the floor or an interpretation channel, to its listeners on this node. If
 // the channel is removed, its delivery continues with the floor.
 type delivery struct {
-	language string // empty: the floor
+	// Every frame reads the fields from here to packet, so they share cache lines.
 	metrics  *metrics.Set
-	fan      *media.Room           // for WebRTC sessions
+	fan      *media.Room // for WebRTC sessions
+	enforced *enforcement
+	streamed atomic.Bool // whether a plain HTTP player has ever joined
+
+	mu       sync.Mutex     // guards the fields up to newer
+	track    rotunda.Track  // of the last frame
+	epoch    rotunda.Epoch  // of the last frame
+	since    time.Time      // when the program started to arrive; zero while it does not
+	arrived  time.Time      // when the last frame arrived
+	program  egress.Program // makes one packet for all players
+	handover egress.Handover[*desired.Pull]
+	packet   egress.Packet  // the current packet, kept here to avoid an allocation
+	wanted   rotunda.Track  // the track of the current subscriptions
+	origin   rotunda.NodeID // the node that sent the last frame
+	newer    chan struct{}  // closed and replaced when the track or the epoch changes
+
+	rewind rewindBuffer
+	taps   tapWorker // runs only for the floor
+
+	language string                // empty: the floor
 	plain    *httpstream.Broadcast // for plain HTTP players
 	unpadded *httpstream.Broadcast // for those that ask for no padding
-	streamed atomic.Bool           // whether such a player has ever joined
-	taps     tapWorker             // runs only for the floor
-	enforced *enforcement
-	rewind   rewindBuffer
-	onNewer  func(rotunda.Epoch) // called with each new epoch; must not block
+	onNewer  func(rotunda.Epoch)   // called with each new epoch; must not block
 
 	// These fields are guarded by server.mu.
 	listeners int       // players that receive the program rather than the stage
 	programs  []*pulled // subscriptions to the program and its possible successor
 	awaited   bool      // a task is waiting for the program to become ready
-
-	mu       sync.Mutex // guards what follows
-	handover egress.Handover[*desired.Pull]
-	program  egress.Program // makes one packet for all players
-	packet   egress.Packet  // the current packet, kept here to avoid an allocation
-	wanted   rotunda.Track  // the track of the current subscriptions
-	track    rotunda.Track  // of the last frame
-	epoch    rotunda.Epoch  // of the last frame
-	origin   rotunda.NodeID // the node that sent it
-	newer    chan struct{}  // closed and replaced when the track or the epoch changes
-	since    time.Time      // when the program started to arrive; zero while it does not
-	arrived  time.Time      // when the last frame arrived
 }
 
 // expect makes the delivery switch to a track when that track's first frame arrives.

@@ -35,7 +35,7 @@ func TestARoomIsSmall(t *testing.T) {
 	speak := func(from int) {
 		for i := range 100 {
 			for _, m := range mics {
-				m.packet(ingest.Packet{
+				m.WritePacket(ingest.Packet{
 					Sequence: uint16(from + i), Timestamp: uint32(from+i) * rotunda.FrameTicks, Level: pcm.Level(samples), Voice: true, HasLevel: true, Payload: packet[:n], Arrival: time.Now(),
 				})
 			}

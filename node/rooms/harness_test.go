@@ -187,7 +187,7 @@ func (a *testNode) speak(r *server, u rotunda.UserID, hertz float64) {
 				a.t.Error(err)
 				return
 			}
-			m.packet(ingest.Packet{
+			m.WritePacket(ingest.Packet{
 				Sequence: uint16(i), Timestamp: uint32(i) * rotunda.FrameTicks, Level: pcm.Level(samples), Voice: true, HasLevel: true, Payload: packet[:n], Arrival: time.Now(),
 			})
 		}

@@ -28,18 +28,38 @@ var _ = [1]struct{}{}[mix.SpeakersMax-room.StageMax]
 // room's standby also has a home value, which writes nothing until the active home's program stops. Periodic work runs
 // on one of the node's clocks.
 type home struct {
-	stream     rotunda.StreamID
-	pub        *cascade.Publication
-	mesh       *cascade.Mesh
-	metrics    *metrics.Set
-	logger     *slog.Logger
-	timer      *roomTimer
-	onTakeover func()                       // called when this standby takes over; must not block
-	onStall    func(h *home, handOver bool) // called after a stall, to check in the log who is home; must not block
-	report     func(h *home)                // called when talk times are due; must not block
+	// Every frame reads the fields from here to role, so they share cache lines.
+	pub          *cascade.Publication
+	metrics      *metrics.Set
+	recordTarget atomic.Pointer[recordingTarget] // nil while the room is not recorded
+	onSpeech     *atomic.Pointer[SpeechFunc]     // the server's
+
+	mixMu      sync.Mutex // guards the fields up to talk; taken for each frame
+	idle       bool       // the program is not needed
+	mixer      *mix.Mixer // of the floor
+	channels   []*channel // written with mu held too
+	now        time.Time  // time of the frame or tick that the mixer is processing
+	nextStep   time.Time  // when step runs next; zero before the first step and while idle
+	run        talkRun    // talk time not yet added to talk
+	role       failover.Home
+	channelSeq rotunda.Seq                      // the highest sequence number that any channel has written
+	reported   time.Time                        // when talk times were last reported
+	users      map[rotunda.SSRC]rotunda.UserID  // every speaker who has been mixed
+	talk       map[rotunda.UserID]time.Duration // talk time per user since the last report
+
+	stream         rotunda.StreamID
+	mesh           *cascade.Mesh
+	logger         *slog.Logger
+	timer          *roomTimer
+	onTakeover     func()                       // called when this standby takes over; must not block
+	onStall        func(h *home, handOver bool) // called after a stall, to check in the log who is home; must not block
+	report         func(h *home)                // called when talk times are due; must not block
+	ignoreOverload bool                         // see Config.IgnoreOverload
 
 	timeline *timeline
 	start    recordingStart // guarded by server.mu
+
+	reporting wait.Mutex // serializes talk time reports
 
 	mu       sync.Mutex // guards what follows
 	sources  []desired.Pull
@@ -49,26 +69,6 @@ type home struct {
 	other    *desired.Pull // the program to watch, of the active home or of the standby; may be nil
 	watching *pulled       // the subscription to other
 	watches  atomic.Bool   // whether watching is set
-
-	recordTarget atomic.Pointer[recordingTarget] // nil while the room is not recorded
-	onSpeech     *atomic.Pointer[SpeechFunc]     // the server's
-
-	reporting wait.Mutex // serializes talk time reports
-
-	ignoreOverload bool // see Config.IgnoreOverload
-
-	mixMu      sync.Mutex  // guards what follows; taken for each frame
-	mixer      *mix.Mixer  // of the floor
-	channels   []*channel  // written with mu held too
-	channelSeq rotunda.Seq // the highest sequence number that any channel has written
-	role       failover.Home
-	idle       bool                             // the program is not needed
-	now        time.Time                        // time of the frame or tick that the mixer is processing
-	nextStep   time.Time                        // when step runs next; zero before the first step and while idle
-	reported   time.Time                        // when talk times were last reported
-	users      map[rotunda.SSRC]rotunda.UserID  // every speaker who has been mixed
-	talk       map[rotunda.UserID]time.Duration // talk time per user since the last report
-	run        talkRun                          // talk time not yet added to talk
 }
 
 func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
@@ -84,8 +84,8 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
 	}
 	h.timer = r.clocks.newTimer(h.step)
-	h.mixer = mix.New(mix.Options{}, opus.Codecs(), h.write)
-	h.pulls = pulls{mesh: r.cfg.Mesh, options: r.options, logger: r.cfg.Logger, sink: h.frame, tap: h.recordFrame, begin: h.add, gone: h.remove}
+	h.mixer = mix.New(mix.Options{}, opus.Codecs(), h)
+	h.pulls = pulls{mesh: r.cfg.Mesh, options: r.options, logger: r.cfg.Logger, sink: h}
 	pub.OnWanted(func() { h.timer.schedule(time.Now()) })
 	return h, nil
 }
@@ -180,7 +180,7 @@ func (h *home) updateSubscriptions() {
 
 // frame passes a speaker's frame to the mixers that carry that speaker. While only one user speaks, a mixer forwards the
 // frame immediately, without waiting for its next tick.
-func (h *home) frame(now time.Time, p desired.Pull, f *rotunda.Frame) {
+func (h *home) frame(now time.Time, p *desired.Pull, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
 	if h.idle || !h.role.Writes() {
@@ -256,8 +256,8 @@ func (h *home) tick() (next time.Time) {
 	return next
 }
 
-// write publishes a frame from the mixer and adds it to its speakers' talk times. The caller holds h.mixMu.
-func (h *home) write(f *rotunda.Frame) {
+// WriteFrame publishes a frame from the mixer and adds it to its speakers' talk times. The caller holds h.mixMu.
+func (h *home) WriteFrame(f *rotunda.Frame) {
 	if !h.role.ShouldWrite(h.now, f.Sources.Len() == 0) {
 		return
 	}

@@ -74,14 +74,15 @@ func (h *home) openChannel(language string) (*channel, error) {
 	// A language can be removed and added again within one epoch. Its sequence numbers must then continue above the
 	// earlier ones, or a relay that still has the stream would drop the frames as duplicates.
 	c, base := &channel{language: language, pub: pub}, h.lastChannelSeq()
-	c.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) {
+	c.mixer = mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 		if h.role.MayWrite(h.now, f.Sources.Len() == 0) {
 			f.Seq += base
 			h.channelSeq = max(h.channelSeq, f.Seq)
 			h.metrics.MixedFrames.Inc()
 			pub.Write(f)
 		}
-	})
+	}))
+
 	for _, p := range h.pulls.have {
 		if p.voice.audible() {
 			c.add(p.Pull)

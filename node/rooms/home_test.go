@@ -78,7 +78,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 func TestQuietSpeechAfterSilenceIsNoStall(t *testing.T) {
 	now := time.Now()
 	h := &home{timer: newClocks().newTimer(nil), role: failover.New(now, 1, true, time.Minute)}
-	h.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) { h.role.ShouldWrite(h.now, f.Sources.Len() == 0) })
+	h.mixer = mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) { h.role.ShouldWrite(h.now, f.Sources.Len() == 0) }))
 	h.mixer.Add(1)
 	for end := now.Add(20 * time.Second); now.Before(end); now = h.nextStep {
 		for h.now = now; !h.mixer.Next().After(now); {
@@ -88,7 +88,7 @@ func TestQuietSpeechAfterSilenceIsNoStall(t *testing.T) {
 		h.role.Due(h.nextStep)
 	}
 	now = now.Add(-2 * rotunda.FrameDuration) // long after the last keepalive frame, and before the next
-	h.frame(now, desired.Pull{SSRC: 1}, &rotunda.Frame{Seq: 1, Timestamp: 960, Level: 60, Payload: []byte{0xf8, 1, 2, 3, 4}})
+	h.frame(now, &desired.Pull{SSRC: 1}, &rotunda.Frame{Seq: 1, Timestamp: 960, Level: 60, Payload: []byte{0xf8, 1, 2, 3, 4}})
 	if h.role.Late(now.Add(time.Millisecond)) {
 		t.Error("the home wrongly detected a stall")
 	}

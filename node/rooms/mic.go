@@ -34,30 +34,31 @@ type micSession interface {
 // mic is one microphone session. It publishes the session's packets as frames while its gate is open, which it is while
 // the room's log allows the user to be heard.
 type mic struct {
-	user     rotunda.UserID
+	// Every packet reads the fields from here to frame, so they share cache lines.
 	metrics  *metrics.Set
-	timeline *timeline   // converts arrival times; nil leaves them unchanged. It is set before the first packet
-	actor    room.Actor  // set by runMic
-	device   room.Device // set by runMic
+	timeline *timeline // converts arrival times; nil leaves them unchanged. It is set before the first packet
+
+	mu        sync.Mutex           // guards the fields up to goLive; taken for each packet
+	pub       *cascade.Publication // nil until the log knows the session
+	backstage *cascade.Publication // the previous stream, for a few seconds after the room has gone live
+	timestamp uint32               // the RTP timestamp of the most recent packet, even if it was dropped
+	arrival   time.Time            // when that packet arrived
+	last      time.Time            // when a packet was last forwarded
+	gate      ingest.Gate
+	frame     rotunda.Frame // the current frame, kept here to avoid an allocation
+	session   micSession
+	lease     *access.Lease    // of a WHIP session; nil for an audio socket
+	epoch     rotunda.Epoch    // 0 until the log assigns one
+	stream    rotunda.StreamID // the stream of pub
+	goLive    goLive           // valid while backstage is set
+
+	user   rotunda.UserID
+	actor  room.Actor  // set by runMic
+	device room.Device // set by runMic
 
 	publishing wait.Mutex // held while the session is resumed or its end is recorded; guards resumed and backoff
 	resumed    time.Time  // when the session was last resumed
 	backoff    wait.Backoff
-
-	mu      sync.Mutex // guards what follows; taken for each packet
-	session micSession
-	lease   *access.Lease // of a WHIP session; nil for an audio socket
-	epoch   rotunda.Epoch // 0 until the log assigns one
-	gate    ingest.Gate
-	pub     *cascade.Publication // nil until the log knows the session
-	last    time.Time            // when a packet was last forwarded
-	frame   rotunda.Frame        // the current frame, kept here to avoid an allocation
-
-	stream    rotunda.StreamID     // the stream of pub
-	arrival   time.Time            // when the most recent packet arrived, even if it was dropped
-	timestamp uint32               // that packet's RTP timestamp
-	backstage *cascade.Publication // the previous stream, for a few seconds after the room has gone live
-	goLive    goLive               // valid while backstage is set
 }
 
 func newMic(user rotunda.UserID, m *metrics.Set) *mic {
@@ -66,8 +67,8 @@ func newMic(user rotunda.UserID, m *metrics.Set) *mic {
 
 func (m *mic) desired() desired.Mic { return desired.Mic{User: m.user, Epoch: m.epoch} }
 
-// packet receives the session's packets.
-func (m *mic) packet(p ingest.Packet) {
+// WritePacket receives the session's packets.
+func (m *mic) WritePacket(p ingest.Packet) {
 	m.metrics.IngestPackets.Inc()
 	if p.Repaired != "" {
 		m.metrics.IngestRepaired.With(string(p.Repaired)).Inc()

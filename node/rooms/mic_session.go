@@ -37,7 +37,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	before, _ := state.Participant(q.Claims.User)
 	m := newMic(q.Claims.User, rs.cfg.Metrics)
 	m.timeline = &r.timeline
-	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m.packet)
+	s, answer, err := rs.cfg.Media.Publish(ctx, q.Offer, m)
 	if err != nil {
 		return nil, "", err
 	}

@@ -17,7 +17,7 @@ import (
 func (rs *Rooms) newDelivery(r *server, language string) *delivery {
 	return &delivery{
 		language: language, metrics: rs.cfg.Metrics, fan: rs.cfg.Media.Room(), plain: httpstream.New(rs.cfg.Metrics), unpadded: httpstream.NewUnpadded(rs.cfg.Metrics),
-		enforced: r.enforced, rewind: rewindBuffer{budget: &rs.rings}, onNewer: r.epochChanged,
+		enforced: &r.enforced, rewind: rewindBuffer{budget: &rs.rings}, onNewer: r.epochChanged,
 		program: *egress.NewProgram(uint16(rand.Uint32()), rand.Uint32()), newer: make(chan struct{}),
 	}
 }

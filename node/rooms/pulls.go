@@ -26,12 +26,21 @@ type pulls struct {
 	mesh    *cascade.Mesh
 	options []cascade.Option // options of each subscription
 	logger  *slog.Logger
-	sink    func(now time.Time, p desired.Pull, f *rotunda.Frame) // receives the frames of speakers who are not muted, one at a time for each speaker
-	tap     func(now time.Time, p *pulled, f *rotunda.Frame)      // receives every frame as it was sent, even of muted speakers; may be nil
-	begin   func(desired.Pull)                                    // called for each speaker who is new or unmuted, before the first frame
-	gone    func(desired.Pull)                                    // called for each speaker who is muted or no longer pulled, after the last frame
+	sink    speakerSink
 	have    map[rotunda.StreamID]*pulled
 	old     []*pulled // being replaced by another session
+}
+
+// speakerSink receives the speakers that a pulls subscribes to.
+type speakerSink interface {
+	// add is called for each speaker who is new or unmuted, before the first frame.
+	add(desired.Pull)
+	// remove is called for each speaker who is muted or no longer pulled, after the last frame.
+	remove(desired.Pull)
+	// frame receives the frames of speakers who are not muted, one at a time for each speaker.
+	frame(now time.Time, p *desired.Pull, f *rotunda.Frame)
+	// recordFrame receives every frame as it was sent, even of muted speakers.
+	recordFrame(now time.Time, p *pulled, f *rotunda.Frame)
 }
 
 // pulled is a subscription and its purpose.
@@ -50,17 +59,19 @@ func (p *pulled) close() {
 
 // speakerStream is one speaker's stream, across several sessions.
 type speakerStream struct {
-	mu    sync.Mutex // guards what follows
-	muted bool       // drop the frames of all sessions
-	now   time.Time  // arrival time of the current frame
-	seam  egress.Switchover
+	sink speakerSink
+
+	mu    sync.Mutex   // guards what follows
+	muted bool         // drop the frames of all sessions
+	now   time.Time    // arrival time of the current frame
 	as    desired.Pull // the session to which the frames are attributed
+	seam  egress.Switchover
 	next  desired.Pull // the next session, if its frames do not continue the old ones
 	old   *time.Timer  // timer of the subscription being replaced, or nil
 }
 
 func (ps *pulls) join(first desired.Pull) *speakerStream {
-	j := &speakerStream{muted: first.Muted}
+	j := &speakerStream{sink: ps.sink, muted: first.Muted}
 	ps.start(j, first)
 	return j
 }
@@ -69,10 +80,10 @@ func (ps *pulls) join(first desired.Pull) *speakerStream {
 func (ps *pulls) start(j *speakerStream, first desired.Pull) {
 	j.as, j.old = first, nil
 	j.seam = egress.Switchover{
-		Pass: func(f *rotunda.Frame) { ps.sink(j.now, j.as, f) },
+		Pass: j,
 		Fresh: func() {
 			j.as = j.next
-			ps.begin(j.as)
+			ps.sink.add(j.as)
 		},
 		Joined: func() {
 			if j.old != nil {
@@ -81,7 +92,7 @@ func (ps *pulls) start(j *speakerStream, first desired.Pull) {
 		},
 	}
 	j.seam.Expect(first.Stream.Epoch)
-	ps.begin(first)
+	ps.sink.add(first)
 }
 
 func (j *speakerStream) take(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
@@ -91,6 +102,9 @@ func (j *speakerStream) take(now time.Time, epoch rotunda.Epoch, f *rotunda.Fram
 		j.seam.Frame(now, epoch, f)
 	}
 }
+
+// WriteFrame receives the joined stream from j.seam. The caller holds j.mu.
+func (j *speakerStream) WriteFrame(f *rotunda.Frame) { j.sink.frame(j.now, &j.as, f) }
 
 // audible reports whether frames pass.
 func (j *speakerStream) audible() bool {
@@ -135,7 +149,7 @@ func (ps *pulls) set(want []desired.Pull) {
 		default:
 			p.sub.Close()
 			if stay[p.SSRC] == nil {
-				ps.gone(p.Pull)
+				ps.sink.remove(p.Pull)
 			}
 		}
 	}
@@ -170,12 +184,10 @@ func (ps *pulls) pull(w desired.Pull) *pulled {
 	} else {
 		p.voice = ps.join(w)
 	}
-	voice, epoch := p.voice, w.Stream.Epoch // the closure stays within a cache line
+	sink, voice, epoch := ps.sink, p.voice, w.Stream.Epoch // the closure stays within a cache line
 	sub, err := ps.mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) {
 		now := time.Now()
-		if ps.tap != nil {
-			ps.tap(now, p, f)
-		}
+		sink.recordFrame(now, p, f)
 		voice.take(now, epoch, f)
 	}, ps.options...)
 	if err != nil {
@@ -220,7 +232,7 @@ func (ps *pulls) mute(p *pulled, muted bool) {
 	if was || !muted {
 		return
 	}
-	ps.gone(p.Pull)
+	ps.sink.remove(p.Pull)
 	for _, q := range ps.old {
 		if q.voice == j {
 			q.over.Stop()

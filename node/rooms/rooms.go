@@ -51,7 +51,6 @@ import (
 	"rotunda/node/internal/tasks"
 	"rotunda/node/internal/timer"
 	"rotunda/node/media"
-	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
 	"rotunda/node/rooms/presence"
 )
@@ -141,7 +140,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r := &server{
 		id: id, cfg: rs.cfg, clocks: rs.clocks, timeline: timeline{mesh: rs.cfg.Mesh},
 		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]struct{}{}, leaving: map[*home]struct{}{},
-		suspended: map[*mic]time.Time{}, enforced: &enforcement{metrics: rs.cfg.Metrics},
+		suspended: map[*mic]time.Time{}, enforced: enforcement{metrics: rs.cfg.Metrics},
 	}
 	r.audience = newAudience(rs.newDelivery(r, ""))
 	r.life, r.end = context.WithCancel(context.Background())
@@ -149,12 +148,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r.present = newRoomPresence(r)
 	r.audience.taps.tasks, r.audience.taps.metrics = rs.cfg.Tasks, rs.cfg.Metrics
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
-	r.stage = pulls{
-		mesh: rs.cfg.Mesh, logger: rs.cfg.Logger,
-		sink:  func(now time.Time, p desired.Pull, f *rotunda.Frame) { r.audience.voice(now, voiceOf(p), f) },
-		begin: func(desired.Pull) {},
-		gone:  func(p desired.Pull) { r.audience.voiceGone(voiceOf(p)) },
-	}
+	r.stage = pulls{mesh: rs.cfg.Mesh, logger: rs.cfg.Logger, sink: stageSink{r.audience}}
 	return r
 }
 

@@ -23,9 +23,14 @@ import (
 // either, it applies the desired state: it enables and disables microphones, subscribes to streams, and starts or stops
 // mixing.
 //
-// mu serializes decisions. The media path never takes it: mic.packet, delivery.frame, audience.voice and home have
+// mu serializes decisions. The media path never takes it: mic.WritePacket, delivery.frame, audience.voice and home have
 // their own locks.
 type server struct {
+	// Every frame reads these three fields, so they share a cache line.
+	timeline timeline
+	onSpeech atomic.Pointer[SpeechFunc]
+	enforced enforcement
+
 	id      rotunda.RoomID
 	cfg     *Config
 	clocks  clocks
@@ -33,11 +38,8 @@ type server struct {
 
 	audience *audience
 	present  *roomPresence
-	enforced *enforcement
 	loaded   chan struct{} // closed when state or loadErr is set
-	timeline timeline
 	tally    tally
-	onSpeech atomic.Pointer[SpeechFunc]
 
 	mu             sync.Mutex // guards what follows
 	state          *room.State

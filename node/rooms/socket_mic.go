@@ -43,7 +43,7 @@ type socketSpeaker struct {
 // packet receives the client's audio.
 func (sp *socketSpeaker) packet(p ingest.Packet) {
 	if m := sp.mic.Load(); m != nil {
-		m.packet(p)
+		m.WritePacket(p)
 	}
 }
 

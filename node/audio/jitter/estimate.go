@@ -21,6 +21,7 @@ const (
 	buckets    = int((TargetMax-TargetMin)/bucketWidth) + 1
 	beyond     = .01  // share of packets that may come later than the target allows
 	forgetMax  = .997 // weight of the past: a half-life of 231 packets, 4.6 s of speech
+	negligible = 1e-5 // a share that is rounded to zero, so that a steady path updates only a few buckets
 	windowHalf = 2 * time.Second
 	// burstGap: packets that come closer together than this, each less late than the one before, were held up by one and the
 	// same event, and the first of them stands for all. Else a single stall would raise the target for seconds.
@@ -43,14 +44,15 @@ type estimate struct {
 	ticks   int64 // lastTS, extended, since base
 	current half
 	before  half
-	share   [buckets]float64 // of packets by how much their transit exceeded the quickest
-	seen    float64          // packets learnt from
-	quick   time.Duration    // the quickest transit that share counts from
-	last    time.Time        // arrival of the packet before
-	excess  time.Duration    // its excess
-	loss    float64          // share of packets that are missing when the one after them comes
-	lossy   bool             // wait for in-band error correction
+	seen    float64       // packets learnt from
+	quick   time.Duration // the quickest transit that share counts from
+	last    time.Time     // arrival of the packet before
+	excess  time.Duration // its excess
+	loss    float64       // share of packets that are missing when the one after them comes
+	lossy   bool          // wait for in-band error correction
 	target  time.Duration
+	top     int              // the buckets above this one are empty
+	share   [buckets]float64 // of packets by how much their transit exceeded the quickest
 }
 
 // half is the quickest transit of one half-window.
@@ -71,9 +73,8 @@ func timeToTicks(d time.Duration) int { return int(d * rotunda.ClockRate / time.
 // arrived learns from a packet and reports false when it fits nothing that came before: the caller starts afresh.
 func (e *estimate) arrived(now time.Time, ts uint32) bool {
 	if e.epoch.IsZero() {
-		share := [buckets]float64{}
-		share[(TargetStart-TargetMin)/bucketWidth] = 1 // as if one packet had needed the start value
-		*e = estimate{epoch: now, base: ts, lastTS: ts, share: share, seen: 1, target: TargetStart}
+		*e = estimate{epoch: now, base: ts, lastTS: ts, top: int((TargetStart - TargetMin) / bucketWidth), seen: 1, target: TargetStart}
+		e.share[e.top] = 1 // as if one packet had needed the start value
 	}
 	n := e.extend(ts)
 	transit := now.Sub(e.epoch) - ticksToTime(n)
@@ -137,11 +138,15 @@ func (e *estimate) learn(excess time.Duration) {
 	at := min(int((excess+guard)/bucketWidth), buckets-1)
 	forget := min(forgetMax, e.seen/(e.seen+1))
 	e.seen++
-	for i := range e.share {
+	for ; e.top > 0 && e.share[e.top] < negligible; e.top-- {
+		e.share[e.top] = 0
+	}
+	for i := range e.share[:e.top+1] {
 		e.share[i] *= forget
 	}
 	e.share[at] += 1 - forget
-	tail, i := 0.0, buckets-1
+	e.top = max(e.top, at)
+	tail, i := 0.0, e.top
 	for ; i > 0; i-- {
 		if tail += e.share[i]; tail >= beyond {
 			break

@@ -119,38 +119,38 @@ type Stats struct {
 
 // Mixer makes one room's program. Make it with New.
 type Mixer struct {
-	opt      Options
+	// A forwarded packet needs the fields from here to solo, so they share cache lines.
+	last  *speaker // the speaker who was active most recently
+	out   rotunda.FrameWriter
+	opt   Options
+	seq   rotunda.Seq
+	clock time.Time     // start of the window mixed last; zero before the first tick
+	heard time.Time     // window in which somebody was active last
+	made  rotunda.Frame // what out is given
+	stats Stats
+	solo  solo
+
 	codecs   Codecs
-	out      func(*rotunda.Frame)
 	speakers []*speaker // by SSRC
 
-	clock      time.Time // start of the window mixed last; zero before the first tick
 	lag        int       // ticks in a row that came a frame or more late
-	ts         uint32    // timestamp of that window
-	seq        rotunda.Seq
+	ts         uint32    // timestamp of the window mixed last
 	sent       time.Time // window of the frame sent last
 	stir       time.Time // when a packet came last that may be heard
-	overloaded bool      // see Spare
-	heard      time.Time // window in which somebody was active last
+	overloaded bool      // see SetOverloaded
 	rest       int       // frames still to follow the last voice
 
-	last  *speaker  // the speaker who was active most recently
 	crowd time.Time // window in which more than one was active last
 	duck  ducking
 	// For this many more frames, the current overlap counts as short and is encoded in the fast mode.
 	shortLeft, fastLeft int
 
 	enc     Encoder
-	encoded time.Time     // window in which it had sound to encode last
-	*work                 // nil: nothing is mixed
-	made    rotunda.Frame // what out is given
-	stats   Stats
-	solo    solo
-
-	// A packet that is passed on touches nothing from here on.
-	limit  limiter
-	packet [rotunda.PayloadMax]byte
-	gone   jitter.Stats // of speakers who were removed
+	encoded time.Time // window in which it had sound to encode last
+	*work             // nil: nothing is mixed
+	limit   limiter
+	packet  [rotunda.PayloadMax]byte
+	gone    jitter.Stats // of speakers who were removed
 }
 
 // work is what mixing needs, and passing on does not.
@@ -169,7 +169,7 @@ func (m *Mixer) begin() {
 
 // New makes a mixer of nobody. Sequence numbers start at 1 and timestamps at 0; a new program epoch is a new mixer. Push and Tick give each
 // frame of the program to out, which must not call back; the frame is valid until it returns.
-func New(o Options, c Codecs, out func(*rotunda.Frame)) *Mixer {
+func New(o Options, c Codecs, out rotunda.FrameWriter) *Mixer {
 	return &Mixer{opt: o.filled(), codecs: c, out: out, limit: newLimiter()}
 }
 

@@ -405,7 +405,10 @@ func TestTickAllocatesNothing(t *testing.T) {
 	m := mix.New(mix.Options{}, mix.Codecs{
 		NewDecoder: func() (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 300, Amplitude: .5}}, nil },
 		NewEncoder: func(mix.Options) (mix.Encoder, error) { return enc, nil },
-	}, func(*rotunda.Frame) {})
+	}, rotunda.FrameWriterFunc(
+
+		func(*rotunda.Frame) {}))
+
 	for id := range rotunda.SSRC(10) {
 		m.Add(id)
 	}

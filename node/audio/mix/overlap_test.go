@@ -110,6 +110,31 @@ func TestInterjectionsAreNotClipped(t *testing.T) {
 	}
 }
 
+// A speaker counts as active for a while after their voice ends, but their silent packets are not decoded. The voice is
+// heard to its end, and again from its start when it returns.
+func TestSilenceAfterAVoiceIsNotDecoded(t *testing.T) {
+	t.Parallel()
+	const word, gap, words = 200 * time.Millisecond, 300 * time.Millisecond, 4
+	bob := talker{ssrc: 2}
+	for range words {
+		bob.audio = slices.Concat(bob.audio, tone(1900, .25, word), tone(1900, 0, gap))
+	}
+	h := play(t, words*(word+gap), mix.Options{}, talker{ssrc: 1, audio: tone(400, .1, words*(word+gap))}, bob)
+	// All of the first speaker's packets are decoded, and two more than each word of the second.
+	if got, most := h.mixer.Stats().Decoded, uint64(words*((2*word+gap)/rotunda.FrameDuration+2)); got > most {
+		t.Errorf("%d packets were decoded, want at most %d", got, most)
+	}
+	var heard time.Duration
+	for piece := range slices.Chunk(h.audio, pcm.Rate/200) {
+		if pcm.ToneAmplitude(piece, 1900) > .25/3 {
+			heard += 5 * time.Millisecond
+		}
+	}
+	if want := words * word; heard < want-rotunda.FrameDuration {
+		t.Errorf("the words last %v in the program, want %v", heard, want)
+	}
+}
+
 // The first five seconds of an overlap are encoded with CELT. After that, the mix has the mode with in-band error correction.
 func TestLongOverlapUsesErrorCorrection(t *testing.T) {
 	t.Parallel()

@@ -30,7 +30,7 @@ func (m *Mixer) encode(now time.Time, active bool) {
 	f := m.frame(now, m.packet[:n])
 	f.Level = pcm.Level(m.sum[:])
 	m.listSpeakers(&f.Sources)
-	m.out(f)
+	m.out.WriteFrame(f)
 }
 
 // emitSilence emits a silent frame when there is nothing to mix.
@@ -38,7 +38,7 @@ func (m *Mixer) emitSilence(now time.Time) {
 	m.stats.Frames++
 	f := m.frame(now, m.packet[:copy(m.packet[:], stillness[:])])
 	f.Level = pcm.Silence
-	m.out(f)
+	m.out.WriteFrame(f)
 }
 
 // emitRefresh emits one frame per Options.Refresh while the room is silent, to show that the program is still running.
@@ -58,7 +58,7 @@ func (m *Mixer) emitRefresh(now time.Time) {
 	m.stats.Refreshes++
 	f := m.frame(now, m.packet[:n])
 	f.Level = pcm.Silence
-	m.out(f)
+	m.out.WriteFrame(f)
 }
 
 func (m *Mixer) ensureEncoder() bool {

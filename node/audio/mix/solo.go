@@ -212,7 +212,7 @@ func (m *Mixer) send(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 	p.sent, p.listed = now, m.made.Sources.Len() > 0
 	m.stats.Frames++
 	m.stats.Passed++
-	m.out(&m.made)
+	m.out.WriteFrame(&m.made)
 }
 
 // due returns when tick must be called next.
@@ -255,7 +255,7 @@ func (p *solo) tick(m *Mixer, now time.Time) {
 	m.made = rotunda.Frame{Seq: m.seq, Timestamp: p.newestTS + windows*window, Origin: rotunda.Micros(now), Level: pcm.Silence, Payload: m.packet[:1]}
 	p.sent, p.listed = now, false
 	m.stats.Frames++
-	m.out(&m.made)
+	m.out.WriteFrame(&m.made)
 }
 
 // SetOverloaded sets whether the node is overloaded. An overloaded mixer does not mix: it forwards only the loudest speaker.
@@ -308,7 +308,9 @@ func (m *Mixer) resumeMixing(now time.Time) {
 			clear(m.scratch[:window])
 		}
 		m.limit.process(m.scratch[:window])
-		_, _ = m.enc.Encode(m.scratch[:window], m.packet[:])
+		if m.fastLeft == 0 || i == p.count-1 { // the fast mode needs only the audio just before
+			_, _ = m.enc.Encode(m.scratch[:window], m.packet[:])
+		}
 	}
 	s.used, m.encoded, p.independent = m.clock, m.clock, 1
 }

@@ -13,7 +13,7 @@ const (
 	longest = 3 * window // a packet of the mesh
 	// scratchSize holds the longest packet that decodes, and what stretching adds.
 	scratchSize = 5760 + lagMax
-	// skipLevel is the level the sender gives to silence; such packets are not decoded while their speaker is not heard.
+	// skipLevel is the level the sender gives to silence; such packets are not decoded.
 	skipLevel = 70
 	// fadeTicks is over how much audio is faded out where it ends in silence: 2.5 ms.
 	fadeTicks = 120
@@ -27,7 +27,17 @@ const (
 
 // speaker is one person's way into the mix.
 type speaker struct {
-	ssrc rotunda.SSRC
+	// A forwarded packet needs the fields from here to jit, so they share cache lines.
+	ssrc        rotunda.SSRC
+	says        bool // the sender measures its levels: not all are what ingest makes up
+	interpreter bool // added with AddInterpreter
+	active      bool
+	loud        float64     // level in dB above silence, falling slowly
+	voice       time.Time   // window in which the voice was above the threshold last; zero: never
+	arriving    packetStats // of the packets as they arrive
+	noise       noiseFloor
+	jit         jitter.Buffer
+
 	dec  Decoder   // nil until needed, and again after a long silence
 	used time.Time // window in which it decoded last
 
@@ -36,24 +46,14 @@ type speaker struct {
 	fifo *[window + longest + lagMax]float32 // decoded and not yet mixed; nil until needed
 	n    int                                 // samples in it
 
-	arriving packetStats // of the packets as they arrive
-	playing  packetStats // of the packets as they leave the jitter buffer
-	noise    noiseFloor
-	spoke    time.Time // when a packet with a voice last went into the jitter buffer
-	says     bool      // the sender measures its levels: not all are what ingest makes up
-	level    uint8     // as measured here last, where it does not
-	guess    int       // packets of which that was to be found out
+	playing packetStats // of the packets as they leave the jitter buffer
+	spoke   time.Time   // when a packet with a voice last went into the jitter buffer
+	level   uint8       // as measured here last, if says is false
+	guess   int         // packets of which that was to be found out
 
-	interpreter bool            // added with AddInterpreter
-	meter       *loudness.Meter // nil until ducking needs it
-
-	aside  bool // talks, and is not mixed: others have all the places
-	active bool
-	voice  time.Time // window in which the voice was above the threshold last; zero: never
-	loud   float64   // level in dB above silence, falling slowly
-	gain   float32   // at the end of the last window
-
-	jit jitter.Buffer
+	meter *loudness.Meter // nil until ducking needs it
+	aside bool            // talks, and is not mixed: others have all the places
+	gain  float32         // at the end of the last window
 
 	primer  [rotunda.PayloadMax]byte // the last packet that was not decoded: the decoder's run-up
 	primerN int
@@ -129,7 +129,8 @@ func (m *Mixer) pause(s *speaker) bool {
 
 // skip leaves a packet alone that nobody is to hear, and reports whether it did.
 func (m *Mixer) skip(s *speaker, it jitter.Item) bool {
-	if s.active || m.behind(s) {
+	// An active speaker's first silent packet is decoded, because the codec delays the end of the voice into it.
+	if s.active && min(it.Level, s.playing.previous) < skipLevel || m.behind(s) {
 		return false
 	}
 	noise := s.noise.level != 0 && it.Level > m.threshold(s) && s.gain == 0 // it would be decoded and then not mixed

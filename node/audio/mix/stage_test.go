@@ -110,11 +110,12 @@ type tapped struct {
 
 func tap(o mix.Options, c mix.Codecs) *tapped {
 	m := &tapped{}
-	m.Mixer = mix.New(o, c, func(f *rotunda.Frame) {
+	m.Mixer = mix.New(o, c, rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 		kept := *f
 		kept.Payload = slices.Clone(f.Payload)
 		m.frames = append(m.frames, kept)
-	})
+	}))
+
 	return m
 }
 

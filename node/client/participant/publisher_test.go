@@ -55,7 +55,7 @@ func newStage(t *testing.T) *stage {
 				(*hold)(ctx)
 				return nil, "", ctx.Err()
 			}
-			session, answer, err := server.Publish(ctx, q.Offer, func(ingest.Packet) {})
+			session, answer, err := server.Publish(ctx, q.Offer, ingest.PacketWriterFunc(func(ingest.Packet) {}))
 			if err != nil {
 				return nil, "", err
 			}

@@ -53,7 +53,7 @@ func TestNothingGoesToSignalledAddresses(t *testing.T) {
 			hostile.WriteString("a=candidate:1 1 udp 2113937151 198.51.100.7 53 typ host\r\na=candidate:2 1 UDP 2113937151 2001:db8::53 53 typ srflx raddr 0.0.0.0 rport 0\r\n")
 		}
 		start := time.Now()
-		session, answer, err := s.Publish(t.Context(), chromium+hostile.String(), func(ingest.Packet) { t.Error("a packet") })
+		session, answer, err := s.Publish(t.Context(), chromium+hostile.String(), ingest.PacketWriterFunc(func(ingest.Packet) { t.Error("a packet") }))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -114,7 +114,7 @@ func TestHostilePackets(t *testing.T) {
 	s := loopback(t)
 	got := make(chan string, 64)
 	e := serve(t, func(ctx context.Context, offer string) (*media.Session, string, error) {
-		return s.Publish(ctx, offer, func(p ingest.Packet) { got <- string(p.Payload) })
+		return s.Publish(ctx, offer, ingest.PacketWriterFunc(func(p ingest.Packet) { got <- string(p.Payload) }))
 	})
 	raw, _ := dialRaw(t, e.URL)
 	session := await(t, e.sessions, "session")

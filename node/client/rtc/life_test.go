@@ -53,7 +53,7 @@ func (w *world) end(t *testing.T) {
 // publishing opens sessions whose audio nobody takes.
 func publishing(s *media.Server) func(context.Context, string) (*media.Session, string, error) {
 	return func(ctx context.Context, offer string) (*media.Session, string, error) {
-		return s.Publish(ctx, offer, func(ingest.Packet) {})
+		return s.Publish(ctx, offer, ingest.PacketWriterFunc(func(ingest.Packet) {}))
 	}
 }
 

@@ -30,12 +30,13 @@ func TestPanicStaysInside(t *testing.T) {
 	var bad atomic.Bool
 	e := serve(t, func(ctx context.Context, offer string) (*media.Session, string, error) {
 		mine := !bad.Swap(true)
-		return s.Publish(ctx, offer, func(p ingest.Packet) {
+		return s.Publish(ctx, offer, ingest.PacketWriterFunc(func(p ingest.Packet) {
 			if mine {
 				panic("a bug that a packet has found")
 			}
 			got <- p
-		})
+		}))
+
 	})
 	var clients [2]*Publisher
 	var sessions [2]*media.Session
@@ -96,7 +97,7 @@ func TestVideoIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := make(chan ingest.Packet, 8)
-	_, answer, err := s.Publish(t.Context(), offer.SDP, func(p ingest.Packet) { got <- p })
+	_, answer, err := s.Publish(t.Context(), offer.SDP, ingest.PacketWriterFunc(func(p ingest.Packet) { got <- p }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -122,7 +123,7 @@ func TestPassivePeer(t *testing.T) {
 	got := make(chan ingest.Packet, 1)
 	e := serve(t, func(ctx context.Context, offer string) (*media.Session, string, error) {
 		offer = strings.ReplaceAll(offer, "a=setup:actpass", "a=setup:passive")
-		n, answer, err := s.Publish(ctx, offer, func(p ingest.Packet) { got <- p })
+		n, answer, err := s.Publish(ctx, offer, ingest.PacketWriterFunc(func(p ingest.Packet) { got <- p }))
 		if !strings.Contains(answer, "a=setup:active") {
 			t.Errorf("the answer is not active:\n%s", answer)
 		}
@@ -159,7 +160,7 @@ func TestWildcardSocket(t *testing.T) {
 			s, stop := running(t, media.Config{Conn: conn, Addresses: []netip.AddrPort{netip.AddrPortFrom(c.address, port)}})
 			defer stop()
 			e := serve(t, func(ctx context.Context, offer string) (*media.Session, string, error) {
-				return s.Publish(ctx, offer, func(ingest.Packet) {})
+				return s.Publish(ctx, offer, ingest.PacketWriterFunc(func(ingest.Packet) {}))
 			})
 			p, err := DialPublisher(t.Context(), ClientConfig{URL: e.URL})
 			if err != nil {

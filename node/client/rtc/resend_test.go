@@ -39,10 +39,11 @@ func TestPublisherRetransmits(t *testing.T) {
 	t.Cleanup(stop)
 	got := make(chan ingest.Packet, 3)
 	e := serve(t, func(ctx context.Context, offer string) (*media.Session, string, error) {
-		return s.Publish(ctx, offer, func(p ingest.Packet) {
+		return s.Publish(ctx, offer, ingest.PacketWriterFunc(func(p ingest.Packet) {
 			p.Payload = append([]byte(nil), p.Payload...)
 			got <- p
-		})
+		}))
+
 	})
 	p, err := DialPublisher(t.Context(), ClientConfig{URL: e.URL})
 	if err != nil {

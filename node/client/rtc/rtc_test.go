@@ -116,10 +116,11 @@ func TestPublish(t *testing.T) {
 	s := loopback(t)
 	got := make(chan ingest.Packet, 16)
 	e := serve(t, func(ctx context.Context, offer string) (*media.Session, string, error) {
-		return s.Publish(ctx, offer, func(p ingest.Packet) {
+		return s.Publish(ctx, offer, ingest.PacketWriterFunc(func(p ingest.Packet) {
 			p.Payload = append([]byte(nil), p.Payload...)
 			got <- p
-		})
+		}))
+
 	})
 	p, err := DialPublisher(t.Context(), ClientConfig{URL: e.URL})
 	if err != nil {

@@ -32,7 +32,7 @@ type splicer struct {
 func newSplicer() *splicer {
 	u := &splicer{}
 	u.switchover = egress.Switchover{
-		Pass:   func(f *rotunda.Frame) { u.frames = append(u.frames, *f) },
+		Pass:   rotunda.FrameWriterFunc(func(f *rotunda.Frame) { u.frames = append(u.frames, *f) }),
 		Fresh:  func() { u.fresh, u.unmatched = true, len(u.frames) },
 		ByTime: func() { u.unmatched = len(u.frames) },
 		Joined: func() { u.joined = true },

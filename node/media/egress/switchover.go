@@ -29,10 +29,10 @@ const (
 //
 // It is pure and not safe for concurrent use. Frame allocates nothing while one session is heard.
 type Switchover struct {
-	// Pass gets each frame of the one stream, valid until it returns; Fresh is called before the first frame of a session that
+	// Pass gets each frame of the one stream, and must not change it; Fresh is called before the first frame of a session that
 	// cannot be joined to what was heard before; Joined when a session's frames have taken the place of another's. They must
 	// not call back. Joined may be nil.
-	Pass   func(*rotunda.Frame)
+	Pass   rotunda.FrameWriter
 	Fresh  func()
 	Joined func()
 	// ByTime, if not nil, is called before the first frame of a session that is placed by its time, because it has no packets in
@@ -47,13 +47,14 @@ type Switchover struct {
 	any      bool
 	newest   mark // of what was passed, numbered as it was passed
 	step     uint32
-	out      rotunda.Frame
 	resume   resumption
 
 	next  rotunda.Epoch // expected; 0: none
 	since time.Time     // when its first frame came; zero: none has
 	wait  []sample      // its frames
 	past  []sample      // of cur since next was expected, numbered as they were passed
+
+	out rotunda.Frame // the renumbered frame, kept here to avoid an allocation
 }
 
 // source is one session and what is added to the numbers of its frames.
@@ -123,10 +124,13 @@ func keep(list []sample, h sample) []sample {
 
 // emit passes a frame on as one of the stream.
 func (s *Switchover) emit(f *rotunda.Frame, by source) {
-	s.out = *f
-	s.out.Seq += by.seq
-	s.out.Timestamp += by.ts
-	s.Pass(&s.out)
+	if by.seq != 0 || by.ts != 0 {
+		s.out = *f
+		s.out.Seq += by.seq
+		s.out.Timestamp += by.ts
+		f = &s.out
+	}
+	s.Pass.WriteFrame(f)
 }
 
 // pass emits a frame of the present session.

@@ -52,7 +52,7 @@ func TestSwitchoverOfMergedPackets(t *testing.T) {
 		var next rotunda.Frame
 		joined := false
 		s := Switchover{Planned: true, Joined: func() { joined = true }, Fresh: func() { t.Fatal("the stream began again") }}
-		s.Pass = func(f *rotunda.Frame) {
+		s.Pass = rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 			if len(played) > 0 && (f.Seq != next.Seq || f.Timestamp != next.Timestamp && encoding == 0) {
 				t.Fatalf("packet %d at %d follows frames %v, want %d at %d", f.Seq, f.Timestamp, played, next.Seq, next.Timestamp)
 			}
@@ -61,7 +61,7 @@ func TestSwitchoverOfMergedPackets(t *testing.T) {
 				played = append(played, int(binary.BigEndian.Uint32(p[1:])))
 			}
 			next.Seq, next.Timestamp = f.Seq+1, f.Timestamp+uint32(len(parts))*rotunda.FrameTicks
-		}
+		})
 		s.Expect(1)
 		s.Expect(2)
 		for _, a := range all {
@@ -104,12 +104,13 @@ func TestMergedSwitchoverWithBadNetworks(t *testing.T) {
 	} {
 		var got []int
 		lost := false
-		s := Switchover{Planned: true, ByTime: func() { lost = true }, Pass: func(f *rotunda.Frame) {
+		s := Switchover{Planned: true, ByTime: func() { lost = true }, Pass: rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 			first := int(packet.Split(f.Payload)[0][1])
 			if got = append(got, first); f.Timestamp != uint32(first)*rotunda.FrameTicks {
 				t.Errorf("%s: frame %d has the timestamp %d", name, first, f.Timestamp)
 			}
-		}}
+		})}
+
 		s.Expect(1)
 		s.Expect(2)
 		for epoch, packets := range [][]int{c.old, c.new} {

@@ -30,9 +30,9 @@ type hearing struct {
 func newHearing(t testing.TB) *hearing {
 	h := &hearing{t: t}
 	h.seam = Switchover{
-		Pass: func(f *rotunda.Frame) {
+		Pass: rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 			h.heard = append(h.heard, said{int(binary.BigEndian.Uint32(f.Payload)), f.Seq, f.Timestamp})
-		},
+		}),
 		Fresh:  func() { h.fresh++ },
 		Joined: func() { h.joined++ },
 	}
@@ -163,7 +163,7 @@ func TestSeamWithoutAJoint(t *testing.T) {
 }
 
 func TestSeamAllocatesNothing(t *testing.T) {
-	s := Switchover{Pass: func(*rotunda.Frame) {}}
+	s := Switchover{Pass: rotunda.FrameWriterFunc(func(*rotunda.Frame) {})}
 	s.Expect(1)
 	f := &rotunda.Frame{Payload: make([]byte, 80)}
 	now := time.Unix(1e9, 0)

@@ -29,6 +29,15 @@ type Packet struct {
 	Delayed   bool   // the packet was recovered, reordered or held, so its audio is older than Arrival implies
 }
 
+// A PacketWriter receives a speaker's packets. The payload is valid during the call.
+type PacketWriter interface{ WritePacket(Packet) }
+
+// PacketWriterFunc adapts a function to a PacketWriter.
+type PacketWriterFunc func(Packet)
+
+// WritePacket calls fn(p).
+func (fn PacketWriterFunc) WritePacket(p Packet) { fn(p) }
+
 // Drop says why a packet went no further. The values are labels of rotunda_ingest_dropped_total; None is no drop.
 type Drop string
 

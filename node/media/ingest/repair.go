@@ -42,16 +42,16 @@ const (
 //
 // A Repairer is not safe for concurrent use. It allocates nothing until a packet is lost.
 type Repairer struct {
-	// Deliver receives the packets. The payload is valid until it returns. It must not call the Repairer.
-	Deliver func(Packet)
+	// Out receives the packets. It must not call the Repairer.
+	Out PacketWriter
 
 	started bool
-	newest  Packet // the packet with the highest sequence number, without its payload
 	next    uint16 // the lowest sequence number that is neither delivered nor abandoned
 	seen    uint64 // bit i is set if newest-i was received or recovered
+	missed  uint64
 	slots   *[repairWindow]repairSlot
 	due     time.Time // when Tick must be called; zero if nothing is pending
-	missed  uint64
+	newest  Packet    // the packet with the highest sequence number, without its payload
 
 	responds   bool          // the sender retransmits on request
 	unanswered int           // consecutive packets that were awaited in vain
@@ -89,7 +89,7 @@ func (r *Repairer) Push(p Packet, earlier []rtp.Block) {
 		if r.slots != nil {
 			r.recoverFrom(p, earlier)
 		}
-		r.Deliver(p)
+		r.Out.WritePacket(p)
 		return
 	case ahead > 0:
 		r.markGap(p, ahead)
@@ -97,7 +97,7 @@ func (r *Repairer) Push(p Packet, earlier []rtp.Block) {
 		r.store(p)
 	case ahead <= -misorderMax: // the gate decides whether the sender has restarted its numbering
 		p.Delayed = true
-		r.Deliver(p)
+		r.Out.WritePacket(p)
 	default:
 		r.acceptLate(p, -ahead)
 	}
@@ -200,7 +200,7 @@ func (r *Repairer) fill(p Packet) {
 	p.Delayed = true
 	r.seen |= 1 << (r.newest.Sequence - p.Sequence)
 	if int16(p.Sequence-r.next) < 0 {
-		r.Deliver(p)
+		r.Out.WritePacket(p)
 		return
 	}
 	r.store(p)
@@ -233,7 +233,7 @@ func (r *Repairer) releaseNext(now time.Time) {
 	case !s.missing:
 		p := s.packet
 		p.Delayed, p.Arrival = p.Delayed || now.After(p.Arrival), now
-		r.Deliver(p)
+		r.Out.WritePacket(p)
 	case !s.deadline.IsZero():
 		s.deadline, s.retry = time.Time{}, time.Time{}
 		r.unanswered++

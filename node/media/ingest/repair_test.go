@@ -42,7 +42,7 @@ type uplinkResult struct {
 
 func (u uplink) run(t *testing.T, packets int) (res uplinkResult) {
 	got, newest := map[int]bool{}, -1
-	r := Repairer{Deliver: func(p Packet) {
+	r := Repairer{Out: PacketWriterFunc(func(p Packet) {
 		i := numberOf(p.Payload)
 		if want := numbered(i, 0); got[i] || p.Sequence != want.Sequence || p.Timestamp != want.Timestamp {
 			t.Fatalf("packet %d: got %+v, delivered before: %t", i, p, got[i])
@@ -54,7 +54,8 @@ func (u uplink) run(t *testing.T, packets int) (res uplinkResult) {
 		if p.Repaired == "" {
 			res.heldMax = max(res.heldMax, p.Arrival.Sub(at(time.Duration(i)*20*ms)))
 		}
-	}}
+	})}
+
 	sends := map[time.Duration][]int{}
 	for now := time.Duration(0); now < time.Duration(packets+20)*20*ms; now += ms {
 		if i := int(now / (20 * ms)); now%(20*ms) == 0 && i < packets {
@@ -119,7 +120,7 @@ func TestRepair(t *testing.T) {
 
 func TestRedundantBlocks(t *testing.T) {
 	var got []Packet
-	r := Repairer{Deliver: func(p Packet) { got = append(got, p) }}
+	r := Repairer{Out: PacketWriterFunc(func(p Packet) { got = append(got, p) })}
 	r.Push(numbered(1, 0), previous(1))
 	silent := numbered(3, 40*ms)
 	silent.Level = 127
@@ -137,11 +138,12 @@ func TestRedundantBlocks(t *testing.T) {
 func TestRepairRespectsMute(t *testing.T) {
 	g := open()
 	var passed []int
-	r := Repairer{responds: true, Deliver: func(p Packet) {
+	r := Repairer{responds: true, Out: PacketWriterFunc(func(p Packet) {
 		if f, drop := g.Packet(p); drop == None {
 			passed = append(passed, numberOf(f.Payload))
 		}
-	}}
+	})}
+
 	r.Push(numbered(0, 0), nil)
 	g.SetOpen(false)
 	r.Push(numbered(2, 40*ms), nil) // held, because packet 1 is missing
@@ -163,11 +165,12 @@ func TestRepairRespectsMute(t *testing.T) {
 
 func TestRecoveredPacketsAreRateLimited(t *testing.T) {
 	g, passed := open(), 0
-	r := Repairer{Deliver: func(p Packet) {
+	r := Repairer{Out: PacketWriterFunc(func(p Packet) {
 		if _, drop := g.Packet(p); drop == None {
 			passed++
 		}
-	}}
+	})}
+
 	for i := range 500 { // 50 packets a second, each with two new frames
 		r.Push(numbered(2*i+1, time.Duration(i)*20*ms), previous(2*i+1))
 	}
@@ -180,13 +183,14 @@ func TestRecoveredPacketsAreRateLimited(t *testing.T) {
 func TestRepairerDeliversOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		pushed, got := map[int]bool{}, map[int]bool{}
-		r := Repairer{responds: rapid.Bool().Draw(t, "responds"), Deliver: func(p Packet) {
+		r := Repairer{responds: rapid.Bool().Draw(t, "responds"), Out: PacketWriterFunc(func(p Packet) {
 			i := numberOf(p.Payload)
 			if got[i] || p.Sequence != numbered(i, 0).Sequence {
 				t.Fatalf("packet %d is repeated or has sequence number %d", i, p.Sequence)
 			}
 			got[i] = true
-		}}
+		})}
+
 		newest, now := 0, time.Duration(0)
 		for range rapid.IntRange(1, 200).Draw(t, "steps") {
 			i := max(1, newest+rapid.OneOf(rapid.IntRange(-3, 4), rapid.IntRange(-63, 70)).Draw(t, "step"))
@@ -239,7 +243,7 @@ func TestQuality(t *testing.T) {
 // A packet that is exactly half of the sequence space away is neither ahead nor behind.
 func TestRepairerPassesOnDistantPackets(t *testing.T) {
 	delivered := 0
-	r := Repairer{Deliver: func(Packet) { delivered++ }}
+	r := Repairer{Out: PacketWriterFunc(func(Packet) { delivered++ })}
 	r.Push(numbered(0, 0), nil)
 	r.Push(numbered(1<<15, 20*ms), nil)
 	if delivered != 2 {

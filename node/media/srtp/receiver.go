@@ -60,6 +60,7 @@ func NewStream(p Profile, key, salt []byte) (*Stream, error) {
 // came before. The payload aliases b; index is the sequence number with what it has overflowed (RFC 3711 §3.3.1).
 func (s *Stream) RTP(b []byte, head int) (payload []byte, index uint64, ok bool) {
 	h := &s.rtp
+	h.keys.Fetch() // the cipher would otherwise miss the cache on one line after another
 	if index, ok = s.seen.index(binary.BigEndian.Uint16(b[2:])); !ok || s.seen.used(index) {
 		return nil, 0, false
 	}

@@ -55,10 +55,11 @@ func TestWithMedia(t *testing.T) {
 		Problem: func(w http.ResponseWriter, _ *http.Request, err error) { http.Error(w, err.Error(), 500) },
 		Open: func(ctx context.Context, r whip.Request) (whip.Session, string, error) {
 			if r.Kind == whip.Publish {
-				s, answer, err := out.Publish(ctx, r.Offer, func(p ingest.Packet) {
+				s, answer, err := out.Publish(ctx, r.Offer, ingest.PacketWriterFunc(func(p ingest.Packet) {
 					p.Payload = bytes.Clone(p.Payload)
 					packets <- p
-				})
+				}))
+
 				speakers <- s
 				return s, answer, err
 			}

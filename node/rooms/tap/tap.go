@@ -137,9 +137,10 @@ func (r *Router) receiversOf(user rotunda.UserID) (outputs []*Output) {
 
 func (r *Router) newSubmix(now time.Time, without rotunda.UserID) *submix {
 	m := &submix{stream: newStream(now, &r.shared, "")}
-	m.mixer = mix.New(mix.Options{}, opus.Codecs(), func(f *rotunda.Frame) {
+	m.mixer = mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 		m.stream.push(m.now, Packet{uint16(f.Seq), f.Timestamp, f.Payload})
-	})
+	}))
+
 	for user, s := range r.speakers {
 		if s.present && user != without {
 			m.mixer.Add(s.SSRC)

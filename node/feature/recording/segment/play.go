@@ -60,13 +60,14 @@ func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) erro
 		return lateEncoder{enc, p}, err
 	}
 	var frame rotunda.Frame
-	p.mixer = mix.New(mix.Options{}, codecs, func(f *rotunda.Frame) {
+	p.mixer = mix.New(mix.Options{}, codecs, rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 		if p.err == nil {
 			frame = *f
 			frame.Sources = p.maskInterpreters(&f.Sources)
 			p.err = out(p.now, &frame)
 		}
-	})
+	}))
+
 	return p
 }
 
