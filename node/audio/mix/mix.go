@@ -125,7 +125,7 @@ type Mixer struct {
 	opt   Options
 	seq   rotunda.Seq
 	clock time.Time     // start of the window mixed last; zero before the first tick
-	heard time.Time     // window in which somebody was active last
+	heard time.Time     // the last window with an active speaker
 	made  rotunda.Frame // what out is given
 	stats Stats
 	solo  solo

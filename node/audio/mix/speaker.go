@@ -29,7 +29,7 @@ const (
 type speaker struct {
 	// A forwarded packet needs the fields from here to jit, so they share cache lines.
 	ssrc        rotunda.SSRC
-	says        bool // the sender measures its levels: not all are what ingest makes up
+	says        bool // the sender reports its audio levels
 	interpreter bool // added with AddInterpreter
 	active      bool
 	loud        float64     // level in dB above silence, falling slowly

@@ -16,10 +16,11 @@ const staleMs = 30_000;
 
 /**
  * An audience connects to the next room during the countdown, spread over perListenerMs for each listener and at most spreadMaxMs.
+ * One core then keeps up with the joins while it sends audio.
  * A countdown ends no sooner than connectMs after its connection has begun.
  */
-const perListenerMs = 2;
-const spreadMaxMs = 20_000;
+const perListenerMs = 4;
+const spreadMaxMs = 40_000;
 const connectMs = 2_000;
 
 /**

@@ -1,1 +1,0 @@
-import"./chunk-3J4M5RXP.js";

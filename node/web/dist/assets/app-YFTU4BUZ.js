@@ -1,0 +1,1 @@
+import"./chunk-YPUW37VP.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-AYVSUNWD.js";import"./chunk-5ZGL5KQS.js";import"./chunk-Q3BMY46S.js";import"./chunk-2XL7M6AB.js";import"./chunk-X5UJVTA3.js";import"./chunk-AS7VIE3N.js";import"./chunk-SSEKP7DF.js";import"./chunk-3J4M5RXP.js";export{a as Create};

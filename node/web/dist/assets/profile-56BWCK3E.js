@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-SWSW7PJL.js";import"./chunk-JNGB2PJP.js";import"./chunk-2XL7M6AB.js";import"./chunk-X5UJVTA3.js";import"./chunk-PC7P64IC.js";import"./chunk-P7REWBOJ.js";import"./chunk-3J4M5RXP.js";export{a as ProfileSheet};
