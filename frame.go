@@ -33,8 +33,8 @@ type Frame struct {
 	Payload   []byte
 }
 
-// A FrameWriter receives the frames of one stream. It is an interface because a function value would cost every frame another
-// cache miss, for its closure.
+// A FrameWriter receives the frames of one stream. A frame is valid during the call, and must not be changed unless the caller
+// allows that. FrameWriter is an interface because a function value would cost every frame another cache miss, for its closure.
 type FrameWriter interface{ WriteFrame(*Frame) }
 
 // FrameWriterFunc adapts a function to a FrameWriter.

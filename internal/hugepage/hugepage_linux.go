@@ -22,7 +22,7 @@ const (
 	scanEvery = 5 * time.Second
 	// blockPause separates two calls to the kernel. Copying a block blocks its users.
 	blockPause = 10 * time.Millisecond
-	// restFactor is how much longer than a copy the rest after it lasts. A copy can take milliseconds in a virtual machine, and
+	// restFactor is the ratio of the pause after a copy to its duration. A copy can take milliseconds in a virtual machine, and
 	// a busy node has only a few percent of a core to spare.
 	restFactor = 50
 	// faultsMax is the number of page faults during one blockPause above which the process counts as growing. A collapse delays

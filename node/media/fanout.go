@@ -40,7 +40,7 @@ func (sh *shard) do(now time.Time, j *job) {
 // in memory each is (its page), if not for what is there.
 const some = 8
 
-// each makes a packet for every session of a list. No session is still in the cache from the previous packet, so each
+// each makes a packet for every session of a list. No session is still in the cache from the previous packet, so the loop
 // prefetches the sessions ahead in two steps: first their outlets, then what those refer to.
 func (sh *shard) each(now time.Time, list []*Session, maker egress.Maker, j *job) {
 	if len(list) == 0 {

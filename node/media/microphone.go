@@ -47,7 +47,7 @@ type microphone struct {
 	timer *time.Timer // calls repair.Tick; nil until a packet is lost
 	early [][]byte    // packets that arrived before the keys: the client finishes the handshake a moment sooner
 
-	told           time.Time // when the speaker was last told how their packets arrive
+	told           time.Time // when the last receiver report was sent
 	expectedThen   uint64    // at that time
 	receivedThen   uint64
 	report         uint32 // middle of the NTP time in the speaker's last sender report; 0: none arrived
@@ -146,7 +146,8 @@ func (n *Session) closeOnPanic() {
 func (n *Session) tickRepair(now time.Time) {
 	m := n.mic
 	// A reader that is behind has probably lost the packets itself, and retransmissions would put it further behind.
-	if missing, ok := m.repair.Tick(now); ok && !n.server.backlog.behind.Load() {
+	m.repair.NoRequests = n.server.backlog.behind.Load()
+	if missing, ok := m.repair.Tick(now); ok {
 		n.shard.order(order{kind: orderNACK, session: n, ssrc: m.ssrc, missing: missing})
 	}
 	switch due := m.repair.NextTimeout(); {

@@ -42,6 +42,7 @@ const (
 type load struct {
 	media      float64 // highest utilization of the reader and any shard
 	busy       float64 // the higher of media and the utilization of the whole process
+	latest     float64 // the utilization of the process, even if it has only just risen
 	sending    float64 // the part of busy that grows with the number of packets
 	sessions   int
 	overloaded bool // the reader is behind or loses packets, or the cores are full
@@ -60,8 +61,9 @@ func (l load) frames(current int) int {
 		return current + 1
 	}
 	for fewer := 1; fewer < current; fewer++ {
-		predicted := l.busy + l.sending*float64(current-fewer)/float64(fewer)
-		if predicted < mergeLessBelow || fewer >= usualFramesMax && predicted < longLessBelow {
+		extra := l.sending * float64(current-fewer) / float64(fewer)
+		predicted := max(l.busy, l.latest) + extra
+		if predicted < mergeLessBelow || fewer >= usualFramesMax && (predicted < longLessBelow || extra < savingMin/2) {
 			return fewer
 		}
 	}
@@ -96,7 +98,7 @@ func (p *processLoad) measure(now time.Time) float64 {
 // Run calls it about once a second, after checkDrops.
 func (s *Server) controlOverload(now time.Time) {
 	reader, process := s.backlog.evaluate(now), s.process.measure(now)
-	l := load{media: reader}
+	l := load{media: reader, latest: s.process.last}
 	// When the reader drops packets, listeners report them as lost. Sending those listeners redundant audio would put
 	// the reader further behind, so an overloaded node grants no redundancy.
 	l.overloaded = s.backlog.behind.Load() || s.dropped.sessionAt.Equal(now) || process > processFull

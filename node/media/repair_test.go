@@ -80,6 +80,9 @@ func TestUplinkRepair(t *testing.T) {
 		if got := requests(); len(got) > 0 {
 			t.Errorf("a reader that is behind requested %v, want nothing", got)
 		}
+		if got := delivered(); got[len(got)-1] != 12 {
+			t.Errorf("delivered %v, want packet 12 without a wait for packets that were not requested", got)
+		}
 		s.backlog.behind.Store(false)
 		for i := byte(14); i < 250; i += 2 {
 			time.Sleep(2 * rotunda.FrameDuration)

@@ -126,7 +126,7 @@ type Mixer struct {
 	seq   rotunda.Seq
 	clock time.Time     // start of the window mixed last; zero before the first tick
 	heard time.Time     // the last window with an active speaker
-	made  rotunda.Frame // what out is given
+	made  rotunda.Frame // the frame passed to out
 	stats Stats
 	solo  solo
 
@@ -168,7 +168,7 @@ func (m *Mixer) begin() {
 }
 
 // New makes a mixer of nobody. Sequence numbers start at 1 and timestamps at 0; a new program epoch is a new mixer. Push and Tick give each
-// frame of the program to out, which must not call back; the frame is valid until it returns.
+// frame of the program to out, which must not call back; out may change the frame.
 func New(o Options, c Codecs, out rotunda.FrameWriter) *Mixer {
 	return &Mixer{opt: o.filled(), codecs: c, out: out, limit: newLimiter()}
 }

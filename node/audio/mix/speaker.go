@@ -13,7 +13,7 @@ const (
 	longest = 3 * window // a packet of the mesh
 	// scratchSize holds the longest packet that decodes, and what stretching adds.
 	scratchSize = 5760 + lagMax
-	// skipLevel is the level the sender gives to silence; such packets are not decoded.
+	// skipLevel is the level the sender gives to silence; such packets are decoded only directly after a voice.
 	skipLevel = 70
 	// fadeTicks is over how much audio is faded out where it ends in silence: 2.5 ms.
 	fadeTicks = 120
@@ -33,7 +33,7 @@ type speaker struct {
 	interpreter bool // added with AddInterpreter
 	active      bool
 	loud        float64     // level in dB above silence, falling slowly
-	voice       time.Time   // window in which the voice was above the threshold last; zero: never
+	voice       time.Time   // the last window above the threshold; zero: none
 	arriving    packetStats // of the packets as they arrive
 	noise       noiseFloor
 	jit         jitter.Buffer
@@ -49,10 +49,10 @@ type speaker struct {
 	playing packetStats // of the packets as they leave the jitter buffer
 	spoke   time.Time   // when a packet with a voice last went into the jitter buffer
 	level   uint8       // as measured here last, if says is false
-	guess   int         // packets of which that was to be found out
+	guess   int         // counts the packets without a level, to measure one in measureEvery
 
 	meter *loudness.Meter // nil until ducking needs it
-	aside bool            // talks, and is not mixed: others have all the places
+	aside bool            // active but not mixed, because the mix is full
 	gain  float32         // at the end of the last window
 
 	primer  [rotunda.PayloadMax]byte // the last packet that was not decoded: the decoder's run-up

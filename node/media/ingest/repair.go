@@ -44,6 +44,8 @@ const (
 type Repairer struct {
 	// Out receives the packets. It must not call the Repairer.
 	Out PacketWriter
+	// NoRequests stops the requests for retransmission. Packets are then not held for a new gap.
+	NoRequests bool
 
 	started bool
 	next    uint16 // the lowest sequence number that is neither delivered nor abandoned
@@ -278,7 +280,7 @@ func (r *Repairer) request(now time.Time, s *repairSlot) bool {
 		r.second, r.requests = second, 0
 	}
 	s.retry = time.Time{}
-	if r.requests == requestsMax {
+	if r.requests == requestsMax || r.NoRequests {
 		if s.requested.IsZero() {
 			s.deadline = time.Time{}
 		}
