@@ -58,7 +58,10 @@ func crowded(ctx context.Context, root string) ([]figure, error) {
 	var crowds, stages []bench.Result
 	one := func(ctx context.Context, root string, m *mesh) ([]figure, error) {
 		r, err := listening(ctx, root, m, 1, "--listeners", strconv.Itoa(crowd))
-		if err == nil && (r.Spread == nil || r.Ratio == nil || r.ServerPerPacket == nil || r.ServerPerJoin == nil) {
+		if err == nil && r.Ratio == nil {
+			return nil, errNoBaseline
+		}
+		if err == nil && (r.Spread == nil || r.ServerPerPacket == nil || r.ServerPerJoin == nil) {
 			err = fmt.Errorf("rotunda bench measured too little: %+v", r)
 		}
 		crowds = append(crowds, r)
@@ -79,22 +82,33 @@ func crowded(ctx context.Context, root string) ([]figure, error) {
 	return slices.Concat(ofCrowds(crowds), others, ofStages(stages)), nil
 }
 
+// errNoBaseline means that the node and the baseline loop did not fit on one core together, so they could not be compared.
+var errNoBaseline = errors.New("the packet rate fell while the baseline ran")
+
+// baselineRepeatsMax is how many runs of a group may be repeated after errNoBaseline.
+const baselineRepeatsMax = 3
+
 // pinned measures each on a node of its own, with server and load on a core each.
 func pinned(ctx context.Context, root string, each ...func(context.Context, string, *mesh) ([]figure, error)) ([]figure, error) {
 	keepTo(loadCore)
 	defer keepTo("0-" + strconv.Itoa(runtime.NumCPU()-1))
 	var all []figure
-	for _, measure := range each {
+	for repeats := 0; len(each) > 0; {
 		m, err := startMeshOn(ctx, root, serverCore, "--regions", "us-east")
 		if err != nil {
 			return nil, err
 		}
-		figures, err := measure(ctx, root, m)
+		figures, err := each[0](ctx, root, m)
 		m.stop()
+		if errors.Is(err, errNoBaseline) && repeats < baselineRepeatsMax {
+			fmt.Fprintln(os.Stderr, "figures: repeating a run:", err)
+			repeats++
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, figures...)
+		all, each = append(all, figures...), each[1:]
 	}
 	return all, nil
 }

@@ -48,7 +48,10 @@ func shortPackets(ctx context.Context, root string, m *mesh) ([]figure, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.ServerCorePercent == nil || r.Ratio == nil {
+	if r.Ratio == nil {
+		return nil, errNoBaseline
+	}
+	if r.ServerCorePercent == nil {
 		return nil, errors.New("rotunda bench returned incomplete results for 20 ms packets")
 	}
 	return []figure{{"egress: throughput per core, packets of 20 ms", fmt.Sprintf("%.0f %% of the baseline", 100 / *r.Ratio), "≥ 75 %",

@@ -26,7 +26,10 @@ func smallRooms(ctx context.Context, root string) ([]figure, error) {
 	var usual, most []bench.Result
 	one := func(ctx context.Context, root string, m *mesh) ([]figure, error) {
 		r, err := loadAt(ctx, loadMax, root, m.nodes[0], m.nodes[0].url, "--rooms", strconv.Itoa(typicalRooms), "--duration", crowdFor.String())
-		if err == nil && (r.Ratio == nil || r.ServerPerPacket == nil || r.Delays == nil) {
+		if err == nil && r.Ratio == nil {
+			return nil, errNoBaseline
+		}
+		if err == nil && (r.ServerPerPacket == nil || r.Delays == nil) {
 			err = fmt.Errorf("rotunda bench returned incomplete results: %+v", r)
 		}
 		usual = append(usual, r)
