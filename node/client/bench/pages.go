@@ -60,7 +60,7 @@ func newPages(cfg Config) *pages {
 // clientFrom returns the nth HTTP client. Connections to a loopback server come from 127.0.1.(n+1), so that the server
 // sees different client addresses.
 func clientFrom(n int) *http.Client {
-	far, near := &net.Dialer{}, &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(n+1))}}
+	far, near := &net.Dialer{}, &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(n+1))}, Control: choosePortLate}
 	return &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if at, err := netip.ParseAddrPort(address); err == nil && at.Addr().Is4() && at.Addr().IsLoopback() {

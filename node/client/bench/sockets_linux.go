@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"time"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // sockets are the listeners' UDP sockets. Each listener has one, because a server tells listeners apart by address. They share
@@ -140,6 +142,14 @@ func (s *sockets) stamp() int64 {
 func (s *sockets) write(fd int, b []byte) error {
 	_, err := syscall.Write(fd, b)
 	return err
+}
+
+// choosePortLate makes a TCP socket with a source address choose its port in connect. In bind, the kernel must avoid the ports of
+// all destinations, and that search takes milliseconds while the closed connections of an earlier load linger.
+func choosePortLate(_, _ string, c syscall.RawConn) error {
+	return c.Control(func(fd uintptr) {
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1) // without it, dialing is only slower
+	})
 }
 
 // descriptors returns an error if the process may not open enough sockets for the load and the plain loop. Go has already

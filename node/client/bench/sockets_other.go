@@ -5,6 +5,7 @@ package bench
 import (
 	"errors"
 	"net/netip"
+	"syscall"
 	"time"
 )
 
@@ -26,3 +27,5 @@ func (*sockets) wait(time.Duration) []int             { return nil }
 func (*sockets) read(int, []byte) (int, int64, error) { return 0, 0, errNothing }
 func (*sockets) write(int, []byte) error              { return errSystem }
 func descriptors(Config) error                        { return errSystem }
+
+func choosePortLate(string, string, syscall.RawConn) error { return nil }
