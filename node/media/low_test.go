@@ -211,6 +211,38 @@ func TestRedundancyRepairsBursts(t *testing.T) {
 	})
 }
 
+// Redundant packets carry a third earlier frame only while a listener reports heavy loss.
+func TestHeavyLossAddsARedundantFrame(t *testing.T) {
+	for lost, want := range map[uint32]int{10: 2, 20: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newLowRoom(t)
+			e := r.join(t)
+			earlierFrames := func() int {
+				e.n.heard.Store(time.Now().UnixNano()) // as after a consent check
+				r.play(10)
+				got := e.got()
+				blocks, _, _ := rtp.ParseRedundant(make([]rtp.Block, historyLen), opusUsual, got[len(got)-1].payload)
+				return len(blocks)
+			}
+			var reports reporter
+			for range 3 {
+				r.play(100)
+				reports.report(e.n, 100, lost)
+			}
+			if got := earlierFrames(); got != want {
+				t.Errorf("at %d %% loss: %d earlier frames, want %d", lost, got, want)
+			}
+			for range heavyLossFor / (2 * time.Second) {
+				r.play(100)
+				reports.report(e.n, 100, 5)
+			}
+			if got := earlierFrames(); got != 2 {
+				t.Errorf("at 5 %% loss after %d %%: %d earlier frames, want 2", lost, got)
+			}
+		})
+	}
+}
+
 // A silent room gives its transcoder back, so that silent rooms cannot use up the node's limit.
 func TestSilentRoomReleasesItsTranscoder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -111,6 +111,9 @@ func (n *Session) report(now time.Time, track int, r rtp.Report) {
 		n.congested.Store(state == egress.Congested)
 		n.seats.room.changes.Add(1)
 	}
+	if n.lossy.Load() && !sample.Unreliable && sample.Loss() >= heavyLoss {
+		n.seats.room.heavyLossUntil.Store(now.Add(heavyLossFor).UnixNano())
+	}
 }
 
 // missing resends the packets that a NACK asks for, within bounds. The caller holds n.mu.

@@ -18,7 +18,7 @@ const (
 	undecided    rendition = iota // new: gets single frames until a group begins
 	singleFrames                  // one frame in a packet
 	mergedFrames                  // several frames in a packet
-	redundant                     // one frame in a packet, with two earlier ones repeated
+	redundant                     // one frame in a packet, with two or three earlier ones repeated
 	lowBitrate                    // three re-encoded frames in a packet; see lowRendition
 	renditions   = iota
 )
@@ -44,6 +44,8 @@ type Room struct {
 	timer     *time.Timer          // of the merger
 	earlier   *[historyLen]earlier // indexed by sequence number; nil until it is needed
 	buf       []byte
+
+	heavyLossUntil atomic.Int64 // in Unix ns; see heavyLoss
 }
 
 // earlier is a frame that redundant packets repeat.
@@ -56,7 +58,15 @@ type earlier struct {
 // redundantDistances says which earlier packets a redundant packet repeats, oldest first. With these distances, two
 // blocks repair a burst of up to four lost packets; the two directly preceding packets would repair only two. The
 // distances are adjacent because a browser sizes its jitter buffer for the first copy, and would discard a much later one.
-var redundantDistances = [rtp.BlocksMax]uint16{4, 3}
+// The last one is used only during heavy loss.
+var redundantDistances = [rtp.BlocksMax]uint16{4, 3, 2}
+
+// A room has heavy loss for heavyLossFor after one of its lossy listeners reports at least heavyLoss. At 20 %, two blocks would
+// leave 1 % of the audio to be concealed.
+const (
+	heavyLoss    = 0.15
+	heavyLossFor = 20 * time.Second
+)
 
 // historyLen is the number of frames that are kept for redundant packets. It leaves room for reordering.
 const historyLen = 8
@@ -243,7 +253,11 @@ func (r *Room) again(now time.Time, p *egress.Packet) {
 	}
 	var blocks [rtp.BlocksMax]rtp.Block
 	n := 0
-	for _, distance := range redundantDistances {
+	distances := redundantDistances[:]
+	if now.UnixNano() >= r.heavyLossUntil.Load() {
+		distances = distances[:2]
+	}
+	for _, distance := range distances {
 		e := &r.earlier[(p.Sequence-distance)%historyLen]
 		if age := p.Timestamp - e.timestamp; len(e.payload) > 0 && e.sequence == p.Sequence-distance && age > 0 && age <= historyLen*rotunda.FrameTicks {
 			blocks[n] = rtp.Block{Age: age, Payload: e.payload}

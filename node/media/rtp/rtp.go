@@ -61,7 +61,7 @@ func (h *Header) Put(dst []byte) int {
 // Bounds of redundant audio, RFC 2198 §3.
 const (
 	// BlocksMax is how many earlier frames a packet carries at most.
-	BlocksMax    = 2
+	BlocksMax    = 3
 	blockLenMax  = 1<<10 - 1
 	blockAgeMax  = 1<<14 - 1 // ticks
 	blockHead    = 4
