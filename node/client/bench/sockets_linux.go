@@ -8,8 +8,6 @@ import (
 	"syscall"
 	"time"
 	"unsafe"
-
-	"golang.org/x/sys/unix"
 )
 
 // sockets are the listeners' UDP sockets. Each listener has one, because a server tells listeners apart by address. They share
@@ -147,8 +145,9 @@ func (s *sockets) write(fd int, b []byte) error {
 // choosePortLate makes a TCP socket with a source address choose its port in connect. In bind, the kernel must avoid the ports of
 // all destinations, and that search takes milliseconds while the closed connections of an earlier load linger.
 func choosePortLate(_, _ string, c syscall.RawConn) error {
+	const bindAddressNoPort = 24 // IP_BIND_ADDRESS_NO_PORT, which package syscall lacks
 	return c.Control(func(fd uintptr) {
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_BIND_ADDRESS_NO_PORT, 1) // without it, dialing is only slower
+		_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_IP, bindAddressNoPort, 1) // without it, dialing is only slower
 	})
 }
 
