@@ -55,10 +55,9 @@ type earlier struct {
 	payload   []byte
 }
 
-// redundantDistances says which earlier packets a redundant packet repeats, oldest first. With these distances, two
-// blocks repair a burst of up to four lost packets; the two directly preceding packets would repair only two. The
-// distances are adjacent because a browser sizes its jitter buffer for the first copy, and would discard a much later one.
-// The last one is used only during heavy loss.
+// redundantDistances says which earlier packets a redundant packet repeats, oldest first. The first two repair a burst of
+// up to four lost packets; the two directly preceding packets would repair only two. The third is used only during heavy
+// loss. The distances are adjacent because a browser sizes its jitter buffer for the first copy, and would discard a much later one.
 var redundantDistances = [rtp.BlocksMax]uint16{4, 3, 2}
 
 // A room has heavy loss for heavyLossFor after one of its lossy listeners reports at least heavyLoss. At 20 %, two blocks would
