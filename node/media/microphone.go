@@ -128,7 +128,7 @@ func (n *Session) hear(now time.Time, b []byte) {
 		n.server.metrics.IngestMissed.Add(float64(gap))
 	}
 	n.tickRepair(now)
-	jitter := time.Duration(m.jitter/jitterWeight) * time.Second / rotunda.ClockRate
+	jitter := rotunda.DurationOf(m.jitter / jitterWeight)
 	if poor := m.quality.Update(now, m.newest-m.first+1, m.repair.Missed(), jitter); poor != m.poor.Load() {
 		m.poor.Store(poor)
 	}
@@ -177,7 +177,7 @@ func (sh *shard) sendNACK(n *Session, ssrc uint32, missing rtp.Missing) {
 
 // count counts a packet (RFC 3550 §A.3) and measures its jitter (§A.8).
 func (m *microphone) count(now time.Time, index uint64, timestamp uint32) {
-	transit := uint32(now.UnixMicro()/125*(rotunda.ClockRate/8000)) - timestamp
+	transit := uint32(rotunda.TicksIn(time.Duration(now.UnixNano()))) - timestamp
 	if m.received == 0 {
 		m.first, m.newest, m.transit = index, index, transit
 	}

@@ -210,7 +210,7 @@ func (c *senderClock) sent(now time.Time, timestamp uint32, origin int64, octets
 		age = now.Sub(time.UnixMicro(origin))
 	}
 	return rtp.SenderReport{
-		NTP: ntpTime(now), Timestamp: timestamp + uint32(age.Microseconds()*rotunda.ClockRate/1e6), Packets: c.packets, Octets: c.octets,
+		NTP: ntpTime(now), Timestamp: timestamp + uint32(rotunda.TicksIn(age)), Packets: c.packets, Octets: c.octets,
 	}, true
 }
 

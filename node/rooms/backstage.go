@@ -29,7 +29,7 @@ type goLive struct {
 func newGoLive(now, arrival time.Time, timestamp uint32) goLive {
 	g := goLive{at: now.Add(goLiveDelay), timed: !arrival.IsZero()}
 	if g.timed {
-		g.timestamp = timestamp + uint32(g.at.Sub(arrival).Milliseconds()*(rotunda.ClockRate/1000))
+		g.timestamp = timestamp + uint32(rotunda.TicksIn(g.at.Sub(arrival)))
 	}
 	return g
 }

@@ -66,10 +66,6 @@ func (e *estimate) reset() { *e = estimate{target: TargetStart} }
 // extend counts a timestamp on from the first one, over its wrap.
 func (e *estimate) extend(ts uint32) int64 { return e.ticks + int64(int32(ts-e.lastTS)) }
 
-func ticksToTime(n int64) time.Duration { return time.Duration(n) * time.Second / rotunda.ClockRate }
-
-func timeToTicks(d time.Duration) int { return int(d * rotunda.ClockRate / time.Second) }
-
 // arrived learns from a packet and reports false when it fits nothing that came before: the caller starts afresh.
 func (e *estimate) arrived(now time.Time, ts uint32) bool {
 	if e.epoch.IsZero() {
@@ -77,7 +73,7 @@ func (e *estimate) arrived(now time.Time, ts uint32) bool {
 		e.share[e.top] = 1 // as if one packet had needed the start value
 	}
 	n := e.extend(ts)
-	transit := now.Sub(e.epoch) - ticksToTime(n)
+	transit := now.Sub(e.epoch) - rotunda.DurationOf(n)
 	if q, ok := e.quickest(now); ok && (transit-q > strangeMin || q-transit > strangeMin) {
 		return false
 	}
@@ -162,5 +158,5 @@ func (e *estimate) learn(excess time.Duration) {
 // due is when the audio of timestamp ts is to be played.
 func (e *estimate) due(now time.Time, ts uint32) time.Time {
 	q, _ := e.quickest(now)
-	return e.epoch.Add(ticksToTime(e.extend(ts)) + q + e.target)
+	return e.epoch.Add(rotunda.DurationOf(e.extend(ts)) + q + e.target)
 }

@@ -253,7 +253,7 @@ func (b *Buffer) head() *slot {
 // Pop says what is played next. now is the start of the mixer's window of 20 ms, and queued, less than FrameTicks, how many
 // ticks of it are filled already. The mixer calls Pop until the window is full or the answer is Silence.
 func (b *Buffer) Pop(now time.Time, queued int) Item {
-	at := now.Add(ticksToTime(int64(queued)))
+	at := now.Add(rotunda.DurationOf(queued))
 	for {
 		h := b.head()
 		switch {
@@ -321,8 +321,8 @@ func (b *Buffer) conceal(ticks int, lost bool) Item {
 // begin starts a voice with h when its time falls into this window.
 func (b *Buffer) begin(now, at time.Time, queued int, h *slot) Item {
 	early := b.est.due(now, h.ts).Sub(at)
-	offset := int(max(0, early) * rotunda.ClockRate / time.Second)
-	if early > rotunda.FrameDuration || queued+offset > windowTicks-int(guard*rotunda.ClockRate/time.Second) {
+	offset := int(rotunda.TicksIn(max(0, early)))
+	if early > rotunda.FrameDuration || queued+offset > windowTicks-int(rotunda.TicksIn(guard)) {
 		return Item{}
 	}
 	b.playing, b.correcting = true, false
@@ -335,18 +335,18 @@ func (b *Buffer) begin(now, at time.Time, queued int, h *slot) Item {
 // play hands out h, whose audio starts at at, where queued ticks of the window are full.
 func (b *Buffer) play(now, at time.Time, queued int, h *slot) Item {
 	late := at.Sub(b.est.due(now, h.ts))
-	it := Item{Kind: Play, Seq: h.seq, Stamp: h.ts, Payload: h.data, Ticks: h.ticks, Level: h.level, Late: timeToTicks(late) - queued}
+	it := Item{Kind: Play, Seq: h.seq, Stamp: h.ts, Payload: h.data, Ticks: h.ticks, Level: h.level, Late: int(rotunda.TicksIn(late)) - queued}
 	if late > adjustFrom || late < -adjustFrom {
 		b.correcting = true
 	} else if late < adjustTo && late > -adjustTo {
 		b.correcting = false
 	}
 	if b.correcting {
-		it.Adjust = timeToTicks(late)
+		it.Adjust = int(rotunda.TicksIn(late))
 	}
 	// A packet is taken from the buffer at the start of a window, so a speaker whose clock is slow runs dry by missing a window, however
 	// the delay is within it. Before that happens the window is filled up, so that its packet is needed one window later.
-	if spare := late - ticksToTime(int64(queued)) + rotunda.FrameDuration; spare < spareMin {
+	if spare := late - rotunda.DurationOf(queued) + rotunda.FrameDuration; spare < spareMin {
 		it.Adjust = min(it.Adjust, queued-windowTicks)
 	}
 	b.release(h)

@@ -146,7 +146,7 @@ func (m *Mixer) forwardFrom(now time.Time, s *speaker, it jitter.Item) {
 
 // ticksAt returns the program timestamp that corresponds to the time now.
 func (p *solo) ticksAt(now time.Time) uint32 {
-	return uint32(now.Sub(p.zero) / time.Microsecond * rotunda.ClockRate / 1e6)
+	return uint32(rotunda.TicksIn(now.Sub(p.zero)))
 }
 
 // begin starts a solo of s at the packet with the given sequence number and timestamp.
@@ -156,7 +156,7 @@ func (p *solo) begin(m *Mixer, now time.Time, s *speaker, seq rotunda.Seq, stamp
 		m.clock, p.zero = now, now
 	} else {
 		if p.zero.IsZero() {
-			p.zero = m.clock.Add(-time.Duration(m.ts) * time.Second / rotunda.ClockRate)
+			p.zero = m.clock.Add(-rotunda.DurationOf(m.ts))
 		}
 		next = m.ts + uint32(max(window, int32(p.ticksAt(now)-m.ts)))
 	}

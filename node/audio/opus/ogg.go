@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"rotunda"
 	"rotunda/node/audio/opus/ogg"
 	"rotunda/node/audio/opus/packet"
 )
@@ -163,7 +164,7 @@ func NewTrimmedWriter(w io.Writer, preSkip time.Duration) (*Writer, error) {
 
 func newWriter(w io.Writer, serial uint32, preSkip time.Duration) (*Writer, error) {
 	out := &Writer{out: w}
-	out.buf, out.page = appendHeaders(nil, serial, 0, Lookahead+int(preSkip*48/time.Millisecond))
+	out.buf, out.page = appendHeaders(nil, serial, 0, Lookahead+int(rotunda.TicksIn(preSkip)))
 	if _, err := w.Write(out.buf); err != nil {
 		return nil, fmt.Errorf("ogg: %w", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/pion/rtp"
 	"github.com/pion/stun/v4"
 
+	"rotunda"
 	"rotunda/node/audio/opus/packet"
 )
 
@@ -172,7 +173,7 @@ func (c *crowd) audio(i int, l *listener, b []byte, now time.Duration) {
 
 // age returns how old the sound of a timestamp is.
 func (t *clock) age(timestamp uint32, now time.Duration) time.Duration {
-	return now - t.at - time.Duration(int32(timestamp-t.timestamp))*time.Second/48000
+	return now - t.at - rotunda.DurationOf(int32(timestamp-t.timestamp))
 }
 
 // inspect decrypts a packet and learns which of the pilot's it is.

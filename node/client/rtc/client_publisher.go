@@ -129,7 +129,7 @@ func (p *Publisher) Skip(duration time.Duration) {
 // Close says goodbye to the server (DELETE) and frees everything. ctx bounds the goodbye.
 func (p *Publisher) Close(ctx context.Context) error { return p.close(ctx) }
 
-func ticks(d time.Duration) uint32 { return uint32(d * rotunda.ClockRate / time.Second) }
+func ticks(d time.Duration) uint32 { return uint32(rotunda.TicksIn(d)) }
 
 // clientReports makes sender and receiver reports, from which each side learns loss and round trip.
 func clientReports(logger *slog.Logger) *interceptor.Registry {

@@ -361,7 +361,7 @@ func (p *oggOpus) next() (chunk, error) {
 			p.ready = append(p.ready, decoded...)
 			continue
 		}
-		u := chunk{payload: packet.Payload, duration: time.Duration(packet.Ticks) * time.Second / rotunda.ClockRate, level: pcm.Level(decoded)}
+		u := chunk{payload: packet.Payload, duration: rotunda.DurationOf(packet.Ticks), level: pcm.Level(decoded)}
 		empty := len(packet.Payload) <= dtxMax
 		if empty && p.pauses {
 			u.payload = nil

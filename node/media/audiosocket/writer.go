@@ -137,7 +137,7 @@ func (w *writer) advance(c *Chunk, elapsed time.Duration) *stream {
 		st = &stream{prefix: mediaPrefix(c.User), timestamp: c.Timestamp, position: elapsed}
 		w.streams[c.User] = st
 	}
-	step := time.Duration(int32(c.Timestamp-st.timestamp)) * time.Second / rotunda.ClockRate
+	step := rotunda.DurationOf(int32(c.Timestamp - st.timestamp))
 	if step < 0 || (st.position+step-elapsed).Abs() > skewMax {
 		step = max(0, elapsed-st.position)
 	}

@@ -91,7 +91,7 @@ func (r *rewriter) begin(now time.Time, f *rotunda.Frame) {
 			r.gap = elapsed - rotunda.FrameDuration
 		}
 		r.seq++
-		r.ts += uint32(elapsed.Milliseconds() * (rotunda.ClockRate / 1000))
+		r.ts += uint32(rotunda.TicksIn(elapsed))
 	}
 	r.shift = r.ts - f.Timestamp
 	r.at, r.newest, r.floor, r.seen, r.source, r.sent, r.paused = now, f.Seq, f.Seq, 1, true, true, false
@@ -100,7 +100,7 @@ func (r *rewriter) begin(now time.Time, f *rotunda.Frame) {
 // forward takes a frame newer than all and reports whether it ends a silence.
 func (r *rewriter) forward(now time.Time, f *rotunda.Frame, ahead int64) (afterSilence bool) {
 	ts := f.Timestamp + r.shift
-	audio := time.Duration(int32(ts-r.ts)) * time.Second / rotunda.ClockRate // from the newest frame to this one
+	audio := rotunda.DurationOf(int32(ts - r.ts)) // from the newest frame to this one
 	if missing := audio - rotunda.FrameDuration; ahead > 1 && missing > 0 {
 		r.gap = missing
 	}

@@ -38,7 +38,7 @@ func (s *Splice) Number(now time.Time, maker Maker, sequence uint16, timestamp u
 		s.addSeq = s.seq + 1 - sequence
 		if begun = maker.Clock != s.maker.Clock; begun {
 			elapsed := max(rotunda.FrameDuration, now.Sub(s.at).Round(rotunda.FrameDuration))
-			s.addTS = s.ts + uint32(elapsed.Milliseconds()*(rotunda.ClockRate/1000)) - timestamp
+			s.addTS = s.ts + uint32(rotunda.TicksIn(elapsed)) - timestamp
 		}
 		s.maker = maker
 	}

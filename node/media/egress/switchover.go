@@ -264,7 +264,7 @@ func (s *Switchover) byTime() uint32 {
 	if d := entered - arrived; d > clocksMax || d < -clocksMax {
 		entered = arrived
 	}
-	return o + uint32(int32(entered*rotunda.ClockRate/time.Second)) - n
+	return o + uint32(int32(rotunda.TicksIn(entered))) - n
 }
 
 func entering(m mark) time.Duration { return time.Duration(m.origin) * time.Microsecond }
@@ -274,7 +274,7 @@ func arriving(m mark) time.Duration { return time.Duration(m.at.UnixNano()) }
 // quickest is when the sound of the timestamp ts came at the earliest.
 func quickest(list []sample, ts uint32, when func(mark) time.Duration) (least time.Duration) {
 	for i, h := range list {
-		at := when(h.mark) - time.Duration(int32(h.ts-ts))*time.Second/rotunda.ClockRate
+		at := when(h.mark) - rotunda.DurationOf(int32(h.ts-ts))
 		if i == 0 || at < least {
 			least = at
 		}

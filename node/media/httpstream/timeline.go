@@ -49,7 +49,7 @@ type timeline struct {
 
 // ahead returns how far the written audio is ahead of the clock.
 func (t *timeline) ahead(now time.Time) time.Duration {
-	return time.Duration(t.ticks)*time.Second/rotunda.ClockRate - now.Sub(t.began)
+	return rotunda.DurationOf(t.ticks) - now.Sub(t.began)
 }
 
 // add appends the program's next packet and reports whether it was written. It drops a packet that is invalid or

@@ -241,7 +241,7 @@ func (g *Gate) extend(p Packet) (rotunda.Seq, Drop) {
 func (g *Gate) begin(p Packet) {
 	if g.restart {
 		elapsed := max(rotunda.FrameDuration, p.Arrival.Sub(g.newAt))
-		ticks := uint32(elapsed.Milliseconds() * (rotunda.ClockRate / 1000))
+		ticks := uint32(rotunda.TicksIn(elapsed))
 		g.shift = g.newTS + ticks - p.Timestamp
 		g.restart = false
 	}

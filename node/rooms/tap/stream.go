@@ -181,7 +181,7 @@ func (s *stream) play(now time.Time, p Packet) {
 	}
 	s.fill(now, time.Duration(gap)*rotunda.FrameDuration)
 	s.deliver(samples, p.Payload)
-	s.timestamp, s.expected, s.filled = p.Timestamp+uint32(len(samples)), now.Add(duration(len(samples))), false
+	s.timestamp, s.expected, s.filled = p.Timestamp+uint32(len(samples)), now.Add(rotunda.DurationOf(len(samples))), false
 }
 
 // conceal delivers replacements for n lost frames and returns how many it delivered. If the last of them directly
@@ -221,8 +221,8 @@ func (s *stream) deliverSilence() {
 
 // deliver sends samples to the PCM outputs and payload, unless it is nil, to the Opus outputs.
 func (s *stream) deliver(samples []float32, payload []byte) {
-	timestamp := uint32(s.position.Sub(s.origin).Microseconds() * (rotunda.ClockRate / 1000) / 1000)
-	s.position = s.position.Add(duration(len(samples)))
+	timestamp := uint32(rotunda.TicksIn(s.position.Sub(s.origin)))
+	s.position = s.position.Add(rotunda.DurationOf(len(samples)))
 	for _, g := range s.groups {
 		if g.converter == nil && payload == nil {
 			continue
@@ -264,9 +264,4 @@ func (s *stream) tick(now time.Time) time.Time {
 		s.deliverSilence()
 	}
 	return s.position.Add(fillDelay)
-}
-
-// duration converts a number of 48 kHz samples.
-func duration(samples int) time.Duration {
-	return time.Duration(samples) * time.Second / rotunda.ClockRate
 }

@@ -25,7 +25,7 @@ func (t Ticks) Micros() int64 { return (int64(t)*1000 + 24) / 48 }
 func (t Ticks) Time() time.Time { return time.UnixMicro(t.Micros()) }
 
 // Add returns t+d.
-func (t Ticks) Add(d time.Duration) Ticks { return t + Ticks(d*rotunda.ClockRate/time.Second) }
+func (t Ticks) Add(d time.Duration) Ticks { return t + Ticks(rotunda.TicksIn(d)) }
 
 const (
 	// SpanMax is the length of the longest span.
