@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/gossip"
+	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 )
 
@@ -50,8 +51,9 @@ type Config struct {
 	// EdgeFloods lists the kinds of floods that edges receive and relay.
 	EdgeFloods []uint8
 	// Metrics counts; nil counts nothing. Logger gets one line per change of state; nil: slog.Default.
-	Metrics *metrics.Set
-	Logger  *slog.Logger
+	Metrics  *metrics.Set
+	Watchdog *watchdog.Watchdog // nil: stalls are not detected
+	Logger   *slog.Logger
 }
 
 // ErrPublished is returned by Publish for a stream that this node publishes already.

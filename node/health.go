@@ -31,12 +31,16 @@ const (
 	causeDraining = "draining"
 	causeOtherLog = "misconfigured"
 	causeIsolated = "isolated"
+	causeStalled  = "stalled"
 	causeNoHTTPS  = "no-certificate"
 )
 
 // unready returns why new clients should not be sent to this node, as a cause and as a description for the operator.
 // Both are empty if the node is ready.
 func (n *Node) unready(now time.Time) (cause, description string) {
+	if why := n.Stalled(); why != "" { // first, because the checks below take locks of the media path
+		return causeStalled, why
+	}
 	if !n.Started() {
 		return causeStarting, "starting: the control log is not available yet" + n.logUnavailableCause()
 	}
@@ -60,7 +64,7 @@ func (n *Node) unready(now time.Time) (cause, description string) {
 // refusesClients returns the value of Health.NotReady. Gossip reports draining and isolation separately.
 func (n *Node) refusesClients(now time.Time) bool {
 	cause, _ := n.unready(now)
-	return cause == causeOtherLog || (cause == causeStarting || cause == causeNoHTTPS) && now.Sub(n.began) >= startGrace
+	return cause == causeOtherLog || cause == causeStalled || (cause == causeStarting || cause == causeNoHTTPS) && now.Sub(n.began) >= startGrace
 }
 
 // readyz reports to the operator whether new clients should be sent to this node, and if not, why.
@@ -123,8 +127,21 @@ func logErrorDetail(err error) string {
 	return strings.TrimSuffix(text, ": "+context.DeadlineExceeded.Error())
 }
 
-// healthz reports that the process is alive, any problems of its machine, and the status of its dependencies.
+// Stalled describes the parts of the media path that have stopped making progress, or returns "" if there are none. It
+// takes no lock of the media path.
+func (n *Node) Stalled() string {
+	if loops := n.watchdog.Stalled(); loops != "" {
+		return "the media path is stalled (" + loops + ")"
+	}
+	return ""
+}
+
+// healthz fails if the node needs a restart. Otherwise it reports any problems of the machine, and the status of the dependencies.
 func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
+	if why := n.Stalled(); why != "" {
+		httpserver.JSON(w, http.StatusServiceUnavailable, map[string]any{"ok": false, "reason": why})
+		return
+	}
 	body := map[string]any{"ok": true, "dependencies": append([]dependency.Status{}, n.dependencies.All()...)}
 	if warnings := slices.Concat(n.machineWarnings(), n.dependencies.Warnings()); len(warnings) > 0 {
 		body["degraded"] = strings.Join(warnings, "; ")

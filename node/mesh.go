@@ -39,7 +39,7 @@ func (n *Node) openMesh() error {
 			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, Hold: n.unique.Cleared(),
 		},
 		Delay: delay, Sum: rooms.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
-		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), Metrics: n.metrics, Logger: n.logger,
+		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	if err != nil {
 		return errors.Join(err, links.Close())

@@ -26,6 +26,7 @@ import (
 	"rotunda/control/outbox"
 	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
+	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 	"rotunda/node/certs"
 	"rotunda/node/config"
@@ -75,6 +76,7 @@ type Node struct {
 	mesh         *cascade.Mesh
 	uplink       *edge.Uplink // nil on a core node
 	monitor      *cascade.Monitor
+	watchdog     watchdog.Watchdog // of the media path
 	floods       floods.Floods
 	jobs         *jobstatus.Board
 	dependencies *dependency.Board
@@ -144,6 +146,7 @@ func (n *Node) Run(ctx context.Context) error {
 	go func() { mediaDone <- n.media.Run(mediaCtx) }()
 	err := runAll(ctx,
 		n.serveAdmin,
+		func(ctx context.Context) error { n.watchdog.Run(ctx, n.logger); return nil },
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
 		n.monitor.Run, n.peers.Run, n.joins.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,

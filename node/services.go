@@ -110,7 +110,7 @@ func (n *Node) openCore(s *services) (err error) {
 		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Access: s.access,
 		Players: func() int { return n.settings.Load().cfg.Limits.Players }, SocketLimits: n.socketLimits,
 		BotsShown: n.supported(rotunda.CapabilityBots), ListenerCountsKind: floods.ListenerCounts, Quality: n.quality(),
-		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Metrics: n.metrics, Logger: n.logger,
+		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	return nil
 }

@@ -68,7 +68,7 @@ func (n *Node) openMedia() error {
 	s.candidates, err = candidates.New(n.env.Network, n.cfg, udp.LocalAddr().(*net.UDPAddr).AddrPort(), tcpAddress(s.web).Addr(), tlsPort)
 	if err == nil {
 		n.media, err = media.New(media.Config{
-			Conn: udp, TCP: tcp, Addresses: s.candidates.Offered(), CPU: n.env.CPU, Metrics: n.metrics, Logger: n.logger,
+			Conn: udp, TCP: tcp, Addresses: s.candidates.Offered(), CPU: n.env.CPU, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() },
 		})
 	}

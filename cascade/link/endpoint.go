@@ -28,6 +28,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/nodecert"
 	"rotunda/internal/network"
+	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 )
 
@@ -68,9 +69,10 @@ type Config struct {
 	// Uplinked receives each stream that an edge opens on its uplink. If it is nil, uplinks are refused.
 	Uplinked func(*UplinkStream)
 	// Revoked reports whether a node is excluded although its certificate is valid. It must not block.
-	Revoked func(rotunda.NodeID) bool
-	Network network.Network // resolves host names; nil means the system's
-	Metrics *metrics.Set
+	Revoked  func(rotunda.NodeID) bool
+	Network  network.Network // resolves host names; nil means the system's
+	Metrics  *metrics.Set
+	Watchdog *watchdog.Watchdog // nil: stalls are not detected
 }
 
 // Endpoint is this node's socket for links.

@@ -118,6 +118,7 @@ func asksFor(revision uint32, rtt time.Duration) bool {
 // hearFrames reads the frames of a datagram.
 func (l *Link) hearFrames(b []byte, f *rotunda.Frame, h Handler) (n int, err error) {
 	l.frame.Lock()
+	l.progress.Step()
 	for err == nil && len(b) > 0 {
 		var a wire.Alias
 		if a, b, err = wire.ParseFrame(b, f); err == nil {
@@ -129,6 +130,7 @@ func (l *Link) hearFrames(b []byte, f *rotunda.Frame, h Handler) (n int, err err
 	if list := l.gaps.missing(); len(list) > 0 && !l.e.plain && asksFor(l.revision.Load(), l.RTT()) {
 		l.questions.put(list)
 	}
+	l.progress.Idle()
 	l.frame.Unlock()
 	return n, err
 }

@@ -16,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/nodecert"
 	"rotunda/cascade/wire"
+	"rotunda/internal/watchdog"
 )
 
 const (
@@ -80,12 +81,13 @@ type Link struct {
 	closing  chan error    // capacity 1; why this node wants the end. Never closed
 	control  outbox
 
-	name   string          // of the lanes
-	joined chan *quic.Conn // lanes of the peer's. Never closed
-	wanted chan struct{}   // capacity dialsMax; the writer wants a lane. Never closed
-	grown  chan *quic.Conn // the lane it wanted; nil: could not be had. Never closed
-	frame  sync.Mutex      // guards gaps; held while the handler takes frames: each lane is read by a goroutine
-	gaps   gaps
+	name     string          // of the lanes
+	joined   chan *quic.Conn // lanes of the peer's. Never closed
+	wanted   chan struct{}   // capacity dialsMax; the writer wants a lane. Never closed
+	grown    chan *quic.Conn // the lane it wanted; nil: could not be had. Never closed
+	frame    sync.Mutex      // guards gaps and progress; held while the handler takes frames: each lane is read by a goroutine
+	gaps     gaps
+	progress watchdog.Loop
 
 	questions questions
 }
@@ -206,6 +208,7 @@ func (l *Link) Run(ctx context.Context, h Handler) error {
 		l.conn.CloseWithError(code(ErrProtocol), "")
 		return l.why(ctx, err)
 	}
+	defer l.e.cfg.Watchdog.Watch("link reader", &l.progress)()
 	l.e.links.add(l)
 	g.Go(func() error { return l.readFrames(gctx, l.conn, h) })
 	g.Go(func() error { return l.hearLanes(gctx, g, h) })

@@ -22,9 +22,9 @@ func newHealth(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "health [--ready | --dependencies]",
 		Short: "Check a node's liveness or readiness",
-		Long: `Check that a node's process is alive. With --ready, check that it accepts new clients, which it does not
-while it starts or drains. Use the first form for liveness probes and the second for readiness probes and
-load balancers. The command needs no shell, so it works in minimal container images.
+		Long: `Check that a node runs and that its media path is not stalled. With --ready, check that it accepts new
+clients, which it does not while it starts or drains. Use the first form for liveness probes and the second
+for readiness probes and load balancers. The command needs no shell, so it works in minimal container images.
 
   rotunda health
   rotunda health --ready --admin 127.0.0.1:9091
@@ -35,9 +35,9 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(c.Context(), healthWithin)
 			defer cancel()
-			path := "/healthz"
+			path, failure := "/healthz", "needs a restart"
 			if ready {
-				path = "/readyz"
+				path, failure = "/readyz", "is not ready"
 			}
 			var said struct {
 				Reason, Degraded string
@@ -47,7 +47,7 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 			var refused *api.Error
 			switch {
 			case errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable && refused.Reason != "":
-				return fmt.Errorf("the node at %s is not ready: %s", admin, refused.Reason)
+				return fmt.Errorf("the node at %s %s: %s", admin, failure, refused.Reason)
 			case err != nil:
 				return err
 			case said.Degraded != "":

@@ -10,9 +10,13 @@ import (
 // What restarts a node asks whether it lives, what sends people whether it is ready; a node that is drained lives and is not ready.
 func TestHealth(t *testing.T) {
 	ready := `{"ready":true}`
-	status := http.StatusOK
+	status, stalled := http.StatusOK, false
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		if stalled {
+			http.Error(w, `{"ok":false,"reason":"the media path is stalled (fan-out)"}`, http.StatusServiceUnavailable)
+			return
+		}
 		w.Write([]byte(`{"ok":true,"dependencies":[{"kind":"bucket","name":"b","lastSuccess":"2026-01-02T03:04:05Z"}]}`))
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status); w.Write([]byte(ready)) })
@@ -33,4 +37,6 @@ func TestHealth(t *testing.T) {
 	ready, status = `{"ready":false,"reason":"draining"}`, http.StatusServiceUnavailable
 	expect(exitDone, "good")
 	expect(exitFailed, "is not ready: draining", "--ready")
+	stalled = true
+	expect(exitFailed, "needs a restart: the media path is stalled (fan-out)")
 }

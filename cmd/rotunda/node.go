@@ -100,6 +100,7 @@ func newNode(t *terminal) *cobra.Command {
 			go freeStartMemory(n.Ready(), ctx.Done())
 			go hugepage.Run(ctx)
 			go reportState(n.Ready(), ctx.Done())
+			go feedWatchdog(ctx, n.Stalled, notifySupervisor)
 			if joiner != nil {
 				joiner.Logger = r.log
 				return autoscaled.run(ctx, n, cfg, joiner, r.reload)

@@ -1,9 +1,14 @@
 package main
 
 import (
+	"context"
 	"net"
 	"os"
+	"strconv"
 	"strings"
+	"time"
+
+	"rotunda/internal/wait"
 )
 
 // notifySupervisor sends a state update to the service manager (sd_notify(3)). systemd waits for READY=1 from a unit
@@ -32,4 +37,19 @@ func reportState(ready, stop <-chan struct{}) {
 	case <-stop:
 	}
 	notifySupervisor("STOPPING=1")
+}
+
+// feedWatchdog sends the keepalives that a unit with WatchdogSec expects (sd_watchdog_enabled(3)), until ctx ends. It
+// withholds them while stalled returns a reason, so that systemd aborts and restarts the node.
+func feedWatchdog(ctx context.Context, stalled func() string, notify func(...string)) {
+	micros, err := strconv.ParseInt(os.Getenv("WATCHDOG_USEC"), 10, 64)
+	if pid := os.Getenv("WATCHDOG_PID"); err != nil || micros <= 0 || pid != "" && pid != strconv.Itoa(os.Getpid()) {
+		return
+	}
+	// Frequent keepalives let the process survive a pause of almost the whole timeout.
+	for wait.Sleep(ctx, time.Duration(micros)*time.Microsecond/10) {
+		if stalled() == "" {
+			notify("WATCHDOG=1")
+		}
+	}
 }

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"context"
 	"net"
+	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -34,4 +38,30 @@ func TestSupervisorNotifications(t *testing.T) {
 	close(stop)
 	expect("STOPPING=1")
 	<-ended
+}
+
+func TestWatchdogKeepalivesStopDuringAStall(t *testing.T) {
+	for _, c := range []struct {
+		micros, pid, stalled string
+		want                 int
+	}{
+		{"30000000", strconv.Itoa(os.Getpid()), "", 10},
+		{"30000000", "", "", 10},
+		{"30000000", "", "stalled", 0},
+		{"30000000", strconv.Itoa(os.Getpid() + 1), "", 0},
+		{"0", "", "", 0},
+		{"", "", "", 0},
+	} {
+		t.Setenv("WATCHDOG_USEC", c.micros)
+		t.Setenv("WATCHDOG_PID", c.pid)
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 31*time.Second)
+			defer cancel()
+			sent := map[string]int{}
+			feedWatchdog(ctx, func() string { return c.stalled }, func(state ...string) { sent[state[0]]++ })
+			if sent["WATCHDOG=1"] != c.want {
+				t.Errorf("%+v: sent %v", c, sent)
+			}
+		})
+	}
 }

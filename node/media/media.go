@@ -37,6 +37,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 	"rotunda/node/media/egress"
 )
@@ -103,8 +104,9 @@ type Config struct {
 	CPU          func() time.Duration // returns the CPU time used by the process; nil: unknown
 	// NewTranscoder makes the transcoder of a room's low-bitrate rendition. If it is nil, frames are only merged.
 	NewTranscoder func() (Transcoder, error)
-	Metrics       *metrics.Set // nil: not counted
-	Logger        *slog.Logger // nil: silent
+	Metrics       *metrics.Set       // nil: not counted
+	Watchdog      *watchdog.Watchdog // nil: stalls are not detected
+	Logger        *slog.Logger       // nil: silent
 }
 
 // Server answers the offers of listeners and speakers.
@@ -114,6 +116,7 @@ type Server struct {
 	listenersMax, speakersMax atomic.Int64
 	metrics                   *metrics.Set
 	logger                    *slog.Logger
+	watchdog                  *watchdog.Watchdog
 	socket                    socket
 	publishers                *Room // pseudo-room for the sessions that send audio; it has no program
 	streams                   streams
@@ -162,7 +165,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("media: %v", err)
 	}
 	s := &Server{
-		metrics: cfg.Metrics, logger: cfg.Logger, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
+		metrics: cfg.Metrics, logger: cfg.Logger, watchdog: cfg.Watchdog, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
 		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
 	}
 	s.addresses.Store(&cfg.Addresses)

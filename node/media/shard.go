@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rotunda/internal/watchdog"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
 	"rotunda/node/media/srtp"
@@ -32,6 +33,7 @@ type shard struct {
 	orders []order // bounded: a few for each session, and ordersMax for those that clients cause
 
 	turn       sync.Mutex // held by whoever works: run, or the socket's reader. It guards what follows
+	progress   watchdog.Loop
 	keepalives keepalives
 	sender     batchSender
 	batch      batch
@@ -158,6 +160,7 @@ func (sh *shard) measure(now time.Time) {
 
 // run sends until ctx ends, and then does what was ordered before.
 func (sh *shard) run(ctx context.Context) error {
+	defer sh.server.watchdog.Watch("fan-out", &sh.progress)()
 	for {
 		select {
 		case <-ctx.Done():
@@ -197,9 +200,12 @@ func (sh *shard) help() {
 
 // work does everything that is due.
 func (sh *shard) work() {
+	sh.progress.Step()
+	defer sh.progress.Idle()
 	sh.obey()
 	var now time.Time
 	for sh.take(&sh.job) {
+		sh.progress.Step()
 		if now.IsZero() || sh.job.room == nil || sh.job.room.listeners.Load() > smallRoom {
 			now = time.Now()
 		}
@@ -359,6 +365,7 @@ func (sh *shard) flush() {
 		began := time.Now()
 		failed = sh.sender.send(&sh.batch)
 		sh.server.capacity.record(time.Since(began))
+		sh.progress.Step() // one job of a large room can take long on a saturated network
 	default:
 		failed = sh.sender.send(&sh.batch)
 	}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"time"
+
+	"rotunda/internal/watchdog"
 )
 
 // batchLen is the maximum number of packets sent in one system call.
@@ -179,6 +181,8 @@ type datagram struct {
 
 // read handles every datagram until the socket is closed.
 func (s *Server) read() error {
+	var progress watchdog.Loop
+	defer s.watchdog.Watch("socket reader", &progress)()
 	r := s.socket.receiver()
 	batch := make([]datagram, 0, receiveLen)
 	take := func(b []byte, from origin) { batch = append(batch, datagram{b: b, from: from}) }
@@ -192,8 +196,10 @@ func (s *Server) read() error {
 		}
 		s.reading.Store(true)
 		for _, d := range batch {
+			progress.Step()
 			s.received(now, d.b, d.from)
 		}
+		progress.Idle() // the shards record their own progress
 		s.reading.Store(false)
 		for _, sh := range s.shards {
 			sh.help()

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"rotunda/internal/watchdog"
 )
 
 // TCP serves listeners behind firewalls that block UDP. It is ICE-TCP with passive candidates (RFC 6544); each datagram
@@ -283,6 +285,8 @@ func (s *Server) readStream(c *stream) {
 	}()
 	from := origin{at: c.from, stream: c}
 	_ = c.conn.SetReadDeadline(time.Now().Add(strangerFor))
+	var progress watchdog.Loop
+	defer s.watchdog.Watch("socket reader", &progress)()
 	var head [2]byte
 	var buf [datagramMax]byte
 	for {
@@ -296,7 +300,9 @@ func (s *Server) readStream(c *stream) {
 		if _, err := io.ReadFull(c.conn, buf[:size]); err != nil {
 			return
 		}
+		progress.Step()
 		s.received(time.Now(), buf[:size], from)
+		progress.Idle()
 		if c.session == nil {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rotunda/internal/watchdog"
 	"rotunda/node/internal/timer"
 )
 
@@ -22,6 +23,7 @@ type clock struct {
 	delay        time.Duration // moving average of how late timers fire; owned by run
 	overloaded   atomic.Bool   // whether delay exceeded delayMax within the last overloadHold
 	overloadedAt time.Time     // when delay last exceeded delayMax; owned by run
+	progress     watchdog.Loop
 
 	mu    sync.Mutex // guards what follows
 	due   timerHeap
@@ -83,7 +85,12 @@ func (c *clock) run(ctx context.Context, wakeup *timer.Alarm) {
 	c.alarm = wakeup
 	c.mu.Unlock()
 	for {
+		var previous time.Time
 		for h, due := c.next(); h != nil; h, due = c.next() {
+			if !due.Equal(previous) { // a timer that keeps returning the same deadline starves the others
+				previous = due
+				c.progress.Step()
+			}
 			now := time.Now()
 			c.observeDelay(now, now.Sub(due))
 			if next := h.fire(now); !next.IsZero() {
@@ -93,6 +100,7 @@ func (c *clock) run(ctx context.Context, wakeup *timer.Alarm) {
 				runtime.Gosched()
 			}
 		}
+		c.progress.Idle()
 		select {
 		case <-ctx.Done():
 			return

@@ -15,11 +15,13 @@ import (
 )
 
 func (rs *Rooms) newDelivery(r *server, language string) *delivery {
-	return &delivery{
+	d := &delivery{
 		language: language, metrics: rs.cfg.Metrics, fan: rs.cfg.Media.Room(), plain: httpstream.New(rs.cfg.Metrics), unpadded: httpstream.NewUnpadded(rs.cfg.Metrics),
 		enforced: &r.enforced, rewind: rewindBuffer{budget: &rs.rings}, onNewer: r.epochChanged,
 		program: *egress.NewProgram(uint16(rand.Uint32()), rand.Uint32()), newer: make(chan struct{}),
 	}
+	d.plain.Watchdog, d.unpadded.Watchdog = rs.cfg.Watchdog, rs.cfg.Watchdog
+	return d
 }
 
 // deliveryFor returns the delivery for a new session that requests a language, or an error that wraps

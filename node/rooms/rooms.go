@@ -47,6 +47,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/internal/timer"
@@ -85,8 +86,9 @@ type Config struct {
 
 	NewTimer func() *timer.Alarm // returns the timers that pace frames; nil: timer.New
 
-	Metrics *metrics.Set
-	Logger  *slog.Logger
+	Metrics  *metrics.Set
+	Watchdog *watchdog.Watchdog // nil: stalls are not detected
+	Logger   *slog.Logger
 
 	observers []func(*Room, *room.State) // see Rooms.Observe
 	recorder  Recorder                   // see Rooms.SetRecorder; nil: no room is recorded here
@@ -146,7 +148,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r.life, r.end = context.WithCancel(context.Background())
 	r.timer = rs.chores.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
-	r.audience.taps.tasks, r.audience.taps.metrics = rs.cfg.Tasks, rs.cfg.Metrics
+	r.audience.taps.tasks, r.audience.taps.metrics, r.audience.taps.watchdog = rs.cfg.Tasks, rs.cfg.Metrics, rs.cfg.Watchdog
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{mesh: rs.cfg.Mesh, logger: rs.cfg.Logger, sink: stageSink{r.audience}}
 	return r
@@ -248,6 +250,9 @@ func (rs *Rooms) recoverRoom(ctx context.Context, s control.Summary) error {
 
 // Run serves the rooms whose home or standby this node is, until ctx ends.
 func (rs *Rooms) Run(ctx context.Context) error {
+	for _, c := range rs.clocks {
+		defer rs.cfg.Watchdog.Watch("room clock", &c.progress)()
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return slices.Concat(rs.clocks, rs.chores).run(ctx, rs.cfg.NewTimer) })
 	var seen uint64

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/media/egress"
@@ -20,9 +21,10 @@ const tapQueueMax = 500
 // tapWorker runs a room's tap.Router on a goroutine of its own, so that decoding never delays the fan-out. The media path
 // only copies frames into a queue. The goroutine runs while the router has outputs.
 type tapWorker struct {
-	tasks   *tasks.Tasks
-	metrics *metrics.Set
-	running atomic.Bool // changes only while mu is held
+	tasks    *tasks.Tasks
+	metrics  *metrics.Set
+	watchdog *watchdog.Watchdog
+	running  atomic.Bool // changes only while mu is held
 
 	mu     sync.Mutex // guards what follows; innermost
 	queue  []func(*tap.Router)
@@ -112,11 +114,14 @@ func (w *tapWorker) take(spare []func(*tap.Router), idle bool) (queue []func(*ta
 }
 
 func (w *tapWorker) run(ctx context.Context) {
+	var progress watchdog.Loop
+	defer w.watchdog.Watch("audio socket decoder", &progress)()
 	router := tap.NewRouter(time.Now())
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	var queue []func(*tap.Router)
 	for {
+		progress.Step()
 		now := time.Now() // before take, so that Tick does not give up on a frame that is already queued
 		var ok bool
 		if queue, ok = w.take(queue, router.Empty()); !ok {
@@ -124,6 +129,7 @@ func (w *tapWorker) run(ctx context.Context) {
 		}
 		for _, do := range queue {
 			do(router)
+			progress.Step()
 		}
 		if next := router.Tick(now); next.IsZero() {
 			timer.Stop()
@@ -136,6 +142,7 @@ func (w *tapWorker) run(ctx context.Context) {
 		if router.Empty() {
 			continue
 		}
+		progress.Idle()
 		select {
 		case <-ctx.Done():
 			return

@@ -82,7 +82,7 @@ func TestUnit(t *testing.T) {
 	if slices.ContainsFunc(lines, func(line string) bool { return strings.HasPrefix(line, "ProcSubset=") }) {
 		t.Error("the unit sets ProcSubset, which hides /proc/sys from the node")
 	}
-	for _, line := range []string{"StartLimitIntervalSec=0", "RestartSteps=5", "RestartMaxDelaySec=60", "Type=notify"} {
+	for _, line := range []string{"StartLimitIntervalSec=0", "RestartSteps=5", "RestartMaxDelaySec=60", "Type=notify", "WatchdogSec=30"} {
 		if !slices.Contains(lines, line) {
 			t.Errorf("the unit does not contain %s", line)
 		}

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
 	"rotunda/node/media/egress"
@@ -41,8 +42,11 @@ const (
 	writeMax = 5 * time.Second
 )
 
-// Broadcast distributes a room's program to its HTTP players. Create it with New.
+// Broadcast distributes a room's program to its HTTP players. Create it with New, and set the exported fields before its first use.
 type Broadcast struct {
+	Now      func() time.Time   // the clock of the times that Program receives; New sets it to time.Now
+	Watchdog *watchdog.Watchdog // nil: stalls are not detected
+
 	metrics *metrics.Set
 	headers []byte // set under mu when the first player joins, and immutable after that
 
@@ -52,8 +56,10 @@ type Broadcast struct {
 	newest   *chunk
 	recent   *chunk // the chunk at which browsers start
 	groups   []*group
-	turn     int         // index of the group whose turn is next
-	timer    *time.Timer // nil until the first player joins
+	turn     int           // index of the group whose turn is next
+	timer    *time.Timer   // nil until the first player joins
+	progress watchdog.Loop // of nextTurn
+	unwatch  func()        // called when the last player leaves
 }
 
 // chunk holds the Ogg pages that are sent to all players in one write. Chunks form a linked list, and a chunk is
@@ -86,7 +92,7 @@ func newGroup(newest *chunk) *group {
 // New returns a Broadcast, which does no work while it has no players.
 func New(m *metrics.Set) *Broadcast {
 	none := &chunk{}
-	return &Broadcast{metrics: m, newest: none, recent: none}
+	return &Broadcast{Now: time.Now, metrics: m, newest: none, recent: none}
 }
 
 // NewUnpadded is like New, but the stream has only the program's own bytes. Players that buffer by bytes start much later.
@@ -119,7 +125,8 @@ func (b *Broadcast) join() (g *group, recent *chunk) {
 		b.headers = b.timeline.pages.Headers()
 	}
 	if b.players++; b.players == 1 {
-		b.begin(time.Now())
+		b.unwatch = b.Watchdog.Watch("HTTP broadcast", &b.progress)
+		b.begin(b.Now())
 		b.groups, b.turn = []*group{newGroup(b.newest)}, 0
 		if b.timer == nil {
 			b.timer = time.AfterFunc(chunkEvery, b.nextTurn)
@@ -157,6 +164,7 @@ func (b *Broadcast) leave(g *group) {
 	g.players--
 	if b.players--; b.players == 0 {
 		b.timer.Stop()
+		b.unwatch()
 		b.recent = b.newest
 	}
 }
@@ -168,8 +176,10 @@ func (b *Broadcast) nextTurn() {
 	if b.players == 0 {
 		return
 	}
+	b.progress.Step()
+	defer b.progress.Idle()
 	if b.turn == 0 {
-		if pages, packets := b.timeline.cut(time.Now()); packets > 0 {
+		if pages, packets := b.timeline.cut(b.Now()); packets > 0 {
 			b.publish(pages, packets)
 		}
 	}
