@@ -154,6 +154,18 @@ func (m *Mesh) BlockUDP(n *Node) (restore func()) {
 	return m.fault("block UDP", []*Node{n}, undo...)
 }
 
+// LinkTo returns the link from n to another node, which a test can limit or stall. It outlasts a restart.
+func (n *Node) LinkTo(to *Node) *memnet.Link { return n.host.LinkTo(to.host) }
+
+// LinkTo returns the link from u's machine to one node.
+func (u *User) LinkTo(to *Node) *memnet.Link { return u.Network.(*memnet.Host).LinkTo(to.host) }
+
+// Uplink returns the link that carries everything that u's machine sends.
+func (u *User) Uplink() *memnet.Link { return u.Network.(*memnet.Host).Uplink() }
+
+// Downlink returns the link that carries everything that u's machine receives.
+func (u *User) Downlink() *memnet.Link { return u.Network.(*memnet.Host).Downlink() }
+
 // Unplug disconnects u's machine from the network without notice.
 func (u *User) Unplug() { u.Network.(*memnet.Host).Kill() }
 

@@ -1,5 +1,5 @@
 // Package memnet is an in-memory IPv4 network for tests. It carries UDP and TCP between named hosts, with a one-way
-// delay for each pair, and can drop packets, cut links, and freeze or kill hosts.
+// delay for each pair, and can drop packets, limit, stall or cut links, and freeze or kill hosts.
 //
 // A Net starts no goroutines and blocks only on channels and timers, so it works in a testing/synctest bubble if it is
 // created there. It never touches the real network. All methods are safe for concurrent use.
@@ -37,12 +37,13 @@ type Net struct {
 	mu     sync.Mutex // guards the maps, and the state of all hosts and sockets
 	byIP   map[netip.Addr]*Host
 	byName map[string]*Host
+	links  map[linkEnds]*Link
 	conns  map[*conn]struct{} // open ends of TCP connections
 }
 
 // New returns a network without hosts.
 func New(cfg Config) *Net {
-	return &Net{cfg: cfg, byIP: map[netip.Addr]*Host{}, byName: map[string]*Host{}, conns: map[*conn]struct{}{}}
+	return &Net{cfg: cfg, byIP: map[netip.Addr]*Host{}, byName: map[string]*Host{}, links: map[linkEnds]*Link{}, conns: map[*conn]struct{}{}}
 }
 
 // Host is one machine, with one address besides loopback.

@@ -237,7 +237,9 @@ func (c *conn) Write(b []byte) (written int, err error) {
 			return written, c.opError("write", err)
 		}
 		if n := min(len(b)-written, cmp.Or(c.peer.host.window, window)-c.peer.queued); n > 0 {
-			c.send(segment{data: slices.Clone(b[written : written+n]), delay: delay})
+			for data := range slices.Chunk(b[written:written+n], c.host.segmentSize(c.peer.host)) {
+				c.send(segment{data: slices.Clone(data), delay: delay})
+			}
 			written += n
 		}
 		if written == len(b) {
@@ -263,9 +265,14 @@ func (c *conn) resume() {
 	if !c.host.connected(c.peer.host) {
 		return
 	}
-	for i := len(c.queue) - 1; i >= 0 && c.queue[i].arrival.IsZero(); i-- {
+	i := len(c.queue)
+	for i > 0 && c.queue[i-1].arrival.IsZero() {
+		i--
+	}
+	for ; i < len(c.queue); i++ {
 		s := &c.queue[i]
-		if s.arrival = time.Now().Add(s.delay); s.data == nil {
+		departure, _ := c.peer.host.transmit(c.host, len(s.data)+tcpOverhead, true)
+		if s.arrival = departure.Add(s.delay); s.data == nil {
 			c.resetAt = s.arrival
 		}
 	}

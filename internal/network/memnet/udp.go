@@ -74,17 +74,20 @@ func (c *packetConn) WriteTo(b []byte, address net.Addr) (int, error) {
 		return 0, &net.OpError{Op: "write", Net: "udp", Addr: address, Err: err}
 	}
 	if reached && (n.cfg.Drop == nil || !n.cfg.Drop(from, to, b)) {
-		peer.deliver(to, packet{from: from, data: slices.Clone(b), arrival: time.Now().Add(c.host.delayTo(peer))})
+		c.host.send(peer, to, packet{from: from, data: slices.Clone(b)})
 	}
 	return len(b), nil
 }
 
-// deliver queues a packet at the socket that listens at to, if there is one.
-func (h *Host) deliver(to netip.AddrPort, p packet) {
+// send passes a packet through the links to peer, and queues it at the socket that listens at to, if there is one.
+func (h *Host) send(peer *Host, to netip.AddrPort, p packet) {
+	delay := h.delayTo(peer)
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	c := h.sockets[to.Port()]
-	if c == nil || !accepts(c.local, to) || len(c.queue) >= packetsMax {
+	departure, ok := h.transmit(peer, len(p.data)+udpOverhead, false)
+	p.arrival = departure.Add(delay)
+	c := peer.sockets[to.Port()]
+	if !ok || c == nil || !accepts(c.local, to) || len(c.queue) >= packetsMax {
 		return
 	}
 	i := len(c.queue)
