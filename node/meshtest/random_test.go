@@ -293,9 +293,3 @@ func hangUp(ctx context.Context, closeSession func(context.Context) error) {
 	defer cancel()
 	_ = closeSession(ctx)
 }
-
-func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
-
-func between(r *rand.Rand, least, most time.Duration) time.Duration {
-	return least + time.Duration(r.Int64N(int64(most-least)))
-}
