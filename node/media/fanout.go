@@ -128,7 +128,7 @@ func (sh *shard) again(n *Session, index int, m rtp.Missing) {
 		}
 		sequence := m.Sequence + uint16(i)
 		maker, theirs, later := t.splice.Back(sequence)
-		if int16(sequence-t.series) < 0 || maker == separately {
+		if int16(sequence-t.series) < 0 || maker == separately || maker.Series == egress.NoSeries {
 			continue // it was another packet, and would not be the same to the bit
 		}
 		j, ok := n.seats.recent[maker.Series].find(theirs)

@@ -271,6 +271,9 @@ func (sh *shard) obey() {
 				sh.seat(now, n)
 			}
 		case orderLeave:
+			if n.seated {
+				n.tracks[0].splice.Interrupt()
+			}
 			n.hears = false
 			n.seats.remove(n)
 			sh.keepalives.addSession(n)
