@@ -107,6 +107,7 @@ func (b *Broadcast) Program(now time.Time, p *egress.Packet) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.players > 0 {
+		b.timeline.skipSuspension(now)
 		b.timeline.add(now, p.Timestamp, p.Payload)
 	}
 }
@@ -179,7 +180,9 @@ func (b *Broadcast) nextTurn() {
 	b.progress.Step()
 	defer b.progress.Idle()
 	if b.turn == 0 {
-		if pages, packets := b.timeline.cut(b.Now()); packets > 0 {
+		now := b.Now()
+		b.timeline.skipSuspension(now)
+		if pages, packets := b.timeline.cut(now); packets > 0 {
 			b.publish(pages, packets)
 		}
 	}
