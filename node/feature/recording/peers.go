@@ -30,6 +30,7 @@ type request struct {
 	Recording int            `json:"recording"` // see peercall.Recordings; added fields do not change it
 	Room      rotunda.RoomID `json:"room"`
 	Segments  []segmentInfo  `json:"pieces,omitempty"`
+	After     *segmentInfo   `json:"after,omitempty"`     // list one page (see listing.page); earlier versions list everything
 	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
 	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
 	Full      rotunda.NodeID `json:"full,omitempty"`      // the caller, which has no space for recordings; the response is empty
@@ -42,6 +43,7 @@ type listing struct {
 	Segments []segmentInfo
 	State    *state // nil if the node runs an earlier Rotunda version
 	Open     bool   // the holder is still recording
+	More     bool   // another page follows
 
 	Attachment int64 // the committed version of the attachment if the holder has its file, and otherwise 0
 }
@@ -53,6 +55,7 @@ type wireListing struct {
 	Channels []segmentInfo `json:"channels,omitempty"`
 	State    *state        `json:"state,omitempty"`
 	Open     bool          `json:"open,omitempty"`
+	More     bool          `json:"more,omitempty"`
 
 	Attachment int64 `json:"attachment,omitempty"`
 }
@@ -60,14 +63,14 @@ type wireListing struct {
 // MarshalJSON implements json.Marshaler.
 func (l listing) MarshalJSON() ([]byte, error) {
 	floor, channels := splitByLabel(l.Segments)
-	return json.Marshal(wireListing{floor, channels, l.State, l.Open, l.Attachment})
+	return json.Marshal(wireListing{floor, channels, l.State, l.Open, l.More, l.Attachment})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (l *listing) UnmarshalJSON(b []byte) error {
 	var w wireListing
 	err := json.Unmarshal(b, &w)
-	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open, w.Attachment}
+	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open, w.More, w.Attachment}
 	return err
 }
 
@@ -98,7 +101,12 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 	case q.Copy:
 		s.replicator.queueCopy(q.Room)
 	case len(q.Segments) == 0:
-		if l, err := s.surveyor.listing(q.Room); err == nil {
+		l, err := s.surveyor.listing(q.Room)
+		ok := err == nil
+		if ok && q.After != nil {
+			l, ok = l.page(*q.After)
+		}
+		if ok {
 			response, _ = json.Marshal(l)
 		}
 	default:
@@ -128,7 +136,7 @@ func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
 	t, open := sv.recorders.get(id)
 	open = open || t != nil && t.uploading()
 	segments, err := sv.recorders.listSegments(id)
-	return listing{segments, &held, open, sv.disk.heldAttachment(id, held)}, err
+	return listing{Segments: segments, State: &held, Open: open, Attachment: sv.disk.heldAttachment(id, held)}, err
 }
 
 func (sv *surveyor) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {

@@ -31,6 +31,12 @@ type segmentFile struct {
 
 func (g segmentFile) onDisk() bool { return !g.modified.IsZero() }
 
+// rescanPause returns how long a periodic job waits before it scans the given number of segments again. A scan takes some
+// microseconds per segment, so the job's share of a core does not grow with the age of a recording.
+func rescanPause(segments int) time.Duration {
+	return min(time.Duration(segments)*time.Millisecond, 10*time.Minute)
+}
+
 // scan lists this node's segments of a room, in a stable order.
 func (d *disk) scan(id rotunda.RoomID) (all []segmentFile, err error) {
 	entries, err := os.ReadDir(d.dir(id))

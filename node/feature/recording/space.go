@@ -87,9 +87,9 @@ func (s *Store) freeSpace(now time.Time) {
 		s.disk.evict(s.disk.cachedFiles(now), excess)
 	}
 	// Evict uploaded segments down to three quarters of the limit, which leaves room to keep recording while the bucket
-	// is unavailable.
+	// is unavailable. Evict a little more, so that the next write does not cause another scan of all segments.
 	if excess := max(s.disk.used.Load()-s.cfg.Max/4*3, s.disk.shortage(2)); excess > 0 && s.cfg.Bucket != nil {
-		s.disk.evict(s.uploadedSegments(now), excess)
+		s.disk.evict(s.uploadedSegments(now), excess+s.disk.used.Load()/100)
 	}
 	low := s.disk.shortage(1) > 0
 	s.disk.low.Store(low)
@@ -138,14 +138,18 @@ func (d *disk) cachedFiles(now time.Time) (all []evictable) {
 	return all
 }
 
-// uploadedSegments returns the closed segments that are both on the disk and in the bucket, and the premixes of rooms
-// that are no longer recorded.
+// premixKeep is the age from which the premixes of a live room may be evicted.
+const premixKeep = 3 * time.Hour
+
+// uploadedSegments returns the closed segments that are both on the disk and in the bucket, and the premixes that are old
+// or whose room is no longer recorded.
 func (s *Store) uploadedSegments(now time.Time) (all []evictable) {
 	for _, id := range s.disk.stored() {
 		t, _ := s.recorders.get(id)
 		segments, _ := s.disk.scan(id) // segments that cannot be listed are not evicted
 		for _, g := range segments {
-			if g.onDisk() && (g.uploaded || g.SSRC == premixSSRC) && (t == nil || g.uploaded && now.Sub(g.modified) > 2*time.Minute) {
+			age := now.Sub(g.modified)
+			if g.onDisk() && (g.uploaded || g.SSRC == premixSSRC) && (t == nil || g.uploaded && age > 2*time.Minute || age > premixKeep) {
 				all = append(all, evictable{[]string{s.disk.path(id, g.segmentInfo)}, g.Size, g.modified})
 			}
 		}

@@ -48,7 +48,7 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 			if node == bucketHolder {
 				v.bucket, errs[i] = sv.listBucket(listCtx, id)
 			} else {
-				errs[i] = sv.callJSON(listCtx, node, request{Room: id}, &listings[i])
+				listings[i], errs[i] = sv.listPeer(listCtx, node, id)
 			}
 		})
 	}

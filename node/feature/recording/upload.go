@@ -115,8 +115,9 @@ type uploader struct {
 // uploadStatus is the progress of a room's upload.
 type uploadStatus struct {
 	backlog  int64
-	uploaded string // the state file that was last uploaded
-	synced   string // Config.Version when the room last had nothing to upload
+	uploaded string    // the state file that was last uploaded
+	synced   string    // Config.Version when the room last had nothing to upload
+	rescan   time.Time // a live room with many segments is not scanned before then
 }
 
 // recheck makes the next upload look at the room even if its log has not changed.
@@ -192,6 +193,9 @@ func (u *uploader) upload(ctx context.Context, now time.Time) (failure error) {
 		if t == nil && u.rooms.get(id).synced == version {
 			continue
 		}
+		if t != nil && now.Before(u.rooms.get(id).rescan) && !u.stateChanged(id) {
+			continue
+		}
 		u.rooms.update(id, func(st *uploadStatus) { st.synced = version })
 		room, err := u.catalog.room(ctx, id)
 		if err == nil && u.cfg.usesBucket(room) {
@@ -200,13 +204,24 @@ func (u *uploader) upload(ctx context.Context, now time.Time) (failure error) {
 				failure = err
 			}
 			segments, _ := u.disk.scan(id) // an error was reported by uploadRoom
-			u.rooms.update(id, func(st *uploadStatus) { st.backlog = backlog(segments) })
+			u.rooms.update(id, func(st *uploadStatus) {
+				st.backlog, st.rescan = backlog(segments), time.Time{}
+				if pause := rescanPause(len(segments)); pause > uploadEvery && err == nil {
+					st.rescan = now.Add(pause)
+				}
+			})
 		}
 		if err != nil || t != nil || room.Unknown {
 			u.recheck(id)
 		}
 	}
 	return failure
+}
+
+// stateChanged reports whether the bucket lacks a change to the room's state file, such as a withdrawal.
+func (u *uploader) stateChanged(id rotunda.RoomID) bool {
+	b, _, err := u.bucketState(id)
+	return err != nil || u.rooms.get(id).uploaded != string(b)
 }
 
 func (g segmentFile) needsUpload() bool {
@@ -287,14 +302,16 @@ func (u *uploader) bucketState(id rotunda.RoomID) (b []byte, complete bool, err 
 	if err != nil {
 		return nil, false, err
 	}
-	t, _ := u.recorders.get(id)
+	covers := st.Covers
+	st.Covers = nil
+	if t, _ := u.recorders.get(id); t != nil {
+		return st.encode(), false, nil
+	}
 	segments, err := u.disk.scan(id)
 	if err != nil {
 		return nil, false, err
 	}
-	covers := st.Covers
-	st.Covers = nil
-	if complete = t == nil && backlog(segments) == 0; complete {
+	if complete = backlog(segments) == 0; complete {
 		st.Covers = map[rotunda.NodeID]string{u.cfg.Node: "uploaded"}
 		maps.Copy(st.Covers, covers)
 	}
