@@ -241,18 +241,28 @@ func (r *server) enforce(was *room.State, c control.Change) {
 	}
 }
 
+// formerSpeakerKeep is how long a former speaker's frames are dropped by name. Every subscription to them ends long before.
+const formerSpeakerKeep = 24 * time.Hour
+
 // silence makes this node drop all frames of known speakers who are now muted or off stage, whichever node sends them.
 // The caller holds r.mu.
 func (r *server) silence(view desired.Room) {
 	audible := map[rotunda.UserID]bool{}
 	for _, s := range view.Speakers {
-		r.hadMic[s.User] = struct{}{}
-		if !s.Muted {
-			audible[s.User] = true
-		}
+		r.hadMic[s.User] = time.Time{}
+		audible[s.User] = audible[s.User] || !s.Muted
 	}
 	var silent []rotunda.UserID
-	for u := range r.hadMic {
+	now := time.Now()
+	for u, left := range r.hadMic {
+		switch _, speaker := audible[u]; {
+		case speaker:
+		case left.IsZero():
+			r.hadMic[u] = now
+		case now.Sub(left) > formerSpeakerKeep:
+			delete(r.hadMic, u)
+			continue
+		}
 		if !audible[u] {
 			silent = append(silent, u)
 		}

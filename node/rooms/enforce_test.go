@@ -3,6 +3,7 @@ package rooms
 import (
 	"fmt"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/metrics"
+	"rotunda/node/rooms/desired"
 )
 
 // If a user is muted and quickly unmuted again, the packets after the unmute do not count toward the measured time that
@@ -74,5 +76,18 @@ func TestDuplicateDecisionCountsOnce(t *testing.T) {
 				t.Errorf("%s, received as %s and %s at once: got %v, want one decision", kind, order[0].ID, order[1].ID, got)
 			}
 		}
+	}
+}
+
+func TestFormerSpeakersAreForgotten(t *testing.T) {
+	t.Parallel()
+	r := startNode(t).open("Call-in")
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	limit := time.Now().Add(-formerSpeakerKeep)
+	r.hadMic = map[rotunda.UserID]time.Time{"leaving": {}, "muted": limit.Add(-time.Minute), "old": limit.Add(-time.Minute), "recent": limit.Add(time.Minute)}
+	r.silence(desired.Room{Speakers: []desired.Speaker{{User: "muted", Muted: true}}})
+	if want := []rotunda.UserID{"leaving", "muted", "recent"}; !slices.Equal(r.silenced, want) || len(r.hadMic) != len(want) || r.hadMic["leaving"].IsZero() {
+		t.Errorf("silenced %v of %v, want %v", r.silenced, r.hadMic, want)
 	}
 }

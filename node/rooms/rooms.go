@@ -141,7 +141,7 @@ func (rs *Rooms) hold(id rotunda.RoomID) *server {
 func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r := &server{
 		id: id, cfg: rs.cfg, clocks: rs.clocks, timeline: timeline{mesh: rs.cfg.Mesh},
-		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]struct{}{}, leaving: map[*home]struct{}{},
+		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]time.Time{}, leaving: map[*home]struct{}{},
 		suspended: map[*mic]time.Time{}, enforced: enforcement{metrics: rs.cfg.Metrics},
 	}
 	r.audience = newAudience(rs.newDelivery(r, ""))
