@@ -146,7 +146,7 @@ func (c *crowd) audio(i int, l *listener, b []byte, now time.Duration) {
 	c.packets.Add(1)
 	c.stats.Packets++
 	c.stats.Octets += uint64(len(b))
-	transit := uint32(now*48/time.Millisecond) - timestamp
+	transit := uint32(rotunda.TicksIn(now)) - timestamp
 	if d := int32(transit - l.transit); l.transit != 0 {
 		l.jitter += uint32(max(d, -d)) - (l.jitter+8)>>4
 	}
