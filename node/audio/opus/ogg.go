@@ -142,13 +142,21 @@ type Writer struct {
 	buf     []byte
 	started bool
 	end     uint32 // timestamp of the end of the last packet
-	carry   int    // ticks of a gap too short to fill; added to the next packet's granule position
+	behind  int    // ticks by which the written audio is shorter than the timestamps say; negative if it is longer
+	dropped int64  // ticks
 	toc     byte   // TOC byte of the last packet
 }
 
 // FillMax is the longest gap between two packets that a Writer fills, in ticks. A longer gap is treated as a restart of
 // the sender's clock and is removed.
 const FillMax = 60 * 60 * 48000
+
+const (
+	// leadMax is how many ticks overlapping packets may add to a file before one is dropped. Gaps reduce that lead.
+	leadMax = packet.TicksMax
+	// wobbleMax is the longest gap, in ticks, that is attributed to a sender that rounds its timestamps to milliseconds.
+	wobbleMax = 48
+)
 
 // PreRoll is how much audio a decoder needs to converge when it starts in the middle of a stream (RFC 7845 §4.6).
 const PreRoll = 80 * time.Millisecond
@@ -191,22 +199,21 @@ func appendHeaders(dst []byte, serial uint32, padding, preSkip int) ([]byte, ogg
 	return dst, p
 }
 
-// Write appends a packet whose first sample has the given timestamp (48 kHz ticks, wrapping). It drops a packet that
-// starts before the end of the previous one.
+// Write appends a packet whose first sample has the given timestamp (48 kHz ticks, wrapping). Small gaps and overlaps are
+// offset against each other, so uneven timestamps cause neither loss nor drift. Write drops a packet that overlaps the
+// previous one by at least half its length, or if overlaps have added up to more than 120 ms; see Dropped.
 func (w *Writer) Write(timestamp uint32, payload []byte) error {
 	info, err := packet.Parse(payload)
 	if err != nil {
 		return ErrCorrupt
 	}
-	if w.started {
-		gap := int(int32(timestamp - w.end))
-		if gap < 0 && gap > -FillMax {
+	if gap := int(int32(timestamp - w.end)); w.started && gap > -FillMax && gap <= FillMax {
+		if gap <= -info.Ticks()/2 || w.behind+gap < -leadMax {
+			w.dropped += int64(info.Ticks())
 			return nil
 		}
-		if gap > 0 && gap <= FillMax {
-			if err := w.fill(gap); err != nil {
-				return err
-			}
+		if err := w.fill(gap); err != nil {
+			return err
 		}
 	}
 	w.started, w.toc = true, payload[0]
@@ -214,13 +221,21 @@ func (w *Writer) Write(timestamp uint32, payload []byte) error {
 	return w.put(payload, info.Ticks())
 }
 
-// fill writes gap ticks of zero-length frames, in the configuration of the last packet. A two-byte packet (code 3,
-// constant bitrate) holds up to 120 ms of them. A remainder shorter than one frame only advances the granule position.
+// Dropped returns the length of the packets that Write has dropped.
+func (w *Writer) Dropped() time.Duration { return rotunda.DurationOf(w.dropped) }
+
+// fill accounts for a gap, or an overlap if it is negative, and catches up with zero-length frames in the configuration of
+// the last packet. A two-byte packet (code 3, constant bitrate) holds up to 120 ms of them.
 func (w *Writer) fill(gap int) error {
 	info, _ := packet.Parse([]byte{w.toc &^ 3}) // a lone TOC byte is always a valid packet
 	framesMax := packet.TicksMax / info.FrameTicks
-	for gap >= info.FrameTicks {
-		n := min(framesMax, gap/info.FrameTicks)
+	w.behind += gap
+	rounding := 0 // continuous audio is interrupted only when it is a whole frame behind
+	if gap > wobbleMax {
+		rounding = info.FrameTicks / 2
+	}
+	for w.behind+rounding >= info.FrameTicks {
+		n := min(framesMax, (w.behind+rounding)/info.FrameTicks)
 		b := []byte{w.toc | 3, byte(n)}
 		if n == 1 {
 			b = []byte{w.toc &^ 3}
@@ -228,15 +243,13 @@ func (w *Writer) fill(gap int) error {
 		if err := w.put(b, n*info.FrameTicks); err != nil {
 			return err
 		}
-		gap -= n * info.FrameTicks
+		w.behind -= n * info.FrameTicks
 	}
-	w.carry = gap
 	return nil
 }
 
 func (w *Writer) put(payload []byte, ticks int) error {
-	w.page.Granule += uint64(ticks + w.carry)
-	w.carry = 0
+	w.page.Granule += uint64(ticks)
 	return w.write(payload)
 }
 

@@ -88,6 +88,34 @@ func TestFileKeepsTime(t *testing.T) {
 	}
 }
 
+func TestUnevenTimestamps(t *testing.T) {
+	for name, c := range map[string]struct {
+		steps           []uint32 // between 1,001 packets, in turn
+		frames, dropped int
+	}{
+		"wobble":          {[]uint32{949, 974, 959, 958}, 1001, 0},
+		"wobble and loss": {[]uint32{1909, 971}, 1501, 0},
+		"almost half":     {[]uint32{481, 1439}, 1001, 0},
+		"half":            {[]uint32{480, 1440}, 1001, 500},
+		"always late":     {[]uint32{984}, 1026, 0},
+		"always early":    {[]uint32{936}, 982, 19},
+	} {
+		var out bytes.Buffer
+		w, err := NewWriter(&out)
+		for i, ts := 0, uint32(0); i <= 1000 && err == nil; i++ {
+			err = w.Write(ts, a)
+			ts += c.steps[i%len(c.steps)]
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		frames, dropped := len(read(t, out.Bytes())), int(w.Dropped().Milliseconds()/20)
+		if frames != c.frames || dropped != c.dropped || w.page.Granule != uint64(frames*FrameSamples) {
+			t.Errorf("%s: %d frames up to position %d and %d dropped, want %d and %d", name, frames, w.page.Granule, dropped, c.frames, c.dropped)
+		}
+	}
+}
+
 func TestSpeechThroughAFile(t *testing.T) {
 	x := pcm.Speech(4, 3*pcm.Rate)
 	var ps []timed
