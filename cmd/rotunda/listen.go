@@ -52,6 +52,7 @@ Summary fields:
   sessions        1, plus one for each move to another node
   seconds         how long the command listened
   audio_seconds   length of the audio that arrived; a silent room sends little
+  dropped_ms      audio that arrived but is not in the output: undecodable, too late for --pcm, or not written
 
 The exit status is 1 if no audio arrived at all.
 

@@ -46,7 +46,12 @@ func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err er
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, e.Drain(ctx), e.Close()) }()
+	defer func() {
+		err = errors.Join(err, e.Drain(ctx), e.Close())
+		if summary != nil {
+			summary.Dropped = e.Dropped()
+		}
+	}()
 	c, err := api.SignIn(ctx, o.At, o.Name)
 	if err != nil {
 		return nil, err
@@ -88,9 +93,9 @@ type listener struct {
 // errLost means that the media connection ended unexpectedly.
 var errLost = errors.New("the media connection was lost")
 
-// receivedMax is how many packets (two seconds) may be queued between the network and the file. If the disk falls
-// further behind, packets are dropped and count as missing.
-const receivedMax = 100
+// receivedMax is how many packets may be queued between the network and the file, during a burst, a rewind or a slow
+// write. Further packets are dropped and count as missing.
+const receivedMax = int(sink.BacklogMax / rotunda.FrameDuration)
 
 // listen receives the room's audio until ctx, the duration or the room ends. It returns the last node used.
 func (l *listener) listen(ctx context.Context, duration time.Duration, p Placement) (node string, err error) {
@@ -115,6 +120,10 @@ func (l *listener) listen(ctx context.Context, duration time.Duration, p Placeme
 	c := newReconnector(l, first)
 	err = l.receive(ctx, c, duration)
 	l.stopped = time.Now()
+	last := c.cur
+	for range len(last.packets) {
+		c.take(last, <-last.packets)
+	}
 	node = l.nodeName(c.cur)
 	c.end()
 	return node, err

@@ -89,6 +89,9 @@ func (s Summary) String() string {
 	text := fmt.Sprintf("from %s: %d packets expected, %d missing (%.2f %%), %d late, longest gap %g ms", s.Node, s.Expected, s.Missing,
 		loss, s.Late, s.LongestGap)
 	text += fmt.Sprintf("; %.1f s of audio in %.1f s", s.AudioSeconds, s.Seconds)
+	if s.Dropped > 0 {
+		text += fmt.Sprintf(", of which %.0f ms could not be played or written", s.Dropped)
+	}
 	if s.Age.P50 != nil {
 		text += fmt.Sprintf("; age p50 %g, p95 %g, p99 %g ms", *s.Age.P50, *s.Age.P95, *s.Age.P99)
 	}

@@ -3,6 +3,7 @@ package sink
 import (
 	"context"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -17,11 +18,12 @@ const (
 
 // output writes PCM frames on its own goroutine, so that a slow reader does not delay the listener's failover.
 type output struct {
-	frames   chan []byte   // closed by drain
-	done     chan struct{} // closed when run has returned
-	err      error         // first write error; read it only after done is closed
-	overrun  func()        // called when frames start to be dropped; may be nil
-	dropping bool
+	frames    chan []byte   // closed by drain
+	done      chan struct{} // closed when run has returned
+	err       error         // first write error; read it only after done is closed
+	overrun   func()        // called when frames start to be dropped; may be nil
+	dropping  bool
+	unwritten atomic.Int64 // bytes that were added and have not been written
 }
 
 func newOutput(overrun func()) *output {
@@ -33,13 +35,16 @@ func (o *output) run(w io.Writer) {
 	defer close(o.done)
 	for frame := range o.frames {
 		if o.err == nil && len(frame) > 0 {
-			_, o.err = w.Write(frame)
+			var n int
+			n, o.err = w.Write(frame)
+			o.unwritten.Add(-int64(n))
 		}
 	}
 }
 
 // add queues a frame, or drops it if the queue is full.
 func (o *output) add(frame []byte) {
+	o.unwritten.Add(int64(len(frame)))
 	select {
 	case o.frames <- frame:
 		o.dropping = o.dropping && len(o.frames) > cap(o.frames)/2

@@ -27,6 +27,7 @@ type player struct {
 	clock     time.Time // start of the next frame; zero before the first call to advance
 	decoded   []float32 // 48 kHz samples that have not been emitted
 	resampled []float32
+	unplayed  time.Duration // audible packets that were pushed and have not been played
 	scratch   [opus.SamplesMax]float32
 }
 
@@ -41,7 +42,10 @@ func (p *player) push(now time.Time, in packet) {
 	if len(in.payload) > rotunda.PayloadMax { // a merged packet can exceed the jitter buffer's limit
 		in.payload, _ = p.reducer.Reduce(in.payload) // on error, the packet is concealed
 	}
-	p.buffer.Push(now, &rotunda.Frame{Seq: rotunda.Seq(in.seq), Timestamp: uint32(in.at), Level: in.level, Payload: in.payload})
+	drop := p.buffer.Push(now, &rotunda.Frame{Seq: rotunda.Seq(in.seq), Timestamp: uint32(in.at), Level: in.level, Payload: in.payload})
+	if drop != jitter.Duplicate && in.level < quietLevel {
+		p.unplayed += in.duration
+	}
 }
 
 // advance emits the frames that start before now.
@@ -83,6 +87,9 @@ func (p *player) pad(n int) { p.decoded = append(p.decoded, make([]float32, max(
 
 // decode appends the audio of an item. A corrupt packet becomes silence.
 func (p *player) decode(it jitter.Item) {
+	if it.Kind == jitter.Play && it.Level < quietLevel {
+		p.unplayed -= rotunda.DurationOf(it.Ticks)
+	}
 	var n int
 	var err error
 	switch it.Kind {

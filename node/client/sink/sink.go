@@ -36,14 +36,17 @@ type Sink struct {
 	order   sequencer
 	tally   tally
 	decoder *opus.Decoder
-	file    *recording // nil: none
-	meter   *meter     // nil: none
-	player  *player    // nil: no PCM
-	output  *output    // receives the player's frames
-	rewound uint32     // length in RTP ticks of the audio that Rewind wrote at the start of the file
-	shift   uint32     // offset from stream timestamps to file timestamps
-	begun   bool       // a live packet has been written to the file
-	err     error      // first error from writing the file
+	file    *recording    // nil: none
+	meter   *meter        // nil: none
+	player  *player       // nil: no PCM
+	output  *output       // receives the player's frames
+	rate    int           // of the PCM, in Hz
+	rewound uint32        // length in RTP ticks of the audio that Rewind wrote at the start of the file
+	shift   uint32        // offset from stream timestamps to file timestamps
+	end     int64         // stream timestamp of the end of the last packet in the file
+	dropped time.Duration // audio that could not be decoded, or that followed a write error
+	begun   bool          // a live packet has been written to the file
+	err     error         // first error from writing the file
 	samples [opus.SamplesMax]float32
 
 	level   uint8 // audio level of the newest packet, in -dBov
@@ -54,7 +57,7 @@ type Sink struct {
 // New returns a Sink and opens its file. It returns ErrExists if the file must not be overwritten. If o.PCM is set,
 // the caller must call Drain.
 func New(o Options) (*Sink, error) {
-	e := &Sink{level: pcm.Silence, splicer: newSplicer()}
+	e := &Sink{rate: o.PCM, level: pcm.Silence, splicer: newSplicer()}
 	if o.Meter != nil {
 		e.meter = &meter{to: o.Meter}
 	}
@@ -103,7 +106,7 @@ type SenderClock interface {
 // ageOf returns the age of a packet's audio on arrival.
 func ageOf(r rtc.Received, sender SenderClock) (age time.Duration, ok bool) {
 	at, timestamp, ok := sender.SenderClock(r.Track)
-	return r.Arrival.Sub(at.Add(ticksToDuration(int64(int32(r.Timestamp - timestamp))))), ok
+	return r.Arrival.Sub(at.Add(rotunda.DurationOf(int32(r.Timestamp - timestamp)))), ok
 }
 
 // AddSession registers the first session, or one that will replace the current session.
@@ -125,8 +128,9 @@ func (e *Sink) Receive(s *Session, r rtc.Received) (joined bool) {
 	taken := false
 	joined = e.splicer.take(s, r, e.level < quietLevel, func(p packet) {
 		p.late = e.tally.arrived(r.Arrival, p.at, p.duration)
-		taken = e.order.push(p, e.play) || taken
-		if e.player != nil { // the player has its own jitter buffer, because the sequencer waits too long for live output
+		fresh := e.order.push(p, e.play)
+		taken = taken || fresh
+		if fresh && e.player != nil { // the player has its own jitter buffer, because the sequencer waits too long for live output
 			p.level = e.level
 			e.player.push(r.Arrival, p)
 		}
@@ -150,7 +154,7 @@ func durationOf(payload []byte) time.Duration {
 	if err != nil {
 		return rotunda.FrameDuration
 	}
-	return ticksToDuration(int64(in.Ticks()))
+	return rotunda.DurationOf(in.Ticks())
 }
 
 // LastReceived returns the later of two times: the arrival of the newest packet, and the argument since.
@@ -164,17 +168,44 @@ func (e *Sink) LastReceived(since time.Time) time.Time {
 // play decodes and records a packet. Packets arrive here in sequence order.
 func (e *Sink) play(p packet) {
 	p.level = pcm.Silence
-	if n, err := e.decoder.Decode(p.payload, e.samples[:]); err == nil {
-		p.level, p.duration = pcm.Level(e.samples[:n]), ticksToDuration(int64(n))
+	n, err := e.decoder.Decode(p.payload, e.samples[:])
+	if err == nil {
+		p.level, p.duration = pcm.Level(e.samples[:n]), rotunda.DurationOf(n)
 	}
 	e.level = p.level
 	e.tally.played(p)
 	if e.file != nil && e.err == nil {
-		if !e.begun { // place the first live packet after any audio that Rewind wrote
-			e.begun, e.shift = true, e.rewound-uint32(p.at)
-		}
-		e.err = e.file.write(uint32(p.at)+e.shift, p.payload)
+		e.err = e.write(p)
 	}
+	if err != nil || e.err != nil {
+		e.dropped += p.duration
+	}
+}
+
+// write adds a live packet to the file. The first one follows the audio that Rewind wrote. If timestamps step back, the
+// file continues at its end, because the sequence number shows that the audio is new.
+func (e *Sink) write(p packet) error {
+	ticks := rotunda.TicksIn(p.duration)
+	if !e.begun {
+		e.begun, e.shift = true, e.rewound-uint32(p.at)
+	} else if overlap := e.end - p.at; overlap >= ticks/2 {
+		e.shift += uint32(overlap)
+	}
+	e.end = p.at + ticks
+	return e.file.write(uint32(p.at)+e.shift, p.payload)
+}
+
+// Dropped returns the value of Summary.Dropped. Call it after Finish and Drain.
+func (e *Sink) Dropped() float64 {
+	d := e.dropped
+	if e.file != nil && e.file.ogg != nil {
+		d += e.file.ogg.Dropped()
+	}
+	if e.player != nil {
+		seconds := float64(e.output.unwritten.Load()) / float64(2*e.rate)
+		d += e.player.unplayed + time.Duration(seconds*float64(time.Second))
+	}
+	return milliseconds(d)
 }
 
 // Rewind writes a packet from before the listener joined. Call it before the first Receive.

@@ -55,12 +55,12 @@ const staleMin = time.Second
 // suspended. It uses the wall clock, which keeps running while a machine sleeps.
 func (s *Session) arrivalTime(arrival time.Time, at int64) time.Time {
 	now := arrival.Round(0)
-	began := now.Add(-ticksToDuration(at))
+	began := now.Add(-rotunda.DurationOf(at))
 	if s.began.IsZero() || began.Before(s.began) {
 		s.began = began
 	}
 	if began.Sub(s.began) > staleMin {
-		return s.began.Add(ticksToDuration(at))
+		return s.began.Add(rotunda.DurationOf(at))
 	}
 	return now
 }
@@ -95,16 +95,16 @@ func (u *splicer) place(now time.Time, f rotunda.Frame, gapIsLoss bool) packet {
 		u.begun, u.next.seq, u.next.at = true, uint64(f.Seq), int64(f.Timestamp)
 	case u.fresh:
 		silent := max(0, now.Sub(u.lastArrival)-p.duration).Round(rotunda.FrameDuration)
-		u.seq, u.at = u.next.seq-uint64(f.Seq), uint32(u.next.at+durationToTicks(silent))-f.Timestamp
+		u.seq, u.at = u.next.seq-uint64(f.Seq), uint32(u.next.at+rotunda.TicksIn(silent))-f.Timestamp
 	}
 	u.fresh = false
 	p.at = u.next.at + int64(int32(f.Timestamp+u.at-uint32(u.next.at)))
-	if hole := ticksToDuration(p.at - u.next.at); gapIsLoss && hole > 0 {
+	if hole := rotunda.DurationOf(p.at - u.next.at); gapIsLoss && hole > 0 {
 		u.seq += uint64(hole / p.duration)
 	}
 	p.seq = uint64(f.Seq) + u.seq
 	if p.seq >= u.next.seq {
-		u.next.seq, u.next.at, u.lastArrival = p.seq+1, p.at+durationToTicks(p.duration), now
+		u.next.seq, u.next.at, u.lastArrival = p.seq+1, p.at+rotunda.TicksIn(p.duration), now
 	}
 	return p
 }

@@ -36,6 +36,7 @@ type Summary struct {
 
 	Seconds      float64 `json:"seconds"`       // from asking for the session to the end of listening
 	AudioSeconds float64 `json:"audio_seconds"` // length of the audio that arrived
+	Dropped      float64 `json:"dropped_ms"`    // audio that arrived but could not be decoded, played or written
 }
 
 // Ages are percentiles, in milliseconds, of how old the audio was when it came. An age runs from the instant of the sound by the
@@ -103,7 +104,7 @@ func (t *tally) arrived(now time.Time, at int64, d time.Duration) (silent time.D
 	if t.started.IsZero() {
 		t.started, t.first, t.newest = now, at, at
 	}
-	transit := now.Sub(t.started) - ticksToDuration(at-t.first)
+	transit := now.Sub(t.started) - rotunda.DurationOf(at-t.first)
 	overtaken := at <= t.newest
 	t.newest = max(t.newest, at)
 	late := transit - t.earliest - playoutDelay
@@ -154,7 +155,7 @@ func (t *tally) played(p packet) {
 	t.audio += p.duration
 	if t.begun {
 		hole := p.seq - t.last.seq - 1
-		skipped := ticksToDuration(p.at-t.last.at) - t.last.duration
+		skipped := rotunda.DurationOf(p.at-t.last.at) - t.last.duration
 		t.missing += max(hole, t.packetsOfOutage(skipped))
 		switch {
 		case hole > 0: // silence (DTX) inside a hole looks like loss: count no more than the packets that are missing
@@ -192,12 +193,6 @@ func (t *tally) summary(join time.Duration) Summary {
 	return s
 }
 
-func ticksToDuration(ticks int64) time.Duration {
-	return time.Duration(ticks) * time.Second / rotunda.ClockRate
-}
-
-func durationToTicks(d time.Duration) int64 { return int64(d * rotunda.ClockRate / time.Second) }
-
 func milliseconds(d time.Duration) float64 { return math.Round(d.Seconds()*1e4) / 10 }
 
 // histogramStep is the resolution of ages.
@@ -206,7 +201,7 @@ const histogramStep = 100 * time.Microsecond
 // histogram returns percentiles of any number of ages from a fixed amount of memory.
 type histogram struct {
 	count uint64
-	bins  [ageMax/histogramStep + 1]uint32
+	bins  [ageMax/histogramStep + 1]uint64
 }
 
 // add counts an age. Clocks that differ can make it negative; then it counts as 0.
@@ -223,7 +218,7 @@ func (h *histogram) percentile(p uint64) *float64 {
 	rank := max(1, (h.count*p+99)/100)
 	seen := uint64(0)
 	for i, n := range h.bins {
-		if seen += uint64(n); seen >= rank {
+		if seen += n; seen >= rank {
 			ms := milliseconds(time.Duration(i) * histogramStep)
 			return &ms
 		}

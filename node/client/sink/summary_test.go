@@ -199,12 +199,12 @@ func TestSummaryJSON(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = `{"expected":22,"missing":2,"late":0,"longest_gap_ms":40,"age_ms":{"p50":12.3,"p95":12.3,"p99":12.3},"join_ms":73.4,"node":"us-east-1","sessions":2,"seconds":0,"audio_seconds":0.4}`
+	const want = `{"expected":22,"missing":2,"late":0,"longest_gap_ms":40,"age_ms":{"p50":12.3,"p95":12.3,"p99":12.3},"join_ms":73.4,"node":"us-east-1","sessions":2,"seconds":0,"audio_seconds":0.4,"dropped_ms":0}`
 	if string(got) != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 	got, _ = json.Marshal((&tally{}).summary(0))
-	const nothing = `{"expected":0,"missing":0,"late":0,"longest_gap_ms":0,"age_ms":{"p50":null,"p95":null,"p99":null},"join_ms":null,"node":"","sessions":0,"seconds":0,"audio_seconds":0}`
+	const nothing = `{"expected":0,"missing":0,"late":0,"longest_gap_ms":0,"age_ms":{"p50":null,"p95":null,"p99":null},"join_ms":null,"node":"","sessions":0,"seconds":0,"audio_seconds":0,"dropped_ms":0}`
 	if string(got) != nothing {
 		t.Errorf("\n got %s\nwant %s", got, nothing)
 	}
