@@ -19,8 +19,9 @@ const (
 	hopsMin        = 2   // finds a symbol that the mixer has shortened by half
 	purityMin      = 3   // power of a tone relative to the next strongest
 	amplitudeMin   = symbolAmplitude / 8
-	matchMin       = 7 // consecutive tones that identify a position without context
-	searchDistance = 4 // how far from its predecessor's number a tone outside such a match is looked for
+	blurredMin     = symbolAmplitude / 3 // amplitude of a tone that is not pure, as in a crossfade; it needs one more hop
+	matchMin       = 7                   // consecutive tones that identify a position without context
+	searchDistance = 4                   // how far from its predecessor's number a tone outside such a match is looked for
 )
 
 // Symbol is a tone that was found in an output.
@@ -90,15 +91,20 @@ func (v Voice) detect(samples []float32) (symbols []Symbol) {
 		x[i+windowSamples/2] = (samples[decimation*i] + samples[decimation*i+1] + samples[decimation*i+2]) / decimation
 	}
 	filters := v.newFilterBank()
-	current, hops := -1, 0
+	current, hops, pureHops, found := -1, 0, 0, false
 	for i := 0; i+windowSamples <= len(x); i += hopSamples {
-		if tone := filters.strongest(x[i:]); tone != current {
-			current, hops = tone, 0
+		tone, pure := filters.strongest(x[i:])
+		if tone != current {
+			current, hops, pureHops, found = tone, 0, 0, false
 		}
-		if hops++; hops != hopsMin || current < 0 {
+		if hops++; pure {
+			pureHops++
+		}
+		if found || current < 0 || pureHops < hopsMin && hops <= hopsMin {
 			continue
 		}
-		s := Symbol{Number: -1, At: rotunda.DurationOf(decimation * (i - (hopsMin-1)*hopSamples)), tone: byte(current)}
+		found = true
+		s := Symbol{Number: -1, At: rotunda.DurationOf(decimation * (i - (hops-1)*hopSamples)), tone: byte(current)}
 		if n := len(symbols); n == 0 || symbols[n-1].tone != s.tone || s.At-symbols[n-1].At > 3*rotunda.FrameDuration {
 			symbols = append(symbols, s)
 		}
@@ -123,8 +129,8 @@ func (v Voice) newFilterBank() *filterBank {
 	return f
 }
 
-// strongest returns the strongest tone at the start of x, or -1 if none reaches amplitudeMin and purityMin.
-func (f *filterBank) strongest(x []float32) int {
+// strongest returns the strongest tone at the start of x, or -1 if it is too weak, and whether it reaches purityMin.
+func (f *filterBank) strongest(x []float32) (best int, pure bool) {
 	var windowed [windowSamples]float64
 	var sum float64
 	for i, w := range &f.window {
@@ -132,7 +138,7 @@ func (f *filterBank) strongest(x []float32) int {
 		sum += math.Abs(windowed[i])
 	}
 	if sum < amplitudeMin {
-		return -1
+		return -1, false
 	}
 	var a, b [toneCount]float64
 	for i := 0; i < windowSamples; i += 4 { // unrolled, because tests spend much of their time here
@@ -151,10 +157,11 @@ func (f *filterBank) strongest(x []float32) int {
 			best, most = tone, power
 		}
 	}
-	if most < max(amplitudeMin*amplitudeMin, purityMin*second) {
-		return -1
+	pure = most >= purityMin*second
+	if most < amplitudeMin*amplitudeMin || !pure && most < blurredMin*blurredMin {
+		return -1, false
 	}
-	return best
+	return best, pure
 }
 
 // Report compares an output with what was spoken.
