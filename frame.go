@@ -15,6 +15,8 @@ const (
 	PayloadMax = 1000
 	// SourcesMax is how many active speakers a program frame can name: the length of an RTP CSRC list (RFC 3550 §5.1).
 	SourcesMax = 15
+	// LevelUnknown is the level that earlier releases gave to the frames of a sender that reports none. Their recordings contain it.
+	LevelUnknown = 30
 	// HopsMax is how many links a frame may cross before it is dropped as lost in a loop.
 	HopsMax = 8
 )
@@ -26,11 +28,24 @@ const (
 type Frame struct {
 	Seq       Seq    // counts the frames of this stream epoch that were sent; silence (DTX) has no numbers
 	Timestamp uint32 // sampling instant, 48 kHz ticks, wraps (RFC 3550 §5.1)
-	Origin    int64  // when the frame entered the mesh, microseconds since 1970: on the room's timeline for a microphone, else by the origin's clock
+	Origin    int64  // microseconds since 1970: for a microphone, when it was spoken, on the room's timeline; else when the origin sent it
 	Level     uint8  // audio level, 0 (loudest) to 127 (silence), in -dBov (RFC 6464 §3)
 	Hops      uint8  // links crossed so far
 	Sources   Sources
 	Payload   []byte
+}
+
+// MarkTooLate marks a microphone's frame that arrived too late to be played live, and is only recorded. The mark is the source 0,
+// which no speaker has, so nodes of earlier releases forward it.
+func (f *Frame) MarkTooLate() { f.Sources = SourcesOf(0) }
+
+// TooLate reports whether a microphone's frame has the mark of MarkTooLate.
+func (f *Frame) TooLate() bool { return f.Sources.n == 1 && f.Sources.ids[0] == 0 }
+
+// IsKeepalive reports whether a program's frame only shows that its home is alive. Such a frame is empty, and has the timestamp
+// of the previous frame, so it takes no time.
+func (f *Frame) IsKeepalive(previous uint32) bool {
+	return len(f.Payload) == 1 && f.Timestamp == previous
 }
 
 // A FrameWriter receives the frames of one stream. A frame is valid during the call, and must not be changed unless the caller

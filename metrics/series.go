@@ -111,6 +111,7 @@ type Set struct {
 	EgressTranscoders *Gauge
 	EgressRTT         *Histogram
 	EgressJitter      *Histogram
+	MixLate           *Counter
 	MixedFrames       *Counter
 	DrainRemaining    *Gauge
 	HTTPResponses     *CounterVec // code
@@ -230,6 +231,7 @@ func (s *Set) ofCertificates(f factory) {
 func (s *Set) ofUplinks(f factory) {
 	s.IngestMissed = f.counter("rotunda_ingest_missed_total", "RTP packets from speakers that were missing when a later one arrived, including those repaired afterwards.")
 	s.IngestRepaired = f.counters("rotunda_ingest_repaired_total", "Missing RTP packets from speakers that were recovered from redundant audio (red) or by retransmission (nack).", "method", ingestRepairs)
+	s.MixLate = f.counter("rotunda_mix_late_frames_total", "Frames of speakers that reached this home too late to be played live. Recordings contain them.")
 	s.IngestPoor = f.gauge("rotunda_ingest_poor_connections", "Microphone sessions on this node whose connection is poor.", nil)
 }
 

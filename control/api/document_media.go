@@ -56,7 +56,7 @@ func (a *API) documentMedia() {
 		}, listens, http.StatusBadRequest, http.StatusPreconditionFailed, http.StatusPreconditionRequired, http.StatusUnsupportedMediaType)
 		a.documentSession(huma.Operation{
 			OperationID: "stop" + kind.id, Method: http.MethodDelete, Path: endpoint + "/{session}", Summary: "End a " + kind.name + " session", Parameters: session(),
-			Description: "If the node had already ended the session, the Rotunda-Ended header gives the reason: replaced, removed, expired or over.",
+			Description: "If the node had already ended the session, the Rotunda-Ended header gives the reason: replaced, removed, expired, over or unusable.",
 			Responses:   map[string]*huma.Response{"200": {Description: "The session has ended."}},
 		}, listens)
 	}

@@ -25,6 +25,12 @@ const (
 	jitterWeight = 16
 	// blocksMax is the number of redundant blocks that are read from a packet. Browsers send one.
 	blocksMax = 8
+	// lostMax is where the count of lost packets in a report saturates (RFC 3550 §A.3).
+	lostMax = 1<<23 - 1
+	// retiredMax is how often a session may change its SSRC.
+	retiredMax = 1024
+	// resumeAfter is how long the current SSRC must have been silent before an earlier one is accepted again.
+	resumeAfter = 200 * time.Millisecond
 )
 
 // microphone is the part of a session that receives a speaker's audio. Session.mu guards it. The fields that every packet
@@ -35,17 +41,20 @@ type microphone struct {
 	poor  atomic.Bool // the latest result of quality; read without Session.mu
 	ssrc  uint32      // of the stream, after its first packet
 
-	transit       uint32 // of the newest packet, in ticks from an arbitrary start
-	jitter        uint32 // ticks, times jitterWeight
-	first, newest uint64 // indices (package srtp)
-	received      uint64
+	transit        uint32 // of the newest packet, in ticks from an arbitrary start
+	jitter         uint32 // ticks, times jitterWeight
+	first, newest  uint64 // indices (package srtp)
+	received       uint64
+	expectedBefore uint64    // packets of earlier SSRCs
+	arrived        time.Time // of the newest packet
 
 	audio   srtp.Stream
 	quality ingest.Quality
 	repair  ingest.Repairer
 
-	timer *time.Timer // calls repair.Tick; nil until a packet is lost
-	early [][]byte    // packets that arrived before the keys: the client finishes the handshake a moment sooner
+	timer   *time.Timer          // calls repair.Tick; nil until a packet is lost
+	retired map[uint32]srtp.Sent // the replay windows of earlier SSRCs
+	early   [][]byte             // packets that arrived before the keys: the client finishes the handshake a moment sooner
 
 	told           time.Time // when the last receiver report was sent
 	expectedThen   uint64    // at that time
@@ -55,7 +64,7 @@ type microphone struct {
 }
 
 // Publish answers the offer of a client that sends exactly one track of audio. sink receives each packet once, including
-// recovered ones (see ingest.Repairer), one at a time. It must not block.
+// recovered ones (see ingest.Repairer), one at a time. It must not block. A packet without a payload stands for one that is unusable.
 // sink may be called before Publish returns and is not called after Done.
 //
 // ctx bounds the negotiation, not the session. An error wraps ErrOffer if the offer is at fault; after ErrBusy or ErrClosed no
@@ -97,16 +106,30 @@ func (n *Session) hear(now time.Time, b []byte) {
 	defer n.closeOnPanic()
 	packet, ok := rtp.Parse(b)
 	red := m.types.red != 0 && packet.PayloadType == m.types.red
-	if !ok || packet.PayloadType != m.types.opus && !red || m.received > 0 && packet.SSRC != m.ssrc { // one track has one stream: any other is not the microphone
+	if !ok {
 		n.server.metrics.IngestDropped.With(string(ingest.Malformed)).Inc()
 		return
 	}
-	payload, index, ok := m.audio.RTP(b, packet.Len)
+	if packet.PayloadType != m.types.opus && !red || len(b) > datagramMax {
+		if m.received == 0 || packet.SSRC == m.ssrc && len(b) > datagramMax {
+			m.repair.Out.WritePacket(ingest.Packet{Arrival: now}) // the sink ends a session that sends little else
+		} else {
+			n.server.metrics.IngestDropped.With(string(ingest.Malformed)).Inc()
+		}
+		return
+	}
+	var payload []byte
+	var index uint64
+	if m.received == 0 || packet.SSRC == m.ssrc {
+		payload, index, ok = m.audio.RTP(b, packet.Len)
+	} else {
+		payload, index, ok = m.switchSource(now, packet.SSRC, b, packet.Len)
+	}
 	if !ok {
 		return
 	}
 	n.heard.Store(now.UnixNano())
-	m.ssrc = packet.SSRC
+	m.ssrc, m.arrived = packet.SSRC, now
 	m.count(now, index, packet.Timestamp)
 	var blocks [blocksMax]rtp.Block
 	var earlier []rtp.Block
@@ -117,7 +140,7 @@ func (n *Session) hear(now time.Time, b []byte) {
 		n.server.metrics.IngestDropped.With(string(ingest.Malformed)).Inc()
 		return
 	}
-	p := ingest.Packet{Sequence: packet.Sequence, Timestamp: packet.Timestamp, Payload: payload, Arrival: now}
+	p := ingest.Packet{SSRC: packet.SSRC, Sequence: packet.Sequence, Timestamp: packet.Timestamp, Payload: payload, Arrival: now}
 	if m.types.level != 0 {
 		level, ok := packet.Level(m.types.level)
 		p.HasLevel, p.Voice, p.Level = ok, level&0x80 != 0, level&0x7f
@@ -129,9 +152,33 @@ func (n *Session) hear(now time.Time, b []byte) {
 	}
 	n.tickRepair(now)
 	jitter := rotunda.DurationOf(m.jitter / jitterWeight)
-	if poor := m.quality.Update(now, m.newest-m.first+1, m.repair.Missed(), jitter); poor != m.poor.Load() {
+	if poor := m.quality.Update(now, m.expectedBefore+m.newest-m.first+1, m.repair.Missed(), jitter); poor != m.poor.Load() {
 		m.poor.Store(poor)
 	}
+}
+
+// switchSource decrypts a packet with another SSRC, as an encoder sends after a restart. If the packet is authentic, its stream
+// replaces the current one.
+func (m *microphone) switchSource(now time.Time, ssrc uint32, b []byte, head int) (payload []byte, index uint64, ok bool) {
+	window, known := m.retired[ssrc]
+	if known && now.Sub(m.arrived) < resumeAfter {
+		return nil, 0, false
+	}
+	current := m.audio.Swap(window)
+	if payload, index, ok = m.audio.RTP(b, head); !ok || !known && len(m.retired) == retiredMax {
+		if m.audio.Swap(current); ok {
+			m.repair.Out.WritePacket(ingest.Packet{Arrival: now})
+		}
+		return nil, 0, false
+	}
+	if m.retired == nil {
+		m.retired = map[uint32]srtp.Sent{}
+	}
+	delete(m.retired, ssrc)
+	m.retired[m.ssrc] = current
+	m.expectedBefore += m.newest - m.first + 1
+	m.received, m.receivedThen, m.expectedThen = 0, 0, 0
+	return payload, index, true
 }
 
 // closeOnPanic is deferred so that a packet that causes a panic ends only its own session.
@@ -195,12 +242,12 @@ func (m *microphone) tell(dst []byte, now time.Time, ssrc uint32) []byte {
 	}
 	m.told = now
 	expected := m.newest - m.first + 1
-	r := rtp.Report{SSRC: m.ssrc, LostInAll: uint32(expected - m.received), HighestIndex: uint32(m.newest), Jitter: m.jitter / jitterWeight, LastReport: m.report}
+	r := rtp.Report{SSRC: m.ssrc, LostInAll: uint32(min(expected-m.received, lostMax)), HighestIndex: uint32(m.newest), Jitter: m.jitter / jitterWeight, LastReport: m.report}
 	if came, due := m.received-m.receivedThen, expected-m.expectedThen; due > came {
 		r.Lost = uint8(min(255, (due-came)*256/due))
 	}
 	if m.report != 0 {
-		r.SinceReport = uint32(now.Sub(m.reportReceived) * 65536 / time.Second)
+		r.SinceReport = ntpShort(now) - ntpShort(m.reportReceived)
 	}
 	m.expectedThen, m.receivedThen = expected, m.received
 	return rtp.AppendReport(dst, ssrc, r)

@@ -3,6 +3,7 @@ package media
 import (
 	"encoding/binary"
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -14,11 +15,12 @@ import (
 
 // testPublisher is a speaker on a still server, and the other end's keys.
 type testPublisher struct {
-	t   testing.TB
-	n   *Session
-	at  netip.AddrPort
-	own *srtp.Sender
-	hum srtp.Sent
+	t    testing.TB
+	n    *Session
+	at   netip.AddrPort
+	own  *srtp.Sender
+	hum  srtp.Sent
+	ssrc uint32
 }
 
 func speak(t testing.TB, s *Server, sink func(ingest.Packet)) *testPublisher {
@@ -28,7 +30,7 @@ func speak(t testing.TB, s *Server, sink func(ingest.Packet)) *testPublisher {
 		t.Fatal(err)
 	}
 	key, salt := make([]byte, srtp.KeyLen), make([]byte, srtp.GCM.SaltLen())
-	m := &testPublisher{t: t, n: n, at: netip.MustParseAddrPort("198.51.100.8:8")}
+	m := &testPublisher{t: t, n: n, ssrc: 77, at: netip.MustParseAddrPort("198.51.100.8:8")}
 	var errs [4]error
 	m.own, errs[0] = srtp.NewSender(srtp.GCM, key, salt)
 	sender, err := srtp.NewSender(srtp.GCM, key, salt)
@@ -54,7 +56,7 @@ var chromiumMicrophone = offerHead + credentialsOffered + audio("a=sendonly", "a
 // packet is a packet of theirs, sealed.
 func (m *testPublisher) packet(dst []byte, sequence uint16, timestamp uint32, payload []byte) []byte {
 	var sources rotunda.Sources
-	h := rtp.Header{PayloadType: 111, Sequence: sequence, Timestamp: timestamp, SSRC: 77, Sources: &sources, LevelID: 1, Level: 33}
+	h := rtp.Header{PayloadType: 111, Sequence: sequence, Timestamp: timestamp, SSRC: m.ssrc, Sources: &sources, LevelID: 1, Level: 33}
 	var head [rtp.HeaderMax]byte
 	b, err := m.own.RTP(dst, head[:h.Put(head[:])], payload, &m.hum)
 	if err != nil {
@@ -103,6 +105,32 @@ func TestSpeakerIsTold(t *testing.T) {
 	}
 	if r, ok := read(m.n.mic.tell(nil, now.Add(toldEvery), 5)); !ok || r.Lost != 0 || r.LostInAll != 10 {
 		t.Errorf("nothing was lost since: %+v, %v", r, ok)
+	}
+}
+
+// A restarted encoder is accepted at once. Neither a forged packet nor a replayed one takes its place.
+func TestSpeakerChangesSSRC(t *testing.T) {
+	s, _ := still(t, nil, 1)
+	var got []uint16
+	m := speak(t, s, func(p ingest.Packet) { got = append(got, p.Sequence) })
+	now := time.Now()
+	seal := func(sequence uint16) []byte { return m.packet(make([]byte, 200), sequence, 0, []byte("opus")) }
+	send := func(b []byte) {
+		now = now.Add(time.Second)
+		s.received(now, slices.Clone(b), origin{at: m.at})
+	}
+	first, second := seal(30000), seal(30001)
+	send(first)
+	m.ssrc, m.hum = 78, srtp.Sent{}
+	send(seal(5))
+	forged := seal(6)
+	forged[11]++
+	send(forged)
+	send(first)
+	send(seal(7))
+	send(second)
+	if want := []uint16{30000, 5, 7, 30001}; !slices.Equal(got, want) {
+		t.Errorf("got packets %v, want %v", got, want)
 	}
 }
 

@@ -218,7 +218,7 @@ func (s *Server) read() error {
 
 // received handles one datagram, demultiplexed as in RFC 7983 §7. The caller may reuse b afterwards.
 func (s *Server) received(now time.Time, b []byte, from origin) {
-	if len(b) < 12 || len(b) > datagramMax {
+	if len(b) < 12 || len(b) > datagramMax && b[0] < 128 { // a speaker's session must notice RTP packets that are too long
 		return
 	}
 	first := b[0]

@@ -241,9 +241,12 @@ func (h *home) remove(p desired.Pull) {
 
 // tick runs the mixer ticks that are due and returns the time of the next one. The caller holds h.mixMu.
 func (h *home) tick() (next time.Time) {
-	for _, m := range h.mixers {
+	for language, m := range h.mixers {
 		for h.now = time.Now(); !m.Next().After(h.now); h.now = time.Now() {
 			m.Tick(h.now)
+		}
+		if late := m.TakeLate(); late > 0 && language == "" {
+			h.metrics.MixLate.Add(float64(late))
 		}
 		due := m.Next()
 		if !m.Mixes() {

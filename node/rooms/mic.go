@@ -34,23 +34,23 @@ type micSession interface {
 // mic is one microphone session. It publishes the session's packets as frames while its gate is open, which it is while
 // the room's log allows the user to be heard.
 type mic struct {
-	// Every packet reads the fields from here to frame, so they share cache lines.
+	// Every packet reads the fields from here to gate, so they share cache lines.
 	metrics  *metrics.Set
 	timeline *timeline // converts arrival times; nil leaves them unchanged. It is set before the first packet
 
-	mu        sync.Mutex           // guards the fields up to goLive; taken for each packet
+	mu        sync.Mutex           // guards the fields up to liveAt; taken for each packet
 	pub       *cascade.Publication // nil until the log knows the session
 	backstage *cascade.Publication // the previous stream, for a few seconds after the room has gone live
-	timestamp uint32               // the RTP timestamp of the most recent packet, even if it was dropped
-	arrival   time.Time            // when that packet arrived
+	now       time.Time            // when the gate was last called
 	last      time.Time            // when a packet was last forwarded
 	gate      ingest.Gate
-	frame     rotunda.Frame // the current frame, kept here to avoid an allocation
+	timer     *time.Timer // calls gate.Tick; nil until a packet has to wait
+	refused   bool        // the session is being closed, because its audio is unusable
 	session   micSession
 	lease     *access.Lease    // of a WHIP session; nil for an audio socket
 	epoch     rotunda.Epoch    // 0 until the log assigns one
 	stream    rotunda.StreamID // the stream of pub
-	goLive    goLive           // valid while backstage is set
+	liveAt    time.Time        // earlier audio belongs to backstage; zero if the session was never backstage
 
 	user   rotunda.UserID
 	actor  room.Actor  // set by runMic
@@ -61,8 +61,10 @@ type mic struct {
 	backoff    wait.Backoff
 }
 
-func newMic(user rotunda.UserID, m *metrics.Set) *mic {
-	return &mic{user: user, metrics: m, gate: *ingest.New(ingest.Config{Reduce: new(opus.Reducer).Reduce})}
+func newMic(user rotunda.UserID, set *metrics.Set) *mic {
+	m := &mic{user: user, metrics: set}
+	m.gate = *ingest.New(m, new(opus.Reframer))
+	return m
 }
 
 func (m *mic) desired() desired.Mic { return desired.Mic{User: m.user, Epoch: m.epoch} }
@@ -75,28 +77,72 @@ func (m *mic) WritePacket(p ingest.Packet) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !p.Delayed {
-		m.arrival, m.timestamp = p.Arrival, p.Timestamp
+	m.now = p.Arrival
+	if m.gate.Push(p); m.gate.Unusable() != ingest.None {
+		m.refuse()
 	}
-	var drop ingest.Drop
-	m.frame, drop = m.gate.Packet(p)
-	if drop != ingest.None || m.pub == nil {
-		m.metrics.IngestDropped.With(string(drop)).Inc()
-		return
+	m.scheduleTick()
+}
+
+// scheduleTick sets the timer if packets wait in the gate. The caller holds m.mu.
+func (m *mic) scheduleTick() {
+	switch due := m.gate.NextTimeout(); {
+	case due.IsZero():
+	case m.timer == nil:
+		m.timer = time.AfterFunc(due.Sub(m.now), m.tick)
+	default:
+		m.timer.Reset(due.Sub(m.now))
 	}
+}
+
+func (m *mic) tick() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	defer func() {
+		if recover() != nil { // as on the socket reader, a packet that causes a panic ends only its own session
+			m.refuse()
+		}
+	}()
+	m.now = time.Now()
+	m.gate.Tick(m.now)
+	m.scheduleTick()
+}
+
+// Frame implements ingest.Sink. The gate is open only while m.pub is set. The caller holds m.mu.
+func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
+	origin := spoken
 	if m.timeline != nil {
-		m.frame.Origin = rotunda.Micros(m.timeline.at(p.Arrival))
+		origin = m.timeline.at(m.now).Add(spoken.Sub(m.now))
 	}
-	if m.backstage != nil && m.goLive.over(p.Arrival) {
+	f.Origin, m.last = rotunda.Micros(origin), m.now
+	switch {
+	case m.liveAt.IsZero() || !spoken.Before(m.liveAt) && !m.now.Before(m.liveAt):
+		m.pub.Write(f)
+	case m.backstage != nil:
+		m.backstage.Write(f)
+	}
+	if m.backstage != nil && m.now.Sub(m.liveAt) >= backstageLinger {
 		m.backstage.Close()
 		m.backstage = nil
 	}
-	if m.backstage != nil && m.goLive.backstage(p) {
-		m.backstage.Write(&m.frame)
-	} else {
-		m.pub.Write(&m.frame)
+}
+
+// Dropped implements ingest.Sink. The caller holds m.mu.
+func (m *mic) Dropped(why ingest.Drop) { m.metrics.IngestDropped.With(string(why)).Inc() }
+
+// refuse closes the session because of its audio. The caller holds m.mu, and possibly the session's lock.
+func (m *mic) refuse() {
+	if !m.refused && m.pub != nil && m.session != nil {
+		m.refused = true
+		go closeWithReason(m.session, whip.Unusable)
 	}
-	m.last = p.Arrival
+}
+
+// unusable returns why the session's audio could not be carried, or ingest.None.
+func (m *mic) unusable() ingest.Drop {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.gate.Unusable()
 }
 
 // lastForwarded returns when a packet last passed the gate, or the zero time if no packet has.
@@ -116,10 +162,11 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 			return err
 		}
 		m.stream = g.Stream
-		m.gate.SetOpen(g.Open)
 	}
-	if g.Open != m.gate.Open() {
-		m.gate.SetOpen(g.Open)
+	if g.Open {
+		m.gate.Open(time.Now())
+	} else {
+		m.gate.Shut(ingest.Muted)
 	}
 	if g.Stream != m.stream {
 		live, err := publish(g.Stream)
@@ -129,7 +176,7 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 		if g.Stream.Epoch == m.stream.Epoch {
 			m.pub.Close()
 		} else {
-			m.backstage, m.goLive = m.pub, newGoLive(time.Now(), m.arrival, m.timestamp)
+			m.backstage, m.liveAt = m.pub, time.Now().Add(goLiveDelay)
 		}
 		m.pub, m.stream = live, g.Stream
 	}
@@ -140,7 +187,7 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 func (m *mic) status() (published, open bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.pub != nil, m.pub != nil && m.gate.Open()
+	return m.pub != nil, m.pub != nil && m.gate.IsOpen()
 }
 
 // publication returns what the session publishes, or nil.

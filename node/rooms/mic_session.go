@@ -16,6 +16,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 	"rotunda/node/media"
+	"rotunda/node/media/ingest"
 	"rotunda/node/media/whip"
 )
 
@@ -94,6 +95,9 @@ func (rs *Rooms) runMic(r *server, m *mic, actor room.Actor, cmd room.Publish, u
 			rs.unpublish(ctx, r.id, m)
 		}
 		rs.release(r)
+		if why := m.unusable(); why != ingest.None {
+			rs.cfg.Logger.Warn("closed a microphone session whose audio is unusable", "room", r.id, "user", m.user, "session", s.ID(), "why", why.Advice())
+		}
 		rs.cfg.Logger.Info("media session ended", "kind", whip.Publish, "room", r.id, "user", m.user, "session", s.ID())
 	}
 	rs.cfg.Tasks.Start(func(ctx context.Context) {

@@ -39,7 +39,7 @@ type speakerSink interface {
 	remove(desired.Pull)
 	// frame receives the frames of speakers who are not muted, one at a time for each speaker.
 	frame(now time.Time, p *desired.Pull, f *rotunda.Frame)
-	// recordFrame receives every frame as it was sent, even of muted speakers.
+	// recordFrame receives every frame as it was sent, even of muted speakers, and those that are too late to be played.
 	recordFrame(now time.Time, p *pulled, f *rotunda.Frame)
 }
 
@@ -187,8 +187,9 @@ func (ps *pulls) pull(w desired.Pull) *pulled {
 	sink, voice, epoch := ps.sink, p.voice, w.Stream.Epoch // the closure stays within a cache line
 	sub, err := ps.mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) {
 		now := time.Now()
-		sink.recordFrame(now, p, f)
-		voice.take(now, epoch, f)
+		if sink.recordFrame(now, p, f); !f.TooLate() {
+			voice.take(now, epoch, f)
+		}
 	}, ps.options...)
 	if err != nil {
 		ps.logger.Error("cannot subscribe to a speaker's stream", "stream", w.Stream.String(), "origin", w.Origin, "error", err)

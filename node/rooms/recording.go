@@ -18,7 +18,8 @@ const RecordAfter = 2 * time.Second
 // with the room's lock held, so they must not block.
 type Recorder interface {
 	// Record starts or updates the recording of a room. It returns the function that receives the frames from now on.
-	Record(s *room.State) FrameSink
+	// now is the time on the room's timeline.
+	Record(now time.Time, s *room.State) FrameSink
 	// Observe follows each call of Record, once new frames no longer go to the previous FrameSink.
 	Observe(s *room.State)
 	// Stop ends the recording of a room, if there is one.
@@ -50,7 +51,7 @@ func (r *server) record() {
 		recorder.Stop(r.id)
 		return
 	}
-	r.home.record(&recordingTarget{recorder.Record(s), s.Recording.Since.Add(RecordAfter)})
+	r.home.record(&recordingTarget{recorder.Record(r.timeline.at(time.Now()), s), s.Recording.Since.Add(RecordAfter)})
 	recorder.Observe(s)
 }
 
@@ -78,6 +79,9 @@ func (h *home) record(t *recordingTarget) {
 // against the frame's origin timestamp makes the home and the standby record the same frames. The check against this node's
 // timeline prevents a wrong timestamp from starting the recording before it was announced.
 func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
+	if f.TooLate() && h.writes() {
+		h.metrics.MixLate.Inc()
+	}
 	t := h.recordTarget.Load()
 	if t == nil {
 		return

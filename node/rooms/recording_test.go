@@ -17,7 +17,7 @@ type fakeRecorder struct {
 	recording       atomic.Bool
 }
 
-func (f *fakeRecorder) Record(s *room.State) FrameSink {
+func (f *fakeRecorder) Record(_ time.Time, s *room.State) FrameSink {
 	f.recording.Store(true)
 	start := s.Recording.Since.Add(RecordAfter)
 	return func(_ time.Time, _ *desired.Pull, frame *rotunda.Frame, storable bool) {

@@ -26,11 +26,12 @@ const (
 	// burstGap: packets that come closer together than this, each less late than the one before, were held up by one and the
 	// same event, and the first of them stands for all. Else a single stall would raise the target for seconds.
 	burstGap   = 10 * time.Millisecond
-	lossWeight = .01             // of one packet in the measured loss: a memory of 2 s
-	lossRunMax = 3               // of packets missing in a row that count: error correction helps against single losses
-	lossHigh   = .015            // loss from which waiting for in-band error correction pays
-	lossLow    = .005            // loss below which it no longer does
-	strangeMin = 2 * time.Second // a transit this far from the last ones belongs to another clock
+	lossWeight = .01              // of one packet in the measured loss: a memory of 2 s
+	lossRunMax = 3                // of packets missing in a row that count: error correction helps against single losses
+	lossHigh   = .015             // loss from which waiting for in-band error correction pays
+	lossLow    = .005             // loss below which it no longer does
+	peakFall   = time.Millisecond // for each packet; slower than the mixer can shorten speech
+	strangeMin = 2 * time.Second  // a transit this far from the last ones belongs to another clock
 )
 
 // estimate learns when a speaker's packets arrive: the quickest transit of the last seconds, and how much longer the
@@ -51,6 +52,7 @@ type estimate struct {
 	loss    float64       // share of packets that are missing when the one after them comes
 	lossy   bool          // wait for in-band error correction
 	target  time.Duration
+	peak    time.Duration    // the highest recent target
 	top     int              // the buckets above this one are empty
 	share   [buckets]float64 // of packets by how much their transit exceeded the quickest
 }
@@ -153,6 +155,7 @@ func (e *estimate) learn(excess time.Duration) {
 	if e.lossy { // a copy of what was lost comes with the packet after it: wait for that one
 		e.target = min(e.target+rotunda.FrameDuration, TargetMax)
 	}
+	e.peak = max(e.target, e.peak-peakFall)
 }
 
 // due is when the audio of timestamp ts is to be played.

@@ -78,17 +78,19 @@ type Stats struct {
 	Played, Repaired, Concealed uint64 // items by kind
 	Late, Duplicate             uint64 // frames dropped on arrival
 	Discarded                   uint64 // frames dropped because their audio had become too old, or the buffer full
+	Missed                      uint64 // frames from PushSpeech that were late or discarded
 	Restarts                    uint64 // changes of the sender's count or clock
 }
 
 type slot struct {
-	full  bool
-	seq   rotunda.Seq
-	ts    uint32
-	ticks int
-	level uint8
-	empty bool // a DTX packet
-	data  []byte
+	full   bool
+	seq    rotunda.Seq
+	ts     uint32
+	ticks  int
+	level  uint8
+	empty  bool // a DTX packet
+	speech bool // added with PushSpeech
+	data   []byte
 }
 
 // Buffer is the jitter buffer of one speaker. Make it with New.
@@ -120,7 +122,10 @@ func New() *Buffer {
 // Reset forgets everything but the statistics.
 func (b *Buffer) Reset() {
 	for i := range b.slots {
-		b.slots[i].full = false
+		if s := &b.slots[i]; s.full {
+			s.full = false
+			b.countMissed(s)
+		}
 	}
 	b.est.reset()
 	b.started, b.playing, b.quiet, b.correcting = false, false, false, false
@@ -164,7 +169,7 @@ func (b *Buffer) Push(now time.Time, f *rotunda.Frame) Drop {
 		b.discardBefore(f.Seq - Slots + 1)
 	}
 	s.full, s.seq, s.ts, s.level = true, f.Seq, f.Timestamp, f.Level
-	s.ticks, s.empty = info.Ticks(), info.Empty
+	s.ticks, s.empty, s.speech = info.Ticks(), info.Empty, false
 	s.data = append(s.data[:0], f.Payload...)
 	b.held++
 	if f.Seq > b.newest {
@@ -174,6 +179,22 @@ func (b *Buffer) Push(now time.Time, f *rotunda.Frame) Drop {
 		b.est.overtaken()
 	}
 	return None
+}
+
+// PushSpeech is like Push, and counts the frame in Stats.Missed if it is never played.
+func (b *Buffer) PushSpeech(now time.Time, f *rotunda.Frame) {
+	switch b.Push(now, f) {
+	case None:
+		b.slots[f.Seq%Slots].speech = true
+	case Late:
+		b.stats.Missed++
+	}
+}
+
+func (b *Buffer) countMissed(s *slot) {
+	if s.speech {
+		b.stats.Missed++
+	}
 }
 
 // Take takes out the oldest frame, whatever its time; ok is false where there is none. It says nothing of the time.
@@ -231,6 +252,7 @@ func (b *Buffer) discardBefore(seq rotunda.Seq) {
 			s.full = false
 			b.held--
 			b.stats.Discarded++
+			b.countMissed(s)
 		}
 	}
 	b.next = seq
@@ -261,6 +283,7 @@ func (b *Buffer) Pop(now time.Time, queued int) Item {
 			return b.drained()
 		case b.stale(now, at, h):
 			b.stats.Discarded++
+			b.countMissed(h)
 			b.release(h)
 		case !b.playing:
 			return b.begin(now, at, queued, h)
@@ -278,9 +301,10 @@ func (b *Buffer) Pop(now time.Time, queued int) Item {
 	}
 }
 
-// stale reports that h is too old to be played and that there is something newer to play instead.
+// stale reports that h is too old to be played and that there is something newer to play instead. A target that has just fallen
+// makes no audio stale.
 func (b *Buffer) stale(now, at time.Time, h *slot) bool {
-	return b.held > 1 && at.Sub(b.est.due(now, h.ts)) > staleMax
+	return b.held > 1 && at.Sub(b.est.due(now, h.ts)) > staleMax+max(0, b.est.peak-b.est.target)
 }
 
 // release takes h out; the frame after it is next.

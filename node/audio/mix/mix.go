@@ -145,12 +145,13 @@ type Mixer struct {
 	// For this many more frames, the current overlap counts as short and is encoded in the fast mode.
 	shortLeft, fastLeft int
 
-	enc     Encoder
-	encoded time.Time // window in which it had sound to encode last
-	*work             // nil: nothing is mixed
-	limit   limiter
-	packet  [rotunda.PayloadMax]byte
-	gone    jitter.Stats // of speakers who were removed
+	enc      Encoder
+	encoded  time.Time // window in which it had sound to encode last
+	*work              // nil: nothing is mixed
+	limit    limiter
+	packet   [rotunda.PayloadMax]byte
+	gone     jitter.Stats // of speakers who were removed, and of forwarded frames
+	reported uint64       // see TakeLate
 }
 
 // work is what mixing needs, and passing on does not.
@@ -259,7 +260,11 @@ func (m *Mixer) Push(now time.Time, ssrc rotunda.SSRC, f *rotunda.Frame) {
 	if level < skipLevel {
 		m.stir = now
 	}
-	s.jit.Push(now, f)
+	if voice {
+		s.jit.PushSpeech(now, f)
+	} else {
+		s.jit.Push(now, f)
+	}
 }
 
 // Next is when the next Tick is due; the zero time means at once. A caller that woke late calls Tick until Next is after now.
@@ -341,7 +346,7 @@ func (m *Mixer) release(now time.Time) {
 // Pause lets go of all codecs and of everything buffered, for as long as nobody takes the program; sequence and timestamps go on at the next Tick.
 func (m *Mixer) Pause() {
 	if m.solo.speaker != nil {
-		m.solo.end(m, m.solo.arrived)
+		m.solo.end(m, m.solo.sent)
 	}
 	m.enc = nil
 	m.rest = 0
@@ -379,6 +384,13 @@ func (m *Mixer) Stats() Stats {
 	return st
 }
 
+// TakeLate returns how many frames of speech have come too late to be played since the previous call.
+func (m *Mixer) TakeLate() uint64 {
+	before := m.reported
+	m.reported = m.Stats().Jitter.Missed
+	return m.reported - before
+}
+
 func add(to *jitter.Stats, s jitter.Stats) {
 	to.Played += s.Played
 	to.Repaired += s.Repaired
@@ -386,6 +398,7 @@ func add(to *jitter.Stats, s jitter.Stats) {
 	to.Late += s.Late
 	to.Duplicate += s.Duplicate
 	to.Discarded += s.Discarded
+	to.Missed += s.Missed
 	to.Restarts += s.Restarts
 }
 

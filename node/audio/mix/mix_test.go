@@ -13,7 +13,6 @@ import (
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/media/egress"
-	"rotunda/node/media/ingest"
 )
 
 func dB(ratio float64) float64 { return 20 * math.Log10(ratio) }
@@ -388,7 +387,7 @@ func TestBrokenCodec(t *testing.T) {
 		for i := range 20 {
 			now := start.Add(time.Duration(i) * rotunda.FrameDuration)
 			for id := rotunda.SSRC(1); id <= 2; id++ {
-				m.Push(now, id, &rotunda.Frame{Seq: rotunda.Seq(i), Timestamp: uint32(i) * frame, Level: ingest.LevelUnknown, Payload: []byte{15 << 3, 1}})
+				m.Push(now, id, &rotunda.Frame{Seq: rotunda.Seq(i), Timestamp: uint32(i) * frame, Level: rotunda.LevelUnknown, Payload: []byte{15 << 3, 1}})
 			}
 			if f, ok := m.Tick(now); ok && i > 1 && f.Level != pcm.Silence {
 				t.Errorf("%s: tick %d: a frame at level %d", name, i, f.Level)

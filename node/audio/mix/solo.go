@@ -7,7 +7,6 @@ import (
 	"rotunda/node/audio/jitter"
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/media/ingest"
 )
 
 const (
@@ -38,7 +37,7 @@ const (
 	// arrive in time. If the jitter buffer needs more delay, it stretches the audio.
 	phaseMax = 30 * time.Millisecond
 	phaseMin = 4 * time.Millisecond
-	// If a sender does not report audio levels, the mixer decodes one packet in measureEvery to measure the level.
+	// Frames from earlier releases may lack an audio level. The mixer then decodes one in measureEvery to measure it.
 	measureEvery = 5
 )
 
@@ -61,6 +60,7 @@ type solo struct {
 	firstSeq  rotunda.Seq // packets with a lower sequence number are dropped as late
 	newestSeq rotunda.Seq // the speaker's highest sequence number
 	newestTS  uint32      // program timestamp of the newest packet
+	sentTS    uint32      // timestamp of the last frame; later than newestTS after an empty frame in a pause
 	arrived   time.Time   // when the newest packet arrived
 	sent      time.Time   // when the program's last frame was emitted
 	listed    bool        // the last frame listed the speaker as a source
@@ -159,11 +159,14 @@ func (p *solo) begin(m *Mixer, now time.Time, s *speaker, seq rotunda.Seq, stamp
 			p.zero = m.clock.Add(-rotunda.DurationOf(m.ts))
 		}
 		next = m.ts + uint32(max(window, int32(p.ticksAt(now)-m.ts)))
+		if now.Sub(m.clock) > time.Hour { // after a long Pause, the difference may not fit in 31 bits
+			next = p.ticksAt(now)
+		}
 	}
 	p.speaker, p.count, p.lead = s, 0, 0
 	m.shortLeft, m.fastLeft = 0, 0
 	p.seqOffset, p.tsOffset, p.firstSeq, p.newestSeq = m.seq+1-seq, next-stamp, seq, seq-1
-	p.arrived, p.sent, p.newestTS = now, now, next-window
+	p.arrived, p.sent, p.newestTS, p.sentTS = now, now, next-window, next-window
 	m.limit = newLimiter()
 }
 
@@ -184,7 +187,13 @@ func (m *Mixer) forward(now time.Time, s *speaker, f *rotunda.Frame, level uint8
 func (m *Mixer) send(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 	p := &m.solo
 	if f.Seq < p.firstSeq {
+		if level <= m.threshold(s) {
+			m.gone.Missed++
+		}
 		return
+	}
+	if overlap := int32(p.sentTS + window - f.Timestamp - p.tsOffset); p.sentTS != p.newestTS && overlap > 0 {
+		p.tsOffset += uint32(overlap) // the packet was delayed, and follows the empty frames that were sent meanwhile
 	}
 	s.loud = max(0, s.loud-loudFall)
 	if !s.arriving.paused {
@@ -204,7 +213,7 @@ func (m *Mixer) send(now time.Time, s *speaker, f *rotunda.Frame, level uint8) {
 	}
 	if f.Seq > p.newestSeq {
 		p.newestSeq, p.newestTS, p.arrived, p.toc = f.Seq, m.made.Timestamp, now, f.Payload[0]
-		m.seq = m.made.Seq
+		m.seq, p.sentTS = m.made.Seq, p.newestTS
 	}
 	i := p.count % primePackets
 	p.sizes[i] = copy(p.recent[i][:], f.Payload)
@@ -242,17 +251,16 @@ func (p *solo) tick(m *Mixer, now time.Time) {
 	if now.Before(p.due(m)) {
 		return
 	}
-	// Emit an empty packet in place of the speaker's next packet. Players respond to it by continuing their comfort
-	// noise.
-	windows := uint32(1)
+	// Directly after speech, the next packet is probably just late, so the keepalive takes no time (rotunda.Frame.IsKeepalive).
+	// In a pause, the empty frame makes players continue their comfort noise.
 	if !p.listed {
-		windows = max(1, uint32(now.Sub(p.arrived)/rotunda.FrameDuration)-2) // leave room for a packet of the speaker that is in flight
+		p.sentTS = p.newestTS + uint32(max(1, now.Sub(p.arrived)/rotunda.FrameDuration-2))*window // leave room for a packet in flight
 	}
 	p.seqOffset++
 	p.firstSeq = p.newestSeq + 1
 	m.seq++
 	m.packet[0] = p.toc &^ 3 // one frame, of no bytes (RFC 6716 §3.1)
-	m.made = rotunda.Frame{Seq: m.seq, Timestamp: p.newestTS + windows*window, Origin: rotunda.Micros(now), Level: pcm.Silence, Payload: m.packet[:1]}
+	m.made = rotunda.Frame{Seq: m.seq, Timestamp: p.sentTS, Origin: rotunda.Micros(now), Level: pcm.Silence, Payload: m.packet[:1]}
 	p.sent, p.listed = now, false
 	m.stats.Frames++
 	m.out.WriteFrame(&m.made)
@@ -333,7 +341,7 @@ func (p *solo) end(m *Mixer, now time.Time) {
 // end of speech for a failure.
 func (p *solo) endFor(m *Mixer, s *speaker) {
 	if p.speaker == s {
-		p.end(m, p.arrived)
+		p.end(m, p.sent)
 		m.rest = tail
 	}
 }
@@ -341,7 +349,7 @@ func (p *solo) endFor(m *Mixer, s *speaker) {
 // levelOf returns the level of a frame in -dBov. If the sender does not report levels, it decodes one packet in
 // measureEvery and returns the latest measurement.
 func (m *Mixer) levelOf(s *speaker, f *rotunda.Frame) uint8 {
-	if s.says = s.says || f.Level != ingest.LevelUnknown; s.says {
+	if s.says = s.says || f.Level != rotunda.LevelUnknown; s.says {
 		return f.Level
 	}
 	if info, _ := packet.Parse(f.Payload); info.Empty {

@@ -16,7 +16,6 @@ import (
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/media/ingest"
 )
 
 // passed is how many of the frames with sound are packets of a talker as they were sent.
@@ -72,7 +71,7 @@ func TestWhatIsPassedOn(t *testing.T) {
 		make   func(a *arrival)
 		passed bool
 	}{
-		{"no levels", func(a *arrival) { a.frame.Level = ingest.LevelUnknown }, true},
+		{"no levels", func(a *arrival) { a.frame.Level = rotunda.LevelUnknown }, true},
 		{"stereo", func(a *arrival) { a.frame.Payload[0] |= 4 }, true},
 		{"music", func(a *arrival) { padded(a, 250) }, true},
 		{"400 kbit/s", func(a *arrival) {

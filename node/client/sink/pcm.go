@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/node/audio/jitter"
 	"rotunda/node/audio/opus"
+	framing "rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
 )
 
@@ -20,9 +21,10 @@ const popsMax = 10
 type player struct {
 	buffer    *jitter.Buffer
 	decoder   *opus.Decoder
-	reducer   opus.Reducer
 	resampler *pcm.Resampler
 	emit      func(frame []byte) // may retain frame
+
+	nextPacket, nextFrame int64 // the expected sequence number, and the number of its first frame in the buffer
 
 	clock     time.Time // start of the next frame; zero before the first call to advance
 	decoded   []float32 // 48 kHz samples that have not been emitted
@@ -39,12 +41,19 @@ func newPlayer(rate int, emit func(frame []byte)) (*player, error) {
 // push adds a packet that arrived at the time now.
 func (p *player) push(now time.Time, in packet) {
 	p.advance(now)
-	if len(in.payload) > rotunda.PayloadMax { // a merged packet can exceed the jitter buffer's limit
-		in.payload, _ = p.reducer.Reduce(in.payload) // on error, the packet is concealed
+	frames := [][]byte{in.payload}
+	if info, _ := framing.Parse(in.payload); info.FrameTicks == rotunda.FrameTicks && info.Frames > 1 { // merged by the node
+		frames = framing.Split(in.payload)
 	}
-	drop := p.buffer.Push(now, &rotunda.Frame{Seq: rotunda.Seq(in.seq), Timestamp: uint32(in.at), Level: in.level, Payload: in.payload})
-	if drop != jitter.Duplicate && in.level < quietLevel {
-		p.unplayed += in.duration
+	first := p.nextFrame + (int64(in.seq)-p.nextPacket)*int64(len(frames))
+	if int64(in.seq) >= p.nextPacket {
+		p.nextPacket, p.nextFrame = int64(in.seq)+1, first+int64(len(frames))
+	}
+	for i, payload := range frames {
+		f := rotunda.Frame{Seq: rotunda.Seq(first + int64(i)), Timestamp: uint32(in.at) + uint32(i*rotunda.FrameTicks), Level: in.level, Payload: payload}
+		if p.buffer.Push(now, &f) != jitter.Duplicate && in.level < quietLevel {
+			p.unplayed += in.duration / time.Duration(len(frames))
+		}
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/feature/recording/segment"
-	"rotunda/node/media/ingest"
 )
 
 // Stage holds the room state that determines which interpretation is recorded.
@@ -103,9 +102,9 @@ type meter struct {
 	samples   []float32
 }
 
-// level returns a packet's level. A packet that cannot be decoded keeps ingest.LevelUnknown, which counts as speech.
+// level returns a packet's level. A packet that cannot be decoded keeps rotunda.LevelUnknown, which counts as speech.
 func (m *meter) level(codecs mix.Codecs, epoch rotunda.Epoch, p *segment.Packet) uint8 {
-	if p.Level != ingest.LevelUnknown || m.reporting == epoch {
+	if p.Level != rotunda.LevelUnknown || m.reporting == epoch {
 		m.reporting = epoch
 		return p.Level
 	}

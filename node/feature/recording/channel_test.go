@@ -13,7 +13,6 @@ import (
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/feature/recording/segment"
-	"rotunda/node/media/ingest"
 )
 
 // utterance is a tone that a speaker sends between two times, in seconds since the start of the room.
@@ -259,7 +258,7 @@ func TestSilenceOfASenderWithoutLevelsIsNotSpeech(t *testing.T) {
 	recorder.SetStage(stage)
 	for n := range perSecond {
 		for ssrc, payload := range sent {
-			p := &segment.Packet{Seq: rotunda.Seq(n + 1), Level: ingest.LevelUnknown, Payload: payload}
+			p := &segment.Packet{Seq: rotunda.Seq(n + 1), Level: rotunda.LevelUnknown, Payload: payload}
 			recorder.ObserveFloor(began.Add(time.Duration(n)*rotunda.FrameDuration), segment.Track{SSRC: ssrc, Epoch: 1}, p)
 		}
 	}

@@ -62,9 +62,13 @@ type builder struct {
 	incomplete perRoom[map[string]incompleteFile] // by variant; the maps are never modified in place
 }
 
+// fileVersion is part of every cache key. Increment it when a code change alters the file for the same packets.
+const fileVersion = 2
+
 // cacheStem returns the path prefix that the room's current cached files share.
 func (d *disk) cacheStem(id rotunda.RoomID, room Room) string {
-	key := digest(sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(), slices.Sorted(slices.Values(room.Others)), room.Ended)
+	key := digest(fileVersion, sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(),
+		slices.Sorted(slices.Values(room.Others)), room.Ended)
 	return filepath.Join(d.dir(id), filePrefix+key)
 }
 

@@ -20,9 +20,10 @@ type liveRecorder struct {
 }
 
 // Record implements rooms.Recorder. It stores only the audio of speakers who consent.
-func (l liveRecorder) Record(s *room.State) rooms.FrameSink {
+func (l liveRecorder) Record(now time.Time, s *room.State) rooms.FrameSink {
 	recorder, stage := l.store.Recorder(s.ID), recordingStage(l.now(), s)
 	recorder.SetStage(stage)
+	since := recorder.consentTimes(now, stage.Consenting)
 	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {
 		track := segment.Track{SSRC: from.SSRC, Epoch: from.Stream.Epoch}
 		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
@@ -30,13 +31,33 @@ func (l liveRecorder) Record(s *room.State) rooms.FrameSink {
 			recorder.ObserveFloor(now, track, &packet) // interpreters also hear speech that is not recorded
 		}
 		switch {
-		case !storable || !stage.Consenting[from.SSRC]:
+		case !storable || !stage.Consenting[from.SSRC] || f.Origin < since[from.SSRC]:
 		case from.Language == "":
 			recorder.Add(now, track, &packet)
 		default:
 			recorder.AddInterpretation(now, track, from.Language, &packet)
 		}
 	}
+}
+
+// consentSlack allows for the path from a speaker's node, and for the difference between the nodes' clocks.
+const consentSlack = 500 * time.Millisecond
+
+// consentTimes returns the earliest Origin that may be stored for each consenting speaker. It keeps out audio that was spoken
+// before a consent and delayed until after it. The result must not be changed.
+func (t *Recorder) consentTimes(now time.Time, consenting map[rotunda.SSRC]bool) map[rotunda.SSRC]int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	times := map[rotunda.SSRC]int64{}
+	for ssrc := range consenting {
+		since, known := t.consented[ssrc]
+		if !known && t.consented != nil {
+			since = now.Add(-consentSlack).UnixMicro()
+		}
+		times[ssrc] = since
+	}
+	t.consented = times
+	return times
 }
 
 // Observe implements rooms.Recorder.

@@ -46,12 +46,13 @@ type Recorder struct {
 
 	mu        sync.Mutex // guards what follows
 	segments  map[labeledTrack]*openSegment
-	closing   []*openSegment // segments that accept no more packets and are not completely written
-	failed    error          // why packets are discarded
-	transient bool           // the failure is temporary: a successful write clears failed
-	reported  time.Time      // when Config.Failed was last called
-	origin    int64          // the last packet's Origin
-	arrived   time.Time      // when that packet was added
+	closing   []*openSegment         // segments that accept no more packets and are not completely written
+	failed    error                  // why packets are discarded
+	transient bool                   // the failure is temporary: a successful write clears failed
+	reported  time.Time              // when Config.Failed was last called
+	origin    int64                  // the last packet's Origin
+	arrived   time.Time              // when that packet was added
+	consented map[rotunda.SSRC]int64 // see consentTimes
 
 	mayOverflow bool               // the room may be stored in the bucket
 	overflow    []*overflowSegment // oldest first

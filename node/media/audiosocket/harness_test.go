@@ -186,20 +186,17 @@ func (s *socket) published() []ingest.Packet {
 	return slices.Clone(s.packets)
 }
 
-// heard passes the published packets through the ingest gate and decodes them.
+// heard decodes the published packets, which must be consecutive frames of 20 ms.
 func (s *socket) heard() (audio []float32) {
 	s.t.Helper()
-	gate := ingest.New(ingest.Config{})
-	gate.SetOpen(true)
 	decoder, err := opus.NewDecoder()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	samples := make([]float32, opus.FrameSamples)
 	for i, p := range s.published() {
-		f, drop := gate.Packet(p)
-		if _, err := decoder.Decode(f.Payload, samples); drop != ingest.None || err != nil {
-			s.t.Fatalf("packet %d: drop %q, error %v", i, drop, err)
+		if n, err := decoder.Decode(p.Payload, samples); n != len(samples) || err != nil || p.Sequence != uint16(i) || len(p.Payload) > opus.PacketMax {
+			s.t.Fatalf("packet %d: sequence number %d, %d bytes, %d samples, error %v", i, p.Sequence, len(p.Payload), n, err)
 		}
 		audio = append(audio, samples...)
 	}

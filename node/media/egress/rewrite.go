@@ -10,6 +10,7 @@
 package egress
 
 import (
+	"math/bits"
 	"time"
 
 	"rotunda"
@@ -35,6 +36,7 @@ const (
 	OldEpoch  Drop = "old_epoch" // of an incarnation of the stream that has been superseded
 	Duplicate Drop = "duplicate" // came before, by another path
 	Late      Drop = "late"      // too far behind the newest to be of use
+	Keepalive Drop = "keepalive" // has no audio, and takes no time
 	Unheard   Drop = "unheard"   // the speaker has no slot: others are louder
 )
 
@@ -54,6 +56,7 @@ type rewriter struct {
 	newest rotunda.Seq // highest frame number of the source
 	floor  rotunda.Seq // its first frame: what came before has no number in the RTP stream
 	seen   uint64      // bit i: newest-i came
+	unsent uint64      // bit i: newest-i was a keepalive, which has no RTP sequence number
 	sent   bool        // anything was ever sent
 	paused bool        // nobody took the source since the newest frame
 	gap    time.Duration
@@ -74,6 +77,9 @@ func (r *rewriter) packet(now time.Time, f *rotunda.Frame) (Packet, Drop) {
 	case !r.source || ahead > jumpMax || r.paused && ahead > 0:
 		r.begin(now, f)
 		p.Marker = true
+	case ahead == 1 && f.IsKeepalive(r.ts-r.shift):
+		r.newest, r.seen, r.unsent = f.Seq, r.seen<<1|1, r.unsent<<1|1
+		return Packet{}, Keepalive
 	case ahead > 0:
 		p.Marker = r.forward(now, f, ahead)
 	default:
@@ -93,7 +99,7 @@ func (r *rewriter) begin(now time.Time, f *rotunda.Frame) {
 		r.seq++
 		r.ts += uint32(rotunda.TicksIn(elapsed))
 	}
-	r.shift = r.ts - f.Timestamp
+	r.shift, r.unsent = r.ts-f.Timestamp, 0
 	r.at, r.newest, r.floor, r.seen, r.source, r.sent, r.paused = now, f.Seq, f.Seq, 1, true, true, false
 }
 
@@ -109,7 +115,7 @@ func (r *rewriter) forward(now time.Time, f *rotunda.Frame, ahead int64) (afterS
 	}
 	afterSilence = ahead == 1 && audio > 3*rotunda.FrameDuration // the longest packet of the mesh is 60 ms
 	r.seq += uint16(ahead)
-	r.seen = r.seen<<ahead | 1
+	r.seen, r.unsent = r.seen<<ahead|1, r.unsent<<ahead
 	r.ts, r.at, r.newest = ts, now, f.Seq
 	return afterSilence
 }
@@ -124,6 +130,7 @@ func (r *rewriter) behind(p Packet, f *rotunda.Frame, back int64) (Packet, Drop)
 		return Packet{}, Duplicate
 	}
 	r.seen |= bit
+	back -= int64(bits.OnesCount64(r.unsent & (bit - 1)))
 	p.Sequence, p.Timestamp = r.seq-uint16(back), f.Timestamp+r.shift
 	return p, None
 }

@@ -108,7 +108,7 @@ func (b *Broadcast) Program(now time.Time, p *egress.Packet) {
 	defer b.mu.Unlock()
 	if b.players > 0 {
 		b.timeline.skipSuspension(now)
-		b.timeline.add(now, p.Timestamp, p.Payload)
+		b.timeline.push(now, p)
 	}
 }
 

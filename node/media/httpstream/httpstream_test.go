@@ -54,11 +54,12 @@ func (p *player) decode(t *testing.T) (audio []float32, size int) {
 
 // program sends packets to a Broadcast as a room's mixer would.
 type program struct {
-	to      *Broadcast
-	encoder *opus.Encoder
-	tone    pcm.Tone
-	at      uint32 // timestamp of the next packet
-	packet  [rotunda.PayloadMax]byte
+	sequence uint16
+	to       *Broadcast
+	encoder  *opus.Encoder
+	tone     pcm.Tone
+	at       uint32 // timestamp of the next packet
+	packet   [rotunda.PayloadMax]byte
 }
 
 func newProgram(t *testing.T, to *Broadcast) *program {
@@ -86,7 +87,8 @@ func (p *program) talk(t *testing.T, d time.Duration) {
 }
 
 func (p *program) send(payload []byte) {
-	p.to.Program(time.Now(), &egress.Packet{Timestamp: p.at, Payload: payload})
+	p.sequence++
+	p.to.Program(time.Now(), &egress.Packet{Sequence: p.sequence, Timestamp: p.at, Payload: payload})
 }
 
 func (p *program) advance(d time.Duration) {
@@ -226,7 +228,7 @@ func TestTimelineCatchesUp(t *testing.T) {
 	line.begin(now)
 	at, speech := uint32(0), bytes.Repeat([]byte{15 << 3}, 90)
 	step := func(arrives time.Duration, payload []byte) {
-		if !line.add(now.Add(arrives), at, payload) {
+		if !line.add(now.Add(arrives), at, 30, payload) {
 			t.Errorf("a packet that was %v late was dropped", arrives)
 		}
 		now, at = now.Add(rotunda.FrameDuration), at+rotunda.FrameTicks
@@ -248,7 +250,7 @@ func TestTimelineCatchesUp(t *testing.T) {
 		line.cut(now)
 	}
 	for range 20 {
-		if !line.add(now, at, speech) {
+		if !line.add(now, at, 30, speech) {
 			t.Error("a late packet was dropped")
 		}
 		at += rotunda.FrameTicks
@@ -388,4 +390,16 @@ func TestChromiumsBufferIsFilled(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestReorderedPacketsAreWritten(t *testing.T) {
+	now := time.Unix(1, 0)
+	line := timeline{pages: opus.NewPages(1, 0), unpadded: true}
+	line.begin(now)
+	for _, n := range []byte{0, 2, 1, 2, 5, 3} {
+		line.push(now, &egress.Packet{Sequence: uint16(n), Timestamp: uint32(n) * rotunda.FrameTicks, Payload: []byte{0x48, 'p', '0' + n}})
+	}
+	if pages, _ := line.cut(now.Add(lateWait)); !bytes.HasSuffix(pages, []byte("Hp0Hp1Hp2Hp3HHp5")) {
+		t.Errorf("got %q, want the packets in order and an empty frame for the lost one", pages)
+	}
 }

@@ -7,6 +7,8 @@ import (
 	"rotunda"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/opus/packet"
+	"rotunda/node/media/egress"
+	"rotunda/node/media/ingest"
 )
 
 const (
@@ -20,8 +22,12 @@ const (
 	// lateWait is how long a packet may be late before silence is written in its place.
 	lateWait = 120 * time.Millisecond
 	// delayMax limits the delay that builds up when packets keep arriving after lateWait. The next pause removes that
-	// delay.
-	delayMax = time.Second
+	// delay. It exceeds the longest burst that a speaker's node passes on.
+	delayMax = ingest.LiveMax + 2*time.Second
+	// While the stream leads the clock by more than shortenFrom, it leaves out every second packet of a pause. A pause has quietLevel, in -dBov.
+	shortenFrom, quietLevel = 500 * time.Millisecond, 60
+	// pauseMin is how many ticks of a gap remain during that time, so that sentences stay apart.
+	pauseMin = 5 * rotunda.FrameTicks
 	// reorderMax is how many ticks a reordered packet can be behind the newest one. An older timestamp belongs to a
 	// different clock.
 	reorderMax = 5 * rotunda.ClockRate
@@ -37,6 +43,7 @@ var silencePacket = []byte{0xf8, 0xff, 0xfe}
 type timeline struct {
 	pages    *opus.Pages
 	unpadded bool
+	order    egress.Reorderer
 	began    time.Time
 	ticks    int64  // ticks of audio written since began
 	known    bool   // a packet has arrived since began
@@ -44,6 +51,7 @@ type timeline struct {
 	silence  int64  // ticks of silence written since the newest packet
 	toc      byte   // TOC byte of the newest packet
 	dtx      bool   // the newest packet was DTX, so empty frames continue its comfort noise
+	quiet    bool   // the newest packet was quiet, and was written
 	buf      []byte
 }
 
@@ -52,30 +60,41 @@ func (t *timeline) ahead(now time.Time) time.Duration {
 	return rotunda.DurationOf(t.ticks) - now.Sub(t.began)
 }
 
+// push adds a packet of the program, in any order.
+func (t *timeline) push(now time.Time, p *egress.Packet) { t.order.Push(now, *p, t.play) }
+
+func (t *timeline) play(now time.Time, p egress.Packet, _ int) {
+	t.add(now, p.Timestamp, p.Level, p.Payload)
+}
+
 // add appends the program's next packet and reports whether it was written. It drops a packet that is invalid or
 // reordered, or that would exceed delayMax.
-func (t *timeline) add(now time.Time, timestamp uint32, payload []byte) bool {
+func (t *timeline) add(now time.Time, timestamp uint32, level uint8, payload []byte) bool {
 	info, err := packet.Parse(payload)
 	if err != nil {
 		return false
 	}
 	gap := int64(int32(timestamp - t.next))
-	if t.known && gap < 0 && gap > -reorderMax {
+	if t.known && gap <= -rotunda.FrameTicks/2 && gap > -reorderMax { // nodes of earlier releases forward uneven timestamps
 		return false
 	}
 	missing := gap - t.silence
 	switch {
-	case !t.known || gap < 0: // the timestamp has no known relation to the stream
+	case !t.known || gap <= -reorderMax: // the timestamp has no known relation to the stream
 		t.writeSilence(now, math.MaxInt64, 0)
 	case missing <= concealMax:
 		t.conceal(now, missing)
+	case t.ahead(now) > shortenFrom:
+		t.writeSilence(now, min(missing, pauseMin), delayMax)
 	default:
 		t.writeSilence(now, missing, aheadMax)
 	}
 	t.known, t.next, t.silence = true, timestamp+uint32(info.Ticks()), 0
-	if t.ahead(now) > delayMax {
+	if ahead := t.ahead(now); ahead > delayMax || ahead > shortenFrom && t.quiet && level >= quietLevel {
+		t.quiet = false
 		return false
 	}
+	t.quiet = level >= quietLevel
 	t.toc, t.dtx = payload[0], len(payload) <= 2
 	t.put(payload, info.Ticks())
 	return true
@@ -115,11 +134,13 @@ func (t *timeline) put(b []byte, ticks int) {
 
 // cut returns the pages written since the last cut, after filling overdue time with silence.
 func (t *timeline) cut(now time.Time) (pages []byte, packets int) {
-	t.silence += t.writeSilence(now, math.MaxInt64, -lateWait)
+	if t.order.Release(now, t.play); t.order.NextTimeout().IsZero() {
+		t.silence += t.writeSilence(now, math.MaxInt64, -lateWait)
+	}
 	return t.pages.Cut()
 }
 
 // begin restarts the timeline after a period without listeners.
 func (t *timeline) begin(now time.Time) {
-	*t = timeline{pages: t.pages, unpadded: t.unpadded, began: now}
+	*t = timeline{pages: t.pages, unpadded: t.unpadded, order: egress.Reorderer{Wait: lateWait}, began: now}
 }

@@ -1,7 +1,10 @@
 package ingest
 
 import (
+	"bytes"
+	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,175 +12,297 @@ import (
 	"pgregory.net/rapid"
 
 	"rotunda"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/opus/packet"
 )
+
+const ms = time.Millisecond
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// voice is a sound packet of 20 ms: SILK wideband, one frame.
+// voice is a well-formed packet of 20 ms: SILK wideband, one frame.
 var voice = []byte{9 << 3, 1, 2, 3}
 
 func at(d time.Duration) time.Time { return start.Add(d) }
 
-func open() *Gate {
-	g := New(Config{})
-	g.SetOpen(true)
+// output is a frame with the times at which it was spoken and at which it left the gate.
+type output struct {
+	rotunda.Frame
+	spoken, left time.Duration
+}
+
+// number returns the index of the packet of talk that the frame came from.
+func (o output) number() int { return int(o.Payload[1])<<8 | int(o.Payload[2]) }
+
+// testGate drives a Gate and collects its results.
+type testGate struct {
+	*Gate
+	now    time.Time
+	frames []output
+	drops  map[Drop]int
+}
+
+func open() *testGate {
+	g := &testGate{drops: map[Drop]int{}}
+	g.Gate = New(g, new(opus.Reframer))
+	g.Open(at(-time.Second))
 	return g
 }
 
-type step struct {
-	seq  uint16
-	ts   uint32
-	at   time.Duration
-	want rotunda.Seq // 0: dropped
-	drop Drop
-	out  uint32 // timestamp of the frame
+func (g *testGate) Frame(f *rotunda.Frame, spoken time.Time) {
+	o := output{*f, spoken.Sub(start), g.now.Sub(start)}
+	o.Payload = bytes.Clone(f.Payload)
+	g.frames = append(g.frames, o)
 }
 
-func run(t *testing.T, g *Gate, steps []step) {
-	t.Helper()
-	for i, s := range steps {
-		f, drop := g.Packet(Packet{Sequence: s.seq, Timestamp: s.ts, Payload: voice, Arrival: at(s.at)})
-		if drop != s.drop || f.Seq != s.want || drop == None && f.Timestamp != s.out {
-			t.Fatalf("step %d (packet %d at %v): Packet = seq %d, timestamp %d, drop %q; want %d, %d, %q",
-				i, s.seq, s.at, f.Seq, f.Timestamp, drop, s.want, s.out, s.drop)
+func (g *testGate) Dropped(why Drop) { g.drops[why]++ }
+
+func (g *testGate) runUntil(end time.Time) {
+	for due := g.NextTimeout(); !due.IsZero() && due.Before(end); due = g.NextTimeout() {
+		g.now = due
+		g.Tick(due)
+	}
+}
+
+// send pushes packets, and runs the gate's timer until none waits.
+func (g *testGate) send(packets ...Packet) *testGate {
+	for _, p := range packets {
+		g.runUntil(p.Arrival)
+		g.now = p.Arrival
+		g.Push(p)
+	}
+	g.runUntil(g.now.Add(time.Minute))
+	return g
+}
+
+// irregularity returns the first violation of the package's guarantees.
+func (g *testGate) irregularity() error {
+	frames := slices.SortedFunc(slices.Values(g.frames), func(a, b output) int { return int(a.Seq) - int(b.Seq) })
+	for i, f := range frames {
+		if info, err := packet.Parse(f.Payload); err != nil || info.Ticks() != frame || len(f.Payload) > rotunda.PayloadMax || f.Seq == 0 {
+			return fmt.Errorf("frame %d has %d ticks in %d bytes: %v", f.Seq, info.Ticks(), len(f.Payload), err)
+		}
+		if i == 0 {
+			continue
+		}
+		before := frames[i-1]
+		if step := int(int32(f.Timestamp - before.Timestamp)); f.Seq == before.Seq || step%frame != 0 || step < int(f.Seq-before.Seq)*frame {
+			return fmt.Errorf("frame %d follows frame %d after %d ticks", f.Seq, before.Seq, step)
+		}
+	}
+	return nil
+}
+
+// talk returns the numbered packets of a perfect sender, after habit has changed each. The counters wrap early on.
+func talk(n int, habit func(i int, p *Packet)) []Packet {
+	packets := make([]Packet, n)
+	for i := range packets {
+		packets[i] = Packet{
+			Sequence: uint16(65500 + i), Timestamp: uint32((i - 70) * frame), HasLevel: true, Level: 25,
+			Payload: []byte{9 << 3, byte(i >> 8), byte(i)}, Arrival: at(time.Duration(i) * 20 * ms),
+		}
+		habit(i, &packets[i])
+	}
+	return packets
+}
+
+// after applies a change to the packets from the third second on.
+func after(change func(p *Packet)) func(int, *Packet) {
+	return func(i int, p *Packet) {
+		if i >= 100 {
+			change(p)
 		}
 	}
 }
 
-const ms = time.Millisecond
-
-func TestSequence(t *testing.T) {
-	for _, c := range []struct {
-		name  string
-		steps []step
-	}{
-		{"in order over the wrap", []step{
-			{65534, 100, 0, 1, None, 100}, {65535, 1060, 20 * ms, 2, None, 1060}, {0, 2020, 40 * ms, 3, None, 2020},
-		}},
-		{"a loss leaves a hole", []step{{10, 0, 0, 1, None, 0}, {12, 1920, 40 * ms, 3, None, 1920}}},
-		{"reordered", []step{
-			{10, 0, 0, 1, None, 0}, {12, 1920, 40 * ms, 3, None, 1920}, {11, 960, 41 * ms, 2, None, 960}, {13, 2880, 60 * ms, 4, None, 2880},
-		}},
-		{"twice", []step{
-			{10, 0, 0, 1, None, 0}, {11, 960, 20 * ms, 2, None, 960}, {10, 0, 21 * ms, 0, Duplicate, 0}, {11, 960, 22 * ms, 0, Duplicate, 0},
-		}},
-		{"before the first", []step{{10, 0, 0, 1, None, 0}, {9, 0, 1 * ms, 0, Late, 0}}},
-		{"a stray", []step{{10, 0, 0, 1, None, 0}, {40000, 7, 20 * ms, 0, Late, 0}, {11, 960, 21 * ms, 2, None, 960}}},
-		{"a restart is believed when two agree, and time goes on", []step{
-			{10, 5000, 0, 1, None, 5000}, {40000, 7, 100 * ms, 0, Late, 0}, {40001, 967, 120 * ms, 2, None, 5000 + 5760}, {40002, 1927, 140 * ms, 3, None, 5000 + 6720},
-		}},
-	} {
-		t.Run(c.name, func(t *testing.T) { run(t, open(), c.steps) })
+// stall holds the packets from the third second on for d, and then delivers one every spacing.
+func stall(d, spacing time.Duration) func(int, *Packet) {
+	return func(i int, p *Packet) {
+		if free := at(2*time.Second + d + time.Duration(i-100)*spacing); i >= 100 && p.Arrival.Before(free) {
+			p.Arrival = free
+		}
 	}
 }
 
-func TestGateIsShutUntilTheLogOpensIt(t *testing.T) {
-	g := New(Config{})
-	run(t, g, []step{{1, 0, 0, 0, NotGranted, 0}})
-	g.SetOpen(true)
-	run(t, g, []step{{2, 960, 20 * ms, 1, None, 960}})
-	g.SetOpen(false)
-	if g.Open() {
-		t.Error("open after SetOpen(false)")
+func TestHabitsLeaveNoTrace(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for name, habit := range map[string]func(int, *Packet){
+		"perfect":       func(int, *Packet) {},
+		"wobble":        func(_ int, p *Packet) { p.Timestamp += uint32(random.IntN(600)) },
+		"step back":     after(func(p *Packet) { p.Timestamp -= 24000 }),
+		"jump":          after(func(p *Packet) { p.Timestamp += 48000 * 60 }),
+		"constant":      func(_ int, p *Packet) { p.Timestamp = 7 },
+		"sequence step": after(func(p *Packet) { p.Sequence += 1000 }),
+		"sequence jump": after(func(p *Packet) { p.Sequence += 20000 }),
+		"restart":       after(func(p *Packet) { p.SSRC, p.Sequence, p.Timestamp = 1, p.Sequence-10, p.Timestamp+1e9 }),
+		"bursts":        func(i int, p *Packet) { p.Arrival = at(time.Duration(i+9) / 10 * 200 * ms) },
+		"stall":         stall(4*time.Second, 0),
+		"longest stall": stall(LateMax, 0),
+		"slow recovery": stall(3*time.Second, 16*ms),
+	} {
+		g := open().send(talk(1000, habit)...)
+		if len(g.frames) != 1000 {
+			t.Errorf("%s: %d of 1000 frames passed; drops: %v", name, len(g.frames), g.drops)
+		}
+		for i, f := range g.frames {
+			if f.Seq != rotunda.Seq(i+1) || f.Timestamp != g.frames[0].Timestamp+uint32(i*frame) || (f.spoken-time.Duration(i)*20*ms).Abs() > 8*ms {
+				t.Errorf("%s: frame %d has number %d and timestamp %d, and was spoken at %v", name, i, f.Seq, f.Timestamp-g.frames[0].Timestamp, f.spoken)
+				break
+			}
+		}
 	}
-	run(t, g, []step{{3, 1920, 40 * ms, 0, Muted, 0}})
-	g.Shut(NotGranted)
-	run(t, g, []step{{4, 2880, 60 * ms, 0, NotGranted, 0}})
-	// Five seconds of silence leave no hole: the next number, and the sender's own timestamp.
-	g.SetOpen(true)
-	run(t, g, []step{{260, 240960, 5 * time.Second, 2, None, 240960}, {259, 240000, 5 * time.Second, 0, Late, 0}})
+}
+
+func TestPausesKeepTheirLength(t *testing.T) {
+	for _, pause := range []time.Duration{400 * ms, 3 * time.Second, 13 * time.Hour, 365 * 24 * time.Hour} {
+		for _, ticks := range []uint32{uint32(rotunda.TicksIn(pause)), 0} { // with DTX, and with timestamps that stand still
+			g := open().send(talk(200, after(func(p *Packet) { p.Arrival, p.Timestamp = p.Arrival.Add(pause), p.Timestamp+ticks }))...)
+			before, f := g.frames[99], g.frames[100]
+			if f.Seq != 101 || f.spoken != 2*time.Second+pause || f.Timestamp-before.Timestamp != uint32(rotunda.TicksIn(pause)+frame) || f.left-f.spoken > probeMin {
+				t.Errorf("after %v and %d ticks: got %+v after %+v", pause, ticks, f, before)
+			}
+		}
+	}
+}
+
+func TestDriftIsRemovedInPauses(t *testing.T) {
+	for _, ppm := range []time.Duration{-2000, 2000} {
+		g := open().send(talk(30000, func(i int, p *Packet) {
+			if p.Arrival = at(time.Duration(i) * 20 * (ms + ppm)); i%200 >= 190 {
+				p.Level = 70
+			}
+		})...)
+		speech := 0
+		for i, f := range g.frames[1:] {
+			if f.Level == 25 {
+				speech++
+			}
+			stamped := rotunda.DurationOf(f.Timestamp - g.frames[0].Timestamp)
+			if (f.spoken-f.left).Abs() > ms || (stamped-f.left).Abs() > 140*ms || f.Level == 25 && f.Timestamp != g.frames[i].Timestamp+frame {
+				t.Fatalf("%d ppm: a frame that arrived at %v was spoken at %v, and has the timestamp %v", ppm, f.left, f.spoken, stamped)
+			}
+		}
+		if speech != 30000*19/20-1 {
+			t.Errorf("%d ppm: only %d frames of speech passed", ppm, speech)
+		}
+	}
+}
+
+func TestBurstIsPacedAndMarked(t *testing.T) {
+	g := open().send(talk(700, stall(10*time.Second, 0))...)
+	for i, f := range g.frames {
+		if want := i >= 100 && i < 500; f.TooLate() != want {
+			t.Fatalf("frame %d: TooLate = %t, want %t", i, !want, want)
+		}
+		if i >= 60 && f.left == g.frames[i-60].left {
+			t.Fatalf("60 frames left at %v", f.left)
+		}
+	}
+	if f := g.frames[630]; f.left != f.spoken {
+		t.Errorf("a frame spoken at %v left at %v, want the burst to be over", f.spoken, f.left)
+	}
+}
+
+func TestReorderedPacketsFillTheirHoles(t *testing.T) {
+	p := talk(6, func(int, *Packet) {})
+	order := []Packet{p[1], p[0], p[5], p[3], p[2], p[3], p[5]}
+	for i := 2; i < len(order); i++ {
+		order[i].Arrival = p[5].Arrival
+	}
+	g := open().send(order...)
+	if len(g.frames) != 4 || g.drops[Duplicate] != 2 || g.drops[Late] != 1 {
+		t.Errorf("got %d frames and the drops %v", len(g.frames), g.drops)
+	}
+	for _, f := range g.frames {
+		if n := f.number(); f.Seq != rotunda.Seq(n) || f.Timestamp != p[n].Timestamp || !at(f.spoken).Equal(p[n].Arrival) {
+			t.Errorf("packet %d became %+v", n, f)
+		}
+	}
+}
+
+func TestMutedAudioNeverPasses(t *testing.T) {
+	for name, habit := range map[string]func(int, *Packet){"punctual": func(int, *Packet) {}, "stall": stall(3*time.Second, 0), "slow": stall(3*time.Second, 17*ms)} {
+		packets, g := talk(400, habit), open()
+		unmute := slices.IndexFunc(packets, func(p Packet) bool { return !p.Arrival.Before(at(4 * time.Second)) })
+		g.Shut(NotGranted)
+		g.send(packets[:10]...).Open(at(200 * ms))
+		g.send(packets[10:100]...).Shut(Muted)
+		g.send(packets[100:unmute]...).Open(at(4 * time.Second))
+		g.send(packets[unmute:]...)
+		if f := g.frames[90]; len(g.frames) != 290 || f.number() != 200 || f.Seq != 91 || f.Timestamp != packets[200].Timestamp || g.drops[NotGranted] != 10 {
+			t.Errorf("%s: got %d frames and the drops %v; the first after the mute is %+v", name, len(g.frames), g.drops, f)
+		}
+	}
 }
 
 func TestWhatIsAccepted(t *testing.T) {
 	for _, c := range []struct {
-		name    string
 		payload []byte
-		want    Drop
+		frames  int // from eight packets
+		drop    Drop
 	}{
-		{"20 ms", voice, None},
-		{"40 ms", []byte{10 << 3, 1}, None},
-		{"60 ms", []byte{11 << 3, 1}, None},
-		{"three frames of 20 ms", []byte{9<<3 | 3, 3, 1, 2, 3}, None},
-		{"dtx", []byte{9 << 3}, None},
-		{"the longest", append([]byte{31 << 3}, make([]byte, rotunda.PayloadMax-1)...), None},
-		{"empty", nil, Size},
-		{"too long", append([]byte{31 << 3}, make([]byte, rotunda.PayloadMax)...), Size},
-		{"10 ms", []byte{8 << 3, 1}, Codec},
-		{"80 ms", []byte{9<<3 | 3, 4, 1, 2, 3, 4}, Codec},
-		{"no frames", []byte{9<<3 | 3, 0}, Malformed},
-		{"cut off", []byte{9<<3 | 2, 200, 1}, Malformed},
+		{[]byte{28 << 3, 1, 2}, 1, None}, {[]byte{8 << 3, 1, 2}, 4, None}, {voice, 8, None}, {[]byte{9 << 3}, 8, None},
+		{[]byte{8<<3 | 3, 3, 1, 2, 3}, 12, None}, {[]byte{10 << 3, 1, 2}, 16, None}, {[]byte{9<<3 | 3, 4, 1, 2, 3, 4}, 32, None},
+		{[]byte{11<<3 | 1, 1, 2}, 48, None}, {append([]byte{31 << 3}, make([]byte, packet.FrameBytesMax)...), 8, None},
+		{nil, 0, Size}, {[]byte{9<<3 | 3, 0}, 0, Malformed}, {[]byte{9<<3 | 2, 200, 1}, 0, Malformed},
 	} {
-		f, drop := open().Packet(Packet{Payload: c.payload, Arrival: start})
-		if drop != c.want {
-			t.Errorf("%s: drop %q, want %q", c.name, drop, c.want)
-		}
-		if (drop == None) != (len(f.Payload) > 0) {
-			t.Errorf("%s: dropped with %q and a payload of %d bytes", c.name, drop, len(f.Payload))
+		g := open().send(talk(8, func(i int, p *Packet) {
+			p.Payload, p.Timestamp, p.Arrival = c.payload, uint32(i*ticksOf(c.payload)), at(rotunda.DurationOf(i*ticksOf(c.payload)))
+		})...)
+		if err := g.irregularity(); err != nil || len(g.frames) != c.frames || c.drop != None && g.drops[c.drop] != 8 {
+			t.Errorf("%.8x: got %d frames, the drops %v and %v, want %d frames and %q", c.payload, len(g.frames), g.drops, err, c.frames, c.drop)
 		}
 	}
 }
 
 func TestLevel(t *testing.T) {
-	f, _ := open().Packet(Packet{Payload: voice, Level: 0x80 | 42, HasLevel: true, Arrival: start})
-	if f.Level != 42 || f.Origin != rotunda.Micros(start) {
-		t.Errorf("level %d, origin %d; want 42, %d", f.Level, f.Origin, rotunda.Micros(start))
-	}
-	if f, _ = open().Packet(Packet{Payload: voice, Level: 42, Arrival: start}); f.Level != LevelUnknown {
-		t.Errorf("level %d without the extension, want %d", f.Level, LevelUnknown)
+	silence := []byte{0xf8, 0xff, 0xfe}
+	g := open().send(Packet{Payload: silence, Level: 0x80 | 42, HasLevel: true, Arrival: start}, Packet{Sequence: 1, Payload: silence, Arrival: start})
+	if reported, measured := g.frames[0].Level, g.frames[1].Level; reported != 42 || measured != 127 {
+		t.Errorf("got the levels %d and %d, want 42 and 127", reported, measured)
 	}
 }
 
-// A second at once passes after a stall, then one packet each 1/60 s.
-func TestRate(t *testing.T) {
-	g := open()
-	seq, passed := uint16(0), 0
-	send := func(n int, when time.Duration) {
-		for range n {
-			seq++
-			if _, drop := g.Packet(Packet{Sequence: seq, Payload: voice, Arrival: at(when)}); drop == None {
-				passed++
-			} else if drop != Rate {
-				t.Fatalf("drop %q, want %q", drop, Rate)
-			}
+func TestFloodIsBounded(t *testing.T) {
+	for _, level := range []uint8{25, 127} {
+		g := open().send(talk(20000, func(i int, p *Packet) { p.Level, p.Arrival = level, at(time.Duration(i)*ms) })...)
+		if n := len(g.frames); n < 1000 || n > 1270 || g.Unusable() != Rate {
+			t.Errorf("level %d: %d frames passed in 20 s, and Unusable = %q; want at most 5 s more than real time, and %q", level, n, g.Unusable(), Rate)
 		}
 	}
-	send(200, 0)
-	if passed != 50 {
-		t.Errorf("%d packets passed at once, want 50", passed)
+	if g := open().send(talk(1000, func(i int, p *Packet) { p.Payload = p.Payload[:i%3] })...); g.Unusable() != None {
+		t.Error("a stream of which two thirds pass is unusable")
 	}
-	passed = 0
-	for i := range 1000 { // ten seconds at 100 a second
-		send(1, time.Duration(i)*10*ms)
-	}
-	if passed < 595 || passed > 605 {
-		t.Errorf("%d of 1000 packets in 10 s passed, want 600", passed)
-	}
-	send(1, -time.Hour) // a clock that goes back gives no credit
 }
 
-// Whatever order packets come in: no number twice, and nothing older than the duplicate window.
-func TestNumbersAreUsedOnce(t *testing.T) {
+func TestAnyInputBecomesRegular(t *testing.T) {
+	payloads := [][]byte{voice, voice, voice, {9 << 3}, {9<<3 | 3, 3}, {30 << 3}}
 	rapid.Check(t, func(t *rapid.T) {
-		g := New(Config{RateMax: 1e6, Burst: 1e6})
-		g.SetOpen(true)
-		seen := map[rotunda.Seq]bool{}
-		seq := rapid.Uint16().Draw(t, "first")
-		for i := range rapid.IntRange(1, 300).Draw(t, "packets") {
-			seq += uint16(rapid.IntRange(-80, 90).Draw(t, "step"))
-			switch rapid.IntRange(0, 20).Draw(t, "event") {
-			case 0:
-				g.SetOpen(rapid.Bool().Draw(t, "open"))
-			case 1:
-				seq = rapid.Uint16().Draw(t, "jump")
+		g, p := open(), Packet{Payload: voice, HasLevel: true, Arrival: start}
+		for range rapid.IntRange(1, 200).Draw(t, "packets") {
+			step := 1
+			switch rapid.IntRange(0, 15).Draw(t, "event") {
+			case 0, 1, 2:
+				step = rapid.IntRange(-70, 70).Draw(t, "step")
+			case 3:
+				p.Timestamp += uint32(rapid.Int32().Draw(t, "jump"))
+			case 4:
+				p.SSRC++
+			case 5:
+				g.Shut(Muted)
+				g.Open(p.Arrival)
+			case 6:
+				p.Payload = rapid.SampledFrom(payloads).Draw(t, "payload")
+			case 7:
+				p.Level = 100 - p.Level
 			}
-			f, drop := g.Packet(Packet{Sequence: seq, Timestamp: uint32(seq) * 960, Payload: voice, Arrival: at(time.Duration(i) * 20 * ms)})
-			if drop != None {
-				continue
-			}
-			if seen[f.Seq] || f.Seq == 0 {
-				t.Fatalf("packet %d: number %d given out twice", i, f.Seq)
-			}
-			seen[f.Seq] = true
+			p.Sequence, p.Timestamp = p.Sequence+uint16(step), p.Timestamp+uint32(step*ticksOf(p.Payload))
+			p.Arrival = p.Arrival.Add(time.Duration(rapid.IntRange(0, 600).Draw(t, "wait")) * ms)
+			g.runUntil(p.Arrival)
+			g.Push(p)
+		}
+		if err := g.irregularity(); err != nil {
+			t.Fatal(err)
 		}
 	})
 }
@@ -190,17 +315,26 @@ func TestDropsAreLabels(t *testing.T) {
 	}
 }
 
+// counter is a Sink that counts frames.
+type counter int
+
+func (c *counter) Frame(*rotunda.Frame, time.Time) { *c++ }
+func (c *counter) Dropped(Drop)                    {}
+
+// steady returns a function that pushes the next packet of a perfect sender.
+func steady(out Sink) func() {
+	g, p := New(out, new(opus.Reframer)), Packet{Payload: voice, HasLevel: true, Arrival: start}
+	g.Open(start)
+	return func() {
+		p.Sequence, p.Timestamp, p.Arrival = p.Sequence+1, p.Timestamp+frame, p.Arrival.Add(20*ms)
+		g.Push(p)
+	}
+}
+
 func TestPacketAllocatesNothing(t *testing.T) {
-	g := open()
-	p := Packet{Payload: voice, Arrival: start}
-	if n := testing.AllocsPerRun(1000, func() {
-		p.Sequence++
-		p.Arrival = p.Arrival.Add(20 * ms)
-		if _, drop := g.Packet(p); drop != None {
-			t.Fatalf("drop %q", drop)
-		}
-	}); n != 0 {
-		t.Errorf("%v allocations a packet", n)
+	var frames counter
+	if n := testing.AllocsPerRun(1000, steady(&frames)); n != 0 || frames != 1001 {
+		t.Errorf("%v allocations a packet, and %d frames", n, frames)
 	}
 }
 
@@ -209,42 +343,19 @@ func FuzzPacket(f *testing.F) {
 	f.Add(uint64(2), []byte{9<<3 | 3, 0xc3, 1, 2})
 	f.Fuzz(func(t *testing.T, seed uint64, payload []byte) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		g := open()
-		for i := range 8 {
-			fr, drop := g.Packet(Packet{Sequence: uint16(r.Uint32()), Timestamp: r.Uint32(), Payload: payload, Arrival: at(time.Duration(i) * 20 * ms)})
-			if drop == None && (fr.Seq == 0 || len(fr.Payload) == 0 || len(fr.Payload) > rotunda.PayloadMax) {
-				t.Errorf("frame %d of %d bytes passed", fr.Seq, len(fr.Payload))
-			}
+		g := open().send(talk(8, func(_ int, p *Packet) {
+			p.Sequence, p.Timestamp, p.Payload, p.HasLevel = uint16(r.IntN(12)), r.Uint32()>>r.IntN(32), payload, seed%2 == 0
+		})...)
+		if err := g.irregularity(); err != nil {
+			t.Error(err)
 		}
 	})
 }
 
 func BenchmarkPacket(b *testing.B) {
-	g := open()
-	p := Packet{Payload: voice, Arrival: start}
+	push := steady(new(counter))
 	b.ReportAllocs()
 	for b.Loop() {
-		p.Sequence++
-		p.Arrival = p.Arrival.Add(20 * ms)
-		g.Packet(p)
-	}
-}
-
-// A packet that is too long is made shorter where somebody can do that, once the gate is open.
-func TestLongPacketsAreReduced(t *testing.T) {
-	long := append([]byte{31 << 3}, make([]byte, 1275)...)
-	asked := 0
-	g := New(Config{Reduce: func(b []byte) ([]byte, error) {
-		if asked++; len(b) != len(long) {
-			t.Errorf("%d bytes are to be reduced, want %d", len(b), len(long))
-		}
-		return b[:100], nil
-	}})
-	if _, drop := g.Packet(Packet{Payload: long, Arrival: time.Unix(1, 0)}); drop != NotGranted || asked != 0 {
-		t.Errorf("before the gate is open: %q, asked %d times", drop, asked)
-	}
-	g.SetOpen(true)
-	if f, drop := g.Packet(Packet{Payload: long, Arrival: time.Unix(2, 0)}); drop != None || len(f.Payload) != 100 {
-		t.Errorf("%d bytes, %q, want 100", len(f.Payload), drop)
+		push()
 	}
 }

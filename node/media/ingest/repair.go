@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/opus/packet"
 	"rotunda/node/media/rtp"
 )
 
@@ -38,7 +39,7 @@ const (
 //
 // If the sender responds to retransmission requests in time, the packets that follow a gap are held until the gap is
 // filled, for at most HoldMax. Later stages then receive the stream in order, and jitter buffers adapt to the delay. For
-// other senders, nothing is held, and a late packet is delivered out of order.
+// other senders, a late packet is delivered out of order, unless their packets must be re-encoded.
 //
 // A Repairer is not safe for concurrent use. It allocates nothing until a packet is lost.
 type Repairer struct {
@@ -80,6 +81,12 @@ func (r *Repairer) NextTimeout() time.Time { return r.due }
 
 // Push adds a packet that arrived at p.Arrival. earlier holds its redundant copies of the preceding packets, oldest first.
 func (r *Repairer) Push(p Packet, earlier []rtp.Block) {
+	if r.started && p.SSRC != r.newest.SSRC {
+		for r.holds() {
+			r.releaseNext(p.Arrival)
+		}
+		r.started, r.seen, r.slots = false, 0, nil
+	}
 	if !r.started {
 		r.started, r.newest.Sequence, r.next = true, p.Sequence-1, p.Sequence
 	}
@@ -139,10 +146,16 @@ func (r *Repairer) markGap(p Packet, ahead int) {
 			continue
 		}
 		s.retry, r.due = now, now
-		if r.responds && r.rtt <= holdRTTMax {
+		if r.responds && r.rtt <= holdRTTMax || needsOrder(p.Payload) {
 			s.deadline = now.Add(HoldMax)
 		}
 	}
+}
+
+// needsOrder reports whether a packet will be re-encoded because of its frame length. A decoder cannot use reordered packets.
+func needsOrder(payload []byte) bool {
+	info, err := packet.Parse(payload)
+	return err == nil && info.FrameTicks != rotunda.FrameTicks
 }
 
 // missingSlot returns the slot of a packet that is still missing, or nil.
@@ -184,7 +197,7 @@ func (r *Repairer) recoverFrom(p Packet, earlier []rtp.Block) {
 		distance := len(earlier) - i
 		sequence, timestamp := p.Sequence-uint16(distance), p.Timestamp-b.Age
 		s := r.missingSlot(sequence)
-		if s == nil || len(b.Payload) == 0 || b.Age < uint32(distance)*rotunda.FrameTicks || int32(timestamp-s.packet.Timestamp) <= 0 {
+		if s == nil || len(b.Payload) == 0 || b.Age < uint32(distance*ticksOf(b.Payload)*3/4) || int32(timestamp-s.packet.Timestamp) <= 0 {
 			continue
 		}
 		q := p
@@ -195,6 +208,14 @@ func (r *Repairer) recoverFrom(p Packet, earlier []rtp.Block) {
 		}
 		r.fill(q)
 	}
+}
+
+// ticksOf returns the duration of an Opus packet, or that of a frame if the packet is malformed.
+func ticksOf(payload []byte) int {
+	if info, err := packet.Parse(payload); err == nil {
+		return info.Ticks()
+	}
+	return rotunda.FrameTicks
 }
 
 // fill accepts a packet that is older than the newest one.

@@ -138,44 +138,37 @@ func TestRedundantBlocks(t *testing.T) {
 func TestRepairRespectsMute(t *testing.T) {
 	g := open()
 	var passed []int
-	r := Repairer{responds: true, Out: PacketWriterFunc(func(p Packet) {
-		if f, drop := g.Packet(p); drop == None {
-			passed = append(passed, numberOf(f.Payload))
-		}
-	})}
-
+	r := Repairer{responds: true, Out: PacketWriterFunc(g.Push)}
 	r.Push(numbered(0, 0), nil)
-	g.SetOpen(false)
+	g.Shut(Muted)
 	r.Push(numbered(2, 40*ms), nil) // held, because packet 1 is missing
-	g.SetOpen(true)
-	r.Push(numbered(1, 50*ms), nil)
+	g.Open(at(70 * ms))
+	r.Push(numbered(1, 75*ms), nil)
 	r.Push(numbered(4, 80*ms), previous(4))
-	g.SetOpen(false)
+	g.Shut(Muted)
 	r.responds = false
 	r.Push(numbered(6, 120*ms), nil)
-	g.SetOpen(true)
+	g.Open(at(125 * ms))
 	r.Push(numbered(5, 130*ms), nil)
 	r.Push(numbered(8, 160*ms), nil)
 	r.Push(numbered(7, 170*ms), nil)
 	r.Push(numbered(10, 200*ms), previous(10))
+	for _, f := range g.frames {
+		passed = append(passed, numberOf(f.Payload))
+	}
 	if want := []int{0, 4, 8, 9, 10}; !slices.Equal(passed, want) {
 		t.Errorf("passed %v, want %v", passed, want)
 	}
 }
 
 func TestRecoveredPacketsAreRateLimited(t *testing.T) {
-	g, passed := open(), 0
-	r := Repairer{Out: PacketWriterFunc(func(p Packet) {
-		if _, drop := g.Packet(p); drop == None {
-			passed++
-		}
-	})}
-
+	g := open()
+	r := Repairer{Out: PacketWriterFunc(g.Push)}
 	for i := range 500 { // 50 packets a second, each with two new frames
 		r.Push(numbered(2*i+1, time.Duration(i)*20*ms), previous(2*i+1))
 	}
-	if passed < 600 || passed > 650 {
-		t.Errorf("%d frames passed in 10 s, want 60 a second and a burst of at most 50", passed)
+	if passed := len(g.frames); passed < 500 || passed > 760 {
+		t.Errorf("%d frames passed in 10 s, want real time and a lead of at most 5 s", passed)
 	}
 }
 

@@ -56,6 +56,12 @@ func NewStream(p Profile, key, salt []byte) (*Stream, error) {
 	return &Stream{rtp: *rtp}, nil
 }
 
+// Swap replaces the replay window, and returns the previous one. Each SSRC has its own; that of a new SSRC is the zero value.
+func (s *Stream) Swap(seen Sent) Sent {
+	s.seen, seen = seen, s.seen
+	return seen
+}
+
 // RTP checks a packet whose header has head bytes, at least 12, and decrypts the rest in place; ok is false for what is not the peer's, or
 // came before. The payload aliases b; index is the sequence number with what it has overflowed (RFC 3711 §3.3.1).
 func (s *Stream) RTP(b []byte, head int) (payload []byte, index uint64, ok bool) {

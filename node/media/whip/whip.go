@@ -102,6 +102,7 @@ const (
 	Removed  = "removed"  // from the room
 	Expired  = "expired"  // the token is believed no more
 	RoomOver = "over"     // the room has ended
+	Unusable = "unusable" // the node cannot carry the audio that the client sends
 )
 
 // endedHeader carries the reason.

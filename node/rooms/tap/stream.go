@@ -10,16 +10,13 @@ import (
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/media/audiosocket"
+	"rotunda/node/media/egress"
+	"rotunda/node/media/ingest"
 )
 
 const (
 	// reorderWait is how long packets wait for an earlier one before it counts as lost.
 	reorderWait = 40 * time.Millisecond
-	// heldMax bounds the packets that wait. It leaves room for a burst after a stall.
-	heldMax = 16
-	// lateMax is the largest backward step in sequence numbers that counts as reordering. A larger one means
-	// that the sender has restarted.
-	lateMax = 100
 	// concealMax is how many lost frames in a row are concealed. The rest of a longer gap is silence.
 	concealMax = 5
 	// fillDelay is how long a packet may be overdue before silence is delivered in its place. It equals the longest wait for
@@ -28,7 +25,10 @@ const (
 	// trailingSilence is how long a speaker's stream is filled with silence after their last packet.
 	trailingSilence = time.Second
 	// driftMax is how far a stream's position may be from the clock. It bounds the silence that is delivered at once.
+	// After a stall, the position can also lead by the length of the burst.
 	driftMax = time.Second
+	// pauseMin is how many frames of a pause remain while the stream catches up after a burst, so that sentences stay apart.
+	pauseMin = 5
 	// silencePower is the mean square below which a packet counts as silent: -80 dBov.
 	silencePower = 1e-8
 	// silentSizeMax is the size of a packet of digital silence. The first one after speech can decode to a remnant of it.
@@ -36,11 +36,7 @@ const (
 )
 
 // Packet is one Opus packet of a stream.
-type Packet struct {
-	Sequence  uint16
-	Timestamp uint32 // 48 kHz ticks
-	Payload   []byte
-}
+type Packet = egress.Packet
 
 // shared holds the state that is common to all streams of a Router.
 type shared struct {
@@ -48,12 +44,6 @@ type shared struct {
 	stats   Stats
 	samples [opus.SamplesMax]float32    // scratch space
 	silence [rotunda.FrameTicks]float32 // always zero
-}
-
-// heldPacket is a packet that waits for an earlier one.
-type heldPacket struct {
-	Packet
-	arrival time.Time
 }
 
 // group is the outputs of a stream that share a format.
@@ -73,10 +63,8 @@ type stream struct {
 	decodes bool          // an output has a PCM format
 	decoder *opus.Decoder // nil until it is needed
 
-	started   bool   // whether sequence and timestamp are set
-	sequence  uint16 // expected of the next packet
+	order     egress.Reorderer
 	timestamp uint32 // expected of the next packet
-	held      []heldPacket
 
 	position time.Time // of the next sample
 	expected time.Time // when the next packet should arrive
@@ -84,7 +72,7 @@ type stream struct {
 }
 
 func newStream(now time.Time, sh *shared, user rotunda.UserID) *stream {
-	return &stream{shared: sh, user: user, position: now, expected: now}
+	return &stream{shared: sh, user: user, order: egress.Reorderer{Wait: reorderWait}, position: now, expected: now}
 }
 
 // setOutputs replaces the outputs and reports whether there are any.
@@ -113,45 +101,21 @@ func (s *stream) setOutputs(outputs []*Output) bool {
 }
 
 // reset discards the packets that wait. The next packet starts a new sequence.
-func (s *stream) reset() { s.started, s.held, s.decoder = false, nil, nil }
+func (s *stream) reset() {
+	s.order.Reset()
+	s.decoder = nil
+}
 
 // push adds a packet, and delivers it if no earlier one is missing.
-func (s *stream) push(now time.Time, p Packet) {
-	if ahead := int16(p.Sequence - s.sequence); !s.started || ahead < -lateMax {
-		s.started, s.held, s.sequence, s.timestamp = true, nil, p.Sequence, p.Timestamp
+func (s *stream) push(now time.Time, p Packet) { s.order.Push(now, p, s.play) }
+
+// play delivers the gap before a packet, and then the packet. It is an egress.PlayFunc.
+func (s *stream) play(now time.Time, p Packet, lost int) {
+	if lost < 0 {
+		lost, s.timestamp = 0, p.Timestamp
 		s.fill(now, driftMax)
-	} else if ahead < 0 {
-		return
 	}
-	if p.Sequence == s.sequence {
-		s.play(now, p)
-	} else if i, duplicate := slices.BinarySearchFunc(s.held, p.Sequence, func(h heldPacket, sequence uint16) int {
-		return int(int16(h.Sequence - sequence))
-	}); !duplicate {
-		p.Payload = bytes.Clone(p.Payload)
-		s.held = slices.Insert(s.held, i, heldPacket{p, now})
-	}
-	s.release(now)
-}
-
-// release delivers the held packets that are next in order or have waited long enough.
-func (s *stream) release(now time.Time) {
-	for len(s.held) > 0 && (s.held[0].Sequence == s.sequence || len(s.held) > heldMax || !now.Before(s.releaseAt())) {
-		p := s.held[0].Packet
-		s.held = slices.Delete(s.held, 0, 1)
-		s.play(now, p)
-	}
-}
-
-// releaseAt returns when the held packet that arrived first has waited long enough. s.held must not be empty.
-func (s *stream) releaseAt() time.Time {
-	return slices.MinFunc(s.held, func(a, b heldPacket) int { return a.arrival.Compare(b.arrival) }).arrival.Add(reorderWait)
-}
-
-// play delivers the gap before a packet, and then the packet.
-func (s *stream) play(now time.Time, p Packet) {
-	lost, gap := int(p.Sequence-s.sequence), int(int32(p.Timestamp-s.timestamp))/rotunda.FrameTicks
-	s.sequence = p.Sequence + 1
+	gap := int(int32(p.Timestamp-s.timestamp)) / rotunda.FrameTicks
 	info, err := packet.Parse(p.Payload)
 	if err != nil {
 		return // the next packet's timestamp shows the gap
@@ -178,6 +142,11 @@ func (s *stream) play(now time.Time, p Packet) {
 		clear(samples)
 		s.deliver(samples, p.Payload)
 		return
+	}
+	if s.position.Sub(now) > driftMax/2 {
+		for range min(gap, pauseMin) {
+			s.deliverSilence()
+		}
 	}
 	s.fill(now, time.Duration(gap)*rotunda.FrameDuration)
 	s.deliver(samples, p.Payload)
@@ -207,7 +176,7 @@ func (s *stream) conceal(n int, adjacent bool, next []byte) int {
 // fill delivers silence until the position has reached the time to, but no more than limit. The position of a stream
 // that was not filled in time jumps instead.
 func (s *stream) fill(to time.Time, limit time.Duration) {
-	if behind := to.Sub(s.position); behind > driftMax || behind < -driftMax {
+	if behind := to.Sub(s.position); behind > driftMax || behind < -driftMax-ingest.LiveMax {
 		s.position = to
 	}
 	for ; limit > 0 && to.Sub(s.position) >= rotunda.FrameDuration/2; limit -= rotunda.FrameDuration {
@@ -242,9 +211,9 @@ func (s *stream) deliver(samples []float32, payload []byte) {
 
 // tick delivers overdue packets and silence. It returns when to call it again, or the zero time if nothing is pending.
 func (s *stream) tick(now time.Time) time.Time {
-	s.release(now)
-	if len(s.held) > 0 {
-		return s.releaseAt()
+	s.order.Release(now, s.play)
+	if due := s.order.NextTimeout(); !due.IsZero() {
+		return due
 	}
 	if !s.decodes {
 		return time.Time{}

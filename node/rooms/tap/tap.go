@@ -138,7 +138,7 @@ func (r *Router) receiversOf(user rotunda.UserID) (outputs []*Output) {
 func (r *Router) newSubmix(now time.Time, without rotunda.UserID) *submix {
 	m := &submix{stream: newStream(now, &r.shared, "")}
 	m.mixer = mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
-		m.stream.push(m.now, Packet{uint16(f.Seq), f.Timestamp, f.Payload})
+		m.stream.push(m.now, Packet{Sequence: uint16(f.Seq), Timestamp: f.Timestamp, Payload: f.Payload})
 	}))
 
 	for user, s := range r.speakers {
@@ -169,7 +169,7 @@ func (r *Router) PushSpeaker(now time.Time, from Speaker, f *rotunda.Frame) {
 		r.Remove(from.User)
 		s.Speaker, s.present = from, true
 	}
-	s.stream.push(now, Packet{uint16(f.Seq), f.Timestamp, f.Payload})
+	s.stream.push(now, Packet{Sequence: uint16(f.Seq), Timestamp: f.Timestamp, Payload: f.Payload})
 	for without, m := range r.mixes {
 		if without == from.User {
 			continue

@@ -48,7 +48,7 @@ func encodeTone(t testing.TB, hertz float64) (packets tone) {
 
 // packet returns the ith packet. Sequence numbers and timestamps wrap within the first second.
 func (t tone) packet(i int) Packet {
-	return Packet{uint16(65520 + i), uint32((i - 20) * rotunda.FrameTicks), t[i%len(t)]}
+	return Packet{Sequence: uint16(65520 + i), Timestamp: uint32((i - 20) * rotunda.FrameTicks), Payload: t[i%len(t)]}
 }
 
 func (t tone) frame(i int) *rotunda.Frame {
@@ -215,7 +215,7 @@ func TestMixFollowsTheClock(t *testing.T) {
 		for range rapid.IntRange(1, 6).Draw(t, "periods") {
 			kind := rapid.SampledFrom([]string{"talk", "pause", "stall", "loss"}).Draw(t, "kind")
 			for range rapid.IntRange(1, 30).Draw(t, "frames") {
-				p := Packet{sequence, uint32(w.now.Sub(origin) / rotunda.FrameDuration * rotunda.FrameTicks), a[sequence%50]}
+				p := Packet{Sequence: sequence, Timestamp: uint32(w.now.Sub(origin) / rotunda.FrameDuration * rotunda.FrameTicks), Payload: a[sequence%50]}
 				if kind != "pause" {
 					sequence++
 				}

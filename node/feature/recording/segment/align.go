@@ -187,6 +187,9 @@ func (s *session) position() Ticks {
 		return estimate
 	}
 	at, end := s.at+p.after(&s.last), s.at+s.last.length
+	if max(at-end, end-at) < frameTicks/2 { // earlier releases stored the sender's uneven timestamps
+		at = end
+	}
 	deviation := estimate - at
 	switch size := max(deviation, -deviation); {
 	case size > ticks(stepMin):

@@ -41,6 +41,7 @@ type player struct {
 	newest map[Track]rotunda.Seq // highest sequence number of each track
 	last   map[rotunda.SSRC]lastPacket
 
+	finishing  bool      // all packets have been pushed
 	mutes      []mute    // those still to come, in order of time
 	encodeFrom time.Time // earlier frames are discarded, so they need not be encoded
 }
@@ -61,8 +62,10 @@ func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) erro
 	}
 	var frame rotunda.Frame
 	p.mixer = mix.New(mix.Options{}, codecs, rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
-		if p.err == nil {
-			frame = *f
+		if keepalive := frame.Seq != 0 && f.IsKeepalive(frame.Timestamp); p.err == nil && (!keepalive || p.finishing) {
+			if frame = *f; keepalive { // no late packet can follow, and decoders need a frame to play the end of the last one
+				frame.Timestamp += rotunda.FrameTicks
+			}
 			frame.Sources = p.maskInterpreters(&f.Sources)
 			p.err = out(p.now, &frame)
 		}
@@ -112,7 +115,7 @@ func (p *player) push(packet trackPacket) {
 
 // finish mixes the frames that follow the last packet, and returns the first error of the output.
 func (p *player) finish() error {
-	if !p.now.IsZero() {
+	if p.finishing = true; !p.now.IsZero() {
 		p.advance(p.now.Add(mixTail))
 	}
 	return p.err

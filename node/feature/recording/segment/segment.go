@@ -44,7 +44,7 @@ var ErrForeign = errors.New("not a segment, or encrypted with another key")
 type Packet struct {
 	Seq       rotunda.Seq
 	Timestamp uint32
-	Origin    int64 // when it entered the mesh, by the clock of the speaker's node: microseconds since 1970
+	Origin    int64 // when it was spoken, in microseconds since 1970; earlier releases stored when it arrived
 	Level     uint8 // -dBov
 	Payload   []byte
 }

@@ -42,7 +42,7 @@ const (
 
 	// spanVersion is part of every span's digest. Change it when the same packets give different frames.
 	// channelVersion replaces it for spans with an interpreter.
-	spanVersion, channelVersion = "rotunda span 1\n", "rotunda channel span 2\n"
+	spanVersion, channelVersion = "rotunda span 2\n", "rotunda channel span 3\n"
 )
 
 // Cell returns the start of the cell that contains t.
