@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -16,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/network/memnet"
 	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/client/rtc"
@@ -47,17 +49,12 @@ type crowd struct {
 	nodes []*Node // only for their IDs and URLs, which a restart does not change
 	room  rotunda.RoomID
 	host  *User
-	tone  [][]byte
-	level uint8
 }
 
 func runRandomFaults(t *testing.T, seed uint64) {
 	m := Start(t, "us-east", "us-west", "eu-west", "ap-south")
 	random := rand.New(rand.NewPCG(seed, 0))
 	c := &crowd{nodes: m.Nodes()}
-	var err error
-	c.tone, c.level, err = encodeTone(440)
-	m.check(err)
 	c.host = pick(random, c.nodes).Guest("host")
 	c.room = c.host.CreateRoom()
 
@@ -112,7 +109,7 @@ func runRandomFaults(t *testing.T, seed uint64) {
 func beginFault(m *Mesh, r *rand.Rand) (end func()) {
 	nodes := m.Nodes()
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	switch n := nodes[0]; r.IntN(6) {
+	switch n := nodes[0]; r.IntN(8) {
 	case 0:
 		m.Kill(n)
 		return func() { m.Restart(n) }
@@ -126,8 +123,22 @@ func beginFault(m *Mesh, r *rand.Rand) (end func()) {
 		return m.Partition(nodes[:1+r.IntN(2)]...)
 	case 4:
 		return m.Lose(n, nodes[1], r.Float64()/2)
+	case 5, 6:
+		return congest(m, r, n, nodes[1])
 	}
 	return m.StopLog()
+}
+
+// congest limits one direction between two nodes, and stalls or interrupts it.
+func congest(m *Mesh, r *rand.Rand, from, to *Node) (end func()) {
+	link, length := from.LinkTo(to), between(r, 500*time.Millisecond, 10*time.Second)
+	link.SetLimits(memnet.Limits{Rate: 500_000 << r.IntN(4), Queue: 16_000 << r.IntN(4)})
+	pick(r, []func(time.Duration){link.Stall, link.Interrupt})(length)
+	over := time.Now().Add(length)
+	return m.fault("congestion", []*Node{from, to}, func() {
+		time.Sleep(time.Until(over))
+		link.SetLimits(memnet.Limits{})
+	})
 }
 
 // check checks the history.
@@ -199,6 +210,9 @@ func (c *crowd) call(ctx context.Context, r request, by *User, n *Node, method, 
 	r.node, r.from = n.ID, time.Now()
 	r.err = by.At(n).Call(ctx, method, api.RoomPath(c.room, path), body, nil)
 	r.to, r.outcome = time.Now(), unknown
+	if by != c.host && ctx.Err() != nil { // a stalled uplink delivers the request after its timeout
+		r.to = r.from.Add(stallMax + enforceWithin)
+	}
 	if e, ok := errors.AsType[*api.Error](r.err); ok && e.Status < http.StatusInternalServerError {
 		r.outcome = refused
 	} else if r.err == nil {
@@ -234,16 +248,20 @@ func (c *crowd) moderate(ctx context.Context, r *rand.Rand, u *User, ssrc rotund
 	}
 }
 
-// speak sends a tone until ctx ends. It connects to a random node whenever its session has ended.
+// speak sends audio until ctx ends. It connects to a random node, with new habits, whenever its session has ended.
 func (c *crowd) speak(ctx context.Context, r *rand.Rand, u *User) {
 	for wait.Sleep(ctx, time.Second) {
 		p, err := c.publish(ctx, u, pick(r, c.nodes))
 		if err != nil {
 			continue
 		}
-		for i := 0; !closed(p.Done()) && wait.Sleep(ctx, rotunda.FrameDuration); i++ {
-			_ = p.Write(c.tone[i%len(c.tone)], rotunda.FrameDuration, c.level, true) // Done reports a failure
+		voice, habits := MiddleVoice, Habits{} // the host's audio is the reference for checkRecovered
+		if u != c.host {
+			voice, habits = LowVoice, RandomHabits(r)
+			habits.At += time.Duration(r.IntN(8)) * Phrase
 		}
+		s := u.newSpeaker(voice, habits)
+		_ = s.send(ctx, p, math.MaxInt64) // faults end sessions
 		hangUp(ctx, p.Close)
 	}
 }

@@ -23,6 +23,9 @@ var PacketLengths = []time.Duration{
 // dtxInterval is how often a sender with DTX sends a packet in a pause.
 const dtxInterval = 400 * time.Millisecond
 
+// stallMax is the longest stall of RandomHabits. A node ends a session after 10 s without packets.
+const stallMax = 9500 * time.Millisecond
+
 // Habits describes how a speaker differs from a perfect one, which is the zero value. No habit loses audio.
 type Habits struct {
 	Seed     uint64
@@ -61,7 +64,7 @@ func RandomHabits(r *rand.Rand) Habits {
 	case 3:
 		h.NewSSRC = true
 	case 4:
-		h.Stall = between(r, 500*time.Millisecond, 9500*time.Millisecond).Truncate(time.Millisecond)
+		h.Stall = between(r, 500*time.Millisecond, stallMax).Truncate(time.Millisecond)
 	}
 	return h
 }
