@@ -130,16 +130,12 @@ func (m *Mesh) around(k relay.Key) ask.Around {
 		return a
 	}
 	if up, ok := s.Up(); ok {
-		switch l := m.ports[up.Port]; {
-		case l == nil:
-		case l.Asks():
+		if l := m.ports[up.Port]; l != nil && l.Greeted() {
 			a.Up = ask.Peer{Out: up, RTT: l.RTT()}
-		default:
-			a.Deaf = l.Greeted()
 		}
 	}
 	for _, o := range s.Outs() {
-		if l := m.ports[o.Port]; l != nil && l.Asks() {
+		if l := m.ports[o.Port]; l != nil && l.Greeted() {
 			a.Down = append(a.Down, ask.Peer{Out: o, RTT: l.RTT()})
 		} else {
 			a.All = false

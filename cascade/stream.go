@@ -288,7 +288,7 @@ func (m *Mesh) do(actions []relay.Action) {
 	}
 }
 
-// send queues a message of the table, unless the peer does not know it. Called with m.mu held.
+// send queues a message of the table. Called with m.mu held.
 func (m *Mesh) send(l *link.Link, msg wire.Message) {
 	if l == nil {
 		return
@@ -298,8 +298,8 @@ func (m *Mesh) send(l *link.Link, msg wire.Message) {
 		l.SetBusy(true)
 		l.Probe() // if the link is idle, its peer may have died unnoticed
 	case wire.Resume:
-		if !l.Resumes() {
-			return // too old; or it has not said hello yet, and is asked then
+		if !l.Greeted() {
+			return // it is sent after the peer's hello
 		}
 	}
 	l.Control(msg)

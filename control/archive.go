@@ -64,9 +64,6 @@ func (m *maintenance) overflow() []*lobby.Entry {
 
 // archiveOverflow compacts and archives this node's share of the overflow.
 func (m *maintenance) archiveOverflow(ctx context.Context, r *retentionState) {
-	if m.cfg.PeersReadArchive != nil && !m.cfg.PeersReadArchive() {
-		return
-	}
 	var workers errgroup.Group
 	workers.SetLimit(archiveWorkers)
 	var delayed sync.Map

@@ -72,9 +72,8 @@ func archiveRows(t *testing.T, log eventlog.Log) (all []byte) {
 // Every list is the same before and after most of its rooms have moved to the archive, and also while they move.
 func TestListsAreTheSameWithTheArchive(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
-		var upgraded atomic.Bool
 		random, kept := rand.New(rand.NewPCG(52, 1)), Retention{Replays: 30 * 24 * time.Hour}
-		n := startWith(t, Config{Log: log, Node: "n1", PeersReadArchive: upgraded.Load, Retention: kept})
+		n := startWith(t, Config{Log: log, Node: "n1", Retention: kept}, func(m *maintenance) { m.endedListedMax = 1 << 30 })
 		synctest.Wait()
 		ended := n.endRooms(random, listedInTests+200)
 		n.create("Live")
@@ -99,12 +98,12 @@ func TestListsAreTheSameWithTheArchive(t *testing.T) {
 		}
 		time.Sleep(finalizeAfter + retainEvery)
 		if len(archiveRows(t, log)) > 0 {
-			t.Fatal("rooms were archived although a node cannot read the archive")
+			t.Fatal("rooms were archived below the limit")
 		}
 
 		everything := lobby.Request{Query: lobby.Query{}.For(lobby.Caller{Operator: true}), Limit: 50}
 		before, _ := n.allPages(everything, func() {})
-		upgraded.Store(true)
+		startWith(t, Config{Log: log, Node: "archiver", Retention: kept})
 		if during, _ := n.allPages(everything, func() { time.Sleep(retainEvery / 2) }); !slices.Equal(during, before) {
 			t.Errorf("paging while rooms move returned %d of %d rooms", len(during), len(before))
 		}

@@ -73,17 +73,14 @@ type Config struct {
 	CheckpointFile string           // checkpoint file with the last position seen of each room; empty: memory only
 	Outage         *outbox.Config   // nil disables offline decisions
 	// Neighbours loads rooms from peers while the log is unavailable, and forwards commands. nil disables both.
-	Neighbours      *Neighbours
-	Streams         map[rotunda.RoomID]RepairFunc // repair functions for the log's streams that are not rooms
-	Region          rotunda.Region                // this node's region; residency-restricted rooms created here must include it
-	Fence           *residency.Ring               // nil: this node cannot create or read residency-restricted rooms
-	Metrics         *metrics.Set                  // nil: counts nothing
-	Logger          *slog.Logger                  // nil: discards
-	Jobs            *jobstatus.Board              // receives the results of maintenance; may be nil
-	Retention       Retention
-	PeersCompatible func() bool // reports whether all nodes can read this version's compacted logs; nil: they can
-	// PeersReadArchive reports whether all nodes list the rooms in the archive. nil means that they do.
-	PeersReadArchive func() bool
+	Neighbours *Neighbours
+	Streams    map[rotunda.RoomID]RepairFunc // repair functions for the log's streams that are not rooms
+	Region     rotunda.Region                // this node's region; residency-restricted rooms created here must include it
+	Fence      *residency.Ring               // nil: this node cannot create or read residency-restricted rooms
+	Metrics    *metrics.Set                  // nil: counts nothing
+	Logger     *slog.Logger                  // nil: discards
+	Jobs       *jobstatus.Board              // receives the results of maintenance; may be nil
+	Retention  Retention
 	// Erased reports whether a room was erased recently, even if a backup has brought it back since. It may be nil.
 	Erased func(rotunda.RoomID) bool
 	// DeliveryPending reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within

@@ -135,7 +135,7 @@ const compactedEvery = 50
 const listedInTests = 40
 
 // startWith runs a control until stop is called, or the test ends.
-func startWith(t *testing.T, cfg Config) *node {
+func startWith(t *testing.T, cfg Config, adjust ...func(*maintenance)) *node {
 	t.Helper()
 	n := &node{t: t, metrics: metrics.New("test", ""), said: &bytes.Buffer{}}
 	if cfg.Rand == nil {
@@ -145,6 +145,9 @@ func startWith(t *testing.T, cfg Config) *node {
 	n.Control = New(cfg)
 	n.maintenance.snapshotEvery, n.maintenance.compactionDelayEvents, n.maintenance.compactionDelayMax = compactedEvery, 10*compactedEvery, testCompactionDelayMax
 	n.maintenance.endedListedMax = listedInTests
+	for _, f := range adjust {
+		f(n.maintenance)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- n.Run(ctx) }()

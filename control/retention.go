@@ -45,7 +45,7 @@ type retentionState struct {
 func (m *maintenance) runRetention(ctx context.Context) error {
 	r := retentionState{finalized: map[rotunda.RoomID]uint64{}, skipUntil: map[rotunda.RoomID]time.Time{}}
 	return every(ctx, retainEvery, func() {
-		if !m.c.Available() || m.cfg.PeersCompatible != nil && !m.cfg.PeersCompatible() {
+		if !m.c.Available() {
 			return
 		}
 		m.eraseRestored(ctx)
@@ -162,9 +162,6 @@ func (m *maintenance) finalize(ctx context.Context, id rotunda.RoomID) error {
 func (c *Control) Erase(ctx context.Context, id rotunda.RoomID, a room.Actor) error {
 	if _, err := c.Do(ctx, id, a, room.Erase{}); err != nil {
 		return err
-	}
-	if c.cfg.PeersCompatible != nil && !c.cfg.PeersCompatible() {
-		return nil // runRetention compacts the room once all nodes can read the compacted format
 	}
 	if err := c.maintenance.finalize(ctx, id); err != nil {
 		c.cfg.Logger.Warn("failed to compact erased room; will retry", "room", id, "error", err)

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -41,7 +42,8 @@ func TestWhatIsDueIsDoneOnce(t *testing.T) {
 			bubble(t, func(t *testing.T, log *faulty) {
 				var nodes []*node
 				for _, name := range []rotunda.NodeID{"n1", "n2", "n3"} {
-					nodes = append(nodes, startWith(t, Config{Log: log, Node: name, PeersCompatible: func() bool { return false }})) // so that all entries can be counted
+					pending := func(context.Context, rotunda.RoomID, uint64) bool { return true } // delays compaction, so that all entries can be counted
+					nodes = append(nodes, startWith(t, Config{Log: log, Node: name, DeliveryPending: pending}))
 				}
 				creator := nodes[0]
 				if home == "dead" {

@@ -132,7 +132,8 @@ func runOnEtcd(t testing.TB) (_ *etcd.Log, _ *Control, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := New(Config{Log: log, Node: "n1", PeersReadArchive: func() bool { return false }}) // the benchmark archives rooms itself
+	c := New(Config{Log: log, Node: "n1"})
+	c.maintenance.endedListedMax = 1 << 30 // the benchmark archives rooms itself
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(ctx) }()

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -108,9 +107,6 @@ func (n *Node) RevokeNode(ctx context.Context, by rotunda.UserID, id rotunda.Nod
 	}
 	if err := n.members.CheckRevocable(id); err != nil {
 		return err
-	}
-	if !n.peers.Support(rotunda.CapabilityEdges) {
-		return fmt.Errorf("%w: a node runs a version that ignores revocations, so upgrade it first", membership.ErrNotRevocable)
 	}
 	return n.services.Load().people.RevokeNode(ctx, by, id)
 }

@@ -21,7 +21,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/outbox"
 	"rotunda/internal/dependency"
@@ -130,7 +129,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n.drain = drain.New(drain.Config{Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, Metrics: n.metrics, Logger: n.logger})
 	n.joins = joins.New(joins.Config{
 		Config: cfg, Latest: func() config.Config { return n.settings.Load().cfg }, Identity: n.certs.Identity, Mesh: n.mesh,
-		Revoked: n.mesh.Revoked, ServesEdges: n.supported(rotunda.CapabilityEdges), Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
+		Revoked: n.mesh.Revoked, Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.setSettings(initial)
 	n.Reloaded(nil)

@@ -28,7 +28,6 @@ const banSweepEvery = 2 * time.Second
 func (n *Node) openPeople(s *services) (err error) {
 	s.people = people.New(people.Config{
 		Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Jobs: n.jobs,
-		Upgraded:       n.upgraded,
 		Available:      func() bool { return s.control.ProbeError() == nil },
 		Responsible:    func() bool { return !n.isEdge && s.control.Maintains(people.Chain) },
 		PictureRemoved: func(h people.Hash) { s.avatars.Recheck(h) },

@@ -98,7 +98,7 @@ func (n *Node) openCore(s *services) (err error) {
 		return err
 	}
 	s.audit = audit.New(audit.Config{
-		Log: s.log, Node: n.cfg.ID, Available: n.logAvailable, PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs),
+		Log: s.log, Node: n.cfg.ID, Available: n.logAvailable,
 		Outage: n.outbox("audit", floods.Audit), Jobs: n.jobs, Now: n.mesh.Now, Logger: n.logger,
 	})
 	s.ledger = budget.New(s.log.Table(budget.Stream), n.jobs)
@@ -109,7 +109,7 @@ func (n *Node) openCore(s *services) (err error) {
 		Media: n.media, SubscribeOptions: n.subscribeOptions, Tasks: n.tasks, NewTimer: n.env.NewTimer,
 		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Access: s.access,
 		Players: func() int { return n.settings.Load().cfg.Limits.Players }, SocketLimits: n.socketLimits,
-		BotsShown: n.supported(rotunda.CapabilityBots), ListenerCountsKind: floods.ListenerCounts, Quality: n.quality(),
+		ListenerCountsKind: floods.ListenerCounts, Quality: n.quality(),
 		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	return nil
@@ -130,10 +130,10 @@ func (n *Node) controlConfig(s *services) control.Config {
 	return control.Config{
 		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, Upstream: upstream,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision),
-		Neighbours:       &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch},
-		Retention:        control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
-		PeersReadArchive: n.upgraded, Erased: s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
-		PeersCompatible: n.supported(rotunda.CapabilityCompactedLogs), UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
+		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch},
+		Retention:  control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
+		Erased:     s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
+		UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{
 			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, autoscale.Stream: n.joins.Repair,
 		},
@@ -175,7 +175,7 @@ func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 	}
 	s.api, err = api.New(api.Config{
 		Control: s.control, People: s.people, Access: s.access, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
-		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), AudioLate: n.media.Late, Supports: n.peers.Support,
+		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), AudioLate: n.media.Late,
 		Keyring: keys.keyring, Signer: keys.signer, RenewAtCore: renew, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
 		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility), Quality: n.quality(),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
@@ -234,14 +234,6 @@ func (n *Node) serveJoins(ctx context.Context) error {
 		return n.joins.Serve(ctx, n.services.Load().log, n.sockets.joins)
 	}
 }
-
-// supported returns a function that reports whether every live node has a capability.
-func (n *Node) supported(c rotunda.Capability) func() bool {
-	return func() bool { return n.peers.Support(c) }
-}
-
-// upgraded reports whether every node reads the data that has moved out of the streams. A starting node does not know its peers.
-func (n *Node) upgraded() bool { return n.Started() && n.peers.Support(rotunda.CapabilityArchive) }
 
 // outbox configures an outbox in the data directory.
 func (n *Node) outbox(dir string, kind uint8) *outbox.Config {

@@ -64,7 +64,6 @@ type Peer struct {
 // Around is what is around this node in the tree of a stream now.
 type Around struct {
 	Up   Peer // towards the origin; no Port: there is no way now, or none yet
-	Deaf bool // there is one, and it takes no questions
 	Down []Peer
 	All  bool // Down is everybody below: no other takes the stream
 }
@@ -212,8 +211,6 @@ func (c *Core) carryOn(now time.Time, e *errand, a Around) {
 			}
 			c.begin(now, &round{name: e.name, errand: e, until: until}, a)
 		}
-	case a.Deaf:
-		c.done(now, e, nil, false)
 	case a.Up.Out.Port != 0:
 		wait, ok := left(now, e.until, a.Up)
 		if !ok {

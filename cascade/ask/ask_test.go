@@ -107,7 +107,6 @@ func TestOnTheWay(t *testing.T) {
 
 	want(t, "no answer", c.Ask(at(2000), stream, ask.Around{Up: peer(8, 80)}, ask.Waiter{Local: 2}, []byte("q"), at(3500)), "ask 8 down=false id=2 wait=1370 q")
 	want(t, "in time", c.Expire(at(3500)), "tell 2 false ")
-	want(t, "an older node above", c.Ask(at(5000), stream, ask.Around{Deaf: true}, ask.Waiter{Local: 3}, []byte("q"), at(6500)), "tell 3 false ")
 	want(t, "no time", c.Ask(at(7000), stream, ask.Around{Up: peer(8, 80)}, ask.Waiter{Local: 4}, []byte("q"), at(7130)), "tell 4 false ")
 }
 

@@ -23,6 +23,8 @@ const (
 	dropWrongLabel = "wrong_label"
 )
 
+var errTooOld = errors.New("the node is older than release " + rotunda.ReleaseMin)
+
 func (g *Gossip) dropped(reason string) { g.metrics.GossipDropped.With(reason).Inc() }
 
 // entry is what is known of another node.
@@ -111,6 +113,13 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 	address := netip.AddrPortFrom(ip.Unmap(), n.Port)
 	if address.String() != r.member.Addresses.Gossip {
 		return errForged
+	}
+	if r.member.Capability < g.capabilityMin {
+		g.oldPeers.Do(func() {
+			g.log.Error("refusing a node that is older than release "+rotunda.ReleaseMin+": upgrade every node to that release first, or stop them all",
+				"id", r.member.ID, "version", r.member.Version, "address", address)
+		})
+		return errTooOld
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

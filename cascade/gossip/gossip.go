@@ -36,6 +36,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/coordinate"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
 
 	"rotunda"
 	"rotunda/cascade/clock"
@@ -74,6 +75,9 @@ type Node struct {
 
 // Gossip is this node's view of the members.
 type Gossip struct {
+	capabilityMin rotunda.Capability // peers with less are refused
+	oldPeers      rate.Sometimes     // limits the log messages about them
+
 	cfg     Config
 	log     *slog.Logger
 	metrics *metrics.Set
@@ -123,6 +127,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 		return nil, err
 	}
 	g := &Gossip{
+		capabilityMin: min(node.Self.Capability, rotunda.CapabilityMin), oldPeers: rate.Sometimes{Interval: time.Minute},
 		cfg: cfg, log: node.Logger, metrics: node.Metrics, roots: node.Roots, key: key, self: node.Self, vivaldi: vivaldi, started: time.Now(),
 		revoked: node.Revoked, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), hellos: make(chan hello, 64), jobs: make(chan func(), 64),
 		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},

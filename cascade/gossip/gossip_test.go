@@ -275,3 +275,21 @@ func TestASeedThatStartsLate(t *testing.T) {
 	}
 	second.Close()
 }
+
+func TestOlderNodeIsRefused(t *testing.T) {
+	t.Parallel()
+	ca := certtest.NewCA()
+	with := func(id rotunda.NodeID, c rotunda.Capability) gossip.Node {
+		n := member(ca, "eu", id)
+		n.Self.Capability = c
+		return n
+	}
+	a := start(t, with("a", rotunda.CapabilityCurrent))
+	old := start(t, with("old", rotunda.CapabilityMin-1), a.Address())
+	until(t, "the older node has exchanged records with a", old.sees("a", rotunda.Alive))
+	start(t, with("b", rotunda.CapabilityMin), a.Address())
+	until(t, "b at a", a.sees("b", rotunda.Alive))
+	if members := a.Members(); len(members) != 2 {
+		t.Errorf("members %v, want only a and b", members)
+	}
+}

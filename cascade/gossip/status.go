@@ -19,7 +19,7 @@ const (
 	silentMax   = 1<<24 - 1
 
 	// The flags can state the capabilities from capabilityBase+1 to capabilityBase+7. A higher one is sent as the highest.
-	capabilityBase  = rotunda.CapabilityInterpretation - 1
+	capabilityBase  = rotunda.Capability(7)
 	capabilityShift = 5
 )
 

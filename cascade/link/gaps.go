@@ -110,9 +110,9 @@ func (q *questions) take(b []byte) (_ []byte, n int) {
 	return b, n
 }
 
-// asksFor reports whether a peer of that revision may be asked for frames, and would answer in time; rtt is 0 when unknown.
-func asksFor(revision uint32, rtt time.Duration) bool {
-	return revision >= wire.SinceMissing && rtt > 0 && rtt <= askWithin
+// asksFor reports whether a peer would resend a frame in time; rtt is 0 when unknown.
+func asksFor(rtt time.Duration) bool {
+	return rtt > 0 && rtt <= askWithin
 }
 
 // hearFrames reads the frames of a datagram.
@@ -127,7 +127,7 @@ func (l *Link) hearFrames(b []byte, f *rotunda.Frame, h Handler) (n int, err err
 			h.Frame(a, f)
 		}
 	}
-	if list := l.gaps.missing(); len(list) > 0 && !l.e.plain && asksFor(l.revision.Load(), l.RTT()) {
+	if list := l.gaps.missing(); len(list) > 0 && !l.e.plain && l.Greeted() && asksFor(l.RTT()) {
 		l.questions.put(list)
 	}
 	l.progress.Idle()

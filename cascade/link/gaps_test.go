@@ -122,22 +122,19 @@ func TestQuestions(t *testing.T) {
 	}
 }
 
-// Only a near peer that knows the question is asked.
+// Only a near peer is asked.
 func TestWhoIsAsked(t *testing.T) {
 	for _, c := range []struct {
-		revision uint32
-		rtt      time.Duration
-		want     bool
+		rtt  time.Duration
+		want bool
 	}{
-		{0, time.Millisecond, false},
-		{3, time.Millisecond, false},
-		{4, 0, false},
-		{4, time.Millisecond, true},
-		{9, askWithin, true},
-		{4, askWithin + 1, false},
+		{0, false},
+		{time.Millisecond, true},
+		{askWithin, true},
+		{askWithin + 1, false},
 	} {
-		if got := asksFor(c.revision, c.rtt); got != c.want {
-			t.Errorf("revision %d, %v: asked %t, want %t", c.revision, c.rtt, got, c.want)
+		if got := asksFor(c.rtt); got != c.want {
+			t.Errorf("%v: asked %t, want %t", c.rtt, got, c.want)
 		}
 	}
 }

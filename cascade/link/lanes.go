@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda/cascade/nodecert"
-	"rotunda/cascade/wire"
 	"rotunda/metrics"
 )
 
@@ -309,7 +308,7 @@ func (s *lanes) wants(now time.Time) bool {
 
 // press asks for another lane, if the peer knows them.
 func (w *writer) press(now time.Time) {
-	if w.l.revision.Load() >= wire.SinceLanes && w.lanes.wants(now) {
+	if w.l.Greeted() && w.lanes.wants(now) {
 		w.l.wanted <- struct{}{} // has room: no more than dialsMax are pending
 	}
 }

@@ -72,14 +72,14 @@ type Link struct {
 	Edge    bool // the peer is an edge
 	Dialled bool // by this node
 
-	e        *Endpoint
-	conn     *quic.Conn
-	ring     *ring
-	signals  signals
-	beats    chan beat     // capacity 1; from watch to the writer. Never closed
-	revision atomic.Uint32 // of the peer; 0 before its hello
-	closing  chan error    // capacity 1; why this node wants the end. Never closed
-	control  outbox
+	e       *Endpoint
+	conn    *quic.Conn
+	ring    *ring
+	signals signals
+	beats   chan beat   // capacity 1; from watch to the writer. Never closed
+	greeted atomic.Bool // the peer's hello has arrived
+	closing chan error  // capacity 1; why this node wants the end. Never closed
+	control outbox
 
 	name     string          // of the lanes
 	joined   chan *quic.Conn // lanes of the peer's. Never closed
@@ -131,7 +131,7 @@ func (l *Link) usage() nodecert.Usage {
 // full. The alias must be Valid and the frame Encodable.
 func (l *Link) Send(a wire.Alias, f *rotunda.Frame) { l.ring.push(time.Now(), a, f) }
 
-// Control queues a message of the first revision for the peer; it never blocks. Control messages are never dropped: a peer
+// Control queues a message for the peer; it never blocks. Control messages are never dropped: a peer
 // that does not take them loses the link.
 func (l *Link) Control(m wire.Message) {
 	if !l.control.put(m, controlMax) {
@@ -139,7 +139,7 @@ func (l *Link) Control(m wire.Message) {
 	}
 }
 
-// Flood queues a flood for the peer and reports whether it did: not when the peer has said no hello yet, is too old for it,
+// Flood queues a flood for the peer and reports whether it did: not when the peer has said no hello yet,
 // or takes its messages too slowly. It never blocks.
 func (l *Link) Flood(m wire.Flood) bool { return l.offer(m) }
 
@@ -149,14 +149,11 @@ func (l *Link) Ask(m wire.Ask) bool { return l.offer(m) }
 // Answer is Ask's way back.
 func (l *Link) Answer(m wire.Answer) bool { return l.offer(m) }
 
-// Greeted reports whether the peer has said what it takes.
-func (l *Link) Greeted() bool { return l.revision.Load() > 0 }
-
-// Asks reports whether the peer is one that takes questions.
-func (l *Link) Asks() bool { return l.takes(wire.Ask{}) }
+// Greeted reports whether the peer has sent its hello.
+func (l *Link) Greeted() bool { return l.greeted.Load() }
 
 func (l *Link) offer(m wire.Message) bool {
-	if !l.takes(m) {
+	if !l.Greeted() {
 		return false
 	}
 	if !l.control.put(m, floodMax) {
@@ -174,7 +171,7 @@ func (l *Link) Up(m wire.Up) bool { return l.note(noteKey{m.Alias, true}, m) }
 func (l *Link) Down(m wire.Down) bool { return l.note(noteKey{m.Alias, false}, m) }
 
 func (l *Link) note(k noteKey, m wire.Message) bool {
-	if !l.takes(m) {
+	if !l.Greeted() {
 		return false
 	}
 	if !l.control.note(k, m) {
@@ -183,11 +180,6 @@ func (l *Link) note(k noteKey, m wire.Message) bool {
 	}
 	return true
 }
-
-// Resumes reports whether the peer is known to take a Resume.
-func (l *Link) Resumes() bool { return l.takes(wire.Resume{}) }
-
-func (l *Link) takes(m wire.Message) bool { return l.revision.Load() >= uint32(m.Since()) }
 
 // RTT is the smoothed round trip.
 func (l *Link) RTT() time.Duration { return l.conn.ConnectionStats().SmoothedRTT }
@@ -294,12 +286,14 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		hello, is := m.(wire.Hello)
 		_, newer := m.(wire.Unknown)
 		switch {
-		case first != is, is && hello.Revision < wire.RevisionMin: // a newer peer speaks ours as well, or has another ALPN
+		case is && hello.Revision < wire.RevisionMin: // a newer peer speaks ours as well, or has another ALPN
+			return l.violation(fmt.Errorf("the peer has link revision %d; upgrade it to release %s", hello.Revision, rotunda.ReleaseMin))
+		case first != is:
 			return l.violation(errors.New("missing or repeated hello"))
 		case newer:
 			continue
 		case is:
-			l.revision.Store(uint32(hello.Revision))
+			l.greeted.Store(true)
 		}
 		if err := h.Control(m); err != nil {
 			return l.violation(err)

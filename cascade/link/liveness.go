@@ -2,8 +2,6 @@ package link
 
 import (
 	"time"
-
-	"rotunda/cascade/wire"
 )
 
 const (
@@ -12,7 +10,7 @@ const (
 	// firstTick is the time from the peer's first frame to the next tick. Later ticks then follow the frames closely,
 	// instead of coinciding with them, which would make every detection take the longest possible time.
 	firstTick = 7 * time.Millisecond
-	// slowEvery is the heartbeat interval on a new link, during a probe, and toward peers older than wire.SinceIdle.
+	// slowEvery is the heartbeat interval on a new link and during a probe.
 	slowEvery = 50 * time.Millisecond
 	// idleEvery is how often an idle link checks that it has received a packet. It must be below half of idleMax.
 	idleEvery = time.Second
@@ -30,8 +28,8 @@ const (
 	// SilenceMax is the timeout of a link that carries audio or is being probed. It is much longer than suspectAfter,
 	// because two overloaded nodes would otherwise spend their time on reconnecting.
 	SilenceMax = 500 * time.Millisecond
-	// legacySilenceMax is the timeout for a peer that sends a heartbeat every slowEvery.
-	legacySilenceMax = SilenceMax - slowEvery
+	// greetingSilenceMax is the timeout for a peer that sends a heartbeat every slowEvery.
+	greetingSilenceMax = SilenceMax - slowEvery
 
 	// suspectAfter is the silence after which a peer that sends audio is suspect, and streams look for other paths.
 	suspectAfter = 4 * fastEvery
@@ -51,7 +49,7 @@ const (
 type watchMode uint8
 
 const (
-	modeLegacy    watchMode = iota // the peer is old or its revision is unknown: expect a datagram every slowEvery
+	modeGreeting  watchMode = iota // the peer's hello has not arrived: expect a datagram every slowEvery
 	modeReceiving                  // the peer sends audio: expect a datagram every fastEvery
 	modeSending                    // only this end sends regularly: expect QUIC acknowledgements
 	modeProbing                    // this end has sent a heartbeat on an idle link: expect its acknowledgement
@@ -60,9 +58,9 @@ const (
 
 // observation is the input of liveness.update. The fields from datagram on cover the time since the previous update.
 type observation struct {
-	revision uint8 // of the peer; 0 before its hello
-	busy     bool  // the link has subscriptions
-	peerFast bool  // the peer's latest datagram promises another within fastEvery
+	greeted  bool // the peer's hello has arrived
+	busy     bool // the link has subscriptions
+	peerFast bool // the peer's latest datagram promises another within fastEvery
 	rtt      time.Duration
 
 	datagram     bool // a datagram or control message arrived
@@ -114,7 +112,7 @@ func (v *liveness) update(o observation, ticked bool) (out verdict) {
 	if ticked {
 		elapsed = v.every
 	}
-	heard := o.datagram || o.packet && v.mode != modeLegacy && v.mode != modeReceiving
+	heard := o.datagram || o.packet && v.mode != modeGreeting && v.mode != modeReceiving
 	if heard {
 		if v.mode == modeReceiving && v.silent >= strainAfter {
 			v.strained = strainMax
@@ -146,7 +144,7 @@ func (v *liveness) update(o observation, ticked bool) (out verdict) {
 
 	overdue := o.busy && v.overdue()
 	out.suspect = overdue || o.busy && mode == modeReceiving && deaf
-	out.dead = v.silent >= SilenceMax && mode != modeIdle || v.silent >= legacySilenceMax && mode == modeLegacy
+	out.dead = v.silent >= SilenceMax && mode != modeIdle || v.silent >= greetingSilenceMax && mode == modeGreeting
 	switch {
 	case mode == modeProbing:
 		out.beat.send = probe || ticked
@@ -173,13 +171,10 @@ func (v *liveness) pace(o observation, elapsed time.Duration) (promise bool) {
 	if !o.busy {
 		v.quiet = max(v.quiet, pauseMax)
 	}
-	legacy := o.revision < wire.SinceIdle
 	switch {
-	case legacy && o.busy && o.revision >= wire.SinceHeard:
-		v.sending, promise = fastEvery, true
-	case !legacy && v.quiet < fastMax:
+	case o.greeted && v.quiet < fastMax:
 		v.sending, promise = fastEvery, v.quiet < pauseMax
-	case legacy || v.age < handshakeMax: // until it has this end's hello, a new peer also expects slow heartbeats
+	case !o.greeted || v.age < handshakeMax: // until it has this end's hello, a new peer also expects slow heartbeats
 		v.sending = slowEvery
 	default:
 		v.sending = 0
@@ -189,12 +184,11 @@ func (v *liveness) pace(o observation, elapsed time.Duration) (promise bool) {
 
 // nextMode returns the mode from now on, and whether a probe begins.
 func (v *liveness) nextMode(o observation, heard, ticked bool) (mode watchMode, probe bool) {
-	legacy := o.revision < wire.SinceIdle
 	switch {
-	case o.peerFast && (!legacy || o.busy && o.revision >= wire.SinceHeard):
+	case o.peerFast && o.greeted:
 		return modeReceiving, false
-	case legacy:
-		return modeLegacy, false
+	case !o.greeted:
+		return modeGreeting, false
 	case v.sending > 0:
 		return modeSending, false
 	case o.probe && (heard || v.mode != modeProbing):

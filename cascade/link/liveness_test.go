@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
-
-	"rotunda/cascade/wire"
 )
 
 // modelEnd is one end of a modelLink.
@@ -14,7 +12,6 @@ type modelEnd struct {
 	o             observation
 	tick, sentAt  time.Duration
 	heartbeats    int
-	longest       time.Duration // between two datagrams
 	suspect, dead time.Duration // when the peer was first found to be so; 0: never
 	talks, cut    bool          // sends a frame every 20 ms; its packets are lost
 }
@@ -29,11 +26,11 @@ type modelLink struct {
 
 const modelDelay = 40 * time.Millisecond
 
-// newModelLink returns a busy link whose ends both report the given revision.
-func newModelLink(revision uint8) *modelLink {
+// newModelLink returns a busy link.
+func newModelLink() *modelLink {
 	l := &modelLink{delay: modelDelay, events: map[time.Duration][]func(){}}
 	for i := range l.ends {
-		l.ends[i] = modelEnd{v: newLiveness(), o: observation{revision: revision, busy: true, rtt: 2 * modelDelay}, tick: slowEvery + time.Duration(i)*7*time.Millisecond}
+		l.ends[i] = modelEnd{v: newLiveness(), o: observation{greeted: true, busy: true, rtt: 2 * modelDelay}, tick: slowEvery + time.Duration(i)*7*time.Millisecond}
 	}
 	return l
 }
@@ -46,11 +43,11 @@ func (l *modelLink) deliver(from int, delay time.Duration, f func(to *modelEnd))
 
 func (l *modelLink) send(from int, fast, deaf bool) {
 	e := &l.ends[from]
-	e.longest, e.sentAt = max(e.longest, l.now-e.sentAt), l.now
+	e.sentAt = l.now
 	l.deliver(from, l.delay, func(to *modelEnd) {
 		wake := fast && !to.o.peerFast
 		to.o.datagram, to.o.packet, to.o.deaf = true, true, to.o.deaf || deaf
-		to.o.peerFast = fast || to.o.peerFast && to.o.revision < wire.SinceIdle
+		to.o.peerFast = fast
 		if wake {
 			l.update(1-from, false)
 		}
@@ -61,7 +58,7 @@ func (l *modelLink) send(from int, fast, deaf bool) {
 func (l *modelLink) update(i int, ticked bool) {
 	e := &l.ends[i]
 	out := e.v.update(e.o, ticked)
-	e.o = observation{revision: e.o.revision, busy: e.o.busy, peerFast: e.o.peerFast, rtt: e.o.rtt}
+	e.o = observation{greeted: true, busy: e.o.busy, peerFast: e.o.peerFast, rtt: e.o.rtt}
 	if ticked || out.restart {
 		e.tick = l.now + e.v.every
 	}
@@ -102,7 +99,7 @@ func (l *modelLink) run(d time.Duration) {
 // Whenever the ends start and stop sending audio, subscribe or probe, neither suspects a peer that is alive.
 func TestLivenessHasNoFalseAlarms(t *testing.T) {
 	for seed := range uint64(20) {
-		rng, l := rand.New(rand.NewPCG(seed, 0)), newModelLink(wire.Revision)
+		rng, l := rand.New(rand.NewPCG(seed, 0)), newModelLink()
 		for range 40 {
 			i := rng.IntN(2)
 			switch e := &l.ends[i]; rng.IntN(5) {
@@ -131,22 +128,20 @@ func TestLivenessDetectsFailure(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		name          string
-		revision      uint8
 		talker        int           // the end that sends audio; -1: neither
 		pause         time.Duration // since its last frame
 		probe         bool
 		suspect, dead time.Duration // upper bounds at end 0; suspect 0: never
 	}{
-		{"receiving", wire.Revision, 1, 0, false, 80 * ms, 500 * ms},
-		{"receiving, in a pause", wire.Revision, 1, 10 * time.Second, false, 80 * ms, 500 * ms},
-		{"sending", wire.Revision, 0, 0, false, 325 * ms, 525 * ms},
-		{"idle", wire.Revision, -1, 0, false, 0, 2700 * ms},
-		{"idle after audio", wire.Revision, 1, 20 * time.Second, false, 0, 2700 * ms},
-		{"idle and probed", wire.Revision, -1, 0, true, 0, 580 * ms},
-		{"old peer", wire.SinceIdle - 1, -1, 0, false, 80 * ms, 500 * ms},
+		{"receiving", 1, 0, false, 80 * ms, 500 * ms},
+		{"receiving, in a pause", 1, 10 * time.Second, false, 80 * ms, 500 * ms},
+		{"sending", 0, 0, false, 325 * ms, 525 * ms},
+		{"idle", -1, 0, false, 0, 2700 * ms},
+		{"idle after audio", 1, 20 * time.Second, false, 0, 2700 * ms},
+		{"idle and probed", -1, 0, true, 0, 580 * ms},
 	} {
 		for phase := time.Duration(0); phase < 2*time.Second; phase += 53 * ms {
-			l := newModelLink(c.revision)
+			l := newModelLink()
 			if c.talker >= 0 {
 				l.ends[c.talker].talks = true
 			}
@@ -171,22 +166,8 @@ func TestLivenessDetectsFailure(t *testing.T) {
 	}
 }
 
-// Released nodes have revision 4. They end a link after 450 ms without a datagram, and suspect a busy one after 60 ms.
-func TestHeartbeatsToOldPeers(t *testing.T) {
-	for busy, want := range map[bool]time.Duration{false: slowEvery, true: fastEvery} {
-		l := newModelLink(4)
-		l.ends[0].o.busy, l.ends[1].o.busy = busy, busy
-		l.run(time.Second)
-		l.ends[0].longest = 0
-		l.run(time.Minute)
-		if got := l.ends[0].longest; got != want {
-			t.Errorf("busy %t: up to %v between heartbeats, want %v", busy, got, want)
-		}
-	}
-}
-
 func TestReceiverSendsNoHeartbeats(t *testing.T) {
-	l := newModelLink(wire.Revision)
+	l := newModelLink()
 	l.ends[1].talks = true
 	l.run(3 * time.Second)
 	before := l.ends[0].heartbeats + l.ends[1].heartbeats
@@ -198,7 +179,7 @@ func TestReceiverSendsNoHeartbeats(t *testing.T) {
 
 // When audio starts on a long link, a packet that was already in flight does not shorten the wait for acknowledgements.
 func TestLivenessOnALongLink(t *testing.T) {
-	l := newModelLink(wire.Revision)
+	l := newModelLink()
 	l.delay = 175 * time.Millisecond
 	for i := range l.ends {
 		l.ends[i].o.rtt = 2 * l.delay

@@ -270,22 +270,21 @@ func TestLanesAreAskedFor(t *testing.T) {
 	now = now.Add(time.Second)
 	later := func(d time.Duration) func() { return func() { now = now.Add(d) } }
 	for _, s := range []struct {
-		revision uint32
-		then     func()
-		want     bool
+		greeted bool
+		then    func()
+		want    bool
 	}{
-		{0, nil, false},
-		{2, nil, false},
-		{3, nil, true},
-		{3, nil, false},
-		{3, later(growEvery), true},
-		{3, later(growEvery), true},
-		{3, later(growEvery), true},
-		{3, later(time.Second), false}, // enough are being dialled
-		{3, func() { w.lanes.dialled(now, &quic.Conn{}) }, true},
-		{3, func() { w.lanes.dialled(now, nil); now = now.Add(growEvery) }, false},
-		{3, later(growAgain), true},
-		{3, func() {
+		{false, nil, false},
+		{true, nil, true},
+		{true, nil, false},
+		{true, later(growEvery), true},
+		{true, later(growEvery), true},
+		{true, later(growEvery), true},
+		{true, later(time.Second), false}, // enough are being dialled
+		{true, func() { w.lanes.dialled(now, &quic.Conn{}) }, true},
+		{true, func() { w.lanes.dialled(now, nil); now = now.Add(growEvery) }, false},
+		{true, later(growAgain), true},
+		{true, func() {
 			for len(w.lanes.all)+w.lanes.pending < lanesMax {
 				w.lanes.add(now, &quic.Conn{})
 			}
@@ -296,9 +295,9 @@ func TestLanesAreAskedFor(t *testing.T) {
 		if s.then != nil {
 			s.then()
 		}
-		w.l.revision.Store(s.revision)
+		w.l.greeted.Store(s.greeted)
 		if got := asked(); got != s.want {
-			t.Errorf("revision %d, %d lanes and %d to come, %v: asked %t, want %t", s.revision, len(w.lanes.all), w.lanes.pending, now, got, s.want)
+			t.Errorf("greeted %t, %d lanes and %d to come, %v: asked %t, want %t", s.greeted, len(w.lanes.all), w.lanes.pending, now, got, s.want)
 		}
 	}
 }

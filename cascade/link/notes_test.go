@@ -78,11 +78,11 @@ func TestNewestNoteWins(t *testing.T) {
 	stopB()
 }
 
-// A peer of an older revision gets nothing that it does not know, and what a newer one sends is passed over.
+// Unknown messages of a newer peer are ignored.
 func TestOtherRevisions(t *testing.T) {
 	ca := certtest.NewCA()
 	b := newNode(t, ca, "b")
-	for _, revision := range []uint8{1, 2, 3, 4, 9} {
+	for _, revision := range []uint8{wire.RevisionMin, 9} {
 		conn, err := quic.DialAddr(t.Context(), b.address, &tls.Config{Certificates: []tls.Certificate{ca.Node("eu", "x")}, NextProtos: []string{link.ALPN}, InsecureSkipVerify: true}, &quic.Config{EnableDatagrams: true})
 		if err != nil {
 			t.Fatal(err)
@@ -103,14 +103,14 @@ func TestOtherRevisions(t *testing.T) {
 			t.Errorf("hello of revision %d, want %d", r, revision)
 		}
 		sent := l.Flood(wire.Flood{Kind: 1, Payload: []byte("x")}) && l.Up(wire.Up{Alias: 1}) && l.Down(wire.Down{Alias: 1})
-		if sent != (revision >= 2) {
+		if !sent {
 			t.Errorf("sent to revision %d: %v", revision, sent)
 		}
 		asked := l.Ask(wire.Ask{Alias: 1, Payload: []byte("x")}) && l.Answer(wire.Answer{Alias: 1})
-		if asked != (revision >= 3) || l.Asks() != asked || !l.Greeted() {
-			t.Errorf("asked revision %d: %v; it takes questions: %v, greeted: %v", revision, asked, l.Asks(), l.Greeted())
+		if !asked || !l.Greeted() {
+			t.Errorf("asked revision %d: %v; greeted: %v", revision, asked, l.Greeted())
 		}
-		if revision > 2 {
+		if revision > wire.Revision {
 			s.Write(wire.AppendMessage(nil, wire.Unknown{Type: 200, Body: []byte("of the future")}))
 		}
 		s.Write(wire.AppendMessage(nil, wire.Unsubscribe{Alias: 3}))
@@ -122,14 +122,8 @@ func TestOtherRevisions(t *testing.T) {
 		case err := <-done:
 			t.Fatalf("revision %d: the link ended with %v", revision, err)
 		}
-		want := []wire.Message{wire.Hello{Revision: wire.Revision}, wire.Unsubscribe{Alias: 9}}
-		if revision == 1 {
-			l.Control(want[1])
-			for _, w := range want {
-				if m := readMessage(t, s); m != w {
-					t.Errorf("a peer of revision 1 is sent %v, want %v", m, w)
-				}
-			}
+		if m := readMessage(t, s); m != (wire.Hello{Revision: wire.Revision}) {
+			t.Errorf("the first message is %v, want a hello", m)
 		}
 		if err := stop(); !errors.Is(err, link.ErrClosed) {
 			t.Errorf("revision %d: the link ended with %v", revision, err)

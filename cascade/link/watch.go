@@ -33,12 +33,7 @@ func (s *signals) sentFrames() {
 }
 
 // SetBusy sets whether the link has subscriptions. Only such a link reports a suspect peer.
-func (l *Link) SetBusy(busy bool) {
-	// An older peer changes its pace when it sees the subscription, which may be a round trip later.
-	if l.signals.busy.Swap(busy) != busy && l.revision.Load() < wire.SinceIdle {
-		l.signals.peerFast.Store(false)
-	}
-}
+func (l *Link) SetBusy(busy bool) { l.signals.busy.Store(busy) }
 
 // Probe checks now that the peer of an idle link is alive. If the peer does not respond within SilenceMax plus a round
 // trip, the link ends. Probe does not block.
@@ -58,7 +53,7 @@ func (l *Link) received(typ wire.DatagramType, rest []byte) {
 		if silence, fast = wire.HeartbeatHeard(rest); silence >= suspectAfter {
 			s.deaf.Store(true)
 		}
-		if !fast && l.revision.Load() >= wire.SinceIdle {
+		if !fast {
 			s.peerFast.Store(false)
 		}
 	}
@@ -90,7 +85,7 @@ func (l *Link) watch(ctx context.Context, h Handler) error {
 		stats := l.conn.ConnectionStats()
 		sent.sample(stats.BytesSent)
 		out := v.update(observation{
-			revision: uint8(l.revision.Load()), busy: s.busy.Load(), peerFast: s.peerFast.Load(), rtt: stats.SmoothedRTT,
+			greeted: l.Greeted(), busy: s.busy.Load(), peerFast: s.peerFast.Load(), rtt: stats.SmoothedRTT,
 			datagram: s.datagram.Swap(false), packet: s.laneAck.Swap(false) || stats.PacketsReceived != packets,
 			deaf: s.deaf.Swap(false), frames: s.frames.Swap(false), unsubscribed: s.unsubscribed.Swap(false), probe: s.probe.Swap(false),
 		}, ticked)

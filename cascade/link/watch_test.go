@@ -3,6 +3,7 @@ package link_test
 import (
 	"crypto/tls"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,39 +32,18 @@ func dialRaw(t *testing.T, ca *certtest.CA, b *node, revision uint8) *quic.Conn 
 }
 
 // A busy link's peer that says it hears nothing is suspect until it says so no more; one that says nothing is suspect, and
-// then the link ends, in about 0.3 s. A peer that does not know these words gets none, and has the time it always had.
+// then the link ends, in about 0.3 s.
 func TestSilenceOfABusyLink(t *testing.T) {
 	ca := certtest.NewCA()
 	b := newNode(t, ca, "b")
-	for _, revision := range []uint8{2, 3, 4} {
+	for _, revision := range []uint8{wire.RevisionMin, wire.Revision + 1} {
 		conn := dialRaw(t, ca, b, revision)
 		l, e := <-b.links, newGreeted()
 		l.SetBusy(true)
 		_, done := run(l, e)
 		<-e.hello
-		saysHeard := false
-		for range 5 {
-			d, err := conn.ReceiveDatagram(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := conn.SendDatagram([]byte{0}); err != nil { // alive, however slow this machine is
-				t.Fatal(err)
-			}
-			_, rest, err := wire.ParseDatagram(d)
-			if err != nil {
-				t.Fatal(err)
-			}
-			_, ok := wire.HeartbeatHeard(rest)
-			saysHeard = saysHeard || ok
-		}
-		if saysHeard != (revision >= 3) {
-			t.Errorf("a peer of revision %d is told when it was heard: %t", revision, saysHeard)
-		}
-		if revision >= 3 { // that it says so at all means that it knows the link is busy
-			say(t, conn, e, 10, true)
-			say(t, conn, e, 0, false)
-		}
+		say(t, conn, e, 10, true)
+		say(t, conn, e, 0, false)
 		quiet := time.Now()
 		var err error
 		select {
@@ -75,7 +55,7 @@ func TestSilenceOfABusyLink(t *testing.T) {
 			t.Errorf("revision %d: the link ended with %v, want ErrSilent", revision, err)
 		}
 		t.Logf("revision %d: given up after %v", revision, time.Since(quiet))
-		if suspected := len(e.suspects) > 0 && <-e.suspects; suspected != (revision >= 3) {
+		if suspected := len(e.suspects) > 0 && <-e.suspects; !suspected {
 			t.Errorf("revision %d: suspected before the end: %t", revision, suspected)
 		}
 		conn.CloseWithError(0, "")
@@ -100,5 +80,15 @@ func say(t *testing.T, conn *quic.Conn, e greeted, heard byte, want bool) {
 		case <-end:
 			t.Fatalf("heartbeats that say %d: the link is not suspect: %t", heard, want)
 		}
+	}
+}
+
+func TestOlderRevisionIsRefused(t *testing.T) {
+	ca := certtest.NewCA()
+	b := newNode(t, ca, "b")
+	defer dialRaw(t, ca, b, wire.RevisionMin-1).CloseWithError(0, "")
+	_, done := run(<-b.links, newGreeted())
+	if err := <-done; err == nil || !strings.Contains(err.Error(), "upgrade it") {
+		t.Errorf("the link ended with %v, want a request to upgrade", err)
 	}
 }

@@ -32,15 +32,12 @@ const LengthSize = 2
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
 const Revision uint8 = 5
 
-// RevisionMin is the oldest revision that a peer may speak. Messages with a higher Since are not for it.
-const RevisionMin uint8 = 1
+// RevisionMin is the oldest revision that a peer may speak.
+const RevisionMin uint8 = 5
 
 // Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, or an
 // Unknown one.
 type Message interface {
-	// Since is the first revision of a peer that takes the message.
-	Since() uint8
-
 	append(b []byte) []byte
 }
 
@@ -277,39 +274,6 @@ func (m Unknown) append(b []byte) []byte {
 	}
 	return append(append(b, m.Type), m.Body...)
 }
-
-// Since is the first revision of the mesh.
-func (Hello) Since() uint8 { return 1 }
-
-// Since is the first revision of the mesh.
-func (Subscribe) Since() uint8 { return 1 }
-
-// Since is the first revision of the mesh.
-func (Unsubscribe) Since() uint8 { return 1 }
-
-// Since is the first revision of the mesh.
-func (Gone) Since() uint8 { return 1 }
-
-// Since is the revision that brought floods and notes.
-func (Flood) Since() uint8 { return 2 }
-
-// Since is the revision that brought floods and notes.
-func (Up) Since() uint8 { return 2 }
-
-// Since is the revision that brought floods and notes.
-func (Down) Since() uint8 { return 2 }
-
-// Since is the revision that brought questions.
-func (Ask) Since() uint8 { return 3 }
-
-// Since is the revision that brought questions.
-func (Answer) Since() uint8 { return 3 }
-
-// Since is the revision that brought the replay of frames.
-func (Resume) Since() uint8 { return 3 }
-
-// Since is the first revision that passes over what it does not know.
-func (Unknown) Since() uint8 { return 2 }
 
 func appendFlag(b []byte, set bool) []byte {
 	if set {

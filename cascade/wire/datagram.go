@@ -31,18 +31,6 @@ const (
 	Missing   DatagramType = 2 // frames that the sender has not got
 )
 
-// SinceHeard is the first revision of a peer that takes heartbeats that say when it was heard last.
-const SinceHeard = 3
-
-// SinceLanes is the first revision of a peer that takes further connections for the datagrams of a link.
-const SinceLanes = 3
-
-// SinceMissing is the first revision of a peer that may be asked for frames that are missing.
-const SinceMissing = 4
-
-// SinceIdle is the first revision of a peer that expects heartbeats only from an end that sends audio.
-const SinceIdle = 5
-
 // MissingMax is how many frames one datagram asks for at most.
 const MissingMax = 32
 

@@ -12,7 +12,7 @@
 //	1       type: 0 heartbeat, 1 frames
 //
 // A heartbeat ends there, or says in one more octet how long ago its receiver was heard last, in units of 10 ms, 255 for
-// anything longer: to peers of revision 3 and later. The other type carries one or more frames, back to back, to the end of the datagram:
+// anything longer. The other type carries one or more frames, back to back, to the end of the datagram:
 //
 //	octets  field
 //	varint  alias, as the receiver chose it in its subscribe message; 1 to AliasMax
@@ -27,10 +27,9 @@
 //
 // # Heartbeats
 //
-// If both ends have revision 5 or later, a datagram with frames or a heartbeat of two octets promises another datagram
+// A datagram with frames or a heartbeat of two octets promises another datagram
 // within 20 ms, and a heartbeat of one octet withdraws that promise. An end that has made no promise may stay silent,
-// because its QUIC acknowledgements show that it is alive. A peer of an earlier revision must be sent a datagram every
-// 50 ms, or from revision 3 every 20 ms while the link has subscriptions.
+// because its QUIC acknowledgements show that it is alive. Until the peer's hello arrives, an end sends a datagram every 50 ms.
 //
 // # Control stream
 //
@@ -61,8 +60,7 @@
 // Ids are those of the asking end of the link; an answer goes the way back of its ask. A node that is asked in a round that it
 // knows, by another way, has nothing more to say.
 //
-// A node of revision 1 knows the types up to 4 and ends a link that brings another: it is sent no others. From revision 2
-// on a message of an unknown type is passed over, so that new types need no new revision.
+// A message of an unknown type is passed over, so that new types need no new revision.
 package wire
 
 import (

@@ -352,22 +352,6 @@ func BenchmarkFrame(b *testing.B) {
 	}
 }
 
-// What an older peer does not know is not for it.
-func TestSince(t *testing.T) {
-	for _, g := range goldenMessages {
-		want := uint8(1)
-		switch g.m.(type) {
-		case wire.Flood, wire.Up, wire.Down, wire.Unknown:
-			want = 2
-		case wire.Ask, wire.Answer, wire.Resume:
-			want = 3
-		}
-		if got := g.m.Since(); got != want {
-			t.Errorf("%s is for peers since revision %d, want %d", g.name, got, want)
-		}
-	}
-}
-
 func TestLongestMessages(t *testing.T) {
 	for _, m := range []wire.Message{
 		wire.Flood{Kind: 255, Hops: rotunda.HopsMax, Payload: make([]byte, wire.FloodMax)},

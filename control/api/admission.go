@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -46,15 +45,6 @@ func (a *API) registerAdmission() {
 	}, func(in *RoomAnd[admissionBody]) (string, room.Command) {
 		return in.Room, in.Body.command(in.Body.Visibility)
 	})
-}
-
-// visibilityFor returns the visibility of a new room: the requested value, or else the mesh's default.
-func (a *API) visibilityFor(asked room.Visibility) (room.Visibility, error) {
-	v := cmp.Or(asked, a.cfg.Visibility, room.Public)
-	if v == room.Private {
-		return v, a.require(rotunda.CapabilityPrivateRooms, errUpgrading)
-	}
-	return v, nil
 }
 
 type visitorKey struct{}

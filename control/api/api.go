@@ -58,8 +58,6 @@ type Config struct {
 	Visibility room.Visibility
 	// Quality holds the default and the ceiling of policy.quality.
 	Quality room.QualityLimits
-	// Supports reports whether every live node of the mesh has a capability; nil: they do.
-	Supports func(rotunda.Capability) bool
 	// AudioLate reports whether audio packets wait for CPU time. It may be nil.
 	AudioLate func() bool
 	SignIn    *oidc.Provider // the operator's accounts; nil: nobody signs in here

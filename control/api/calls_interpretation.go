@@ -3,7 +3,6 @@ package api
 import (
 	"net/http"
 
-	"rotunda"
 	"rotunda/control/room"
 )
 
@@ -22,7 +21,6 @@ func (a *API) registerInterpretation() {
 	Command(a, Operation{
 		ID: "addLanguage", Method: http.MethodPut, Path: language, Tag: tag, Summary: "Add an interpretation channel",
 		About: "A room can have 8 channels. Listeners select one with the lang parameter. Requires the host or co-host role.",
-		Check: a.checkInterpretation,
 	}, func(in *languageCall) (string, room.Command) { return in.Room, room.AddLanguage{Language: in.Language} })
 	Command(a, Operation{
 		ID: "removeLanguage", Method: http.MethodDelete, Path: language, Tag: tag, Summary: "Remove an interpretation channel",
@@ -41,10 +39,4 @@ func (a *API) registerInterpretation() {
 		ID: "removeInterpreter", Method: http.MethodDelete, Path: interpreter, Tag: tag, Summary: "Remove an interpreter",
 		About: "The user becomes a listener. Interpreters can remove themselves; removing another requires the host or co-host role.",
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.RemoveInterpreter{User: in.User} })
-}
-
-// checkInterpretation returns an error while the mesh has older nodes. They would mix interpreters into the floor, and
-// cannot relay a channel.
-func (a *API) checkInterpretation() error {
-	return a.require(rotunda.CapabilityInterpretation, errInterpretationUpgrading)
 }

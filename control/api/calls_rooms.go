@@ -178,7 +178,6 @@ func (a *API) registerRooms() {
 		return in.Room, room.Edit{
 			Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
 			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(),
-			OmitUnchanged: a.require(rotunda.CapabilityProfileRows, errUpgrading) == nil,
 		}
 	})
 	Command(a, Operation{
@@ -230,10 +229,7 @@ func (a *API) createRoom(ctx context.Context, in *BodyOf[createBody]) (*createAn
 	if a.cfg.Creator != CreatorEveryone && !c.Create && !c.AssignHost {
 		return nil, errCreator
 	}
-	visibility, err := a.visibilityFor(b.Visibility)
-	if err != nil {
-		return nil, err
-	}
+	visibility := cmp.Or(b.Visibility, a.cfg.Visibility, room.Public)
 	host, err := a.assignedHost(ctx, c, b.Host)
 	if err != nil {
 		return nil, err

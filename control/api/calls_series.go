@@ -43,7 +43,6 @@ func (a *API) registerSeries() {
 		ID: "setRepeat", Method: http.MethodPut, Path: one + "/repeat", Tag: tag, Summary: "Make a room recurring, or change its schedule",
 		About: "The schedule begins at the room's startsAt. When the room ends or is cancelled, the next occurrence is created as a " +
 			"new room with the same settings and co-hosts. Requires the host role. Only the owner of an existing series can change it.",
-		Check: a.checkSeries,
 	}, func(in *RoomAnd[repeatBody]) (string, room.Command) { return in.Room, in.Body.command() })
 	Command(a, Operation{
 		ID: "stopRepeat", Method: http.MethodDelete, Path: one + "/repeat", Tag: tag, Summary: "Stop a series",
@@ -55,12 +54,6 @@ func (a *API) registerSeries() {
 			"does not reveal an unlisted occurrence, and a private occurrence is returned only to callers that it admits.",
 		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable},
 	}, a.getNextOccurrence)
-}
-
-// checkSeries returns an error while the mesh has older nodes. They would drop the schedule from the room's state, and
-// thereby end the series.
-func (a *API) checkSeries() error {
-	return a.require(rotunda.CapabilityRecurringRooms, errSeriesUpgrading)
 }
 
 func (a *API) getNextOccurrence(ctx context.Context, in *RoomCall) (*BodyOf[nextBody], error) {

@@ -15,8 +15,6 @@ var (
 	// ErrSocketLimit means that the node is full, and ErrSocketQuota that one user or address has too many sockets.
 	ErrSocketLimit = errors.New("too many audio sockets")
 	ErrSocketQuota = errors.New("too many audio sockets for this user or address")
-	// ErrVoicesUpgrading means that some node cannot show its users that a bot receives separate voices.
-	ErrVoicesUpgrading = errors.New("receive=speakers needs every node of the mesh to run a version that supports it")
 )
 
 // AuthenticateSession applies the rate limit of media sessions and checks the request's token. Clients that cannot set

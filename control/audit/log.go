@@ -43,13 +43,11 @@ type Config struct {
 	Node rotunda.NodeID
 	// Available reports whether the control log accepts writes. If it is nil, every write is attempted.
 	Available func() bool
-	// PeersCompatible reports whether all nodes can read finalized streams. If it is nil, they can.
-	PeersCompatible func() bool
-	Jobs            *jobstatus.Board // receives the results of compactions; may be nil
-	Outage          *outbox.Config   // nil: pending entries are kept only in memory
-	Disk            *atomicfile.Disk // holds Outage.Dir; nil: the real file system
-	Now             func() time.Time // nil: time.Now
-	Logger          *slog.Logger     // nil: discards
+	Jobs      *jobstatus.Board // receives the results of compactions; may be nil
+	Outage    *outbox.Config   // nil: pending entries are kept only in memory
+	Disk      *atomicfile.Disk // holds Outage.Dir; nil: the real file system
+	Now       func() time.Time // nil: time.Now
+	Logger    *slog.Logger     // nil: discards
 }
 
 // Log is this node's copy of the audit stream. Create one with New and start it with Run.
@@ -83,7 +81,7 @@ func New(cfg Config) *Log {
 		},
 		Compaction: &logstate.Compaction[history]{
 			Every: compactEvery, Encode: (*history).encode, Decode: decodeHistory, Jobs: cfg.Jobs,
-			Finalize: func() bool { return cfg.PeersCompatible == nil || cfg.PeersCompatible() },
+			Finalize: true,
 			Report:   func(err error) { cfg.Logger.Warn("cannot read or compact the audit log", "error", err) },
 		},
 	})

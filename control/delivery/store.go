@@ -46,10 +46,9 @@ type StoreConfig[S, E any] struct {
 	Valid  func(*S) bool       // reports whether a decoded snapshot is usable
 	Stamp  func(*E, time.Time) // sets the time of a new entry
 
-	Now             func() time.Time
-	PeersCompatible func() bool      // reports whether all nodes can read this version's compacted logs; nil means true
-	Report          func(error)      // logs errors that the next write or read recovers from
-	Jobs            *jobstatus.Board // receives the results of compactions; may be nil
+	Now    func() time.Time
+	Report func(error)      // logs errors that the next write or read recovers from
+	Jobs   *jobstatus.Board // receives the results of compactions; may be nil
 }
 
 // Store is a logstate.Store with the entry format and the recovery that all senders use.
@@ -70,7 +69,7 @@ func NewStore[S, E any](cfg StoreConfig[S, E]) *Store[S, E] {
 		},
 		Compaction: &logstate.Compaction[S]{
 			Every: CompactEvery, Encode: logstate.EncodeJSON[*S], Decode: cfg.decode, Report: cfg.Report, Jobs: cfg.Jobs,
-			Finalize: func() bool { return cfg.PeersCompatible == nil || cfg.PeersCompatible() },
+			Finalize: true,
 		},
 	})}
 }

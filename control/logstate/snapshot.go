@@ -22,11 +22,10 @@ type Compaction[S any] struct {
 
 	// Keep selects the entries that survive compaction. If it is nil, none do.
 	Keep func(eventlog.Entry) bool
-	// Finalize reports whether the hashes of the other entries may be dropped too, which older nodes cannot read. If
-	// it is nil, they are always kept.
-	Finalize func() bool
-	// Paged reports whether a state may exceed eventlog.SnapshotMax, which older nodes cannot read. If it is nil, it may not.
-	Paged func() bool
+	// Finalize drops the hashes of the other entries too.
+	Finalize bool
+	// Paged allows a state to exceed eventlog.SnapshotMax.
+	Paged bool
 	// Report logs errors that a later write or read recovers from.
 	Report func(error)
 	// Jobs receives the result of each compaction. It may be nil.
@@ -65,7 +64,7 @@ func (s *Store[S]) snapshot(ctx context.Context) (eventlog.Snapshot, error) {
 	at := s.replica.Tail.At
 	data, err := c.Encode(s.replica.State)
 	s.mu.RUnlock()
-	if err == nil && len(data) > eventlog.SnapshotMax && c.Paged != nil && c.Paged() {
+	if err == nil && len(data) > eventlog.SnapshotMax && c.Paged {
 		data, err = writePages(ctx, s.cfg.Log.Table(s.cfg.Stream), at.Seq, data)
 	}
 	return eventlog.NewSnapshot(s.cfg.Stream, at, data), err
@@ -124,7 +123,7 @@ func (s *Store[S]) compactIfDue(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), compactTimeout) // a large state takes longer than a write may
 	defer cancel()
-	err := s.compact(ctx, c.Finalize != nil && c.Finalize())
+	err := s.compact(ctx, c.Finalize)
 	if errors.Is(err, eventlog.ErrConflict) {
 		return // another node has written meanwhile
 	}
@@ -162,7 +161,7 @@ func (s *Store[S]) compact(ctx context.Context, finalize bool) error {
 		return err
 	}
 	s.Update(func(r *Replica[S]) { r.snapshotSeq = max(r.snapshotSeq, made.At.Seq) })
-	if c.Paged == nil {
+	if !c.Paged {
 		return nil
 	}
 	return s.deletePages(ctx)

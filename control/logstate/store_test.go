@@ -45,7 +45,7 @@ func TestWritesAreDecidedOnTheLatestState(t *testing.T) {
 	for _, finalize := range []bool{false, true} {
 		log := new(eventlog.Memory)
 		cfg := counter(t, log)
-		cfg.Compaction.Finalize = func() bool { return finalize }
+		cfg.Compaction.Finalize = finalize
 		writers := []*Store[int]{New(cfg), New(cfg)}
 		for i := range 21 {
 			if err := writers[i%2].Write(t.Context(), increment); err != nil {
@@ -113,7 +113,7 @@ func blob(log eventlog.Log, paged bool, jobs *jobstatus.Board, failures *int) Co
 		Log: log, Stream: "_blob", New: func() *[]byte { return new([]byte) },
 		Apply: func(b *[]byte, e eventlog.Entry) { *b = append(*b, e.Data...) },
 		Compaction: &Compaction[[]byte]{
-			Every: 16, Paged: func() bool { return paged }, Jobs: jobs, Report: func(error) { *failures++ },
+			Every: 16, Paged: paged, Jobs: jobs, Report: func(error) { *failures++ },
 			Encode: func(b *[]byte) ([]byte, error) { return slices.Clone(*b), nil },
 			Decode: func(data []byte) (*[]byte, error) { return new(slices.Clone(data)), nil },
 		},

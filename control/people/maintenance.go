@@ -25,7 +25,7 @@ const (
 
 // maintain migrates profiles and deletes obsolete data until ctx ends. Several nodes may do so at once.
 func (s *Store) maintain(ctx context.Context) error {
-	scrubbed, upgraded := s.cfg.Now().Truncate(scrubEvery), false
+	scrubbed := s.cfg.Now().Truncate(scrubEvery)
 	bucket := byte(s.cfg.Now().Unix() / 60 % buckets) // differs after each restart
 	run := func(job jobstatus.Job, subject string, step func(context.Context) error) bool {
 		err := step(ctx)
@@ -39,8 +39,7 @@ func (s *Store) maintain(ctx context.Context) error {
 	}
 	for wait.Sleep(ctx, maintainEvery) {
 		s.reports.expire(s.cfg.Now())
-		settled := upgraded // an older node that was only restarting has had time to return
-		if upgraded = s.cfg.Upgraded(); !upgraded || !settled || !s.cfg.Available() || !s.cfg.Responsible() {
+		if !s.cfg.Available() || !s.cfg.Responsible() {
 			continue
 		}
 		if len(s.streamUsers(1)) > 0 && run(jobstatus.ProfileMigration, "", s.migrateProfiles) {
@@ -74,7 +73,7 @@ func (s *Store) streamUsers(limit int) (users []rotunda.UserID) {
 
 // migrateProfiles moves the profiles in the stream to rows.
 func (s *Store) migrateProfiles(ctx context.Context) error {
-	for s.cfg.Upgraded() {
+	for {
 		users := s.streamUsers(movedMax)
 		if len(users) == 0 {
 			s.cfg.Logger.Info("moved all profiles from the user stream to rows")
@@ -84,7 +83,6 @@ func (s *Store) migrateProfiles(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
 }
 
 func (s *Store) moveProfiles(ctx context.Context, users []rotunda.UserID) error {

@@ -94,14 +94,14 @@ func TestOldSignOutsLeaveTheStreamAndStayInForce(t *testing.T) {
 
 func TestReportsMoveToRowsAndExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var upgraded atomic.Bool
 		var skew atomic.Int64
 		now := func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
 		log, ctx := new(eventlog.Memory), t.Context()
-		s := runStore(t, Config{Log: log, Now: now, Upgraded: upgraded.Load})
+		s := runStore(t, Config{Log: log, Now: now})
+		store := s.putReportInStream
 		var want []Report
 		report := func(i int) {
-			r, err := s.Report(ctx, Report{By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", Reason: "Spam"})
+			r, err := store(ctx, Report{By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", Reason: "Spam"})
 			if mustSucceed(t, err); i%2 == 0 {
 				r, err = s.Answer(ctx, "olga", r.ID, "Banned.")
 				mustSucceed(t, err)
@@ -111,7 +111,7 @@ func TestReportsMoveToRowsAndExpire(t *testing.T) {
 		for i := range 3 * reportsPerUpdate {
 			report(i)
 		}
-		upgraded.Store(true)
+		store = s.Report
 		report(1000)
 		report(1001)
 		time.Sleep(3 * maintainEvery)

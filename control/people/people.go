@@ -45,13 +45,12 @@ const (
 	ReasonMax = 280 // characters of a reason or an outcome
 	NoteMax   = 2000
 
-	streamProfilesMax = 100_000 // profiles in the stream; rows are not limited
-	reportsMax        = 10_000  // open ones, and as many answered ones
-	guestReportsMax   = reportsMax / 2
-	openMax           = 20 // open reports of one reporter
-	revokedMax        = 100_000
-	bannedMax         = 100_000
-	signOutsMax       = 100_000 // in the stream, each for guests and for accounts; operators can add as many again
+	reportsMax      = 10_000 // open ones, and as many answered ones
+	guestReportsMax = reportsMax / 2
+	openMax         = 20 // open reports of one reporter
+	revokedMax      = 100_000
+	bannedMax       = 100_000
+	signOutsMax     = 100_000 // in the stream, each for guests and for accounts; operators can add as many again
 )
 
 // Profile is what a person says of themselves. All of it is public.

@@ -58,8 +58,8 @@ func (s *Store) editOnce(ctx context.Context, id string, u rotunda.UserID, apply
 	switch {
 	case slices.Contains(row.Writes, id[:writeIDLen]):
 		return p, nil
-	case inStream || !s.cfg.Upgraded():
-		return s.editInStream(ctx, id, row, inStream, apply)
+	case inStream:
+		return s.editInStream(ctx, id, row, apply)
 	}
 	if next.Profile, err = apply(p); err != nil {
 		return p, err
@@ -100,16 +100,12 @@ func (s *Store) latestRow(ctx context.Context, u rotunda.UserID) (profileRow, er
 	return rows[0], nil
 }
 
-// editInStream appends an edit to the stream. wasInStream is whether the stream had the profile when row was read.
-func (s *Store) editInStream(ctx context.Context, id string, row profileRow, wasInStream bool, apply func(Profile) (Profile, error)) (Profile, error) {
+// editInStream appends an edit of a profile that has not moved to its row yet.
+func (s *Store) editInStream(ctx context.Context, id string, row profileRow, apply func(Profile) (Profile, error)) (Profile, error) {
 	u := row.user
 	f, err := s.append(ctx, id, FactProfile, func(st *State, now time.Time) (Fact, error) {
-		_, inStream := st.Profiles[u]
-		if wasInStream && !inStream {
+		if _, inStream := st.Profiles[u]; !inStream {
 			return Fact{}, errProfileChanged
-		}
-		if !inStream && len(st.Profiles) >= streamProfilesMax {
-			return Fact{}, fmt.Errorf("profiles until every node is upgraded: %w", ErrFull)
 		}
 		p, _ := st.profile(u, row, now)
 		p, err := apply(p)

@@ -12,8 +12,8 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// A report is a row of the table. While the mesh has a node that knows only the stream, new reports are entries of the stream
-// instead. A report in the stream overrides its row until moveReports has moved it there.
+// A report is a row of the table. Releases up to 0.3.0 stored reports in the stream.
+// A report in the stream overrides its row until moveReports has moved it there.
 
 // Report stores a report for the operator, and sets its ID and time. The error wraps ErrFull if the reporter or the mesh has
 // too many open reports. Other errors: ErrInvalid, ErrUnavailable, ErrUnknownOutcome.
@@ -21,9 +21,6 @@ func (s *Store) Report(ctx context.Context, r Report) (Report, error) {
 	r, err := r.checked()
 	if err != nil {
 		return Report{}, err
-	}
-	if !s.cfg.Upgraded() {
-		return s.reportInStream(ctx, r)
 	}
 	r.ID, r.At = factID(ctx, FactReported), s.now()
 	r.Order = s.reports.nextOrder(r.At)
@@ -56,25 +53,12 @@ func (s *Store) admitReport(st *State, by rotunda.UserID, own []Report) error {
 		}
 	}
 	switch open := s.reports.count(st); {
-	case ownOpen >= openMax || open.all >= reportsMax || len(st.Reports) >= reportsMax && !s.cfg.Upgraded():
+	case ownOpen >= openMax || open.all >= reportsMax:
 		return fmt.Errorf("open reports: %w", ErrFull)
 	case isGuest(by) && open.guests >= guestReportsMax:
 		return fmt.Errorf("open reports by guests: %w", ErrFull)
 	}
 	return nil
-}
-
-func (s *Store) reportInStream(ctx context.Context, r Report) (Report, error) {
-	f, err := s.write(ctx, FactReported, func(st *State, now time.Time) (Fact, error) {
-		r := r
-		r.At = now
-		return Fact{At: now, By: r.By, Report: &r}, s.admitReport(st, r.By, st.reports(func(o Report) bool { return o.By == r.By }))
-	})
-	if err != nil {
-		return Report{}, err
-	}
-	s.stream.View(func(st *State) { r = st.Reports[f.ID] })
-	return r, nil
 }
 
 // Answer closes a report, or changes its answer. Errors: ErrInvalid, ErrUnknown, ErrUnavailable, ErrUnknownOutcome.

@@ -110,20 +110,25 @@ func (t slowTable) Watch(ctx context.Context, prefix string, fn func([]eventlog.
 	return t.Table.Watch(ctx, prefix, func(c []eventlog.RowChange) { t.delay(); fn(c) })
 }
 
-// Users edit and delete their profiles at random nodes while the mesh is upgraded, briefly gets an older node again, and all
-// nodes migrate at once. No acknowledged edit is lost or applied twice, and deleted text leaves the log.
+// Users edit and delete their profiles at random nodes while all nodes migrate at once.
+// No acknowledged edit is lost or applied twice, and deleted text leaves the log.
 func TestProfilesDuringMigration(t *testing.T) {
 	for seed := range uint64(6) {
 		synctest.Test(t, func(t *testing.T) {
 			log, random, began := new(eventlog.Memory), rand.New(rand.NewPCG(seed, 0)), time.Now()
-			upgraded := func() bool { return time.Since(began) > 30*time.Second && time.Since(began)/time.Minute != 3 }
+			migrates := func() bool { return time.Since(began) > 30*time.Second }
 			var draws atomic.Uint64
 			draws.Store(seed << 32)
 			var nodes []*people.Store
 			for range 3 {
-				nodes = append(nodes, run(t, people.Config{Log: slowLog{log, &draws}, Upgraded: upgraded}))
+				nodes = append(nodes, run(t, people.Config{Log: slowLog{log, &draws}, Responsible: migrates}))
 			}
 			bios, deleted := map[rotunda.UserID]string{}, []string{}
+			for i := range 12 {
+				u := rotunda.UserID(fmt.Sprint("u", i))
+				bios[u] = fmt.Sprintf("<old%d>", i)
+				check(t, nodes[0].PutProfileInStream(t.Context(), u, people.Profile{Bio: bios[u]}))
+			}
 			for step := 0; time.Since(began) < 8*time.Minute; step++ {
 				u, s, word := rotunda.UserID(fmt.Sprint("u", random.IntN(12))), nodes[random.IntN(3)], fmt.Sprintf("<%d>", step)
 				if random.IntN(8) == 0 || len(bios[u]) > 200 {

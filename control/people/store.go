@@ -41,9 +41,9 @@ type Config struct {
 	Outage *outbox.Config   // nil: without the log nobody new is refused
 	Disk   *atomicfile.Disk // where Outage.Dir is; nil: the machine's
 
-	// Upgraded reports whether every node has rotunda.CapabilityArchive. Available reports whether the log responds.
+	// Available reports whether the log responds.
 	// Responsible reports whether this node does the maintenance. Each is assumed to be true if it is nil.
-	Upgraded, Available, Responsible func() bool
+	Available, Responsible func() bool
 	// PictureRemoved is called when a profile stops showing an avatar. It must not block, and may be nil.
 	PictureRemoved func(Hash)
 	Jobs           *jobstatus.Board // receives the results of maintenance; may be nil
@@ -75,7 +75,7 @@ func New(cfg Config) *Store {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.Disk = cmp.Or(cfg.Disk, new(atomicfile.Disk))
-	for _, check := range []*func() bool{&cfg.Upgraded, &cfg.Available, &cfg.Responsible} {
+	for _, check := range []*func() bool{&cfg.Available, &cfg.Responsible} {
 		if *check == nil {
 			*check = func() bool { return true }
 		}
@@ -85,7 +85,7 @@ func New(cfg Config) *Store {
 	s.stream = logstate.New(logstate.Config[State]{
 		Log: cfg.Log, Stream: Chain, New: NewState, Apply: s.apply,
 		Compaction: &logstate.Compaction[State]{
-			Every: snapshotEvery, Keep: keeps, Encode: logstate.EncodeJSON[*State], Paged: cfg.Upgraded, Jobs: cfg.Jobs,
+			Every: snapshotEvery, Keep: keeps, Encode: logstate.EncodeJSON[*State], Paged: true, Jobs: cfg.Jobs,
 			Decode: func(data []byte) (*State, error) {
 				state, err := decodeState(data)
 				if err == nil {

@@ -390,14 +390,14 @@ func TestReports(t *testing.T) {
 func TestLongChainIsFolded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(faultyLog)
-		s, ctx := run(t, people.Config{Log: log, Upgraded: func() bool { return false }}), t.Context() // edits go to the stream
+		s, ctx := open(t, log), t.Context()
 		if err := s.Ban(ctx, "olga", "eve", "spam"); err != nil {
 			t.Fatal(err)
 		}
 		h := people.HashOf([]byte("a picture"))
 		for i := range 1500 {
 			u := rotunda.UserID(fmt.Sprintf("u%d", i%40))
-			_, err := s.EditProfile(ctx, u, time.Time{}, func(p *people.Profile) { p.Bio, p.Avatar = fmt.Sprint(i), h })
+			err := s.PutProfileInStream(ctx, u, people.Profile{Bio: fmt.Sprint(i), Avatar: h})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -87,8 +87,6 @@ type Edit struct {
 	StartsAt    *time.Time // while scheduled only
 	Askers      *[]rotunda.UserID
 	Policy      PolicyEdit
-
-	OmitUnchanged bool // every node understands Event.Unchanged
 }
 
 // Request asks to speak. Asking again changes nothing.

@@ -271,7 +271,7 @@ func (c Edit) decide(d *draft) error {
 		if next.Policy.FloorLock {
 			d.clearFloor()
 		}
-		d.emit(editEvent(d.Details, next, c.OmitUnchanged))
+		d.emit(editEvent(d.Details, next))
 		d.rotate(before)
 	}
 	return nil

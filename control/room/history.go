@@ -20,20 +20,20 @@ type Revision struct {
 	Mode    Mode           `json:"mode" doc:"The new policy preset." example:"qa"`
 }
 
-// editEvent returns the event that changes the details from was to now. If omit is set, it leaves out the long fields that
+// editEvent returns the event that changes the details from was to now. It leaves out the long fields that
 // stay the same, because the moderation record keeps every edit.
-func editEvent(was, now Details, omit bool) Event {
+func editEvent(was, now Details) Event {
 	e := Event{Type: EventEdited, Details: &now}
-	if omit && now.Description != "" && now.Description == was.Description {
+	if now.Description != "" && now.Description == was.Description {
 		e.Unchanged, now.Description = append(e.Unchanged, "description"), ""
 	}
-	if omit && now.Rules != "" && now.Rules == was.Rules {
+	if now.Rules != "" && now.Rules == was.Rules {
 		e.Unchanged, now.Rules = append(e.Unchanged, "rules"), ""
 	}
-	if omit && len(now.Tags) > 0 && slices.Equal(now.Tags, was.Tags) {
+	if len(now.Tags) > 0 && slices.Equal(now.Tags, was.Tags) {
 		e.Unchanged, now.Tags = append(e.Unchanged, "tags"), nil
 	}
-	if omit && len(now.Askers) > 0 && slices.Equal(now.Askers, was.Askers) {
+	if len(now.Askers) > 0 && slices.Equal(now.Askers, was.Askers) {
 		e.Unchanged, now.Askers = append(e.Unchanged, "askers"), nil
 	}
 	return e

@@ -38,9 +38,19 @@ func TestEditOmitsUnchangedTexts(t *testing.T) {
 		Tags: []string{"sea"}, Askers: []rotunda.UserID{"bob"}, Node: "n1",
 	})
 	for _, edit := range []Edit{{Title: new("Waves")}, {Description: new("")}, {Tags: &[]string{}}, {Askers: &[]rotunda.UserID{"cyd"}}} {
-		whole, _ := after(s, edit)
-		edit.OmitUnchanged = true
-		short, bytes := after(s, edit)
+		whole := s.Details
+		switch {
+		case edit.Title != nil:
+			whole.Title = *edit.Title
+		case edit.Description != nil:
+			whole.Description = ""
+		case edit.Tags != nil:
+			whole.Tags = nil
+		default:
+			whole.Askers = *edit.Askers
+		}
+		next, bytes := after(s, edit)
+		short := next.Details
 		if !reflect.DeepEqual(whole, short) || bytes > 500 {
 			t.Errorf("%+v stores %d bytes, want at most 500; same state: %v", edit, bytes, reflect.DeepEqual(whole, short))
 		}

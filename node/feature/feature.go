@@ -147,11 +147,6 @@ type Status struct {
 	Warnings     []string
 }
 
-// Supported returns a function that reports whether every live node has a capability.
-func (h *Host) Supported(c rotunda.Capability) func() bool {
-	return func() bool { return h.Peers.Support(c) }
-}
-
 // AuditAdmin records an action that came through the admin port.
 func (h *Host) AuditAdmin(r *http.Request, e audit.Entry) { api.RecordAdmin(r, h.Audit, h.Logger, e) }
 

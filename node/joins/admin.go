@@ -99,9 +99,6 @@ func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, e
 		s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
 	}
 	warning := s.issuerWarning(in.Region, now)
-	if warning == "" && !in.Trusted && !s.cfg.ServesEdges() {
-		warning = autoscale.ErrNotUpgraded.Error()
-	}
 	return CreatedToken{Info: info, Token: text, Warning: warning}, err
 }
 

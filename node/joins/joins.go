@@ -49,11 +49,9 @@ type Config struct {
 	Identity func() *identity.Node
 	Mesh     *cascade.Mesh
 	Revoked  func(rotunda.NodeID) bool
-	// ServesEdges reports whether every node knows edges.
-	ServesEdges func() bool
-	Audit       func(*http.Request, audit.Entry)
-	Metrics     *metrics.Set
-	Logger      *slog.Logger
+	Audit    func(*http.Request, audit.Entry)
+	Metrics  *metrics.Set
+	Logger   *slog.Logger
 }
 
 // Service is a node's part in autoscaling. Its methods may be called concurrently.
@@ -82,7 +80,7 @@ func (s *Service) Serve(ctx context.Context, log eventlog.Log, l net.Listener) e
 		return nil
 	}
 	handler := autoscale.NewServer(tokens, func() (config.Config, *identity.Node) { return s.cfg.Latest(), s.cfg.Identity() }, s.cfg.Logger)
-	handler.Revoked, handler.ServesEdges = s.cfg.Revoked, s.cfg.ServesEdges
+	handler.Revoked = s.cfg.Revoked
 	server := httpserver.New(handler, autoscale.ExchangeTimeout, s.cfg.Logger)
 	server.ReadTimeout, server.WriteTimeout = autoscale.ExchangeTimeout, autoscale.ExchangeTimeout
 	return httpserver.Run(ctx, server, func() error { return server.Serve(tls.NewListener(l, handler.TLS())) })

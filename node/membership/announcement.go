@@ -45,35 +45,11 @@ type logAnnouncement struct {
 	At        int64  `json:"at"`    // Unix milliseconds; an older announcement never replaces a newer one
 	Started   int64  `json:"began"` // when the node's process started announcing, in Unix milliseconds
 
-	// Capability is absent from the announcements of releases 0.2.0 and 0.3.0. Use the method capability.
 	Capability rotunda.Capability `json:"capability,omitempty"`
-	legacyFlags
 
 	Recognizer RecognizerScope `json:"recognizer,omitempty"`
 
 	Metrics string `json:"metrics,omitempty"` // IP address and port of the node's metrics listener (targets.go)
-}
-
-// legacyFlags are how release 0.3.0 announces its capabilities. Newer nodes set them too, because its nodes read only these.
-type legacyFlags struct {
-	Private          bool `json:"private,omitempty"`
-	Attendance       bool `json:"attendance,omitempty"`
-	Bots             bool `json:"bots,omitempty"`
-	Channels         bool `json:"channels,omitempty"`
-	UniqueWebhookIDs bool `json:"uniqueWebhookIds,omitempty"`
-}
-
-var allLegacyFlags = legacyFlags{Private: true, Attendance: true, Bots: true, Channels: true, UniqueWebhookIDs: true}
-
-// capability returns what the announcing node can do.
-func (a logAnnouncement) capability() rotunda.Capability {
-	switch {
-	case a.Capability > 0:
-		return a.Capability
-	case a.legacyFlags == allLegacyFlags:
-		return rotunda.CapabilityInterpretation
-	}
-	return rotunda.CapabilityCompactedLogs
 }
 
 // RecognizerScope says which rooms a node's speech recognizer accepts.
@@ -109,20 +85,6 @@ func (l *logAnnouncements) record(node rotunda.NodeID, w logAnnouncement) {
 	if w.At > before.At {
 		l.latest[node] = w
 	}
-}
-
-// support reports whether every other node that is up has a capability, according to gossip or its announcement. Nodes
-// of release 0.1.0 announce nothing.
-func (l *logAnnouncements) support(self rotunda.NodeID, members []rotunda.Member, c rotunda.Capability) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return !slices.ContainsFunc(members, func(m rotunda.Member) bool {
-		a, announced := l.latest[m.ID]
-		if m.Edge && c <= rotunda.CapabilityEdges { // whatever it claims
-			return false
-		}
-		return m.ID != self && m.State.Up() && m.Capability < c && (!announced || a.capability() < c)
-	})
 }
 
 // recognizer returns the scope that a node has announced. ok is false if the node has announced nothing.

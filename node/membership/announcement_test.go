@@ -1,8 +1,6 @@
 package membership
 
 import (
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -114,37 +112,5 @@ func TestNewcomersTriggerAnnouncement(t *testing.T) {
 		if tc.do(); l.newcomers() != tc.want || l.newcomers() {
 			t.Errorf("step %d: want newcomers to return %v and then false", step, tc.want)
 		}
-	}
-}
-
-// The announcements are those that each release sends.
-func TestCapabilityOfEachRelease(t *testing.T) {
-	const (
-		v020 = `{"log":"a","keeps":true,"empty":false,"write":"","rooms":1,"at":5,"began":1}`
-		v030 = `{"log":"a","at":5,"began":1,"private":true,"attendance":true,"bots":true,"channels":true,"uniqueWebhookIds":true,"recognizer":"none"}`
-	)
-	members := []rotunda.Member{{ID: "self", State: rotunda.Alive}, {ID: "peer", State: rotunda.Alive}, {ID: "gone", State: rotunda.Dead}}
-	for sent, want := range map[string]rotunda.Capability{"": 0, v020: 1, v030: 8, `{"at":5,"capability":9}`: 9} {
-		var l logAnnouncements
-		if sent != "" {
-			var a logAnnouncement
-			if err := json.Unmarshal([]byte(sent), &a); err != nil {
-				t.Fatal(err)
-			}
-			l.record("peer", a)
-		}
-		if want > 0 && !l.support("self", members, want) || l.support("self", members, want+1) {
-			t.Errorf("a peer that announces %q must have exactly the capability %d", sent, want)
-		}
-	}
-}
-
-// Nodes of release 0.3.0 refuse private rooms and other features unless every peer announces these fields.
-func TestAnnouncementKeepsLegacyFlags(t *testing.T) {
-	a := NewPeers(PeersConfig{}).own(LogState{Stored: true}, logAnnouncement{}, true, time.Now())
-	sent, err := json.Marshal(a)
-	want := fmt.Sprint(`"capability":`, rotunda.CapabilityCurrent) + `,"private":true,"attendance":true,"bots":true,"channels":true,"uniqueWebhookIds":true,"recognizer":"none"`
-	if err != nil || !strings.Contains(string(sent), want) {
-		t.Errorf("the announcement is %s, %v; want %s in it", sent, err, want)
 	}
 }

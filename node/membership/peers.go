@@ -57,11 +57,6 @@ func NewPeers(cfg PeersConfig) *Peers {
 	return p
 }
 
-// Support reports whether every live node has a capability.
-func (p *Peers) Support(c rotunda.Capability) bool {
-	return p.announced.support(p.cfg.Self.ID, p.cfg.Mesh.Members(), c)
-}
-
 // SetRecognizer sets the scope that this node announces. Call it before PeersConfig.Log returns an ID.
 func (p *Peers) SetRecognizer(scope RecognizerScope) { p.recognizer.Store(&scope) }
 
@@ -85,7 +80,7 @@ func (p *Peers) BootstrapBlocker() string {
 func (p *Peers) Run(ctx context.Context) error {
 	floods.Receive(p.cfg.Floods, floods.Announcement, func(by nodecert.Peer, a logAnnouncement) {
 		if by.Edge { // an edge has no say about the control log or the recognizer
-			a = logAnnouncement{At: a.At, Started: a.Started, Capability: a.Capability, legacyFlags: a.legacyFlags, Metrics: a.Metrics, Recognizer: RecognizeNone}
+			a = logAnnouncement{At: a.At, Started: a.Started, Capability: a.Capability, Metrics: a.Metrics, Recognizer: RecognizeNone}
 		}
 		p.announced.record(by.ID, a)
 	})
@@ -141,7 +136,7 @@ func (p *Peers) checkSplit(members []rotunda.Member, splits int) int {
 // own returns this node's announcement. It returns previous if nothing has changed and no repeat is due.
 func (p *Peers) own(log LogState, previous logAnnouncement, due bool, now time.Time) logAnnouncement {
 	a := logAnnouncement{
-		Capability: rotunda.CapabilityCurrent, legacyFlags: allLegacyFlags, IsControl: log.Stored, At: now.UnixMilli(), Started: previous.Started,
+		Capability: rotunda.CapabilityCurrent, IsControl: log.Stored, At: now.UnixMilli(), Started: previous.Started,
 		Metrics: p.cfg.MetricsAddress.String(), Recognizer: *p.recognizer.Load(),
 	}
 	switch {

@@ -67,7 +67,10 @@ func stealEdge(t *testing.T, p *edgePool) (*thief, []byte) {
 	conn, err := host.ListenPacket(":7443")
 	noError(t, err)
 	th.mesh, err = cascade.New(cascade.Config{ // it claims to be a control node
-		Self:        rotunda.Member{ID: cfg.ID, Region: poolRegion, Control: true, Addresses: rotunda.Addresses{Cascade: host.IP().String() + ":7443"}},
+		Self: rotunda.Member{
+			ID: cfg.ID, Region: poolRegion, Control: true, Capability: rotunda.CapabilityCurrent,
+			Addresses: rotunda.Addresses{Cascade: host.IP().String() + ":7443"},
+		},
 		Certificate: th.id.Certificate, Roots: th.id.Roots, Conn: conn, Logger: slog.New(slog.DiscardHandler),
 		Gossip: gossip.Config{Network: host, Listen: ":7946", Advertise: host.IP().String() + ":7946", Keys: keys, Label: cfg.Gossip.Label, Seeds: cfg.Gossip.Seeds},
 		Fence:  func(rotunda.RoomID) (rotunda.Fence, bool) { return nil, true },

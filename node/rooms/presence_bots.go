@@ -10,7 +10,6 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/api"
 	"rotunda/control/room"
 )
 
@@ -48,7 +47,7 @@ type localBots struct {
 //
 // With separateVoices, it returns only once the log lists the bot, so that no bot receives separate voices unannounced.
 // It then fails while the log is unavailable, unless the bot is listed already. The error wraps room.ErrFull if the room
-// has too many bots, and is api.ErrVoicesUpgrading if some node is too old to show the notice.
+// has too many bots.
 func (r *server) connectSocket(ctx context.Context, user rotunda.UserID, name string, separateVoices bool) (disconnect func(), err error) {
 	state, err := r.current(ctx)
 	if err != nil {
@@ -60,9 +59,6 @@ func (r *server) connectSocket(ctx context.Context, user rotunda.UserID, name st
 	}
 	if _, err := state.Decide(time.Now(), room.Actor{System: true}, cmd); err != nil {
 		return nil, err
-	}
-	if separateVoices && r.cfg.BotsShown != nil && !r.cfg.BotsShown() {
-		return nil, api.ErrVoicesUpgrading
 	}
 	disconnect = r.addBot(user, name, cmd.Access)
 	if !separateVoices {

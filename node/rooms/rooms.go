@@ -75,8 +75,6 @@ type Config struct {
 
 	Quality      room.QualityLimits
 	SocketLimits func() SocketLimits
-	// BotsShown reports whether every live node shows which bots receive separate voices; nil: they do.
-	BotsShown func() bool
 
 	Members func() []rotunda.Member // returns the nodes, including missing ones; nil: traces name no failed nodes
 

@@ -8,7 +8,6 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
-	"rotunda/control/room"
 	"rotunda/node/media/audiosocket"
 )
 
@@ -52,19 +51,4 @@ func TestSocketQuotas(t *testing.T) {
 			t.Errorf("%s: %d sockets were admitted, want %d; counts after release: %v", c.name, len(open), c.want, rs.sockets.byQuota)
 		}
 	}
-}
-
-func TestSeparateVoicesWaitForUpgrade(t *testing.T) {
-	a, upgraded := startNode(t), false
-	a.cfg.BotsShown = func() bool { return upgraded }
-	r := a.open("Bots")
-	_, err := r.connectSocket(t.Context(), "bot", "", true)
-	if !errors.Is(err, api.ErrVoicesUpgrading) || a.accessOf(r.id, "bot") == room.BotVoices {
-		t.Fatalf("error %v, want %v and no notice", err, api.ErrVoicesUpgrading)
-	}
-	_, err = r.connectSocket(t.Context(), "bot", "", false)
-	must(t, err)
-	upgraded = true
-	_, err = r.connectSocket(t.Context(), "another", "", true)
-	must(t, err)
 }

@@ -69,11 +69,10 @@ func (r *recognizer) scope() membership.RecognizerScope {
 }
 
 // recognizerAvailable reports whether a host may switch the recognizer on. The room's home must have one that the room
-// may use. Every node must also be able to show that it is on, so it is unavailable while an older node is up.
+// may use.
 func (sv *service) recognizerAvailable(s *room.State) bool {
 	scope := sv.host.Peers.Recognizer(s.Home)
-	return sv.host.Peers.Support(rotunda.CapabilityCaptions) &&
-		(scope == membership.RecognizeAll || scope == membership.RecognizeUnrestricted && len(s.Fence) == 0)
+	return scope == membership.RecognizeAll || scope == membership.RecognizeUnrestricted && len(s.Fence) == 0
 }
 
 // recognition is the state of the recognizer in one room.

@@ -70,13 +70,12 @@ type Config struct {
 	// RegionSecret is known only in this node's region. It hides the hosts of rooms that are restricted to regions.
 	RegionSecret []byte
 
-	Members         func() []rotunda.Member // nil for a standalone node
-	PeersCompatible func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
-	Jobs            *jobstatus.Board        // receives the results of compactions; may be nil
-	Dependencies    *dependency.Board       // receives the results of deliveries; may be nil
-	Now             func() time.Time        // nil: time.Now
-	Metrics         *metrics.Set            // nil disables metrics
-	Logger          *slog.Logger            // nil disables logging
+	Members      func() []rotunda.Member // nil for a standalone node
+	Jobs         *jobstatus.Board        // receives the results of compactions; may be nil
+	Dependencies *dependency.Board       // receives the results of deliveries; may be nil
+	Now          func() time.Time        // nil: time.Now
+	Metrics      *metrics.Set            // nil disables metrics
+	Logger       *slog.Logger            // nil disables logging
 }
 
 // Notifier manages followers and sends notifications on this node. Methods that access the log can return errors that
@@ -110,7 +109,7 @@ func New(cfg Config) *Notifier {
 		n.services[name] = &service{name: name, slots: make(chan struct{}, parallelMax), retrying: map[string]int{}}
 	}
 	n.store = delivery.NewStore(delivery.StoreConfig[jobs.State, jobs.Entry]{
-		Log: cfg.Log, Stream: JobStream, New: jobs.NewState, Apply: (*jobs.State).Apply, Now: cfg.Now, PeersCompatible: cfg.PeersCompatible, Jobs: cfg.Jobs,
+		Log: cfg.Log, Stream: JobStream, New: jobs.NewState, Apply: (*jobs.State).Apply, Now: cfg.Now, Jobs: cfg.Jobs,
 		Valid: func(s *jobs.State) bool { return s.Jobs != nil && s.Announced != nil },
 		Stamp: func(e *jobs.Entry, at time.Time) { e.At = at },
 		Report: func(err error) {
@@ -146,7 +145,7 @@ func (n *Notifier) scrub(ctx context.Context) {
 	var scrubbed uint64
 	for wait.Sleep(ctx, scrubEvery) {
 		seq := n.store.Tail().At.Seq
-		if seq == scrubbed || !n.cfg.Rooms.Maintains(JobStream) || n.cfg.PeersCompatible != nil && !n.cfg.PeersCompatible() {
+		if seq == scrubbed || !n.cfg.Rooms.Maintains(JobStream) {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, time.Minute)

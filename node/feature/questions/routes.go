@@ -76,9 +76,6 @@ func (a *routes) listener(ctx context.Context, in ListenerCall) (c caller, err e
 	} else {
 		err = a.MayListen(c.state, c.claims, in.Pass)
 	}
-	if err == nil && a.cfg.Supports != nil && !a.cfg.Supports(rotunda.CapabilityQuestions) {
-		err = api.ErrQuestionsUpgrading
-	}
 	c.host = c.state.Moderates(api.ReaderOf(c.claims, c.state))
 	return c, err
 }

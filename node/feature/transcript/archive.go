@@ -114,7 +114,7 @@ func (s *Service) takeDueMoves() (due []rotunda.RoomID) {
 func (s *Service) runMoves(ctx context.Context) {
 	for wait.Sleep(ctx, moveDelay/4) {
 		store := s.cfg.Attachments()
-		if store == nil || !s.cfg.Upgraded() {
+		if store == nil {
 			continue
 		}
 		for _, id := range s.takeDueMoves() {

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 
-	"rotunda"
 	"rotunda/control/api"
 	"rotunda/node/feature"
 )
@@ -16,7 +15,6 @@ func open(h *feature.Host) (feature.Feature, error) {
 	s := New(Config{
 		Rooms: h.Control, Table: h.Log.Table, Forgotten: h.People.Forgotten, Keep: h.Config.Recording.Retention(), Space: h.Log.Space,
 		Attachments: func() feature.Attachments { a, _ := feature.Find[feature.Attachments](h.Features); return a },
-		Upgraded:    func() bool { return h.Node.Started() && h.Peers.Support(rotunda.CapabilityArchive) },
 		Jobs:        h.Jobs, Now: h.Mesh.Now, Logger: h.Logger,
 	})
 	recordings := func() (feature.Recordings, bool) { return feature.Find[feature.Recordings](h.Features) }

@@ -63,10 +63,8 @@ type Config struct {
 	// Space returns the figures of the log's store. It may be nil.
 	Space func() eventlog.Space
 
-	// Attachments returns the storage of recordings, or nil if there is none. Upgraded reports whether every node reads
-	// transcripts from there. If either is nil, transcripts stay in the log.
+	// Attachments returns the storage of recordings, or nil if there is none. If it is nil, transcripts stay in the log.
 	Attachments func() feature.Attachments
-	Upgraded    func() bool
 	Jobs        *jobstatus.Board // may be nil
 
 	Now    func() time.Time // nil: time.Now
@@ -103,7 +101,7 @@ func New(cfg Config) *Service {
 		cfg.Now = time.Now
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	if cfg.Attachments == nil || cfg.Upgraded == nil {
+	if cfg.Attachments == nil {
 		cfg.Attachments = func() feature.Attachments { return nil }
 	}
 	return &Service{cfg: cfg, cache: newCache(), writers: map[rotunda.RoomID]*writer{}, moves: map[rotunda.RoomID]time.Time{}}

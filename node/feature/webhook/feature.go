@@ -24,7 +24,7 @@ func Feature() feature.Definition {
 func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{
 		Log: h.Log, Rooms: h.Control, Node: h.Config.ID, ServesRestricted: h.RegionSecret != nil, Members: h.Mesh.Cores,
-		Jobs: h.Jobs, PeersCompatible: h.Supported(rotunda.CapabilityCompactedLogs), PeersSupportUniqueIDs: h.Supported(rotunda.CapabilityUniqueWebhookIDs),
+		Jobs:    h.Jobs,
 		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: api.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{

@@ -79,7 +79,7 @@ func appendEntry(t *testing.T, log eventlog.Log, at eventlog.Position, data []by
 // loadState returns the state that a node loads from log.
 func loadState(t *testing.T, log eventlog.Log) (state *queue.State) {
 	t.Helper()
-	s := newStore(log, time.Now, func() bool { return true }, nil, func(err error) { t.Error(err) })
+	s := newStore(log, time.Now, nil, func(err error) { t.Error(err) })
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { s.Run(ctx) })
@@ -100,8 +100,8 @@ func loadState(t *testing.T, log eventlog.Log) (state *queue.State) {
 // continue.
 func TestStreamIsCompacted(t *testing.T) {
 	log := new(eventlog.Memory)
-	writer := newStore(log, time.Now, func() bool { return true }, nil, func(err error) { t.Error(err) })
-	reader := newStore(log, time.Now, func() bool { return true }, nil, func(err error) { t.Error(err) })
+	writer := newStore(log, time.Now, nil, func(err error) { t.Error(err) })
+	reader := newStore(log, time.Now, nil, func(err error) { t.Error(err) })
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()

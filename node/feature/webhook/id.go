@@ -28,11 +28,6 @@ func messageID(c control.Change, body []byte, uniqueFrom, now time.Time) string 
 	return fmt.Sprintf("%s_%x", id, sum[:6])
 }
 
-// allSupportUniqueIDs reports whether every node that could take over a shard honours Shard.UniqueFrom.
-func (h *Hooks) allSupportUniqueIDs() bool {
-	return h.peers.Settled() && h.cfg.PeersSupportUniqueIDs()
-}
-
 // uniqueFrom returns the shard's stored UniqueFrom.
 func (p *sender) uniqueFrom() (at time.Time) {
 	p.hooks.store.View(func(s *queue.State) { at = s.Shards[p.id].UniqueFrom })
@@ -44,8 +39,7 @@ func (p *sender) updateUniqueFrom(ctx context.Context, log string) error {
 	h := p.hooks
 	var shard queue.Shard
 	h.store.View(func(s *queue.State) { shard = s.Shards[p.id] })
-	upgraded := shard.UniqueFrom.IsZero() && h.allSupportUniqueIDs()
-	if shard.NextUniqueFrom(h.cfg.Now(), log, upgraded).Equal(shard.UniqueFrom) {
+	if shard.NextUniqueFrom(h.cfg.Now(), log).Equal(shard.UniqueFrom) {
 		return nil
 	}
 	err := h.store.Write(ctx, func(s *queue.State, now time.Time) (queue.Entry, error) {
@@ -53,7 +47,7 @@ func (p *sender) updateUniqueFrom(ctx context.Context, log string) error {
 		if shard.Sender != h.cfg.Node {
 			return queue.Entry{}, errTakenOver
 		}
-		claim := queue.Shard{Sender: h.cfg.Node, UniqueFrom: shard.NextUniqueFrom(now, log, upgraded)}
+		claim := queue.Shard{Sender: h.cfg.Node, UniqueFrom: shard.NextUniqueFrom(now, log)}
 		if claim.UniqueFrom.Equal(shard.UniqueFrom) {
 			return queue.Entry{}, errNoChange
 		}

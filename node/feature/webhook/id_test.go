@@ -72,7 +72,6 @@ func TestIDsAreNotReusedAfterRestore(t *testing.T) {
 		id := r.target().ID()
 		if old {
 			m.addOldShard(id)
-			m.configure = func(c *webhook.Config) { c.PeersSupportUniqueIDs = func() bool { return false } }
 		}
 		n := m.start("n1", r.target())
 		n.ready(t, id)
@@ -99,27 +98,26 @@ func TestIDsAreNotReusedAfterRestore(t *testing.T) {
 	}
 }
 
-// Events keep the earlier ID format until all nodes are upgraded, and keep their IDs when they are sent again later.
+// Events keep the earlier ID format for a minute after the upgrade, and keep their IDs when they are sent again later.
 func TestIDsSurviveUpgrade(t *testing.T) {
 	m, r := newMesh(t), receive(t, nil)
 	id := r.target().ID()
 	m.addOldShard(id)
-	var upgraded atomic.Bool
 	var offset atomic.Int64
+	offset.Store(int64(-time.Minute + time.Millisecond)) // shorten the delay before the new format applies
 	m.configure = func(c *webhook.Config) {
-		c.Members, c.PeersSupportUniqueIDs = nil, upgraded.Load
+		c.Members = nil
 		c.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
 	}
-	n := m.start("n1", r.target())
-	n.ready(t, id)
+	n := m.start("n0")
 	a := n.create(t)
+	n.stop()
+	n = m.start("n1", r.target())
 	r.want(a, 1, 1)
 	if _, ok := r.accepts(string(a) + "_1"); !ok {
 		t.Errorf("during the upgrade: got the IDs %v, want %s_1", r.ids, a)
 	}
 
-	offset.Store(int64(-time.Minute + time.Millisecond)) // skip the delay before the new format applies
-	upgraded.Store(true)
 	n.until(t, id, func(webhook.Status) bool {
 		return m.stored(func(s queue.Shard) bool { return !s.UniqueFrom.IsZero() && time.Now().After(s.UniqueFrom) })
 	})

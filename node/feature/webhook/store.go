@@ -23,9 +23,9 @@ var errNoChange = errors.New("the write is no longer needed")
 // store is this node's replica of the webhook stream.
 type store = delivery.Store[queue.State, queue.Entry]
 
-func newStore(log eventlog.Log, now func() time.Time, allCompatible func() bool, jobs *jobstatus.Board, report func(error)) *store {
+func newStore(log eventlog.Log, now func() time.Time, jobs *jobstatus.Board, report func(error)) *store {
 	return delivery.NewStore(delivery.StoreConfig[queue.State, queue.Entry]{
-		Log: log, Stream: Stream, New: queue.NewState, Apply: (*queue.State).Apply, Now: now, PeersCompatible: allCompatible, Report: report, Jobs: jobs,
+		Log: log, Stream: Stream, New: queue.NewState, Apply: (*queue.State).Apply, Now: now, Report: report, Jobs: jobs,
 		Valid: func(s *queue.State) bool { return s.Endpoints != nil && s.Shards != nil },
 		Stamp: func(e *queue.Entry, at time.Time) { e.At = at },
 	})

@@ -83,11 +83,8 @@ type Config struct {
 	Node             rotunda.NodeID
 	ServesRestricted bool                    // whether this node serves rooms with a residency restriction
 	Members          func() []rotunda.Member // nil for a standalone node
-	PeersCompatible  func() bool             // reports whether all nodes can read this version's compacted logs; nil means true
 	Jobs             *jobstatus.Board        // receives the results of compactions; may be nil
 	Dependencies     *dependency.Board       // receives the results of deliveries; may be nil
-	// PeersSupportUniqueIDs reports whether all nodes honour queue.Shard.UniqueFrom; nil means true.
-	PeersSupportUniqueIDs func() bool
 	// Proxy returns the proxy for endpoints that have none of their own; nil means no proxy.
 	Proxy   func(*http.Request) (*url.URL, error)
 	Network network.Network // nil means the system's
@@ -142,12 +139,6 @@ func New(cfg Config) *Hooks {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	if cfg.PeersCompatible == nil {
-		cfg.PeersCompatible = func() bool { return true }
-	}
-	if cfg.PeersSupportUniqueIDs == nil {
-		cfg.PeersSupportUniqueIDs = func() bool { return true }
-	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
 	}
@@ -156,7 +147,7 @@ func New(cfg Config) *Hooks {
 		cfg: cfg, configured: map[string]*target{}, created: map[string]*target{}, residencies: map[string]rotunda.Fence{}, senders: map[queue.ShardID]*sender{},
 		changed: make(chan struct{}),
 	}
-	h.store = newStore(cfg.Log, cfg.Now, cfg.PeersCompatible, cfg.Jobs, func(err error) {
+	h.store = newStore(cfg.Log, cfg.Now, cfg.Jobs, func(err error) {
 		cfg.Logger.Warn("webhook: failed to read or compact the webhook stream in the control log", "error", err)
 	})
 	return h
@@ -370,12 +361,9 @@ func (h *Hooks) claimShard(ctx context.Context, id queue.ShardID) error {
 		if known && !shard.CanClaim(now, h.cfg.Node, h.peers.Up) {
 			return f, errNoChange
 		}
-		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision}
-		if h.cfg.PeersSupportUniqueIDs() { // otherwise an older node could take over and resend an event with another ID
-			claim.UniqueFrom = queue.Always
-		}
+		claim := queue.Shard{Sender: h.cfg.Node, ReportedAt: now, Log: log, UpTo: revision, Began: revision, UniqueFrom: queue.Always}
 		if known { // decide this now, because the claim replaces ReportedAt
-			claim.UniqueFrom = shard.NextUniqueFrom(now, log, false)
+			claim.UniqueFrom = shard.NextUniqueFrom(now, log)
 		}
 		if len(id.Residency()) > 0 && !known { // none of this shard's rooms has been delivered yet
 			open, ok := s.Shards[queue.ShardOf(id.Endpoint(), nil)]

@@ -35,9 +35,6 @@ const (
 	unknownRate = 20
 )
 
-// ErrNotUpgraded means that an edge cannot join yet.
-var ErrNotUpgraded = errors.New("edges can join only after every node has been upgraded to a version that has them")
-
 type joinRequest struct {
 	Token   string `json:"token"`
 	Request []byte `json:"request"`        // PKCS #10 in PEM
@@ -53,10 +50,8 @@ type joinResponse struct {
 
 // Server answers the requests of autoscaled nodes. Serve it with the configuration that TLS returns.
 type Server struct {
-	// Revoked reports whether a node is excluded from the mesh, and ServesEdges whether all nodes know edges. Replace them before
-	// the Server is used.
-	Revoked     func(rotunda.NodeID) bool
-	ServesEdges func() bool
+	// Revoked reports whether a node is excluded from the mesh. Replace it before the Server is used.
+	Revoked func(rotunda.NodeID) bool
 
 	tokens   *Tokens
 	current  func() (config.Config, *identity.Node)
@@ -69,8 +64,8 @@ type Server struct {
 // and the shared keys from their files for each request.
 func NewServer(tokens *Tokens, current func() (config.Config, *identity.Node), logger *slog.Logger) *Server {
 	return &Server{
-		Revoked: func(rotunda.NodeID) bool { return false }, ServesEdges: func() bool { return true },
-		tokens: tokens, current: current, logger: logger, unknowns: rate.NewLimiter(unknownRate, unknownRate), now: time.Now,
+		Revoked: func(rotunda.NodeID) bool { return false },
+		tokens:  tokens, current: current, logger: logger, unknowns: rate.NewLimiter(unknownRate, unknownRate), now: time.Now,
 	}
 }
 
@@ -152,9 +147,6 @@ func (s *Server) join(w http.ResponseWriter, r *http.Request) (map[string][]byte
 	}
 	if id := nodecert.AutoscaledID(csr.RawSubjectPublicKeyInfo); s.Revoked(id) {
 		return nil, http.StatusGone, fmt.Errorf("an operator has revoked node %s", id)
-	}
-	if !info.Trusted && !renewal && !s.ServesEdges() {
-		return nil, http.StatusServiceUnavailable, ErrNotUpgraded
 	}
 	node.Edge, node.HasRegionKey = !info.Trusted, in.KeyRegion == info.Region
 	var chain []byte

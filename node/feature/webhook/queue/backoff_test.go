@@ -149,20 +149,18 @@ func TestCheckpointLimitsHolds(t *testing.T) {
 func TestNextUniqueFrom(t *testing.T) {
 	now := at(time.Hour)
 	for name, c := range map[string]struct {
-		stored   time.Time
-		log      string
-		upgraded bool
-		want     time.Time
+		stored time.Time
+		log    string
+		want   time.Time
 	}{
-		"during an upgrade":                     {log: "log"},
-		"after an upgrade":                      {log: "log", upgraded: true, want: now.Add(uniqueDelay)},
-		"already set":                           {stored: Always, log: "log", upgraded: true, want: Always},
+		"after an upgrade":                      {log: "log", want: now.Add(uniqueDelay)},
+		"already set":                           {stored: Always, log: "log", want: Always},
 		"restored":                              {stored: Always, log: "other", want: Always},
 		"restored from an old version's backup": {log: "other", want: start},
 		"restored just after the upgrade":       {stored: at(time.Second), log: "other", want: start},
 	} {
 		shard := Shard{Log: "log", ReportedAt: start, UniqueFrom: c.stored}
-		if got := shard.NextUniqueFrom(now, c.log, c.upgraded); !got.Equal(c.want) {
+		if got := shard.NextUniqueFrom(now, c.log); !got.Equal(c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

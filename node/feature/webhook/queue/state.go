@@ -71,13 +71,12 @@ type Shard struct {
 	UniqueFrom time.Time `json:"uniqueFrom,omitzero"`
 }
 
-// NextUniqueFrom returns the value that UniqueFrom should have. log is the ID of the current control log, and upgraded
-// reports whether all nodes support unique IDs.
-func (l Shard) NextUniqueFrom(now time.Time, log string, upgraded bool) time.Time {
+// NextUniqueFrom returns the value that UniqueFrom should have. log is the ID of the current control log.
+func (l Shard) NextUniqueFrom(now time.Time, log string) time.Time {
 	switch {
 	case l.Log != log && (l.UniqueFrom.IsZero() || l.UniqueFrom.After(l.ReportedAt)):
 		return l.ReportedAt // the log was restored, so any later event may repeat a sequence number
-	case l.UniqueFrom.IsZero() && upgraded:
+	case l.UniqueFrom.IsZero():
 		return now.Add(uniqueDelay).UTC()
 	}
 	return l.UniqueFrom
