@@ -31,12 +31,12 @@ func TestUplinkRepair(t *testing.T) {
 		var mu sync.Mutex // guards payloads, which the repair timer also appends to
 		var payloads []byte
 		delivered := func() []byte { mu.Lock(); defer mu.Unlock(); return slices.Clone(payloads) }
-		m := speak(t, s, func(p ingest.Packet) { mu.Lock(); defer mu.Unlock(); payloads = append(payloads, p.Payload...) })
+		m := speak(t, s, func(p ingest.Packet) { mu.Lock(); defer mu.Unlock(); payloads = append(payloads, p.Payload[1]) })
 		m.n.mic.types.red = 63
 		send := func(i byte) {
 			h := rtp.Header{PayloadType: 63, Sequence: uint16(i), Timestamp: uint32(i) * rotunda.FrameTicks, SSRC: 77, Sources: new(rotunda.Sources)}
 			var head [rtp.HeaderMax]byte
-			payload := rtp.AppendRedundant(nil, 111, []rtp.Block{{Age: rotunda.FrameTicks, Payload: []byte{i - 1}}}, []byte{i})
+			payload := rtp.AppendRedundant(nil, 111, []rtp.Block{{Age: rotunda.FrameTicks, Payload: []byte{9 << 3, i - 1}}}, []byte{9 << 3, i})
 			b, err := m.own.RTP(make([]byte, 200), head[:h.Put(head[:])], payload, &m.hum)
 			if err != nil {
 				t.Fatal(err)

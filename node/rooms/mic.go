@@ -78,14 +78,15 @@ func (m *mic) WritePacket(p ingest.Packet) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.now = p.Arrival
-	if m.gate.Push(p); m.gate.Unusable() != ingest.None {
-		m.refuse()
-	}
+	m.gate.Push(p)
 	m.scheduleTick()
 }
 
-// scheduleTick sets the timer if packets wait in the gate. The caller holds m.mu.
+// scheduleTick sets the timer if packets wait in the gate, and ends an unusable session. The caller holds m.mu.
 func (m *mic) scheduleTick() {
+	if m.gate.Unusable() != ingest.None {
+		m.refuse()
+	}
 	switch due := m.gate.NextTimeout(); {
 	case due.IsZero():
 	case m.timer == nil:

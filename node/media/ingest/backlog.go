@@ -14,10 +14,10 @@ const (
 	packetOverhead = 96
 
 	// A burst leaves at 20 times real time and at most 1 Mbit/s, so that it neither overflows the links between nodes nor
-	// blocks the socket reader. What takes paceBurst at that pace leaves at once.
+	// blocks the socket reader. The first 50 frames of speech leave at once.
 	paceFrame, paceByte, paceBurst = time.Millisecond, 8 * time.Microsecond, 50 * time.Millisecond
 
-	// A probe lasts at least probeMin, and ends if no packet arrives for probeIdle, which covers a DTX interval.
+	// A probe needs probeMin to detect a pause. It ends if no packet arrives for probeIdle, which covers a DTX interval.
 	probeMin, probeIdle = 100 * time.Millisecond, 500 * time.Millisecond
 	// Delays are steady if they differ by at most 1/steadyRatio of the probe's duration, and unsteady if they differ by more than spreadMax.
 	steadyRatio, spreadMax = 16, 100 * time.Millisecond
@@ -47,9 +47,9 @@ func (b *backlog) pop() {
 }
 
 // probe finds out why the first packet is suddenly late. After a stall of the network, the next packets catch up. After a pause
-// in which the sender's timestamps stood still, they all have the same delay.
+// in which the sender's timestamps did not advance, they all have the same delay.
 //
-// It returns the length of the pause, which is zero for a stall. If it cannot decide yet, it returns when to ask again.
+// It returns the length of the pause, which is zero for a stall. If it cannot decide yet, it returns the retry time.
 func (b *backlog) probe(now time.Time, late time.Duration) (pause time.Duration, retry time.Time) {
 	if len(b.packets) == 0 {
 		return 0, now.Add(probeIdle)

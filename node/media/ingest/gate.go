@@ -16,8 +16,10 @@ const (
 	dropoutMax = 3000
 	// quietLevel is the level, in -dBov, from which a frame belongs to a pause.
 	quietLevel = 60
-	// A stream is unusable if most of its packets have been refused for unusableAfter, by a margin of unusableMin packets.
-	unusableAfter, unusableMin = 5 * time.Second, 25
+	// A refused packet adds refusalWeight to a score, and an accepted one subtracts 1, so the score grows if over a fifth are refused.
+	refusalWeight = 4
+	// A stream is unusable if the score reaches unusableMax, or reaches unusableMin after it has been positive for unusableAfter.
+	unusableMin, unusableMax, unusableAfter = 25 * refusalWeight, 500 * refusalWeight, 5 * time.Second
 )
 
 // A Sink receives the results of a Gate. Its methods must not call the Gate.
@@ -35,7 +37,7 @@ type Reframer interface {
 	Reset()
 }
 
-// Gate converts the packets of one microphone session to frames. Create it with New. It allocates nothing for punctual packets of 20 ms.
+// Gate converts the packets of one microphone session to frames. Create it with New. It allocates nothing for on-time packets of 20 ms.
 type Gate struct {
 	out      Sink
 	shut     Drop      // why nothing passes; None when open
@@ -52,15 +54,15 @@ type Gate struct {
 	seq       rotunda.Seq   // of the newest frame
 	end       int64         // position after the newest frame
 	lost      int64         // ticks of audio lost since the newest frame
-	paced     time.Duration // when the frames so far would have left at the highest pace
-	catchesUp time.Duration // until then, frames later than LiveMax are marked
+	paced     time.Duration // the pacer's next send time
+	catchesUp time.Duration // until then, frames later than LiveMax are marked as too late to play
 	frame     rotunda.Frame // the current frame, kept here to avoid an allocation
 
 	backlog backlog
 	due     time.Time
-	holes   []hole // the latest ones, oldest first
+	holes   []hole // recent sequence gaps, oldest first
 
-	refused  int       // refused minus accepted packets
+	refused  int       // see refusalWeight
 	failing  time.Time // when refused was last zero
 	unusable Drop
 
@@ -70,14 +72,14 @@ type Gate struct {
 // New returns a gate that is shut with NotGranted.
 func New(out Sink, r Reframer) *Gate { return &Gate{out: out, reframer: r, shut: NotGranted} }
 
-// Open lets audio pass that is spoken from now on. The time while the gate was shut leaves a gap in the timestamps, but not in the sequence numbers.
+// Open accepts audio that is spoken at or after now. The time while the gate was shut leaves a gap in the timestamps, but not in the sequence numbers.
 func (g *Gate) Open(now time.Time) {
 	if g.shut != None {
 		g.shut, g.opened = None, now
 	}
 }
 
-// Shut shuts the gate. The reason is Muted or NotGranted.
+// Shut drops all audio until the next Open. The reason is Muted or NotGranted.
 func (g *Gate) Shut(reason Drop) {
 	if reason != Muted && reason != NotGranted {
 		panic("ingest: shut for " + string(reason))
@@ -89,7 +91,7 @@ func (g *Gate) Shut(reason Drop) {
 // IsOpen reports whether packets pass.
 func (g *Gate) IsOpen() bool { return g.shut == None }
 
-// Unusable returns the reason for which the gate has refused most packets for several seconds, or None. The session should then end.
+// Unusable returns the reason of the latest refusal if the gate keeps refusing packets, and otherwise None. The session should then end.
 func (g *Gate) Unusable() Drop { return g.unusable }
 
 // NextTimeout returns when Tick must be called, or the zero time if no packet waits. It can change with each Push.
@@ -174,7 +176,7 @@ func (g *Gate) start(p *Packet, ticks int64) {
 	g.base = p.Timestamp - uint32(g.timeline.shift)
 }
 
-// admit converts a packet to frames if the gate was open when it was spoken, and has been since. lost packets precede it.
+// admit converts a packet to frames if the gate was open when it was spoken, and has stayed open. lost is the number of packets missing before p.
 func (g *Gate) admit(p *Packet, info packet.Info, position int64, lost int) {
 	switch spoken := g.zero.Add(g.timeline.spoken(position) + min(0, g.timeline.late)); {
 	case g.shut != None:
@@ -241,7 +243,7 @@ func (g *Gate) refuse(now time.Time, why Drop) {
 	if g.refused == 0 {
 		g.failing = now
 	}
-	if g.refused = min(g.refused+1, 2*unusableMin); g.refused >= unusableMin && now.Sub(g.failing) >= unusableAfter {
+	if g.refused += refusalWeight; g.refused >= unusableMax || g.refused >= unusableMin && now.Sub(g.failing) >= unusableAfter {
 		g.unusable = why
 	}
 	g.out.Dropped(why)

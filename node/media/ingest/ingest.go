@@ -58,7 +58,7 @@ func (d Drop) Advice() string {
 	case Rate:
 		return "the audio arrives faster than real time; with ffmpeg, add -re"
 	case Size:
-		return "the packets are empty, exceed 1,500 bytes or have the wrong payload type"
+		return "the packets exceed 1,500 bytes, are empty or have the wrong payload type; try frames of 20 ms or a lower bitrate"
 	}
 	return "the packets are not valid Opus"
 }

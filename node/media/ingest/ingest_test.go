@@ -270,8 +270,11 @@ func TestFloodIsBounded(t *testing.T) {
 			t.Errorf("level %d: %d frames passed in 20 s, and Unusable = %q; want at most 5 s more than real time, and %q", level, n, g.Unusable(), Rate)
 		}
 	}
-	if g := open().send(talk(1000, func(i int, p *Packet) { p.Payload = p.Payload[:i%3] })...); g.Unusable() != None {
-		t.Error("a stream of which two thirds pass is unusable")
+	if g := open().send(talk(1000, func(i int, p *Packet) { p.Payload = p.Payload[:min(i%10, 3)] })...); g.Unusable() != None {
+		t.Error("a stream of which nine tenths pass is unusable")
+	}
+	if g := open().send(talk(1200, func(i int, p *Packet) { p.Arrival = start })...); g.Unusable() != Rate {
+		t.Error("a file that is sent all at once is not reported")
 	}
 }
 

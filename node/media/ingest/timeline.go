@@ -39,7 +39,7 @@ type timeline struct {
 	floor, previous time.Duration // the least delay in this window and in the one before
 }
 
-// placement is the place of a packet on the timeline.
+// placement holds a packet's position in ticks since the first packet, its length, the timestamp that follows it, and its delay.
 type placement struct {
 	position, ticks int64
 	expected        uint32
