@@ -144,6 +144,9 @@ func (c *heardCase) speak(t *testing.T) {
 func (c *heardCase) check(t *testing.T, o output) {
 	samples := o.decode(t)
 	guest := meshtest.LowVoice.Check(samples, 0, c.length)
+	if c.mixed && o.name != "track" {
+		guest.Missing = withoutShortened(guest.Missing)
+	}
 	if o.index == nil {
 		guest.Missing = c.withoutLate(t, guest.Missing)
 	} else {
@@ -152,11 +155,26 @@ func (c *heardCase) check(t *testing.T, o output) {
 	wantWhole(t, "guest", guest)
 	if c.mixed && o.name != "track" {
 		host := meshtest.MiddleVoice.Check(samples, meshtest.Pause, c.length)
+		host.Missing = withoutShortened(host.Missing)
 		wantWhole(t, "host", host)
 		if o.index != nil {
 			wantOnTime(t, "host", host, c.host, o.index, meshtest.Habits{})
 		}
 	}
+}
+
+// withoutShortened removes up to two isolated frames. To reduce its delay, the mixer cuts up to 15 ms from a frame, and the checker
+// sometimes cannot recognize the rest. Forwarded audio and tracks are never shortened.
+func withoutShortened(missing meshtest.Numbers) (rest meshtest.Numbers) {
+	removed := 0
+	for _, run := range missing.Runs() {
+		if len(run) == 1 && removed < 2 {
+			removed++
+		} else {
+			rest = append(rest, run...)
+		}
+	}
+	return rest
 }
 
 // withoutLate removes the missing frames that were delayed on their way to the node, and checks that the home counted them.
