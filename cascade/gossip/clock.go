@@ -37,13 +37,16 @@ func (g *Gossip) peerClocks() clock.Peers {
 	return clock.Peers{}
 }
 
-// publishClocks stores the clock samples of the live members for Correct and ClockSkew. The caller holds g.mu.
+// publishClocks stores the clock samples of the live core nodes for Correct and ClockSkew. The caller holds g.mu.
 func (g *Gossip) publishClocks() {
 	var samples []clock.Sample
 	for _, e := range g.entries {
-		if e.clock != (clock.Sample{}) && e.view().State.Up() {
+		if e.clock != (clock.Sample{}) && e.view().State.Up() && !e.edge {
 			samples = append(samples, e.clock)
 		}
+	}
+	if g.self.Edge { // even a single core node outvotes the local clock
+		samples = append(samples, samples...)
 	}
 	peers := clock.NewPeers(samples)
 	g.clocks.Store(&peers)
