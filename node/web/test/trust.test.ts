@@ -87,7 +87,13 @@ describe("the user's token", () => {
     await settle();
     feed.abort();
     mock.timers.tick(3_600_000);
-    assert.deepEqual([sent.slice(2), renewed], [[`${core}/v1/room-tokens later`], ["later", "later"]]);
+    assert.deepEqual(
+      [sent.slice(2), renewed],
+      [
+        [`${core}/v1/room-tokens later`, `${edge}/v1/rooms/r1/events room2`],
+        ["later", "later"],
+      ],
+    );
   });
 
   test("is refused by the core node, not by the edge", async () => {
@@ -96,9 +102,18 @@ describe("the user's token", () => {
     assert.equal(sent.length, 1);
   });
 
-  test("goes to any node of an older release", async () => {
-    const { trust, sent } = mesh(404);
-    await trust.fetch(`${core}/v1/rooms/r1`, signed);
-    assert.equal(sent.at(-1), `${core}/v1/rooms/r1 full`);
+  test("stays with the core nodes if they issue no room token", async () => {
+    await assert.rejects(mesh(404).trust.fetch(`${edge}/v1/rooms/r1`, signed), TypeError);
+    const { trust, sent } = mesh({ token: undefined });
+    await trust.fetch(`${edge}/v1/rooms/r1/whep`, signed);
+    assert.deepEqual(sent.slice(1), [`${core}/v1/rooms/r1/whep full`]);
+  });
+
+  test("takes what a media token does not allow to a core node", async () => {
+    const { trust, sent } = mesh();
+    for (const path of ["/v1/ping", "/v1/rooms/r1/questions", "/v1/rooms/r1/rewind.opus?recorded=true"]) {
+      await trust.fetch(edge + path, signed);
+      assert.equal(sent.at(-1), `${core}${path} full`);
+    }
   });
 });

@@ -1,5 +1,5 @@
 import { Problem, Said } from "../client/core/problem.ts";
-import { text } from "./text.ts";
+import { locale, text } from "./text.ts";
 
 /** explain returns a translated message for an error. A node's own messages are meant for programs and logs. */
 export function explain(error: unknown): string {
@@ -27,7 +27,7 @@ export function explain(error: unknown): string {
 }
 
 /** refusal returns the message for a node's problem type. */
-function refusal({ slug, code }: Problem): string {
+function refusal({ slug, code, retryAt }: Problem): string {
   const say = text.refused;
   switch (slug) {
     case "invalid":
@@ -49,7 +49,7 @@ function refusal({ slug, code }: Problem): string {
     case "unknown-room":
       return text.gone.unknown;
     case "full":
-      return say.full;
+      return retryAt ? text.trouble.budget({ time: new Date(retryAt + 59_999).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" }) }) : say.full;
     case "outcome-unknown":
       return text.trouble.slow;
     case "log-unavailable":

@@ -151,9 +151,18 @@ export class Api {
     return { user, name, token };
   }
 
-  /** of is everything that can be done in one room. */
-  of(room: string): RoomApi {
-    return new RoomApi(roomPath(room), (...call) => this.#call(...call));
+  /** of is everything that can be done in one room. observe is called as each request starts. */
+  of(room: string, observe?: (method: string, path: string, done: Promise<unknown>) => void): RoomApi {
+    return new RoomApi(roomPath(room), (method, path, ...rest) => {
+      const done = this.#call(method, path, ...rest);
+      observe?.(method, path, done);
+      return done;
+    });
+  }
+
+  /** trusts reports whether a response comes from a core node. */
+  trusts(response: Response): boolean {
+    return this.#trust?.isCore(response.url) ?? true;
   }
 
   async room(room: string): Promise<View> {
@@ -227,10 +236,12 @@ export class Api {
     const path = withParameter(`${roomPath(room)}/${kind}${query && `?${query}`}`, "replaces", replaces);
     const init = { method: "POST", headers: { "Content-Type": "application/sdp" }, body: sdp, signal };
     const response = await this.ask(path, init, base);
-    const location = response.headers.get("Location");
+    const location = new URL(response.headers.get("Location") ?? "", response.url || base + path);
+    // Later requests go there with a token, so an edge must not be able to name another resource.
+    const valid = /^(.*)\/[\w-]+$/.exec(location.pathname)?.[1] === `${roomPath(room)}/${kind}`;
     return {
       answer: await response.text(),
-      session: location === null ? null : new URL(location, response.url || base + path).href,
+      session: valid ? location.href : null,
       name: response.headers.get("Rotunda-Session"),
       relays: relaysOf(response.headers.get("Link") ?? ""),
     };

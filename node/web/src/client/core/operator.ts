@@ -218,14 +218,14 @@ export class OperatorApi {
     return { items: body[field] as T[], next: (body["nextCursor"] as string | undefined) ?? "" };
   }
 
-  /** callRoom makes a request about a room. If the room is restricted to other regions, it repeats the request at a node there. */
+  /** callRoom makes a request about a room. If the room is restricted to other regions, it repeats the request at a core node there. */
   async #callRoom<T>(room: string, method: string, path: string, body?: unknown): Promise<T> {
     const call = () => this.#call<T>(method, `/rooms/${segment(room)}${path}`, body, timeoutMs, this.#roomBases.get(room));
     try {
       return await call();
     } catch (error) {
       this.#roomBases.delete(room);
-      const base = error instanceof Problem && error.regions.length > 0 ? error.bases[0] : undefined;
+      const base = error instanceof Problem && error.regions.length > 0 ? error.cores[0] : undefined;
       if (base === undefined) throw error;
       this.#roomBases.set(room, base);
       return call();

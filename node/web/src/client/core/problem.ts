@@ -7,6 +7,7 @@ interface ProblemBody {
   regions?: unknown;
   reason?: unknown;
   errors?: unknown;
+  retryAt?: unknown;
 }
 
 /** Problem is a refusal of the node, in its own words. */
@@ -26,6 +27,10 @@ export class Problem extends Error {
   readonly code: string;
   /** The listener's position among those who wait for a place on the node, from 1. It is 0 if they are not in line. */
   position = 0;
+  /** The core nodes among bases. */
+  cores: readonly string[] = [];
+  /** When a spent storage budget allows the request again, in ms since 1970. It is 0 for other problems. */
+  retryAt = 0;
 
   constructor(status: number, message: string, slug = "", bases: readonly string[] = [], regions: readonly string[] = [], after = 0, reason = "", code = "") {
     super(message);
@@ -94,6 +99,8 @@ export async function readProblem(response: Response): Promise<Problem> {
     const reason = typeof body?.reason === "string" ? body.reason : "";
     const problem = new Problem(response.status, (text ?? fallback).slice(0, textMax), type.slice(type.lastIndexOf(":") + 1), basesOf(body?.edges), regionsOf(body?.regions), after, reason, codeOf(body?.errors));
     problem.position = Number(response.headers.get("Rotunda-Position")) || 0;
+    problem.cores = basesOf(body?.edges, true);
+    problem.retryAt = Date.parse(String(body?.retryAt)) || 0;
     return problem;
   } catch {
     return new Problem(response.status, fallback, "", [], [], after);
@@ -110,9 +117,9 @@ function afterOf(header: string | null): number {
 }
 
 /** basesOf reads the addresses of the nodes that a problem names. */
-function basesOf(edges: unknown): string[] {
+function basesOf(edges: unknown, coresOnly = false): string[] {
   if (!Array.isArray(edges)) return [];
-  return edges.map((edge: { url?: unknown } | null) => edge?.url).filter((url) => typeof url === "string");
+  return edges.map((node: { url?: unknown; edge?: unknown } | null) => (coresOnly && node?.edge ? null : node?.url)).filter((url) => typeof url === "string");
 }
 
 /** regionsOf reads the names of regions that a problem tells. */

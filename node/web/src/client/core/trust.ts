@@ -11,6 +11,7 @@ const coresMax = 32;
 interface RoomToken {
   /** The user's tokens for which it stands: the one that was exchanged, and its renewal. */
   of: Array<string | undefined>;
+  /** Empty if the mesh has no signing key. The user then cannot use edges. */
   token: string;
   /** When to replace it. */
   due: number;
@@ -19,16 +20,23 @@ interface RoomToken {
 
 const originOf = (url: string): string => new URL(url).origin;
 
-/** roomOf returns the room that a URL is about, or "" if it is about none or also involves other rooms. */
-function roomOf({ pathname, search }: URL): string {
-  return /^\/v1\/rooms\/[^/]+\/(handoff|host-token|next|reminder)/.test(pathname)
-    ? ""
-    : (/^\/v1\/(?:rooms\/|edges.*[?&]room=)([\w-]+)/.exec(pathname + search)?.[1] ?? "");
+/** The requests below a room that a room token with the scope "media" allows: audio, feeds and urgent moderation. */
+const mediaRoutes = [
+  /^\w+ \/wh[ie]p(\/|$)/,
+  /^(GET|HEAD) (\/(events|participants|captions|listen\.opus|rewind\.opus))?$/,
+  /^(POST \/(reactions|mute-all|requests\/[^/]+\/deny|participants\/[^/]+\/mute)|PUT \/lock|DELETE \/participants\/[^/]+(\/mute)?)$/,
+];
+
+/** roomOf returns the room of a request that an edge may serve, or "" for any other request. */
+function roomOf({ pathname, searchParams }: URL, method = "GET"): string {
+  if (pathname.startsWith("/v1/edges")) return searchParams.get("room") ?? "";
+  const [, room = "", route] = /^\/v1\/rooms\/([\w-]+)(.*)/.exec(pathname) ?? [];
+  return !searchParams.has("recorded") && mediaRoutes.some((allowed) => allowed.test(`${method} ${route}`)) ? room : "";
 }
 
 /**
  * Trust keeps the user's token from edges. The token goes only to the node that the link names, and to the core nodes that
- * such a node lists. Any other node gets a room token, and requests that are not about one room go to a core node instead.
+ * such a node lists. Any other node gets a room token for media, and the requests that this token does not allow go to a core node instead.
  */
 export class Trust {
   readonly #own: string;
@@ -57,12 +65,17 @@ export class Trust {
     if (token && nodes.some(({ edge }) => edge)) void this.#refresh(room, token);
   }
 
+  /** isCore reports whether a URL belongs to a known core node. */
+  isCore(url: string): boolean {
+    return this.#cores.some((core) => url.startsWith(`${core}/`));
+  }
+
   /** forPlayer returns a URL that a player can open without showing its token to an edge, even after a redirect. */
   forPlayer(address: string): string {
     const url = new URL(address);
     const token = url.searchParams.get("token");
-    const held = token && this.#held(roomOf(url), token);
-    if (held) url.searchParams.set("token", held.token);
+    const held = token && this.#held(roomOf(url), token)?.token;
+    if (held) url.searchParams.set("token", held);
     return token && !held && !this.#cores.includes(url.origin) ? this.#cores[0] + url.pathname + url.search : url.href;
   }
 
@@ -72,18 +85,20 @@ export class Trust {
     const trusted = () => this.#cores.includes(url.origin);
     const headers = new Headers(init?.headers);
     const token = headers.get("Authorization")?.slice("Bearer ".length) ?? url.searchParams.get("token");
-    const room = roomOf(url);
-    if (trusted() || url.pathname === "/v1/ping" || (room && !token)) return this.#fetch(address, init);
+    const room = roomOf(url, init?.method);
+    if (trusted() || (!token && (room || url.pathname === "/v1/ping"))) return this.#fetch(address, init);
     if (token && !(room ? this.#held(room, token) : this.#asked.has(url.origin))) {
       const refusal = await this.#exchange(room, token, url.origin);
       if (refusal) return refusal.clone();
       if (trusted()) return this.#fetch(address, init);
     }
-    const held = room && token && this.#held(room, token);
+    const held = room && token && this.#held(room, token)?.token;
     if (!held) return this.#atCore(url.pathname + url.search, init);
-    if (headers.has("Authorization")) headers.set("Authorization", `Bearer ${held.token}`);
-    if (url.pathname.endsWith("/events") && init?.signal) this.#keepFresh(room, init.signal);
-    return this.#fetch(this.forPlayer(address), { ...init, headers });
+    if (headers.has("Authorization")) headers.set("Authorization", `Bearer ${held}`);
+    if (url.pathname.endsWith("/events") && init?.signal) this.#keepFresh(room, address, init.signal);
+    const response = await this.#fetch(this.forPlayer(address), { ...init, headers });
+    // A room token cannot ban a user from other rooms.
+    return response.status === 403 && init?.method === "DELETE" && init.body ? this.#atCore(url.pathname, init) : response;
   };
 
   #held(room: string, token: string): RoomToken | undefined {
@@ -107,14 +122,17 @@ export class Trust {
     }
   }
 
-  #keepFresh(room: string, signal: AbortSignal): void {
+  /** keepFresh replaces the room token in time, and presents each new one to the edge, which needs it to keep serving the user. */
+  #keepFresh(room: string, feed: string, signal: AbortSignal): void {
     const held = this.#tokens.get(room);
     if (!held || signal.aborted) return;
     const stop = () => clearTimeout(timer);
     const refresh = async () => {
       signal.removeEventListener("abort", stop);
       await this.#refresh(room, this.#tokens.get(room)?.of.findLast(Boolean) ?? "");
-      this.#keepFresh(room, signal);
+      const fresh = this.#tokens.get(room)?.token;
+      if (fresh !== held.token) this.#fetch(feed, { method: "HEAD", headers: { Authorization: `Bearer ${fresh}` }, signal }).catch(() => undefined);
+      this.#keepFresh(room, feed, signal);
     };
     const timer = setTimeout(() => void refresh(), Math.max(pauseMs, held.due - Date.now()));
     signal.addEventListener("abort", stop);
@@ -137,14 +155,17 @@ export class Trust {
   }
 
   async #askCores(room: string, token: string, node: string): Promise<Response | undefined> {
-    const init = { method: "POST", headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" }, body: JSON.stringify({ room, node }) };
+    const init = { method: "POST", headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" } };
     for (const core of this.#cores) {
-      const response = await this.#fetch(`${core}/v1/room-tokens`, { ...init, signal: AbortSignal.timeout(exchangeMs) }).catch(() => undefined);
+      const ask = (scope?: string) =>
+        this.#fetch(`${core}/v1/room-tokens`, { ...init, body: JSON.stringify({ room, node, scope }), signal: AbortSignal.timeout(exchangeMs) }).catch(
+          () => undefined,
+        );
+      let response = await ask("media");
+      if (response?.status === 422) response = await ask(); // release 0.4.0 has no scopes
       if (response?.status === 401 || response?.status === 403) return response;
-      if (response?.status === 404) return void this.#add([core, node || core]); // a mesh of an older release has no edges
       if (!response?.ok) continue;
-      // A mesh without a signing key issues no room tokens.
-      const { cores, token: issued = token, expiresIn = 60, renewed } = (await response.json()) as Schema<"RoomTokenBody">;
+      const { cores, token: issued = "", expiresIn = 60, renewed } = (await response.json()) as Schema<"RoomTokenBody">;
       this.#add([...cores, core]);
       this.#asked.add(node);
       this.#tokens.set(room, { of: [token, renewed], token: issued, due: Date.now() + (expiresIn * 2_000) / 3, expires: Date.now() + expiresIn * 1_000 });

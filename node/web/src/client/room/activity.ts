@@ -7,6 +7,7 @@ import type { Player } from "../media/player.ts";
 import { TrackLevels } from "../media/track-levels.ts";
 import type { Publisher } from "./publisher.ts";
 import type { SessionContext } from "./session-state.ts";
+import { isMuted } from "./session-state.ts";
 
 /** How often audio activity is sampled. At this rate the indicators have no visible lag. */
 const sampleMs = 50;
@@ -68,7 +69,7 @@ export class Activity {
     if (microphone === "on" && this.#publisher.microphone) {
       const level = this.#publisher.microphone.level();
       this.#publisher.level.set({ level: Math.round(level * 50) / 50 });
-      const muted = mine?.muted !== false || this.#publisher.waitsForPush();
+      const muted = isMuted(this.#session) || this.#publisher.waitsForPush();
       // Speakers do not receive their own audio, so their indicator uses the local level.
       if (mine && !muted && level > 0.3) active.add(mine.ssrc);
       const hint = this.#mutedHint.observe(now, level, muted);

@@ -120,7 +120,7 @@ export function feed(options: {
         watchdog = setTimeout(() => silence.abort(), silenceMs);
         for (const event of parser.push(decoder.decode(value, { stream: true }))) {
           lastId = event.id;
-          take(event.type, event.data);
+          if (event.type !== "token" || options.api.trusts(response)) take(event.type, event.data);
         }
       }
     } finally {

@@ -9,10 +9,15 @@ import { Microphone } from "../media/microphone.ts";
 import { hasWebRTC } from "../media/peer.ts";
 import type { Player } from "../media/player.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
+import { isMuted } from "./session-state.ts";
 import type { Settings } from "./settings.ts";
 
+/** How long the feed may take to show the result of the user's action. */
+const feedLagMs = 5_000;
+
 /**
- * Publisher controls the user's microphone and keeps it consistent with the user's role, speaking turn and mute state.
+ * Publisher controls the user's microphone. It captures and unmutes only as the result of a call on this device. The room's state
+ * can mute or release the microphone but never open it, because that state may come from an edge.
  */
 export class Publisher {
   /** level is the microphone level, from 0 to 1. */
@@ -25,6 +30,9 @@ export class Publisher {
   #acquiring: Promise<void> | undefined; // the attempt that acquired the microphone or is acquiring it
   #closes = 0; // the number of calls to close, by which a pending call detects that it was cancelled
   #requesting = false; // a request for a turn is in flight, so the microphone must stay acquired
+  #mutes = 0; // the number of times that the user has muted
+  #turn: { queued: boolean; expires: number } | undefined; // set while a request to speak from this device awaits its turn
+  #unmuting: ReturnType<typeof setTimeout> | undefined; // runs while the feed may not show the user's unmute yet
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #unmuteAfterInterruption = false;
   #unmuteWhenConnected = false;
@@ -37,6 +45,36 @@ export class Publisher {
 
   get microphone(): Microphone | undefined {
     return this.#microphone;
+  }
+
+  /** requested records a request of the user or their app. It is called as each request about the room starts. */
+  requested(method: string, path: string, done: Promise<unknown>): void {
+    if (method === "GET") return;
+    if (/\/requests(\?|$)/.test(path)) {
+      const turn = (this.#turn = method === "POST" ? { queued: false, expires: Infinity } : undefined);
+      done.catch(() => turn === this.#turn && (this.#turn = undefined));
+    } else if (path.endsWith(`/participants/${encodeURIComponent(this.#session.me ?? "")}/mute`)) {
+      this.#setSelfMuted(method === "POST");
+      if (method === "POST") return;
+      const confirmed = () => this.#session.shown.value.selfMuted || this.#setSelfMuted(false);
+      done.then(confirmed, () => this.#setSelfMuted(true));
+    }
+  }
+
+  /** cancelTurn keeps the microphone closed even if the user's turn comes. */
+  cancelTurn(): void {
+    this.#turn = undefined;
+  }
+
+  #setSelfMuted(selfMuted: boolean): void {
+    clearTimeout(this.#unmuting);
+    const expire = () => {
+      this.#unmuting = undefined;
+      this.syncMute();
+    };
+    this.#unmuting = selfMuted ? undefined : setTimeout(expire, feedLagMs);
+    this.#session.shown.set({ selfMuted });
+    this.syncMute();
   }
 
   /**
@@ -83,6 +121,7 @@ export class Publisher {
     if (!this.#microphone) return;
     this.#microphone.close();
     this.#microphone = this.#acquiring = undefined;
+    this.#setSelfMuted(true);
     this.level.set({ level: 0 });
     this.#session.shown.set({ microphone: "off", track: null, voice: off, held: false, mutedHint: false, interrupted: false });
     this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
@@ -95,8 +134,8 @@ export class Publisher {
   async setMuted(muted: boolean): Promise<void> {
     const me = this.#session.me;
     if (me === undefined) return;
-    if (muted) this.#microphone?.setMuted(true);
-    else this.#unmuteAfterInterruption = false;
+    if (muted) this.#mutes++;
+    this.#unmuteAfterInterruption = false;
     const { microphone, voice } = this.#session.shown.value;
     this.#unmuteWhenConnected = !muted && microphone === "on" && voice.at !== "up";
     if (this.#unmuteWhenConnected) return;
@@ -118,9 +157,7 @@ export class Publisher {
    */
   async hold(held: boolean): Promise<void> {
     this.#session.shown.set({ held });
-    const me = this.#session.me;
-    const muted = me === undefined || this.#session.shown.value.view?.participants[me]?.muted !== false;
-    if (held && muted) await this.setMuted(false);
+    if (held && isMuted(this.#session)) await this.setMuted(false);
     this.syncMute();
   }
 
@@ -139,11 +176,14 @@ export class Publisher {
 
   /**
    * syncTurn acquires the microphone when the user is next in the queue, unmutes it when their speaking turn starts,
-   * and releases it when it is not needed.
+   * and releases it when it is not needed. One request to speak from this device is good for one turn.
    */
   syncTurn(before: View | null, view: View): void {
-    const { joined } = this.#session.shown.value;
-    const next = joined && isNext(view, this.#session.me);
+    const turn = this.#turn;
+    if (turn && place(view, this.#session.me) > 0) turn.queued = true;
+    else if (turn && (turn.queued || onStage(this.#session.role))) turn.expires = Math.min(turn.expires, Date.now() + feedLagMs); // the turn is a later event
+    const asked = this.#session.shown.value.joined && !!turn && Date.now() < turn.expires;
+    const next = asked && isNext(view, this.#session.me);
     if (!next) this.#prepared = false;
     else if (!this.#prepared) {
       this.#prepared = true;
@@ -152,20 +192,20 @@ export class Publisher {
         () => undefined, // the error is reported when the turn starts
       );
     }
-    if (joined && before && beginsTurn(before, view, this.#session.me)) void this.#startTurn();
+    if (asked && before && beginsTurn(before, view, this.#session.me)) void this.#startTurn();
     else if (onStage(this.#session.role)) this.#connectIfReady();
     else if (!next && !this.#requesting) this.close();
   }
 
   /**
-   * syncMute mutes or unmutes the local track to match the user's mute state in the room. If the room lists the user as
+   * syncMute enables the local track if both the user and the room have unmuted it. If the room lists the user as
    * unmuted while the system has taken the microphone, for example for a phone call, it asks the node to mute them.
    */
   syncMute(): void {
     const { view, muting, interrupted } = this.#session.shown.value;
-    const me = this.#session.me;
-    const mine = me === undefined ? undefined : view?.participants[me];
-    if (!mine || mine.muted || this.waitsForPush()) this.#microphone?.setMuted(true);
+    const mutedInRoom = view?.participants[this.#session.me ?? ""]?.muted !== false;
+    if (mutedInRoom && !muting && !this.#unmuting) this.#session.shown.set({ selfMuted: true }); // only the user can undo a host's mute
+    if (isMuted(this.#session) || this.waitsForPush()) this.#microphone?.setMuted(true);
     else if (muting) return;
     else if (!interrupted) this.#microphone?.setMuted(false);
     else if (!this.#unmuteAfterInterruption) void this.#interrupted(true); // the unmute was confirmed after the interruption began
@@ -229,9 +269,11 @@ export class Publisher {
 
   /** startTurn connects and unmutes the microphone without a user gesture, because the user asked for this turn. */
   async #startTurn(): Promise<void> {
+    const mutes = this.#mutes;
+    this.#turn = undefined;
     try {
       await this.open();
-      if (this.#microphone && !this.#session.pushToTalk) await this.setMuted(false);
+      if (this.#microphone && !this.#session.pushToTalk && mutes === this.#mutes) await this.setMuted(false);
     } catch (error) {
       await this.#report(error);
     }
@@ -282,15 +324,15 @@ export class Publisher {
    * unmutes them afterwards.
    */
   async #interrupted(is: boolean): Promise<void> {
-    const me = this.#session.me;
-    const open = me !== undefined && this.#session.shown.value.view?.participants[me]?.muted === false;
+    const open = !isMuted(this.#session);
     this.#session.shown.set({ interrupted: is });
     this.#player.interrupted(is);
     try {
       if (is && open) {
+        const muting = this.setMuted(true);
         this.#unmuteAfterInterruption = true;
         this.#options.news({ is: "mic-taken" });
-        await this.setMuted(true);
+        await muting;
       } else if (!is && this.#unmuteAfterInterruption) {
         this.#unmuteAfterInterruption = false;
         await this.setMuted(false);

@@ -30,6 +30,7 @@ export interface SessionState {
   speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
   microphone: "off" | "asking" | "ready" | "on"; // ready: acquired but not yet connected
   track: MediaStreamTrack | null; // the captured microphone track
+  selfMuted: boolean; // the user has not unmuted on this device since they were last muted
   muting: boolean; // a mute or unmute request is in flight
   held: boolean; // the push-to-talk button or key is down
   node: string | null; // the name of the current node, if known
@@ -79,6 +80,11 @@ export interface SessionContext {
   readonly waits: boolean;
 }
 
+/** isMuted reports whether the user is muted on this device or in the room. */
+export function isMuted({ shown, me }: Pick<SessionContext, "shown" | "me">): boolean {
+  return shown.value.selfMuted || shown.value.view?.participants[me ?? ""]?.muted !== false;
+}
+
 export function initialState(settings: Settings): SessionState {
   return {
     view: null,
@@ -97,6 +103,7 @@ export function initialState(settings: Settings): SessionState {
     speaking: [],
     microphone: "off",
     track: null,
+    selfMuted: true,
     muting: false,
     held: false,
     node: null,

@@ -64,7 +64,7 @@ export class Session implements SessionContext {
     this.#options = options;
     this.shown = new Store(initialState(options.settings));
     const { api, room, route } = options;
-    this.api = api.of(room);
+    this.api = api.of(room, (...request) => this.#publisher.requested(...request));
     this.#feed = new Reconnector({
       attempt: feed({
         api,
@@ -224,6 +224,7 @@ export class Session implements SessionContext {
 
   /** leave stops playback and the microphone but keeps following the room. A speaker stays on stage. */
   leave(over = false, paused = false): void {
+    this.#publisher.cancelTurn();
     this.#stopMedia();
     this.#player.close(over);
     this.shown.set({ joined: false, paused, blocked: false, delayed: false, restarts: false });

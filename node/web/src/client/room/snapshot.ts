@@ -3,6 +3,7 @@ import { onAir } from "../core/channels.ts";
 import { assignment } from "../core/interpretation.ts";
 import type { Role } from "../core/view.ts";
 import type { Session } from "./session.ts";
+import { isMuted } from "./session-state.ts";
 
 const order: readonly Role[] = ["host", "cohost", "speaker", "listener"];
 
@@ -48,7 +49,7 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     poll: view?.poll ?? null,
     user: session.me ?? null,
     role: session.role,
-    muted: microphone !== "on" || view?.participants[session.me ?? ""]?.muted !== false,
+    muted: microphone !== "on" || isMuted(session),
     needsTap: blocked || paused,
     delayed,
     quality: phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",

@@ -2,6 +2,7 @@
 import { isPrivate } from "../core/place.ts";
 import { silenceURL } from "../media/silence.ts";
 import type { Session } from "./session.ts";
+import { isMuted } from "./session-state.ts";
 
 type MediaControls = MediaSession & { setMicrophoneActive?(active: boolean): Promise<void> | undefined };
 
@@ -24,7 +25,7 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
     const title = view?.title ?? "";
     const artist = view?.participants[view.host]?.name ?? "";
     const open = active && microphone === "on" && voice.at === "up";
-    const muted = view?.participants[session.me ?? ""]?.muted !== false;
+    const muted = isMuted(session);
     const next = active ? JSON.stringify([playing, title, artist, open, muted]) : "";
     if (!media || next === current) return;
     current = next;

@@ -564,6 +564,7 @@ export default {
   },
 
   trouble: {
+    budget: "You have reached a usage limit. Try again after {time}.",
     network: "Cannot connect. Check your connection and try again.",
     slow: "The request timed out. Try again.",
     unknown: "Something went wrong. Try again.",
@@ -943,6 +944,7 @@ export default {
     waiting: "Waiting for approval",
     current: "Current question",
     anonymous: "Anonymous",
+    reveals: "If you hid your name in a question, joining can reveal that you asked it.",
     nameHidden: "Name hidden",
     vote: "Vote",
     show: "Show to everyone",

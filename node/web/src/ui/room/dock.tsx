@@ -49,6 +49,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
         <Missed session={session} />
         {moderates(session.role) && <ToQueue view={view} />}
         {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
+        {inviter !== undefined && view.questions && !assignment(view, session.me) && <p class="soft">{text.questions.reveals}</p>}
         {inviter === undefined && waiting > 0 && (
           <p>
             {waiting === 1 ? text.room.next : text.room.place({ n: waiting })}

@@ -6,13 +6,14 @@ import { text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Mic, MicOff, Sliders } from "../shared/icons.tsx";
+import { isMuted } from "../../client/room/session-state.ts";
 
 /** MicrophoneButton is the one button that matters on stage: turn on, then unmute and mute. */
 export function MicrophoneButton({ session, view, configure }: { session: Session; view: View; configure: () => void }): JSX.Element {
   const app = useApp();
   const state = useStore(session.shown);
   const push = session.pushToTalk;
-  const muted = session.me === undefined || view.participants[session.me]?.muted !== false || (push && !state.held);
+  const muted = isMuted(session) || (push && !state.held);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
   useEffect(() => {
     if (!muted) app.unsay(text.announce.micOn);
