@@ -147,7 +147,7 @@ func TestJoinWhereNobodyHadTheRoom(t *testing.T) {
 		})
 		fayEar := fay.listen(room, 1)
 		m.eventually("Fay hears the room at a node that did not have it", func() bool { return fayEar.hasTone(adaTone) })
-		if !fay.view(room).Removed[eve.User].Ban {
+		if !ada.at(far).view(room).Removed[eve.User].Ban {
 			t.Error("who was banned without the log is not, at the node that was lent the room")
 		}
 		if err := eve.at(far).refusedToListen(room); err == nil {

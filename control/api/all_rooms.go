@@ -45,12 +45,13 @@ type (
 )
 
 // Message encodes a change for webhooks and the event stream of all rooms. It contains the room ID and what the room's own stream sends to an
-// anonymous client. If the result would exceed max bytes, the patch or state is omitted and Cut is set. A max of 0 means no limit.
+// anonymous client, plus all invitations and bans.
+// If the result would exceed max bytes, the patch or state is omitted and Cut is set. A max of 0 means no limit.
 func Message(c control.Change, max int) ([]byte, error) {
 	if c.Event.Type == "" {
 		b := allRoomsSnapshot{Room: c.State.ID, External: c.State.External, Seq: c.State.Seq, Type: "snapshot"}
 		for _, brief := range []bool{false, true} {
-			b.State = &roomBody{View: c.State.ViewAs(room.Reader{Brief: brief})}
+			b.State = &roomBody{View: c.State.ViewAs(room.Reader{User: room.WebhookReader, Brief: brief})}
 			if out, err := json.Marshal(b); err != nil || max == 0 || len(out) <= max {
 				return out, err
 			}
@@ -62,7 +63,7 @@ func Message(c control.Change, max int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := allRoomsChange{Room: c.State.ID, External: c.State.External, ChangeFields: changeOf(c.Event.For(c.State, ""), mergeDiff(before, after))}
+	b := allRoomsChange{Room: c.State.ID, External: c.State.External, ChangeFields: changeOf(c.Event.For(c.State, room.WebhookReader), mergeDiff(before, after))}
 	out, err := json.Marshal(b)
 	if err == nil && max > 0 && len(out) > max {
 		b.Patch, b.Cut = map[string]any{}, true
@@ -80,8 +81,8 @@ func views(c control.Change) (before, after map[string]any, err error) {
 		}
 		return before, after, err
 	}
-	if before, err = tree(c.Before.ViewAs(room.Reader{})); err == nil {
-		after, err = tree(c.State.ViewAs(room.Reader{}))
+	if before, err = tree(c.Before.ViewAs(room.Reader{User: room.WebhookReader})); err == nil {
+		after, err = tree(c.State.ViewAs(room.Reader{User: room.WebhookReader}))
 	}
 	return before, after, err
 }
@@ -164,5 +165,5 @@ func nameOf(c control.Change) string {
 	if c.Event.Type == "" {
 		return "snapshot"
 	}
-	return string(c.Event.For(c.State, "").Type)
+	return string(c.Event.For(c.State, room.WebhookReader).Type)
 }

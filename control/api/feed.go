@@ -68,10 +68,10 @@ func personal(s *room.State, u rotunda.UserID) bool {
 	if s.Moderates(u) || s.Warned(u).Count > 0 {
 		return true
 	}
-	if removal, _ := s.Removed(u); removal.Reason != "" {
+	if removal, _ := s.Removed(u); removal.Reason != "" || removal.Ban {
 		return true
 	}
-	return s.Proposes(u)
+	return s.Proposes(u) || s.IsInvited(u)
 }
 
 // own reports whether c shows u a request of their own that the shared message leaves out.

@@ -56,7 +56,7 @@ func TestInvitations(t *testing.T) {
 		{"nobody", "POST", "/invitations", ada, `{"user":""}`, 422, "invalid"},
 	})
 	n.is(room, "", nil, "participants", "bob")
-	n.is(room, "", "ada", "invitations", "bob", "by")
+	n.is(room, ada, "ada", "invitations", "bob", "by")
 	n.make(room, []call{
 		{"bob accepts", "POST", "/invitations/bob/accept", bob, "", 200, ""},
 		{"cyd declines", "POST", "/invitations/cyd/decline", cyd, "", 200, ""},
@@ -66,7 +66,7 @@ func TestInvitations(t *testing.T) {
 	})
 	n.is(room, "", "speaker", "participants", "bob", "role")
 	n.is(room, "", true, "participants", "bob", "muted")
-	n.is(room, "", nil, "invitations", "eve")
+	n.is(room, ada, nil, "invitations", "eve")
 }
 
 func TestSpeakerLink(t *testing.T) {
@@ -85,7 +85,7 @@ func TestSpeakerLink(t *testing.T) {
 		{"bob comes by it", "POST", "/speaker-link", bob, key, 200, ""},
 	})
 	n.is(room, "", "ada", "speakerLink", "by")
-	n.is(room, "", "ada", "invitations", "bob", "by")
+	n.is(room, bob, "ada", "invitations", "bob", "by")
 	n.is(room, "", nil, "participants", "bob")
 	if r := n.want(200, "GET", room, bob, ""); strings.Contains(fmt.Sprint(r.body), "pX4n0dWm") {
 		t.Error("the room tells the key")

@@ -148,7 +148,7 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 		end()
 		return err
 	}
-	place.hidden = hidden(who, s)
+	place.hidden, after = hidden(who, s), a.resumeAfter(ctx, s, after)
 	streamHeaders(w.Header())
 	if in.Brief && r.Method != http.MethodHead {
 		defer end()
@@ -159,9 +159,6 @@ func (a *API) stream(w http.ResponseWriter, r *http.Request, in *eventsCall, who
 	w.WriteHeader(http.StatusOK)
 	if r.Method == http.MethodHead {
 		return nil
-	}
-	if s.Seq > after && s.Seq-after > catchUpMax {
-		after = 0
 	}
 	a.streamAlone(ctx, w, place, s.ID, after)
 	return nil

@@ -145,6 +145,12 @@ func (s *Store) Forget(ctx context.Context, by, u rotunda.UserID) error {
 	return nil
 }
 
+// Deleted returns when u's profile was last deleted, by u or by an operator. The time is zero if that is too long ago.
+func (s *Store) Deleted(u rotunda.UserID) (at time.Time) {
+	s.stream.View(func(st *State) { at = st.deletedAt(u) })
+	return at
+}
+
 // Forgotten returns when u last deleted their profile, and when any user did. A time is zero if that is too long ago.
 func (s *Store) Forgotten(u rotunda.UserID) (at, latest time.Time) {
 	s.stream.View(func(st *State) { at, latest = st.Forgotten[u], st.LastForgotten })

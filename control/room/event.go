@@ -238,7 +238,7 @@ func (e Event) For(s *State, u rotunda.UserID) Event {
 	if u != "" && to != ForOperator && (u == e.User || u == e.By || s.Moderates(u)) {
 		return e
 	}
-	if to != ForAll {
+	if to != ForAll || s.hides(e, u) {
 		return Event{Seq: e.Seq, At: e.At, Type: EventWithheld}
 	}
 	e.Admission, e.Totals = nil, Totals{}

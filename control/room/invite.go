@@ -94,6 +94,9 @@ func (s *State) expects(u rotunda.UserID) bool {
 	return i.Open && !s.lapsed(i.By) || s.Interprets(u) != "" && s.Phase != Ended
 }
 
+// IsInvited reports whether u has an invitation that waits for an answer.
+func (s *State) IsInvited(u rotunda.UserID) bool { return s.invited[u].Open }
+
 // open counts the invitations that wait for an answer.
 func (s *State) open() int {
 	n := 0

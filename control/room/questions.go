@@ -83,7 +83,10 @@ type HideQuestion struct{}
 type AnswerQuestion struct{ Question Question }
 
 // RemoveQuestion deletes a question's text from the state, and with it the question's chapter.
-type RemoveQuestion struct{ ID QuestionID }
+type RemoveQuestion struct {
+	ID     QuestionID
+	Always bool // append the event even if the state does not have the question
+}
 
 func (ShowQuestion) Name() string   { return "question_show" }
 func (HideQuestion) Name() string   { return "question_hide" }
@@ -155,7 +158,7 @@ func (c AnswerQuestion) decide(d *draft) error {
 }
 
 func (c RemoveQuestion) decide(d *draft) error {
-	if slices.Contains(d.Questions.IDs(), c.ID) {
+	if c.Always || slices.Contains(d.Questions.IDs(), c.ID) {
 		d.emit(Event{Type: EventQuestionRemoved, Question: &Question{ID: c.ID}})
 	}
 	return nil

@@ -10,6 +10,31 @@ type Reader struct {
 	Brief bool
 }
 
+// WebhookReader is the [Reader.User] of webhooks and of the stream of all rooms. It is not a valid user ID.
+const WebhookReader rotunda.UserID = "(webhook)"
+
+// seesListener reports whether a reader may learn that the listener u is invited or banned. Other listeners may not, because either
+// can follow a question that u asked anonymously.
+func (s *State) seesListener(reader, u rotunda.UserID) bool {
+	return reader == u || reader == WebhookReader || s.Moderates(reader)
+}
+
+// seesBan is like seesListener, but the ban of a user who has been on stage is public.
+func (s *State) seesBan(reader, u rotunda.UserID) bool {
+	return s.SSRC(u) != 0 || s.seesListener(reader, u)
+}
+
+// hides reports whether an event would show an invitation or a ban to a reader who may not see it.
+func (s *State) hides(e Event, reader rotunda.UserID) bool {
+	switch e.Type {
+	case EventInvited, EventDeclined:
+		return !s.seesListener(reader, e.User)
+	case EventRemoved, EventUnbanned:
+		return (e.Type == EventUnbanned || s.Banned(e.User)) && !s.seesBan(reader, e.User)
+	}
+	return false
+}
+
 // Limits on how many requests a view lists from the front of the queue. The reader's own request is listed in addition.
 const (
 	ListedMax      = 500 // in a full view

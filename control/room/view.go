@@ -43,7 +43,7 @@ type View struct {
 	Refreshed    *ViewRefresh                      `json:"refreshed,omitempty" doc:"The most recent announcement of the room's topic."`
 	Rotation     *ViewRotation                     `json:"rotation,omitempty" doc:"The speaker rotation, if one is running."`
 	SpeakerLink  *ViewLink                         `json:"speakerLink,omitempty" doc:"The speaker link, if one exists. Its key is not included."`
-	Invitations  map[rotunda.UserID]ViewInvitation `json:"invitations" doc:"Pending invitations to the stage, by user ID."`
+	Invitations  map[rotunda.UserID]ViewInvitation `json:"invitations" doc:"Pending invitations to the stage, by user ID. A listener sees only their own."`
 	Pins         map[PinID]ViewPin                 `json:"pins" doc:"The pinned links, by ID."`
 	Warnings     map[rotunda.UserID]ViewWarning    `json:"warnings" doc:"Public warnings and private warnings that the caller may see, by user ID."`
 	History      []Revision                        `json:"history" nullable:"false" doc:"Recent changes to the room's details, oldest first."`
@@ -258,7 +258,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		v.SpeakerLink = &ViewLink{By: s.orHost(l.By), At: l.At}
 	}
 	for who, i := range s.invited {
-		if i.Open {
+		if i.Open && s.seesListener(u, who) {
 			v.Invitations[who] = ViewInvitation{By: s.orHost(i.By), At: i.At}
 		}
 	}
@@ -269,6 +269,9 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		}
 	}
 	for who, r := range s.removed {
+		if r.Ban && !s.seesBan(u, who) {
+			continue
+		}
 		removal := ViewRemoval{At: r.At, Ban: r.Ban}
 		if chairs || u == who {
 			removal.Reason = r.Reason

@@ -31,6 +31,9 @@ type replica struct {
 	wake   chan struct{} // capacity 1; signals a change of stale or changed; never closed
 	used   time.Time     // guarded by service.mu
 
+	secretMu wait.Mutex // guards secret, and is held while it is read
+	secret   string
+
 	mu      sync.Mutex // guards what follows
 	board   *board.Board
 	changed map[string]bool // the keys to read

@@ -55,6 +55,8 @@ type caller struct {
 	actor  room.Actor
 	state  *room.State
 	host   bool // is the room's host, a co-host or its back end
+	// lockedOut is set if the room ended while its lock kept the caller out. Such a caller sees only their own questions.
+	lockedOut bool
 }
 
 // seesAll reports whether the caller may see every question and its author.
@@ -77,6 +79,9 @@ func (a *routes) listener(ctx context.Context, in ListenerCall) (c caller, err e
 		err = a.MayListen(c.state, c.claims, in.Pass)
 	}
 	c.host = c.state.Moderates(api.ReaderOf(c.claims, c.state))
+	if s := c.state; s.Phase == room.Ended && s.Locked() && (s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate) {
+		c.lockedOut = !c.seesAll() && !s.Passes(c.claims.User, in.Pass) && !s.Role(c.claims.User).OnStage()
+	}
 	return c, err
 }
 
@@ -113,7 +118,7 @@ func (a *routes) visible(ctx context.Context, c caller, id room.QuestionID) (*re
 		return nil, board.Question{}, err
 	}
 	q, err := r.get(ctx, id)
-	if err == nil && (!q.Exists() || a.sv.withdrawn(c.state, q) || !q.Public() && !c.seesAll() && !c.wrote(q)) {
+	if err == nil && (!q.Exists() || a.sv.withdrawn(c.state, q) || (!q.Public() || c.lockedOut) && !c.seesAll() && !c.wrote(q)) {
 		err = board.ErrUnknown
 	}
 	return r, q, err

@@ -26,7 +26,7 @@ func (a *routes) registerModeration() {
 	api.Register(a, operation("showQuestion", http.MethodPost, questionPath+"/show", "Show a question to everyone",
 		"Approves the question, and makes it the room's current question. "+hostsOnly), a.show)
 	api.Register(a, operation("inviteQuestionAuthor", http.MethodPost, questionPath+"/invite", "Invite a question's author to speak",
-		"Everyone can see the invited user's ID at once, so this reveals an author whose name is hidden. "+hostsOnly), a.invite)
+		"Other listeners learn who the author is only if the author accepts. "+hostsOnly), a.invite)
 	api.Register(a, operation("answerQuestion", http.MethodPost, questionPath+"/answer", "Mark a question as answered",
 		"Adds a chapter to the replay. It starts when the question was shown, or now if it is not the current question. "+hostsOnly), a.answer)
 	api.Register(a, operation("hideQuestion", http.MethodDelete, "/v1/rooms/{room}/current-question", "Stop showing the current question",
@@ -44,7 +44,8 @@ func (a *routes) registerModeration() {
 	api.Register(a, remove, a.remove)
 }
 
-// publish approves a question if it is pending, and returns it as it is stored. If live is set, the room must be live.
+// publish approves a question if it is pending, and returns it as it is stored. If live is set, the room must be live,
+// and the caller writes the question to its log.
 func (a *routes) publish(ctx context.Context, in *QuestionCall, live bool) (c caller, r *replica, q board.Question, err error) {
 	switch c, err = a.moderator(ctx, in.Room, false); {
 	case err != nil:
@@ -59,7 +60,7 @@ func (a *routes) publish(ctx context.Context, in *QuestionCall, live bool) (c ca
 		return c, nil, q, err
 	}
 	q, err = r.edit(ctx, &edit{id: in.Question, change: func(q board.Question, _ []board.Question) (board.Question, error) {
-		switch {
+		switch q.Logged = q.Logged || live; {
 		case !q.Exists() || a.sv.withdrawn(c.state, q):
 			return q, board.ErrUnknown
 		case q.Status == board.Pending:
@@ -94,6 +95,9 @@ func (a *routes) invite(ctx context.Context, in *QuestionCall) (*api.RoomRespons
 	_, q, err := a.visible(ctx, c, in.Question)
 	if err != nil {
 		return nil, err
+	}
+	if q.Anonymous && c.state.HasRequested(q.User) { // an invitation would put the author on stage without asking
+		return nil, fmt.Errorf("the author has hidden their name and has also asked to speak; approve that request instead: %w", room.ErrConflict)
 	}
 	return a.execute(ctx, c, "invite", room.Invite{User: q.User})
 }

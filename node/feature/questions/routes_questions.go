@@ -2,9 +2,7 @@ package questions
 
 import (
 	"context"
-	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/base32"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -167,6 +165,10 @@ func (a *routes) page(b *board.Board, c caller, in *listCall) questionList {
 			out.Own = append(out.Own, c.view(b, q))
 		}
 	}
+	if c.lockedOut {
+		out.Counts = questionCounts{}
+		return out
+	}
 	skip, _ := strconv.Atoi(in.Cursor) // it is a number or empty
 	position := 0
 	for q := range b.List(a.cfg.Now(), board.Query{Status: in.Status, Order: in.Order, Search: in.Search, Reader: c.voter()}) {
@@ -179,16 +181,6 @@ func (a *routes) page(b *board.Board, c caller, in *listCall) questionList {
 		}
 	}
 	return out
-}
-
-var idLetters = base32.NewEncoding("0123456789abcdefghjkmnpqrstvwxyz").WithPadding(base32.NoPadding)
-
-// questionID is the same for each attempt to ask a question. removals is the number of times that the user's question with this
-// text has been removed. The key is the log's ID, so that no listener can test who asked.
-func (a *routes) questionID(c caller, text string, removals int) room.QuestionID {
-	mac := hmac.New(sha256.New, []byte(a.sv.host.Log.ID()))
-	fmt.Fprintf(mac, "question %s %s %d %s", c.state.ID, c.claims.User, removals, text)
-	return room.QuestionID(idLetters.EncodeToString(mac.Sum(nil)[:10]))
 }
 
 func (a *routes) ask(ctx context.Context, in *askCall) (*api.BodyOf[questionBody], error) {
@@ -207,6 +199,10 @@ func (a *routes) ask(ctx context.Context, in *askCall) (*api.BodyOf[questionBody
 	if err != nil {
 		return nil, err
 	}
+	secret, err := r.idSecret(ctx)
+	if err != nil {
+		return nil, err
+	}
 	now := a.cfg.Now().UTC().Truncate(time.Millisecond)
 	q := board.Question{
 		Status: board.Pending, At: now, User: c.claims.User, Name: sanitize.Name(c.claims.Name),
@@ -216,7 +212,7 @@ func (a *routes) ask(ctx context.Context, in *askCall) (*api.BodyOf[questionBody
 		q.Status, q.Published = board.Approved, now
 	}
 	for removals := range board.UserQuestionsMax {
-		q.ID = a.questionID(c, text, removals)
+		q.ID = questionID(secret, q.User, text, removals)
 		switch stored, err := r.insert(ctx, q, c.host); {
 		case err != nil:
 			return nil, err

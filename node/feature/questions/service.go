@@ -95,10 +95,9 @@ func (sv *service) load(ctx context.Context, id rotunda.RoomID) (*replica, error
 	return nil, fmt.Errorf("read the questions and votes of room %s: %w", id, control.ErrUnavailable)
 }
 
-// withdrawn reports whether a question must go because its author is banned or has deleted their profile.
+// withdrawn reports whether a question must go because its author is banned or their profile was deleted.
 func (sv *service) withdrawn(s *room.State, q board.Question) bool {
-	deleted, _ := sv.host.People.Forgotten(q.User)
-	return sv.access.Banned(s, q.User) || !deleted.Before(q.At)
+	return sv.access.Banned(s, q.User) || !sv.host.People.Deleted(q.User).Before(q.At)
 }
 
 // damaged logs a row that cannot be decoded.

@@ -20,6 +20,7 @@ const (
 	prefix         = "questions/"
 	questionPrefix = prefix + "question/" // + ID: a board.Question
 	votesPrefix    = prefix + "votes/"    // + POLL/STAMP-NODE: a board.Batch; POLL is 0 for the votes for questions
+	secretKey      = prefix + "secret"    // a random string; see questionID
 	sealPrefix     = prefix + "sealed/"   // + POLL: while this row exists, no batch of the poll can be written
 )
 

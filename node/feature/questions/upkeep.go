@@ -1,6 +1,7 @@
 package questions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -103,6 +104,7 @@ type sweepInputs struct {
 type sweep struct {
 	rows   []*edit
 	logged []room.QuestionID
+	purge  []room.QuestionID // removed, but still in earlier entries of the log
 }
 
 func (sv *service) planSweep(s *room.State, b *board.Board) (work sweep) {
@@ -116,6 +118,9 @@ func (sv *service) planSweep(s *room.State, b *board.Board) (work sweep) {
 			work.logged = append(work.logged, id)
 		}
 	}
+	if s.Phase == room.Live { // the log of an ended room is compacted anyway
+		work.purge = b.Unpurged()
+	}
 	return work
 }
 
@@ -125,7 +130,38 @@ func (sv *service) sweep(ctx context.Context, s *room.State, work sweep) error {
 			return err
 		}
 	}
-	return sv.editAll(ctx, s, work.rows)
+	if err := sv.editAll(ctx, s, work.rows); err != nil || len(work.purge) == 0 {
+		return err
+	}
+	return sv.purge(ctx, s, work.purge)
+}
+
+// errPurged means that another node is purging the same questions.
+var errPurged = errors.New("already purged")
+
+// purge deletes the text of removed questions from earlier entries of the room's log. The node that clears Question.Logged does the work.
+func (sv *service) purge(ctx context.Context, s *room.State, ids []room.QuestionID) error {
+	claimed := false
+	mark := func(logged bool) error {
+		var edits []*edit
+		for _, id := range ids {
+			edits = append(edits, &edit{id: id, change: func(q board.Question, _ []board.Question) (board.Question, error) {
+				claimed, q.Logged = claimed || q.Logged, logged && q.ID != ""
+				return q, nil
+			}})
+		}
+		return sv.editAll(ctx, s, edits)
+	}
+	err := sv.host.Control.Purge(ctx, s.ID, func() error {
+		if err := mark(false); err != nil || !claimed {
+			return cmp.Or(err, errPurged)
+		}
+		return sv.do(ctx, s.ID, room.RemoveQuestion{ID: ids[0], Always: true})
+	})
+	if err != nil && claimed {
+		err = errors.Join(err, mark(true))
+	}
+	return err
 }
 
 func (sv *service) editAll(ctx context.Context, s *room.State, edits []*edit) error {

@@ -112,3 +112,14 @@ func (b *Board) All() iter.Seq[Question] {
 }
 
 func older(a, b *Question) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) }
+
+// Unpurged returns the removed questions whose text may still be in the room's log, in ascending order.
+func (b *Board) Unpurged() (ids []room.QuestionID) {
+	for id, e := range b.byID {
+		if e.Status == Removed && e.Logged {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}

@@ -54,6 +54,7 @@ type Question struct {
 	NewGuest  bool            `json:"newGuest,omitempty"`
 	Text      string          `json:"text,omitempty"`
 	Published time.Time       `json:"published,omitzero"` // when it was approved
+	Logged    bool            `json:"logged,omitempty"`   // the room's log may contain the text
 	Votes     int             `json:"votes,omitempty"`    // the final count, set after the room has ended
 }
 
@@ -69,7 +70,7 @@ func (q Question) WithStatus(to Status, now time.Time) Question {
 	case !q.Exists():
 		return q
 	case to == Removed:
-		return Question{ID: q.ID, Status: Removed, At: q.At, User: q.User}
+		return Question{ID: q.ID, Status: Removed, At: q.At, User: q.User, Logged: q.Logged || q.Status == Answered}
 	case q.Status == Pending && to != Pending:
 		q.Published = now
 	}
