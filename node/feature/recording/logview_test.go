@@ -88,7 +88,7 @@ func (n *loggedNode) record(consenting rotunda.UserID) rotunda.RoomID {
 	n.do(id, "ada", room.Record{})
 	s := n.do(id, consenting, room.GiveConsent{})
 	live := liveRecorder{n.store, time.Now}
-	sink := live.Record(s)
+	sink := live.Record(time.Now(), s)
 	live.Observe(s)
 	var speakers sync.WaitGroup
 	for u, hertz := range pitches {
