@@ -38,6 +38,9 @@ func (q Query) Summary(e *Entry) room.Summary {
 	if e.endedBefore(q.keptSince) {
 		s.Replay, s.Recorded = false, false
 	}
+	if c := q.caller; !c.Operator && c.Room != e.ID && !c.owns(e) { // a ban can name the author of an anonymous question
+		s.Barred = nil
+	}
 	return s
 }
 

@@ -51,7 +51,7 @@ func TestAnsweredQuestionsBecomeChapters(t *testing.T) {
 	p.do(ada, Record{}, nil)
 	p.do(ada, End{}, nil)
 	p.do(ada, EditRecording{Chapters: new(p.s.Chapters())}, nil)
-	p.do(who("node"), RemoveQuestion{"a"}, nil)
+	p.do(who("node"), RemoveQuestion{ID: "a"}, nil)
 	if strings.Contains(encoded(t, p.s), "م") || len(p.s.Chapters()) != 2 {
 		t.Errorf("the removed question is still in the state, or another chapter is gone: %v", p.s.Chapters())
 	}

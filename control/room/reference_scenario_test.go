@@ -44,7 +44,7 @@ var exampleScenarios = [][]any{
 	},
 	{
 		"ada create Tides", step{"ada", Edit{Mode: new(Questions)}}, step{"ada", ShowQuestion{exampleQuestion}}, step{"ada", HideQuestion{}},
-		step{"ada", ShowQuestion{exampleQuestion}}, step{"ada", AnswerQuestion{exampleQuestion}}, step{"ada", RemoveQuestion{exampleQuestion.ID}},
+		step{"ada", ShowQuestion{exampleQuestion}}, step{"ada", AnswerQuestion{exampleQuestion}}, step{"ada", RemoveQuestion{ID: exampleQuestion.ID}},
 		step{"ada", OpenPoll{"Which coast?", []string{"East", "West"}, true}}, step{"node", CountPoll{1, []int{60, 41}}},
 		step{"ada", ClosePoll{1, []int{70, 50}}}, step{"ada", HidePoll{}}, step{"ada", RemovePoll{1}},
 	},

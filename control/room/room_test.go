@@ -191,7 +191,7 @@ func TestRemovalsAreBounded(t *testing.T) {
 	for i := range 2 * removalMax {
 		remove(rotunda.UserID(fmt.Sprintf("user-%d", i)), false)
 	}
-	if n := len(s.View().Removed); n != removalMax+1 {
+	if n := len(s.ViewFor(WebhookReader).Removed); n != removalMax+1 {
 		t.Errorf("%d removals remembered, want %d", n, removalMax+1)
 	}
 	if _, ok := s.Removed("user-0"); ok {
@@ -220,7 +220,7 @@ func TestViewIsGolden(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, err := json.MarshalIndent(st.state.View(), "", " ")
+	got, err := json.MarshalIndent(st.state.ViewFor(WebhookReader), "", " ")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -337,7 +337,7 @@ type Summary struct {
 	Queue *Wait  `json:"queue,omitempty" doc:"The length of the speaker queue and the estimated wait. Omitted if the queue is empty."`
 	// Barred are the people whom this room's host has banned from all of their rooms. A node refuses them in every room of
 	// that host (Actor.Barred).
-	Barred []Bar `json:"barred,omitempty" nullable:"false" doc:"The users who are banned from all rooms of a host."`
+	Barred []Bar `json:"barred,omitempty" nullable:"false" doc:"The users who are banned from all rooms of a host. Listeners do not see this."`
 
 	Cancelled bool   `json:"cancelled,omitempty" doc:"Whether the room ended without having started. Its state is ended." example:"true"`
 	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
