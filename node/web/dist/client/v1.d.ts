@@ -214,6 +214,10 @@ export declare class Problem extends Error {
     readonly code: string;
     /** The listener's position among those who wait for a place on the node, from 1. It is 0 if they are not in line. */
     position: number;
+    /** The core nodes among bases. */
+    cores: readonly string[];
+    /** When a spent storage budget allows the request again, in ms since 1970. It is 0 for other problems. */
+    retryAt: number;
     constructor(status: number, message: string, slug?: string, bases?: readonly string[], regions?: readonly string[], after?: number, reason?: string, code?: string);
     /** full reports whether the node lives and has no place now: who waits gets in. */
     get full(): boolean;

@@ -1,0 +1,1 @@
+import"./chunk-VF7GSH6S.js";

@@ -1,1 +1,0 @@
-import"./chunk-YPUW37VP.js";

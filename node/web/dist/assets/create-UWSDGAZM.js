@@ -1,1 +1,0 @@
-import{a}from"./chunk-33EZJDZM.js";import"./chunk-IYRJV565.js";import"./chunk-YZ6EXC7H.js";import"./chunk-NLYZM7HH.js";import"./chunk-B72JHROA.js";import"./chunk-OXXXGAHO.js";import"./chunk-SSEKP7DF.js";import"./chunk-YPUW37VP.js";export{a as Create};

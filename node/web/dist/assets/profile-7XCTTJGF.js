@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-MUX4XLW7.js";import"./chunk-RDFBNR36.js";import"./chunk-NLYZM7HH.js";import"./chunk-B72JHROA.js";import"./chunk-TED7UOAM.js";import"./chunk-UM5Y3ANV.js";import"./chunk-YPUW37VP.js";export{a as ProfileSheet};
