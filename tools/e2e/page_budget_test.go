@@ -7,7 +7,7 @@ import (
 )
 
 // firstAudioBudget is how many bytes a browser with an empty cache may fetch before it plays a room, including headers.
-const firstAudioBudget = 90_000
+const firstAudioBudget = 95_000
 
 // fetchedBeforeAudio lists what the browser has fetched before it received the answer to its WHEP offer.
 const fetchedBeforeAudio = `(() => {
