@@ -63,6 +63,9 @@ func TestAccessAtAnEdge(t *testing.T) {
 			c.TLS = config.TLS{CA: c.TLS.CA, Cert: name + ".crt", Key: name + ".key"}
 			c.Log, c.Tokens.SigningKey, c.Tokens.Guests, c.Tokens.Verify = config.Log{}, "", false, []string{filepath.Join(keys, "token.pub")}
 		}, Features()...)
+		if policyTable(m.nodes[1]) != policyTable(m.nodes[0]) {
+			t.Error("the edge and the core node have different tables of routes")
+		}
 		routes := m.publicRoutes()
 		m.client.Transport = throughEdge{m.client.Transport, strings.TrimPrefix(m.urls[0], "http://"), strings.TrimPrefix(m.urls[1], "http://")}
 		table, err := os.ReadFile("testdata/access.txt")

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
@@ -15,11 +14,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
 	"rotunda"
+	"rotunda/control/api"
 	"rotunda/node/config"
+	"rotunda/node/feature"
 )
 
 var updateAccess = flag.Bool("update-access", false, "rewrite testdata/access.txt; review every line that changes")
@@ -38,21 +40,20 @@ const accessHeader = `# Who gets what from every route of a node's public port. 
 #   speaker   on stage, and in the recording        operator  the scope operator
 #   host      was handed the room                   withdraw  the speaker's withdrawal token
 #   owner     created and recorded it, then left    download  the owner's download token
+#
+# The second table lists each route's policy: what an edge does with it (after a slash: without a core node), the weakest
+# token that it accepts, and its audit action. A route without a method serves all methods that have no route of their own.
 `
 
-// publicRoutes returns the operations of the OpenAPI document and the patterns that the node and its features register, on any port.
+// publicRoutes returns the routes of the public port, and the patterns that the node and its features register on other ports.
 func (m *testMesh) publicRoutes() []string {
 	t := m.t
-	res, err := m.client.Get(m.urls[0] + "/v1/openapi.json")
-	must(t, err)
-	defer res.Body.Close()
-	var doc struct{ Paths map[string]map[string]any }
-	must(t, json.NewDecoder(res.Body).Decode(&doc))
-	routes := map[string]bool{"GET /r/{room}": true, "GET /v1/rooms (search)": true}
-	for path, operations := range doc.Paths {
-		for method := range operations {
-			routes[strings.ToUpper(method)+" "+path] = true
+	routes := map[string]bool{"GET /v1/rooms (search)": true}
+	for _, op := range m.nodes[0].services.Load().api.Operations() {
+		if op.Method == "" {
+			op.Method = http.MethodGet
 		}
+		routes[strings.TrimSuffix(op.Pattern(), "{$}")] = true
 	}
 	var files []string
 	must(t, filepath.WalkDir(".", func(file string, d fs.DirEntry, err error) error {
@@ -208,6 +209,7 @@ func TestAccess(t *testing.T) {
 				line(route, phase, "private", row("private"))
 			}
 		}
+		table.WriteString("\n" + policyTable(m.nodes[0]))
 		if *updateAccess {
 			must(t, os.WriteFile("testdata/access.txt", []byte(table.String()), 0o644))
 		}
@@ -217,4 +219,60 @@ func TestAccess(t *testing.T) {
 			t.Errorf("answers differ from testdata/access.txt (-table +node); if that is intended, run go test ./node -run TestAccess -update-access\n%s", d)
 		}
 	})
+}
+
+// policyTable formats a node's table of routes.
+func policyTable(n *Node) string {
+	const format = "%-54s%-16s%-10s%s\n"
+	table := fmt.Appendf(nil, format, "route", "edge", "token", "audit")
+	row := func(op api.Operation, suffix string) {
+		action := op.AuditAction()
+		if action == "" {
+			action = "-"
+		}
+		table = fmt.Appendf(table, format, strings.Replace(op.Pattern(), "/v1/rooms/{room}", "~", 1)+suffix, op.Edge, op.Tokens, action)
+	}
+	for _, op := range n.services.Load().api.Operations() {
+		row(op, "")
+		if v := op.Variant; v != nil {
+			op.Edge, op.Tokens, op.Audit = v.Edge, v.Tokens, v.Audit
+			row(op, " ("+v.Name+")")
+		}
+	}
+	return string(table)
+}
+
+// The code that routes, audits and budgets requests names no path of a feature.
+func TestCoreNamesNoFeatureRoute(t *testing.T) {
+	segments := func(features ...feature.Definition) map[string]bool {
+		all := map[string]bool{}
+		synctest.Test(t, func(t *testing.T) {
+			for _, op := range startNodesWith(t, 1, allowRecording, features...).nodes[0].services.Load().api.Operations() {
+				for segment := range strings.SplitSeq(op.Path, "/") {
+					all[segment] = true
+				}
+			}
+		})
+		return all
+	}
+	empty := feature.Definition{Open: func(*feature.Host) (feature.Feature, error) { return feature.Feature{}, nil }}
+	core, all := segments(empty), segments(Features()...)
+	if core["recording"] || !all["recording"] {
+		t.Fatal("the routes of features cannot be told from those of the core")
+	}
+	path := regexp.MustCompile(`"(?:[A-Z]+ )?(/[^" ]*)"`)
+	for _, pattern := range []string{"../control/api/*.go", "../control/audit/*.go", "../control/budget/*.go", "edge/*.go", "webserver/*.go"} {
+		files, err := filepath.Glob(pattern)
+		must(t, err)
+		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+			source, err := os.ReadFile(file)
+			must(t, err)
+			for _, match := range path.FindAllStringSubmatch(string(source), -1) {
+				isLink := filepath.Base(file) == "calls_hosts.go" && strings.HasPrefix(match[1], "/feeds/") // in the response about a host
+				if !isLink && slices.ContainsFunc(strings.Split(match[1], "/"), func(s string) bool { return all[s] && !core[s] }) {
+					t.Errorf("%s names %s, which belongs to a feature; declare the policy in its api.Operation", file, match[1])
+				}
+			}
+		}
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/coder/websocket"
 
 	"rotunda"
-	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/node/config"
 	"rotunda/node/feature/bots"
@@ -168,7 +167,7 @@ func testSocketResidency(t *testing.T, m *testMesh) {
 	ada := m.guest(1, "Ada")
 	var made struct{ ID string }
 	ada.do("POST", "/rooms", map[string]any{"title": "Regional", "regions": []string{"eu-west", "ap-south"}}, &made, http.StatusCreated)
-	inside := []string{api.SocketURL(m.urls[1], rotunda.RoomID(made.ID)), api.SocketURL(m.urls[2], rotunda.RoomID(made.ID))}
+	inside := []string{audiosocket.URL(m.urls[1], rotunda.RoomID(made.ID)), audiosocket.URL(m.urls[2], rotunda.RoomID(made.ID))}
 	outside := m.guest(0, "Notes")
 	res, _ := outside.socketRefused(made.ID, "rate=8000", http.StatusTemporaryRedirect)
 	if to, query, _ := strings.Cut(res.Header.Get("Location"), "?"); !slices.Contains(inside, to) || !strings.Contains(query, "rate=8000") {
@@ -259,7 +258,7 @@ func TestAudioSocketWhenNodesLeave(t *testing.T) {
 		if status := m.adminDo(1, "POST", "/v1/drain", `{"node":"eu-west-1","deadline":"10m"}`); status != http.StatusAccepted {
 			t.Fatalf("drain: status %d", status)
 		}
-		first.await("the socket is sent to the remaining node", func() bool { return first.reconnect == api.SocketURL(m.urls[0], rotunda.RoomID(room)) })
+		first.await("the socket is sent to the remaining node", func() bool { return first.reconnect == audiosocket.URL(m.urls[0], rotunda.RoomID(room)) })
 		if left := m.nodes[1].drain.Remaining(); left.Sockets != 1 {
 			t.Errorf("the drain waits for %+v, want one socket", left)
 		}

@@ -69,14 +69,15 @@ func (n *Node) roleTasks(s *services) []func(context.Context) error {
 	}}
 }
 
-// attachWeb returns the handler of the public port, given the node's own. A core node also serves it to edges until ctx ends.
-func (n *Node) attachWeb(own http.Handler) (public http.Handler, run func(context.Context) error) {
+// attachWeb connects the public port of an edge to its uplink. A core node instead serves the port's handler to edges, until
+// the context of run ends.
+func (n *Node) attachWeb(public http.Handler) (run func(context.Context) error) {
 	s := n.services.Load()
 	if !n.isEdge {
-		return own, func(ctx context.Context) error { return s.gateway.Serve(ctx, own) }
+		return func(ctx context.Context) error { return s.gateway.Serve(ctx, public) }
 	}
-	cfg := edge.FrontConfig{API: s.api, Control: s.control, PublicURL: n.cfg.HTTP.PublicURL, Address: s.api.Config().Address}
-	return n.uplink.Front(cfg, own), func(context.Context) error { return nil }
+	n.uplink.Attach(s.api.Router)
+	return func(context.Context) error { return nil }
 }
 
 // applyRevocations excludes the revoked nodes from this node's view of the mesh, until ctx ends. It returns an error if this

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -155,8 +154,7 @@ func (n *Node) openFeatures(s *services) error {
 	if keys := n.regionKeys.Keys; len(keys) > 0 {
 		host.RegionSecret = keys[0].Bytes()
 	}
-	definitions := slices.DeleteFunc(slices.Clone(n.opts.Features), func(d feature.Definition) bool { return n.isEdge && !d.OnEdges })
-	if err := host.Open(definitions); err != nil {
+	if err := host.Open(n.opts.Features); err != nil {
 		return err
 	}
 	s.features = host.Features
@@ -217,7 +215,7 @@ func (n *Node) serveWeb(ctx context.Context) error {
 	return webserver.Serve(ctx, webserver.Config{
 		Node: n.cfg, Version: n.opts.Build.Version, TLS: n.certs.WebTLS(),
 		Listen: func(secure *tls.Config) net.Listener { return n.reserveDescriptors(n.sockets.web, true, secure) },
-		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Routes: s.features.Web(), Replays: replays,
+		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Replays: replays,
 		Attach: n.attachWeb, Started: n.Started, Draining: n.drain.Draining,
 		NotReady: func() string { cause, _ := n.unready(time.Now()); return cause },
 		GeoIP:    func() *geo.Locator { return n.settings.Load().geoIP },

@@ -42,124 +42,78 @@ func (a *API) registerAdmission() {
 		ID: "setAdmission", Storage: Reserved, Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms", Summary: "Change who can find and enter a room",
 		About: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
 			"works after the room has ended.", OperatorMay: true,
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomAnd[admissionBody]) (string, room.Command) {
 		return in.Room, in.Body.command(in.Body.Visibility)
 	})
 }
 
-type visitorKey struct{}
+// admission identifies a caller whom a private room has admitted.
+type admission struct {
+	access.Holder
+	room       rotunda.RoomID
+	asOperator bool // only the operator scope admits the caller
+	runsRoom   bool // the caller is on stage, or is an operator or the room's back end
+}
 
-// VisitorOf returns the private-room credentials that [API.Admit] stored in a request's context. For a room that is not
-// private, it returns the zero value.
+// VisitorOf returns the credentials with which a private room has admitted a request. For any other room, it returns the zero value.
 func VisitorOf(ctx context.Context) room.Visitor {
-	v, _ := ctx.Value(visitorKey{}).(room.Visitor)
-	return v
+	if x := exchangeOf(ctx); x != nil {
+		return x.admitted.Visitor
+	}
+	return room.Visitor{}
 }
 
-// Admit is middleware for every request that names a room, in its path or in the query parameter "room". It brings this
-// node's state up to date as far as the request requires, and checks access to a private room. A caller without access
-// gets the same response whether or not the room exists.
-func (a *Router) Admit(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		id := rotunda.RoomID(r.PathValue("room"))
-		if id == "" {
-			id = rotunda.RoomID(r.URL.Query().Get("room"))
-		}
-		var err error
-		switch {
-		case id == "" || r.Method == http.MethodOptions:
-		case id.Private():
-			r, err = a.visit(r, id)
-		default:
-			err = a.awaitOwnWrites(r, id)
-		}
-		if err == nil {
-			next.ServeHTTP(w, r)
-			return
-		}
-		if outside, ok := errors.AsType[*control.Outside](err); ok {
-			err = a.outside(outside.Fence) // only a node in the room's regions can check admission
-		}
-		if errors.Is(err, control.ErrUnavailable) {
-			if edges := a.exits(id); len(edges) > 0 {
-				redirectElsewhere(w, r, edges)
-				return
-			}
-		}
-		secure(w.Header())
-		share(w.Header())
-		WriteProblem(w, r, err)
-	})
-}
-
-// visit checks a request's access to a private room, on a state that is at least as new as the request. It returns the
-// request with its credentials in the context. Players that cannot send headers put the token in the query.
+// admit checks whether credentials give access to a private room, on a state that is at least as new as the call. The returned
+// context records that the log has been read. The caller must have applied the rate limit of the client's address.
 //
 // If the log is unavailable, the last known state decides, but only for clients that are already in the room.
-func (a *Router) visit(r *http.Request, id rotunda.RoomID) (*http.Request, error) {
-	if err := allow(a.limits.reads, a.cfg.Now(), a.ClientAddress(r)); err != nil {
-		return r, err
-	}
-	useQueryToken(r)
-	op := a.operations[a.Pattern(r)]
-	if op.Purpose == ForCaptionURL {
-		return r, nil
-	}
-	if !HasToken(r) && r.URL.Query().Get(KeyParameter) == "" {
-		return r, control.ErrUnknownRoom
+func (a *Router) admit(ctx context.Context, op *Operation, id rotunda.RoomID, with credentials) (context.Context, admission, error) {
+	if !with.presented && with.key == "" {
+		return ctx, admission{}, control.ErrUnknownRoom
 	}
 	if op.Consistency == Urgent {
-		if h, s, err := a.checkVisitor(r, id, op.Purpose); err == nil && runsRoom(h, s) {
-			return withVisitor(r, h.Visitor), nil
+		if in, err := a.admitLocally(ctx, op, id, with); err == nil && in.runsRoom {
+			return ctx, in, nil
 		}
 	}
-	ctx, stale := a.sync(r.Context(), id)
+	ctx, stale := a.sync(ctx, id)
 	if stale != nil && !errors.Is(stale, control.ErrUnavailable) && !errors.Is(stale, control.ErrUnknownRoom) {
-		return r, stale
+		return ctx, admission{}, stale
 	}
-	r = r.WithContext(ctx)
-	h, s, err := a.checkVisitor(r, id, op.Purpose)
-	if errors.Is(stale, control.ErrUnavailable) && (err != nil || !runsRoom(h, s) && !a.cfg.Access.Holds(id, h.Claims.User)) {
-		return r, stale
+	in, err := a.admitLocally(ctx, op, id, with)
+	if errors.Is(stale, control.ErrUnavailable) && (err != nil || !in.runsRoom && !a.cfg.Access.Holds(id, in.Claims.User)) {
+		return ctx, admission{}, stale
 	}
-	if err != nil {
-		return r, err
-	}
-	a.auditAccess(r, h.Claims, s, h.Visitor)
-	return withVisitor(r, h.Visitor), nil
+	return ctx, in, err
 }
 
-// runsRoom reports whether h is on stage, or is an operator or the room's back end.
-func runsRoom(h access.Holder, s *room.State) bool {
-	return h.Claims.Administers(s.ID) || s.Role(h.Visitor.User).OnStage()
-}
-
-func withVisitor(r *http.Request, v room.Visitor) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), visitorKey{}, v))
-}
-
-// checkVisitor returns a request's credentials and this node's state of a private room, if that state admits them.
-func (a *Router) checkVisitor(r *http.Request, id rotunda.RoomID, p Purpose) (h access.Holder, s *room.State, err error) {
-	h.Visitor.Proof = room.KeyProof(r.URL.Query().Get(KeyParameter))
-	if HasToken(r) {
-		c, err := a.authenticateFor(p, r)
+// admitLocally is like admit, but decides on this node's state of the room.
+func (a *Router) admitLocally(ctx context.Context, op *Operation, id rotunda.RoomID, with credentials) (in admission, err error) {
+	in.room, in.Visitor.Proof = id, room.KeyProof(with.key)
+	if with.presented {
+		c, err := a.authenticate(ctx, op, id, with.token)
 		if err != nil {
-			return h, nil, err
+			return in, err
 		}
-		if h.Visitor = visitorWith(c, id, h.Visitor.Proof); c.For(id) == nil {
-			h.Claims = c
+		if in.Visitor = visitorWith(c, id, in.Visitor.Proof); c.For(id) == nil {
+			in.Claims = c
 		}
 	}
-	s, err = a.cfg.Control.Get(r.Context(), id)
-	switch {
-	case errors.Is(err, control.ErrUnknownRoom):
-		return h, nil, control.ErrUnknownRoom // without the ID, so that it reads like a refusal
-	case err != nil:
-		return h, nil, err
-	case p == ForWithdrawal && s.HasConsented(h.Visitor.User): // a user can always withdraw consent
-		return h, s, nil
+	s, err := a.cfg.Control.Get(ctx, id)
+	if errors.Is(err, control.ErrUnknownRoom) {
+		return in, control.ErrUnknownRoom // without the ID, so that it reads like a refusal
+	} else if err != nil {
+		return in, err
 	}
-	return h, s, a.cfg.Access.Admits(s, h)
+	asUser := in.Visitor
+	asUser.Ticket = false
+	in.asOperator = in.Claims.Operator && !s.Admits(asUser)
+	in.runsRoom = in.Claims.Administers(id) || s.Role(in.Visitor.User).OnStage()
+	if op.Purpose == ForWithdrawal && s.HasConsented(in.Visitor.User) { // a user can always withdraw consent
+		return in, nil
+	}
+	return in, a.cfg.Access.Admits(s, in.Holder)
 }
 
 // visitorWith returns the credentials that a token and the proof of a link's key grant in a room. A token for another room
@@ -174,7 +128,7 @@ func visitorWith(c token.Claims, id rotunda.RoomID, proof string) room.Visitor {
 	return room.Visitor{User: c.User, SignedIn: !isGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
 }
 
-// withoutKey removes the invitation key from the query. Admit has already read it, and operations reject parameters
+// withoutKey removes the invitation key from the query. The pipeline has already read it, and operations reject parameters
 // that they do not declare.
 func withoutKey(r *http.Request) *http.Request {
 	if !strings.Contains(r.URL.RawQuery, KeyParameter+"=") {

@@ -98,10 +98,11 @@ func (a *API) registerAllRooms() {
 			"Last-Event-ID resumes without a gap on any node. After a long disconnection, some events may repeat with the same " +
 			"room and seq, and a snapshot of the room replaces events that were compacted. Rooms that are restricted to regions " +
 			"appear only on nodes in those regions. Listener activity is not in the control log and is not included.",
-		NeedsToken: true, OperatorOnly: true, Errors: []int{http.StatusServiceUnavailable},
+		NeedsToken: true, Errors: []int{http.StatusServiceUnavailable},
 		more: map[string]*huma.Response{"200": {Description: "The event stream. It stays open until the client disconnects.", Content: map[string]*huma.MediaType{"text/event-stream": {
 			Schema: &huma.Schema{Type: huma.TypeArray, Description: "The data of each event. The SSE event name equals the type field.", Items: &huma.Schema{OneOf: []*huma.Schema{change, whole}}},
 		}}}},
+		Edge: Proxy, Tokens: OperatorTokens, Audit: NotAudited,
 	}, func(_ context.Context, in *allEventsCall) (*huma.StreamResponse, error) {
 		return &huma.StreamResponse{Body: func(ctx huma.Context) {
 			r, w := humago.Unwrap(ctx)

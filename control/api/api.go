@@ -1,5 +1,5 @@
-// Package api is the rooms' HTTP side, everything under /v1 but the media sessions: it authenticates, decodes, has the
-// command carried out by control, and maps the error. It decides nothing about rooms itself.
+// Package api holds the table of a node's public routes (operation.go, table.go), the pipeline that every request passes
+// (pipeline.go), and the core's operations. An operation decodes a request, passes its command to package control, and maps the error.
 //
 // What holds for every call: bodies are JSON of at most 64 KiB without unknown or repeated members; whatever changes
 // something needs a bearer token and is counted against a rate; errors are RFC 9457 problems out of one table

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -14,7 +15,6 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/audit"
-	"rotunda/control/auth/token"
 	"rotunda/control/delivery"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -29,10 +29,14 @@ func (a *Router) Audited(ctx context.Context, e audit.Entry, err error) error {
 	return err
 }
 
-// Audit records an action of the caller in ctx. The actions of a room's own back end go only to the node's log.
+// Audit records an action of the caller in ctx. An empty e.Action means the action of the request's route.
+// The actions of a room's own back end go only to the node's log.
 func (a *Router) Audit(ctx context.Context, e audit.Entry) {
 	c := ClaimsOf(ctx)
 	e.Request = RequestID(ctx)
+	if x := exchangeOf(ctx); x != nil {
+		e.Action = cmp.Or(e.Action, x.route.AuditAction(), x.route.ID)
+	}
 	if address, admin := ctx.Value(adminKey{}).(string); admin {
 		e.Via, e.Address = audit.ViaAdmin, address
 	} else {
@@ -92,27 +96,10 @@ func CommandEntry(action string, id rotunda.RoomID, cmd room.Command) audit.Entr
 	return e
 }
 
-// auditAccess records that an operator opens the audio, captions or transcript of a private room on one of the room's own
-// routes, if only the operator scope admits them.
-func (a *Router) auditAccess(r *http.Request, c token.Claims, s *room.State, v room.Visitor) {
-	if v.Ticket = false; !c.Operator || s.Admits(v) || r.Method == http.MethodHead {
-		return
-	}
-	action := ""
-	switch route := strings.TrimPrefix(r.URL.Path, "/v1/rooms/"+string(s.ID)); {
-	case route == "/whep", route == "/listen.opus", route == "/rewind.opus", route == "/audio":
-		action = "listenIn"
-	case r.Method == http.MethodGet && route == "/captions":
-		action = "listenIn"
-	case route == "/recording/download-token", r.Method == http.MethodGet && strings.HasPrefix(route, "/recording/transcript"):
-		action = "downloadRecording"
-	case r.Method == http.MethodGet && (route == "/recording.opus" || route == "/recording.m4a" || strings.HasPrefix(route, "/recording/files/")):
-		action = "downloadRecording"
-	default:
-		return
-	}
-	if a.recentAccess.first(a.cfg.Now(), c.ID+" "+action+" "+string(s.ID)) {
-		a.Audit(context.WithValue(r.Context(), claimsKey{}, c), audit.Entry{Action: action, Room: s.ID})
+// auditAccess records an operator's access to a private room, if only the operator scope admits them.
+func (a *Router) auditAccess(ctx context.Context, action string, in admission) {
+	if c := in.Claims; in.asOperator && a.recentAccess.first(a.cfg.Now(), c.ID+" "+action+" "+string(in.room)) {
+		a.Audit(context.WithValue(ctx, claimsKey{}, c), audit.Entry{Action: action, Room: in.room})
 	}
 }
 

@@ -3,17 +3,13 @@ package api
 import (
 	"bytes"
 	"log/slog"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"rotunda"
 	"rotunda/control/audit"
-	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
-	"rotunda/control/room"
 )
 
 func TestAuditOfRestrictedRoomOmitsUser(t *testing.T) {
@@ -32,19 +28,4 @@ func TestAuditOfRestrictedRoomOmitsUser(t *testing.T) {
 			t.Errorf("the log line %q does not name the user", &line)
 		}
 	})
-}
-
-func TestOperatorAccessToCaptionsIsAudited(t *testing.T) {
-	s := room.New(rotunda.PrivateID("k3v9q7m2x4ab"))
-	for route, want := range map[string]string{
-		"/captions": "listenIn", "/recording/transcript": "downloadRecording", "/recording/transcript.vtt": "downloadRecording",
-	} {
-		var log bytes.Buffer
-		a := &Router{cfg: Config{Now: time.Now, Logger: slog.New(slog.NewTextHandler(&log, nil))}}
-		r := httptest.NewRequest("GET", "/v1/rooms/"+string(s.ID)+route, nil)
-		a.auditAccess(r, token.Claims{User: "olga", Operator: true}, s, room.Visitor{User: "olga", Ticket: true})
-		if !strings.Contains(log.String(), "operator: "+want) {
-			t.Errorf("GET %s logged %q, want %s", route, &log, want)
-		}
-	}
 }

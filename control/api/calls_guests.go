@@ -86,26 +86,31 @@ func (a accounts) registerGuests() {
 		ID: "createGuest", Crowd: true, Method: http.MethodPost, Path: "/v1/guests", Tag: tag, Summary: "Create a guest",
 		About: "Creates a guest identity and returns its token, if the operator allows guests. Repeated requests from one browser " +
 			"return the same guest.", Status: http.StatusCreated, once: true, Rate: a.limits.guests, Errors: WriteErrors,
+		Edge: Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.createGuest)
 	Register(a, Operation{
 		ID: "renewGuest", Crowd: true, Method: http.MethodPost, Path: "/v1/guests/token", Tag: tag, Summary: "Renew a guest's token",
 		About:     "Returns a new token for the guest that the browser's cookies identify. It never creates a guest.",
 		addressed: true, Rate: a.limits.guests, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.renewGuest)
 	Register(a, Operation{
 		ID: "signOutGuest", Method: http.MethodDelete, Path: "/v1/guests/token", Tag: tag, Summary: "Sign a guest out of this browser",
 		About:     "Deletes the browser's refresh token, unless the guest is banned from the mesh. Bearer tokens remain valid until they expire.",
 		addressed: true, Status: http.StatusNoContent, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.signOutGuest)
 	Register(a, Operation{
 		ID: "createGuestTransfer", Storage: Unbudgeted, Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag, Summary: "Start signing in on another device",
 		About: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
 			"token and the browser's cookies.", Status: http.StatusCreated, NeedsToken: true, Errors: WriteErrors,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.createTransfer)
 	Register(a, Operation{
 		ID: "redeemGuestTransfer", Method: http.MethodPost, Path: "/v1/guests/transfers/redeem", Tag: tag, Summary: "Sign in with a transfer token",
 		About:     "Signs this browser in as the guest who created the transfer token. Ask the user for confirmation first.",
 		addressed: true, Rate: a.limits.signIns, Errors: WriteErrors,
+		Edge: Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.redeemTransfer)
 }
 

@@ -32,19 +32,23 @@ func (a *API) registerHandoff() {
 		About: "The room must be live, public and unlocked. Its host has one minute to answer. A room accepts three requests in " +
 			"ten minutes, and one from each user. Poll getHandoffRequest for the answer, and then call handOff.",
 		NeedsToken: true, Rate: a.limits.reports, Errors: refusals,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.requestHandoff)
 	Register(a, Operation{
 		ID: "getHandoffRequest", Method: http.MethodGet, Path: one, Tag: tag, Summary: "Get your handoff request",
 		About:      "Returns your most recent request to this room. The room's host and co-hosts find all requests in its handoffRequests field.",
 		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.getHandoffRequest)
 	Command(a, Operation{
 		ID: "acceptHandoff", Method: http.MethodPost, Path: one + "/accept", Tag: tag, Summary: "Accept a handoff request",
 		About: "The other host then has two minutes to send their listeners. Requires the host role.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.AcceptHandoff{User: in.User} })
 	Command(a, Operation{
 		ID: "declineHandoff", Method: http.MethodPost, Path: one + "/decline", Tag: tag, Summary: "Decline a handoff request",
 		About: "The host can decline any request. Other users can cancel their own.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *personAnd[*handoffDeclineBody]) (string, room.Command) {
 		return in.Room, room.DeclineHandoff{User: in.User, Block: in.Body != nil && in.Body.Block}
 	})
@@ -54,6 +58,7 @@ func (a *API) registerHandoff() {
 			"seconds to decline, and then join the other room as a listener. If the call fails, the room stays live. Requires the " +
 			"host role and an accepted request.",
 		NeedsToken: true, Errors: refusals,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.handOff)
 }
 
@@ -67,7 +72,7 @@ func (a *API) requestHandoff(ctx context.Context, in *RoomAnd[handoffRequestBody
 		return nil, err
 	}
 	host, source, err := a.RoomActor(ctx, c, from)
-	// Admit has checked only the room in the path, so the response must not show whether the source exists.
+	// The pipeline has checked only the room in the path, so the response must not show whether the source exists.
 	if errors.Is(err, control.ErrUnknownRoom) || err == nil && source.Host != c.User {
 		return nil, fmt.Errorf("from: you are not the host of that room: %w", room.ErrForbidden)
 	}

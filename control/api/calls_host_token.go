@@ -24,6 +24,7 @@ func (a accounts) registerHostToken() {
 		About: "For a guest whose browser stores nothing. Returns a token for this room that is valid until 30 days after the " +
 			"scheduled start, and for at most 180 days. Requires a guest who is the host of the scheduled room.",
 		NeedsToken: true, Storage: Unbudgeted, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.createHostToken)
 }
 
@@ -37,8 +38,7 @@ func (a accounts) createHostToken(ctx context.Context, in *RoomCall) (*BodyOf[ho
 	if err != nil {
 		return nil, err
 	}
-	// An edge could keep a long-lived token that it got for a room token.
-	if !isGuest(who.User) || who.User != s.Host || who.Only != "" || who.Role != rotunda.NoRole || s.Phase != room.Scheduled {
+	if !isGuest(who.User) || who.User != s.Host || who.Role != rotunda.NoRole || s.Phase != room.Scheduled {
 		return nil, fmt.Errorf("%w: only a guest who hosts this scheduled room can get a host token", room.ErrForbidden)
 	}
 	c, err := a.newClaims(who.User, who.Name)

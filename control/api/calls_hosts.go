@@ -51,6 +51,7 @@ func (a *API) registerHosts() {
 			"rooms, and rooms that are restricted to regions, are omitted for every caller. A user without public rooms gets the " +
 			"same 404 response as an unknown user.",
 		Errors: []int{http.StatusNotFound},
+		Edge:   Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.getHost)
 	Register(a, Operation{
 		ID: "getHostCalendar", IgnoresUnknownQuery: true, Method: http.MethodGet, Path: "/v1/hosts/{user}/calendar.ics", Tag: tag, Summary: "Get a host's calendar",
@@ -58,6 +59,7 @@ func (a *API) registerHosts() {
 			"rooms is empty, so that subscriptions survive a pause.",
 		Errors: []int{http.StatusNotModified},
 		more:   map[string]*huma.Response{"200": {Description: "The calendar.", Content: map[string]*huma.MediaType{"text/calendar": {}}}},
+		Edge:   Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.getHostCalendar)
 }
 

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -20,19 +21,18 @@ import (
 
 type (
 	listCall struct {
-		State         room.Phase `query:"state" enum:"scheduled,live,ended" example:"live" doc:"Only rooms in this state."`
-		Tag           string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
-		Search        string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms whose title, tags or host name contain all of these words."`
-		External      string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID."`
-		Replay        string     `query:"replay" enum:"true,false" example:"true" doc:"Only rooms that have a public replay (true), or only rooms that have none (false). Both values omit cancelled rooms."`
-		Hosts         []string   `query:"host,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"Only rooms of these hosts. Repeat the parameter for each host. A public replay belongs to the user who published it."`
-		Mine          bool       `query:"mine" example:"true" doc:"Only the caller's own rooms and recordings, including unlisted and private ones. Requires a token."`
-		Order         listOrder  `query:"order" enum:"suggested,agenda" example:"suggested" doc:"Sort order. suggested requires state=live and ranks rooms by the caller's languages, then by listener count, with some new rooms mixed in. agenda requires host or mine, and lists live, scheduled and ended rooms in that order; without mine, it omits ended rooms that have no public replay. By default, scheduled rooms are sorted soonest first and all others newest first."`
-		Languages     []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The caller's languages (RFC 5646), for order=suggested."`
-		Limit         int        `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
-		Cursor        string     `query:"cursor" maxLength:"512" doc:"The nextCursor value from the previous page."`
-		Authorization string     `header:"Authorization" hidden:"true"`
-		IfNoneMatch   string     `header:"If-None-Match" example:"W/\"5f0c6b1d2e3a4958\"" doc:"The ETag of a cached page. The response is 304 if the page is unchanged."`
+		State       room.Phase `query:"state" enum:"scheduled,live,ended" example:"live" doc:"Only rooms in this state."`
+		Tag         string     `query:"tag" maxLength:"128" example:"sea" doc:"Only rooms with this tag."`
+		Search      string     `query:"q" maxLength:"200" example:"tide" doc:"Only rooms whose title, tags or host name contain all of these words."`
+		External    string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID."`
+		Replay      string     `query:"replay" enum:"true,false" example:"true" doc:"Only rooms that have a public replay (true), or only rooms that have none (false). Both values omit cancelled rooms."`
+		Hosts       []string   `query:"host,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"Only rooms of these hosts. Repeat the parameter for each host. A public replay belongs to the user who published it."`
+		Mine        bool       `query:"mine" example:"true" doc:"Only the caller's own rooms and recordings, including unlisted and private ones. Requires a token."`
+		Order       listOrder  `query:"order" enum:"suggested,agenda" example:"suggested" doc:"Sort order. suggested requires state=live and ranks rooms by the caller's languages, then by listener count, with some new rooms mixed in. agenda requires host or mine, and lists live, scheduled and ended rooms in that order; without mine, it omits ended rooms that have no public replay. By default, scheduled rooms are sorted soonest first and all others newest first."`
+		Languages   []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The caller's languages (RFC 5646), for order=suggested."`
+		Limit       int        `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
+		Cursor      string     `query:"cursor" maxLength:"512" doc:"The nextCursor value from the previous page."`
+		IfNoneMatch string     `header:"If-None-Match" example:"W/\"5f0c6b1d2e3a4958\"" doc:"The ETag of a cached page. The response is 304 if the page is unchanged."`
 	}
 	listOrder  string
 	listedRoom struct {
@@ -65,12 +65,13 @@ func (a *API) registerLobby() {
 			"other rooms are added or removed. Unlisted and private rooms, and rooms that ended locked, appear only with the " +
 			"token of their host or creator, a token for that room, or an operator token. An ended room is listed for a week, and a public " +
 			"replay for as long as its recording is kept.",
-		lenient: true, Errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden},
+		AcceptsToken: true, IgnoresBadToken: true, Errors: []int{http.StatusNotModified, http.StatusUnauthorized, http.StatusForbidden},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.listRooms)
 }
 
 func (a *API) listRooms(ctx context.Context, in *listCall) (*listResponse, error) {
-	q, err := a.lobbyQuery(in)
+	q, err := a.lobbyQuery(exchangeOf(ctx), in)
 	if err != nil {
 		return nil, err
 	}
@@ -114,8 +115,9 @@ func (a *API) listRooms(ctx context.Context, in *listCall) (*listResponse, error
 	return out, nil
 }
 
-// lobbyQuery returns the query of a list request. Only mine needs a token; otherwise an invalid token is treated as absent.
-func (a *API) lobbyQuery(in *listCall) (lobby.Query, error) {
+// lobbyQuery returns the query of a list request. Only mine needs a token. The lobby treats an invalid token as absent. A lookup by
+// external ID refuses it, because its caller would conclude that a private room does not exist.
+func (a *API) lobbyQuery(x *exchange, in *listCall) (lobby.Query, error) {
 	tag, err := room.Tag(in.Tag)
 	if err != nil {
 		return lobby.Query{}, err
@@ -131,12 +133,11 @@ func (a *API) lobbyQuery(in *listCall) (lobby.Query, error) {
 		f.Hosts = append(f.Hosts, rotunda.UserID(host))
 	}
 	q := a.asOfNow(lobby.NewQuery(tag, in.Search, in.External).Where(f))
-	c, err := a.Authenticate(&http.Request{URL: &url.URL{Path: "/v1/rooms"}, Header: http.Header{"Authorization": {in.Authorization}}})
-	switch {
-	case err == nil:
+	switch c, raw := x.claims, x.credentials.token; {
+	case c.User != "":
 		q = q.For(lobby.Caller{User: c.User, Room: c.Room, Operator: c.Operator})
-	case in.Mine:
-		return lobby.Query{}, err
+	case in.Mine, isPlaceholder(raw), in.External != "" && x.credentials.presented:
+		return lobby.Query{}, cmp.Or(x.tokenErr, ErrNoToken)
 	}
 	return q, nil
 }

@@ -61,6 +61,7 @@ func (a *API) registerMesh() {
 	Register(a, Operation{
 		ID: "getDoor", Crowd: true, Method: http.MethodGet, Path: "/v1/door", Tag: "People", Summary: "Get the sign-in options",
 		About: "Returns whether clients should offer guest access, sign-in, or both.",
+		Edge:  Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, func(context.Context, *struct{}) (*BodyOf[doorBody], error) {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.CheckRecording() == nil,
 			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL}
@@ -75,6 +76,7 @@ func (a *API) registerMesh() {
 			"nodes come last, and draining nodes are omitted. For a room that is restricted to regions, only nodes in those " +
 			"regions are listed. To find the nearest node, use /v1/edges/regions.",
 		Errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
+		Edge:   Serve, Tokens: MediaTokens, Audit: NotAudited, Guard: AdmissionOnly,
 	}, a.listEdges)
 	a.registerRegionEdges()
 	Register(a, Operation{
@@ -82,15 +84,18 @@ func (a *API) registerMesh() {
 		About: "Lists every region that has ever had a node with a region key. A room in a region without a live node becomes " +
 			"available when a node returns.",
 		Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge:   Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.listRegions)
 	Register(a, Operation{
 		ID: "ping", Method: http.MethodGet, Path: "/v1/ping", Tag: tag, Summary: "Ping the node", About: "Responds immediately, so that clients can measure the round-trip time.",
 		Status: http.StatusNoContent,
+		Edge:   Serve, Tokens: NoTokens, Audit: NotAudited,
 	}, func(context.Context, *struct{}) (*pingAnswer, error) { return &pingAnswer{Timing: "*"}, nil })
 	Register(a, Operation{
 		ID: "getOpenAPI", Method: http.MethodGet, Path: "/v1/openapi.json", Tag: tag, Summary: "Get the OpenAPI document",
 		About: "OpenAPI 3.1.",
 		more:  map[string]*huma.Response{"200": {Description: "The document.", Content: map[string]*huma.MediaType{documentType: {}}}},
+		Edge:  Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.getOpenAPI)
 }
 
@@ -98,7 +103,7 @@ func (a *API) listEdges(ctx context.Context, in *edgesCall) (*BodyOf[edgesBody],
 	if in.Room != "" {
 		_, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
 		if outside := new(control.Outside); errors.As(err, &outside) {
-			return &BodyOf[edgesBody]{Body: edgesBody{Edges: a.elsewhereIn(outside.Fence, 0)}}, nil
+			return &BodyOf[edgesBody]{Body: edgesBody{Edges: a.elsewhereIn(outside.Fence, 0, AllNodes)}}, nil
 		}
 		if err != nil {
 			return nil, err
@@ -119,8 +124,8 @@ func (a *API) listRegions(ctx context.Context, _ *struct{}) (*BodyOf[regionsBody
 	for _, r := range regions {
 		e := regionEntry{Region: r}
 		there := slices.DeleteFunc(slices.Clone(members), func(m rotunda.Member) bool { return m.Region != r || !takes(m) })
-		if e.Nodes = len(there); e.Nodes > 0 {
-			e.URL = rankEdges(self, there)[0].Addresses.HTTP
+		if cores := CoreNodes.among(there); len(cores) > 0 { // clients create rooms there with their own token
+			e.Nodes, e.URL = len(there), rankEdges(self, cores)[0].Addresses.HTTP
 		}
 		out.Regions = append(out.Regions, e)
 	}

@@ -55,23 +55,27 @@ func (a *API) registerPeople() {
 		ID: "setRole", Storage: Reserved, Method: http.MethodPut, Path: one + "/role", Tag: tag, Summary: "Change a user's role",
 		About: "The host and co-hosts can assign roles below their own, and the host can transfer the room. Set your own role to " +
 			"listener to leave the stage.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *personAnd[roleBody]) (string, room.Command) {
 		return in.Room, room.SetRole{User: in.User, Role: in.Body.Role}
 	})
 	Command(a, Operation{
 		ID: "mute", Method: http.MethodPost, Path: one + "/mute", Tag: tag, Summary: "Mute a user", Consistency: Urgent,
 		About: "Users can mute themselves. The host and co-hosts can mute users with a lower role.", OperatorMay: true,
+		Edge: ProxyOrServe, Tokens: MediaTokens, Audit: AuditModeration,
 	}, func(in *personAnd[*ReasonBody]) (string, room.Command) {
 		return in.Room, room.Mute{User: in.User, Reason: in.Body.Text()}
 	})
 	Command(a, Operation{
 		ID: "unmute", Method: http.MethodDelete, Path: one + "/mute", Tag: tag, Summary: "Unmute yourself",
 		About: "Users can unmute only themselves.",
+		Edge:  Proxy, Tokens: MediaTokens, Audit: NotAudited,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unmute{User: in.User} })
 	Command(a, Operation{
 		ID: "remove", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Remove or ban a user", Consistency: Urgent,
 		About: "Ends the user's sessions and removes their role and request to speak. The host and co-hosts can remove users with a " +
 			"lower role. The operator can remove anyone.", OperatorMay: true,
+		Edge: ProxyOrServe, Tokens: MediaTokens, Audit: AuditModeration,
 	}, func(in *personAnd[*removeBody]) (string, room.Command) {
 		c := room.Remove{User: in.User}
 		if in.Body != nil {
@@ -83,12 +87,14 @@ func (a *API) registerPeople() {
 		ID: "warn", Storage: Reserved, Method: http.MethodPost, Path: one + "/warn", Tag: tag, Summary: "Warn a user",
 		About: "The warning is visible to the user, the host and co-hosts, or to everyone if it is public. Reaching " +
 			"policy.warningsMax triggers the policy's sanction. The host and co-hosts can warn users with a lower role.", OperatorMay: true,
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *personAnd[warnBody]) (string, room.Command) {
 		return in.Room, room.Warn{User: in.User, Called: in.Body.Name, Reason: in.Body.Reason, Public: in.Body.Public}
 	})
 	Command(a, Operation{
 		ID: "unban", Method: http.MethodDelete, Path: "/v1/rooms/{room}/bans/{user}", Tag: tag, Summary: "Lift a ban",
 		About: "Requires the host or co-host role.", OperatorMay: true,
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unban{User: in.User} })
 }
 
@@ -100,6 +106,7 @@ func (a *API) registerRequests() {
 	Command(a, Operation{
 		ID: "request", Crowd: true, Method: http.MethodPost, Path: all, Tag: tag, Summary: "Ask to speak",
 		About: "Repeating the request has no effect.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: NotAudited,
 	}, func(in *requestCall) (string, room.Command) {
 		c := room.Request{}
 		if in.Body != nil {
@@ -109,18 +116,22 @@ func (a *API) registerRequests() {
 	})
 	Command(a, Operation{
 		ID: "withdraw", Method: http.MethodDelete, Path: all, Tag: tag, Summary: "Withdraw your request to speak",
+		Edge: Proxy, Tokens: RoomTokens, Audit: NotAudited,
 	}, func(in *withdrawCall) (string, room.Command) { return in.Room, room.Withdraw{} })
 	Command(a, Operation{
 		ID: "approve", Method: http.MethodPost, Path: one + "/approve", Tag: tag, Summary: "Approve a request to speak",
 		About: "The user joins the stage muted. Requires the host or co-host role.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Approve{User: in.User} })
 	Command(a, Operation{
 		ID: "denyAll", Storage: Reserved, Method: http.MethodPost, Path: "/v1/rooms/{room}/deny-all", Tag: tag, Summary: "Deny all requests to speak",
 		About: "Requires the host or co-host role.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.DenyAll{} })
 	Command(a, Operation{
 		ID: "deny", Method: http.MethodPost, Path: one + "/deny", Tag: tag, Summary: "Deny a request to speak", Consistency: Urgent,
 		About: "Requires the host or co-host role.",
+		Edge:  ProxyOrServe, Tokens: MediaTokens, Audit: AuditModeration,
 	}, func(in *personAnd[*ReasonBody]) (string, room.Command) {
 		return in.Room, room.Deny{User: in.User, Reason: in.Body.Text()}
 	})

@@ -58,10 +58,12 @@ func (a accounts) registerProfiles() {
 	Register(a, Operation{
 		ID: "listPeople", Crowd: true, Method: http.MethodGet, Path: "/v1/people", Tag: tag, Summary: "Get user profiles",
 		About: "Returns the names, avatars and bios of up to 100 users.",
+		Edge:  Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.listPeople)
 	Register(a, Operation{
 		ID: "getProfile", Method: http.MethodGet, Path: me, Tag: tag, Summary: "Get your profile",
 		About: "Returns the identity in the token and the public profile.", NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*BodyOf[meBody], error) {
 		if err := a.cfg.People.Load(ctx, ClaimsOf(ctx).User); err != nil {
 			return nil, err
@@ -71,6 +73,7 @@ func (a accounts) registerProfiles() {
 	Register(a, Operation{
 		ID: "editProfile", Method: http.MethodPatch, Path: me, Tag: tag, Summary: "Update your profile",
 		About: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit.", NeedsToken: true, Errors: WriteErrors,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, in *BodyOf[profileBody]) (*BodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) {
 			assign(&p.Name, in.Body.Name)
@@ -82,6 +85,7 @@ func (a accounts) registerProfiles() {
 		ID: "forgetProfile", Cost: replicatedCost, Storage: Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
 		About:      "Also deletes your audio from all recordings, on all nodes within a minute.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
 		who := ClaimsOf(ctx).User
 		return &EmptyResponse{}, a.cfg.People.Forget(ctx, who, who)
@@ -91,9 +95,11 @@ func (a accounts) registerProfiles() {
 		About: "Accepts an image of at most 2 MiB and 4 megapixels. It is cropped to a centered square and re-encoded to at most 64 " +
 			"KiB. Metadata is discarded.",
 		NeedsToken: true, Rate: a.limits.pictures, bodyMax: people.UploadMax, Errors: WriteErrors,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.setAvatar)
 	Register(a, Operation{
 		ID: "removeAvatar", Method: http.MethodDelete, Path: me + "/avatar", Tag: tag, Summary: "Delete your avatar", NeedsToken: true, Errors: WriteErrors,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*BodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) { p.Avatar, p.Origin = "", "" })
 	})
@@ -101,6 +107,7 @@ func (a accounts) registerProfiles() {
 		ID: "signOut", Cost: replicatedCost, Storage: Personal, Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
 		About:      "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
 		who := ClaimsOf(ctx).User
 		return &EmptyResponse{}, a.cfg.People.SignOut(ctx, who, who)
@@ -111,6 +118,7 @@ func (a accounts) registerProfiles() {
 			"fetches the image from a peer if necessary.",
 		Errors: []int{http.StatusNotFound, http.StatusNotModified, http.StatusServiceUnavailable},
 		more:   map[string]*huma.Response{"200": {Description: "The picture.", Content: map[string]*huma.MediaType{"image/png": {}, "image/jpeg": {}}}},
+		Edge:   Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.getAvatar)
 }
 

@@ -39,6 +39,7 @@ func (a *API) registerRegionEdges() {
 		About: "Clients measure the latency of /v1/ping on these nodes to find the nearest region. The choice within a region is random and favours nodes with " +
 			"less load. Busy, draining and unresponsive nodes are left out. For a room that is restricted to regions, only those regions are listed.",
 		Errors: []int{http.StatusNotFound, http.StatusServiceUnavailable},
+		Edge:   Serve, Tokens: MediaTokens, Audit: NotAudited, Guard: AdmissionOnly,
 	}, a.listRegionEdges)
 }
 
@@ -65,13 +66,13 @@ func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*BodyOf[regio
 
 // RegionEdges returns this node, and one node from each region that may serve the room. The list is empty if this node
 // does not know the room's regions.
-func (a *API) RegionEdges(id rotunda.RoomID) (self rotunda.Member, edges []rotunda.Member) {
+func (a *API) RegionEdges(id rotunda.RoomID, t Targets) (self rotunda.Member, edges []rotunda.Member) {
 	residency, known := a.cfg.Control.Fence(id)
 	if !known {
 		return self, nil
 	}
 	self, members := a.view()
-	return self, onePerRegion(self, residency.Within(members), rand.IntN)
+	return self, onePerRegion(self, t.among(residency.Within(members)), rand.IntN)
 }
 
 func regionEdgeOf(m rotunda.Member) regionEdge {

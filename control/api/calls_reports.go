@@ -40,10 +40,12 @@ func (a *API) registerReports() {
 		ID: "report", Path: "/v1/rooms/{room}/reports", Tag: tag, Summary: "Report a room or a user",
 		About: "Sends a report to the mesh operator, even if the room has ended. No one in the room is notified. A user can have at " +
 			"most 20 open reports. Reports are stored in the control log without encryption, even for rooms that are restricted to regions.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: NotAudited,
 	}), a.report)
 	Register(a, Operation{
 		ID: "listOwnReports", Method: http.MethodGet, Path: "/v1/reports", Tag: tag, Summary: "List your reports",
 		About: "Returns your reports and their answers. A report is kept for 90 days after its answer, or for 180 days if it gets none.", NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*BodyOf[reportsBody], error) {
 		who := ClaimsOf(ctx).User
 		out := &BodyOf[reportsBody]{Body: reportsBody{Reports: []Report{}}}

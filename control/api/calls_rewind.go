@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -64,6 +65,8 @@ func (a *API) registerRewind(tag string) {
 		more: map[string]*huma.Response{
 			"200": {Description: "The audio.", Headers: headers, Content: map[string]*huma.MediaType{"audio/ogg": {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}},
 		},
+		Edge: Serve, Tokens: MediaTokens, Audit: AuditListening, TokenInQuery: true,
+		Variant: &Variant{Name: "recorded", Matches: asksForRecorded, Edge: Redirect, Tokens: RoomTokens, Audit: AuditDownload},
 	}, a.rewind)
 }
 
@@ -129,4 +132,12 @@ func (a *API) serveRewind(w http.ResponseWriter, r *http.Request, id rotunda.Roo
 	_, _ = w.Write(audio.Ogg) // the client is gone, or gets it
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 	return nil
+}
+
+// asksForRecorded reports whether a rewind request sets the parameter recorded.
+func asksForRecorded(r *http.Request) bool {
+	return slices.ContainsFunc(r.URL.Query()["recorded"], func(value string) bool {
+		set, err := strconv.ParseBool(value)
+		return set || err != nil
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
 
@@ -23,6 +22,8 @@ type (
 		Body struct {
 			Room rotunda.RoomID `json:"room,omitempty" maxLength:"64" example:"k3v9q7m2x4ab" doc:"The room. Without it, the response has no token."`
 			Node string         `json:"node,omitempty" maxLength:"512" example:"https://sin-1.example.org" doc:"The base URL of the node that the client is about to use."`
+
+			Scope string `json:"scope,omitempty" enum:"room,media" example:"media" doc:"With media, the token allows only media, feeds and urgent moderation."`
 		}
 	}
 	roomTokenBody struct {
@@ -36,9 +37,10 @@ type (
 func (a *API) registerRoomTokens() {
 	Register(a, Operation{
 		ID: "createRoomToken", Crowd: true, Method: http.MethodPost, Path: "/v1/room-tokens", Tag: "Mesh", Summary: "Get a token to present to edges",
-		About: "Returns a token that has the caller's rights in one room, for at most 30 minutes, and cannot be renewed. Send this " +
+		About: "Returns a token that has no effect outside one room, lasts at most 30 minutes, and cannot be renewed. Send this " +
 			"request to a core node. The room does not have to exist.",
 		NeedsToken: true, Storage: Unbudgeted, Errors: []int{http.StatusForbidden},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.createRoomToken)
 }
 
@@ -60,6 +62,7 @@ func (a *API) createRoomToken(ctx context.Context, in *roomTokenCall) (out *Body
 	}
 	life := min(roomTokenLife, c.Expires.Sub(now))
 	c.Expires, out.Body.ExpiresIn = now.Add(life), max(1, int(life/time.Second))
+	c.MediaOnly = Tokens(in.Body.Scope) == MediaTokens
 	out.Body.Token, err = signer.MintForRoom(c, id)
 	return out, err
 }
@@ -88,16 +91,4 @@ func sameOrigin(a, b string) bool {
 		return u.Scheme + "://" + strings.TrimSuffix(u.Host, map[string]string{"http": ":80", "https": ":443"}[u.Scheme])
 	}
 	return origin(a) != "" && origin(a) == origin(b)
-}
-
-// checkRoomToken returns token.ErrWrongRoom if c is a room token, and the request is not about its room.
-func checkRoomToken(c token.Claims, r *http.Request) error {
-	if c.Only == "" {
-		return nil
-	}
-	path := r.URL.Path + "/"
-	if strings.HasPrefix(path, "/v1/rooms/"+string(c.Only)+"/") || strings.HasPrefix(path, "/v1/edges/") && r.URL.Query().Get("room") == string(c.Only) {
-		return nil
-	}
-	return token.ErrWrongRoom
 }

@@ -137,14 +137,17 @@ func (a *API) registerLife() {
 			"role or an operator token.",
 		NeedsToken: true, Status: http.StatusNoContent,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+		Edge:   Proxy, Tokens: UserTokens, Audit: AuditChange,
 	}, a.eraseRoom)
 	Command(a, Operation{
 		ID: "startRoom", Method: http.MethodPost, Path: one + "/start", Tag: tag, Summary: "Start a scheduled room", About: "Requires the host role.", OperatorMay: true,
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Start{} })
 	Command(a, Operation{
 		ID: "endRoom", Storage: Unbudgeted, Method: http.MethodPost, Path: one + "/end", Tag: tag, Summary: "End a room",
 		About: "An ended room cannot be restarted. Ending a scheduled room cancels it. If the room is recurring, its next occurrence " +
 			"is created. Requires the host role or an operator token.", OperatorMay: true,
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[*ReasonBody]) (string, room.Command) {
 		return in.Room, EndCommand(a.cfg.Presence, rotunda.RoomID(in.Room), in.Body.Text())
 	})
@@ -162,6 +165,7 @@ func (a *API) registerRooms() {
 			"host names another user. If the operator restricts room creation, the token needs the scope room:create or room:assign-host.",
 		Status: http.StatusCreated, NeedsToken: true, Rate: a.limits.rooms,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+		Edge:   Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.createRoom)
 	Register(a, Operation{
 		ID: "getRoom", Method: http.MethodGet, Path: one, Tag: tag, Summary: "Get a room",
@@ -169,10 +173,12 @@ func (a *API) registerRooms() {
 			"warnings and proposed links. To read your own write at another node, send its ETag in the header Rotunda-After.",
 		AcceptsToken: true,
 		Errors:       []int{http.StatusNotModified, http.StatusServiceUnavailable},
+		Edge:         ProxyOrServe, Tokens: MediaTokens, Audit: NotAudited,
 	}, a.getRoom)
 	Command(a, Operation{
 		ID: "editRoom", Method: http.MethodPatch, Path: one, Tag: tag, Summary: "Update a room",
 		About: "Omitted fields are unchanged. Requires the host or co-host role.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[editBody]) (string, room.Command) {
 		b := in.Body
 		return in.Room, room.Edit{
@@ -183,17 +189,21 @@ func (a *API) registerRooms() {
 	Command(a, Operation{
 		ID: "muteAll", Method: http.MethodPost, Path: one + "/mute-all", Tag: tag, Summary: "Mute everyone", Consistency: Urgent,
 		About: "Mutes everyone with a lower role than the caller. Requires the host or co-host role.", OperatorMay: true,
+		Edge: ProxyOrServe, Tokens: MediaTokens, Audit: AuditModeration,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.MuteAll{} })
 	Command(a, Operation{
 		ID: "lock", Method: http.MethodPut, Path: one + "/lock", Tag: tag, Summary: "Lock a room", Consistency: Urgent,
 		About: "New listeners cannot join. Current listeners stay and can reconnect. Requires the host or co-host role.", OperatorMay: true,
+		Edge: ProxyOrServe, Tokens: MediaTokens, Audit: AuditModeration,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Lock{Key: rand.Text()} })
 	Command(a, Operation{
 		ID: "unlock", Method: http.MethodDelete, Path: one + "/lock", Tag: tag, Summary: "Unlock a room", About: "Requires the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Unlock{} })
 	Command(a, Operation{
 		ID: "refreshRoom", Method: http.MethodPost, Path: one + "/refresh", Tag: tag, Summary: "Announce the room's topic again",
 		About: "Sends everyone an event with the number of users who joined since the last refresh. Requires the host or co-host role.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomCall) (string, room.Command) {
 		c := room.Refresh{}
 		if a.cfg.Presence != nil {
@@ -217,6 +227,7 @@ func (a *API) registerRooms() {
 			"event reports the queue length, and presence_change carries only changes in presence. Both send counts at most once " +
 			"every two seconds. A client that resumes may receive a snapshot.",
 		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable}, more: map[string]*huma.Response{"200": a.feedResponse()},
+		Edge: Serve, Tokens: MediaTokens, Audit: NotAudited, Kind: Feed,
 	}, a.followRoom)
 }
 
@@ -278,7 +289,7 @@ func (a *API) eraseRoom(ctx context.Context, in *RoomCall) (*struct{}, error) {
 		return nil, err
 	}
 	if c.Administers(id) {
-		err = a.Audited(ctx, audit.Entry{Action: "eraseRoom", Room: id}, a.cfg.Control.Erase(ctx, id, OperatorActor()))
+		err = a.Audited(ctx, audit.Entry{Room: id}, a.cfg.Control.Erase(ctx, id, OperatorActor()))
 	} else {
 		err = a.cfg.Control.Erase(ctx, id, actor)
 	}
@@ -292,6 +303,9 @@ func (a *API) eraseRoom(ctx context.Context, in *RoomCall) (*struct{}, error) {
 }
 
 func (a *API) followRoom(ctx context.Context, in *eventsCall) (*huma.StreamResponse, error) {
+	if hook, ok := ctx.Value(feedHookKey{}).(func()); ok {
+		hook()
+	}
 	claims, _ := ctx.Value(claimsKey{}).(token.Claims)
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		r, w := humago.Unwrap(ctx)

@@ -53,6 +53,7 @@ func (a *API) registerRoster(tag string) {
 			"nodes, except hidden ones. Listener data can be a second old. A page can be shorter than the limit even if more " +
 			"pages follow.",
 		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable},
+		Edge: ProxyOrServe, Tokens: MediaTokens, Audit: NotAudited,
 	}, a.listParticipants)
 }
 

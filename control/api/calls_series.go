@@ -43,16 +43,19 @@ func (a *API) registerSeries() {
 		ID: "setRepeat", Method: http.MethodPut, Path: one + "/repeat", Tag: tag, Summary: "Make a room recurring, or change its schedule",
 		About: "The schedule begins at the room's startsAt. When the room ends or is cancelled, the next occurrence is created as a " +
 			"new room with the same settings and co-hosts. Requires the host role. Only the owner of an existing series can change it.",
+		Edge: Proxy, Tokens: UserTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[repeatBody]) (string, room.Command) { return in.Room, in.Body.command() })
 	Command(a, Operation{
 		ID: "stopRepeat", Method: http.MethodDelete, Path: one + "/repeat", Tag: tag, Summary: "Stop a series",
 		About: "This room becomes the last occurrence. Requires the owner of the series as host, or an operator token.", OperatorMay: true,
+		Edge: Proxy, Tokens: UserTokens, Audit: AuditChange,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.SetRepeat{} })
 	Register(a, Operation{
 		ID: "getNextOccurrence", Method: http.MethodGet, Path: one + "/next", Tag: tag, Summary: "Find the current occurrence of a series",
 		About: "For an ended occurrence of a recurring room, returns the occurrence that is now scheduled or live. A public room " +
 			"does not reveal an unlisted occurrence, and a private occurrence is returned only to callers that it admits.",
 		AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.getNextOccurrence)
 }
 

@@ -85,28 +85,34 @@ func (a *API) registerStage() {
 		ID: "invite", Method: http.MethodPost, Path: all, Tag: tag, Summary: "Invite a user to the stage",
 		About: "The user joins the stage after accepting. Inviting a user who has asked to speak approves their request. Requires " +
 			"the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomAnd[inviteBody]) (string, room.Command) { return in.Room, room.Invite{User: in.Body.User} })
 	Command(a, Operation{
 		ID: "acceptInvitation", Method: http.MethodPost, Path: one + "/accept", Tag: tag, Summary: "Accept an invitation",
 		About: "Accepts your own invitation. You join the stage muted.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: NotAudited,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Accept{User: in.User} })
 	Command(a, Operation{
 		ID: "declineInvitation", Method: http.MethodPost, Path: one + "/decline", Tag: tag, Summary: "Decline an invitation",
 		About: "Declines your own invitation. The host and co-hosts can also use this to cancel an invitation.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Decline{User: in.User} })
 	const link = "/v1/rooms/{room}/speaker-link"
 	Command(a, Operation{
 		ID: "openSpeakerLink", Method: http.MethodPut, Path: link, Tag: tag, Summary: "Create the speaker link",
 		About: "Anyone who has the link's key gets an invitation to the stage from the caller. Replaces the previous link. Requires " +
 			"the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomAnd[linkBody]) (string, room.Command) { return in.Room, room.OpenLink{Key: in.Body.Key} })
 	Command(a, Operation{
 		ID: "closeSpeakerLink", Method: http.MethodDelete, Path: link, Tag: tag, Summary: "Revoke the speaker link",
 		About: "The link stops working. Users who already used it keep their invitation or role. Requires the host or co-host role.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.CloseLink{} })
 	Command(a, Operation{
 		ID: "takeSpeakerLink", Method: http.MethodPost, Path: link, Tag: tag, Summary: "Redeem the speaker link",
 		About: "Gives you an invitation from the link's creator. Accept it to join the stage. This also works in a locked room.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: NotAudited,
 	}, func(in *RoomAnd[linkBody]) (string, room.Command) { return in.Room, room.TakeLink{Key: in.Body.Key} })
 	a.registerBackstage()
 	a.registerInterpretation()
@@ -117,12 +123,14 @@ func (a *API) registerStage() {
 		ID: "react", Crowd: true, Storage: Unbudgeted, Method: http.MethodPost, Path: "/v1/rooms/{room}/reactions", Tag: "Rooms", Summary: "React",
 		About:      "Reactions are counted, and the totals are sent to everyone a few times a second in the presence event.",
 		NeedsToken: true, Status: http.StatusAccepted, Rate: a.limits.reactions, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Edge: Serve, Tokens: MediaTokens, Audit: NotAudited,
 	}, a.react)
 	Register(a, Operation{
 		ID: "getLog", Method: http.MethodGet, Path: "/v1/rooms/{room}/log", Tag: "Rooms", Summary: "Get the moderation log",
 		About: "Lists the decisions about the room and its participants. The log is kept in full, even after the room has ended. " +
 			"Requires the host or co-host role, or an operator token.",
 		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditRead,
 	}, a.getLog)
 }
 
@@ -131,20 +139,24 @@ func (a *API) registerPins() {
 	Command(a, Operation{
 		ID: "pin", Method: http.MethodPost, Path: all, Tag: tag, Summary: "Propose a link",
 		About: "The caller must be on stage. Links from the host and co-hosts appear immediately. Other links need their approval.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[pinBody]) (string, room.Command) {
 		return in.Room, room.ProposePin{URL: in.Body.URL, Note: in.Body.Note}
 	})
 	Command(a, Operation{
 		ID: "approvePin", Method: http.MethodPost, Path: one + "/approve", Tag: tag, Summary: "Approve a proposed link", About: "Requires the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *pinCall) (string, room.Command) { return in.Room, room.ApprovePin{Pin: in.Pin} })
 	Command(a, Operation{
 		ID: "movePin", Method: http.MethodPut, Path: one + "/place", Tag: tag, Summary: "Move a link in the list", About: "Requires the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *placeCall) (string, room.Command) {
 		return in.Room, room.MovePin{Pin: in.Pin, Place: in.Body.Place}
 	})
 	Command(a, Operation{
 		ID: "unpin", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Remove a pinned or proposed link",
 		About: "Users can remove their own links. The host, co-hosts and the operator can remove any link.", OperatorMay: true,
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *pinCall) (string, room.Command) { return in.Room, room.Unpin{Pin: in.Pin} })
 }
 
@@ -154,6 +166,7 @@ func (a *API) registerRotation() {
 		ID: "startRotation", Method: http.MethodPost, Path: root, Tag: tag, Summary: "Start a speaker rotation",
 		About: "Gives each user in the queue a turn of equal length, in queue order. Calling it again changes future turns. " +
 			"Requires the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[*rotationBody]) (string, room.Command) {
 		c := room.Rotate{}
 		if in.Body != nil {
@@ -163,13 +176,16 @@ func (a *API) registerRotation() {
 	})
 	Command(a, Operation{
 		ID: "nextTurn", Method: http.MethodPost, Path: root + "/next", Tag: tag, Summary: "End the current turn", About: "Requires the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.NextTurn{} })
 	Command(a, Operation{
 		ID: "extendTurn", Method: http.MethodPost, Path: root + "/extend", Tag: tag, Summary: "Extend the current turn", About: "Requires the host or co-host role.",
+		Edge: Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[extendBody]) (string, room.Command) { return in.Room, room.ExtendTurn{By: in.Body.By} })
 	Command(a, Operation{
 		ID: "stopRotation", Method: http.MethodDelete, Path: root, Tag: tag, Summary: "Stop the speaker rotation",
 		About: "The current speaker stays on stage. Requires the host or co-host role.",
+		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditChange,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.StopRotation{} })
 }
 

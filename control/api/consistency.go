@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
 	"rotunda/control"
@@ -111,23 +110,6 @@ func (a *Router) noteHostBans(ctx context.Context, cmd room.Command, before, aft
 	}
 }
 
-// syncFirst returns the middleware of a Strict or Preferred operation. It runs before the token is checked.
-func (a *Router) syncFirst(level Consistency) func(huma.Context, func(huma.Context)) {
-	return func(hc huma.Context, next func(huma.Context)) {
-		if level == Preferred && a.cfg.Control.ProbeError() != nil {
-			next(hc)
-			return
-		}
-		r, w := humago.Unwrap(hc)
-		ctx, err := a.sync(r.Context(), rotunda.RoomID(r.PathValue("room")))
-		if level == Strict && errors.Is(err, control.ErrUnavailable) { // the handler reports other errors itself
-			a.Refuse(w, r, err)
-			return
-		}
-		next(humago.NewContext(hc.Operation(), r.WithContext(ctx), w))
-	}
-}
-
 // awaitOwnWrites returns when this node's state of a room includes the ETag that a request presents, in AfterHeader or in
 // If-None-Match.
 func (a *Router) awaitOwnWrites(r *http.Request, id rotunda.RoomID) error {
@@ -140,9 +122,6 @@ func (a *Router) awaitOwnWrites(r *http.Request, id rotunda.RoomID) error {
 	}
 	if seq == 0 {
 		return nil
-	}
-	if err := allow(a.limits.reads, a.cfg.Now(), a.ClientAddress(r)); err != nil {
-		return err
 	}
 	if _, err := a.stateAfter(r.Context(), id, seq); errors.Is(err, control.ErrUnavailable) {
 		return err

@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -30,20 +29,13 @@ func IsWithdrawalToken(c token.Claims) bool {
 	return isGuest(c.User) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == WithdrawalPrefix
 }
 
-// authenticateWithdrawal is Authenticate for the route that withdraws consent. It also accepts withdrawal tokens, and users who are
+// checkWithdrawal is checkBearer for the route that withdraws consent. It also accepts withdrawal tokens, and users who are
 // banned from the mesh.
-func (a *Router) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (token.Claims, error) {
-	raw, err := bearerToken(r)
-	if err != nil {
-		return token.Claims{}, err
-	}
+func (a *Router) checkWithdrawal(ctx context.Context, id rotunda.RoomID, raw string) (token.Claims, error) {
 	if rest, ok := strings.CutPrefix(raw, WithdrawalPrefix); ok {
-		return a.checkWithdrawalKey(r.Context(), id, rest)
+		return a.checkWithdrawalKey(ctx, id, rest)
 	}
 	c, err := a.keys.Load().keyring.CheckInRoom(a.cfg.Now(), raw)
-	if err == nil {
-		err = checkRoomToken(c, r)
-	}
 	if err != nil {
 		return token.Claims{}, err
 	}
@@ -51,7 +43,7 @@ func (a *Router) authenticateWithdrawal(r *http.Request, id rotunda.RoomID) (tok
 	if IsWithdrawalToken(c) {
 		checked.Issued = c.Expires // treat the token as issued after any sign-out, so that only its jti can revoke it
 	}
-	if err := a.cfg.People.Check(r.Context(), checked); err != nil && !errors.Is(err, people.ErrBanned) {
+	if err := a.cfg.People.Check(ctx, checked); err != nil && !errors.Is(err, people.ErrBanned) {
 		return token.Claims{}, err
 	}
 	return c, nil
@@ -93,16 +85,6 @@ func (a *Router) checkDownload(ctx context.Context, raw string) (token.Claims, e
 		return token.Claims{}, err
 	}
 	return c, a.cfg.People.Check(ctx, c)
-}
-
-// authenticateDownload is Authenticate for the audio and transcript files of a recording. It also accepts download tokens.
-func (a *Router) authenticateDownload(r *http.Request) (token.Claims, error) {
-	if raw, err := bearerToken(r); err == nil {
-		if c, err := a.checkDownload(r.Context(), raw); !errors.Is(err, token.ErrInvalid) {
-			return c, err
-		}
-	}
-	return a.Authenticate(r)
 }
 
 // newLocalKeys generates a key pair for signing download tokens on a node that has no configured signing key.

@@ -94,9 +94,11 @@ func (a *Router) documentSession(op huma.Operation, optionalToken bool, refusals
 // QueryParameter documents a query parameter.
 type QueryParameter struct{ Name, About, Example string }
 
-// DocumentSession adds a feature's route that opens a media session in a room to the OpenAPI document. The feature serves
-// the route itself, and may redirect the client to another node.
-func (a *Router) DocumentSession(op Operation, query ...QueryParameter) {
+// RegisterSession is like Handle, for a feature's route that opens a media session in a room. It also adds the route to the
+// OpenAPI document. The handler may redirect the client to another node.
+func (a *Router) RegisterSession(op Operation, handler http.HandlerFunc, query ...QueryParameter) {
+	op.Kind = Session
+	a.Handle(op, handler)
 	h := huma.Operation{
 		OperationID: op.ID, Method: op.Method, Path: op.Path, Summary: op.Summary, Description: op.About,
 		Responses: map[string]*huma.Response{"307": {Description: redirectDescription}},

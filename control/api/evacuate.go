@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"rotunda"
@@ -23,9 +22,6 @@ const (
 	stageTargetsMax = 3
 	// isolatedLoadTimeout is how long an isolated node tries to load a room before it redirects the client.
 	isolatedLoadTimeout = time.Second
-	// redirectedParam is the query parameter that marks a redirected media request. Such a request is not redirected
-	// again.
-	redirectedParam = "sent-on"
 )
 
 // Departure specifies which clients of a room must move to the other side of a network partition.
@@ -100,8 +96,8 @@ func (a *Router) rankTargets(members []rotunda.Member, nth int) []edgeEntry {
 
 // Exits returns the base URLs of those of members that accept sessions, best first. The members are on the other side of a
 // partition.
-func (a *Router) Exits(members []rotunda.Member) []string {
-	return urlsOf(a.rankTargets(members, rand.Int()))
+func (a *Router) Exits(members []rotunda.Member, t Targets) []string {
+	return urlsOf(a.rankTargets(t.among(members), rand.Int()))
 }
 
 func urlsOf(edges []edgeEntry) (urls []string) {
@@ -121,7 +117,7 @@ func AddAlternatives(h http.Header, bases []string) {
 // fallbackNodes returns the nodes on the other side of a partition that a client should try instead of this one. It
 // returns nil unless this node is isolated and cannot load the room.
 func (a *Router) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEntry {
-	edges := a.exits(id)
+	edges := a.exits(ctx, id)
 	if len(edges) == 0 {
 		return nil
 	}
@@ -134,7 +130,7 @@ func (a *Router) fallbackNodes(ctx context.Context, id rotunda.RoomID) []edgeEnt
 }
 
 // exits returns the nodes on the other side of a partition that may serve a room, or nil if this node is not isolated.
-func (a *Router) exits(id rotunda.RoomID) []edgeEntry {
+func (a *Router) exits(ctx context.Context, id rotunda.RoomID) []edgeEntry {
 	if a.cfg.Lost == nil {
 		return nil
 	}
@@ -143,28 +139,5 @@ func (a *Router) exits(id rotunda.RoomID) []edgeEntry {
 		return nil
 	}
 	f, _ := a.cfg.Control.Fence(id) // if this node does not know the room's regions, the client's next node enforces them
-	return a.rankTargets(f.Within(lost), rand.Int())
-}
-
-// redirectElsewhere responds to a request for a room that this isolated node cannot load. Media players and other
-// non-browser clients are redirected, media requests at most once. All other requests get a 503 error that lists the
-// nodes to try.
-func redirectElsewhere(w http.ResponseWriter, r *http.Request, edges []edgeEntry) {
-	secure(w.Header())
-	share(w.Header())
-	media := slices.ContainsFunc([]string{"/whep", "/whip", "/listen.opus", "/audio"}, func(s string) bool { return strings.HasSuffix(r.URL.Path, s) })
-	if query := r.URL.Query(); !query.Has(redirectedParam) && r.Header.Get("Origin") == "" && (media || r.Header.Get("Sec-Fetch-Mode") == "") {
-		to := *r.URL
-		if media {
-			query.Set(redirectedParam, "")
-			to.RawQuery = query.Encode()
-		}
-		w.Header().Set("Location", redirectBase(edges[0].URL, r)+to.RequestURI())
-		AddAlternatives(w.Header(), urlsOf(edges[1:]))
-		w.WriteHeader(http.StatusTemporaryRedirect)
-		return
-	}
-	p := rule{slug: "elsewhere", title: "This node is cut off from the room; use another node", retry: time.Second}.problem(http.StatusServiceUnavailable)
-	p.Edges = edges
-	WriteProblem(w, r, p)
+	return a.rankTargets(TargetsOf(ctx).among(f.Within(lost)), rand.Int())
 }

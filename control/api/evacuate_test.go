@@ -76,7 +76,7 @@ func TestRedirectElsewhere(t *testing.T) {
 		if c.header != "" {
 			q.Header.Set(c.header, "x")
 		}
-		redirectElsewhere(w, q, []edgeEntry{{URL: "https://lost.example"}})
+		redirectElsewhere(w, q, []edgeEntry{{URL: "https://lost.example"}}, strings.Contains(c.path, "/whep") || strings.HasSuffix(c.path, ".opus"))
 		if got := w.Header().Get("Location"); got != c.location {
 			t.Errorf("%s with %q: Location %q, want %q", c.path, c.header, got, c.location)
 		}

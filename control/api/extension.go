@@ -14,9 +14,10 @@ import (
 
 // Extension holds a feature's additions to the API. Every field may be empty.
 type Extension struct {
-	// Routes registers the feature's operations. The access check of private and restricted rooms runs before every route
-	// below /v1/rooms/{room}.
-	Routes   func(*Router)
+	// Routes adds the feature's routes to the table.
+	Routes func(*Router)
+	// Remote is set at an edge that does not run the feature. The edge then proxies or redirects its routes, and never calls their handlers.
+	Remote   bool
 	Problems []ProblemType
 	// SchemaNames names the OpenAPI schemas whose Go types have ambiguous names.
 	SchemaNames map[reflect.Type]string

@@ -1,16 +1,15 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
-	"net/url"
 	"time"
 
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/access"
-	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
 
@@ -22,26 +21,67 @@ type EdgeVisit struct {
 	Address string         `json:"address"`       // the client's IP address and port
 }
 
-func requestWith(ctx context.Context, id rotunda.RoomID, raw string) *http.Request {
-	r := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/v1/rooms/" + string(id)}, Header: http.Header{}}
-	if raw != "" {
-		r.Header.Set("Authorization", "Bearer "+raw)
+// Edge connects the pipeline of an edge to its core node.
+type Edge interface {
+	// Core returns the edge's core node, and whether it has one now.
+	Core() (rotunda.Member, bool)
+	// Proxy serves a request through the core node.
+	Proxy(http.ResponseWriter, *http.Request)
+	// Enter obtains a room for a request that the edge serves itself. If it returns false, it has answered the request.
+	Enter(http.ResponseWriter, *http.Request, Arrival) bool
+}
+
+// Arrival describes a request for a room at an edge.
+type Arrival struct {
+	Room        rotunda.RoomID
+	Token, Key  string
+	User        rotunda.UserID // empty unless the token is valid
+	Media, Feed bool           // the request is for the room's audio, or for its event feed
+}
+
+// SetEdge makes this node place requests as an edge. Call it before the router serves.
+func (a *Router) SetEdge(e Edge) { a.edge = e }
+
+var errNoCore = fmt.Errorf("%w: this edge cannot reach a core node", control.ErrUnavailable)
+
+// atEdge is the policy for the tokens that an edge presents for its clients.
+var atEdge = &Operation{Tokens: MediaTokens, Audit: AuditListening}
+
+type edgeRegionKey struct{}
+
+// ViaEdge returns the context of a request that an edge in the given region has passed on.
+func ViaEdge(ctx context.Context, region rotunda.Region) context.Context {
+	return context.WithValue(ctx, edgeRegionKey{}, region)
+}
+
+// leavesRegions reports whether the response would pass through an edge outside the regions of the request's room.
+func (x *exchange) leavesRegions() bool {
+	region, proxied := x.r.Context().Value(edgeRegionKey{}).(rotunda.Region)
+	if !proxied || x.route.Kind == Web || x.r.Method == http.MethodOptions {
+		return false
 	}
-	return r.WithContext(ctx)
+	id := cmp.Or(x.room, rotunda.RoomID(x.r.URL.Query().Get("room")))
+	if !id.Fenced() || x.cfg.Control.Enter(x.r.Context(), id) != nil {
+		return false
+	}
+	regions, _ := x.cfg.Control.Fence(id)
+	return !regions.Holds(region)
 }
 
 // AdmitAtEdge checks a visit as if the client had come to this node, and returns who the client is.
 func (a *Router) AdmitAtEdge(ctx context.Context, v EdgeVisit) (h access.Holder, s *room.State, err error) {
-	r := requestWith(ctx, v.Room, v.Token)
-	r.RemoteAddr, r.URL.RawQuery = v.Address, url.Values{KeyParameter: {v.Key}}.Encode()
-	if v.Room.Private() {
-		if r, err = a.visit(r, v.Room); err != nil {
-			return h, nil, err
-		}
-		return a.checkVisitor(r, v.Room, 0)
+	address, _ := hopAddress(v.Address) // invalid addresses share one limit
+	if err := a.Allow(a.limits.reads, addressName(address)); err != nil {
+		return h, nil, err
 	}
-	if v.Token != "" {
-		if h.Claims, err = a.Authenticate(r); err == nil {
+	if v.Room.Private() {
+		var in admission
+		if ctx, in, err = a.admit(ctx, atEdge, v.Room, credentials{token: v.Token, presented: v.Token != "", key: v.Key}); err == nil {
+			h = in.Holder
+			a.auditAccess(ctx, atEdge.AuditAction(), in) // an edge cannot write the audit log
+		}
+	} else if v.Token != "" {
+		if h.Claims, err = a.authenticate(ctx, atEdge, v.Room, v.Token); err == nil {
 			err = h.Claims.For(v.Room)
 		}
 	}
@@ -61,14 +101,14 @@ func (a *Router) StillAdmits(s *room.State, h access.Holder) bool {
 
 // ExecuteAtEdge executes a command that a user has given at an edge, with the rights of the user's token.
 func (a *Router) ExecuteAtEdge(ctx context.Context, id rotunda.RoomID, raw string, cmd room.Command) (*room.State, error) {
-	c, err := a.Authenticate(requestWith(ctx, id, raw))
+	c, err := a.authenticate(ctx, atEdge, id, raw)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", room.ErrForbidden, err)
 	}
 	if room.Restricts(cmd) {
-		for _, op := range a.operations {
+		for _, op := range a.table {
 			if op.Consistency == Urgent && op.ID == operationOf(cmd) {
-				return a.execute(context.WithValue(ctx, claimsKey{}, c), op, id, cmd)
+				return a.execute(context.WithValue(ctx, claimsKey{}, c), &op.Operation, id, cmd)
 			}
 		}
 	}
@@ -101,53 +141,18 @@ func (a *Router) ProvesPresence(id rotunda.RoomID, u rotunda.UserID, raw string,
 	return err == nil && a.cfg.Now().Sub(at).Abs() < presenceProofMax && c.User == u && c.For(id) == nil && a.cfg.People.Refused(c) == nil
 }
 
-// Credentials returns the valid token of a request, which may be in its query, and the token's claims.
-func (a *Router) Credentials(r *http.Request) (raw string, c token.Claims) {
-	r = r.Clone(r.Context())
-	useQueryToken(r)
-	if !HasToken(r) {
-		return "", c
-	}
-	raw, _ = bearerToken(r)
-	c, _ = a.Authenticate(r)
-	return raw, c
-}
-
-// WorksWithoutCore reports whether an edge that has no core node can answer a request of the API from its own state.
-func (a *Router) WorksWithoutCore(r *http.Request) bool {
-	op := a.operations[a.Pattern(r)]
-	return op.Consistency == Urgent || op.Method == http.MethodGet && (op.Path == "/v1/rooms/{room}" || op.Path == "/v1/rooms/{room}/participants")
-}
-
 // RefuseWithoutCore answers a request that needs a core node while none is reachable.
 func (a *Router) RefuseWithoutCore(w http.ResponseWriter, r *http.Request) {
-	secure(w.Header())
-	share(w.Header())
-	WriteProblem(w, r, fmt.Errorf("%w: this edge cannot reach a core node", control.ErrUnavailable))
+	setAPIHeaders(w.Header())
+	WriteProblem(w, r, errNoCore)
 }
 
 // SendTo sends the client of a request about a room to another node.
 func (a *Router) SendTo(w http.ResponseWriter, r *http.Request, to rotunda.Member) {
 	self, _ := a.view()
 	if edges := inTurn(self, []rotunda.Member{to}, 0); len(edges) > 0 {
-		redirectElsewhere(w, r, edges)
+		redirectElsewhere(w, r, edges, exchangeOf(r.Context()).route.Kind.isMedia())
 	} else {
 		a.RefuseWithoutCore(w, r)
 	}
-}
-
-// RedirectDownload redirects a request for a recording's audio to a core node. It moves the token to the query, because clients
-// drop the header Authorization when they follow a redirect to another host.
-func (a *Router) RedirectDownload(w http.ResponseWriter, r *http.Request, to rotunda.Member) {
-	target := *r.URL
-	if raw, err := bearerToken(r); err == nil && HasToken(r) {
-		query := target.Query()
-		query.Set("token", raw)
-		target.RawQuery = query.Encode()
-	}
-	secure(w.Header())
-	share(w.Header())
-	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("Location", redirectBase(to.Addresses.HTTP, r)+target.RequestURI())
-	w.WriteHeader(http.StatusTemporaryRedirect)
 }

@@ -21,12 +21,12 @@ func TestHandoff(t *testing.T) {
 	n.want(403, "POST", requests, cyd, from(source))
 	for _, room := range []string{private, "/v1/rooms/pv-000000000000"} {
 		n.want(403, "POST", requests, cyd, from(room))
-		for _, a := range []answered{n.ask("POST", room+"/handoff-requests", ada, from(source)), n.ask("POST", source+"/handoff", ada, to(room))} {
-			if a.status != 409 || !strings.Contains(a.raw, "not public") {
-				t.Errorf("handoff to %s: %s", room, a.raw)
-			}
+		n.want(404, "POST", room+"/handoff-requests", ada, from(source))
+		if a := n.ask("POST", source+"/handoff", ada, to(room)); a.status != 409 || !strings.Contains(a.raw, "not public") {
+			t.Errorf("handoff to %s: %s", room, a.raw)
 		}
 	}
+	n.want(409, "POST", private+"/handoff-requests", bob, from(target))
 	n.want(409, "POST", source+"/handoff", ada, to("nosuchroom00"))
 	n.want(422, "POST", source+"/handoff-requests", ada, from(source))
 

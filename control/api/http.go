@@ -1,84 +1,10 @@
 package api
 
 import (
-	"cmp"
 	"io"
 	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 	"time"
 )
-
-// methods are those that some call may have.
-var methods = []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
-
-// Handler serves everything under /v1 that is described in the OpenAPI document.
-func (a *Router) Handler() http.Handler {
-	return Identified(a.counted(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		sent := r.Body
-		defer func() { linger(w, r, sent) }()
-		secure(w.Header())
-		share(w.Header())
-		if err := a.admit(w, r); err != nil {
-			a.Refuse(w, r, err)
-			return
-		}
-		if r.Method == http.MethodOptions {
-			preflight(w)
-			return
-		}
-		a.mux.ServeHTTP(w, withoutKey(r))
-	})))
-}
-
-// admit does what comes before any call: is there such a path and method, does the address ask too often, is the body
-// small enough.
-func (a *Router) admit(w http.ResponseWriter, r *http.Request) error {
-	pattern := a.Pattern(r)
-	if pattern == "" {
-		allowed := a.allowed(r)
-		if len(allowed) == 0 {
-			return ErrNoPath
-		}
-		w.Header().Set("Allow", strings.Join(append(allowed, http.MethodOptions), ", "))
-		if r.Method != http.MethodOptions {
-			return errMethod
-		}
-	}
-	b := a.limits.commands
-	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions {
-		b = a.limits.reads
-	}
-	if err := allow(b, a.cfg.Now(), a.ClientAddress(r)); err != nil {
-		return err
-	}
-	if a.operations[pattern].Crowd {
-		if err := a.AwaitTurn(r.Context()); err != nil {
-			return err
-		}
-	}
-	longest := int64(cmp.Or(a.operations[pattern].bodyMax, BodyMax))
-	if r.ContentLength > longest {
-		return ErrTooLarge
-	}
-	if b == a.limits.commands {
-		// For calls without a body too: the server reads what was announced before it goes on to the next request.
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTime)) // no connection, nothing to wait for
-	}
-	r.Body = &body{io.LimitReader(r.Body, longest+1)} // one byte more than is allowed, so that whoever reads sees that there is more
-	return nil
-}
-
-// AdmitSession reports whether a media session may be opened, changed or ended by the address of a request: not if it asks too often.
-// A listener's request also waits for its turn.
-func (a *Router) AdmitSession(r *http.Request) error {
-	err := allow(a.limits.sessions, a.cfg.Now(), a.ClientAddress(r))
-	if err == nil && strings.Contains(r.URL.Path, "/whep") {
-		err = a.AwaitTurn(r.Context())
-	}
-	return err
-}
 
 // AdmitRead applies the rate limit of reads to a request outside the API that may read the log.
 func (a *Router) AdmitRead(r *http.Request) error {
@@ -117,16 +43,6 @@ func (bodyError) Error() string   { return "timed out reading the request body" 
 func (bodyError) Timeout() bool   { return true }
 func (bodyError) Temporary() bool { return true }
 
-// allowed lists the methods that the path of r has.
-func (a *Router) allowed(r *http.Request) []string {
-	probe := *r
-	return slices.DeleteFunc(slices.Clone(methods), func(m string) bool {
-		probe.Method = m
-		_, pattern := a.mux.Handler(&probe)
-		return pattern == ""
-	})
-}
-
 // Refuse answers with err, and logs what is our own fault.
 func (a *Router) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	p, known := problemOf(a.problems, err)
@@ -136,8 +52,9 @@ func (a *Router) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	WriteProblem(w, r, p)
 }
 
-// secure sets what keeps a browser from taking an answer for anything but data.
-func secure(h http.Header) {
+// setAPIHeaders lets any origin read a response, and keeps browsers from treating it as anything but data.
+func setAPIHeaders(h http.Header) {
+	share(h)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
 	h.Set("Referrer-Policy", "no-referrer")
@@ -160,15 +77,6 @@ func preflight(w http.ResponseWriter) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// counted counts the answers by class.
-func (a *Router) counted(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s := &statusWriter{ResponseWriter: w, status: http.StatusOK}
-		defer func() { a.cfg.Metrics.HTTPResponses.With(strconv.Itoa(s.status/100) + "xx").Inc() }()
-		next.ServeHTTP(s, r)
-	})
-}
-
 const (
 	// lingerTime is how long a connection stays open after its sender was told that the body is too large, and lingerMax how
 	// much of the rest is read meanwhile, in bytes. Closed at once, with the rest unread, TCP would reset it, and a sender that
@@ -178,9 +86,8 @@ const (
 )
 
 // linger ends a connection whose request was refused as too large, in a way that lets its sender read the answer.
-func linger(w http.ResponseWriter, r *http.Request, sent io.Reader) {
-	s, ok := w.(*statusWriter)
-	if !ok || s.status != http.StatusRequestEntityTooLarge || r.ProtoMajor != 1 {
+func linger(s *statusWriter, r *http.Request, sent io.Reader) {
+	if s.status != http.StatusRequestEntityTooLarge || r.ProtoMajor != 1 {
 		return
 	}
 	over := time.Now().Add(lingerTime)

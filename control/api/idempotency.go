@@ -153,7 +153,7 @@ func (a *Router) once(w http.ResponseWriter, r *http.Request, o once, do func(ht
 			return errKey
 		}
 	}
-	body, err := io.ReadAll(r.Body) // bounded and timed by admit
+	body, err := io.ReadAll(r.Body) // bounded and timed by limitBody
 	if err != nil {
 		return err
 	}

@@ -14,35 +14,51 @@ import (
 	"rotunda/control/room"
 )
 
-// Authenticate returns what the request's bearer token says (RFC 6750 §2.1), with the name of the user's profile if
-// that is cached. Errors wrap ErrNoToken, token.ErrInvalid, token.ErrExpired, token.ErrWrongRoom, people.ErrRevoked,
-// people.ErrBanned, or people.ErrUnavailable while this node has not read yet whom to refuse.
-func (a *Router) Authenticate(r *http.Request) (token.Claims, error) {
-	raw, err := bearerToken(r)
+// authenticate returns the claims of a token, if it may call op for the given room. Errors wrap ErrNoToken, errOperator,
+// token.ErrInvalid, token.ErrExpired, token.ErrWrongRoom, room.ErrForbidden, people.ErrRevoked, people.ErrBanned, or
+// people.ErrUnavailable while this node has not yet read whom to refuse.
+func (a *Router) authenticate(ctx context.Context, op *Operation, id rotunda.RoomID, raw string) (c token.Claims, err error) {
+	switch {
+	case raw == "":
+		err = ErrNoToken
+	case op.Purpose == ForWithdrawal:
+		c, err = a.checkWithdrawal(ctx, id, raw)
+	case op.Purpose == ForDownload:
+		if c, err = a.checkDownload(ctx, raw); errors.Is(err, token.ErrInvalid) {
+			c, err = a.checkBearer(ctx, raw)
+		}
+	default:
+		c, err = a.checkBearer(ctx, raw)
+	}
+	if err == nil {
+		err = op.Tokens.allow(c, id)
+	}
 	if err != nil {
 		return token.Claims{}, err
 	}
+	return c, nil
+}
+
+// checkBearer returns the claims of an ordinary token or a room token, with the name of the user's profile if that is cached.
+func (a *Router) checkBearer(ctx context.Context, raw string) (token.Claims, error) {
 	if strings.HasPrefix(raw, WithdrawalPrefix) {
 		return token.Claims{}, errWithdrawalOnly
 	}
 	c, err := a.keys.Load().keyring.CheckInRoom(a.cfg.Now(), raw)
-	if err == nil {
-		err = checkRoomToken(c, r)
-	}
 	if err != nil {
 		return token.Claims{}, err
 	}
 	if IsWithdrawalToken(c) {
 		return token.Claims{}, errWithdrawalOnly
 	}
-	if err := a.cfg.People.Check(r.Context(), c); err != nil {
+	if err := a.cfg.People.Check(ctx, c); err != nil {
 		return token.Claims{}, err
 	}
 	if a.cfg.Self.Edge {
 		c.Raw = raw
 	}
 	if c.Room != "" && c.Role.OnStage() { // a media session alone can put this user on stage
-		return a.withProfileName(r.Context(), c), nil
+		return a.withProfileName(ctx, c), nil
 	}
 	p, _ := a.cfg.People.Profile(c.User)
 	c.Name = cmp.Or(p.Name, c.Name)
@@ -62,33 +78,46 @@ func (a *Router) withProfileName(ctx context.Context, c token.Claims) token.Clai
 	return c
 }
 
-// HasToken reports whether a request's Authorization header has a token for a mesh, valid or not. A route that needs no token
-// ignores other credentials, which are usually those of a proxy.
-func HasToken(r *http.Request) bool {
-	return slices.ContainsFunc(r.Header.Values("Authorization"), func(value string) bool {
-		return isOwnCredential(value) || value == "Bearer "+r.URL.Query().Get("token") // see useQueryToken
-	})
+// credentials are what a client presents with a request. They have not been checked.
+type credentials struct {
+	token string // the bearer token (RFC 6750); empty if there is none, or more than one
+	// presented is set if there is a token for a mesh, valid or not. A route that needs no token ignores any other, which is
+	// usually that of a proxy.
+	presented bool
+	key       string // of an invitation link
 }
 
-func isOwnCredential(value string) bool {
-	scheme, raw, _ := strings.Cut(value, " ")
-	return strings.EqualFold(scheme, "Bearer") && (strings.HasPrefix(raw, WithdrawalPrefix) || !token.Foreign(strings.TrimSpace(raw)))
-}
-
-// bearerToken returns the token of the request's Authorization header, or ErrNoToken.
-func bearerToken(r *http.Request) (string, error) {
+// credentialsOf returns the credentials of a request. If inQuery is set, it also reads the query, for players that cannot send headers.
+func (a *Router) credentialsOf(r *http.Request, inQuery bool) (c credentials) {
 	values := r.Header.Values("Authorization")
+	c.presented = slices.ContainsFunc(values, a.isOwnCredential)
 	if len(values) > 1 { // a proxy may have added its own
-		values = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !isOwnCredential(v) })
+		values = slices.DeleteFunc(slices.Clone(values), func(v string) bool { return !a.isOwnCredential(v) })
 	}
-	if len(values) != 1 {
-		return "", ErrNoToken
+	if len(values) == 1 {
+		if scheme, raw, _ := strings.Cut(values[0], " "); strings.EqualFold(scheme, "Bearer") {
+			c.token = raw
+		}
 	}
-	scheme, raw, ok := strings.Cut(values[0], " ")
-	if !ok || !strings.EqualFold(scheme, "Bearer") {
-		return "", ErrNoToken
+	if inQuery && r.URL.RawQuery != "" {
+		query := r.URL.Query()
+		if c.key = query.Get(KeyParameter); !c.presented && query.Get("token") != "" {
+			c.token, c.presented = query.Get("token"), true
+		}
 	}
-	return raw, nil
+	return c
+}
+
+// isPlaceholder reports whether raw is what a program prints in place of a token that it does not have.
+func isPlaceholder(raw string) bool {
+	placeholders := []string{"undefined", "null", "none", "nil", "<nil>", "false", "[object Object]", "[object Promise]"}
+	return slices.ContainsFunc(placeholders, func(p string) bool { return strings.EqualFold(p, raw) })
+}
+
+func (a *Router) isOwnCredential(value string) bool {
+	scheme, raw, _ := strings.Cut(value, " ")
+	return strings.EqualFold(scheme, "Bearer") &&
+		(a.keys.Load().keyring.Knows(raw) || strings.HasPrefix(raw, WithdrawalPrefix) || isPlaceholder(raw) || !token.Foreign(strings.TrimSpace(raw)))
 }
 
 // Purpose names the special-purpose token that a route accepts besides ordinary ones.
@@ -100,17 +129,6 @@ const (
 	ForDownload
 	ForCaptionURL // the route takes the key of the caption URL instead of a token, and checks it itself
 )
-
-// authenticateFor is Authenticate for a route that may accept a special-purpose token.
-func (a *Router) authenticateFor(p Purpose, r *http.Request) (token.Claims, error) {
-	switch p {
-	case ForWithdrawal:
-		return a.authenticateWithdrawal(r, rotunda.RoomID(r.PathValue("room")))
-	case ForDownload:
-		return a.authenticateDownload(r)
-	}
-	return a.Authenticate(r)
-}
 
 // tokenRefused logs what is wrong with a token, for whoever makes them: a browser shows it to nobody.
 func (a *Router) tokenRefused(r *http.Request, err error) {

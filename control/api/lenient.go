@@ -45,7 +45,7 @@ func (a *Router) lenient(ctx huma.Context, next func(huma.Context)) {
 		ctx = humago.NewContext(op, r, w)
 	}
 	if op.RequestBody != nil && op.RequestBody.Content["application/json"] != nil {
-		data, err := io.ReadAll(r.Body) // bounded by admit
+		data, err := io.ReadAll(r.Body) // bounded by limitBody
 		if err != nil {
 			a.Refuse(w, r, err)
 			return

@@ -34,7 +34,11 @@ func TestOnlyABackEndNamesAHost(t *testing.T) {
 			t.Errorf("with %q: %s", more, a.raw)
 		}
 		n.want(200, "PATCH", a.header.Get("Location"), bearer(t, "grace", nil), `{"title":"Mine"}`)
-		n.want(403, "POST", a.header.Get("Location")+"/end", assigner(t), "")
+		refusal := 403
+		if strings.Contains(more, "private") {
+			refusal = 404
+		}
+		n.want(refusal, "POST", a.header.Get("Location")+"/end", assigner(t), "")
 	}
 	off := newNode(t, "n2", new(eventlog.Memory), nil)
 	if a := off.want(403, "POST", "/v1/rooms", assigner(t), "{"+lesson+`,"record":true}`); a.slug() != "recording-off" {

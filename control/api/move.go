@@ -84,7 +84,7 @@ func (s *seats) seatAt(t *seat, to writer, id rotunda.RoomID) (move bool) {
 // encodeMove is the event move for the nth reader, without an id: it does not move the reader's place in the log. nil: there is
 // no other node.
 func (a *API) encodeMove(nth int, room rotunda.RoomID) []byte {
-	return encodeMoveTo(a.elsewhere(nth, room))
+	return encodeMoveTo(a.elsewhere(nth, room, AllNodes))
 }
 
 func encodeMoveTo(edges []edgeEntry) []byte {
@@ -99,25 +99,25 @@ func encodeMoveTo(edges []edgeEntry) []byte {
 }
 
 // Elsewhere is the address of another node that takes sessions of a room, for the nth who asks; "" where there is none.
-func (a *Router) Elsewhere(nth int, room rotunda.RoomID) string {
-	if edges := a.elsewhere(nth, room); len(edges) > 0 {
+func (a *Router) Elsewhere(nth int, room rotunda.RoomID, t Targets) string {
+	if edges := a.elsewhere(nth, room, t); len(edges) > 0 {
 		return edges[0].URL
 	}
 	return ""
 }
 
 // elsewhere lists the other nodes that take sessions of a room, best guess first; nodes that are equally near take turns.
-func (a *Router) elsewhere(nth int, room rotunda.RoomID) []edgeEntry {
+func (a *Router) elsewhere(nth int, room rotunda.RoomID, t Targets) []edgeEntry {
 	f, known := a.cfg.Control.Fence(room)
 	if !known {
 		return nil
 	}
-	return a.elsewhereIn(f, nth)
+	return a.elsewhereIn(f, nth, t)
 }
 
-func (a *Router) elsewhereIn(f rotunda.Fence, nth int) []edgeEntry {
+func (a *Router) elsewhereIn(f rotunda.Fence, nth int, t Targets) []edgeEntry {
 	self, members := a.view()
-	others := slices.DeleteFunc(slices.Clone(f.Within(members)), func(m rotunda.Member) bool { return m.ID == self.ID })
+	others := slices.DeleteFunc(t.among(f.Within(members)), func(m rotunda.Member) bool { return m.ID == self.ID })
 	return inTurn(self, others, nth)
 }
 

@@ -73,7 +73,7 @@ func TestNowhereToMove(t *testing.T) {
 		c.Mesh = members{member("self", "us-east", rotunda.Draining, 0, 0), member("dead", "us-east", rotunda.Dead, 0, 0)}
 	})
 	n.api.Move(t.Context(), 0)
-	if url := n.api.Elsewhere(0, "k3v9q7m2x4ab"); url != "" {
+	if url := n.api.Elsewhere(0, "k3v9q7m2x4ab", AllNodes); url != "" {
 		t.Errorf("sent to %s", url)
 	}
 	if b := n.api.encodeMove(1, "k3v9q7m2x4ab"); b != nil {

@@ -94,10 +94,20 @@ func TestSessionsOfAnAddress(t *testing.T) {
 	n := newNode(t, "us-east-1", new(eventlog.Memory), func(cfg *Config) {
 		cfg.Now, cfg.Limits = func() time.Time { return now }, Limits{Sessions: Rate{0.5, 2}}
 	})
+	var refusal error
+	n.api.Handle(Operation{
+		Method: "POST", Path: "/v1/rooms/{room}/whep", Kind: Session, Edge: Serve, Tokens: MediaTokens, Audit: NotAudited,
+		Refuse: func(_ http.ResponseWriter, _ *http.Request, err error) { refusal = err },
+	}, func(_ http.ResponseWriter, r *http.Request) {
+		if refusal = nil; AddressOf(r.Context()) != n.api.ClientAddress(r) {
+			t.Errorf("a session from %s has the address %q", r.RemoteAddr, AddressOf(r.Context()))
+		}
+	})
 	from := func(address string) error {
 		r := httptest.NewRequest("POST", "/v1/rooms/r/whep", nil)
 		r.RemoteAddr = address
-		return n.api.AdmitSession(r)
+		n.handler.ServeHTTP(httptest.NewRecorder(), r)
+		return refusal
 	}
 	for i, c := range []struct {
 		address string

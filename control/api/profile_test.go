@@ -8,7 +8,6 @@ import (
 	"image/color"
 	"image/jpeg"
 	"image/png"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -216,7 +215,7 @@ func TestTokensTakenBack(t *testing.T) {
 				t.Errorf("%s on node %d: %d %s, want %d %s", what, i, a.status, a.slug(), status, slug)
 			}
 			checkProblem(t, what, a)
-			if _, err := n.api.Authenticate(&http.Request{Header: http.Header{"Authorization": {"Bearer " + bearer}}}); err == nil {
+			if _, err := n.api.authenticate(t.Context(), atEdge, "", bearer); err == nil {
 				t.Errorf("%s on node %d: media would be let in", what, i)
 			}
 		}

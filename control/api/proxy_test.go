@@ -2,7 +2,7 @@ package api
 
 import (
 	"encoding/base64"
-	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -20,20 +20,24 @@ func TestCredentialsOfAProxy(t *testing.T) {
 		"Basic YWRhOm9wZW4=", "Negotiate YIIB", "Bearer ya29.opaque", "Bearer",
 		jwt(`{"alg":"RS256"}`, `{"iss":"https://id.example.org"}`), jwt(`{"alg":"EdDSA"}`, `{"iss":"proxy"}`),
 	} {
-		for _, path := range []string{room, room + "/participants", "/v1/rooms"} {
+		for _, path := range []string{room, room + "/participants", "/v1/rooms", "/v1/rooms?externalId=x"} {
 			n.want(200, "GET", path, "", "", "Authorization", foreign)
 		}
 		n.want(401, "GET", "/v1/profile", "", "", "Authorization", foreign)
-		for _, r := range []*http.Request{requestWith(t.Context(), "r", ada), requestWith(t.Context(), "r", "")} {
+		for _, own := range [][]string{{"Bearer " + ada}, nil} {
+			r := httptest.NewRequest("GET", room, nil)
+			r.Header["Authorization"] = own
 			if r.Header.Add("Authorization", foreign); len(r.Header["Authorization"]) == 1 {
 				r.URL.RawQuery = "token=" + ada
 			}
-			if _, c := n.api.Credentials(r); c.User != "ada" {
+			if n.api.credentialsOf(r, true).token != ada {
 				t.Errorf("%s hides the token of %v", foreign, r.URL)
 			}
 		}
 	}
-	for _, damaged := range []string{ada[:len(ada)-5], ada[:strings.Index(ada, ".")+9]} {
+	n.want(401, "GET", "/v1/rooms", "undefined", "")
+	for _, damaged := range []string{ada[:len(ada)-5], ada[:strings.Index(ada, ".")+9], "undefined", "null", "None"} {
+		n.want(401, "GET", "/v1/rooms?externalId=x", damaged, "")
 		n.want(401, "GET", room, damaged, "")
 	}
 }

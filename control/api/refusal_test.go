@@ -269,7 +269,7 @@ func TestAuthorizationHeaderForms(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/v1/rooms", nil)
 		r.Header["Authorization"] = c.values
-		got, err := n.api.Authenticate(r)
+		got, err := n.api.authenticate(t.Context(), atEdge, "", n.api.credentialsOf(r, false).token)
 		if (err == nil) != (c.want == nil) || c.want != nil && !strings.Contains(err.Error(), c.want.Error()) {
 			t.Errorf("%.40q: %v, want %v", c.values, err, c.want)
 		}

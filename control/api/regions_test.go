@@ -63,7 +63,7 @@ func TestOutsideTellsRegions(t *testing.T) {
 	n := newNode(t, "self", new(eventlog.Memory), func(c *Config) { c.Mesh, c.Self = world, world[0] })
 	for slug, f := range map[string]rotunda.Fence{"elsewhere": {"eu-west"}, "regions-away": {"ap-south", "mars"}} {
 		w := httptest.NewRecorder()
-		WriteProblem(w, httptest.NewRequest("GET", "/v1/rooms/in-x", nil), n.api.outside(f))
+		WriteProblem(w, httptest.NewRequest("GET", "/v1/rooms/in-x", nil), n.api.outside(t.Context(), f))
 		var p problem
 		if err := json.Unmarshal(w.Body.Bytes(), &p); err != nil || p.Type != problemPrefix+slug || len(p.Regions) != len(f) || p.Regions[0] != f[0] || w.Code != 503 {
 			t.Errorf("%v: %d %s", f, w.Code, w.Body)

@@ -19,44 +19,13 @@ import (
 	"rotunda/control/room"
 )
 
-// Operation describes a route, for the router and for the OpenAPI document.
-type Operation struct {
-	ID, Method, Path, Tag, Summary, About string
-
-	Status              int     // of a successful response; 0: 200
-	NeedsToken          bool    // the route also honours Idempotency-Key
-	AcceptsToken        bool    // a token is optional; with one, the route responds as to that user
-	TokenInQuery        bool    // the token may be in the query, for players that send no headers; needs AcceptsToken
-	OperatorOnly        bool    // the token must have the operator scope; needs NeedsToken
-	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
-	IgnoresUnknownQuery bool
-	Nameless            bool        // the request does not use the caller's name, so it does not wait for their profile
-	Crowd               bool        // a whole audience may call it at once; see Router.AwaitTurn
-	Consistency         Consistency // how new the state of the room in the path must be
-	Storage             Storage     // how the request counts against the storage budgets
-	Cost                int64       // bytes charged to the budgets besides the body; 0: 1 KiB
-	// Rate applies in addition to the limits of all routes. It counts per user, or per address if no token is needed.
-	Rate *Limiter
-
-	// Check and OperatorMay apply only to Command. Check returns why the command is unavailable, or nil. OperatorMay lets
-	// operators give the command regardless of their role in the room.
-	Check       func() error
-	OperatorMay bool
-
-	Errors    []int           // error statuses besides those that follow from the other fields
-	Request   *Content        // the body of a POST request, if the handler reads it itself
-	Responses map[int]Content // by status, the responses that are not JSON
-
-	once      bool                      // Idempotency-Key applies without a token, per address
-	lenient   bool                      // the handler checks an optional token itself
-	addressed bool                      // Rate applies per address, without a token
-	bodyMax   int                       // the longest body; 0: BodyMax
-	more      map[string]*huma.Response // responses that Responses cannot describe
-}
-
-// Register adds a call: handle gets what was decoded and answers, or says what is wrong.
+// Register adds an operation to the table of routes and to the OpenAPI document. handle receives the decoded request.
 func Register[I, O any](to Registrar, op Operation, handle func(context.Context, *I) (*O, error)) {
 	a := to.router()
+	if a.addingRemote {
+		a.Handle(op, nil)
+		return
+	}
 	h := huma.Operation{
 		OperationID: op.ID, Method: op.Method, Path: op.Path, Tags: []string{op.Tag}, Summary: op.Summary, Description: op.About,
 		DefaultStatus: op.Status, MaxBodyBytes: int64(cmp.Or(op.bodyMax, BodyMax)) + 1, BodyReadTimeout: bodyTime, RejectUnknownQueryParameters: !op.IgnoresUnknownQuery,
@@ -66,11 +35,10 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 	for status, c := range op.Responses {
 		h.Responses[strconv.Itoa(status)] = &huma.Response{Description: c.Description, Content: a.mediaTypes(c)}
 	}
-	a.operations[op.Method+" "+op.Path] = op
 	switch {
 	case op.NeedsToken:
 		h.Security = []map[string][]string{{"bearer": {}}}
-	case op.AcceptsToken || op.lenient:
+	case op.AcceptsToken:
 		h.Security = []map[string][]string{{}, {"bearer": {}}}
 	default:
 		h.Security = []map[string][]string{} // said, not left open: nothing is needed
@@ -81,13 +49,7 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 	if strings.Contains(op.Path, "{room}") {
 		h.Parameters = append(h.Parameters, afterParam)
 	}
-	if op.Consistency == Strict || op.Consistency == Preferred {
-		h.Middlewares = huma.Middlewares{a.syncFirst(op.Consistency)}
-	}
-	if op.NeedsToken || op.once || op.AcceptsToken || op.addressed {
-		h.Middlewares = append(h.Middlewares, a.gate(op))
-	}
-	h.Middlewares = append(h.Middlewares, a.lenient)
+	h.Middlewares = huma.Middlewares{a.lenient}
 	huma.Register(a.huma, h, func(ctx context.Context, in *I) (*O, error) {
 		out, err := handle(ctx, in)
 		if err == nil {
@@ -99,6 +61,7 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 		}
 		return nil, p
 	})
+	a.Handle(op, a.decoders.last)
 	if c := op.Request; c != nil { // set afterwards, so that huma does not try to decode it
 		a.huma.OpenAPI().Paths[op.Path].Post.RequestBody = &huma.RequestBody{Description: c.Description, Content: a.mediaTypes(*c)}
 	}
@@ -110,59 +73,6 @@ var idempotencyKey = &huma.Param{
 		"returns the room's current state instead, without repeating the action.",
 	Schema:  &huma.Schema{Type: huma.TypeString, MinLength: new(1), MaxLength: new(keyMax)},
 	Example: "0b0c1f6e-5a5e-4a0e-9d0c-1f6e5a5e4a0e",
-}
-
-// gate stands before the decoder: the token, the caller's own rates, and requests that were answered before.
-func (a *Router) gate(op Operation) func(huma.Context, func(huma.Context)) {
-	return func(ctx huma.Context, next func(huma.Context)) {
-		r, w := humago.Unwrap(ctx)
-		if err := a.pass(op, w, r, func(w http.ResponseWriter, r *http.Request) {
-			next(humago.NewContext(ctx.Operation(), r, w))
-		}); err != nil {
-			a.Refuse(w, r, err)
-		}
-	}
-}
-
-func (a *Router) pass(op Operation, w http.ResponseWriter, r *http.Request, do func(http.ResponseWriter, *http.Request)) error {
-	address := a.ClientAddress(r)
-	who, ctx := "address "+address, context.WithValue(context.WithValue(r.Context(), addressKey{}, address), hostKey{}, r.Host)
-	if op.TokenInQuery {
-		useQueryToken(r)
-	}
-	if op.NeedsToken || op.AcceptsToken && HasToken(r) {
-		c, err := a.authenticateFor(op.Purpose, r)
-		if err != nil {
-			a.tokenRefused(r, err)
-			return err
-		}
-		if op.OperatorOnly && !c.Operator {
-			return errOperator
-		}
-		if op.NeedsToken && op.Method != http.MethodGet && op.Consistency != Urgent && !op.Nameless { // the command may record the user's name
-			c = a.withProfileName(ctx, c)
-		}
-		ctx = context.WithValue(ctx, claimsKey{}, c)
-		if op.NeedsToken {
-			who = "user " + string(c.User)
-			if op.Method != http.MethodGet {
-				if err := allow(a.limits.userCommands, a.cfg.Now(), who); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	r = r.WithContext(ctx)
-	if op.Rate != nil {
-		if err := allow(op.Rate, a.cfg.Now(), who); err != nil {
-			return err
-		}
-	}
-	if op.Method == http.MethodGet { // changes nothing, so nothing is carried out twice
-		do(w, r)
-		return nil
-	}
-	return a.once(w, r, once{who, cmp.Or(op.bodyMax, BodyMax)}, a.metered(op, do))
 }
 
 // roomBody is a room as one reader sees it.
@@ -203,12 +113,9 @@ func Command[I any](to Registrar, op Operation, decode func(*I) (id string, cmd 
 		}
 		name, cmd := decode(in)
 		id := rotunda.RoomID(name)
-		s, err := a.execute(ctx, op, id, cmd)
+		s, err := a.execute(ctx, &op, id, cmd)
 		if err != nil {
 			return nil, err
-		}
-		if moderation[op.ID] {
-			a.cfg.Logger.Info("decided", "call", op.ID, "room", id, "by", ClaimsOf(ctx).User, "seq", s.Seq, "request", RequestID(ctx))
 		}
 		short, ok := any(in).(interface{ brief() bool })
 		to := room.Reader{User: ReaderOf(ClaimsOf(ctx), s), Brief: ok && short.brief()}
@@ -233,7 +140,7 @@ func (a *API) routes() {
 		return huma.DefaultSchemaNamer(t, hint)
 	})
 	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeStrict}
-	a.huma = humago.New(a.mux, huma.Config{
+	a.huma = humago.New(&a.decoders, huma.Config{
 		OpenAPI:       document(registry),
 		Formats:       map[string]huma.Format{"application/json": format, "json": format},
 		DefaultFormat: "application/json",
@@ -248,9 +155,12 @@ func (a *API) routes() {
 	a.registerAllRooms()
 	a.registerMesh()
 	a.registerRoomTokens()
+	a.registerFallbacks()
 	a.documentMedia()
 	for _, e := range a.cfg.Extensions {
-		if e.Routes != nil {
+		if e.Remote {
+			a.addRemote(e.Routes)
+		} else if e.Routes != nil {
 			e.Routes(a.Router)
 		}
 		if e.Callbacks != nil {
@@ -301,7 +211,7 @@ func (a *Router) refusals(op Operation, in reflect.Type) map[string]*huma.Respon
 	if op.NeedsToken || op.AcceptsToken {
 		codes = append(codes, http.StatusUnauthorized)
 	}
-	if op.OperatorOnly || op.AcceptsToken {
+	if op.Tokens == OperatorTokens || op.AcceptsToken {
 		codes = append(codes, http.StatusForbidden)
 	}
 	if strings.Contains(op.Path, "{room}") {

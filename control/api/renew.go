@@ -67,7 +67,7 @@ func renewed(c token.Claims, now time.Time) (fresh token.Claims, ok bool) {
 
 // RenewForEdge renews the token of a client at an edge. It returns "" if the token cannot be renewed.
 func (a *Router) RenewForEdge(ctx context.Context, raw string) (string, error) {
-	c, err := a.Authenticate(requestWith(ctx, "", raw))
+	c, err := a.authenticate(ctx, &Operation{Tokens: UserTokens}, "", raw)
 	if fresh, ok := renewed(c, a.cfg.Now()); err == nil && ok && a.keys.Load().signer != nil {
 		return a.keys.Load().signer.Mint(fresh)
 	}

@@ -23,20 +23,7 @@ var (
 // RequestID is the id of the request that ctx belongs to; "" where there is none.
 func RequestID(ctx context.Context) string { return control.Request(ctx) }
 
-// Identified gives every request under /v1 an id, the caller's own where it is well formed, and says it in the answer: what a person reports can
-// be found in the logs of node and proxy.
-func Identified(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !strings.HasPrefix(r.URL.Path, "/v1/") || RequestID(r.Context()) != "" {
-			next.ServeHTTP(w, r)
-			return
-		}
-		id := requestID(r.Header)
-		w.Header().Set(requestHeader, id)
-		next.ServeHTTP(w, r.WithContext(control.WithRequest(r.Context(), id)))
-	})
-}
-
+// requestID returns the caller's own request ID if it is well formed, and otherwise a random one.
 func requestID(h http.Header) string {
 	if id := h.Get(requestHeader); requestWords.MatchString(id) {
 		return id
@@ -49,10 +36,16 @@ func requestID(h http.Header) string {
 	return hex.EncodeToString(b[:])
 }
 
-// moderation are the calls that a host makes about others, and what changes a room for all: each is a line in the log; that
-// a room begins or ends has one of package control, since the mesh ends rooms too. What people do about themselves is in the room's own log alone:
-// there may be ten thousand raised hands.
-var moderation = map[string]bool{
-	"setRole": true, "mute": true, "remove": true, "warn": true, "unban": true, "approve": true, "deny": true, "invite": true, "muteAll": true,
-	"setAdmission": true, "lock": true, "unlock": true,
+// Identified gives an ID to each request to a handler of the admin port.
+func Identified(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, r.WithContext(withRequestID(r.Context(), w, r)))
+	})
+}
+
+// withRequestID adds the ID of r to ctx and to the response, so that a user's report can be found in the logs.
+func withRequestID(ctx context.Context, w http.ResponseWriter, r *http.Request) context.Context {
+	id := requestID(r.Header)
+	w.Header().Set(requestHeader, id)
+	return control.WithRequest(ctx, id)
 }

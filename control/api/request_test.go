@@ -142,13 +142,3 @@ func TestRefusalsAreNoLines(t *testing.T) {
 		t.Errorf("%d lines, the first of them\n%.300s", strings.Count(lines.String(), "\n"), lines.String())
 	}
 }
-
-// The calls that are told of in the log are calls of the API.
-func TestModerationNames(t *testing.T) {
-	doc, _ := json.MarshalIndent(openAPI(t), "", " ")
-	for id := range moderation {
-		if !strings.Contains(string(doc), `"operationId": "`+id+`"`) {
-			t.Errorf("no call %q", id)
-		}
-	}
-}

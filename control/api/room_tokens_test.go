@@ -1,6 +1,7 @@
 package api
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"path"
@@ -12,6 +13,7 @@ import (
 	"rotunda/control/api/apitest"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	model "rotunda/control/room"
 )
 
 // roomToken exchanges a token for one that is valid in the room with the given path.
@@ -47,10 +49,6 @@ func TestRoomTokenIsConfined(t *testing.T) {
 // A room token grants nothing that the ordinary token does not.
 func TestRoomTokenGrantsNothing(t *testing.T) {
 	n := newNode(t, "n1", new(eventlog.Memory), nil)
-	mux := http.NewServeMux() // as in a node, where Within guards private rooms
-	mux.Handle("/v1/rooms/{room}", n.api.Within(n.handler))
-	mux.Handle("/", n.handler)
-	n.handler = mux
 	created := n.want(http.StatusCreated, "POST", "/v1/rooms", bearer(t, "ada", nil), `{"title":"Closed","visibility":"private"}`)
 	private := "/v1/rooms/" + at(created.body, "id").(string)
 	n.want(http.StatusNotFound, "GET", private, n.roomToken(bearer(t, "bob", nil), private), "")
@@ -102,5 +100,53 @@ func TestCoresNear(t *testing.T) {
 		if got := n.api.coresNear(node); !slices.Equal(got, want) {
 			t.Errorf("coresNear(%q) = %v, want %v", node, got, want)
 		}
+	}
+}
+
+func TestRoomTokenChangesNoOtherRoom(t *testing.T) {
+	n := newNode(t, "n1", new(eventlog.Memory), nil)
+	ada := bearer(t, "ada", nil)
+	for _, recurring := range []bool{false, true} {
+		repeat, inherited := "", http.StatusOK
+		if recurring {
+			repeat, inherited = `,"repeat":{"rule":"daily","timeZone":"UTC"}`, http.StatusForbidden
+		}
+		room := n.want(201, "POST", "/v1/rooms", ada, `{"title":"Tides","visibility":"private","startsAt":"`+inDays(1)+`"`+repeat+"}").header.Get("Location")
+		confined := n.roomToken(ada, room)
+		n.want(200, "POST", room+"/start", confined, "")
+		n.want(200, "DELETE", room+"/participants/eve", ada, `{"ban":true,"everywhere":true}`)
+		n.want(200, "DELETE", room+"/participants/fay", ada, `{"ban":true}`)
+		n.want(200, "POST", room+"/invitations", confined, `{"user":"bob"}`)
+		n.want(200, "PATCH", room+"/admission", ada, `{"members":["bob"]}`)
+		n.want(200, "POST", room+"/invitations/bob/accept", bearer(t, "bob", nil), "")
+		n.want(inherited, "PUT", room+"/participants/bob/role", confined, `{"role":"cohost"}`)
+		n.want(200, "PUT", room+"/participants/bob/role", confined, `{"role":"listener"}`)
+		n.want(200, "DELETE", room+"/participants/bob", confined, "")
+		n.want(inherited, "DELETE", room+"/participants/bob", confined, `{"ban":true}`)
+		n.want(inherited, "DELETE", room+"/bans/fay", confined, "")
+		n.want(inherited, "PATCH", room+"/admission", confined, `{"members":["cyd"]}`)
+		n.want(inherited, "PATCH", room, confined, `{"title":"Waves"}`)
+		n.want(403, "DELETE", room+"/participants/cyd", confined, `{"ban":true,"everywhere":true}`)
+		n.want(403, "DELETE", room+"/bans/eve", confined, "")
+		n.want(403, "DELETE", room+"/repeat", confined, "")
+		ban := model.Remove{User: "cyd", Ban: true, Everywhere: true}
+		if _, err := n.api.ExecuteAtEdge(t.Context(), rotunda.RoomID(path.Base(room)), confined, ban); !errors.Is(err, errBeyondRoom) {
+			t.Errorf("a ban from all rooms through an edge's uplink: %v, want %v", err, errBeyondRoom)
+		}
+		n.want(200, "POST", room+"/end", confined, "")
+		n.want(403, "DELETE", room, confined, "")
+	}
+}
+
+func TestMediaToken(t *testing.T) {
+	n := newNode(t, "n1", new(eventlog.Memory), nil)
+	ada := bearer(t, "ada", nil)
+	room := n.room(ada)
+	media := at(n.want(200, "POST", "/v1/room-tokens", ada, `{"scope":"media","room":"`+path.Base(room)+`"}`).body, "token").(string)
+	for _, call := range [][2]string{{"GET", ""}, {"HEAD", "/events"}, {"POST", "/mute-all"}, {"DELETE", "/participants/bob"}, {"PUT", "/lock"}} {
+		n.want(200, call[0], room+call[1], media, "")
+	}
+	for _, call := range [][2]string{{"PATCH", ""}, {"GET", "/log"}, {"GET", "/rewind.opus?recorded=true"}, {"DELETE", "/lock"}, {"POST", "/end"}} {
+		n.want(403, call[0], room+call[1], media, "")
 	}
 }

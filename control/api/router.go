@@ -28,13 +28,16 @@ type Router struct {
 	recentAccess recentAccess
 	untold       atomic.Uint64 // refusals since the last one that was logged
 
-	// The remaining fields do not change after New.
-	huma       huma.API
-	problems   []rule // the core's error table with the rows of the extensions
-	offers     offers
-	mux        *http.ServeMux
-	operations map[string]Operation   // by route pattern
-	openapi    func() ([]byte, error) // returns the OpenAPI document, which it encodes on the first call
+	// The remaining fields do not change once the router serves.
+	huma         huma.API
+	problems     []rule // the core's error table with the rows of the extensions
+	offers       offers
+	mux          *http.ServeMux
+	table        map[string]*route // by pattern
+	decoders     decoders
+	addingRemote bool                   // see Extension.Remote
+	edge         Edge                   // nil at a core node
+	openapi      func() ([]byte, error) // returns the OpenAPI document, which it encodes on the first call
 }
 
 // A Registrar is a *Router, or a type that embeds one.
@@ -49,7 +52,7 @@ func newRouter(cfg Config) (*Router, error) {
 			perAddress: cfg.Limits.Streams, perUser: cfg.Limits.UserStreams, total: cfg.Limits.StreamsTotal,
 			byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{},
 		},
-		mux: http.NewServeMux(), operations: map[string]Operation{},
+		mux: http.NewServeMux(), table: map[string]*route{},
 	}
 	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
 	a.budgets.Store(&cfg.Limits.Budgets)
@@ -61,12 +64,12 @@ func newRouter(cfg Config) (*Router, error) {
 // Config returns the configuration of the API, with its defaults filled in. Keyring and Signer do not reflect SetKeys.
 func (a *Router) Config() Config { return a.cfg }
 
-// Execute runs a command as the caller. If the caller acts as an operator or manager, it is audited as action.
-func (a *Router) Execute(ctx context.Context, action string, id rotunda.RoomID, cmd room.Command) (*room.State, error) {
-	return a.execute(ctx, Operation{ID: action}, id, cmd)
+// Execute runs a command as the caller. If the caller acts as an operator or manager, it is audited as the route declares.
+func (a *Router) Execute(ctx context.Context, id rotunda.RoomID, cmd room.Command) (*room.State, error) {
+	return a.execute(ctx, &exchangeOf(ctx).route.Operation, id, cmd)
 }
 
-func (a *Router) execute(ctx context.Context, op Operation, id rotunda.RoomID, cmd room.Command) (*room.State, error) {
+func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, cmd room.Command) (*room.State, error) {
 	actor, s, err := a.RoomActor(ctx, ClaimsOf(ctx), id)
 	if err != nil {
 		return nil, err
@@ -80,12 +83,20 @@ func (a *Router) execute(ctx context.Context, op Operation, id rotunda.RoomID, c
 		}
 	}
 	actor = commandActor(ClaimsOf(ctx), s, actor, cmd, op.OperatorMay)
+	if ClaimsOf(ctx).Only != "" {
+		if err := a.confine(ctx, s, actor, cmd); err != nil {
+			return nil, err
+		}
+	}
 	next, err := a.cfg.Control.Do(ctx, id, actor, cmd)
 	if err == nil {
 		a.noteHostBans(ctx, cmd, s, next)
+		if op.Audit.when == AuditModeration.when {
+			a.cfg.Logger.Info("decided", "call", op.ID, "room", id, "by", ClaimsOf(ctx).User, "seq", next.Seq, "request", RequestID(ctx))
+		}
 	}
 	if actor.System {
-		err = a.Audited(ctx, CommandEntry(op.ID, id, cmd), err)
+		err = a.Audited(ctx, CommandEntry(op.AuditAction(), id, cmd), err)
 	}
 	return next, err
 }
@@ -133,10 +144,4 @@ func (a *Router) ServeEvents(w http.ResponseWriter, r *http.Request, s *room.Sta
 		follow(ctx, seat.lease, out.write)
 	}
 	return nil
-}
-
-// Pattern returns the pattern of the operation that serves r, or "" if there is none.
-func (a *Router) Pattern(r *http.Request) string {
-	_, pattern := a.mux.Handler(r)
-	return pattern
 }

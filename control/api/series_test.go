@@ -1,7 +1,6 @@
 package api
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -79,11 +78,6 @@ func TestInvalidRepeat(t *testing.T) {
 func TestNextOccurrenceDoesNotLeak(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, "n1", new(eventlog.Memory), nil)
-		mux := http.NewServeMux() // as a node mounts the API, with the access check for private rooms
-		mux.Handle("/v1/rooms", n.handler)
-		mux.Handle("/v1/rooms/{room}", n.api.Within(n.handler))
-		mux.Handle("/v1/rooms/{room}/", n.api.Within(n.handler))
-		n.handler = mux
 		ada, bob := bearer(t, "ada", nil), bearer(t, "bob", nil)
 		synctest.Wait()
 		check := func(what, got, want string) {

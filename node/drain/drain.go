@@ -18,6 +18,7 @@ import (
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/internal/floods"
+	"rotunda/node/media/audiosocket"
 	"rotunda/node/membership"
 	"rotunda/node/rooms"
 )
@@ -271,7 +272,7 @@ func moveSockets(ctx context.Context, s *Services, within time.Duration) {
 	first, sockets := rand.N(1<<16), s.Rooms.Sockets()
 	paceMoves(ctx, len(sockets), within, func(i int) {
 		room := sockets[i].Room()
-		sockets[i].Reconnect(api.SocketURL(s.API.Elsewhere(first+i, room), room))
+		sockets[i].Reconnect(audiosocket.URL(s.API.Elsewhere(first+i, room, sockets[i].Targets()), room))
 	})
 }
 

@@ -9,7 +9,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/plan"
-	"rotunda/control/api"
+	"rotunda/node/media/audiosocket"
 	"rotunda/node/rooms"
 )
 
@@ -52,8 +52,8 @@ func (d *Drainer) Evacuate(ctx context.Context, monitor *cascade.Monitor) error 
 		}
 		d.audible.Store(e.Audible)
 		for socket, exits := range e.Sockets {
-			if to := s.API.Exits(exits); len(to) > 0 {
-				socket.Reconnect(api.SocketURL(to[0], socket.Room()))
+			if to := s.API.Exits(exits, socket.Targets()); len(to) > 0 {
+				socket.Reconnect(audiosocket.URL(to[0], socket.Room()))
 			}
 		}
 		if moves := evacuator.Due(time.Now(), e.Rooms); len(moves) > 0 {

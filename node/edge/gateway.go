@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strings"
 	"sync"
 	"time"
 
@@ -162,15 +161,7 @@ func (g *Gateway) serveClient(w http.ResponseWriter, r *http.Request, public htt
 	for _, name := range []string{clientHeader, "Cookie", "Forwarded", "X-Forwarded-For"} {
 		r.Header.Del(name)
 	}
-	if id := roomOf(r); id.Fenced() && r.Method != http.MethodOptions && g.cfg.Control.Enter(r.Context(), id) == nil {
-		if fence, _ := g.cfg.Control.Fence(id); !fence.Holds(peerOf(r.Context()).Region) {
-			self := g.cfg.Self
-			self.State = rotunda.Alive
-			g.cfg.API.SendTo(w, r, self)
-			return
-		}
-	}
-	public.ServeHTTP(withoutCookies{w}, r)
+	public.ServeHTTP(withoutCookies{w}, r.WithContext(api.ViaEdge(r.Context(), peerOf(r.Context()).Region)))
 }
 
 // withoutCookies removes the cookies from a response.
@@ -187,17 +178,6 @@ func (w withoutCookies) Write(p []byte) (int, error) {
 }
 
 func (w withoutCookies) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
-// roomOf returns the room that a request names in its path or its query, or "".
-func roomOf(r *http.Request) rotunda.RoomID {
-	for _, prefix := range []string{"/v1/rooms/", "/v1/operator/rooms/"} {
-		if rest, ok := strings.CutPrefix(r.URL.Path, prefix); ok {
-			id, _, _ := strings.Cut(rest, "/")
-			return rotunda.RoomID(id)
-		}
-	}
-	return rotunda.RoomID(r.URL.Query().Get("room"))
-}
 
 func (g *Gateway) read(ctx context.Context, edge nodecert.Peer, q roomRequest) (r readResult, err error) {
 	if err := g.subscribe(ctx, edge, q.Room, q.Tickets); err != nil {

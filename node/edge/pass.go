@@ -9,9 +9,14 @@ import (
 // notPassed are the headers that concern only one connection, and cookies.
 var notPassed = []string{"Connection", "Keep-Alive", "Proxy-Authorization", "Proxy-Connection", "Te", "Transfer-Encoding", "Upgrade", "Expect", "Cookie"}
 
-// pass serves a request through the core node. It does not use httputil.ReverseProxy, which holds a mutex while it writes to a
+// Proxy serves a request through the core node. It does not use httputil.ReverseProxy, which holds a mutex while it writes to a
 // slow client, and so stops the clock of tests in virtual time.
-func (f *front) pass(w http.ResponseWriter, r *http.Request, c *connection) {
+func (f *front) Proxy(w http.ResponseWriter, r *http.Request) {
+	c := f.uplink.current.Load()
+	if c == nil {
+		f.router.RefuseWithoutCore(w, r)
+		return
+	}
 	q := r.Clone(r.Context())
 	q.RequestURI, q.URL.Scheme, q.URL.Host, q.Close = "", "http", "core", false
 	if r.ContentLength == 0 {
@@ -23,7 +28,7 @@ func (f *front) pass(w http.ResponseWriter, r *http.Request, c *connection) {
 	q.Header.Set(clientHeader, f.clientAddress(r))
 	res, err := c.transport.RoundTrip(q)
 	if err != nil {
-		f.API.RefuseWithoutCore(w, r)
+		f.router.RefuseWithoutCore(w, r)
 		return
 	}
 	defer res.Body.Close()

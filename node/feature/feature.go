@@ -38,6 +38,9 @@ type Definition struct {
 	Name string
 	// OnEdges is set if edges run the feature too. It must not need a secret or write to the control log.
 	OnEdges bool
+	// Routes registers the same routes as Feature.API, without an open feature. An edge that does not run the feature reads their
+	// policies, and never calls their handlers. It may be nil if OnEdges is set or there are no routes.
+	Routes func(*api.Router)
 	// Check reads the files that the feature's configuration names, and returns the problems that would prevent a start.
 	// It may be nil.
 	Check func(config.Config) config.Problems
@@ -54,9 +57,6 @@ type Feature struct {
 	// API holds the feature's operations and problem types. They must not depend on the configuration: a feature that is
 	// switched off still registers its routes, and refuses the requests.
 	API api.Extension
-	// Web maps URL patterns to handlers on the public port that are not API operations. The access check of private and
-	// restricted rooms runs before every pattern that contains {room}.
-	Web map[string]http.Handler
 	// Admin maps patterns of the admin port, which does not authenticate its callers, to handlers.
 	Admin map[string]http.HandlerFunc
 	// Calls answers requests from other nodes.

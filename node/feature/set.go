@@ -20,9 +20,13 @@ import (
 // Set is the open features of a node. Its methods combine the fields of the same names.
 type Set []Feature
 
-// Open opens the features in order, and stores them in h.Features.
+// Open opens the features in order, and stores them in h.Features. An edge keeps only the routes of those that it does not run.
 func (h *Host) Open(definitions []Definition) error {
 	for _, d := range definitions {
+		if h.Edge && !d.OnEdges {
+			h.Features = append(h.Features, Feature{API: api.Extension{Routes: d.Routes, Remote: d.Routes != nil}})
+			continue
+		}
 		f, err := d.Open(h)
 		if err != nil {
 			return fmt.Errorf("%s: %w", d.Name, err)
@@ -58,11 +62,6 @@ func (s Set) API() (all []api.Extension) {
 		all = append(all, f.API)
 	}
 	return all
-}
-
-// Web returns the handlers of the public port.
-func (s Set) Web() map[string]http.Handler {
-	return merge(s, func(f Feature) map[string]http.Handler { return f.Web })
 }
 
 // Admin returns the handlers of the admin port.

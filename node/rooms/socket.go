@@ -203,6 +203,9 @@ func (s *Socket) ID() string { return s.session.ID() }
 // Room returns the socket's room.
 func (s *Socket) Room() rotunda.RoomID { return s.request.Room }
 
+// Targets returns the nodes to which the socket's client may be sent.
+func (s *Socket) Targets() api.Targets { return api.TargetsFor(s.request.Claims) }
+
 // Reconnect asks the client to move to the socket at url.
 func (s *Socket) Reconnect(url string) { s.session.Reconnect(url) }
 

@@ -1,7 +1,10 @@
 package webserver
 
 import (
+	"context"
+	"crypto/tls"
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"syscall"
@@ -11,8 +14,11 @@ import (
 )
 
 func TestAckTimeoutIsSetOnTheSocket(t *testing.T) {
-	server := httptest.NewUnstartedServer(withAckTimeout(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		raw, err := r.Context().Value(connectionKey{}).(syscall.Conn).SyscallConn()
+	type connectionKey struct{}
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		conn := r.Context().Value(connectionKey{}).(*tls.Conn)
+		applyAckTimeout(conn)
+		raw, err := conn.NetConn().(syscall.Conn).SyscallConn()
 		if err != nil {
 			t.Error(err)
 			return
@@ -22,13 +28,15 @@ func TestAckTimeoutIsSetOnTheSocket(t *testing.T) {
 		if err := errors.Join(err, controlErr); err != nil || int64(got) != ackTimeout.Milliseconds() {
 			t.Errorf("TCP_USER_TIMEOUT = %d ms, %v; want %v", got, err, ackTimeout)
 		}
-	})))
+	}))
 	listener, err := network.System().Listen("127.0.0.1:0") // as a node listens
 	if err != nil {
 		t.Fatal(err)
 	}
 	_ = server.Listener.Close()
-	server.Listener, server.Config.ConnContext = listener, withConnection
+	server.Listener, server.Config.ConnContext = listener, func(ctx context.Context, c net.Conn) context.Context {
+		return context.WithValue(ctx, connectionKey{}, c)
+	}
 	server.StartTLS()
 	defer server.Close()
 	response, err := server.Client().Get(server.URL)

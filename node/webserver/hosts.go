@@ -11,16 +11,17 @@ import (
 	"rotunda/node/web/preview"
 )
 
-// serveHostPages adds the routes of hosts' pages and their link previews. pages is the web client's handler.
-func serveHostPages(mux *http.ServeMux, a *api.API, cards *preview.Server, pages http.Handler) {
+// addHostPages adds the routes of hosts' pages and their link previews. pages is the web client's handler.
+func (s *server) addHostPages(cards *preview.Server, pages http.Handler) {
+	a := s.API
 	page := func(w http.ResponseWriter, r *http.Request) {
 		if c, ok := hostCard(r.Context(), a, r.PathValue("user")); ok {
 			r = web.WithHead(r, cards.HostTags(c))
 		}
 		pages.ServeHTTP(w, r)
 	}
-	mux.HandleFunc("GET /u/{user}", page)
-	mux.HandleFunc("GET /u/{user}/card.png", func(w http.ResponseWriter, r *http.Request) {
+	s.addPage(http.MethodGet, "/u/{user}", api.RedirectOrServe, page)
+	s.addPage(http.MethodGet, "/u/{user}/card.png", api.ProxyOrServe, func(w http.ResponseWriter, r *http.Request) {
 		c, ok := hostCard(r.Context(), a, r.PathValue("user"))
 		if !ok {
 			http.NotFound(w, r)

@@ -2,7 +2,6 @@ package webserver
 
 import (
 	"net/http"
-	"strings"
 	"sync"
 
 	"rotunda"
@@ -12,16 +11,16 @@ import (
 
 // redirectToNearer wraps the WHIP, WHEP and listen.opus endpoints. It redirects a new session if the client's IP
 // address suggests that another node is much nearer.
-func (s *server) redirectToNearer(next http.Handler) http.Handler {
+func (s *server) redirectToNearer(next http.HandlerFunc) http.HandlerFunc {
 	var unlocated sync.Map // regions for which a warning has been logged
 	address := api.Behind(s.Node.HTTP.Proxies())
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return func(w http.ResponseWriter, r *http.Request) {
 		l := s.GeoIP()
 		if l == nil || !mayRedirect(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		self, nodes := s.API.RegionEdges(rotunda.RoomID(r.PathValue("room")))
+		self, nodes := s.API.RegionEdges(rotunda.RoomID(r.PathValue("room")), api.TargetsOf(r.Context()))
 		for _, m := range nodes {
 			if _, ok := l.Locate(m); !ok {
 				if _, warned := unlocated.LoadOrStore(m.Region, true); !warned {
@@ -40,7 +39,7 @@ func (s *server) redirectToNearer(next http.Handler) http.Handler {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Location", to.Addresses.HTTP+r.URL.EscapedPath()+"?"+query.Encode())
 		w.WriteHeader(http.StatusTemporaryRedirect)
-	})
+	}
 }
 
 // mayRedirect reports whether a request opens a session for a client that has not chosen this node itself. WHIP and
@@ -49,8 +48,5 @@ func mayRedirect(r *http.Request) bool {
 	if whip.MustStay(r) || r.URL.Query().Has(whip.Moved) {
 		return false
 	}
-	if r.Method == http.MethodPost {
-		return r.Header.Get("Origin") == ""
-	}
-	return (r.Method == http.MethodGet || r.Method == http.MethodHead && r.Header.Get("Origin") == "") && strings.HasSuffix(r.URL.Path, "/listen.opus")
+	return r.Method == http.MethodGet || r.Header.Get("Origin") == ""
 }

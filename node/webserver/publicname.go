@@ -58,13 +58,13 @@ func (s *server) fetchAsset(ctx context.Context, limit *rate.Limiter, name strin
 	return nil
 }
 
-// withPublicName adds to the web port's handler what it needs under a name that leads to several nodes.
-func (s *server) withPublicName(next http.Handler) http.Handler {
+// withPeerAssets serves the assets of other versions, which a page may request under a name that leads to several nodes.
+func (s *server) withPeerAssets(next http.Handler) http.Handler {
 	if s.Node.HTTP.PublicURL == "" {
 		return next
 	}
 	limit := rate.NewLimiter(assetRate, assetBurst)
-	return s.rejectMisdirected(web.WithPeerAssets(next, func(ctx context.Context, name string) []byte { return s.fetchAsset(ctx, limit, name) }))
+	return web.WithPeerAssets(next, func(ctx context.Context, name string) []byte { return s.fetchAsset(ctx, limit, name) })
 }
 
 // sessionBase returns the prefix of the URL of a media session that r opens. A session exists on one node only, so its URL
@@ -82,6 +82,9 @@ func (s *server) sessionBase(r *http.Request) string {
 // reuse an HTTP/2 connection for any name that its certificate covers and that shares an address with it, and open a new
 // connection after this status (RFC 9113 §9.1.1).
 func (s *server) rejectMisdirected(next http.Handler) http.Handler {
+	if s.Node.HTTP.PublicURL == "" {
+		return next
+	}
 	public, own := HostnameOf(s.Node.HTTP.PublicURL), HostnameOf(s.Node.HTTP.URL)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.ProtoMajor == 2 && r.TLS != nil && strings.EqualFold(r.TLS.ServerName, public) {

@@ -6,26 +6,24 @@ import (
 	"rotunda/node/internal/httpserver"
 )
 
-// withReadiness adds health checks to the public port's handler. /readyz reports readiness without details. The start
-// page has the status 503 while the node is not ready, for DNS health checks on "/". It keeps its body, so that a browser
-// can still load it and move to another node.
-func (s *server) withReadiness(next http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/" && r.URL.Path != "/readyz" || r.Method != http.MethodGet && r.Method != http.MethodHead {
-			next.ServeHTTP(w, r)
-			return
+// serveReadiness serves /readyz, which reports readiness without details.
+func (s *server) serveReadiness(w http.ResponseWriter, _ *http.Request) {
+	if cause := s.NotReady(); cause != "" {
+		httpserver.JSON(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": cause})
+		return
+	}
+	httpserver.JSON(w, http.StatusOK, map[string]any{"ready": true})
+}
+
+// withReadiness gives the start page the status 503 while the node is not ready, for DNS health checks. The page keeps its
+// body, so that a browser can still load it and move to another node.
+func (s *server) withReadiness(page http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if s.NotReady() != "" {
+			w = &unavailableWriter{ResponseWriter: w}
 		}
-		switch cause := s.NotReady(); {
-		case r.URL.Path == "/" && cause == "":
-			next.ServeHTTP(w, r)
-		case r.URL.Path == "/":
-			next.ServeHTTP(&unavailableWriter{ResponseWriter: w}, r)
-		case cause == "":
-			httpserver.JSON(w, http.StatusOK, map[string]any{"ready": true})
-		default:
-			httpserver.JSON(w, http.StatusServiceUnavailable, map[string]any{"ready": false, "reason": cause})
-		}
-	})
+		page.ServeHTTP(w, r)
+	}
 }
 
 // unavailableWriter replaces the status 200 with 503.

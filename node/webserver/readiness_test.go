@@ -14,7 +14,7 @@ func TestStartingNodeServesThePageAsUnavailable(t *testing.T) {
 	h := s.withReadiness(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }))
 	for path, want := range map[string]string{"/readyz": `{"ready":false,"reason":"starting"}`, "/": "<html>"} {
 		w := httptest.NewRecorder()
-		h.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		map[string]http.HandlerFunc{"/": h, "/readyz": s.serveReadiness}[path](w, httptest.NewRequest("GET", path, nil))
 		if w.Code != http.StatusServiceUnavailable || strings.TrimSpace(w.Body.String()) != want {
 			t.Errorf("%s: %d %s, want 503 %s", path, w.Code, w.Body, want)
 		}

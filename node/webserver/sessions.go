@@ -22,7 +22,7 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (whip.Session,
 		return nil, "", fmt.Errorf("%w: the node is starting", whip.ErrBusy)
 	}
 	if s.Draining() {
-		return nil, "", s.redirectIfBusy(errDraining, q)
+		return nil, "", s.redirectIfBusy(ctx, errDraining, q)
 	}
 	if q.Kind == whip.Publish {
 		if err := s.API.ChargeMicrophone(ctx, q.Claims); err != nil {
@@ -32,7 +32,7 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (whip.Session,
 	q.OutOfTurn = q.Kind == whip.Play && !s.waiting.mayEnter(q, s.Media.FreePlaces())
 	session, answer, err := s.Rooms.Open(ctx, q)
 	if err != nil {
-		return nil, "", s.refuse(err, q)
+		return nil, "", s.refuse(ctx, err, q)
 	}
 	if q.Kind == whip.Play {
 		s.waiting.remove(q)
@@ -42,8 +42,8 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (whip.Session,
 }
 
 // refuse returns the refusal of a session. A listener whom a full node cannot send elsewhere gets a position in its line.
-func (s *server) refuse(err error, q whip.Request) error {
-	refusal := s.redirectIfBusy(err, q)
+func (s *server) refuse(ctx context.Context, err error, q whip.Request) error {
+	refusal := s.redirectIfBusy(ctx, err, q)
 	_, redirected := errors.AsType[*whip.Redirect](refusal)
 	if !errors.Is(err, whip.ErrFull) || q.Kind != whip.Play || q.Probe || q.Hold || redirected && !q.Stays {
 		return refusal
@@ -52,11 +52,15 @@ func (s *server) refuse(err error, q whip.Request) error {
 }
 
 // redirectIfBusy turns a refusal for lack of capacity into a redirect, if another node can take the session.
-func (s *server) redirectIfBusy(err error, q whip.Request) error {
+func (s *server) redirectIfBusy(ctx context.Context, err error, q whip.Request) error {
 	if !errors.Is(err, whip.ErrBusy) {
 		return err
 	}
-	bases := otherNodes(s.API.Router, err, q.Room)
+	targets := api.TargetsOf(ctx)
+	if q.Browser { // it is not redirected, and chooses the node and the token itself
+		targets = api.AllNodes
+	}
+	bases := otherNodes(s.API.Router, err, q.Room, targets)
 	if len(bases) == 0 {
 		return err
 	}
@@ -66,19 +70,19 @@ func (s *server) redirectIfBusy(err error, q whip.Request) error {
 }
 
 // Elsewhere returns the base URL of a node for a client that was refused with err, or "" if there is none.
-func Elsewhere(a *api.Router, err error, id rotunda.RoomID) string {
-	if bases := otherNodes(a, err, id); len(bases) > 0 {
+func Elsewhere(ctx context.Context, a *api.Router, err error, id rotunda.RoomID) string {
+	if bases := otherNodes(a, err, id, api.TargetsOf(ctx)); len(bases) > 0 {
 		return bases[0]
 	}
 	return ""
 }
 
 // otherNodes returns the base URLs of the nodes for a client that was refused with err, best first.
-func otherNodes(a *api.Router, err error, id rotunda.RoomID) []string {
+func otherNodes(a *api.Router, err error, id rotunda.RoomID, t api.Targets) []string {
 	if isolated, ok := errors.AsType[*rooms.IsolatedError](err); ok {
-		return a.Exits(isolated.Exits)
+		return a.Exits(isolated.Exits, t)
 	}
-	return a.OtherNodes(id)
+	return a.OtherNodes(id, t)
 }
 
 // whyMax limits the logged reason of a refusal, in bytes, because it may quote the client.

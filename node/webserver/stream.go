@@ -7,6 +7,7 @@ import (
 	"rotunda"
 	"rotunda/control/access"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/node/drain"
 	"rotunda/node/media/httpstream"
 	"rotunda/node/media/whip"
@@ -28,7 +29,7 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 	options := rooms.StreamOptions{Language: language, Unpadded: whip.IsSet(r.URL.Query(), "unpadded")}
 	stream, err := s.openStream(r, id, options)
 	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(r) {
-		if base := Elsewhere(s.API.Router, err, id); base != "" {
+		if base := Elsewhere(r.Context(), s.API.Router, err, id); base != "" {
 			http.Redirect(w, r, whip.Onwards(base, r), http.StatusTemporaryRedirect)
 			return
 		}
@@ -51,13 +52,9 @@ func (s *server) openStream(r *http.Request, id rotunda.RoomID, o rooms.StreamOp
 	if s.Draining() {
 		return nil, drain.ErrDraining
 	}
-	h := access.Holder{Visitor: api.VisitorOf(r.Context())}
-	if raw := r.URL.Query().Get("token"); raw != "" && !api.HasToken(r) {
-		r = r.Clone(r.Context())
-		r.Header.Set("Authorization", "Bearer "+raw)
-	}
-	if c, err := s.API.Authenticate(r); err == nil && c.For(id) == nil {
-		h.Claims = c
+	h := api.HolderOf(r.Context())
+	if h.Claims.For(id) != nil {
+		h.Claims = token.Claims{}
 	}
 	return s.Rooms.Listen(r.Context(), id, o, access.Request{Holder: h})
 }

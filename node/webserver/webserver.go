@@ -1,5 +1,5 @@
 // Package webserver serves a node's public port: the web client, link previews, the API and the HTTP side of media sessions.
-// It puts the access check of private and restricted rooms in front of every route that names a room.
+// It adds its routes to the table of package api, whose pipeline checks every request.
 package webserver
 
 import (
@@ -20,6 +20,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/auth/token"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -48,11 +49,10 @@ type Config struct {
 	Media   *media.Server
 	Mesh    *cascade.Mesh
 
-	Routes  map[string]http.Handler // of the node's features, by pattern
-	Replays Replays                 // nil if the node serves no recordings
+	Replays Replays // nil if the node serves no recordings
 
-	// Attach returns the handler for the port, given the node's own routes, and work to run while the port is open.
-	Attach func(own http.Handler) (public http.Handler, run func(context.Context) error)
+	// Attach receives the port's handler before it serves, and returns work to run while the port is open.
+	Attach func(public http.Handler) (run func(context.Context) error)
 
 	Started  func() bool
 	Draining func() bool
@@ -82,17 +82,10 @@ func Serve(ctx context.Context, cfg Config) error {
 	}
 	port := s.newWebPort()
 	defer port.close()
-	mux := http.NewServeMux()
-	s.addPages(ctx, mux, branding)
-	s.addAPI(mux)
-	s.addMedia(mux, relays, port.relays)
-	for pattern, h := range cfg.Routes {
-		if strings.Contains(pattern, "{room}") {
-			h = cfg.API.Within(h)
-		}
-		mux.Handle(pattern, h)
-	}
-	public, run := cfg.Attach(s.withPublicName(api.Identified(s.withReadiness(repairLinks(mux)))))
+	s.addPages(ctx, branding)
+	s.addMedia(relays, port.relays)
+	public := s.rejectMisdirected(repairLinks(cfg.API.Handler()))
+	run := cfg.Attach(public)
 	h := httpserver.New(public, cfg.Node.HTTP.IdleTimeout, cfg.Logger)
 	h.ConnContext = withConnection
 	h.RegisterOnShutdown(cfg.API.CloseStreams)
@@ -104,7 +97,7 @@ func Serve(ctx context.Context, cfg Config) error {
 }
 
 // addPages adds the web client, embeds and link previews.
-func (s *server) addPages(ctx context.Context, mux *http.ServeMux, branding brand.Brand) {
+func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 	cfg := s.Node.HTTP
 	cards := preview.New(preview.Config{
 		Brand: branding, URL: cfg.Public(), Logger: s.Logger,
@@ -117,40 +110,71 @@ func (s *server) addPages(ctx context.Context, mux *http.ServeMux, branding bran
 		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) },
 	}}
 	pages := web.Handler(branding, func(id rotunda.RoomID, query url.Values) string { return cards.Tags(id, query) + embeds.Discovery(id) })
-	mux.Handle("/", pages)
-	serveHostPages(mux, s.API, cards, pages)
-	mux.Handle("GET /embed/{room}", s.API.Admit(http.HandlerFunc(embeds.Player)))
-	mux.HandleFunc("GET /oembed", embeds.Describe)
-	mux.Handle("GET /card.png", cards)
-	mux.Handle("GET /r/{room}/card.png", cards)
-	mux.HandleFunc("GET /cover.png", cards.Cover)
+	s.addPage("", "/", api.ProxyOrServe, s.withPeerAssets(pages).ServeHTTP)
+	for _, path := range []string{"/r/{room}", "/r/", "/R/", "/u/{user}/{$}", "/transfer", "/console", "/console/{$}"} {
+		s.addPage(http.MethodGet, path, api.RedirectOrServe, pages.ServeHTTP)
+	}
+	for path, h := range map[string]http.HandlerFunc{
+		"/oembed": embeds.Describe, "/card.png": cards.ServeHTTP, "/r/{room}/card.png": cards.ServeHTTP, "/cover.png": cards.Cover,
+	} {
+		s.addPage(http.MethodGet, path, api.ProxyOrServe, h)
+	}
+	s.addHostPages(cards, pages)
+	s.addPage(http.MethodGet, "/readyz", api.Serve, s.serveReadiness)
+	navigates := func(r *http.Request) bool { return r.Header.Get("Sec-Fetch-Mode") == "navigate" }
+	s.API.Handle(api.Operation{
+		Method: http.MethodGet, Path: "/{$}", Kind: api.Web, Edge: api.Serve, Tokens: api.NoTokens, Audit: api.NotAudited, // load balancers probe it
+		Variant: &api.Variant{Name: "browser", Matches: navigates, Edge: api.RedirectOrServe, Tokens: api.NoTokens, Audit: api.NotAudited},
+	}, s.withReadiness(pages))
+	s.API.Handle(api.Operation{
+		Method: http.MethodGet, Path: "/embed/{room}", Kind: api.Web, Guard: api.AdmissionOnly,
+		Edge: api.RedirectOrServe, Tokens: api.MediaTokens, Audit: api.NotAudited,
+	}, embeds.Player)
 }
 
-// addAPI adds the operations of the API, including those of features.
-func (s *server) addAPI(mux *http.ServeMux) {
-	a := s.API
-	mux.Handle("/v1/", a.Handler())
-	mux.Handle("/v1/edges", a.Admit(a.Handler()))
-	mux.Handle("/v1/edges/regions", a.Admit(a.Handler()))
-	mux.Handle("/v1/rooms/{room}", a.Within(a.Handler()))
-	mux.Handle("/v1/rooms/{room}/", a.Within(a.Handler()))
-	mux.Handle("GET /v1/rooms/{room}/events", a.Within(withAckTimeout(a.Handler())))
+// addPage adds a page or a file that is the same for every caller.
+func (s *server) addPage(method, path string, atEdge api.Placement, h http.HandlerFunc) {
+	s.API.Handle(api.Operation{Method: method, Path: path, Kind: api.Web, Guard: api.Unguarded, Edge: atEdge, Tokens: api.NoTokens, Audit: api.NotAudited}, h)
 }
 
 // addMedia adds WHIP, WHEP and the HTTP stream.
-func (s *server) addMedia(mux *http.ServeMux, external, embedded whip.Relays) {
+func (s *server) addMedia(external, embedded whip.Relays) {
 	a := s.API
 	sessions := whip.New(whip.Config{
-		Relays: external, EmbeddedRelay: embedded, Admit: a.AdmitSession, Address: a.ClientAddress, Authenticate: a.Authenticate, HasToken: api.HasToken, Problem: api.WriteProblem,
+		Relays: external, EmbeddedRelay: embedded, Address: a.ClientAddress, Problem: api.WriteProblem,
 		Open: s.openSession, Page: s.isMeshOrigin, SessionBase: s.sessionBase, Metrics: s.Metrics,
+		Claims:  func(r *http.Request) token.Claims { return api.HolderOf(r.Context()).Claims },
 		Refused: func(r *http.Request, q whip.Refusal) { LogRefusal(a.Router, s.Logger, r, q) },
 	})
-	for _, kind := range []whip.Kind{whip.Publish, whip.Play} {
-		mux.Handle("/v1/rooms/{room}/"+string(kind), a.Within(s.redirectToNearer(sessions)))
-		mux.Handle("/v1/rooms/{room}/"+string(kind)+"/{session}", sessions)
+	s.addSessions(sessions, whip.Publish, api.NotAudited)
+	s.addSessions(sessions, whip.Play, api.AuditListening)
+	a.Handle(api.Operation{
+		Method: http.MethodGet, Path: "/v1/rooms/{room}/listen.opus", Kind: api.Media, AcceptsToken: true, TokenInQuery: true, IgnoresBadToken: true,
+		Edge: api.Serve, Tokens: api.MediaTokens, Audit: api.AuditListening,
+	}, s.redirectToNearer(s.serveStream))
+}
+
+// addSessions adds the routes of WHIP or WHEP. Those of an open session are unguarded, because its lease ends with its access.
+func (s *server) addSessions(sessions *whip.Server, kind whip.Kind, audit api.Auditing) {
+	endpoint, listens := "/v1/rooms/{room}/"+string(kind), kind == whip.Play
+	add := func(path string, guard api.Guard, audit api.Auditing, h http.HandlerFunc, methods ...string) {
+		op := api.Operation{Path: path, Kind: api.Media, Guard: guard, Edge: api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited}
+		s.API.Handle(op, h) // all other methods: discovery, preflight requests and 405
+		op.Kind, op.Audit, op.NeedsToken, op.AcceptsToken, op.Crowd = api.Session, audit, !listens, listens, listens
+		op.Refuse = func(w http.ResponseWriter, r *http.Request, err error) { sessions.Refuse(w, r, kind, err) }
+		if path == endpoint {
+			h = s.redirectToNearer(h)
+		}
+		for _, op.Method = range methods {
+			s.API.Handle(op, h)
+		}
 	}
-	mux.Handle("/v1/rooms/{room}/whep/{session}/start", sessions)
-	mux.Handle("GET /v1/rooms/{room}/listen.opus", a.Within(s.redirectToNearer(http.HandlerFunc(s.serveStream))))
+	add(endpoint, api.Guarded, audit, func(w http.ResponseWriter, r *http.Request) { sessions.Endpoint(w, r, kind) }, http.MethodPost)
+	resource := func(w http.ResponseWriter, r *http.Request) { sessions.Resource(w, r, kind) }
+	add(endpoint+"/{session}", api.Unguarded, api.NotAudited, resource, http.MethodPatch, http.MethodDelete)
+	if listens {
+		add(endpoint+"/{session}/start", api.Unguarded, api.NotAudited, sessions.Start, http.MethodPost)
+	}
 }
 
 // isMeshOrigin reports whether an origin is that of a page of this mesh.

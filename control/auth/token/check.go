@@ -238,6 +238,7 @@ func claims(decoded jwt.MapClaims) (c Claims, err error) {
 	if c.Only, err = onlyRoom(decoded); err != nil {
 		return Claims{}, err
 	}
+	c.MediaOnly = c.Only != "" && decoded["media"] == true
 	if err := c.valid(); err != nil {
 		return Claims{}, err
 	}

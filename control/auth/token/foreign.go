@@ -22,3 +22,6 @@ func Foreign(raw string) bool {
 	}
 	return decode(first).MapClaims["alg"] != jwt.SigningMethodEdDSA.Alg()
 }
+
+// Knows reports whether k has recently verified raw, which is then not foreign. It is much faster than Foreign.
+func (k *Keyring) Knows(raw string) bool { return k.cache.Contains(raw) }

@@ -20,7 +20,11 @@ func (s *Signer) MintForRoom(c Claims, room rotunda.RoomID) (string, error) {
 		return "", fmt.Errorf("mint: %w", err)
 	}
 	c.Operator, c.Create, c.AssignHost, c.Only = false, false, false, ""
-	return s.mintWith(c, AudienceRoom, jwt.MapClaims{"only": string(room)})
+	extra := jwt.MapClaims{"only": string(room)}
+	if c.MediaOnly {
+		extra["media"] = true
+	}
+	return s.mintWith(c, AudienceRoom, extra)
 }
 
 // onlyRoom returns the room of a room token, or "" for any other token.

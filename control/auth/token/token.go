@@ -100,6 +100,8 @@ type Claims struct {
 	FromOperator bool `json:",omitempty"`
 	// Only is set only in a room token. Unlike Room, it grants nothing.
 	Only rotunda.RoomID `json:",omitempty"`
+	// MediaOnly is set only in a room token. It limits the token to media, feeds and urgent moderation.
+	MediaOnly bool `json:",omitempty"`
 	// Raw is the token itself. It is not a claim, and is set only at an edge, which passes it on with the holder's commands.
 	Raw string `json:"-"`
 }

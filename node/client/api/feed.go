@@ -53,12 +53,12 @@ func (c *Client) feed(ctx context.Context, id rotunda.RoomID, on Events) (more b
 	defer refreshing.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	refreshing.Go(func() { c.trust.keepFresh(ctx, c.Base, id) })
 	res, err := c.Send(ctx, http.MethodGet, RoomPath(id, "/events"), nil, "text/event-stream")
 	if err != nil {
 		return true, err
 	}
 	defer res.Body.Close()
+	refreshing.Go(func() { c.trust.keepFresh(ctx, res.Request.URL.String(), id) })
 	lines := bufio.NewScanner(res.Body)
 	lines.Buffer(nil, feedLineMax)
 	event := ""
@@ -95,7 +95,7 @@ func (c *Client) handleSideEvent(event string, data []byte, on Events) bool {
 			on.Moved(payload.Edges)
 		}
 	case "token":
-		if json.Unmarshal(data, &payload) == nil && payload.Token != "" {
+		if json.Unmarshal(data, &payload) == nil && payload.Token != "" && (c.trust == nil || c.trust.trusts(originOf(c.Base))) {
 			c.bearer.set(payload.Token)
 		}
 	case "stay":

@@ -30,8 +30,9 @@ const (
 
 var (
 	roomURL = regexp.MustCompile(`^/v1/(?:rooms/|edges.*[?&]room=)([\w-]+)`)
-	// beyondRoomURL matches the routes of a room that also involve other rooms.
-	beyondRoomURL = regexp.MustCompile(`^/v1/rooms/[^/]+/(handoff|host-token|next|reminder)`)
+	// mediaRequest matches the method and path of the requests that a room token with the scope "media" allows.
+	mediaRequest = regexp.MustCompile(strings.ReplaceAll(`^(\w+ ~/wh[ie]p(/.*)?|(GET|HEAD) (/v1/edges(/regions)?|~(/(events|participants|captions|audio|`+
+		`listen\.opus|rewind\.opus))?)|POST ~/(reactions|mute-all|requests/[^/]+/deny)|\w+ ~/participants/[^/]+/mute|PUT ~/lock)$`, "~", "/v1/rooms/[^/]+"))
 )
 
 // trust keeps the user's token from edges. The token goes only to the node that the user named, and to the core nodes that
@@ -106,13 +107,36 @@ func (t *trust) prepare(ctx context.Context, base string, id rotunda.RoomID, nod
 	}
 }
 
-// keepFresh replaces the room token in time until ctx ends, if the node at base needs one.
-func (t *trust) keepFresh(ctx context.Context, base string, id rotunda.RoomID) {
-	for t != nil && !t.trusts(originOf(base)) && wait.Sleep(ctx, max(exchangePause, time.Until(t.held(id).due))) {
+// keepFresh replaces the room token in time until ctx ends, if the node of the event feed needs one.
+func (t *trust) keepFresh(ctx context.Context, feed string, id rotunda.RoomID) {
+	if t == nil {
+		return
+	}
+	shown := t.held(id).raw
+	for !t.trusts(originOf(feed)) && wait.Sleep(ctx, max(exchangePause, time.Until(t.held(id).due))) {
 		if !time.Now().Before(t.held(id).due) {
 			_, _ = t.exchange(ctx, id, "") // the old token is still valid for a while
 		}
+		if raw := t.held(id).raw; raw != shown && t.show(ctx, feed, raw) == nil {
+			shown = raw
+		}
 	}
+}
+
+// show presents a new room token to an edge, which needs it to prove that the user is still there.
+func (t *trust) show(ctx context.Context, feed, raw string) error {
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodHead, feed, nil)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Authorization", "Bearer "+raw)
+	res, err := t.http.Do(req)
+	if err != nil {
+		return err
+	}
+	return res.Body.Close()
 }
 
 func (t *trust) held(id rotunda.RoomID) roomToken {
@@ -128,7 +152,7 @@ func (t *trust) exchange(ctx context.Context, id rotunda.RoomID, node string) (r
 	cores := t.cores
 	t.mu.Unlock()
 	for _, core := range cores {
-		if refusal, err = t.exchangeAt(ctx, core, id, node); err == nil || ctx.Err() != nil {
+		if refusal, err = t.exchangeAt(ctx, core, id, node, `,"scope":"media"`); err == nil || ctx.Err() != nil {
 			break
 		}
 	}
@@ -138,11 +162,11 @@ func (t *trust) exchange(ctx context.Context, id rotunda.RoomID, node string) (r
 	return refusal, nil
 }
 
-func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, node string) (refusal *http.Response, err error) {
+func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, node, scope string) (refusal *http.Response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	token := *t.bearer.token.Load()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, core+"/v1/room-tokens", strings.NewReader(fmt.Sprintf(`{"room":%q,"node":%q}`, id, node)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, core+"/v1/room-tokens", strings.NewReader(fmt.Sprintf(`{"room":%q,"node":%q%s}`, id, node, scope)))
 	if err != nil {
 		return nil, err
 	}
@@ -156,9 +180,10 @@ func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, 
 	switch {
 	case err != nil:
 		return nil, err
-	case res.StatusCode == http.StatusNotFound: // a mesh of an older release has no edges
-		t.add(core, cmp.Or(node, core))
-		return nil, nil
+	case res.StatusCode == http.StatusUnprocessableEntity && scope != "": // a node of an older release has no scopes
+		return t.exchangeAt(ctx, core, id, node, "")
+	case res.StatusCode == http.StatusNotFound: // the node issues no room tokens
+		body = []byte("{}")
 	case res.StatusCode == http.StatusUnauthorized, res.StatusCode == http.StatusForbidden:
 		res.Body = io.NopCloser(bytes.NewReader(body))
 		return res, nil
@@ -169,7 +194,7 @@ func (t *trust) exchangeAt(ctx context.Context, core string, id rotunda.RoomID, 
 		Cores          []string
 		Token, Renewed string
 		ExpiresIn      int
-	}{Token: token, ExpiresIn: 60} // a mesh without a signing key issues no room tokens
+	}{ExpiresIn: 60} // a mesh without a signing key issues no room tokens
 	if err := json.Unmarshal(body, &answer); err != nil {
 		return nil, err
 	}
@@ -205,14 +230,17 @@ type guard struct {
 	next http.RoundTripper
 }
 
-// RoundTrip replaces the token of a request to an edge. If the request is not about one room, it goes to a core node instead.
+// RoundTrip replaces the token of a request to an edge. If the room token does not allow the request, it goes to a core node instead.
 func (g guard) RoundTrip(req *http.Request) (*http.Response, error) {
 	origin := originOf(req.URL.String())
+	req = req.Clone(req.Context())
+	req.Header.Set("Rotunda-Room-Tokens", "true") // nodes may redirect this client to edges
 	if req.Header.Get("Authorization") == "" || g.trusts(origin) {
 		return g.next.RoundTrip(req)
 	}
 	var id rotunda.RoomID
-	if match := roomURL.FindStringSubmatch(req.URL.RequestURI()); match != nil && !beyondRoomURL.MatchString(req.URL.Path) {
+	allowed := mediaRequest.MatchString(req.Method+" "+req.URL.Path) && !req.URL.Query().Has("recorded")
+	if match := roomURL.FindStringSubmatch(req.URL.RequestURI()); match != nil && allowed {
 		id = rotunda.RoomID(match[1])
 	}
 	g.mu.Lock()
@@ -226,18 +254,22 @@ func (g guard) RoundTrip(req *http.Request) (*http.Response, error) {
 			return refusal, err
 		}
 	}
-	req = req.Clone(req.Context())
 	g.mu.Lock()
 	switch {
 	case slices.Contains(g.cores, origin):
-	case id == "":
+	case id == "" || g.tokens[id].raw == "":
 		req.URL.Scheme, req.URL.Host, _ = strings.Cut(g.cores[0], "://")
 		req.Host = ""
 	default:
 		req.Header.Set("Authorization", "Bearer "+g.tokens[id].raw)
 	}
+	cores := g.cores
 	g.mu.Unlock()
-	return g.next.RoundTrip(req)
+	res, err := g.next.RoundTrip(req)
+	if err != nil && originOf(req.URL.String()) == cores[0] { // the next request tries another core node
+		g.add(cores[1:]...)
+	}
+	return res, err
 }
 
 // CloseIdleConnections lets http.Client reach the method of the underlying transport.

@@ -59,6 +59,9 @@ func follow(hc *http.Client, req *http.Request, from *http.Response) (res *http.
 		if from.Request.URL.Scheme == "https" && target.Scheme != "https" {
 			return nil, fmt.Errorf("refusing to send the token to %s, which is not https", target)
 		}
+		if strings.HasPrefix(req.URL.Path, "/v1/") && target.Path != req.URL.Path { // an edge must not choose what the user's token does
+			return nil, fmt.Errorf("refusing a redirect from %s to another path, %s", req.URL.Path, target.Path)
+		}
 		if res, err = try(hc, req, target, i < len(targets)-1); err == nil || req.Context().Err() != nil {
 			break
 		}

@@ -13,7 +13,9 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"path"
 	"strconv"
+	"strings"
 	"time"
 
 	"rotunda/internal/network"
@@ -103,6 +105,10 @@ func (c *Client) Open(ctx context.Context, offer string) (Opened, error) {
 	location, err := res.Location() // resolved against the request
 	if err != nil {
 		return Opened{}, fmt.Errorf("POST %s: 201 without the session's Location", target)
+	}
+	// An edge could otherwise have the client delete any resource at a core node, with the user's token.
+	if endpoint := res.Request.URL.Path; strings.HasPrefix(endpoint, "/v1/rooms/") && path.Dir(path.Clean(location.Path)) != endpoint {
+		return Opened{}, fmt.Errorf("POST %s: the session's Location %s is outside the endpoint", target, location)
 	}
 	if media, _, _ := mime.ParseMediaType(res.Header.Get("Content-Type")); media != "application/sdp" {
 		return Opened{}, fmt.Errorf("POST %s: the answer is %q, not application/sdp", target, res.Header.Get("Content-Type"))

@@ -8,7 +8,11 @@ import (
 )
 
 // Feature keeps the attendance of the rooms that ask for it, and serves their reports.
-func Feature() feature.Definition { return feature.Definition{Name: "attendance", Open: open} }
+func Feature() feature.Definition {
+	return feature.Definition{Name: "attendance", Open: open, Routes: remoteRoutes}
+}
+
+func remoteRoutes(r *api.Router) { new(Service).extension().Routes(r) }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	s := New(Config{

@@ -51,6 +51,7 @@ func (a *routes) register() {
 		About: "Lists the signed-in users who attended an ended room that was created with attendance. Guests are not listed. The " +
 			"event attendance_ready announces the report. Requires the token of the room's first host, or the scope room:manage.",
 		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.getAttendance)
 	api.Register(a, api.Operation{
 		ID: "getAttendanceCSV", Method: http.MethodGet, Path: root + ".csv", Tag: tag, Summary: "Download a room's attendance",
@@ -58,6 +59,7 @@ func (a *routes) register() {
 			"that a spreadsheet would read as a formula.",
 		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The report.", Types: []string{"text/csv"}}},
+		Edge:      api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.getAttendanceCSV)
 }
 

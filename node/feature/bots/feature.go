@@ -25,27 +25,24 @@ func open(h *feature.Host) (feature.Feature, error) {
 	s := &server{host: h}
 	return feature.Feature{
 		API: api.Extension{
-			Routes: func(r *api.Router) {
-				s.router = r
-				document(r)
-			},
+			Routes: s.register,
 			Problems: []api.ProblemType{
 				api.Invalid(errQuery),
 				{Err: errNotWebSocket, Status: http.StatusUpgradeRequired, Type: "upgrade-required", Title: "This endpoint is a WebSocket", Detail: true},
 			},
 		},
-		Web: map[string]http.Handler{"GET " + path: s},
 	}, nil
 }
 
-// document describes the socket's handshake in the OpenAPI document.
-func document(r *api.Router) {
-	r.DocumentSession(api.Operation{
+func (s *server) register(r *api.Router) {
+	s.router = r
+	r.RegisterSession(api.Operation{
 		ID: "openAudioSocket", Method: http.MethodGet, Path: path, Summary: "Open an audio WebSocket",
 		About:      "A WebSocket through which a program listens and speaks in PCM, μ-law or Opus. docs/reference/audio-socket.md describes its messages.",
 		NeedsToken: true, Errors: []int{http.StatusConflict, http.StatusUpgradeRequired, http.StatusServiceUnavailable},
 		Responses: map[int]api.Content{http.StatusSwitchingProtocols: {Description: "The WebSocket is open."}},
-	}, []api.QueryParameter{
+		Edge:      api.Serve, Tokens: api.MediaTokens, Audit: api.AuditListening, TokenInQuery: true, Refuse: s.refuse,
+	}, s.ServeHTTP, []api.QueryParameter{
 		{Name: "encoding", About: "The encoding of received audio: pcm16 (default), mulaw or opus.", Example: "pcm16"},
 		{Name: "rate", About: "The sample rate of received PCM, from 8000 to 48000. Default: 24000.", Example: "16000"},
 		{Name: "receive", About: "What to receive: mix (default), speakers or none.", Example: "mix"},

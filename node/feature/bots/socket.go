@@ -25,13 +25,10 @@ type server struct {
 // ServeHTTP serves a room's audio socket.
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id := rotunda.RoomID(r.PathValue("room"))
-	claims, err := s.router.AuthenticateSession(r)
-	var socket *rooms.Socket
-	if err == nil {
-		socket, err = s.open(r, id, claims)
-	}
+	claims := api.ClaimsOf(r.Context())
+	socket, err := s.open(r, id, claims)
 	if err != nil {
-		s.refuse(w, r, claims.User, err)
+		s.refuse(w, r, err)
 		return
 	}
 	s.host.Metrics.Joins.With(whip.JoinResult(http.StatusCreated)).Inc()
@@ -62,8 +59,8 @@ func (s *server) open(r *http.Request, id rotunda.RoomID, claims token.Claims) (
 	}
 	q := rooms.SocketRequest{Room: id, Claims: claims, Pass: r.URL.Query().Get("pass"), Address: s.router.ClientAddress(r), Options: options}
 	q.Replaces = r.URL.Query().Get(whip.ReplacesParameter)
-	for _, base := range s.router.OtherNodes(id) {
-		q.URLs = append(q.URLs, api.SocketURL(base, id))
+	for _, base := range s.router.OtherNodes(id, api.TargetsFor(claims)) {
+		q.URLs = append(q.URLs, audiosocket.URL(base, id))
 	}
 	return s.host.Rooms.OpenSocket(r.Context(), q)
 }
@@ -75,10 +72,10 @@ func (queryError) Unwrap() error { return errQuery }
 
 // refuse responds to a request for a socket that was not opened. A node that cannot serve the room now redirects the
 // client once. Browsers get an error instead, because they do not follow redirects of WebSockets.
-func (s *server) refuse(w http.ResponseWriter, r *http.Request, user rotunda.UserID, err error) {
+func (s *server) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	id := rotunda.RoomID(r.PathValue("room"))
 	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(r) && r.Header.Get("Sec-Fetch-Mode") == "" {
-		if to := api.SocketURL(webserver.Elsewhere(s.router, err, id), id); to != "" {
+		if to := audiosocket.URL(webserver.Elsewhere(r.Context(), s.router, err, id), id); to != "" {
 			s.host.Metrics.Joins.With(whip.JoinResult(http.StatusTemporaryRedirect)).Inc()
 			w.Header().Set("Location", to+"?"+whip.RedirectedQuery(r))
 			w.WriteHeader(http.StatusTemporaryRedirect)
@@ -88,7 +85,8 @@ func (s *server) refuse(w http.ResponseWriter, r *http.Request, user rotunda.Use
 	response := &statusRecorder{ResponseWriter: w}
 	s.router.Refuse(response, r, err)
 	s.host.Metrics.Joins.With(whip.JoinResult(response.status)).Inc()
-	refusal := whip.Refusal{Kind: "audio", User: user, Status: response.status, Why: err.Error()}
+	claims, _ := api.OptionalClaims(r.Context())
+	refusal := whip.Refusal{Kind: "audio", User: claims.User, Status: response.status, Why: err.Error()}
 	if id.Valid() == nil {
 		refusal.Room = id
 	}

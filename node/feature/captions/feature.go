@@ -25,7 +25,7 @@ import (
 
 // Feature accepts caption lines from hosts, captioners and the recognizer, and streams them to listeners.
 func Feature() feature.Definition {
-	return feature.Definition{Name: "captions", Check: check, Probes: probes, Open: open}
+	return feature.Definition{Name: "captions", Check: check, Probes: probes, Open: open, Routes: remoteRoutes}
 }
 
 func check(cfg config.Config) config.Problems {
@@ -50,6 +50,8 @@ func probes(cfg config.Config, e env.Env) []dependency.Probe {
 		return fmt.Sprintf(`recognized the spoken words "one two three" as %.80q`, text), err
 	}}}
 }
+
+func remoteRoutes(r *api.Router) { new(service).extension().Routes(r) }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	recognizer, err := openRecognizer(h.Config, h.Env.Network)

@@ -53,11 +53,13 @@ func (a *routes) register() {
 		About: "Publishes partial or final lines in a live room. A room accepts 50 lines per second, in up to 16 languages. Requires " +
 			"the host or co-host role, or a token for this room with the scope room:caption.",
 		NeedsToken: true, Consistency: api.Preferred, Status: http.StatusNoContent, Errors: errs,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.postCaptions)
 	api.Register(a, api.Operation{
 		ID: "getCaptionSettings", Method: http.MethodGet, Path: path + "/settings", Tag: captionsTag, Summary: "Get the caption settings",
 		About:      "Requires the host or co-host role, or a token for this room with the scope room:caption.",
 		NeedsToken: true, Consistency: api.Preferred, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, in *api.RoomCall) (*captionSettingsAnswer, error) {
 		s, err := a.captioner(ctx, rotunda.RoomID(in.Room))
 		if err != nil {
@@ -70,6 +72,7 @@ func (a *routes) register() {
 	api.Register(a, api.Operation{
 		ID: "setCaptionSettings", Method: http.MethodPatch, Path: path + "/settings", Tag: captionsTag, Summary: "Change the caption settings",
 		About: "Omitted fields are unchanged. Requires the host or co-host role.", NeedsToken: true, Consistency: api.Preferred, Errors: errs,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, a.setCaptionSettings)
 	a.registerCaptionStream(path)
 	a.registerCaptionURL(path+"/url", errs)
@@ -142,7 +145,7 @@ func (a *routes) setCaptionSettings(ctx context.Context, in *api.RoomAnd[caption
 	if on := in.Body.Recognizer; on != nil && *on && !s.Captions.Recognizer && !a.service.recognizerAvailable(s) {
 		return nil, errNoRecognizer
 	}
-	if s, err = a.Execute(ctx, "setCaptionSettings", s.ID, room.SetCaptions{Recognizer: in.Body.Recognizer, Language: in.Body.Language}); err != nil {
+	if s, err = a.Execute(ctx, s.ID, room.SetCaptions{Recognizer: in.Body.Recognizer, Language: in.Body.Language}); err != nil {
 		return nil, err
 	}
 	return a.captionSettings(s), nil

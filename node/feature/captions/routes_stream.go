@@ -33,6 +33,7 @@ func (a *routes) registerCaptionStream(path string) {
 		Responses: map[int]api.Content{http.StatusOK: {
 			Description: "The event stream.", Event: reflect.TypeFor[caption.Line](), EventDescription: "The data of each caption event.",
 		}},
+		Edge: api.Proxy, Tokens: api.MediaTokens, Audit: api.AuditListening,
 	}, func(ctx context.Context, in *captionStreamCall) (api.Stream, error) {
 		who, _ := api.OptionalClaims(ctx) // zero without a token
 		return func(w http.ResponseWriter, r *http.Request) error { return a.streamCaptions(w, r, in, who) }, nil

@@ -51,10 +51,12 @@ func (a *routes) registerCaptionURL(path string, errs []int) {
 		ID: "createCaptionURL", Method: http.MethodPost, Path: path, Tag: captionsTag, Summary: "Create the caption URL",
 		About:      "Returns a URL for software that can send captions to Zoom, and revokes the previous one. Requires the host or co-host role.",
 		NeedsToken: true, Errors: errs,
+		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.AuditChange,
 	}, a.createCaptionURL)
 	api.Command(a, api.Operation{
 		ID: "revokeCaptionURL", Method: http.MethodDelete, Path: path, Tag: captionsTag, Summary: "Revoke the caption URL",
 		About: "Posts to the URL are refused from then on. Requires the host or co-host role.",
+		Edge:  api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.SetCaptionKey{} })
 
 	const url = "/v1/rooms/{room}/closedcaption"
@@ -66,6 +68,7 @@ func (a *routes) registerCaptionURL(path string, errs []int) {
 		Purpose: api.ForCaptionURL, Consistency: api.Preferred, IgnoresUnknownQuery: true, Errors: append([]int{http.StatusRequestTimeout, http.StatusRequestEntityTooLarge}, errs...),
 		Request:   &api.Content{Description: "The line.", Types: text},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The current time.", Types: text}},
+		Edge:      api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, func(_ context.Context, in *captionTextCall) (api.Stream, error) {
 		return plainText(func(r *http.Request) (string, error) {
 			err := a.postCaptionText(r, in)
@@ -77,6 +80,7 @@ func (a *routes) registerCaptionURL(path string, errs []int) {
 		About:   "Captioning software calls this to continue its numbering after a restart.",
 		Purpose: api.ForCaptionURL, Consistency: api.Preferred, IgnoresUnknownQuery: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The last seq that was posted, or 0.", Types: text}},
+		Edge:      api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, func(_ context.Context, in *captionSeqCall) (api.Stream, error) {
 		return plainText(func(r *http.Request) (string, error) {
 			s, err := a.roomOfCaptionURL(r.Context(), rotunda.RoomID(in.Room), in.Secret)
@@ -103,7 +107,7 @@ func plainText(handle func(*http.Request) (string, error)) api.Stream {
 
 func (a *routes) createCaptionURL(ctx context.Context, in *api.RoomCall) (*captionURLAnswer, error) {
 	id, key := rotunda.RoomID(in.Room), rand.Text()
-	s, err := a.Execute(ctx, "createCaptionURL", id, room.SetCaptionKey{Key: key})
+	s, err := a.Execute(ctx, id, room.SetCaptionKey{Key: key})
 	if err != nil {
 		return nil, err
 	}

@@ -27,8 +27,9 @@ type (
 
 func (a *routes) registerAudit() {
 	api.Register(a, api.Operation{
-		ID: "listAudit", Method: http.MethodGet, Path: "/v1/operator/audit", Tag: "Operator", Summary: "Read the audit log", NeedsToken: true, OperatorOnly: true,
+		ID: "listAudit", Method: http.MethodGet, Path: "/v1/operator/audit", Tag: "Operator", Summary: "Read the audit log", NeedsToken: true,
 		About: "Lists the most recent actions of operators on any node, including those that came through an admin port.",
+		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, func(_ context.Context, in *auditCall) (*api.PageOf[auditBody], error) {
 		some, next, err := api.Page(a.auditEntries(*in), func(e auditEntry) api.Place { return api.Place{Rank: -e.At.UnixMicro(), ID: e.ID} }, in.Cursor, in.Limit)
 		link := api.NextLink("/v1/operator/audit", map[string]string{"by": in.By, "room": in.Room, "user": in.User}, in.Limit, next)

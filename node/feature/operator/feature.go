@@ -46,7 +46,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	}
 	calls := peercall.Table{peercall.Report: a.collector.serveReport}
 	if h.Edge { // it only reports to the consoles of core nodes
-		return feature.Feature{Calls: calls}, nil
+		return feature.Feature{API: api.Extension{Routes: a.extension().Routes, Remote: true}, Calls: calls}, nil
 	}
 	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: calls}, nil
 }

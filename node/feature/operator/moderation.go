@@ -84,37 +84,44 @@ type (
 func (a *routes) register() {
 	const tag, root = "Operator", "/v1/operator"
 	api.Register(a, api.Operation{
-		ID: "listReports", Method: http.MethodGet, Path: root + "/reports", Tag: tag, Summary: "List reports", NeedsToken: true, OperatorOnly: true,
+		ID: "listReports", Method: http.MethodGet, Path: root + "/reports", Tag: tag, Summary: "List reports", NeedsToken: true,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, a.listReports)
 	api.Register(a, api.Operation{
 		ID: "answerReport", Method: http.MethodPost, Path: root + "/reports/{report}/ack", Tag: tag, Summary: "Answer a report",
-		About: "The reporter can read the answer. A new answer replaces the previous one.", NeedsToken: true, OperatorOnly: true,
+		About: "The reporter can read the answer. A new answer replaces the previous one.", NeedsToken: true,
 		Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
+		Edge:   api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, a.answerReport)
 	api.Register(a, api.Operation{
-		ID: "listBans", Method: http.MethodGet, Path: root + "/bans", Tag: tag, Summary: "List mesh-wide bans", NeedsToken: true, OperatorOnly: true,
+		ID: "listBans", Method: http.MethodGet, Path: root + "/bans", Tag: tag, Summary: "List mesh-wide bans", NeedsToken: true,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, a.listBans)
 	api.Register(a, api.Operation{
 		ID: "banEverywhere", Method: http.MethodPut, Path: root + "/bans/{user}", Tag: tag, Summary: "Ban a user from the mesh",
 		About:      "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, and rooms that they host pass to a successor.",
-		NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *banCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.ban(ctx, in.User, in.Body.Text())
 	})
 	api.Register(a, api.Operation{
 		ID: "unbanEverywhere", Method: http.MethodDelete, Path: root + "/bans/{user}", Tag: tag, Summary: "Lift a mesh-wide ban",
-		NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
+		NeedsToken: true, Status: http.StatusNoContent, Errors: append([]int{http.StatusNotFound}, api.WriteErrors...),
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.unban(ctx, in.User)
 	})
 	api.Register(a, api.Operation{
 		ID: "revoke", Method: http.MethodPost, Path: root + "/revocations", Tag: tag, Summary: "Revoke tokens",
 		About:      "Revokes one token by its jti, or all tokens of a user, on every node.",
-		NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, a.revoke)
 	api.Register(a, api.Operation{
 		ID: "removeProfile", Method: http.MethodDelete, Path: root + "/profiles/{user}", Tag: tag, Summary: "Delete a user's profile",
-		About: "Deletes the name, avatar and bio.", NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		About: "Deletes the name, avatar and bio.", NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *userCall) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "removeProfile", User: in.User}, a.cfg.People.Forget(ctx, api.ClaimsOf(ctx).User, in.User))
 	})

@@ -65,11 +65,13 @@ func (a *routes) registerOperatorRooms() {
 	registerConsole(a, api.Operation{
 		ID: "listLiveRooms", Method: http.MethodGet, Path: "/rooms", Summary: "List all live rooms",
 		About: "Includes unlisted and private rooms. Rooms that are restricted to other regions appear without their details.",
+		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, a.listLiveRooms)
 	registerConsole(a, api.Operation{
 		ID: "traceRoom", Method: http.MethodGet, Path: "/rooms/{room}/trace", Summary: "Trace a room",
 		About: "Returns the paths of the room's audio, with delay and loss at each hop, in the format of `rotunda trace --json`. The room's " +
 			"listeners is the count that the room shows. A node's listeners counts sessions, including those of speakers and bots." + outside,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[any], error) {
 		if _, err := a.Enter(ctx, rotunda.RoomID(in.Room)); err != nil {
 			return nil, err
@@ -85,15 +87,18 @@ func (a *routes) registerOperatorRooms() {
 		About: "Returns the URL of the room's audio, even if the room is private or locked. The operator counts as a listener, but does " +
 			"not appear among the participants. The request is recorded in the audit log." + outside,
 		Errors: []int{http.StatusConflict},
+		Edge:   api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, a.listenIn)
 	api.RegisterStream(a, api.Operation{
 		ID: "streamListenIn", Method: http.MethodGet, Path: "/v1/operator/rooms/{room}/listen.opus", Tag: "Operator", Summary: "Stream a room to an operator",
 		About: "The URL that listenIn returns.", IgnoresUnknownQuery: true, Consistency: api.Preferred, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The audio stream.", Types: []string{"audio/ogg"}, Binary: true}},
+		Edge:      api.Redirect, Tokens: api.NoTokens, Audit: api.NotAudited, Guard: api.Unguarded,
 	}, a.streamListenIn)
 	registerConsole(a, api.Operation{
 		ID: "endRoomAsOperator", Method: http.MethodPost, Path: "/rooms/{room}/end", Summary: "End any room", Status: http.StatusNoContent,
 		About: "Also works while the control log is unavailable." + outside, Errors: []int{http.StatusGatewayTimeout},
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange.As("endRoom"),
 	}, func(ctx context.Context, in *api.RoomAnd[*api.ReasonBody]) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.endRoom(ctx, rotunda.RoomID(in.Room), in.Body.Text())
 	})

@@ -15,7 +15,8 @@ func (a *routes) registerSpace() {
 	api.Register(a, api.Operation{
 		ID: "getLogSpace", Method: http.MethodGet, Path: "/v1/operator/log/space", Tag: "Operator", Summary: "Show what fills the control log",
 		About:      "Reads the whole log, which takes several seconds for each gigabyte.",
-		NeedsToken: true, OperatorOnly: true, Errors: []int{http.StatusServiceUnavailable},
+		NeedsToken: true, Errors: []int{http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[logadmin.Space], error) {
 		select {
 		case measuring <- struct{}{}:

@@ -11,8 +11,10 @@ import (
 
 // Feature lets users follow hosts and set reminders, and sends them Web Push notifications.
 func Feature() feature.Definition {
-	return feature.Definition{Name: "push", Open: open, Probes: probes}
+	return feature.Definition{Name: "push", Open: open, Routes: remoteRoutes, Probes: probes}
 }
+
+func remoteRoutes(r *api.Router) { new(Notifier).extension().Routes(r) }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	cfg := h.Config.Push

@@ -93,12 +93,14 @@ func (a *routes) register() {
 	perUser, perAddress := api.NewLimiter(followsPerUser), api.NewLimiter(followsPerAddress)
 	registerFollowing(a, perAddress, api.Operation{
 		ID: "getFollowing", Method: http.MethodGet, Path: "/v1/following", Summary: "List the hosts that you follow and your reminders",
+		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, u rotunda.UserID, _ *struct{}) (Following, error) {
 		return a.notifier.Following(ctx, u)
 	})
 	registerFollowing(a, perAddress, api.Operation{
 		ID: "followHost", Method: http.MethodPut, Path: hosts, Summary: "Follow a host", Rate: perUser,
 		About: "Your subscribed browsers are notified when the host starts a public room. You can follow up to 200 hosts.",
+		Edge:  api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, u rotunda.UserID, in *followCall) (Following, error) {
 		s, err := in.Body.parse()
 		if err != nil {
@@ -108,16 +110,19 @@ func (a *routes) register() {
 	})
 	registerFollowing(a, perAddress, api.Operation{
 		ID: "unfollowHost", Method: http.MethodDelete, Path: hosts, Summary: "Unfollow a host",
+		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, u rotunda.UserID, in *unfollowCall) (Following, error) {
 		return a.notifier.Unfollow(ctx, u, rotunda.UserID(in.User))
 	})
 	registerFollowing(a, perAddress, api.Operation{
 		ID: "addReminder", Method: http.MethodPut, Path: "/v1/rooms/{room}/reminder", Summary: "Set a reminder for a scheduled room", Rate: perUser,
 		About: "Your subscribed browsers are notified when the room starts, provided that you still have access to it. You can have up to 50 reminders.",
+		Edge:  api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, a.addReminder)
 	registerFollowing(a, perAddress, api.Operation{
 		ID: "removeReminder", Method: http.MethodDelete, Path: "/v1/following/reminders/{id}", Summary: "Delete a reminder",
 		About: "Works on every node, and also if you no longer have access to the room.",
+		Edge:  api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, u rotunda.UserID, in *removeReminderCall) (Following, error) {
 		return a.notifier.RemoveReminder(ctx, u, rotunda.RoomID(in.ID))
 	})
@@ -128,6 +133,7 @@ func (a *routes) registerSubscriptions(perUser, perAddress *api.Limiter) {
 	api.Register(a, api.Operation{
 		ID: "getPushKey", Method: http.MethodGet, Path: "/v1/push/key", Tag: pushTag, Summary: "Get the key for push subscriptions",
 		About: "The key is the same on all nodes.", Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[pushKeyBody], error) {
 		key, err := a.notifier.PublicKey(ctx)
 		return &api.BodyOf[pushKeyBody]{Body: pushKeyBody{Key: key}}, err
@@ -135,6 +141,7 @@ func (a *routes) registerSubscriptions(perUser, perAddress *api.Limiter) {
 	registerFollowing(a, perAddress, api.Operation{
 		ID: "subscribePush", Method: http.MethodPut, Path: "/v1/push/subscription", Summary: "Subscribe a browser to your notifications", Rate: perUser,
 		About: "The browser is also notified ten minutes before a room that you host is due to start. A sixth browser replaces the oldest one.",
+		Edge:  api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, u rotunda.UserID, in *api.BodyOf[subscribeBody]) (Following, error) {
 		s, err := (&followBody{Subscription: &in.Body.Subscription}).parse()
 		if err != nil {
@@ -145,6 +152,7 @@ func (a *routes) registerSubscriptions(perUser, perAddress *api.Limiter) {
 	registerFollowing(a, perAddress, api.Operation{
 		ID: "unsubscribePush", Method: http.MethodPost, Path: "/v1/push/unsubscribe", Summary: "Unsubscribe a browser",
 		About: "You keep following the same hosts.",
+		Edge:  api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, u rotunda.UserID, in *api.BodyOf[unsubscribeBody]) (Following, error) {
 		return a.notifier.Unsubscribe(ctx, u, in.Body.Endpoint)
 	})

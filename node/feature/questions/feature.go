@@ -20,7 +20,11 @@ import (
 )
 
 // Feature serves written questions and polls.
-func Feature() feature.Definition { return feature.Definition{Name: "questions", Open: open} }
+func Feature() feature.Definition {
+	return feature.Definition{Name: "questions", Open: open, Routes: remoteRoutes}
+}
+
+func remoteRoutes(r *api.Router) { new(service).extension().Routes(r) }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	sv := &service{host: h, replicas: map[rotunda.RoomID]*replica{}}

@@ -125,14 +125,14 @@ func (a *routes) visible(ctx context.Context, c caller, id room.QuestionID) (*re
 }
 
 // execute runs a command as the caller, and returns the room. An operator who is no host acts as the mesh.
-func (a *routes) execute(ctx context.Context, c caller, action string, cmd room.Command) (*api.RoomResponse, error) {
+func (a *routes) execute(ctx context.Context, c caller, cmd room.Command) (*api.RoomResponse, error) {
 	var s *room.State
 	var err error
 	if c.host {
-		s, err = a.Execute(ctx, action, c.state.ID, cmd)
+		s, err = a.Execute(ctx, c.state.ID, cmd)
 	} else {
 		s, err = a.cfg.Control.Do(ctx, c.state.ID, api.OperatorActor(), cmd)
-		err = a.Audited(ctx, api.CommandEntry(action, c.state.ID, cmd), err)
+		err = a.Audited(ctx, api.CommandEntry("", c.state.ID, cmd), err)
 	}
 	if err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ func (a *routes) registerExports() {
 				"spreadsheet would read as a formula. " + hostsOnly,
 			NeedsToken: true, Consistency: api.Strict, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 			Responses: map[int]api.Content{http.StatusOK: {Description: "The file.", Types: []string{"text/csv"}}},
+			Edge:      api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 		}
 	}
 	questions := operation("exportQuestions", questionsPath, "Download the questions", "each question")

@@ -19,14 +19,17 @@ func (a *routes) registerModeration() {
 		return api.Operation{
 			ID: id, Method: method, Path: path, Tag: tag, Summary: summary, About: about,
 			NeedsToken: true, Storage: api.Reserved, Consistency: api.Preferred, Errors: api.WriteErrors,
+			Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 		}
 	}
 	api.Register(a, operation("approveQuestion", http.MethodPost, questionPath+"/approve", "Approve a question",
 		"Listeners can then see it and vote for it. "+hostsOnly), a.approve)
 	api.Register(a, operation("showQuestion", http.MethodPost, questionPath+"/show", "Show a question to everyone",
 		"Approves the question, and makes it the room's current question. "+hostsOnly), a.show)
-	api.Register(a, operation("inviteQuestionAuthor", http.MethodPost, questionPath+"/invite", "Invite a question's author to speak",
-		"Other listeners learn who the author is only if the author accepts. "+hostsOnly), a.invite)
+	invite := operation("inviteQuestionAuthor", http.MethodPost, questionPath+"/invite", "Invite a question's author to speak",
+		"Other listeners learn who the author is only if the author accepts. "+hostsOnly)
+	invite.Audit = api.AuditModeration.As("invite")
+	api.Register(a, invite, a.invite)
 	api.Register(a, operation("answerQuestion", http.MethodPost, questionPath+"/answer", "Mark a question as answered",
 		"Adds a chapter to the replay. It starts when the question was shown, or now if it is not the current question. "+hostsOnly), a.answer)
 	api.Register(a, operation("hideQuestion", http.MethodDelete, "/v1/rooms/{room}/current-question", "Stop showing the current question",
@@ -35,7 +38,7 @@ func (a *routes) registerModeration() {
 		if err != nil {
 			return nil, err
 		}
-		return a.execute(ctx, c, "hideQuestion", room.HideQuestion{})
+		return a.execute(ctx, c, room.HideQuestion{})
 	})
 	remove := operation("removeQuestion", http.MethodDelete, questionPath, "Remove a question",
 		"Deletes its text and its chapter, also after the room has ended. Users can remove their own questions. The host, co-hosts and the "+
@@ -84,7 +87,7 @@ func (a *routes) show(ctx context.Context, in *QuestionCall) (*api.RoomResponse,
 	if err != nil {
 		return nil, err
 	}
-	return a.execute(ctx, c, "showQuestion", room.ShowQuestion{Question: q.ForEveryone()})
+	return a.execute(ctx, c, room.ShowQuestion{Question: q.ForEveryone()})
 }
 
 func (a *routes) invite(ctx context.Context, in *QuestionCall) (*api.RoomResponse, error) {
@@ -99,7 +102,7 @@ func (a *routes) invite(ctx context.Context, in *QuestionCall) (*api.RoomRespons
 	if q.Anonymous && c.state.HasRequested(q.User) { // an invitation would put the author on stage without asking
 		return nil, fmt.Errorf("the author has hidden their name and has also asked to speak; approve that request instead: %w", room.ErrConflict)
 	}
-	return a.execute(ctx, c, "invite", room.Invite{User: q.User})
+	return a.execute(ctx, c, room.Invite{User: q.User})
 }
 
 func (a *routes) answer(ctx context.Context, in *QuestionCall) (*api.RoomResponse, error) {
@@ -107,7 +110,7 @@ func (a *routes) answer(ctx context.Context, in *QuestionCall) (*api.RoomRespons
 	if err != nil {
 		return nil, err
 	}
-	out, err := a.execute(ctx, c, "answerQuestion", room.AnswerQuestion{Question: q.ForEveryone()})
+	out, err := a.execute(ctx, c, room.AnswerQuestion{Question: q.ForEveryone()})
 	if err == nil {
 		_, err = r.edit(ctx, statusEdit(q.ID, board.Answered, a.cfg.Now().UTC()))
 	}

@@ -41,6 +41,7 @@ func (a *routes) registerPolls() {
 	api.Register(a, api.Operation{
 		ID: "listPolls", Method: http.MethodGet, Path: pollsPath, Tag: tag, Summary: "List a room's polls",
 		AcceptsToken: true, About: "The current poll is also in the room and its event stream.", Errors: []int{http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditRead,
 	}, func(ctx context.Context, in *ListenerCall) (*api.BodyOf[pollList], error) {
 		c, err := a.listener(ctx, *in)
 		if err != nil {
@@ -51,15 +52,18 @@ func (a *routes) registerPolls() {
 	api.Register(a, api.Operation{
 		ID: "getPoll", Crowd: true, Method: http.MethodGet, Path: pollPath, Tag: tag, Summary: "Get a poll and your vote",
 		About: "Hosts also receive the counts of an open poll whose results are hidden.", AcceptsToken: true, Errors: []int{http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditRead,
 	}, a.getPoll)
 	api.Register(a, api.Operation{
 		ID: "voteInPoll", Crowd: true, Nameless: true, Method: http.MethodPut, Path: pollPath + "/vote", Tag: tag, Summary: "Vote in a poll",
 		About:      "Only a user's first vote counts, and the response names it. The request can be repeated at any node.",
 		NeedsToken: true, Cost: voteCost, Errors: api.WriteErrors,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.vote)
 	operation := func(id, method, path, summary, about string) api.Operation {
 		return api.Operation{
 			ID: id, Method: method, Path: path, Tag: tag, Summary: summary, About: about, NeedsToken: true, Consistency: api.Preferred, Errors: api.WriteErrors,
+			Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 		}
 	}
 	api.Register(a, operation("openPoll", http.MethodPost, pollsPath, "Open a poll",
@@ -74,7 +78,7 @@ func (a *routes) registerPolls() {
 		if err != nil {
 			return nil, err
 		}
-		return a.execute(ctx, c, "hidePoll", room.HidePoll{})
+		return a.execute(ctx, c, room.HidePoll{})
 	})
 	api.Register(a, operation("removePoll", http.MethodDelete, pollPath, "Delete a poll",
 		"Deletes the poll and its results, also after the room has ended. Requires the host or co-host role, or an operator token."),
@@ -83,7 +87,7 @@ func (a *routes) registerPolls() {
 			if err != nil {
 				return nil, err
 			}
-			return a.execute(ctx, c, "removePoll", room.RemovePoll{ID: in.Poll})
+			return a.execute(ctx, c, room.RemovePoll{ID: in.Poll})
 		})
 }
 
@@ -157,7 +161,7 @@ func (a *routes) openPoll(ctx context.Context, in *api.RoomAnd[newPoll]) (*api.R
 	if err != nil {
 		return nil, err
 	}
-	out, err := a.execute(ctx, c, "openPoll", room.OpenPoll{Text: in.Body.Text, Options: in.Body.Options, Live: in.Body.Live == nil || *in.Body.Live})
+	out, err := a.execute(ctx, c, room.OpenPoll{Text: in.Body.Text, Options: in.Body.Options, Live: in.Body.Live == nil || *in.Body.Live})
 	if previous := c.state.Polls.Last; err == nil && previous > 0 && !c.state.Polls.Get(previous).Open() {
 		a.sv.host.Tasks.Start(func(ctx context.Context) {
 			_ = a.sv.store(c.state.ID).DeleteAll(ctx, pollPrefix(previous)) // prune deletes what remains
@@ -181,5 +185,5 @@ func (a *routes) closePoll(ctx context.Context, in *PollCall) (*api.RoomResponse
 	if err != nil {
 		return nil, err
 	}
-	return a.execute(ctx, c, "closePoll", cmd)
+	return a.execute(ctx, c, cmd)
 }

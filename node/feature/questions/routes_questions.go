@@ -83,12 +83,14 @@ func (a *routes) registerQuestions() {
 		ID: "listQuestions", Method: http.MethodGet, Path: questionsPath, Tag: tag, Summary: "List written questions",
 		About:        "Changes that were made at another node appear within about a second. Request the list again every few seconds, with If-None-Match.",
 		AcceptsToken: true, Errors: []int{http.StatusNotModified, http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditRead,
 	}, a.list)
 	api.Register(a, api.Operation{
 		ID: "askQuestion", Crowd: true, Method: http.MethodPost, Path: questionsPath, Tag: tag, Summary: "Ask a question in writing",
 		About: "A user can ask one question every 15 seconds, and 20 in a room. Repeating a text returns the same question, so a retry is " +
 			"safe at any node. A scheduled room accepts questions too.",
 		NeedsToken: true, Status: http.StatusCreated, Errors: api.WriteErrors,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.ask)
 	for _, v := range []struct{ id, method, summary string }{
 		{"voteForQuestion", http.MethodPut, "Vote for a question"}, {"withdrawQuestionVote", http.MethodDelete, "Withdraw a vote for a question"},
@@ -97,6 +99,7 @@ func (a *routes) registerQuestions() {
 			ID: v.id, Crowd: true, Nameless: true, Method: v.method, Path: questionPath + "/vote", Tag: tag, Summary: v.summary,
 			About:      "A user has one vote for each approved question. The request can be repeated at any node.",
 			NeedsToken: true, Storage: api.Budgeted, Cost: voteCost, Errors: api.WriteErrors,
+			Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 		}, func(ctx context.Context, in *QuestionCall) (*api.BodyOf[questionBody], error) {
 			return a.upvote(ctx, in, v.method == http.MethodPut)
 		})
@@ -104,6 +107,7 @@ func (a *routes) registerQuestions() {
 	api.Register(a, a.ReportOperation(api.Operation{
 		ID: "reportQuestion", Path: questionPath + "/reports", Tag: tag, Summary: "Report a question",
 		About: "Reports the question's author to the mesh operator. The report quotes the question, unless the room is restricted to regions.",
+		Edge:  api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}), a.report)
 }
 

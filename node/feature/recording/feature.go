@@ -35,7 +35,7 @@ import (
 // Feature records rooms, replicates their recordings, and serves them as replays, downloads and podcast feeds. If
 // recording is not allowed, existing recordings stay until they expire.
 func Feature() feature.Definition {
-	return feature.Definition{Name: "recordings", Open: open, Check: check, Probes: probes}
+	return feature.Definition{Name: "recordings", Open: open, Routes: remoteRoutes, Check: check, Probes: probes}
 }
 
 func check(cfg config.Config) config.Problems {
@@ -62,6 +62,8 @@ func probes(cfg config.Config, e env.Env) []dependency.Probe {
 	}}}
 }
 
+func remoteRoutes(r *api.Router) { new(routes).extension().Routes(r) }
+
 func open(h *feature.Host) (feature.Feature, error) {
 	store, err := openStore(h)
 	if err != nil {
@@ -70,12 +72,11 @@ func open(h *feature.Host) (feature.Feature, error) {
 	h.Rooms.SetRecorder(liveRecorder{store, h.Mesh.Now})
 	files, copies := library{store: store}, copies{h, store}
 	a := &routes{
-		files: files, locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
+		files: files, feeds: newFeeds(h, files), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
 		offer: api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Config.Recording.Retention()},
 	}
 	return feature.Feature{
 		API:   a.extension(),
-		Web:   map[string]http.Handler{"GET /feeds/{file}": newFeeds(h, files)},
 		Admin: map[string]http.HandlerFunc{"GET /v1/recordings": h.OnceStarted(copies.list)},
 		Calls: peercall.Table{peercall.Recordings: store.Serve},
 		Run: func(ctx context.Context) error {

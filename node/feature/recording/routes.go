@@ -22,6 +22,7 @@ type routes struct {
 	*api.Router
 	cfg    api.Config
 	files  files
+	feeds  *feeds
 	locate func(context.Context) []Location
 	offer  api.RecordingOffer
 
@@ -34,6 +35,9 @@ func (a *routes) extension() api.Extension {
 			a.Router, a.cfg = r, r.Config()
 			r.OfferRecording(a.offer)
 			a.register()
+			r.Handle(api.Operation{
+				Method: http.MethodGet, Path: "/feeds/{file}", Kind: api.Web, Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
+			}, a.feeds.ServeHTTP)
 		},
 		Problems: []api.ProblemType{
 			{Err: errUnfinished, Status: http.StatusConflict, Type: "not-over", Title: "The recording is available after the room ends", Before: "full"},
@@ -61,15 +65,18 @@ func (a *routes) register() {
 			"call counts as the host's consent only if the host makes it. The host owns the recording. Requires the host role. Returns 403 recording-off if the operator has disabled " +
 			"recording, and 409 if no node has space for it.",
 		Check: a.checkStart,
+		Edge:  api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.Record{} })
 	api.Command(a, api.Operation{
 		ID: "stopRecording", Method: http.MethodDelete, Path: root, Tag: tag, Summary: "Stop recording",
 		About: "Audio that was already recorded is kept. Requires the host or co-host role.", OperatorMay: true,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.StopRecording{} })
 	api.Command(a, api.Operation{
 		ID: "deleteRecording", Storage: api.Unbudgeted, Method: http.MethodDelete, Path: "/v1/rooms/{room}/recording.opus", Tag: tag, Summary: "Delete a recording",
 		About: "Permanently deletes the recording on every node. The room must have ended. Only the recording's owner, the room's back end " +
 			"and the operator can delete it.", OperatorMay: true,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
 	a.registerConsent()
 	a.registerDownloads()
@@ -79,17 +86,20 @@ func (a *routes) register() {
 		ID: "getRecordingIndex", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a recording's index",
 		About: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,
 		Errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Edge:   api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 	}, a.recordingIndex)
 	api.Command(a, api.Operation{
 		ID: "editRecording", Storage: api.Reserved, Method: http.MethodPatch, Path: root, Tag: tag, Summary: "Edit a recording",
 		About: "Trims the recording, sets its chapters or changes its access. Omitted fields are unchanged. Trimming deletes " +
 			"nothing; set whole to undo it. Only the recording's owner and the room's back end can edit it, even after the room has ended.",
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, editOf)
 	api.RegisterStream(a, api.Operation{
 		ID: "getRecordingTrack", Method: http.MethodGet, Path: root + ".vtt", Tag: tag, Summary: "Get a recording's WebVTT track",
 		About: "A WebVTT file.", IgnoresUnknownQuery: true, AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,
 		Errors:    []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Responses: map[int]api.Content{http.StatusOK: {Description: "The track.", Types: []string{"text/vtt"}}},
+		Edge:      api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 	}, a.recordingTrack)
 }
 

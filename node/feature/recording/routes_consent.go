@@ -17,6 +17,7 @@ func (a *routes) registerConsent() {
 	api.Command(a, api.Operation{
 		ID: "agreeRecording", Method: http.MethodPut, Path: path, Tag: tag, Summary: "Consent to be recorded",
 		About: "The caller's audio is recorded from now on, whenever the room is recorded. The recording's owner may publish it.",
+		Edge:  api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.GiveConsent{} })
 	api.Register(a, api.Operation{
 		ID: "refuseRecording", Storage: api.Unbudgeted, Method: http.MethodDelete, Path: path, Tag: tag, Summary: "Withdraw consent",
@@ -24,12 +25,14 @@ func (a *routes) registerConsent() {
 			"banned. Backups keep the audio until they are deleted. This is the only route that accepts a withdrawal token; with " +
 			"that token, the response omits the content of a private room.",
 		NeedsToken: true, Purpose: api.ForWithdrawal, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.withdraw)
 	api.Register(a, api.Operation{
 		ID: "keepAgreement", Method: http.MethodPost, Path: path, Tag: tag, Summary: "Get a withdrawal token",
 		About: "The token withdraws the caller's consent in this room and does nothing else. It is valid for as long as the recording exists, also after a sign-out " +
 			"or a key rotation. The caller's first token and the latest three are valid. `/r/{room}#token=…` opens a page that uses it.",
 		NeedsToken: true, Status: http.StatusCreated, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
+		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, a.createWithdrawalToken)
 }
 

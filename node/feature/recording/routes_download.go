@@ -37,6 +37,7 @@ func (a *routes) registerDownloads() {
 				http.StatusOK:             {Description: "The file.", Types: types, Binary: true},
 				http.StatusPartialContent: {Description: "The requested range.", Types: types, Binary: true},
 			},
+			Edge: api.Redirect, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 		}
 	}
 	as := func(format AudioFormat) func(context.Context, *recordingCall) (api.Stream, error) {
@@ -61,6 +62,7 @@ func (a *routes) registerDownloads() {
 		About: "For links and players, which cannot send headers. As `?token=` it grants access to the audio and transcript files of this recording for an hour, and to nothing else. " +
 			"An operator's download token expires no later than the operator's own token. If the node has no signing key, only that node accepts it.",
 		NeedsToken: true, Consistency: api.Strict, Status: http.StatusCreated, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 	}, a.createDownloadToken)
 }
 

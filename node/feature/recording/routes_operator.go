@@ -34,7 +34,8 @@ func (a *routes) registerOperator() {
 	api.Register(a, api.Operation{
 		ID: "listRecordings", Method: http.MethodGet, Path: "/v1/operator/recordings", Tag: "Operator", Summary: "List recordings and their copies",
 		About:      "Asks every node and the bucket, so it can take several seconds.",
-		NeedsToken: true, OperatorOnly: true, Errors: []int{http.StatusServiceUnavailable},
+		NeedsToken: true, Errors: []int{http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, a.listStoredRecordings)
 }
 

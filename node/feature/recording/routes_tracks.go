@@ -21,6 +21,7 @@ func (a *routes) registerTracks() {
 		ID: "listSpeakerTracks", Method: http.MethodGet, Path: root, Tag: "Recording", Summary: "List a recording's separate tracks",
 		About:      "Lists the consenting speakers and interpreters who have recorded audio, sorted by name. Only the recording's owner and the room's back end can list them.",
 		NeedsToken: true, Consistency: api.Strict, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.listTracks)
 	types := []string{"audio/ogg"}
 	api.RegisterStream(a, api.Operation{
@@ -33,6 +34,7 @@ func (a *routes) registerTracks() {
 			http.StatusOK:             {Description: "The file.", Types: types, Binary: true},
 			http.StatusPartialContent: {Description: "The requested range.", Types: types, Binary: true},
 		},
+		Edge: api.Redirect, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.downloadTrack)
 }
 

@@ -9,7 +9,11 @@ import (
 )
 
 // Feature stores the final captions of recorded rooms, and serves them with the recordings.
-func Feature() feature.Definition { return feature.Definition{Name: "transcripts", Open: open} }
+func Feature() feature.Definition {
+	return feature.Definition{Name: "transcripts", Open: open, Routes: remoteRoutes}
+}
+
+func remoteRoutes(r *api.Router) { (&routes{Router: r}).register() }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	s := New(Config{

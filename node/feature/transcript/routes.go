@@ -75,6 +75,7 @@ func (a *routes) register() {
 		About: "Returns the final captions of the recording in one language, with positions in its file. There are no lines if the room had no " +
 			"captions. Available to everyone who can play the recording.",
 		AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict, Errors: refusals,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 	}, a.getTranscript)
 	file := func(id, extension, mediaType, name string, encode func([]Cue) []byte) {
 		api.Register(a, api.Operation{
@@ -82,6 +83,7 @@ func (a *routes) register() {
 			About:        "Returns the lines of getTranscript as a file in UTF-8, with the speakers' names. A download token is sufficient.",
 			AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict, IgnoresUnknownQuery: true, Purpose: api.ForDownload, Errors: refusals,
 			Responses: map[int]api.Content{http.StatusOK: {Description: "The transcript.", Types: []string{mediaType}}},
+			Edge:      api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 		}, func(ctx context.Context, in *transcriptCall) (*transcriptFile, error) {
 			body, cues, err := a.transcriptOf(ctx, in)
 			if err != nil {
@@ -100,6 +102,7 @@ func (a *routes) register() {
 	api.Register(a, api.Operation{
 		ID: "correctTranscriptLine", Storage: api.Reserved, Method: http.MethodPatch, Path: root + "/{id}", Tag: tag, Summary: "Correct a line of a transcript",
 		About: "Replaces the line's text and marks the line as edited. " + who, NeedsToken: true, Errors: refusals[1:],
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, in *transcriptCorrection) (*api.BodyOf[transcriptChange], error) {
 		text, err := sanitize.Line(in.Body.Text, caption.TextMax)
 		if err != nil || text == "" {
@@ -110,6 +113,7 @@ func (a *routes) register() {
 	api.Register(a, api.Operation{
 		ID: "deleteTranscriptLine", Method: http.MethodDelete, Path: root + "/{id}", Tag: tag, Summary: "Delete a line of a transcript",
 		About: "Permanently deletes the line. The audio is unchanged. " + who, NeedsToken: true, Errors: refusals[1:],
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, in *transcriptLineCall) (*api.BodyOf[transcriptChange], error) {
 		return a.correctTranscript(ctx, rotunda.RoomID(in.Room), in.ID, "")
 	})

@@ -15,11 +15,13 @@ import (
 
 // Feature delivers room events to the endpoints that the configuration and the operator API name.
 func Feature() feature.Definition {
-	return feature.Definition{Name: "webhooks", Open: open, Probes: probes, Check: func(cfg config.Config) config.Problems {
+	return feature.Definition{Name: "webhooks", Open: open, Routes: remoteRoutes, Probes: probes, Check: func(cfg config.Config) config.Problems {
 		_, problems := openTargets(cfg.Webhooks)
 		return problems
 	}}
 }
+
+func remoteRoutes(r *api.Router) { new(Hooks).extension().Routes(r) }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{

@@ -45,37 +45,41 @@ func (a *routes) register() {
 	const tag, root = "Operator", "/v1/operator/webhooks"
 	missing := append([]int{http.StatusNotFound}, api.WriteErrors...)
 	api.Register(a, api.Operation{
-		ID: "listWebhooks", Method: http.MethodGet, Path: root, Tag: tag, Summary: "List webhook endpoints", NeedsToken: true, OperatorOnly: true,
+		ID: "listWebhooks", Method: http.MethodGet, Path: root, Tag: tag, Summary: "List webhook endpoints", NeedsToken: true,
 		About: "Lists the endpoints from this node's configuration and those created through the API, with any delivery errors.",
+		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, func(context.Context, *struct{}) (*api.BodyOf[endpointsBody], error) {
 		return &api.BodyOf[endpointsBody]{Body: endpointsBody{Webhooks: a.hooks.List()}}, nil
 	})
 	api.Register(a, api.Operation{
-		ID: "addWebhook", Method: http.MethodPost, Path: root, Tag: tag, Summary: "Create a webhook endpoint", NeedsToken: true, OperatorOnly: true,
+		ID: "addWebhook", Method: http.MethodPost, Path: root, Tag: tag, Summary: "Create a webhook endpoint", NeedsToken: true,
 		About: "Sends future room events to the endpoint, following Standard Webhooks 1.0. The bodies are the same as in " +
 			"followAllRooms. Rooms that are restricted to regions are excluded; to receive their events, add the endpoint to the " +
 			"configuration of nodes in those regions.",
 		Status: http.StatusCreated, Errors: api.WriteErrors,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *api.BodyOf[endpointBody]) (*api.BodyOf[endpointMade], error) {
 		id, secret, err := a.hooks.Create(ctx, api.ClaimsOf(ctx).User, in.Body.URL, in.Body.Events)
-		if a.Audited(ctx, audit.Entry{Action: "addWebhook", Target: id, Detail: Origin(in.Body.URL)}, err) != nil {
+		if a.Audited(ctx, audit.Entry{Target: id, Detail: Origin(in.Body.URL)}, err) != nil {
 			return nil, err
 		}
 		return &api.BodyOf[endpointMade]{Body: endpointMade{ID: id, Secret: secret}}, nil
 	})
 	api.Register(a, api.Operation{
-		ID: "removeWebhook", Method: http.MethodDelete, Path: root + "/{id}", Tag: tag, Summary: "Delete a webhook endpoint", NeedsToken: true, OperatorOnly: true,
+		ID: "removeWebhook", Method: http.MethodDelete, Path: root + "/{id}", Tag: tag, Summary: "Delete a webhook endpoint", NeedsToken: true,
 		Status: http.StatusNoContent, Errors: append([]int{http.StatusConflict}, missing...),
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *endpointCall) (*api.EmptyResponse, error) {
-		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "removeWebhook", Target: in.ID}, a.hooks.Remove(ctx, in.ID))
+		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Target: in.ID}, a.hooks.Remove(ctx, in.ID))
 	})
 	api.Register(a, api.Operation{
-		ID: "renewWebhookSecret", Method: http.MethodPost, Path: root + "/{id}/secret", Tag: tag, Summary: "Rotate an endpoint's secret", NeedsToken: true, OperatorOnly: true,
+		ID: "renewWebhookSecret", Method: http.MethodPost, Path: root + "/{id}/secret", Tag: tag, Summary: "Rotate an endpoint's secret", NeedsToken: true,
 		About:  "Messages are signed with both the new and the previous secret until the next rotation.",
 		Status: http.StatusCreated, Errors: append([]int{http.StatusConflict}, missing...),
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *endpointCall) (*api.BodyOf[endpointMade], error) {
 		secret, err := a.hooks.RotateSecret(ctx, in.ID)
-		if a.Audited(ctx, audit.Entry{Action: "renewWebhookSecret", Target: in.ID}, err) != nil {
+		if a.Audited(ctx, audit.Entry{Target: in.ID}, err) != nil {
 			return nil, err
 		}
 		return &api.BodyOf[endpointMade]{Body: endpointMade{ID: in.ID, Secret: secret}}, nil
@@ -86,23 +90,25 @@ func (a *routes) register() {
 func (a *routes) registerDelivery(root string, missing []int) {
 	const tag = "Operator"
 	api.Register(a, api.Operation{
-		ID: "testWebhook", Method: http.MethodPost, Path: root + "/{id}/test", Tag: tag, Summary: "Send a test message", NeedsToken: true, OperatorOnly: true,
+		ID: "testWebhook", Method: http.MethodPost, Path: root + "/{id}/test", Tag: tag, Summary: "Send a test message", NeedsToken: true,
 		About: "Sends one signed message of type test from this node, without retries.", Errors: []int{http.StatusNotFound},
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *endpointCall) (*api.BodyOf[Tried], error) {
 		tried, err := a.hooks.Test(ctx, in.ID)
-		if a.Audited(ctx, audit.Entry{Action: "testWebhook", Target: in.ID}, err) != nil {
+		if a.Audited(ctx, audit.Entry{Target: in.ID}, err) != nil {
 			return nil, err
 		}
 		return &api.BodyOf[Tried]{Body: tried}, nil
 	})
 	api.Register(a, api.Operation{
 		ID: "replayWebhook", Method: http.MethodPost, Path: root + "/{id}/replay", Tag: tag, Summary: "Retry pending messages or replay a room's events",
-		About: "Also works for an endpoint that has responded with 410. Resent messages keep their IDs.", NeedsToken: true, OperatorOnly: true, Status: http.StatusNoContent, Errors: missing,
+		About: "Also works for an endpoint that has responded with 410. Resent messages keep their IDs.", NeedsToken: true, Status: http.StatusNoContent, Errors: missing,
+		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *replayCall) (*api.EmptyResponse, error) {
 		b := againBody{}
 		if in.Body != nil {
 			b = *in.Body
 		}
-		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Action: "replayWebhook", Target: in.ID, Room: b.Room}, a.hooks.Replay(ctx, in.ID, b.Room, b.After))
+		return &api.EmptyResponse{}, a.Audited(ctx, audit.Entry{Target: in.ID, Room: b.Room}, a.hooks.Replay(ctx, in.ID, b.Room, b.After))
 	})
 }

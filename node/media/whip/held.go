@@ -12,8 +12,8 @@ type Held interface {
 	Start(ctx context.Context) error
 }
 
-// start serves the address at which a held session joins its room.
-func (h *handler) start(w http.ResponseWriter, r *http.Request) {
+// Start serves the address at which a held session joins its room.
+func (h *Server) Start(w http.ResponseWriter, r *http.Request) {
 	cors(w.Header())
 	const allowed = "POST, OPTIONS"
 	switch r.Method {
@@ -32,7 +32,7 @@ func (h *handler) start(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (h *handler) startHeld(w http.ResponseWriter, r *http.Request) error {
+func (h *Server) startHeld(w http.ResponseWriter, r *http.Request) error {
 	e, err := h.ownSession(w, r, Play)
 	if err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 	"go.uber.org/goleak"
 
 	"rotunda"
-	"rotunda/control/auth/token"
 	"rotunda/metrics"
 	"rotunda/node/client/rtc"
 	"rotunda/node/media"
@@ -47,11 +46,8 @@ func TestWithMedia(t *testing.T) {
 	room := out.Room()
 	players, speakers := make(chan *media.Session, 1), make(chan *media.Session, 1)
 	packets := make(chan ingest.Packet, 1)
-	server := httptest.NewServer(whip.New(whip.Config{
+	server := httptest.NewServer(whip.NewMux(whip.Config{
 		Metrics: m,
-		Authenticate: func(r *http.Request) (token.Claims, error) {
-			return token.Claims{User: rotunda.UserID(r.Header.Get("Authorization")[len("Bearer "):])}, nil
-		},
 		Problem: func(w http.ResponseWriter, _ *http.Request, err error) { http.Error(w, err.Error(), 500) },
 		Open: func(ctx context.Context, r whip.Request) (whip.Session, string, error) {
 			if r.Kind == whip.Publish {

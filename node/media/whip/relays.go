@@ -41,7 +41,7 @@ func (r Relays) Links(user rotunda.UserID, now time.Time) []string {
 }
 
 // relayLinks returns the Link headers for a new session. user is empty for a listener without a token.
-func (h *handler) relayLinks(user rotunda.UserID, now time.Time) []string {
+func (h *Server) relayLinks(user rotunda.UserID, now time.Time) []string {
 	if user == "" { // external relays reach any host, at their operator's cost
 		return h.EmbeddedRelay.Links("anonymous", now)
 	}

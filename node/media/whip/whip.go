@@ -51,6 +51,7 @@ type Request struct {
 	Wait      bool         // the listener wants to connect before the room starts
 	Hold      bool         // the listener wants to connect now and join later; Open then returns a Held
 	Stays     bool         // the client must be served or refused at this node; see MustStay
+	Browser   bool         // the request has an Origin header, so a Redirect is answered with 503
 	Address   string       // of the client; see Config.Address
 	OutOfTurn bool         // other listeners have waited longer for the free places; set by Config.Open
 	Probe     bool         // the client is a monitor, whose joins do not count in the metrics
@@ -119,15 +120,11 @@ var (
 
 // Config is what the handler calls.
 type Config struct {
-	// Admit may refuse a request before anything of it is looked at; nil admits all.
-	Admit func(*http.Request) error
 	// Address returns the address of a request's client. It may be nil.
 	Address func(*http.Request) string
-	// Authenticate checks the bearer token of a request.
-	Authenticate func(*http.Request) (token.Claims, error)
-	// HasToken reports whether the Authorization header is meant for Authenticate. If it is nil, any value is.
-	HasToken func(*http.Request) bool
-	// Problem writes the answer to an error of Authenticate or Open that this package does not know.
+	// Claims returns the checked token of a request, or the zero value for a listener without one.
+	Claims func(*http.Request) token.Claims
+	// Problem writes the answer to an error that this package does not know.
 	Problem func(http.ResponseWriter, *http.Request, error)
 	// Open checks whether the session may be and opens it. ctx ends with the request.
 	Open func(ctx context.Context, r Request) (s Session, answer string, err error)
@@ -164,29 +161,34 @@ const (
 	fragmentType = "application/trickle-ice-sdpfrag"
 )
 
-type handler struct {
+// Server serves the resources of media sessions. Its caller routes, limits and authenticates the requests.
+type Server struct {
 	Config
 	sessions registry
 }
 
-// New returns the handler of all media session resources.
-func New(cfg Config) http.Handler {
+// New returns the server of all media session resources.
+func New(cfg Config) *Server {
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()
 	}
-	h := &handler{Config: cfg}
-	mux := http.NewServeMux()
-	for _, kind := range []Kind{Publish, Play} {
-		endpoint := "/v1/rooms/{room}/" + string(kind)
-		mux.HandleFunc(endpoint, func(w http.ResponseWriter, r *http.Request) { h.endpoint(w, r, kind) })
-		mux.HandleFunc(endpoint+"/{session}", func(w http.ResponseWriter, r *http.Request) { h.resource(w, r, kind) })
-	}
-	mux.HandleFunc("/v1/rooms/{room}/whep/{session}/start", h.start)
-	return mux
+	return &Server{Config: cfg}
 }
 
-// endpoint serves the address at which sessions are opened.
-func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
+// Refuse responds to a request that was refused before it reached the server. If the request was to open a session, it counts
+// as a failed join.
+func (h *Server) Refuse(w http.ResponseWriter, r *http.Request, kind Kind, err error) {
+	cors(w.Header())
+	counted := &statusWriter{ResponseWriter: w}
+	h.fail(counted, r, err)
+	if r.PathValue("session") == "" && !IsSet(r.URL.Query(), ProbeParameter) {
+		h.Metrics.Joins.With(JoinResult(counted.status)).Inc()
+	}
+	h.refused(counted, r, kind)
+}
+
+// Endpoint serves the address at which sessions are opened.
+func (h *Server) Endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 	cors(w.Header())
 	const allowed = "GET, HEAD, POST, OPTIONS"
 	switch r.Method {
@@ -211,8 +213,8 @@ func (h *handler) endpoint(w http.ResponseWriter, r *http.Request, kind Kind) {
 	}
 }
 
-// resource serves the address of one session.
-func (h *handler) resource(w http.ResponseWriter, r *http.Request, kind Kind) {
+// Resource serves the address of one session.
+func (h *Server) Resource(w http.ResponseWriter, r *http.Request, kind Kind) {
 	cors(w.Header())
 	const allowed = "GET, HEAD, PATCH, DELETE, OPTIONS"
 	switch r.Method {
@@ -234,7 +236,7 @@ func (h *handler) resource(w http.ResponseWriter, r *http.Request, kind Kind) {
 }
 
 // refused tells of an answer that says no.
-func (h *handler) refused(w *statusWriter, r *http.Request, kind Kind) {
+func (h *Server) refused(w *statusWriter, r *http.Request, kind Kind) {
 	if h.Refused == nil || w.status < http.StatusBadRequest {
 		return
 	}
@@ -246,16 +248,13 @@ func (h *handler) refused(w *statusWriter, r *http.Request, kind Kind) {
 }
 
 // ownSession returns the session that a request names, if it belongs to the caller.
-func (h *handler) ownSession(w http.ResponseWriter, r *http.Request, kind Kind) (*entry, error) {
-	claims, err := h.caller(w, r, kind)
-	if err != nil {
-		return nil, err
-	}
+func (h *Server) ownSession(w http.ResponseWriter, r *http.Request, kind Kind) (*entry, error) {
+	claims := h.caller(w, r)
 	return h.sessions.find(r.PathValue("session"), rotunda.RoomID(r.PathValue("room")), kind, claims.User)
 }
 
 // change patches or ends a session.
-func (h *handler) change(w http.ResponseWriter, r *http.Request, kind Kind) {
+func (h *Server) change(w http.ResponseWriter, r *http.Request, kind Kind) {
 	e, err := h.ownSession(w, r, kind)
 	switch {
 	case err != nil:
@@ -272,36 +271,21 @@ func (h *handler) change(w http.ResponseWriter, r *http.Request, kind Kind) {
 	}
 }
 
-// caller is whose request it is, if it is admitted at all. Whoever only listens needs no token, as for the room's program over HTTP, and is nobody
-// in particular then.
-func (h *handler) caller(w http.ResponseWriter, r *http.Request, kind Kind) (token.Claims, error) {
-	if h.Admit != nil {
-		if err := h.Admit(r); err != nil {
-			return token.Claims{}, err
-		}
-	}
-	if kind == Play && (r.Header.Get("Authorization") == "" || h.HasToken != nil && !h.HasToken(r)) {
-		return token.Claims{}, nil
-	}
-	c, err := h.Authenticate(r)
-	if err == nil {
-		knownAs(w, c.User)
-	}
-	return c, err
+// caller returns the claims of a request, and notes its user for the log.
+func (h *Server) caller(w http.ResponseWriter, r *http.Request) token.Claims {
+	c := h.Claims(r)
+	knownAs(w, c.User)
+	return c
 }
 
 // open answers an offer with a session.
-func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
+func (h *Server) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 	room := rotunda.RoomID(r.PathValue("room"))
 	if err := room.Valid(); err != nil {
 		problem(w, http.StatusNotFound, "unknown-room", err.Error())
 		return
 	}
-	claims, err := h.caller(w, r, kind)
-	if err != nil {
-		h.fail(w, r, err)
-		return
-	}
+	claims := h.caller(w, r)
 	if err := claims.For(room); err != nil {
 		h.fail(w, r, err)
 		return
@@ -315,7 +299,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 		address = h.Address(r)
 	}
 	session, answer, err := h.Open(r.Context(), Request{
-		Address: address, Stays: MustStay(r), Hold: kind == Play && IsSet(r.URL.Query(), holdParameter),
+		Address: address, Stays: MustStay(r), Browser: r.Header.Get("Origin") != "", Hold: kind == Play && IsSet(r.URL.Query(), holdParameter),
 		Kind: kind, Room: room, Claims: claims, Offer: offer, Pass: r.URL.Query().Get(passed), Muted: h.beginsMuted(r), SaveData: IsSet(r.URL.Query(), saveData),
 		Wait: kind == Play && IsSet(r.URL.Query(), waitParameter), Probe: IsSet(r.URL.Query(), ProbeParameter), Language: r.URL.Query().Get(LanguageParameter), Silent: func(why Silence) { w.Header().Set(mutedHeader, string(why)) },
 		Replaces: r.URL.Query().Get(ReplacesParameter), Named: func(name string) { w.Header().Set(SessionHeader, name) },
@@ -343,7 +327,7 @@ func (h *handler) open(w http.ResponseWriter, r *http.Request, kind Kind) {
 
 // beginsMuted reports whether who publishes begins muted: by the parameter muted, and without it only a page of the mesh. OBS, GStreamer and
 // other people's pages have no button that would open the microphone in the room.
-func (h *handler) beginsMuted(r *http.Request) bool {
+func (h *Server) beginsMuted(r *http.Request) bool {
 	if q := r.URL.Query(); q.Has("muted") {
 		return IsSet(q, "muted")
 	}
@@ -352,7 +336,7 @@ func (h *handler) beginsMuted(r *http.Request) bool {
 }
 
 // patch takes a trickled candidate, in the order of the checks of RFC 9725 §4.3.1.
-func (h *handler) patch(w http.ResponseWriter, r *http.Request, e *entry) {
+func (h *Server) patch(w http.ResponseWriter, r *http.Request, e *entry) {
 	fragment, ok := body(w, r, fragmentType, fragmentMax)
 	if !ok {
 		return
@@ -379,7 +363,7 @@ func (h *handler) patch(w http.ResponseWriter, r *http.Request, e *entry) {
 
 // restart restarts ICE (RFC 9725 §4.3.3) if the client's username fragment has changed. Some players, such as MediaMTX's, send
 // "If-Match: *" with every trickled candidate.
-func (h *handler) restart(w http.ResponseWriter, e *entry, fragment string) {
+func (h *Server) restart(w http.ResponseWriter, e *entry, fragment string) {
 	if err := parseFragment(fragment); err != nil {
 		problem(w, http.StatusBadRequest, "malformed-fragment", err.Error())
 		return
@@ -443,7 +427,7 @@ func body(w http.ResponseWriter, r *http.Request, want string, limit int64) (str
 }
 
 // fail is the one place where this package's errors become answers.
-func (h *handler) fail(w http.ResponseWriter, r *http.Request, err error) {
+func (h *Server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	because(w, err.Error())
 	retry := retryAfter
 	if waiting, ok := errors.AsType[*Waiting](err); ok {

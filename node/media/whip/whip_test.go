@@ -16,7 +16,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
@@ -60,14 +59,6 @@ func newBench(t testing.TB, edits ...func(*Config)) *bench {
 		}
 	})
 	cfg := Config{
-		Authenticate: func(r *http.Request) (token.Claims, error) {
-			who, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-			if !ok {
-				return token.Claims{}, errToken
-			}
-			user, room, _ := strings.Cut(who, "@")
-			return token.Claims{User: rotunda.UserID(user), Room: rotunda.RoomID(room)}, nil
-		},
 		Refused: func(_ *http.Request, q Refusal) { b.refused = append(b.refused, q) },
 		Problem: func(w http.ResponseWriter, _ *http.Request, err error) {
 			switch {
@@ -94,7 +85,7 @@ func newBench(t testing.TB, edits ...func(*Config)) *bench {
 	for _, edit := range edits {
 		edit(&cfg)
 	}
-	b.Handler = New(cfg)
+	b.Handler = NewMux(cfg)
 	return b
 }
 
@@ -404,49 +395,13 @@ func FuzzRequests(f *testing.F) {
 	})
 }
 
-// Whoever asks too often is told so before the token is looked at; OPTIONS, which a browser sends by itself, are not counted.
-func TestAdmit(t *testing.T) {
-	errTooMany := errors.New("too many")
-	left := 2
-	h := New(Config{
-		Admit: func(*http.Request) error {
-			if left--; left < 0 {
-				return errTooMany
-			}
-			return nil
-		},
-		Authenticate: func(*http.Request) (token.Claims, error) { return token.Claims{}, errToken },
-		Problem: func(w http.ResponseWriter, _ *http.Request, err error) {
-			w.WriteHeader(map[error]int{errToken: http.StatusUnauthorized, errTooMany: http.StatusTooManyRequests}[err])
-		},
-	})
-	for i, c := range []struct {
-		method, path string
-		want         int
-	}{
-		{"OPTIONS", "/v1/rooms/r/whep", http.StatusOK},
-		{"POST", "/v1/rooms/r/whip", http.StatusUnauthorized},
-		{"OPTIONS", "/v1/rooms/r/whep/s", http.StatusOK},
-		{"DELETE", "/v1/rooms/r/whip/s", http.StatusUnauthorized},
-		{"POST", "/v1/rooms/r/whip", http.StatusTooManyRequests},
-		{"PATCH", "/v1/rooms/r/whep/s", http.StatusTooManyRequests},
-	} {
-		w := httptest.NewRecorder()
-		h.ServeHTTP(w, httptest.NewRequest(c.method, c.path, nil))
-		if w.Code != c.want {
-			t.Errorf("%d: %s %s: %d, want %d", i, c.method, c.path, w.Code, c.want)
-		}
-	}
-}
-
 // An offer that never ends holds its connection for five seconds, and one that has come leaves its answer all the time that it takes.
 func TestSlowBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
 		opened := make(chan error, 1)
-		h := New(Config{
-			Authenticate: func(*http.Request) (token.Claims, error) { return token.Claims{User: "ada"}, nil },
-			Problem:      func(w http.ResponseWriter, _ *http.Request, err error) { w.WriteHeader(http.StatusTeapot) },
+		h := NewMux(Config{
+			Problem: func(w http.ResponseWriter, _ *http.Request, err error) { w.WriteHeader(http.StatusTeapot) },
 			Open: func(ctx context.Context, _ Request) (Session, string, error) {
 				select {
 				case <-ctx.Done():
