@@ -65,7 +65,7 @@ func (n *Node) roleTasks(s *services) []func(context.Context) error {
 		}
 	}
 	return []func(context.Context) error{func(ctx context.Context) error {
-		return n.uplink.Run(ctx, edge.Receivers{Refusals: s.people.ApplyRefusals, Decision: s.control.ReceiveDecision, Connected: s.access.Holds})
+		return n.uplink.Run(ctx, edge.Receivers{Refusals: s.people.ApplyRefusals, Decision: s.control.ReceiveDecision, Connected: s.access.Connected})
 	}}
 }
 

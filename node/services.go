@@ -167,7 +167,7 @@ func (n *Node) openFeatures(s *services) error {
 // openAPI creates the API and the admin routes of the core and the features.
 func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 	keys := n.settings.Load().keys
-	var renew func(string) (string, error)
+	var renew func(rotunda.UserID, string) (string, error)
 	if n.isEdge {
 		renew = n.uplink.Renew
 	}
@@ -175,7 +175,8 @@ func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 		Control: s.control, People: s.people, Access: s.access, Pictures: s.avatars, Presence: s.rooms, Replay: s.rooms, Audit: s.audit,
 		Mesh: clientMesh{n.mesh, n.monitor}, Lost: n.lostMembers, Self: n.self(), AudioLate: n.media.Late,
 		Keyring: keys.keyring, Signer: keys.signer, RenewAtCore: renew, SignIn: s.signIn, Guests: n.cfg.Tokens.Guests,
-		Creator: api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility), Quality: n.quality(),
+		PrivateAtCore: n.cfg.Rooms.PrivateAt == "core",
+		Creator:       api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility), Quality: n.quality(),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
 		Log: s.log, Ledger: s.ledger, Extensions: s.features.API(), Metrics: n.metrics, Logger: n.logger,
 	})

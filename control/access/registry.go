@@ -166,10 +166,15 @@ func (r *Registry) all() map[*Lease]*room.State {
 
 // Holds reports whether a user has open access to a room at this node.
 func (r *Registry) Holds(id rotunda.RoomID, u rotunda.UserID) bool {
+	return u != "" && r.Connected(id, u)
+}
+
+// Connected is like Holds, but an empty u stands for any client without a token.
+func (r *Registry) Connected(id rotunda.RoomID, u rotunda.UserID) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.rooms[id]
-	return u != "" && w != nil && w.users[u] > 0
+	return w != nil && w.users[u] > 0
 }
 
 // Bind sets the function that ends the access. It is called at most once, and never after Close has returned. If access

@@ -51,11 +51,13 @@ type Config struct {
 	Keyring *token.Keyring // whose tokens are believed
 	Signer  *token.Signer  // mints the tokens of guests and of people who sign in; nil: neither
 	// RenewAtCore is set only on an edge. It has a core node renew a token; see Router.RenewForEdge.
-	RenewAtCore func(raw string) (string, error)
+	RenewAtCore func(u rotunda.UserID, raw string) (string, error)
 	Guests      bool    // whether anybody who gives a name gets a token
 	Creator     Creator // who may open rooms; "": everybody
 	// Visibility is that of new rooms that ask for none; empty: public.
 	Visibility room.Visibility
+	// PrivateAtCore keeps private rooms off edges.
+	PrivateAtCore bool
 	// Quality holds the default and the ceiling of policy.quality.
 	Quality room.QualityLimits
 	// AudioLate reports whether audio packets wait for CPU time. It may be nil.

@@ -103,7 +103,7 @@ func (a *API) listEdges(ctx context.Context, in *edgesCall) (*BodyOf[edgesBody],
 	if in.Room != "" {
 		_, err := a.cfg.Control.Get(ctx, rotunda.RoomID(in.Room))
 		if outside := new(control.Outside); errors.As(err, &outside) {
-			return &BodyOf[edgesBody]{Body: edgesBody{Edges: a.elsewhereIn(outside.Fence, 0, AllNodes)}}, nil
+			return &BodyOf[edgesBody]{Body: edgesBody{Edges: a.elsewhereIn(outside.Fence, 0, a.TargetsIn(rotunda.RoomID(in.Room)))}}, nil
 		}
 		if err != nil {
 			return nil, err
@@ -111,7 +111,7 @@ func (a *API) listEdges(ctx context.Context, in *edgesCall) (*BodyOf[edgesBody],
 	}
 	self, members := a.view()
 	f, _ := a.cfg.Control.Fence(rotunda.RoomID(in.Room))
-	return &BodyOf[edgesBody]{Body: edgesBody{Edges: entriesOf(rankEdges(self, f.Within(members)))}}, nil
+	return &BodyOf[edgesBody]{Body: edgesBody{Edges: entriesOf(rankEdges(self, a.TargetsIn(rotunda.RoomID(in.Room)).among(f.Within(members))))}}, nil
 }
 
 func (a *API) listRegions(ctx context.Context, _ *struct{}) (*BodyOf[regionsBody], error) {

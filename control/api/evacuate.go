@@ -75,6 +75,7 @@ func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves
 // moveAway returns a move event for the stream s. The event lists the best-ranked of the nodes in the argument to. The
 // argument most is the maximum length of that list.
 func (e *Evacuator) moveAway(s *seat, to []rotunda.Member, most int) move {
+	to = e.a.TargetsIn(s.stream.room).among(to)
 	return move{s.stream.to, func(nth int) []byte {
 		edges := e.a.rankTargets(to, nth)
 		return encodeMoveTo(edges[:min(len(edges), most)])

@@ -54,13 +54,16 @@ func ViaEdge(ctx context.Context, region rotunda.Region) context.Context {
 	return context.WithValue(ctx, edgeRegionKey{}, region)
 }
 
-// leavesRegions reports whether the response would pass through an edge outside the regions of the request's room.
-func (x *exchange) leavesRegions() bool {
+// passesWrongEdge reports whether the response would pass through an edge that may not serve the request's room.
+func (x *exchange) passesWrongEdge() bool {
 	region, proxied := x.r.Context().Value(edgeRegionKey{}).(rotunda.Region)
 	if !proxied || x.route.Kind == Web || x.r.Method == http.MethodOptions {
 		return false
 	}
 	id := cmp.Or(x.room, rotunda.RoomID(x.r.URL.Query().Get("room")))
+	if x.TargetsIn(id) == CoreNodes {
+		return true
+	}
 	if !id.Fenced() || x.cfg.Control.Enter(x.r.Context(), id) != nil {
 		return false
 	}
@@ -131,14 +134,14 @@ func operationOf(cmd room.Command) string {
 	return cmd.Name()
 }
 
-// presenceProofMax is how long after a user has presented a token an edge may use it to report their presence.
-const presenceProofMax = 7 * 24 * time.Hour
+// presenceProofMax is how long after a token has expired an edge may use it to report its user's presence.
+const presenceProofMax = time.Hour
 
 // ProvesPresence reports whether raw is a token of a user for a room that was valid at the given time. A session outlives its
 // token, so the token may have expired since.
 func (a *Router) ProvesPresence(id rotunda.RoomID, u rotunda.UserID, raw string, at time.Time) bool {
 	c, err := a.keys.Load().keyring.CheckInRoom(at, raw)
-	return err == nil && a.cfg.Now().Sub(at).Abs() < presenceProofMax && c.User == u && c.For(id) == nil && a.cfg.People.Refused(c) == nil
+	return err == nil && a.cfg.Now().Sub(c.Expires) < presenceProofMax && c.User == u && c.For(id) == nil && a.cfg.People.Refused(c) == nil
 }
 
 // RefuseWithoutCore answers a request that needs a core node while none is reachable.

@@ -112,7 +112,7 @@ func (a *Router) elsewhere(nth int, room rotunda.RoomID, t Targets) []edgeEntry 
 	if !known {
 		return nil
 	}
-	return a.elsewhereIn(f, nth, t)
+	return a.elsewhereIn(f, nth, t && a.TargetsIn(room))
 }
 
 func (a *Router) elsewhereIn(f rotunda.Fence, nth int, t Targets) []edgeEntry {

@@ -180,7 +180,7 @@ func (x *exchange) fetchRoom() error {
 // cannot load it.
 func (x *exchange) checkRegion() error {
 	ctx := x.r.Context()
-	if x.leavesRegions() {
+	if x.passesWrongEdge() {
 		self := x.cfg.Self
 		self.State = rotunda.Alive
 		x.SendTo(x.w, x.r, self)

@@ -42,11 +42,16 @@ func (t Targets) among(members []rotunda.Member) []rotunda.Member {
 // TargetsFor returns the nodes to which the holder of a token may be sent.
 func TargetsFor(c token.Claims) Targets { return c.Only != "" }
 
+// TargetsIn returns the nodes that may serve a room.
+func (a *Router) TargetsIn(id rotunda.RoomID) Targets {
+	return Targets(!a.cfg.PrivateAtCore || !id.Private())
+}
+
 // TargetsOf returns the nodes to which the request in ctx may be redirected. They include edges only if edges serve its route,
 // and if it would bring them no token other than a room token.
 func TargetsOf(ctx context.Context) Targets {
 	x := exchangeOf(ctx)
-	if x == nil || x.route.Edge != Serve {
+	if x == nil || x.route.Edge != Serve || x.TargetsIn(x.room) == CoreNodes {
 		return CoreNodes
 	}
 	tokens := x.r.URL.Query()["token"]

@@ -104,7 +104,7 @@ func (r *renewal) mint(c token.Claims) (raw string, fresh token.Claims, err erro
 		raw, err = keys.signer.Mint(fresh)
 		return raw, fresh, err
 	}
-	if raw, err = r.api.cfg.RenewAtCore(c.Raw); err == nil && raw != "" {
+	if raw, err = r.api.cfg.RenewAtCore(c.User, c.Raw); err == nil && raw != "" {
 		fresh, err = keys.keyring.Check(r.api.cfg.Now(), raw)
 		fresh.Raw = raw
 	}

@@ -329,6 +329,9 @@ type Rooms struct {
 	// Visibility (rooms.visibility) is the visibility of new rooms that do not specify one: public (listed), unlisted
 	// (open to anyone with the link) or private (open only to admitted users). Default: public.
 	Visibility string `yaml:"visibility" help:"default visibility of new rooms: public, unlisted or private" example:"private"`
+	// PrivateAt (rooms.private_at) selects the nodes that serve private rooms: all, or core to keep them off edges. Use the same
+	// value on all core nodes. Default: all.
+	PrivateAt string `yaml:"private_at" help:"nodes that serve private rooms: all or core" example:"core"`
 	// Quality (rooms.quality) is the audio quality of rooms that do not set one: economy, standard or studio. Use the same
 	// value on all nodes. Default: standard, or rooms.quality_max if that is lower.
 	Quality string `yaml:"quality" help:"default audio quality of rooms: economy, standard or studio" example:"economy"`

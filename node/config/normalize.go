@@ -5,7 +5,10 @@ import "strings"
 // normalize rewrites values whose letter case or trailing slash has no meaning into their canonical form. It does not
 // change oidc.issuer, oidc.redirect_url or the URLs of webhooks, which other systems compare byte by byte.
 func (c *Config) normalize() {
-	for _, s := range []*string{&c.Host, &c.LogLevel, &c.LogFormat, &c.Cascade.Hitless, &c.Tokens.CreateRooms, &c.Rooms.Visibility, &c.Rooms.Quality, &c.Rooms.QualityMax} {
+	for _, s := range []*string{
+		&c.Host, &c.LogLevel, &c.LogFormat, &c.Cascade.Hitless, &c.Tokens.CreateRooms,
+		&c.Rooms.Visibility, &c.Rooms.PrivateAt, &c.Rooms.Quality, &c.Rooms.QualityMax,
+	} {
 		*s = strings.ToLower(*s)
 	}
 	c.HTTP.URL = lowerURL(c.HTTP.URL) // keeps a default port, which may be part of a registered redirect URL

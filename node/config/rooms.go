@@ -36,6 +36,7 @@ func (s Span) Duration() (time.Duration, error) {
 
 func (c *Config) checkRooms(k *checker) {
 	k.oneOf("rooms.visibility", cmp.Or(c.Rooms.Visibility, "public"), "public", "unlisted", "private")
+	k.oneOf("rooms.private_at", cmp.Or(c.Rooms.PrivateAt, "all"), "all", "core")
 	k.oneOf("rooms.quality", cmp.Or(c.Rooms.Quality, "standard"), "economy", "standard", "studio")
 	k.oneOf("rooms.quality_max", cmp.Or(c.Rooms.QualityMax, "studio"), "economy", "standard", "studio")
 	keep, err := c.Rooms.Keep.Duration()

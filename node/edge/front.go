@@ -49,7 +49,7 @@ func (f *front) Enter(w http.ResponseWriter, r *http.Request, v api.Arrival) boo
 		f.router.SendTo(w, r, core)
 		return false
 	case !v.Room.Confidential():
-		f.uplink.visits.add(v.Room, v.User, v.Token, admission{})
+		f.uplink.visits.add(v.User, api.EdgeVisit{Room: v.Room, Token: v.Token}, admission{})
 	}
 	return true
 }
@@ -58,7 +58,8 @@ func (f *front) Enter(w http.ResponseWriter, r *http.Request, v api.Arrival) boo
 func (f *front) obtainTicket(w http.ResponseWriter, r *http.Request, core rotunda.Member, v api.Arrival) bool {
 	ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
 	defer cancel()
-	switch a, err := call[admission](ctx, f.uplink, "admit", api.EdgeVisit{Room: v.Room, Token: v.Token, Key: v.Key, Address: f.clientAddress(r)}); {
+	visit := api.EdgeVisit{Room: v.Room, Token: v.Token, Key: v.Key, Address: f.clientAddress(r)}
+	switch a, err := call[admission](ctx, f.uplink, "admit", visit); {
 	case errors.Is(err, eventlog.ErrUnavailable) || errors.Is(err, control.ErrUnavailable):
 		return true // as at a core node, the last known state admits those who are in the room
 	case err != nil:
@@ -66,7 +67,7 @@ func (f *front) obtainTicket(w http.ResponseWriter, r *http.Request, core rotund
 	case a.Ticket == nil:
 		f.router.SendTo(w, r, core)
 	default:
-		f.uplink.visits.add(v.Room, v.User, v.Token, a)
+		f.uplink.visits.add(v.User, visit, a)
 		return true
 	}
 	return false

@@ -1,6 +1,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,6 +18,8 @@ import (
 
 const (
 	ticketContext = "rotunda edge ticket 1"
+	// ticketLife is how long an edge can receive a room after its clients' credentials have expired.
+	ticketLife = time.Hour
 	// endedGrace is how long after the end of a confidential room its edges may still read it.
 	endedGrace = time.Minute
 )
@@ -25,11 +28,12 @@ const (
 var errNoTicket = fmt.Errorf("%w: no admitted user of the room is connected to this edge", eventlog.ErrUnavailable)
 
 // ticket records that a client who is admitted to a confidential room has come to an edge. A core node signs it, and every core
-// node accepts it for as long as the room would admit that client.
+// node accepts it for ticketLife, as long as the room would admit that client.
 type ticket struct {
 	Edge   rotunda.NodeID `json:"edge"`
 	Room   rotunda.RoomID `json:"room"`
 	Holder access.Holder  `json:"holder"`
+	Issued time.Time      `json:"issued,omitzero"` // zero from release 0.4.0; such a ticket counts as issued when this node started
 }
 
 // admit checks a client's credentials, and returns a ticket for the edge.
@@ -39,13 +43,13 @@ func (g *Gateway) admit(ctx context.Context, edge nodecert.Peer, v api.EdgeVisit
 		return a, err
 	}
 	anonymous := h.Claims.User == "" && !v.Room.Private()
-	if anonymous || !s.Fence.Holds(edge.Region) {
+	if anonymous || g.cfg.API.TargetsIn(v.Room) == api.CoreNodes || !s.Fence.Holds(edge.Region) {
 		return a, nil
 	}
 	if s.Phase == room.Ended || !g.cfg.API.StillAdmits(s, h) {
 		return a, errors.New("the room admits no new session") // the edge passes the request on, and the client gets the reason
 	}
-	message, err := json.Marshal(ticket{edge.ID, v.Room, h})
+	message, err := json.Marshal(ticket{edge.ID, v.Room, h, time.Now()})
 	if err == nil {
 		a.Ticket, err = nodecert.Seal(g.cfg.Identity().Certificate, ticketContext, message)
 	}
@@ -61,7 +65,7 @@ func (g *Gateway) validHolder(ctx context.Context, edge nodecert.Peer, id rotund
 		if err != nil || signer.Edge || g.cfg.Mesh.Revoked(signer.ID) || json.Unmarshal(message, &t) != nil || t.Edge != edge.ID || t.Room != id {
 			continue
 		}
-		if g.admits(ctx, id, t.Holder) {
+		if time.Since(cmp.Or(t.Issued, g.started)) < ticketLife && g.cfg.API.TargetsIn(id) == api.AllNodes && g.admits(ctx, id, t.Holder) {
 			return t.Holder, nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -86,6 +87,9 @@ func (u *Uplink) Core() rotunda.NodeID {
 // Run keeps the uplink connected until ctx ends.
 func (u *Uplink) Run(ctx context.Context, to Receivers) error {
 	u.visits.setConnected(to.Connected)
+	var renewal sync.WaitGroup
+	defer renewal.Wait()
+	renewal.Go(func() { u.renewTickets(ctx) })
 	for {
 		if core, ok := u.best(); ok {
 			err := u.use(ctx, core, to)
@@ -280,8 +284,12 @@ func (u *Uplink) Command(ctx context.Context, cmd control.UpstreamCommand) (seq 
 }
 
 // Renew implements api.Config.RenewAtCore.
-func (u *Uplink) Renew(token string) (string, error) {
+func (u *Uplink) Renew(user rotunda.UserID, token string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
-	return call[string](ctx, u, "renew", token)
+	fresh, err := call[string](ctx, u, "renew", token)
+	if fresh != "" {
+		u.visits.replaceToken(user, token, fresh)
+	}
+	return fresh, err
 }

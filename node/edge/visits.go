@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/api"
 )
 
 // visitKeep is how long a visit is remembered while its user has no session.
@@ -14,7 +15,8 @@ const visitKeep = time.Minute
 
 // visit is a client's latest request for a room at this edge.
 type visit struct {
-	token  string
+	api.EdgeVisit
+	user   rotunda.UserID
 	ticket []byte // nil unless the room is confidential
 	at     time.Time
 }
@@ -38,7 +40,8 @@ func (v *visits) setConnected(connected func(rotunda.RoomID, rotunda.UserID) boo
 	v.connected = connected
 }
 
-func (v *visits) add(id rotunda.RoomID, u rotunda.UserID, token string, a admission) {
+func (v *visits) add(u rotunda.UserID, credentials api.EdgeVisit, a admission) {
+	id := credentials.Room
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.rooms == nil {
@@ -47,14 +50,14 @@ func (v *visits) add(id rotunda.RoomID, u rotunda.UserID, token string, a admiss
 	if v.rooms[id] == nil {
 		v.rooms[id] = &roomVisits{key: a.Key, users: map[rotunda.UserID]visit{}}
 	}
-	v.rooms[id].users[u] = visit{token, a.Ticket, time.Now()}
+	v.rooms[id].users[u] = visit{credentials, u, a.Ticket, time.Now()}
 }
 
 func (v *visits) token(id rotunda.RoomID, u rotunda.UserID) (string, time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if r := v.rooms[id]; r != nil {
-		return r.users[u].token, r.users[u].at
+		return r.users[u].Token, r.users[u].at
 	}
 	return "", time.Time{}
 }
