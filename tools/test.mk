@@ -27,7 +27,7 @@ together = MAKEFLAGS= $(MAKE) $(DRY_RUN) --no-print-directory --output-sync=line
 RACED = $(shell $(GO) list -f '{{.ImportPath}} {{join .Imports " "}} | {{join .TestImports " "}} {{join .XTestImports " "}} ' ./... | \
   awk '/ (sync|context)[ \/].*\|/ && !/rotunda\/node(\/audio\/mix)? / { print $$1 }')
 # Binaries of earlier releases for the upgrade tests, oldest first. Add every release here and to `releases` in tools/e2e.
-RELEASES := bin/rotunda-97ac4c2 bin/rotunda-c6622a6 bin/rotunda-7d6eae5d
+RELEASES := bin/rotunda-97ac4c2 bin/rotunda-c6622a6 bin/rotunda-7d6eae5d bin/rotunda-67318824
 # Tests with browsers or real processes. E2EFLAGS=-v shows each test's output.
 E2E = $(GO) test ./e2e -vet=off -count=1 -timeout 60m $(E2EFLAGS)
 E2E_NEEDS := build $(WEB_CHECKED) $(RELEASES) packages interop react-example

@@ -44,6 +44,13 @@ func isSuiteVariable(entry string) bool {
 // restartAs is restart with another binary.
 func (m *mesh) restartAs(t *testing.T, i int, binary string) {
 	t.Helper()
+	m.launch(t, i, binary)
+	m.awaitServing(t, i)
+}
+
+// launch starts a new process for the i-th node, and does not wait until it serves.
+func (m *mesh) launch(t *testing.T, i int, binary string) {
+	t.Helper()
 	until(t, "the old process has ended", func() bool { return m.ended(t, i) }) // until then it holds its ports and its data
 	config := filepath.Join(m.data, m.ids[i], "node.yaml")
 	node := exec.Command(binary, "node", "--config", config)
@@ -60,6 +67,10 @@ func (m *mesh) restartAs(t *testing.T, i int, binary string) {
 		_ = node.Process.Signal(syscall.SIGTERM)
 		<-ended
 	})
+}
+
+func (m *mesh) awaitServing(t *testing.T, i int) {
+	t.Helper()
 	admin, _ := m.row(t, i)
 	until(t, "the node serves again", func() bool { return answers(t.Context(), "http://"+admin+"/readyz") })
 }

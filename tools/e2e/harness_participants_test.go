@@ -122,22 +122,6 @@ func (c *caller) speak(room string) (*rtc.Publisher, func()) {
 	return pub, stop
 }
 
-// playTo calls take with each packet from c's node, until the test ends.
-func (c *caller) playTo(room string, take func(rtc.Received)) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
-	defer cancel()
-	p, err := rtc.DialPlayer(ctx, rtc.ClientConfig{URL: c.url + "/v1/rooms/" + room + "/whep", Token: c.Token}, take)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		_ = p.Close(ctx)
-	})
-}
-
 // dialPlayer makes one attempt to open a WHEP session at path. The session is closed when the test ends.
 func (c *caller) dialPlayer(path string) (*rtc.Player, error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)

@@ -270,7 +270,9 @@ func (d *releaseData) writeJoinToken() {
 	terminal(d.t, "join-tokens", "create", "--region", regions[0], "--note", "Pool", "--admin", admin).wait(patience)
 	before := list(0)
 	for _, token := range before {
-		token["trusted"] = true // it still admits core nodes
+		if !d.since("67318824") {
+			token["trusted"] = true // it still admits core nodes
+		}
 	}
 	d.checks = append(d.checks, func() {
 		for node := range d.mesh.urls {

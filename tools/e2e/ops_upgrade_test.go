@@ -11,7 +11,7 @@ import (
 )
 
 // releases lists the earlier releases, oldest first. It must match RELEASES in tools/test.mk.
-var releases = []string{"97ac4c2", "c6622a6", "7d6eae5d"}
+var releases = []string{"97ac4c2", "c6622a6", "7d6eae5d", "67318824"}
 
 // releaseBinary returns the path of the binary of an earlier release.
 func releaseBinary(t *testing.T, release string) string {
@@ -35,7 +35,7 @@ func (m *mesh) terminate(t *testing.T, i int) {
 
 // TestRollingUpgrade upgrades a mesh from the last release, one node at a time, while a speaker is heard on old and new
 // nodes. It drains and restarts upgraded nodes five times, or ten times with ROTUNDA_THOROUGH. Meshes of older releases
-// are upgraded through the last one. In all cases, the data that the release wrote must be intact afterwards.
+// are stopped and started with this version. In all cases, the data that the release wrote must be intact afterwards.
 func TestRollingUpgrade(t *testing.T) {
 	last := releases[len(releases)-1]
 	t.Run("from "+last, func(t *testing.T) {
@@ -44,13 +44,17 @@ func TestRollingUpgrade(t *testing.T) {
 		data.check()
 	})
 	for _, release := range releases[:len(releases)-1] {
-		t.Run("from "+release+" through "+last, func(t *testing.T) {
+		t.Run("from "+release+" with a restart", func(t *testing.T) {
 			data := startRelease(t, release)
-			for _, binary := range []string{releaseBinary(t, last), builtBinary(t)} {
-				for i := range regions {
-					data.mesh.terminate(t, i)
-					data.mesh.restartAs(t, i, binary)
-				}
+			for i := range regions {
+				data.mesh.terminate(t, i)
+			}
+			for i := range regions {
+				data.mesh.launch(t, i, builtBinary(t))
+			}
+			for i := range regions {
+				data.mesh.awaitServing(t, i)
+				awaitLog(t, data.mesh.urls[i])
 			}
 			data.check()
 		})
@@ -77,9 +81,9 @@ func rollingUpgrade(t *testing.T, mesh *mesh) {
 	listen(1, room, upgrade(2)).wantComplete(t, "at an old node, while another is upgraded", 100)
 	listen(2, room, upgrade(1)).wantComplete(t, "at a new node with an old home, while another is upgraded", 100)
 
+	// The old node offers its newest features beside new nodes.
 	poll := `{"text":"Which?","options":["a","b"]}`
-	ada.at(mesh.urls[1]).call("POST", "/v1/rooms/"+room+"/polls", poll, http.StatusServiceUnavailable, nil)
-	ada.at(mesh.urls[1]).call("PATCH", "/v1/rooms/"+room, `{"policy":{"participation":"accounts"}}`, http.StatusServiceUnavailable, nil)
+	ada.call("POST", "/v1/rooms/"+room+"/polls", poll, http.StatusOK, nil)
 
 	bob := newCaller(t, mesh.urls[1], "Bob")
 	other := bob.room("The other way round")
@@ -112,10 +116,6 @@ func rollingUpgrade(t *testing.T, mesh *mesh) {
 	}
 
 	// All nodes are new now.
-	until(t, "polls are available", func() bool {
-		status, _ := ada.at(mesh.urls[1]).ask("POST", "/v1/rooms/"+room+"/polls", "application/json", poll)
-		return status == http.StatusOK
-	})
 	for i := range regions {
 		drain(i, (i+1)%3)
 	}

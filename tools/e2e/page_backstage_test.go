@@ -4,11 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
-	"time"
-
-	"rotunda/node/client/rtc"
 )
 
 // TestPageSoundCheck runs a sound check with a host and a speaker while a listener waits, and then starts
@@ -128,51 +124,4 @@ func roomOf(p *page) string {
 	p.t.Helper()
 	link, _, _ := strings.Cut(p.location(), "?")
 	return link[strings.LastIndex(link, "/")+1:]
-}
-
-// TestBackstageDuringUpgrade checks that a node of the previous release refuses listeners while the speakers are backstage,
-// and that it can start, mix and play the room.
-func TestBackstageDuringUpgrade(t *testing.T) {
-	mesh := startMeshOf(t, releaseBinary(t, "c6622a6"), regions)
-	mesh.terminate(t, 1)
-	mesh.restart(t, 1)
-	awaitLog(t, mesh.urls[0])
-	ada, cyd := newCaller(t, mesh.urls[0], "Ada"), newCaller(t, mesh.urls[0], "Cyd")
-	var room struct{ ID string }
-	ada.call("POST", "/v1/rooms", fmt.Sprintf(`{"title":"Tides","startsAt":%q}`, time.Now().Add(time.Hour).Format(time.RFC3339)), http.StatusCreated, &room)
-	path, upgraded := "/v1/rooms/"+room.ID, ada.at(mesh.urls[1])
-	upgraded.call("PUT", path+"/backstage", "", http.StatusOK, nil)
-	until(t, "the upgraded node has the backstage", func() bool {
-		var v struct{ Backstage *struct{} }
-		upgraded.call("GET", path, "", http.StatusOK, &v)
-		return v.Backstage != nil
-	})
-	upgraded.speak(room.ID)
-	until(t, "the old node lists Ada as unmuted", func() bool { p, _ := ada.member(room.ID, ada.User); return p.Live && !p.Muted })
-	if _, err := cyd.dialPlayer(path + "/whep"); err == nil {
-		t.Error("the old node admits a listener")
-	}
-	for _, file := range []string{"/listen.opus", "/rewind.opus"} {
-		if status, _ := cyd.ask("GET", path+file, "", ""); status != http.StatusConflict {
-			t.Errorf("%s at the old node: status %d, want 409", file, status)
-		}
-	}
-	ada.call("POST", path+"/start", "", http.StatusOK, nil)
-	cyd.hearsSpeaker(room.ID)
-}
-
-// hearsSpeaker waits until c receives a packet of the room that names a speaker.
-func (c *caller) hearsSpeaker(room string) {
-	c.t.Helper()
-	until(c.t, "the room is live", func() bool {
-		_, err := c.dialPlayer("/v1/rooms/" + room + "/whep")
-		return err == nil
-	})
-	var heard atomic.Bool
-	c.playTo(room, func(r rtc.Received) {
-		if r.Sources.Len() > 0 {
-			heard.Store(true)
-		}
-	})
-	until(c.t, "a speaker is heard", heard.Load)
 }

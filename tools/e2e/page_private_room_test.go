@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -89,43 +88,4 @@ func TestPageRevokedLinks(t *testing.T) {
 	host.press("Create link")
 	host.until("sees the new link without the reason", `[...document.querySelectorAll(".share-link")].every((e) => !e.textContent.includes("stopped working"))`, patience)
 	host.noErrors()
-}
-
-// TestAnOlderNodeCannotServeAPrivateRoom rolls one node back to a release without private rooms. That node must not
-// reveal or serve a private room.
-func TestAnOlderNodeCannotServeAPrivateRoom(t *testing.T) {
-	mesh := startMesh(t)
-	ada := newCaller(t, mesh.urls[0], "Ada")
-	const key = "the-key-of-the-invitation-link"
-	const create = `{"title":"Board meeting","externalId":"board","visibility":"private","admission":{"key":"` + key + `"}}`
-	var room struct{ ID string }
-	ada.call("POST", "/v1/rooms", create, http.StatusCreated, &room)
-	speaks := terminal(t, "speak", mesh.urls[0]+"/r/"+room.ID, "--token", ada.Token, "--tone", "440", "--duration", "120s")
-	until(t, "Ada speaks", func() bool { return speaks.said("speaking") })
-	mesh.terminate(t, 2)
-	mesh.restartAs(t, 2, filepath.Join(root(t), "bin", "rotunda-c6622a6"))
-
-	for _, c := range []*caller{ada.at(mesh.urls[2]), {t: t, url: mesh.urls[2]}} {
-		for _, path := range []string{"/v1/rooms", "/v1/rooms?externalId=board", "/v1/rooms/" + room.ID, "/r/" + room.ID, "/embed/" + room.ID} {
-			if _, body := c.ask("GET", path, "", ""); strings.Contains(string(body), "Board") || strings.Contains(string(body), ada.User) {
-				t.Errorf("the older node reveals the room at %s: %s", path, body)
-			}
-		}
-		if status, _ := c.ask("HEAD", "/v1/rooms/"+room.ID+"/listen.opus", "", ""); status < 400 {
-			t.Errorf("the older node offers the HTTP stream: %d", status)
-		}
-		if status, _ := c.ask("POST", "/v1/rooms/"+room.ID+"/whep", "application/sdp", "v=0"); status != http.StatusConflict {
-			t.Errorf("WHEP at the older node: %d, want 409 before it looks at the offer", status)
-		}
-		if status, _ := c.ask("POST", "/v1/rooms/"+room.ID+"/requests", "application/json", "{}"); status < 400 {
-			t.Errorf("the older node accepts a command: %d", status)
-		}
-	}
-	until(t, "new private rooms wait for the upgrade", func() bool {
-		status, body := ada.ask("POST", "/v1/rooms", "application/json", create)
-		return status == http.StatusServiceUnavailable && strings.Contains(string(body), "upgrading")
-	})
-	if heard := terminal(t, "listen", mesh.urls[1]+"/r/"+room.ID+"#key="+key, "--json", "--duration", "2s").heard(patience); heard.Expected == 0 {
-		t.Error("the room is silent at a new node")
-	}
 }
