@@ -49,7 +49,7 @@ var homes = map[string][]string{
 	"golang.org/x/image":                      {"control/people", "node/web/brand", "node/web/preview"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
-	"golang.org/x/sync/singleflight":          {"node/feature/recording", "node/web"},
+	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/web"},
 	"golang.org/x/sys/unix":                   {"internal/hugepage", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},

@@ -158,7 +158,7 @@ func (wr *writer) write(ctx context.Context, f *follower, cmds []*pendingCommand
 	if len(events) == 0 {
 		return results, false, nil
 	}
-	if err = wr.append(ctx, f, next, at, events); err == nil {
+	if err = wr.append(ctx, f, next, at, events, cmds[:len(results)]...); err == nil {
 		f.batcher.noteAppend()
 	}
 	return results, true, err

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
+	"rotunda/control/budget"
 	"rotunda/control/room"
 	"rotunda/internal/peercall"
 )
@@ -63,9 +65,10 @@ func (c forwardedCommand) command() room.Command {
 
 // forwardResponse reports which commands were committed. The room's state at sequence number Seq includes all of them.
 type forwardResponse struct {
-	Version   int    `json:"v"`
-	Seq       uint64 `json:"seq"`
-	Committed []bool `json:"kept"`
+	Version   int     `json:"v"`
+	Seq       uint64  `json:"seq"`
+	Committed []bool  `json:"kept"`
+	Stored    []int64 `json:"stored,omitempty"` // bytes for each command; release 0.4.0 omits it
 }
 
 // forward sends the crowd commands to the room's home, if the home is another node and there are at least
@@ -138,6 +141,9 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCo
 	s := f.waitForSeq(ctx, d.Seq)
 	var refused []*pendingCommand
 	for i, p := range cmds {
+		if i < len(d.Stored) {
+			budget.Stored(p.ctx, d.Stored[i])
+		}
 		if d.Committed[i] {
 			p.result <- commandResult{state: s}
 		} else {
@@ -165,7 +171,7 @@ func (f *follower) waitForSeq(ctx context.Context, seq uint64) *room.State {
 }
 
 // ServeForward handles a [peercall.Forward] call: it commits the commands that another node has forwarded to this node,
-// the room's home. Nodes of the first release do not answer this call, and the sender then commits the commands itself.
+// the room's home.
 func (c *Control) ServeForward(ctx context.Context, request []byte) []byte {
 	var e forwardRequest
 	if json.Unmarshal(request, &e) != nil || len(e.Commands) > forwardMaxCommands || e.Room.Valid() != nil {
@@ -196,7 +202,8 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
 	cmds := make([]*pendingCommand, 0, len(e.Commands))
-	for _, b := range e.Commands {
+	stored := make([]atomic.Int64, len(e.Commands))
+	for i, b := range e.Commands {
 		var one forwardedCommand
 		if err := json.Unmarshal(b, &one); err != nil {
 			return d, err
@@ -205,7 +212,8 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 		if cmd == nil {
 			return d, room.ErrInvalid
 		}
-		p, err := wr.newPending(WithRequest(ctx, one.RequestID), time.Now(), one.Actor, cmd, one.IDPrefix)
+		metered := budget.WithMeter(ctx, func(bytes int64) { stored[i].Add(bytes) })
+		p, err := wr.newPending(WithRequest(metered, one.RequestID), time.Now(), one.Actor, cmd, one.IDPrefix)
 		if err != nil {
 			return d, err
 		}
@@ -214,7 +222,7 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 	wr.enqueue(f, cmds...)
 	for i, p := range cmds {
 		_, err := wr.await(f, p) // returns at the latest when ctx ends
-		d.Committed[i] = err == nil
+		d.Committed[i], d.Stored = err == nil, append(d.Stored, stored[i].Load())
 	}
 	s, _ := f.current()
 	d.Seq = s.Seq

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"rotunda"
+	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 	"rotunda/control/outbox"
 	"rotunda/control/residency"
@@ -156,6 +158,7 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 		if err != nil {
 			return nil, translate(s.ID, err)
 		}
+		budget.Stored(ctx, budget.RecordBytes(b.Records...)+int64(len(b.Summary)))
 		wr.c.locks.kept(s.ID)
 		wr.logLifecycle(s, events)
 		wr.c.directory.note(wr.c, next.Summary())
@@ -195,14 +198,21 @@ func withEvents(s *room.State, events []room.Event) *room.State {
 }
 
 // append commits events after position at and updates the follower. next is the state that results from the events.
-// Errors from the log are returned untranslated.
-func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at eventlog.Position, events []room.Event) error {
+// Each of cmds is charged for its own events. Errors from the log are returned untranslated.
+func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at eventlog.Position, events []room.Event, cmds ...*pendingCommand) error {
 	b, err := wr.batch(next, at, events)
 	if err != nil {
 		return err
 	}
 	if err := wr.commit(ctx, f.id, b); err != nil {
 		return err
+	}
+	for _, p := range cmds {
+		for i, e := range events {
+			if strings.HasPrefix(e.ID, p.id) {
+				budget.Stored(p.ctx, budget.RecordBytes(b.Records[i]))
+			}
+		}
 	}
 	entries, _ := b.Entries(f.id)
 	f.adopt(entries)

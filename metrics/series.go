@@ -65,6 +65,7 @@ type Set struct {
 	LogAvailable *Gauge
 	LogOthers    *Gauge
 	LogDiskFull  *Gauge
+	BudgetsSpent *Gauge
 	LogSize      *Gauge
 	JobsFailing  *GaugeVec
 	LogSizeMax   *Gauge
@@ -300,6 +301,7 @@ func (s *Set) ofLog(f factory) {
 	s.LogSizeMax = f.gauge("rotunda_log_size_max_bytes", "Size at which the control log stops accepting writes; 0 on the clients of a control node.", nil)
 	s.JobsFailing = f.gauges("rotunda_maintenance_failing", "1 if a kind of maintenance keeps failing on this node, otherwise 0.", "kind", jobNames())
 	s.LogDiskFull = f.gauge("rotunda_log_disk_full", "1 if this node cannot store the control log because its disk is full or failing, otherwise 0.", nil)
+	s.BudgetsSpent = f.gauge("rotunda_budgets_spent", "Storage budgets in the mesh that are spent. Every core node reports the same number.", nil)
 }
 
 // Members is the gauge of members of one region and state.

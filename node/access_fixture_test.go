@@ -130,6 +130,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 	path = strings.Replace(path, "/tracks/{user}", "/tracks/"+r.users["speaker"].User, 1) // the only user with recorded audio
 	address := strings.NewReplacer(
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].User, "{file}", r.users["owner"].User+".xml", "{pin}", "p1",
+		"{budget}", "none",
 		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none", "{lang}", "es",
 		"{question}", r.question, "{poll}", "1",
 	).Replace(strings.TrimSuffix(path+"?"+strings.TrimPrefix(query, "&"), "?"))

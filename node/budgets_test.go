@@ -1,20 +1,23 @@
 package node
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"rotunda/control/auth/token"
 	"rotunda/node/config"
 	"rotunda/node/feature/captions"
+	"rotunda/node/feature/operator"
 	"rotunda/node/feature/recording"
 )
 
-// A guest fills the transcript of a recorded room until the budget stops both captions and microphones.
+// A guest fills the transcript of a recorded room until the budget stops both captions and microphones. An operator then resets it.
 func TestCaptionsAndMicrophonesAreCharged(t *testing.T) {
 	virtual(t, func(t *testing.T) {
-		m := startNodesWith(t, 1, allowRecording, recording.Feature(), captions.Feature())
+		m := startNodesWith(t, 1, allowRecording, recording.Feature(), captions.Feature(), operator.Feature())
 		m.setLimits(0, func(l *config.Limits) { l.GuestStorageMiB = 1 })
 		eve := m.guest(0, "Eve")
 		id := eve.createRoom("Spam")
@@ -33,6 +36,13 @@ func TestCaptionsAndMicrophonesAreCharged(t *testing.T) {
 		if res := eve.asks(id+"/whip", m.playersOffer()); res.StatusCode != http.StatusConflict {
 			t.Errorf("a microphone session beyond the budget: %d, want 409", res.StatusCode)
 		}
+		olga, name := m.signedIn(0, token.Claims{User: "olga", Operator: true}), "guest:"+string(eve.User)
+		_, listed := olga.ask("GET", "/operator/budgets", nil, "")
+		if warnings := fmt.Sprint(m.nodes[0].Status().Warnings); !strings.Contains(string(listed), name) || !strings.Contains(warnings, name) {
+			t.Errorf("the operator sees %s and the warnings %s, want %s in both", listed, warnings, name)
+		}
+		olga.do("DELETE", "/operator/budgets/"+name, nil, nil, http.StatusNoContent)
+		eve.do("PATCH", "/rooms/"+id, map[string]any{"title": "Tides"}, nil, http.StatusOK)
 		eve.do("POST", "/rooms/"+id+"/end", nil, nil, http.StatusOK)
 	})
 }

@@ -155,10 +155,15 @@ func (n *Node) machineWarnings() []string {
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 }
 
-// storageWarnings lists the maintenance jobs that keep failing, and says if the log is so full that requests are refused.
+// storageWarnings lists the maintenance jobs that keep failing, and says if a budget or a full log refuses requests.
 func (n *Node) storageWarnings() (warnings []string) {
 	for _, f := range n.jobs.Failing() {
 		warnings = append(warnings, f.String())
+	}
+	if s := n.services.Load(); s != nil {
+		if spent := s.ledger.Spent(); len(spent) > 0 {
+			warnings = append(warnings, fmt.Sprintf("the storage budget %s is spent (%d in all): run `rotunda budgets`", spent[0].Name, len(spent)))
+		}
 	}
 	if space := n.logSpace(); space.Above(api.GuestsPercent) {
 		warnings = append(warnings, fmt.Sprintf("the control log is %d %% full, so new data is refused: run `rotunda log space`", space.Used*100/space.Quota))

@@ -41,6 +41,7 @@ func (n *Node) reportLoad(ctx context.Context) error {
 		for _, job := range jobstatus.Jobs {
 			n.metrics.JobsFailing.With(string(job)).Set(metrics.Bool(slices.ContainsFunc(failing, func(f jobstatus.Failure) bool { return f.Job == job })))
 		}
+		n.metrics.BudgetsSpent.Set(float64(len(s.ledger.Spent())))
 		n.metrics.LogDiskFull.Set(metrics.Bool(s.log.StorageProblem() != ""))
 		n.mesh.SetLoad(rotunda.Load{Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: cpu.share(now)})
 		select {

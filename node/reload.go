@@ -11,6 +11,7 @@ import (
 
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/budget"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -184,8 +185,11 @@ func loadKeys(cfg config.Tokens) (keys, error) {
 func apiLimits(l config.Limits) (api.Limits, error) {
 	out := api.Limits{Streams: l.AddressStreams, UserStreams: l.UserStreams, StreamsTotal: l.Streams}
 	out.Budgets = api.Budgets{
-		Guest: int64(l.GuestStorageMiB) << 20, Account: int64(l.AccountStorageMiB) << 20, Address: int64(l.AddressStorageMiB) << 20,
-		Room: int64(l.RoomStorageMiB) << 20, UserRooms: l.UserRooms, MeshRooms: l.MeshRooms,
+		Bytes: budget.Limits{
+			Guest: int64(l.GuestStorageMiB) << 20, Account: int64(l.AccountStorageMiB) << 20,
+			Address: int64(l.AddressStorageMiB) << 20, Room: int64(l.RoomStorageMiB) << 20,
+		},
+		UserRooms: l.UserRooms, MeshRooms: l.MeshRooms,
 	}
 	for _, r := range []struct {
 		key  string

@@ -100,7 +100,7 @@ func (n *Node) openCore(s *services) (err error) {
 		Log: s.log, Node: n.cfg.ID, Available: n.logAvailable,
 		Outage: n.outbox("audit", floods.Audit), Jobs: n.jobs, Now: n.mesh.Now, Logger: n.logger,
 	})
-	s.ledger = budget.New(s.log.Table(budget.Stream), n.jobs)
+	s.ledger = budget.New(s.log.Table(budget.Stream), n.jobs, n.mesh.Now)
 	s.control = control.New(n.controlConfig(s))
 	s.access = access.New(s.control, s.people)
 	s.rooms = rooms.New(rooms.Config{

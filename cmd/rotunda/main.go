@@ -137,7 +137,7 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 	}
 	add("run", newUp(t), newNode(t))
 	add("hear", newSpeak(t), newListen(t), newCaption(t))
-	add("operate", newMembers(t), newRooms(t), newReports(t), newBans(t), newAudit(t), newRecordings(t), newTop(t), newTrace(t), newDrain(t), newHealth(t), newDoctor(t), newProbe(t), newWebhooks(t), newLog(t), newVerify(t), newBench(t), newSim(t), newVersion(t))
+	add("operate", newMembers(t), newRooms(t), newReports(t), newBans(t), newBudgets(t), newAudit(t), newRecordings(t), newTop(t), newTrace(t), newDrain(t), newHealth(t), newDoctor(t), newProbe(t), newWebhooks(t), newLog(t), newVerify(t), newBench(t), newSim(t), newVersion(t))
 	add("keys", newCerts(t), newKeygen(t), newToken(t), newJoinTokens(t))
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")

@@ -96,6 +96,7 @@ func brief(text string) string {
 func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 type abuseReport struct {
+	Merged                                        int
 	ID, Reason, Note, Answer                      string
 	At                                            time.Time
 	Room                                          rotunda.RoomID
@@ -130,7 +131,11 @@ func newReportsList(t *terminal) *cobra.Command {
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		header := []string{"REPORT", "TIME", "FROM", "ABOUT", "ROOM", "REASON"}
 		row := func(r abuseReport) []string {
-			return []string{r.ID, timestamp(r.At), named(r.ByName, r.By), r.subject(), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}
+			from := named(r.ByName, r.By)
+			if r.Merged > 0 {
+				from += fmt.Sprintf(" and %d more", r.Merged)
+			}
+			return []string{r.ID, timestamp(r.At), from, r.subject(), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}
 		}
 		if !*answered {
 			return listModerated(c.Context(), m, "reports", "There are no open reports.", header, row)

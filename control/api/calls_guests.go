@@ -194,14 +194,13 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 		if err := allow(a.limits.pictures, a.cfg.Now(), "guest "+AddressOf(ctx)); err != nil {
 			return nil, err
 		}
-		charge, err := a.admitStorage(Budgeted, token.Claims{User: user}, AddressOf(ctx), "")
+		ctx, err := a.Meter(ctx, Budgeted, token.Claims{User: user}, "")
 		if err != nil {
 			return nil, err
 		}
 		if err := a.showPicture(ctx, token.Claims{User: user}, in.Body.Avatar); err != nil {
 			return nil, err
 		}
-		charge(requestCost + int64(len(in.Body.Avatar)))
 	}
 	a.touchProfile(ctx, user, name)
 	return out, nil

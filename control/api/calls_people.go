@@ -68,8 +68,9 @@ func (a *API) registerPeople() {
 	})
 	Command(a, Operation{
 		ID: "unmute", Method: http.MethodDelete, Path: one + "/mute", Tag: tag, Summary: "Unmute yourself",
-		About: "Users can unmute only themselves.",
-		Edge:  Proxy, Tokens: MediaTokens, Audit: NotAudited,
+		Storage: Reserved,
+		About:   "Users can unmute only themselves.",
+		Edge:    Proxy, Tokens: MediaTokens, Audit: NotAudited,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unmute{User: in.User} })
 	Command(a, Operation{
 		ID: "remove", Method: http.MethodDelete, Path: one, Tag: tag, Summary: "Remove or ban a user", Consistency: Urgent,
@@ -93,7 +94,8 @@ func (a *API) registerPeople() {
 	})
 	Command(a, Operation{
 		ID: "unban", Method: http.MethodDelete, Path: "/v1/rooms/{room}/bans/{user}", Tag: tag, Summary: "Lift a ban",
-		About: "Requires the host or co-host role.", OperatorMay: true,
+		Storage: Reserved,
+		About:   "Requires the host or co-host role.", OperatorMay: true,
 		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unban{User: in.User} })
 }
@@ -124,7 +126,7 @@ func (a *API) registerRequests() {
 		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Approve{User: in.User} })
 	Command(a, Operation{
-		ID: "denyAll", Storage: Reserved, Method: http.MethodPost, Path: "/v1/rooms/{room}/deny-all", Tag: tag, Summary: "Deny all requests to speak",
+		ID: "denyAll", Storage: Unbudgeted, Method: http.MethodPost, Path: "/v1/rooms/{room}/deny-all", Tag: tag, Summary: "Deny all requests to speak",
 		About: "Requires the host or co-host role.",
 		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.DenyAll{} })

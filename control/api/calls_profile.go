@@ -82,7 +82,7 @@ func (a accounts) registerProfiles() {
 		})
 	})
 	Register(a, Operation{
-		ID: "forgetProfile", Cost: replicatedCost, Storage: Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
+		ID: "forgetProfile", Storage: Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
 		About:      "Also deletes your audio from all recordings, on all nodes within a minute.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
@@ -104,7 +104,7 @@ func (a accounts) registerProfiles() {
 		return a.editProfile(ctx, func(p *people.Profile) { p.Avatar, p.Origin = "", "" })
 	})
 	Register(a, Operation{
-		ID: "signOut", Cost: replicatedCost, Storage: Personal, Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
+		ID: "signOut", Storage: Personal, Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
 		About:      "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,

@@ -90,7 +90,7 @@ func (a *API) report(ctx context.Context, in *RoomAnd[reportBody]) (*BodyOf[Repo
 // ReportOperation completes an operation that calls FileReport, with the limits that all reports share.
 func (a *Router) ReportOperation(op Operation) Operation {
 	op.Method, op.NeedsToken, op.Status, op.Errors = http.MethodPost, true, http.StatusCreated, WriteErrors
-	op.Cost, op.Storage, op.Rate = reportCost, Reserved, a.limits.reports
+	op.Storage, op.Rate = Reserved, a.limits.reports
 	return op
 }
 

@@ -160,7 +160,7 @@ func (a *API) registerRooms() {
 	a.registerAdmission()
 	a.registerSeries()
 	Register(a, Operation{
-		ID: "createRoom", Cost: replicatedCost, Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
+		ID: "createRoom", Method: http.MethodPost, Path: "/v1/rooms", Tag: tag, Summary: "Create a room",
 		About: "The room goes live immediately unless startsAt is set. The caller becomes its host, on stage and muted, unless " +
 			"host names another user. If the operator restricts room creation, the token needs the scope room:create or room:assign-host.",
 		Status: http.StatusCreated, NeedsToken: true, Rate: a.limits.rooms,
@@ -198,7 +198,8 @@ func (a *API) registerRooms() {
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Lock{Key: rand.Text()} })
 	Command(a, Operation{
 		ID: "unlock", Method: http.MethodDelete, Path: one + "/lock", Tag: tag, Summary: "Unlock a room", About: "Requires the host or co-host role.",
-		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
+		Storage: Reserved,
+		Edge:    Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *RoomCall) (string, room.Command) { return in.Room, room.Unlock{} })
 	Command(a, Operation{
 		ID: "refreshRoom", Method: http.MethodPost, Path: one + "/refresh", Tag: tag, Summary: "Announce the room's topic again",

@@ -108,6 +108,9 @@ func (a *Router) ExecuteAtEdge(ctx context.Context, id rotunda.RoomID, raw strin
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", room.ErrForbidden, err)
 	}
+	if ctx, err = a.Meter(ctx, storageOf(cmd), c, id); err != nil {
+		return nil, fmt.Errorf("%w: %v", room.ErrFull, err)
+	}
 	if room.Restricts(cmd) {
 		for _, op := range a.table {
 			if op.Consistency == Urgent && op.ID == operationOf(cmd) {
@@ -118,11 +121,6 @@ func (a *Router) ExecuteAtEdge(ctx context.Context, id rotunda.RoomID, raw strin
 	actor, _, err := a.RoomActor(ctx, c, id)
 	if err != nil {
 		return nil, err
-	}
-	if _, publishes := cmd.(room.Publish); publishes {
-		if err := a.ChargeMicrophone(ctx, c); err != nil {
-			return nil, fmt.Errorf("%w: %v", room.ErrFull, err)
-		}
 	}
 	return a.cfg.Control.Do(ctx, id, actor, cmd)
 }

@@ -37,6 +37,9 @@ type Limits struct {
 type limiters struct {
 	guests, reads, commands, userCommands, rooms, pictures, reports, reactions, rosters, signIns, rewinds, sessions *Limiter
 
+	// removals and departures limit the requests that no budget stops: per caller, and for the guests of one address.
+	removals, departures *Limiter
+
 	told, toldInAll *Limiter // lines of the log about refusals, per address and together
 }
 
@@ -85,6 +88,7 @@ func (l Limits) validate() error {
 
 func newLimiters(l Limits) limiters {
 	b := limiters{told: newBuckets(Rate{0.1, 5}, bucketsMax), toldInAll: newBuckets(Rate{2, 100}, bucketsMax)}
+	b.removals, b.departures = newBuckets(Rate{0.05, 100}, bucketsMax), newBuckets(Rate{0.1, 10_000}, bucketsMax)
 	for _, r := range b.rates(&l) {
 		*r.by = newBuckets(*r.rate, bucketsMax)
 	}
@@ -101,7 +105,7 @@ func (a *Router) SetLimits(l Limits) error {
 	for _, r := range a.limits.rates(&l) {
 		(*r.by).setRate(*r.rate)
 	}
-	a.budgets.Store(&l.Budgets)
+	a.setBudgets(l.Budgets)
 	a.seats.allow(l.Streams, l.UserStreams, l.StreamsTotal)
 	return nil
 }

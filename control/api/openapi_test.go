@@ -68,6 +68,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/sign-in": "get", "/v1/sign-in/callback": "get", "/v1/sign-in/token": "post",
 		"/v1/operator/webhooks": "get post", "/v1/operator/webhooks/{id}": "delete", "/v1/operator/webhooks/{id}/secret": "post",
 		"/v1/operator/webhooks/{id}/test": "post", "/v1/operator/webhooks/{id}/replay": "post",
+		"/v1/operator/budgets": "get", "/v1/operator/budgets/{budget}": "delete",
 		"/v1/events": "get", "/v1/operator/reports": "get", "/v1/operator/reports/{report}/ack": "post", "/v1/operator/bans": "get",
 		"/v1/operator/bans/{user}": "delete put", "/v1/operator/revocations": "post", "/v1/operator/profiles/{user}": "delete",
 		"/v1/operator/mesh": "get", "/v1/operator/nodes/{node}": "delete", "/v1/operator/nodes/{node}/revoke": "post", "/v1/operator/nodes/{node}/drain": "delete post", "/v1/operator/audit": "get",

@@ -36,7 +36,6 @@ type Operation struct {
 	Crowd               bool        // a whole audience may call it at once; see Router.AwaitTurn
 	Consistency         Consistency // how new the state of the room in the path must be
 	Storage             Storage     // how the request counts against the storage budgets
-	Cost                int64       // bytes charged to the budgets besides the body; 0: 1 KiB
 	// Rate applies in addition to the limits of all routes. It counts per user, or per address if no token is needed.
 	Rate *Limiter
 

@@ -14,6 +14,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/budget"
 	"rotunda/control/delivery"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -35,6 +36,7 @@ type problem struct {
 	// Regions is no secret of the room: any node of the mesh can read it in the log (ADR 19).
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"For the types elsewhere and regions-away: the regions that the room is restricted to."`
 	Reason  string           `json:"reason,omitempty" example:"Third time." doc:"For the type banned: the host's reason, if one was given."`
+	RetryAt *time.Time       `json:"retryAt,omitempty" doc:"For the type full: when a spent storage budget allows the request again."`
 
 	Request string `json:"request,omitempty" example:"9f86d081884c7d65" doc:"The request ID, as in the X-Request-Id header."`
 
@@ -229,6 +231,9 @@ func problemOf(rules []rule, err error) (p *problem, known bool) {
 		}
 		if w, ok := errors.AsType[*waitError](err); ok {
 			p.retryAfter = w.wait
+		}
+		if spent, ok := errors.AsType[*budget.SpentError](err); ok {
+			p.RetryAt = &spent.RetryAt
 		}
 		if ban, ok := errors.AsType[*room.BanError](err); ok {
 			p.Reason = ban.Reason

@@ -55,7 +55,7 @@ func newRouter(cfg Config) (*Router, error) {
 		mux: http.NewServeMux(), table: map[string]*route{},
 	}
 	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
-	a.budgets.Store(&cfg.Limits.Budgets)
+	a.setBudgets(cfg.Limits.Budgets)
 	var err error
 	a.localKeys, err = newLocalKeys()
 	return a, err
@@ -70,6 +70,9 @@ func (a *Router) Execute(ctx context.Context, id rotunda.RoomID, cmd room.Comman
 }
 
 func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, cmd room.Command) (*room.State, error) {
+	if err := a.paceRemoval(ctx, id, cmd); err != nil {
+		return nil, err
+	}
 	actor, s, err := a.RoomActor(ctx, ClaimsOf(ctx), id)
 	if err != nil {
 		return nil, err

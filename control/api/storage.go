@@ -5,12 +5,11 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
-	"time"
 
 	"rotunda"
 	"rotunda/control/auth/token"
@@ -19,19 +18,18 @@ import (
 	"rotunda/control/room"
 )
 
-// Storage says how a request with a token counts against the storage budgets. GET requests never do.
+// Storage says when the storage budgets refuse a request with a token. Every such request is charged the bytes that it stores.
 type Storage int
 
-// The classes of requests. The zero value means Reserved for DELETE and for Urgent operations, and Budgeted otherwise.
+// The classes of requests. The zero value means Unbudgeted for DELETE and for Urgent operations, and Budgeted otherwise.
 const (
 	// Budgeted requests stop when a budget is spent, or when the log is nearly full.
 	Budgeted Storage = iota + 1
-	// Reserved requests moderate or remove something. They may use twice the budget, and all of the log.
+	// Reserved requests keep a room running, but can be repeated without end. They may use twice the budget, and all of the log.
 	Reserved
-	// Personal requests replace the caller's one entry of a kind, such as a sign-out. They are like Reserved ones, but only
-	// the budget of a guest's address applies, because it takes new guests to store more.
+	// Personal requests delete the caller's data or tokens. No budget stops them. Every node remembers each, so their rate is limited.
 	Personal
-	// Unbudgeted requests store nothing, or only once for each thing that a Budgeted request has stored.
+	// Unbudgeted requests are never refused. They store nothing, or only undo what a request of another class has done.
 	Unbudgeted
 )
 
@@ -40,25 +38,40 @@ func (op Operation) storage() Storage {
 	case op.Storage != 0:
 		return op.Storage
 	case op.Method == http.MethodDelete || op.Consistency == Urgent:
-		return Reserved
+		return Unbudgeted
 	}
 	return Budgeted
 }
 
 // Budgets limits what callers can store. The zero value of each field means its default.
 type Budgets struct {
-	Guest     int64 // bytes for each guest in a budget.Period; default 32 MiB
-	Account   int64 // bytes for each other user; default 256 MiB
-	Address   int64 // bytes for all guests of one address; default 512 MiB
-	Room      int64 // bytes for all users in one room; default 2 GiB
-	UserRooms int   // scheduled and live rooms of one host; default 1000
-	MeshRooms int   // scheduled and live rooms in all; default 100000
+	Bytes     budget.Limits
+	UserRooms int // scheduled and live rooms of one host; see hostRooms for the default
+	MeshRooms int // scheduled and live rooms in all; default 100000
 }
 
 func (b Budgets) withDefaults() Budgets {
-	return Budgets{
-		Guest: cmp.Or(b.Guest, 32<<20), Account: cmp.Or(b.Account, 256<<20), Address: cmp.Or(b.Address, 512<<20), Room: cmp.Or(b.Room, 2<<30),
-		UserRooms: cmp.Or(b.UserRooms, 1000), MeshRooms: cmp.Or(b.MeshRooms, 100_000),
+	b.MeshRooms = cmp.Or(b.MeshRooms, 100_000)
+	return b
+}
+
+// hostRooms returns how many open rooms the holder of c may create for one host. A back end may use an ordinary account.
+func (b Budgets) hostRooms(c token.Claims) int {
+	switch {
+	case b.UserRooms != 0:
+		return b.UserRooms
+	case isGuest(c.User):
+		return 1000
+	case c.Create || c.Manage || c.AssignHost:
+		return b.MeshRooms
+	}
+	return max(1000, b.MeshRooms/2)
+}
+
+func (a *Router) setBudgets(b Budgets) {
+	a.budgets.Store(&b)
+	if a.cfg.Ledger != nil {
+		a.cfg.Ledger.SetLimits(b.Bytes)
 	}
 }
 
@@ -69,121 +82,121 @@ type Log interface {
 	Space() eventlog.Space
 }
 
-const (
-	// GuestsPercent and accountsPercent are the shares of the log's quota at which Budgeted requests stop. GuestsPercent
-	// also applies to Budgets.MeshRooms.
-	GuestsPercent, accountsPercent = 75, 85
-
-	// A request is charged its cost and the size of its body, up to chargedBodyMax. No request stores more than that.
-	chargedBodyMax = 64 << 10
-	requestCost    = 1 << 10
-	replicatedCost = 16 << 10  // of a request that adds something to the memory of every node
-	reportCost     = 256 << 10 // operators read every report, so the mesh keeps few
-)
+// GuestsPercent and accountsPercent are the shares of the log's quota at which Budgeted requests stop. GuestsPercent
+// also applies to Budgets.MeshRooms.
+const GuestsPercent, accountsPercent = 75, 85
 
 // errStorage means that a budget is spent, or that the log is nearly full.
 var errStorage = errors.New("limit reached")
 
 func isGuest(u rotunda.UserID) bool { return strings.HasPrefix(string(u), guestPrefix) }
 
-// payer is a caller in the ledger.
-type payer struct {
-	name  string
-	limit int64
-	what  string // describes the limit to the caller
+// hasBudget is false for operators and back ends.
+func (a *Router) hasBudget(c token.Claims) bool {
+	return a.cfg.Ledger != nil && !c.Operator && !c.Manage && !c.AssignHost
 }
 
-// payers returns who is charged for a request: the user, and then a guest's address. Operators and back ends have no budget.
-func (a *Router) payers(c token.Claims, address string) []payer {
-	b := a.budgets.Load()
-	switch {
-	case c.Operator || c.Manage || c.AssignHost || a.cfg.Ledger == nil:
-		return nil
-	case !isGuest(c.User):
-		return []payer{{"user/" + string(c.User), b.Account, "your budget (limits.account_storage_mib)"}}
+func (a *Router) payer(ctx context.Context, c token.Claims, id rotunda.RoomID) budget.Caller {
+	p := budget.Caller{User: c.User, Guest: isGuest(c.User), Room: id}
+	if address := AddressOf(ctx); p.Guest && address != "" {
+		hash := hmac.New(sha256.New, []byte(a.cfg.Log.ID()))
+		hash.Write([]byte(address))
+		p.Address = hex.EncodeToString(hash.Sum(nil)[:12])
 	}
-	hash := hmac.New(sha256.New, []byte(a.cfg.Log.ID()))
-	hash.Write([]byte(address))
-	return []payer{
-		{"user/" + string(c.User), b.Guest, "your budget (limits.guest_storage_mib)"},
-		{fmt.Sprintf("address/%x", hash.Sum(nil)[:12]), b.Address, "the budget of your network's guests (limits.address_storage_mib)"},
-	}
+	return p
 }
 
-// admitStorage checks that the holder of c may store more. If so, it returns a function that charges for the request. id is the
-// room that the request concerns, if any. A room's budget never limits its moderation.
-func (a *Router) admitStorage(class Storage, c token.Claims, address string, id rotunda.RoomID) (charge func(bytes int64), err error) {
+// Meter checks that the holder of c may make a request of a class, and returns a context whose writes are charged to them.
+// id is the room that the request concerns, if any.
+func (a *Router) Meter(ctx context.Context, class Storage, c token.Claims, id rotunda.RoomID) (context.Context, error) {
 	percent := int64(accountsPercent)
 	if isGuest(c.User) {
 		percent = GuestsPercent
 	}
 	if class == Budgeted && !c.Operator && a.cfg.Log != nil && a.cfg.Log.Space().Above(percent) {
-		return nil, fmt.Errorf("%w: the control log is more than %d %% full, so the operator must free space", errStorage, percent)
+		return ctx, fmt.Errorf("%w: the control log is more than %d %% full, so the operator must free space", errStorage, percent)
 	}
-	now, payers := a.cfg.Now(), a.payers(c, address)
-	if class == Personal && len(payers) > 0 {
-		payers = payers[1:]
+	if !a.hasBudget(c) {
+		return ctx, nil
 	}
-	if class == Budgeted && len(payers) > 0 && id.Valid() == nil {
-		payers = append(payers, payer{"room/" + string(id), a.budgets.Load().Room, "this room's budget (limits.room_storage_mib)"})
+	if err := a.checkBudgets(ctx, class, c, id); err != nil {
+		return ctx, err
 	}
-	for _, p := range payers {
-		used := a.cfg.Ledger.Used(now, p.name)
-		if used >= p.limit && class == Budgeted || used >= 2*p.limit {
-			return nil, fmt.Errorf("%w: %s of %d MiB is spent until %s", errStorage, p.what, p.limit>>20, budget.Renewal(now).Format(time.RFC3339))
-		}
-	}
-	return func(bytes int64) {
-		for _, p := range payers {
-			a.cfg.Ledger.Charge(now, p.name, bytes)
-		}
-	}, nil
+	return budget.WithMeter(ctx, func(bytes int64) { a.cfg.Ledger.Charge(a.payer(ctx, c, id), bytes) }), nil
 }
 
-// metered wraps the handler of an operation, so that it runs only within the caller's budgets and is charged unless it is refused.
+func (a *Router) checkBudgets(ctx context.Context, class Storage, c token.Claims, id rotunda.RoomID) error {
+	var spent *budget.SpentError
+	switch class {
+	case Personal:
+		if err := allow(a.limits.removals, a.cfg.Now(), "self "+string(c.User)); err != nil || !isGuest(c.User) {
+			return err
+		}
+		return allow(a.limits.departures, a.cfg.Now(), AddressOf(ctx))
+	case Reserved:
+		spent = a.cfg.Ledger.Refusal(a.payer(ctx, c, id), budget.Reserved)
+	case Budgeted:
+		p := a.payer(ctx, c, id)
+		if spent = a.cfg.Ledger.Refusal(p, budget.Audience); spent != nil && !a.inAudience(ctx, c, id) {
+			spent = a.cfg.Ledger.Refusal(p, budget.Hosting)
+		}
+	}
+	if spent == nil {
+		return nil
+	}
+	return &waitError{fmt.Errorf("%w: %w", errStorage, spent), spent.RetryAt.Sub(a.cfg.Now())}
+}
+
+// inAudience reports whether a request concerns a room in which the holder of c only listens.
+func (a *Router) inAudience(ctx context.Context, c token.Claims, id rotunda.RoomID) bool {
+	if id == "" || c.Room == id && c.Role.OnStage() {
+		return false
+	}
+	s, err := a.cfg.Control.Get(ctx, id)
+	return err != nil || s.Host != c.User && !s.Role(c.User).OnStage()
+}
+
+// metered wraps the handler of an operation, so that it runs only within the caller's budgets and is charged what it stores.
 func (a *Router) metered(op Operation, do http.HandlerFunc) http.HandlerFunc {
-	if !op.NeedsToken || op.storage() == Unbudgeted {
+	if !op.NeedsToken {
 		return do
 	}
 	return func(w http.ResponseWriter, r *http.Request) {
-		charge, err := a.admitStorage(op.storage(), ClaimsOf(r.Context()), AddressOf(r.Context()), rotunda.RoomID(r.PathValue("room")))
+		ctx, err := a.Meter(r.Context(), op.storage(), ClaimsOf(r.Context()), rotunda.RoomID(r.PathValue("room")))
 		if err != nil {
 			a.Refuse(w, r, err)
 			return
 		}
-		body, response := &countingBody{ReadCloser: r.Body}, &statusWriter{ResponseWriter: w}
-		r.Body = body
-		do(response, r)
-		if response.status < http.StatusBadRequest || response.status == http.StatusGatewayTimeout {
-			charge(cmp.Or(op.Cost, requestCost) + min(body.bytes, chargedBodyMax))
-		}
+		do(w, r.WithContext(ctx))
 	}
 }
 
-// ChargeStorage charges the holder of c for data that is stored by other means than a metered operation. It returns an error
-// instead if a budget is spent. The charge is like that of a Reserved request, so it does not stop a live room early.
-func (a *Router) ChargeStorage(ctx context.Context, c token.Claims, bytes int64) error {
-	charge, err := a.admitStorage(Reserved, c, AddressOf(ctx), "")
-	if err == nil {
-		charge(bytes)
+// storageOf returns the class of a command that a user has given at an edge.
+func storageOf(cmd room.Command) Storage {
+	switch cmd.(type) {
+	case room.Publish, room.Unmute:
+		return Reserved
 	}
-	return err
+	return Unbudgeted
 }
 
-// ChargeMicrophone charges for the events of one microphone session.
-func (a *Router) ChargeMicrophone(ctx context.Context, c token.Claims) error {
-	return a.ChargeStorage(ctx, c, requestCost)
-}
+// unpacedMax is how many bytes a user can store before paceRemoval applies to them: about 300 bans.
+const unpacedMax = 64 << 10
 
-type countingBody struct {
-	io.ReadCloser
-	bytes int64
-}
-
-func (b *countingBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	b.bytes += int64(n)
-	return n, err
+// paceRemoval limits the rate at which a caller without any reserve removes listeners. The log does not know who listens, so it
+// records the removal of any ID, and such requests could fill it. Bans have their own rate, so that removals do not delay them.
+func (a *Router) paceRemoval(ctx context.Context, id rotunda.RoomID, cmd room.Command) error {
+	c := ClaimsOf(ctx)
+	remove, ok := cmd.(room.Remove)
+	if !ok || !a.hasBudget(c) {
+		return nil
+	}
+	p := a.payer(ctx, c, id)
+	spent := a.cfg.Ledger.Refusal(p, budget.Reserved)
+	if spent == nil || a.cfg.Ledger.Status(p.Own()).Used < unpacedMax || !a.inAudience(ctx, token.Claims{User: remove.User}, id) {
+		return nil
+	}
+	return allow(a.limits.removals, a.cfg.Now(), fmt.Sprintf("%t %s", remove.Ban || remove.Everywhere, spent.Name))
 }
 
 // admitRoom checks the limits on open rooms for a new room of the given host. It counts the rooms that this node can read.
@@ -202,10 +215,10 @@ func (a *Router) admitRoom(c token.Claims, host rotunda.UserID) error {
 		}
 	}
 	switch {
-	case own >= b.UserRooms:
-		return fmt.Errorf("%w: a host can have %d scheduled and live rooms (limits.user_rooms)", errStorage, b.UserRooms)
 	case all >= b.MeshRooms:
 		return fmt.Errorf("%w: the mesh can have %d scheduled and live rooms (limits.mesh_rooms)", errStorage, b.MeshRooms)
+	case own >= b.hostRooms(c):
+		return fmt.Errorf("%w: a host can have %d scheduled and live rooms (limits.user_rooms)", errStorage, b.hostRooms(c))
 	case isGuest(c.User) && all*100 >= b.MeshRooms*GuestsPercent:
 		return fmt.Errorf("%w: guests cannot create rooms while the mesh has %d %% of its %d rooms (limits.mesh_rooms)", errStorage, GuestsPercent, b.MeshRooms)
 	}

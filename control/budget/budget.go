@@ -1,185 +1,168 @@
-// Package budget counts what each caller has stored in the control log during the current period, across all nodes.
+// Package budget limits what callers store in the control log.
 //
-// A node counts in memory. When a caller's count reaches flushAt, the node adds it to a shared row, so the ledger does not
-// access the log for light users. The rows are in the table of Stream:
-//
-//	<period, 5 digits>/<caller>  the total in bytes, in decimal
-//
-// Invariant: a node's count never exceeds the true total. A flush makes it include all earlier flushes of other nodes.
-//
-// A Ledger is safe for concurrent use.
+// Each user, each room and the guests of each address have a budget, which refills at its size per Period. Code that writes to the log
+// reports the bytes with Stored, and the API charges them to the caller. A Ledger shares the levels between nodes, and is safe for
+// concurrent use.
 package budget
 
 import (
-	"context"
-	"errors"
+	"cmp"
 	"fmt"
-	"maps"
-	"slices"
-	"strconv"
-	"sync"
+	"strings"
 	"time"
 
-	"github.com/hashicorp/golang-lru/v2/simplelru"
-
 	"rotunda"
-	"rotunda/control/eventlog"
-	"rotunda/internal/jobstatus"
-	"rotunda/internal/wait"
 )
 
 const (
-	// Stream names the table of the ledger. The stream itself has no entries.
-	Stream rotunda.RoomID = "_budgets"
-	// Period is how long a budget lasts. Periods are counted from the Unix epoch.
+	// Period is the time in which a spent budget refills completely.
 	Period = 30 * 24 * time.Hour
-
-	// flushAt is the count in bytes at which a node updates a caller's row.
-	flushAt = 64 << 10
-	// callersMax is the number of callers that a node keeps in memory. It learns an evicted caller's total at the next flush.
-	callersMax = 1 << 16
-	// timeout limits the update of one row, and retryWait is the pause after a failure.
-	timeout, retryWait = 2 * time.Second, time.Second
-	// sweepEvery is how often a node deletes the rows of past periods.
-	sweepEvery = 24 * time.Hour
+	// pause is how long a spent budget must refill before it can be used again. Otherwise it would be spent for only seconds at a time.
+	pause = time.Hour
+	// lightShare is the divisor of a guest's budget below which they are not held responsible for the budget of their address.
+	lightShare = 8
 )
 
-func periodOf(t time.Time) int64 { return t.Unix() / int64(Period/time.Second) }
-
-// Renewal returns the start of the period after the one that contains t.
-func Renewal(t time.Time) time.Time {
-	return time.Unix((periodOf(t)+1)*int64(Period/time.Second), 0).UTC()
+// Limits holds the sizes of the budgets in bytes. The zero value of each field means its default.
+type Limits struct {
+	Guest   int64 // default 32 MiB
+	Account int64 // for each other user; default 256 MiB
+	Address int64 // for all guests of one address; default 512 MiB
+	Room    int64 // for the audience of one room; default 2 GiB
 }
 
-func keyOf(t time.Time, caller string) string { return fmt.Sprintf("%05d/%s", periodOf(t), caller) }
+// Name identifies a budget: guest:USER, account:USER, address:HASH or room:ID.
+type Name string
 
-// Ledger is a node's view of the callers' totals.
-type Ledger struct {
-	table eventlog.Table
-	jobs  *jobstatus.Board
-	wake  chan struct{} // capacity 1; signals that due is not empty; never closed
-
-	mu     sync.Mutex // guards the rest
-	counts *simplelru.LRU[string, *count]
-	due    map[string]*count // the counts to flush, by key
+// Kind returns the part of the name before the first colon.
+func (n Name) Kind() string {
+	kind, _, _ := strings.Cut(string(n), ":")
+	return kind
 }
 
-type count struct {
-	stored  int64 // the row's value after this node's last flush
-	pending int64 // not flushed yet
-}
-
-// New returns a Ledger. It counts only this node's requests until Run is called. jobs may be nil.
-func New(table eventlog.Table, jobs *jobstatus.Board) *Ledger {
-	counts, _ := simplelru.NewLRU[string, *count](callersMax, nil) // fails only for a size below 1
-	return &Ledger{table: table, jobs: jobs, wake: make(chan struct{}, 1), counts: counts, due: map[string]*count{}}
-}
-
-// Used returns how many bytes a caller has been charged in the current period, as far as this node knows. It does not block.
-func (l *Ledger) Used(now time.Time, caller string) int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if c, ok := l.counts.Get(keyOf(now, caller)); ok {
-		return c.stored + c.pending
+func (l Limits) of(n Name) int64 {
+	switch n.Kind() {
+	case "guest":
+		return cmp.Or(l.Guest, 32<<20)
+	case "address":
+		return cmp.Or(l.Address, 512<<20)
+	case "room":
+		return cmp.Or(l.Room, 2<<30)
 	}
-	return 0
+	return cmp.Or(l.Account, 256<<20)
 }
 
-// Charge adds to a caller's total. It does not block.
-func (l *Ledger) Charge(now time.Time, caller string, bytes int64) {
-	key := keyOf(now, caller)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	c, ok := l.counts.Get(key)
-	if !ok {
-		c = new(count)
-		l.counts.Add(key, c)
-	}
-	if c.pending += bytes; c.pending < flushAt || len(l.due) >= callersMax {
-		return
-	}
-	l.due[key] = c
-	select {
-	case l.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
+// level is the used part of a budget at a time. It is the stored form of a row.
+type level struct {
+	Used  int64     `json:"used"`
+	At    time.Time `json:"at"`
+	Spent bool      `json:"spent,omitempty"`
 }
 
-// Run flushes the counts and deletes the rows of past periods, until ctx ends.
-func (l *Ledger) Run(ctx context.Context) error {
-	sweep := time.NewTicker(sweepEvery)
-	defer sweep.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case now := <-sweep.C:
-			l.jobs.Record(jobstatus.StorageBudgets, "past periods", l.sweep(ctx, now))
-		case <-l.wake:
-			for err := l.flushDue(ctx); err != nil && wait.Sleep(ctx, retryWait); {
-				err = l.flushDue(ctx)
-			}
-		}
-	}
+func refill(limit int64, d time.Duration) int64 {
+	return int64(float64(limit) * d.Seconds() / Period.Seconds())
 }
 
-func (l *Ledger) flushDue(ctx context.Context) (err error) {
-	defer func() { l.jobs.Record(jobstatus.StorageBudgets, "", err) }()
-	l.mu.Lock()
-	due := maps.Clone(l.due)
-	l.mu.Unlock()
-	for key, c := range due {
-		if err := l.flush(ctx, key, c); err != nil {
-			return err
-		}
+// add returns the level at now, with bytes added.
+func (v level) add(now time.Time, limit, bytes int64) level {
+	if now.After(v.At) {
+		v.Used, v.At = max(0, v.Used-refill(limit, min(now.Sub(v.At), 3*Period))), now.UTC()
 	}
-	return nil
+	v.Used = min(v.Used+bytes, 3*limit) // limits the wait after an operator has lowered the budget
+	v.Spent = v.Used >= limit || v.Spent && v.Used > limit-refill(limit, pause)
+	return v
 }
 
-// flush adds a pending count to its row.
-func (l *Ledger) flush(ctx context.Context, key string, c *count) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	for {
-		rows, err := l.table.Get(ctx, key)
-		if err != nil {
-			return err
-		}
-		total, _ := strconv.ParseInt(string(rows[0].Value), 10, 64) // a missing or damaged row counts as 0
-		l.mu.Lock()
-		added := c.pending
-		c.stored = total
-		l.mu.Unlock()
-		row := eventlog.Row{Key: key, Value: strconv.AppendInt(nil, total+added, 10)}
-		err = l.table.Update(ctx, eventlog.Update{If: rows, Put: []eventlog.Row{row}})
-		if errors.Is(err, eventlog.ErrConflict) {
+// Status describes a budget.
+type Status struct {
+	Name    Name      `json:"name" example:"guest:g_7h2k9m4p" doc:"The budget: guest:USER, account:USER, address:HASH or room:ID."`
+	Used    int64     `json:"used" example:"33554432" doc:"The stored bytes that have not been refilled yet."`
+	Limit   int64     `json:"limit" example:"33554432" doc:"The budget's size in bytes."`
+	RetryAt time.Time `json:"retryAt,omitzero" doc:"When a spent budget can be used again."`
+}
+
+func (v level) status(n Name, limit int64) Status {
+	s := Status{Name: n, Used: v.Used, Limit: limit}
+	if v.Spent {
+		excess := time.Duration(float64(v.Used-limit) / float64(limit) * float64(Period))
+		s.RetryAt = v.At.Add(excess + pause + 2*time.Second).Truncate(time.Second)
+	}
+	return s
+}
+
+func (s Status) spent() bool { return !s.RetryAt.IsZero() }
+
+// refusal returns nil if the budget allows a request. The reserve is as large as the budget.
+func (s Status) refusal(reserve bool) *SpentError {
+	if !s.spent() || reserve && s.Used < 2*s.Limit {
+		return nil
+	}
+	if reserve {
+		s.RetryAt = s.RetryAt.Add(-Period)
+	}
+	return &SpentError{s}
+}
+
+// SpentError means that a budget does not allow a request until RetryAt.
+type SpentError struct{ Status }
+
+func (e *SpentError) Error() string {
+	kind := e.Name.Kind()
+	whose := cmp.Or(map[string]string{"address": "the budget of your network's guests", "room": "this room's budget"}[kind], "your budget")
+	return fmt.Sprintf("%s (limits.%s_storage_mib) of %d MiB is spent until %s", whose, kind, e.Limit>>20, e.RetryAt.Format(time.RFC3339))
+}
+
+// Caller describes who pays for a request.
+type Caller struct {
+	User    rotunda.UserID
+	Guest   bool
+	Address string         // the hash of a guest's address; empty if it is unknown
+	Room    rotunda.RoomID // empty if the request concerns no room
+}
+
+// Own returns the name of the caller's own budget.
+func (c Caller) Own() Name {
+	if c.Guest {
+		return Name("guest:" + c.User)
+	}
+	return Name("account:" + c.User)
+}
+
+func (c Caller) budgets() []Name {
+	names := []Name{c.Own()}
+	if c.Address != "" {
+		names = append(names, Name("address:"+c.Address))
+	}
+	if c.Room != "" {
+		names = append(names, Name("room:"+c.Room))
+	}
+	return names
+}
+
+// Priority says which budgets can refuse a request.
+type Priority int
+
+const (
+	// Audience requests stop when any of the caller's budgets is spent.
+	Audience Priority = iota
+	// Hosting requests ignore the room's budget. They may use the reserve of the address if the caller has stored little.
+	Hosting
+	// Reserved requests are like Hosting ones, and may also use the caller's own reserve.
+	Reserved
+)
+
+// decide returns the refusal that lasts longest, or nil. The caller's own budget comes first.
+func decide(p Priority, budgets []Status) *SpentError {
+	own := budgets[0]
+	longest := own.refusal(p == Reserved)
+	for _, shared := range budgets[1:] {
+		if p != Audience && shared.Name.Kind() == "room" {
 			continue
 		}
-		if err == nil || errors.Is(err, eventlog.ErrUnknown) { // counting twice could refuse a caller within their budget
-			l.mu.Lock()
-			if c.stored, c.pending = total+added, c.pending-added; c.pending < flushAt {
-				delete(l.due, key)
-			}
-			l.mu.Unlock()
-		}
-		return err
-	}
-}
-
-// sweep deletes the rows of the periods that have ended.
-func (l *Ledger) sweep(ctx context.Context, now time.Time) error {
-	for {
-		rows, err := l.table.Scan(ctx, "", "", eventlog.RowsMax)
-		rows = slices.DeleteFunc(rows, func(r eventlog.Row) bool { return r.Key >= keyOf(now, "") })
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		var u eventlog.Update
-		for _, r := range rows {
-			u.Delete = append(u.Delete, r.Key)
-		}
-		if err := l.table.Update(ctx, u); err != nil {
-			return err
+		light := own.Used < min(own.Limit, shared.Limit)/lightShare
+		if e := shared.refusal(p != Audience && light); e != nil && (longest == nil || e.RetryAt.After(longest.RetryAt)) {
+			longest = e
 		}
 	}
+	return longest
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 	"rotunda/internal/wait"
 )
@@ -224,6 +225,7 @@ func (s *Store[S]) Write(ctx context.Context, decide func(Replica[S]) ([]eventlo
 		}
 		switch err = eventlog.Commit(ctx, s.cfg.Log, s.cfg.Stream, batch); {
 		case err == nil:
+			budget.Stored(ctx, budget.RecordBytes(batch.Records...))
 			entries, _ := batch.Entries(s.cfg.Stream)
 			if err := s.applyAll(entries); err != nil {
 				return err

@@ -16,6 +16,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"rotunda"
+	"rotunda/control/budget"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/network"
 )
@@ -165,7 +166,10 @@ func (g *Gallery) Add(ctx context.Context, upload []byte) (Hash, error) {
 		return "", err
 	}
 	h := HashOf(picture)
-	return h, g.keep(ctx, h, picture, true)
+	if err = g.keep(ctx, h, picture, true); err == nil {
+		budget.Stored(ctx, int64(len(picture)))
+	}
+	return h, err
 }
 
 // Here is the picture if this node has it. The error wraps ErrUnknown where it has not, and ErrUnavailable if it cannot be read now.

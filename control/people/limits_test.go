@@ -28,7 +28,10 @@ func TestGuestsHaveTheirOwnShare(t *testing.T) {
 				r.State.Reports[fmt.Sprint(i)] = Report{By: rotunda.UserID(fmt.Sprint("g_", i)), At: time.Now()}
 			}
 		})
-		report := func(by rotunda.UserID) error { _, err := s.Report(ctx, Report{By: by, Reason: "Spam"}); return err }
+		report := func(by rotunda.UserID) error {
+			_, err := s.Report(ctx, Report{By: by, Reason: "Spam", Note: string(by)})
+			return err
+		}
 		for _, c := range []struct {
 			what      string
 			err, want error

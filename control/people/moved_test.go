@@ -101,7 +101,7 @@ func TestReportsMoveToRowsAndExpire(t *testing.T) {
 		store := s.putReportInStream
 		var want []Report
 		report := func(i int) {
-			r, err := store(ctx, Report{By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", Reason: "Spam"})
+			r, err := store(ctx, Report{By: rotunda.UserID(fmt.Sprint("g_", i)), Room: "r1", Reason: fmt.Sprint("Spam ", i)})
 			if mustSucceed(t, err); i%2 == 0 {
 				r, err = s.Answer(ctx, "olga", r.ID, "Banned.")
 				mustSucceed(t, err)

@@ -97,6 +97,7 @@ type Report struct {
 	ByName     string         `json:"byName,omitempty"`    // of By at the time; absent in reports of older versions
 	HostName   string         `json:"hostName,omitempty"`  // of Host at the time; likewise
 	Anonymous  bool           `json:"anonymous,omitempty"` // By must not learn who User is
+	Merged     bool           `json:"merged,omitempty"`    // other users have sent the same report
 	Reason     string         `json:"reason"`
 	Note       string         `json:"note,omitempty"`
 	Answer     string         `json:"answer,omitempty"` // what became of it

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
+	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 )
 
@@ -73,6 +74,7 @@ func (s *Store) editOnce(ctx context.Context, id string, u rotunda.UserID, apply
 	defer cancel()
 	switch err := s.table.Update(ctx, update); {
 	case err == nil:
+		budget.Stored(ctx, budget.RowBytes(update))
 		s.cache.storeWritten(next)
 		return next.Profile, nil
 	case errors.Is(err, eventlog.ErrConflict):

@@ -22,21 +22,21 @@ func (s *Store) Report(ctx context.Context, r Report) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	r.ID, r.At = factID(ctx, FactReported), s.now()
+	r.ID, r.At = r.idPrefix()+factID(ctx, FactReported)[idPrefixLen:], s.now()
 	r.Order = s.reports.nextOrder(r.At)
 	err = s.retryRows(ctx, func(ctx context.Context) error {
 		own, err := s.ReportsBy(ctx, r.By)
-		if i := slices.IndexFunc(own, func(o Report) bool { return o.ID == r.ID }); i >= 0 { // a repeated request
+		if i := slices.IndexFunc(own, func(o Report) bool { return o.ID == r.ID || o.Open() && o.content() == r.content() }); i >= 0 { // a repeated request
 			r = own[i]
 			return nil
-		}
-		if err == nil {
-			s.stream.View(func(st *State) { err = s.admitReport(st, r.By, own) })
 		}
 		if err != nil {
 			return err
 		}
-		return s.writeReports(ctx, reportChange{next: &r})
+		if len(slices.DeleteFunc(own, func(o Report) bool { return !o.Open() })) >= openMax {
+			return fmt.Errorf("open reports: %w", ErrFull)
+		}
+		return s.storeOrMerge(ctx, r)
 	})
 	if err != nil {
 		return Report{}, err
@@ -44,16 +44,10 @@ func (s *Store) Report(ctx context.Context, r Report) (Report, error) {
 	return r, nil
 }
 
-// admitReport checks the limits on open reports for a user who has the reports own. The stream's lock is held.
-func (s *Store) admitReport(st *State, by rotunda.UserID, own []Report) error {
-	ownOpen := 0
-	for _, r := range own {
-		if r.Open() {
-			ownOpen++
-		}
-	}
+// admitReport checks the mesh's limits on open reports. The stream's lock is held.
+func (s *Store) admitReport(st *State, by rotunda.UserID) error {
 	switch open := s.reports.count(st); {
-	case ownOpen >= openMax || open.all >= reportsMax:
+	case open.all >= reportsMax:
 		return fmt.Errorf("open reports: %w", ErrFull)
 	case isGuest(by) && open.guests >= guestReportsMax:
 		return fmt.Errorf("open reports by guests: %w", ErrFull)
@@ -115,14 +109,18 @@ func (s *Store) Reports(ctx context.Context) ([]Report, error) {
 			err = nil
 		}
 	}
-	return mergeReports(inStream, rows), err
+	return combineReports(inStream, rows), err
 }
 
 // ReportsBy returns the reports of one user, oldest first. The error wraps ErrUnavailable.
 func (s *Store) ReportsBy(ctx context.Context, u rotunda.UserID) ([]Report, error) {
 	inStream := s.streamReports(func(r Report) bool { return r.By == u })
 	rows, err := s.scanReports(ctx, reportPrefix+string(u)+"/")
-	return mergeReports(inStream, rows), err
+	if err != nil {
+		return inStream, err
+	}
+	merged, err := s.mergedReportsBy(ctx, u)
+	return combineReports(inStream, append(rows, merged...)), err
 }
 
 func (s *Store) streamReports(keep func(Report) bool) (reports []Report) {
@@ -130,7 +128,7 @@ func (s *Store) streamReports(keep func(Report) bool) (reports []Report) {
 	return reports
 }
 
-func mergeReports(inStream []Report, rows []reportRow) []Report {
+func combineReports(inStream []Report, rows []reportRow) []Report {
 	overridden := map[string]bool{}
 	for _, r := range inStream {
 		overridden[r.ID] = true
@@ -212,6 +210,11 @@ func (s *Store) sweepReports(ctx context.Context) error {
 		}
 	}
 	for batch := range slices.Chunk(dead, reportsPerUpdate) {
+		for _, c := range batch {
+			if err := s.deleteMerged(ctx, c.before.ID); err != nil {
+				return err
+			}
+		}
 		if err := s.writeReports(ctx, batch...); err != nil {
 			return err
 		}

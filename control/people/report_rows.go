@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 )
 
@@ -47,10 +48,10 @@ type reportRow struct {
 
 // openReport holds the fields of an open report that every node keeps.
 type openReport struct {
-	id    string
-	guest bool
-	room  rotunda.RoomID
-	at    time.Time
+	id   string
+	by   rotunda.UserID
+	room rotunda.RoomID
+	at   time.Time
 }
 
 // reportCache holds the open reports of the table, and the rows that were read last. It is safe for concurrent use.
@@ -82,7 +83,7 @@ func (c *reportCache) note(reset bool, changes ...eventlog.RowChange) {
 		parts := strings.Split(strings.TrimPrefix(change.Key, openPrefix), "/")
 		if delete(c.open, change.Key); !change.Deleted && len(parts) == 4 {
 			at, _ := strconv.ParseInt(parts[2], 10, 64) // a damaged key counts as the oldest report
-			c.open[change.Key] = openReport{parts[3], isGuest(rotunda.UserID(parts[0])), rotunda.RoomID(parts[1]), time.UnixMilli(at).UTC()}
+			c.open[change.Key] = openReport{parts[3], rotunda.UserID(parts[0]), rotunda.RoomID(parts[1]), time.UnixMilli(at).UTC()}
 		}
 	}
 }
@@ -91,7 +92,7 @@ func (c *reportCache) note(reset bool, changes ...eventlog.RowChange) {
 func (c *reportCache) eachOpen(st *State, visit func(openReport)) {
 	for _, r := range st.Reports {
 		if r.Open() {
-			visit(openReport{r.ID, isGuest(r.By), r.Room, r.At})
+			visit(openReport{r.ID, r.By, r.Room, r.At})
 		}
 	}
 	c.mu.Lock()
@@ -113,7 +114,7 @@ func (c *reportCache) count(st *State) (n openCount) {
 		if n.all++; n.all == 1 || r.at.Before(n.oldest) {
 			n.oldest = r.at
 		}
-		if r.guest {
+		if isGuest(r.by) {
 			n.guests++
 		}
 	})
@@ -234,6 +235,7 @@ func (s *Store) writeReports(ctx context.Context, changes ...reportChange) error
 	defer cancel()
 	err := s.table.Update(ctx, update)
 	if err == nil {
+		budget.Stored(ctx, budget.RowBytes(update))
 		s.reports.note(false, opened...)
 	}
 	return err

@@ -14,6 +14,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/singleflight"
 
 	"rotunda"
 	"rotunda/control/atomicfile"
@@ -51,6 +52,8 @@ type Config struct {
 
 // Store is this node's view of the people's chain and its way to write to it. New makes one; Run makes it work.
 type Store struct {
+	reporting singleflight.Group // by content; keeps a crowd from storing the same report many times
+
 	cfg      Config
 	changed  chan struct{} // capacity 1, one token for one refusal more or several; never closed
 	outbox   *outbox.Outbox

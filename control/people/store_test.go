@@ -231,7 +231,7 @@ func TestKeys(t *testing.T) {
 		if ids[0] != ids[1] || ids[1] != ids[2] || ids[2] != ids[3] {
 			t.Errorf("reports %v", ids)
 		}
-		if _, err := nodes[1].Report(people.WithKey(t.Context(), "k2"), people.Report{By: "bob", Room: "r1", Reason: "x"}); err != nil {
+		if _, err := nodes[1].Report(people.WithKey(t.Context(), "k2"), people.Report{By: "bob", Room: "r1", Reason: "y"}); err != nil {
 			t.Fatal(err)
 		}
 		if all, err := nodes[1].Reports(t.Context()); len(all) != 2 {
@@ -365,15 +365,15 @@ func TestReports(t *testing.T) {
 		if _, err := s.Answer(ctx, "olga", "nothing", "x"); !errors.Is(err, people.ErrUnknown) {
 			t.Errorf("unknown report: %v", err)
 		}
-		for range 20 {
-			if _, err := s.Report(ctx, people.Report{By: "tim", Room: "r1", Reason: "x"}); err != nil {
+		for i := range 20 {
+			if _, err := s.Report(ctx, people.Report{By: "tim", Room: "r1", Reason: fmt.Sprint(i)}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if _, err := s.Report(ctx, people.Report{By: "tim", Room: "r1", Reason: "x"}); !errors.Is(err, people.ErrFull) {
 			t.Errorf("the 21st open report of one person: %v, want ErrFull", err)
 		}
-		if _, err := s.Report(ctx, people.Report{By: "tom", Room: "r1", Reason: "x"}); err != nil {
+		if _, err := s.Report(ctx, people.Report{By: "tom", Room: "r1", Reason: "y"}); err != nil {
 			t.Errorf("another person's: %v", err)
 		}
 		if mine, err := s.ReportsBy(ctx, "tim"); len(mine) != 20 {

@@ -255,7 +255,8 @@ type Limits struct {
 	Guests Rate `yaml:"guests" help:"rate limit per address for new guests" example:"1/s burst 2000" reload:"true"`
 	// Rooms (limits.rooms) is the rate limit per user for creating rooms. Default: 1/s burst 50.
 	Rooms Rate `yaml:"rooms" help:"rate limit per user for new rooms" example:"0.1/s burst 10" reload:"true"`
-	// UserRooms (limits.user_rooms) is the maximum number of scheduled and live rooms of one host. Default: 1000.
+	// UserRooms (limits.user_rooms) is the maximum number of scheduled and live rooms of one host. Default: 1000 for a guest,
+	// no limit for a token that has a scope to create or manage rooms, and half of limits.mesh_rooms for other accounts.
 	UserRooms int `yaml:"user_rooms" help:"maximum scheduled and live rooms per host" example:"50" reload:"true"`
 	// MeshRooms (limits.mesh_rooms) is the maximum number of scheduled and live rooms in the mesh. Guests can create
 	// rooms up to 75 % of it. Default: 100000.

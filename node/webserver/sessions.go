@@ -25,7 +25,8 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (whip.Session,
 		return nil, "", s.redirectIfBusy(ctx, errDraining, q)
 	}
 	if q.Kind == whip.Publish {
-		if err := s.API.ChargeMicrophone(ctx, q.Claims); err != nil {
+		var err error
+		if ctx, err = s.API.Meter(ctx, api.Reserved, q.Claims, q.Room); err != nil {
 			return nil, "", err
 		}
 	}

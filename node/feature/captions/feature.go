@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/budget"
 	"rotunda/control/caption"
 	"rotunda/internal/dependency"
 	"rotunda/internal/peercall"
@@ -66,7 +67,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 
 func (sv *service) extension() api.Extension {
 	return api.Extension{
-		Routes:      func(r *api.Router) { (&routes{r, r.Config(), sv}).register() },
+		Routes:      func(r *api.Router) { (&routes{r, r.Config(), sv, budget.NewCap(caption.TranscriptMax)}).register() },
 		SchemaNames: map[reflect.Type]string{reflect.TypeFor[caption.Line](): "CaptionLine", reflect.TypeFor[caption.Post](): "CaptionPost"},
 		Problems: []api.ProblemType{
 			api.Invalid(caption.ErrInvalid),

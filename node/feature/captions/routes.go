@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/budget"
 	"rotunda/control/caption"
 	"rotunda/control/room"
 )
@@ -16,8 +17,9 @@ import (
 // routes serves the feature's part of the API.
 type routes struct {
 	*api.Router
-	cfg     api.Config
-	service *service
+	cfg         api.Config
+	service     *service
+	transcripts *budget.Cap // what this node has charged for each room
 }
 
 const captionsTag = "Rooms"
@@ -108,27 +110,29 @@ func (a *routes) postCaptions(ctx context.Context, in *api.RoomAnd[captionsBody]
 	if err != nil {
 		return nil, err
 	}
-	if err := a.chargeTranscript(ctx, api.ClaimsOf(ctx), s, in.Body.Lines...); err != nil {
-		return nil, err
-	}
-	return nil, a.service.post(ctx, s.ID, in.Body.Lines)
+	return nil, a.metered(ctx, api.ClaimsOf(ctx), s, in.Body.Lines, func() error { return a.service.post(ctx, s.ID, in.Body.Lines) })
 }
 
-// storedLineCost is roughly the size of a transcript's line without its text, in bytes.
-const storedLineCost = 192
-
-// chargeTranscript charges the holder of c for the lines that the room's transcript will store.
-func (a *routes) chargeTranscript(ctx context.Context, c token.Claims, s *room.State, lines ...caption.Post) error {
+// metered calls post, and charges the holder of c for the lines that the room's transcript will store. The room's home writes them
+// later, so their size is computed here.
+func (a *routes) metered(ctx context.Context, c token.Claims, s *room.State, lines []caption.Post, post func() error) error {
 	var bytes int64
 	for _, l := range lines {
 		if !l.Partial && !s.Recording.Since.IsZero() {
-			bytes += storedLineCost + int64(len(l.Text))
+			bytes += caption.StoredLineBytes + int64(len(l.Text))
 		}
 	}
 	if bytes == 0 {
-		return nil
+		return post()
 	}
-	return a.ChargeStorage(ctx, c, bytes)
+	ctx, err := a.Meter(ctx, api.Reserved, c, s.ID)
+	if err == nil {
+		err = post()
+	}
+	if err == nil {
+		budget.Stored(ctx, a.transcripts.Take(s.ID, bytes))
+	}
+	return err
 }
 
 func (a *routes) captionSettings(s *room.State) *captionSettingsAnswer {

@@ -159,10 +159,8 @@ func (a *routes) postCaptionText(r *http.Request, in *captionTextCall) error {
 		sum := sha256.Sum256([]byte(from.KeyHash + text))
 		post.ID = fmt.Sprintf("url-%d-%x", from.Seq, sum[:6])
 	}
-	if err := a.chargeTranscript(r.Context(), token.Claims{User: s.Host}, s, post); err != nil {
-		return err
-	}
-	return a.service.postFromURL(r.Context(), s.ID, []caption.Post{post}, from)
+	lines := []caption.Post{post}
+	return a.metered(r.Context(), token.Claims{User: s.Host}, s, lines, func() error { return a.service.postFromURL(r.Context(), s.ID, lines, from) })
 }
 
 // fromZoomLanguage corrects the tag jp-JP, which Zoom's caption API documents for Japanese.

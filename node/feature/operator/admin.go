@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/budget"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/node/internal/httpserver"
@@ -75,6 +76,12 @@ func (a *routes) adminRoutes() map[string]http.HandlerFunc {
 		already := before.State == room.Ended || a.cfg.Control.EndPending(id)
 		err := a.endRoom(ctx, id, b.Reason)
 		return map[string]any{"room": id, "state": room.Ended, "pending": a.cfg.Control.EndPending(id), "alreadyEnded": already}, err
+	})
+	handle("GET /v1/moderation/budgets", func(context.Context, *http.Request, adminBody) (any, error) { return a.cfg.Ledger.Spent(), nil })
+	handle("DELETE /v1/moderation/budgets/{budget}", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
+		name := budget.Name(r.PathValue("budget"))
+		err := a.resetBudget(ctx, name)
+		return a.cfg.Ledger.Status(name), err
 	})
 	handle("GET /v1/moderation/audit", func(_ context.Context, r *http.Request, _ adminBody) (any, error) {
 		q := r.URL.Query()

@@ -40,6 +40,7 @@ type (
 		Regions        []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"The regions that the room is restricted to. Only nodes there can show its title and names."`
 		Banned         bool             `json:"banned,omitempty" doc:"Whether the reported user, or the host of a reported room, is banned from the mesh."`
 		Related        int              `json:"related" example:"2" doc:"The number of other reports, open or answered, about the same user or, for a reported room, about the same room."`
+		Merged         int              `json:"merged,omitempty" example:"40" doc:"How many other users sent the same report, up to 10,000. They receive its answer too."`
 	}
 	queueBody struct {
 		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest."`
@@ -129,6 +130,7 @@ func (a *routes) register() {
 	a.registerOperatorRooms()
 	a.registerAudit()
 	a.registerSpace()
+	a.registerBudgets()
 }
 
 // reports returns the open or the answered reports, oldest first.
@@ -162,6 +164,7 @@ func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedRe
 		banned[b.User] = true
 	}
 	for _, r := range reports {
+		merged := a.cfg.People.MergedCount(ctx, r)
 		s, _ := a.cfg.Control.Find(ctx, r.Room)
 		if s.State != "" && a.cfg.Control.EndPending(r.Room) {
 			s.State = room.Ended
@@ -172,7 +175,8 @@ func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedRe
 		out = append(out, queuedReport{
 			Report: api.ReportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
 			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names.of(r.AnsweredBy),
-			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: banned[cmp.Or(r.User, r.Host)], Related: max(0, counts[subjectOf(r)]-1),
+			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: banned[cmp.Or(r.User, r.Host)],
+			Merged: merged, Related: merged + max(0, counts[subjectOf(r)]-1),
 		})
 	}
 	return out

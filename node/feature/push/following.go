@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/budget"
 	"rotunda/control/delivery"
 	"rotunda/control/delivery/webpush"
 	"rotunda/control/eventlog"
@@ -186,7 +187,11 @@ func (n *Notifier) save(ctx context.Context, old, usage eventlog.Row, r record) 
 			return err
 		}
 	}
-	return n.cfg.Table.Update(ctx, update)
+	if err := n.cfg.Table.Update(ctx, update); err != nil {
+		return err
+	}
+	budget.Stored(ctx, growth)
+	return nil
 }
 
 // without returns the keys that are not in the sorted slice other.

@@ -3,11 +3,13 @@ package questions
 import (
 	"context"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/budget"
 	"rotunda/internal/wait"
 )
 
@@ -32,6 +34,7 @@ type batcher[T any] struct {
 }
 
 type pending[T any] struct {
+	ctx    context.Context // of the request, which is charged an equal share of the write
 	value  T
 	result chan error // capacity 1
 }
@@ -42,7 +45,7 @@ func newBatcher[T any]() *batcher[T] {
 
 // submit waits until v has been written. After an error, the caller must not use v, because the write may be running.
 func (b *batcher[T]) submit(ctx context.Context, v T) error {
-	p := pending[T]{v, make(chan error, 1)}
+	p := pending[T]{ctx, v, make(chan error, 1)}
 	b.mu.Lock()
 	full := len(b.queue) >= queueMax
 	if !full {
@@ -95,7 +98,13 @@ func (b *batcher[T]) run(ctx context.Context, size int, write func(context.Conte
 		for i, p := range batch {
 			values[i] = p.value
 		}
-		for i, err := range write(ctx, values) {
+		var stored int64
+		results := write(budget.WithMeter(ctx, func(bytes int64) { stored += bytes }), values)
+		written := int64(len(slices.DeleteFunc(slices.Clone(results), func(err error) bool { return err != nil })))
+		for i, err := range results {
+			if err == nil {
+				budget.Stored(batch[i].ctx, stored/written)
+			}
 			if batch[i].result <- err; i%wakeBatch == wakeBatch-1 {
 				runtime.Gosched()
 			}

@@ -25,9 +25,6 @@ const (
 	questionPath  = questionsPath + "/{question}"
 	pollsPath     = "/v1/rooms/{room}/polls"
 	pollPath      = pollsPath + "/{poll}"
-
-	// voteCost is roughly the size of a row with one vote, in bytes.
-	voteCost = 192
 )
 
 var (

@@ -43,7 +43,7 @@ func (a *routes) registerModeration() {
 	remove := operation("removeQuestion", http.MethodDelete, questionPath, "Remove a question",
 		"Deletes its text and its chapter, also after the room has ended. Users can remove their own questions. The host, co-hosts and the "+
 			"operator can remove any. A ban removes all of a user's questions.")
-	remove.Status = http.StatusNoContent
+	remove.Status, remove.Storage = http.StatusNoContent, api.Unbudgeted
 	api.Register(a, remove, a.remove)
 }
 

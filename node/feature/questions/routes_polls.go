@@ -57,7 +57,7 @@ func (a *routes) registerPolls() {
 	api.Register(a, api.Operation{
 		ID: "voteInPoll", Crowd: true, Nameless: true, Method: http.MethodPut, Path: pollPath + "/vote", Tag: tag, Summary: "Vote in a poll",
 		About:      "Only a user's first vote counts, and the response names it. The request can be repeated at any node.",
-		NeedsToken: true, Cost: voteCost, Errors: api.WriteErrors,
+		NeedsToken: true, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.vote)
 	operation := func(id, method, path, summary, about string) api.Operation {

@@ -98,7 +98,7 @@ func (a *routes) registerQuestions() {
 		api.Register(a, api.Operation{
 			ID: v.id, Crowd: true, Nameless: true, Method: v.method, Path: questionPath + "/vote", Tag: tag, Summary: v.summary,
 			About:      "A user has one vote for each approved question. The request can be repeated at any node.",
-			NeedsToken: true, Storage: api.Budgeted, Cost: voteCost, Errors: api.WriteErrors,
+			NeedsToken: true, Storage: api.Budgeted, Errors: api.WriteErrors,
 			Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 		}, func(ctx context.Context, in *QuestionCall) (*api.BodyOf[questionBody], error) {
 			return a.upvote(ctx, in, v.method == http.MethodPut)

@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/control/roomtable"
@@ -83,6 +84,9 @@ func (st store) read(ctx context.Context, prefix string, damaged func(error)) (*
 // update is like Table.Update, but tells the caller if the change may have been stored despite the error.
 func (st store) update(ctx context.Context, u eventlog.Update) error {
 	err := st.Update(ctx, u)
+	if err == nil {
+		budget.Stored(ctx, budget.RowBytes(u))
+	}
 	if errors.Is(err, eventlog.ErrUnknown) {
 		return fmt.Errorf("%w: %v", control.ErrUnknownOutcome, err)
 	}

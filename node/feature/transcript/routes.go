@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/budget"
 	"rotunda/control/caption"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
@@ -208,5 +209,6 @@ func (a *routes) correctTranscript(ctx context.Context, id rotunda.RoomID, line,
 	if err := a.service.Correct(ctx, s, line, text); err != nil {
 		return nil, err
 	}
+	budget.Stored(ctx, int64(len(text)))
 	return &api.BodyOf[transcriptChange]{Body: transcriptChange{line, text}}, nil
 }

@@ -25,6 +25,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/caption"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/control/roomtable"
@@ -34,7 +35,7 @@ import (
 
 const (
 	// SizeMax is the maximum size of a room's stored lines in all languages, in bytes of JSON. Later lines are dropped.
-	SizeMax = 4 << 20
+	SizeMax = caption.TranscriptMax
 	// saveEvery is how often a node saves a room's new lines. If the node dies, the lines of this period are lost.
 	saveEvery = 3 * time.Second
 	// tickEvery is how often a node checks its rooms for withdrawals and for their end.
