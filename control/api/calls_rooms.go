@@ -212,8 +212,12 @@ func (a *API) registerRooms() {
 		}
 		return in.Room, c
 	})
+	a.registerRoomFeed()
+}
+
+func (a *API) registerRoomFeed() {
 	Register(a, Operation{
-		ID: "followRoom", Crowd: true, Method: http.MethodGet, Path: one + "/events", Tag: tag, Summary: "Stream a room's events",
+		ID: "followRoom", Crowd: true, Method: http.MethodGet, Path: "/v1/rooms/{room}/events", Tag: "Rooms", Summary: "Stream a room's events",
 		About: "A Server-Sent Events stream. It starts with a snapshot of the room, as getRoom returns it. Each change follows as " +
 			"{seq, type, at, by, user, patch}, where patch is a JSON merge patch (RFC 7396) to the room. The event ID is the " +
 			"room's sequence number, and Last-Event-ID resumes without a gap on any node. The token identifies the client; " +
