@@ -2,7 +2,6 @@ package webserver
 
 import (
 	"net/http"
-	"sync"
 
 	"rotunda"
 	"rotunda/control/api"
@@ -12,8 +11,7 @@ import (
 // redirectToNearer wraps the WHIP, WHEP and listen.opus endpoints. It redirects a new session if the client's IP
 // address suggests that another node is much nearer.
 func (s *server) redirectToNearer(next http.HandlerFunc) http.HandlerFunc {
-	var unlocated sync.Map // regions for which a warning has been logged
-	address := api.Behind(s.Node.HTTP.Proxies())
+	address := s.API.Config().Address
 	return func(w http.ResponseWriter, r *http.Request) {
 		l := s.GeoIP()
 		if l == nil || !mayRedirect(r) {
@@ -23,7 +21,7 @@ func (s *server) redirectToNearer(next http.HandlerFunc) http.HandlerFunc {
 		self, nodes := s.API.RegionEdges(rotunda.RoomID(r.PathValue("room")), api.TargetsOf(r.Context()))
 		for _, m := range nodes {
 			if _, ok := l.Locate(m); !ok {
-				if _, warned := unlocated.LoadOrStore(m.Region, true); !warned {
+				if _, warned := s.unlocated.LoadOrStore(m.Region, true); !warned {
 					s.Logger.Warn("no GeoIP redirects to this region: its nodes are not in geoip.file; add it to geoip.regions", "region", m.Region)
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -66,7 +67,8 @@ type Config struct {
 // server is the state of Serve.
 type server struct {
 	Config
-	waiting waiting
+	waiting   waiting
+	unlocated sync.Map // regions for which a GeoIP warning has been logged
 }
 
 // Serve serves the public port until ctx ends.
@@ -164,6 +166,9 @@ func (s *server) addSessions(sessions *whip.Server, kind whip.Kind, audit api.Au
 		op.Refuse = func(w http.ResponseWriter, r *http.Request, err error) { sessions.Refuse(w, r, kind, err) }
 		if path == endpoint {
 			h = s.redirectToNearer(h)
+			op.Refuse = func(w http.ResponseWriter, r *http.Request, err error) { // the nearer node applies its own limits and checks the token
+				s.redirectToNearer(func(w http.ResponseWriter, r *http.Request) { sessions.Refuse(w, r, kind, err) })(w, r)
+			}
 		}
 		for _, op.Method = range methods {
 			s.API.Handle(op, h)

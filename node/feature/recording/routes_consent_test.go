@@ -3,7 +3,6 @@ package recording
 import (
 	"crypto/ed25519"
 	"fmt"
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -183,10 +182,7 @@ func TestChaptersAccountForSkips(t *testing.T) {
 // In a private room, download and withdrawal tokens are accepted only on their own routes.
 func TestSpecialTokensInPrivateRoom(t *testing.T) {
 	n, _, _ := recordedRoom(t, nil)
-	mux := http.NewServeMux()
-	for _, pattern := range []string{"/v1/rooms/{room}", "/v1/rooms/{room}/"} {
-		mux.Handle(pattern, n.API.Within(n.API.Handler()))
-	}
+	mux := n.API.Handler()
 	want := func(status int, method, path, raw string) string {
 		t.Helper()
 		r, w := httptest.NewRequest(method, path, nil), httptest.NewRecorder()
