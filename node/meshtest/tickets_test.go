@@ -81,7 +81,9 @@ func TestPrivateRoomsCanStayOffEdges(t *testing.T) {
 		ada := core.Guest("ada")
 		private, public := ada.CreateRoomWith(privateRoom), ada.CreateRoom()
 		for _, list := range []string{"/v1/edges?room=", "/v1/edges/regions?room="} {
-			m.Await("the edge is listed", func() bool { return strings.Contains(ada.Expect(http.StatusOK, "GET", list+string(public), ""), edge.URL) })
+			m.Await("the edge is listed", func() bool {
+				return strings.Contains(ada.Expect(http.StatusOK, "GET", list+string(public), ""), edge.URL)
+			})
 			wantText(t, list, ada.Expect(http.StatusOK, "GET", list+string(private), ""), false, edge.URL)
 		}
 		for _, path := range []string{"", "/events", "/listen.opus"} {
