@@ -46,7 +46,7 @@ func newStage(t *testing.T) *stage {
 
 	s := &stage{sessions: make(chan *media.Session, 8)}
 	sessions := whip.New(whip.Config{
-		Authenticate: func(*http.Request) (token.Claims, error) { return token.Claims{User: "ada"}, nil },
+		Claims: func(*http.Request) token.Claims { return token.Claims{User: "ada"} },
 		Problem: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		},
@@ -64,8 +64,8 @@ func newStage(t *testing.T) *stage {
 		},
 	})
 	mux := http.NewServeMux()
-	mux.Handle("/v1/rooms/{room}/whip", sessions)
-	mux.Handle("/v1/rooms/{room}/whip/", sessions)
+	mux.HandleFunc("/v1/rooms/{room}/whip", func(w http.ResponseWriter, r *http.Request) { sessions.Endpoint(w, r, whip.Publish) })
+	mux.HandleFunc("/v1/rooms/{room}/whip/{session}", func(w http.ResponseWriter, r *http.Request) { sessions.Resource(w, r, whip.Publish) })
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{}`) })
 	front := httptest.NewServer(mux)
 	t.Cleanup(front.Close)
