@@ -22,7 +22,7 @@ import (
 const (
 	// offsetMax is how far recorded audio may be from the time when it was spoken, besides the time that the sender held it.
 	offsetMax = 150 * time.Millisecond
-	// shiftMax is how much that offset may vary within a recording.
+	// shiftMax limits the variation of that offset within a recording.
 	shiftMax = 60 * time.Millisecond
 	// adaptWithin is how much speech in bursts the live mix may need to adapt its delay.
 	adaptWithin = time.Second

@@ -38,7 +38,7 @@ type studio struct {
 	socket  []byte
 }
 
-// output is what one way of listening delivered.
+// output holds the audio that one way of listening delivered.
 type output struct {
 	name   string
 	decode func(*testing.T) []float32

@@ -11,7 +11,7 @@ const (
 	// goLiveDelay is how long a microphone keeps sending on its backstage stream after this node has applied the room's
 	// start. It covers the packets in flight, and the time until the speaker's client shows that the room is live.
 	goLiveDelay = time.Second
-	// backstageLinger is how much longer the backstage stream carries delayed audio. After that, such audio is dropped.
+	// backstageLinger is the extra time for which the backstage stream carries delayed audio. After that, such audio is dropped.
 	backstageLinger = 5 * time.Second
 )
 

@@ -152,7 +152,7 @@ type Writer struct {
 const FillMax = 60 * 60 * 48000
 
 const (
-	// leadMax is how many ticks overlapping packets may add to a file before one is dropped. Gaps reduce that lead.
+	// leadMax limits the ticks that overlapping packets may add to a file before one is dropped. Gaps reduce that lead.
 	leadMax = packet.TicksMax
 	// wobbleMax is the longest gap, in ticks, that is attributed to a sender that rounds its timestamps to milliseconds.
 	wobbleMax = 48

@@ -26,7 +26,7 @@ const (
 	delayMax = ingest.LiveMax + 2*time.Second
 	// While the stream leads the clock by more than shortenFrom, it leaves out every second packet of a pause. A pause has quietLevel, in -dBov.
 	shortenFrom, quietLevel = 500 * time.Millisecond, 60
-	// pauseMin is how many ticks of a gap remain during that time, so that sentences stay apart.
+	// pauseMin is the number of ticks kept of a gap during that time, so that sentences stay apart.
 	pauseMin = 5 * rotunda.FrameTicks
 	// reorderMax is how many ticks a reordered packet can be behind the newest one. An older timestamp belongs to a
 	// different clock.

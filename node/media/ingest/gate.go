@@ -10,7 +10,7 @@ import (
 const (
 	// LiveMax is the longest delay with which the audio of a stall is still played live. Older audio is only recorded.
 	LiveMax = 2 * time.Second
-	// catchUpMax is how long listeners wait for an uplink to catch up. After that they hear it with its delay.
+	// catchUpMax limits the time that listeners wait for an uplink to catch up. After that they hear it with its delay.
 	catchUpMax = time.Second
 	// dropoutMax is the largest step in sequence numbers that counts as loss (RFC 3550 §A.1).
 	dropoutMax = 3000

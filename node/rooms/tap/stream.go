@@ -27,7 +27,7 @@ const (
 	// driftMax is how far a stream's position may be from the clock. It bounds the silence that is delivered at once.
 	// After a stall, the position can also lead by the length of the burst.
 	driftMax = time.Second
-	// pauseMin is how many frames of a pause remain while the stream catches up after a burst, so that sentences stay apart.
+	// pauseMin is the number of frames kept of a pause while the stream catches up after a burst, so that sentences stay apart.
 	pauseMin = 5
 	// silencePower is the mean square below which a packet counts as silent: -80 dBov.
 	silencePower = 1e-8
