@@ -258,7 +258,7 @@ func TestCoreNamesNoFeatureRoute(t *testing.T) {
 	empty := feature.Definition{Open: func(*feature.Host) (feature.Feature, error) { return feature.Feature{}, nil }}
 	core, all := segments(empty), segments(Features()...)
 	if core["recording"] || !all["recording"] {
-		t.Fatal("the routes of features cannot be told from those of the core")
+		t.Fatal("cannot distinguish feature routes from core routes")
 	}
 	path := regexp.MustCompile(`"(?:[A-Z]+ )?(/[^" ]*)"`)
 	for _, pattern := range []string{"../control/api/*.go", "../control/audit/*.go", "../control/budget/*.go", "edge/*.go", "webserver/*.go"} {

@@ -78,7 +78,7 @@ func (a *Router) withProfileName(ctx context.Context, c token.Claims) token.Clai
 	return c
 }
 
-// credentials are what a client presents with a request. They have not been checked.
+// credentials holds the unverified credentials of a request.
 type credentials struct {
 	token string // the bearer token (RFC 6750); empty if there is none, or more than one
 	// presented is set if there is a token for a mesh, valid or not. A route that needs no token ignores any other, which is
@@ -108,7 +108,7 @@ func (a *Router) credentialsOf(r *http.Request, inQuery bool) (c credentials) {
 	return c
 }
 
-// isPlaceholder reports whether raw is what a program prints in place of a token that it does not have.
+// isPlaceholder reports whether raw is a placeholder for a missing token, such as "undefined".
 func isPlaceholder(raw string) bool {
 	placeholders := []string{"undefined", "null", "none", "nil", "<nil>", "false", "[object Object]", "[object Promise]"}
 	return slices.ContainsFunc(placeholders, func(p string) bool { return strings.EqualFold(p, raw) })
