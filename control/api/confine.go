@@ -30,11 +30,11 @@ func (t Tokens) allow(c token.Claims, id rotunda.RoomID) error {
 }
 
 // confine refuses the command of a room token if it would change what other rooms take from this one: a host's bans from all of
-// their rooms, or what the next occurrence of a recurring room inherits.
+// their rooms, or what the next occurrence of a recurring room inherits. Most changes by such an actor are not inherited.
 func (a *Router) confine(ctx context.Context, s *room.State, actor room.Actor, cmd room.Command) (err error) {
 	switch c := cmd.(type) {
 	case room.Remove: // it is urgent, so it does not wait for the log
-		if c.Everywhere || c.Ban && s.Series.Active() {
+		if c.Everywhere {
 			return errBeyondRoom
 		}
 	case room.Edit, room.SetAdmission, room.SetRole, room.Warn, room.Unban:

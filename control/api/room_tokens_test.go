@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda"
@@ -103,7 +104,9 @@ func TestCoresNear(t *testing.T) {
 	}
 }
 
-func TestRoomTokenChangesNoOtherRoom(t *testing.T) {
+func TestRoomTokenChangesNoOtherRoom(t *testing.T) { synctest.Test(t, roomTokenChangesNoOtherRoom) }
+
+func roomTokenChangesNoOtherRoom(t *testing.T) {
 	n := newNode(t, "n1", new(eventlog.Memory), nil)
 	ada := bearer(t, "ada", nil)
 	for _, recurring := range []bool{false, true} {
@@ -119,13 +122,13 @@ func TestRoomTokenChangesNoOtherRoom(t *testing.T) {
 		n.want(200, "POST", room+"/invitations", confined, `{"user":"bob"}`)
 		n.want(200, "PATCH", room+"/admission", ada, `{"members":["bob"]}`)
 		n.want(200, "POST", room+"/invitations/bob/accept", bearer(t, "bob", nil), "")
-		n.want(inherited, "PUT", room+"/participants/bob/role", confined, `{"role":"cohost"}`)
+		n.want(200, "PUT", room+"/participants/bob/role", confined, `{"role":"cohost"}`)
 		n.want(200, "PUT", room+"/participants/bob/role", confined, `{"role":"listener"}`)
 		n.want(200, "DELETE", room+"/participants/bob", confined, "")
-		n.want(inherited, "DELETE", room+"/participants/bob", confined, `{"ban":true}`)
+		n.want(200, "DELETE", room+"/participants/bob", confined, `{"ban":true}`)
 		n.want(inherited, "DELETE", room+"/bans/fay", confined, "")
-		n.want(inherited, "PATCH", room+"/admission", confined, `{"members":["cyd"]}`)
-		n.want(inherited, "PATCH", room, confined, `{"title":"Waves"}`)
+		n.want(200, "PATCH", room+"/admission", confined, `{"members":["cyd"]}`)
+		n.want(200, "PATCH", room, confined, `{"title":"Waves"}`)
 		n.want(403, "DELETE", room+"/participants/cyd", confined, `{"ban":true,"everywhere":true}`)
 		n.want(403, "DELETE", room+"/bans/eve", confined, "")
 		n.want(403, "DELETE", room+"/repeat", confined, "")
@@ -135,6 +138,14 @@ func TestRoomTokenChangesNoOtherRoom(t *testing.T) {
 		}
 		n.want(200, "POST", room+"/end", confined, "")
 		n.want(403, "DELETE", room, confined, "")
+		if recurring {
+			synctest.Wait()
+			next := n.nextOccurrence(room+"/next", ada)
+			if title := at(n.want(200, "GET", next, bearer(t, "bob", nil), "").body, "title"); title != "Tides" {
+				t.Errorf("the next occurrence has the title %v, want Tides", title)
+			}
+			n.want(404, "GET", next, bearer(t, "cyd", nil), "")
+		}
 	}
 }
 

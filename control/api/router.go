@@ -86,7 +86,7 @@ func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, 
 		}
 	}
 	actor = commandActor(ClaimsOf(ctx), s, actor, cmd, op.OperatorMay)
-	if ClaimsOf(ctx).Only != "" {
+	if actor.Confined = ClaimsOf(ctx).Only != ""; actor.Confined {
 		if err := a.confine(ctx, s, actor, cmd); err != nil {
 			return nil, err
 		}

@@ -236,7 +236,10 @@ func (s *State) applyRemoved(e Event) {
 	delete(s.invited, e.User)
 	s.spend(e.User, rotunda.Host)
 	before := s.removed[e.User]
-	put(&s.removed, e.User, Removal{By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name})
+	put(&s.removed, e.User, Removal{
+		By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name,
+		Confined: e.Confined || before.Confined && !e.Ban,
+	})
 	if !s.Banned(e.User) { // else there is not one more of them
 		s.forgetRemovals()
 	}

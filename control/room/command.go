@@ -26,6 +26,8 @@ type Actor struct {
 	System bool
 	// Manager is set, together with System, for the room's back end. See [Manager].
 	Manager bool `json:",omitempty"`
+	// Confined is set if the actor uses a room token. Later occurrences of a recurring room do not inherit their changes.
+	Confined bool `json:",omitempty"`
 	// Token is set only at an edge, which must show it to a core node. Decisions do not depend on it.
 	Token string `json:"-"`
 }

@@ -48,6 +48,7 @@ func (d *draft) emit(e Event) {
 	if !d.actor.System {
 		e.By = d.actor.User
 	}
+	e.Confined = d.confined() && e.inheritable()
 	d.markBot(&e)
 	d.Apply(e)
 	d.events = append(d.events, e)

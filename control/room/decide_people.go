@@ -236,6 +236,7 @@ func (c Remove) decide(d *draft) error {
 	if c.Everywhere && e.Bar == "" {
 		e.Bar = d.Host
 	}
+	extends := e.Ban && before.Confined && !d.actor.Confined // to the later occurrences
 	switch {
 	case c.User == "":
 		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)
@@ -243,7 +244,7 @@ func (c Remove) decide(d *draft) error {
 		return fmt.Errorf("%s: the target cannot be yourself or the host: %w", c.User, ErrConflict)
 	case c.Everywhere && !d.actor.System && d.effective(d.actor) != rotunda.Host:
 		return fmt.Errorf("only the host can ban a user from all of their rooms: %w", ErrForbidden)
-	case before.Ban && e.Bar == before.Bar:
+	case before.Ban && e.Bar == before.Bar && !extends:
 		return nil
 	case e.Ban && !before.Ban && d.bans() >= BansMax:
 		return fmt.Errorf("%d people are banned: %w", BansMax, ErrFull)

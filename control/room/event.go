@@ -178,6 +178,9 @@ type Event struct {
 	Language string `json:"language,omitempty"` // of an interpretation channel
 	Device   string `json:"device,omitempty"`   // Device.ID of a microphone session
 
+	// Confined marks a change that applies to this occurrence of a recurring room only. See Actor.Confined.
+	Confined bool `json:"confined,omitempty"`
+
 	// Unchanged names the long fields that Details omits because the edit leaves them as they are.
 	Unchanged []string `json:"unchanged,omitempty"`
 

@@ -120,11 +120,12 @@ func (s *State) restricts(e Event, fact *Event) bool {
 		r, removed := s.removed[e.User]
 		fact.Name = e.Name
 		fact.Ban = e.Ban && (r.Ban || s.bans() < BansMax)
+		fact.Confined = fact.Ban && e.Confined
 		if fact.Ban && (r.Bar != "" || s.barred(e.User, e.Bar) <= barsMax) {
 			fact.Bar = cmp.Or(r.Bar, e.Bar)
 		}
 		known := removed && !r.At.Before(e.At) || r.Ban // removed since, or refused anyway
-		return !known || fact.Ban && !r.Ban || fact.Bar != r.Bar
+		return !known || fact.Ban && (!r.Ban || r.Confined && !fact.Confined) || fact.Bar != r.Bar
 	}
 	return false
 }

@@ -192,6 +192,8 @@ type Removal struct {
 
 	Reason string `json:",omitempty"` // as the host gave it
 	Name   string `json:",omitempty"` // what the person was called
+
+	Confined bool `json:",omitempty"` // the next occurrence does not inherit the ban
 }
 
 // New is the state before the first event of a room.

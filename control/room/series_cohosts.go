@@ -22,7 +22,7 @@ func (s *State) trackCohosts(e Event) {
 	if !s.Series.Active() || !changesRole || e.Role.Rank() < rotunda.Cohost.Rank() {
 		return
 	}
-	appointed := e.Type == EventRole && e.Role == rotunda.Cohost && (e.By == "" || e.By == s.Series.Repeat.Host)
+	appointed := e.Type == EventRole && e.Role == rotunda.Cohost && !e.Confined && (e.By == "" || e.By == s.Series.Repeat.Host)
 	if !appointed && s.Moderates(e.User) {
 		return
 	}

@@ -7,13 +7,21 @@ import (
 	"rotunda"
 )
 
-// OwnerSettings is the settings of a recurring room without the changes that co-hosts and substitute hosts have made.
+// OwnerSettings is the settings of a recurring room without the changes that co-hosts, substitute hosts and room tokens have made.
 // Their changes apply to one occurrence only, because later ones are published under the owner's name.
 // The invitation link is an exception; see inheritLink.
 // A State never modifies its OwnerSettings in place.
 type OwnerSettings struct {
 	Details   Details   `json:"details"`
 	Admission Admission `json:"admission,omitzero"`
+}
+
+// confined reports whether the actor's changes must stay in this occurrence.
+func (d *draft) confined() bool { return d.actor.Confined && d.Series.Active() }
+
+// inheritable reports whether the next occurrence can inherit the effect of e.
+func (e Event) inheritable() bool {
+	return e.Type == EventEdited || e.Type == EventAdmission || e.Type == EventRole && e.Role == rotunda.Cohost || e.Type == EventRemoved && e.Ban
 }
 
 // ownerSettings returns the settings that the next occurrence inherits.
@@ -41,7 +49,7 @@ func (s *State) trackOwnerSettings(e Event) {
 	}
 	own, host := s.ownerSettings(), s.Series.Repeat.Host
 	switch {
-	case e.By != "" && e.By != host, e.Reason == RoleEnded: // keep the settings from before the change
+	case e.By != "" && e.By != host, e.Confined, e.Reason == RoleEnded: // keep the settings from before the change
 	case s.Series.Owner == nil:
 		return
 	case e.Type == EventEdited && e.Details != nil:

@@ -42,6 +42,33 @@ func TestOccurrenceAdmitsOnlyTheOwnersMembers(t *testing.T) {
 	}
 }
 
+func TestOccurrenceInheritsNothingFromARoomToken(t *testing.T) {
+	st, confined := newSeriesTest(t, "a", Weekly, Create{}), who("ada")
+	confined.Confined = true
+	st.do(confined, Start{})
+	st.do(who("bob"), Request{})
+	st.do(confined, SetRole{User: "bob", Role: rotunda.Cohost})
+	st.do(confined, Edit{Title: new("Waves")})
+	st.do(confined, Remove{User: "eve", Ban: true})
+	st.do(confined, Remove{User: "mal", Ban: true})
+	st.do(who("ada"), Remove{User: "mal", Ban: true})
+	st.do(confined, Remove{User: "mal", Ban: true})
+	offline, err := st.s.Restrict(st.now, confined, Remove{User: "fay", Ban: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	offline[0].ID = "offline"
+	st.s = st.s.Overlay(offline)
+	if s := st.s; !s.Moderates("bob") || s.Details.Title != "Waves" || !s.Banned("eve") || !s.Banned("fay") {
+		t.Errorf("this occurrence lacks a change: %+v, %v", s.Details, s.removed)
+	}
+	st.do(confined, End{})
+	st.advance("2027-01-12T18:00:00Z")
+	if s := st.s; s.Moderates("bob") || s.Details.Title != "Tides" || len(s.removed) != 1 || !s.Banned("mal") {
+		t.Errorf("the next occurrence has %+v and %v, want only the ban of mal", s.Details, s.removed)
+	}
+}
+
 func TestSkippingInALoopStopsASeries(t *testing.T) {
 	for lifetime, want := range map[time.Duration]int{time.Second: BurstMax, 23 * time.Hour: 2 * BurstMax} {
 		st, created := newSeriesTest(t, "a", Daily, Create{}), 0
