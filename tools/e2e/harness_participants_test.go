@@ -5,13 +5,9 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"sync"
 	"syscall"
 	"time"
 
-	"rotunda"
-	"rotunda/node/audio/opus"
-	"rotunda/node/audio/pcm"
 	"rotunda/node/client/rtc"
 )
 
@@ -76,50 +72,6 @@ func (c *caller) follow(room string) {
 	}
 	c.t.Cleanup(func() { _ = a.Body.Close() })
 	go func() { _, _ = io.Copy(io.Discard, a.Body) }()
-}
-
-// speak sends a tone through WHIP until it is stopped or disconnected. Unlike `rotunda speak`, it never unmutes.
-func (c *caller) speak(room string) (*rtc.Publisher, func()) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
-	defer cancel()
-	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: c.url + "/v1/rooms/" + room + "/whip", Token: c.Token})
-	if err != nil {
-		c.t.Fatalf("%s speaks: %v", c.User, err)
-	}
-	enc, err := opus.NewEncoder(opus.EncoderConfig{})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	quit, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(done)
-		tone := pcm.Tone{Hertz: 440, Amplitude: 0.3}
-		samples, packet := make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
-		tick := time.NewTicker(rotunda.FrameDuration)
-		defer tick.Stop()
-		for {
-			select {
-			case <-quit:
-				return
-			case <-tick.C:
-			}
-			tone.Fill(samples)
-			n, err := enc.Encode(samples, packet)
-			if err != nil || pub.Write(packet[:n], rotunda.FrameDuration, pcm.Level(samples), true) != nil {
-				return
-			}
-		}
-	}()
-	stop := sync.OnceFunc(func() {
-		close(quit)
-		<-done
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-		defer cancel()
-		_ = pub.Close(ctx) // the node may be gone
-	})
-	c.t.Cleanup(stop)
-	return pub, stop
 }
 
 // dialPlayer makes one attempt to open a WHEP session at path. The session is closed when the test ends.

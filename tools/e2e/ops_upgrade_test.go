@@ -35,7 +35,7 @@ func (m *mesh) terminate(t *testing.T, i int) {
 
 // TestRollingUpgrade upgrades a mesh from the last release, one node at a time, while a speaker is heard on old and new
 // nodes. It drains and restarts upgraded nodes five times, or ten times with ROTUNDA_THOROUGH. Meshes of older releases
-// are stopped and started with this version. In all cases, the data that the release wrote must be intact afterwards.
+// are rolled through the last one, or stopped and started with this version. The data that the release wrote must stay intact.
 func TestRollingUpgrade(t *testing.T) {
 	last := releases[len(releases)-1]
 	t.Run("from "+last, func(t *testing.T) {
@@ -43,7 +43,21 @@ func TestRollingUpgrade(t *testing.T) {
 		rollingUpgrade(t, data.mesh)
 		data.check()
 	})
-	for _, release := range releases[:len(releases)-1] {
+	for n, release := range releases[:len(releases)-1] {
+		t.Run("from "+release+" through "+last, func(t *testing.T) {
+			data := startRelease(t, release)
+			roll := func(binary string) {
+				for i := range regions {
+					data.mesh.terminate(t, i)
+					data.mesh.restartAs(t, i, binary)
+				}
+			}
+			for _, step := range releases[max(n+1, len(releases)-2):] { // 0.3.0 accepts all earlier releases
+				roll(releaseBinary(t, step))
+			}
+			roll(builtBinary(t))
+			data.check()
+		})
 		t.Run("from "+release+" with a restart", func(t *testing.T) {
 			data := startRelease(t, release)
 			for i := range regions {
