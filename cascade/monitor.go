@@ -76,11 +76,22 @@ func (o *Monitor) Run(ctx context.Context) error {
 	}
 }
 
-// probeAll probes members concurrently and returns the results. As soon as a majority has responded, it updates
+// probeAll probes members concurrently and returns the results. As soon as a majority of the core nodes has responded, it updates
 // Partition.Majority, so that a room takeover need not wait for the remaining probes to time out.
 func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotunda.Member) map[rotunda.NodeID]plan.Probe {
 	var mu sync.Mutex // guards probes and reached
-	probes, reached := map[rotunda.NodeID]plan.Probe{}, 1
+	probes, reached, cores := map[rotunda.NodeID]plan.Probe{}, 0, len(rotunda.Cores(members))
+	count := func() {
+		if reached++; 2*reached > cores {
+			p := o.Partition()
+			p.Majority = began
+			o.view.Store(&p)
+		}
+	}
+	if !o.m.cfg.Self.Edge {
+		cores++
+		count()
+	}
 	var probing sync.WaitGroup
 	for _, n := range members {
 		probing.Go(func() {
@@ -88,13 +99,8 @@ func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotun
 			mu.Lock()
 			defer mu.Unlock()
 			probes[n.ID] = probe
-			if probe != plan.Reachable || !n.State.Up() {
-				return
-			}
-			if reached++; 2*reached > len(members)+1 {
-				p := o.Partition()
-				p.Majority = began
-				o.view.Store(&p)
+			if probe == plan.Reachable && n.State.Up() && !n.Edge {
+				count()
 			}
 		})
 	}

@@ -42,11 +42,11 @@ type Partition struct {
 	Unreachable map[rotunda.NodeID]Probe
 	// Lost are the unreachable members that clients may still reach, sorted by id.
 	Lost []rotunda.Member
-	// Isolated reports that this node is on the minority side of a partition.
+	// Isolated reports that most core nodes are on the other side of a partition. Edges do not count.
 	Isolated bool
 	// Since is the start time of the first survey that reached only a minority. It is zero unless Isolated is set.
 	Since time.Time
-	// Confirmed reports that at least one member in Lost is known to be running.
+	// Confirmed reports that at least one core node in Lost is known to be running.
 	Confirmed bool
 	// Majority is the start time of the last survey that reached a majority.
 	Majority time.Time
@@ -120,7 +120,7 @@ func (s *Survey) Due(now time.Time, suspects []rotunda.NodeID) bool {
 	}
 }
 
-// Targets returns the members to probe: a sample of all members, plus the members in the suspects' regions. If the last
+// Targets returns the members to probe: a sample that prefers core nodes, plus the members in the suspects' regions. If the last
 // survey reached only a minority, it returns all members.
 func (s *Survey) Targets(members []rotunda.Member, suspects []rotunda.NodeID) []rotunda.Member {
 	others := slices.DeleteFunc(slices.Clone(members), func(m rotunda.Member) bool { return m.ID == s.self || m.State == rotunda.Left })
@@ -132,6 +132,12 @@ func (s *Survey) Targets(members []rotunda.Member, suspects []rotunda.NodeID) []
 		regions[m.Region] = regions[m.Region] || slices.Contains(suspects, m.ID) || !s.partition.Reaches(m.ID)
 	}
 	slices.SortFunc(others, func(a, b rotunda.Member) int {
+		if a.Edge != b.Edge {
+			if a.Edge {
+				return 1
+			}
+			return -1
+		}
 		return cmp.Compare(rendezvous.Weight(s.self, a.ID), rendezvous.Weight(s.self, b.ID))
 	})
 	rest := slices.DeleteFunc(others[surveySample:], func(m rotunda.Member) bool { return !regions[m.Region] })
@@ -147,19 +153,24 @@ type Round struct {
 }
 
 // Record takes the results of a survey and returns the new Partition. A node becomes isolated after two consecutive
-// surveys that reach less than half of the members, and stays isolated until a survey reaches more. Members that left,
+// surveys that reach less than half of the core nodes, and stays isolated until a survey reaches more. Members that left,
 // are down or have been dead for writeOffAfter are not counted.
 func (s *Survey) Record(r Round) Partition {
 	p := Partition{Unreachable: map[rotunda.NodeID]Probe{}, Majority: s.partition.Majority}
 	missed, writtenOff := map[rotunda.NodeID]time.Time{}, map[rotunda.NodeID]bool{}
-	side := []rotunda.NodeID{s.self}
+	var side []rotunda.NodeID // the core nodes that this node reaches, including itself
+	if !slices.ContainsFunc(r.Members, func(m rotunda.Member) bool { return m.ID == s.self && m.Edge }) {
+		side = append(side, s.self)
+	}
 	for _, m := range r.Members {
 		probe, probed := r.Probes[m.ID]
 		if !probed || m.State == rotunda.Left {
 			continue
 		}
 		if probe == Reachable && m.State.Up() {
-			side = append(side, m.ID)
+			if !m.Edge {
+				side = append(side, m.ID)
+			}
 			continue
 		}
 		if probe == Reachable { // gossip does not list the member as up, so no stream can be routed through it
@@ -170,7 +181,7 @@ func (s *Survey) Record(r Round) Partition {
 		writtenOff[m.ID] = m.State == rotunda.Dead && (s.writtenOff[m.ID] || old)
 		if probe != Down && !writtenOff[m.ID] {
 			p.Lost = append(p.Lost, m)
-			p.Confirmed = p.Confirmed || probe == Blocked
+			p.Confirmed = p.Confirmed || probe == Blocked && !m.Edge
 		}
 	}
 	slices.SortFunc(p.Lost, func(a, b rotunda.Member) int { return cmp.Compare(a.ID, b.ID) })
@@ -186,15 +197,15 @@ func (s *Survey) Record(r Round) Partition {
 	return p
 }
 
-// smaller reports whether this node's side of the partition is the minority, compared with the members in p.Lost. If
+// smaller reports whether this node's side of the partition is the minority, compared with the core nodes in p.Lost. If
 // both sides are the same size, the side with the control log wins. If TCP still works, both sides may have the log,
 // and the side with the lowest node ID wins.
 func (p Partition) smaller(side []rotunda.NodeID, log bool) bool {
-	switch {
-	case len(side) != len(p.Lost):
-		return len(side) < len(p.Lost)
-	case slices.ContainsFunc(p.Lost, func(m rotunda.Member) bool { return p.Running(m.ID) }):
-		return p.Lost[0].ID < slices.Min(side)
+	switch lost := rotunda.Cores(p.Lost); {
+	case len(side) != len(lost) || len(lost) == 0:
+		return len(side) < len(lost)
+	case slices.ContainsFunc(lost, func(m rotunda.Member) bool { return p.Running(m.ID) }):
+		return lost[0].ID < slices.Min(side)
 	}
 	return !log
 }

@@ -157,3 +157,29 @@ func TestForClients(t *testing.T) {
 		t.Errorf("in the majority: %v, want the isolated member last", got)
 	}
 }
+
+func TestOnlyCoreNodesDecideIsolation(t *testing.T) {
+	edges := ""
+	for i := range 40 {
+		edges += fmt.Sprint(" e", i)
+	}
+	for _, c := range []struct {
+		name, self, lost string
+		want             bool
+	}{
+		{"a core node loses all edges", "a1", edges, false},
+		{"a core node loses all edges and one core node", "a1", "b1" + edges, false},
+		{"a core node reaches only edges", "a1", "b1 c1", true},
+		{"an edge loses all other edges", "e0", strings.TrimPrefix(edges, " e0"), false},
+		{"an edge reaches only edges", "e0", "a1 b1 c1", true},
+	} {
+		s := survey(rotunda.NodeID(c.self), "a1 b1 c1"+edges)
+		for i, m := range s.members {
+			s.members[i].Edge = m.Region == "e"
+		}
+		s.set(c.lost, plan.Silent, rotunda.Dead)
+		if got := s.run(10 * time.Second).Isolated; got != c.want {
+			t.Errorf("%s: Isolated = %t, want %t", c.name, got, c.want)
+		}
+	}
+}

@@ -222,13 +222,14 @@ func (t *Tracker) judge(now time.Time, v *View, o Observation) {
 	reached, lost := 0, 0
 	for _, m := range v.Members {
 		switch {
+		case m.Edge:
 		case Reachable(m):
 			reached++
 		case m.Unreachable, m.State == rotunda.Dead && !t.nodes[m.ID].Confirmed:
 			lost++
 		}
 	}
-	v.Isolated = o.Partition.Isolated || lost > reached || lost == reached && !o.Log
+	v.Isolated = o.Partition.Isolated || lost > reached || lost == reached && lost > 0 && !o.Log
 	if t.majority = cmp.Or(t.majority, now); v.Isolated {
 		t.majority = time.Time{}
 	}

@@ -12,7 +12,7 @@ import (
 type View struct {
 	// Members are the members that gossip lists and the missing nodes, sorted by ID.
 	Members []rotunda.Member
-	// Isolated is set if the observer reaches less than half of the nodes that may be running.
+	// Isolated is set if the observer reaches less than half of the core nodes that may be running.
 	Isolated bool
 	// Failed are the other members that are missing, unreachable or isolated. An isolated observer cannot tell who is at
 	// fault, so it lists only the members whose failure it has confirmed.
