@@ -20,7 +20,7 @@ const (
 	// earlyMax is how many packets are kept until the handshake ends.
 	earlyMax = 8
 	// toldEvery is how often a speaker gets a report about their packets. The reports between only show that the node lives.
-	toldEvery = time.Second
+	toldEvery = 250 * time.Millisecond
 	// jitterWeight is the inverse weight of the newest packet in the mean jitter (RFC 3550 §6.4.1).
 	jitterWeight = 16
 	// blocksMax is the number of redundant blocks that are read from a packet. Browsers send one.
@@ -56,11 +56,18 @@ type microphone struct {
 	retired map[uint32]srtp.Sent // the replay windows of earlier SSRCs
 	early   [][]byte             // packets that arrived before the keys: the client finishes the handshake a moment sooner
 
+	forwarder      Forwarder // nil if the sink forwards everything
 	told           time.Time // when the last receiver report was sent
 	expectedThen   uint64    // at that time
 	receivedThen   uint64
 	report         uint32 // middle of the NTP time in the speaker's last sender report; 0: none arrived
 	reportReceived time.Time
+}
+
+// A Forwarder is a sink that may discard a speaker's audio.
+type Forwarder interface {
+	// Forwards reports whether audio passes now. It must not block.
+	Forwards() bool
 }
 
 // Publish answers the offer of a client that sends exactly one track of audio. sink receives each packet once, including
@@ -72,6 +79,7 @@ type microphone struct {
 func (s *Server) Publish(_ context.Context, offer string, sink ingest.PacketWriter) (*Session, string, error) {
 	m := new(microphone)
 	m.repair.Out = sink
+	m.forwarder, _ = sink.(Forwarder)
 	return s.open(s.publishers, offer, m, true)
 }
 
@@ -236,8 +244,10 @@ func (m *microphone) count(now time.Time, index uint64, timestamp uint32) {
 }
 
 // tell appends the report that is due: how the speaker's packets arrived since the last one, or only that the node lives.
+// A report block confirms that audio has arrived since the last one (RFC 3550 §6.4) and that the node forwards it. The web client
+// relies on that to show the speaker as live.
 func (m *microphone) tell(dst []byte, now time.Time, ssrc uint32) []byte {
-	if m.received == 0 || now.Sub(m.told) < toldEvery {
+	if m.received == m.receivedThen || now.Sub(m.told) < toldEvery || m.forwarder != nil && !m.forwarder.Forwards() {
 		return rtp.AppendKeepalive(dst, ssrc)
 	}
 	m.told = now

@@ -100,13 +100,26 @@ func TestSpeakerIsTold(t *testing.T) {
 	if r.Jitter < 400 || r.Jitter > 480 { // each comes 10 ms sooner or later than the one before
 		t.Errorf("a jitter of %d ticks, want nearly 480", r.Jitter)
 	}
+	if _, ok := read(m.n.mic.tell(nil, now.Add(toldEvery), 5)); ok {
+		t.Error("got a report although no audio has arrived since the last one")
+	}
+	s.received(now, m.packet(buf, 64, 100*rotunda.FrameTicks, []byte("opus")), origin{at: m.at})
+	m.n.mic.forwarder = forwarding(false)
+	if _, ok := read(m.n.mic.tell(nil, now.Add(toldEvery), 5)); ok {
+		t.Error("got a report although the audio is discarded")
+	}
+	m.n.mic.forwarder = forwarding(true)
 	if _, ok := read(m.n.mic.tell(nil, now.Add(toldEvery/2), 5)); ok {
-		t.Error("told again within a second")
+		t.Error("got the next report too early")
 	}
 	if r, ok := read(m.n.mic.tell(nil, now.Add(toldEvery), 5)); !ok || r.Lost != 0 || r.LostInAll != 10 {
 		t.Errorf("nothing was lost since: %+v, %v", r, ok)
 	}
 }
+
+type forwarding bool
+
+func (f forwarding) Forwards() bool { return bool(f) }
 
 // A restarted encoder is accepted at once. Neither a forged packet nor a replayed one takes its place.
 func TestSpeakerChangesSSRC(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -52,6 +53,8 @@ type mic struct {
 	stream    rotunda.StreamID // the stream of pub
 	liveAt    time.Time        // earlier audio belongs to backstage; zero if the session was never backstage
 
+	forwards atomic.Bool // the gate is open
+
 	user   rotunda.UserID
 	actor  room.Actor  // set by runMic
 	device room.Device // set by runMic
@@ -68,6 +71,9 @@ func newMic(user rotunda.UserID, set *metrics.Set) *mic {
 }
 
 func (m *mic) desired() desired.Mic { return desired.Mic{User: m.user, Epoch: m.epoch} }
+
+// Forwards implements media.Forwarder.
+func (m *mic) Forwards() bool { return m.forwards.Load() }
 
 // WritePacket receives the session's packets.
 func (m *mic) WritePacket(p ingest.Packet) {
@@ -164,6 +170,7 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 		}
 		m.stream = g.Stream
 	}
+	m.forwards.Store(g.Open)
 	if g.Open {
 		m.gate.Open(time.Now())
 	} else {
@@ -232,6 +239,7 @@ func (m *mic) closeStreams() {
 	pub, backstage := m.pub, m.backstage
 	m.pub, m.backstage = nil, nil
 	m.gate.Shut(ingest.NotGranted)
+	m.forwards.Store(false)
 	m.mu.Unlock()
 	if pub != nil {
 		pub.Close()
