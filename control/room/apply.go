@@ -22,6 +22,7 @@ func (s *State) Apply(e Event) {
 	s.trackOwnerSettings(e)
 	s.trackCohosts(e)
 	s.trackIssues(e)
+	s.trackRecoveries(e)
 	s.applyRoom(e)
 }
 

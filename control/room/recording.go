@@ -24,6 +24,8 @@ type Recording struct {
 	Title string           `json:"title,omitempty"` // the room's title when recording first started
 	Nodes []rotunda.NodeID `json:"nodes,omitempty"` // nodes that store a part or a copy, most recent last; never changed in place
 
+	Recoveries []Recovery `json:"recoveries,omitempty"` // oldest first; never changed in place
+
 	Edit  RecordingEdit `json:"edition,omitzero"`
 	Ready bool          `json:"ready,omitempty"` // the log has an EventRecordReady
 

@@ -139,7 +139,7 @@ var eventDocs = []struct {
 		{EventRecordDropped, "The recording was deleted."},
 		{EventRecordEdited, "The recording was trimmed, or its chapters or access changed."},
 		{EventRecordKept, "Another node stores a copy of the recording."},
-		{EventRecordReady, "The recording of an ended room [can be downloaded](../develop/webhooks.md#download-the-recording). `reason` is `incomplete` if part of the audio was unreachable."},
+		{EventRecordReady, "The recording of an ended room [can be downloaded](../develop/webhooks.md#download-the-recording). `reason` is `incomplete` if part of the audio was unreachable or not recorded."},
 		{EventRecordMeasured, "A node measured the recording again after a trim or a withdrawal. Room lists have the new `duration`."},
 		{EventRecordAgreed, "`user` consented to be recorded. `count` is the version of the consent text."},
 		{EventRecordRefused, "`user` refused or withdrew consent to be recorded. `withdrawnAt` is the original time, if a node repeats the event after a restore."},

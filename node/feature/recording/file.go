@@ -336,9 +336,14 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 	sources := b.surveyor.allSources(ctx, id, v, slowLimits)
 	p.Languages = languages(sources, room)
 	from := newProgram(sources, language, room.Speakers, b.cfg.Codecs)
+	finder := findGaps(room, from.tracks)
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
 		path, err = b.cache(id, func(w io.Writer) error { return b.play(w, id, from, &p) }, func(hash string) (string, error) {
+			if gaps := finder.gaps(); len(gaps) > 0 && !v.incomplete() { // otherwise an unreachable holder may have the audio
+				p.Gaps = gaps
+				b.cfg.Logger.Warn("a recording lacks audio that no node recorded", "room", id, "gaps", len(gaps), "first", gaps[0].From)
+			}
 			path, err := b.place(ctx, id, room, language, hash, v)
 			if err != nil {
 				return "", err

@@ -29,6 +29,7 @@ type Index struct {
 	Turns  []Turn        `json:"turns"`
 	Pauses []Pause       `json:"pauses"`
 	Skips  []Skip        `json:"skips,omitempty"` // in order of position
+	Gaps   []Gap         `json:"gaps,omitempty"`
 
 	Languages []string `json:"languages,omitempty"` // the recording's interpretation channels, sorted
 }

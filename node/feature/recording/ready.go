@@ -141,6 +141,6 @@ func announceRecording(ctx context.Context, log *control.Control, store *Store, 
 		return err
 	}
 	duration := room.Seconds(max(1, index.Length.Round(time.Second)/time.Second))
-	_, err = log.Do(ctx, id, room.Actor{System: true}, room.MarkRecordingReady{Incomplete: !complete, Duration: duration, Seq: state.Seq})
+	_, err = log.Do(ctx, id, room.Actor{System: true}, room.MarkRecordingReady{Incomplete: !complete || len(index.Gaps) > 0, Duration: duration, Seq: state.Seq})
 	return err
 }

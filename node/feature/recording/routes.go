@@ -111,16 +111,22 @@ type (
 		Expires  time.Time          `json:"expires" doc:"When the recording expires." example:"2026-12-23T13:01:02Z"`
 		Access   string             `json:"access" enum:"link,public,private" doc:"Who can play the recording: anyone with the room's link, everyone through the owner's podcast feed, or only the owner." example:"link"`
 		Cut      bool               `json:"cut" doc:"Whether the recording is trimmed." example:"false"`
-		Complete bool               `json:"complete" doc:"False if parts may be missing because a node that stores them is unreachable. The file is rebuilt when the node returns." example:"true"`
+		Complete bool               `json:"complete" doc:"False if the recording has gaps, or if a node that stores a part is unreachable. In the second case, the file is rebuilt when the node returns." example:"true"`
 		Chapters []recordingChapter `json:"chapters" nullable:"false" doc:"The chapters that the owner has set. By default, they are derived from the room's titles, pinned links and answered questions."`
 
 		Languages []string `json:"languages,omitempty" nullable:"false" doc:"The interpretation channels that have recorded audio. Select one with the lang parameter." example:"[\"es\"]"`
 
 		AllChapters []chapterName `json:"allChapters,omitempty" nullable:"false" doc:"All chapters, including those that trimming has removed. Only the recording's owner receives them."`
 
+		Gaps []recordingGap `json:"gaps,omitempty" nullable:"false" doc:"The periods in which a speaker was live, but an outage kept every node from recording them."`
+
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
 		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
 		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"Speaker turns, sorted by start time. Pauses shorter than three seconds do not end a turn, and speech shorter than a second is omitted."`
+	}
+	recordingGap struct {
+		From  time.Time `json:"from" doc:"The wall-clock time at which the gap starts." example:"2026-11-23T12:11:12Z"`
+		Until time.Time `json:"until" doc:"The wall-clock time at which it ends." example:"2026-11-23T12:13:13Z"`
 	}
 	recordingSkip struct {
 		At     float64 `json:"at" doc:"Seconds from the beginning of the file." example:"96.4"`
@@ -290,10 +296,14 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 	for _, p := range index.Pauses {
 		pauses = append(pauses, recordingPause{p.From.Seconds(), p.Until.Seconds()})
 	}
+	var gaps []recordingGap
+	for _, g := range index.Gaps {
+		gaps = append(gaps, recordingGap(g))
+	}
 	return &recordingBody{
-		AllChapters: ownChapters(ctx, s), Languages: index.Languages,
+		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps,
 		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.offer.Keep), Access: accesses[edition.Access],
-		Cut: edition.Trimmed(), Complete: index.Complete, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
+		Cut: edition.Trimmed(), Complete: index.Complete && len(gaps) == 0, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
 }
 

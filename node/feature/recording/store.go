@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/wait"
@@ -103,6 +104,8 @@ type Room struct {
 
 	Residency rotunda.Fence // the regions in which the recording may be stored
 	Premix    bool          // the room is live and this node, its home, premixes it
+
+	Recoveries []room.Recovery // where audio may be missing
 
 	TrimStart, TrimEnd time.Time // the trim points; zero: not trimmed
 }
