@@ -16,12 +16,12 @@ import (
 )
 
 type listenOptions struct {
-	out, token, name string
-	language         string
-	pcm              int // sample rate in Hz; 0: no PCM
-	duration         time.Duration
-	rewind           time.Duration
-	force, json, pin bool
+	out, token, name   string
+	language           string
+	pcm                int // sample rate in Hz; 0: no PCM
+	duration, retryFor time.Duration
+	rewind             time.Duration
+	force, json, pin   bool
 }
 
 func newListen(t *terminal) *cobra.Command {
@@ -87,12 +87,16 @@ Without a token in --token or in the link, you join as a guest if the node allow
 	c.Flags().BoolVar(&o.json, "json", false, "print the summary as JSON")
 	c.Flags().StringVar(&o.language, "lang", "", "listen to the interpretation channel for this language `tag`, such as es")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
+	c.Flags().DurationVar(&o.retryFor, "retry-for", 0, retryUsage)
 	c.Flags().StringVar(&o.token, "token", "", "access token (default: join as a guest)")
 	c.Flags().StringVar(&o.name, "name", "Terminal", "display name when joining as a guest")
 	return c
 }
 
 func listen(ctx context.Context, t *terminal, link string, o listenOptions) error {
+	if o.retryFor < 0 {
+		return usageError{errors.New("--retry-for must not be negative")}
+	}
 	at, err := api.ParseLink(link)
 	if err == nil && at.Room == "" {
 		err = fmt.Errorf("%q does not name a room: append /r/ROOM", link)
@@ -119,7 +123,8 @@ func listen(ctx context.Context, t *terminal, link string, o listenOptions) erro
 	}
 	at.Token = cmp.Or(o.token, at.Token)
 	summary, err := participant.Listen(ctx, participant.ListenOptions{
-		At: at, Name: o.name, Language: o.language, Sink: output, Duration: o.duration, Rewind: o.rewind, Log: log, Placement: placement(o.pin || at.Pin),
+		At: at, Name: o.name, Language: o.language, Sink: output, Duration: o.duration, Rewind: o.rewind, Log: log,
+		Placement: placement(o.pin || at.Pin, o.retryFor),
 	})
 	if errors.Is(context.Cause(ctx), errPipeClosed) && errors.Is(err, participant.ErrNoAudio) {
 		err = nil // the reader may exit before the first packet

@@ -23,7 +23,7 @@ type speakOptions struct {
 	regions                  []string // of a new room; none: it may be anywhere
 	hitless                  string   // of a new room; empty: as each node is configured
 	visibility               string   // of a new room; empty: the mesh's default
-	duration                 time.Duration
+	duration, retryFor       time.Duration
 	keep, pin, agree, level  bool
 }
 
@@ -89,6 +89,7 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 	c.Flags().BoolVar(&o.keep, "keep", false, "keep a new room open after the command exits")
 	c.Flags().BoolVar(&o.agree, "agree", false, "consent to be recorded; the recording's owner may publish the recording")
 	c.Flags().BoolVar(&o.pin, "pin", false, pinUsage)
+	c.Flags().DurationVar(&o.retryFor, "retry-for", 0, retryUsage)
 	c.MarkFlagsMutuallyExclusive("file", "tone")
 	c.MarkFlagsMutuallyExclusive("level", "tone")
 	c.MarkFlagsMutuallyExclusive("pcm", "tone")
@@ -97,6 +98,9 @@ Speaking starts at the link's node and moves to the nearest one without a gap, u
 }
 
 func speak(ctx context.Context, t *terminal, link string, o speakOptions) error {
+	if o.retryFor < 0 {
+		return usageError{errors.New("--retry-for must not be negative")}
+	}
 	at, err := api.ParseLink(link)
 	if err != nil {
 		return usageError{err}
@@ -111,7 +115,7 @@ func speak(ctx context.Context, t *terminal, link string, o speakOptions) error 
 	}
 	at.Token = cmp.Or(o.token, at.Token)
 	err = participant.Speak(ctx, participant.SpeakOptions{
-		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin),
+		At: at, Name: o.name, Log: t.logger(), Placement: placement(o.pin || at.Pin, o.retryFor),
 		Source: source.Options{File: o.file, PCM: o.pcm, Stdin: t.in, Level: o.level, Tone: o.tone, Duration: o.duration},
 		Title:  o.title, Regions: o.regions, Hitless: o.hitless, Visibility: strings.ToLower(o.visibility), Keep: o.keep, Consent: o.agree,
 		Opened: func(link string) { fmt.Fprintln(t.out, link) },

@@ -130,9 +130,8 @@ func HasStatus(err error, status int) bool {
 	return errors.As(err, &e) && e.Status == status
 }
 
-// SignIn returns a client that uses at.Token. If there is no token, it signs in as a new guest with the given name. It
-// returns a TokenError for a malformed token.
-func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
+// Connect returns a client for a target without signing in. It is anonymous unless the target has a token.
+func Connect(at Target) *Client {
 	c := New(at.Base, &http.Client{CheckRedirect: checkRedirect})
 	if at.Network != nil { // otherwise all clients share the default transport's connections
 		c.Network, c.http.Transport = at.Network, network.Transport(at.Network)
@@ -143,6 +142,13 @@ func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
 	if at.Room.Private() {
 		c.Key = cmp.Or(at.Invitation, at.Key)
 	}
+	return c
+}
+
+// SignIn returns a client that uses at.Token. If there is no token, it signs in as a new guest with the given name. It
+// returns a TokenError for a malformed token.
+func SignIn(ctx context.Context, at Target, name string) (*Client, error) {
+	c := Connect(at)
 	if at.Token == "" {
 		var guest struct{ Token string }
 		if err := c.Call(ctx, http.MethodPost, "/v1/guests", map[string]string{"name": name}, &guest); err != nil {

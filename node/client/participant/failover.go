@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -24,6 +25,10 @@ const (
 	queryTimeout = 500 * time.Millisecond
 	// sessionRoundTrips is the least number of round trips to open a session: one each for HTTP and ICE, and two for DTLS.
 	sessionRoundTrips = 4
+	// respondsMax is the longest silence of a working session. Older nodes send a speaker one report per second.
+	respondsMax = 1200 * time.Millisecond
+	// A client reconnects without a delay after promptLosses sessions in a row that lasted less than stableAfter.
+	promptLosses, stableAfter = 2, 5 * time.Second
 )
 
 // receiver is a media session that counts what it receives.
@@ -162,4 +167,46 @@ func withRetryAfter(wait time.Duration, err error) time.Duration {
 		wait = max(wait, min(refusal.RetryAfter, time.Minute))
 	}
 	return wait
+}
+
+// givesUp reports whether a client stops trying after a failed attempt, given the length of its outage.
+func (p Placement) givesUp(outage time.Duration) bool {
+	return p.Pin && p.RetryFor == 0 || outage > p.retryLimit()
+}
+
+// retryLimit returns how long a client without a session keeps trying.
+func (p Placement) retryLimit() time.Duration { return cmp.Or(p.RetryFor, lostMax) }
+
+// responds reports whether a session receives anything within respondsMax. A node sends nothing to a session that it has closed.
+func responds(ctx context.Context, s receiver) bool {
+	ctx, cancel := context.WithTimeout(ctx, respondsMax)
+	defer cancel()
+	for before := s.Came(); s.Came() == before; {
+		select {
+		case <-s.Done():
+			return false
+		case <-ctx.Done():
+			return false
+		case <-time.After(checkEvery):
+		}
+	}
+	return true
+}
+
+// churn slows down a client whose sessions connect and then end at once. The zero value is ready to use.
+type churn struct {
+	losses int
+	next   time.Time // the end of the last delay
+}
+
+// lost records the loss of a session, and returns how long to wait before opening the next one.
+func (c *churn) lost(now time.Time) (delay time.Duration) {
+	if now.Sub(c.next) > stableAfter {
+		c.losses = 0
+	}
+	if c.losses++; c.losses > promptLosses {
+		delay = backoff(c.losses-promptLosses, nil)
+	}
+	c.next = now.Add(delay)
+	return delay
 }

@@ -135,3 +135,17 @@ func TestFailed(t *testing.T) {
 		t.Errorf("the third is waited for %v", wait)
 	}
 }
+
+func TestShortSessionsBackOff(t *testing.T) {
+	var c churn
+	now, sessions := time.Unix(2e9, 0), 0
+	for end := now.Add(20 * time.Second); now.Before(end); sessions++ {
+		now = now.Add(c.lost(now) + 40*time.Millisecond)
+	}
+	if sessions > 10 {
+		t.Errorf("%d sessions in 20 s, want at most 10", sessions)
+	}
+	if delay := c.lost(now.Add(stableAfter)); delay != 0 {
+		t.Errorf("the delay after a stable session is %v, want 0", delay)
+	}
+}

@@ -27,6 +27,8 @@ const (
 type Placement struct {
 	Pin   bool   // use only the node that the link names: no search, and an error if that node is lost
 	Hints string // file that remembers the nearest region of each mesh; empty: none
+	// RetryFor is how long a client without a session keeps trying. If it is 0, the client tries for 30 s, or once if it is pinned.
+	RetryFor time.Duration
 }
 
 // finder searches for the nearest node in the background and proposes moves to the goroutine that owns the sessions.

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -53,6 +54,10 @@ func Listen(ctx context.Context, o ListenOptions) (summary *sink.Summary, err er
 		}
 	}()
 	c, err := api.SignIn(ctx, o.At, o.Name)
+	if api.HasStatus(err, http.StatusServiceUnavailable) && !o.At.Room.Private() {
+		o.Log.Warn("the node cannot create a guest now: listening anonymously", "error", err)
+		c, err = api.Connect(o.At), nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -79,15 +84,16 @@ type listener struct {
 	log      *slog.Logger
 	sink     *sink.Sink
 
-	updates  updates
-	route    route
-	finder   *finder
-	edges    []api.Edge                // the nodes that serve the room
-	removal  atomic.Pointer[time.Time] // time of the user's last removal before this join, or zero; set when the first session opens
-	pass     string                    // token that readmits the user to a locked room; owned by open, which never runs concurrently
-	opened   bool                      // a session has been opened; owned by open
-	sessions int
-	stopped  time.Time // when listening ended
+	placement Placement
+	updates   updates
+	route     route
+	finder    *finder
+	edges     []api.Edge                // the nodes that serve the room
+	removal   atomic.Pointer[time.Time] // time of the user's last removal before this join, or zero; set when the first session opens
+	pass      string                    // token that readmits the user to a locked room; owned by open, which never runs concurrently
+	opened    bool                      // a session has been opened; owned by open
+	sessions  int
+	stopped   time.Time // when listening ended
 }
 
 // errLost means that the media connection ended unexpectedly.
@@ -99,7 +105,7 @@ const receivedMax = int(sink.BacklogMax / rotunda.FrameDuration)
 
 // listen receives the room's audio until ctx, the duration or the room ends. It returns the last node used.
 func (l *listener) listen(ctx context.Context, duration time.Duration, p Placement) (node string, err error) {
-	l.updates, l.sessions = newUpdates(), 1
+	l.placement, l.updates, l.sessions = p, newUpdates(), 1
 	first, err := openFirst(ctx, l.Client, l.room, p.Pin, l.log, func(a attempt) (*playback, error) { return openInTurn(ctx, l.log, a, l.open) })
 	if err != nil {
 		return "", err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/client/liveness"
 	"rotunda/node/client/rtc"
@@ -26,6 +27,8 @@ const (
 	// abandonedMax is how long a connection attempt that the client has canceled can still cause the current session to
 	// be replaced. The room's log has 3 s to accept the attempt, and the replaced session continues for up to 3 s.
 	abandonedMax = 10 * time.Second
+	// stayAfter limits the attempts to replace a working session.
+	stayAfter = 10 * time.Second
 )
 
 // errNotAccepted means that a session connected, but the room's log did not accept it.
@@ -113,15 +116,20 @@ func (v *publisher) switchOver(ctx context.Context, next *rtc.Publisher) bool {
 	v.set(old, next)
 	limit := time.NewTimer(overlapMax)
 	defer limit.Stop()
+	accepted := true
 	select {
 	case <-old.Done():
 	case <-next.Done():
+		accepted = false
+	case <-limit.C:
+		accepted = responds(ctx, next) // the packet that closes a session can be lost
+	case <-ctx.Done():
+	}
+	if !accepted {
 		v.set(old, nil)
 		v.leave(next)
 		v.abandoned = time.Now()
 		return false
-	case <-limit.C:
-	case <-ctx.Done():
 	}
 	v.set(next, nil)
 	v.leave(old)
@@ -153,6 +161,7 @@ func (v *publisher) play(ctx context.Context, s source.Source) (sent time.Durati
 // speaker or another device takes over.
 func (v *publisher) maintain(ctx context.Context) error {
 	var mon *monitor
+	var losses churn
 	for ctx.Err() == nil {
 		at := v.p.At(v.route.base())
 		if session := v.session(); mon == nil || mon.session != session { // keep a session's monitor, which remembers false alarms
@@ -179,6 +188,9 @@ func (v *publisher) maintain(ctx context.Context) error {
 			continue
 		}
 		v.p.log.Warn(what+": reconnecting", "node", at.Base)
+		if why == lost && !wait.Sleep(ctx, losses.lost(time.Now())) {
+			return nil
+		}
 		if err := v.replace(ctx, why, mon); err != nil {
 			return err
 		}
@@ -265,12 +277,13 @@ func (v *publisher) arrived(pub *rtc.Publisher, why reason) {
 }
 
 // replace opens a session at another node and closes the old one. If a silent node recovers first, the speaker stays
-// there.
+// there. The speaker also stays if the old session works and no node accepts a new one.
 func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error {
 	began, here := time.Now(), v.route.base()
 	if why == moved {
 		here = "" // a drain notice has already put the new node first in the route
 	}
+	defer func() { v.route.move([]string{v.session().NodeURL()}) }()
 	bad := map[string]time.Time{}
 	for n := 1; ; n++ {
 		tctx, stop := context.WithCancel(ctx)
@@ -293,25 +306,33 @@ func (v *publisher) replace(ctx context.Context, why reason, mon *monitor) error
 			return err
 		case v.roomEnded(ctx, base, err):
 			return errEnded
+		}
+		outage := time.Since(began)
+		if why == silent && !mon.ended() {
+			outage = 0 // the session may still recover
+		}
+		givesUp := v.p.placement.givesUp(outage)
+		switch {
+		case (givesUp || permanent(err) || outage > stayAfter) && responds(ctx, v.session()):
+			v.p.log.Info("no node accepts a new session: staying", "node", v.session().NodeURL(), "error", err)
+			return nil
 		case permanent(err):
 			return fmt.Errorf("cannot continue speaking: %w", err)
-		case v.route.pinned, (why != silent || mon.ended()) && time.Since(began) > lostMax:
+		case givesUp:
 			return fmt.Errorf("%w: %w", errLost, err)
 		}
 		v.route.failed(base)
-		wait := backoff(n, err)
-		bad[base] = time.Now().Add(wait)
+		delay := backoff(n, err)
+		bad[base] = time.Now().Add(delay)
 		switch {
 		case why == moved:
 		case base != "" && base != here:
-			wait = 0 // try the other nodes without waiting
+			delay = 0 // try the other nodes without waiting
 		default:
-			wait = outageBackoff(time.Since(began), err)
+			delay = outageBackoff(time.Since(began), err)
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, delay) {
 			return nil
-		case <-time.After(wait):
 		}
 	}
 }

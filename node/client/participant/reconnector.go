@@ -22,7 +22,7 @@ const (
 	// suspendMax is how long this process may be suspended, as in a closed laptop, before it opens a new session. A
 	// node stops sending to a client after 8 s of silence, and ends the session after 30 s.
 	suspendMax = 5 * time.Second
-	// lostMax is how long a client without a session keeps trying.
+	// lostMax is how long a client without a session keeps trying by default.
 	lostMax = 30 * time.Second
 )
 
@@ -76,6 +76,7 @@ type reconnector struct {
 	checking bool
 	stepped  time.Time // time of the last call to step
 	tries    int
+	churn    churn
 	retryAt  time.Time
 	lostAt   time.Time // when the current session ended; zero while it is open
 	openings chan opened
@@ -142,6 +143,9 @@ func (c *reconnector) switchOver() {
 // sessionEnded records that the current session has ended.
 func (c *reconnector) sessionEnded(now time.Time) {
 	c.done, c.lostAt = nil, now
+	if delay := c.churn.lost(now); delay > 0 {
+		c.retryAt = now.Add(delay)
+	}
 	c.request(lost)
 }
 
@@ -185,7 +189,7 @@ func (c *reconnector) step(ctx context.Context, now time.Time) error {
 		}
 	}
 	c.stepped = now
-	if !c.lostAt.IsZero() && now.Sub(c.lostAt) > lostMax {
+	if !c.lostAt.IsZero() && now.Sub(c.lostAt) > c.l.placement.retryLimit() {
 		return errLost
 	}
 	switch c.monitor.poll(now) {
@@ -261,7 +265,7 @@ func (c *reconnector) handleOpened(o opened, now time.Time) error {
 		c.next.session = c.l.sink.AddSession(c.next.player)
 		c.l.sink.SetPlanned(c.reason == moved || c.reason == nearer)
 		return nil
-	case permanent(o.err) && !c.lostAt.IsZero(), c.l.route.pinned && c.reason == lost:
+	case permanent(o.err) && !c.lostAt.IsZero(), c.reason == lost && c.l.placement.givesUp(0):
 		return o.err
 	}
 	c.failed(o.base, now, o.err)
