@@ -65,7 +65,9 @@ func (n *Node) roleTasks(s *services) []func(context.Context) error {
 		}
 	}
 	return []func(context.Context) error{func(ctx context.Context) error {
-		return n.uplink.Run(ctx, edge.Receivers{Refusals: s.people.ApplyRefusals, Decision: s.control.ReceiveDecision, Connected: s.access.Connected})
+		return n.uplink.Run(ctx, edge.Receivers{
+			Policy: s.applyCorePolicy, Refusals: s.people.ApplyRefusals, Decision: s.control.ReceiveDecision, Connected: s.access.Connected,
+		})
 	}}
 }
 

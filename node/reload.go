@@ -15,6 +15,7 @@ import (
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
+	"rotunda/node/edge"
 	"rotunda/node/feature"
 	"rotunda/node/identity"
 	"rotunda/node/internal/geo"
@@ -36,7 +37,8 @@ type settings struct {
 type keys struct {
 	signer  *token.Signer // nil if this node issues no tokens
 	keyring *token.Keyring
-	ids     []string // of the keys in keyring, sorted
+	public  map[string]ed25519.PublicKey // the keys in keyring
+	ids     []string                     // of the keys in keyring, sorted
 }
 
 // Reload applies the settings of cfg that may change while the node runs, and reads their files again: the web and node
@@ -95,10 +97,10 @@ func (n *Node) apply(id *identity.Node, gossipKeys [][]byte, next *settings) err
 
 // apply passes settings to the API and the features.
 func (s *services) apply(next *settings) error {
-	if err := s.api.SetKeys(next.keys.keyring, next.keys.signer); err != nil {
-		return fmt.Errorf("tokens: %w", err)
+	if s.gateway != nil {
+		s.gateway.SetPolicy(edge.NewPolicy(next.keys.public, next.limits))
 	}
-	return errors.Join(s.api.SetLimits(next.limits), s.features.Reload(next.cfg))
+	return errors.Join(s.applyOwnPolicy(next), s.features.Reload(next.cfg))
 }
 
 // loadSettings reads and checks the settings of a configuration.
@@ -152,6 +154,9 @@ func (n *Node) watchCertificates(ctx context.Context) error {
 // socketLimits returns the current limits of audio sockets.
 func (n *Node) socketLimits() rooms.SocketLimits {
 	l := n.settings.Load().cfg.Limits
+	if s := n.services.Load(); s != nil && s.policy.core.Load() != nil {
+		l.AddressStreams = s.policy.core.Load().AddressStreams
+	}
 	return rooms.SocketLimits{Transcoded: l.TranscodedSockets, Speakers: l.Speakers, Address: l.AddressStreams}
 }
 
@@ -176,7 +181,7 @@ func loadKeys(cfg config.Tokens) (keys, error) {
 		public[kid] = key
 	}
 	var err error
-	k.ids = slices.Sorted(maps.Keys(public))
+	k.public, k.ids = public, slices.Sorted(maps.Keys(public))
 	k.keyring, err = token.NewKeyring(public)
 	return k, err
 }

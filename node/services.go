@@ -53,7 +53,8 @@ type services struct {
 	rooms        *rooms.Rooms
 	features     feature.Set
 	api          *api.API
-	gateway      *edge.Gateway  // nil on an edge
+	gateway      *edge.Gateway // nil on an edge
+	policy       apiPolicy
 	admin        *http.ServeMux // the routes of the admin port that need the services
 }
 
@@ -103,8 +104,12 @@ func (n *Node) openCore(s *services) (err error) {
 	s.ledger = budget.New(s.log.Table(budget.Stream), n.jobs, n.mesh.Now)
 	s.control = control.New(n.controlConfig(s))
 	s.access = access.New(s.control, s.people)
+	var awaitCore func(context.Context) error
+	if n.isEdge {
+		awaitCore = n.uplink.AwaitCore
+	}
 	s.rooms = rooms.New(rooms.Config{
-		Node: n.cfg.ID, Region: n.cfg.Region, Control: s.control, Mesh: n.mesh, Members: n.members.List, Monitor: n.monitor,
+		Node: n.cfg.ID, Region: n.cfg.Region, Control: s.control, Mesh: n.mesh, Members: n.members.List, Monitor: n.monitor, AwaitCore: awaitCore,
 		Media: n.media, SubscribeOptions: n.subscribeOptions, Tasks: n.tasks, NewTimer: n.env.NewTimer,
 		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Access: s.access,
 		Players: func() int { return n.settings.Load().cfg.Limits.Players }, SocketLimits: n.socketLimits,

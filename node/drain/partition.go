@@ -10,7 +10,6 @@ import (
 	"rotunda/cascade"
 	"rotunda/cascade/plan"
 	"rotunda/node/media/audiosocket"
-	"rotunda/node/rooms"
 )
 
 const (
@@ -46,10 +45,7 @@ func (d *Drainer) Evacuate(ctx context.Context, monitor *cascade.Monitor) error 
 		case was.Isolated && !p.Isolated:
 			d.cfg.Logger.Info("no longer isolated")
 		}
-		var e rooms.Evacuation
-		if len(p.Unreachable)+len(was.Unreachable) > 0 {
-			e = s.Rooms.Evacuate()
-		}
+		e := s.Rooms.Evacuate()
 		d.audible.Store(e.Audible)
 		for socket, exits := range e.Sockets {
 			if to := s.API.Exits(exits, socket.Targets()); len(to) > 0 {

@@ -165,7 +165,7 @@ func (g *Gateway) connect(id rotunda.NodeID) (*edgeState, chan update, update) {
 	e := g.edge(id)
 	e.disconnect()
 	e.feed = make(chan update, backlogMax)
-	first := update{Status: new(g.status), Refusals: &people.RefusalChange{Reset: true, Added: g.refusals}}
+	first := update{Status: new(g.status), Policy: g.policy, Refusals: &people.RefusalChange{Reset: true, Added: g.refusals}}
 	addHead := func(room rotunda.RoomID, view *control.EdgeView) {
 		if head, ok := g.cfg.Control.HeadForEdge(room, view); ok {
 			first.Heads = append(first.Heads, head)

@@ -58,6 +58,7 @@ type Gateway struct {
 	edges    map[rotunda.NodeID]*edgeState
 	watches  map[rotunda.RoomID]*roomWatch
 	status   logStatus
+	policy   *Policy
 	refusals people.Refusals // as last sent
 	version  [2]uint64       // the version of refusals
 }

@@ -3,7 +3,7 @@
 // An edge keeps one uplink to a core node's Gateway (see link.ALPNUplink), and speaks HTTP/1.1 over it:
 //
 //   - A request with the header Rotunda-Client is a client's own request, which the core node serves like any other.
-//   - GET /feed returns a stream of JSON values (update): the log's state, the mesh's refusals, and the changes of the rooms that
+//   - GET /feed returns a stream of JSON values (update): the log's state, the Policy, the mesh's refusals, and the changes of the rooms that
 //     the edge has read recently.
 //   - POST /NAME is a call with a JSON request and a JSON response (response).
 //
@@ -38,6 +38,7 @@ const (
 // update is one value of the feed.
 type update struct {
 	Status    *logStatus            `json:"status,omitempty"`
+	Policy    *Policy               `json:"policy,omitempty"`
 	Refusals  *people.RefusalChange `json:"refusals,omitempty"`
 	Heads     []eventlog.Head       `json:"heads,omitempty"`
 	Decisions [][]byte              `json:"decisions,omitempty"` // offline decisions of core nodes

@@ -30,6 +30,8 @@ const (
 	connectTimeout = 3 * time.Second
 	// connectRetry is the pause between two attempts, and a core node that failed is the last choice for avoidFor.
 	connectRetry, avoidFor = 100 * time.Millisecond, 30 * time.Second
+	// switchWait is how long a request waits for the edge to connect to another core node.
+	switchWait = time.Second
 	// reconsiderEvery is how often an edge looks for a better core node.
 	reconsiderEvery = 2 * time.Second
 )
@@ -57,6 +59,7 @@ type connection struct {
 
 // Receivers take what the feed delivers besides the rooms' logs.
 type Receivers struct {
+	Policy   func(*Policy) error
 	Refusals func(people.RefusalChange)
 	Decision func(sealed []byte) error
 	// Connected reports whether a user has a session in a room at this edge.
@@ -82,6 +85,18 @@ func (u *Uplink) Core() rotunda.NodeID {
 		return c.core.ID
 	}
 	return ""
+}
+
+// AwaitCore waits briefly for an uplink, in case the edge is changing its core node. The error wraps control.ErrUnavailable.
+func (u *Uplink) AwaitCore(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, switchWait)
+	defer cancel()
+	for u.Core() == "" {
+		if !wait.Sleep(ctx, connectRetry) {
+			return fmt.Errorf("%w: this edge cannot reach a core node", control.ErrUnavailable)
+		}
+	}
+	return nil
 }
 
 // Run keeps the uplink connected until ctx ends.
@@ -217,6 +232,11 @@ func (c *connection) readFeed(ctx context.Context, updates chan<- update) error 
 }
 
 func (u *Uplink) apply(next update, first bool, to Receivers) {
+	if next.Policy != nil {
+		if err := to.Policy(next.Policy); err != nil {
+			u.logger.Error("cannot apply the core node's token keys and limits", "error", err)
+		}
+	}
 	if next.Refusals != nil {
 		to.Refusals(*next.Refusals)
 	}

@@ -22,6 +22,14 @@ func (m *Mesh) Kill(n *Node) {
 	n.cancel()
 }
 
+// Stop stops a node cleanly but without a drain, as SIGINT does.
+func (m *Mesh) Stop(n *Node) {
+	m.t.Helper()
+	m.logger().Info("fault: stop", "node", n.ID)
+	n.cancel()
+	n.await("stopped", n.done)
+}
+
 // Crash ends a node's process as SIGKILL does. Unlike after Kill, its machine closes and refuses TCP connections.
 func (m *Mesh) Crash(n *Node) {
 	m.Kill(n)

@@ -32,6 +32,9 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	}
 	// Check the user's permission first, so that no media session is set up for a user who would be refused.
 	state, cmd, err := r.prepareMic(ctx, actor, q.Replaces)
+	if err == nil {
+		err = r.checkCore(ctx)
+	}
 	if err != nil {
 		return nil, "", err
 	}

@@ -40,8 +40,11 @@ func (c *Config) partition() plan.Partition {
 
 // side returns this node's side of a partition. The caller holds r.mu, and r.state must not be nil.
 func (r *server) side() desired.Side {
-	p := r.cfg.partition()
-	return desired.Side{Partition: p, Residency: r.state.Fence, Log: len(p.Unreachable) == 0 || r.cfg.Control.Available()}
+	s := desired.Side{Partition: r.cfg.partition(), Residency: r.state.Fence, Log: r.cfg.Monitor == nil || r.cfg.Control.Available()}
+	if !s.Log {
+		s.Members = r.cfg.Mesh.Members()
+	}
+	return s
 }
 
 // view returns the result of desiredRoom, adjusted for a partition. The caller holds r.mu.
@@ -78,6 +81,21 @@ func (r *server) checkPartition(u rotunda.UserID) error {
 	return nil
 }
 
+// checkCore refuses a microphone session at an edge that has no core node, because the edge could not activate it. It redirects
+// the client only if a core node is known to be running.
+func (r *server) checkCore(ctx context.Context) error {
+	if r.cfg.AwaitCore == nil {
+		return nil
+	}
+	err := r.cfg.AwaitCore(ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if side := r.side(); err != nil && side.Confirmed && len(side.Exits()) > 0 {
+		return &IsolatedError{Exits: side.Exits()}
+	}
+	return err
+}
+
 // Evacuation lists the clients that must leave this node because of a partition.
 type Evacuation struct {
 	Rooms   map[rotunda.RoomID]api.Departure
@@ -89,6 +107,10 @@ type Evacuation struct {
 // node. The caller sends each of them a move event. A listener without an event feed cannot receive that event, so
 // Evacuate closes its session instead. The listener then reconnects and is redirected.
 func (rs *Rooms) Evacuate() Evacuation {
+	degraded := len(rs.cfg.partition().Unreachable) > 0 || !rs.cfg.Control.Available()
+	if was := rs.degraded.Swap(degraded); !was && !degraded {
+		return Evacuation{}
+	}
 	rs.mu.Lock()
 	servers := slices.Collect(maps.Values(rs.served))
 	rs.mu.Unlock()
@@ -119,7 +141,10 @@ func (r *server) evacuate(e *Evacuation) {
 	d := api.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
 	feeds, asks := r.present.presentUsers(nil), false
 	for _, p := range r.state.Stage() {
-		sockets := r.socketsOf(p.User)
+		var sockets []*Socket
+		if r.cfg.AwaitCore == nil || side.Confirmed { // a bot that leaves an edge for a dead node could not speak here again
+			sockets = r.socketsOf(p.User)
+		}
 		ask := (feeds[p.User] || len(sockets) > 0) && !slices.Contains(r.askedToMove, p.User) && side.AsksToMove(r.present.presentSince(p.User))
 		if d.Stage[p.User] = ask; ask {
 			r.askedToMove, asks = append(r.askedToMove, p.User), true

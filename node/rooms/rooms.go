@@ -63,7 +63,8 @@ type Config struct {
 	Control          *control.Control
 	Access           *access.Registry
 	Mesh             *cascade.Mesh
-	Monitor          *cascade.Monitor // nil: partitions are not detected
+	Monitor          *cascade.Monitor            // nil: partitions are not detected
+	AwaitCore        func(context.Context) error // fails if this edge has no core node; nil on a core node
 	Media            *media.Server
 	SubscribeOptions func(room.Hitless) []cascade.Option // subscription options for a room's program and its sources
 	Tasks            *tasks.Tasks
@@ -108,6 +109,7 @@ type Rooms struct {
 	counts   listenerCounts
 	sessions struct{ listeners, speakers, players atomic.Int32 }
 	sockets  socketSet
+	degraded atomic.Bool // at the last call of Evacuate, a member or the log was unreachable
 }
 
 // New returns a Rooms that serves no room yet.

@@ -17,6 +17,14 @@ type Side struct {
 	plan.Partition
 	Residency rotunda.Fence // the regions that the room is restricted to
 	Log       bool          // whether the control log is available
+	// Members is the gossip member list. It is set only while the log is unavailable, because a node that has stopped then keeps its duties.
+	Members []rotunda.Member
+}
+
+// carries reports whether a node can carry audio on this side. A node that has left, or that gossip has forgotten, cannot.
+func (s Side) carries(id rotunda.NodeID) bool {
+	listed := s.Members == nil || slices.ContainsFunc(s.Members, func(m rotunda.Member) bool { return m.ID == id && m.State != rotunda.Left })
+	return listed && s.Reaches(id)
 }
 
 // Exits returns the nodes on the other side of the partition to which this node may send the room's clients. The result
@@ -57,8 +65,8 @@ func (s Side) Strands(r Room, attended bool) bool {
 // them. That is the case if a speaker is on this side but neither the home nor the standby is, and the log cannot
 // assign this side a new home.
 func (s Side) Unmixed(r Room) bool {
-	mixed := s.Reaches(r.Home) || r.Standby != "" && s.Reaches(r.Standby)
-	return !mixed && (s.Isolated || !s.Log) && slices.ContainsFunc(r.Speakers, func(sp Speaker) bool { return s.Reaches(sp.Node) })
+	mixed := s.carries(r.Home) || r.Standby != "" && s.carries(r.Standby)
+	return !mixed && (s.Isolated || !s.Log) && slices.ContainsFunc(r.Speakers, func(sp Speaker) bool { return s.carries(sp.Node) })
 }
 
 // AsksToMove reports whether this node should ask a user on stage to move to the other side of the partition. arrived

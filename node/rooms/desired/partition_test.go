@@ -88,3 +88,13 @@ func TestSpeakersDoNotMoveInCircles(t *testing.T) {
 		t.Errorf("Refuses = %v if Ada's node may be dead, %v if it is running, %v for Bob; want false, true, false", cut.Refuses(r, "ada"), blocked.Refuses(r, "ada"), blocked.Refuses(r, "bob"))
 	}
 }
+
+func TestStoppedHomeIsLikeACrashedOne(t *testing.T) {
+	r := desired.Room{Live: true, Home: "core", Speakers: []desired.Speaker{{User: "ada", Node: "edge"}}}
+	for name, home := range map[string]rotunda.Member{"running": {ID: "core", State: rotunda.Alive}, "left": {ID: "core", State: rotunda.Left}, "forgotten": {}} {
+		side := desired.Side{Members: []rotunda.Member{{ID: "edge", State: rotunda.Alive}, home}}
+		if got, want := side.Unmixed(r), name != "running"; got != want {
+			t.Errorf("%s: Unmixed = %t, want %t", name, got, want)
+		}
+	}
+}
