@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"slices"
 	"syscall"
 	"time"
 )
@@ -92,30 +91,6 @@ func (system) InterfaceAddrs() ([]netip.Addr, error) {
 }
 
 func (system) Proxy(r *http.Request) (*url.URL, error) { return http.ProxyFromEnvironment(r) }
-
-// ResolveUDP is like net.ResolveUDPAddr, but uses n. It prefers an IPv4 address, which it returns unmapped. If the host
-// is empty, the result has the unspecified address.
-func ResolveUDP(ctx context.Context, n Network, address string) (netip.AddrPort, error) {
-	if ap, err := netip.ParseAddrPort(address); err == nil {
-		return netip.AddrPortFrom(ap.Addr().Unmap(), ap.Port()), nil
-	}
-	host, service, err := net.SplitHostPort(address)
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
-	port, err := net.DefaultResolver.LookupPort(ctx, "udp", service) // reads only local tables
-	if err != nil {
-		return netip.AddrPort{}, err
-	}
-	ips := []netip.Addr{netip.IPv4Unspecified()}
-	if host != "" {
-		if ips, err = n.LookupIP(ctx, host); err != nil {
-			return netip.AddrPort{}, err
-		}
-	}
-	first4 := slices.IndexFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() })
-	return netip.AddrPortFrom(ips[max(first4, 0)].Unmap(), uint16(port)), nil
-}
 
 // DialContext returns a function for http.Transport.DialContext that dials through n, which may be nil.
 func DialContext(n Network, opts DialOptions) func(ctx context.Context, network, address string) (net.Conn, error) {

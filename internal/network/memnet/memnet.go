@@ -1,4 +1,4 @@
-// Package memnet is an in-memory IPv4 network for tests. It carries UDP and TCP between named hosts, with a one-way
+// Package memnet is an in-memory network for tests. It carries UDP and TCP between named hosts, with a one-way
 // delay for each pair, and can drop packets, limit, stall or cut links, and freeze or kill hosts.
 //
 // A Net starts no goroutines and blocks only on channels and timers, so it works in a testing/synctest bubble if it is
@@ -21,7 +21,8 @@ import (
 	"rotunda/internal/network"
 )
 
-// Config configures a Net. Its functions are called concurrently, without a lock held.
+// Config configures a Net. Its functions are called concurrently, without a lock held. They identify a host by Host.IP,
+// whichever of its addresses a packet uses.
 type Config struct {
 	// Delay returns the one-way delay between two different hosts. If it is nil, there is no delay.
 	Delay func(from, to netip.Addr) time.Duration
@@ -46,12 +47,14 @@ func New(cfg Config) *Net {
 	return &Net{cfg: cfg, byIP: map[netip.Addr]*Host{}, byName: map[string]*Host{}, links: map[linkEnds]*Link{}, conns: map[*conn]struct{}{}}
 }
 
-// Host is one machine, with one address besides loopback.
+// Host is one machine. It has an IPv4 address besides loopback, and may have an IPv6 address.
 type Host struct {
 	net *Net
 	ip  netip.Addr
 
 	// The remaining fields are guarded by net.mu.
+	addrs     []netip.Addr  // at most one of each family; IPv6 comes first, as in most resolvers
+	blocks    map[block]int // calls of Block that are in effect
 	dead      bool
 	crashed   bool          // dead, but refuses connections
 	freezes   int           // calls of Freeze that are in effect
@@ -77,6 +80,7 @@ func (n *Net) AddHost(name string, ip netip.Addr) *Host {
 		panic(fmt.Sprintf("memnet: host %s or address %s is in use", name, ip))
 	}
 	h := &Host{net: n, ip: ip, cuts: map[*Host]int{}, sockets: map[uint16]*packetConn{}, listeners: map[uint16]*listener{}}
+	h.addrs, h.blocks = []netip.Addr{ip}, map[block]int{}
 	n.byName[name], n.byIP[ip] = h, h
 	return h
 }
@@ -98,7 +102,7 @@ func (n *Net) Close() {
 	}
 }
 
-// IP returns the host's address.
+// IP returns the address that the host was added with.
 func (h *Host) IP() netip.Addr { return h.ip }
 
 // Kill makes the host silent to all others, as if it had lost power. Its UDP packets are lost in both directions, its
@@ -197,13 +201,17 @@ func (h *Host) LookupIP(_ context.Context, host string) ([]netip.Addr, error) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
 	if named := h.net.byName[host]; named != nil {
-		return []netip.Addr{named.ip}, nil
+		return slices.Clone(named.addrs), nil
 	}
 	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
 // InterfaceAddrs implements network.Network.
-func (h *Host) InterfaceAddrs() ([]netip.Addr, error) { return []netip.Addr{loopback, h.ip}, nil }
+func (h *Host) InterfaceAddrs() ([]netip.Addr, error) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	return append([]netip.Addr{loopback}, h.addrs...), nil
+}
 
 // Proxy implements network.Network. It ignores the process's environment, whose proxy is not on this network.
 func (h *Host) Proxy(*http.Request) (*url.URL, error) { return nil, nil }
@@ -211,7 +219,12 @@ func (h *Host) Proxy(*http.Request) (*url.URL, error) { return nil, nil }
 // localAddress resolves an address to listen on.
 func (h *Host) localAddress(address string) (netip.AddrPort, error) {
 	at, err := network.ResolveUDP(context.Background(), h, address)
-	if ip := at.Addr(); err == nil && !ip.IsUnspecified() && !ip.IsLoopback() && ip != h.ip {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	if at.Addr().IsUnspecified() && h.address(IPv6).IsValid() { // as in package net, a wildcard covers both families
+		at = netip.AddrPortFrom(netip.IPv6Unspecified(), at.Port())
+	}
+	if ip := at.Addr(); err == nil && !ip.IsUnspecified() && !ip.IsLoopback() && !slices.Contains(h.addrs, ip) {
 		err = syscall.EADDRNOTAVAIL
 	}
 	return at, err
@@ -234,14 +247,17 @@ func bind[S any](h *Host, used map[uint16]*S, at netip.AddrPort) (netip.AddrPort
 	return at, syscall.EADDRINUSE
 }
 
-// route returns the host that has the address to, or nil, and the source address for reaching it.
+// route returns the host that has the address to, or nil if there is no route, and the source address for reaching it.
 func (h *Host) route(to netip.Addr) (peer *Host, source netip.Addr) {
 	if to.IsLoopback() {
 		return h, loopback
 	}
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	return h.net.byIP[to], h.ip
+	if source = h.address(familyOf(to)); !h.net.routable(source, to) {
+		return nil, source
+	}
+	return h.net.byIP[to], source
 }
 
 // reaches reports whether h can send a packet to peer, which may be nil. The caller holds net.mu.

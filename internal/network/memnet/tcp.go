@@ -95,8 +95,16 @@ func (h *Host) Dial(ctx context.Context, address string, opts network.DialOption
 	}
 	ctx, cancel := context.WithTimeout(ctx, opts.Timeout)
 	defer cancel()
-	to, err := network.ResolveUDP(ctx, h, address)
-	if err == nil && opts.Allow != nil {
+	addrs, err := network.Resolve(ctx, h, address)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	dial := func(ctx context.Context, to netip.AddrPort) (net.Conn, error) { return h.dial(ctx, to, opts) }
+	return network.Race(ctx, addrs, dial, func(c net.Conn) { c.Close() })
+}
+
+func (h *Host) dial(ctx context.Context, to netip.AddrPort, opts network.DialOptions) (_ net.Conn, err error) {
+	if opts.Allow != nil {
 		err = opts.Allow(to.Addr())
 	}
 	var c *conn
@@ -262,7 +270,7 @@ func (c *conn) send(s segment) {
 
 // resume sets the arrival time of the segments that lack one, if the path is up. The caller holds net.mu.
 func (c *conn) resume() {
-	if !c.host.connected(c.peer.host) {
+	if !c.host.connected(c.peer.host) || !c.host.net.routable(c.local.Addr(), c.peer.local.Addr()) {
 		return
 	}
 	i := len(c.queue)

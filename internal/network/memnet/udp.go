@@ -73,7 +73,7 @@ func (c *packetConn) WriteTo(b []byte, address net.Addr) (int, error) {
 	if err != nil {
 		return 0, &net.OpError{Op: "write", Net: "udp", Addr: address, Err: err}
 	}
-	if reached && (n.cfg.Drop == nil || !n.cfg.Drop(from, to, b)) {
+	if reached && (n.cfg.Drop == nil || !n.cfg.Drop(c.host.identify(from), peer.identify(to), b)) {
 		c.host.send(peer, to, packet{from: from, data: slices.Clone(b)})
 	}
 	return len(b), nil
@@ -84,7 +84,7 @@ func (h *Host) send(peer *Host, to netip.AddrPort, p packet) {
 	delay := h.delayTo(peer)
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	departure, ok := h.transmit(peer, len(p.data)+udpOverhead, false)
+	departure, ok := h.transmit(peer, len(p.data)+udpOverhead+extraHeader(to.Addr()), false)
 	p.arrival = departure.Add(delay)
 	c := peer.sockets[to.Port()]
 	if !ok || c == nil || !accepts(c.local, to) || len(c.queue) >= packetsMax {
