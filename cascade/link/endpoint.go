@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/qlog"
 	"github.com/quic-go/quic-go/qlogwriter"
@@ -77,6 +78,8 @@ type Config struct {
 
 // Endpoint is this node's socket for links.
 type Endpoint struct {
+	worked *lru.Cache[string, netip.AddrPort] // for each host:port with several addresses, the one that worked last
+
 	cfg       Config
 	transport *quic.Transport
 	limiter   *rate.Limiter
@@ -98,6 +101,7 @@ func New(cfg Config) (*Endpoint, error) {
 		return nil, err
 	}
 	e := &Endpoint{cfg: cfg, limiter: rate.NewLimiter(unverifiedRate, unverifiedRate), links: links{byName: map[string]*Link{}}}
+	e.worked, _ = lru.New[string, netip.AddrPort](namesMax) // fails only for a size below 1
 	if err := e.SetIdentity(cfg.Certificate, cfg.Roots); err != nil {
 		return nil, err
 	}
@@ -167,8 +171,10 @@ func quicConfig(streams int64) *quic.Config {
 		// Only control messages come on streams.
 		InitialStreamReceiveWindow: 64 << 10, MaxStreamReceiveWindow: 256 << 10,
 		InitialConnectionReceiveWindow: 64 << 10, MaxConnectionReceiveWindow: 256 << 10,
-		EnableDatagrams:   true,
-		InitialPacketSize: 1200, // the least that QUIC asks of a network (RFC 9000 §14): tunnels carry 1,280 bytes with their headers. It grows where it can
+		EnableDatagrams: true,
+		// Packets keep the size that every path must carry (RFC 9000 §14). quic-go never lowers a size that it has discovered, so a
+		// path that later enters a tunnel would pass keepalives but no requests.
+		InitialPacketSize: 1200, DisablePathMTUDiscovery: true,
 	}
 }
 
@@ -233,32 +239,9 @@ func (e *Endpoint) Close() error {
 
 // Dial connects to the node want at address (host:port); any other node there is an error that wraps ErrNotMember.
 func (e *Endpoint) Dial(ctx context.Context, address string, want nodecert.Identity) (*Link, error) {
-	addr, err := e.resolve(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	conn, err := e.transport.Dial(ctx, addr, e.clientTLS(want), quicConfig(-1))
+	conn, err := e.dial(ctx, address, e.clientTLS(want), quicConfig(-1))
 	if err != nil {
 		return nil, fmt.Errorf("dial %s at %s: %w", want, address, err)
 	}
 	return e.newLink(conn, true)
-}
-
-func (e *Endpoint) resolve(ctx context.Context, address string) (net.Addr, error) {
-	if ap, err := netip.ParseAddrPort(address); err == nil {
-		return net.UDPAddrFromAddrPort(ap), nil
-	}
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, err
-	}
-	ips, err := network.OrSystem(e.cfg.Network).LookupIP(ctx, host)
-	if err != nil {
-		return nil, err
-	}
-	n, err := net.DefaultResolver.LookupPort(ctx, "udp", port)
-	if err != nil {
-		return nil, err
-	}
-	return net.UDPAddrFromAddrPort(netip.AddrPortFrom(ips[0].Unmap(), uint16(n))), nil
 }

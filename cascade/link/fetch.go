@@ -37,11 +37,7 @@ func (e *Endpoint) Fetch(ctx context.Context, address string, want nodecert.Iden
 	if len(question) < 1 || len(question) > QuestionMax {
 		return nil, fmt.Errorf("%w: request has %d bytes, want 1 to %d", ErrFetch, len(question), QuestionMax)
 	}
-	addr, err := e.resolve(ctx, address)
-	if err != nil {
-		return nil, err
-	}
-	conn, err := e.transport.Dial(ctx, addr, e.fetchTLS(want), quicConfig(-1))
+	conn, err := e.dial(ctx, address, e.fetchTLS(want), quicConfig(-1))
 	if err != nil {
 		return nil, fmt.Errorf("dial %s at %s: %w", want, address, err)
 	}

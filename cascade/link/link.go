@@ -38,7 +38,7 @@ var (
 	ErrIdle      = errors.New("link is idle")
 	ErrProtocol  = errors.New("protocol violation")
 	ErrSilent    = errors.New("peer is silent")
-	ErrOverflow  = errors.New("peer is not reading control messages")
+	ErrOverflow  = errors.New("control messages are not reaching the peer")
 )
 
 // codes are the application's close codes (RFC 9000 §20.2), part of the protocol.
@@ -72,14 +72,15 @@ type Link struct {
 	Edge    bool // the peer is an edge
 	Dialled bool // by this node
 
-	e       *Endpoint
-	conn    *quic.Conn
-	ring    *ring
-	signals signals
-	beats   chan beat   // capacity 1; from watch to the writer. Never closed
-	greeted atomic.Bool // the peer's hello has arrived
-	closing chan error  // capacity 1; why this node wants the end. Never closed
-	control outbox
+	e        *Endpoint
+	conn     *quic.Conn
+	ring     *ring
+	signals  signals
+	beats    chan beat   // capacity 1; from watch to the writer. Never closed
+	greeted  atomic.Bool // the peer's hello has arrived
+	closing  chan error  // capacity 1; why this node wants the end. Never closed
+	control  outbox
+	receipts receipts
 
 	name     string          // of the lanes
 	joined   chan *quic.Conn // lanes of the peer's. Never closed
@@ -134,6 +135,7 @@ func (l *Link) Send(a wire.Alias, f *rotunda.Frame) { l.ring.push(time.Now(), a,
 // Control queues a message for the peer; it never blocks. Control messages are never dropped: a peer
 // that does not take them loses the link.
 func (l *Link) Control(m wire.Message) {
+	l.receipts.sent()
 	if !l.control.put(m, controlMax) {
 		l.Close(ErrOverflow)
 	}
@@ -156,6 +158,7 @@ func (l *Link) offer(m wire.Message) bool {
 	if !l.Greeted() {
 		return false
 	}
+	l.receipts.sent()
 	if !l.control.put(m, floodMax) {
 		l.e.dropped(dropQueueFull)
 		return false
@@ -174,6 +177,7 @@ func (l *Link) note(k noteKey, m wire.Message) bool {
 	if !l.Greeted() {
 		return false
 	}
+	l.receipts.sent()
 	if !l.control.note(k, m) {
 		l.e.dropped(dropQueueFull)
 		return false
@@ -285,14 +289,17 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		}
 		hello, is := m.(wire.Hello)
 		_, newer := m.(wire.Unknown)
+		_, receipt := m.(wire.Receipt)
+		l.receipts.received(!is && !receipt)
 		switch {
 		case is && hello.Revision < wire.RevisionMin: // a newer peer speaks ours as well, or has another ALPN
 			return l.violation(fmt.Errorf("the peer has link revision %d; upgrade it to release %s", hello.Revision, rotunda.ReleaseMin))
 		case first != is:
 			return l.violation(errors.New("missing or repeated hello"))
-		case newer:
+		case newer, receipt:
 			continue
 		case is:
+			l.receipts.supported.Store(hello.Revision >= wire.RevisionReceipts)
 			l.greeted.Store(true)
 		}
 		if err := h.Control(m); err != nil {

@@ -33,15 +33,11 @@ type Uplink struct {
 
 // DialUplink connects to the core node want. If that node's certificate is an edge's, the error wraps ErrNotMember.
 func (e *Endpoint) DialUplink(ctx context.Context, address string, want nodecert.Identity) (*Uplink, error) {
-	addr, err := e.resolve(ctx, address)
-	if err != nil {
-		return nil, err
-	}
 	secure, config := e.clientTLS(want), quicConfig(-1)
 	secure.NextProtos = []string{ALPNUplink}
 	config.KeepAlivePeriod, config.MaxIdleTimeout = uplinkKeepAlive, uplinkIdleMax
 	config.InitialConnectionReceiveWindow, config.MaxConnectionReceiveWindow = uplinkWindow, uplinkWindow
-	conn, err := e.transport.Dial(ctx, addr, secure, config)
+	conn, err := e.dial(ctx, address, secure, config)
 	if err != nil {
 		return nil, fmt.Errorf("dial %s at %s: %w", want, address, err)
 	}

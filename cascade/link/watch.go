@@ -63,7 +63,7 @@ func (l *Link) received(typ wire.DatagramType, rest []byte) {
 }
 
 // watch drives the link's liveness: it schedules heartbeats and reports a suspect peer to h. It returns when the peer
-// is dead or Close is called.
+// is dead, the control stream is stuck or Close is called.
 func (l *Link) watch(ctx context.Context, h Handler) error {
 	v, s := newLiveness(), &l.signals
 	suspect, packets := false, uint64(0)
@@ -81,6 +81,9 @@ func (l *Link) watch(ctx context.Context, h Handler) error {
 		case <-s.wake:
 		case <-tick.C:
 			ticked = true
+			if send, stalled := l.receipts.tick(v.every); stalled || send && !l.control.put(wire.Receipt{}, controlMax) {
+				return ErrOverflow
+			}
 		}
 		stats := l.conn.ConnectionStats()
 		sent.sample(stats.BytesSent)

@@ -30,12 +30,15 @@ const MessageMax = 3 + FloodMax
 const LengthSize = 2
 
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
-const Revision uint8 = 5
+const Revision uint8 = 6
+
+// RevisionReceipts is the first revision in which a peer sends receipts.
+const RevisionReceipts uint8 = 6
 
 // RevisionMin is the oldest revision that a peer may speak.
 const RevisionMin uint8 = 5
 
-// Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, or an
+// Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, Receipt, or an
 // Unknown one.
 type Message interface {
 	append(b []byte) []byte
@@ -108,6 +111,9 @@ type Resume struct {
 	From  rotunda.Seq
 }
 
+// Receipt shows that control messages arrive. An end sends it if it has received some and has nothing else to send.
+type Receipt struct{}
+
 // Unknown is a message of a type that only a newer revision knows.
 type Unknown struct {
 	Type uint8 // above those of this revision
@@ -148,7 +154,8 @@ const (
 	typeAsk         = 8
 	typeAnswer      = 9
 	typeResume      = 10
-	typeMax         = typeResume
+	typeReceipt     = 11
+	typeMax         = typeReceipt
 )
 
 // AppendMessage appends m with its length to b. Names in it must be valid, the path at most rotunda.HopsMax long, payloads
@@ -204,6 +211,8 @@ func ParseMessage(b []byte) (Message, error) {
 		m = Answer{Down: p.flag(), Alias: p.alias(), ID: p.uint32(), Complete: p.flag(), Payload: p.rest(0, AnswerMax)}
 	case typeResume:
 		m = p.resume()
+	case typeReceipt:
+		m = Receipt{}
 	case 0:
 		return nil, errType
 	default:
@@ -267,6 +276,8 @@ func (m Answer) append(b []byte) []byte {
 func (m Resume) append(b []byte) []byte {
 	return appendVarint(appendVarint(append(b, typeResume), uint64(m.Alias)), uint64(m.From))
 }
+
+func (Receipt) append(b []byte) []byte { return append(b, typeReceipt) }
 
 func (m Unknown) append(b []byte) []byte {
 	if m.Type <= typeMax {

@@ -50,6 +50,7 @@
 //	8     ask          direction (1: 0 up, 1 down), alias (varint), id (4), round (4), wait (2, ms), payload (1 to AskMax)
 //	9     answer       direction (1), alias (varint), id (4), complete (1: 0 no, 1 yes), payload (at most AnswerMax)
 //	10    resume       alias (varint), sequence number (varint)
+//	11    receipt      none
 //
 // A name is one octet of length and that many octets; a payload goes on to the end of the message and is not for the
 // cascade to understand. The hops of a subscribe are the nodes after the receiver, the origin last; without any, the

@@ -91,7 +91,8 @@ var goldenMessages = []struct {
 	name, hex string
 	m         wire.Message
 }{
-	{"hello", "0002 01 05", wire.Hello{Revision: wire.Revision}},
+	{"hello", "0002 01 06", wire.Hello{Revision: wire.Revision}},
+	{"receipt", "0001 0b", wire.Receipt{}},
 	{"subscribe", "002f 02 07 00000003 04 6b337639 09 6d69632f675f616461 02 0b 75732d656173742d31 2d32 0c 65752d776573742d312d3137",
 		wire.Subscribe{Alias: 7, Stream: rotunda.StreamID{Room: "k3v9", Track: "mic/g_ada", Epoch: 3}, Path: []rotunda.NodeID{"us-east-1-2", "eu-west-1-17"}}},
 	{"subscribe at the origin", "0012 02 4040 00000000 01 72 07 70726f6772616d 00 ",

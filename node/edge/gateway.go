@@ -83,6 +83,7 @@ func (g *Gateway) Serve(ctx context.Context, public http.Handler) error {
 	g.mu.Unlock()
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /feed", g.serveFeed)
+	mux.HandleFunc("GET /echo", serveEcho)
 	handle(mux, "read", g.read)
 	handle(mux, "snapshots", g.snapshots)
 	handle(mux, "admit", g.admit)

@@ -175,6 +175,7 @@ func (u *Uplink) use(ctx context.Context, core rotunda.Member, to Receivers) err
 	defer c.transport.CloseIdleConnections()
 	updates, failed := make(chan update), make(chan error, 1)
 	go func() { failed <- c.readFeed(ctx, updates) }()
+	go func() { cancel(c.probe(ctx)) }()
 	defer u.current.Store(nil)
 	reconsider := time.NewTicker(reconsiderEvery)
 	defer reconsider.Stop()

@@ -1,0 +1,45 @@
+package link
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/netip"
+	"sync/atomic"
+
+	"github.com/quic-go/quic-go"
+
+	"rotunda/internal/network"
+)
+
+// namesMax is the number of host names whose working address is remembered.
+const namesMax = 4096
+
+var errSlower = errors.New("another address answered first")
+
+// dial connects to one of the addresses of host:port, beginning with the one that worked last. Only one attempt completes its
+// handshake, because the peer would replace the first link with the second.
+func (e *Endpoint) dial(ctx context.Context, address string, secure *tls.Config, config *quic.Config) (*quic.Conn, error) {
+	addrs, err := network.Resolve(ctx, network.OrSystem(e.cfg.Network), address)
+	if err != nil {
+		return nil, err
+	}
+	var answered atomic.Bool
+	verify := secure.VerifyConnection
+	secure.VerifyConnection = func(s tls.ConnectionState) error {
+		err := verify(s)
+		if err == nil && answered.Swap(true) {
+			return errSlower
+		}
+		return err
+	}
+	worked, _ := e.worked.Get(address)
+	return network.Race(ctx, network.Prefer(addrs, worked), func(ctx context.Context, to netip.AddrPort) (*quic.Conn, error) {
+		conn, err := e.transport.Dial(ctx, net.UDPAddrFromAddrPort(to), secure, config)
+		if err == nil && len(addrs) > 1 {
+			e.worked.Add(address, to)
+		}
+		return conn, err
+	}, func(conn *quic.Conn) { conn.CloseWithError(code(ErrDuplicate), "") })
+}
