@@ -43,3 +43,6 @@ func (m *Mesh) DropExpired(now time.Time, refresh time.Duration) map[rotunda.Nod
 	}
 	return valid
 }
+
+// GossipProblem describes why the other nodes reject this node or cannot reach it. It returns "" if no reason is known.
+func (m *Mesh) GossipProblem() string { return m.gossip.Problem() }

@@ -74,6 +74,9 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		httpserver.JSON(w, status, body)
 	}
 	if cause, description := n.unready(time.Now()); cause != "" {
+		if problem := n.mesh.GossipProblem(); problem != "" {
+			description += "; " + problem
+		}
 		body := map[string]any{"ready": false, "reason": description}
 		if until, _ := n.drain.Deadline(); cause == causeDraining {
 			body["until"] = until
@@ -151,7 +154,7 @@ func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
 
 // machineWarnings lists problems that the operator has to fix on the node's machine.
 func (n *Node) machineWarnings() []string {
-	warnings := []string{skewWarning(n.mesh.ClockSkew()), n.descriptorWarning()}
+	warnings := []string{skewWarning(n.mesh.ClockSkew()), n.descriptorWarning(), n.mesh.GossipProblem()}
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" })
 }
 

@@ -9,8 +9,7 @@ type Config struct {
 	Keys      [][]byte // 16, 24 or 32 bytes each; the first one encrypts, all of them decrypt. Empty: no encryption
 	Label     string   // name of the mesh: packets with another label are dropped. At most 255 bytes
 	Seeds     []string // host:port of nodes to find the mesh by; this node's own address may be among them
-	// Network opens the sockets; nil means the system's. memberlist resolves seed names itself, so seeds on any other
-	// network must be IP addresses.
+	// Network opens the sockets; nil means the system's.
 	Network network.Network
 	// Hold, if not nil, keeps the node from contacting other nodes until it is closed. The node still answers them, and
 	// FindDuplicate is not affected.

@@ -49,6 +49,7 @@ type entry struct {
 	clock    clock.Sample  // from the latest answer to a ping; zero before the first
 	rtt      time.Duration // smoothed round-trip time of pings; zero before the first answer
 	moved    bool          // its newest record has a new address, and memberlist still has the old one
+	movedAt  time.Time     // when memberlist last changed its state while moved was set
 	dialled  time.Time     // when rejoin was last called for it
 }
 
@@ -132,7 +133,7 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 		g.entries[r.member.ID] = e
 	}
 	if !e.believed {
-		e.address = address
+		g.setAddress(e, address, r.member)
 	}
 	if bytes.Equal(e.raw, n.Meta) {
 		if e.suspect { // it objects
@@ -151,9 +152,19 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 		return err
 	}
 	e.moved = e.moved || e.joined && e.address != address
-	e.address = address
+	g.setAddress(e, address, r.member)
 	token(g.changed)
 	return nil
+}
+
+// setAddress records where a member is reached. The caller holds g.mu.
+func (g *Gossip) setAddress(e *entry, address netip.AddrPort, m rotunda.Member) {
+	if e.address != address {
+		g.routes.forget(e.address)
+	}
+	e.address = address
+	g.routes.learn(address, m.Addresses.Cascade)
+	g.diagnosis.set(&g.diagnosis.rejected, "")
 }
 
 func (d delegate) NotifyJoin(n *memberlist.Node)   { d.g.state(n, false) }
@@ -168,6 +179,9 @@ func (g *Gossip) state(n *memberlist.Node, gone bool) {
 	if e := g.entries[rotunda.NodeID(n.Name)]; e != nil {
 		e.joined, e.gone, e.goneAt, e.suspect = true, gone, time.Now(), false
 		ip, _ := netip.AddrFromSlice(n.Addr)
+		if e.moved {
+			e.movedAt = time.Now()
+		}
 		e.moved = e.moved && netip.AddrPortFrom(ip.Unmap(), n.Port) != e.address
 		g.publishClocks()
 	}
@@ -179,7 +193,7 @@ func (g *Gossip) state(n *memberlist.Node, gone bool) {
 // suspected notes that a node does not answer this node's probes.
 func (g *Gossip) suspected(id rotunda.NodeID) {
 	g.mu.Lock()
-	if e := g.entries[id]; e != nil && !e.gone {
+	if e := g.entries[id]; e != nil && !e.gone && time.Since(e.movedAt) > probeMax { // an earlier probe went to the old address
 		e.suspect = true
 	}
 	g.mu.Unlock()

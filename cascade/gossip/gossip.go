@@ -50,6 +50,8 @@ const (
 	// probeTimeout is above the worst round trip between two places on earth, about 400 ms, and under the second
 	// between two probes. With memberlist's other LAN settings a dead node is known everywhere within about ten seconds.
 	probeTimeout = 700 * time.Millisecond
+	// probeMax is the longest that memberlist waits for one probe, when many have failed.
+	probeMax = 8 * time.Second
 	// suspicionMult bounds how long a suspect has to object where few confirm the suspicion: three times the usual four
 	// seconds (memberlist's six would be 24 s in a small mesh).
 	suspicionMult = 3
@@ -83,6 +85,10 @@ type Gossip struct {
 	metrics *metrics.Set
 	ring    *memberlist.Keyring // nil: nothing is encrypted
 	address netip.AddrPort
+
+	routes      routes
+	diagnosis   diagnosis
+	otherLabels rate.Sometimes // limits the log messages about them
 
 	packets net.PacketConn
 	streams net.Listener
@@ -130,6 +136,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 		capabilityMin: min(node.Self.Capability, rotunda.CapabilityMin), oldPeers: rate.Sometimes{Interval: time.Minute},
 		cfg: cfg, log: node.Logger, metrics: node.Metrics, roots: node.Roots, key: key, self: node.Self, vivaldi: vivaldi, started: time.Now(),
 		revoked: node.Revoked, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), hellos: make(chan hello, 64), jobs: make(chan func(), 64),
+		routes: routes{network: cfg.Network, members: map[netip.AddrPort]*route{}}, otherLabels: rate.Sometimes{Interval: time.Minute},
 		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
 	}
 	g.log = cmp.Or(g.log, slog.Default())
@@ -269,7 +276,7 @@ func (g *Gossip) Members() []rotunda.Member {
 func (g *Gossip) Run(ctx context.Context) error {
 	t := &transport{
 		network: g.cfg.Network, packets: g.packets, listener: g.streams, advertise: g.address, done: make(chan struct{}),
-		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn),
+		packetCh: make(chan *memberlist.Packet), streamCh: make(chan net.Conn), routes: &g.routes, diagnosis: &g.diagnosis,
 		dial: func(address string, timeout time.Duration) (net.Conn, error) {
 			return g.dial(ctx, address, timeout)
 		},
@@ -282,6 +289,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 	grp, gctx := errgroup.WithContext(ctx)
 	grp.Go(func() error { return g.loop(gctx, ml) })
 	grp.Go(func() error { return g.join(gctx, ml) })
+	grp.Go(func() error { return g.watchAddresses(gctx) })
 	for range couriers {
 		grp.Go(func() error { return g.deliver(gctx) })
 	}
@@ -300,6 +308,7 @@ func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
 	c.Name = string(g.self.ID)
 	c.Transport = t
 	c.Label = g.cfg.Label
+	c.UDPBufferSize = 1200 // fits any tunnel, like the packets of a link
 	c.ProbeTimeout = probeTimeout
 	c.TCPTimeout = streamTimeout
 	c.SuspicionMaxTimeoutMult = suspicionMult
@@ -333,7 +342,12 @@ func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
 			seeds = g.missing()
 		}
 		if len(seeds) > 0 {
-			n, err := ml.Join(seeds)
+			n, err := g.joinSeeds(ctx, ml, seeds)
+			rejection := ""
+			if ml.NumMembers() == 1 && ctx.Err() == nil {
+				rejection = g.explainRejection(err)
+			}
+			g.report(&g.diagnosis.rejected, rejection)
 			switch {
 			case n > 0 && compared < compareTimes:
 				compared++
@@ -349,6 +363,30 @@ func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
 	}
 }
 
+// joinSeeds exchanges state with each address of each seed, and returns how many answered. It tries the addresses of one seed
+// concurrently, because those of one family may all time out.
+func (g *Gossip) joinSeeds(ctx context.Context, ml *memberlist.Memberlist, seeds []string) (joined int, failures error) {
+	for _, seed := range seeds {
+		addrs, err := network.Resolve(ctx, g.cfg.Network, seed)
+		failures = errors.Join(failures, err)
+		results := make(chan error)
+		for _, a := range addrs {
+			go func() {
+				_, err := ml.Join([]string{a.String()})
+				results <- err
+			}()
+		}
+		for range addrs {
+			if err := <-results; err != nil {
+				failures = errors.Join(failures, err)
+			} else {
+				joined++
+			}
+		}
+	}
+	return joined, failures
+}
+
 // others lists the seeds that are not this node.
 func (g *Gossip) others() []string {
 	return slices.DeleteFunc(slices.Clone(g.cfg.Seeds), func(s string) bool {
@@ -356,13 +394,14 @@ func (g *Gossip) others() []string {
 	})
 }
 
-// missing lists the seeds that are not the address of this node or of a member.
+// missing lists the seeds that are not the address or name of this node or of a member.
 func (g *Gossip) missing() []string {
 	known := map[string]bool{}
 	g.mu.Lock()
 	for _, e := range g.entries {
 		if e.joined && !e.gone {
-			known[e.address.String()] = true
+			host, _, _ := net.SplitHostPort(e.member.Addresses.Cascade)
+			known[e.address.String()], known[net.JoinHostPort(host, fmt.Sprint(e.address.Port()))] = true, true
 		}
 	}
 	g.mu.Unlock()

@@ -11,7 +11,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
-	"rotunda/internal/network"
 )
 
 // departurePeers is how many of the remaining members receive a departing node's last record over TCP.
@@ -52,7 +51,7 @@ func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	conn, err := g.cfg.Network.Dial(ctx, address, network.DialOptions{})
+	conn, err := g.routes.dial(ctx, address)
 	if err == nil && leaving {
 		time.AfterFunc(time.Until(deadline), func() { conn.Close() })
 	}

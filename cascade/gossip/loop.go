@@ -242,6 +242,7 @@ func (g *Gossip) forget(now time.Time) {
 	for id, e := range g.entries {
 		if e.gone && now.Sub(e.goneAt) > keepGone {
 			delete(g.entries, id)
+			g.routes.forget(e.address)
 			gone = append(gone, id)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rotunda"
-	"rotunda/internal/network"
 )
 
 // rejoinEvery is the minimum time between two state exchanges with the same dead member.
@@ -25,7 +24,7 @@ func (g *Gossip) Rejoin(id rotunda.NodeID) {
 // CheckTCP opens a TCP connection to a member's gossip address and closes it. The error shows whether the host refused
 // the connection, which means that the process is not running, or is unreachable.
 func (g *Gossip) CheckTCP(ctx context.Context, address string) error {
-	c, err := g.cfg.Network.Dial(ctx, address, network.DialOptions{})
+	c, err := g.routes.dial(ctx, address)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,8 @@ const (
 // transport is memberlist's way to the sockets of a Network.
 type transport struct {
 	network   network.Network
+	routes    *routes
+	diagnosis *diagnosis
 	packets   net.PacketConn
 	listener  net.Listener
 	advertise netip.AddrPort
@@ -68,6 +70,10 @@ func (t *transport) readPackets() {
 		if n == 0 {
 			continue
 		}
+		t.diagnosis.contacted()
+		if udp, ok := from.(*net.UDPAddr); ok {
+			t.routes.received(netip.AddrPortFrom(udp.AddrPort().Addr().Unmap(), udp.AddrPort().Port()))
+		}
 		b := make([]byte, n)
 		copy(b, buf)
 		select {
@@ -91,6 +97,7 @@ func (t *transport) accept() {
 			}
 			continue
 		}
+		t.diagnosis.contacted()
 		select {
 		case t.open <- struct{}{}:
 		default:
@@ -127,7 +134,11 @@ func (t *transport) WriteTo(b []byte, address string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	_, err = t.packets.WriteTo(b, net.UDPAddrFromAddrPort(to))
+	for i, a := range t.routes.destinations(to) {
+		if _, failed := t.packets.WriteTo(b, net.UDPAddrFromAddrPort(a)); i == 0 || failed == nil {
+			err = failed
+		}
+	}
 	return time.Now(), err
 }
 
@@ -135,7 +146,25 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packetCh }
 func (t *transport) StreamCh() <-chan net.Conn           { return t.streamCh }
 
 func (t *transport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	return t.dial(address, timeout)
+	c, err := t.dial(address, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return dialed{c, t.diagnosis}, nil
+}
+
+// dialed is an outgoing stream. It reports the answers that it receives.
+type dialed struct {
+	net.Conn
+	diagnosis *diagnosis
+}
+
+func (c dialed) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.diagnosis.answered(time.Now())
+	}
+	return n, err
 }
 
 func (t *transport) Shutdown() error {
@@ -164,8 +193,7 @@ var refusals = []struct{ line, reason string }{
 	{"truncated messages", dropMalformed},
 }
 
-// logger is where memberlist logs to: all of it is detail for us, and strangers can make it write, so nothing is above
-// debug.
+// logger returns memberlist's logger. Strangers can make it write, so its lines have the level debug.
 func logger(g *Gossip) *log.Logger { return log.New(listener{g}, "", 0) }
 
 type listener struct{ g *Gossip }
@@ -182,6 +210,11 @@ func (l listener) Write(b []byte) (int, error) {
 			l.g.dropped(r.reason)
 			break
 		}
+	}
+	if _, detail, ok := strings.Cut(line, "stream with unacceptable label "); ok && !strings.HasPrefix(detail, `""`) { // port scanners send none
+		l.g.otherLabels.Do(func() {
+			l.g.log.Warn("refusing a node with another gossip.label", "own", l.g.cfg.Label, "other", detail)
+		})
 	}
 	if m := suspicion.FindStringSubmatch(line); m != nil {
 		l.g.suspected(rotunda.NodeID(m[1]))

@@ -105,6 +105,8 @@ type Options struct {
 	Configure func(*config.Config)
 	// Stalls makes every machine pause now and then, as if it were short of CPU time.
 	Stalls Stalls
+	// DualStack gives every machine an IPv6 address too. Names resolve to both addresses.
+	DualStack bool
 }
 
 // Start starts one node for each of the regions, which may repeat, and returns when all are ready and know each other.
@@ -297,7 +299,7 @@ func (m *Mesh) config(n *Node) config.Config {
 	}
 	for _, seed := range m.nodes {
 		if seed.ID != n.ID {
-			cfg.Gossip.Seeds = append(cfg.Gossip.Seeds, seed.host.IP().String()+":7946")
+			cfg.Gossip.Seeds = append(cfg.Gossip.Seeds, string(seed.ID)+":7946")
 		}
 	}
 	if m.opts.Configure != nil {
@@ -323,7 +325,7 @@ func (m *Mesh) AddHost(name string, region rotunda.Region) *memnet.Host {
 	}
 	ip := netip.AddrFrom4([4]byte{192, 0, 2, byte(len(m.regions) + 1)})
 	m.regions[ip] = region
-	return m.net.AddHost(name, ip)
+	return m.withIPv6(m.net.AddHost(name, ip))
 }
 
 func (m *Mesh) delay(from, to netip.Addr) time.Duration {

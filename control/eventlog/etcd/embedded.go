@@ -55,6 +55,8 @@ const (
 	// peerProbeTimeout is the timeout for a TLS handshake with another member. Members do not serve until checkFirst is done, so those that start
 	// together, as after a power failure, would otherwise wait 15 seconds for each other.
 	peerProbeTimeout = 500 * time.Millisecond
+	// probeFallback is when a probe also tries the other address family. The default would use up most of peerProbeTimeout.
+	probeFallback = 10 * time.Millisecond
 )
 
 // clusterToken is etcd's initial cluster token. Members with different tokens reject each other.
@@ -301,7 +303,7 @@ func (c Config) othersServe(within time.Duration) bool {
 			continue
 		}
 		asking.Go(func() {
-			conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", u.Host)
+			conn, err := (&tls.Dialer{Config: config, NetDialer: &net.Dialer{FallbackDelay: probeFallback}}).DialContext(ctx, "tcp", u.Host)
 			if err == nil {
 				conn.Close()
 			}

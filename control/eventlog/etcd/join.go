@@ -362,8 +362,8 @@ func (c Config) membersAt(within time.Duration, urls ...string) ([]*membership.M
 		return nil, err
 	}
 	transport := &http.Transport{
-		TLSClientConfig: config, DialContext: (&net.Dialer{Timeout: within}).DialContext, TLSHandshakeTimeout: within, ResponseHeaderTimeout: joinTimeout,
-		DisableKeepAlives: true,
+		TLSClientConfig: config, DialContext: (&net.Dialer{Timeout: within, FallbackDelay: probeFallback}).DialContext,
+		TLSHandshakeTimeout: within, ResponseHeaderTimeout: joinTimeout, DisableKeepAlives: true,
 	}
 	cluster, err := etcdserver.GetClusterFromRemotePeers(nil, urls, transport)
 	if err != nil {

@@ -89,7 +89,11 @@ func (p Addresses) Offered() []netip.AddrPort {
 		// If host is a loopback address, as in local development, offer the machine's other addresses too, because some
 		// browsers do not send to loopback. Loopback is still offered, because the machine may be offline.
 		for _, own := range p.local {
-			if ip.IsLoopback() && p.bound.Addr().IsUnspecified() && !own.IsLoopback() && own.Is4() == ip.Unmap().Is4() && len(list) < offeredMax {
+			sameFamily := own.Is4() == ip.Unmap().Is4()
+			development := ip.IsLoopback() && p.bound.Addr().IsUnspecified() && !own.IsLoopback() && sameFamily
+			// Clients that lack the family of a public host need the machine's public addresses of the other family.
+			dualStack := p.bound.Addr() == netip.IPv6Unspecified() && !sameFamily && addressRank(ip) == 0 && addressRank(own) == 0
+			if (development || dualStack) && len(list) < offeredMax {
 				list = append(list, netip.AddrPortFrom(own, p.bound.Port()))
 			}
 		}

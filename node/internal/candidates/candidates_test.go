@@ -36,6 +36,9 @@ func TestOfferedAddresses(t *testing.T) {
 		{"a name that resolves to loopback", "", "fra1.example.org", "127.0.1.1", "10.0.0.2", any6, "10.0.0.2"},
 		{"a name that does not resolve", "", "fra1.example.org", "", "10.0.0.2", any6, "10.0.0.2"},
 		{"an address as host", "", "192.0.2.7", "", "10.0.0.2", any6, "192.0.2.7"},
+		{"an IPv4 host with IPv6", "", "192.0.2.7", "", "::1 10.0.0.2 fd00::2 2001:db8::7", any6, "192.0.2.7 2001:db8::7"},
+		{"an IPv6 host with IPv4", "", "2001:db8::7", "", "10.0.0.2 192.0.2.7 2001:db8::7", any6, "2001:db8::7 192.0.2.7"},
+		{"a private host stays private", "", "10.0.0.2", "", "10.0.0.2 2001:db8::7", any6, "10.0.0.2"},
 		{"as configured", "192.0.2.9", "192.0.2.7", "", "10.0.0.2", any6, "192.0.2.9"},
 		{"seventeen addresses", "", "", "", many, any4, strings.Join(strings.Fields(many)[:16], " ")},
 	} {
