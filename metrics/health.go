@@ -16,6 +16,7 @@ type Health struct {
 	Silence         *Counter
 	SilentJoins     *Counter
 
+	droppedLines *func() uint64
 	view         *viewCollector
 	dependencies *dependencyCollector
 }
@@ -27,12 +28,22 @@ func newHealth(f factory) Health {
 		SilentListeners: f.gauge("rotunda_listeners_silent", "Listeners on this node whose live room has not reached it for 5 s. A room in which nobody speaks does not count.", nil),
 		Silence:         f.counter("rotunda_listener_silence_seconds_total", "Time that listeners have spent in rotunda_listeners_silent, summed over listeners. It grows while the silence lasts."),
 		SilentJoins:     f.counter("rotunda_joins_silent_total", "Listeners who joined successfully but did not receive the room within 5 s. They also count as ok in rotunda_joins_total."),
+		droppedLines:    new(func() uint64),
 		view:            &viewCollector{},
 		dependencies:    &dependencyCollector{},
 	}
-	f.r.MustRegister(h.view, h.dependencies)
+	dropped := prometheus.CounterOpts{Name: "rotunda_logger_dropped_lines_total", Help: "Lines of log output that were dropped because their reader was too slow."}
+	f.r.MustRegister(h.view, h.dependencies, prometheus.NewCounterFunc(dropped, func() float64 {
+		if count := *h.droppedLines; count != nil {
+			return float64(count())
+		}
+		return 0
+	}))
 	return h
 }
+
+// SetDroppedLogLines sets the source of rotunda_logger_dropped_lines_total, which may be nil. Call it before the first scrape.
+func (h *Health) SetDroppedLogLines(count func() uint64) { *h.droppedLines = count }
 
 // View is a node's view of the mesh.
 type View struct {

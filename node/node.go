@@ -51,6 +51,9 @@ type Options struct {
 	Features []feature.Definition // usually Features(); nil starts only the core
 	Env      env.Env              // the zero value uses the operating system
 
+	// DroppedLogLines, if not nil, counts the lines that the output of Logger has dropped.
+	DroppedLogLines func() uint64
+
 	// IgnoreOverload and HandsEvery are passed to rooms.Config. Only tests set them.
 	IgnoreOverload bool
 	HandsEvery     time.Duration
@@ -101,6 +104,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 		reserve: outbox.NewReserve(filepath.Join(cfg.Data, "spare")),
 	}
 	n.metrics.SetPlace(string(cfg.ID), string(cfg.Region))
+	n.metrics.SetDroppedLogLines(opts.DroppedLogLines)
 	n.jobs, n.dependencies = jobstatus.New(n.logAvailable), new(dependency.Board)
 	n.metrics.SetDependencies(n.dependencies)
 	var err error

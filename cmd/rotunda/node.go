@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	stdlog "log"
 	"log/slog"
 	"runtime/debug"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda/internal/hugepage"
+	"rotunda/internal/logqueue"
 	"rotunda/node"
 	"rotunda/node/config"
 	"rotunda/node/identity"
@@ -88,8 +90,14 @@ func newNode(t *terminal) *cobra.Command {
 			version, revision := build()
 			var level slog.LevelVar
 			level.Set(levelOf(cfg.LogLevel))
-			log := t.loggerFrom(&level, cfg.LogFormat)
-			n, err := node.New(cfg, node.Options{Build: node.Build{Version: version, Revision: revision}, Logger: log, Features: node.Features()})
+			output := logqueue.New(t.err)
+			defer output.Flush(2 * time.Second)
+			defer stdlog.SetOutput(stdlog.Writer())
+			stdlog.SetOutput(output) // libraries write to the standard logger
+			log := t.loggerFrom(output, &level, cfg.LogFormat)
+			n, err := node.New(cfg, node.Options{
+				Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
+			})
 			if err != nil {
 				return err
 			}

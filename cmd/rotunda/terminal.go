@@ -38,7 +38,7 @@ func isTerminal(w io.Writer) bool {
 }
 
 // logger logs to stderr: in text to a person and in JSON to a machine.
-func (t *terminal) logger() *slog.Logger { return t.loggerFrom(slog.LevelInfo, "") }
+func (t *terminal) logger() *slog.Logger { return t.loggerFrom(t.err, slog.LevelInfo, "") }
 
 // levelOf is the level of that name (config's log_level); info where there is no such level.
 func levelOf(name string) slog.Level {
@@ -50,11 +50,11 @@ func levelOf(name string) slog.Level {
 }
 
 // loggerFrom is logger with a level that may change, in text or JSON where format says so.
-func (t *terminal) loggerFrom(least slog.Leveler, format string) *slog.Logger {
+func (t *terminal) loggerFrom(out io.Writer, least slog.Leveler, format string) *slog.Logger {
 	if format == "text" || format != "json" && t.errIsTerminal {
-		return slog.New(tint.NewTextHandler(t.err, &tint.Options{Level: least, TimeFormat: "15:04:05.000", NoColor: !t.colour}))
+		return slog.New(tint.NewTextHandler(out, &tint.Options{Level: least, TimeFormat: "15:04:05.000", NoColor: !t.colour}))
 	}
-	return slog.New(slog.NewJSONHandler(t.err, &slog.HandlerOptions{Level: least, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+	return slog.New(slog.NewJSONHandler(out, &slog.HandlerOptions{Level: least, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Value.Kind() == slog.KindDuration { // it would be a bare number, of nanoseconds
 			a.Value = slog.StringValue(a.Value.Duration().String())
 		}
