@@ -25,6 +25,7 @@ import (
 	"rotunda/control/outbox"
 	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
+	"rotunda/internal/wait"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
 	"rotunda/node/certs"
@@ -130,7 +131,9 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	if err := n.openMesh(); err != nil {
 		return nil, errors.Join(fmt.Errorf("cascade: %w", err), n.closeSockets())
 	}
-	n.drain = drain.New(drain.Config{Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, Metrics: n.metrics, Logger: n.logger})
+	n.drain = drain.New(drain.Config{
+		Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, LogAvailable: n.logAvailable, Metrics: n.metrics, Logger: n.logger,
+	})
 	n.joins = joins.New(joins.Config{
 		Config: cfg, Latest: func() config.Config { return n.settings.Load().cfg }, Identity: n.certs.Identity, Mesh: n.mesh,
 		Revoked: n.mesh.Revoked, Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
@@ -192,8 +195,17 @@ func (n *Node) Leave(timeout time.Duration) bool {
 	if !n.Started() {
 		return false
 	}
-	n.drain.Leave(timeout)
+	n.drain.Leave(timeout, false)
 	return true
+}
+
+// Terminate is like Leave, for a permanent node that keeps its recordings. It returns when ctx ends or the caller must end Run's
+// context, because the node is still starting or has outlasted the timeout.
+func (n *Node) Terminate(ctx context.Context, timeout time.Duration) {
+	if n.Started() {
+		n.drain.Leave(timeout, true)
+		wait.Sleep(ctx, timeout+time.Second) // an operator may cancel or extend the drain
+	}
 }
 
 // Addresses returns the bound addresses of the public port and the admin port.

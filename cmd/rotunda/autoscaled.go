@@ -18,6 +18,7 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/node"
 	"rotunda/node/config"
+	nodedrain "rotunda/node/drain"
 	"rotunda/node/identity/autoscale"
 )
 
@@ -33,7 +34,7 @@ type autoscaledOptions struct {
 func (o *autoscaledOptions) addFlags(c *cobra.Command) {
 	c.Flags().StringVar(&o.addresses, "join", "", "run as an autoscaled node: HOST[:PORT] of a node that admits it; separate several with commas ("+envJoin+")")
 	c.Flags().StringVar(&o.tokenFile, "join-token-file", "", "file with the token for --join ("+envJoinTokenFile+", or the token itself in "+envJoinToken+")")
-	c.Flags().DurationVar(&o.drainTimeout, "drain-timeout", time.Minute, "with --join, the maximum time to drain after SIGTERM")
+	c.Flags().DurationVar(&o.drainTimeout, "drain-timeout", nodedrain.TerminateTimeout, "maximum time to drain after SIGTERM; with --join, 1m unless set")
 }
 
 // configEnviron returns the environment without the variables for --join.
@@ -49,6 +50,8 @@ func configEnviron() []string {
 func (o *autoscaledOptions) client(configFile string, flags map[string]string, log *slog.Logger) (*autoscale.Client, error) {
 	addresses, file, text := cmp.Or(o.addresses, os.Getenv(envJoin)), cmp.Or(o.tokenFile, os.Getenv(envJoinTokenFile)), os.Getenv(envJoinToken)
 	switch {
+	case o.drainTimeout < 0:
+		return nil, usagef("--drain-timeout %v is negative", o.drainTimeout)
 	case addresses == "" && file == "" && text == "":
 		return nil, nil
 	case addresses == "":
@@ -59,8 +62,6 @@ func (o *autoscaledOptions) client(configFile string, flags map[string]string, l
 		return nil, usagef("--join-token-file must be a file path; pass the token itself in %s", envJoinToken)
 	case configFile != "":
 		return nil, usagef("--join cannot be combined with --config: override the fetched configuration with flags or environment variables")
-	case o.drainTimeout < 0:
-		return nil, usagef("--drain-timeout %v is negative", o.drainTimeout)
 	}
 	data, err := filepath.Abs(cmp.Or(flags["data"], os.Getenv("ROTUNDA_DATA"), config.Config{}.WithDefaults().Data))
 	if err != nil {

@@ -27,14 +27,26 @@ const (
 	exitUsage  = 2
 )
 
+// signalError is the cause of a context that a signal has canceled.
+type signalError struct{ signal os.Signal }
+
+func (e signalError) Error() string { return e.signal.String() + " signal received" }
+func (signalError) Unwrap() error   { return context.Canceled }
+
 func main() {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	reloads := len(os.Args) > 1 && os.Args[1] == nodeVerb // it reads its configuration again
 	if !reloads && !signal.Ignored(syscall.SIGHUP) {      // nohup wants us to live on
 		signals = append(signals, syscall.SIGHUP)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), signals...)
-	context.AfterFunc(ctx, stop) // whoever asks a second time does not want to wait
+	ctx, stop := context.WithCancelCause(context.Background())
+	received := make(chan os.Signal, 1)
+	signal.Notify(received, signals...)
+	go func() {
+		first := <-received
+		signal.Stop(received) // a second signal ends the process at once
+		stop(signalError{first})
+	}()
 	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }
 

@@ -7,6 +7,7 @@ import (
 	stdlog "log"
 	"log/slog"
 	"runtime/debug"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 	"rotunda/internal/logqueue"
 	"rotunda/node"
 	"rotunda/node/config"
+	nodedrain "rotunda/node/drain"
 	"rotunda/node/identity"
 )
 
@@ -32,6 +34,9 @@ SIGHUP reloads the configuration file, certificates and keys without dropping se
 log level, the limits, the web and node certificates, the CAs, and the gossip and token keys. An invalid
 file changes nothing. See docs/reference/config.md for all settings, and docs/operate/key-rotation.md
 for the order in which to replace keys.
+
+SIGTERM moves the node's clients and rooms to other nodes for up to --drain-timeout, and then stops it.
+A second signal ends it at once. Ctrl-C stops a permanent node without a drain.
 
 A minimal configuration ("rotunda certs" and "rotunda keygen" create the files):
 
@@ -61,12 +66,7 @@ func newNode(t *terminal) *cobra.Command {
 		Long:  nodeHelp,
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			flags := map[string]string{}
-			for _, k := range config.Keys() {
-				if f := c.Flags().Lookup(k.Flag); f.Changed {
-					flags[k.Name] = f.Value.String()
-				}
-			}
+			flags := changedKeys(c)
 			joiner, err := autoscaled.client(file, flags, t.logger())
 			if err != nil {
 				return err
@@ -90,10 +90,8 @@ func newNode(t *terminal) *cobra.Command {
 			version, revision := build()
 			var level slog.LevelVar
 			level.Set(levelOf(cfg.LogLevel))
-			output := logqueue.New(t.err)
-			defer output.Flush(2 * time.Second)
-			defer stdlog.SetOutput(stdlog.Writer())
-			stdlog.SetOutput(output) // libraries write to the standard logger
+			output, flush := t.queueLogs()
+			defer flush()
 			log := t.loggerFrom(output, &level, cfg.LogFormat)
 			n, err := node.New(cfg, node.Options{
 				Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
@@ -110,10 +108,13 @@ func newNode(t *terminal) *cobra.Command {
 			go reportState(n.Ready(), ctx.Done())
 			go feedWatchdog(ctx, n.Stalled, notifySupervisor)
 			if joiner != nil {
+				if !c.Flags().Changed("drain-timeout") {
+					autoscaled.drainTimeout = nodedrain.DefaultDeadline
+				}
 				joiner.Logger = r.log
 				return autoscaled.run(ctx, n, cfg, joiner, r.reload)
 			}
-			return n.Run(ctx)
+			return runPermanent(ctx, n, autoscaled.drainTimeout)
 		},
 	}
 	c.Flags().StringVar(&file, "config", "", "configuration file (YAML)")
@@ -123,6 +124,40 @@ func newNode(t *terminal) *cobra.Command {
 		c.Flags().String(k.Flag, "", k.Help+" ("+k.Env+")")
 	}
 	return c
+}
+
+// queueLogs returns a log output that never blocks. Until flush is called, the standard logger, which libraries use, writes to it too.
+func (t *terminal) queueLogs() (output *logqueue.Writer, flush func()) {
+	output, previous := logqueue.New(t.err), stdlog.Writer()
+	stdlog.SetOutput(output)
+	return output, func() {
+		output.Flush(2 * time.Second)
+		stdlog.SetOutput(previous)
+	}
+}
+
+// changedKeys returns the configuration keys that flags have set.
+func changedKeys(c *cobra.Command) map[string]string {
+	flags := map[string]string{}
+	for _, k := range config.Keys() {
+		if f := c.Flags().Lookup(k.Flag); f.Changed {
+			flags[k.Name] = f.Value.String()
+		}
+	}
+	return flags
+}
+
+// runPermanent runs a node until ctx ends. If SIGTERM ended it, the node drains first.
+func runPermanent(ctx context.Context, n *node.Node, drainTimeout time.Duration) error {
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	defer context.AfterFunc(ctx, func() {
+		if errors.Is(context.Cause(ctx), signalError{syscall.SIGTERM}) {
+			n.Terminate(running, drainTimeout)
+		}
+		stop()
+	})()
+	return n.Run(running)
 }
 
 // good reports that a valid configuration is good, and prints any warnings. It returns an error instead if an external

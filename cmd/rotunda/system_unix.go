@@ -12,8 +12,8 @@ import (
 // supportsColor reports whether terminals on this platform support ANSI colors.
 const supportsColor = true
 
-// terminate asks a child process to shut down.
-func terminate(p *os.Process) { _ = p.Signal(syscall.SIGTERM) } // it may have exited already
+// terminate asks a child process to shut down without a drain.
+func terminate(p *os.Process) { _ = p.Signal(syscall.SIGINT) } // it may have exited already
 
 func killGroup(pid int) { _ = syscall.Kill(-pid, syscall.SIGKILL) } // it may have exited already
 

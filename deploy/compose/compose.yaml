@@ -11,7 +11,7 @@ x-node: &node
     context: ../..
     dockerfile: deploy/container/Dockerfile
   restart: on-failure
-  stop_grace_period: 15s
+  stop_grace_period: 45s
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -62,6 +63,8 @@ type Config struct {
 	Floods  floods.Floods
 	Metrics *metrics.Set
 	Logger  *slog.Logger
+
+	LogAvailable func() bool
 }
 
 // Services are the parts of a serving node that have something to move.
@@ -103,6 +106,12 @@ func (d *Drainer) Deadline() (until time.Time, ok bool) {
 func (d *Drainer) Draining() bool {
 	_, ok := d.Deadline()
 	return ok
+}
+
+func (d *Drainer) active() order {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.current
 }
 
 func (d *Drainer) set(o order) {
@@ -191,7 +200,7 @@ func (d *Drainer) drain(ctx context.Context, s *Services) bool {
 	defer stop()
 	moving.Go(func() { d.moveClients(moveCtx, s) })
 	moving.Go(func() { s.Rooms.HandOver(moveCtx) })
-	if s.Holder != nil {
+	if s.Holder != nil && !d.active().keepDisk {
 		step := s.Holder.HandOver(time.Now())
 		first, cancel := context.WithTimeout(ctx, firstHandOverTimeout)
 		d.setRecordings(step(first, time.Now())) // before the node can count as empty
@@ -218,6 +227,9 @@ func (d *Drainer) awaitEmpty(ctx context.Context) bool {
 		case left == Remaining{}:
 			d.cfg.Logger.Info("empty")
 			return d.mayStop()
+		case d.active().signal && d.immovable(left):
+			d.cfg.Logger.Info("no other node can take over", "sessions", left.sessions(), "homes", left.Homes)
+			return d.mayStop()
 		case time.Now().After(until):
 			if !d.mayStop() {
 				return false
@@ -237,6 +249,17 @@ func (d *Drainer) awaitEmpty(ctx context.Context) bool {
 		case <-tick.C:
 		}
 	}
+}
+
+// immovable reports whether nothing that remains can move. Clients need a peer that stays, and homes also need the log.
+func (d *Drainer) immovable(left Remaining) bool {
+	if left.Recordings > 0 { // they may be on their way to a bucket
+		return false
+	}
+	peer := slices.ContainsFunc(d.cfg.Members.List(), func(m rotunda.Member) bool {
+		return m.ID != d.cfg.Node && m.State.Up() && m.State != rotunda.Draining && !m.Unreachable
+	})
+	return !peer || left == Remaining{Homes: left.Homes} && !d.cfg.LogAvailable()
 }
 
 // mayStop reports whether the node may stop. If it has the only copy of a recording, the drain must have been forced.

@@ -18,6 +18,8 @@ const (
 	// DefaultDeadline is how long a draining node waits for its last sessions, unless the order says otherwise.
 	DefaultDeadline = time.Minute
 	deadlineMax     = 24 * time.Hour
+	// TerminateTimeout is the default limit of the drain of a permanent node after SIGTERM.
+	TerminateTimeout = 20 * time.Second
 	// orderLife is the greatest age of an order from another node. It allows for clock skew, and prevents replays.
 	orderLife = 2 * time.Minute
 )
@@ -51,6 +53,9 @@ type order struct {
 	Until time.Time      `json:"until"` // zero cancels the drain
 	Given time.Time      `json:"given"`
 	Force bool           `json:"force,omitempty"`
+
+	signal   bool // the process is terminating, so the drain does not wait for what cannot move
+	keepDisk bool // the node will return with its recordings
 }
 
 // orderError has the text of err and matches kind, which is membership.ErrUnknownNode or ErrRefused.
@@ -93,10 +98,10 @@ func (d *Drainer) order(ctx context.Context, r Request, accepted func()) (order,
 	return o, d.cfg.Floods.Send(floods.Drain, o)
 }
 
-// Leave drains this node with force, and stops it shortly after the timeout at the latest.
-func (d *Drainer) Leave(timeout time.Duration) {
+// Leave drains this node with force, and stops it shortly after the timeout at the latest. With keepDisk, it hands over no recordings.
+func (d *Drainer) Leave(timeout time.Duration, keepDisk bool) {
 	now := time.Now()
-	d.submit(order{Node: d.cfg.Node, Given: now, Until: now.Add(timeout), Force: true})
+	d.submit(order{Node: d.cfg.Node, Given: now, Until: now.Add(timeout), Force: true, signal: true, keepDisk: keepDisk})
 }
 
 // submit passes an order to Run. It replaces an order that Run has not read yet.

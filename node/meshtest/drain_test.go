@@ -119,7 +119,7 @@ func TestDrainOfSpeakersNodeKeepsSpeech(t *testing.T) {
 	})
 }
 
-// The home, the speaker and the listener are on three continents. No frame is lost when one of their nodes is drained.
+// The home, the speaker and the listener are on three continents. No frame is lost when one of their nodes receives SIGTERM.
 func TestDrainLosesNoFrame(t *testing.T) {
 	t.Parallel()
 	for role, region := range map[string]rotunda.Region{"home": "us-east", "speaker": "eu-west", "listener": "ap-south"} {
@@ -133,7 +133,7 @@ func TestDrainLosesNoFrame(t *testing.T) {
 				cyd := listenToOgg(m.Node("ap-south").Guest("cyd"), room, 0)
 				time.Sleep(2 * time.Second)
 
-				m.Drain(m.Node(region))
+				m.Terminate(m.Node(region))
 				time.Sleep(3 * time.Second)
 				wantGapless(t, cyd.Stop(), 250)
 				cyd.wantSweep(t, map[string]int{"home": 1}[role])
@@ -250,4 +250,28 @@ func TestDrainMovesListenersOfMergedPackets(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Clients that cannot move delay a node only for a bounded time, and only while it has a peer that stays.
+func TestTerminateIsBounded(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		nodes, stopped int
+		least, most    time.Duration
+	}{
+		"one of two": {2, 1, 20 * time.Second, 23 * time.Second}, "the only node": {1, 1, 0, time.Second}, "the whole mesh": {3, 3, 0, 4 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := meshtest.Start(t, slices.Repeat([]rotunda.Region{"eu-west"}, c.nodes)...)
+				ada := m.Node("eu-west").Guest("ada")
+				ada.OpenMicrophone(ada.CreateRoom())
+				began := time.Now()
+				m.Terminate(m.Nodes()[:c.stopped]...)
+				if took := time.Since(began); took < c.least || took > c.most {
+					t.Errorf("stopping took %v, want %v to %v", took, c.least, c.most)
+				}
+			})
+		})
+	}
 }

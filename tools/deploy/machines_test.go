@@ -248,7 +248,7 @@ func (m machine) startNode(folder, line string) {
 	}
 	if m.nodes[m.name] == nil {
 		m.t.Cleanup(func() {
-			m.stopNode(syscall.SIGTERM)
+			m.stopNode(syscall.SIGINT)
 			if b, err := os.ReadFile(log); err == nil && m.t.Failed() {
 				m.t.Logf("%s:\n%s", m.name, b[max(0, len(b)-8000):])
 			}

@@ -64,7 +64,7 @@ func (m *mesh) launch(t *testing.T, i int, binary string) {
 	m.again[i], m.pids[i] = ended, node.Process.Pid
 	go func() { _ = node.Wait(); close(ended) }() // how it ends is other tests' concern
 	t.Cleanup(func() {
-		_ = node.Process.Signal(syscall.SIGTERM)
+		_ = node.Process.Signal(syscall.SIGINT)
 		<-ended
 	})
 }

@@ -95,7 +95,7 @@ func (s *netHost) start(args ...string) (stop func()) {
 		s.t.Fatal(err)
 	}
 	stop = func() {
-		_ = c.Process.Signal(syscall.SIGTERM)
+		_ = c.Process.Signal(syscall.SIGINT)
 		_ = c.Wait()
 	}
 	s.t.Cleanup(stop)
