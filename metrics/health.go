@@ -12,6 +12,7 @@ import (
 type Health struct {
 	Ready           *Gauge
 	Isolated        *Gauge
+	LogAtRisk       *Gauge
 	SilentListeners *Gauge
 	Silence         *Counter
 	SilentJoins     *Counter
@@ -25,6 +26,7 @@ func newHealth(f factory) Health {
 	h := Health{
 		Ready:           f.gauge("rotunda_ready", "1 if this node accepts new clients, 0 if it is starting, draining or cut off.", nil),
 		Isolated:        f.gauge("rotunda_isolated", "1 if this node cannot reach most of the mesh, otherwise 0.", nil),
+		LogAtRisk:       f.gauge("rotunda_log_at_risk", "1 if control nodes are missing and one more failure would stop the control log, otherwise 0.", nil),
 		SilentListeners: f.gauge("rotunda_listeners_silent", "Listeners on this node whose live room has not reached it for 5 s. A room in which nobody speaks does not count.", nil),
 		Silence:         f.counter("rotunda_listener_silence_seconds_total", "Time that listeners have spent in rotunda_listeners_silent, summed over listeners. It grows while the silence lasts."),
 		SilentJoins:     f.counter("rotunda_joins_silent_total", "Listeners who joined successfully but did not receive the room within 5 s. They also count as ok in rotunda_joins_total."),
@@ -47,6 +49,7 @@ func (h *Health) SetDroppedLogLines(count func() uint64) { *h.droppedLines = cou
 
 // View is a node's view of the mesh.
 type View struct {
+	Cores   int // core nodes that the observer reaches, including itself
 	Regions []RegionView
 	Failed  []FailedPeer
 }
@@ -82,13 +85,14 @@ var (
 	peerLabels = []string{"peer", "peer_region", "role"}
 
 	reachableDesc   = prometheus.NewDesc("rotunda_region_reachable_nodes", "Nodes in each region that this node can reach, including itself.", []string{"peer_region"}, nil)
+	coresDesc       = prometheus.NewDesc("rotunda_reachable_core_nodes", "Core nodes that this node can reach, including itself.", nil, nil)
 	silentDesc      = prometheus.NewDesc("rotunda_region_silent_listeners", "Silent listeners of this node and of the nodes that it cannot reach, by the region at fault: that of the room's home if the home has failed, otherwise that of the listeners' node.", []string{"peer_region"}, nil)
-	missingDesc     = prometheus.NewDesc("rotunda_peer_missing", "1 for each node that stopped responding without leaving the mesh, until it returns or is forgotten. An isolated node lists only nodes that it knows to be down.", peerLabels, nil)
+	missingDesc     = prometheus.NewDesc("rotunda_peer_missing", "1 for each node that stopped responding without leaving the mesh, and each control node that has been stopped for 30 s, until it returns or is forgotten. An isolated node lists only nodes that it knows to be down.", peerLabels, nil)
 	unreachableDesc = prometheus.NewDesc("rotunda_peer_unreachable", "1 for each node that is running but cannot exchange audio with this node. An isolated node lists none.", peerLabels, nil)
 )
 
 func (c *viewCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{reachableDesc, silentDesc, missingDesc, unreachableDesc} {
+	for _, d := range []*prometheus.Desc{reachableDesc, coresDesc, silentDesc, missingDesc, unreachableDesc} {
 		out <- d
 	}
 }
@@ -98,6 +102,7 @@ func (c *viewCollector) Collect(out chan<- prometheus.Metric) {
 	if v == nil {
 		return
 	}
+	out <- prometheus.MustNewConstMetric(coresDesc, prometheus.GaugeValue, float64(v.Cores))
 	for _, r := range v.Regions {
 		out <- prometheus.MustNewConstMetric(reachableDesc, prometheus.GaugeValue, float64(r.Reachable), r.Region)
 		out <- prometheus.MustNewConstMetric(silentDesc, prometheus.GaugeValue, float64(r.Silent), r.Region)

@@ -7,15 +7,19 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"rotunda"
 	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/residency"
+	"rotunda/internal/wait"
+	"rotunda/metrics"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/feature"
+	"rotunda/node/internal/health"
 	"rotunda/node/logadmin"
 	"rotunda/node/membership"
 )
@@ -161,4 +165,39 @@ func (n *Node) logSpace() eventlog.Space {
 		return eventlog.Space{}
 	}
 	return s.log.Space()
+}
+
+// riskGrace is how long gossip may take to find the control nodes after this node's start.
+const riskGrace = 30 * time.Second
+
+// logRisk says if the failure of one more control node would stop the log, and returns "" otherwise.
+func (n *Node) logRisk() string {
+	if risk := n.logAtRisk.Load(); risk != nil {
+		return *risk
+	}
+	return ""
+}
+
+// watchLogRisk updates logRisk until ctx ends. It has its own goroutine, because etcd's member list can wait for the disk.
+func (n *Node) watchLogRisk(ctx context.Context) error {
+	for pause := riskGrace; len(n.cfg.Log.Control) > 0 && wait.Sleep(ctx, pause); pause = time.Second {
+		risk := health.LogRisk(n.logVoters(), n.members.List())
+		n.logAtRisk.Store(&risk)
+		n.metrics.LogAtRisk.Set(metrics.Bool(risk != ""))
+	}
+	return nil
+}
+
+// logVoters returns the voting members of the log. Only a control node knows them. Other nodes count the control nodes in
+// their member list.
+func (n *Node) logVoters() (voters []rotunda.NodeID) {
+	if s := n.services.Load(); s != nil && s.logAdmin != nil && !s.logClosed.Load() {
+		for _, name := range s.logAdmin.Log.Voters() {
+			voters = append(voters, rotunda.NodeID(name))
+		}
+	}
+	if voters == nil {
+		return health.ControlNodes(n.members.List())
+	}
+	return voters
 }

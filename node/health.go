@@ -99,6 +99,9 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	if problem := n.logStorageProblem(); problem != "" && n.logAvailable() {
 		degraded = append(degraded, problem+": the log continues on the other control nodes")
 	}
+	if risk := n.logRisk(); risk != "" {
+		degraded = append(degraded, risk)
+	}
 	if peers := n.mesh.Unheard(); len(peers) > 0 {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}

@@ -93,6 +93,7 @@ type Node struct {
 	reloading sync.Mutex               // serializes reloads with each other and with the start of the services
 	settings  atomic.Pointer[settings] // replaced by each successful reload
 	logStart  logStart
+	logAtRisk atomic.Pointer[string]   // see logRisk
 	services  atomic.Pointer[services] // nil until the control log is open
 }
 
@@ -156,7 +157,7 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
 		n.monitor.Run, n.peers.Run, n.joins.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
-		n.runServices,
+		n.watchLogRisk, n.runServices,
 	)
 	stopMedia()
 	err = errors.Join(err, <-mediaDone)

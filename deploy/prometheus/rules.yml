@@ -6,9 +6,11 @@ groups:
     rules:
       - record: rotunda:joins:failed_ratio_5m
         expr: (sum(rate(rotunda_joins_total{result=~"busy|failed"}[5m])) + (sum(rate(rotunda_joins_silent_total[5m])) or vector(0))) / sum(rate(rotunda_joins_total{result=~"ok|busy|failed"}[5m]))
+      - record: rotunda:joins:region_failed_rate_5m
+        expr: sum by (region) (sum by (instance) (rate(rotunda_joins_total{result=~"busy|failed"}[5m]) or rate(rotunda_joins_silent_total[5m])) * on (instance) group_left (region) rotunda:place)
       - record: rotunda:joins:region_failed_ratio_5m
         expr: |
-          sum by (region) (sum by (instance) (rate(rotunda_joins_total{result=~"busy|failed"}[5m]) or rate(rotunda_joins_silent_total[5m])) * on (instance) group_left (region) rotunda:place)
+          rotunda:joins:region_failed_rate_5m
             / sum by (region) (sum by (instance) (rate(rotunda_joins_total{result=~"ok|busy|failed"}[5m])) * on (instance) group_left (region) rotunda:place)
       # The share of program time that was lost to gaps, measured at the receiving nodes. One frame is 20 ms.
       - record: rotunda:program:gap_ratio_5m
@@ -78,10 +80,15 @@ groups:
             label_replace(rotunda_region_reachable_nodes > 0 and on (instance) rotunda:observer, "region", "$1", "peer_region", "(.*)")
       - record: rotunda:region:isolated
         expr: count by (region) (rotunda_node_info and on (instance) rotunda_isolated == 1) or count by (region) (rotunda:node:unreachable)
+      # Present while only edges can be scraped, and none of them reaches a core node. Nodes of earlier versions lack the metric.
+      - record: rotunda:core:down
+        expr: max(rotunda_reachable_core_nodes or on (instance) rotunda_node_info) == 0
       # A region's outage pages once. The alerts for its symptoms wait longer than RotundaRegionDown and RotundaIsolated, and
-      # do not fire during the outage.
+      # do not fire during the outage. Without core nodes, every region has an outage.
       - record: rotunda:region:outage
-        expr: rotunda:region:down or rotunda:region:isolated
+        expr: |
+          rotunda:region:down or rotunda:region:isolated
+            or count by (region) (label_replace(rotunda_region_reachable_nodes, "region", "$1", "peer_region", "(.*)")) and on () rotunda:core:down
       # Present in the first 15 minutes of an outage, which also disturbs the rooms of other regions.
       - record: rotunda:outage:recent
         expr: count(max_over_time(rotunda:region:outage[15m]) unless rotunda:region:outage offset 15m)
@@ -93,15 +100,22 @@ groups:
         annotations:
           summary: "At least {{ $value }} listener(s) receive no audio because of a fault in {{ $labels.region }}"
           runbook: docs/runbooks/RotundaListenersSilent.md
+      - alert: RotundaCoreDown
+        expr: rotunda:core:down
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "All core nodes are down or unreachable; only edges are running"
+          runbook: docs/runbooks/RotundaCoreDown.md
       - alert: RotundaIsolated
-        expr: rotunda:region:isolated unless rotunda:region:down
+        expr: rotunda:region:isolated unless rotunda:region:down unless on () rotunda:core:down
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} node(s) in {{ $labels.region }} are running but cut off from most of the mesh"
           runbook: docs/runbooks/RotundaIsolated.md
       - alert: RotundaRegionDown
-        expr: rotunda:region:down
+        expr: rotunda:region:down unless on () rotunda:core:down
         for: 30s
         labels: {severity: page}
         annotations:
@@ -114,8 +128,19 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} in {{ $labels.region }} is missing"
           runbook: docs/runbooks/RotundaMemberDead.md
+      # The delay allows for a reboot.
+      - alert: RotundaLogAtRisk
+        expr: max(rotunda_log_at_risk) == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: >-
+            One more failure stops the control log
+            {{- range $i, $n := query "rotunda:node:missing{role='control'}" | sortByLabel "node" }}
+            {{- if $i }},{{ else }}; missing control nodes:{{ end }} {{ $n.Labels.node }} in {{ $n.Labels.region }}{{ end }}
+          runbook: docs/runbooks/RotundaLogAtRisk.md
       - alert: RotundaLogDown
-        expr: rotunda:log:down
+        expr: rotunda:log:down unless on () rotunda:core:down
         for: 45s
         labels: {severity: page}
         annotations:
@@ -147,7 +172,7 @@ groups:
           summary: "The probe's listener in {{ $labels.region }} does not hear the test tone"
           runbook: docs/runbooks/RotundaProbeFails.md
       - alert: RotundaProbeCannotSpeak
-        expr: max by (instance) (rotunda_probe_speaker_success) == 0 unless on () rotunda:outage:recent
+        expr: max by (instance) (rotunda_probe_speaker_success) == 0 unless on () (rotunda:outage:recent or rotunda:core:down)
         for: 1m
         labels: {severity: page}
         annotations:
@@ -155,10 +180,11 @@ groups:
           runbook: docs/runbooks/RotundaProbeCannotSpeak.md
   - name: rotunda
     rules:
-      # The objective is 99.9 %. A burn rate of 14.4 uses 2 % of the monthly error budget in an hour.
+      # The objective is 99.9 %. A burn rate of 14.4 uses 2 % of the monthly error budget in an hour. The minimum of 30 failures
+      # keeps the retries of one client on a bad network from paging.
       - alert: RotundaJoinsFail
         expr: |
-          rotunda:joins:region_failed_ratio_5m > 14.4 * 0.001
+          rotunda:joins:region_failed_ratio_5m > 14.4 * 0.001 and rotunda:joins:region_failed_rate_5m * 300 > 30
             and on () rotunda:joins:failed_ratio_5m > 14.4 * 0.001 and on () rotunda:joins:failed_ratio_1h > 14.4 * 0.001
             unless on (region) max_over_time(rotunda:region:outage[10m]) unless on () rotunda:outage:recent
         for: 1m

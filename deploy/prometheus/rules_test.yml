@@ -20,8 +20,8 @@ tests:
     interval: 1m
     input_series:
       - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x120'}
-      - {series: 'rotunda_joins_total{instance="a",result="ok"}', values: '0+98x120'}
-      - {series: 'rotunda_joins_total{instance="a",result="failed"}', values: '0x60 2+2x59'}
+      - {series: 'rotunda_joins_total{instance="a",result="ok"}', values: '0+392x120'}
+      - {series: 'rotunda_joins_total{instance="a",result="failed"}', values: '0x60 8+8x59'}
       - {series: 'rotunda_joins_total{instance="a",result="unauthorized"}', values: '0+500x120'}
     alert_rule_test:
       - {eval_time: 60m, alertname: RotundaJoinsFail}
@@ -505,3 +505,59 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, region: eu}
             exp_annotations: {summary: "10% of attempts to listen or speak in eu are failing", runbook: docs/runbooks/RotundaJoinsFail.md}
+  - name: one phone on a bad network retries in two regions
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_node_info{instance="eu",region="eu"}', values: '1x10'}
+      - {series: 'rotunda_joins_total{instance="eu",result="ok"}', values: '0+1x10'}
+      - {series: 'rotunda_joins_total{instance="eu",result="failed"}', values: '0+5x10'}
+      - {series: 'rotunda_node_info{instance="us",region="us"}', values: '1x10'}
+      - {series: 'rotunda_joins_total{instance="us",result="ok"}', values: '0+1x10'}
+      - {series: 'rotunda_joins_total{instance="us",result="failed"}', values: '0+5x10'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: RotundaJoinsFail}
+  - name: control node stays away
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_isolated{instance="a"}', values: '0x10'}
+      - {series: 'rotunda_log_at_risk{instance="a"}', values: '0 1x9'}
+      - {series: 'rotunda_peer_missing{instance="a",peer="ap-1",peer_region="ap",role="control"}', values: '_ 1x9'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RotundaLogAtRisk}
+      - eval_time: 7m
+        alertname: RotundaLogAtRisk
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "One more failure stops the control log; missing control nodes: ap-1 in ap", runbook: docs/runbooks/RotundaLogAtRisk.md}
+  # One edge considers itself isolated, and the other does not.
+  - name: all core nodes lose power
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_reachable_core_nodes{instance="us"}', values: '1x1 stale'}
+      - {series: 'rotunda_node_info{instance="eu",region="eu"}', values: '1x8'}
+      - {series: 'rotunda_reachable_core_nodes{instance="eu"}', values: '1x1 0x6'}
+      - {series: 'rotunda_isolated{instance="eu"}', values: '0x1 1x6'}
+      - {series: 'rotunda_log_available{instance="eu"}', values: '1x1 0x6'}
+      - {series: 'rotunda_region_reachable_nodes{instance="eu",peer_region="eu"}', values: '1x8'}
+      - {series: 'rotunda_region_reachable_nodes{instance="eu",peer_region="us"}', values: '1x1 0x6'}
+      - {series: 'rotunda_region_silent_listeners{instance="eu",peer_region="eu"}', values: '0x1 5x6'}
+      - {series: 'rotunda_peer_missing{instance="eu",peer="us-1",peer_region="us",role="control"}', values: '_x2 1x6'}
+      - {series: 'rotunda_node_info{instance="ap",region="ap"}', values: '1x8'}
+      - {series: 'rotunda_reachable_core_nodes{instance="ap"}', values: '1x1 0x6'}
+      - {series: 'rotunda_isolated{instance="ap"}', values: '0x1 0x6'}
+      - {series: 'rotunda_log_available{instance="ap"}', values: '1x1 0x6'}
+      - {series: 'rotunda_region_reachable_nodes{instance="ap",peer_region="ap"}', values: '1x8'}
+      - {series: 'rotunda_region_reachable_nodes{instance="ap",peer_region="us"}', values: '1x1 0x6'}
+      - {series: 'rotunda_region_silent_listeners{instance="ap",peer_region="ap"}', values: '0x1 5x6'}
+      - {series: 'rotunda_peer_missing{instance="ap",peer="us-1",peer_region="us",role="control"}', values: '_x2 1x6'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RotundaCoreDown}
+      - eval_time: 4m
+        alertname: RotundaCoreDown
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: "All core nodes are down or unreachable; only edges are running", runbook: docs/runbooks/RotundaCoreDown.md}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{severity="page", alertname!="RotundaNoMetrics"})
+        eval_time: 7m
+        exp_samples: [{labels: '{alertname="RotundaCoreDown"}', value: 1}]

@@ -202,6 +202,9 @@ func MetricsView(v health.View, silence map[rotunda.Region]int) (out metrics.Vie
 		}
 		if health.Reachable(m) {
 			out.Regions[i].Reachable++
+			if !m.Edge {
+				out.Cores++
+			}
 		}
 	}
 	for _, m := range v.Failed {

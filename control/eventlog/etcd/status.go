@@ -126,3 +126,15 @@ func (c Config) statusOf(ctx context.Context, endpoint string) (s serverStatus) 
 	}
 	return s
 }
+
+// Voters returns the names of the voting members according to the embedded server, or nil if there is none.
+func (l *Log) Voters() (names []string) {
+	if own := l.server(); own != nil {
+		for _, m := range own.Server.Cluster().Members() {
+			if !m.IsLearner {
+				names = append(names, cmp.Or(m.Name, cmp.Or(m.PeerURLs...)))
+			}
+		}
+	}
+	return names
+}

@@ -23,6 +23,8 @@ func (t Top) problems() []string {
 	noLog := len(t.Members) > 0 && !slices.ContainsFunc(t.Members, func(m rotunda.Member) bool { return m.State.Up() && !m.Health.NoLog })
 	if noLog {
 		lines = append(lines, "! no running node can write to the control log")
+	} else if risk := health.LogRisk(health.ControlNodes(t.Members), t.Members); risk != "" {
+		lines = append(lines, Printable("! "+risk))
 	}
 	var failed []trace.Failed
 	for _, m := range t.Members {

@@ -1,7 +1,8 @@
 // Package health tracks which nodes of the mesh have failed.
 //
 // Gossip drops a dead member after ten minutes and has no memory across restarts. A Tracker keeps a node that did not
-// leave gracefully listed as missing until it returns or an operator forgets it. Trackers exchange reports, so that a
+// leave gracefully, or that stores the log, listed as missing until it returns or an operator forgets it.
+// Trackers exchange reports, so that a
 // node that was down or cut off learns who has left, been forgotten or gone missing in the meantime.
 //
 // The package has no clock and does no I/O. A Tracker is not safe for concurrent use.
@@ -180,6 +181,12 @@ func (t *Tracker) observe(now time.Time, m *rotunda.Member, p plan.Partition) bo
 	_, departed := t.departed[m.ID]
 	n, old := nodeOf(*m), t.nodes[m.ID]
 	switch {
+	case m.State == rotunda.Left && m.Control && !departed: // the log still counts on it
+		m.Health, n.Seen = rotunda.Health{}, cmp.Or(old.Seen, now)
+		if now.Sub(n.Seen) >= absentGrace {
+			n.MissingSince, n.Confirmed = cmp.Or(old.MissingSince, n.Seen), true
+			m.State, m.MissingSince = rotunda.Dead, n.MissingSince
+		}
 	case m.State == rotunda.Left:
 		if m.Health = (rotunda.Health{}); !departed {
 			t.depart(Departure{ID: m.ID, At: now, Ephemeral: m.Ephemeral})

@@ -273,3 +273,22 @@ func FuzzState(f *testing.F) {
 		}
 	})
 }
+
+func TestControlNodeThatLeftIsMissingUntilForgotten(t *testing.T) {
+	o := newObserver("a", "b", "c")
+	o.o.Members[2].State, o.o.Members[2].Control = rotunda.Left, true
+	o.run(absentGrace - time.Second)
+	o.wantFailed(t, "during a restart")
+	o.run(time.Second)
+	o.wantFailed(t, "after the grace period", "c")
+	o.restart(t, "a", "b")
+	o.wantFailed(t, "after gossip has dropped it", "c")
+	if err := o.Forget(o.now, "c"); err != nil {
+		t.Fatal(err)
+	}
+	o.run(time.Second)
+	o.wantFailed(t, "after it was forgotten")
+	if LogRisk([]rotunda.NodeID{"a", "b", "c"}, o.Members) == "" || LogRisk([]rotunda.NodeID{"a", "b"}, o.Members) != "" {
+		t.Error("want a risk until the node is removed from the log")
+	}
+}

@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"rotunda"
@@ -67,4 +68,30 @@ func Problem(m rotunda.Member) string {
 		all = append(all, fmt.Sprintf("%d listeners without audio", n))
 	}
 	return strings.Join(all, ", ")
+}
+
+// LogRisk describes the missing voters of the control log if exactly a majority remains, and returns "" otherwise. A voter that
+// members does not list is missing too, because forgetting a node does not remove it from the log.
+func LogRisk(voters []rotunda.NodeID, members []rotunda.Member) string {
+	var missing []string
+	for _, id := range voters {
+		if !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID == id && m.State != rotunda.Dead }) {
+			missing = append(missing, string(id))
+		}
+	}
+	if len(missing) == 0 || len(voters)-len(missing) != len(voters)/2+1 {
+		return ""
+	}
+	slices.Sort(missing)
+	return fmt.Sprintf("one more failure stops the control log (missing: %s)", strings.Join(missing, ", "))
+}
+
+// ControlNodes returns the members that store the control log.
+func ControlNodes(members []rotunda.Member) (ids []rotunda.NodeID) {
+	for _, m := range members {
+		if m.Control {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
