@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"go.etcd.io/etcd/server/v3/storage/wal"
@@ -76,10 +77,18 @@ func (l *Log) monitor(cfg Config) {
 	}
 }
 
+// errBehind is part of raft's fatal message when a member lacks entries that it has acknowledged. A restart does not help, because
+// the leader never sends them again.
+const errBehind = "Was the raft log corrupted, truncated, or lost?"
+
 // handleFatal handles an etcd that has stopped permanently, usually after a disk failure. In a cluster, this node becomes a
 // client of the other members.
 func (l *Log) handleFatal(cfg Config, fatalErr string) {
 	trouble := fmt.Sprintf("%s cannot store the control log (%s): check its disk and restart the node", cfg.Name, fatalErr)
+	if len(cfg.Peers) > 1 && strings.Contains(fatalErr, errBehind) {
+		trouble = fmt.Sprintf("%s has lost entries of the control log, as after a revert to a disk snapshot: stop the node, empty %s, and start it again",
+			cfg.Name, cfg.DataDir)
+	}
 	l.logger.Error("control log: " + trouble)
 	l.storageErr.Store(&trouble)
 	if len(cfg.Peers) > 1 {

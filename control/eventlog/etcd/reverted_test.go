@@ -1,0 +1,42 @@
+package etcd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"rotunda/control/eventlog"
+)
+
+// A member whose disk is reverted to a snapshot names the step that repairs it, and that step works.
+func TestRevertedMemberNamesTheRepair(t *testing.T) {
+	t.Parallel() // the test mostly waits
+	check := func(errs ...error) {
+		t.Helper()
+		if err := errors.Join(errs...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := newCluster(t, 3)
+	logs, cfg, snapshot := c.open(t), c.configs[2], t.TempDir()
+	at := appendUntilKept(t, logs[2], "room", eventlog.Position{}, "before")
+	check(logs[2].Close(), os.CopyFS(snapshot, os.DirFS(cfg.DataDir)))
+	l := open(t, cfg)
+	at = appendUntilKept(t, l, "room", at, "after")
+	check(l.Close(), os.RemoveAll(cfg.DataDir), os.CopyFS(cfg.DataDir, os.DirFS(snapshot)))
+
+	l = open(t, cfg)
+	eventually(t, "the member names the repair", func() error {
+		if problem := l.StorageProblem(); !strings.Contains(problem, "empty "+cfg.DataDir) {
+			return fmt.Errorf("the problem is %q", problem)
+		}
+		return nil
+	})
+	at = appendUntilKept(t, l, "room", at, "as a client")
+	check(l.Close(), os.RemoveAll(cfg.DataDir))
+	l = open(t, cfg)
+	waitForVoters(t, l, 3)
+	appendUntilKept(t, l, "room", at, "repaired")
+}
