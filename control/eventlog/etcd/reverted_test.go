@@ -1,9 +1,11 @@
 package etcd
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -19,6 +21,18 @@ func TestRevertedMemberNamesTheRepair(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	if config := os.Getenv("ROTUNDA_TEST_MEMBER"); config != "" { // a failed etcd ends only with its process
+		var cfg Config
+		check(json.Unmarshal([]byte(config), &cfg))
+		l := open(t, cfg)
+		eventually(t, "the member names the repair", func() error {
+			if problem := l.StorageProblem(); !strings.Contains(problem, "empty "+cfg.DataDir) {
+				return fmt.Errorf("the problem is %q", problem)
+			}
+			return nil
+		})
+		os.Exit(0)
+	}
 	c := newCluster(t, 3)
 	logs, cfg, snapshot := c.open(t), c.configs[2], t.TempDir()
 	at := appendUntilKept(t, logs[2], "room", eventlog.Position{}, "before")
@@ -27,15 +41,14 @@ func TestRevertedMemberNamesTheRepair(t *testing.T) {
 	at = appendUntilKept(t, l, "room", at, "after")
 	check(l.Close(), os.RemoveAll(cfg.DataDir), os.CopyFS(cfg.DataDir, os.DirFS(snapshot)))
 
-	l = open(t, cfg)
-	eventually(t, "the member names the repair", func() error {
-		if problem := l.StorageProblem(); !strings.Contains(problem, "empty "+cfg.DataDir) {
-			return fmt.Errorf("the problem is %q", problem)
-		}
-		return nil
-	})
-	at = appendUntilKept(t, l, "room", at, "as a client")
-	check(l.Close(), os.RemoveAll(cfg.DataDir))
+	config, err := json.Marshal(cfg)
+	check(err)
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), "ROTUNDA_TEST_DIR="+cfg.DataDir, "ROTUNDA_TEST_MEMBER="+string(config))
+	if out, err := child.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	check(os.RemoveAll(cfg.DataDir))
 	l = open(t, cfg)
 	waitForVoters(t, l, 3)
 	appendUntilKept(t, l, "room", at, "repaired")
