@@ -23,11 +23,11 @@ func releaseBinary(t *testing.T, release string) string {
 	return binary
 }
 
-// terminate asks the process of the i-th node to end, and waits until it has.
+// terminate stops the i-th node without a drain, and waits until its process has ended.
 func (m *mesh) terminate(t *testing.T, i int) {
 	t.Helper()
 	_, pid := m.row(t, i)
-	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
+	if err := syscall.Kill(pid, syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
 	until(t, "the node has ended", func() bool { return m.ended(t, i) })
