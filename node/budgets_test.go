@@ -46,3 +46,15 @@ func TestCaptionsAndMicrophonesAreCharged(t *testing.T) {
 		eve.do("POST", "/rooms/"+id+"/end", nil, nil, http.StatusOK)
 	})
 }
+
+// With the default configuration, a back end can keep more rooms open than the 1,000 of a guest.
+func TestBackEndHasNoRoomLimitByDefault(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		m := startNodesWith(t, 1, allowRecording)
+		m.setLimits(0, func(l *config.Limits) { l.Rooms, l.UserCommands = "1000/s burst 2000", "1000/s burst 2000" })
+		backend := m.signedIn(0, token.Claims{User: "backend", Create: true})
+		for range 1001 {
+			backend.do("POST", "/rooms", map[string]any{"title": "Class", "startsAt": time.Now().Add(time.Hour)}, nil, http.StatusCreated)
+		}
+	})
+}

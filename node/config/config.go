@@ -255,8 +255,8 @@ type Limits struct {
 	Guests Rate `yaml:"guests" help:"rate limit per address for new guests" example:"1/s burst 2000" reload:"true"`
 	// Rooms (limits.rooms) is the rate limit per user for creating rooms. Default: 1/s burst 50.
 	Rooms Rate `yaml:"rooms" help:"rate limit per user for new rooms" example:"0.1/s burst 10" reload:"true"`
-	// UserRooms (limits.user_rooms) is the maximum number of scheduled and live rooms of one host. Default: 1000 for a guest,
-	// no limit for a token that has a scope to create or manage rooms, and half of limits.mesh_rooms for other accounts.
+	// UserRooms (limits.user_rooms) is the maximum number of scheduled and live rooms of one host. Default: 0. With 0, a guest
+	// can have 1000, a token with a scope to create or manage rooms has no limit, and other accounts can have half of limits.mesh_rooms.
 	UserRooms int `yaml:"user_rooms" help:"maximum scheduled and live rooms per host" example:"50" reload:"true"`
 	// MeshRooms (limits.mesh_rooms) is the maximum number of scheduled and live rooms in the mesh. Guests can create
 	// rooms up to 75 % of it. Default: 100000.
@@ -331,7 +331,7 @@ type Rooms struct {
 	// (open to anyone with the link) or private (open only to admitted users). Default: public.
 	Visibility string `yaml:"visibility" help:"default visibility of new rooms: public, unlisted or private" example:"private"`
 	// PrivateAt (rooms.private_at) selects the nodes that serve private rooms: all, or core to keep them off edges. Use the same
-	// value on all core nodes. Default: all.
+	// value on all core nodes. With core, an edge redirects the client, which must send its token again. Default: all.
 	PrivateAt string `yaml:"private_at" help:"nodes that serve private rooms: all or core" example:"core"`
 	// Quality (rooms.quality) is the audio quality of rooms that do not set one: economy, standard or studio. Use the same
 	// value on all nodes. Default: standard, or rooms.quality_max if that is lower.

@@ -135,7 +135,7 @@ func (c *Config) checkLimits(k *checker) {
 	for _, f := range leaves(reflect.ValueOf(&c.Limits).Elem(), "limits.") {
 		switch v := f.value.Interface().(type) {
 		case int:
-			if v < 1 || v > limitMax {
+			if v < 0 || v > limitMax { // 0 means the default
 				k.fail(f.key, "%d is not between 1 and %d", v, limitMax)
 			}
 		case Rate:
