@@ -143,7 +143,6 @@ func TestHostilePackets(t *testing.T) {
 		{name: "nothing but padding", Header: rtp.Header{Padding: true}, payload: "\x00\x00\x03"},
 		{name: "two-byte extensions", Header: rtp.Header{Extension: true, ExtensionProfile: rtp.ExtensionProfileTwoByte}, payload: "two"},
 		{name: "full CSRC list", Header: rtp.Header{CSRC: make([]uint32, 15)}, payload: "csrc"},
-		{name: "another stream", Header: rtp.Header{SSRC: 5}, payload: "bad"},
 	} {
 		t.Run(bad.name, func(t *testing.T) {
 			send(bad.Header, bad.payload)
@@ -157,6 +156,13 @@ func TestHostilePackets(t *testing.T) {
 				}
 			}
 		})
+	}
+	send(rtp.Header{SSRC: 5}, "restarted") // it has the session's key, so it comes from the speaker's restarted encoder
+	send(rtp.Header{}, "good")
+	for _, want := range []string{"restarted", "good"} {
+		if p := await(t, got, want); p != want {
+			t.Errorf("%q reached the sink, want %q", p, want)
+		}
 	}
 	select {
 	case <-session.Done():
