@@ -15,6 +15,7 @@ func newBudgets(t *terminal) *cobra.Command {
 		Use:   "budgets",
 		Short: "List and reset spent storage budgets",
 		Long: `List the users, addresses and rooms that have spent their storage budget, or refill a budget on all nodes.
+A budget is named guest:USER, account:USER, address:HASH or room:ID.
 
   rotunda budgets
   rotunda budgets reset guest:g_7h2k9m4p`,

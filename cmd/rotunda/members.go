@@ -90,7 +90,7 @@ func listing[T any](t *terminal, c *cobra.Command, path string, header []string,
 }
 
 func adminFlags(c *cobra.Command, admin *string, asJSON *bool) {
-	c.Flags().StringVar(admin, "admin", adminDefault, "admin address of any node")
+	c.Flags().StringVar(admin, "admin", adminDefault, "admin address of a core node")
 	c.Flags().BoolVar(asJSON, "json", false, "print JSON")
 }
 

@@ -123,7 +123,7 @@ the room's full state instead.
 			return nil
 		},
 	}
-	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of any node")
+	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of a core node")
 	c.Flags().StringVar(&of, "room", "", "resend the events of this room")
 	c.Flags().Uint64Var(&after, "after", 0, "resend only the events after this sequence number")
 	return c

@@ -90,14 +90,14 @@ func (a accounts) registerGuests() {
 	}, a.createGuest)
 	Register(a, Operation{
 		ID: "renewGuest", Crowd: true, Method: http.MethodPost, Path: "/v1/guests/token", Tag: tag, Summary: "Renew a guest's token",
-		About:     "Returns a new token for the guest that the browser's cookies identify. It never creates a guest.",
-		addressed: true, Rate: a.limits.guests, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		About:      "Returns a new token for the guest that the browser's cookies identify. It never creates a guest.",
+		perAddress: true, Rate: a.limits.guests, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 		Edge: Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.renewGuest)
 	Register(a, Operation{
 		ID: "signOutGuest", Method: http.MethodDelete, Path: "/v1/guests/token", Tag: tag, Summary: "Sign a guest out of this browser",
-		About:     "Deletes the browser's refresh token, unless the guest is banned from the mesh. Bearer tokens remain valid until they expire.",
-		addressed: true, Status: http.StatusNoContent, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		About:      "Deletes the browser's refresh token, unless the guest is banned from the mesh. Bearer tokens remain valid until they expire.",
+		perAddress: true, Status: http.StatusNoContent, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 		Edge: Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.signOutGuest)
 	Register(a, Operation{
@@ -108,8 +108,8 @@ func (a accounts) registerGuests() {
 	}, a.createTransfer)
 	Register(a, Operation{
 		ID: "redeemGuestTransfer", Method: http.MethodPost, Path: "/v1/guests/transfers/redeem", Tag: tag, Summary: "Sign in with a transfer token",
-		About:     "Signs this browser in as the guest who created the transfer token. Ask the user for confirmation first.",
-		addressed: true, Rate: a.limits.signIns, Errors: WriteErrors,
+		About:      "Signs this browser in as the guest who created the transfer token. Ask the user for confirmation first.",
+		perAddress: true, Rate: a.limits.signIns, Errors: WriteErrors,
 		Edge: Proxy, Tokens: NoTokens, Audit: NotAudited,
 	}, a.redeemTransfer)
 }

@@ -121,7 +121,7 @@ func (a *API) registerRequests() {
 		Edge: Proxy, Tokens: RoomTokens, Audit: NotAudited,
 	}, func(in *withdrawCall) (string, room.Command) { return in.Room, room.Withdraw{} })
 	Command(a, Operation{
-		ID: "approve", Method: http.MethodPost, Path: one + "/approve", Tag: tag, Summary: "Approve a request to speak",
+		ID: "approve", Storage: Reserved, Method: http.MethodPost, Path: one + "/approve", Tag: tag, Summary: "Approve a request to speak",
 		About: "The user joins the stage muted. Requires the host or co-host role.",
 		Edge:  Proxy, Tokens: RoomTokens, Audit: AuditModeration,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Approve{User: in.User} })

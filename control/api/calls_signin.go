@@ -66,20 +66,20 @@ func (a accounts) registerSignIn() {
 		About: "Redirects the browser to the configured identity provider (OpenID Connect with PKCE). The browser comes back to the " +
 			"path in return with the fragment #signed-in, #sign-in-cancelled or #sign-in-refused. Members of the operators' group get a " +
 			"token with the operator scope.",
-		Status: http.StatusSeeOther, Rate: a.limits.signIns, addressed: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Status: http.StatusSeeOther, Rate: a.limits.signIns, perAddress: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 		Edge: Redirect, Tokens: NoTokens, Audit: NotAudited,
 	}, a.signIn)
 	Register(a, Operation{
 		ID: "signInCallback", Method: http.MethodGet, Path: signInPath + "/callback", Tag: tag, Summary: "Handle the identity provider's callback",
 		About:  "The identity provider redirects the browser here. Each sign-in can be completed once, in the browser that started it.",
-		Status: http.StatusSeeOther, Rate: a.limits.signIns, addressed: true, IgnoresUnknownQuery: true,
+		Status: http.StatusSeeOther, Rate: a.limits.signIns, perAddress: true, IgnoresUnknownQuery: true,
 		Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
 		Edge:   Redirect, Tokens: NoTokens, Audit: NotAudited,
 	}, a.signInCallback)
 	Register(a, Operation{
 		ID: "signInToken", Method: http.MethodPost, Path: signInPath + "/token", Tag: tag, Summary: "Get the token after signing in",
-		About:     "The page calls this within a minute of the callback, on any node under the same host name. The response deletes the cookie.",
-		addressed: true, Errors: []int{http.StatusForbidden},
+		About:      "The page calls this within a minute of the callback, on any node under the same host name. The response deletes the cookie.",
+		perAddress: true, Errors: []int{http.StatusForbidden},
 		Edge: Redirect, Tokens: NoTokens, Audit: NotAudited,
 	}, a.signInToken)
 }

@@ -13,7 +13,7 @@ import (
 
 var (
 	errNeedsUserToken = fmt.Errorf("%w: this room token does not allow the request; send the user's own token to a core node", room.ErrForbidden)
-	errBeyondRoom     = fmt.Errorf("the change would reach other rooms: %w", errNeedsUserToken)
+	errBeyondRoom     = fmt.Errorf("%w: the change would affect other rooms; send the user's own token to a core node", room.ErrForbidden)
 )
 
 // allow returns an error unless a route that accepts t accepts the token c, in a request about the given room.

@@ -17,7 +17,7 @@ type Operation struct {
 	Edge   Placement
 	Tokens Tokens
 	Audit  Auditing
-	// Variant replaces them for some requests. It may be nil.
+	// Variant overrides Edge, Tokens and Audit for some requests. It may be nil.
 	Variant *Variant
 
 	Kind  Kind
@@ -25,14 +25,14 @@ type Operation struct {
 	// Refuse responds in place of Router.Refuse if the request exceeds a rate limit or has no acceptable token. It may be nil.
 	Refuse func(http.ResponseWriter, *http.Request, error)
 
-	Status              int     // of a successful response; 0: 200
-	NeedsToken          bool    // the route also honours Idempotency-Key
-	AcceptsToken        bool    // a token is optional; with one, the route responds as to that user
+	Status              int     // the status of a successful response; the default is 200
+	NeedsToken          bool    // a token is required; the route then honours Idempotency-Key
+	AcceptsToken        bool    // a token is optional; if present, it identifies the caller
 	TokenInQuery        bool    // the token may be in the query, for players that send no headers
 	IgnoresBadToken     bool    // with AcceptsToken: a refused token counts as none
 	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
 	IgnoresUnknownQuery bool
-	Nameless            bool        // the request does not use the caller's name, so it does not wait for their profile
+	SkipsProfile        bool        // the request does not use the caller's name, so it does not wait for their profile
 	Crowd               bool        // a whole audience may call it at once; see Router.AwaitTurn
 	Consistency         Consistency // how new the state of the room in the path must be
 	Storage             Storage     // how the request counts against the storage budgets
@@ -48,10 +48,10 @@ type Operation struct {
 	Request   *Content        // the body of a POST request, if the handler reads it itself
 	Responses map[int]Content // by status, the responses that are not JSON
 
-	once      bool                      // Idempotency-Key applies without a token, per address
-	addressed bool                      // Rate applies per address, without a token
-	bodyMax   int                       // the longest body; 0: BodyMax
-	more      map[string]*huma.Response // responses that Responses cannot describe
+	once       bool                      // Idempotency-Key applies without a token, per address
+	perAddress bool                      // Rate applies per address, without a token
+	bodyMax    int                       // the longest body; 0: BodyMax
+	more       map[string]*huma.Response // responses that Responses cannot describe
 }
 
 // Variant is the policy for the requests to a route that match a condition.
@@ -97,14 +97,14 @@ type Auditing struct {
 
 // The ways in which a route is audited.
 var (
-	// NotAudited is for routes on which an operator changes nothing of others, and reads no content of a private room.
+	// NotAudited is for routes on which an operator changes no data of other users, and reads no content of a private room.
 	NotAudited = Auditing{when: "never"}
 	// AuditChange records what an operator or a room's back end changes. Router.Execute does so for room commands. Other
 	// handlers call Router.Audited, because only they know the outcome.
 	AuditChange = Auditing{when: "change"}
 	// AuditModeration is like AuditChange, and also writes the commands of hosts to the node's log.
 	AuditModeration = Auditing{when: "moderation"}
-	// AuditRead records a request for a private room if only the operator scope admits the caller.
+	// AuditRead records a request for a private room when the caller has access only through the operator scope.
 	AuditRead = Auditing{when: "read", action: "readRoom"}
 	// AuditListening and AuditDownload are AuditRead for live and for recorded audio and captions.
 	AuditListening, AuditDownload = AuditRead.As("listenIn"), AuditRead.As("downloadRecording")

@@ -87,7 +87,7 @@ func (x *exchange) finish(sent io.Reader) {
 	x.w, x.r = nil, nil // a session may keep the request's context
 }
 
-// refusal lets the route respond to err, if it has its own way to do so.
+// refusal passes err to the route's Refuse function, if it has one.
 func (x *exchange) refusal(err error) error {
 	if err == nil || x.route.Refuse == nil {
 		return err
@@ -116,6 +116,7 @@ func (x *exchange) identify() error {
 	return nil
 }
 
+// allowOrigins sets the CORS and security headers of an API call.
 func (x *exchange) allowOrigins() error {
 	if x.route.Kind.isCall() {
 		setAPIHeaders(x.w.Header())
@@ -210,7 +211,7 @@ func (x *exchange) checkAdmission() error {
 	return nil
 }
 
-// yield lets audio and the hosts' commands go before a request of a crowd.
+// yield delays requests of the audience, so that audio and the hosts' commands have priority.
 func (x *exchange) yield() error {
 	if !x.route.Crowd {
 		return nil
@@ -265,7 +266,7 @@ func (x *exchange) checkToken() error {
 	case err != nil:
 		x.tokenRefused(x.r, err)
 		return x.refusal(err)
-	case op.NeedsToken && x.writes() && op.Consistency != Urgent && !op.Nameless: // the command may record the user's name
+	case op.NeedsToken && x.writes() && op.Consistency != Urgent && !op.SkipsProfile: // the command may record the user's name
 		c = x.withProfileName(ctx, c)
 	}
 	x.claims, x.r = c, x.r.WithContext(context.WithValue(ctx, claimsKey{}, c))
@@ -275,7 +276,7 @@ func (x *exchange) checkToken() error {
 // writes reports whether the request is a call that may change something.
 func (x *exchange) writes() bool { return x.route.Kind.isCall() && !x.reads() }
 
-// caller returns the name under which the caller's rates and idempotency keys are kept.
+// caller returns the name under which the caller's rate limits and idempotency keys are kept.
 func (x *exchange) caller() string {
 	if x.route.NeedsToken {
 		return "user " + string(x.claims.User)
@@ -283,7 +284,7 @@ func (x *exchange) caller() string {
 	return "address " + x.address
 }
 
-// limitCaller applies the rate limit of the user's commands, and the route's own.
+// limitCaller applies the user's rate limit for commands, and the route's rate limit.
 func (x *exchange) limitCaller() error {
 	if x.route.NeedsToken && x.writes() {
 		if err := x.Allow(x.limits.userCommands, x.caller()); err != nil {
@@ -309,7 +310,7 @@ func (x *exchange) handle() error {
 	if rt.Kind.isCall() {
 		r = withoutKey(r)
 	}
-	if x.writes() && (rt.NeedsToken || rt.once || rt.addressed) {
+	if x.writes() && (rt.NeedsToken || rt.once || rt.perAddress) {
 		return x.once(x.w, r, once{x.caller(), cmp.Or(rt.bodyMax, BodyMax)}, x.metered(rt.Operation, rt.handler))
 	}
 	rt.handler(x.w, r)

@@ -55,7 +55,7 @@ func (a *routes) registerPolls() {
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditRead,
 	}, a.getPoll)
 	api.Register(a, api.Operation{
-		ID: "voteInPoll", Crowd: true, Nameless: true, Method: http.MethodPut, Path: pollPath + "/vote", Tag: tag, Summary: "Vote in a poll",
+		ID: "voteInPoll", Crowd: true, SkipsProfile: true, Method: http.MethodPut, Path: pollPath + "/vote", Tag: tag, Summary: "Vote in a poll",
 		About:      "Only a user's first vote counts, and the response names it. The request can be repeated at any node.",
 		NeedsToken: true, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,

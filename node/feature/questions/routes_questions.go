@@ -96,7 +96,7 @@ func (a *routes) registerQuestions() {
 		{"voteForQuestion", http.MethodPut, "Vote for a question"}, {"withdrawQuestionVote", http.MethodDelete, "Withdraw a vote for a question"},
 	} {
 		api.Register(a, api.Operation{
-			ID: v.id, Crowd: true, Nameless: true, Method: v.method, Path: questionPath + "/vote", Tag: tag, Summary: v.summary,
+			ID: v.id, Crowd: true, SkipsProfile: true, Method: v.method, Path: questionPath + "/vote", Tag: tag, Summary: v.summary,
 			About:      "A user has one vote for each approved question. The request can be repeated at any node.",
 			NeedsToken: true, Storage: api.Budgeted, Errors: api.WriteErrors,
 			Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
