@@ -103,6 +103,13 @@ func (w *checkpoints) meet(log string) (another bool) {
 	return another
 }
 
+// logID returns the ID of the current log, or "" if it is not known yet.
+func (w *checkpoints) logID() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.log
+}
+
 // met returns the number of times that the log has been replaced since this node started.
 func (w *checkpoints) met() int {
 	w.mu.Lock()

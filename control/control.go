@@ -97,6 +97,8 @@ type Config struct {
 	// ListenByRoom makes the node subscribe to each room that it uses, instead of to the entries of all rooms. It saves traffic
 	// if the log is on another machine.
 	ListenByRoom bool
+	// PeerEntries receives committed entries of any stream that came from a peer instead of the log. It must not block, and may be nil.
+	PeerEntries func(stream rotunda.RoomID, entries []eventlog.Entry)
 	// Upstream is set only on an edge. It executes a command at a core node, and returns the room's resulting sequence number.
 	Upstream func(context.Context, UpstreamCommand) (seq uint64, err error)
 	Disk     *atomicfile.Disk // holds Config.CheckpointFile and Outage.Dir; nil: the real file system
@@ -119,7 +121,8 @@ type Control struct {
 	cfg    Config
 	random *randomness
 
-	writer      *writer      // decides commands and appends their events
+	writer      *writer // decides commands and appends their events
+	announcer   announcer
 	followers   *followers   // keeps the rooms in use up to date
 	maintenance *maintenance // runs deadlines, compaction and retention
 
@@ -153,6 +156,7 @@ func New(cfg Config) *Control {
 	c.maintenance = newMaintenance(c)
 	c.checkpoints = newCheckpoints(cfg.Disk, cfg.CheckpointFile, cfg.Logger)
 	c.directory.changed, c.directory.bansChanged = make(chan struct{}, 1), make(chan struct{}, 1)
+	c.announcer.wake = make(chan struct{}, 1)
 	c.locks = newLocks()
 	c.offline = newOverlays(c)
 	return c
@@ -167,6 +171,7 @@ func (c *Control) Run(ctx context.Context) error {
 	g.Go(func() error { return c.checkpoints.run(gctx) })
 	g.Go(func() error { return c.keepDirectory(gctx) })
 	g.Go(func() error { return c.followers.Run(gctx, before) })
+	g.Go(func() error { return c.runAnnouncer(gctx) })
 	g.Go(func() error { return c.writer.Run(gctx) })
 	g.Go(func() error { return c.archive.refresh(gctx) })
 	g.Go(func() error { return c.maintenance.Run(gctx) })

@@ -44,6 +44,9 @@ type follower struct {
 	held    time.Time  // compaction is delayed until this time
 	recent  []Change   // the latest changes, the last one leads to state
 	changed bell       // rung and replaced with every change
+
+	announced   uint64 // the sequence number that is being fetched from announcedBy; 0 if none is
+	announcedBy rotunda.NodeID
 }
 
 // bell is a one-shot signal. It is a context so that waiters can use context.AfterFunc instead of a goroutine.

@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/room"
 	"rotunda/internal/wait"
 )
 
@@ -258,4 +259,26 @@ func (fs *followers) setAvailable(err error, first bool) {
 	}
 	fs.cfg.Metrics.LogAvailable.Set(1)
 	fs.cfg.Logger.Info("control log available")
+}
+
+// loaded returns the follower of a room that is already loaded, or nil.
+func (fs *followers) loaded(id rotunda.RoomID) *follower {
+	fs.mu.Lock()
+	f := fs.rooms[id]
+	fs.mu.Unlock()
+	if f == nil {
+		return nil
+	}
+	if s, _ := f.current(); s == nil {
+		return nil
+	}
+	return f
+}
+
+// peek returns the state of a room that is already loaded, or nil.
+func (fs *followers) peek(id rotunda.RoomID) (s *room.State) {
+	if f := fs.loaded(id); f != nil {
+		s, _ = f.current()
+	}
+	return s
 }

@@ -129,45 +129,11 @@ func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, 
 	if err == nil {
 		err = o.outbox.Put(decision.ID, data, o.sealer(decision))
 	}
-	if err != nil {
+	if err != nil && o.lacks(decision.ID) { // the log may have been faster than the disk
 		o.c.cfg.Logger.Error("failed to save offline decision; it is in effect but may be lost if this node stops before the log is available", "room", id, "error", err)
 		return nil, fmt.Errorf("room %s: %w: %v", id, ErrUnknownOutcome, err)
 	}
 	return o.over(id, s), nil
-}
-
-// announce broadcasts the removal of the user u, which is already in the log, so that nodes without access to the log
-// also refuse the user.
-func (o *overlays) announce(s *room.State, u rotunda.UserID) {
-	r, ok := s.Removed(u)
-	name, err := o.c.random.letters(20)
-	if !ok || err != nil {
-		return
-	}
-	f := OfflineDecision{ID: name, Room: s.ID, Node: o.c.cfg.Node, Logged: s.Seq}
-	f.Events = []room.Event{{
-		ID: f.eventID(0), At: r.At, By: r.By, Type: room.EventRemoved, User: u, Ban: r.Ban, Bar: r.Bar, Fact: true,
-		Reason: o.c.followers.removalReason(s.ID, u), // included in case this broadcast arrives before the log entry
-	}}
-	o.outbox.Broadcast(o.sealer(f))
-}
-
-// removalReason returns the reason of u's removal if it is among the recent changes, and "" otherwise.
-func (fs *followers) removalReason(id rotunda.RoomID, u rotunda.UserID) string {
-	fs.mu.Lock()
-	f := fs.rooms[id]
-	fs.mu.Unlock()
-	if f == nil {
-		return ""
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, change := range slices.Backward(f.recent) {
-		if e := change.Event; e.Type == room.EventRemoved && e.User == u {
-			return e.Reason
-		}
-	}
-	return ""
 }
 
 // ReceiveDecision accepts an offline decision that a peer broadcast. It returns an error if the message is malformed or was not
@@ -287,6 +253,7 @@ func (o *overlays) appendPending(ctx context.Context, id rotunda.RoomID) error {
 				return translate(id, err)
 			}
 			o.c.directory.note(o.c, next.Summary())
+			o.c.announceUrgent(f, events)
 			o.c.cfg.Logger.Info("appended offline decisions to the log", "room", id, "events", len(entries))
 		case !errors.Is(err, eventlog.ErrConflict):
 			return translate(id, err)

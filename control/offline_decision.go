@@ -21,7 +21,7 @@ type OfflineDecision struct {
 	After  eventlog.Position // the last position of the room's log that the deciding node knew
 	Events []room.Event      // 1 to decisionEventsMax
 	// Logged, if not 0, is a sequence number at which the room's log already contains the decision. Such a decision is
-	// never appended. It is broadcast only to inform the nodes that cannot reach the log.
+	// never appended. Only nodes of release 0.4.0 send one.
 	Logged uint64
 	// Proof is the command with its author's token, if an edge made the decision. It is never broadcast.
 	Proof *UpstreamCommand

@@ -72,20 +72,27 @@ func (m *mesh) outage(name rotunda.NodeID, dir string) *outbox.Config {
 			return n, b[80:], nil
 		},
 		Broadcast: func(b []byte) error {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			for n, to := range m.nodes {
-				if n != name && !m.cut[n] && !m.cut[name] {
-					m.wg.Go(func() {
-						time.Sleep(m.delay)
-						if err := to.ReceiveDecision(b); err != nil {
-							m.t.Errorf("%s: %v", n, err)
-						}
-					})
+			m.broadcast(name, func(to *meshNode) {
+				if err := to.ReceiveDecision(b); err != nil {
+					m.t.Errorf("%s: %v", to.cfg.Node, err)
 				}
-			}
+			})
 			return nil
 		},
+	}
+}
+
+// broadcast calls deliver for each node that from can reach, after the network's delay.
+func (m *mesh) broadcast(from rotunda.NodeID, deliver func(to *meshNode)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for n, to := range m.nodes {
+		if n != from && !m.cut[n] && !m.cut[from] {
+			m.wg.Go(func() {
+				time.Sleep(m.delay)
+				deliver(to)
+			})
+		}
 	}
 }
 
@@ -102,6 +109,10 @@ func (m *mesh) neighbours(name rotunda.NodeID) *Neighbours {
 			slices.SortFunc(all, func(a, b rotunda.Member) int { return cmp.Compare(a.ID, b.ID) })
 			return all
 		},
+		Announce: func(a Announcement) error {
+			m.broadcast(name, func(to *meshNode) { to.ReceiveAnnouncement(name, a) })
+			return nil
+		},
 		Ask: func(ctx context.Context, to rotunda.NodeID, question []byte) ([]byte, error) {
 			m.mu.Lock()
 			node, lie, cut := m.nodes[to], m.lies[to], m.cut[to] || m.cut[name]
@@ -111,7 +122,8 @@ func (m *mesh) neighbours(name rotunda.NodeID) *Neighbours {
 				return nil, ctx.Err()
 			}
 			time.Sleep(2 * m.delay)
-			answer := peercall.Table{peercall.RoomState: node.ServeState, peercall.Forward: node.ServeForward}.Serve(ctx, peercall.Caller{Inside: func(rotunda.RoomID) bool { return true }}, question)
+			calls := peercall.Table{peercall.RoomState: node.ServeState, peercall.RoomEntries: node.ServeEntries, peercall.Forward: node.ServeForward}
+			answer := calls.Serve(ctx, peercall.Caller{Inside: func(rotunda.RoomID) bool { return true }}, question)
 			if lie != nil {
 				answer = lie(answer)
 			}

@@ -336,23 +336,6 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 	return todo
 }
 
-// peek returns the state of a room that is already loaded, or nil.
-func (fs *followers) peek(id rotunda.RoomID) *room.State {
-	fs.mu.Lock()
-	f := fs.rooms[id]
-	fs.mu.Unlock()
-	if f == nil {
-		return nil
-	}
-	select {
-	case <-f.loaded:
-		s, _ := f.current()
-		return s
-	default:
-		return nil
-	}
-}
-
 // lens applies a room's offline decisions to the changes that one reader receives. Only that reader may use the lens.
 type lens struct {
 	o       *overlays

@@ -128,11 +128,9 @@ func TestBansReachTheCutOff(t *testing.T) {
 		if s := w.now(); !s.Banned("cyd") || s.CanSpeak("cyd") {
 			t.Error("cyd is not refused where the log cannot be seen")
 		}
-		w.mu.Lock()
-		if len(w.facts) != 1 || w.facts[0].Reason != "noise" {
-			t.Errorf("there it is told as %+v, want the reason with it", w.facts)
+		if r, _ := w.now().Removed("cyd"); r.Reason != "noise" || w.now().Seq != uint64(n) {
+			t.Errorf("that node has the removal %+v at %d, want the log's entry with its reason", r, w.now().Seq)
 		}
-		w.mu.Unlock()
 		a.refused(id, cyd, room.Mute{User: "cyd"}, room.ErrForbidden)
 		if c.offline.over(id, c.get(id)) != c.followers.peek(id) {
 			t.Error("a node that has the log lays over it what is there")

@@ -21,6 +21,8 @@ type Neighbours struct {
 	Members func() []rotunda.Member
 	// Ask sends a request to another node (see package peercall) and returns the response. It must return when ctx ends.
 	Ask func(ctx context.Context, node rotunda.NodeID, question []byte) (answer []byte, err error)
+	// Announce passes a message to Control.ReceiveAnnouncement on the other core nodes. It must not block.
+	Announce func(Announcement) error
 }
 
 const (
@@ -60,15 +62,8 @@ func (c *Control) ServeState(_ context.Context, request []byte) []byte {
 	if json.Unmarshal(request, &w) != nil || w.Room.Valid() != nil {
 		return nil
 	}
-	fs.mu.Lock()
-	f := fs.rooms[w.Room]
-	fs.mu.Unlock()
+	f := fs.loaded(w.Room)
 	if f == nil {
-		return nil
-	}
-	select {
-	case <-f.loaded:
-	default:
 		return nil
 	}
 	f.mu.Lock()

@@ -51,9 +51,6 @@ func (wr *writer) do(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd r
 		lctx, cancel := context.WithTimeout(ctx, timeout)
 		s, err := wr.submit(lctx, id, a, cmd)
 		cancel()
-		if remove, ok := cmd.(room.Remove); ok && err == nil {
-			offline.announce(s, remove.User)
-		}
 		if !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknownOutcome) || ctx.Err() != nil {
 			return s, err
 		}
@@ -216,6 +213,7 @@ func (wr *writer) append(ctx context.Context, f *follower, next *room.State, at 
 	}
 	entries, _ := b.Entries(f.id)
 	f.adopt(entries)
+	wr.c.announceUrgent(f, events)
 	wr.logLifecycle(next, events)
 	wr.c.directory.note(wr.c, next.Summary())
 	wr.c.maintenance.wantSnapshot(f)
@@ -287,8 +285,7 @@ func translate(id rotunda.RoomID, err error) error {
 	return fmt.Errorf("room %s: %w", id, err)
 }
 
-// spawn runs fn in a goroutine that holds its own reference to f. The caller must also hold a reference. After drain,
-// spawn does nothing.
+// spawn runs fn in a goroutine that holds its own reference to f. After drain, spawn does nothing.
 func (wr *writer) spawn(f *follower, fn func()) {
 	wr.followers.mu.Lock()
 	defer wr.followers.mu.Unlock()

@@ -27,12 +27,13 @@ const startGrace = 5 * time.Second
 
 // The causes for which a node is not ready. The public port reveals only these.
 const (
-	causeStarting = "starting"
-	causeDraining = "draining"
-	causeOtherLog = "misconfigured"
-	causeIsolated = "isolated"
-	causeStalled  = "stalled"
-	causeNoHTTPS  = "no-certificate"
+	causeStarting  = "starting"
+	causeDraining  = "draining"
+	causeOtherLog  = "misconfigured"
+	causeIsolated  = "isolated"
+	causeStalled   = "stalled"
+	causeUnhealthy = "unhealthy"
+	causeNoHTTPS   = "no-certificate"
 )
 
 // unready returns why new clients should not be sent to this node, as a cause and as a description for the operator.
@@ -58,13 +59,17 @@ func (n *Node) unready(now time.Time) (cause, description string) {
 	if partition := n.monitor.Partition(); partition.Recent(now) && !n.drain.Audible() {
 		return causeIsolated, drain.DescribeIsolation(partition)
 	}
+	if v := n.verdict.Load(); v.failure != "" && v.replaceable {
+		return causeUnhealthy, "unhealthy: " + strings.Join(slices.Concat(v.problems(), n.logWarnings(), n.dependencies.Warnings()), "; ")
+	}
 	return "", ""
 }
 
 // refusesClients returns the value of Health.NotReady. Gossip reports draining and isolation separately.
 func (n *Node) refusesClients(now time.Time) bool {
 	cause, _ := n.unready(now)
-	return cause == causeOtherLog || cause == causeStalled || (cause == causeStarting || cause == causeNoHTTPS) && now.Sub(n.began) >= startGrace
+	slowStart := (cause == causeStarting || cause == causeNoHTTPS) && now.Sub(n.began) >= startGrace
+	return cause == causeOtherLog || cause == causeStalled || slowStart || n.verdict.Load().failure != ""
 }
 
 // readyz reports to the operator whether new clients should be sent to this node, and if not, why.
@@ -93,9 +98,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	if len(split.Others) > 0 {
 		degraded = append(degraded, split.String())
 	}
-	if !n.logAvailable() { // live rooms continue and can be joined without the log; only commands wait
-		degraded = append(degraded, "no new decisions, because the control log is not available"+n.logUnavailableCause())
-	}
+	degraded = append(degraded, n.logWarnings()...)
 	if problem := n.logStorageProblem(); problem != "" && n.logAvailable() {
 		degraded = append(degraded, problem+": the log continues on the other control nodes")
 	}
@@ -107,10 +110,27 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 	}
 	degraded = append(degraded, n.certs.Faults(time.Now())...)
 	degraded = slices.Concat(degraded, n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())
-	if len(degraded) > 0 {
-		body["degraded"] = strings.Join(degraded, "; ")
+	respond(w, http.StatusOK, n.withProblems(body, degraded))
+}
+
+// withProblems adds the given warnings and the verdict on the outcomes to the body of a health check.
+func (n *Node) withProblems(body map[string]any, warnings []string) map[string]any {
+	v := n.verdict.Load()
+	if warnings = append(warnings, v.problems()...); len(warnings) > 0 {
+		body["degraded"] = strings.Join(warnings, "; ")
 	}
-	respond(w, http.StatusOK, body)
+	if v.failure != "" {
+		body["unhealthy"] = true
+	}
+	return body
+}
+
+// logWarnings says if the control log is unavailable. Live rooms then continue and can be joined; only commands wait.
+func (n *Node) logWarnings() []string {
+	if n.logAvailable() || !n.Started() {
+		return nil
+	}
+	return []string{"no new decisions, because the control log is not available" + n.logUnavailableCause()}
 }
 
 // logUnavailableCause returns why the control log is unavailable, in parentheses, or "" if that is unknown.
@@ -149,10 +169,7 @@ func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	body := map[string]any{"ok": true, "dependencies": append([]dependency.Status{}, n.dependencies.All()...)}
-	if warnings := slices.Concat(n.machineWarnings(), n.dependencies.Warnings()); len(warnings) > 0 {
-		body["degraded"] = strings.Join(warnings, "; ")
-	}
-	httpserver.JSON(w, http.StatusOK, body)
+	httpserver.JSON(w, http.StatusOK, n.withProblems(body, slices.Concat(n.logWarnings(), n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())))
 }
 
 // machineWarnings lists problems that the operator has to fix on the node's machine.
@@ -194,6 +211,9 @@ func (n *Node) Status() feature.Status {
 	leaves, uncertified := n.certs.Status()
 	services := n.dependencies.Warnings(dependency.Webhook) // failing webhooks are reported once for the whole mesh
 	warnings := slices.Concat(n.machineWarnings(), services, uncertified, n.storageWarnings())
+	if failure := n.verdict.Load().failure; failure != "" {
+		warnings = append(warnings, failure)
+	}
 	if split := n.peers.Split(); len(split.Others) > 0 {
 		warnings = append(warnings, split.String())
 	}
@@ -206,13 +226,15 @@ func (n *Node) Status() feature.Status {
 // publishHealth passes this node's health to gossip, and its view of the mesh to the metrics.
 func (n *Node) publishHealth(v health.View) {
 	now := time.Now()
-	h := rotunda.Health{Isolated: v.Isolated, NotReady: n.refusesClients(now)}
-	h.NoLog = !n.logAvailable() && (h.NotReady || n.Started())
+	h := rotunda.Health{Isolated: v.Isolated}
 	var silence map[rotunda.Region]int
 	if s := n.services.Load(); s != nil {
 		silent, byHome := s.rooms.MeasureSilence(now)
 		h.Silent, silence = uint32(silent), v.Silence(n.cfg.Region, byHome)
+		n.judgeOutcomes(s, v, byHome)
 	}
+	h.NotReady = n.refusesClients(now)
+	h.NoLog = !n.logAvailable() && (h.NotReady || n.Started())
 	n.mesh.SetHealth(h)
 	cause, _ := n.unready(now)
 	n.metrics.Ready.Set(metrics.Bool(cause == ""))

@@ -51,7 +51,7 @@ func (n *Node) openMesh() error {
 	n.monitor = cascade.NewMonitor(n.mesh, n.logAvailable)
 	n.floods = floods.Floods{Mesh: n.mesh, Identity: n.certs.Identity, Logger: n.logger}
 	n.members = membership.NewMembers(membership.MembersConfig{
-		Self: n.cfg.ID, Dir: n.cfg.Data, Mesh: n.mesh, Monitor: n.monitor, Floods: n.floods, LogAvailable: n.logAvailable, Logger: n.logger,
+		Self: n.cfg.ID, Dir: n.cfg.Data, Files: n.env.Files, Mesh: n.mesh, Monitor: n.monitor, Floods: n.floods, LogAvailable: n.logAvailable, Logger: n.logger,
 	})
 	n.peers = membership.NewPeers(membership.PeersConfig{
 		Config: n.cfg, Self: n.self(), Mesh: n.mesh, Members: n.members, Floods: n.floods, Log: n.logState,

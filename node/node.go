@@ -36,6 +36,7 @@ import (
 	"rotunda/node/feature"
 	"rotunda/node/identity"
 	"rotunda/node/internal/floods"
+	"rotunda/node/internal/outcome"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/joins"
 	"rotunda/node/media"
@@ -80,6 +81,8 @@ type Node struct {
 	uplink       *edge.Uplink // nil on a core node
 	monitor      *cascade.Monitor
 	watchdog     watchdog.Watchdog // of the media path
+	outcomes     outcome.Recorder
+	verdict      atomic.Pointer[verdict]
 	floods       floods.Floods
 	jobs         *jobstatus.Board
 	dependencies *dependency.Board
@@ -105,6 +108,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 		metrics: metrics.New(opts.Build.Version, opts.Build.Revision), tasks: tasks.New(), began: time.Now(), ready: make(chan struct{}),
 		reserve: outbox.NewReserve(filepath.Join(cfg.Data, "spare")),
 	}
+	n.verdict.Store(new(verdict))
 	n.metrics.SetPlace(string(cfg.ID), string(cfg.Region))
 	n.metrics.SetDroppedLogLines(opts.DroppedLogLines)
 	n.jobs, n.dependencies = jobstatus.New(n.logAvailable), new(dependency.Board)

@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
@@ -27,7 +28,8 @@ const banSweepEvery = 2 * time.Second
 // openPeople opens the users' profiles, bans and avatars, and the operator's identity provider.
 func (n *Node) openPeople(s *services) (err error) {
 	s.people = people.New(people.Config{
-		Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Jobs: n.jobs,
+		Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Disk: n.env.Files, Jobs: n.jobs,
+		Announce:       func(t eventlog.Tail) { s.control.Announce(t) },
 		Available:      func() bool { return s.control.ProbeError() == nil },
 		Responsible:    func() bool { return !n.isEdge && s.control.Maintains(people.Chain) },
 		PictureRemoved: func(h people.Hash) { s.avatars.Recheck(h) },

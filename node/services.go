@@ -99,7 +99,7 @@ func (n *Node) openCore(s *services) (err error) {
 	}
 	s.audit = audit.New(audit.Config{
 		Log: s.log, Node: n.cfg.ID, Available: n.logAvailable,
-		Outage: n.outbox("audit", floods.Audit), Jobs: n.jobs, Now: n.mesh.Now, Logger: n.logger,
+		Outage: n.outbox("audit", floods.Audit), Disk: n.env.Files, Jobs: n.jobs, Now: n.mesh.Now, Logger: n.logger,
 	})
 	s.ledger = budget.New(s.log.Table(budget.Stream), n.jobs, n.mesh.Now)
 	s.control = control.New(n.controlConfig(s))
@@ -113,7 +113,7 @@ func (n *Node) openCore(s *services) (err error) {
 		Media: n.media, SubscribeOptions: n.subscribeOptions, Tasks: n.tasks, NewTimer: n.env.NewTimer,
 		Profile: s.people.Profile, Forgotten: s.people.Forgotten, Access: s.access,
 		Players: func() int { return n.settings.Load().cfg.Limits.Players }, SocketLimits: n.socketLimits,
-		ListenerCountsKind: floods.ListenerCounts, Quality: n.quality(),
+		ListenerCountsKind: floods.ListenerCounts, Quality: n.quality(), Outcomes: &n.outcomes,
 		HandsEvery: n.opts.HandsEvery, IgnoreOverload: n.opts.IgnoreOverload, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	return nil
@@ -133,10 +133,10 @@ func (n *Node) controlConfig(s *services) control.Config {
 	}
 	return control.Config{
 		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, Upstream: upstream,
-		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision),
-		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch},
-		Retention:  control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
-		Erased:     s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
+		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision), Disk: n.env.Files,
+		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch, Announce: n.announce}, PeerEntries: s.peerEntries,
+		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
+		Erased:    s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
 		UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{
 			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, autoscale.Stream: n.joins.Repair,
@@ -204,11 +204,13 @@ func (n *Node) publish(s *services) error {
 
 	calls := s.features.Calls()
 	calls[peercall.RoomState], calls[peercall.Forward] = s.control.ServeState, s.control.ServeForward
+	calls[peercall.RoomEntries] = s.control.ServeEntries
 	calls[peercall.WebCertificate], calls[peercall.WebAsset] = n.certs.ServeACME, webserver.ServeAsset
 	n.mesh.OnFetch(func(ctx context.Context, from nodecert.Peer, request []byte) []byte {
 		return calls.Serve(ctx, n.callerOf(ctx, s, from), request)
 	})
 	n.floods.ReceiveSealed(floods.OfflineDecision, s.control.ReceiveDecision)
+	floods.Receive(n.floods, floods.Entries, func(by nodecert.Peer, a control.Announcement) { s.control.ReceiveAnnouncement(by.ID, a) })
 	n.floods.ReceiveSealed(floods.Refusal, s.people.Heard)
 	n.floods.ReceiveSealed(floods.Audit, s.audit.Receive)
 	return nil
@@ -222,7 +224,7 @@ func (n *Node) serveWeb(ctx context.Context) error {
 		Node: n.cfg, Version: n.opts.Build.Version, TLS: n.certs.WebTLS(),
 		Listen: func(secure *tls.Config) net.Listener { return n.reserveDescriptors(n.sockets.web, true, secure) },
 		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Replays: replays,
-		Attach: n.attachWeb, Started: n.Started, Draining: n.drain.Draining,
+		Attach: n.attachWeb, Started: n.Started, Draining: n.drain.Draining, Outcomes: &n.outcomes,
 		NotReady: func() string { cause, _ := n.unready(time.Now()); return cause },
 		GeoIP:    func() *geo.Locator { return n.settings.Load().geoIP },
 		Metrics:  n.metrics, Logger: n.logger,

@@ -69,7 +69,7 @@ func (n *Node) openMedia() error {
 	if err == nil {
 		n.media, err = media.New(media.Config{
 			Conn: udp, TCP: tcp, Addresses: s.candidates.Offered(), CPU: n.env.CPU, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
-			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() },
+			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() }, Outcomes: &n.outcomes,
 		})
 	}
 	if err != nil {

@@ -29,6 +29,8 @@ for readiness probes and load balancers. The command needs no shell, so it works
   rotunda health
   rotunda health --ready --admin 127.0.0.1:9091
 
+A node whose joins, mutes or audio are failing prints "unhealthy". That fails only the readiness check,
+and only if another node is healthy.
 A failing outside service, such as a bucket, is printed with its likely cause but does not fail the check.
 The exit status is 0 if the check passes. Otherwise it is 1 and the reason is printed.`,
 		Args: cobra.NoArgs,
@@ -41,6 +43,7 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 			}
 			var said struct {
 				Reason, Degraded string
+				Unhealthy        bool
 				Dependencies     []dependency.Status
 			}
 			err := fromAdmin(ctx, admin, path, &said)
@@ -50,6 +53,8 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 				return fmt.Errorf("the node at %s %s: %s", admin, failure, refused.Reason)
 			case err != nil:
 				return err
+			case said.Unhealthy:
+				fmt.Fprintln(t.out, "unhealthy: "+said.Degraded)
 			case said.Degraded != "":
 				fmt.Fprintln(t.out, "good, but "+said.Degraded)
 			default:

@@ -111,7 +111,7 @@ func (a *API) listEdges(ctx context.Context, in *edgesCall) (*BodyOf[edgesBody],
 	}
 	self, members := a.view()
 	f, _ := a.cfg.Control.Fence(rotunda.RoomID(in.Room))
-	return &BodyOf[edgesBody]{Body: edgesBody{Edges: entriesOf(rankEdges(self, a.TargetsIn(rotunda.RoomID(in.Room)).among(f.Within(members))))}}, nil
+	return &BodyOf[edgesBody]{Body: edgesBody{Edges: entriesOf(rankEdges(self, candidates(members, f, a.TargetsIn(rotunda.RoomID(in.Room)))))}}, nil
 }
 
 func (a *API) listRegions(ctx context.Context, _ *struct{}) (*BodyOf[regionsBody], error) {

@@ -58,7 +58,7 @@ func (a *API) listRegionEdges(ctx context.Context, in *edgesCall) (*BodyOf[regio
 	self, members := a.view()
 	body := regionEdgesBody{Self: regionEdgeOf(self), Edges: []regionEdge{}}
 	body.Self.Shared = a.cfg.PublicURL != ""
-	for _, m := range onePerRegion(self, a.TargetsIn(rotunda.RoomID(in.Room)).among(residency.Within(members)), rand.IntN) {
+	for _, m := range onePerRegion(self, candidates(members, residency, a.TargetsIn(rotunda.RoomID(in.Room))), rand.IntN) {
 		body.Edges = append(body.Edges, regionEdgeOf(m))
 	}
 	return &BodyOf[regionEdgesBody]{Body: body}, nil
@@ -72,7 +72,7 @@ func (a *API) RegionEdges(id rotunda.RoomID, t Targets) (self rotunda.Member, ed
 		return self, nil
 	}
 	self, members := a.view()
-	return self, onePerRegion(self, (t && a.TargetsIn(id)).among(residency.Within(members)), rand.IntN)
+	return self, onePerRegion(self, candidates(members, residency, t && a.TargetsIn(id)), rand.IntN)
 }
 
 func regionEdgeOf(m rotunda.Member) regionEdge {

@@ -48,6 +48,18 @@ func takes(m rotunda.Member) bool {
 	return m.Addresses.HTTP != "" && !m.Health.NotReady && (m.State == rotunda.Alive || m.State == rotunda.Suspect)
 }
 
+// candidates returns the members among which a client may choose. If none of them is ready, it treats all as ready, because an
+// unhealthy node is better than none.
+func candidates(members []rotunda.Member, f rotunda.Fence, t Targets) []rotunda.Member {
+	members = t.among(f.Within(members)) // a copy
+	if !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.State.Up() && !m.Health.NotReady }) {
+		for i := range members {
+			members[i].Health.NotReady = false
+		}
+	}
+	return members
+}
+
 // withElsewhere cuts ranked members to edgesMax, the last of them from other regions where the first would all be from self's. Each
 // node names others of those that are about as near, by rendezvous hash: the people of a lost region must not all go to the same.
 func withElsewhere(self rotunda.Member, ranked []rotunda.Member) []rotunda.Member {

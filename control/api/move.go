@@ -117,7 +117,7 @@ func (a *Router) elsewhere(nth int, room rotunda.RoomID, t Targets) []edgeEntry 
 
 func (a *Router) elsewhereIn(f rotunda.Fence, nth int, t Targets) []edgeEntry {
 	self, members := a.view()
-	others := slices.DeleteFunc(t.among(f.Within(members)), func(m rotunda.Member) bool { return m.ID == self.ID })
+	others := slices.DeleteFunc(candidates(members, f, t), func(m rotunda.Member) bool { return m.ID == self.ID })
 	return inTurn(self, others, nth)
 }
 

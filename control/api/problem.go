@@ -243,6 +243,12 @@ func problemOf(rules []rule, err error) (p *problem, known bool) {
 	return byStatus[http.StatusInternalServerError].problem(http.StatusInternalServerError), false
 }
 
+// IsServerError reports whether WriteProblem would answer err with a status of 500 or above.
+func IsServerError(err error) bool {
+	p, _ := problemOf(rules, err)
+	return p.Status >= http.StatusInternalServerError
+}
+
 // waitError is an error that says when to try again.
 type waitError struct {
 	err  error

@@ -9,7 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
+
+	"rotunda/internal/wait"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 type Box struct {
 	disk *Disk
 	dir  string
-	mu   sync.Mutex // one change at a time
+	mu   wait.Mutex // one change at a time
 }
 
 // Box makes the folder where needed and returns what is in it, by name. Files that cannot be read are left where they are

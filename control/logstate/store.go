@@ -176,6 +176,13 @@ func (s *Store[S]) applyAll(entries []eventlog.Entry) error {
 	return nil
 }
 
+// Adopt applies committed entries that came from a peer. It ignores them unless they continue a replica that is loaded.
+func (s *Store[S]) Adopt(entries []eventlog.Entry) {
+	if s.Loaded() {
+		_ = s.applyAll(entries) // the log delivers them later
+	}
+}
+
 // apply applies the next entry. It skips entries that were already applied.
 func (s *Store[S]) apply(e eventlog.Entry) error {
 	s.mu.Lock()

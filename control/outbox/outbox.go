@@ -41,6 +41,8 @@ const (
 	// a time.
 	resendEvery = 30 * time.Second
 	resendBatch = 4
+	// diskTimeout limits the wait for one disk operation.
+	diskTimeout = 2 * time.Second
 	// OthersWait is the time that other nodes get to append their own decisions after an outage. After that, this node
 	// appends those decisions for them.
 	OthersWait = 5 * time.Second
@@ -52,11 +54,12 @@ type Seal func() (sealed []byte, err error)
 
 // Outbox holds this node's decisions that are not yet in the log.
 type Outbox struct {
-	cfg    *Config // nil if offline decisions are disabled
-	disk   *atomicfile.Disk
-	logger *slog.Logger
-	box    *atomicfile.Box // nil if the directory is unset or unusable
-	wake   chan struct{}   // capacity 1; signals new work to Run; never closed
+	cfg     *Config // nil if offline decisions are disabled
+	disk    *atomicfile.Disk
+	timeout atomicfile.Timeout
+	logger  *slog.Logger
+	box     *atomicfile.Box // nil if the directory is unset or unusable
+	wake    chan struct{}   // capacity 1; signals new work to Run; never closed
 
 	// Run owns these fields once it has started.
 	items        map[string]*item // keyed by name
@@ -67,9 +70,10 @@ type Outbox struct {
 }
 
 type item struct {
-	name string
-	seal Seal
-	sent time.Time
+	name  string
+	seal  Seal
+	sent  time.Time
+	saved bool // a file may exist
 }
 
 // New returns an empty Outbox. Restore fills it.
@@ -97,26 +101,44 @@ func (o *Outbox) Restore(restore func(name string, data []byte) (Seal, error)) {
 			o.logger.Error("failed to restore a saved offline decision", "file", box.Path(name), "error", err)
 			continue
 		}
-		o.items[name] = &item{name, seal, time.Now()}
+		o.items[name] = &item{name, seal, time.Now(), true}
 	}
 }
 
 // Put broadcasts a decision that is already in effect on this node and keeps it until it is in the log. If Put
-// succeeds, data is on disk.
-func (o *Outbox) Put(name string, data []byte, seal Seal) (err error) {
+// succeeds, data is on disk. It waits for the disk for at most diskTimeout.
+func (o *Outbox) Put(name string, data []byte, seal Seal) error {
 	o.Broadcast(seal) // Run resends it if this fails
+	o.add(&item{name, seal, time.Now(), false})
 	switch {
 	case o.cfg.Dir == "":
+		return nil
 	case o.box == nil:
-		err = errors.New("the directory for offline decisions is unavailable")
-	default:
-		err = o.cfg.Reserve.spend(len(data), func() error { return o.box.Put(name, data) })
+		return errors.New("the directory for offline decisions is unavailable")
 	}
+	return o.timeout.Do(diskTimeout, func() error {
+		defer o.add(&item{name, seal, time.Now(), true}) // only after the write, because Run may remove the file at once
+		return o.cfg.Reserve.spend(len(data), func() error { return o.box.Put(name, data) })
+	})
+}
+
+func (o *Outbox) add(i *item) {
 	o.mu.Lock()
-	o.added = append(o.added, &item{name, seal, time.Now()}) // only after the write, because Run may remove the file at once
+	o.added = append(o.added, i)
 	o.mu.Unlock()
 	o.Wake()
-	return err
+}
+
+// drop deletes a decision's file. It returns false if the disk is stalled, so that the caller must try again.
+func (o *Outbox) drop(name string) bool {
+	err := o.timeout.Do(diskTimeout, func() error { return o.box.Drop(name) })
+	if errors.Is(err, atomicfile.ErrStalled) {
+		return false
+	}
+	if err != nil {
+		o.logger.Warn("failed to delete the file of a committed offline decision", "error", err)
+	}
+	return true
 }
 
 // Broadcast broadcasts a decision once.
@@ -181,7 +203,7 @@ func (o *Outbox) fillReserve() bool {
 	if o.box == nil {
 		return true
 	}
-	err := o.cfg.Reserve.fill()
+	err := o.timeout.Do(diskTimeout, o.cfg.Reserve.fill)
 	if err != nil && !o.reserveShort {
 		o.logger.Warn("failed to reserve disk space for offline decisions; will retry", "error", err)
 	}
@@ -193,7 +215,9 @@ func (o *Outbox) fillReserve() bool {
 func (o *Outbox) pruneAndResend(now time.Time, lacks func(name string) bool) bool {
 	o.mu.Lock()
 	for _, i := range o.added {
-		o.items[i.name] = i
+		if i.saved || o.items[i.name] == nil {
+			o.items[i.name] = i
+		}
 	}
 	o.added = nil
 	o.mu.Unlock()
@@ -201,12 +225,8 @@ func (o *Outbox) pruneAndResend(now time.Time, lacks func(name string) bool) boo
 	for name, i := range o.items {
 		switch {
 		case !lacks(name):
-			delete(o.items, name)
-			if o.box == nil {
-				continue
-			}
-			if err := o.box.Drop(name); err != nil {
-				o.logger.Warn("failed to delete the file of a committed offline decision", "error", err)
+			if !i.saved || o.drop(name) {
+				delete(o.items, name)
 			}
 		case now.Sub(i.sent) >= resendEvery && resent < resendBatch:
 			resent++

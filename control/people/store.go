@@ -45,6 +45,8 @@ type Config struct {
 	// Available reports whether the log responds.
 	// Responsible reports whether this node does the maintenance. Each is assumed to be true if it is nil.
 	Available, Responsible func() bool
+	// Announce passes the stream's latest entries to Store.Adopt on the other nodes. It must not block, and may be nil.
+	Announce func(eventlog.Tail)
 	// PictureRemoved is called when a profile stops showing an avatar. It must not block, and may be nil.
 	PictureRemoved func(Hash)
 	Jobs           *jobstatus.Board // receives the results of maintenance; may be nil
@@ -315,5 +317,11 @@ func (s *Store) append(ctx context.Context, id string, kind FactType, decide fun
 	if errors.Is(err, eventlog.ErrTooLarge) {
 		return f, fmt.Errorf("log entry: %w: %v", ErrInvalid, eventlog.ErrTooLarge)
 	}
+	if err == nil && s.cfg.Announce != nil { // every entry, so that a ban always continues the receiver's stream
+		s.cfg.Announce(s.stream.Tail())
+	}
 	return f, err
 }
+
+// Adopt applies entries that another node has announced.
+func (s *Store) Adopt(entries []eventlog.Entry) { s.stream.Adopt(entries) }

@@ -36,6 +36,8 @@ var (
 	Report = Protocol{Version: 5}
 	// Captions posts caption lines to a room's home, or reads its recent lines.
 	Captions = Protocol{Version: 6}
+	// RoomEntries fetches the entries of a room's log that a peer has announced.
+	RoomEntries = Protocol{Version: 8}
 )
 
 // Callers says which nodes may use a protocol. A request names its room in the field "room".
@@ -55,7 +57,7 @@ const (
 // callers has a row for each protocol. A protocol without one is never served.
 var callers = map[Protocol]Callers{
 	RoomState: CoresAndServingEdges, Forward: CoresInRegions, Recordings: CoresInRegions, Captions: CoresInRegions,
-	WebCertificate: Cores, WebAsset: Cores, Report: Cores,
+	WebCertificate: Cores, WebAsset: Cores, Report: Cores, RoomEntries: CoresInRegions,
 }
 
 // Protocols returns every protocol that a node serves, in any order.

@@ -35,6 +35,7 @@ func TestServeChecksTheCaller(t *testing.T) {
 	rows := map[Protocol]string{
 		RoomState:      "yyy yyy yyy y--",
 		Forward:        "yyy yy- --- ---",
+		RoomEntries:    "yyy yy- --- ---",
 		Recordings:     "yyy yy- --- ---",
 		Captions:       "yyy yy- --- ---",
 		WebCertificate: "yyy yyy --- ---",

@@ -130,11 +130,7 @@ func (g *Gateway) watch(id rotunda.RoomID) *roomWatch {
 	g.tasks.Go(func() {
 		for {
 			_ = g.cfg.Log.Listen(ctx, id, func(_ rotunda.RoomID, entries []eventlog.Entry) error { // it fails only if the log is closed
-				g.mu.Lock()
-				defer g.mu.Unlock()
-				for e := range w.edges {
-					e.send(update{Room: id, Entries: entries})
-				}
+				g.Forward(id, entries)
 				return nil
 			})
 			if !wait.Sleep(ctx, time.Second) {
@@ -143,6 +139,17 @@ func (g *Gateway) watch(id rotunda.RoomID) *roomWatch {
 		}
 	})
 	return w
+}
+
+// Forward sends entries of a room's log to the edges that follow the room. They ignore those that they already have.
+func (g *Gateway) Forward(id rotunda.RoomID, entries []eventlog.Entry) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if w := g.watches[id]; w != nil {
+		for e := range w.edges {
+			e.send(update{Room: id, Entries: entries})
+		}
+	}
 }
 
 // unsubscribe ends a subscription. The caller holds g.mu.

@@ -9,6 +9,7 @@ import (
 	"context"
 	"time"
 
+	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
 	"rotunda/internal/network"
 	"rotunda/node/internal/cputime"
@@ -27,6 +28,8 @@ type Env struct {
 	CPU func() time.Duration
 	// Disks reports the free space of the machine's disks, and whether they are writable.
 	Disks disk.Disks
+	// Files writes the small files in the data directory.
+	Files *atomicfile.Disk
 	// OpenLog opens the control log, which the node closes when it stops. If it is nil, the node opens etcd as configured.
 	OpenLog func(ctx context.Context) (Log, error)
 }
@@ -48,7 +51,7 @@ type Log interface {
 
 // System returns the environment of the real machine.
 func System() Env {
-	return Env{Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU, Disks: disk.System{}}
+	return Env{Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU, Disks: disk.System{}, Files: new(atomicfile.Disk)}
 }
 
 // WithDefaults returns e with each nil field replaced by that of System.
@@ -65,6 +68,9 @@ func (e Env) WithDefaults() Env {
 	}
 	if e.Disks == nil {
 		e.Disks = system.Disks
+	}
+	if e.Files == nil {
+		e.Files = system.Files
 	}
 	return e
 }

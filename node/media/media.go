@@ -39,6 +39,7 @@ import (
 
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
+	"rotunda/node/internal/outcome"
 	"rotunda/node/media/egress"
 )
 
@@ -104,6 +105,7 @@ type Config struct {
 	CPU          func() time.Duration // returns the CPU time used by the process; nil: unknown
 	// NewTranscoder makes the transcoder of a room's low-bitrate rendition. If it is nil, frames are only merged.
 	NewTranscoder func() (Transcoder, error)
+	Outcomes      *outcome.Recorder  // may be nil
 	Metrics       *metrics.Set       // nil: not counted
 	Watchdog      *watchdog.Watchdog // nil: stalls are not detected
 	Logger        *slog.Logger       // nil: silent
@@ -115,6 +117,7 @@ type Server struct {
 	tcpAddresses              atomic.Pointer[[]netip.AddrPort] // see OfferTCP; copy on write
 	listenersMax, speakersMax atomic.Int64
 	metrics                   *metrics.Set
+	outcomes                  *outcome.Recorder
 	logger                    *slog.Logger
 	watchdog                  *watchdog.Watchdog
 	socket                    socket
@@ -165,7 +168,8 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("media: %v", err)
 	}
 	s := &Server{
-		metrics: cfg.Metrics, logger: cfg.Logger, watchdog: cfg.Watchdog, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
+		metrics: cfg.Metrics, outcomes: cfg.Outcomes,
+		logger: cfg.Logger, watchdog: cfg.Watchdog, socket: sock, newTranscoder: cfg.NewTranscoder, portCheckPassword: rand.Text(),
 		byFragment: map[string]*Session{}, byAddress: map[netip.AddrPort]*Session{}, sessions: map[*Session]struct{}{},
 	}
 	s.addresses.Store(&cfg.Addresses)
@@ -437,5 +441,6 @@ func (s *Server) remove(n *Session) {
 	}
 	if !n.wasUp && n.counts && time.Since(n.asked) > abandonedWithin {
 		s.metrics.Joins.With("failed").Inc()
+		s.outcomes.NeverConnected(n.client)
 	}
 }

@@ -47,6 +47,7 @@ type Session struct {
 	credentials                  // guarded by Server.mu
 	former      credentials      // from before a restart of ICE, until the new ones are used; guarded by Server.mu
 	addresses   []netip.AddrPort // proved ones, the newest last; guarded by Server.mu
+	client      string           // the address in the request, until the session connects; guarded by Server.mu
 	counts      bool             // see CountJoin; guarded by Server.mu
 	wasUp       bool             // no longer pending; guarded by Server.mu
 
@@ -271,10 +272,10 @@ const abandonedWithin = 2 * time.Second
 
 // CountJoin makes the session count in rotunda_joins_total: as ok when it connects, and as failed if it never does. Call it
 // before the client has the answer.
-func (n *Session) CountJoin() {
+func (n *Session) CountJoin(client string) {
 	n.server.mu.Lock()
 	defer n.server.mu.Unlock()
-	n.counts = true
+	n.counts, n.client = true, client
 }
 
 // Untimed excludes the session from rotunda_join_seconds, because its client has asked to wait for audio. Call it before the
@@ -325,6 +326,8 @@ func (n *Session) connectedNow(sender *srtp.Sender, secrets *secrets) {
 		n.server.pending.Add(-1)
 		if n.counts {
 			n.server.metrics.Joins.With("ok").Inc()
+			n.server.outcomes.Connected()
+			n.client = ""
 		}
 	}
 	n.server.mu.Unlock()

@@ -54,6 +54,7 @@ var (
 type MembersConfig struct {
 	Self         rotunda.NodeID
 	Dir          string // the node's data directory
+	Files        *atomicfile.Disk
 	Mesh         *cascade.Mesh
 	Monitor      *cascade.Monitor
 	Floods       floods.Floods
@@ -64,7 +65,8 @@ type MembersConfig struct {
 // Members is the node's memory of the other nodes. Unlike gossip, it remembers nodes that have failed, even across a
 // restart.
 type Members struct {
-	cfg MembersConfig
+	cfg     MembersConfig
+	timeout atomicfile.Timeout // a stalled disk must not stop the health updates
 
 	mu        sync.Mutex // guards what follows
 	tracker   *health.Tracker
@@ -90,7 +92,7 @@ func (m *Members) save(s health.State) error {
 	if err != nil {
 		return err
 	}
-	return new(atomicfile.Disk).Replace(filepath.Join(m.cfg.Dir, membersFile), data)
+	return m.timeout.Do(2*healthEvery, func() error { return m.cfg.Files.Replace(filepath.Join(m.cfg.Dir, membersFile), data) })
 }
 
 // View returns this node's current view of the mesh.

@@ -33,7 +33,8 @@ type delivery struct {
 	packet   egress.Packet  // the current packet, kept here to avoid an allocation
 	wanted   rotunda.Track  // the track of the current subscriptions
 	origin   rotunda.NodeID // the node that sent the last frame
-	newer    chan struct{}  // closed and replaced when the track or the epoch changes
+	gaps     recentGaps
+	newer    chan struct{} // closed and replaced when the track or the epoch changes
 
 	rewind rewindBuffer
 	taps   tapWorker // runs only for the floor
@@ -93,6 +94,7 @@ func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame
 	d.metrics.FrameAge.Observe(float64(now.UnixMicro()-f.Origin) / 1e6)
 	if gap := d.program.Gap(); gap > 0 {
 		d.metrics.ProgramGap.Observe(gap.Seconds())
+		d.gaps[0] += gap
 	}
 	d.fan.Program(now, &d.packet)
 	d.rewind.push(now, &d.packet)

@@ -10,6 +10,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/metrics"
+	"rotunda/node/internal/outcome"
 	"rotunda/node/rooms/desired"
 )
 
@@ -19,8 +20,9 @@ const enforceFor = time.Second
 // enforcement measures the time from a decision that mutes or removes a user to the last packet of theirs that this
 // node forwards. The media path checks with one atomic load whether anything is being measured.
 type enforcement struct {
-	metrics *metrics.Set
-	watches atomic.Pointer[[]*watch] // copy-on-write; nil while nothing is measured
+	metrics  *metrics.Set
+	outcomes *outcome.Recorder
+	watches  atomic.Pointer[[]*watch] // copy-on-write; nil while nothing is measured
 
 	mu   sync.Mutex // held while watches is replaced; guards seen
 	seen []decision // the latest decisions measured here
@@ -147,7 +149,9 @@ func (e *enforcement) finish(now time.Time, again rotunda.UserID, since time.Tim
 		if w.user == again {
 			meant = since
 		}
-		e.metrics.Enforcement.Observe(max(0, float64(w.last(meant)-w.decided.UnixNano())/1e9))
+		took := max(0, time.Duration(w.last(meant)-w.decided.UnixNano()))
+		e.metrics.Enforcement.Observe(took.Seconds())
+		e.outcomes.Enforced(took)
 	}
 	if len(going) == 0 {
 		e.watches.Store(nil)

@@ -52,7 +52,7 @@ func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.S
 	}
 	s.AfterDone(lease.Close)
 	if !q.Probe {
-		s.CountJoin()
+		s.CountJoin(q.Address)
 	}
 	if m.session, m.lease = s, lease; q.Named != nil {
 		q.Named(cmd.Device.String())

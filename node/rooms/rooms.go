@@ -49,6 +49,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
+	"rotunda/node/internal/outcome"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/internal/timer"
 	"rotunda/node/media"
@@ -85,6 +86,7 @@ type Config struct {
 
 	NewTimer func() *timer.Alarm // returns the timers that pace frames; nil: timer.New
 
+	Outcomes *outcome.Recorder // may be nil
 	Metrics  *metrics.Set
 	Watchdog *watchdog.Watchdog // nil: stalls are not detected
 	Logger   *slog.Logger
@@ -142,7 +144,7 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r := &server{
 		id: id, cfg: rs.cfg, clocks: rs.clocks, timeline: timeline{mesh: rs.cfg.Mesh},
 		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]time.Time{}, leaving: map[*home]struct{}{},
-		suspended: map[*mic]time.Time{}, enforced: enforcement{metrics: rs.cfg.Metrics},
+		suspended: map[*mic]time.Time{}, enforced: enforcement{metrics: rs.cfg.Metrics, outcomes: rs.cfg.Outcomes},
 	}
 	r.audience = newAudience(rs.newDelivery(r, ""))
 	r.life, r.end = context.WithCancel(context.Background())

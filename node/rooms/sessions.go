@@ -143,7 +143,7 @@ func (rs *Rooms) openPlayer(ctx context.Context, r *server, q whip.Request) (whi
 		return nil, "", err
 	}
 	if !q.Probe {
-		s.CountJoin()
+		s.CountJoin(q.Address)
 	}
 	return session, answer, nil
 }

@@ -27,6 +27,7 @@ import (
 	"rotunda/node/config"
 	"rotunda/node/internal/geo"
 	"rotunda/node/internal/httpserver"
+	"rotunda/node/internal/outcome"
 	"rotunda/node/media"
 	"rotunda/node/media/whip"
 	"rotunda/node/rooms"
@@ -60,8 +61,9 @@ type Config struct {
 	NotReady func() string       // returns why new clients should use another node, or ""
 	GeoIP    func() *geo.Locator // returns nil if there are no GeoIP redirects
 
-	Metrics *metrics.Set
-	Logger  *slog.Logger
+	Outcomes *outcome.Recorder
+	Metrics  *metrics.Set
+	Logger   *slog.Logger
 }
 
 // server is the state of Serve.

@@ -9,12 +9,17 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
+	"rotunda/control/atomicfile"
 	"rotunda/internal/dependency"
 )
 
 // A disk is nearly full if less than warnMax is free, or less than a fifth of a small disk. Recording needs half of that at most.
 const warnMax = 2 << 30
+
+// writeMax is the time after which a trial write has failed.
+const writeMax = 10 * time.Second
 
 // Disks examines the file systems of a machine. A directory that does not exist yet is on the file system of its parent.
 type Disks interface {
@@ -34,7 +39,7 @@ func (System) TryWrite(dir string) error {
 		return err
 	}
 	_, err = f.Write(make([]byte, 4096)) // some file systems store a smaller file without allocating a block
-	return errors.Join(err, f.Close(), os.Remove(f.Name()))
+	return errors.Join(err, f.Sync(), f.Close(), os.Remove(f.Name()))
 }
 
 // existing returns dir, or its nearest parent that exists.
@@ -57,10 +62,11 @@ func Separate(d Disks, sub string) bool {
 	return info.Mode()&fs.ModeSymlink != 0 || mountPoint(sub) || d.TryWrite(sub) != nil && d.TryWrite(filepath.Dir(sub)) == nil
 }
 
-// Probe returns a probe that fails if dir is not writable, or if its disk is full or nearly full.
+// Probe returns a probe that fails if dir is not writable, or if its disk is stalled, full or nearly full.
 func Probe(d Disks, dir string) dependency.Probe {
+	var timeout atomicfile.Timeout
 	return dependency.Probe{Kind: dependency.Disk, Name: dir, Try: func(context.Context) (string, error) {
-		if err := d.TryWrite(dir); err != nil {
+		if err := timeout.Do(writeMax, func() error { return d.TryWrite(dir) }); err != nil {
 			return "", diagnose(err)
 		}
 		free, total := d.Space(dir)

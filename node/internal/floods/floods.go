@@ -24,13 +24,14 @@ const (
 	Announcement    uint8 = 5 // a node's control log and capability
 	Missing         uint8 = 6 // missing and departed nodes
 	Audit           uint8 = 7 // an audit entry that is not in the control log yet
+	Entries         uint8 = 8 // committed log entries, for nodes whose access to the log has stalled
 )
 
 // signingContexts holds the signature domain of each kind, so that a signed message cannot be replayed as another kind.
 // Listener counts are not signed. The literal also fails to compile if two kinds have the same number.
 var signingContexts = [...]string{
 	OfflineDecision: "rotunda fact 1", Drain: "rotunda drain 1", Refusal: "rotunda refusal 1", ListenerCounts: "",
-	Announcement: "rotunda log 1", Missing: "rotunda missing 1", Audit: "rotunda audit 1",
+	Announcement: "rotunda log 1", Missing: "rotunda missing 1", Audit: "rotunda audit 1", Entries: "rotunda entries 1",
 }
 
 // ToEdges lists the kinds that edges receive and relay. The other kinds name rooms or users, and stay among core nodes.
