@@ -1,8 +1,10 @@
 package meshtest
 
 import (
+	"context"
 	"sync"
 
+	"rotunda/control/atomicfile"
 	"rotunda/node/config"
 	"rotunda/node/env"
 )
@@ -11,6 +13,8 @@ const diskSize = 1 << 40
 
 // simulatedDisk is the disk of a machine as its node's checks see it. The node's files are in a real directory.
 type simulatedDisk struct {
+	stall gate // closed while the disk does not respond
+
 	mu   sync.Mutex // guards what follows
 	used int64
 	err  error
@@ -23,9 +27,23 @@ func (d *simulatedDisk) Space(string) (free, total int64) {
 }
 
 func (d *simulatedDisk) TryWrite(string) error {
+	_ = d.stall.wait(context.Background()) // like a system call, it cannot be canceled
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.err
+}
+
+// files returns a Disk whose writes wait while d is stalled.
+func (d *simulatedDisk) files() *atomicfile.Disk {
+	return &atomicfile.Disk{Around: func(_ atomicfile.Step, do func() error) error {
+		_ = d.stall.wait(context.Background())
+		return do()
+	}}
+}
+
+// StallDisk blocks n's writes of small files until resume is called. Like a control node, n also loses the log.
+func (m *Mesh) StallDisk(n *Node) (resume func()) {
+	return m.fault("stalled disk", []*Node{n}, n.disk.stall.close(), n.logAccess.close())
 }
 
 // SetDisk makes the node's disk report free bytes, and makes its trial writes return err.

@@ -2,6 +2,7 @@ package meshtest
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -132,23 +133,36 @@ func (s Stalls) remaining(host netip.Addr, now time.Time) time.Duration {
 	return max(0, from.Add(time.Duration(share*share*float64(s.Max))).Sub(now))
 }
 
-// loss is random packet loss between two hosts.
+// loss is random packet loss from one host to another.
 type loss struct {
-	a, b  netip.Addr
-	share float64
+	from, to netip.Addr
+	share    float64
 }
 
 // Lose drops a share (0 to 1) of the UDP packets between two nodes, in both directions, until restore is called.
 func (m *Mesh) Lose(a, b *Node, share float64) (restore func()) {
-	l := &loss{a.host.IP(), b.host.IP(), share}
+	return m.fault("packet loss", []*Node{a, b}, m.lose(a, b, share), m.lose(b, a, share))
+}
+
+// LoseFrom is like Lose for the packets that one node sends to others.
+func (m *Mesh) LoseFrom(from *Node, to []*Node, share float64) (restore func()) {
+	var undo []func()
+	for _, n := range to {
+		undo = append(undo, m.lose(from, n, share))
+	}
+	return m.fault(fmt.Sprintf("%.0f %% loss from %s", 100*share, from.ID), to, undo...)
+}
+
+func (m *Mesh) lose(from, to *Node, share float64) (undo func()) {
+	l := &loss{from.host.IP(), to.host.IP(), share}
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	m.losses = append(m.losses, l)
-	m.mu.Unlock()
-	return m.fault("packet loss", []*Node{a, b}, func() {
+	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		m.losses = slices.DeleteFunc(m.losses, func(other *loss) bool { return other == l })
-	})
+	}
 }
 
 // BlockUDP drops all UDP packets between n and the other nodes until restore is called. TCP and the log still work.
@@ -188,8 +202,7 @@ func (m *Mesh) drop(from, to netip.AddrPort, packet []byte) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.ContainsFunc(m.losses, func(l *loss) bool {
-		onLink := l.a == from.Addr() && l.b == to.Addr() || l.b == from.Addr() && l.a == to.Addr()
-		return onLink && rand.Float64() < l.share
+		return l.from == from.Addr() && l.to == to.Addr() && rand.Float64() < l.share
 	})
 }
 

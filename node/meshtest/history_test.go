@@ -58,12 +58,20 @@ type request struct {
 	err     error
 }
 
+// pastFault is a fault that has ended.
+type pastFault struct {
+	period
+	faultKind
+}
+
 // history records what the clients of one room did and received. It is safe for concurrent use until it is checked.
 type history struct {
 	mu       sync.Mutex
 	requests []request
-	faults   []period
+	faults   []pastFault
 	sessions [][]rtc.Received // without payloads
+
+	heardHost map[rotunda.NodeID]time.Time // when the listener at each node last heard the host
 }
 
 func (h *history) addRequest(r request) {
@@ -73,7 +81,7 @@ func (h *history) addRequest(r request) {
 }
 
 // addSession returns the function that records the packets of a new listening session.
-func (h *history) addSession() func(rtc.Received) {
+func (h *history) addSession(at rotunda.NodeID, host rotunda.SSRC) func(rtc.Received) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	i := len(h.sessions)
@@ -81,19 +89,28 @@ func (h *history) addSession() func(rtc.Received) {
 	return func(r rtc.Received) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
+		for i := range r.Sources.Len() {
+			if r.Sources.At(i) == host {
+				h.heardHost[at] = r.Arrival
+			}
+		}
 		r.Payload = nil
 		h.sessions[i] = append(h.sessions[i], r)
 	}
 }
 
-// disturbed returns the period in which a fault may have kept a node from the log, if t is in one.
-func (h *history) disturbed(t time.Time) (p period, ok bool) {
+// disturbed returns the period in which a fault may have kept a node from the others, if t is in one. If log is set, faults
+// that keep a node only from the log count too.
+func (h *history) disturbed(t time.Time, log bool) (p period, ok bool) {
 	for _, f := range h.faults {
+		if f.connected && !log {
+			continue
+		}
 		f.to = f.to.Add(recoverWithin)
 		if ok && !f.from.After(p.to) { // overlaps the period that was found
 			p.to = f.to
 		} else if !ok && !t.Before(f.from) && !t.After(f.to) {
-			p, ok = f, true
+			p, ok = f.period, true
 		}
 	}
 	return p, ok
@@ -107,7 +124,7 @@ func (h *history) silences(ssrc rotunda.SSRC, end time.Time) (all []period) {
 		}
 		p := period{r.to.Add(enforceWithin), end}
 		for _, t := range []time.Time{r.to, p.from} {
-			if d, ok := h.disturbed(t); ok && d.to.After(p.from) {
+			if d, ok := h.disturbed(t, false); ok && d.to.After(p.from) {
 				p.from = d.to
 			}
 		}
@@ -116,7 +133,7 @@ func (h *history) silences(ssrc rotunda.SSRC, end time.Time) (all []period) {
 			if lift.ssrc != ssrc || !lifts || lift.outcome == refused {
 				continue
 			}
-			if d, ok := h.disturbed(lift.to); ok && lift.outcome == unknown {
+			if d, ok := h.disturbed(lift.to, true); ok && lift.outcome == unknown {
 				lift.to = d.to
 			}
 			if lift.to.After(r.from) && lift.from.Before(p.to) {
@@ -191,7 +208,7 @@ func (h *history) checkLog(entries []eventlog.Entry) (checked int, err error) {
 func (h *history) String() string {
 	var lines []string
 	for _, f := range h.faults {
-		lines = append(lines, fmt.Sprintf("%v fault", f))
+		lines = append(lines, fmt.Sprintf("%v fault: %s", f.period, f.name))
 	}
 	for _, r := range h.requests {
 		lines = append(lines, fmt.Sprintf("%v %s %d %q at %s: %s, error %v", r.period, r.action, r.ssrc, r.title, r.node, r.outcome, r.err))

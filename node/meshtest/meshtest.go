@@ -216,7 +216,7 @@ func (n *Node) options(ctx context.Context) node.Options {
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
-			Disks: &n.disk,
+			Disks: &n.disk, Files: n.disk.files(),
 			OpenLog: func(context.Context) (env.Log, error) {
 				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait, &n.connection), nil
 			},

@@ -17,15 +17,14 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/internal/network/memnet"
 	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/client/rtc"
 )
 
 // Users act at random nodes while random faults come and go. The history must satisfy invariants 1, 2 and 4 of
-// ARCHITECTURE.md, and afterwards every node must have the same state and play the room without loss. A seed fixes the
-// faults and the users' choices, but not the order of goroutines.
+// ARCHITECTURE.md, and health must name a problem if users are harmed. Afterwards every node must be healthy, have the same
+// state and play the room without loss. A seed fixes the faults and the users' choices, but not the order of goroutines.
 func TestRandomFaults(t *testing.T) {
 	seeds := 3
 	if os.Getenv("ROTUNDA_THOROUGH") != "" {
@@ -43,20 +42,33 @@ const (
 	requestTimeout = 5 * time.Second
 )
 
+// shapes lists meshes without edges, with more edges than core nodes, and with fewer.
+var shapes = []struct{ cores, edges []rotunda.Region }{
+	{[]rotunda.Region{"us-east", "us-west", "eu-west", "ap-south"}, nil},
+	{[]rotunda.Region{"us-east", "eu-west"}, []rotunda.Region{"us-west", "eu-west", "ap-south"}},
+	{[]rotunda.Region{"us-east", "us-west", "eu-west"}, []rotunda.Region{"ap-south"}},
+}
+
 // crowd is the users of one room. Each user runs on their own goroutine, with their own random source.
 type crowd struct {
 	history
 	nodes []*Node // only for their IDs and URLs, which a restart does not change
 	room  rotunda.RoomID
 	host  *User
+	voice rotunda.SSRC // of the host
 }
 
 func runRandomFaults(t *testing.T, seed uint64) {
-	m := Start(t, "us-east", "us-west", "eu-west", "ap-south")
+	shape := shapes[seed%uint64(len(shapes))]
+	m := Start(t, shape.cores...)
+	for _, region := range shape.edges {
+		m.AddEdge(region)
+	}
 	random := rand.New(rand.NewPCG(seed, 0))
-	c := &crowd{nodes: m.Nodes()}
+	c := &crowd{nodes: m.Nodes(), history: history{heardHost: map[rotunda.NodeID]time.Time{}}}
 	c.host = pick(random, c.nodes).Guest("host")
 	c.room = c.host.CreateRoom()
+	c.voice = c.host.View(c.room).Participants[c.host.User].SSRC
 
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -79,19 +91,14 @@ func runRandomFaults(t *testing.T, seed uint64) {
 		start(ctx, func(ctx context.Context, r *rand.Rand) { c.speak(ctx, r, u) })
 		start(ctx, func(ctx context.Context, r *rand.Rand) { c.moderate(ctx, r, u, ssrc) })
 	}
-	for i := range 3 {
-		u := pick(random, c.nodes).Guest(fmt.Sprint("listener", i))
-		start(ctx, func(ctx context.Context, r *rand.Rand) { c.listen(ctx, r, u) })
+	for _, n := range c.nodes {
+		u := n.Guest("listener-" + string(n.ID))
+		start(ctx, func(ctx context.Context, r *rand.Rand) { c.listen(ctx, r, u.At(n), n.ID) })
 	}
 
-	for range faultsPerRun {
-		time.Sleep(between(random, 5*time.Second, 25*time.Second))
-		from, end := time.Now(), beginFault(m, random)
-		time.Sleep(between(random, 100*time.Millisecond, 15*time.Second))
-		end()
-		c.faults = append(c.faults, period{from, time.Now()})
-	}
-	time.Sleep(recoverWithin + 15*time.Second)
+	c.runFaults(m, random)
+	healthy := time.Now().Add(healthyWithin)
+	c.observe(m, faultKind{}, recoverWithin+15*time.Second)
 	stop()
 	end := time.Now()
 	time.Sleep(requestTimeout)
@@ -103,42 +110,27 @@ func runRandomFaults(t *testing.T, seed uint64) {
 	}()
 	c.check(m, speakers, end)
 	c.checkRecovered(m)
+	time.Sleep(time.Until(healthy))
+	wantHealthy(m, "after the last fault")
 }
 
-// beginFault starts a random fault.
-func beginFault(m *Mesh, r *rand.Rand) (end func()) {
-	nodes := m.Nodes()
-	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
-	switch n := nodes[0]; r.IntN(8) {
-	case 0:
-		m.Kill(n)
-		return func() { m.Restart(n) }
-	case 1:
-		n.node.Leave(5 * time.Second) // these clients ignore the request to move, so the drain needs a deadline
-		n.await("drained", n.done)
-		return func() { m.Restart(n) }
-	case 2:
-		return m.Freeze(n)
-	case 3:
-		return m.Partition(nodes[:1+r.IntN(2)]...)
-	case 4:
-		return m.Lose(n, nodes[1], r.Float64()/2)
-	case 5, 6:
-		return congest(m, r, n, nodes[1])
+// runFaults injects one random fault after another. One of them lasts longer than harmMax.
+func (c *crowd) runFaults(m *Mesh, r *rand.Rand) {
+	long := r.IntN(faultsPerRun)
+	for i := range faultsPerRun {
+		if c.observe(m, faultKind{}, between(r, 5*time.Second, 25*time.Second)); i == 0 {
+			wantHealthy(m, "before the first fault")
+		}
+		nodes, kind, length := m.Nodes(), pick(r, faultKinds), between(r, 100*time.Millisecond, 15*time.Second)
+		r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+		if i == long {
+			length = harmMax + 6*time.Second
+		}
+		from, end := time.Now(), kind.begin(m, r, nodes)
+		c.observe(m, kind, length)
+		end()
+		c.faults = append(c.faults, pastFault{period{from, time.Now()}, kind})
 	}
-	return m.StopLog()
-}
-
-// congest limits one direction between two nodes, and stalls or interrupts it.
-func congest(m *Mesh, r *rand.Rand, from, to *Node) (end func()) {
-	link, length := from.LinkTo(to), between(r, 500*time.Millisecond, 10*time.Second)
-	link.SetLimits(memnet.Limits{Rate: 500_000 << r.IntN(4), Queue: 16_000 << r.IntN(4)})
-	pick(r, []func(time.Duration){link.Stall, link.Interrupt})(length)
-	over := time.Now().Add(length)
-	return m.fault("congestion", []*Node{from, to}, func() {
-		time.Sleep(time.Until(over))
-		link.SetLimits(memnet.Limits{})
-	})
 }
 
 // check checks the history.
@@ -287,11 +279,11 @@ func (c *crowd) publish(ctx context.Context, u *User, n *Node) (*rtc.Publisher, 
 	return p, err
 }
 
-// listen listens at one random node after another until ctx ends.
-func (c *crowd) listen(ctx context.Context, r *rand.Rand, u *User) {
+// listen opens one session after another at a node, until ctx ends.
+func (c *crowd) listen(ctx context.Context, r *rand.Rand, u *User, at rotunda.NodeID) {
 	for wait.Sleep(ctx, time.Second) {
 		dialing, cancel := context.WithTimeout(ctx, requestTimeout)
-		p, err := rtc.DialPlayer(dialing, u.At(pick(r, c.nodes)).session(c.room, "/whep"), c.addSession())
+		p, err := rtc.DialPlayer(dialing, u.session(c.room, "/whep"), c.addSession(at, c.voice))
 		cancel()
 		if err != nil {
 			continue
