@@ -29,6 +29,9 @@ var faultKinds = []faultKind{
 	{name: "one-way loss", begin: func(m *Mesh, r *rand.Rand, nodes []*Node) func() {
 		return m.LoseFrom(nodes[0], nodes[1:2+r.IntN(len(nodes)-1)], pick(r, []float64{0.3, 0.7, 1, 1}))
 	}},
+	{name: "one address family blocked", begin: func(m *Mesh, r *rand.Rand, nodes []*Node) func() {
+		return m.BlockFamily(nodes[0], pick(r, []memnet.Family{memnet.IPv4, memnet.IPv6}))
+	}},
 	{name: "congestion", begin: congest},
 	{name: "stop the log", connected: true, begin: func(m *Mesh, _ *rand.Rand, _ []*Node) func() { return m.StopLog() }},
 	{name: "stalled disk", connected: true, begin: func(m *Mesh, _ *rand.Rand, nodes []*Node) func() { return m.StallDisk(nodes[0]) }},

@@ -60,7 +60,7 @@ type crowd struct {
 
 func runRandomFaults(t *testing.T, seed uint64) {
 	shape := shapes[seed%uint64(len(shapes))]
-	m := Start(t, shape.cores...)
+	m := StartWith(t, Options{DualStack: true}, shape.cores...)
 	for _, region := range shape.edges {
 		m.AddEdge(region)
 	}
