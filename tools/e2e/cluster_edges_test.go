@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/internal/timing"
 )
 
 // recordAudiences collects the aud claim of every token that the page sends to a node.
@@ -95,5 +96,58 @@ func TestBrowsersUseAnEdge(t *testing.T) {
 	olga.checkConsole("revoke")
 	olga.confirm("Revoke the node")
 	until(t, "the sessions have moved to the core node", hasSessions(0))
+	bob.hears(adasVoice, true)
+}
+
+// keepSender stores the sender of the page's latest microphone connection, and counts such connections.
+const keepSender = `{
+	window.microphones = 0;
+	const add = RTCPeerConnection.prototype.addTransceiver;
+	RTCPeerConnection.prototype.addTransceiver = function (track, init) {
+		const transceiver = add.call(this, track, init);
+		if (init?.direction === "sendonly") window.sender = transceiver.sender, microphones++;
+		return transceiver;
+	};
+}`
+
+// The only core node freezes while a host speaks at an edge. The host stays live, and a newcomer listens through the edge's
+// page. The host's page shows when the edge receives no audio, but not when the audio is merely silent.
+func TestBrowsersAtAnEdgeWithoutCore(t *testing.T) {
+	mesh := startMeshOf(t, builtBinary(t), []string{"eu-west", "eu-west-edge"})
+	core, edge := mesh.urls[0], mesh.urls[1]
+	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
+	run := func(script string) {
+		ada.until("runs "+script, "("+script+", true)", patience)
+	}
+	ada.first(keepSender)
+	ada.block([]*network.BlockPattern{{URLPattern: core + "/v1/rooms/*/whep*", Block: true}, {URLPattern: core + "/v1/rooms/*/whip*", Block: true}})
+	link := ada.opensRoom(core, "Tides")
+	ada.speaksUp()
+	ada.sees("You are live")
+	run("microphones = 0, sender.track.enabled = false")
+	run(`new MutationObserver(() => window.warned ||= document.body.innerText.includes("No one can hear you"))
+		.observe(document.body, {subtree: true, childList: true, characterData: true})`)
+
+	resume := mesh.pause(t, 0)
+	until(t, "the edge is isolated", func() bool { return mesh.series(t, 1, "rotunda_isolated") == 1 })
+	run("sender.track.enabled = true")
+	bob.open(edge + link)
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.hears(adasVoice, true)
+	ada.until("has kept the session without a warning", "microphones === 0 && !window.warned", patience)
+
+	run("window.track = sender.track, sender.replaceTrack(null)")
+	if took := ada.until("is warned", "!!window.warned", patience); took > 3*time.Second {
+		timing.Errorf(t, "the page showed the host as live for %v without audio, want at most 3 s", took)
+	} else {
+		t.Logf("the warning took %v", took)
+	}
+	ada.doesNotSee("You are live")
+	run("sender.replaceTrack(track)")
+	ada.sees("You are live")
+
+	resume()
+	bob.until("becomes a guest", `localStorage.getItem("rotunda.identity") !== null`, patience)
 	bob.hears(adasVoice, true)
 }

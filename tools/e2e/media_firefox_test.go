@@ -129,7 +129,8 @@ func TestFirefox(t *testing.T) {
 		return n
 	}
 	before := passed()
-	until(t, "a second of Fay passes", func() bool { return passed() > before+50 })
+	until(t, "three seconds of Fay pass", func() bool { return passed() > before+150 })
+	fay.until("has the confirmation of the node", func(s firefoxState) bool { return strings.Contains(s.Text, "You are live") })
 	fay.do("press Mute")
 	until(t, "she is muted", func() bool { p, _ := ada.member(room, user); return p.Muted })
 }

@@ -4,7 +4,7 @@ import { Clock } from "./client/core/clock.ts";
 import { PageApi } from "./client/core/page-api.ts";
 import type { Place } from "./client/core/place.ts";
 import { isPrivate, placeOf, repaired, signInOf, withoutKey, withoutSignIn, withoutToken } from "./client/core/place.ts";
-import { inTurn, Problem } from "./client/core/problem.ts";
+import { inTurn, Problem, unavailable } from "./client/core/problem.ts";
 import { Route } from "./client/core/route.ts";
 import { Store } from "./client/core/store.ts";
 import { Trust } from "./client/core/trust.ts";
@@ -18,6 +18,7 @@ import type { Lobby } from "./client/room/lobby.ts";
 import { OpenRoom } from "./client/room/open-room.ts";
 import { Profiles } from "./client/room/profiles.ts";
 import { renewGuest, renewing } from "./client/room/renewal.ts";
+import type { Session } from "./client/room/session.ts";
 import { loadSettings } from "./client/room/settings.ts";
 import type { Language } from "./text/catalogue.ts";
 import { explain } from "./text/explain.ts";
@@ -30,6 +31,8 @@ const noteMs = 5_000;
 const announceMs = 700;
 /** Most sentences said together: a reader must not talk over the room for a minute. */
 const announceMax = 3;
+/** The least time between two attempts to make an anonymous listener a guest. */
+const guestRetryMs = 3_000;
 
 /** What somebody is told of a room that they only hear: what is about them, who asks them for a place on stage, and the end. */
 const aside = /^(you|raised|ended|link-revoked)/;
@@ -191,6 +194,23 @@ export class App {
     const guest = await inTurn(() => this.api.guest(name.trim()), () => this.note(text.refused.wait));
     this.become(guest);
     return guest;
+  }
+
+  /**
+   * identifyListener is like identify. If the node cannot create a guest, like an edge without a core node, the user listens to a
+   * public room anonymously and becomes a guest as soon as that is possible.
+   */
+  async identifyListener(name: string, session: Session): Promise<void> {
+    try {
+      await this.identify(name);
+    } catch (error) {
+      if (!unavailable(error) || isPrivate(session.shown.value.view?.id ?? "")) throw error;
+      const retry = async () => {
+        if (session.shown.value.joined) await this.identifyListener(name, session);
+        if (session.shown.value.joined) session.join();
+      };
+      setTimeout(() => void this.attempt(retry), guestRetryMs * (1 + Math.random()));
+    }
   }
 
   /** signIn is where signing in begins; it comes back to this place. */

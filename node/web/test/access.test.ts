@@ -70,6 +70,7 @@ describe("a microphone", () => {
       changed: ({ at }, error) => Object.assign(seen, { line: at, error }),
       captured: ignore,
       unplugged: ignore,
+      stalled: ignore,
       interrupted: ignore,
     });
     t.after(() => microphone.close());

@@ -66,10 +66,11 @@ describe("reconnector", () => {
   let lines: string[];
   let route: Route;
   let reconnector: Reconnector;
-  const make = (beside: number) =>
+  const make = (beside: number, carries = () => true) =>
     new Reconnector({
       route,
       beside,
+      carries,
       changed: (line: Line) => lines.push(line.at),
       attempt: (opened, signal, base) =>
         new Promise((resolve, reject) => {
@@ -201,6 +202,36 @@ describe("reconnector", () => {
       assert.equal(reconnector.line.at, "refused");
     });
   });
+
+  test("keeps the old connection until its successor carries audio", () => {
+    let carries = false;
+    reconnector = make(4_000, () => carries);
+    reconnector.start();
+    held[0]!.opened();
+    reconnector.replace();
+    held[1]!.opened();
+    mock.timers.tick(4_000);
+    assert.equal(held[0]!.signal.aborted, false);
+    carries = true;
+    mock.timers.tick(4_000);
+    assert.equal(held[0]!.signal.aborted, true);
+  });
+
+  for (const redirects of [false, true]) {
+    test(`backs off if every node ${redirects ? "redirects" : "closes"} the connection`, async () => {
+      route.learn(["http://b"]);
+      reconnector.start();
+      for (let ms = 0, ended = 0; ms < 20_000; ms += 50) {
+        for (; ended < held.length; ended++) {
+          if (!redirects) held[ended]!.opened();
+          held[ended]!.lose(redirects ? new Problem(503, "", "elsewhere") : undefined);
+        }
+        await settled();
+        mock.timers.tick(50);
+      }
+      assert.ok(held.length > 5 && held.length <= 13, `${held.length} connections in 20 s`);
+    });
+  }
 
   test("a refusal ends it until it is wanted again", async () => {
     reconnector.start();

@@ -53,6 +53,7 @@ const initialState: RoomState = {
   user: null,
   role: "listener",
   muted: true,
+  live: false,
   needsTap: false,
   delayed: false,
   quality: "unknown",

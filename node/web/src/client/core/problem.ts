@@ -58,6 +58,11 @@ export class Problem extends Error {
   }
 }
 
+/** unavailable reports whether a node has refused a request because of a temporary outage. */
+export function unavailable(error: unknown): boolean {
+  return error instanceof Problem && error.status === 503;
+}
+
 /** withAdded asks a node with what this release added, and one of the release before, which refuses what it does not know, without it. */
 export async function withAdded<T>(ask: (added: boolean) => Promise<T>): Promise<T> {
   try {

@@ -41,6 +41,8 @@ export interface Recorded {
   skips?: { at: number; length: number }[];
   /** False if parts are missing because a node is unreachable. */
   complete?: boolean;
+  /** The periods that no node recorded. */
+  gaps?: ReadonlyArray<{ from: string; until: string }>;
   /** The interpretation channels that have recorded audio. */
   languages?: string[];
   turns: Turn[];

@@ -1,4 +1,5 @@
 import type { Api } from "../core/api.ts";
+import { Delivery, deliveryCheckMs } from "../core/delivery.ts";
 import type { Line } from "../core/line.ts";
 import { Problem } from "../core/problem.ts";
 import type { Route } from "../core/route.ts";
@@ -21,6 +22,8 @@ export interface MicrophoneOptions {
   route: Route;
   sound: Sound;
   changed: (line: Line, error: unknown) => void;
+  /** Called repeatedly with whether the microphone is unmuted while no node forwards its audio. */
+  stalled: (is: boolean) => void;
   /** Called with each newly captured track. */
   captured: (track: MediaStreamTrack) => void;
   /** The device has gone, and with it the track. */
@@ -46,6 +49,8 @@ export class Microphone {
   #track: MediaStreamTrack | undefined;
   #stream: MediaStream | undefined;
   readonly #senders = new Set<RTCRtpSender>(); // two while one connection replaces another
+  readonly #delivery = new Delivery();
+  #checking: ReturnType<typeof setInterval> | undefined;
   #muted = true;
   #closed = false;
   #ear: Ear | undefined;
@@ -62,6 +67,7 @@ export class Microphone {
       changed: options.changed,
       route: options.route,
       beside: besideMs,
+      carries: () => this.#carries(),
     });
   }
 
@@ -72,7 +78,9 @@ export class Microphone {
 
   /** connect begins to send what take has taken. */
   connect(): void {
-    if (!this.#closed) this.#reconnector.start();
+    if (this.#closed) return;
+    this.#reconnector.start();
+    this.#checking ??= setInterval(() => void this.#checkDelivery(), deliveryCheckMs);
   }
 
   /** change takes another device or other filters without hanging up. */
@@ -87,6 +95,7 @@ export class Microphone {
   /** setMuted opens or shuts the track. The room's own gate is another matter: see Api.mute. */
   setMuted(muted: boolean): void {
     this.#muted = muted;
+    this.#delivery.setMuted(performance.now(), muted);
     if (this.#track) this.#track.enabled = !muted;
     if (this.#leveller) this.#leveller.output.enabled = !muted;
   }
@@ -107,8 +116,22 @@ export class Microphone {
   /** close hangs up and lets go of the device. */
   close(): void {
     this.#closed = true;
+    clearInterval(this.#checking);
     this.#reconnector.stop();
     this.#release();
+  }
+
+  async #checkDelivery(): Promise<void> {
+    const now = performance.now(); // before the statistics, so that a pause of the page is not taken for a stall
+    const observe = async (sender: RTCRtpSender) => this.#delivery.observe(now, sender, await sender.getStats());
+    if (!this.#muted) await Promise.allSettled([...this.#senders].map(observe));
+    if (!this.#closed) this.#options.stalled(this.#delivery.stalled(now));
+  }
+
+  /** carries reports whether the newest connection works. A muted one gets no confirmation, but a node closes one that it cannot use. */
+  #carries(): boolean {
+    const newest = [...this.#senders].at(-1);
+    return !!newest && newest.transport?.state !== "closed" && (this.#muted || this.#delivery.confirmed(newest));
   }
 
   /** capture replaces the track. Calls run in order, so the device that was selected last is the one that stays. */

@@ -3,7 +3,8 @@ import { claimsOf, grantOf } from "../core/api.ts";
 import { Downlink } from "../core/downlink.ts";
 import { linkOf } from "../core/place.ts";
 import type { Emoji } from "../core/presence.ts";
-import { Problem, Said } from "../core/problem.ts";
+import { isPrivate } from "../core/place.ts";
+import { Problem, Said, unavailable } from "../core/problem.ts";
 import type { Questions } from "../core/questions.ts";
 import { reuse } from "../core/reuse.ts";
 import { Store } from "../core/store.ts";
@@ -169,7 +170,10 @@ export class PublicRoom extends OpenRoom implements Room {
 
   async #listen(signal: AbortSignal): Promise<void> {
     this.unlock();
-    await this.#identify(signal);
+    await this.#identify(signal).catch((error: unknown) => {
+      if (!unavailable(error) || isPrivate(this.id)) throw error; // an edge without a core node still admits anonymous listeners
+      signal.throwIfAborted();
+    });
     this.#lastError = undefined;
     this.join();
     await this.#until(() => !this.shown.value.joined || this.phase === "live" || this.waits);
@@ -183,6 +187,7 @@ export class PublicRoom extends OpenRoom implements Room {
   /** identify obtains the user's identity and the role that it grants. It rejects if signal has aborted meanwhile. */
   async #identify(signal: AbortSignal): Promise<void> {
     await this.#auth.identify();
+    if (this.shown.value.joined) this.followAsUser(); // the user may have joined anonymously
     this.#changed();
     await this.#claimRole();
     signal.throwIfAborted();

@@ -123,7 +123,7 @@ export class Publisher {
     this.#microphone = this.#acquiring = undefined;
     this.#setSelfMuted(true);
     this.level.set({ level: 0 });
-    this.#session.shown.set({ microphone: "off", track: null, voice: off, held: false, mutedHint: false, interrupted: false });
+    this.#session.shown.set({ microphone: "off", track: null, voice: off, stalled: false, held: false, mutedHint: false, interrupted: false });
     this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
   }
 
@@ -235,6 +235,7 @@ export class Publisher {
         route,
         sound,
         changed: (line, error) => this.#connectionChanged(line, error),
+        stalled: (stalled) => this.#session.shown.set({ stalled }),
         captured: (track) => this.#session.shown.set({ track }),
         unplugged: () => void this.#unplugged(),
         interrupted: (is) => void this.#interrupted(is),

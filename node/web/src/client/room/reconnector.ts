@@ -21,6 +21,11 @@ const redirectMs = 4_000;
 /** The failure of an attempt that exceeds redirectMs. */
 const noResponse = new Error("the node did not respond");
 
+/** After this many short-lived connections or redirects in a row, the client backs off. */
+const churnMax = 4;
+/** A pause of this length ends such a series. */
+const stableMs = 5_000;
+
 /** What a reconnector needs. */
 export interface ReconnectorOptions {
   attempt: Attempt;
@@ -31,6 +36,8 @@ export interface ReconnectorOptions {
    * lost first, it stays. 0: it ends when the successor is up.
    */
   beside?: number;
+  /** Reports whether the successor carries audio. Until it does, the replaced connection stays open. */
+  carries?: () => boolean;
 }
 
 /**
@@ -45,12 +52,15 @@ export class Reconnector {
   readonly #timedOut = new Set<string>(); // nodes that exceeded redirectMs; it applies once, because the network may be slow
   #newest: AbortController | undefined;
   #misses = 0; // replacements in a row that failed
+  #churn = 0; // short-lived connections and redirects in a row
+  #churnUntil = -Infinity; // when the delay after the last one ends
   #strayed = -Infinity; // when an attempt last failed or came late that the room's log may have taken
 
   readonly #attempt: Attempt;
   readonly #changed: (line: Line, error: unknown) => void;
   readonly #route: Route;
   readonly #beside: number;
+  readonly #carries: () => boolean;
   #parting: ReturnType<typeof setTimeout> | undefined; // while a connection goes on beside its successor
 
   constructor(options: ReconnectorOptions) {
@@ -58,6 +68,7 @@ export class Reconnector {
     this.#changed = options.changed;
     this.#route = options.route;
     this.#beside = options.beside ?? 0;
+    this.#carries = options.carries ?? (() => true);
   }
 
   get line(): Line {
@@ -173,21 +184,31 @@ export class Reconnector {
       this.#strayed = -Infinity; // one attempt explains one end, so two devices cannot fight for ever
       failure = undefined;
     } else if (old && up) this.#strayed = performance.now();
+    const least = up || elsewhere(failure) ? this.#churned() : 0;
     if (old && !(failure instanceof Problem && failure.final)) {
-      this.#missed(old, base, failure);
+      this.#missed(old, base, failure, least);
       return failure;
     }
     this.#end();
-    this.#lost(base, failure);
+    this.#lost(base, failure, least);
     return failure;
   }
 
+  /** churned counts a lost connection or a redirect, and returns the least delay before the next attempt. */
+  #churned(): number {
+    const now = performance.now();
+    if (now - this.#churnUntil > stableMs) this.#churn = 0;
+    const delay = ++this.#churn > churnMax ? Math.min(stableMs, backoff(this.#churn - churnMax, Math.random())) : 0;
+    this.#churnUntil = now + delay;
+    return delay;
+  }
+
   /** missed goes on with the connection that was to be replaced, and tries to replace it again in a while. */
-  #missed(old: AbortController, base: string, failure: unknown): void {
+  #missed(old: AbortController, base: string, failure: unknown, least: number): void {
     clearTimeout(this.#parting); // the old one stays
     this.#newest = old;
     const moved = this.#move(base, failure);
-    this.#timer = setTimeout(() => this.replace(), moved ? 0 : wait(++this.#misses, failure));
+    this.#timer = setTimeout(() => this.replace(), Math.max(least, moved ? 0 : wait(++this.#misses, failure)));
   }
 
   #opened(controller: AbortController, base: string): void {
@@ -197,7 +218,8 @@ export class Reconnector {
     const before = alive.slice(0, alive.indexOf(controller));
     if (alive.at(-1) !== controller) this.#strayed = performance.now(); // the log may take the two in either order
     const part = () => {
-      for (const other of before) other.abort();
+      if (before.length > 0 && !this.#carries()) this.#parting = setTimeout(part, this.#beside);
+      else for (const other of before) other.abort();
     };
     clearTimeout(this.#parting);
     if (before.length > 0 && this.#beside > 0) this.#parting = setTimeout(part, this.#beside);
@@ -208,13 +230,13 @@ export class Reconnector {
     this.#step({ is: "opened" });
   }
 
-  #lost(base: string, failure: unknown): void {
+  #lost(base: string, failure: unknown, least: number): void {
     if (failure instanceof Problem && failure.final) {
       this.#step({ is: "refused", status: failure.status }, failure);
       return;
     }
     const moved = this.#move(base, failure);
-    const delay = moved ? 0 : wait(attempts(this.#line) + 1, failure);
+    const delay = Math.max(least, moved ? 0 : wait(attempts(this.#line) + 1, failure));
     this.#step({ is: "lost", now: performance.now(), delay, full: failure instanceof Problem && failure.full, position: positionIn(failure) }, failure);
     this.#timer = setTimeout(() => this.kick(), delay);
   }

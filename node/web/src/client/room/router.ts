@@ -10,6 +10,8 @@ import type { SessionContext, SessionOptions } from "./session-state.ts";
 
 /** How long the client waits for a nearer node to confirm that it can serve the room. */
 const servesMs = 3_000;
+/** How long a speaker waits for one of the suggested nodes to respond. */
+const suggestedMs = 10_000;
 
 /** The connections that a Router moves between nodes. */
 interface Connections {
@@ -98,10 +100,17 @@ export class Router {
 
   /**
    * move switches to one of the nodes that the current node has suggested. Open connections are kept until their
-   * replacements are established.
+   * replacements are established. A speaker moves only if one of the nodes responds, because an isolated node may suggest dead ones.
    */
-  move(bases: readonly string[]): void {
-    if (!this.#options.route.move(bases)) return;
+  async move(bases: readonly string[]): Promise<void> {
+    const { api, room, route } = this.#options;
+    const from = route.base;
+    if (!route.pinned && this.#session.shown.value.voice.at === "up") {
+      const signal = AbortSignal.timeout(suggestedMs);
+      const responds = await Promise.any(bases.map((base) => api.serves(base, room, signal).then(() => true))).catch(() => false);
+      if (!responds || route.base !== from) return;
+    }
+    if (!route.move(bases)) return;
     this.#feed.replace();
     this.follow();
   }

@@ -30,6 +30,7 @@ export interface SessionState {
   speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
   microphone: "off" | "asking" | "ready" | "on"; // ready: acquired but not yet connected
   track: MediaStreamTrack | null; // the captured microphone track
+  stalled: boolean; // the microphone is unmuted, but no node forwards its audio
   selfMuted: boolean; // the user has not unmuted on this device since they were last muted
   muting: boolean; // a mute or unmute request is in flight
   held: boolean; // the push-to-talk button or key is down
@@ -103,6 +104,7 @@ export function initialState(settings: Settings): SessionState {
     speaking: [],
     microphone: "off",
     track: null,
+    stalled: false,
     selfMuted: true,
     muting: false,
     held: false,

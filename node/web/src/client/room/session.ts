@@ -71,7 +71,7 @@ export class Session implements SessionContext {
         room,
         reader: () => this.me,
         show: (view, change) => this.#viewChanged(view, change),
-        move: (bases) => this.#router.move(bases),
+        move: (bases) => void this.#router.move(bases),
         leaving: () => this.#router.leaving(),
         renewed: (token) => options.auth.renewed(token),
         stay: (pass) => (this.#pass = pass),

@@ -12,7 +12,7 @@ const order: readonly Role[] = ["host", "cohost", "speaker", "listener"];
  * which a private room appears not to exist.
  */
 export function snapshotOf(session: Session, { poorDownlink, identifying }: { poorDownlink: boolean; identifying: boolean }): RoomState {
-  const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted } = session.shown.value;
+  const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted, voice, stalled } = session.shown.value;
   const { listeners, reactions, poorUplinks } = session.presence.value;
   const { phase } = session;
   const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, live, ssrc, bot = false }]) => ({
@@ -50,9 +50,10 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     user: session.me ?? null,
     role: session.role,
     muted: microphone !== "on" || isMuted(session),
+    live: voice.at === "up" && !stalled && !isMuted(session),
     needsTap: blocked || paused,
     delayed,
-    quality: phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",
+    quality: stalled ? "lost" : phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",
     microphone: settings.device,
     microphoneStatus: interrupted ? "interrupted" : microphone === "ready" ? "on" : microphone,
     output: settings.speaker,

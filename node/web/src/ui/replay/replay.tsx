@@ -201,7 +201,8 @@ function Recording({ session, view, recorded, original, language, edition, edito
       <div class="replay-main">
         <audio ref={playback.element} preload="metadata" />
         <ReplayStage {...parts} pins={pins} />
-        {(playback.failed || recorded.complete === false) && (
+        {recorded.gaps && <p class="notice">{text.recording.gaps}</p>}
+        {(playback.failed || (recorded.complete === false && !recorded.gaps)) && (
           <p class="notice" role="status">
             {text.recording.incomplete}
             <button type="button" class="link" onClick={retry}>

@@ -136,7 +136,7 @@ export function Join({ session, view, label = text.room.listen }: { session: Ses
   const enter = () => {
     session.unlock();
     void run(async () => {
-      await app.identify(name);
+      await app.identifyListener(name, session);
       agreedTo.set(view.id, version);
       session.join();
       const { place } = app.state.value;

@@ -18,6 +18,10 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
   useEffect(() => {
     if (!muted) app.unsay(text.announce.micOn);
   }, [app, muted]);
+  useEffect(() => {
+    if (state.stalled) app.say(text.room.unheard);
+    else app.unsay(text.room.unheard);
+  }, [app, state.stalled]);
 
   const press = () => {
     if (state.microphone === "off") {
@@ -44,7 +48,7 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
   return (
     <>
       <ActionButton
-        class={connected && !muted ? "mic-button open" : "mic-button shut"}
+        class={connected && !muted && !state.stalled ? "mic-button open" : "mic-button shut"}
         icon={
           <>
             <Level session={session} />
@@ -52,7 +56,7 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
           </>
         }
         label={label}
-        state={!connected ? "" : muted ? text.room.muted : view.backstage ? text.backstage.title : text.room.heard}
+        state={!connected ? "" : muted ? text.room.muted : state.stalled ? text.room.unheard : view.backstage ? text.backstage.title : text.room.heard}
         disabled={(state.muting && !push) || (state.microphone !== "off" && !connected)}
         onClick={press}
         onPointerDown={() => hold(true)}
