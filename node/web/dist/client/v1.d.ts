@@ -99,6 +99,8 @@ export interface RoomState {
     role: Role;
     /** Whether the user's microphone is muted or absent. */
     muted: boolean;
+    /** Whether the user is unmuted and a node forwards their audio. It turns false within 3 s after that stops. */
+    live: boolean;
     /**
      * Whether playback is waiting for a tap, because the browser blocks autoplay or the user paused playback, for example
      * by unplugging headphones. To resume, call listen() from a tap or click handler.
@@ -885,6 +887,11 @@ export interface Recorded {
     }[];
     /** False if parts are missing because a node is unreachable. */
     complete?: boolean;
+    /** The periods that no node recorded. */
+    gaps?: ReadonlyArray<{
+        from: string;
+        until: string;
+    }>;
     /** The interpretation channels that have recorded audio. */
     languages?: string[];
     turns: Turn[];

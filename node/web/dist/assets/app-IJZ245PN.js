@@ -1,1 +1,0 @@
-import"./chunk-VF7GSH6S.js";

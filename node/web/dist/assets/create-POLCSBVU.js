@@ -1,1 +1,0 @@
-import{a}from"./chunk-S5QOYDBN.js";import"./chunk-XC7462XO.js";import"./chunk-FX2ZS4QZ.js";import"./chunk-5QZANSTQ.js";import"./chunk-JHEULQQK.js";import"./chunk-JS6QVSYW.js";import"./chunk-SSEKP7DF.js";import"./chunk-VF7GSH6S.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-K4LY7USK.js";import"./chunk-B6ZUIEJD.js";import"./chunk-5QZANSTQ.js";import"./chunk-JHEULQQK.js";import"./chunk-NTTNFMQE.js";import"./chunk-T4LUG654.js";import"./chunk-VF7GSH6S.js";export{a as ProfileSheet};
