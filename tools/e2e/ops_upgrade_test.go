@@ -26,8 +26,13 @@ func releaseBinary(t *testing.T, release string) string {
 // terminate stops the i-th node without a drain, and waits until its process has ended.
 func (m *mesh) terminate(t *testing.T, i int) {
 	t.Helper()
+	m.stopWith(t, i, syscall.SIGINT)
+}
+
+func (m *mesh) stopWith(t *testing.T, i int, signal syscall.Signal) {
+	t.Helper()
 	_, pid := m.row(t, i)
-	if err := syscall.Kill(pid, syscall.SIGINT); err != nil {
+	if err := syscall.Kill(pid, signal); err != nil {
 		t.Fatal(err)
 	}
 	until(t, "the node has ended", func() bool { return m.ended(t, i) })
@@ -108,9 +113,9 @@ func rollingUpgrade(t *testing.T, mesh *mesh) {
 	speak.wait(patience)
 
 	// drain drains and restarts the listener's node.
-	drain := func(node, by int) {
+	drain := func(node int, stop func()) {
 		t.Helper()
-		h := listen(node, room, func() { mesh.drainFrom(t, node, by); mesh.restart(t, node) })
+		h := listen(node, room, func() { stop(); mesh.restart(t, node) })
 		h.wantComplete(t, "across the drain of "+mesh.ids[node], 100)
 		if h.Sessions < 2 {
 			t.Errorf("the listener did not leave %s: %+v", mesh.ids[node], h)
@@ -121,7 +126,7 @@ func rollingUpgrade(t *testing.T, mesh *mesh) {
 		withOldHome = 7
 	}
 	for i := range withOldHome {
-		drain(2-i%2, 1+i%2)
+		drain(2-i%2, func() { mesh.drainFrom(t, 2-i%2, 1+i%2) })
 	}
 
 	// The old home is stopped without a drain, and the speaker reconnects to another node.
@@ -129,8 +134,8 @@ func rollingUpgrade(t *testing.T, mesh *mesh) {
 		timing.Errorf(t, "the audio paused for %.0f ms when the old home stopped, want at most 3 s", h.LongestGapMS)
 	}
 
-	// All nodes are new now.
+	// All nodes are new now, so SIGTERM drains them.
 	for i := range regions {
-		drain(i, (i+1)%3)
+		drain(i, func() { mesh.stopWith(t, i, syscall.SIGTERM) })
 	}
 }
