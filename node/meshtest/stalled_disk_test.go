@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,11 +97,17 @@ func TestUnhealthyNodeIsNotRecommended(t *testing.T) {
 		want("afterwards", http.StatusOK)
 
 		m.StopLog() // no node can load another room
-		for range 5 {
-			for _, n := range m.Nodes() {
-				ada.At(n).Expect(http.StatusServiceUnavailable, "GET", api.RoomPath("k3v9q7m2x4ab", "/listen.opus?pin"), "")
-			}
+		var joins sync.WaitGroup
+		for _, n := range m.Nodes() {
+			joins.Go(func() {
+				for range 4 {
+					if r := ada.At(n).Request("GET", api.RoomPath("k3v9q7m2x4ab", "/listen.opus?pin"), ""); r.Status != http.StatusServiceUnavailable {
+						t.Errorf("a join at %s: %d, want 503", n.ID, r.Status)
+					}
+				}
+			})
 		}
+		joins.Wait()
 		want("when joins fail everywhere", http.StatusOK, "unhealthy", "recent joins have failed")
 	})
 }

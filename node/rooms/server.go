@@ -122,8 +122,13 @@ func (r *server) setLoadErr(err error) {
 	}
 }
 
-// current returns the room's state. It waits if the state has not been loaded yet.
+// loadTimeout allows for the log to time out, and for a peer to supply the room after that.
+const loadTimeout = 6 * time.Second
+
+// current returns the room's state. It waits up to loadTimeout if the state has not been loaded yet.
 func (r *server) current(ctx context.Context) (*room.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
 	select {
 	case <-ctx.Done():
 		return nil, control.ErrUnavailable
