@@ -60,7 +60,7 @@ func (n *Node) unready(now time.Time) (cause, description string) {
 		return causeIsolated, drain.DescribeIsolation(partition)
 	}
 	if v := n.verdict.Load(); v.failure != "" && v.replaceable {
-		return causeUnhealthy, "unhealthy: " + strings.Join(slices.Concat(v.problems(), n.logWarnings(), n.dependencies.Warnings()), "; ")
+		return causeUnhealthy, "unhealthy: " + strings.Join(n.problems(), "; ")
 	}
 	return "", ""
 }
@@ -79,7 +79,7 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		httpserver.JSON(w, status, body)
 	}
 	if cause, description := n.unready(time.Now()); cause != "" {
-		if problem := n.mesh.GossipProblem(); problem != "" {
+		if problem := n.mesh.GossipProblem(); !strings.Contains(description, problem) {
 			description += "; " + problem
 		}
 		body := map[string]any{"ready": false, "reason": description}
@@ -89,16 +89,22 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		respond(w, http.StatusServiceUnavailable, body)
 		return
 	}
+	respond(w, http.StatusOK, n.withProblems(map[string]any{"ready": true}))
+}
+
+// problems lists everything that the health checks report as degraded, beginning with what users experience.
+func (n *Node) problems() []string {
 	split, partition := n.peers.Split(), n.monitor.Partition()
-	body := map[string]any{"ready": true}
-	var degraded []string
+	degraded := slices.Clone(n.verdict.Load().problems())
 	if partition.Isolated {
 		degraded = append(degraded, drain.DescribeIsolation(partition))
 	}
 	if len(split.Others) > 0 {
 		degraded = append(degraded, split.String())
 	}
-	degraded = append(degraded, n.logWarnings()...)
+	if !n.logAvailable() && n.Started() { // live rooms continue and can be joined without the log; only commands wait
+		degraded = append(degraded, "no new decisions, because the control log is not available"+n.logUnavailableCause())
+	}
 	if problem := n.logStorageProblem(); problem != "" && n.logAvailable() {
 		degraded = append(degraded, problem+": the log continues on the other control nodes")
 	}
@@ -109,28 +115,18 @@ func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}
 	degraded = append(degraded, n.certs.Faults(time.Now())...)
-	degraded = slices.Concat(degraded, n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())
-	respond(w, http.StatusOK, n.withProblems(body, degraded))
+	return slices.Concat(degraded, n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())
 }
 
-// withProblems adds the given warnings and the verdict on the outcomes to the body of a health check.
-func (n *Node) withProblems(body map[string]any, warnings []string) map[string]any {
-	v := n.verdict.Load()
-	if warnings = append(warnings, v.problems()...); len(warnings) > 0 {
-		body["degraded"] = strings.Join(warnings, "; ")
+// withProblems adds the node's problems to the body of a health check.
+func (n *Node) withProblems(body map[string]any) map[string]any {
+	if problems := n.problems(); len(problems) > 0 {
+		body["degraded"] = strings.Join(problems, "; ")
 	}
-	if v.failure != "" {
+	if n.verdict.Load().failure != "" {
 		body["unhealthy"] = true
 	}
 	return body
-}
-
-// logWarnings says if the control log is unavailable. Live rooms then continue and can be joined; only commands wait.
-func (n *Node) logWarnings() []string {
-	if n.logAvailable() || !n.Started() {
-		return nil
-	}
-	return []string{"no new decisions, because the control log is not available" + n.logUnavailableCause()}
 }
 
 // logUnavailableCause returns why the control log is unavailable, in parentheses, or "" if that is unknown.
@@ -162,14 +158,14 @@ func (n *Node) Stalled() string {
 	return ""
 }
 
-// healthz fails if the node needs a restart. Otherwise it reports any problems of the machine, and the status of the dependencies.
+// healthz fails if the node needs a restart. Otherwise it reports any problems, and the status of the dependencies.
 func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
 	if why := n.Stalled(); why != "" {
 		httpserver.JSON(w, http.StatusServiceUnavailable, map[string]any{"ok": false, "reason": why})
 		return
 	}
 	body := map[string]any{"ok": true, "dependencies": append([]dependency.Status{}, n.dependencies.All()...)}
-	httpserver.JSON(w, http.StatusOK, n.withProblems(body, slices.Concat(n.logWarnings(), n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())))
+	httpserver.JSON(w, http.StatusOK, n.withProblems(body))
 }
 
 // machineWarnings lists problems that the operator has to fix on the node's machine.
