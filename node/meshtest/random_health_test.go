@@ -21,8 +21,7 @@ const (
 )
 
 // problems returns what the health checks of the running nodes report.
-func problems(m *Mesh) map[*Node]string {
-	found := map[*Node]string{}
+func problems(m *Mesh) (found []string) {
 	for _, n := range m.Nodes() {
 		if !n.Running() {
 			continue
@@ -30,7 +29,7 @@ func problems(m *Mesh) map[*Node]string {
 		ctx, cancel := context.WithTimeout(m.t.Context(), 300*time.Millisecond) // a frozen node does not answer
 		var health struct{ Degraded string }
 		if err := n.Admin().Call(ctx, http.MethodGet, "/readyz", nil, &health); err != nil || health.Degraded != "" {
-			found[n] = fmt.Sprintf("%s: %s (%v)", n.ID, health.Degraded, err)
+			found = append(found, fmt.Sprintf("%s: %s (%v)", n.ID, health.Degraded, err))
 		}
 		cancel()
 	}
@@ -80,8 +79,11 @@ func (c *crowd) observe(m *Mesh, f faultKind, length time.Duration) {
 		for _, n := range m.Nodes() {
 			silent := c.withoutHost(n)
 			harmed := silent >= harmMax || f.name != "" && n.Running() && c.failingFor(n.ID) >= harmMax
-			if harmed && len(problems(m)) == 0 {
-				m.t.Errorf("%s (%s): users at %s are harmed (no audio for %v), and no node names a problem", now, f.name, n.ID, silent)
+			if harmed {
+				named := problems(m)
+				if m.t.Logf("%s (%s): users at %s are harmed (no audio for %v): %q", now, f.name, n.ID, silent, named); len(named) == 0 {
+					m.t.Error("no node names a problem")
+				}
 			}
 			if f.connected && settled && silent > rejoinMax {
 				m.t.Errorf("%s (%s): the listener at %s has not heard the host for %v", now, f.name, n.ID, silent)
