@@ -357,10 +357,24 @@ func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
 				pause = retry.Next()
 			}
 		}
-		if !wait.Sleep(ctx, pause) {
+		if !g.awaitNextJoin(ctx, pause) {
 			return nil
 		}
 	}
+}
+
+// awaitNextJoin waits for pause, and returns false if ctx ends first. An edge without a core node waits only for rejoinEvery,
+// because restarted core nodes do not look for their edges.
+func (g *Gossip) awaitNextJoin(ctx context.Context, pause time.Duration) bool {
+	if !g.self.Edge {
+		return wait.Sleep(ctx, pause)
+	}
+	for ; pause > 0 && wait.Sleep(ctx, min(pause, rejoinEvery)); pause -= rejoinEvery {
+		if !slices.ContainsFunc(g.Members(), func(m rotunda.Member) bool { return !m.Edge && m.State.Up() }) {
+			break
+		}
+	}
+	return ctx.Err() == nil
 }
 
 // joinSeeds exchanges state with each address of each seed, and returns how many answered. It tries the addresses of one seed

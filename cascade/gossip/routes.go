@@ -16,7 +16,7 @@ import (
 const (
 	// lookupTimeout limits the lookup of a member's host name, and lookupEvery is the minimum interval between two.
 	lookupTimeout, lookupEvery = time.Second, 5 * time.Second
-	// lookupWait is how long a stream waits for the lookup. It then uses the known addresses, so that gossip works without DNS.
+	// lookupWait is the timeout of the lookup. A stream then uses the known addresses, so that gossip works without DNS.
 	lookupWait = 50 * time.Millisecond
 	// addressesMax limits the addresses of one member.
 	addressesMax = 4

@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// receiptAfter is how long an end that has received a control message may send none. It then sends a receipt.
+	// receiptAfter is the delay before a receipt acknowledges a control message, unless another message is sent first.
 	receiptAfter = 2 * time.Second
-	// stallMax is how long an end that has sent a control message may receive none.
+	// stallMax is the timeout for any reply to a control message.
 	stallMax = 6 * time.Second
 )
 

@@ -166,3 +166,22 @@ func TestEdgeGetsKeysAndLimitsFromItsCoreNode(t *testing.T) {
 		check("dan")
 	})
 }
+
+// Edges find a restarted core node quickly, although they are not among its seeds.
+func TestEdgesRejoinAfterACleanStop(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) { c.Gossip.Seeds = []string{"us-east-1:7946"} }}, "us-east")
+		core, edges := m.Node("us-east"), []*meshtest.Node{m.AddEdge("eu-west"), m.AddEdge("eu-west")}
+		for _, outage := range []time.Duration{40 * time.Second, 50 * time.Second} {
+			m.Stop(core)
+			time.Sleep(outage)
+			core = m.Restart(core)
+			began := time.Now()
+			for _, edge := range edges {
+				m.Await("the edge has the log", func() bool { return edge.Metric("rotunda_log_available") == 1 })
+			}
+			wantAtMost(t, "time to reconnect", time.Since(began), 6*time.Second)
+		}
+	})
+}
