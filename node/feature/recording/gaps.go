@@ -94,10 +94,13 @@ func (p *gapProbe) gap() (g Gap, lost bool) {
 	if p.after.origin == 0 || p.after.epoch != p.before.epoch && resumed.Sub(p.at) > gapMin {
 		return g, !p.republished && p.before.origin != 0 // the session ended before the recovery
 	}
-	if resumed.Sub(p.at) <= gapMin {
+	skipped := int64(p.after.seq) - int64(p.before.seq)
+	if lostUntil := time.UnixMicro(p.before.origin).Add(time.Duration(skipped) * rotunda.FrameDuration); lostUntil.After(g.Until) {
+		g.Until = lostUntil.UTC() // the speaker's node became reachable only after the recovery
+	}
+	if resumed.Sub(g.Until) <= gapMin {
 		g.Until = resumed
 	}
-	skipped := int64(p.after.seq) - int64(p.before.seq)
 	if p.after.epoch != p.before.epoch { // the first frames of a new session may precede the recorder's subscription
 		skipped -= int64(time.Second / rotunda.FrameDuration)
 	}

@@ -24,6 +24,8 @@ func TestGaps(t *testing.T) {
 		want        time.Duration
 	}{
 		"the speaker talked on":      {next: source(1, 3000, 60), want: 50 * time.Second},
+		"their edge returned later":  {next: source(1, 3500, 70), want: 60 * time.Second},
+		"they muted at the recovery": {next: source(1, 3000, 90), want: 50 * time.Second},
 		"the speaker left meanwhile": {next: source(1, 499, 9), want: 50 * time.Second},
 		"the speaker was muted":      {next: source(1, 501, 59)},
 		"the recording was stopped":  {next: source(1, 3100, 62), since: 60},
