@@ -292,3 +292,11 @@ func TestControlNodeThatLeftIsMissingUntilForgotten(t *testing.T) {
 		t.Error("want a risk until the node is removed from the log")
 	}
 }
+
+func TestControlNodeWithoutTheLogIsARisk(t *testing.T) {
+	members := newObserver("a", "b", "c").o.Members
+	members[2].Health.NoLog = true
+	if got, want := LogRisk([]rotunda.NodeID{"a", "b", "c"}, members), "one more failure stops the control log (missing: c)"; got != want {
+		t.Errorf("LogRisk = %q, want %q", got, want)
+	}
+}

@@ -71,11 +71,11 @@ func Problem(m rotunda.Member) string {
 }
 
 // LogRisk describes the missing voters of the control log if exactly a majority remains, and returns "" otherwise. A voter that
-// members does not list is missing too, because forgetting a node does not remove it from the log.
+// runs without the log counts as missing. So does one that members does not list, because forgetting a node does not remove it from the log.
 func LogRisk(voters []rotunda.NodeID, members []rotunda.Member) string {
 	var missing []string
 	for _, id := range voters {
-		if !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID == id && m.State != rotunda.Dead }) {
+		if !slices.ContainsFunc(members, func(m rotunda.Member) bool { return m.ID == id && m.State != rotunda.Dead && !m.Health.NoLog }) {
 			missing = append(missing, string(id))
 		}
 	}
