@@ -18,9 +18,9 @@ const (
 	// A node pauses between two announcements for announcePauseMin, or for announcePausePerCore for each core node if that is longer.
 	// The whole mesh then uses at most half of the rate that floods allow.
 	announcePauseMin, announcePausePerCore = 100 * time.Millisecond, 20 * time.Millisecond
-	// announcedBytesMax limits the encoded entries in one announcement, and announcedStreamsMax the streams. Both fit into a flood.
+	// announcedBytesMax limits the encoded entries in one announcement, and announcedStreamsMax the streams. They keep it within the size of a flood.
 	announcedBytesMax, announcedStreamsMax = 6 << 10, 64
-	// announcedHistory is how many recent entries of a stream are announced at most. The receiver may have missed earlier ones too.
+	// announcedHistory limits the recent entries of a stream in one announcement. They include those before the urgent one, which a stalled node lacks.
 	announcedHistory = 8
 	// fetchedBytesMax limits the encoded entries in the response to a peer.
 	fetchedBytesMax = 2 << 20
@@ -39,7 +39,7 @@ var urgentEvents = []room.EventType{
 }
 
 // Announcement carries committed entries to the other core nodes. A node whose access to the log has stalled applies them
-// like entries from the log, because their hash chain continues its own.
+// like entries from the log, because the entries extend the node's hash chain.
 type Announcement struct {
 	Log     string            `json:"log"`
 	Streams []announcedStream `json:"streams"`
@@ -133,13 +133,13 @@ func (c *Control) runAnnouncer(ctx context.Context) error {
 	}
 }
 
-// ReceiveAnnouncement applies the entries that the core node from has announced. It does not block.
-func (c *Control) ReceiveAnnouncement(from rotunda.NodeID, a Announcement) {
+// ReceiveAnnouncement applies the entries that another core node has announced. It does not block.
+func (c *Control) ReceiveAnnouncement(sender rotunda.NodeID, a Announcement) {
 	if a.Log != c.checkpoints.logID() { // a restored log must not receive entries of the previous one
 		return
 	}
 	for _, announced := range a.Streams {
-		if f := c.adoptFromPeer(announced.ID, announced.Entries); f != nil && f.noteAnnounced(from, announced.Seq) {
+		if f := c.adoptFromPeer(announced.ID, announced.Entries); f != nil && f.noteAnnounced(sender, announced.Seq) {
 			c.writer.spawn(f, func() { c.fetchAnnounced(f) })
 		}
 	}

@@ -24,7 +24,7 @@ type Health struct {
 
 func newHealth(f factory) Health {
 	h := Health{
-		Ready:           f.gauge("rotunda_ready", "1 if this node accepts new clients, 0 if it is starting, draining or cut off.", nil),
+		Ready:           f.gauge("rotunda_ready", "1 if this node accepts new clients, 0 if it is starting, draining, unhealthy or cut off.", nil),
 		Isolated:        f.gauge("rotunda_isolated", "1 if this node cannot reach most of the mesh, otherwise 0.", nil),
 		LogAtRisk:       f.gauge("rotunda_log_at_risk", "1 if control nodes are missing and one more failure would stop the control log, otherwise 0.", nil),
 		SilentListeners: f.gauge("rotunda_listeners_silent", "Listeners on this node whose live room has not reached it for 5 s. A room in which nobody speaks does not count.", nil),

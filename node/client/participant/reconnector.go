@@ -3,6 +3,7 @@ package participant
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -190,7 +191,7 @@ func (c *reconnector) step(ctx context.Context, now time.Time) error {
 	}
 	c.stepped = now
 	if !c.lostAt.IsZero() && now.Sub(c.lostAt) > c.l.placement.retryLimit() {
-		return errLost
+		return fmt.Errorf("%w, and no node accepted a new one within %v", errLost, c.l.placement.retryLimit())
 	}
 	switch c.monitor.poll(now) {
 	case liveness.Silent:

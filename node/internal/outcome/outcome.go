@@ -1,6 +1,6 @@
 // Package outcome judges a node by what its users experience: whether joins succeed, mutes take effect and audio arrives.
 //
-// One client's bad network or misbehavior never makes a node fail. A Recorder is safe for concurrent use, and a nil one
+// One client's bad network or misbehavior never makes a node unhealthy. A Recorder is safe for concurrent use, and a nil one
 // records nothing.
 package outcome
 
@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// window is how long an outcome counts.
+	// window is the length of the sliding window.
 	window = 30 * time.Second
-	// A series of failures must have failuresMin of them and last for seriesMin, so that one failover does not count.
+	// At least failuresMin attempts, addresses or rooms must fail. Failed attempts must span seriesMin, so that one failover does not count.
 	failuresMin, seriesMin = 3, 5 * time.Second
 	// joinMax and enforcementMax are the times after which a join and a mute have failed.
 	joinMax, enforcementMax = 5 * time.Second, 2 * time.Second
-	// lastingMin is how long missing audio or a missing log must last.
-	lastingMin = 10 * time.Second
+	// sustainedMin is the time without audio or without the log after which a node is unhealthy.
+	sustainedMin = 10 * time.Second
 	// addressesMax limits the remembered addresses of clients that could not connect.
 	addressesMax = 64
 )
@@ -30,8 +30,8 @@ type Recorder struct {
 	joins, mutes series
 	opening      map[*time.Time]bool  // the start of each join in progress
 	unconnected  map[string]time.Time // by client address, since the last successful join
-	noAudio      lasting
-	noLog        lasting
+	noAudio      sustained
+	noLog        sustained
 }
 
 func (r *Recorder) record(update func(now time.Time)) {
@@ -46,8 +46,8 @@ func (r *Recorder) record(update func(now time.Time)) {
 	update(time.Now())
 }
 
-// Opening records that the node has begun to open a session. The caller must call answered, with whether the node was at fault
-// for a refusal. A join that takes too long counts as failed even before that.
+// Opening records that the node has begun to open a session. The caller must call answered, passing true if the node caused
+// a failure. A join also counts as failed once it has taken joinMax.
 func (r *Recorder) Opening() (answered func(failed bool)) {
 	began := new(time.Now())
 	r.record(func(time.Time) { r.opening[began] = true })
@@ -92,7 +92,7 @@ type Audio struct {
 	Choppy, ChoppyRooms int
 }
 
-// failing reports whether the node is at fault for the audio of most listeners. Gaps in few rooms may come from their speakers.
+// failing reports whether the node is at fault for the missing audio of most listeners. Gaps in only a few rooms may come from their speakers.
 func (a Audio) failing() bool {
 	harmed := a.Silent - a.Orphaned
 	if a.ChoppyRooms >= failuresMin {
@@ -137,7 +137,7 @@ func (r *Recorder) Judge(audio Audio, noLog bool) (v Verdict) {
 			v.Failures = append(v.Failures, fmt.Sprintf("%d of %d recent mutes took more than %v", failed, failed+succeeded, enforcementMax))
 		}
 		if r.noLog.update(now, noLog) {
-			v.Failures = append(v.Failures, "commands fail, because this node cannot use the control log although other nodes can")
+			v.Failures = append(v.Failures, "commands fail here but work at other nodes")
 		}
 	})
 	return v

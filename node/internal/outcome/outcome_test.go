@@ -32,7 +32,7 @@ func TestJudge(t *testing.T) {
 		"their home has failed":     {audio: Audio{Listeners: 10, Silent: 10, Orphaned: 10}, warning: "no audio"},
 		"two speakers lose packets": {audio: Audio{Listeners: 10, Choppy: 10, ChoppyRooms: 2}, warning: "gaps"},
 		"all rooms have gaps":       {audio: Audio{Listeners: 10, Choppy: 10, ChoppyRooms: 3}, failure: "gaps"},
-		"no log":                    {noLog: true, failure: "control log"},
+		"no log":                    {noLog: true, failure: "commands fail"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var r Recorder

@@ -37,13 +37,13 @@ func (s *series) sum(now time.Time) (failed, succeeded int, failing bool) {
 	return failed, succeeded, failed >= failuresMin && failed > succeeded && last-first >= int64(seriesMin.Seconds())
 }
 
-// lasting tracks how long a condition has held.
-type lasting struct{ since time.Time }
+// sustained tracks how long a condition has held.
+type sustained struct{ since time.Time }
 
-// update reports whether the condition has held for lastingMin.
-func (l *lasting) update(now time.Time, holds bool) bool {
+// update reports whether the condition has held for sustainedMin.
+func (l *sustained) update(now time.Time, holds bool) bool {
 	if l.since = cmp.Or(l.since, now); !holds {
 		l.since = time.Time{}
 	}
-	return holds && now.Sub(l.since) >= lastingMin
+	return holds && now.Sub(l.since) >= sustainedMin
 }
