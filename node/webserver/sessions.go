@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
 
 	"rotunda"
 	"rotunda/control/api"
@@ -19,8 +18,8 @@ var errDraining = fmt.Errorf("%w: the node is draining", whip.ErrBusy)
 
 // openSession opens a WHIP or WHEP session. If this node cannot take it, the error redirects the client to another.
 func (s *server) openSession(ctx context.Context, q whip.Request) (_ whip.Session, _ string, err error) {
-	answered := s.Outcomes.Opening()
-	defer func() { answered(isNodeFault(err)) }()
+	answered := s.trackJoin(ctx)
+	defer func() { answered(err) }()
 	if !s.Started() {
 		return nil, "", fmt.Errorf("%w: the node is starting", whip.ErrBusy)
 	}
@@ -42,14 +41,6 @@ func (s *server) openSession(ctx context.Context, q whip.Request) (_ whip.Sessio
 	}
 	s.Logger.Info("media session opened", "kind", q.Kind, "room", q.Room, "user", q.Claims.User, "session", session.ID(), "request", api.RequestID(ctx))
 	return session, answer, nil
-}
-
-// isNodeFault reports whether a join has failed through the node's fault. A refusal, a full node and a client that gives up do not count.
-func isNodeFault(err error) bool {
-	_, redirected := errors.AsType[*whip.Redirect](err)
-	_, waits := errors.AsType[*whip.Waiting](err)
-	expected := []error{nil, whip.ErrBusy, whip.ErrOffer, api.ErrOverloaded, context.Canceled}
-	return !redirected && !waits && !slices.ContainsFunc(expected, func(e error) bool { return errors.Is(err, e) }) && api.IsServerError(err)
 }
 
 // refuse returns the refusal of a session. A listener whom a full node cannot send elsewhere gets a position in its line.

@@ -27,9 +27,9 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	options := rooms.StreamOptions{Language: language, Unpadded: whip.IsSet(r.URL.Query(), "unpadded")}
-	answered := s.Outcomes.Opening()
+	answered := s.trackJoin(r.Context())
 	stream, err := s.openStream(r, id, options)
-	answered(isNodeFault(err))
+	answered(err)
 	if errors.Is(err, api.ErrOverloaded) && !whip.MustStay(r) {
 		if base := Elsewhere(r.Context(), s.API.Router, err, id); base != "" {
 			http.Redirect(w, r, whip.Onwards(base, r), http.StatusTemporaryRedirect)
