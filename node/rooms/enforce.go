@@ -211,6 +211,12 @@ func (r *server) withholdRemoved(c control.Change) {
 	}
 }
 
+// clockAhead returns how far this node's clock is ahead of the mesh's time.
+func (r *server) clockAhead() time.Duration {
+	now := time.Now()
+	return now.Sub(r.cfg.Mesh.Correct(now))
+}
+
 // historyAge is the age from which a decision is applied without being measured.
 const historyAge = time.Minute
 
@@ -221,6 +227,7 @@ func (r *server) enforce(was *room.State, c control.Change) {
 	mics := map[rotunda.UserID]*mic{}
 	players := r.audience.users()
 	for d, decided := range restricted(was, c) {
+		decided = decided.Add(r.clockAhead()) // from the mesh's time to this node's clock
 		m := r.mics[d.user]
 		if (m != nil || len(players) > 0) && time.Since(decided) < historyAge && r.enforced.markSeen(d) {
 			before = append(before, &watch{user: d.user, ssrc: c.State.SSRC(d.user), decided: decided})
