@@ -2,6 +2,7 @@ package node
 
 import (
 	"rotunda"
+	"rotunda/cascade/nodecert"
 	"rotunda/control"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
@@ -10,6 +11,12 @@ import (
 
 // announce implements control.Neighbours.Announce.
 func (n *Node) announce(a control.Announcement) error { return n.floods.Send(floods.Entries, a) }
+
+func (n *Node) receiveAnnouncement(by nodecert.Peer, a control.Announcement) {
+	if n.opts.IgnoreAnnouncements == nil || !n.opts.IgnoreAnnouncements() {
+		n.services.Load().control.ReceiveAnnouncement(by.ID, a)
+	}
+}
 
 // peerEntries implements control.Config.PeerEntries.
 func (s *services) peerEntries(stream rotunda.RoomID, entries []eventlog.Entry) {

@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
+	"rotunda/node/drain"
 	"rotunda/node/internal/health"
 )
 
@@ -64,6 +65,7 @@ func TestMissingNodeIsSharedAndForgotten(t *testing.T) {
 
 func TestStartIsReportedAfterAGracePeriod(t *testing.T) {
 	starting := &Node{began: time.Now(), ready: make(chan struct{})}
+	starting.verdict.Store(new(verdict))
 	if starting.refusesClients(starting.began) || !starting.refusesClients(starting.began.Add(startGrace)) {
 		t.Errorf("gossip must report a start as not ready from %v on", startGrace)
 	}
@@ -84,7 +86,7 @@ func TestPublicReadiness(t *testing.T) {
 		check(http.StatusOK, `{"ready":true}`)
 		ada := m.guest(0, "Ada")
 		ada.sayTone(ada.createRoom("Keeps the drain from finishing"), 440)
-		m.nodes[0].Leave(time.Hour)
+		must(t, m.nodes[0].drain.Order(t.Context(), drain.Request{Node: m.nodes[0].cfg.ID, Deadline: time.Hour, Force: true}, func() {}))
 		m.eventually("the node is draining", m.nodes[0].drain.Draining)
 		check(http.StatusServiceUnavailable, `{"ready":false,"reason":"draining"}`)
 	})

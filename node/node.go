@@ -59,6 +59,8 @@ type Options struct {
 	// IgnoreOverload and HandsEvery are passed to rooms.Config. Only tests set them.
 	IgnoreOverload bool
 	HandsEvery     time.Duration
+	// IgnoreAnnouncements, if it returns true, makes the node receive log entries only from the log. Tests use it to make a node lag.
+	IgnoreAnnouncements func() bool
 }
 
 // Node is one process of the mesh. Create it with New, and then call Run once.

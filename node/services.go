@@ -210,7 +210,7 @@ func (n *Node) publish(s *services) error {
 		return calls.Serve(ctx, n.callerOf(ctx, s, from), request)
 	})
 	n.floods.ReceiveSealed(floods.OfflineDecision, s.control.ReceiveDecision)
-	floods.Receive(n.floods, floods.Entries, func(by nodecert.Peer, a control.Announcement) { s.control.ReceiveAnnouncement(by.ID, a) })
+	floods.Receive(n.floods, floods.Entries, n.receiveAnnouncement)
 	n.floods.ReceiveSealed(floods.Refusal, s.people.Heard)
 	n.floods.ReceiveSealed(floods.Audit, s.audit.Receive)
 	return nil

@@ -109,7 +109,8 @@ func closeLog(nodes []*Node) (undo []func()) {
 	return undo
 }
 
-// DelayLogChanges makes each notification from the control log take longer to reach n. Requests are not delayed.
+// DelayLogChanges makes each notification from the control log take longer to reach n, and makes n ignore the entries that
+// its peers announce. Requests are not delayed.
 func (n *Node) DelayLogChanges(by time.Duration) { n.connection.Lag.Store(int64(by)) }
 
 // Stalls describes short random pauses. A machine's traffic and frame timers wait for the end of its pause, and nothing is lost.

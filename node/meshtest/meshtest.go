@@ -212,7 +212,7 @@ func (n *Node) options(ctx context.Context) node.Options {
 	m := n.mesh
 	logDelay := oneWay(n.Region, m.logRegion)
 	return node.Options{
-		Build: node.Build{Version: "test"}, Features: node.Features(),
+		Build: node.Build{Version: "test"}, Features: node.Features(), IgnoreAnnouncements: func() bool { return n.connection.Lag.Load() > 0 },
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
