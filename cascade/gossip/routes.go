@@ -132,7 +132,7 @@ func (rs *routes) dial(ctx context.Context, address string) (net.Conn, error) {
 	}
 	rs.mu.Unlock()
 	looked := make(chan struct{})
-	go func() { rs.refresh(context.WithoutCancel(ctx), member); close(looked) }()
+	go func(ctx context.Context) { rs.refresh(ctx, member); close(looked) }(context.WithoutCancel(ctx))
 	select {
 	case <-looked:
 	case <-time.After(lookupWait):
