@@ -158,7 +158,7 @@ func TestHostilePackets(t *testing.T) {
 		})
 	}
 	send(rtp.Header{SSRC: 5}, "restarted") // it has the session's key, so it comes from the speaker's restarted encoder
-	send(rtp.Header{}, "good")
+	send(rtp.Header{SSRC: 5}, "good")
 	for _, want := range []string{"restarted", "good"} {
 		if p := await(t, got, want); p != want {
 			t.Errorf("%q reached the sink, want %q", p, want)
