@@ -14,7 +14,6 @@ import (
 
 // A member whose disk is reverted to a snapshot names the step that repairs it, and that step works.
 func TestRevertedMemberNamesTheRepair(t *testing.T) {
-	t.Parallel() // the test mostly waits
 	check := func(errs ...error) {
 		t.Helper()
 		if err := errors.Join(errs...); err != nil {
