@@ -127,11 +127,13 @@ func restoreAfterLoss(t *testing.T, restarted bool, wantOpen, wantClosed string)
 			t.Fatal(err)
 		}
 	}
+	if restarted {
+		m[3].stop() // first, or it would write its copies of the rooms to the new log
+	}
 	for _, node := range m[:3] {
 		node.launch(control)
 	}
 	if restarted {
-		m[3].stop()
 		m[3].launch(control)
 	}
 	for _, node := range m {
