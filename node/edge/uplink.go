@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -49,12 +48,7 @@ type Uplink struct {
 	visits  visits
 	log     *Log
 	failed  map[rotunda.NodeID]time.Time // owned by Run
-}
-
-// connection is an established uplink.
-type connection struct {
-	core      rotunda.Member
-	transport *http.Transport
+	tasks   sync.WaitGroup               // the goroutines of Run
 }
 
 // Receivers take what the feed delivers besides the rooms' logs.
@@ -102,23 +96,30 @@ func (u *Uplink) AwaitCore(ctx context.Context) error {
 // Run keeps the uplink connected until ctx ends.
 func (u *Uplink) Run(ctx context.Context, to Receivers) error {
 	u.visits.setConnected(to.Connected)
-	var renewal sync.WaitGroup
-	defer renewal.Wait()
-	renewal.Go(func() { u.renewTickets(ctx) })
+	defer u.tasks.Wait()
+	u.tasks.Go(func() { u.renewTickets(ctx) })
 	for {
 		if core, ok := u.best(); ok {
-			err := u.use(ctx, core, to)
-			if ctx.Err() == nil && !errors.Is(err, errBetterCore) {
-				if time.Since(u.failed[core.ID]) > avoidFor {
-					u.logger.Warn("cannot use a core node", "peer", core.ID, "error", err)
-				}
-				u.failed[core.ID] = time.Now()
+			for c := u.connect(ctx, core); c != nil; {
+				c = u.use(ctx, c, to)
 			}
+			u.current.Store(nil)
 		}
 		if !wait.Sleep(ctx, connectRetry) {
 			return nil
 		}
 	}
+}
+
+// recordFailure makes a core node the last choice for a while.
+func (u *Uplink) recordFailure(ctx context.Context, core rotunda.NodeID, err error) {
+	if ctx.Err() != nil {
+		return
+	}
+	if time.Since(u.failed[core]) > avoidFor {
+		u.logger.Warn("cannot use a core node", "peer", core, "error", err)
+	}
+	u.failed[core] = time.Now()
 }
 
 // tier ranks a core node by its state and its region. Lower is better.
@@ -155,81 +156,72 @@ func (u *Uplink) best() (rotunda.Member, bool) {
 	}), true
 }
 
-var errBetterCore = errors.New("another core node is better")
-
-// use connects to a core node, and applies its feed until the connection fails or another node is better.
-func (u *Uplink) use(ctx context.Context, core rotunda.Member, to Receivers) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timeout := time.AfterFunc(connectTimeout, func() { cancel(context.DeadlineExceeded) })
-	defer timeout.Stop()
-	link, err := u.mesh.DialUplink(ctx, core)
-	if err != nil {
-		return err
-	}
-	defer link.Close()
-	c := &connection{core, &http.Transport{
-		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return link.Open(ctx) },
-		DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: streamIdleMax / 2,
-	}}
-	defer c.transport.CloseIdleConnections()
-	updates, failed := make(chan update), make(chan error, 1)
-	go func() { failed <- c.readFeed(ctx, updates) }()
-	go func() { cancel(c.probe(ctx)) }()
-	defer u.current.Store(nil)
+// use makes c the current connection and applies its feed. It returns nil if the connection fails. If another core node is better,
+// it returns a working connection to that node, so that requests do not fail during the move.
+func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connection {
+	var candidate *connection // is being established
+	var established <-chan struct{}
+	u.current.Store(c)
+	u.apply(c.first, true, to)
+	u.logger.Info("connected to a core node", "peer", c.core.ID, "region", c.core.Region)
 	reconsider := time.NewTicker(reconsiderEvery)
 	defer reconsider.Stop()
 	for {
 		select {
-		case err := <-failed:
-			return cmp.Or(context.Cause(ctx), err)
+		case next, open := <-c.updates:
+			if open {
+				u.apply(next, false, to)
+				continue
+			}
+			u.current.Store(nil)
+			u.recordFailure(ctx, c.core.ID, c.err)
+			return u.await(ctx, candidate)
 		case <-reconsider.C:
 			u.visits.prune()
-			if u.outranked(core.ID) {
-				cancel(errBetterCore)
+			better, member := u.better(c.core.ID)
+			if !member {
+				c.stop(errNotMember)
+			} else if better != nil && candidate == nil {
+				candidate = u.dial(ctx, *better)
+				established = candidate.established
 			}
-		case next := <-updates:
-			first := u.current.Swap(c) == nil
-			if u.apply(next, first, to); first {
-				timeout.Stop()
-				u.logger.Info("connected to a core node", "peer", core.ID, "region", core.Region)
+		case <-established:
+			if next := u.await(ctx, candidate); next != nil {
+				u.tasks.Go(c.retire)
+				return next
 			}
+			candidate, established = nil, nil
 		}
 	}
 }
 
-// outranked reports whether the edge should leave a core node, because it is no longer a member or another one is in a better tier.
-func (u *Uplink) outranked(id rotunda.NodeID) bool {
+var errNotMember = errors.New("the core node is no longer a member")
+
+// connect returns a working connection to a core node, or nil.
+func (u *Uplink) connect(ctx context.Context, core rotunda.Member) *connection {
+	return u.await(ctx, u.dial(ctx, core))
+}
+
+// await returns c once it has received its first update. It returns nil if c fails before that, or is nil.
+func (u *Uplink) await(ctx context.Context, c *connection) *connection {
+	if c == nil {
+		return nil
+	}
+	if <-c.established; c.transport == nil {
+		u.recordFailure(ctx, c.core.ID, c.err)
+		return nil
+	}
+	return c
+}
+
+// better returns a core node in a better tier than the node id, or nil. It also reports whether id is still a member.
+func (u *Uplink) better(id rotunda.NodeID) (_ *rotunda.Member, member bool) {
 	members := u.mesh.Members()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id })
-	best, ok := u.best()
-	return i < 0 || ok && u.tier(best) < u.tier(members[i]) && members[i].State != rotunda.Suspect
-}
-
-func (c *connection) readFeed(ctx context.Context, updates chan<- update) error {
-	q, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://core/feed", nil)
-	if err != nil {
-		return err
+	if best, ok := u.best(); i >= 0 && ok && u.tier(best) < u.tier(members[i]) && members[i].State != rotunda.Suspect {
+		return &best, true
 	}
-	res, err := c.transport.RoundTrip(q)
-	if err != nil {
-		return err
-	}
-	defer res.Body.Close()
-	if res.StatusCode != http.StatusOK {
-		return fmt.Errorf("the feed has the status %d", res.StatusCode)
-	}
-	for in := json.NewDecoder(res.Body); ; {
-		var next update
-		if err := in.Decode(&next); err != nil {
-			return err
-		}
-		select {
-		case updates <- next:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	return nil, i >= 0
 }
 
 func (u *Uplink) apply(next update, first bool, to Receivers) {

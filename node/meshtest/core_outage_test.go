@@ -185,3 +185,22 @@ func TestEdgesRejoinAfterACleanStop(t *testing.T) {
 		}
 	})
 }
+
+// An edge moves back to the core node of its region when that node returns. No request fails during the move.
+func TestEdgeMovesToABetterCoreNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := startEdgeMesh(t)
+		ada := m.near.Guest("ada")
+		room := ada.CreateRoom()
+		m.Stop(m.eu)
+		time.Sleep(time.Minute)
+		m.Restart(m.eu)
+		for end := time.Now().Add(15 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+			ada.Expect(http.StatusOK, "GET", "/v1/rooms", "")
+			ada.Expect(http.StatusOK, "GET", api.RoomPath(room, ""), "")
+		}
+		m.Kill(m.us)
+		ada.Expect(http.StatusOK, "GET", "/v1/rooms", "") // would fail if the edge still used that node
+	})
+}
