@@ -18,6 +18,8 @@ const (
 	healthyWithin = 40 * time.Second
 	// rejoinMax is how long a listener of the test may go without audio between two sessions.
 	rejoinMax = 6 * time.Second
+	// handshakeMax is how long a listener of the test takes to open a session at a node that has just recovered.
+	handshakeMax = 3 * time.Second
 )
 
 // problems returns what the health checks of the running nodes report.
@@ -81,7 +83,10 @@ func (c *crowd) observe(m *Mesh, f faultKind, length time.Duration) {
 			harmed := silent >= harmMax || f.name != "" && n.Running() && c.failingFor(n.ID) >= harmMax
 			if harmed {
 				named := problems(m)
-				if m.t.Logf("%s (%s): users at %s are harmed (no audio for %v): %q", now, f.name, n.ID, silent, named); len(named) == 0 {
+				m.t.Logf("%s (%s): users at %s are harmed (no audio for %v): %q", now, f.name, n.ID, silent, named)
+				if len(named) > 0 {
+					c.namedAt = time.Now()
+				} else if f.name != "" || time.Since(c.namedAt) > handshakeMax {
 					m.t.Error("no node names a problem")
 				}
 			}

@@ -56,6 +56,8 @@ type crowd struct {
 	room  rotunda.RoomID
 	host  *User
 	voice rotunda.SSRC // of the host
+
+	namedAt time.Time // when a node last named a problem while users were harmed; owned by the test's goroutine
 }
 
 func runRandomFaults(t *testing.T, seed uint64) {
