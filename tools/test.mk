@@ -1,7 +1,7 @@
 # Test and lint targets. The Makefile includes this file, so paths are relative to the repository root.
 
 .PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs packages interop \
-  react-example test-go test-race test-sim test-web test-deploy test-e2e
+  react-example test-go test-race test-race-etcd test-sim test-web test-deploy test-e2e
 
 # Without this, every process of a -race test sleeps for a second when it exits.
 export GORACE ?= atexit_sleep_ms=0
@@ -60,12 +60,14 @@ test: build $(WEB_CHECKED) packages ## Run the package tests, the virtual mesh, 
 	cd tools && $(E2E) -run '^TestAHostSpeaksOnOneNodeAndIsHeardOnAnother$$'
 
 test-system: $(E2E_NEEDS) ## Run the race detector, the simulator, and the tests of deploy/, the page and real processes
+	+@$(call together,1) test-race-etcd
 	+@$(call together,2) test-race test-deploy test-sim
 	cd tools && $(E2E)
 endif
 
 test-all: $(E2E_NEEDS)
-	+@$(call together,3) EXCEPT='$(RACED)' test-race test-go test-deploy test-sim test-web
+	+@$(call together,2) test-race-etcd test-web
+	+@$(call together,3) EXCEPT='$(RACED)' test-race test-go test-deploy test-sim
 	cd tools && $(E2E)
 
 # Go's test cache does not track files outside the tools module, so the tests of the tools always run.
@@ -73,8 +75,14 @@ test-go:
 	@$(TEST) $(filter-out $(EXCEPT),$(shell $(GO) list ./...))
 	cd tools && $(ROOMY) $(GO) test -vet=off -count=1 ./dashboards ./systems
 
+# These tests run up to twelve etcd members in real time on one thread, so they need a core of their own. With a fraction of one,
+# the heartbeats alone use it up, and the clusters lose their leaders.
+ETCD := rotunda/control/eventlog/etcd
+test-race-etcd:
+	@$(RACE) $(ETCD)
+
 test-race:
-	@$(RACE) -p 3 $(RACED)
+	@$(RACE) -p 3 $(filter-out $(ETCD),$(RACED))
 
 test-web: $(WEB_CHECKED)
 	cd node/web && $(NPM) run --silent check && $(NPM) test --silent
