@@ -30,6 +30,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/golang-lru/v2":      {"*"},
 	"github.com/hashicorp/memberlist":         {"cascade/gossip"},
 	"github.com/hashicorp/serf":               {"cascade/gossip"},
+	"github.com/klauspost/reedsolomon":        {"cascade/parity"},
 	"github.com/lmittmann/tint":               {"cmd/rotunda"},
 	"github.com/minio/minio-go/v7":            {"node/bucket"},
 	"github.com/oschwald/maxminddb-golang/v2": {"node/internal/geo"},
@@ -47,10 +48,11 @@ var homes = map[string][]string{
 	"go.uber.org/zap":                         {"control/eventlog/etcd"},
 	"golang.org/x/crypto/acme":                {"node/identity/acme"},
 	"golang.org/x/image":                      {"control/people", "node/web/brand", "node/web/preview"},
+	"golang.org/x/net/ipv4":                   {"cascade/link"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
 	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/web"},
-	"golang.org/x/sys/unix":                   {"internal/hugepage", "node/internal/timer", "node/media"},
+	"golang.org/x/sys/unix":                   {"cascade/link", "internal/hugepage", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
 	"golang.org/x/time/rate":                  {"*"},
@@ -67,7 +69,7 @@ var testOnly = []string{
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
 	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "internal/zoneinfo", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
-	"node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
+	"cascade/congestion", "cascade/parity", "node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/media/audiosocket/pacer", "node/media/ingest", "node/media/waitlist", "node/audio/conversation", "node/audio/demux", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
 }
 

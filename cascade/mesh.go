@@ -49,6 +49,8 @@ type Mesh struct {
 	onUplink atomic.Pointer[func(*link.UplinkStream)]
 	revoked  atomic.Pointer[[]rotunda.NodeID] // sorted
 
+	rankStale atomic.Bool // the streams need a new ranking
+
 	mu       sync.Mutex // guards what follows
 	core     *relay.Core
 	members  []rotunda.Member // newest snapshot
@@ -67,6 +69,9 @@ type Mesh struct {
 	asking   asking
 	confided map[relay.Port]map[wire.Alias]rotunda.RoomID // the subscriptions of edges to confidential rooms
 	planted  chan struct{}                                // capacity 1, a token when sumUp has not looked since a tree was made; never closed
+
+	audiences map[rotunda.RoomID]int
+	rankedAt  time.Time
 }
 
 // New checks the configuration and opens the sockets. It starts nothing: Run does.
@@ -111,7 +116,7 @@ func (m *Mesh) open() (err error) {
 	m.endpoint, err = link.New(link.Config{
 		Conn: conn, Self: nodecert.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
 		Known: m.known, Answer: m.answerFetch, Uplinked: m.acceptUplink, Revoked: m.Revoked, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
-		Watchdog: m.cfg.Watchdog,
+		Watchdog: m.cfg.Watchdog, CutoffChanged: m.rerank,
 	})
 	if err != nil {
 		return err

@@ -292,6 +292,10 @@ func (h portHandler) Control(msg wire.Message) error {
 			delete(h.m.confided[h.port], end.Alias)
 		}
 	}
+	switch msg.(type) {
+	case wire.Priority, wire.Shed:
+		h.m.rerank()
+	}
 	actions, err := h.m.core.Receive(h.port, msg)
 	h.m.do(actions)
 	return err
@@ -313,6 +317,7 @@ func (h portHandler) Suspect(is bool) {
 		}
 	}
 	m.do(m.core.Suspect(h.port, is))
+	m.rerank()
 	for _, w := range m.wants {
 		m.judge(w)
 	}

@@ -50,7 +50,7 @@ func (m *Mesh) plan(w *want, now time.Time) {
 			m.planAt(w, now.Add(retry.PauseMax)) // or when the members change
 		}
 		return
-	case w.hitless:
+	case w.hitless, now.Before(w.detourUntil):
 	case w.retry.Detour && backup != nil:
 		primary, backup = backup, nil
 	default:
@@ -112,6 +112,7 @@ func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
 			m.look()
 		case <-tick.C:
 			m.tidy(time.Now())
+			m.rankStale.Store(true)
 			if seconds++; seconds%int(replanEvery/time.Second) == 0 {
 				m.mu.Lock()
 				m.replan(time.Now(), false)
@@ -128,7 +129,7 @@ func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
 				m.plan(w, now)
 			}
 		}
-		var next time.Time
+		next := m.rank(now)
 		for w := range m.due {
 			if next.IsZero() || w.due.Before(next) {
 				next = w.due

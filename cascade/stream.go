@@ -126,10 +126,11 @@ func (p *Publication) Close() {
 
 // Subscription is one local interest in a stream.
 type Subscription struct {
-	m       *Mesh
-	key     relay.Key
-	sink    func(*rotunda.Frame)
-	hitless bool
+	m         *Mesh
+	key       relay.Key
+	sink      func(*rotunda.Frame)
+	hitless   bool
+	congested atomic.Bool
 
 	mu      sync.Mutex // held while the sink runs; guards what follows
 	closed  bool
@@ -149,7 +150,8 @@ type want struct {
 	due   time.Time // when to plan; meaningful while in Mesh.due
 	retry retry.Path
 
-	hitless bool // one of the subscriptions is
+	hitless     bool      // one of the subscriptions is
+	detourUntil time.Time // until then it has two paths, because a full link has dropped its frames
 
 	working bool // a way has brought a frame and has not broken since
 }
@@ -253,9 +255,9 @@ func (m *Mesh) reconsider(w *want) {
 // forward queues f for all peers that take the stream, but not for the one it came from, which takes it by this way as well
 // as by another. Called with m.mu held.
 func (m *Mesh) forward(s *relay.Stream, from relay.Port, f *rotunda.Frame) {
-	for _, o := range s.Outs() {
+	for i, o := range s.Outs() {
 		if l := m.ports[o.Port]; l != nil && o.Port != from {
-			l.Send(o.Alias, f)
+			l.Send(o.Alias, s.Rank(i), f)
 		}
 	}
 }
@@ -274,6 +276,7 @@ func (m *Mesh) do(actions []relay.Action) {
 			m.peer(a.Node).wanted = true
 			token(m.wake)
 		case relay.Replan:
+			m.rerank()
 			if w := m.wants[a.Key]; w != nil {
 				m.broke(w, a, time.Now())
 				m.judge(w)
@@ -297,6 +300,7 @@ func (m *Mesh) send(l *link.Link, msg wire.Message) {
 	case wire.Subscribe:
 		l.SetBusy(true)
 		l.Probe() // if the link is idle, its peer may have died unnoticed
+		m.rerank()
 	case wire.Resume:
 		if !l.Greeted() {
 			return // it is sent after the peer's hello
@@ -311,8 +315,9 @@ func (m *Mesh) replay(a relay.Action) {
 	if l == nil {
 		return
 	}
+	rank := m.core.RankOf(relay.Out{Port: a.Port, Alias: a.Alias})
 	for f := range m.core.From(a.Key, a.From) {
-		l.Send(a.Alias, f)
+		l.Send(a.Alias, rank, f)
 		if f.Seq > a.From {
 			n++
 		}

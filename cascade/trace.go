@@ -5,6 +5,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/relay"
+	"rotunda/cascade/wire"
 )
 
 // Carried is one stream that passes this node, or begins here.
@@ -26,6 +27,8 @@ type Way struct {
 	Lost   float64          // share of the last minute's frames that did not come by it
 	Frames uint64           // over so many
 	First  float64          // share of them that came by it first
+	Shed   bool             // a full link on the path drops the stream's frames
+	Link   wire.Condition   // of the link from the next hop
 }
 
 // Trace lists the streams of a room that pass this node, sorted.
@@ -46,9 +49,9 @@ func (m *Mesh) Trace(room rotunda.RoomID) []Carried {
 }
 
 func (m *Mesh) way(w relay.Way) Way {
-	out := Way{Path: w.Path, Heard: w.Heard, Lost: w.Lost, Frames: w.Frames, First: w.First}
+	out := Way{Path: w.Path, Heard: w.Heard, Lost: w.Lost, Frames: w.Frames, First: w.First, Shed: w.Shed}
 	if l := m.ports[w.Port]; l != nil {
-		out.RTT = l.RTT()
+		out.RTT, out.Link = l.RTT(), l.Status().Incoming
 	}
 	return out
 }

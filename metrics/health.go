@@ -52,7 +52,11 @@ type View struct {
 	Cores   int // core nodes that the observer reaches, including itself
 	Regions []RegionView
 	Failed  []FailedPeer
+	Links   []ImpairedLink
 }
+
+// ImpairedLink is a link from the observer that is full or loses audio.
+type ImpairedLink struct{ Peer, Region, Condition string }
 
 // RegionView summarizes the nodes of one region.
 type RegionView struct {
@@ -74,6 +78,7 @@ const peersMax = 256
 // SetView replaces the exported view of the mesh. Regions and node IDs must be unique, and v must not change afterwards.
 func (h *Health) SetView(v View) {
 	v.Regions, v.Failed = v.Regions[:min(len(v.Regions), regionsMax)], v.Failed[:min(len(v.Failed), peersMax)]
+	v.Links = v.Links[:min(len(v.Links), peersMax)]
 	h.view.current.Store(&v)
 }
 
@@ -89,10 +94,13 @@ var (
 	silentDesc      = prometheus.NewDesc("rotunda_region_silent_listeners", "Silent listeners of this node and of the nodes that it cannot reach, by the region at fault: that of the room's home if the home has failed, otherwise that of the listeners' node.", []string{"peer_region"}, nil)
 	missingDesc     = prometheus.NewDesc("rotunda_peer_missing", "1 for each node that stopped responding without leaving the mesh, and each control node that has been stopped for 30 s, until it returns or is forgotten. An isolated node lists only nodes that it knows to be down.", peerLabels, nil)
 	unreachableDesc = prometheus.NewDesc("rotunda_peer_unreachable", "1 for each node that is running but cannot exchange audio with this node. An isolated node lists none.", peerLabels, nil)
+	linkDesc        = prometheus.NewDesc("rotunda_cascade_link_impaired",
+		"1 for each link from this node that is `full`, is `lossy` in spite of repair, or is `dropping` its smallest rooms.",
+		[]string{"peer", "peer_region", "condition"}, nil)
 )
 
 func (c *viewCollector) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{reachableDesc, coresDesc, silentDesc, missingDesc, unreachableDesc} {
+	for _, d := range []*prometheus.Desc{reachableDesc, coresDesc, silentDesc, missingDesc, unreachableDesc, linkDesc} {
 		out <- d
 	}
 }
@@ -106,6 +114,9 @@ func (c *viewCollector) Collect(out chan<- prometheus.Metric) {
 	for _, r := range v.Regions {
 		out <- prometheus.MustNewConstMetric(reachableDesc, prometheus.GaugeValue, float64(r.Reachable), r.Region)
 		out <- prometheus.MustNewConstMetric(silentDesc, prometheus.GaugeValue, float64(r.Silent), r.Region)
+	}
+	for _, l := range v.Links {
+		out <- prometheus.MustNewConstMetric(linkDesc, prometheus.GaugeValue, 1, l.Peer, l.Region, l.Condition)
 	}
 	for _, p := range v.Failed {
 		desc, role := unreachableDesc, "edge"

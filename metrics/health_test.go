@@ -9,6 +9,7 @@ import (
 // sampleView produces every metric of a view, with every fixed label value.
 var sampleView = View{
 	Regions: []RegionView{{Region: "eu", Reachable: 2, Silent: 7}},
+	Links:   []ImpairedLink{{Peer: "d", Region: "us", Condition: "full"}},
 	Failed: []FailedPeer{
 		{ID: "a", Region: "us", Missing: true}, {ID: "b", Region: "us", Missing: true, Control: true},
 		{ID: "c", Region: "ap"}, {ID: "d", Region: "ap", Control: true},

@@ -16,7 +16,9 @@ var (
 	ingestRepairs = []string{"red", "nack"}
 	renditions    = []string{"single", "merged", "redundant", "low"}
 	directions    = []string{"in", "out"}
-	cascadeDrops  = []string{"duplicate", "hops", "unknown_stream", "queue_full", "malformed", "late", "not_member", "silenced", "fenced"}
+	cascadeDrops  = []string{
+		"duplicate", "hops", "unknown_stream", "queue_full", "malformed", "late", "not_member", "silenced", "fenced", "second_path", "congested",
+	}
 	repairs       = []string{"redundancy", "second_path", "rerequest", "replay"}
 	asked         = []string{"complete", "incomplete"}
 	egressDrops   = []string{"queue_full", "closed", "unreachable", "duplicate"}
@@ -134,6 +136,7 @@ type Set struct {
 	CascadeTaken          *Counter
 	CascadeRepeatedFrames *Counter
 	CascadeRepeatedBytes  *Counter
+	CascadeParity         *CounterVec // kind
 	CascadeRerequested    *CounterVec // direction
 	CascadeLanes          *GaugeVec   // direction
 	CascadeAsked          *CounterVec // result
@@ -183,9 +186,8 @@ func New(version, revision string) *Set {
 		CascadeCopies:         f.counter("rotunda_cascade_copies_total", "Frames received from other nodes, including duplicates. Divide by rotunda_cascade_taken_total for the cost of redundancy."),
 		CascadeTaken:          f.counter("rotunda_cascade_taken_total", "Frames received from other nodes, excluding duplicates."),
 		CascadeRepeatedFrames: f.counter("rotunda_cascade_repeated_frames_total", "Redundant copies of frames sent to other nodes over lossy links."),
-		CascadeRepeatedBytes:  f.counter("rotunda_cascade_repeated_bytes_total", "Bytes of redundant copies sent to other nodes over lossy links."),
+		CascadeRepeatedBytes:  f.counter("rotunda_cascade_repeated_bytes_total", "Bytes of redundant copies and parity sent to other nodes over lossy links."),
 		CascadeRerequested:    f.counters("rotunda_cascade_rerequested_frames_total", "Missing frames that this node requested again (out), or resent at another node's request (in).", "direction", directions),
-		CascadeLanes:          f.gauges("rotunda_cascade_lanes", "Additional parallel connections to (out) or from (in) other nodes. They are opened when a link loses packets.", "direction", directions),
 		CascadeAsked:          f.counters("rotunda_cascade_asked_total", "Queries for a room's participants that started on this node, by whether all nodes answered in time.", "result", asked),
 		CascadeSubscriptions:  f.gauges("rotunda_cascade_subscriptions", "Streams that other nodes pull from this one (out) or this one from others (in).", "direction", directions),
 		CascadeDatagrams:      f.counters("rotunda_cascade_datagrams_total", "Datagrams on the links to other nodes, by direction. Frames per datagram shows how well frames are batched.", "direction", directions),
@@ -195,6 +197,7 @@ func New(version, revision string) *Set {
 	s.Usage, s.Push, s.Recognizer = newUsage(f), newPush(f), newRecognizer(f)
 	s.ofUplinks(f)
 	s.ofEgress(f)
+	s.ofLinks(f)
 	s.ofPlacement(f)
 	s.ofSockets(f)
 	s.ofLiveCaptions(f)
@@ -234,6 +237,14 @@ func (s *Set) ofUplinks(f factory) {
 	s.IngestRepaired = f.counters("rotunda_ingest_repaired_total", "Missing RTP packets from speakers that were recovered from redundant audio (red) or by retransmission (nack).", "method", ingestRepairs)
 	s.MixLate = f.counter("rotunda_mix_late_frames_total", "Frames of speakers that reached this home too late to be played live. Recordings contain them.")
 	s.IngestPoor = f.gauge("rotunda_ingest_poor_connections", "Microphone sessions on this node whose connection is poor.", nil)
+}
+
+// ofLinks adds the metrics of links that repair losses.
+func (s *Set) ofLinks(f factory) {
+	s.CascadeParity = f.counters("rotunda_cascade_parity_packets_total",
+		"Parity packets sent over busy, lossy links, and lost packets rebuilt from received parity.", "kind", []string{"sent", "rebuilt"})
+	s.CascadeLanes = f.gauges("rotunda_cascade_lanes",
+		"Additional parallel connections to (out) or from (in) other nodes. They are opened when the congestion windows are too small.", "direction", directions)
 }
 
 // ofEgress adds the series of what a node sends to its listeners.

@@ -114,6 +114,7 @@ func (n *Node) problems() []string {
 	if peers := n.mesh.Unheard(); len(peers) > 0 {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}
+	degraded = append(degraded, n.linkWarnings()...)
 	degraded = append(degraded, n.certs.Faults(time.Now())...)
 	return slices.Concat(degraded, n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())
 }
@@ -125,6 +126,9 @@ func (n *Node) withProblems(body map[string]any) map[string]any {
 	}
 	if n.verdict.Load().failure != "" {
 		body["unhealthy"] = true
+	}
+	if n.linksLoseAudio() { // the fault may be the peer's, so this node stays in service
+		body["losingAudio"] = true
 	}
 	return body
 }
@@ -206,7 +210,7 @@ func skewWarning(skew time.Duration) string {
 func (n *Node) Status() feature.Status {
 	leaves, uncertified := n.certs.Status()
 	services := n.dependencies.Warnings(dependency.Webhook) // failing webhooks are reported once for the whole mesh
-	warnings := slices.Concat(n.machineWarnings(), services, uncertified, n.storageWarnings())
+	warnings := slices.Concat(n.machineWarnings(), n.linkWarnings(), services, uncertified, n.storageWarnings())
 	if failure := n.verdict.Load().failure; failure != "" {
 		warnings = append(warnings, failure)
 	}
@@ -235,5 +239,7 @@ func (n *Node) publishHealth(v health.View) {
 	cause, _ := n.unready(now)
 	n.metrics.Ready.Set(metrics.Bool(cause == ""))
 	n.metrics.Isolated.Set(metrics.Bool(v.Isolated))
-	n.metrics.SetView(membership.MetricsView(v, silence))
+	view := membership.MetricsView(v, silence)
+	view.Links = n.impairedLinks()
+	n.metrics.SetView(view)
 }

@@ -16,6 +16,8 @@ const (
 	ackDelayMax = 25 * time.Millisecond
 	// holdMin is how many octets may wait inside QUIC, where nothing can overtake or drop them: two datagrams.
 	holdMin = 2 * packetMax
+	// holdFor raises holdMin on a fast connection to what it sends in this time, because the writer does not look more often.
+	holdFor = 2 * fullFor
 	// quicQueue is how many datagrams QUIC takes before it makes the sender wait.
 	quicQueue = 32
 	// flightMin is the least of these steps.
@@ -94,5 +96,14 @@ func (b *budget) left() float64 {
 // full reports whether frames should wait here, where they are dropped when they are late, and not inside QUIC. It sends
 // while anything of the window is left, so one packet may go beyond.
 func (b *budget) full() bool {
-	return b.last.rtt > 0 && (b.queued > holdMin || b.flying >= float64(b.last.window))
+	hold := min(max(holdMin, b.rate()*holdFor.Seconds()), quicQueue*packetMax/2)
+	return b.last.rtt > 0 && (b.queued > hold || b.flying >= float64(b.last.window))
+}
+
+// rate returns the bytes per second that the window carries, or 0 if the round trip is unknown.
+func (b *budget) rate() float64 {
+	if b.last.rtt == 0 {
+		return 0
+	}
+	return float64(b.last.window) / (b.last.rtt + b.last.rtt/8).Seconds()
 }

@@ -84,8 +84,8 @@ func BenchmarkFrames(b *testing.B) {
 	}
 }
 
-// The same on a link that loses a tenth and sends two copies of each frame.
-func BenchmarkCopies(b *testing.B) {
+// BenchmarkRepair is BenchmarkFrames on a link that loses a tenth of its packets.
+func BenchmarkRepair(b *testing.B) {
 	for b.Loop() {
 		measureFrames(b, true)
 	}
@@ -103,7 +103,7 @@ func measureFrames(b *testing.B, loses bool) {
 		ticks++
 		for s := range loadFrame {
 			f.Seq = rotunda.Seq(ticks / 4)
-			lx.Send(wire.Alias(ticks%4*loadFrame+s+1), f)
+			lx.Send(wire.Alias(ticks%4*loadFrame+s+1), wire.RankMax, f)
 		}
 	})
 	datagrams, frames := x.count(b, `rotunda_cascade_datagrams_total{direction="out"}`), x.count(b, `rotunda_cascade_frames_total{direction="out"}`)

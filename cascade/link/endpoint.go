@@ -4,6 +4,9 @@
 // A Link is one connection, and further ones for datagrams when one's congestion window is too small: see ALPNLane. What is
 // asked of one node and may be long to answer has a connection for itself: see ALPNFetch. Nothing here stands against two links to one peer: package cascade decides.
 //
+// A link repairs losses with copies of frames, or with parity below QUIC if it is busy (see socket). If its path is congested, it sends
+// less, as package congestion decides.
+//
 // The invariant: whatever the peer or the network does, a Send returns at once, memory for a link is bounded, and a peer
 // that has gone silent is noticed: within SilenceMax while it sends audio, and within three seconds on an idle link. All exported methods may be called concurrently.
 package link
@@ -28,6 +31,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/nodecert"
+	"rotunda/cascade/wire"
 	"rotunda/internal/network"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
@@ -39,6 +43,8 @@ const (
 	dropLate      = "late"
 	dropMalformed = "malformed"
 	dropNotMember = "not_member"
+	dropSpare     = "second_path"
+	dropCongested = "congested"
 )
 
 // ErrNotMember is wrapped when the other end did not prove to be the node it should be.
@@ -69,6 +75,8 @@ type Config struct {
 	Answer func(ctx context.Context, from nodecert.Peer, question []byte) []byte
 	// Uplinked receives each stream that an edge opens on its uplink. If it is nil, uplinks are refused.
 	Uplinked func(*UplinkStream)
+	// CutoffChanged is called when Status.Cutoff of a link changes. It must not block, and may be nil.
+	CutoffChanged func()
 	// Revoked reports whether a node is excluded although its certificate is valid. It must not block.
 	Revoked  func(rotunda.NodeID) bool
 	Network  network.Network // resolves host names; nil means the system's
@@ -81,11 +89,12 @@ type Endpoint struct {
 	worked *lru.Cache[string, netip.AddrPort] // for each host:port with several addresses, the one that worked last
 
 	cfg       Config
+	socket    *socket
 	transport *quic.Transport
 	limiter   *rate.Limiter
 	links     links
 	proof     atomic.Pointer[proof]
-	plain     bool // frames never go again; for measurements of what that is worth
+	revision  uint8 // of the wire protocol; tests lower it
 }
 
 // New makes an endpoint. It starts nothing.
@@ -100,13 +109,15 @@ func New(cfg Config) (*Endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Endpoint{cfg: cfg, limiter: rate.NewLimiter(unverifiedRate, unverifiedRate), links: links{byName: map[string]*Link{}}}
+	e := &Endpoint{cfg: cfg, limiter: rate.NewLimiter(unverifiedRate, unverifiedRate), links: links{byName: map[string]*Link{}}, revision: wire.Revision}
 	e.worked, _ = lru.New[string, netip.AddrPort](namesMax) // fails only for a size below 1
 	if err := e.SetIdentity(cfg.Certificate, cfg.Roots); err != nil {
 		return nil, err
 	}
+	var conn net.PacketConn
+	e.socket, conn = newSocket(cfg.Conn, cfg.Metrics)
 	e.transport = &quic.Transport{
-		Conn: cfg.Conn, StatelessResetKey: key, VerifySourceAddress: e.suspicious, Tracer: garbage{e}, ConnectionIDLength: 8,
+		Conn: conn, StatelessResetKey: key, VerifySourceAddress: e.suspicious, Tracer: garbage{e}, ConnectionIDLength: 8,
 	}
 	return e, nil
 }

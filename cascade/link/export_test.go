@@ -1,4 +1,7 @@
 package link
 
-// Plain has the endpoint's links send no frame again. To be called before there are any.
-func (e *Endpoint) Plain() { e.plain = true }
+// SetRevision makes the endpoint behave like one of an older release. Call it before there are links.
+func (e *Endpoint) SetRevision(revision uint8) { e.revision = revision }
+
+// RingMax is the number of frames that wait for a peer at most.
+const RingMax = ringMax

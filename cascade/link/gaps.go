@@ -127,7 +127,7 @@ func (l *Link) hearFrames(b []byte, f *rotunda.Frame, h Handler) (n int, err err
 			h.Frame(a, f)
 		}
 	}
-	if list := l.gaps.missing(); len(list) > 0 && !l.e.plain && l.Greeted() && asksFor(l.RTT()) {
+	if list := l.gaps.missing(); len(list) > 0 && l.Greeted() && asksFor(l.RTT()) {
 		l.questions.put(list)
 	}
 	l.progress.Idle()

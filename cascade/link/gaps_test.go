@@ -68,10 +68,10 @@ func TestAskedFrames(t *testing.T) {
 	r := newRing(nil)
 	for seq := range rotunda.Seq(10) {
 		at := ms(20 * int(seq))
-		r.push(at, 1, &rotunda.Frame{Seq: seq, Payload: []byte{1}})
+		r.push(at, 1, wire.RankMax, &rotunda.Frame{Seq: seq, Payload: []byte{1}})
 		r.fill(at, nil, 1000)
 	}
-	r.push(ms(180), 1, &rotunda.Frame{Seq: 10, Payload: []byte{1}}) // waits
+	r.push(ms(180), 1, wire.RankMax, &rotunda.Frame{Seq: 10, Payload: []byte{1}}) // waits
 	for _, s := range []struct {
 		m    missed
 		want int
@@ -93,8 +93,8 @@ func TestAskedFrames(t *testing.T) {
 	if _, n := r.answer(nil, 3); n != 0 || !r.asked() {
 		t.Errorf("%d frames in 3 octets; waits: %t", n, r.asked())
 	}
-	for i := range ringSize {
-		r.push(ms(181), 1, &rotunda.Frame{Seq: rotunda.Seq(100 + i), Payload: []byte{1}})
+	for i := range ringMax {
+		r.push(ms(181), 1, wire.RankMax, &rotunda.Frame{Seq: rotunda.Seq(100 + i), Payload: []byte{1}})
 	}
 	if _, n := r.answer(nil, 1000); n != 0 || r.asked() {
 		t.Errorf("%d frames that were overwritten; waits: %t", n, r.asked())

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -36,6 +37,17 @@ const (
 	enoughFor = 30 * time.Second
 	// laneIdle is how long a lane may carry nothing before its sender closes it; below idleMax.
 	laneIdle = 3 * time.Second
+	// controlReserve is the share of its window that the link's own connection keeps for control messages, while other lanes have room.
+	controlReserve = .25
+	// ownEvery is the longest time for which the link's own connection carries no datagram while others do.
+	ownEvery = time.Second
+	// shrunkWindow is the window below which a lane is replaced when no more can be added: half of a new connection's. After its first loss,
+	// a window grows by one packet per round trip, so an ocean link would need minutes to recover from a congestion.
+	shrunkWindow = 16 * packetMax
+	// initialRTT is the round trip that quic-go reports before it has measured one.
+	initialRTT = 100 * time.Millisecond
+	// retireFor delays the closing of a lane, so that its last packets can still arrive or be rebuilt.
+	retireFor = 200 * time.Millisecond
 )
 
 // laneName names a link in the handshakes of its lanes: a value that only its ends know before the first of these. It is no
@@ -55,8 +67,10 @@ type lane struct {
 	conn     *quic.Conn
 	budget   budget
 	lost     uint64
-	received uint64    // packets
-	last     time.Time // when a datagram left
+	received uint64        // packets
+	rtt      time.Duration // the latest
+	last     time.Time     // when a datagram left
+	retired  bool          // it gets no more datagrams
 }
 
 // links finds the running link that a lane belongs to.
@@ -219,21 +233,40 @@ func (s *lanes) add(now time.Time, conn *quic.Conn) {
 	s.all = append(s.all, &lane{conn: conn, last: now, sent: s.sent})
 }
 
-// best is the lane of whose window most is left: so all are used alike, and none grows old unused.
-func (s *lanes) best() *lane {
-	best, most := s.all[0], s.all[0].budget.left()
+// best returns the lane with the largest free share of its window, so that all are used alike.
+func (s *lanes) best(now time.Time) *lane {
+	own := s.all[0]
+	if len(s.all) == 1 || now.Sub(own.last) >= ownEvery && !own.budget.full() {
+		return own
+	}
+	best, most, full := own, own.budget.left()-controlReserve, own.budget.full()
 	for _, l := range s.all[1:] {
-		if left := l.budget.left(); left > most {
-			best, most = l, left
+		if left := l.budget.left(); !l.retired && (left > most || full) {
+			if f := l.budget.full(); !f || full && left > most {
+				best, most, full = l, left, f
+			}
 		}
 	}
 	return best
+}
+
+// rate returns the bytes per second that the windows carry.
+func (s *lanes) rate() (rate float64) {
+	for _, l := range s.all {
+		if !l.retired {
+			rate += l.budget.rate()
+		}
+	}
+	return rate
 }
 
 // use returns the octets in flight on all lanes and what their windows take in all. known is false while no round trip has
 // been measured.
 func (s *lanes) use() (flying, window float64, known bool) {
 	for _, l := range s.all {
+		if l.retired {
+			continue
+		}
 		flying += l.budget.flying
 		window += float64(l.budget.last.window)
 		known = known || l.budget.last.rtt > 0
@@ -242,9 +275,9 @@ func (s *lanes) use() (flying, window float64, known bool) {
 }
 
 // repeats reports whether copies may go.
-func (s *lanes) repeats() bool {
+func (s *lanes) repeats(now time.Time) bool {
 	flying, window, known := s.use()
-	return !known || !s.best().budget.full() && flying < (1-repeatReserve)*window
+	return !known || !s.best(now).budget.full() && flying < (1-repeatReserve)*window
 }
 
 // strained reports whether frames will soon have to wait while packets are lost.
@@ -253,37 +286,61 @@ func (s *lanes) strained() bool {
 	return known && flying > strainedAbove*window
 }
 
-// look reads the connections' statistics and returns the packets that all have lost. acked is whether a connection other
-// than the link's own has received a packet since the last call.
-func (s *lanes) look(now time.Time) (lost uint64, acked bool) {
-	lost = s.gone
+// lanesSample is the result of lanes.look.
+type lanesSample struct {
+	lost  uint64        // packets that all lanes have lost since the link came up
+	acked bool          // a connection other than the link's own has received a packet since the last call
+	rtt   time.Duration // the shortest of the latest round trips of the lanes that have received a packet since then, or 0
+}
+
+// look reads the connections' statistics.
+func (s *lanes) look(now time.Time) lanesSample {
+	out := lanesSample{lost: s.gone}
 	for i, l := range s.all {
 		c := l.conn.ConnectionStats()
 		l.budget.update(now, flow{window: c.CongestionWindow, rtt: c.SmoothedRTT, bytes: c.BytesSent, pkts: c.PacketsSent})
 		if i > 0 { // watch samples the link's own connection
 			l.sent.sample(c.BytesSent)
 		}
-		acked = acked || i > 0 && c.PacketsReceived != l.received
-		l.lost, l.received = c.PacketsLost, c.PacketsReceived
-		lost += l.lost
+		received := c.PacketsReceived != l.received
+		out.acked = out.acked || i > 0 && received
+		// A packet with the peer's data leaves an old measurement in place, and so does one that precedes the first measurement.
+		measured := c.LatestRTT != l.rtt && l.rtt != 0 || (i > 0 || len(s.all) == 1) && c.LatestRTT != initialRTT
+		if received && measured && (out.rtt == 0 || c.LatestRTT < out.rtt) {
+			out.rtt = c.LatestRTT
+		}
+		l.lost, l.received, l.rtt = c.PacketsLost, c.PacketsReceived, c.LatestRTT
+		out.lost += l.lost
 	}
-	return lost, acked
+	return out
 }
 
 // close says that the link has ended, with which its connections do.
 func (s *lanes) close() { s.open.Add(-float64(len(s.all) - 1)) }
 
-// shrink closes what is not needed: lanes that have ended or carry nothing, and one in a while when nothing was held back.
+// shrink closes the lanes that have ended or carry nothing, and retires one in a while if nothing was held back.
 func (s *lanes) shrink(now time.Time) {
+	if now.Sub(s.pressed) > enoughFor {
+		s.pressed = now
+		s.retire(math.MaxUint64)
+	}
 	for i := len(s.all) - 1; i > 0; i-- {
-		l := s.all[i]
-		spare := i == len(s.all)-1 && now.Sub(s.pressed) > enoughFor
-		if spare {
-			s.pressed = now
-		}
-		if spare || now.Sub(l.last) > laneIdle || l.conn.Context().Err() != nil {
+		if l := s.all[i]; l.retired && now.Sub(l.last) > retireFor || now.Sub(l.last) > laneIdle || l.conn.Context().Err() != nil {
 			s.remove(i)
 		}
+	}
+}
+
+// retire retires the lane with the smallest window, if that is below the given size.
+func (s *lanes) retire(below uint64) {
+	var smallest *lane
+	for _, l := range s.all[1:] {
+		if window := l.budget.last.window; !l.retired && window > 0 && window < below {
+			smallest, below = l, window
+		}
+	}
+	if smallest != nil {
+		smallest.retired = true
 	}
 }
 
@@ -295,10 +352,18 @@ func (s *lanes) remove(i int) {
 	s.all = append(s.all[:i], s.all[i+1:]...)
 }
 
-// wants says that something is held back, and reports whether another lane is to be dialled.
-func (s *lanes) wants(now time.Time) bool {
+// wants says that something is held back, and reports whether another lane is to be dialled. If there is no place for one and renew
+// is set, it makes one.
+func (s *lanes) wants(now time.Time, renew bool) bool {
 	s.pressed = now
-	if s.pending >= dialsMax || len(s.all)+s.pending >= lanesMax || now.Before(s.after) {
+	if s.pending >= dialsMax || now.Before(s.after) {
+		return false
+	}
+	if len(s.all)+s.pending >= lanesMax {
+		if renew {
+			s.retire(shrunkWindow)
+			s.after = now.Add(growEvery)
+		}
 		return false
 	}
 	s.pending++
@@ -306,9 +371,9 @@ func (s *lanes) wants(now time.Time) bool {
 	return true
 }
 
-// press asks for another lane, if the peer knows them.
+// press asks for another lane. Shrunken lanes are replaced only if parity protects their successors, or if rooms are being dropped.
 func (w *writer) press(now time.Time) {
-	if w.l.Greeted() && w.lanes.wants(now) {
+	if w.l.Greeted() && w.lanes.wants(now, w.plan.parity || w.regulation.narrow) {
 		w.l.wanted <- struct{}{} // has room: no more than dialsMax are pending
 	}
 }

@@ -78,9 +78,14 @@ type Link struct {
 	signals  signals
 	beats    chan beat   // capacity 1; from watch to the writer. Never closed
 	greeted  atomic.Bool // the peer's hello has arrived
+	modern   atomic.Bool // the peer has wire.RevisionParity
 	closing  chan error  // capacity 1; why this node wants the end. Never closed
 	control  outbox
 	receipts receipts
+
+	protection *protection
+	arrivals   arrivals
+	status     status
 
 	name     string          // of the lanes
 	joined   chan *quic.Conn // lanes of the peer's. Never closed
@@ -105,18 +110,20 @@ func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 		return nil, err
 	}
 	name, err := laneName(conn)
-	if err != nil {
+	protection, err2 := newProtection(conn)
+	if err := errors.Join(err, err2); err != nil {
 		conn.CloseWithError(code(ErrProtocol), "")
 		return nil, err
 	}
 	l := &Link{
 		Peer: id, Edge: nodecert.IsEdge(chain[0]), Dialled: dialled, e: e, conn: conn, ring: newRing(e.cfg.Metrics.CascadeDropped), closing: make(chan error, 1),
-		name: name, joined: make(chan *quic.Conn, lanesMax), wanted: make(chan struct{}, dialsMax), grown: make(chan *quic.Conn),
+		protection: protection, name: name, joined: make(chan *quic.Conn, lanesMax), wanted: make(chan struct{}, dialsMax), grown: make(chan *quic.Conn),
 	}
 	l.signals.wake, l.beats = make(chan struct{}, 1), make(chan beat, 1)
+	l.arrivals.began = time.Now()
 	l.questions.wake = make(chan struct{}, 1)
 	l.control.wake, l.control.notes = make(chan struct{}, 1), map[noteKey]wire.Message{}
-	l.control.put(wire.Hello{Revision: wire.Revision}, controlMax) // before anybody else's first message
+	l.control.put(wire.Hello{Revision: e.revision}, controlMax) // before anybody else's first message
 	return l, nil
 }
 
@@ -128,9 +135,11 @@ func (l *Link) usage() nodecert.Usage {
 	return x509.ExtKeyUsageClientAuth
 }
 
-// Send queues a frame for the peer; it never blocks and allocates nothing. The oldest frame gives way when the queue is
-// full. The alias must be Valid and the frame Encodable.
-func (l *Link) Send(a wire.Alias, f *rotunda.Frame) { l.ring.push(time.Now(), a, f) }
+// Send queues a frame for the peer. It never blocks, and allocates only when the link's load grows. A full link drops the frames of the
+// lowest ranks. The alias must be Valid and the frame Encodable.
+func (l *Link) Send(a wire.Alias, rank wire.Rank, f *rotunda.Frame) {
+	l.ring.push(time.Now(), a, rank, f)
+}
 
 // Control queues a message for the peer; it never blocks. Control messages are never dropped: a peer
 // that does not take them loses the link.
@@ -205,6 +214,7 @@ func (l *Link) Run(ctx context.Context, h Handler) error {
 		return l.why(ctx, err)
 	}
 	defer l.e.cfg.Watchdog.Watch("link reader", &l.progress)()
+	defer l.e.socket.accept(l.protection)()
 	l.e.links.add(l)
 	g.Go(func() error { return l.readFrames(gctx, l.conn, h) })
 	g.Go(func() error { return l.hearLanes(gctx, g, h) })
@@ -258,9 +268,12 @@ func (l *Link) readFrames(ctx context.Context, conn *quic.Conn, h Handler) error
 			continue
 		}
 		l.received(typ, rest)
+		l.arrivals.add(len(b), typ == wire.Frames)
 		switch typ {
 		case wire.Missing:
 			err = l.hearMissing(rest)
+		case wire.Status:
+			err = l.receiveReport(rest)
 		case wire.Frames:
 			var n int
 			n, err = l.hearFrames(rest, &f, h)
@@ -300,6 +313,7 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 			continue
 		case is:
 			l.receipts.supported.Store(hello.Revision >= wire.RevisionReceipts)
+			l.modern.Store(min(hello.Revision, l.e.revision) >= wire.RevisionParity)
 			l.greeted.Store(true)
 		}
 		if err := h.Control(m); err != nil {

@@ -168,7 +168,7 @@ func TestFramesAndMessagesOverLoopback(t *testing.T) {
 		t.Error("no gone")
 	}
 	for i := range rotunda.Seq(10) {
-		lb.Send(1, &rotunda.Frame{Seq: i, Payload: make([]byte, 100)})
+		lb.Send(1, wire.RankMax, &rotunda.Frame{Seq: i, Payload: make([]byte, 100)})
 	}
 	for i := range rotunda.Seq(10) {
 		if got := <-ea.frames; got != i {
@@ -331,18 +331,21 @@ func TestSendAllocatesNothing(t *testing.T) {
 	a, b := newNode(t, ca, "a"), newNode(t, ca, "b")
 	la, lb := pair(t, a, b)
 	f := &rotunda.Frame{Payload: make([]byte, 100)}
-	if n := testing.AllocsPerRun(1000, func() { la.Send(1, f); f.Seq++ }); n != 0 { // not running: the ring overflows
+	for ; f.Seq < link.RingMax; f.Seq++ {
+		la.Send(1, wire.RankMax, f)
+	}
+	if n := testing.AllocsPerRun(1000, func() { la.Send(1, wire.RankMax, f); f.Seq++ }); n != 0 { // not running: the ring overflows
 		t.Errorf("%v allocations per frame, want none", n)
 	}
-	if n := a.count(t, `rotunda_cascade_dropped_total{reason="queue_full"}`); n < 450 {
-		t.Errorf("%v frames dropped from the full queue, want all but 512", n)
+	if n := a.count(t, `rotunda_cascade_dropped_total{reason="queue_full"}`); n < 1000 {
+		t.Errorf("%v frames dropped from the full queue, want all but %d", n, link.RingMax)
 	}
 	e := newEar()
 	stopA, _ := run(la, newEar())
 	stopB, _ := run(lb, e)
-	la.Send(1, f) // on a busy machine those before are too old by now
-	if first := <-e.frames; first < 450 {
-		t.Errorf("first frame sent is %d, want one of the newest 512", first)
+	la.Send(1, wire.RankMax, f) // on a busy machine those before are too old by now
+	if first := <-e.frames; first < 1000 {
+		t.Errorf("first frame sent is %d, want one of the newest %d", first, link.RingMax)
 	}
 	stopA()
 	stopB()
@@ -359,9 +362,9 @@ func BenchmarkRoundTrip(b *testing.B) {
 	f := &rotunda.Frame{Payload: make([]byte, 100)}
 	b.ReportAllocs()
 	for b.Loop() {
-		lx.Send(1, f)
+		lx.Send(1, wire.RankMax, f)
 		<-ey.frames
-		ly.Send(1, f)
+		ly.Send(1, wire.RankMax, f)
 		<-ex.frames
 		f.Seq++
 	}
@@ -384,7 +387,7 @@ func BenchmarkBurst(b *testing.B) {
 	for b.Loop() {
 		for range burst {
 			f.Seq++
-			lx.Send(1, f)
+			lx.Send(1, wire.RankMax, f)
 		}
 		for range burst {
 			<-ey.frames

@@ -15,6 +15,8 @@ const (
 	// datagrams, and over so long at least.
 	quickCount, quickFor = 150, time.Second
 	slowCount, slowFor   = 1500, 15 * time.Second
+	// On a busy link, the quick mean is over busyCount datagrams, even if they take less than quickFor.
+	busyCount = 1000
 	// Losses are counted over blockCount datagrams each, and the counts' scatter is a mean over blocksMean of them.
 	blockCount, blocksMean = 50, 24
 	// surely is how many blocks have to be seen before their scatter is believed.
@@ -63,12 +65,18 @@ func (l *loss) sample(now time.Time, sent, lost uint64) {
 		return // what was lost is counted with the next ones
 	}
 	l.at, l.sent, l.lost = now, sent, lost
-	l.quick = toward(l.quick, gone/n, min(n/quickCount, float64(passed)/float64(quickFor)))
+	l.quick = toward(l.quick, gone/n, max(min(n/quickCount, float64(passed)/float64(quickFor)), min(n/busyCount, .5)))
 	l.slow = toward(l.slow, gone/n, min(n/slowCount, float64(passed)/float64(slowFor)))
 	if l.blockSent, l.blockLost = l.blockSent+n, l.blockLost+gone; l.blockSent >= blockCount {
 		l.block(max(l.blockLost, 0) * blockCount / l.blockSent)
 		l.blockSent, l.blockLost = 0, 0
 	}
+	l.copies = l.depth()
+}
+
+// restart forgets the measured losses, which were caused by congestion, and continues from the given share.
+func (l *loss) restart(share float64) {
+	*l = loss{quick: share, slow: share}
 	l.copies = l.depth()
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"rotunda"
+	"rotunda/cascade/wire"
 	"rotunda/metrics"
 )
 
@@ -107,7 +108,7 @@ func TestAgain(t *testing.T) {
 	f := &rotunda.Frame{Payload: []byte{1}}
 	send := func(at int) {
 		f.Seq++
-		r.push(ms(at), 1, f)
+		r.push(ms(at), 1, wire.RankMax, f)
 		if _, n := r.fill(ms(at), nil, 1000); n != 1 {
 			t.Fatalf("%d frames at %d ms", n, at)
 		}
@@ -135,11 +136,11 @@ func TestAgain(t *testing.T) {
 	if due := r.due(two); !due.IsZero() {
 		t.Errorf("due at %v, want never", due)
 	}
-	for i := range ringSize + 10 {
-		send(100 + i/1000)
+	for i := range ringMax + 10 {
+		send(100 + i/ringMax)
 	}
-	if _, n := r.again(ms(120), nil, 1<<20, two); n != ringSize {
-		t.Errorf("%d copies of a ring that was overwritten, want %d", n, ringSize)
+	if _, n := r.again(ms(120), nil, 1<<20, two); n != ringMax {
+		t.Errorf("%d copies of a ring that was overwritten, want %d", n, ringMax)
 	}
 }
 
@@ -151,7 +152,7 @@ func TestAgainAllocatesNothing(t *testing.T) {
 	if n := testing.AllocsPerRun(1000, func() {
 		now = now.Add(20 * time.Millisecond)
 		f.Seq++
-		r.push(now, 1, f)
+		r.push(now, 1, wire.RankMax, f)
 		out, _ := r.fill(now, b, 1200)
 		r.ask(now, missed{1, f.Seq})
 		out, _ = r.answer(out, 1200)
@@ -228,19 +229,19 @@ func TestLanesShare(t *testing.T) {
 	var s lanes
 	now := time.Unix(0, 0)
 	for _, window := range []uint64{10000, 20000} {
-		s.all = append(s.all, &lane{})
+		s.all = append(s.all, &lane{last: now})
 		s.all[len(s.all)-1].budget.update(now, flow{window: window, rtt: 100 * time.Millisecond})
 	}
 	var at [2]int // packets after which lanes are strained, and copies stop
-	for n := 1; !s.best().budget.full(); n++ {
-		s.best().budget.spend(1000-packetOverhead, false)
+	for n := 1; !s.best(now).budget.full(); n++ {
+		s.best(now).budget.spend(1000-packetOverhead, false)
 		for _, l := range s.all {
 			l.budget.queued = 0
 		}
 		if at[0] == 0 && s.strained() {
 			at[0] = n
 		}
-		if at[1] == 0 && !s.repeats() {
+		if at[1] == 0 && !s.repeats(now) {
 			at[1] = n
 		}
 	}

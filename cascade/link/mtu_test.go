@@ -13,6 +13,7 @@ import (
 	"rotunda/cascade/link"
 	"rotunda/cascade/nodecert"
 	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/wire"
 )
 
 // mtuNetwork is a simulated network that drops packets larger than its MTU.
@@ -59,12 +60,13 @@ func TestLinksGoThroughTunnels(t *testing.T) {
 		go func() { done <- lb.Run(ctx, ear) }()
 		for i := range frames + c.before() {
 			f := &rotunda.Frame{Seq: rotunda.Seq(i), Origin: time.Now().UnixNano(), Payload: make([]byte, rotunda.PayloadMax)}
-			la.Send(1, f)
+			la.Send(1, wire.RankMax, f)
 			time.Sleep(frameEvery)
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if r := ear.result(); r.missing > 0 {
+		var r result
+		if ear.summarize(&r); r.missing > 0 {
 			t.Errorf("%.0f %% of the longest frames are missing", r.missing*100)
 		}
 		stop()

@@ -11,8 +11,8 @@ const askedMax = 60 * time.Millisecond
 // ask has a frame go again that went lately, once: however often the peer asks, it gets no frame twice for that.
 func (r *ring) ask(now time.Time, m missed) {
 	r.mu.Lock()
-	for c := r.first; c > 0 && r.next-c < ringSize && r.wants < len(r.wanted); c-- {
-		s := &r.slots[(c-1)%ringSize]
+	for c := r.first; c > 0 && r.next-c < r.size() && r.wants < len(r.wanted); c-- {
+		s := r.slot(c - 1)
 		if now.Sub(s.at) > askedMax && !s.at.IsZero() {
 			break
 		}
@@ -48,8 +48,8 @@ func (r *ring) answer(b []byte, sizeMax int) (_ []byte, frames int) {
 	defer r.mu.Unlock()
 	for ; r.wants > 0; r.wants-- {
 		c := r.wanted[r.wants-1]
-		s := &r.slots[c%ringSize]
-		if r.next-c > ringSize {
+		s := r.slot(c)
+		if r.next-c > r.size() {
 			continue // overwritten
 		}
 		if len(b)+len(s.encoded) > sizeMax {
@@ -68,7 +68,7 @@ func (r *ring) again(now time.Time, b []byte, sizeMax int, windows []window) (_ 
 	defer r.mu.Unlock()
 	for k, w := range windows {
 		for c := r.oldest(k); *c < r.first; *c++ {
-			s := &r.slots[*c%ringSize]
+			s := r.slot(*c)
 			since := now.Sub(s.at)
 			if since < w.from {
 				break
@@ -92,7 +92,7 @@ func (r *ring) due(windows []window) (at time.Time) {
 	defer r.mu.Unlock()
 	for k, w := range windows {
 		for c := r.oldest(k); *c < r.first; *c++ {
-			if s := &r.slots[*c%ringSize]; !s.at.IsZero() {
+			if s := r.slot(*c); !s.at.IsZero() {
 				if t := s.at.Add(w.to); at.IsZero() || t.Before(at) {
 					at = t
 				}
@@ -105,8 +105,8 @@ func (r *ring) due(windows []window) (at time.Time) {
 
 // oldest returns where copy k goes on, behind what has been overwritten. The caller holds the lock.
 func (r *ring) oldest(k int) *uint64 {
-	if r.next > ringSize {
-		r.copied[k] = max(r.copied[k], min(r.next-ringSize, r.first))
+	if r.next > r.size() {
+		r.copied[k] = max(r.copied[k], min(r.next-r.size(), r.first))
 	}
 	return &r.copied[k]
 }

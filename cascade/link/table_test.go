@@ -14,7 +14,7 @@ var (
 	tableFrames = flag.Int("loss.frames", 1_000_000, "frames by which each goal of the table of losses is measured, all its lines together")
 )
 
-// fewFrames is how many frames say what a link misses that sends nothing again, and are on lines without a goal.
+// fewFrames is the number of frames in a scenario without a goal.
 const fewFrames = 20_000
 
 // goal is what a number of lines have to reach together.
@@ -23,7 +23,7 @@ type goal struct {
 	share float64
 }
 
-// row is one line of the table. Bursts of 20 ms are there for honesty, and are in no goal.
+// row is one scenario of a quiet link.
 type row struct {
 	trial
 	goal
@@ -52,7 +52,7 @@ func rows(frames int) (all []row) {
 			all[i].frames = max(frames/lines[c.goal]/c.streams+1, 1000) * c.streams
 		}
 	}
-	return append(all, row{trial{share: .05, burst: 20 * time.Millisecond, rtt: 80 * time.Millisecond, streams: 1, frames: fewFrames, seed: 1}, goal{}})
+	return all
 }
 
 // most is how much may be missing; ok is false where nothing says so.
@@ -65,81 +65,77 @@ func (g goal) most() (most float64, ok bool) {
 	return most, ok && g.paths > 0
 }
 
-// measure runs the line, and writes it.
-func (c row) measure(t *testing.T) (r result, line string) {
-	plain := c.trial
-	plain.plain, plain.frames = true, max(fewFrames, 1000*c.streams)
-	before := plain.run(t)
-	kind, run := "independent", c.run
-	if c.burst > 0 {
-		kind = fmt.Sprintf("in bursts of %v", c.burst)
-	}
-	if c.paths == 2 {
-		kind, run = kind+", two paths", c.both
-	}
-	r = run(t)
-	octets := float64(r.bytes) / float64(before.bytes) * float64(plain.sent()) / float64(c.sent())
-	return r, fmt.Sprintf("| %g %% %s | %v | %d | %d | %.2f %% | %.4f %% | %d | %d ms | %d ms | %.2f | %.2f |\n", c.trial.share*100, kind, c.rtt, c.streams, c.frames,
-		before.missing*100, r.missing*100, r.run, r.p99.Milliseconds(), r.max.Milliseconds(), r.repeated, octets)
-}
-
-// together says of each goal whether its lines reach it, and writes that as a table.
-func together(t *testing.T, all []row, results []result) string {
-	text := "| loss | frames | missing | goal | longest run | added delay, p99 of the worst scenario |\n|---|---|---|---|---|---|\n"
-	for _, paths := range []int{1, 2} {
-		for _, share := range []float64{.05, .1} {
-			g, frames, missing, sum := goal{paths, share}, 0, 0., result{}
-			for i, c := range all {
-				if r := results[i]; c.goal == g {
-					frames, missing = frames+c.frames, missing+r.missing*float64(c.frames)
-					sum.run, sum.p99 = max(sum.run, r.run), max(sum.p99, r.p99)
-				}
+// quietTable checks the goals of quiet links, and returns their table.
+func quietTable(t *testing.T, all []row, results []result) string {
+	text := "| Packet loss | Missing | Longest run | Added delay, p99 of the worst scenario | Copies per frame |\n|---|---|---|---|---|\n"
+	for _, g := range []goal{{1, .01}, {1, .05}, {1, .1}, {2, .05}, {2, .1}} {
+		var frames, missing, copies float64
+		var worst result
+		for i, c := range all {
+			if r, n := results[i], float64(c.frames); c.goal == g {
+				frames, missing, copies = frames+n, missing+r.missing*n, copies+r.repeated*n
+				worst.run, worst.p99 = max(worst.run, r.run), max(worst.p99, r.p99)
 			}
-			missing /= float64(frames)
-			most, _ := g.most()
-			if missing > most || sum.p99 > lateGoal || paths == 2 && sum.run > 2 {
-				t.Errorf("%v: missing %.4f %%, run %d, p99 %v late", g, missing*100, sum.run, sum.p99)
-			}
-			kind := "one path"
-			if paths == 2 {
-				kind = "each of two paths"
-			}
-			text += fmt.Sprintf("| %g %% on %s | %d | %.4f %% | %g %% | %d | %d ms |\n", share*100, kind, frames, missing*100, most*100, sum.run, sum.p99.Milliseconds())
 		}
+		missing /= frames
+		if most, ok := g.most(); ok && missing > most || worst.p99 > lateGoal || g.paths == 2 && worst.run > 2 {
+			t.Errorf("%v: missing %.4f %%, run %d, p99 %v late", g, missing*100, worst.run, worst.p99)
+		}
+		kind := []string{1: "one path", 2: "each of two paths"}[g.paths]
+		text += fmt.Sprintf("| %g %% on %s | %.3f %% | %d | %d ms | %.1f |\n", g.share*100, kind, missing*100, worst.run, worst.p99.Milliseconds(), copies/frames)
 	}
-	return text + "\n"
+	return text
 }
 
-// sent is how many frames are sent: those that count, and those before.
-func (c trial) sent() int { return c.frames + c.streams*c.before() }
+func busyTable(t *testing.T, all []scenario, results []result) string {
+	text := "| Streams | Scenario | Missing | Added delay, p99 | Traffic | Connections |\n|---|---|---|---|---|---|\n"
+	for i, r := range results {
+		text += fmt.Sprintf("| %d | %s | %.3f %% | %d ms | %.1f Mbit/s | %d |\n",
+			all[i].streams, all[i].name, r.missing*100, r.p99.Milliseconds(), r.traffic*8/1e6, r.lanes)
+	}
+	if ratio := results[1].traffic / results[0].traffic; ratio > trafficGoal {
+		t.Errorf("%.2f times the traffic at 1 %% loss, want at most %g", ratio, trafficGoal)
+	}
+	return text
+}
 
 // TestLossTable measures docs/internals/loss.md: see `make loss`.
 func TestLossTable(t *testing.T) {
 	if *tableTo == "" {
 		t.Skip("without -loss.table")
 	}
-	all := rows(*tableFrames)
-	lines, results := make([]string, len(all)), make([]result, len(all))
-	t.Run("lines", func(t *testing.T) {
-		for i, c := range all {
-			t.Run(fmt.Sprintf("%d", i), func(t *testing.T) {
+	quiet, busy := rows(*tableFrames), scenarios(1, time.Minute)
+	results := make([]result, len(busy)+len(quiet))
+	t.Run("scenarios", func(t *testing.T) {
+		for i := range results {
+			t.Run(fmt.Sprint(i), func(t *testing.T) {
 				t.Parallel()
-				results[i], lines[i] = c.measure(t)
+				switch k := i - len(busy); {
+				case k < 0:
+					results[i] = busy[i].check(t)
+				case quiet[k].paths == 2:
+					results[i] = quiet[k].both(t)
+				default:
+					results[i] = quiet[k].run(t)
+				}
 			})
 		}
 	})
-	doc, err := os.ReadFile(*tableTo)
+	b, err := os.ReadFile(*tableTo)
 	if err != nil {
 		t.Fatal(err)
 	}
-	const begin, end = "<!-- table: begin -->\n", "<!-- table: end -->"
-	head, rest, ok := strings.Cut(string(doc), begin)
-	_, tail, ok2 := strings.Cut(rest, end)
-	if !ok || !ok2 {
-		t.Fatalf("%s has no place for the table", *tableTo)
+	doc := string(b)
+	for name, table := range map[string]string{"busy": busyTable(t, busy, results[:len(busy)]), "quiet": quietTable(t, quiet, results[len(busy):])} {
+		begin, end := "<!-- "+name+": begin -->\n", "<!-- "+name+": end -->"
+		head, rest, ok := strings.Cut(doc, begin)
+		_, tail, ok2 := strings.Cut(rest, end)
+		if !ok || !ok2 {
+			t.Fatalf("%s has no place for the table %q", *tableTo, name)
+		}
+		doc = head + begin + table + end + tail
 	}
-	const titles = "| loss | round trip | streams | frames | unrepaired | missing | longest run | added delay, p99 | added delay, max | copies per frame | traffic ratio |\n|---|---|---|---|---|---|---|---|---|---|---|\n"
-	if err := os.WriteFile(*tableTo, []byte(head+begin+together(t, all, results)+titles+strings.Join(lines, "")+end+tail), 0o644); err != nil {
+	if err := os.WriteFile(*tableTo, []byte(doc), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -2,22 +2,21 @@ package link
 
 import (
 	"context"
+	"math"
 	"slices"
 	"time"
 
+	"rotunda/cascade/congestion"
 	"rotunda/cascade/wire"
 	"rotunda/metrics"
 )
 
 const (
-	// measureEvery is how often a link looks at what it loses.
-	measureEvery = 100 * time.Millisecond
 	// lookEvery is how often it asks its connections at most.
 	lookEvery = time.Millisecond
 	// fullFor is after what time a writer that was held back looks again.
 	fullFor = 2 * time.Millisecond
-	// bundleFor is the least time between two datagrams that are not full, where the link loses packets and is short of
-	// congestion window.
+	// bundleFor is the least time between two datagrams that are not full, if the link is busy or short of congestion window.
 	bundleFor = 5 * time.Millisecond
 	// blockedMin is from when SendDatagram counts as having waited.
 	blockedMin = time.Millisecond
@@ -28,23 +27,27 @@ const (
 
 // writer is the one sender of a link's datagrams, owned by its goroutine.
 type writer struct {
-	l                          *Link
-	datagrams, frames, repeats *metrics.Counter
-	repeated                   *metrics.Counter // octets
-	asked, answered            *metrics.Counter // frames that were missing here, and at the peer
+	l                         *Link
+	datagrams, frames, copies *metrics.Counter
+	repeated                  *metrics.Counter // octets
+	asked, answered           *metrics.Counter // frames that were missing here, and at the peer
 
 	buf      []byte
 	last     time.Time   // when a datagram left
 	framesAt time.Time   // when a datagram with frames left
 	deferred beat        // the heartbeat that waits for frameGrace
 	grace    *time.Timer // fires when deferred is due
-	sent     uint64      // datagrams
-	fresh    int         // frames since measured, copies apart
-	many     bool        // there were at least two in bundleFor then
 	looked   time.Time
-	measured time.Time
-	loss     loss
 	lanes    lanes
+
+	interval   interval
+	regulation regulation
+	plan       repairPlan
+	repair     repairBudget
+	pacer      pacer
+	parity     *paritySender // nil unless plan.parity is set
+	batchFor   time.Duration // least time between two datagrams that are not full
+	reports    reports
 }
 
 // writeFrames sends frames as they come, and those that went before again when the link loses some. When QUIC's congestion
@@ -54,12 +57,14 @@ func (l *Link) writeFrames(ctx context.Context) error {
 	w := writer{
 		l: l, datagrams: m.CascadeDatagrams.With("out"), frames: m.CascadeFrames.With("out"),
 		asked: m.CascadeRerequested.With("out"), answered: m.CascadeRerequested.With("in"),
-		repeats: m.CascadeRepeatedFrames, repeated: m.CascadeRepeatedBytes, buf: make([]byte, 0, wire.DatagramMax),
+		copies: m.CascadeRepeatedFrames, repeated: m.CascadeRepeatedBytes, buf: make([]byte, 0, wire.DatagramMax),
 	}
 	w.lanes.open = m.CascadeLanes.With("out")
 	w.lanes.sent = l.e.meter(l.Peer)
 	w.lanes.add(time.Now(), l.conn)
 	defer w.lanes.close()
+	w.regulation.measured, w.repair.rate, w.pacer.rate = time.Now(), math.Inf(1), math.Inf(1)
+	defer w.useParity(false)
 	due := time.NewTimer(time.Hour)
 	defer due.Stop()
 	w.grace = time.NewTimer(time.Hour)
@@ -88,6 +93,7 @@ func (l *Link) writeFrames(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		w.sendParity(time.Now())
 		if next := w.next(); !next.IsZero() {
 			due.Reset(time.Until(next))
 		}
@@ -98,6 +104,9 @@ func (l *Link) writeFrames(ctx context.Context) error {
 func (w *writer) beat(now time.Time, b beat) error {
 	w.look(now)
 	w.lanes.shrink(now)
+	if err := w.report(now); err != nil {
+		return err
+	}
 	switch {
 	case !b.send || now.Sub(w.last) < b.gap:
 		return nil
@@ -113,27 +122,27 @@ func (w *writer) beat(now time.Time, b beat) error {
 
 // flush sends the frames that wait, with copies of others where there is room; with alone, copies by themselves too.
 func (w *writer) flush(alone bool) error {
-	if !alone && !w.l.ring.asked() && w.gathers(time.Now()) {
-		return nil
-	}
-	for {
+	for first := true; ; first = false {
 		now := time.Now()
+		if (first && !alone || w.plan.copies == 0) && !w.l.ring.asked() && w.gathers(now) || now.Before(w.pacer.next()) {
+			return nil
+		}
 		w.look(now)
-		if w.lanes.best().budget.full() {
+		if w.lanes.best(now).budget.full() {
 			w.press(now)
 			return nil
 		}
 		b, n := w.l.ring.fill(now, wire.AppendFramesHeader(w.buf), wire.DatagramMax)
-		if n == 0 && !alone && !w.l.ring.asked() {
+		if n == 0 && !alone && !w.l.ring.asked() && !w.copiesOverdue(now) {
 			return nil
 		}
-		answered, m, first := 0, 0, len(b)
-		if w.lanes.repeats() {
+		answered, m, fresh, copies := 0, 0, len(b), len(b)
+		if w.repeats(now) {
 			b, answered = w.l.ring.answer(b, wire.DatagramMax)
-			first = len(b)
+			copies = len(b)
 			b, m = w.l.ring.again(now, b, wire.DatagramMax, w.windows())
 		}
-		if w.loss.copies > 0 && w.lanes.strained() {
+		if w.plan != (repairPlan{}) && w.lanes.strained() {
 			w.press(now)
 		}
 		if n+answered+m == 0 {
@@ -143,29 +152,38 @@ func (w *writer) flush(alone bool) error {
 			return err // DatagramMax fits any path, so it is never the size
 		}
 		w.framesAt = w.last
-		if n > 0 {
+		if w.repair.spend(len(b) - fresh); n > 0 {
 			w.l.signals.sentFrames()
+		} else {
+			w.repair.spend(congestion.Overhead)
 		}
-		w.fresh += n
+		w.interval.frames, w.interval.copies = w.interval.frames+n, w.interval.copies+m
 		w.frames.Add(float64(n))
 		w.answered.Add(float64(answered))
-		w.repeats.Add(float64(m))
-		w.repeated.Add(float64(len(b) - first))
+		w.copies.Add(float64(m))
+		w.repeated.Add(float64(len(b) - copies))
 	}
+}
+
+// copiesOverdue reports whether copies are past their window. On a busy link, new frames would otherwise postpone them until they expire.
+func (w *writer) copiesOverdue(now time.Time) bool {
+	due := w.l.ring.due(w.windows())
+	return !due.IsZero() && now.Sub(due) >= w.batchFor/2
 }
 
 // gathers reports whether frames should wait for others to share their datagram.
 func (w *writer) gathers(now time.Time) bool {
-	return w.bundles() && now.Sub(w.last) < bundleFor && !w.l.ring.fills(wire.DatagramMax-1)
+	return now.Sub(w.framesAt) < w.batchFor && !w.l.ring.fills(wire.DatagramMax-1)
 }
 
-// bundles reports whether packets are dear, since each that is lost makes a congestion window smaller, whatever its size,
-// and frames so many that some share one if they wait for each other.
-func (w *writer) bundles() bool { return w.loss.copies > 0 && len(w.lanes.all) > 1 && w.many }
+// repeats reports whether the congestion windows and the repair budget have room for copies.
+func (w *writer) repeats(now time.Time) bool {
+	return w.repair.available(now) > 0 && w.lanes.repeats(now)
+}
 
 // send gives a datagram to the lane that takes most. SendDatagram waits while QUIC holds all the datagrams it can.
 func (w *writer) send(now time.Time, b []byte) error {
-	lane := w.lanes.best()
+	lane := w.lanes.best(now)
 	for {
 		err := lane.conn.SendDatagram(b)
 		if err == nil {
@@ -176,12 +194,14 @@ func (w *writer) send(now time.Time, b []byte) error {
 			return err
 		}
 		w.lanes.remove(i)
-		lane = w.lanes.best()
+		lane = w.lanes.best(now)
 	}
 	w.last = time.Now()
 	lane.last = w.last
 	lane.budget.spend(len(b), w.last.Sub(now) >= blockedMin)
-	w.sent++
+	w.pacer.spend(now, len(b)+congestion.Overhead)
+	w.interval.datagrams++
+	w.interval.bytes += len(b) + congestion.Overhead
 	w.datagrams.Inc()
 	return nil
 }
@@ -192,44 +212,48 @@ func (w *writer) look(now time.Time) {
 		return
 	}
 	w.looked = now
-	lost, acked := w.lanes.look(now)
-	if acked {
+	s := w.lanes.look(now)
+	if s.acked {
 		w.l.signals.laneAck.Store(true)
 	}
-	if passed := now.Sub(w.measured); passed >= measureEvery {
-		w.many = time.Duration(w.fresh)*bundleFor >= 2*passed
-		w.measured, w.fresh = now, 0
-		// Not with QUIC's count of packets: that has acknowledgements in it, whose loss nobody notices.
-		w.loss.sample(now, w.sent, lost)
+	if s.rtt > 0 && (w.interval.rtt == 0 || s.rtt < w.interval.rtt) {
+		w.interval.rtt = s.rtt
+	}
+	if now.Sub(w.regulation.measured) >= measureEvery {
+		w.regulate(now, s.lost)
 	}
 }
 
 // next is when there is something to do that nobody wakes the writer for; zero when there is nothing.
 func (w *writer) next() time.Time {
 	now := time.Now()
-	at := w.l.ring.due(w.windows())
-	earliest := now
-	switch {
-	case w.lanes.best().budget.full():
+	if w.lanes.best(now).budget.full() {
 		return now.Add(fullFor)
-	case !w.lanes.repeats():
-		earliest = now.Add(fullFor)
-	case w.bundles():
-		earliest = w.last.Add(bundleFor)
 	}
-	if w.bundles() && w.l.ring.waits() {
-		at = w.last.Add(bundleFor)
+	at, batched := w.l.ring.due(w.windows()), latest(w.framesAt.Add(w.batchFor), w.pacer.next())
+	switch {
+	case w.l.ring.waits() && w.l.ring.fills(wire.DatagramMax-1):
+		at = w.pacer.next()
+	case w.l.ring.waits():
+		at = batched
+	case at.IsZero():
+	case !w.repeats(now):
+		at = latest(at, now.Add(fullFor))
+	default:
+		at = latest(at, batched)
 	}
-	if !at.IsZero() && at.Before(earliest) {
-		at = earliest
+	if w.parity != nil && (at.IsZero() || w.parity.next(now).Before(at)) {
+		return w.parity.next(now)
 	}
 	return at
 }
 
-// windows says when the frames go again at present.
-func (w *writer) windows() []window {
-	if w.l.e.plain {
-		return nil
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
 	}
-	return copyWindows[w.loss.copies]
+	return b
 }
+
+// windows says when the frames go again at present.
+func (w *writer) windows() []window { return copyWindows[w.plan.copies] }

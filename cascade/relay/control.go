@@ -38,6 +38,7 @@ func (c *Core) LinkDown(p Port) []Action {
 	}
 	delete(c.held, p)
 	delete(c.suspect, p)
+	delete(c.cutoffs, p)
 	for _, o := range sortedOuts(c.ups, p) {
 		if u, ok := c.ups[o]; ok {
 			delete(c.ups, o)
@@ -75,6 +76,14 @@ func (c *Core) Receive(p Port, m wire.Message) ([]Action, error) {
 		}
 	case wire.Resume:
 		c.replay(Out{p, m.Alias}, m.From)
+	case wire.Priority:
+		if s, ok := c.downs[Out{p, m.Alias}]; ok {
+			s.subs[slices.Index(s.outs, Out{p, m.Alias})].rank = m.Rank
+		}
+	case wire.Shed:
+		if u, ok := c.ups[Out{p, m.Alias}]; ok {
+			u.shed = m.Dropped
+		}
 	default:
 		return nil, fmt.Errorf("%w: unexpected %T", ErrProtocol, m)
 	}
@@ -103,7 +112,7 @@ func (c *Core) subscribe(p Port, peer rotunda.NodeID, m wire.Subscribe) error {
 		return nil
 	}
 	before := s.Wanted()
-	b := sub{path: m.Path}
+	b := sub{path: m.Path, rank: wire.RankMax}
 	if k.Origin != c.self {
 		b.by = c.serve(s, m.Path)
 	}

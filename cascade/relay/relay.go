@@ -75,6 +75,8 @@ type sub struct {
 	path    []rotunda.NodeID // the hops that are left from here, as it said
 	by      *upstream        // the pull that serves it; nil where this node is the origin
 	resumed int              // replays that it has had
+	rank    wire.Rank
+	shed    bool // it was last notified that its frames are dropped further up
 }
 
 // upstream is one pull, asked for or waiting for its link.
@@ -90,6 +92,8 @@ type upstream struct {
 	resume bool             // frames from number from on are wanted
 	from   rotunda.Seq
 	tally  tally
+	rank   wire.Rank // the last one sent; 0: none yet
+	shed   bool      // a link beyond the next hop drops its frames
 }
 
 // Outs is where the frames of the stream go, apart from this node. It is valid until the next call to the Core.
@@ -162,7 +166,8 @@ type Core struct {
 	downs   map[Out]*Stream   // by what subscribers chose
 	held    map[Port]int      // subscriptions per port
 	suspect map[Port]bool     // nothing comes through them lately
-	alias   wire.Alias        // last one given out
+	cutoffs map[Port]wire.Rank
+	alias   wire.Alias // last one given out
 	silent  map[rotunda.RoomID][]rotunda.Track
 	kept    int // streams with a history
 	counts  Counts
@@ -174,6 +179,7 @@ func New(self rotunda.NodeID) *Core {
 	return &Core{
 		self: self, streams: map[Key]*Stream{}, ports: map[Port]rotunda.NodeID{}, links: map[rotunda.NodeID]Port{},
 		ups: map[Out]*upstream{}, downs: map[Out]*Stream{}, held: map[Port]int{}, silent: map[rotunda.RoomID][]rotunda.Track{}, suspect: map[Port]bool{},
+		cutoffs: map[Port]wire.Rank{},
 	}
 }
 

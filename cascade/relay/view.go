@@ -24,6 +24,7 @@ type Way struct {
 	Lost   float64          // share of the frames of the last minute or so that did not come by it, the link's repairs done
 	Frames uint64           // over so many
 	First  float64          // share of them that came by it before any other way
+	Shed   bool             // a full link drops its frames
 }
 
 // Views lists the streams of a room that pass this node, sorted.
@@ -35,9 +36,9 @@ func (c *Core) Views(room rotunda.RoomID) []View {
 		}
 		v := View{Key: k, Local: s.local, Outs: len(s.outs), Age: s.age, Oldest: s.oldest}
 		for _, u := range s.ups {
-			v.Ways = append(v.Ways, u.view())
+			v.Ways = append(v.Ways, c.view(u))
 			if u.old != nil && !u.proven {
-				v.Ways = append(v.Ways, u.old.view())
+				v.Ways = append(v.Ways, c.view(u.old))
 			}
 		}
 		all = append(all, v)
@@ -46,8 +47,8 @@ func (c *Core) Views(room rotunda.RoomID) []View {
 	return all
 }
 
-func (u *upstream) view() Way {
-	w := Way{Path: slices.Clone(u.path), Port: u.in.Port, Heard: u.heard, Frames: u.tally.span}
+func (c *Core) view(u *upstream) Way {
+	w := Way{Path: slices.Clone(u.path), Port: u.in.Port, Heard: u.heard, Frames: u.tally.span, Shed: c.shed(u)}
 	if n := float64(u.tally.span); n > 0 {
 		w.Lost = max(0, 1-float64(u.tally.came)/n)
 		w.First = min(1, float64(u.tally.first)/n)

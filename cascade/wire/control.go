@@ -30,7 +30,10 @@ const MessageMax = 3 + FloodMax
 const LengthSize = 2
 
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
-const Revision uint8 = 6
+const Revision uint8 = 7
+
+// RevisionParity is the first revision in which a peer accepts parity and reports, and ranks its subscriptions.
+const RevisionParity uint8 = 7
 
 // RevisionReceipts is the first revision in which a peer sends receipts.
 const RevisionReceipts uint8 = 6
@@ -38,8 +41,8 @@ const RevisionReceipts uint8 = 6
 // RevisionMin is the oldest revision that a peer may speak.
 const RevisionMin uint8 = 5
 
-// Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, Receipt, or an
-// Unknown one.
+// Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, Receipt,
+// Priority, Shed, or an Unknown one.
 type Message interface {
 	append(b []byte) []byte
 }
@@ -114,6 +117,18 @@ type Resume struct {
 // Receipt shows that control messages arrive. An end sends it if it has received some and has nothing else to send.
 type Receipt struct{}
 
+// Priority sets the rank of the sender's subscription under Alias.
+type Priority struct {
+	Alias Alias
+	Rank  Rank
+}
+
+// Shed reports whether a full link further up the path drops the frames of the receiver's subscription under Alias.
+type Shed struct {
+	Alias   Alias
+	Dropped bool
+}
+
 // Unknown is a message of a type that only a newer revision knows.
 type Unknown struct {
 	Type uint8 // above those of this revision
@@ -155,7 +170,9 @@ const (
 	typeAnswer      = 9
 	typeResume      = 10
 	typeReceipt     = 11
-	typeMax         = typeReceipt
+	typePriority    = 12
+	typeShed        = 13
+	typeMax         = typeShed
 )
 
 // AppendMessage appends m with its length to b. Names in it must be valid, the path at most rotunda.HopsMax long, payloads
@@ -213,6 +230,10 @@ func ParseMessage(b []byte) (Message, error) {
 		m = p.resume()
 	case typeReceipt:
 		m = Receipt{}
+	case typePriority:
+		m = Priority{Alias: p.alias(), Rank: Rank(p.uint16())}
+	case typeShed:
+		m = Shed{Alias: p.alias(), Dropped: p.flag()}
 	case 0:
 		return nil, errType
 	default:
@@ -278,6 +299,14 @@ func (m Resume) append(b []byte) []byte {
 }
 
 func (Receipt) append(b []byte) []byte { return append(b, typeReceipt) }
+
+func (m Priority) append(b []byte) []byte {
+	return binary.BigEndian.AppendUint16(appendVarint(append(b, typePriority), uint64(m.Alias)), uint16(m.Rank))
+}
+
+func (m Shed) append(b []byte) []byte {
+	return appendFlag(appendVarint(append(b, typeShed), uint64(m.Alias)), m.Dropped)
+}
 
 func (m Unknown) append(b []byte) []byte {
 	if m.Type <= typeMax {

@@ -29,6 +29,7 @@ const (
 	Heartbeat DatagramType = 0 // "I am here": sent when nothing else was for a while
 	Frames    DatagramType = 1
 	Missing   DatagramType = 2 // frames that the sender has not got
+	Status    DatagramType = 3 // a Report
 )
 
 // MissingMax is how many frames one datagram asks for at most.
@@ -100,6 +101,16 @@ func AppendFrame(b []byte, alias Alias, f *rotunda.Frame) []byte {
 	return append(b, f.Payload...)
 }
 
+// FrameSize returns the number of bytes that AppendFrame appends.
+func FrameSize(alias Alias, f *rotunda.Frame) int {
+	return varintSize(uint64(alias)) + varintSize(uint64(f.Seq)) + 14 + 4*f.Sources.Len() + varintSize(uint64(len(f.Payload))) + len(f.Payload)
+}
+
+func varintSize(v uint64) int {
+	var b [8]byte
+	return len(appendVarint(b[:0], v))
+}
+
 // ParseDatagram returns the type of datagram b and its frames, to be taken one by one with ParseFrame, or ParseMissing where
 // they are missing, until nothing is left. What is behind the type of a heartbeat is for HeartbeatHeard.
 func ParseDatagram(b []byte) (t DatagramType, frames []byte, err error) {
@@ -112,7 +123,7 @@ func ParseDatagram(b []byte) (t DatagramType, frames []byte, err error) {
 		if len(frames) > 1 {
 			return 0, nil, errTrailing
 		}
-	case Frames, Missing:
+	case Frames, Missing, Status:
 		if len(frames) == 0 {
 			return 0, nil, errShort
 		}

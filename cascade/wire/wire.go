@@ -9,10 +9,10 @@
 // Integers are big-endian; "varint" is RFC 9000 §16 in its shortest form, any other form is malformed.
 //
 //	octets  field
-//	1       type: 0 heartbeat, 1 frames
+//	1       type: 0 heartbeat, 1 frames, 2 missing frames, 3 status
 //
 // A heartbeat ends there, or says in one more octet how long ago its receiver was heard last, in units of 10 ms, 255 for
-// anything longer. The other type carries one or more frames, back to back, to the end of the datagram:
+// anything longer. Type 1 carries one or more frames, back to back, to the end of the datagram:
 //
 //	octets  field
 //	varint  alias, as the receiver chose it in its subscribe message; 1 to AliasMax
@@ -24,6 +24,9 @@
 //	4 n     sources, loudest first
 //	varint  payload length, 1 to rotunda.PayloadMax
 //	        payload: one Opus packet (RFC 6716 §3)
+//
+// Type 2 lists pairs of an alias and a sequence number (varints). Type 3 is a Report: the condition (1), the cutoff (2), and the
+// five totals (varints).
 //
 // # Heartbeats
 //
@@ -51,6 +54,8 @@
 //	9     answer       direction (1), alias (varint), id (4), complete (1: 0 no, 1 yes), payload (at most AnswerMax)
 //	10    resume       alias (varint), sequence number (varint)
 //	11    receipt      none
+//	12    priority     alias (varint), rank (2)
+//	13    shed         alias (varint), dropped (1: 0 no, 1 yes)
 //
 // A name is one octet of length and that many octets; a payload goes on to the end of the message and is not for the
 // cascade to understand. The hops of a subscribe are the nodes after the receiver, the origin last; without any, the

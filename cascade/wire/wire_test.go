@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -87,12 +88,34 @@ func TestMissing(t *testing.T) {
 	}
 }
 
+const goldenReport = "03 03 8c05 412c 4128 03 80011170 09"
+
+func TestReport(t *testing.T) {
+	want := wire.Report{Condition: wire.Dropping, Cutoff: 0x8c05, Expected: 300, Received: 296, Rebuilt: 3, Bytes: 70000, Micros: 9}
+	b := unhex(t, goldenReport)
+	if got, err := wire.ParseReport(b[1:]); err != nil || got != want || !bytes.Equal(wire.AppendReport(nil, want), b) {
+		t.Errorf("parsed %+v (%v) and encoded %x, want %+v and %x", got, err, wire.AppendReport(nil, want), want, b)
+	}
+}
+
+func TestRanksFollowTheAudience(t *testing.T) {
+	previous := wire.RankOf(math.MaxInt, 511).AsSpare(true)
+	for _, listeners := range []int{0, 1, 2, 3, 5, 100, 150, 1_000_000} {
+		if r := wire.RankOf(listeners, 0); r <= previous || r.AsSpare(true) <= wire.CutoffCongested {
+			t.Errorf("the rank of %d listeners is %d, after %d", listeners, r, previous)
+		}
+		previous = wire.RankOf(listeners, 511)
+	}
+}
+
 var goldenMessages = []struct {
 	name, hex string
 	m         wire.Message
 }{
-	{"hello", "0002 01 06", wire.Hello{Revision: wire.Revision}},
+	{"hello", "0002 01 07", wire.Hello{Revision: wire.Revision}},
 	{"receipt", "0001 0b", wire.Receipt{}},
+	{"priority", "0004 0c 07 8c05", wire.Priority{Alias: 7, Rank: wire.RankOf(2, 5)}},
+	{"shed", "0003 0d 07 01", wire.Shed{Alias: 7, Dropped: true}},
 	{"subscribe", "002f 02 07 00000003 04 6b337639 09 6d69632f675f616461 02 0b 75732d656173742d31 2d32 0c 65752d776573742d312d3137",
 		wire.Subscribe{Alias: 7, Stream: rotunda.StreamID{Room: "k3v9", Track: "mic/g_ada", Epoch: 3}, Path: []rotunda.NodeID{"us-east-1-2", "eu-west-1-17"}}},
 	{"subscribe at the origin", "0012 02 4040 00000000 01 72 07 70726f6772616d 00 ",
@@ -217,6 +240,12 @@ func parseAll(b []byte, again *[]byte) error {
 			out = wire.AppendHeartbeat(out)
 		}
 		rest = nil
+	} else if typ == wire.Status {
+		r, err := wire.ParseReport(rest)
+		if err != nil {
+			return err
+		}
+		out, rest = wire.AppendReport(out, r), nil
 	} else if typ == wire.Frames {
 		out = wire.AppendFramesHeader(out)
 	} else {
@@ -248,6 +277,7 @@ func FuzzDatagram(f *testing.F) {
 	f.Add(unhex(f, goldenDatagram))
 	f.Add([]byte{0})
 	f.Add([]byte{0, 9})
+	f.Add(unhex(f, goldenReport))
 	f.Add(wire.AppendMissing(wire.AppendMissing(wire.AppendMissingHeader(nil), 1, 2), 300, 70000))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var again []byte

@@ -30,7 +30,7 @@ for readiness probes and load balancers. The command needs no shell, so it works
   rotunda health --ready --admin 127.0.0.1:9091
 
 A node whose joins, mutes or audio are failing prints "unhealthy". That fails only the readiness check,
-and only if another node is healthy.
+and only if another node is healthy. A node whose link to another one loses audio prints "degraded", and passes.
 A failing outside service, such as a bucket, is printed with its likely cause but does not fail the check.
 The exit status is 0 if the check passes. Otherwise it is 1 and the reason is printed.`,
 		Args: cobra.NoArgs,
@@ -44,6 +44,7 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 			var said struct {
 				Reason, Degraded string
 				Unhealthy        bool
+				LosingAudio      bool
 				Dependencies     []dependency.Status
 			}
 			err := fromAdmin(ctx, admin, path, &said)
@@ -55,6 +56,8 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 				return err
 			case said.Unhealthy:
 				fmt.Fprintln(t.out, "unhealthy: "+said.Degraded)
+			case said.LosingAudio:
+				fmt.Fprintln(t.out, "degraded: "+said.Degraded)
 			case said.Degraded != "":
 				fmt.Fprintln(t.out, "good, but "+said.Degraded)
 			default:

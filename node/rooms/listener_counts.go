@@ -102,6 +102,7 @@ func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
 		if rs.counts.next()%fullReportRounds == 0 {
 			clear(reported)
 		}
+		rs.cfg.Mesh.SetAudiences(rs.audiences())
 		own := rs.ownListenerCounts()
 		rs.counts.record(own)
 		changed := presence.ListenerCounts{}
@@ -139,4 +140,17 @@ func (rs *Rooms) ownListenerCounts() presence.ListenerCounts {
 		}
 	}
 	return own
+}
+
+// audiences returns the listener counts, in the whole mesh, of the rooms that this node serves.
+func (rs *Rooms) audiences() map[rotunda.RoomID]int {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	counts := make(map[rotunda.RoomID]int, len(rs.served))
+	for id, r := range rs.served {
+		if sum, b, _ := r.present.newest(); b != nil {
+			counts[id] = sum.Listeners
+		}
+	}
+	return counts
 }

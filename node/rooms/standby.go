@@ -90,8 +90,12 @@ func (h *home) promote() {
 func (h *home) step(now time.Time) (next time.Time) {
 	h.mu.Lock()
 	h.updateMixing()
+	congested := h.watching != nil && h.watching.sub.Congested()
 	h.mu.Unlock()
 	h.mixMu.Lock()
+	if congested {
+		h.role.Congested(now)
+	}
 	if h.idle {
 		h.nextStep = time.Time{}
 		h.mixMu.Unlock()

@@ -124,6 +124,7 @@ func streamsOf(all []cascade.Carried) []trace.Stream {
 		for _, w := range c.Ways {
 			s.Ways = append(s.Ways, trace.Way{
 				Path: w.Path, RTT: milliseconds(w.RTT), Heard: w.Heard, Lost: roundFraction(w.Lost), Frames: w.Frames, First: roundFraction(w.First),
+				Link: w.Link.String(), Shed: w.Shed,
 			})
 		}
 		streams = append(streams, s)

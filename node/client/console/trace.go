@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"rotunda"
+	"rotunda/cascade/wire"
 	"rotunda/node/rooms/trace"
 )
 
@@ -23,7 +24,7 @@ func Trace(r trace.Room, width int) []string {
 	if !r.Complete {
 		lines = append(lines, "warning: some nodes did not respond, so the trace may be incomplete")
 	}
-	lines = append(lines, traceProblems(r)...)
+	lines = slices.Concat(lines, traceProblems(r), linkProblems(r))
 	lines = append(append(lines, ""), stage(r, width)...)
 	if len(r.Nodes) > 0 {
 		lines = append(append(lines, ""), places(r, width)...)
@@ -36,6 +37,31 @@ func Trace(r trace.Room, width int) []string {
 			lines[i] = Cut(l, width)
 		}
 	}
+	return lines
+}
+
+// linkProblems names the impaired links that the room's audio crosses.
+func linkProblems(r trace.Room) (lines []string) {
+	type link struct{ from, to rotunda.NodeID }
+	problems, dropped := map[link]string{}, map[link]bool{}
+	for _, p := range r.Nodes {
+		for _, s := range p.Streams {
+			silenced := !slices.ContainsFunc(s.Ways, func(w trace.Way) bool { return !w.Shed })
+			for _, w := range s.Ways {
+				l := link{w.Path[0], p.Node}
+				if i := slices.IndexFunc(wire.Conditions, func(c wire.Condition) bool { return c.String() == w.Link }); i >= 0 {
+					problems[l], dropped[l] = wire.Conditions[i].Describe(), dropped[l] || silenced
+				}
+			}
+		}
+	}
+	for l, problem := range problems {
+		if dropped[l] && problem == wire.Dropping.Describe() {
+			problem += ", including this one"
+		}
+		lines = append(lines, fmt.Sprintf("warning: the link from %s to %s %s", l.from, l.to, problem))
+	}
+	slices.Sort(lines)
 	return lines
 }
 

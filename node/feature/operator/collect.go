@@ -177,7 +177,7 @@ func (c *collector) measure(now time.Time, links []cascade.LinkStatus) (out []ov
 		}
 		samples[l.Peer] = s
 		link := overview.MeshLink{Peer: l.Peer, State: overview.LinkUp, RTT: float64(l.RTT.Round(10*time.Microsecond).Microseconds()) / 1000}
-		if l.Suspect {
+		if link.Condition = l.Condition.String(); l.Suspect {
 			link.State = overview.LinkSuspect
 		}
 		if sent := l.Sent - s[0].Sent; sent >= lossPacketsMin && l.Lost > s[0].Lost {

@@ -96,6 +96,13 @@ func (h *Home) Receive(now time.Time, epoch rotunda.Epoch, speech bool) {
 	h.watch.Frame(now, speech)
 }
 
+// Congested records that a full link may be dropping the other node's program. That node is alive, and a takeover would not relieve the link.
+func (h *Home) Congested(now time.Time) {
+	if !h.writes {
+		h.watch.Frame(now, false)
+	}
+}
+
 // Step lists the actions that the caller must take, in this order.
 type Step struct {
 	Drop     bool // drop the mixer's buffered input, which is stale

@@ -68,6 +68,9 @@ type Way struct {
 	Lost   float64          `json:"lost"`   // share of the last minute's frames that did not come by it
 	Frames uint64           `json:"frames"` // over so many
 	First  float64          `json:"first"`  // share that came by it before any other way
+
+	Link string `json:"link,omitempty"` // "full", "lossy" or "dropping", if the link from the next hop is
+	Shed bool   `json:"shed,omitempty"` // a full link on the path drops this stream
 }
 
 // Page is the parts of nodes in the order of their ids: all there are up to the last of them.

@@ -83,6 +83,8 @@ type MeshLink struct {
 	State LinkState      `json:"state" enum:"up,suspect,down" example:"up" doc:"suspect means that no packets have arrived recently. down means that the link is needed and cannot be established."`
 	RTT   float64        `json:"rttMs" example:"88.5" doc:"The round-trip time in milliseconds, or 0 if the link is down."`
 	Loss  float64        `json:"loss" example:"0.001" doc:"The share of recently sent packets that were lost, from 0 to 1, before repair."`
+
+	Condition string `json:"condition,omitempty" enum:"full,lossy,dropping" doc:"full means congestion. lossy and dropping mean that audio is lost."`
 }
 
 // LinkState is the state of a link.

@@ -1,0 +1,153 @@
+package congestion
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"rotunda/cascade/wire"
+)
+
+const tick = 100 * time.Millisecond
+
+// path is a fluid model of a bottleneck. The sender has first copies of 700 kB/s, and 300 kB/s that it can save.
+type path struct {
+	capacity float64       // bytes per second
+	queue    time.Duration // its length
+	loss     float64       // at random
+	rtt      time.Duration
+
+	Controller
+	now      time.Time
+	random   *rand.Rand
+	queued   float64
+	feedback []Sample // on the way back
+}
+
+const demand, essential = 1e6, 7e5
+
+type outcome struct {
+	overflow, dropped float64 // shares of the first copies that the queue and the sender dropped
+	delay             time.Duration
+}
+
+func newPath(seed uint64) *path {
+	p := &path{capacity: math.Inf(1), queue: 100 * time.Millisecond, rtt: 250 * time.Millisecond, now: time.Unix(0, 0), random: rand.New(rand.NewPCG(seed, 0))}
+	p.run(10 * time.Second)
+	return p
+}
+
+func (p *path) run(d time.Duration) (o outcome) {
+	ticks := float64(d / tick)
+	for range d / tick {
+		p.now = p.now.Add(tick)
+		l := p.Limits()
+		first := min(essential, l.Essential)
+		sent := max(min(demand, l.Total), first) * tick.Seconds()
+		delivered := min(p.queued+sent, p.capacity*tick.Seconds())
+		overflow := max(p.queued+sent-delivered-p.capacity*p.queue.Seconds(), 0)
+		p.queued += sent - delivered - overflow
+		delay, packets := time.Duration(p.queued/p.capacity*float64(time.Second)), sent/1200
+		lost := max(packets*p.loss+p.random.NormFloat64()*math.Sqrt(packets*p.loss), 0)
+		p.feedback = append(p.feedback, Sample{
+			Packets: packets, Lost: lost + overflow/1200, RTT: p.rtt + delay, Delivered: delivered - 1200*lost, DeliveredIn: tick,
+		})
+		var s Sample
+		if len(p.feedback) > 2 {
+			s, p.feedback = p.feedback[0], p.feedback[1:]
+		}
+		s.Bytes, s.Demand, s.Essential = sent, demand, essential
+		p.Update(p.now, s)
+		o = outcome{o.overflow + overflow/sent/ticks, o.dropped + (1-first/essential)/ticks, max(o.delay, delay)}
+	}
+	return o
+}
+
+func TestFindsTheCapacityAndItsReturn(t *testing.T) {
+	for _, queue := range []time.Duration{0, 20 * time.Millisecond, 100 * time.Millisecond, time.Second} {
+		for _, capacity := range []float64{7.5e5, 5e5} {
+			p := newPath(1)
+			p.capacity, p.queue = capacity, queue
+			p.run(10 * time.Second)
+			o, unavoidable := p.run(time.Minute), max(1-capacity/essential, 0)
+			if o.overflow > .005 || o.dropped > 1.15*unavoidable || o.delay > 60*time.Millisecond || !p.Full() {
+				t.Errorf("capacity %g, queue %v: %+v, full %t", capacity, queue, o, p.Full())
+			}
+			p.capacity = math.Inf(1)
+			if p.run(40 * time.Second); p.Full() || !math.IsInf(p.Limits().Total, 1) {
+				t.Errorf("capacity %g, queue %v: the limit is %g after the congestion", capacity, queue, p.Limits().Total)
+			}
+		}
+	}
+}
+
+func TestRandomLossIsNotCongestion(t *testing.T) {
+	for seed := range uint64(20) {
+		p := newPath(seed)
+		p.loss = .01 + .1*p.random.Float64()
+		for range 600 {
+			if p.run(tick); !math.IsInf(p.Limits().Total, 1) {
+				t.Fatalf("seed %d: a limit at %.1f %% of random loss", seed, 100*p.loss)
+			}
+		}
+	}
+}
+
+// The controller tries a limit, and removes it because sending less does not help.
+func TestLimitThatDoesNotHelpIsRemoved(t *testing.T) {
+	for name, change := range map[string]func(*path){
+		"heavy loss":   func(p *path) { p.loss = .28 },
+		"longer route": func(p *path) { p.rtt += 200 * time.Millisecond },
+	} {
+		p := newPath(1)
+		change(p)
+		o := p.run(5 * time.Second)
+		if later := p.run(3 * time.Minute); o.dropped > .01 || later.dropped > 0 || p.Full() || !math.IsInf(p.Limits().Total, 1) {
+			t.Errorf("%s: %+v at first and %+v later, limit %g", name, o, later, p.Limits().Total)
+		}
+	}
+}
+
+func TestAllocate(t *testing.T) {
+	var d Demand
+	rank := func(listeners int, spare bool) wire.Rank { return wire.RankOf(listeners, 0).AsSpare(spare) }
+	for _, r := range []wire.Rank{rank(1000, true), rank(1, false), rank(100, false), rank(10, false), rank(1, true)} {
+		d.Add(r, 100_000)
+	}
+	d.Tick(time.Second)
+	const stream = 100_000 * batchedCost
+	inf := math.Inf(1)
+	for _, c := range []struct {
+		name             string
+		total, essential float64 // in streams
+		repair           float64
+		lowest           wire.Rank // that is sent
+		repairMin        float64   // in streams
+		starved          bool
+	}{
+		{"no limit", inf, inf, .2, rank(1, true), inf, false},
+		{"second paths go first, the smallest room's first", 4.1, inf, 0, rank(1000, true), 0, false},
+		{"repair outranks second paths", 4.1, inf, .2, rank(1, false), .6, false},
+		{"first copies stay without proof of overflow", 1.5, inf, .2, rank(1, false), 0, false},
+		{"the smallest room goes first", 2.1, 2.1, .2, rank(10, false), 0, true},
+		{"the largest room stays", .01, .01, .2, rank(100, false), 0, true},
+	} {
+		a := d.Allocate(Limits{c.total * stream, c.essential * stream}, c.repair, 0)
+		lowest := wire.RankMax
+		for r := range d.byRank {
+			if r >= a.Cutoff {
+				lowest = min(lowest, r)
+			}
+		}
+		if lowest != c.lowest || a.Starved != c.starved || a.Repair < c.repairMin*stream || c.starved && a.Repair > 0 {
+			t.Errorf("%s: %+v, the lowest rank is %d, want %d", c.name, a, lowest, c.lowest)
+		}
+	}
+	for range 100 {
+		d.Tick(tick)
+	}
+	if len(d.byRank) > 0 || d.Unbatched() > 0 {
+		t.Errorf("%d ranks are kept after their streams have ended", len(d.byRank))
+	}
+}

@@ -1,0 +1,72 @@
+package cascade_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/internal/network/memnet"
+)
+
+// fillLink plays 20 rooms from us-1 to eu-1, and then limits the path between them to half of that. Room i has i listeners. It returns
+// the subscriptions, with what they received once the link had adapted.
+func fillLink(w *world, options ...cascade.Option) (rooms []*heard, frames int) {
+	w.settle(time.Minute)
+	audiences := map[rotunda.RoomID]int{}
+	for i := range 20 {
+		s := rotunda.StreamID{Room: rotunda.RoomID(fmt.Sprint("room", i)), Track: rotunda.Program, Epoch: 1}
+		defer w.speak("us-1", s).end()
+		rooms, audiences[s.Room] = append(rooms, w.listen("eu-1", s, "us-1", options...)), i
+	}
+	w.nodes["eu-1"].SetAudiences(audiences)
+	time.Sleep(3 * time.Second)
+	w.hosts[w.nodes["us-1"].ip].LinkTo(w.hosts[w.nodes["eu-1"].ip]).SetLimits(memnet.Limits{Rate: 600_000, Queue: 7500})
+	time.Sleep(8 * time.Second)
+	for _, h := range rooms {
+		h.reset()
+	}
+	time.Sleep(5 * time.Second)
+	return rooms, 250
+}
+
+func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		defer w.close()
+		w.add("us", 1)
+		w.add("eu", 1)
+		rooms, frames := fillLink(w)
+		for i, h := range rooms {
+			got := len(h.now().count)
+			if i < 5 && got > 0 || i >= 12 && got < frames-3 || !h.sub.Congested() {
+				t.Errorf("the room with %d listeners got %d of %d frames; congested: %t", i, got, frames, h.sub.Congested())
+			}
+		}
+	})
+}
+
+// With a third region, the rooms that the link drops take the detour, whether they had a second path before or not.
+func TestStreamsRouteAroundAFullLink(t *testing.T) {
+	for _, options := range [][]cascade.Option{nil, {cascade.Hitless}} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 1)
+			defer w.close()
+			for _, region := range []rotunda.Region{"us", "eu", "ap"} {
+				w.add(region, 1)
+			}
+			rooms, frames := fillLink(w, options...)
+			for i, h := range rooms {
+				if got := len(h.now().count); got < frames-3 { // the paths differ by two frames
+					t.Errorf("options %v: the room with %d listeners got %d of %d frames", options, i, got, frames)
+				}
+			}
+			if !slices.ContainsFunc(w.nodes["eu-1"].Trace("room0")[0].Ways, func(way cascade.Way) bool { return way.Shed }) {
+				t.Errorf("options %v: the trace shows no dropped path", options)
+			}
+		})
+	}
+}

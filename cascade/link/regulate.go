@@ -1,0 +1,162 @@
+package link
+
+import (
+	"math"
+	"time"
+
+	"rotunda/cascade/congestion"
+	"rotunda/cascade/parity"
+	"rotunda/cascade/wire"
+)
+
+const (
+	// measureEvery is how often a link measures its loss and its demand, and decides what to send.
+	measureEvery = 100 * time.Millisecond
+	// udpOverhead is the size of the IPv4 and UDP headers.
+	udpOverhead = 28
+	// windowShare is the share of the congestion windows that frames can use without waiting.
+	windowShare = .8
+	// congestedFor is how long the peer is warned after a sign of congestion.
+	congestedFor = time.Second
+	// narrowAfter is how long frames may expire in the queue before the link drops its smallest rooms instead. Until then, new
+	// connections and slow start may still enlarge the windows.
+	narrowAfter = 2 * time.Second
+)
+
+// interval holds the writer's counts since the last measurement.
+type interval struct {
+	bytes, datagrams int // bytes include all headers
+	frames, copies   int
+	rtt              time.Duration // the shortest, or 0
+}
+
+// feedback is the fate of the packets that the link has sent.
+type feedback struct {
+	packets, lost float64 // in one interval
+	unrepaired    float64 // those of lost that parity did not rebuild
+	delivered     float64 // bytes
+	deliveredIn   time.Duration
+}
+
+// regulation is the writer's state between measurements.
+type regulation struct {
+	measured time.Time
+	quicLost uint64      // total at the last measurement
+	report   wire.Report // the peer's, at the last measurement
+	packets  float64     // total of feedback.packets
+	lost     float64     // total of feedback.lost, without the losses during congestion
+
+	loss        loss
+	controller  congestion.Controller
+	expiring    sustained // frames expire in the queue
+	narrow      bool      // the congestion windows limit the link
+	cutoff      wire.Rank
+	congestedAt time.Time
+	condition   conditionMeter
+}
+
+// regulate measures the last interval, and sets the repair, the batching and the cutoff for the next one.
+func (w *writer) regulate(now time.Time, quicLost uint64) {
+	r, in, elapsed := &w.regulation, w.interval, now.Sub(w.regulation.measured)
+	r.measured, w.interval = now, interval{}
+	f := w.feedback(in, quicLost)
+	d := w.l.ring.measure(elapsed)
+	cost := w.plan.cost(float64(in.datagrams) / elapsed.Seconds())
+	unlimited := d.unbatched
+	if d.frames >= busyFrom {
+		unlimited = d.batched
+	}
+	sample := congestion.Sample{
+		Bytes: float64(in.bytes), Packets: f.packets, Lost: f.lost, RTT: in.rtt, Delivered: f.delivered, DeliveredIn: f.deliveredIn,
+		Failing: r.condition.failing.on, Demand: unlimited * (1 + cost), Essential: d.essential,
+	}
+	if w.l.modern.Load() && r.controller.Update(now, sample) { // an older peer neither reports nor ranks
+		r.loss.restart(r.controller.RandomLoss())
+	}
+	if !r.controller.Congested(now) {
+		r.packets, r.lost = r.packets+f.packets, r.lost+f.lost
+		r.loss.sample(now, uint64(r.packets), uint64(int64(r.lost)))
+	}
+	w.plan = w.plan.next(&r.loss, d.frames, w.l.modern.Load())
+	w.useParity(w.plan.parity)
+
+	limits := r.controller.Limits()
+	a := w.l.ring.allocate(limits, w.windowLimit(now, elapsed, d), cost, r.cutoff)
+	w.repair.rate, w.pacer.rate = a.Repair, a.Pace
+	w.batchFor = w.batching(d, limits.Total/(1+cost))
+	condition := r.condition.update(elapsed, conditionSample{
+		full: r.controller.Full(), starved: a.Starved, frames: in.frames, expired: d.expired, unrepaired: w.unrepaired(in, f),
+	})
+	w.l.status.publish(f, condition, limits.Total)
+	if r.cutoff = a.Cutoff; r.controller.Congested(now) || !math.IsInf(limits.Total, 1) {
+		r.congestedAt = now
+	}
+	if now.Sub(r.congestedAt) < congestedFor {
+		a.Cutoff = max(a.Cutoff, wire.CutoffCongested)
+	}
+	w.reports.set(condition, a.Cutoff)
+}
+
+// feedback returns what has become known in an interval. QUIC does not see the losses that parity repairs, so the peer reports those.
+func (w *writer) feedback(in interval, quicLost uint64) feedback {
+	r, report := &w.regulation, w.l.status.report()
+	before, lostBefore := r.report, r.quicLost
+	r.report, r.quicLost = report, quicLost
+	f := feedback{delivered: float64(int64(report.Bytes - before.Bytes)), deliveredIn: time.Duration(report.Micros-before.Micros) * time.Microsecond}
+	if w.parity == nil { // not QUIC's count of packets, which includes acknowledgements, whose loss is never detected
+		f.packets, f.lost = float64(in.datagrams), float64(quicLost-lostBefore)
+		return f
+	}
+	f.packets = float64(report.Expected - before.Expected)
+	f.lost = min(f.packets-float64(int64(report.Received-before.Received)), f.packets)
+	f.unrepaired = f.lost - float64(int64(report.Rebuilt-before.Rebuilt))
+	return f
+}
+
+// unrepaired estimates the share of an interval's frames that the peer does not get. Errors of single intervals cancel out.
+func (w *writer) unrepaired(in interval, f feedback) float64 {
+	if w.parity != nil {
+		return f.unrepaired / max(f.packets, parity.GroupMax)
+	}
+	return math.Pow(w.regulation.loss.quick, 1+float64(in.copies)/float64(max(in.frames, 1)))
+}
+
+// windowLimit returns the rate that the congestion windows carry, if they have been too small for a while. Otherwise it is infinite.
+func (w *writer) windowLimit(now time.Time, elapsed time.Duration, d demand) float64 {
+	r, rate := &w.regulation, windowShare*w.lanes.rate()
+	expiring := r.expiring.update(elapsed, d.expired > 0, narrowAfter)
+	if r.narrow = (r.narrow || expiring) && rate < d.batched; !r.narrow {
+		return math.Inf(1)
+	}
+	w.press(now)
+	return rate
+}
+
+// batching returns how long a frame may wait for others to share its datagram. Within the given bytes per second, it waits as little as possible.
+func (w *writer) batching(d demand, limit float64) (wait time.Duration) {
+	many := d.frames*bundleFor.Seconds() >= 2
+	if d.frames >= busyFrom || w.plan.parity || many && w.plan.copies > 0 && len(w.lanes.all) > 1 { // each lost packet shrinks a window, whatever its size
+		wait = bundleFor
+	}
+	if limit >= d.unbatched {
+		return wait
+	}
+	datagrams := max(d.frames-(d.unbatched-limit)/congestion.Overhead, 1/congestion.BatchFor.Seconds())
+	return max(wait, time.Duration(float64(time.Second)/datagrams))
+}
+
+// pacer spaces the packets of a link that has a limit.
+type pacer struct {
+	rate float64   // bytes per second; may be infinite
+	free time.Time // when the bytes that were sent have left at that rate
+}
+
+// paceBurst is how far a link may be ahead of its pace. Timers are not more exact.
+const paceBurst = 2 * time.Millisecond
+
+func (p *pacer) spend(now time.Time, bytes int) {
+	p.free = latest(p.free, now).Add(time.Duration(float64(bytes) / p.rate * float64(time.Second)))
+}
+
+// next returns when the next datagram with frames may leave.
+func (p *pacer) next() time.Time { return p.free.Add(-paceBurst) }

@@ -1,0 +1,57 @@
+package meshtest_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/internal/network/memnet"
+	"rotunda/node/meshtest"
+)
+
+// A path carries only some of the rooms. The largest one plays on, a mute crosses, no standby takes over, and operators see the link.
+func TestFullLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east", "eu-west")
+		us, eu := m.Node("us-east"), m.Node("eu-west")
+		var hosts []*meshtest.User
+		var rooms []rotunda.RoomID
+		for i := range 8 {
+			host := us.Guest(fmt.Sprint("host", i))
+			hosts, rooms = append(hosts, host), append(rooms, host.CreateRoom())
+			host.Speak(rooms[i], 440)
+			eu.Guest(fmt.Sprint("listener", i)).Meter(rooms[i])
+		}
+		host, largest := hosts[0], rooms[0]
+		voice, heard := host.View(largest).Participants[host.User].SSRC, eu.Guest("second").Meter(largest)
+		time.Sleep(6 * time.Second)
+		us.LinkTo(eu).SetLimits(memnet.Limits{Rate: 400_000, Queue: 5000})
+		time.Sleep(8 * time.Second)
+		heard.Reset()
+		if time.Sleep(4 * time.Second); heard.Packets(voice) < 198 {
+			t.Errorf("the largest room received %d of 200 packets", heard.Packets(voice))
+		}
+		for n, want := range map[*meshtest.Node]string{us: "the link to eu-west-1 is full and drops", eu: "the link from us-east-1 is full and drops"} {
+			if body := n.AdminGet("/healthz").Body; !strings.Contains(body, want) || !strings.Contains(body, `"losingAudio":true`) {
+				t.Errorf("the health of %s is %s, want %q", n.ID, body, want)
+			}
+		}
+		if us.Metric(`rotunda_cascade_link_impaired{condition="dropping",peer="eu-west-1",peer_region="eu-west"}`) != 1 {
+			t.Error("the metrics do not name the link")
+		}
+		if trace := eu.AdminGet("/v1/rooms/" + string(largest) + "/trace").Body; !strings.Contains(trace, `"link":"dropping"`) {
+			t.Errorf("the trace does not name the link: %s", trace)
+		}
+		for i, id := range rooms {
+			if v := hosts[i].View(id); v.Home != us.ID {
+				t.Errorf("room %d has moved to %s", i, v.Home)
+			}
+		}
+		host.Expect(200, "POST", mutePath(largest, host), "")
+		wantMuted(t, heard, voice)
+	})
+}
