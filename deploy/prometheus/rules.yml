@@ -121,6 +121,14 @@ groups:
         annotations:
           summary: "The mesh cannot reach any node in {{ $labels.region }}"
           runbook: docs/runbooks/RotundaRegionDown.md
+      # Listeners whose room is dropped page through RotundaListenersSilent. The window bridges a change of the link's condition.
+      - alert: RotundaLinkImpaired
+        expr: max by (instance, peer, peer_region) (max_over_time(rotunda_cascade_link_impaired[1m]))
+        for: 3m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The link from {{ $labels.instance }} to {{ $labels.peer }} in {{ $labels.peer_region }} is full or cannot repair its losses"
+          runbook: docs/runbooks/RotundaLinkImpaired.md
       - alert: RotundaMemberDead
         expr: max by (region, node) (rotunda:node:missing)
         for: 30s

@@ -516,6 +516,21 @@ tests:
       - {series: 'rotunda_joins_total{instance="us",result="failed"}', values: '0+5x10'}
     alert_rule_test:
       - {eval_time: 10m, alertname: RotundaJoinsFail}
+  - name: a link stays full, and another one is full only briefly
+    interval: 30s
+    input_series:
+      - {series: 'rotunda_cascade_link_impaired{instance="us",peer="eu-1",peer_region="eu",condition="full"}', values: '1x3 stale'}
+      - {series: 'rotunda_cascade_link_impaired{instance="us",peer="eu-1",peer_region="eu",condition="dropping"}', values: '_x4 1x8'}
+      - {series: 'rotunda_cascade_link_impaired{instance="us",peer="ap-1",peer_region="ap",condition="full"}', values: '1x2 stale'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RotundaLinkImpaired}
+      - eval_time: 4m
+        alertname: RotundaLinkImpaired
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: us, peer: eu-1, peer_region: eu}
+            exp_annotations:
+              summary: The link from us to eu-1 in eu is full or cannot repair its losses
+              runbook: docs/runbooks/RotundaLinkImpaired.md
   - name: control node stays away
     interval: 1m
     input_series:

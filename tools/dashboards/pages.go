@@ -66,6 +66,10 @@ var dashboards = []dashboard{
 		file: "region.json", title: "Region", about: "The nodes in a region and the links to that region.", by: "region", from: "rotunda_members",
 		panels: []panel{
 			{title: "Nodes by state", about: "Number of the region's nodes in each state, as the maximum reported by any node.", unit: "short", series: []series{{`max by (region, state) (rotunda_members{job=~"$job"` + region + `}) > 0`, "{{region}} {{state}}"}}},
+			{
+				title: "Impaired links", about: "Links to the region that are full, lose audio in spite of repair, or drop their smallest rooms. Empty is good.",
+				unit: "short", series: []series{{`rotunda_cascade_link_impaired{job=~"$job", peer_region=~"$region"}`, "{{instance}} to {{peer}}: {{condition}}"}},
+			},
 			{title: "Round-trip time to the region", about: "Round-trip time of each node's slowest link to the region.", unit: "s", series: []series{{`max by (instance, peer_region) (rotunda_cascade_link_rtt_seconds{job=~"$job", peer_region=~"$region"})`, "{{instance}} to {{peer_region}}"}}},
 			{title: "Frames between nodes", about: "Audio frames sent and received per second, summed over all nodes in the job.", unit: "pps", series: []series{{sum("direction", "rotunda_cascade_frames_total", ""), "{{direction}}"}}},
 			{title: "Frames per datagram", about: "Average number of frames in a datagram between nodes. Higher values mean better batching.", unit: "short", series: []series{{sum("direction", "rotunda_cascade_frames_total", "") + " / " + sum("direction", "rotunda_cascade_datagrams_total", ""), "{{direction}}"}}},
@@ -120,7 +124,15 @@ var dashboards = []dashboard{
 			{title: "Transcoded audio sockets", about: "Audio sockets that need a codec, and their limit. At the limit, the node refuses further ones with 503.", unit: "short", series: []series{{`rotunda_audio_sockets_transcoded{job=~"$job"` + node + `}`, "{{instance}}"}, {`rotunda_audio_sockets_transcoded_limit{job=~"$job"` + node + `}`, "{{instance}} limit"}}},
 			{title: "Jitter at listeners", about: "Jitter from listeners' RTCP reports, p95.", unit: "s", series: []series{{quantile("0.95", "instance", "rotunda_egress_jitter_seconds", node), "{{instance}}"}}},
 			{title: "Frames recovered between nodes", about: "Frames that would otherwise have been lost, by recovery method.", unit: "pps", series: []series{{sum("how", "rotunda_cascade_repaired_total", node), "{{how}}"}}},
-			{title: "Retransmissions between nodes", about: "Responses to loss on a link: redundant copies, retransmission requests and parallel connections.", unit: "short", series: []series{{sum("instance", "rotunda_cascade_repeated_frames_total", node), "{{instance}} copies/s"}, {sum("direction", "rotunda_cascade_rerequested_frames_total", node), "requested frames/s {{direction}}"}, {`sum by (direction) (rotunda_cascade_lanes{job=~"$job"` + node + `})`, "connections {{direction}}"}}},
+			{
+				title: "Retransmissions between nodes", about: "Responses to loss on a link: redundant copies, parity, retransmission requests and parallel connections.",
+				unit: "short", series: []series{
+					{sum("instance", "rotunda_cascade_repeated_frames_total", node), "{{instance}} copies/s"},
+					{sum("kind", "rotunda_cascade_parity_packets_total", node), "parity packets/s {{kind}}"},
+					{sum("direction", "rotunda_cascade_rerequested_frames_total", node), "requested frames/s {{direction}}"},
+					{`sum by (direction) (rotunda_cascade_lanes{job=~"$job"` + node + `})`, "connections {{direction}}"},
+				},
+			},
 		},
 	},
 	{
