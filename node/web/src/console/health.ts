@@ -44,7 +44,8 @@ function statusOf(node: MeshNode): string {
 }
 
 export function linkTone(link: MeshLink): Tone {
-  return link.state === "down" ? "bad" : link.state === "suspect" ? "warn" : lossTone(link.loss);
+  if (link.state === "down" || link.condition === "lossy" || link.condition === "dropping") return "bad";
+  return link.state === "suspect" || link.condition ? "warn" : lossTone(link.loss);
 }
 
 /** RegionLink summarizes the links between the nodes of two regions. */

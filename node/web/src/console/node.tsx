@@ -107,6 +107,7 @@ function Links({ node }: { node: NodeView }): JSX.Element {
                   <td data-kind="number">{millis(link.rttMs)}</td>
                   <td data-kind="number" class={`toned ${linkTone(link)}`}>
                     {loss(link.loss)}
+                    {link.condition && ` (${link.condition})`}
                   </td>
                 </>
               ) : (
