@@ -233,7 +233,9 @@ func TestLinkLossCoversRecentPackets(t *testing.T) {
 		{2 * lossWindow, 2010, 505, 0},
 		{2*lossWindow + time.Second, 3010, 705, 0.1},
 	} {
-		links := c.measure(start.Add(step.after), []cascade.LinkStatus{{Peer: rotunda.NodeID("b"), Up: true, Since: start, Sent: step.sent, Lost: step.lost}})
+		status := cascade.LinkStatus{Peer: rotunda.NodeID("b"), Up: true, Since: start}
+		status.Sent, status.Lost = step.sent, step.lost
+		links := c.measure(start.Add(step.after), []cascade.LinkStatus{status})
 		if links[0].Loss != step.want {
 			t.Errorf("after %v: loss %v, want %v", step.after, links[0].Loss, step.want)
 		}
