@@ -3,12 +3,14 @@ package meshtest_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"rotunda"
 	"rotunda/internal/network/memnet"
+	"rotunda/node/client/rtc"
 	"rotunda/node/meshtest"
 )
 
@@ -27,13 +29,21 @@ func TestFullLink(t *testing.T) {
 			eu.Guest(fmt.Sprint("listener", i)).Meter(rooms[i])
 		}
 		host, largest := hosts[0], rooms[0]
-		voice, heard := host.View(largest).Participants[host.User].SSRC, eu.Guest("second").Meter(largest)
+		voice, heard := host.View(largest).Participants[host.User].SSRC, new(meshtest.Meter)
+		var newest atomic.Uint32 // sequence number
+		eu.Guest("second").Play(largest, "", func(p rtc.Received) {
+			heard.Receive(p)
+			newest.Store(uint32(p.Sequence))
+		})
 		time.Sleep(6 * time.Second)
 		us.LinkTo(eu).SetLimits(memnet.Limits{Rate: 400_000, Queue: 5000})
 		time.Sleep(8 * time.Second)
 		heard.Reset()
-		if time.Sleep(4 * time.Second); heard.Packets(voice) < 198 {
-			t.Errorf("the largest room received %d of 200 packets", heard.Packets(voice))
+		first := newest.Load()
+		time.Sleep(4 * time.Second)
+		// The path's queue holds five packets of a stream, which may still be waiting in it.
+		if sent := int(uint16(newest.Load() - first)); sent < 195 || heard.Packets(voice) < sent-2 {
+			t.Errorf("the largest room received %d of %d packets in 4 s", heard.Packets(voice), sent)
 		}
 		for n, want := range map[*meshtest.Node]string{us: "the link to eu-west-1 is full and drops", eu: "the link from us-east-1 is full and drops"} {
 			if body := n.AdminGet("/healthz").Body; !strings.Contains(body, want) || !strings.Contains(body, `"losingAudio":true`) {
