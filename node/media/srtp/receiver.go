@@ -3,12 +3,36 @@ package srtp
 import (
 	"crypto/subtle"
 	"encoding/binary"
+	"slices"
 )
 
 // Receiver checks the RTCP that a peer sends.
 type Receiver struct {
 	rtcp *half
-	seen Sent // as indices that came: each is taken once
+	seen []window // oldest first
+}
+
+// window holds the indices that have arrived from one SSRC. Each SSRC counts by itself (RFC 3711 §3.2.3), and some clients use one for
+// reports and another for NACKs.
+type window struct {
+	ssrc uint32
+	Sent
+}
+
+// windowsMax bounds the SSRCs of a peer. A further one replaces the oldest.
+const windowsMax = 8
+
+// take records the index of an authentic packet, and reports whether it is new.
+func (r *Receiver) take(b []byte, index uint64) bool {
+	ssrc := binary.BigEndian.Uint32(b[4:])
+	i := slices.IndexFunc(r.seen, func(w window) bool { return w.ssrc == ssrc })
+	if i < 0 {
+		if len(r.seen) == windowsMax {
+			r.seen = slices.Delete(r.seen, 0, 1)
+		}
+		i, r.seen = len(r.seen), append(r.seen, window{ssrc: ssrc})
+	}
+	return r.seen[i].take(index)
 }
 
 // NewReceiver makes a receiver from the peer's master key and salt.
@@ -32,7 +56,7 @@ func (r *Receiver) RTCP(b []byte) (packet []byte, ok bool) {
 	body := len(b) - tagLen - 4
 	word := binary.BigEndian.Uint32(b[body:])
 	sum := h.tag(h.stream[:0], b[:body], word)
-	if subtle.ConstantTimeCompare(sum, b[body+4:]) != 1 || !r.seen.take(uint64(word&^encrypted)) {
+	if subtle.ConstantTimeCompare(sum, b[body+4:]) != 1 || !r.take(b, uint64(word&^encrypted)) {
 		return nil, false
 	}
 	if word&encrypted != 0 {
@@ -96,7 +120,7 @@ func (r *Receiver) open(b []byte) (packet []byte, ok bool) {
 	}
 	index := uint64(word &^ encrypted)
 	plain, err := h.aead.Open(b[rtcpHead:rtcpHead], h.gcmNonce(binary.BigEndian.Uint32(b[4:]), index), b[rtcpHead:body], h.reportHead(b, word))
-	if err != nil || !r.seen.take(index) {
+	if err != nil || !r.take(b, index) {
 		return nil, false
 	}
 	return b[:rtcpHead+len(plain)], true

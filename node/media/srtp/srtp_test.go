@@ -126,6 +126,13 @@ func TestAgainstPion(t *testing.T) {
 			if _, ok := r.RTCP(again); ok {
 				t.Error("a report was taken twice")
 			}
+			report[7]++ // its index starts again
+			if sealed, err = theirs.EncryptRTCP(nil, report, nil); err != nil {
+				t.Fatal(err)
+			}
+			if _, ok := r.RTCP(sealed); !ok {
+				t.Error("a report from a second SSRC was not taken")
+			}
 		})
 	}
 }
