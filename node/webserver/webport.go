@@ -33,7 +33,7 @@ func (s *server) newWebPort() webPort {
 		p.relays = whip.Relays{URLs: []string{"turns:" + net.JoinHostPort(host, strconv.Itoa(int(port))) + "?transport=tcp"}, Secret: p.relay.Secret()}
 		secure.GetCertificate = withDefaultName(secure.GetCertificate, host)
 	}
-	p.mux = portmux.New(portmux.Config{Listener: s.Listen(secure), TLS: secure, ICE: s.Media.ServeTCP, TURN: p.relay.Serve})
+	p.mux = portmux.New(portmux.Config{Listener: s.Listen(secure), TLS: secure, ICE: s.Media.ServeTCP, TURN: p.relay.Serve, HTTP2: s.connections.countHTTP2})
 	p.listener = p.mux
 	return p
 }

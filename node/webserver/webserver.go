@@ -69,13 +69,14 @@ type Config struct {
 // server is the state of Serve.
 type server struct {
 	Config
-	waiting   waiting
-	unlocated sync.Map // regions for which a GeoIP warning has been logged
+	waiting     waiting
+	connections *connections
+	unlocated   sync.Map // regions for which a GeoIP warning has been logged
 }
 
 // Serve serves the public port until ctx ends.
 func Serve(ctx context.Context, cfg Config) error {
-	s := &server{Config: cfg, waiting: waiting{gauge: cfg.Metrics.ListenersWaiting}}
+	s := &server{Config: cfg, waiting: waiting{gauge: cfg.Metrics.ListenersWaiting}, connections: newConnections()}
 	relays, err := OpenRelays(cfg.Node.TURN)
 	if err != nil {
 		return err
@@ -91,7 +92,7 @@ func Serve(ctx context.Context, cfg Config) error {
 	public := s.rejectMisdirected(repairLinks(cfg.API.Handler()))
 	run := cfg.Attach(public)
 	h := httpserver.New(public, cfg.Node.HTTP.IdleTimeout, cfg.Logger)
-	h.ConnContext = withConnection
+	h.ConnContext, h.ConnState = withConnection, s.connections.changed
 	h.RegisterOnShutdown(cfg.API.CloseStreams)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return run(ctx) })

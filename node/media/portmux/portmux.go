@@ -14,12 +14,15 @@ package portmux
 
 import (
 	"container/list"
+	"context"
 	"crypto/tls"
 	"errors"
 	"net"
 	"slices"
 	"sync"
 	"time"
+
+	"rotunda/internal/wait"
 )
 
 const (
@@ -30,28 +33,36 @@ const (
 	// acceptPause is the wait after a failed Accept, usually for lack of file descriptors.
 	acceptPause = 10 * time.Millisecond
 
+	// http2Max is the number of connections from which HTTP/1.1 is preferred. An event feed over HTTP/2 needs three goroutines and four
+	// times the memory, whereas the server keeps only the socket of one over HTTP/1.1.
+	http2Max = 256
+
 	iceFirstMax  = 1500 >> 8
 	stunFirstMax = 3
 	// alpnTURN is the protocol name of TURN (RFC 7443). Few clients send it.
 	alpnTURN = "stun.turn"
 )
 
-// Config configures a Mux. Only TLS is optional.
+// Config configures a Mux. Only TLS and HTTP2 are optional.
 type Config struct {
 	// Listener is the shared port. The Mux owns it.
 	Listener net.Listener
 	// TLS configures HTTPS and TURN. If it is nil, the port serves plain HTTP and ICE-TCP.
 	TLS *tls.Config
+	// HTTP2 returns the number of open HTTP/2 connections. If it is nil, HTTP/2 is always preferred.
+	HTTP2 func() int
 	// ICE and TURN take ownership of a connection. They must not block.
 	ICE, TURN func(net.Conn)
 }
 
 // Mux is a net.Listener for the HTTP connections of a shared port. With TLS, they have completed their handshake.
 type Mux struct {
-	cfg    Config
-	http   chan net.Conn // never closed
-	closed chan struct{} // closed by Close
-	close  func() error
+	cfg        Config
+	crowded    *tls.Config // like cfg.TLS, but it prefers HTTP/1.1
+	handshakes *wait.Turnstile
+	http       chan net.Conn // never closed
+	closed     chan struct{} // closed by Close
+	close      func() error
 
 	mu      sync.Mutex // guards pending
 	pending list.List  // of net.Conn, oldest first
@@ -59,11 +70,12 @@ type Mux struct {
 
 // New returns a Mux. Call Run to accept connections.
 func New(cfg Config) *Mux {
+	m := &Mux{cfg: cfg, handshakes: wait.NewTurnstile(nil), http: make(chan net.Conn), closed: make(chan struct{})}
 	if cfg.TLS != nil {
-		cfg.TLS = cfg.TLS.Clone()
-		cfg.TLS.NextProtos = slices.Concat([]string{"h2", "http/1.1", alpnTURN}, cfg.TLS.NextProtos)
+		m.cfg.TLS, m.crowded = cfg.TLS.Clone(), cfg.TLS.Clone()
+		m.cfg.TLS.NextProtos = slices.Concat([]string{"h2", "http/1.1", alpnTURN}, cfg.TLS.NextProtos)
+		m.crowded.NextProtos = slices.Concat([]string{"http/1.1", "h2", alpnTURN}, cfg.TLS.NextProtos)
 	}
-	m := &Mux{cfg: cfg, http: make(chan net.Conn), closed: make(chan struct{})}
 	m.close = sync.OnceValue(func() error {
 		close(m.closed)
 		return cfg.Listener.Close()
@@ -129,7 +141,8 @@ func (m *Mux) classify(raw net.Conn) (_ net.Conn, serve func(net.Conn), err erro
 	if m.cfg.TLS == nil {
 		return plain, m.serveHTTP, nil
 	}
-	secure := tls.Server(plain, m.cfg.TLS)
+	m.handshakes.Pass(context.Background()) // a crowd's handshakes must not delay the audio
+	secure := tls.Server(plain, m.tlsConfig())
 	if secure.Handshake() != nil {
 		// Pass the connection on despite the failed handshake. The HTTP server then gets the same error, logs it, and
 		// sends an explanation to clients that used plain HTTP.
@@ -146,6 +159,17 @@ func (m *Mux) classify(raw net.Conn) (_ net.Conn, serve func(net.Conn), err erro
 		return inner, m.cfg.TURN, nil
 	}
 	return inner, m.serveHTTP, nil
+}
+
+// tlsConfig returns the configuration for a new connection. Any unclassified connection may still become one with HTTP/2.
+func (m *Mux) tlsConfig() *tls.Config {
+	m.mu.Lock()
+	pending := m.pending.Len()
+	m.mu.Unlock()
+	if m.cfg.HTTP2 != nil && m.cfg.HTTP2()+pending > http2Max {
+		return m.crowded
+	}
+	return m.cfg.TLS
 }
 
 func (m *Mux) serveHTTP(conn net.Conn) {

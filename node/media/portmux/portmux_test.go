@@ -21,7 +21,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testPort runs a Mux. Its ICE and TURN servers reply with their name followed by their input.
-func testPort(t testing.TB, secure bool) *Mux {
+func testPort(t testing.TB, secure bool, changes ...func(*Config)) *Mux {
 	t.Helper()
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -42,6 +42,9 @@ func testPort(t testing.TB, secure bool) *Mux {
 		source := httptest.NewTLSServer(nil)
 		source.Close()
 		cfg.TLS = &tls.Config{Certificates: source.TLS.Certificates, NextProtos: []string{"acme-tls/1"}}
+	}
+	for _, change := range changes {
+		change(&cfg)
 	}
 	m := New(cfg)
 	s := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -189,4 +192,21 @@ func FuzzRouting(f *testing.F) {
 			t.Errorf("sent %q (TLS: %v), got %q", input, secure, got)
 		}
 	})
+}
+
+func TestCrowdedPortPrefersHTTP1(t *testing.T) {
+	for _, c := range []struct {
+		open    int
+		offered []string
+		want    string
+	}{
+		{http2Max - 1, []string{"h2", "http/1.1"}, "h2"}, {http2Max, []string{"h2", "http/1.1"}, "http/1.1"}, {http2Max, []string{"h2"}, "h2"},
+	} {
+		m := testPort(t, true, func(cfg *Config) { cfg.HTTP2 = func() int { return c.open } })
+		conn := tls.Client(dial(t, m), &tls.Config{InsecureSkipVerify: true, NextProtos: c.offered})
+		if err := conn.Handshake(); err != nil || conn.ConnectionState().NegotiatedProtocol != c.want {
+			t.Errorf("%+v: negotiated %q, %v", c, conn.ConnectionState().NegotiatedProtocol, err)
+		}
+		conn.Close()
+	}
 }
