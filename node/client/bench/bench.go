@@ -1,6 +1,7 @@
 // Package bench is a load generator that runs thousands of listeners in one process against any WHEP endpoint. To the
 // server, each listener is a real client: it runs ICE with consent checks (RFC 8445, RFC 7675), a DTLS 1.2 handshake
-// and SRTP, and sends a receiver report about every five seconds. Listeners are cheap because one goroutine reads all
+// and SRTP, offers RED and NACK, and sends a receiver report about every five seconds.
+// Listeners are cheap because one goroutine reads all
 // sockets and does all periodic work. A joined listener has no goroutine, timer or queue of its own.
 //
 // Every packet is timed and counted by its sequence number. A sample of the packets is decrypted and must be valid

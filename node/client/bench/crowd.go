@@ -225,14 +225,25 @@ func (c *crowd) checkConsent(l *listener) {
 	}
 }
 
-// report sends a receiver report (RFC 3550 §6.4.2).
-func (c *crowd) report(l *listener, now time.Duration) {
+// nackMax is the longest gap for which a listener requests retransmissions. Older packets would arrive too late to be played.
+const nackMax = 10
+
+// requestMissing requests the gap packets that precede seq (RFC 4585 §6.2.1). Like Chromium, it sends a report with the request.
+func (c *crowd) requestMissing(l *listener, seq uint16, gap int16, now time.Duration) {
+	if gap <= nackMax && l.keys.Load() != nil {
+		missing := rtcp.NackPair{PacketID: seq - uint16(gap), LostPackets: 1<<(gap-1) - 1}
+		c.report(l, now, &rtcp.TransportLayerNack{SenderSSRC: l.session.ssrc, MediaSSRC: l.streams, Nacks: []rtcp.NackPair{missing}})
+	}
+}
+
+// report sends a receiver report (RFC 3550 §6.4.2), followed by any other packets.
+func (c *crowd) report(l *listener, now time.Duration, more ...rtcp.Packet) {
 	r := rtcp.ReceptionReport{SSRC: l.streams, Jitter: l.jitter >> 4, LastSenderReport: l.clock.middle}
 	r.FractionLost, r.TotalLost, r.LastSequenceNumber = l.tally.report()
 	if l.clock.middle != 0 {
 		r.Delay = uint32((now - l.clock.came) * 65536 / time.Second)
 	}
-	b, err := (&rtcp.ReceiverReport{SSRC: l.session.ssrc, Reports: []rtcp.ReceptionReport{r}}).Marshal()
+	b, err := rtcp.Marshal(append([]rtcp.Packet{&rtcp.ReceiverReport{SSRC: l.session.ssrc, Reports: []rtcp.ReceptionReport{r}}}, more...))
 	if err != nil {
 		return
 	}

@@ -158,6 +158,8 @@ func (c *crowd) join(ctx context.Context, i int, deferred func()) (time.Duration
 	offer := offerOf(l.session.ufrag, l.session.pwd, c.identity.fingerprint, c.cfg.PacketMax)
 	if c.rooms.speaks(i) {
 		offer = speakingOffer(offer, l.session.ssrc)
+	} else {
+		offer = repairingOffer(offer)
 	}
 	opened, err := request(ctx, c.client(i), offer, deferred)
 	if err != nil {
@@ -204,7 +206,9 @@ func (c *crowd) client(i int) *whip.Client {
 		own.Endpoint, own.Token = c.rooms.endpoint(i)
 		return &own
 	}
-	own.Token = c.pages.open[i].token
+	if own.Token = c.pages.open[i].token; c.pages.secure {
+		own.HTTP = c.pages.client(i)
+	}
 	return &own
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/audio/opus/packet"
+	ownrtp "rotunda/node/media/rtp"
 )
 
 // session is what a listener and the server agreed on. It does not change after the socket is open.
@@ -140,6 +141,10 @@ func (c *crowd) audio(i int, l *listener, b []byte, now time.Duration) {
 	if l.speechAt == 0 && b[0]&0x0f > 0 { // the CSRC count
 		l.speechAt = now
 	}
+	gap := int16(seq-uint16(l.tally.high)) - 1
+	if l.tally.begun && gap > 0 && l.session.remote.nack {
+		defer c.requestMissing(l, seq, gap, now)
+	}
 	if !l.tally.take(seq) {
 		return
 	}
@@ -190,6 +195,9 @@ func (c *crowd) inspect(i int, l *listener, b []byte, timestamp uint32, now time
 	}
 	c.plain = plain[:0]
 	payload, ok := payloadOf(plain)
+	if ok && header.PayloadType == redType {
+		_, payload, ok = ownrtp.ParseRedundant(nil, payloadType, payload)
+	}
 	info, err := packet.Parse(payload)
 	if !ok || err != nil {
 		c.stats.Malformed++

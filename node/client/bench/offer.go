@@ -13,6 +13,7 @@ import (
 
 const (
 	payloadType = 111
+	redType     = 63
 	captureTime = "http://www.webrtc.org/experiments/rtp-hdrext/abs-capture-time"
 	captureID   = 1
 	levelID     = 2
@@ -30,6 +31,12 @@ func offerOf(ufrag, pwd, fingerprint string, longest time.Duration) string {
 		fmt.Sprintf("a=rtpmap:%d opus/48000/2\r\na=fmtp:%d minptime=10;useinbandfec=1\r\na=extmap:%d %s\r\n", payloadType, payloadType, captureID, captureTime) + maxptime
 }
 
+// repairingOffer adds RED and NACK to a listener's offer, as the page does.
+func repairingOffer(offer string) string {
+	offer = strings.Replace(offer, fmt.Sprintf("SAVPF %d", payloadType), fmt.Sprintf("SAVPF %d %d", payloadType, redType), 1)
+	return offer + fmt.Sprintf("a=rtcp-fb:%[1]d nack\r\na=rtpmap:%[2]d red/48000/2\r\na=fmtp:%[2]d %[1]d/%[1]d\r\n", payloadType, redType)
+}
+
 // levelURI is the header extension with the level of a packet (RFC 6464 §4).
 const levelURI = "urn:ietf:params:rtp-hdrext:ssrc-audio-level"
 
@@ -45,6 +52,7 @@ type answer struct {
 	client      bool   // the server starts the DTLS handshake
 	capture     uint8  // id of the capture time's header extension; 0: not negotiated
 	level       uint8  // the same of a packet's level
+	nack        bool   // the server accepts requests for retransmission
 	candidates  []netip.AddrPort
 }
 
@@ -91,6 +99,8 @@ func parseAnswer(sdp string, host netip.Addr) (a answer, err error) {
 			if kind, hash, ok := strings.Cut(value, " "); ok && strings.EqualFold(kind, "sha-256") {
 				a.fingerprint = strings.ToUpper(strings.TrimSpace(hash))
 			}
+		case "rtcp-fb":
+			a.nack = a.nack || strings.HasSuffix(value, " nack")
 		case "extmap":
 			a.extension(value)
 		case "candidate":

@@ -3,6 +3,7 @@ package bench
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,8 +33,10 @@ var endedEvent = []byte("event: ended\n")
 // event feed.
 type pages struct {
 	room string // the room's API URL
-	http []*http.Client
-	open []page // indexed by listener; owned by the goroutine that joins that listener
+	// Over TLS, each page has its own connections, so that it costs the server the handshakes and the memory that a browser does.
+	secure bool
+	http   []*http.Client // by listener
+	open   []page         // indexed by listener; owned by the goroutine that joins that listener
 
 	received     atomic.Int64 // bytes received by all feeds so far
 	disconnected atomic.Int64 // feeds that the server ended
@@ -50,14 +53,18 @@ func newPages(cfg Config) *pages {
 	if cfg.Room == "" {
 		return nil
 	}
-	p := &pages{room: cfg.Room, open: make([]page, cfg.Listeners)}
-	for n := range (cfg.Listeners + pagesPerAddress - 1) / pagesPerAddress {
-		p.http = append(p.http, clientFrom(n))
+	p := &pages{room: cfg.Room, secure: strings.HasPrefix(cfg.Room, "https:"), open: make([]page, cfg.Listeners)}
+	var client *http.Client
+	for i := range cfg.Listeners {
+		if p.secure || i%pagesPerAddress == 0 {
+			client = clientFrom(i / pagesPerAddress)
+		}
+		p.http = append(p.http, client)
 	}
 	return p
 }
 
-// clientFrom returns the nth HTTP client. Connections to a loopback server come from 127.0.1.(n+1), so that the server
+// clientFrom returns an HTTP client. Connections to a loopback server come from 127.0.1.(n+1), so that the server
 // sees different client addresses.
 func clientFrom(n int) *http.Client {
 	far, near := &net.Dialer{}, &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(n+1))}, Control: choosePortLate}
@@ -69,10 +76,11 @@ func clientFrom(n int) *http.Client {
 			return far.DialContext(ctx, network, address)
 		},
 		MaxIdleConnsPerHost: ConcurrencyMax, ReadBufferSize: feedBuffer, WriteBufferSize: feedBuffer,
+		ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{ClientSessionCache: tls.NewLRUClientSessionCache(1)},
 	}}
 }
 
-func (p *pages) client(i int) *http.Client { return p.http[i/pagesPerAddress] }
+func (p *pages) client(i int) *http.Client { return p.http[i] }
 
 // enter opens the page of listener i: it signs in as a guest and starts to follow the room's event feed.
 func (p *pages) enter(ctx context.Context, i int, deferred func()) error {
@@ -100,6 +108,9 @@ func (p *pages) exit(i int) {
 	if leave := p.open[i].leave; leave != nil {
 		leave()
 		p.open[i].leave = nil
+	}
+	if p.secure {
+		p.http[i].CloseIdleConnections()
 	}
 }
 
