@@ -60,7 +60,9 @@ type Addresses struct {
 type Load struct {
 	Listeners uint32  `json:"listeners"` // media sessions that take audio
 	Speakers  uint32  `json:"speakers"`  // media sessions that give audio
-	CPU       float32 `json:"cpu"`       // share of the node's cores in use, 0 to 1
+	CPU       float32 `json:"cpu"`       // share of the node's CPU quota in use, 0 to 1
+	// Utilization is the highest used share of the CPU quota, the busiest media loop, the bandwidth, the memory and the places.
+	Utilization float32 `json:"utilization"`
 }
 
 // Coordinate is a node's place in network space (Vivaldi, as HashiCorp's serf keeps it); the distance of two is an

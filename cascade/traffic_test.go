@@ -147,7 +147,7 @@ func (w *world) addIdleNodes(count int) (stop func()) {
 			case <-time.After(time.Second):
 			}
 			for _, id := range w.order {
-				w.nodes[id].SetLoad(rotunda.Load{CPU: .005 + .025*rng.Float32()})
+				w.nodes[id].SetLoad(rotunda.Load{Utilization: .005 + .025*rng.Float32()})
 			}
 		}
 	}()
@@ -187,7 +187,7 @@ func TestIdleGossipTraffic(t *testing.T) {
 
 		stopLoad()
 		time.Sleep(2 * time.Second)
-		for _, load := range []rotunda.Load{{CPU: .6, Listeners: 5000}, {CPU: .9, Listeners: 5000}, {CPU: .9, Listeners: 5000, Speakers: 1}} {
+		for _, load := range []rotunda.Load{{Utilization: .6, Listeners: 5000}, {Utilization: .9, Listeners: 5000}, {Utilization: .9, Listeners: 5000, Speakers: 1}} {
 			start := time.Now()
 			w.nodes[w.order[0]].SetLoad(load)
 			// Gossip occasionally misses a node. The next announcement or state exchange repairs that.
@@ -205,7 +205,7 @@ func TestIdleGossipTraffic(t *testing.T) {
 func (w *world) seeLoad(id rotunda.NodeID, load rotunda.Load) (nodes int) {
 	for _, n := range w.nodes {
 		for _, m := range n.Members() {
-			if d := m.Load.CPU - load.CPU; m.ID == id && max(d, -d) < .001 && m.Load.Listeners == load.Listeners && m.Load.Speakers == load.Speakers {
+			if d := m.Load.Utilization - load.Utilization; m.ID == id && max(d, -d) < .001 && m.Load.Listeners == load.Listeners && m.Load.Speakers == load.Speakers {
 				nodes++
 			}
 		}

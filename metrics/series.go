@@ -61,6 +61,7 @@ type Set struct {
 	id, region *prometheus.GaugeVec
 
 	Health
+	Capacity
 
 	// control
 	Rooms        *GaugeVec // state
@@ -193,7 +194,7 @@ func New(version, revision string) *Set {
 		CascadeDatagrams:      f.counters("rotunda_cascade_datagrams_total", "Datagrams on the links to other nodes, by direction. Frames per datagram shows how well frames are batched.", "direction", directions),
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
-	s.Health = newHealth(f)
+	s.Health, s.Capacity = newHealth(f), newCapacity(f)
 	s.Usage, s.Push, s.Recognizer = newUsage(f), newPush(f), newRecognizer(f)
 	s.ofUplinks(f)
 	s.ofEgress(f)
@@ -250,7 +251,8 @@ func (s *Set) ofLinks(f factory) {
 // ofEgress adds the series of what a node sends to its listeners.
 func (s *Set) ofEgress(f factory) {
 	s.ListenersWaiting = f.gauge("rotunda_listeners_waiting", "Listeners who wait in line for a place on this node.", nil)
-	s.ListenersLimit = f.gauge("rotunda_listeners_limit", "WebRTC listeners that this node admits: limits.listeners, or fewer if it has measured that its cores cannot serve that many.", nil)
+	s.ListenersLimit = f.gauge("rotunda_listeners_limit",
+		"WebRTC listeners that this node admits: limits.listeners, or fewer if its cores or limits.bandwidth_mbps cannot serve that many.", nil)
 	s.EgressPackets = f.counter("rotunda_egress_packets_total", "RTP packets sent to listeners and speakers.")
 	s.EgressDropped = f.counters("rotunda_egress_dropped_total", "RTP packets not sent to a listener or speaker, by reason.", "reason", egressDrops)
 	s.EgressLost = f.gauge("rotunda_egress_lost_ratio", "Share of packets lost on the way to listeners, from their latest receiver reports.", nil)

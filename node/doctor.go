@@ -14,7 +14,7 @@ import (
 	"rotunda/node/internal/portcheck"
 )
 
-// Probes returns a probe for each outside service that a valid configuration names, and for the node's public ports.
+// Probes returns a probe for each outside service that a valid configuration names, for the node's public ports, and for its machine.
 func Probes(cfg config.Config, e env.Env) (probes []dependency.Probe) {
 	e = e.WithDefaults()
 	probes = append(diskProbes(cfg, e), portcheck.Probes(cfg, e.Network)...)
@@ -30,7 +30,7 @@ func Probes(cfg config.Config, e env.Env) (probes []dependency.Probe) {
 			probes = append(probes, d.Probes(cfg, e)...)
 		}
 	}
-	return probes
+	return append(probes, machineProbes(cfg, e)...)
 }
 
 func signInProbe(cfg config.Config, e env.Env) dependency.Probe {

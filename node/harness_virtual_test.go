@@ -16,6 +16,7 @@ import (
 	"rotunda/internal/network/memnet"
 	"rotunda/node/env"
 	"rotunda/node/internal/memlog"
+	"rotunda/node/internal/quota"
 	"rotunda/node/internal/timer"
 )
 
@@ -78,6 +79,7 @@ func (w *virtualWorld) addMachine(id rotunda.NodeID) machine {
 func (w *virtualWorld) env(id rotunda.NodeID) env.Env {
 	return env.Env{
 		Network: w.hosts[id], NewTimer: timer.NewRuntime, CPU: func() time.Duration { return 0 },
+		Quota: func() quota.Quota { return quota.Quota{Cores: 2} },
 		OpenLog: func(context.Context) (env.Log, error) {
 			log := w.log.OpenGated(logDelay, nil, w.awaitLog, new(memlog.Connection))
 			if id != logNode {

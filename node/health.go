@@ -114,7 +114,7 @@ func (n *Node) problems() []string {
 	if peers := n.mesh.Unheard(); len(peers) > 0 {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}
-	degraded = append(degraded, n.linkWarnings()...)
+	degraded = slices.Concat(degraded, n.capacityWarnings(), n.linkWarnings())
 	degraded = append(degraded, n.certs.Faults(time.Now())...)
 	return slices.Concat(degraded, n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())
 }
@@ -127,7 +127,7 @@ func (n *Node) withProblems(body map[string]any) map[string]any {
 	if n.verdict.Load().failure != "" {
 		body["unhealthy"] = true
 	}
-	if n.linksLoseAudio() { // the fault may be the peer's, so this node stays in service
+	if n.linksLoseAudio() || n.media.Uplink().Losing { // the fault may be elsewhere, so this node stays in service
 		body["losingAudio"] = true
 	}
 	return body
@@ -210,7 +210,7 @@ func skewWarning(skew time.Duration) string {
 func (n *Node) Status() feature.Status {
 	leaves, uncertified := n.certs.Status()
 	services := n.dependencies.Warnings(dependency.Webhook) // failing webhooks are reported once for the whole mesh
-	warnings := slices.Concat(n.machineWarnings(), n.linkWarnings(), services, uncertified, n.storageWarnings())
+	warnings := slices.Concat(n.machineWarnings(), n.capacityWarnings(), n.linkWarnings(), services, uncertified, n.storageWarnings())
 	if failure := n.verdict.Load().failure; failure != "" {
 		warnings = append(warnings, failure)
 	}

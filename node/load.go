@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"time"
 
@@ -16,7 +15,7 @@ const loadEvery = time.Second
 
 // reportLoad passes the numbers of sessions and of open reports to gossip and the metrics, until ctx ends.
 func (n *Node) reportLoad(ctx context.Context) error {
-	s, cpu := n.services.Load(), cpuMeter{read: n.env.CPU}
+	s, cpu := n.services.Load(), cpuMeter{read: n.env.CPU, cores: n.quota.Cores}
 	tick := time.NewTicker(loadEvery)
 	defer tick.Stop()
 	for sampled := time.Now(); ; {
@@ -43,7 +42,10 @@ func (n *Node) reportLoad(ctx context.Context) error {
 		}
 		n.metrics.BudgetsSpent.Set(float64(len(s.ledger.Spent())))
 		n.metrics.LogDiskFull.Set(metrics.Bool(s.log.StorageProblem() != ""))
-		n.mesh.SetLoad(rotunda.Load{Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: cpu.share(now)})
+		used := cpu.share(now)
+		n.mesh.SetLoad(rotunda.Load{
+			Listeners: uint32(listeners), Speakers: uint32(open.Speakers), CPU: float32(used), Utilization: float32(n.measureUtilization(used, open)),
+		})
 		select {
 		case <-ctx.Done():
 			return nil
@@ -58,22 +60,4 @@ func age(now, since time.Time) float64 {
 		return 0
 	}
 	return max(0, now.Sub(since).Seconds())
-}
-
-// cpuMeter measures how much of the machine the node uses.
-type cpuMeter struct {
-	read func() time.Duration
-	at   time.Time
-	used time.Duration
-}
-
-// share returns the fraction of all cores that the node has used since the last call. The first call returns 0.
-func (m *cpuMeter) share(now time.Time) float32 {
-	last := *m
-	m.at, m.used = now, m.read()
-	if last.at.IsZero() || !now.After(last.at) {
-		return 0
-	}
-	share := float32(m.used-last.used) / float32(now.Sub(last.at)) / float32(runtime.NumCPU())
-	return min(1, max(0, share))
 }

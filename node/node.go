@@ -37,6 +37,7 @@ import (
 	"rotunda/node/identity"
 	"rotunda/node/internal/floods"
 	"rotunda/node/internal/outcome"
+	"rotunda/node/internal/quota"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/joins"
 	"rotunda/node/media"
@@ -65,6 +66,8 @@ type Options struct {
 
 // Node is one process of the mesh. Create it with New, and then call Run once.
 type Node struct {
+	quota quota.Quota // set before the node runs
+
 	cfg     config.Config // the configuration at startup
 	opts    Options
 	env     env.Env

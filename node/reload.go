@@ -123,6 +123,7 @@ func (n *Node) loadSettings(cfg config.Config) (next *settings, err error) {
 func (n *Node) setSettings(next *settings) {
 	n.settings.Store(next)
 	n.media.SetMax(next.cfg.Limits.Listeners, next.cfg.Limits.Speakers)
+	n.media.SetBandwidth(int64(next.cfg.Limits.BandwidthMbps) * 1e6 / 8)
 	if next.geoIP == nil {
 		return
 	}

@@ -56,6 +56,7 @@ func (n *Node) openSockets() (err error) {
 }
 
 func (n *Node) openMedia() error {
+	n.quota = n.env.Quota()
 	udp, tcp, err := listenMedia(n.env.Network, n.cfg.Media.Listen, n.cfg.SharesPort())
 	if err != nil {
 		return fmt.Errorf("media.listen: %w", err)
@@ -69,7 +70,7 @@ func (n *Node) openMedia() error {
 	if err == nil {
 		n.media, err = media.New(media.Config{
 			Conn: udp, TCP: tcp, Addresses: s.candidates.Offered(), CPU: n.env.CPU, Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
-			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() }, Outcomes: &n.outcomes,
+			NewTranscoder: func() (media.Transcoder, error) { return opus.NewTranscoder() }, Outcomes: &n.outcomes, Cores: n.quota.Cores,
 		})
 	}
 	if err != nil {

@@ -18,10 +18,10 @@ const (
 	// countsEvery is the interval while the numbers of listeners and speakers change by less than a tenth.
 	countsEvery = 15 * time.Second
 
-	// Clients avoid nodes whose CPU load is above highCPU. Below it, the load only breaks ties, so the smallest change
+	// Clients avoid nodes whose load is above highLoad. Below it, the load only breaks ties, so the smallest change
 	// that is announced promptly is larger there.
-	highCPU                 = 0.5
-	lowCPUStep, highCPUStep = 0.1, 0.02
+	highLoad          = 0.5
+	lowStep, highStep = 0.1, 0.02
 )
 
 // announceInterval returns the time between a node's last announcement and its next. announced and current are its
@@ -34,7 +34,8 @@ func announceInterval(announced, current rotunda.Member, stable time.Duration) t
 		return 0
 	case healthDiffers(announced.Health, current.Health):
 		return announceMin
-	case stable < settleFor, cpuDiffers(was.CPU, is.CPU), countDiffers(was.Listeners, is.Listeners), countDiffers(was.Speakers, is.Speakers):
+	case stable < settleFor, utilizationDiffers(was.Utilization, is.Utilization),
+		countDiffers(was.Listeners, is.Listeners), countDiffers(was.Speakers, is.Speakers):
 		return announceMin
 	case was.Listeners != is.Listeners, was.Speakers != is.Speakers, announced.Health != current.Health:
 		return min(interval, countsEvery)
@@ -49,9 +50,9 @@ func healthDiffers(a, b rotunda.Health) bool {
 	return silent || a != b
 }
 
-func cpuDiffers(a, b float32) bool {
+func utilizationDiffers(a, b float32) bool {
 	low, high := min(a, b), max(a, b)
-	return high-low >= lowCPUStep || high > highCPU && high-low >= highCPUStep
+	return high-low >= lowStep || high > highLoad && high-low >= highStep
 }
 
 // countDiffers reports whether two counts differ by at least a tenth of the larger one.

@@ -32,7 +32,7 @@ import (
 //	text     address of the cascade, at most cascadeMax octets
 //	text     version, at most versionMax octets
 //	4 + 4    listeners, speakers
-//	2        CPU, in 1/65535
+//	2        utilization, in 1/65535; for 0.4.0, that of the CPU
 //	11 · 4   coordinate: 8 dimensions, error, adjustment, height, as float32
 //	64       signature over "rotunda gossip record 1", node id (text) and all of the above
 //
@@ -105,9 +105,10 @@ func (r record) seal(key crypto.Signer) ([]byte, error) {
 	}
 	b = binary.BigEndian.AppendUint32(b, m.Load.Listeners)
 	b = binary.BigEndian.AppendUint32(b, m.Load.Speakers)
-	b = binary.BigEndian.AppendUint16(b, uint16(math.Round(65535*float64(min(max(m.Load.CPU, 0), 1)))))
+	b = binary.BigEndian.AppendUint16(b, uint16(math.Round(65535*float64(min(max(m.Load.Utilization, 0), 1)))))
 	b = appendCoordinate(b, m.Coordinate)
 	embedStatus(b[len(b)-coordinateLen:], m)
+	embedCPU(b[len(b)-coordinateLen:], m.Load)
 	return sign(b, recordContext, m.ID, key)
 }
 
@@ -158,10 +159,11 @@ func parseRecord(b []byte, id rotunda.NodeID) (record, error) {
 	r.member.Region = rotunda.Region(region)
 	r.member.Load.Listeners = binary.BigEndian.Uint32(b)
 	r.member.Load.Speakers = binary.BigEndian.Uint32(b[4:])
-	r.member.Load.CPU = float32(binary.BigEndian.Uint16(b[8:])) / 65535
+	r.member.Load.Utilization = float32(binary.BigEndian.Uint16(b[8:])) / 65535
 	var ok bool
 	coordinate := [coordinateLen]byte(b[10:])
 	extractStatus(coordinate[:], &r.member)
+	extractCPU(coordinate[:], &r.member.Load)
 	r.member.Coordinate, ok = parseCoordinate(coordinate[:])
 	if !ok || errors.Join(id.Valid(), r.member.Region.Valid()) != nil {
 		return record{}, errMalformed

@@ -28,7 +28,7 @@ func longest() rotunda.Member {
 			HTTP: "https://" + long(httpMax-8), Cascade: long(cascadeMax-5) + ":7443",
 			Gossip: "[2001:db8:ffff:ffff:ffff:ffff:ffff:ffff]:65535",
 		},
-		Load: rotunda.Load{Listeners: 1<<32 - 1, Speakers: 1<<32 - 1, CPU: 1},
+		Load: rotunda.Load{Listeners: 1<<32 - 1, Speakers: 1<<32 - 1, CPU: 1, Utilization: 1},
 	}
 	for i := range m.Coordinate.Vec {
 		m.Coordinate.Vec[i] = -1.5

@@ -1,6 +1,10 @@
 package gossip
 
-import "rotunda"
+import (
+	"math"
+
+	"rotunda"
+)
 
 // The status holds a member's health and flags. Released nodes reject a record that has a different length or format,
 // so the status is embedded in the coordinate: its eight octets replace the least significant octet of each of the eight
@@ -64,4 +68,25 @@ func extractStatus(coordinate []byte, m *rotunda.Member) {
 		m.Capability = capabilityBase + rotunda.Capability(n)
 	}
 	m.Health.Silent = uint32(status[5])<<16 | uint32(status[6])<<8 | uint32(status[7])
+}
+
+// If the CPU is not a node's most used resource, its share is embedded in the same way, in the last three numbers of the coordinate:
+// cpuMagic, and the share in 1/255.
+const (
+	cpuMagic = "\xa7C"
+	cpuAt    = 4*statusLen + 3
+)
+
+func embedCPU(coordinate []byte, l rotunda.Load) {
+	if l.CPU < l.Utilization {
+		coordinate[cpuAt], coordinate[cpuAt+4], coordinate[cpuAt+8] = cpuMagic[0], cpuMagic[1], byte(math.Floor(255*float64(max(l.CPU, 0))))
+	}
+}
+
+// extractCPU sets l.CPU, given l.Utilization.
+func extractCPU(coordinate []byte, l *rotunda.Load) {
+	if l.CPU = l.Utilization; coordinate[cpuAt] == cpuMagic[0] && coordinate[cpuAt+4] == cpuMagic[1] {
+		l.CPU = min(float32(coordinate[cpuAt+8])/255, l.Utilization)
+		coordinate[cpuAt], coordinate[cpuAt+4], coordinate[cpuAt+8] = 0, 0, 0
+	}
 }

@@ -27,7 +27,8 @@ its environment. The node may be running or stopped.
 
   rotunda doctor --config /etc/rotunda/node.yaml
 
-The exit status is 1 if any service fails. See docs/operate/dependencies.md for what is tried.`,
+It also warns if the socket buffers or the memory are too small. The exit status is 1 if any service fails.
+See docs/operate/dependencies.md for what is tried.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			cfg, err := config.Load(file, configEnviron(), nil, node.CheckFiles, checkIdentity)
@@ -51,6 +52,8 @@ func (t *terminal) printResults(results []dependency.Result, asJSON bool) error 
 		verdict, detail := "ok", r.Done
 		if !r.OK {
 			verdict, detail, failed = "FAILED", r.Explain(), failed+1
+		} else if r.Warning {
+			verdict, detail = "warning", r.Explain()
 		}
 		if !asJSON {
 			fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", verdict, r.Kind, r.Name, detail)

@@ -34,11 +34,11 @@ unreachable, isolated or not ready, or have listeners who receive no audio.
   rotunda members --admin 127.0.0.1:9091 --json`,
 	}
 	c.AddCommand(newMembersForget(t), newMembersRevoke(t))
-	header := []string{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "CPU", "VERSION", "ROLE", "PROBLEM"}
+	header := []string{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "LOAD", "VERSION", "ROLE", "PROBLEM"}
 	return listing(t, c, "/v1/members", header, func(m rotunda.Member) []string {
 		return []string{
 			string(m.ID), string(m.Region), string(m.State), m.Addresses.HTTP, fmt.Sprint(m.Load.Listeners),
-			fmt.Sprint(m.Load.Speakers), fmt.Sprintf("%.0f %%", m.Load.CPU*100), m.Version, roleName(m.Edge), console.Problem(m),
+			fmt.Sprint(m.Load.Speakers), fmt.Sprintf("%.0f %%", m.Load.Utilization*100), m.Version, roleName(m.Edge), console.Problem(m),
 		}
 	})
 }

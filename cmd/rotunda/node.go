@@ -17,6 +17,7 @@ import (
 	"rotunda/node"
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
+	"rotunda/node/env"
 	"rotunda/node/identity"
 )
 
@@ -93,6 +94,7 @@ func newNode(t *terminal) *cobra.Command {
 			output, flush := t.queueLogs()
 			defer flush()
 			log := t.loggerFrom(output, &level, cfg.LogFormat)
+			env.LimitHeap()
 			n, err := node.New(cfg, node.Options{
 				Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
 			})

@@ -13,16 +13,16 @@ import (
 	"rotunda/control"
 )
 
-// crowdedCPU is the CPU utilization (0 to 1) above which a node stops preferring itself to the other nodes in its
+// crowdedLoad is the utilization (0 to 1) above which a node stops preferring itself to the other nodes in its
 // region.
-const crowdedCPU = 0.5
+const crowdedLoad = 0.5
 
 type (
 	regionEdge struct {
 		Node     rotunda.NodeID `json:"node" example:"eu-west-1" doc:"The node's id."`
 		Region   rotunda.Region `json:"region" example:"eu-west" doc:"The node's region."`
 		URL      string         `json:"url" example:"https://eu-west-1.example.org" doc:"The node's base URL."`
-		Load     int            `json:"load" example:"35" doc:"The node's CPU use, in percent."`
+		Load     int            `json:"load" example:"35" doc:"The use of the node's scarcest resource, in percent."`
 		Position []int          `json:"position" nullable:"false" example:"[12,-40,3,0,7,-1,22,5]" doc:"Network coordinates in milliseconds. The distance between two positions estimates the round trip between the nodes."`
 		Edge     bool           `json:"edge,omitempty" doc:"The node is an edge. Present only room tokens to it."`
 		Shared   bool           `json:"shared,omitempty" doc:"Only in self: the mesh has a public name that leads to any node. A client that is not using this node's url should move to it, or to a nearer node."`
@@ -76,26 +76,27 @@ func (a *API) RegionEdges(id rotunda.RoomID, t Targets) (self rotunda.Member, ed
 }
 
 func regionEdgeOf(m rotunda.Member) regionEdge {
-	return regionEdge{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Edge: m.Edge, Load: int(100 * m.Load.CPU), Position: m.Coordinate.Position()}
+	load := int(100 * m.Load.Utilization)
+	return regionEdge{Node: m.ID, Region: m.Region, URL: m.Addresses.HTTP, Edge: m.Edge, Load: load, Position: m.Coordinate.Position()}
 }
 
 // onePerRegion picks one node with spare capacity in each region, by choosing the less loaded of two random nodes. Load
 // reports are several seconds old, so always picking the least loaded node would overload it. In its own region, self
-// is picked unless its load exceeds crowdedCPU.
+// is picked unless its load exceeds crowdedLoad.
 func onePerRegion(self rotunda.Member, members []rotunda.Member, intN func(int) int) (picked []rotunda.Member) {
 	regions := map[rotunda.Region][]rotunda.Member{}
 	for _, m := range members {
-		if takes(m) && m.State == rotunda.Alive && m.Load.CPU < busyCPU {
+		if takes(m) && m.State == rotunda.Alive && m.Load.Utilization < busyLoad {
 			regions[m.Region] = append(regions[m.Region], m)
 		}
 	}
 	for _, region := range slices.Sorted(maps.Keys(regions)) {
 		nodes := regions[region]
-		if i := slices.IndexFunc(nodes, func(m rotunda.Member) bool { return m.ID == self.ID }); i >= 0 && nodes[i].Load.CPU <= crowdedCPU {
+		if i := slices.IndexFunc(nodes, func(m rotunda.Member) bool { return m.ID == self.ID }); i >= 0 && nodes[i].Load.Utilization <= crowdedLoad {
 			nodes = nodes[i : i+1]
 		}
 		two := []rotunda.Member{nodes[intN(len(nodes))], nodes[intN(len(nodes))]}
-		picked = append(picked, slices.MinFunc(two, func(a, b rotunda.Member) int { return cmp.Compare(a.Load.CPU, b.Load.CPU) }))
+		picked = append(picked, slices.MinFunc(two, func(a, b rotunda.Member) int { return cmp.Compare(a.Load.Utilization, b.Load.Utilization) }))
 	}
 	return picked
 }

@@ -20,9 +20,9 @@ const edgesElsewhere = 3
 // load decides.
 const distanceStep = 5 * time.Millisecond
 
-// busyCPU is the share of its processors from which on a node is asked only where there is no other: newcomers cost the most,
+// busyLoad is the utilization from which a node is offered only if there is no other: newcomers cost the most,
 // and those who listen already come first.
-const busyCPU = 0.85
+const busyLoad = 0.85
 
 // rankEdges lists the members that can take a new session, best guess first: those of self's own region, then by distance
 // from self, then by load. Members that are draining or not ready are left out; busy ones come after all others, and suspects last, because they may
@@ -36,8 +36,9 @@ func rankEdges(self rotunda.Member, members []rotunda.Member) []rotunda.Member {
 	}
 	slices.SortFunc(edges, func(a, b rotunda.Member) int {
 		return cmp.Or(
-			compareBool(a.State == rotunda.Suspect, b.State == rotunda.Suspect), compareBool(a.Load.CPU >= busyCPU, b.Load.CPU >= busyCPU),
-			cmp.Compare(nearness(self, a), nearness(self, b)), cmp.Compare(a.Load.CPU, b.Load.CPU),
+			compareBool(a.State == rotunda.Suspect, b.State == rotunda.Suspect),
+			compareBool(a.Load.Utilization >= busyLoad, b.Load.Utilization >= busyLoad),
+			cmp.Compare(nearness(self, a), nearness(self, b)), cmp.Compare(a.Load.Utilization, b.Load.Utilization),
 			cmp.Compare(a.Load.Listeners, b.Load.Listeners), cmp.Compare(a.ID, b.ID))
 	})
 	return withElsewhere(self, edges)

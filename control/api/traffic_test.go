@@ -355,7 +355,7 @@ func TestHostileHeaders(t *testing.T) {
 }
 
 func member(id string, region rotunda.Region, state rotunda.MemberState, ms, cpu float64) rotunda.Member {
-	m := rotunda.Member{ID: rotunda.NodeID(id), Region: region, State: state, Load: rotunda.Load{CPU: float32(cpu), Listeners: 7}}
+	m := rotunda.Member{ID: rotunda.NodeID(id), Region: region, State: state, Load: rotunda.Load{Utilization: float32(cpu), Listeners: 7}}
 	m.Addresses.HTTP = "https://" + id + ".example"
 	m.Coordinate.Vec[0] = ms / 1000
 	return m

@@ -31,7 +31,8 @@ const (
 	SignIn     Kind = "sign-in"
 	Webhook    Kind = "webhook"
 	Etcd       Kind = "etcd"
-	Port       Kind = "port" // one of the node's own public ports
+	Port       Kind = "port"    // one of the node's own public ports
+	Machine    Kind = "machine" // a limit of the operating system; only for probes
 )
 
 // staleAfter is the time after which a failure no longer counts if the service is not tried again.

@@ -19,6 +19,8 @@ const (
 type Probe struct {
 	Kind Kind
 	Name string // as in Board.Record
+	// If Advisory is set, an error is only a warning.
+	Advisory bool
 	// Try returns what has worked, such as "put, listed and deleted an object", or an error that should wrap a *Fault.
 	Try func(ctx context.Context) (done string, err error)
 }
@@ -35,6 +37,8 @@ type Result struct {
 	Name string `json:"name"`
 	OK   bool   `json:"ok"`
 	Done string `json:"done,omitempty"`
+	// Warning means that an advisory probe has a Diagnosis. OK is true.
+	Warning bool `json:"warning,omitempty"`
 	Diagnosis
 }
 
@@ -46,7 +50,7 @@ func Examine(ctx context.Context, probes []Probe) []Result {
 		running.Go(func() {
 			results[i] = Result{Kind: p.Kind, Name: p.Name}
 			if done, err := p.run(ctx); err != nil {
-				results[i].Diagnosis = Diagnose(err)
+				results[i].Diagnosis, results[i].OK, results[i].Warning = Diagnose(err), p.Advisory, p.Advisory
 			} else {
 				results[i].OK, results[i].Done = true, done
 			}

@@ -228,6 +228,9 @@ type Limits struct {
 	Listeners int `yaml:"listeners" help:"maximum WebRTC listeners on this node" example:"5000" reload:"true"`
 	// Speakers (limits.speakers) is the maximum number of speakers on this node. Default: 4000.
 	Speakers int `yaml:"speakers" help:"maximum speakers on this node" example:"500" reload:"true"`
+	// BandwidthMbps (limits.bandwidth_mbps) limits the traffic to WebRTC clients, in Mbit/s with all headers. Near it, the node sends
+	// fewer packets and then a lower bitrate. With 0, the node finds its uplink's capacity from packet loss. Default: 0.
+	BandwidthMbps int `yaml:"bandwidth_mbps" help:"maximum traffic to WebRTC clients, in Mbit/s" example:"800" reload:"true"`
 	// Players (limits.players) is the maximum number of listeners to the HTTP stream (listen.opus) and audio sockets on
 	// this node, together. Default: 20000.
 	Players int `yaml:"players" help:"maximum HTTP stream listeners and audio sockets on this node" example:"200" reload:"true"`

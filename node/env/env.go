@@ -14,6 +14,7 @@ import (
 	"rotunda/internal/network"
 	"rotunda/node/internal/cputime"
 	"rotunda/node/internal/disk"
+	"rotunda/node/internal/quota"
 	"rotunda/node/internal/timer"
 )
 
@@ -26,6 +27,10 @@ type Env struct {
 	NewTimer func() *timer.Alarm
 	// CPU returns the processor time that the node has used. The result never decreases.
 	CPU func() time.Duration
+	// Quota returns the limits of the process. A node calls it once.
+	Quota func() quota.Quota
+	// Memory returns the bytes that the node needs.
+	Memory func() int64
 	// Disks reports the free space of the machine's disks, and whether they are writable.
 	Disks disk.Disks
 	// Files writes the small files in the data directory.
@@ -51,7 +56,10 @@ type Log interface {
 
 // System returns the environment of the real machine.
 func System() Env {
-	return Env{Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU, Disks: disk.System{}, Files: new(atomicfile.Disk)}
+	return Env{
+		Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU, Quota: quota.System, Memory: quota.MemoryUsed,
+		Disks: disk.System{}, Files: new(atomicfile.Disk),
+	}
 }
 
 // WithDefaults returns e with each nil field replaced by that of System.
@@ -66,6 +74,12 @@ func (e Env) WithDefaults() Env {
 	if e.CPU == nil {
 		e.CPU = system.CPU
 	}
+	if e.Quota == nil {
+		e.Quota = system.Quota
+	}
+	if e.Memory == nil {
+		e.Memory = system.Memory
+	}
 	if e.Disks == nil {
 		e.Disks = system.Disks
 	}
@@ -74,3 +88,6 @@ func (e Env) WithDefaults() Env {
 	}
 	return e
 }
+
+// LimitHeap makes the garbage collector keep this process within its memory limit. Call it once, in a process that runs a node.
+func LimitHeap() { quota.LimitHeap() }

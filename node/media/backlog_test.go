@@ -43,7 +43,7 @@ func TestListenersAreRefusedWhileTheReaderIsBehind(t *testing.T) {
 		{"the load ends", []int{1}, nil},
 	} {
 		socket.sizes = second.sizes
-		if err := s.read(); err != nil {
+		if err := s.readSocket(); err != nil {
 			t.Fatal(err)
 		}
 		s.backlog.evaluate(time.Now())

@@ -100,8 +100,9 @@ func (n *Session) extraWeight() int64 {
 	return int64(60/n.frames - listenerWeight)
 }
 
-// listenersLimit returns how many listeners the server admits: the configured limit, or fewer if its cores cannot serve that many.
+// listenersLimit returns how many listeners the server admits: the configured limit, or fewer if its cores or its bandwidth limit cannot
+// serve that many.
 func (s *Server) listenersLimit() int {
-	served := int64(s.capacity.listeners())*int64(len(s.shards)) - s.capacity.extra.Load()/listenerWeight
-	return int(max(0, min(served, s.listenersMax.Load())))
+	served := int64(float64(s.capacity.listeners())*s.cores) - s.capacity.extra.Load()/listenerWeight
+	return int(max(0, min(served, s.bandwidth.listeners(), s.listenersMax.Load())))
 }

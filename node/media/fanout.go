@@ -27,13 +27,23 @@ func (sh *shard) do(now time.Time, j *job) {
 		maker = transcoded
 	}
 	st.recent[maker.Series].fetch(j)
-	sh.each(now, st.lists[j.rendition], maker, j)
+	list := st.lists[j.rendition]
+	first := st.rotate(len(list))
+	sh.each(now, list[first:], maker, j)
+	sh.each(now, list[:first], maker, j)
 	if j.rendition == singleFrames {
 		sh.each(now, st.lists[undecided], maker, j)
 	}
 	if j.rendition != redundant {
 		st.recent[maker.Series].put(j)
 	}
+}
+
+// rotate returns the index at which the next fan-out to n sessions begins. A full queue drops the end of a burst, so a fixed order would
+// silence the same listeners each time, and they would have no loss to report. Steps of the golden ratio spread the drops evenly.
+func (st *seats) rotate(n int) int {
+	st.phase += 0x9e3779b9
+	return int(uint64(st.phase) * uint64(n) >> 32)
 }
 
 // some is how many sessions' memory is asked for at once. One after another they cost half as much again: the processor waits for where

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda/metrics"
+	"rotunda/node/media/egress"
 )
 
 // After the handshake: the last flight is sent again to who has not got it, within bounds, and a goodbye is understood.
@@ -176,11 +177,12 @@ func TestLosses(t *testing.T) {
 	m := metrics.New("test", "none")
 	l := losses{gauge: m.EgressLost}
 	a, b := &Session{}, &Session{}
+	report := func(n *Session, lost int) { l.report(n, time.Now(), time.Now(), egress.Sample{Sent: 100, Lost: lost}) }
 	for _, step := range []struct {
 		do   func()
 		want string
 	}{
-		{func() { l.report(a, .5) }, "0.5"}, {func() { l.report(b, 0) }, "0.25"}, {func() { l.report(a, .25) }, "0.125"},
+		{func() { report(a, 50) }, "0.5"}, {func() { report(b, 0) }, "0.25"}, {func() { report(a, 25) }, "0.125"},
 		{func() { l.forget(b) }, "0.25"}, {func() { l.forget(b) }, "0.25"}, {func() { l.forget(a) }, "0"},
 	} {
 		step.do()

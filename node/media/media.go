@@ -6,8 +6,8 @@
 // # Ownership
 //
 // A Server has one shard per core. Each session belongs to one shard, and only that shard numbers, encrypts and sends
-// its media. One goroutine reads the socket. A session has goroutines only during its DTLS handshake; after that it is
-// a few kilobytes of state. Sending a packet does not allocate.
+// its media. One goroutine reads the socket, and passes speakers' packets to a worker for each core. A session has
+// goroutines only during its DTLS handshake; after that it is a few kilobytes of state. Sending a packet does not allocate.
 //
 // # Invariants
 //
@@ -30,7 +30,6 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,6 +40,7 @@ import (
 	"rotunda/metrics"
 	"rotunda/node/internal/outcome"
 	"rotunda/node/media/egress"
+	"rotunda/node/media/uplink"
 )
 
 // Errors that callers can test for.
@@ -103,6 +103,7 @@ type Config struct {
 	SpeakersMax  int                  // sessions that send audio; 0: 4,000
 	Shards       int                  // 0: one per core
 	CPU          func() time.Duration // returns the CPU time used by the process; nil: unknown
+	Cores        float64              // the process's CPU quota; 0: GOMAXPROCS
 	// NewTranscoder makes the transcoder of a room's low-bitrate rendition. If it is nil, frames are only merged.
 	NewTranscoder func() (Transcoder, error)
 	Outcomes      *outcome.Recorder  // may be nil
@@ -124,10 +125,13 @@ type Server struct {
 	publishers                *Room // pseudo-room for the sessions that send audio; it has no program
 	streams                   streams
 	shards                    []*shard
+	workers                   []*worker
+	cores                     float64 // that the shards can use
 	backlog                   backlog
 	process                   processLoad // used only by controlOverload
 	capacity                  capacity
 	losses                    losses
+	bandwidth                 bandwidth
 	handshakes                handshakes
 	cert                      certificates
 	portCheckPassword         string
@@ -136,11 +140,13 @@ type Server struct {
 	transcoders               atomic.Int32             // rooms that have a transcoder
 	listeners                 [renditions]atomic.Int32 // sessions by rendition
 
-	frames   atomic.Int32 // minimum frames per packet, for all rooms
-	reading  atomic.Bool  // the reader is handling datagrams and will run small rooms' jobs next
-	lostAt   atomic.Int64 // when the socket or a shard last dropped packets, in Unix ns
-	dropping atomic.Bool  // the kernel has dropped datagrams within dropGrace
-	dropped  struct {     // used only by checkDrops and controlOverload
+	frames     atomic.Int32  // minimum frames per packet, for all rooms
+	loop       atomic.Uint32 // utilization of the busiest reader, worker or shard, in thousandths
+	memoryFull atomic.Bool
+	reading    atomic.Int32 // readers that are handling datagrams, and will run small rooms' jobs next
+	lostAt     atomic.Int64 // when the socket or a shard last dropped packets, in Unix ns
+	dropping   atomic.Bool  // the kernel has dropped datagrams within dropGrace
+	dropped    struct {     // used only by checkDrops and controlOverload
 		count     uint32
 		sessionAt time.Time
 	}
@@ -181,6 +187,7 @@ func New(cfg Config) (*Server, error) {
 		s.logger = slog.New(slog.DiscardHandler)
 	}
 	s.setFrames(1)
+	s.bandwidth.state.Store(new(uplink.State))
 	s.merged.New = func() any { return new(egress.Merged) }
 	s.streams.listener = cfg.TCP
 	s.losses.gauge = s.metrics.EgressLost
@@ -188,7 +195,8 @@ func New(cfg Config) (*Server, error) {
 	if n == 0 {
 		n = runtime.GOMAXPROCS(0)
 	}
-	s.process = processLoad{cpu: cfg.CPU, cores: runtime.GOMAXPROCS(0)}
+	s.process = processLoad{cpu: cfg.CPU, cores: cmp.Or(cfg.Cores, float64(runtime.GOMAXPROCS(0)))}
+	s.cores, s.workers = min(float64(n), cmp.Or(cfg.Cores, float64(n))), newWorkers(n)
 	s.handshakes.max, s.handshakes.cores, s.handshakes.late = handshakesPerCore*n, n, s.late
 	for i := range n {
 		s.shards = append(s.shards, newShard(s, i))
@@ -255,10 +263,11 @@ func (s *Server) Run(ctx context.Context) error {
 	for _, sh := range s.shards {
 		g.Go(func() error { return sh.run(sctx) })
 	}
-	g.Go(func() error { return s.read() })
+	g.Go(s.readSocket)
 	if s.streams.listener != nil {
 		g.Go(s.accept)
 	}
+	s.bandwidth.measured = time.Now()
 	sweeper := time.NewTicker(sweepEvery)
 	defer sweeper.Stop()
 	for {
@@ -277,6 +286,7 @@ func (s *Server) Run(ctx context.Context) error {
 			return errors.Join(g.Wait(), closing)
 		case now := <-sweeper.C:
 			s.checkDrops(now)
+			s.controlBandwidth(now)
 			s.controlOverload(now)
 			s.sweep(now)
 		}
@@ -352,58 +362,6 @@ func (s *Server) sweep(now time.Time) {
 	}
 }
 
-// SetMax sets the limits on receiving and sending sessions. Existing sessions stay open.
-func (s *Server) SetMax(listeners, speakers int) {
-	s.listenersMax.Store(int64(listeners))
-	s.speakersMax.Store(int64(speakers))
-	s.metrics.ListenersLimit.Set(float64(s.listenersLimit()))
-}
-
-// overloaded reports whether the node has no CPU time for another listener.
-func (s *Server) overloaded() bool {
-	return s.backlog.behind.Load() || slices.ContainsFunc(s.shards, (*shard).full)
-}
-
-// FreePlaces returns how many more listeners the server would admit now.
-func (s *Server) FreePlaces() int {
-	if s.overloaded() {
-		return 0
-	}
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.withinLimits()
-}
-
-// withinLimits returns how many more listeners the limits allow. The caller holds s.mu.
-func (s *Server) withinLimits() int {
-	return max(0, min(s.listenersLimit()-(len(s.sessions)-s.speakers), pendingMax-int(s.pending.Load())))
-}
-
-// admit adds a session if the limits allow it. An overloaded node refuses listeners but still admits users on stage,
-// because the room depends on them.
-func (s *Server) admit(n *Session, onStage bool) error {
-	if !onStage && s.overloaded() {
-		return fmt.Errorf("%w: the node is overloaded", ErrBusy)
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case s.closed:
-		return ErrClosed
-	case n.mic != nil && s.speakers >= int(s.speakersMax.Load()):
-		return ErrBusy
-	case n.mic == nil && len(s.sessions)-s.speakers >= int(s.listenersMax.Load())+stageReserve, !onStage && s.withinLimits() == 0:
-		return ErrBusy
-	}
-	if n.mic != nil {
-		s.speakers++
-	}
-	s.sessions[n] = struct{}{}
-	s.byFragment[n.fragment] = n
-	s.pending.Add(1)
-	return nil
-}
-
 // readTimePerByte estimates how long the reader needs per byte of the socket buffer. The kernel accounts about a
 // kilobyte for a speaker's packet, and forwarding one takes 10 µs.
 const readTimePerByte = 10 * time.Nanosecond
@@ -427,6 +385,9 @@ func (s *Server) remove(n *Session) {
 	delete(s.sessions, n)
 	if n.mic != nil {
 		s.speakers--
+	}
+	if n.worker != nil {
+		n.worker.speakers--
 	}
 	delete(s.byFragment, n.fragment)
 	delete(s.byFragment, n.former.fragment)

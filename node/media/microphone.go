@@ -201,7 +201,7 @@ func (n *Session) closeOnPanic() {
 func (n *Session) tickRepair(now time.Time) {
 	m := n.mic
 	// A reader that is behind has probably lost the packets itself, and retransmissions would put it further behind.
-	m.repair.NoRequests = n.server.backlog.behind.Load()
+	m.repair.NoRequests = n.server.behind()
 	if missing, ok := m.repair.Tick(now); ok {
 		n.shard.order(order{kind: orderNACK, session: n, ssrc: m.ssrc, missing: missing})
 	}

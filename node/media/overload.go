@@ -74,7 +74,7 @@ func (l load) frames(current int) int {
 // each other, the room clocks and the control plane, so the core saturates before either of them looks busy.
 type processLoad struct {
 	cpu   func() time.Duration // nil: unknown
-	cores int
+	cores float64
 	at    time.Time
 	used  time.Duration
 	last  float64
@@ -88,7 +88,7 @@ func (p *processLoad) measure(now time.Time) float64 {
 	}
 	used, before := p.cpu(), p.last
 	if elapsed := now.Sub(p.at); elapsed > 0 && !p.at.IsZero() {
-		p.last = float64(used-p.used) / float64(elapsed) / float64(p.cores)
+		p.last = float64(used-p.used) / float64(elapsed) / p.cores
 	}
 	p.at, p.used = now, used
 	return min(before, p.last)
@@ -97,22 +97,23 @@ func (p *processLoad) measure(now time.Time) float64 {
 // controlOverload measures the load and adjusts the redundancy budgets, the frames per packet and the capacity.
 // Run calls it about once a second, after checkDrops.
 func (s *Server) controlOverload(now time.Time) {
-	reader, process := s.backlog.evaluate(now), s.process.measure(now)
+	reader, process := s.evaluateReaders(now), s.process.measure(now)
 	l := load{media: reader, latest: s.process.last}
 	// When the reader drops packets, listeners report them as lost. Sending those listeners redundant audio would put
 	// the reader further behind, so an overloaded node grants no redundancy.
-	l.overloaded = s.backlog.behind.Load() || s.dropped.sessionAt.Equal(now) || process > processFull
+	l.overloaded = s.behind() || s.dropped.sessionAt.Equal(now) || process > processFull
 	for _, sh := range s.shards {
 		sh.measure(now)
 		n := int(sh.sessions.Load())
 		sh.budget.renew(n, max(reader, process, sh.share()), sh.full() || l.overloaded)
 		l.media, l.sending, l.sessions = max(l.media, sh.share()), l.sending+sh.share(), l.sessions+n
 	}
+	s.loop.Store(uint32(1000 * l.media))
 	l.busy = max(l.media, process)
 	l.sending = min(l.sending, l.busy) // the shards' shares can add up to more, if the reader does their work
 	s.capacity.evaluate()
 	current := int(s.frames.Load())
-	s.setFrames(max(l.frames(current), s.capacity.longFrames(l.sessions/len(s.shards), current)))
+	s.setFrames(max(l.frames(current), s.capacity.longFrames(int(float64(l.sessions)/s.cores), current)))
 	s.metrics.ListenersLimit.Set(float64(s.listenersLimit()))
 }
 

@@ -251,7 +251,7 @@ func TestTheReaderIsBusyUnlessItWaits(t *testing.T) {
 		s, _ := still(t, nil, 1)
 		s.socket = &slowSocket{socket: s.socket}
 		s.backlog.evaluate(time.Now())
-		if err := s.read(); err != nil {
+		if err := s.readSocket(); err != nil {
 			t.Fatal(err)
 		}
 		if busy := s.backlog.evaluate(time.Now()); busy != .75 {

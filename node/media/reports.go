@@ -1,11 +1,9 @@
 package media
 
 import (
-	"sync"
 	"time"
 
 	"rotunda"
-	"rotunda/metrics"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
 )
@@ -91,12 +89,13 @@ func (n *Session) report(now time.Time, track int, r rtp.Report) {
 		q.downlink.RoundTrip(r.LastReport, rtt)
 	}
 	t := &n.tracks[track]
+	from := q.meters[track].Since()
 	sample, complete := q.meters[track].Report(now, egress.Totals{Highest: r.HighestIndex, Lost: r.LostInAll, Skipped: t.skipped.Load(), Resent: t.resent.Load()})
 	if !complete {
 		return
 	}
 	n.loss.Store(uint32(min(255, sample.Loss()*256)) + 1)
-	n.server.losses.report(n, sample.Loss())
+	n.server.losses.report(n, from, now, sample)
 	if ok {
 		n.server.metrics.EgressRTT.Observe(rtt.Seconds())
 	}
@@ -104,7 +103,7 @@ func (n *Session) report(now time.Time, track int, r rtp.Report) {
 	if track > 0 { // only the first track carries the program
 		return
 	}
-	sample.Unreliable = n.server.backlog.behind.Load() || now.UnixNano()-n.server.lostAt.Load() < int64(ownLossFor)
+	sample.Unreliable = n.server.losesItself(now) || n.server.bandwidth.lostSince(from)
 	was := q.downlink.State()
 	if state := q.downlink.Update(now, sample); state != was {
 		n.lossy.Store(state == egress.Lossy)
@@ -114,6 +113,11 @@ func (n *Session) report(now time.Time, track int, r rtp.Report) {
 	if n.lossy.Load() && !sample.Unreliable && sample.Loss() >= heavyLoss {
 		n.seats.room.heavyLossUntil.Store(now.Add(heavyLossFor).UnixNano())
 	}
+}
+
+// losesItself reports whether listeners' reports may include packets that the node has dropped.
+func (s *Server) losesItself(now time.Time) bool {
+	return s.behind() || now.UnixNano()-s.lostAt.Load() < int64(ownLossFor)
 }
 
 // missing resends the packets that a NACK asks for, within bounds. The caller holds n.mu.
@@ -131,51 +135,11 @@ func (n *Session) missing(now time.Time, p rtp.Packet) {
 		for also := m.Also; also != 0; also &= also - 1 {
 			n.quality.again++
 		}
-		if track < 0 || n.quality.again > againMax {
+		if track < 0 || n.quality.again > againMax || n.server.Uplink().Losing {
 			return
 		}
 		n.shard.order(order{kind: orderAgain, session: n, track: track, missing: m})
 	}
-}
-
-// losses is the mean of the losses that the node's listeners last reported.
-type losses struct {
-	gauge *metrics.Gauge
-
-	mu   sync.Mutex // guards the rest
-	last map[*Session]float64
-	sum  float64
-}
-
-func (l *losses) report(n *Session, lost float64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.last == nil {
-		l.last = map[*Session]float64{}
-	}
-	l.sum += lost - l.last[n]
-	l.last[n] = lost
-	l.publish()
-}
-
-func (l *losses) forget(n *Session) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if lost, ok := l.last[n]; ok {
-		l.sum -= lost
-		delete(l.last, n)
-		l.publish()
-	}
-}
-
-// publish sets the metric. The caller holds l.mu.
-func (l *losses) publish() {
-	if len(l.last) == 0 {
-		l.sum = 0 // rounding leaves a rest
-		l.gauge.Set(0)
-		return
-	}
-	l.gauge.Set(l.sum / float64(len(l.last)))
 }
 
 // A track's first sender reports go out soon, so that a new listener learns the clock; later ones follow RFC 3550 §6.2.

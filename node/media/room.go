@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/rtp"
+	"rotunda/node/media/uplink"
 )
 
 // rendition is the form in which a session receives a room's program.
@@ -33,6 +34,7 @@ type Room struct {
 	speakers  atomic.Int32  // who are mixed here
 	framesMin atomic.Int32  // see SetFramesMin
 	changes   atomic.Uint32 // counts changes after which sessions may take another rendition
+	selective atomic.Bool   // only the sessions that the uplink restricts receive merged frames
 
 	mu        sync.Mutex // guards what follows
 	frames    int        // frames that share a packet from the next group on
@@ -158,8 +160,14 @@ func (r *Room) Program(now time.Time, p *egress.Packet) {
 	if !r.newer.has() || int16(p.Sequence-r.newer.sequence) > 0 {
 		r.newer.set(recipients{}, now, p)
 	}
-	if frames := max(framesFor(r.size(), r.frames), r.overloadFrames(), int(r.framesMin.Load())); frames != r.frames {
+	frames := max(framesFor(r.size(), r.frames), r.overloadFrames(), int(r.framesMin.Load()))
+	selective := frames == 1 && r.server.Uplink().Restriction.Reaches(uplink.Merged)
+	if selective {
+		frames = usualFramesMax
+	}
+	if frames != r.frames || selective != r.selective.Load() {
 		r.frames = frames
+		r.selective.Store(selective)
 		r.changes.Add(1)
 	}
 	if r.frames == 1 && r.taken(mergedFrames) == 0 {
@@ -321,6 +329,8 @@ type seats struct {
 
 	lists     [renditions][]*Session
 	few       [4]*Session // backs the list for single frames while it fits, which saves small rooms a cache miss
+	frames    int         // per packet, at the last reseating
+	phase     uint32      // see rotate
 	sentAt    time.Time   // when they last got something
 	keptAlive bool        // is in the shard's keepalive list
 	recent    [3]recent   // by series
@@ -384,7 +394,8 @@ func (st *seats) any() bool {
 // the low-bitrate rendition only if lowBegins is set.
 func (st *seats) reseat(frames int, lowBegins bool) {
 	changes, awaitsLow := st.changes(), st.awaitsLow.Load()
-	all := st.seen.Load() != changes || awaitsLow && lowBegins
+	all := st.seen.Load() != changes || awaitsLow && lowBegins || frames != st.frames
+	st.frames = frames
 	awaitsLow = awaitsLow && !all
 	for what := range rendition(renditions) {
 		if what != undecided && !all {
@@ -411,16 +422,18 @@ func (st *seats) reseat(frames int, lowBegins bool) {
 	st.seen.Store(changes)
 }
 
-// best returns the rendition for a session. Listeners who lose packets get single frames.
+// best returns the rendition for a session. Listeners who lose packets get single frames, unless the uplink is full.
 func (n *Session) best(frames int) rendition {
-	merges := frames > 1 && n.frames >= frames
+	step := n.step()
+	merges := frames > 1 && n.frames >= frames && (step >= uplink.Merged || !n.seats.room.selective.Load())
+	lossy := n.lossy.Load() && step < uplink.NoRedundancy
 	alone := n.takes == singleFrames || n.takes == redundant
 	switch {
-	case (n.congested.Load() || n.savesData.Load()) && n.frames >= lowFrames:
+	case (n.congested.Load() || n.savesData.Load() || step == uplink.LowBitrate) && n.frames >= lowFrames:
 		return lowBitrate
-	case merges && !(n.lossy.Load() && n.seats.budget.take(alone)):
+	case merges && !(lossy && n.seats.budget.take(alone)):
 		return mergedFrames
-	case n.lossy.Load() && n.tracks[0].payload.red != 0:
+	case lossy && n.tracks[0].payload.red != 0:
 		return redundant
 	}
 	return singleFrames

@@ -28,9 +28,10 @@ type Session struct {
 	id     string
 	server *Server
 	shard  *shard
-	seats  *seats // of its room, in its shard
-	frames int    // that may share a packet, by the offer
-	mid    string // of its first track
+	worker *worker // nil: the socket's reader handles its packets
+	seats  *seats  // of its room, in its shard
+	frames int     // that may share a packet, by the offer
+	mid    string  // of its first track
 	asked  time.Time
 
 	up        atomic.Bool   // the handshake is done

@@ -20,6 +20,7 @@ type shard struct {
 	lag      atomic.Int64  // mean wait of a job before its turn, ns
 	waited   atomic.Int64  // wait of the latest job, ns
 	busy     atomic.Int64  // total time spent on jobs, ns
+	blocked  atomic.Int64  // time spent waiting for the socket since controlBandwidth last read it, ns
 	load     atomic.Uint32 // share of the last second spent on jobs, in thousandths
 	measured struct {      // used by measure's caller alone
 		at   time.Time
@@ -37,8 +38,11 @@ type shard struct {
 	keepalives keepalives
 	sender     batchSender
 	batch      batch
-	media      int // packets in the batch that are media
-	bytes      int // bytes committed since the last flush
+	media      int           // packets in the batch that are media
+	bytes      int           // bytes committed since the last flush
+	packets    int           // likewise
+	mayPause   bool          // the shard's own goroutine has the turn
+	paused     time.Duration // by the pace or a full socket, since work began
 	head       [rtp.HeaderMax]byte
 	plain      [reportMax]byte
 	report     [reportMax]byte
@@ -102,7 +106,7 @@ func (sh *shard) push(for_ recipients, now time.Time, p *egress.Packet) {
 	if dropped {
 		sh.lose(now)
 	}
-	if for_.room == nil || for_.room.listeners.Load() > smallRoom || !sh.server.reading.Load() {
+	if for_.room == nil || for_.room.listeners.Load() > smallRoom || sh.server.reading.Load() == 0 {
 		sh.signal()
 	}
 }
@@ -131,7 +135,7 @@ const lagWeight = 16
 
 // begun records that a job's turn has come. The time that the job itself takes depends on the room's size and is no delay.
 func (sh *shard) begun(now time.Time, j *job) {
-	lag, waited := sh.lag.Load(), int64(now.Sub(j.queuedAt))
+	lag, waited := sh.lag.Load(), int64(max(now.Sub(j.queuedAt)-sh.paused, 0))
 	if j.room != nil && j.rendition != mergedFrames && j.room.listeners.Load() > smallRoom { // it may have waited for the room's own merged packet
 		if crowd := len(j.room.seats[sh.index].lists[mergedFrames]); crowd > smallRoom {
 			waited = max(0, waited-int64(crowd)*sh.server.capacity.cost.Load())
@@ -146,7 +150,7 @@ func (sh *shard) measure(now time.Time) {
 	m := &sh.measured
 	busy := sh.busy.Load()
 	if past := now.Sub(m.at); past > 0 && !m.at.IsZero() {
-		sh.load.Store(uint32(min(1000, (busy-m.busy)*1000/int64(past))))
+		sh.load.Store(uint32(min(1000, max(busy-m.busy, 0)*1000/int64(past))))
 	}
 	sh.mu.Lock()
 	idle := sh.queue.n == 0
@@ -175,7 +179,9 @@ func (sh *shard) run(ctx context.Context) error {
 			sh.turn.Lock()
 			sh.keepalives.armed = false
 		}
+		sh.mayPause = true
 		sh.work()
+		sh.mayPause = false
 		sh.turn.Unlock()
 	}
 }
@@ -203,6 +209,7 @@ func (sh *shard) work() {
 	sh.progress.Step()
 	defer sh.progress.Idle()
 	sh.obey()
+	sh.paused = 0
 	var now time.Time
 	for sh.take(&sh.job) {
 		sh.progress.Step()
@@ -343,7 +350,7 @@ func (sh *shard) put(to *peer, b []byte) {
 
 // commit adds what has been written to the batch's next slot.
 func (sh *shard) commit(to *peer, length int) {
-	sh.bytes += length
+	sh.bytes, sh.packets = sh.bytes+length, sh.packets+1
 	if to.stream != nil {
 		if to.stream.put(sh.batch.slots[sh.batch.n][:length]) {
 			sh.server.metrics.EgressDropped.With("queue_full").Inc()
@@ -367,7 +374,7 @@ func (sh *shard) flush() {
 	case batchLen:
 		began := time.Now()
 		failed = sh.sender.send(&sh.batch)
-		sh.server.capacity.record(time.Since(began))
+		sh.server.capacity.record(time.Since(began) - sh.batch.blocked)
 		sh.progress.Step() // one job of a large room can take long on a saturated network
 	default:
 		failed = sh.sender.send(&sh.batch)
@@ -378,5 +385,23 @@ func (sh *shard) flush() {
 	if failed > 0 {
 		m.EgressDropped.With("unreachable").Add(float64(failed))
 	}
-	sh.batch.n, sh.media, sh.bytes = 0, 0, 0
+	sh.pace()
+	sh.batch.n, sh.batch.blocked, sh.media, sh.bytes, sh.packets = 0, 0, 0, 0, 0
+}
+
+// pace pauses after a full batch if the node is ahead of its uplink. Waiting for the network does not count as load on the shard.
+func (sh *shard) pace() {
+	paused := sh.batch.blocked
+	if paused > 0 {
+		sh.blocked.Add(int64(paused))
+	}
+	if ahead := sh.server.bandwidth.spend(sh.bytes + sh.packets*udpOverhead); ahead > 0 && sh.mayPause && sh.batch.n == batchLen {
+		began := time.Now()
+		time.Sleep(ahead)
+		paused += time.Since(began)
+	}
+	if paused > 0 {
+		sh.paused += paused
+		sh.busy.Add(-int64(paused))
+	}
 }

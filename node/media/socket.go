@@ -50,6 +50,7 @@ type batchSender interface{ send(b *batch) (failed int) }
 // batch holds packets to be sent in one system call.
 type batch struct {
 	n       int
+	blocked time.Duration // set by the sender: how long it waited for a full socket
 	slots   [batchLen][slotLen]byte
 	lengths [batchLen]int
 	peers   [batchLen]*peer
@@ -179,11 +180,10 @@ type datagram struct {
 	from origin
 }
 
-// read handles every datagram until the socket is closed.
-func (s *Server) read() error {
+// read handles every datagram of a receiver until it is closed. name is for the watchdog.
+func (s *Server) read(name string, r receiver, b *backlog, handle func(now time.Time, b []byte, from origin)) error {
 	var progress watchdog.Loop
-	defer s.watchdog.Watch("socket reader", &progress)()
-	r := s.socket.receiver()
+	defer s.watchdog.Watch(name, &progress)()
 	batch := make([]datagram, 0, receiveLen)
 	take := func(b []byte, from origin) { batch = append(batch, datagram{b: b, from: from}) }
 	since := time.Now() // start of the reader's current busy period
@@ -194,19 +194,19 @@ func (s *Server) read() error {
 		if waited {
 			since = now
 		}
-		s.reading.Store(true)
+		s.reading.Add(1)
 		for _, d := range batch {
 			progress.Step()
-			s.received(now, d.b, d.from)
+			handle(now, d.b, d.from)
 		}
 		progress.Idle() // the shards record their own progress
-		s.reading.Store(false)
+		s.reading.Add(-1)
 		for _, sh := range s.shards {
 			sh.help()
 		}
 		took := time.Since(since)
 		since = since.Add(took)
-		s.backlog.record(len(batch), took)
+		b.record(len(batch), took)
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return nil
@@ -228,6 +228,8 @@ func (s *Server) received(now time.Time, b []byte, from origin) {
 	n := s.sessionAt(from)
 	switch {
 	case first <= 3 && s.checked(now, b, from):
+	case first > 63 && n != nil && n.worker != nil && from.stream == nil:
+		s.dispatch(n.worker, now, b, from)
 	case first > 63 && n != nil:
 		n.reported(now, b)
 	case first > 3 && n != nil:

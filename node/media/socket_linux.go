@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -341,7 +342,9 @@ func (m *mmsg) send(b *batch) (failed int) {
 	m.next, m.n, m.failed = 0, b.n, 0
 	err := m.raw.Control(m.try)
 	if err == nil && m.next < m.n { // the socket is full
+		began := time.Now()
 		err = m.raw.Write(m.write)
+		b.blocked = time.Since(began)
 	}
 	if err != nil { // it is closed
 		m.failed += m.n - m.next

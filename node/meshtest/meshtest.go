@@ -44,6 +44,7 @@ import (
 	"rotunda/node/env"
 	"rotunda/node/identity"
 	"rotunda/node/internal/memlog"
+	"rotunda/node/internal/quota"
 	"rotunda/node/internal/timer"
 	"rotunda/sim"
 )
@@ -101,6 +102,8 @@ type machine struct {
 
 // Options configure a mesh.
 type Options struct {
+	// Env, if set, changes the environment of each node.
+	Env func(*Node, *env.Env)
 	// Configure, if not nil, changes a node's configuration before each start and reload. Defaults are applied afterwards.
 	Configure func(*config.Config)
 	// Stalls makes every machine pause now and then, as if it were short of CPU time.
@@ -211,17 +214,22 @@ func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) 
 func (n *Node) options(ctx context.Context) node.Options {
 	m := n.mesh
 	logDelay := oneWay(n.Region, m.logRegion)
-	return node.Options{
+	opts := node.Options{
 		Build: node.Build{Version: "test"}, Features: node.Features(), IgnoreAnnouncements: func() bool { return n.connection.Lag.Load() > 0 },
 		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
+			Quota: func() quota.Quota { return quota.Quota{Cores: 2} },
 			Disks: &n.disk, Files: n.disk.files(),
 			OpenLog: func(context.Context) (env.Log, error) {
 				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait, &n.connection), nil
 			},
 		},
 	}
+	if m.opts.Env != nil {
+		m.opts.Env(n, &opts.Env)
+	}
+	return opts
 }
 
 // await waits until one of n's channels is closed, and fails the test if that takes more than a minute.

@@ -43,7 +43,7 @@ func largeMesh(now time.Time) overview.MeshOverview {
 				ID: worldNode(r, i), Region: region, State: rotunda.Alive, Answer: overview.Answered, Version: "1.4.0",
 				URL: fmt.Sprintf("https://%s.example.org", worldNode(r, i)), Listeners: 200 + random.IntN(4000), Speakers: random.IntN(9), Rooms: random.IntN(4),
 			}
-			n.CPU, n.Started = float64(n.Listeners)/6000, now.Add(-50*time.Hour)
+			n.Load, n.Started = float64(n.Listeners)/6000, now.Add(-50*time.Hour)
 			n.Certificates = []overview.NodeCertificate{{Kind: "web", Expires: now.AddDate(0, 0, 9+3*r+20*(i-1))}}
 			n.Dependencies = []dependency.Status{{Kind: dependency.Bucket, Name: "https://s3.example.org/rooms", LastSuccess: now.Add(-time.Hour)}}
 			if bucket := &n.Dependencies[0]; region == "sa-east" {
@@ -69,7 +69,7 @@ func largeMesh(now time.Time) overview.MeshOverview {
 			case n.ID == "us-west-3":
 				n.State, n.DrainUntil = rotunda.Draining, now.Add(time.Minute)
 			case n.ID == "in-west-1":
-				n.CPU = 0.93
+				n.Load = 0.93
 			}
 			m.Nodes = append(m.Nodes, n)
 		}

@@ -62,6 +62,9 @@ func (m *LossMeter) Report(now time.Time, t Totals) (s Sample, ok bool) {
 	return s, true
 }
 
+// Since returns when the next sample begins.
+func (m *LossMeter) Since() time.Time { return m.since }
+
 // LinkState is the condition of a listener's downlink.
 type LinkState uint8
 

@@ -53,7 +53,8 @@ type NodeOverview struct {
 	Version      string              `json:"version" example:"1.4.0" doc:"The node's version."`
 	Listeners    int                 `json:"listeners" example:"120" doc:"The number of sessions that receive audio."`
 	Speakers     int                 `json:"speakers" example:"3" doc:"The number of sessions that send audio."`
-	CPU          float64             `json:"cpu" example:"0.12" doc:"The share of the node's cores in use, from 0 to 1."`
+	CPU          float64             `json:"cpu" example:"0.12" doc:"The share of the node's CPU quota in use, from 0 to 1."`
+	Load         float64             `json:"load" example:"0.4" doc:"The used share of the node's scarcest resource, from 0 to 1."`
 	Rooms        int                 `json:"rooms" example:"2" doc:"The number of live rooms whose home is this node."`
 	NotReady     bool                `json:"notReady,omitempty" doc:"Whether the node refuses new clients."`
 	Isolated     bool                `json:"isolated,omitempty" doc:"Whether the node cannot reach most of the mesh."`

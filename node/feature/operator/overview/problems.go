@@ -18,8 +18,8 @@ const (
 	expiryWarning = 14 * 24 * time.Hour
 	// lossWarning is the packet loss from which a link is reported. Links repair lower loss inaudibly.
 	lossWarning = 0.05
-	// cpuWarning is the share of a node's cores from which its load is reported.
-	cpuWarning = 0.85
+	// loadWarning is the load from which a node is reported.
+	loadWarning = 0.85
 	// reportWarning is the age from which an open report is a problem. It matches the alert RotundaReportsWaiting.
 	reportWarning = time.Hour
 )
@@ -112,8 +112,8 @@ func (m *MeshOverview) availabilityProblems() (problems []MeshProblem) {
 		const effect = "cannot write to the control log, so users there cannot open rooms or join the stage."
 		problems = append(problems, g.problem(Critical, "node-without-log", effect, effect))
 	}
-	for _, g := range up(func(n NodeOverview) bool { return n.CPU >= cpuWarning }) {
-		effect := fmt.Sprintf("more than %.0f %% of the CPU. Add a node to the region.", 100*cpuWarning)
+	for _, g := range up(func(n NodeOverview) bool { return n.Load >= loadWarning }) {
+		effect := fmt.Sprintf("more than %.0f %% of the CPU, bandwidth, memory or places. Add a node to the region.", 100*loadWarning)
 		problems = append(problems, g.problem(Warning, "overloaded", "uses "+effect, "use "+effect))
 	}
 	return problems
