@@ -11,4 +11,6 @@ chown root:rotunda /etc/rotunda
 chmod 2750 /etc/rotunda
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
+	# This applies all files in their order, so the operator's own values win. It fails in a container.
+	systemctl restart systemd-sysctl || true
 fi

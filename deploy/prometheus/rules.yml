@@ -129,6 +129,14 @@ groups:
         annotations:
           summary: "The link from {{ $labels.instance }} to {{ $labels.peer }} in {{ $labels.peer_region }} is full or cannot repair its losses"
           runbook: docs/runbooks/RotundaLinkImpaired.md
+      # The delay outlasts the restriction that follows a brief outage.
+      - alert: RotundaUplinkFull
+        expr: max by (instance) (rotunda_uplink_restriction) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} sends less to its listeners, because its uplink is full"
+          runbook: docs/runbooks/RotundaUplinkFull.md
       - alert: RotundaMemberDead
         expr: max by (region, node) (rotunda:node:missing)
         for: 30s

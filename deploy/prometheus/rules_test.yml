@@ -531,6 +531,18 @@ tests:
             exp_annotations:
               summary: The link from us to eu-1 in eu is full or cannot repair its losses
               runbook: docs/runbooks/RotundaLinkImpaired.md
+  - name: an uplink stays full, and another one is full only briefly
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_uplink_restriction{instance="us"}', values: '0 2 1.5 1 2x6'}
+      - {series: 'rotunda_uplink_restriction{instance="eu"}', values: '0 3 2 1 0x6'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RotundaUplinkFull}
+      - eval_time: 7m
+        alertname: RotundaUplinkFull
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: us}
+            exp_annotations: {summary: "us sends less to its listeners, because its uplink is full", runbook: docs/runbooks/RotundaUplinkFull.md}
   - name: control node stays away
     interval: 1m
     input_series:

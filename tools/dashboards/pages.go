@@ -81,6 +81,14 @@ var dashboards = []dashboard{
 		file: "node.json", title: "Node", about: "One node: its sessions, resource usage and dropped packets.", by: "instance", from: "rotunda_build_info",
 		panels: []panel{
 			{title: "Listeners and speakers", about: "Media sessions on this node.", unit: "short", series: []series{{`rotunda_listeners{job=~"$job"` + node + `}`, "{{instance}} listeners"}, {`rotunda_speakers{job=~"$job"` + node + `}`, "{{instance}} speakers"}}},
+			{
+				title: "Load", about: "Used share of each resource. The highest is the node's load, and clients avoid a node from 85 %.", unit: "percentunit",
+				series: []series{{`rotunda_utilization_ratio{job=~"$job"` + node + `}`, "{{instance}} {{resource}}"}},
+			},
+			{
+				title: "Uplink restriction", about: "0 is good. At 1 listeners get no redundancy, at 2 merged packets, and at 3 the low bitrate.", unit: "short",
+				series: []series{{`rotunda_uplink_restriction{job=~"$job"` + node + `}`, "{{instance}}"}},
+			},
 			{title: "CPU", about: "CPU cores in use.", unit: "short", series: []series{{sum("instance", "process_cpu_seconds_total", node), "{{instance}}"}}},
 			{title: "Memory", about: "Resident memory of the process.", unit: "bytes", series: []series{{`process_resident_memory_bytes{job=~"$job"` + node + `}`, "{{instance}}"}}},
 			{title: "Goroutines", about: "Number of goroutines. It should not grow with the number of listeners.", unit: "short", series: []series{{`go_goroutines{job=~"$job"` + node + `}`, "{{instance}}"}}},

@@ -22,6 +22,7 @@ import (
 const (
 	packageBinary = "/usr/bin/rotunda"
 	packageUnit   = "/usr/lib/systemd/system/rotunda.service"
+	packageSysctl = "/usr/lib/sysctl.d/60-rotunda.conf"
 	packageKeys   = "/etc/rotunda"
 	packagePages  = "/usr/share/doc/rotunda"
 )
@@ -99,6 +100,10 @@ func (r release) packageFiles(all []entry) ([]entry, error) {
 			unit := e
 			unit.name, unit.data = packageUnit, bytes.ReplaceAll(e.data, []byte("/usr/local/bin/rotunda"), []byte(packageBinary))
 			installed = append(installed, unit)
+		case "deploy/systemd/60-rotunda.conf":
+			settings := e
+			settings.name = packageSysctl
+			installed = append(installed, settings)
 		case "deploy/systemd/node.yaml":
 			example := e
 			example.name = packageKeys + "/node.yaml.example"

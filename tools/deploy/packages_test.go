@@ -116,7 +116,10 @@ func TestRPMContents(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 	there, deb := list("rpm", "--query", "--list", "--package", rpm), list("dpkg", "--contents", filepath.Join(folder, name+".deb"))
-	for _, file := range []string{packageBinary, packageUnit, packageKeys, packageKeys + "/node.yaml.example", packagePages + "/docs/operate/cluster.md", "/usr/share/man/man1/rotunda.1.gz"} {
+	for _, file := range []string{
+		packageBinary, packageUnit, packageSysctl, packageKeys, packageKeys + "/node.yaml.example", packagePages + "/docs/operate/cluster.md",
+		"/usr/share/man/man1/rotunda.1.gz",
+	} {
 		if !slices.Contains(there, file) || !slices.Contains(deb, file) {
 			t.Errorf("%s is missing from at least one package", file)
 		}

@@ -78,6 +78,8 @@ edgePool:
   minReplicas: 1
   maxReplicas: 10
   targetCPU: 60 # percent of resources.requests.cpu
+  # If targetLoad is not 0, the pool also scales on rotunda_load_ratio, in percent. That needs a custom metrics adapter.
+  targetLoad: 0
   resources:
     requests: {cpu: "1", memory: 512Mi}
     limits: {memory: 2Gi}

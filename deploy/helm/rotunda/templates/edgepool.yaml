@@ -98,6 +98,12 @@ spec:
       resource:
         name: cpu
         target: {type: Utilization, averageUtilization: {{ $pool.targetCPU }}}
+    {{- if $pool.targetLoad }}
+    - type: Pods
+      pods:
+        metric: {name: rotunda_load_ratio}
+        target: {type: AverageValue, averageValue: {{ mul $pool.targetLoad 10 }}m}
+    {{- end }}
   # Remove one node at a time, because its listeners move to the others.
   behavior:
     scaleDown:
