@@ -86,8 +86,8 @@ export function Diagram({ nodes, links, selected, select, openNode }: Props): JS
   );
 }
 
-/** NodeGlyph draws a node as a ring that fills with its CPU use, or as a cross if it has failed. */
-function NodeGlyph({ node, at, open }: { node: Pick<NodeView, "tone" | "cpu" | "listeners" | "id" | "status">; at: Circle; open?: () => void }): JSX.Element {
+/** NodeGlyph draws a node as a ring that fills with its load, or as a cross if it has failed. */
+function NodeGlyph({ node, at, open }: { node: Pick<NodeView, "tone" | "load" | "listeners" | "id" | "status">; at: Circle; open?: () => void }): JSX.Element {
   const stroke = Math.min(Math.max(at.r * 0.3, 2.2), 6);
   const r = at.r - stroke / 2;
   const arm = at.r * 0.36;
@@ -100,13 +100,13 @@ function NodeGlyph({ node, at, open }: { node: Pick<NodeView, "tone" | "cpu" | "
   };
   return (
     <g class={`diagram-node ${node.tone}`} transform={`translate(${at.x} ${at.y})`} onClick={click}>
-      {open && <title>{`${node.id}: ${node.status}, ${plural(node.listeners, "listener")}, CPU ${percent(node.cpu)}`}</title>}
+      {open && <title>{`${node.id}: ${node.status}, ${plural(node.listeners, "listener")}, load ${percent(node.load)}`}</title>}
       <circle class="disc" r={r} stroke-width={stroke} />
       {node.tone === "bad" ? (
         <path class="cross" d={`M${-arm} ${-arm}L${arm} ${arm}M${arm} ${-arm}L${-arm} ${arm}`} stroke-width={stroke * 0.65} />
       ) : (
         <>
-          <circle class="gauge" r={r} stroke-width={stroke} stroke-dasharray={`${2 * Math.PI * r * Math.min(node.cpu, 1)} 1000`} transform="rotate(-90)" />
+          <circle class="gauge" r={r} stroke-width={stroke} stroke-dasharray={`${2 * Math.PI * r * Math.min(node.load, 1)} 1000`} transform="rotate(-90)" />
           {at.r >= labelledRadiusMin && (
             <text y={large ? -6 : 0} font-size={Math.min(at.r * 0.56, 19)}>
               {compact(node.listeners)}
@@ -125,7 +125,7 @@ function NodeGlyph({ node, at, open }: { node: Pick<NodeView, "tone" | "cpu" | "
 
 function Legend(): JSX.Element {
   const glyphs = [
-    ["good", "Node and CPU use"],
+    ["good", "Node and load"],
     ["warn", "Warning"],
     ["bad", "Failing"],
     ["idle", "Draining"],
@@ -140,7 +140,7 @@ function Legend(): JSX.Element {
       {glyphs.map(([tone, name]) => (
         <li key={name}>
           <svg width="16" height="16">
-            <NodeGlyph node={{ id: "", status: "", tone, cpu: 0.65, listeners: 0 }} at={{ x: 8, y: 8, r: 7.5 }} />
+            <NodeGlyph node={{ id: "", status: "", tone, load: 0.65, listeners: 0 }} at={{ x: 8, y: 8, r: 7.5 }} />
           </svg>
           {name}
         </li>

@@ -4,12 +4,12 @@ import type { MeshLink, MeshNode } from "../client/core/operator.ts";
 /** Tone is the colour of a status. */
 export type Tone = "good" | "warn" | "bad" | "idle";
 
-/** The shares from which packet loss and CPU use are highlighted. They match the problems that node/feature/operator/overview reports. */
+/** The shares from which packet loss and load are highlighted. They match the problems that node/feature/operator/overview reports. */
 const lossWarning = 0.05;
-const cpuWarning = 0.85;
+const loadWarning = 0.85;
 
 export const lossTone = (share: number): Tone => (share >= lossWarning ? "warn" : "good");
-export const cpuTone = (share: number): Tone => (share >= cpuWarning ? "warn" : "good");
+export const loadTone = (share: number): Tone => (share >= loadWarning ? "warn" : "good");
 
 /** worst returns the most severe tone. */
 export function worst(tones: readonly Tone[]): Tone {
@@ -25,7 +25,7 @@ export interface NodeView extends MeshNode {
 
 export function viewOf(node: MeshNode): NodeView {
   const running = node.state !== "dead" && node.state !== "left";
-  return { ...node, ...(running ? {} : { listeners: 0, speakers: 0, cpu: 0 }), running, status: statusOf(node), tone: toneOf(node) };
+  return { ...node, ...(running ? {} : { listeners: 0, speakers: 0, load: 0 }), running, status: statusOf(node), tone: toneOf(node) };
 }
 
 function toneOf({ state, health }: MeshNode): Tone {

@@ -5,7 +5,7 @@ import { Check } from "../ui/shared/icons.tsx";
 import { Diagram } from "./diagram.tsx";
 import { count, percent, plural } from "./format.ts";
 import type { NodeView } from "./health.ts";
-import { cpuTone, regionLinks, viewOf } from "./health.ts";
+import { loadTone, regionLinks, viewOf } from "./health.ts";
 import type { Polled } from "./hooks.ts";
 import { byName } from "./layout.ts";
 import { NodeDialog } from "./node.tsx";
@@ -85,7 +85,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
         {listed.length === 0 ? (
           <Empty title="No nodes match the filter" />
         ) : (
-          <p class="soft fine">Bars show CPU use. Select a node to see its links, or to drain it.</p>
+          <p class="soft fine">Bars show the load. Select a node to see its links, or to drain it.</p>
         )}
         <div class="regions">
           {regions.map((name) => (
@@ -183,8 +183,8 @@ function Region({ name, nodes, open }: { name: string; nodes: NodeView[]; open: 
               {node.tone === "good" ? <span class="node-listeners">{plural(node.listeners, "listener")}</span> : <Badge tone={node.tone}>{node.status}</Badge>}{" "}
               {node.running && (
                 <>
-                  <span class="hidden">CPU </span>
-                  <Meter share={node.cpu} tone={cpuTone(node.cpu)} />
+                  <span class="hidden">Load </span>
+                  <Meter share={node.load} tone={loadTone(node.load)} />
                 </>
               )}
             </button>

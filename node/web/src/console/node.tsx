@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { Mesh } from "../client/core/operator.ts";
 import { count, loss, millis, plural } from "./format.ts";
 import type { NodeView } from "./health.ts";
-import { cpuTone, linkTone } from "./health.ts";
+import { loadTone, linkTone } from "./health.ts";
 import { useSession } from "./hooks.ts";
 import { byName } from "./layout.ts";
 import { ActionDialog, Badge, Dialog, Facts, Meter, Time } from "./parts.tsx";
@@ -21,7 +21,7 @@ export function NodeDialog({ node, mesh, close }: Props): JSX.Element {
   const load = {
     "Listening sessions": count(node.listeners),
     Speakers: count(node.speakers),
-    CPU: <Meter share={node.cpu} tone={cpuTone(node.cpu)} />,
+    Load: <Meter share={node.load} tone={loadTone(node.load)} />,
     "Home of": plural(node.rooms, "room"),
     Started: node.startedAt && <Time at={node.startedAt} />,
     "Drain deadline": node.drainUntil && <Time at={node.drainUntil} />,

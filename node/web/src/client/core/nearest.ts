@@ -17,7 +17,7 @@ const freeLoad = 50;
 export interface MeshNode {
   base: string; // origin of its HTTP API
   region: string;
-  load?: number; // CPU utilization in percent
+  load?: number; // utilization in percent
   position?: readonly number[]; // network coordinates; only a hint for which node to probe next
 }
 

@@ -35,6 +35,7 @@ export interface MeshNode {
   listeners: number;
   speakers: number;
   cpu: number;
+  load: number;
   rooms: number;
   notReady?: boolean;
   dependencies?: Dependency[];
