@@ -21,6 +21,7 @@ describe("the state of the mesh", () => {
       listeners: 5,
       speakers: 0,
       cpu: 0.5,
+      load: 0.5,
       rooms: 0,
       certificates: [],
       links: links.map((link) => ({ state: "up", rttMs: 80, loss: 0, ...link })),
