@@ -76,9 +76,9 @@ func describeUplink(s uplink.State) string {
 	case s.Losing:
 		return cause + ", and listeners on most networks lose audio"
 	case s.Restriction.Reaches(uplink.LowBitrate):
-		return cause + ", so listeners get the low bitrate and new ones are refused"
+		return cause + ", so some or all listeners get the low bitrate, and new ones go to another node or wait in line"
 	case s.Restriction.Reaches(uplink.Merged):
-		return cause + ", so listeners get merged packets"
+		return cause + ", so some or all listeners get merged packets"
 	}
 	return cause + ", so listeners get no redundancy"
 }

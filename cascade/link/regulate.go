@@ -30,7 +30,7 @@ type interval struct {
 	rtt              time.Duration // the shortest, or 0
 }
 
-// feedback is the fate of the packets that the link has sent.
+// feedback holds delivery and loss counts for the packets that the link has sent.
 type feedback struct {
 	packets, lost float64 // in one interval
 	unrepaired    float64 // those of lost that parity did not rebuild
@@ -97,13 +97,13 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 	w.reports.set(condition, a.Cutoff)
 }
 
-// feedback returns what has become known in an interval. QUIC does not see the losses that parity repairs, so the peer reports those.
+// feedback returns the counts for the last interval. QUIC does not see the losses that parity repairs, so the peer reports those.
 func (w *writer) feedback(in interval, quicLost uint64) feedback {
 	r, report := &w.regulation, w.l.status.report()
 	before, lostBefore := r.report, r.quicLost
 	r.report, r.quicLost = report, quicLost
 	f := feedback{delivered: float64(int64(report.Bytes - before.Bytes)), deliveredIn: time.Duration(report.Micros-before.Micros) * time.Microsecond}
-	if w.parity == nil { // not QUIC's count of packets, which includes acknowledgements, whose loss is never detected
+	if w.parity == nil { // QUIC's own packet count includes acknowledgements, whose loss it never detects
 		f.packets, f.lost = float64(in.datagrams), float64(quicLost-lostBefore)
 		return f
 	}
@@ -132,7 +132,7 @@ func (w *writer) windowLimit(now time.Time, elapsed time.Duration, d demand) flo
 	return rate
 }
 
-// batching returns how long a frame may wait for others to share its datagram. Within the given bytes per second, it waits as little as possible.
+// batching returns how long a frame may wait for others to share its datagram. That is the shortest delay that keeps the traffic within limit.
 func (w *writer) batching(d demand, limit float64) (wait time.Duration) {
 	many := d.frames*bundleFor.Seconds() >= 2
 	if d.frames >= busyFrom || w.plan.parity || many && w.plan.copies > 0 && len(w.lanes.all) > 1 { // each lost packet shrinks a window, whatever its size
@@ -148,10 +148,10 @@ func (w *writer) batching(d demand, limit float64) (wait time.Duration) {
 // pacer spaces the packets of a link that has a limit.
 type pacer struct {
 	rate float64   // bytes per second; may be infinite
-	free time.Time // when the bytes that were sent have left at that rate
+	free time.Time // earliest time of the next send
 }
 
-// paceBurst is how far a link may be ahead of its pace. Timers are not more exact.
+// paceBurst is the pacer's burst allowance. It matches the timer resolution.
 const paceBurst = 2 * time.Millisecond
 
 func (p *pacer) spend(now time.Time, bytes int) {

@@ -15,7 +15,7 @@ const (
 	lowRate = 25_000 / 8
 	// paceMargin is how much faster than its mean rate a node sends, at least, if the capacity is only an estimate.
 	paceMargin = 1.25
-	// paceBurst is how far the fan-out may be ahead of its pace. Timers are not more exact.
+	// paceBurst is the pacer's burst allowance. It matches the timer resolution.
 	paceBurst = 2 * time.Millisecond
 )
 
@@ -26,7 +26,7 @@ type bandwidth struct {
 	state  atomic.Pointer[uplink.State]
 	lostAt atomic.Int64 // when the uplink was last losing packets, in Unix ns
 	pace   atomic.Int64 // bytes per second; 0 means unpaced
-	free   atomic.Int64 // when the bytes that were sent have left at that pace, in Unix ns
+	free   atomic.Int64 // earliest time of the next send, in Unix ns
 
 	// The remaining fields are used only by controlBandwidth.
 	controller uplink.Controller
@@ -49,6 +49,9 @@ func (s *Server) controlBandwidth(now time.Time) {
 	for _, sh := range s.shards {
 		sample.Blocked = max(sample.Blocked, time.Duration(sh.blocked.Swap(0)).Seconds()/elapsed)
 	}
+	s.mu.RLock()
+	sample.Listeners = len(s.sessions) - s.speakers
+	s.mu.RUnlock()
 	b.reports = s.losses.appendTo(b.reports[:0])
 	sample.Reports = b.reports
 	state := b.controller.Update(now, sample)
@@ -63,6 +66,11 @@ func (s *Server) controlBandwidth(now time.Time) {
 	if was := b.state.Swap(&state); was.Restriction != state.Restriction {
 		for _, sh := range s.shards {
 			sh.budget.changes.Add(1)
+		}
+		if was.Restriction == 0 {
+			s.logger.Warn("the uplink is full; sending less to listeners", "mbps", math.Round(state.Capacity*8/1e5)/10)
+		} else if state.Restriction == 0 {
+			s.logger.Info("the uplink is no longer full")
 		}
 	}
 	s.metrics.UplinkRestriction.Set(float64(state.Restriction))

@@ -11,7 +11,7 @@ const (
 	lossFirst, lossAgain = .02, .01
 	// headroom is the share of the capacity that the peak traffic leaves unused.
 	headroom = .05
-	// blockedMax is the share of time spent waiting for the socket from which the machine's own interface is the bottleneck.
+	// If writes block for at least blockedMax of the time, the local interface is the bottleneck.
 	blockedMax = .8
 	// historyLen is the number of samples over which the peak demand is taken, so that pauses in speech do not lift a restriction.
 	historyLen = 60
@@ -23,7 +23,7 @@ const (
 	holdMin, holdMax = 10 * time.Second, 160 * time.Second
 	// The capacity first grows by growthMin with each sample. That rate doubles every growthDoubles samples, up to growthMax.
 	growthMin, growthMax, growthDoubles = .005, .015, 20
-	// usedMin is the share of the capacity that must be in use for it to grow. Silence proves nothing.
+	// usedMin is the share of the capacity that must be in use for it to grow. Low traffic does not test the estimate.
 	usedMin = .7
 	// forgetAfter is how long a capacity is kept while it restricts no listener.
 	forgetAfter = time.Minute
@@ -33,10 +33,11 @@ const (
 
 // Sample describes the last second. Rates are bytes per second, with all headers.
 type Sample struct {
-	Rate    float64
-	Limit   float64  // configured by the operator, or 0
-	Blocked float64  // share of the time in which the socket accepted no packets
-	Reports []Report // at most one for each listener
+	Rate      float64
+	Listeners int
+	Limit     float64  // configured by the operator, or 0
+	Blocked   float64  // share of the time in which the socket accepted no packets
+	Reports   []Report // at most one for each listener
 }
 
 // State is the decision of a Controller.
@@ -48,11 +49,11 @@ type State struct {
 	Losing      bool    // listeners lose packets that are probably dropped by the uplink
 }
 
-// Controller finds the capacity of a node's uplink. The zero value knows none.
+// Controller finds the capacity of a node's uplink. The zero value has no estimate.
 type Controller struct {
 	history     []second // oldest first
 	restriction Restriction
-	estimate    float64 // of the capacity, or 0
+	estimate    float64 // the estimated capacity, or 0
 	neededAt    time.Time
 	episode     *episode // nil while there is no loss
 	hold        time.Duration
@@ -68,14 +69,15 @@ type second struct {
 	end         time.Time
 	rate        float64
 	restriction Restriction
+	listeners   int
 }
 
 // episode is a period of shared loss.
 type episode struct {
 	began, lostAt time.Time
-	estimate      float64 // before it began
-	worst         float64 // loss
-	// loss and delivered are from the first reports that cover no time before the episode. They are 0 until then.
+	estimate      float64 // the estimate before the episode
+	worst         float64 // the highest loss
+	// loss and delivered are from the first reports whose intervals start after the episode began. They are 0 until then.
 	loss, delivered float64
 }
 
@@ -84,7 +86,11 @@ func (c *Controller) Update(now time.Time, s Sample) State {
 	if len(c.history) == historyLen {
 		c.history = slices.Delete(c.history, 0, 1)
 	}
-	c.history = append(c.history, second{now, s.Rate, c.restriction})
+	ease := 1 + easeMax
+	if n := len(c.history); n > 0 && c.history[n-1].listeners > s.Listeners { // the others can have the traffic of those who left
+		ease *= float64(c.history[n-1].listeners) / float64(max(s.Listeners, 1))
+	}
+	c.history = append(c.history, second{now, s.Rate, c.restriction, s.Listeners})
 	loss := measure(now, s.Reports)
 	losing := loss.share > c.threshold(now) && c.respond(now, loss)
 	switch {
@@ -99,13 +105,13 @@ func (c *Controller) Update(now time.Time, s Sample) State {
 	if s.Limit > 0 && (c.estimate == 0 || s.Limit < c.estimate) {
 		state.Capacity, state.Limited = s.Limit, true
 	}
-	demand := c.demand()
+	demand := c.demand(s.Listeners)
 	if state.Capacity == 0 || demand == 0 {
 		c.restriction = Restriction(Unrestricted)
 		return state
 	}
 	fits := (1 - headroom) * state.Capacity / demand
-	c.restriction = restrictionFor(min(fits, (1+easeMax)*c.restriction.cost()))
+	c.restriction = restrictionFor(min(fits, ease*c.restriction.cost()))
 	switch {
 	case state.Limited && !losing:
 	case losing || fits < costs[Unrestricted]: // if redundancy returned for some listeners, the next loss would multiply the traffic
@@ -126,10 +132,14 @@ func (c *Controller) threshold(now time.Time) float64 {
 	return lossFirst
 }
 
-// demand returns the recent peak of the traffic that single frames would need.
-func (c *Controller) demand() (peak float64) {
+// demand returns the recent peak of the traffic that single frames would need, without the listeners who have left since.
+func (c *Controller) demand(listeners int) (peak float64) {
 	for _, s := range c.history {
-		peak = max(peak, s.rate/s.restriction.cost())
+		rate := s.rate
+		if listeners < s.listeners {
+			rate *= float64(listeners) / float64(s.listeners)
+		}
+		peak = max(peak, rate/s.restriction.cost())
 	}
 	return peak
 }
@@ -157,7 +167,7 @@ func (c *Controller) respond(now time.Time, loss sharedLoss) bool {
 		c.estimate, c.episode, c.tolerated, c.toleratedUntil = e.estimate, nil, e.worst, now.Add(tolerateFor)
 		return false
 	}
-	c.lower(now, capacity) // reports that repeat an earlier loss lower it too far, which is better than losing more audio
+	c.lower(now, capacity) // stale reports can lower it too far, which is preferable to more loss
 	return true
 }
 

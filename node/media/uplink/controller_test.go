@@ -69,7 +69,7 @@ func (a *audience) run(seconds int) outcome {
 	full := float64(len(a.listeners)) * singleRate
 	for range seconds {
 		a.now = a.now.Add(time.Second)
-		s, dropped := Sample{Limit: a.limit * full}, 0.0
+		s, dropped := Sample{Limit: a.limit * full, Listeners: len(a.listeners)}, 0.0
 		for i := range a.listeners {
 			bytes, _ := a.traffic(&a.listeners[i])
 			s.Rate += bytes
@@ -215,6 +215,21 @@ func TestLimit(t *testing.T) {
 			t.Errorf("above the limit: %+v and %+v", o, a.state)
 		}
 	})
+}
+
+func TestRestrictionEndsWhenListenersLeave(t *testing.T) {
+	for _, staying := range []int{0, 10} {
+		var c Controller
+		now := time.Unix(1e9, 0)
+		sample := Sample{Rate: 40 * singleRate, Limit: 20 * singleRate, Listeners: 40}
+		if s := c.Update(now, sample); !s.Restriction.Reaches(LowBitrate) {
+			t.Fatalf("at twice the limit: %+v", s)
+		}
+		sample.Rate, sample.Listeners = float64(staying)*singleRate/2, staying
+		if s := c.Update(now.Add(time.Second), sample); s.Restriction > 0 || s.Utilization > .6 {
+			t.Errorf("with %d of 40 listeners: %+v", staying, s)
+		}
+	}
 }
 
 func TestBlockedSocket(t *testing.T) {
