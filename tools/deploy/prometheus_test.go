@@ -48,7 +48,7 @@ var selector = regexp.MustCompile(`\brotunda_\w+(\{[^}]*\})?`)
 
 // conditional matches the series that a healthy node does not export. Package metrics checks their names, and
 // `make drill` their use.
-var conditional = regexp.MustCompile(`^rotunda_(peer_(missing|unreachable)$|probe_|dependency_failing)`)
+var conditional = regexp.MustCompile(`^rotunda_(peer_(missing|unreachable)$|probe_|dependency_failing|cascade_link_impaired$)`)
 
 // A real Prometheus with native histograms enabled scrapes a node and finds every series that a rule uses, in the
 // form that the rule expects. An alert on a missing series would never fire. promtool tests the conditions with
