@@ -40,11 +40,15 @@ func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 		w.add("us", 1)
 		w.add("eu", 1)
 		rooms, frames := fillLink(w)
-		for i, h := range rooms {
+		total := 0
+		for i, h := range rooms { // those in between come and go while the link probes for its capacity
 			got := len(h.now().count)
-			if i < 5 && got > 0 || i >= 12 && got < frames-3 || !h.sub.Congested() {
+			if total += got; i < 5 && got > 0 || i >= 16 && got < frames-3 || !h.sub.Congested() {
 				t.Errorf("the room with %d listeners got %d of %d frames; congested: %t", i, got, frames, h.sub.Congested())
 			}
+		}
+		if total < 7*frames {
+			t.Errorf("the link carried %.1f rooms, want at least 7 of the 10 that fit", float64(total)/float64(frames))
 		}
 	})
 }
