@@ -32,7 +32,7 @@ func (m *mesh) seriesOf(t *testing.T, node int) map[string]bool {
 
 // notOnHealthyNodes matches the metrics of the probe, and those that exist only during an outage. Package metrics checks
 // their names.
-var notOnHealthyNodes = regexp.MustCompile(`^rotunda_(probe_|dependency_failing$|peer_missing$|peer_unreachable$)`)
+var notOnHealthyNodes = regexp.MustCompile(`^rotunda_(probe_|dependency_failing$|cascade_link_impaired$|peer_missing$|peer_unreachable$)`)
 
 // asked is every series that a rule or a dashboard of deploy/ names, and that a healthy mesh should have.
 func asked(t *testing.T) map[string]bool {
