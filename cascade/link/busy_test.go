@@ -14,10 +14,6 @@ const (
 	muteGoal = 250*time.Millisecond - ocean/2
 )
 
-// mutesLate reports whether mutes miss their goal, which is for the 99th percentile. The path may drop one before the link has a limit,
-// or during a probe, and QUIC then needs up to two round trips to resend it.
-func (r result) mutesLate() bool { return r.control > muteGoal || r.resent > muteGoal+2*ocean }
-
 // scenario is a trial with its goals.
 type scenario struct {
 	name string
@@ -28,8 +24,8 @@ type scenario struct {
 
 func (s scenario) check(t *testing.T) result {
 	r := s.run(t)
-	if r.missing > s.missing || r.p99 > lateGoal || s.share == 0 && r.mutesLate() {
-		t.Errorf("%s: %.3f %% missing, p99 %v late, mutes %v and %v late", s.name, 100*r.missing, r.p99, r.control, r.resent)
+	if r.missing > s.missing || r.p99 > lateGoal || s.share == 0 && r.control > muteGoal {
+		t.Errorf("%s: %.3f %% missing, p99 %v late, a mute %v late", s.name, 100*r.missing, r.p99, r.control)
 	}
 	if r.sender.Condition != s.condition || r.receiver.Incoming != s.condition || r.worst > s.condition {
 		t.Errorf("%s: the link is %q, at worst %q, and %q at the receiver; want %q", s.name, r.sender.Condition, r.worst, r.receiver.Incoming, s.condition)
@@ -85,7 +81,7 @@ func TestBusyLinks(t *testing.T) {
 func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 	c := trial{rtt: ocean, streams: 80, seed: 1, settle: 3 * time.Second, capacity: .5, queue: 100 * time.Millisecond, grace: 5 * time.Second}
 	r := c.lasting(10 * time.Second).run(t)
-	if worst := slices.Max(r.byStream[46:]); worst > .001 || r.byStream[0] < .99 || r.mutesLate() {
+	if worst := slices.Max(r.byStream[46:]); worst > .001 || r.byStream[0] < .99 || r.control > muteGoal {
 		t.Errorf("the largest rooms miss up to %.2f %%, the smallest %.0f %%, and a mute is %v late", 100*worst, 100*r.byStream[0], r.control)
 	}
 	if r.receiver.Incoming != wire.Dropping || r.receiver.Cutoff == 0 || r.sender.Limit == 0 {
@@ -107,7 +103,7 @@ func TestLongerRouteDropsNoRoom(t *testing.T) {
 
 // Bursts that outlast a parity group cannot be repaired.
 func TestLinkThatCannotRepairSaysSo(t *testing.T) {
-	c := trial{share: .1, oneWay: true, burst: 30 * time.Millisecond, rtt: 50 * time.Millisecond, streams: 80, seed: 1, settle: time.Second}
+	c := trial{share: .1, burst: 30 * time.Millisecond, rtt: 50 * time.Millisecond, streams: 80, seed: 1, settle: time.Second}
 	if r := c.lasting(30 * time.Second).run(t); r.worst != wire.Lossy {
 		t.Errorf("the link is at worst %q with %.1f %% missing, want lossy", r.worst, 100*r.missing)
 	}

@@ -25,8 +25,7 @@ import (
 // lossy drops a share of the packets, either independently or in bursts. Bursts follow the Gilbert-Elliott model in time: nothing is
 // lost outside a burst, and everything inside.
 type lossy struct {
-	burst  time.Duration // mean length; 0: independent losses
-	oneWay bool          // only the sender's packets are lost
+	burst time.Duration // mean length; 0: independent losses
 
 	mu      sync.Mutex
 	share   float64
@@ -48,8 +47,6 @@ func (n *lossy) drop(from, _ netip.AddrPort, data []byte) bool {
 	defer n.mu.Unlock()
 	if from.Addr() == senderIP {
 		n.forward += len(data) + 28
-	} else if n.oneWay {
-		return false
 	}
 	if n.burst == 0 || n.share == 0 {
 		return n.rng.Float64() < n.share
@@ -79,8 +76,7 @@ func (n *lossy) locked(f func()) {
 
 // trial is one run of a link in virtual time. Each stream sends 100 bytes every 20 ms. A stream's room has as many listeners as its alias.
 type trial struct {
-	share   float64 // of packets that are lost, in both directions unless oneWay is set
-	oneWay  bool
+	share   float64 // of packets that are lost, in both directions
 	burst   time.Duration
 	rtt     time.Duration
 	streams int
@@ -127,8 +123,7 @@ type result struct {
 	repeated float64       // copies per frame
 	answered float64       // frames that were sent again on request, per frame
 	traffic  float64       // bytes per second that the sender sent while frames were counted
-	control  time.Duration // second longest delay of a control message
-	resent   time.Duration // the longest, which may be that of a message that the path dropped
+	control  time.Duration // longest delay of a control message
 	lanes    int           // connections at the end
 	sender   link.Status   // at the end
 	receiver link.Status
@@ -145,7 +140,7 @@ type tally struct {
 
 	mu      sync.Mutex
 	late    map[wire.Alias][]time.Duration // by seq-first; -1: missing
-	control [2]time.Duration               // the two longest delays, in ascending order
+	control time.Duration
 }
 
 func (t *tally) Suspect(bool) {}
@@ -154,8 +149,7 @@ func (t *tally) Control(m wire.Message) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if m, ok := m.(wire.Flood); ok { // it stands for a mute, and begins with the time
-		t.control[0] = max(t.control[0], time.Duration(time.Now().UnixNano()-int64(binary.BigEndian.Uint64(m.Payload)))-t.oneWay)
-		slices.Sort(t.control[:])
+		t.control = max(t.control, time.Duration(time.Now().UnixNano()-int64(binary.BigEndian.Uint64(m.Payload)))-t.oneWay)
 	}
 	return nil
 }
@@ -172,7 +166,7 @@ func (t *tally) Frame(a wire.Alias, f *rotunda.Frame) {
 func (t *tally) summarize(r *result) {
 	var all []time.Duration
 	total, received := 0, 0
-	r.byStream, r.run, r.control, r.resent = make([]float64, len(t.late)), 0, t.control[0], t.control[1]
+	r.byStream, r.run, r.control = make([]float64, len(t.late)), 0, t.control
 	for a, l := range t.late {
 		run, counts := 0, int(a) > t.spare
 		for i, d := range l {
@@ -265,7 +259,7 @@ func (c trial) hear(t *testing.T) (r result, ear *tally) {
 }
 
 func (c trial) start(t *testing.T, ear *tally) (g *rig, stop func()) {
-	g = &rig{trial: c, network: &lossy{burst: c.burst, oneWay: c.oneWay, rng: rand.New(rand.NewPCG(c.seed, 0)), ways: map[netip.AddrPort]*way{}}}
+	g = &rig{trial: c, network: &lossy{burst: c.burst, rng: rand.New(rand.NewPCG(c.seed, 0)), ways: map[netip.AddrPort]*way{}}}
 	network := memnet.New(memnet.Config{Drop: g.network.drop, Delay: func(_, _ netip.Addr) (d time.Duration) {
 		g.network.locked(func() { d = c.rtt/2 + g.network.extra })
 		return d
