@@ -41,9 +41,9 @@ func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 		w.add("eu", 1)
 		rooms, frames := fillLink(w)
 		total := 0
-		for i, h := range rooms { // those in between come and go while the link probes for its capacity
+		for i, h := range rooms {
 			got := len(h.now().count)
-			if total += got; i < 5 && got > 0 || i >= 16 && got < frames-3 || !h.sub.Congested() {
+			if total += got; i < 5 && got > 0 || i >= 12 && got < frames-3 || !h.sub.Congested() {
 				t.Errorf("the room with %d listeners got %d of %d frames; congested: %t", i, got, frames, h.sub.Congested())
 			}
 		}
