@@ -96,6 +96,10 @@ type Link struct {
 	progress watchdog.Loop
 
 	questions questions
+
+	impaired     atomic.Bool     // set by the writer while the path loses packets or is congested
+	floodsToCopy chan wire.Flood // to the writer; a flood that does not fit gets no copies. Never closed
+	floods       receivedFloods
 }
 
 func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
@@ -120,6 +124,7 @@ func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 		protection: protection, name: name, joined: make(chan *quic.Conn, lanesMax), wanted: make(chan struct{}, dialsMax), grown: make(chan *quic.Conn),
 	}
 	l.signals.wake, l.beats = make(chan struct{}, 1), make(chan beat, 1)
+	l.floodsToCopy = make(chan wire.Flood, floodCopyBurst)
 	l.arrivals.began = time.Now()
 	l.questions.wake = make(chan struct{}, 1)
 	l.control.wake, l.control.notes = make(chan struct{}, 1), map[noteKey]wire.Message{}
@@ -152,7 +157,10 @@ func (l *Link) Control(m wire.Message) {
 
 // Flood queues a flood for the peer and reports whether it did: not when the peer has said no hello yet,
 // or takes its messages too slowly. It never blocks.
-func (l *Link) Flood(m wire.Flood) bool { return l.offer(m) }
+func (l *Link) Flood(m wire.Flood) bool {
+	l.queueFloodCopies(m)
+	return l.offer(m)
+}
 
 // Ask and Answer queue a question or an answer to one for the peer, as Flood does.
 func (l *Link) Ask(m wire.Ask) bool { return l.offer(m) }
@@ -274,6 +282,8 @@ func (l *Link) readFrames(ctx context.Context, conn *quic.Conn, h Handler) error
 			err = l.hearMissing(rest)
 		case wire.Status:
 			err = l.receiveReport(rest)
+		case wire.FloodCopy:
+			err = l.receiveFloodCopy(rest, h)
 		case wire.Frames:
 			var n int
 			n, err = l.hearFrames(rest, &f, h)
@@ -316,7 +326,7 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 			l.modern.Store(min(hello.Revision, l.e.revision) >= wire.RevisionParity)
 			l.greeted.Store(true)
 		}
-		if err := h.Control(m); err != nil {
+		if err := l.floods.deliver(h, m, false); err != nil {
 			return l.violation(err)
 		}
 		if _, is := m.(wire.Unsubscribe); is {

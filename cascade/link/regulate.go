@@ -94,6 +94,7 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 	if now.Sub(r.congestedAt) < congestedFor {
 		a.Cutoff = max(a.Cutoff, wire.CutoffCongested)
 	}
+	w.l.impaired.Store(w.plan != repairPlan{} || now.Sub(r.congestedAt) < congestedFor)
 	w.reports.set(condition, a.Cutoff)
 }
 

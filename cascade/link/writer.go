@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -48,6 +49,7 @@ type writer struct {
 	parity     *paritySender // nil unless plan.parity is set
 	batchFor   time.Duration // least time between two datagrams that are not full
 	reports    reports
+	floods     floodCopies
 }
 
 // writeFrames sends frames as they come, and those that went before again when the link loses some. When QUIC's congestion
@@ -85,16 +87,18 @@ func (l *Link) writeFrames(ctx context.Context) error {
 			b, n := l.questions.take(w.buf)
 			w.asked.Add(float64(n))
 			err = w.send(time.Now(), b)
+		case m := <-l.floodsToCopy:
+			w.floods.add(time.Now(), m)
 		case <-due.C:
 			err = w.flush(true)
 		case <-l.ring.wake:
 			err = w.flush(false)
 		}
-		if err != nil {
+		if err := cmp.Or(err, w.sendFloodCopies(time.Now())); err != nil {
 			return err
 		}
 		w.sendParity(time.Now())
-		if next := w.next(); !next.IsZero() {
+		if next := w.floods.before(w.next()); !next.IsZero() {
 			due.Reset(time.Until(next))
 		}
 	}

@@ -30,6 +30,7 @@ const (
 	Frames    DatagramType = 1
 	Missing   DatagramType = 2 // frames that the sender has not got
 	Status    DatagramType = 3 // a Report
+	FloodCopy DatagramType = 4 // a Flood that is also sent on the control stream
 )
 
 // MissingMax is how many frames one datagram asks for at most.
@@ -79,6 +80,22 @@ func ParseMissing(b []byte) (alias Alias, seq rotunda.Seq, rest []byte, err erro
 	return alias, rotunda.Seq(n), rest, nil
 }
 
+// FloodCopyMax is the longest payload of a flood that fits a datagram.
+const FloodCopyMax = DatagramMax - 4
+
+// AppendFloodCopy appends a datagram with m to b. The payload must have at most FloodCopyMax bytes.
+func AppendFloodCopy(b []byte, m Flood) []byte { return m.append(append(b, byte(FloodCopy))) }
+
+// ParseFloodCopy parses what follows the type of such a datagram.
+func ParseFloodCopy(b []byte) (Flood, error) {
+	m, err := ParseMessage(b)
+	flood, ok := m.(Flood)
+	if err == nil && (!ok || len(flood.Payload) > FloodCopyMax) {
+		err = errType
+	}
+	return flood, err
+}
+
 // Encodable reports whether f is within the bounds that the wire can carry.
 func Encodable(f *rotunda.Frame) bool {
 	return f.Seq <= varintMax && f.Level <= 127 && f.Hops <= 15 && len(f.Payload) >= 1 && len(f.Payload) <= rotunda.PayloadMax
@@ -123,7 +140,7 @@ func ParseDatagram(b []byte) (t DatagramType, frames []byte, err error) {
 		if len(frames) > 1 {
 			return 0, nil, errTrailing
 		}
-	case Frames, Missing, Status:
+	case Frames, Missing, Status, FloodCopy:
 		if len(frames) == 0 {
 			return 0, nil, errShort
 		}

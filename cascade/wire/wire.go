@@ -9,7 +9,7 @@
 // Integers are big-endian; "varint" is RFC 9000 §16 in its shortest form, any other form is malformed.
 //
 //	octets  field
-//	1       type: 0 heartbeat, 1 frames, 2 missing frames, 3 status
+//	1       type: 0 heartbeat, 1 frames, 2 missing frames, 3 status, 4 copy of a flood
 //
 // A heartbeat ends there, or says in one more octet how long ago its receiver was heard last, in units of 10 ms, 255 for
 // anything longer. Type 1 carries one or more frames, back to back, to the end of the datagram:
@@ -26,7 +26,7 @@
 //	        payload: one Opus packet (RFC 6716 §3)
 //
 // Type 2 lists pairs of an alias and a sequence number (varints). Type 3 is a Report: the condition (1), the cutoff (2), and the
-// five totals (varints).
+// five totals (varints). Type 4 is a flood message as on the control stream, without its length.
 //
 // # Heartbeats
 //

@@ -246,6 +246,12 @@ func parseAll(b []byte, again *[]byte) error {
 			return err
 		}
 		out, rest = wire.AppendReport(out, r), nil
+	} else if typ == wire.FloodCopy {
+		m, err := wire.ParseFloodCopy(rest)
+		if err != nil {
+			return err
+		}
+		out, rest = wire.AppendFloodCopy(out, m), nil
 	} else if typ == wire.Frames {
 		out = wire.AppendFramesHeader(out)
 	} else {
@@ -278,6 +284,7 @@ func FuzzDatagram(f *testing.F) {
 	f.Add([]byte{0})
 	f.Add([]byte{0, 9})
 	f.Add(unhex(f, goldenReport))
+	f.Add(unhex(f, "04 05 07 01 2a"))
 	f.Add(wire.AppendMissing(wire.AppendMissing(wire.AppendMissingHeader(nil), 1, 2), 300, 70000))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var again []byte
