@@ -28,6 +28,9 @@ const (
 	dialsMax = 4
 	// growEvery is the least time between two dials, growAgain the time after one that failed.
 	growEvery, growAgain = 100 * time.Millisecond, 2 * time.Second
+	// handshakeSize is the approximate number of bytes that a dial sends. The link's limit does not cover them, and they would look like a
+	// smaller capacity, so dials get at most handshakeShare of the limit.
+	handshakeSize, handshakeShare = 5000, .04
 	// repeatReserve is the share of all windows that copies leave to frames.
 	repeatReserve = .1
 	// strainedAbove is the share of all windows that may be in use before there should be more of them: each packet that is
@@ -353,8 +356,8 @@ func (s *lanes) remove(i int) {
 }
 
 // wants says that something is held back, and reports whether another lane is to be dialled. If there is no place for one and renew
-// is set, it makes one.
-func (s *lanes) wants(now time.Time, renew bool) bool {
+// is set, it makes one. limit is the link's limit in bytes per second, which may be infinite.
+func (s *lanes) wants(now time.Time, renew bool, limit float64) bool {
 	s.pressed = now
 	if s.pending >= dialsMax || now.Before(s.after) {
 		return false
@@ -367,13 +370,13 @@ func (s *lanes) wants(now time.Time, renew bool) bool {
 		return false
 	}
 	s.pending++
-	s.after = now.Add(growEvery)
+	s.after = now.Add(min(max(growEvery, time.Duration(handshakeSize/(handshakeShare*limit)*float64(time.Second))), growAgain))
 	return true
 }
 
 // press asks for another lane. Shrunken lanes are replaced only if parity protects their successors, or if rooms are being dropped.
 func (w *writer) press(now time.Time) {
-	if w.l.Greeted() && w.lanes.wants(now, w.plan.parity || w.regulation.narrow) {
+	if w.l.Greeted() && w.lanes.wants(now, w.plan.parity || w.regulation.narrow, w.regulation.controller.Limits().Total) {
 		w.l.wanted <- struct{}{} // has room: no more than dialsMax are pending
 	}
 }
