@@ -109,6 +109,22 @@ func TestLinkThatCannotRepairSaysSo(t *testing.T) {
 	}
 }
 
+// An outage fills the congestion windows of a busy link, and QUIC's probes back off. The next datagram can come much later than the outage ends.
+func TestBusyLinkSurvivesAShortOutage(t *testing.T) {
+	c := trial{rtt: 50 * time.Millisecond, streams: 200, seed: 1, settle: 4 * time.Second, outage: 360 * time.Millisecond, grace: 1500 * time.Millisecond}
+	if r := c.lasting(time.Second).run(t); r.missing > 0 {
+		t.Errorf("%.2f %% are missing after the outage", 100*r.missing)
+	}
+}
+
+// At 5 % loss, one of twenty mutes would wait for a retransmission.
+func TestMutesNeedNoRetransmission(t *testing.T) {
+	c := trial{share: .05, rtt: ocean, streams: 5, seed: 1, settle: 10 * time.Second, mutes: true}
+	if r := c.lasting(30 * time.Second).run(t); r.mutes != 60 || r.lateMutes > 1 {
+		t.Errorf("%d of 60 mutes arrived, %d of them late", r.mutes, r.lateMutes)
+	}
+}
+
 // A peer of an older release gets copies instead of parity, also on a busy link.
 func TestOlderPeerGetsCopies(t *testing.T) {
 	c := trial{share: .01, rtt: 80 * time.Millisecond, streams: 64, seed: 1, settle: 10 * time.Second, old: true}

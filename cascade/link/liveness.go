@@ -28,6 +28,9 @@ const (
 	// SilenceMax is the timeout of a link that carries audio or is being probed. It is much longer than suspectAfter,
 	// because two overloaded nodes would otherwise spend their time on reconnecting.
 	SilenceMax = 500 * time.Millisecond
+	// blockedSilenceMax replaces SilenceMax while a peer that has promised datagrams sends only acknowledgements. After an outage, its
+	// congestion windows stay full until a probe of QUIC gets through, and the interval of those probes doubles.
+	blockedSilenceMax = 4 * SilenceMax
 	// greetingSilenceMax is the timeout for a peer that sends a heartbeat every slowEvery.
 	greetingSilenceMax = SilenceMax - slowEvery
 
@@ -96,6 +99,7 @@ type liveness struct {
 	sending time.Duration // interval of this end's regular heartbeats; 0: it sends none
 
 	silent   time.Duration // since the last sign of life; negative while the first one cannot have arrived yet
+	noPacket time.Duration // since any packet arrived
 	quiet    time.Duration // since this end sent a frame
 	age      time.Duration // of the link
 	deaf     time.Duration // for how much longer the peer's report that it receives nothing holds
@@ -124,6 +128,10 @@ func (v *liveness) update(o observation, ticked bool) (out verdict) {
 	if o.deaf {
 		v.deaf = deafFor
 	}
+	if o.packet {
+		v.noPacket = 0
+	}
+	v.noPacket += elapsed
 	deaf := v.deaf > 0
 	v.silent, v.deaf, v.strained = v.silent+elapsed, v.deaf-elapsed, v.strained-elapsed
 
@@ -144,7 +152,7 @@ func (v *liveness) update(o observation, ticked bool) (out verdict) {
 
 	overdue := o.busy && v.overdue()
 	out.suspect = overdue || o.busy && mode == modeReceiving && deaf
-	out.dead = v.silent >= SilenceMax && mode != modeIdle || v.silent >= greetingSilenceMax && mode == modeGreeting
+	out.dead = v.dead()
 	switch {
 	case mode == modeProbing:
 		out.beat.send = probe || ticked
@@ -210,6 +218,17 @@ func (v *liveness) interval() time.Duration {
 		return slowEvery - min(v.silent, 0)
 	}
 	return idleEvery
+}
+
+// dead reports whether the peer has been silent for long enough to end the link.
+func (v *liveness) dead() bool {
+	switch v.mode {
+	case modeGreeting:
+		return v.silent >= greetingSilenceMax
+	case modeReceiving:
+		return min(v.silent, v.noPacket) >= SilenceMax || v.silent >= blockedSilenceMax
+	}
+	return v.silent >= SilenceMax && v.mode != modeIdle
 }
 
 // overdue reports whether the peer has been silent for long enough to be suspect.

@@ -30,6 +30,7 @@ type lossy struct {
 	mu      sync.Mutex
 	share   float64
 	extra   time.Duration // added to the one-way delay
+	downTo  time.Time     // the sender's packets are dropped until then
 	rng     *rand.Rand
 	ways    map[netip.AddrPort]*way // by sender
 	forward int                     // of the sender's packets, with IP and UDP headers
@@ -46,7 +47,9 @@ func (n *lossy) drop(from, _ netip.AddrPort, data []byte) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if from.Addr() == senderIP {
-		n.forward += len(data) + 28
+		if n.forward += len(data) + 28; time.Now().Before(n.downTo) {
+			return true
+		}
 	}
 	if n.burst == 0 || n.share == 0 {
 		return n.rng.Float64() < n.share
@@ -82,6 +85,7 @@ type trial struct {
 	streams int
 	spare   int  // how many of the streams, those with the lowest aliases, are second paths
 	old     bool // the receiver has the revision of release 0.4.0
+	mutes   bool // two mutes per second are sent while frames are counted, as they are on a path that shrinks
 	frames  int  // that are counted, of all streams
 	seed    uint64
 	idle    time.Duration // before the streams begin
@@ -96,6 +100,8 @@ type trial struct {
 	relief time.Duration
 	// detour is added to the round trip when frames begin to count.
 	detour time.Duration
+	// outage is for how long the path then drops all of the sender's packets.
+	outage time.Duration
 }
 
 func (c trial) String() string {
@@ -116,18 +122,19 @@ func (c trial) String() string {
 
 // result describes the counted frames, apart from those of second paths. Delays exclude the one-way latency.
 type result struct {
-	missing  float64 // share of frames
-	run      int     // longest, of one stream
-	p99, max time.Duration
-	byStream []float64     // missing, by alias - 1, including second paths
-	repeated float64       // copies per frame
-	answered float64       // frames that were sent again on request, per frame
-	traffic  float64       // bytes per second that the sender sent while frames were counted
-	control  time.Duration // longest delay of a control message
-	lanes    int           // connections at the end
-	sender   link.Status   // at the end
-	receiver link.Status
-	worst    wire.Condition // of the sender at any time
+	missing          float64 // share of frames
+	run              int     // longest, of one stream
+	p99, max         time.Duration
+	byStream         []float64     // missing, by alias - 1, including second paths
+	repeated         float64       // copies per frame
+	answered         float64       // frames that were sent again on request, per frame
+	traffic          float64       // bytes per second that the sender sent while frames were counted
+	control          time.Duration // longest delay of a control message
+	mutes, lateMutes int
+	lanes            int         // connections at the end
+	sender           link.Status // at the end
+	receiver         link.Status
+	worst            wire.Condition // of the sender at any time
 }
 
 // tally receives a link's frames. Origin holds the time at which each was sent.
@@ -138,9 +145,9 @@ type tally struct {
 	// draining is the number of frames whose delay is not counted, because they wait in the queue of a path that has just shrunk.
 	draining int
 
-	mu      sync.Mutex
-	late    map[wire.Alias][]time.Duration // by seq-first; -1: missing
-	control time.Duration
+	mu    sync.Mutex
+	late  map[wire.Alias][]time.Duration // by seq-first; -1: missing
+	mutes []time.Duration
 }
 
 func (t *tally) Suspect(bool) {}
@@ -149,7 +156,7 @@ func (t *tally) Control(m wire.Message) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if m, ok := m.(wire.Flood); ok { // it stands for a mute, and begins with the time
-		t.control = max(t.control, time.Duration(time.Now().UnixNano()-int64(binary.BigEndian.Uint64(m.Payload)))-t.oneWay)
+		t.mutes = append(t.mutes, time.Duration(time.Now().UnixNano()-int64(binary.BigEndian.Uint64(m.Payload)))-t.oneWay)
 	}
 	return nil
 }
@@ -166,7 +173,12 @@ func (t *tally) Frame(a wire.Alias, f *rotunda.Frame) {
 func (t *tally) summarize(r *result) {
 	var all []time.Duration
 	total, received := 0, 0
-	r.byStream, r.run, r.control = make([]float64, len(t.late)), 0, t.control
+	r.byStream, r.run, r.mutes, r.lateMutes = make([]float64, len(t.late)), 0, len(t.mutes), 0
+	for _, d := range t.mutes {
+		if r.control = max(r.control, d); d > muteGoal {
+			r.lateMutes++
+		}
+	}
 	for a, l := range t.late {
 		run, counts := 0, int(a) > t.spare
 		for i, d := range l {
@@ -348,8 +360,8 @@ func (g *rig) speak(t *testing.T, n int, r *result) {
 		if g.relief > 0 && seq == change+int(g.relief/frameEvery) {
 			g.path.SetLimits(memnet.Limits{})
 		}
-		if g.capacity > 0 && seq%25 == 0 && seq >= g.before() {
-			g.sender.Control(wire.Flood{Payload: append(binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixNano())), make([]byte, 800)...)})
+		if (g.mutes || g.capacity > 0) && seq%25 == 0 && seq >= g.before() {
+			g.sender.Flood(wire.Flood{Payload: append(binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixNano())), make([]byte, 800)...)})
 		}
 		for s := range g.streams {
 			time.Sleep(time.Until(start.Add(time.Duration(seq)*frameEvery + frameEvery*time.Duration(s*steps/g.streams)/time.Duration(steps))))
@@ -362,9 +374,9 @@ func (g *rig) speak(t *testing.T, n int, r *result) {
 	r.sender, r.receiver, r.lanes = g.sender.Status(), g.receiver.Status(), 1+int(g.counted.count(t, `rotunda_cascade_lanes{direction="out"}`))
 }
 
-// changePath applies the trial's detour, and limits the path to rate bytes per second unless that is 0.
+// changePath applies the trial's detour and outage, and limits the path to rate bytes per second unless that is 0.
 func (g *rig) changePath(rate float64) {
-	g.network.locked(func() { g.network.extra = g.detour / 2 })
+	g.network.locked(func() { g.network.extra, g.network.downTo = g.detour/2, time.Now().Add(g.outage) })
 	if rate > 0 {
 		g.path.SetLimits(memnet.Limits{Rate: int(8 * rate), Queue: int(rate * g.queue.Seconds())})
 	}
