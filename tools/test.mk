@@ -1,7 +1,7 @@
 # Test and lint targets. The Makefile includes this file, so paths are relative to the repository root.
 
-.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs packages interop \
-  react-example test-go test-race test-race-etcd test-sim test-web test-deploy test-e2e
+.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs \
+  base-packages packages interop react-example test-go test-race test-race-etcd test-sim test-web test-deploy test-e2e
 
 # Without this, every process of a -race test sleeps for a second when it exits.
 export GORACE ?= atexit_sleep_ms=0
@@ -55,7 +55,7 @@ ifeq ($(sort $(filter test test-system,$(MAKECMDGOALS))),test test-system)
 test test-system: test-all
 	@:
 else
-test: build $(WEB_CHECKED) packages ## Run the package tests, the virtual mesh, the web tests and the main path in a browser
+test: build $(WEB_CHECKED) base-packages ## Run the package tests, the virtual mesh, the web tests and the main path in a browser
 	+@$(call together,2) test-go test-web
 	cd tools && $(E2E) -run '^TestAHostSpeaksOnOneNodeAndIsHeardOnAnother$$'
 
@@ -172,13 +172,20 @@ examples/react/node_modules/.package-lock.json: examples/react/package.json exam
 
 # The Debian packages that the tests need, as PROBE:PACKAGE. PROBE is a program, a path or a PostScript font name.
 # On other systems, install the equivalents yourself and put the programs in PATH.
-PACKAGES := fc-list:fontconfig DejaVuSans:fonts-dejavu-core NotoSans-Regular:fonts-noto-core \
-  chromium-headless-shell:chromium-headless-shell firefox-esr:firefox-esr espeak-ng:espeak-ng ip:iproute2 tmux:tmux systemd-analyze:systemd promtool:prometheus etcd:etcd-server rpm:rpm \
-  chromium:chromium Xvfb:xvfb dbus-daemon:dbus-daemon playerctl:playerctl \
-  /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/haproxy:haproxy /usr/sbin/nginx:nginx-light caddy:caddy ffmpeg:ffmpeg sox:sox /usr/lib/python3/dist-packages/websockets:python3-websockets \
-  /usr/lib/python3/dist-packages/jwt:python3-jwt /usr/lib/python3/dist-packages/cryptography:python3-cryptography \
+# `make test` installs only BASE_PACKAGES, which must not contain a server.
+BASE_PACKAGES := fc-list:fontconfig DejaVuSans:fonts-dejavu-core chromium-headless-shell:chromium-headless-shell ip:iproute2 ffmpeg:ffmpeg espeak-ng:espeak-ng \
   pocketsphinx_continuous:pocketsphinx /usr/share/pocketsphinx/model/en-us:pocketsphinx-en-us /usr/share/pocketsphinx/test/data/librivox:pocketsphinx-testdata
+SYSTEM_PACKAGES := NotoSans-Regular:fonts-noto-core firefox-esr:firefox-esr chromium:chromium Xvfb:xvfb dbus-daemon:dbus-daemon playerctl:playerctl \
+  tmux:tmux sox:sox systemd-analyze:systemd promtool:prometheus etcd:etcd-server rpm:rpm \
+  /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/haproxy:haproxy /usr/sbin/nginx:nginx-light caddy:caddy \
+  /usr/lib/python3/dist-packages/websockets:python3-websockets /usr/lib/python3/dist-packages/jwt:python3-jwt \
+  /usr/lib/python3/dist-packages/cryptography:python3-cryptography
 APT := $(if $(shell id -u | grep '^0$$'),,sudo )env DEBIAN_FRONTEND=noninteractive apt-get
-packages:
-	@missing=; for p in $(PACKAGES); do command -v $${p%:*} >/dev/null || test -e $${p%:*} || fc-list -q :postscriptname=$${p%:*} 2>/dev/null || missing="$$missing $${p#*:}"; done; \
-	  test -z "$$missing" || { echo "installing$$missing"; $(APT) update -qq && $(APT) install -y -qq --no-install-recommends $$missing >/dev/null; }
+# $(call install,LIST) installs the packages of LIST that are missing.
+install = missing=; for p in $(1); do \
+  command -v $${p%:*} >/dev/null || test -e $${p%:*} || fc-list -q :postscriptname=$${p%:*} 2>/dev/null || missing="$$missing $${p\#*:}"; done; \
+  test -z "$$missing" || { echo "installing$$missing"; $(APT) update -qq && $(APT) install -y -qq --no-install-recommends $$missing >/dev/null; }
+base-packages:
+	@$(call install,$(BASE_PACKAGES))
+packages: base-packages
+	@$(call install,$(SYSTEM_PACKAGES))
