@@ -69,6 +69,26 @@ func TestChartEdgePool(t *testing.T) {
 	wantJoinCommand(t, c.Args, "/etc/rotunda/join/token")
 }
 
+func TestChartEdgePoolTargetLoad(t *testing.T) {
+	for percent, want := range map[string]string{"0": "", "5": "50m", "70": "700m", "100": "1"} {
+		values := strings.Replace(installs[len(installs)-1].values, "maxReplicas: 7", "targetLoad: "+percent, 1)
+		metrics := objects(t, values)["HorizontalPodAutoscaler/fra-edge"].(*autoscaling.HorizontalPodAutoscaler).Spec.Metrics
+		if metrics[0].Resource == nil || metrics[0].Resource.Name != core.ResourceCPU {
+			t.Errorf("targetLoad %s: the first metric is %+v, want the CPU", percent, metrics[0])
+		}
+		got := ""
+		for _, m := range metrics[1:] {
+			if m.Pods == nil || m.Pods.Metric.Name != "rotunda_load_ratio" || m.Pods.Target.Type != autoscaling.AverageValueMetricType {
+				t.Fatalf("targetLoad %s: unexpected metric %+v", percent, m)
+			}
+			got += m.Pods.Target.AverageValue.String()
+		}
+		if got != want {
+			t.Errorf("targetLoad %s: the target is %q, want %q", percent, got, want)
+		}
+	}
+}
+
 // The values in the README install, and so do those of the guide after each of its steps.
 func TestChartExamples(t *testing.T) {
 	for _, file := range []string{"deploy/helm/rotunda/README.md", "docs/operate/kubernetes.md"} {
