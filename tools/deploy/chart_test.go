@@ -41,6 +41,7 @@ keysSecret: keys
 regionKeys: true
 control: true
 replicas: 3
+stableAddresses: true
 host: $(POD_NAME).example.org
 behindProxy: true
 url: https://$(POD_NAME).example.org

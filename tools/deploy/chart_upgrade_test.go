@@ -1,10 +1,20 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"helm.sh/helm/v3/pkg/chart/loader"
+	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v3/pkg/engine"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
 )
 
 func TestChartVersionIsTheNewestRelease(t *testing.T) {
@@ -22,5 +32,93 @@ func TestChartVersionIsTheNewestRelease(t *testing.T) {
 	}
 	if _, c := pod(t, objects(t, installs[0].values)); c.Image != "rotunda:"+want {
 		t.Errorf("the default image is %s, want rotunda:%s", c.Image, want)
+	}
+}
+
+// mockCluster serves the chart's lookups. It maps KIND/NAME to an object in the release's namespace.
+type mockCluster map[string]map[string]any
+
+func (c mockCluster) GetClientFor(_, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
+	return mockResource{cluster: c, kind: kind}, true, nil
+}
+
+type mockResource struct {
+	dynamic.NamespaceableResourceInterface
+	cluster         mockCluster
+	kind, namespace string
+}
+
+func (r mockResource) Namespace(name string) dynamic.ResourceInterface {
+	r.namespace = name
+	return r
+}
+
+func (r mockResource) Get(_ context.Context, name string, _ meta.GetOptions, _ ...string) (*unstructured.Unstructured, error) {
+	if object := r.cluster[r.kind+"/"+name]; object != nil && r.namespace == "rooms" {
+		return &unstructured.Unstructured{Object: object}, nil
+	}
+	return nil, apierrors.NewNotFound(schema.GroupResource{Resource: r.kind}, name)
+}
+
+const (
+	statefulSetFile = "rotunda/templates/statefulset.yaml"
+	notesFile       = "rotunda/templates/NOTES.txt"
+)
+
+// clusterWith returns a cluster that has the StatefulSet of a release with the given values.
+func clusterWith(t *testing.T, values string) mockCluster {
+	t.Helper()
+	files, err := renderRelease(t, values, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return mockCluster{"StatefulSet/fra": valuesOf(t, files[statefulSetFile])}
+}
+
+// upgrade renders the chart as helm upgrade does in this cluster.
+func (c mockCluster) upgrade(t *testing.T, values string) (map[string]string, error) {
+	t.Helper()
+	chart, err := loader.LoadDir(chartFolder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := chartutil.ReleaseOptions{Name: "fra", Namespace: "rooms", IsUpgrade: true}
+	all, err := chartutil.ToRenderValues(chart, valuesOf(t, values), options, chartutil.DefaultCapabilities)
+	if err != nil {
+		return nil, err
+	}
+	return engine.RenderWithClientProvider(chart, all, c)
+}
+
+func TestChartReplicasNeedStableAddresses(t *testing.T) {
+	const cause = "can move each of several replicas to another machine"
+	for addresses, unstable := range map[string]bool{
+		"host: $(POD_NAME).example.org, behindProxy: true":                        true,
+		"host: $(POD_NAME).example.org, behindProxy: true, nodeSelector: {a: b}":  true,
+		"useMachineAddress: true, webSecret: web, hostPorts: {http: 443}":         true,
+		"useMachineAddress: true, behindProxy: true, control: true":               true,
+		"useMachineAddress: true, behindProxy: true":                              false,
+		"host: $(POD_NAME).example.org, behindProxy: true, stableAddresses: true": false,
+	} {
+		values := func(replicas int) string {
+			return fmt.Sprintf(`{region: eu-central, keysSecret: keys, url: "https://$(POD_NAME).example.org", replicas: %d, %s}`, replicas, addresses)
+		}
+		_, installErr := render(t, values(3))
+		_, growErr := clusterWith(t, values(1)).upgrade(t, values(3))
+		for step, err := range map[string]error{"install": installErr, "upgrade from one replica": growErr} {
+			if (err != nil) != unstable || err != nil && !strings.Contains(err.Error(), cause) {
+				t.Errorf("%s: %s: error = %v, want a refusal: %v", addresses, step, err, unstable)
+			}
+		}
+		files, err := clusterWith(t, values(2)).upgrade(t, values(3))
+		if err != nil || strings.Contains(files[notesFile], cause) != unstable {
+			t.Errorf("%s: upgrade from two replicas: error = %v, want a warning: %v, in\n%s", addresses, err, unstable, files[notesFile])
+		}
+	}
+	for selector, want := range map[string]bool{"{}": true, "{rotunda: fra-0}": false} {
+		files, err := render(t, "{"+reachableNode+", nodeSelector: "+selector+"}")
+		if err != nil || strings.Contains(files[notesFile], "nodeSelector is not set") != want {
+			t.Errorf("one replica with the nodeSelector %s: error = %v, want a warning: %v, in\n%s", selector, err, want, files[notesFile])
+		}
 	}
 }

@@ -7,8 +7,12 @@ region: ""
 # and so on. Node IDs must be unique in the mesh, so use a different release name in each region.
 replicas: 1
 # host is the public IP address or DNS name at which browsers and other nodes reach the pod's machine. $(POD_NAME) is
-# replaced by the pod's name. Keep each pod on its machine with nodeSelector. Required unless useMachineAddress is set.
+# replaced by the pod's name. Keep a single pod on its machine with nodeSelector. Required unless useMachineAddress is set.
 host: ""
+# stableAddresses declares that each pod's host, url and control log addresses always lead to the machine that runs it,
+# because local volumes keep the pods in place or because DNS follows them. nodeSelector cannot ensure this for several
+# replicas. They require it, unless both useMachineAddress and behindProxy are set and control is not.
+stableAddresses: false
 # useMachineAddress advertises the address that Kubernetes reports for the machine (status.hostIP). Set it only if
 # browsers and all other nodes can reach that address. On most managed clusters they cannot.
 useMachineAddress: false

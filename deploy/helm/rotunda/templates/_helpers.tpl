@@ -49,6 +49,18 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- include "rotunda.port" (list (dig "autoscale" "listen" "" .Values.config) 7444) }}
 {{- end }}
 
+{{/* Returns "true" if several pods have fixed addresses that would be wrong once Kubernetes moves a pod to another machine. */}}
+{{- define "rotunda.unstableAddresses" -}}
+{{- if and (gt (int .Values.replicas) 1) (not .Values.stableAddresses) }}
+{{- if or .Values.host .Values.control (and .Values.url (not .Values.behindProxy)) }}true{{ end }}
+{{- end }}
+{{- end }}
+
+{{- define "rotunda.unstableAddressesHelp" -}}
+Kubernetes can move each of several replicas to another machine, while its host, url or control log address still leads to the old one.
+Install one release per machine, with replicas: 1 and a nodeSelector. If local volumes keep the pods in place, or DNS follows them, set stableAddresses to true.
+{{- end }}
+
 {{/* The pod settings that permanent and autoscaled nodes share. */}}
 {{- define "rotunda.pod" -}}
 automountServiceAccountToken: false

@@ -34,6 +34,12 @@
 {{- end }}
 {{- end }}
 
+{{- /* A release that already has several replicas can be upgraded, and NOTES.txt prints a warning. */}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- if and (include "rotunda.unstableAddresses" .) (or .Release.IsInstall (eq (int (dig "spec" "replicas" 0 $installed)) 1)) }}
+{{- fail (include "rotunda.unstableAddressesHelp" . | replace "\n" " ") }}
+{{- end }}
+
 {{- if (.Values.edgePool).enabled }}
 {{- with .Values.edgePool }}
 {{- if not .tokenSecret }}
