@@ -10,11 +10,13 @@ import (
 	"helm.sh/helm/v3/pkg/chart/loader"
 	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/engine"
+	apps "k8s.io/api/apps/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
+	"sigs.k8s.io/yaml"
 )
 
 func TestChartVersionIsTheNewestRelease(t *testing.T) {
@@ -120,5 +122,44 @@ func TestChartReplicasNeedStableAddresses(t *testing.T) {
 		if err != nil || strings.Contains(files[notesFile], "nodeSelector is not set") != want {
 			t.Errorf("one replica with the nodeSelector %s: error = %v, want a warning: %v, in\n%s", selector, err, want, files[notesFile])
 		}
+	}
+}
+
+func TestChartKeepsTheClaimTemplate(t *testing.T) {
+	values := func(persistence string) string {
+		return `{region: eu-central, keysSecret: keys, replicas: 3, persistence: {` + persistence + `}}`
+	}
+	cluster := clusterWith(t, values("size: 8Gi"))
+	for name, size := range map[string]string{"data-fra-0": "8Gi", "data-fra-1": "20Gi"} { // data-fra-2 does not exist yet
+		cluster["PersistentVolumeClaim/"+name] = valuesOf(t, `spec: {resources: {requests: {storage: `+size+`}}}`)
+	}
+	for size, want := range map[string]string{
+		"4Gi": "", "8Gi": "", "8192Mi": "", "8.5G": "",
+		"9G": "data-fra-0 data-fra-2", "20Gi": "data-fra-0 data-fra-2", "0.5Ti": "data-fra-0 data-fra-1 data-fra-2",
+	} {
+		files, err := cluster.upgrade(t, values("size: "+size))
+		if err != nil {
+			t.Fatalf("%s: %v", size, err)
+		}
+		var set apps.StatefulSet
+		if err := yaml.UnmarshalStrict([]byte(files[statefulSetFile]), &set); err != nil {
+			t.Fatal(err)
+		}
+		if got := set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage().String(); got != "8Gi" {
+			t.Errorf("%s: the immutable claim template changed to %s", size, got)
+		}
+		if want != "" {
+			want = fmt.Sprintf(`patch pvc %s -p '{"spec":{"resources":{"requests":{"storage":%q}}}}'`, want, size)
+		}
+		if got := regexp.MustCompile(`patch pvc .*`).FindString(files[notesFile]); got != want {
+			t.Errorf("%s: the notes say %q, want %q", size, got, want)
+		}
+	}
+	if _, err := cluster.upgrade(t, values("storageClass: fast")); err == nil || !strings.Contains(err.Error(), `storageClass must remain ""`) {
+		t.Errorf("a new storage class: error = %v", err)
+	}
+	files, err := clusterWith(t, values("size: 20Gi, storageClass: fast")).upgrade(t, values("size: 20Gi, storageClass: fast"))
+	if err != nil || !strings.Contains(files[statefulSetFile], "storage: 20Gi") {
+		t.Errorf("unchanged values: error = %v\n%s", err, files[statefulSetFile])
 	}
 }

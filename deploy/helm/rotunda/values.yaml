@@ -60,6 +60,8 @@ hostPorts:
 # drainSeconds is how long a terminating pod may take to move its clients to other nodes.
 drainSeconds: 120
 
+# After you raise persistence.size, helm upgrade prints the command that expands the volumes. They cannot shrink or
+# change their storageClass.
 persistence:
   size: 8Gi
   storageClass: ""

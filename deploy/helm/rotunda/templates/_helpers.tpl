@@ -61,6 +61,35 @@ Kubernetes can move each of several replicas to another machine, while its host,
 Install one release per machine, with replicas: 1 and a nodeSelector. If local volumes keep the pods in place, or DNS follows them, set stableAddresses to true.
 {{- end }}
 
+{{/* Returns the spec of the installed StatefulSet's volume claim template as YAML. It is empty before the installation and in helm template. */}}
+{{- define "rotunda.installedClaim" -}}
+{{- range dig "spec" "volumeClaimTemplates" list (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) }}
+{{- if eq .metadata.name "data" }}{{ toYaml .spec }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Returns the number of bytes in a quantity such as 8Gi. */}}
+{{- define "rotunda.bytes" -}}
+{{- $units := dict "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 }}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
+{{- mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) | int64 }}
+{{- end }}
+
+{{/* Returns the names of the claims that are smaller than persistence.size, or will be created smaller, separated by spaces. */}}
+{{- define "rotunda.smallClaims" -}}
+{{- $wanted := include "rotunda.bytes" .Values.persistence.size | int64 }}
+{{- $initial := include "rotunda.installedClaim" . | fromYaml | dig "resources" "requests" "storage" .Values.persistence.size }}
+{{- $names := list }}
+{{- if lt (include "rotunda.bytes" $initial | int64) $wanted }}
+{{- range until (int .Values.replicas) }}
+{{- $name := printf "data-%s-%d" $.Release.Name . }}
+{{- $size := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $name | dig "spec" "resources" "requests" "storage" $initial }}
+{{- if lt (include "rotunda.bytes" $size | int64) $wanted }}{{ $names = append $names $name }}{{ end }}
+{{- end }}
+{{- end }}
+{{- join " " $names }}
+{{- end }}
+
 {{/* The pod settings that permanent and autoscaled nodes share. */}}
 {{- define "rotunda.pod" -}}
 automountServiceAccountToken: false

@@ -114,4 +114,6 @@ spec:
         {{- with .Values.persistence.storageClass }}
         storageClassName: {{ . }}
         {{- end }}
-        resources: {requests: {storage: {{ .Values.persistence.size }}}}
+        # Kubernetes refuses changes to this template, so an upgrade keeps the installed size. NOTES.txt prints how to expand the volumes.
+        {{- $size := include "rotunda.installedClaim" . | fromYaml | dig "resources" "requests" "storage" .Values.persistence.size }}
+        resources: {requests: {storage: {{ $size }}}}

@@ -40,6 +40,14 @@
 {{- fail (include "rotunda.unstableAddressesHelp" . | replace "\n" " ") }}
 {{- end }}
 
+{{- /* Kubernetes would refuse this change too, but only after Helm has updated the other resources. */}}
+{{- with include "rotunda.installedClaim" . | fromYaml }}
+{{- $class := .storageClassName | default "" }}
+{{- if ne $class ($.Values.persistence.storageClass | default "") }}
+{{- fail (printf "persistence.storageClass must remain %q, because Kubernetes cannot change the class of existing volumes" $class) }}
+{{- end }}
+{{- end }}
+
 {{- if (.Values.edgePool).enabled }}
 {{- with .Values.edgePool }}
 {{- if not .tokenSecret }}
