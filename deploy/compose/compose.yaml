@@ -3,13 +3,16 @@
 #   docker compose build && ./keys.sh && docker compose up
 #
 # The web page is at http://127.0.0.1:8080 (eu-west: 8180, ap-south: 8280), Prometheus at :9091, Grafana at :3000.
+#
+# To reach the nodes from other machines, set ADVERTISE_IP to this machine's IPv4 address, in the environment or in a
+# file .env in this directory. Behind NAT, set it to the public address, and BIND_IP to a local one or 0.0.0.0. Anyone
+# who can reach that address can host rooms, over plain HTTP, where browsers do not allow microphone access.
+# Prometheus and Grafana stay on 127.0.0.1.
 name: rotunda
 
 x-node: &node
   image: rotunda
-  build:
-    context: ../..
-    dockerfile: deploy/container/Dockerfile
+  pull_policy: never # us-east builds the image for all services
   restart: on-failure
   stop_grace_period: 45s
   read_only: true
@@ -20,26 +23,40 @@ x-node: &node
 services:
   keys: # used by keys.sh to generate the keys
     image: rotunda
+    pull_policy: never
     profiles: [setup]
     network_mode: none
     volumes: ["keys:/etc/rotunda/keys"]
 
   us-east:
     <<: *node
+    build: {context: ../.., dockerfile: deploy/container/Dockerfile}
     volumes: ["./us-east/node.yaml:/etc/rotunda/node.yaml:ro", "keys:/etc/rotunda/keys:ro", "us-east:/var/lib/rotunda"]
-    ports: ["127.0.0.1:8080:8080/tcp", "127.0.0.1:8081:8081/udp", "127.0.0.1:8081:8081/tcp"]
+    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP}:8080}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
+    ports:
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8080:8080/tcp"
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8081:8081/udp"
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8081:8081/tcp"
     networks: {mesh: {ipv4_address: 172.30.7.11}}
 
   eu-west:
     <<: *node
     volumes: ["./eu-west/node.yaml:/etc/rotunda/node.yaml:ro", "keys:/etc/rotunda/keys:ro", "eu-west:/var/lib/rotunda"]
-    ports: ["127.0.0.1:8180:8080/tcp", "127.0.0.1:8181:8181/udp", "127.0.0.1:8181:8181/tcp"]
+    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP}:8180}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
+    ports:
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8180:8080/tcp"
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8181:8181/udp"
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8181:8181/tcp"
     networks: {mesh: {ipv4_address: 172.30.7.12}}
 
   ap-south:
     <<: *node
     volumes: ["./ap-south/node.yaml:/etc/rotunda/node.yaml:ro", "keys:/etc/rotunda/keys:ro", "ap-south:/var/lib/rotunda"]
-    ports: ["127.0.0.1:8280:8080/tcp", "127.0.0.1:8281:8281/udp", "127.0.0.1:8281:8281/tcp"]
+    environment: {ROTUNDA_HTTP_URL: "${ADVERTISE_IP:+http://${ADVERTISE_IP}:8280}", ROTUNDA_MEDIA_ADVERTISE: "${ADVERTISE_IP:-}"}
+    ports:
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8280:8080/tcp"
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8281:8281/udp"
+      - "${BIND_IP:-${ADVERTISE_IP:-127.0.0.1}}:8281:8281/tcp"
     networks: {mesh: {ipv4_address: 172.30.7.13}}
 
   prometheus:

@@ -20,9 +20,15 @@ var composeFolder = filepath.Join(repository, "deploy/compose")
 // compose loads the compose file as `docker compose` does, its schema included.
 func compose(t *testing.T) *types.Project {
 	t.Helper()
+	return composeWith(t, types.Mapping{})
+}
+
+// composeWith loads the compose file with the given environment variables.
+func composeWith(t *testing.T, environment types.Mapping) *types.Project {
+	t.Helper()
 	file := filepath.Join(composeFolder, "compose.yaml")
 	p, err := loader.LoadWithContext(t.Context(), types.ConfigDetails{
-		WorkingDir: composeFolder, ConfigFiles: []types.ConfigFile{{Filename: file}}, Environment: types.Mapping{},
+		WorkingDir: composeFolder, ConfigFiles: []types.ConfigFile{{Filename: file}}, Environment: environment,
 	}, func(o *loader.Options) { o.Profiles = []string{"setup"} })
 	if err != nil {
 		t.Fatal(err)
@@ -111,6 +117,58 @@ func TestComposePorts(t *testing.T) {
 		}
 		if len(s.Ports) != 3 {
 			t.Errorf("%s publishes %v: page, and media by UDP and TCP", region, s.Ports)
+		}
+	}
+}
+
+// Parallel builds of one tag can fail, and an image with that name on Docker Hub would not be ours.
+func TestComposeBuildsOnce(t *testing.T) {
+	builds := 0
+	for _, s := range compose(t).Services {
+		if s.Build != nil {
+			builds++
+		}
+		if s.Image == "rotunda" && s.PullPolicy != types.PullPolicyNever {
+			t.Errorf("%s has the pull policy %q, want never", s.Name, s.PullPolicy)
+		}
+	}
+	if builds != 1 {
+		t.Errorf("%d services build the image, want 1", builds)
+	}
+}
+
+func TestComposeAddress(t *testing.T) {
+	keys := composeKeys(t)
+	for _, tc := range []struct {
+		environment          types.Mapping
+		bind, page, override string
+	}{
+		{types.Mapping{}, "127.0.0.1", "127.0.0.1", ""},
+		{types.Mapping{"ADVERTISE_IP": "192.0.2.7"}, "192.0.2.7", "192.0.2.7", "192.0.2.7"},
+		{types.Mapping{"ADVERTISE_IP": "192.0.2.7", "BIND_IP": "0.0.0.0"}, "0.0.0.0", "192.0.2.7", "192.0.2.7"},
+	} {
+		for _, s := range composeWith(t, tc.environment).Services {
+			isNode, bind := slices.Contains(regions, s.Name), "127.0.0.1"
+			if isNode {
+				bind = tc.bind
+			}
+			for _, port := range s.Ports {
+				if port.HostIP != bind {
+					t.Errorf("%v: %s publishes port %s on %q, want %s", tc.environment, s.Name, port.Published, port.HostIP, bind)
+				}
+			}
+			if !isNode {
+				continue
+			}
+			variables := s.Environment.ToMapping()
+			if got := variables["ROTUNDA_MEDIA_ADVERTISE"]; got != tc.override {
+				t.Errorf("%v: %s overrides media.advertise with %q, want %q", tc.environment, s.Name, got, tc.override)
+			}
+			root := container(t, mounted(t, s, map[string]string{"keys": keys}))
+			out, err := inContainer(t.Context(), t, root, variables.Values(), "node", "--config", "/etc/rotunda/node.yaml", "--check")
+			if want := " http://" + tc.page + ":" + s.Ports[0].Published + "\n"; err != nil || !strings.Contains(out, want) {
+				t.Errorf("%v: %s: error = %v, want the page at %q in\n%s", tc.environment, s.Name, err, want, out)
+			}
 		}
 	}
 }
