@@ -97,12 +97,17 @@ test-e2e: $(E2E_NEEDS)
 # Checks the alert rules, the systemd unit, the container file, the compose file and the Helm chart.
 # systemd-analyze only warns about unknown keys, so any output fails the check, except for two keys that are newer than
 # Debian's systemd. /bin/true stands in for the binary, which need not be installed.
-test-deploy: $(WEB_CHECKED) packages
+test-deploy: $(WEB_CHECKED) packages bin/image/usr/bin/ffmpeg
 	@cd deploy/prometheus && promtool check rules rules.yml && $(ROOMY) promtool test rules rules_test.yml rules_days_test.yml
 	@d=$$(mktemp -d); sed 's|/usr/local/bin/rotunda|/bin/true|' deploy/systemd/rotunda.service >$$d/rotunda.service; \
 	  said=$$(systemd-analyze verify --man=no $$d/rotunda.service 2>&1 | grep -vE "Unknown key( name)? 'Restart(Steps|MaxDelaySec)'"); rm -r $$d; test -z "$$said" || { echo "$$said"; exit 1; }
 	@systemd-analyze security --offline=true --threshold=20 deploy/systemd/rotunda.service 2>&1 | tail -1
 	cd tools/deploy && $(GO) test -vet=off -count=1 -timeout 30m ./...
+
+# The output of the container files' ffmpeg stage.
+bin/image/usr/bin/ffmpeg: deploy/container/ffmpeg.sh | packages
+	@echo "Fetching and compiling the container image's ffmpeg. This takes one to three minutes."
+	@sh $< bin/image
 
 # Enforces the bounds on speed. It runs the packages that use internal/timing, and the tests of tools/e2e, one at a time.
 TIMING_IN = $(shell git grep -l '"rotunda/internal/timing"' -- '*_test.go' ':!tools' | sed 's|^|./|; s|/[^/]*$$||' | sort -u)
@@ -177,6 +182,7 @@ BASE_PACKAGES := fc-list:fontconfig DejaVuSans:fonts-dejavu-core chromium-headle
   pocketsphinx_continuous:pocketsphinx /usr/share/pocketsphinx/model/en-us:pocketsphinx-en-us /usr/share/pocketsphinx/test/data/librivox:pocketsphinx-testdata
 SYSTEM_PACKAGES := NotoSans-Regular:fonts-noto-core firefox-esr:firefox-esr chromium:chromium Xvfb:xvfb dbus-daemon:dbus-daemon playerctl:playerctl \
   tmux:tmux sox:sox systemd-analyze:systemd promtool:prometheus etcd:etcd-server rpm:rpm \
+  dpkg-source:dpkg-dev gcc:gcc /usr/include/stdio.h:libc6-dev /usr/include/lame/lame.h:libmp3lame-dev \
   /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/haproxy:haproxy /usr/sbin/nginx:nginx-light caddy:caddy \
   /usr/lib/python3/dist-packages/websockets:python3-websockets /usr/lib/python3/dist-packages/jwt:python3-jwt \
   /usr/lib/python3/dist-packages/cryptography:python3-cryptography

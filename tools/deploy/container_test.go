@@ -93,7 +93,7 @@ func reachable(s instructions.Stage) (ports []string, all bool) {
 	for _, c := range commands[*instructions.ExposeCommand](s) {
 		ports = append(ports, c.Ports...)
 	}
-	want := []string{"8080/tcp", "8081/udp", "8081/tcp", "7443/udp", "7946/udp", "7946/tcp", "2379/tcp", "2380/tcp", "9090/tcp", "9091/tcp"}
+	want := strings.Fields("443/tcp 8080/tcp 8081/udp 8081/tcp 7443/udp 7444/tcp 7946/udp 7946/tcp 2379/tcp 2380/tcp 9090/tcp 9091/tcp")
 	return ports, !slices.ContainsFunc(want, func(p string) bool { return !slices.Contains(ports, p) })
 }
 
@@ -253,11 +253,16 @@ func copyModes(to, from string) error {
 // inContainer runs a command in a container: with its files alone, and as its user.
 func inContainer(ctx context.Context, t *testing.T, root string, environ []string, args ...string) (said string, err error) {
 	t.Helper()
-	c := exec.CommandContext(ctx, "/usr/bin/rotunda", args...)
-	c.Path, c.Err = "/usr/bin/rotunda", nil // of the container, which this process does not see
-	c.Dir, c.Env, c.SysProcAttr = "/", environ, confined(root)
-	b, err := c.CombinedOutput()
+	b, err := containerCommand(ctx, root, environ, "/usr/bin/rotunda", args...).CombinedOutput()
 	return string(b), err
+}
+
+// containerCommand returns a command that runs a program of the container.
+func containerCommand(ctx context.Context, root string, environ []string, program string, args ...string) *exec.Cmd {
+	c := exec.CommandContext(ctx, program, args...)
+	c.Path, c.Err = program, nil // the path is in the container, which this process does not see
+	c.Dir, c.Env, c.SysProcAttr = "/", environ, confined(root)
+	return c
 }
 
 // The image has what the binary needs: it runs alone in it, without a shell, as nobody.

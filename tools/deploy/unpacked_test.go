@@ -46,14 +46,14 @@ func TestComposeFromTheArchive(t *testing.T) {
 	}
 	root := t.TempDir()
 	source, out := filepath.Join(root, "src"), filepath.Join(root, "out")
-	for _, c := range commands[*instructions.CopyCommand](stages[0]) {
+	for _, c := range append(commands[*instructions.CopyCommand](stages[0]), commands[*instructions.CopyCommand](stages[1])...) {
 		for _, from := range c.SourcePaths {
 			if err := copyFile(filepath.Join(source, filepath.Base(from)), filepath.Join(context, from), 0o755); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
-	for _, run := range commands[*instructions.RunCommand](stages[0]) {
+	for _, run := range commands[*instructions.RunCommand](stages[1]) { // TestImageEncodesMP3 covers the first stage
 		c := exec.CommandContext(t.Context(), "sh", "-euc", strings.ReplaceAll(strings.Join(run.CmdLine, " "), "/out/", out+"/"))
 		c.Dir = source
 		if said, err := c.CombinedOutput(); err != nil {
