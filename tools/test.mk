@@ -1,6 +1,6 @@
 # Test and lint targets. The Makefile includes this file, so paths are relative to the repository root.
 
-.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs \
+.PHONY: check lint test test-system test-timing test-all thorough screens fuzz kills push-bench drill test-seaweedfs test-kubernetes \
   base-packages packages interop react-example test-go test-race test-race-etcd test-sim test-web test-deploy test-e2e
 
 # Without this, every process of a -race test sleeps for a second when it exits.
@@ -154,6 +154,15 @@ test-seaweedfs: ## Run the object storage tests against SeaweedFS, with and with
 	@test -x '$(SEAWEEDFS)/bin/weed' || micromamba create -q -y -p '$(SEAWEEDFS)' -c conda-forge seaweedfs
 	@$(GO) test -vet=off -c -o bin/recordings.test ./node/feature/recording
 	cd node/feature/recording && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../../tools/apart ../../../tools/seaweedfs ../../../bin/recordings.test -test.v -test.run '^TestBucket'
+
+# KUBERNETES is a directory whose bin/ contains etcd, Kubernetes and Helm. If it does not, micromamba installs conda-forge's builds there.
+KUBERNETES ?= $(CURDIR)/bin/kubernetes
+test-kubernetes: ## Install and upgrade the Helm chart on a real Kubernetes API server
+	@test -x '$(KUBERNETES)/bin/kube-apiserver' || \
+	  micromamba create -q -y -p '$(KUBERNETES)' -c conda-forge kubernetes-server kubernetes-client kubernetes-helm etcd
+	@cd tools/deploy && $(GO) test -vet=off -tags kubernetes -c -o ../../bin/kubernetes.test .
+	cd tools/deploy && PATH='$(KUBERNETES)/bin':"$$PATH" ../apart ../../bin/kubernetes.test \
+	  -test.v -test.run '^TestKubernetes$$' -previous $(lastword $(RELEASES:bin/rotunda-%=%))
 
 # An earlier release is built from its commit, without its web client.
 $(RELEASES): bin/rotunda-%:
