@@ -31,6 +31,8 @@ type localMesh struct {
 	ids     []rotunda.NodeID
 	ports   []ports
 
+	webCert, webKey string // absolute paths; empty for plain HTTP
+
 	overrides map[int][]string // has an entry for each node whose configuration the user has edited; see writeConfig
 }
 
@@ -197,7 +199,7 @@ func (m *localMesh) config(i int) config.Config {
 	id, p := m.ids[i], m.ports[i]
 	c := config.Config{
 		ID: id, Region: m.regions[i], Data: "data",
-		HTTP:      config.HTTP{Listen: address(m.host, p.HTTP), URL: m.url(i), Embed: []string{"*"}},
+		HTTP:      config.HTTP{Listen: address(m.host, p.HTTP), URL: m.url(i), Cert: m.webCert, Key: m.webKey, Embed: []string{"*"}},
 		Media:     config.Media{Listen: address(mediaHost(m.host), p.Media)},
 		Cascade:   config.Cascade{Listen: address(loopback, p.Cascade)},
 		Gossip:    config.Gossip{Listen: address(loopback, p.Gossip), KeyFile: "../gossip.key", Label: "rotunda-up"},
@@ -263,6 +265,9 @@ func (m *localMesh) url(i int) string {
 	host := m.host
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "localhost"
+	}
+	if m.webCert != "" {
+		return "https://" + address(host, m.ports[i].HTTP)
 	}
 	return "http://" + address(host, m.ports[i].HTTP)
 }

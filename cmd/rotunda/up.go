@@ -31,6 +31,8 @@ type upOptions struct {
 	http     string
 	data     string
 	webhooks []string
+	cert     string
+	key      string
 }
 
 func newUp(t *terminal) *cobra.Command {
@@ -46,6 +48,7 @@ The output includes a link to the operator console, with a token that is valid f
   rotunda up --wan   # add realistic latency between regions
   rotunda up --regions eu-west --edges us-east,ap-south   # one core node and two edges
   rotunda up --regions us-east,eu-west --http 127.0.0.1:9000 --data ~/mesh
+  rotunda up --http 192.168.1.20:8443 --cert web.crt --key web.key   # phones allow the microphone only over HTTPS
   rotunda up --webhook http://localhost:8000/hooks   # send room events there and print the secret
 
 With one or two regions, the first node stores the control log. With three or four, the first three nodes
@@ -67,6 +70,8 @@ The control log's own traffic is delayed only on Linux.`,
 	c.Flags().BoolVar(&o.wan, "wan", false, "simulate real latencies between the regions")
 	c.Flags().StringVar(&o.http, "http", "127.0.0.1:8080", "HTTP address of the first node; the others use the following ports (port 0 picks free ones)")
 	c.Flags().StringVar(&o.data, "data", "", "directory that keeps keys, certificates and rooms between runs (default: a temporary one)")
+	c.Flags().StringVar(&o.cert, "cert", "", "serve HTTPS with the PEM certificate chain in this `FILE`")
+	c.Flags().StringVar(&o.key, "key", "", "`FILE` with the PEM private key for --cert")
 	c.Flags().StringArrayVar(&o.webhooks, "webhook", nil, "send room events to this `URL`; may be repeated")
 	return c
 }
@@ -108,6 +113,9 @@ func up(ctx context.Context, t *terminal, o upOptions) error {
 		return err
 	}
 	m, err := newLocalMesh(folder, o.http, regions, len(o.edges), o.wan, t.errIsTerminal)
+	if err == nil {
+		err = m.useHTTPS(o.cert, o.key)
+	}
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"path/filepath"
+	"slices"
 
 	"rotunda/node/config"
 )
@@ -37,7 +39,7 @@ func (m *localMesh) writeConfig(i int) error {
 	}
 	written, _ := os.ReadFile(name + checksumSuffix) // without a checksum, a file that differs counts as edited
 	if err == nil && !bytes.Equal(current, text) && !bytes.Equal(checksum(current), written) {
-		m.overrides[i], err = config.Overrides(name, want, meshKeys)
+		m.overrides[i], err = config.Overrides(name, want, m.ownKeys())
 		return err
 	}
 	if err := os.WriteFile(name, text, 0o600); err != nil {
@@ -55,4 +57,29 @@ func mediaNotice(c config.Config) string {
 	}
 	return "The media ports are open on all interfaces, because Firefox sends no WebRTC audio to a loopback address.\n" +
 		"They accept only sessions that were opened through the URLs above.\n"
+}
+
+// ownKeys returns the settings that apply even if the user has edited a node's file.
+func (m *localMesh) ownKeys() []string {
+	if m.webCert == "" {
+		return meshKeys
+	}
+	return slices.Concat(meshKeys, []string{"http.cert", "http.key"})
+}
+
+// useHTTPS configures every node to serve HTTPS with the given PEM files. It does nothing if both names are empty.
+func (m *localMesh) useHTTPS(cert, key string) (err error) {
+	if cert == "" && key == "" {
+		return nil
+	}
+	if cert == "" || key == "" {
+		return usagef("--cert and --key must be used together")
+	}
+	if m.webCert, err = filepath.Abs(cert); err != nil {
+		return err
+	}
+	if m.webKey, err = filepath.Abs(key); err != nil {
+		return err
+	}
+	return m.makeFiles()
 }
