@@ -22,7 +22,7 @@ const (
 	overloadCapacity = 2000
 	overloadWithin   = 10 * time.Second
 	// fillMax limits the joins of a large room, because a node on a slow core does not admit all listeners.
-	fillMax = 2 * time.Minute
+	fillMax = time.Minute
 )
 
 // arrivals measures audiences that arrive at once.

@@ -25,7 +25,7 @@ func conversations(ctx context.Context, root string) ([]figure, error) {
 	if len(speech) == 0 {
 		return nil, errors.New("no speech found: install the Debian package pocketsphinx-testdata")
 	}
-	runs, err := number("RUNS", 5)
+	runs, err := number("RUNS", 3)
 	if err != nil {
 		return nil, err
 	}

@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -139,32 +139,41 @@ func runHandsBurst(ctx context.Context, root string) (q handsResult, err error) 
 	return handsResult{&raised, &decided, now.Queue.Waiting}, nil
 }
 
-// newGuests creates n guests spread over the nodes. Each already has an open connection, as a loaded page does. The
+// newGuests creates n guests spread over the nodes. Each has already connected, as a loaded page has. The
 // connections close when ctx ends.
 func newGuests(ctx context.Context, m *mesh, n int) ([]*guest, error) {
 	all := make([]*guest, n)
 	for i := range all {
-		all[i] = &guest{url: m.nodes[i%len(m.nodes)].url, http: &http.Client{Transport: &oneConnection{life: ctx}}}
+		all[i] = &guest{url: m.nodes[i%len(m.nodes)].url, http: &http.Client{Transport: &oneConnection{life: ctx, sessions: tls.NewLRUClientSessionCache(1)}}}
 	}
 	return all, forEachGuest(all, func(g *guest) error { return g.call(ctx, "POST", "/v1/guests", map[string]string{"name": "Person"}, g) })
 }
 
 // oneConnection sends requests over one connection, one at a time. Unlike http.Transport, it starts no goroutines, so that
-// thousands of clients take less CPU time from the nodes.
+// thousands of clients take less CPU time from the nodes. Like a browser, it resumes its TLS session on a new connection if
+// the node has closed the idle one.
 type oneConnection struct {
-	life context.Context
-	conn *bufio.ReadWriter // nil until the first request
+	life     context.Context
+	sessions tls.ClientSessionCache
+	conn     *bufio.ReadWriter // nil until the first request
 }
 
 func (c *oneConnection) RoundTrip(r *http.Request) (*http.Response, error) {
-	if c.conn == nil {
-		conn, err := new(net.Dialer).DialContext(r.Context(), "tcp", r.URL.Host)
-		if err != nil {
-			return nil, err
+	if c.conn != nil {
+		if res, err := c.send(r); err == nil || r.Body != nil {
+			return res, err
 		}
-		context.AfterFunc(c.life, func() { conn.Close() })
-		c.conn = bufio.NewReadWriter(bufio.NewReaderSize(conn, 1<<10), bufio.NewWriterSize(conn, 1<<10))
 	}
+	conn, err := (&tls.Dialer{Config: &tls.Config{ClientSessionCache: c.sessions}}).DialContext(r.Context(), "tcp", r.URL.Host)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(c.life, func() { conn.Close() })
+	c.conn = bufio.NewReadWriter(bufio.NewReaderSize(conn, 1<<10), bufio.NewWriterSize(conn, 1<<10))
+	return c.send(r)
+}
+
+func (c *oneConnection) send(r *http.Request) (*http.Response, error) {
 	if err := errors.Join(r.Write(c.conn.Writer), c.conn.Flush()); err != nil {
 		return nil, err
 	}

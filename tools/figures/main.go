@@ -1,8 +1,8 @@
-// Command figures measures Rotunda against its goals and prints a line for each: name, value, target. It runs the built
-// binary as real processes on loopback and the Go benchmarks of the checkout, one thing at a time, and writes the table into
-// docs/internals/performance.md. Named groups (idle, nearby, enforcement, edges, crowded, conversations, small, large, faraway, hands, votes, finish, reactions, page, benchmarks) are measured alone; the table keeps its other lines.
+// Command figures benchmarks the built binary over HTTPS on loopback. It prints each result with its goal, and writes those that
+// operators need into docs/internals/performance.md.
 //
-// Figures are measurements, never tests: a busy machine makes them worse, and nothing fails.
+// Without arguments it runs the groups in manualGroups. Arguments name the groups to run instead, which may be from extraGroups.
+// A busy machine makes the results worse, but nothing fails.
 package main
 
 import (
@@ -45,14 +45,19 @@ func run(ctx context.Context) error {
 	if slices.Equal(named, []string{pollArgument}) {
 		return printPoll(ctx, root)
 	}
-	for _, group := range []struct {
-		name    string
-		measure func(context.Context, string) ([]figure, error)
-	}{{"idle", idle}, {"nearby", inMesh(nearby)}, {"enforcement", inMesh(enforcement)},
-		{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"crowded", crowded}, {"conversations", conversations}, {"small", smallRooms}, {"large", largeRooms}, {"arrivals", arrivals}, {"bandwidth", bandwidth}, {"faraway", faraway}, {"hands", hands}, {"votes", votes}, {"finish", roomEnd}, {"reactions", reactions}, {"page", page}, {"benchmarks", benchmarks}, {"soak", soak}} {
-		if wanted := slices.Contains(named, group.name); !wanted && (len(named) > 0 || group.name == "soak") {
-			continue
-		}
+	dir, err := os.MkdirTemp("", "figures")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	if err := trustNewCertificate(dir); err != nil {
+		return err
+	}
+	groups, err := selectGroups(named)
+	if err != nil {
+		return err
+	}
+	for _, group := range groups {
 		figures, err := group.measure(ctx, root)
 		if err != nil { // the other groups' results took too long to discard
 			if failed = errors.Join(failed, fmt.Errorf("%s: %w", group.name, err)); ctx.Err() != nil {
@@ -60,58 +65,42 @@ func run(ctx context.Context) error {
 			}
 		}
 		for _, f := range figures {
-			fmt.Printf("%-56s %-22s %s\n", f.name, f.value, f.target)
+			fmt.Printf("%s: %s (goal: %s)\n    %s\n", f.name, f.value, f.target, f.how)
 		}
 		all = append(all, figures...)
 	}
-	return errors.Join(failed, write(filepath.Join(root, "docs", "internals", "performance.md"), all, len(named) > 0 || failed != nil))
+	return errors.Join(failed, publish(filepath.Join(root, "docs", "internals", "performance.md"), all))
 }
 
-// The table stands between these lines of docs/internals/performance.md.
-const (
-	tableBegin = "<!-- figures: begin -->"
-	tableEnd   = "<!-- figures: end -->"
-)
-
-// write puts the lines into the table; with keep, those of the table that were not measured stay, in their places.
-func write(file string, all []figure, keep bool) error {
-	page, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	before, rest, ok := strings.Cut(string(page), tableBegin)
-	table, after, ok2 := strings.Cut(rest, tableEnd)
-	if !ok || !ok2 {
-		return fmt.Errorf("%s: no place for the table: %s … %s", file, tableBegin, tableEnd)
-	}
-	var b strings.Builder
-	head := fmt.Sprintf("Measured on %d cores (%s) with %s. Under heavy load, the server and the load generator each have one core.", runtime.NumCPU(), processor(), runtime.Version())
-	if keep {
-		all = merge(table, all)
-		head, _, _ = strings.Cut(strings.TrimSpace(table), "\n")
-	}
-	fmt.Fprintf(&b, "%s\n%s\n\n| what | measured | goal | how |\n|---|---|---|---|\n", tableBegin, head)
-	for _, f := range all {
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", f.name, f.value, f.target, f.how)
-	}
-	return os.WriteFile(file, []byte(before+b.String()+tableEnd+after), 0o644)
+// group is a set of measurements that share a setup.
+type group struct {
+	name    string
+	measure func(ctx context.Context, root string) ([]figure, error)
 }
 
-// merge replaces the table's lines by the measured ones of the same name, and puts the others behind.
-func merge(table string, measured []figure) (all []figure) {
-	for line := range strings.Lines(table) {
-		f := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), " | ")
-		if len(f) != 4 || strings.TrimSpace(f[0]) == "what" {
-			continue
-		}
-		old := figure{strings.TrimSpace(f[0]), f[1], f[2], strings.TrimSpace(f[3])}
-		if i := slices.IndexFunc(measured, func(n figure) bool { return n.name == old.name }); i >= 0 {
-			old = measured[i]
-			measured = slices.Delete(slices.Clone(measured), i, i+1)
-		}
-		all = append(all, old)
+var manualGroups = []group{
+	{"idle", idle}, {"nearby", inMesh(nearby)}, {"enforcement", inMesh(enforcement)}, {"crowded", crowded}, {"conversations", conversations},
+	{"small", smallRooms}, {"capacity", capacity}, {"arrivals", arrivals}, {"bandwidth", bandwidth}, {"faraway", faraway}, {"hands", hands}, {"page", page},
+}
+
+var extraGroups = []group{
+	{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"large", largeRooms}, {"votes", votes},
+	{"finish", roomEnd}, {"reactions", reactions}, {"benchmarks", benchmarks}, {"soak", soak},
+}
+
+func selectGroups(names []string) (selected []group, err error) {
+	if len(names) == 0 {
+		return manualGroups, nil
 	}
-	return append(all, measured...)
+	all := slices.Concat(manualGroups, extraGroups)
+	for _, name := range names {
+		i := slices.IndexFunc(all, func(g group) bool { return g.name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("unknown group %q; see tools/figures/main.go", name)
+		}
+		selected = append(selected, all[i])
+	}
+	return selected, nil
 }
 
 // number is what an environment variable says, or otherwise.

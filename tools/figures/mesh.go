@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -33,15 +34,20 @@ type node struct {
 	pid        int
 }
 
-var row = regexp.MustCompile(`^\S+\s+\S+\s+(http://\S+)\s+(?:http://)?(\S+)\s+(\d+)\s*$`)
+var row = regexp.MustCompile(`^\S+\s+\S+\s+(https?://\S+)\s+(?:http://)?(\S+)\s+(\d+)\s*$`)
 
 // startMesh runs nodes, three unless args say otherwise, and returns when all are ready.
 func startMesh(ctx context.Context, root string, args ...string) (*mesh, error) {
 	return startMeshOn(ctx, root, "", args...)
 }
 
-// startMeshOn is startMesh with all nodes on one core; "": on any.
+// startMeshOn is startMesh with all nodes on one core, or on any if core is empty.
 func startMeshOn(ctx context.Context, root, core string, args ...string) (*mesh, error) {
+	return startPlainMesh(ctx, root, core, slices.Concat(args, httpsFlags())...)
+}
+
+// startPlainMesh is like startMeshOn, but the nodes serve plain HTTP unless args configure HTTPS.
+func startPlainMesh(ctx context.Context, root, core string, args ...string) (*mesh, error) {
 	dir, err := os.MkdirTemp("", "figures")
 	if err != nil {
 		return nil, err

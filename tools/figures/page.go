@@ -84,7 +84,8 @@ func visit(ctx context.Context, url, room string, slow bool) (tap, sound float64
 		return 0, 0, err
 	}
 	defer os.RemoveAll(dir)
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(browser), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(dir))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(browser), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.UserDataDir(dir),
+		chromedp.IgnoreCertErrors)
 	allocator, closeBrowser := chromedp.NewExecAllocator(ctx, options...)
 	defer closeBrowser()
 	tab, closeTab := chromedp.NewContext(allocator)

@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	// targetRooms is the target number of small rooms per core. The cost per packet is measured with typicalRooms rooms.
-	targetRooms, typicalRooms = 1000, 300
+	// targetRooms is the number of small rooms that the manual recommends for one core. The cost per packet is measured with typicalRooms rooms.
+	targetRooms, typicalRooms = 600, 300
 	// To overload the node, overloadProcesses busy processes share its core for overloadDuration, starting after overloadDelay.
 	overloadDuration, overloadProcesses, overloadDelay = 10 * time.Second, 4, 18 * time.Second
+	overloadRooms                                      = 500
 	// recoveryTime is how soon after the overload all listeners must receive audio without loss.
 	recoveryTime = 2 * time.Second
 )
@@ -70,7 +71,8 @@ func manyRooms(all []bench.Result) figure {
 		shares, lost = append(shares, fmt.Sprintf("%.0f", *r.ServerCorePercent)), append(lost, strconv.FormatInt(r.Lost, 10))
 	}
 	return figure{"small rooms on one core",
-		fmt.Sprintf("%.0f (%.0f %% of it)", middle(all, func(r bench.Result) float64 { return float64(r.Listeners / 2) }), middle(all, func(r bench.Result) float64 { return *r.ServerCorePercent })),
+		fmt.Sprintf("%.0f, at %.0f %% of the core", middle(all, func(r bench.Result) float64 { return float64(r.Listeners / 2) }),
+			middle(all, func(r bench.Result) float64 { return *r.ServerCorePercent })),
 		fmt.Sprintf("%d, every packet delivered, ≤ 80 %%", targetRooms),
 		fmt.Sprintf("median of %d runs (%s %%); packets lost after ramp-up: %s; %.0f ms of audio per packet; latency p50 %.0f ms, p99 %.0f ms",
 			len(all), strings.Join(shares, ", "), strings.Join(lost, ", "), middle(all, func(r bench.Result) float64 { return r.PacketMs }),
@@ -83,7 +85,7 @@ func overloadRecovery(ctx context.Context, root string, m *mesh) ([]figure, erro
 	var err error
 	var listening sync.WaitGroup
 	listening.Go(func() {
-		r, err = loadAt(ctx, loadMax, root, m.nodes[0], m.nodes[0].url, "--rooms", strconv.Itoa(targetRooms/2), "--duration", "40s", "--raw=false")
+		r, err = loadAt(ctx, loadMax, root, m.nodes[0], m.nodes[0].url, "--rooms", strconv.Itoa(overloadRooms), "--duration", "40s", "--raw=false")
 	})
 	time.Sleep(overloadDelay)
 	short, cancel := context.WithTimeout(ctx, overloadDuration)
@@ -108,5 +110,6 @@ func overloadRecovery(ctx context.Context, root string, m *mesh) ([]figure, erro
 		}
 	}
 	return []figure{{"small rooms: packets lost later than 2 s after an overload", strconv.FormatInt(after, 10), "0",
-		fmt.Sprintf("%d rooms; %d busy loops shared the node's core for %v; %d packets lost before recovery", targetRooms/2, overloadProcesses, overloadDuration, meanwhile)}}, nil
+		fmt.Sprintf("%d rooms; %d busy loops shared the node's core for %v; %d packets lost before recovery",
+			overloadRooms, overloadProcesses, overloadDuration, meanwhile)}}, nil
 }

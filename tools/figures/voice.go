@@ -299,7 +299,8 @@ func faraway(ctx context.Context, root string) ([]figure, error) {
 		return nil, err
 	}
 	return []figure{
-		{fmt.Sprintf("mouth to ear at %.0f ms round trip, p95", rtt*1e3), fmt.Sprintf("%.0f ms (p50 %.0f)", percentile(heard, .95), percentile(heard, .5)), "≤ 200 ms at 80 ms",
+		{"mouth to ear, p95", fmt.Sprintf("%.0f ms (p50 %.0f)", percentile(heard, .95), percentile(heard, .5)),
+			fmt.Sprintf("≤ 100 ms at a round trip of %.0f ms", rtt*1e3),
 			fmt.Sprintf("%d clicks, from input sample to decoded packet; one speaker, forwarded without mixing; includes packetization and the codec, but not the player's buffer", len(heard))},
 	}, nil
 }
