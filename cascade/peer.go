@@ -122,11 +122,12 @@ func (m *Mesh) carry(ctx context.Context, l *link.Link) {
 }
 
 // renew replaces the links to peers whose certificates the roots do not prove any more: by links to the same peers, which show what
-// they have by now, or by none where that is no better.
+// they have by now, or by none where that is no better. A link whose certificate has only expired is kept if the peer has gossiped
+// a newer one, because replacing it would delay audio by a round trip.
 func (m *Mesh) renew() {
 	m.mu.Lock()
 	for _, p := range m.peers {
-		p.renew = p.link != nil && !m.endpoint.Believes(p.link)
+		p.renew = p.link != nil && !m.endpoint.Believes(p.link) && !(m.endpoint.AcceptsUntilExpiry(p.link) && m.gossip.Certified(p.id))
 	}
 	m.mu.Unlock()
 	token(m.wake)

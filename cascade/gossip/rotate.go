@@ -43,6 +43,14 @@ func (g *Gossip) Reverify() {
 	token(g.wake)
 }
 
+// Certified reports whether a member has presented a certificate that is accepted.
+func (g *Gossip) Certified(id rotunda.NodeID) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	e := g.entries[id]
+	return e != nil && e.key != nil
+}
+
 // disown takes those for strangers whose certificates the roots do not prove.
 func (g *Gossip) disown() {
 	g.mu.Lock()

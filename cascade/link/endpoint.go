@@ -147,8 +147,15 @@ func (e *Endpoint) SetIdentity(certificate tls.Certificate, roots *x509.CertPool
 }
 
 // Believes reports whether what the link's peer showed in the handshake proves it still: its authority may be gone, or its time over.
-func (e *Endpoint) Believes(l *Link) bool {
-	_, err := nodecert.Verify(l.conn.ConnectionState().TLS.PeerCertificates, e.proof.Load().roots, time.Now(), l.usage())
+func (e *Endpoint) Believes(l *Link) bool { return e.accepts(l, time.Now()) }
+
+// AcceptsUntilExpiry reports whether the certificate from the link's handshake would be accepted at the end of its lifetime.
+func (e *Endpoint) AcceptsUntilExpiry(l *Link) bool {
+	return e.accepts(l, l.conn.ConnectionState().TLS.PeerCertificates[0].NotAfter)
+}
+
+func (e *Endpoint) accepts(l *Link, at time.Time) bool {
+	_, err := nodecert.Verify(l.conn.ConnectionState().TLS.PeerCertificates, e.proof.Load().roots, at, l.usage())
 	return err == nil && !e.cfg.Revoked(l.Peer.ID)
 }
 
