@@ -19,6 +19,7 @@ import (
 // homes says which packages may import a foreign library. A library that is not listed may be imported by nobody: add it
 // here and to that page's table, with the reason. Tests may import their package's libraries and testOnly.
 var homes = map[string][]string{
+	"filippo.io/age":                          {"node/backup"},
 	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4"},
 	"github.com/coder/websocket":              {"docs/examples/bot", "node/client/captioner", "node/media/audiosocket", "node/recognize"},
 	"github.com/coreos/go-oidc/v3":            {"control/auth/oidc"},

@@ -40,6 +40,7 @@ require (
 require github.com/pion/srtp/v3 v3.1.3
 
 require (
+	filippo.io/age v1.3.2
 	github.com/go-fonts/dejavu v0.3.2
 	github.com/hajimehoshi/go-mp3 v0.3.4
 	github.com/klauspost/reedsolomon v1.14.2
@@ -55,6 +56,7 @@ require (
 )
 
 require (
+	filippo.io/hpke v0.4.0 // indirect
 	github.com/klauspost/cpuid/v2 v2.4.0 // indirect
 	github.com/minio/md5-simd v1.1.2 // indirect
 	github.com/ryszard/goskiplist v0.0.0-20150312221310-2dfbae5fcf46 // indirect

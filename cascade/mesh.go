@@ -166,6 +166,9 @@ func (m *Mesh) SetLoad(l rotunda.Load) { m.gossip.SetLoad(l) }
 // SetHealth sets this node's health. A change reaches the other nodes within seconds.
 func (m *Mesh) SetHealth(h rotunda.Health) { m.gossip.SetHealth(h) }
 
+// SetControl announces whether this node stores the control log.
+func (m *Mesh) SetControl(control bool) { m.gossip.SetControl(control) }
+
 // SetDraining tells the mesh whether this node takes new work: a draining node is chosen as a relay only where there is
 // no other, and streams move away from it.
 func (m *Mesh) SetDraining(draining bool) { m.gossip.SetDraining(draining) }

@@ -7,7 +7,6 @@ import (
 // Values of closed labels that more than one package needs. A package's own drop reasons are declared beside the code
 // that drops and repeated here; a test in node compares the two.
 var (
-	certs         = []string{"node", "web", "issuer"}
 	turnEnds      = []string{"time", "skipped", "left"}
 	memberStates  = []string{"alive", "draining", "suspect", "left", "dead"}
 	roomStates    = []string{"scheduled", "live", "ended"}
@@ -91,6 +90,8 @@ type Set struct {
 	CertExpiry        *GaugeVec // cert
 	CertOverdue       *GaugeVec // cert
 	CertMissing       *Gauge
+	BackupSucceeded   *Gauge
+	BackupInterval    *Gauge
 	ConfigGood        *Gauge
 	ConfigLoaded      *Gauge
 	Listeners         *Gauge
@@ -225,10 +226,18 @@ func New(version, revision string) *Set {
 	return s
 }
 
-// ofCertificates adds the metrics of the node's certificates.
+// CertKinds lists the values of the label cert.
+var CertKinds = []string{"node", "web", "issuer", "ca", "join_token"}
+
+// ofCertificates adds the metrics of the node's certificates and backups.
 func (s *Set) ofCertificates(f factory) {
-	s.CertExpiry = f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node), for browsers (web) or for issuing those of autoscaled nodes (issuer), as Unix time; 0 if there is no such certificate. An autoscaled node reports its issuer's expiry as node.", "cert", certs)
-	s.CertOverdue = f.gauges("rotunda_cert_overdue_timestamp_seconds", "Time from which the renewal of a web certificate is overdue, as Unix time: 14 days before its expiry, or a sixth of its lifetime if that is shorter; 0 if there is no such certificate.", "cert", []string{"web"})
+	s.BackupSucceeded = f.gauge("rotunda_backup_last_success_timestamp_seconds",
+		"Time of this node's newest scheduled backup, as Unix time; 0 if there is none.", nil)
+	s.BackupInterval = f.gauge("rotunda_backup_interval_seconds", "Interval between scheduled backups (backup.every); 0 if backup.to is not set.", nil)
+	s.CertExpiry = f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node) or for browsers (web), of an issuer, "+
+		"of the CA or of a pool's join token, as Unix time; 0 if there is none. An autoscaled node reports its issuer's expiry as node.", "cert", CertKinds)
+	s.CertOverdue = f.gauges("rotunda_cert_overdue_timestamp_seconds", "Time from which that certificate or token needs an operator, as Unix time: "+
+		"30 days before its expiry, or when its automatic renewal is overdue; 0 if there is none.", "cert", CertKinds)
 	s.CertMissing = f.gauge("rotunda_cert_missing", "Names in acme.hosts that have no certificate. Browsers cannot connect to these names.", nil)
 }
 

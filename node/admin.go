@@ -25,6 +25,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	n.joins.AdminRoutes(mux)
 	mux.HandleFunc("POST /v1/members/{node}/revoke", httpserver.When(n.Started, n.revokeNode))
 	mux.HandleFunc("GET /v1/rooms", n.listRooms)
+	mux.HandleFunc("POST /v1/backup", httpserver.When(n.Started, n.serveBackup))
 	mux.HandleFunc(portcheck.Route, func(w http.ResponseWriter, _ *http.Request) {
 		httpserver.JSON(w, http.StatusOK, portcheck.Access{Username: media.PortCheckUser, Password: n.media.PortCheckPassword()})
 	})

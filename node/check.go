@@ -12,6 +12,7 @@ import (
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
 	"rotunda/internal/textfile"
+	"rotunda/node/backup"
 	"rotunda/node/config"
 	"rotunda/node/feature"
 	"rotunda/node/identity"
@@ -31,6 +32,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	}
 	_, err := openGeoIP(config.GeoIP{File: cfg.GeoIP.File})
 	fail("geoip.file", err)
+	fail("backup.recipients", backup.CheckRecipients(cfg.Backup.Recipients))
 	_, brandingProblems := cfg.Branding.Open()
 	problems = slices.Concat(problems, feature.Check(Features(), cfg), brandingProblems)
 	if cfg.Log.PasswordFile != "" {
@@ -63,7 +65,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		_, err := webserver.OpenRelays(relays)
 		fail(key, err)
 	}
-	if id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()); err == nil && id.Edge() {
+	if id, err := identity.FilesOf(cfg).LoadExpired(time.Now()); err == nil && id.Edge() {
 		problems = append(problems, cfg.EdgeProblems()...)
 	} else if err == nil && cfg.TLS.Region != "" {
 		_, err := id.LoadRegionKeys(cfg.TLS.Region, time.Now())
@@ -74,7 +76,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 
 // Warnings returns warnings about settings that are valid but probably unintended.
 func Warnings(cfg config.Config) []string {
-	if id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()); err == nil && id.Edge() {
+	if id, err := identity.FilesOf(cfg).LoadExpired(time.Now()); err == nil && id.Edge() {
 		cfg.Gossip.Seeds = nil // an edge has seeds but no log, which is a mistake only on a core node
 	}
 	return cfg.Warnings()

@@ -19,6 +19,7 @@ import (
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/feature"
+	"rotunda/node/identity"
 	"rotunda/node/internal/health"
 	"rotunda/node/logadmin"
 	"rotunda/node/membership"
@@ -54,27 +55,33 @@ func (n *Node) openLog(ctx context.Context) (env.Log, error) {
 }
 
 // logConfig builds the etcd configuration from the node's configuration.
-func (n *Node) logConfig() etcd.Config {
+func (n *Node) logConfig() etcd.Config { return n.logConfigOf(n.cfg) }
+
+func (n *Node) logConfigOf(cfg config.Config) etcd.Config {
 	c := etcd.Config{
-		Name: string(n.cfg.ID), DataDir: filepath.Join(n.cfg.Data, "log"), AutoStreams: []rotunda.RoomID{audit.Stream, residency.Chain},
-		Join: n.cfg.Log.Join, ListenPeer: n.cfg.Log.ListenPeer, ListenClient: n.cfg.Log.ListenClient,
-		Endpoints: n.cfg.Log.Endpoints, TLS: etcd.TLS{CA: n.cfg.TLS.CA, Cert: n.cfg.TLS.Cert, Key: n.cfg.TLS.Key}, Logger: n.logger,
+		Name: string(cfg.ID), DataDir: filepath.Join(cfg.Data, "log"), AutoStreams: []rotunda.RoomID{audit.Stream, residency.Chain},
+		Join: cfg.Log.Join, ListenPeer: cfg.Log.ListenPeer, ListenClient: cfg.Log.ListenClient,
+		Endpoints: cfg.Log.Endpoints, Logger: n.logger,
+		TLS:    etcd.TLS{CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, Newest: identity.FilesOf(cfg).Newest},
 		OnWait: func(why string) { n.logStart.waits.Store(&why) }, MayCreate: n.peers.BootstrapBlocker, Restricted: n.joins.LogAccess(),
 	}
 	if len(c.Endpoints) > 0 {
-		c.Endpoints, c.TLS = externalEtcd(n.cfg)
-		c.User, c.PasswordFile, c.ExternalQuota = n.cfg.Log.User, n.cfg.Log.PasswordFile, int64(n.cfg.Log.QuotaMiB)<<20
+		c.Endpoints, c.TLS = externalEtcd(cfg)
+		c.User, c.PasswordFile, c.ExternalQuota = cfg.Log.User, cfg.Log.PasswordFile, int64(cfg.Log.QuotaMiB)<<20
 		return c
 	}
-	if len(n.cfg.Log.Control) > 0 {
+	if cfg.Log.Grow {
+		c.GrowTo = grownMembers
+	}
+	if len(cfg.Log.Control) > 0 {
 		c.Peers = map[string]string{}
 	}
-	for _, m := range n.cfg.Log.Control {
+	for _, m := range cfg.Log.Control {
 		c.Peers[string(m.ID)] = "https://" + m.Peer
 		switch {
-		case !n.cfg.IsControl():
+		case !cfg.IsControl():
 			c.Endpoints = append(c.Endpoints, "https://"+m.Client)
-		case m.ID != n.cfg.ID:
+		case m.ID != cfg.ID:
 			c.Clients = append(c.Clients, "https://"+m.Client)
 		}
 	}
@@ -84,6 +91,7 @@ func (n *Node) logConfig() etcd.Config {
 // externalEtcd returns the endpoints of the operator's etcd cluster and the TLS files for connecting to it.
 func externalEtcd(cfg config.Config) ([]string, etcd.TLS) {
 	files := etcd.TLS{CA: cmp.Or(cfg.Log.CA, cfg.TLS.CA), Cert: cmp.Or(cfg.Log.Cert, cfg.TLS.Cert), Key: cmp.Or(cfg.Log.Key, cfg.TLS.Key)}
+	files.Newest = identity.FilesOf(cfg).Newest
 	endpoints := slices.Clone(cfg.Log.Endpoints)
 	for i, e := range endpoints {
 		e = strings.TrimSuffix(e, "/") // as etcd prints its addresses
@@ -160,8 +168,8 @@ func (n *Node) logStorageProblem() string {
 // logSpace returns the figures of the log's store if this node stores the log, or if it is in an external etcd. The clients
 // of a control node would only repeat its figures.
 func (n *Node) logSpace() eventlog.Space {
-	s := n.services.Load()
-	if s == nil || s.logClosed.Load() || len(n.cfg.Log.Control) > 0 && !n.cfg.IsControl() {
+	s, cfg := n.services.Load(), n.withControl(n.cfg)
+	if s == nil || s.logClosed.Load() || len(cfg.Log.Control) > 0 && !cfg.IsControl() {
 		return eventlog.Space{}
 	}
 	return s.log.Space()

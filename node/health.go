@@ -14,6 +14,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/internal/dependency"
 	"rotunda/metrics"
+	"rotunda/node/certs"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
 	"rotunda/node/internal/health"
@@ -115,7 +116,7 @@ func (n *Node) problems() []string {
 		degraded = append(degraded, fmt.Sprintf("no link to %v: is the cascade port open to UDP?", peers))
 	}
 	degraded = slices.Concat(degraded, n.capacityWarnings(), n.linkWarnings())
-	degraded = append(degraded, n.certs.Faults(time.Now())...)
+	degraded = slices.Concat(degraded, n.certs.Missing(), n.expiryWarnings())
 	return slices.Concat(degraded, n.machineWarnings(), n.dependencies.Warnings(), n.storageWarnings())
 }
 
@@ -191,7 +192,7 @@ func (n *Node) storageWarnings() (warnings []string) {
 	if space := n.logSpace(); space.Above(api.GuestsPercent) {
 		warnings = append(warnings, fmt.Sprintf("the control log is %d %% full, so new data is refused: run `rotunda log space`", space.Used*100/space.Quota))
 	}
-	return warnings
+	return append(warnings, n.backupProblems()...)
 }
 
 // skewWarning describes a clock skew above clock.SkewMax, and returns "" for a smaller one.
@@ -211,6 +212,7 @@ func (n *Node) Status() feature.Status {
 	leaves, uncertified := n.certs.Status()
 	services := n.dependencies.Warnings(dependency.Webhook) // failing webhooks are reported once for the whole mesh
 	warnings := slices.Concat(n.machineWarnings(), n.capacityWarnings(), n.linkWarnings(), services, uncertified, n.storageWarnings())
+	warnings = append(warnings, n.expiryWarnings(certs.KindNode, certs.KindWeb)...) // the console judges those from the leaves
 	if failure := n.verdict.Load().failure; failure != "" {
 		warnings = append(warnings, failure)
 	}

@@ -54,6 +54,8 @@ type Options struct {
 	Features []feature.Definition // usually Features(); nil starts only the core
 	Env      env.Env              // the zero value uses the operating system
 
+	// ConfigFile is the operator's configuration file, which backups include. It may be empty.
+	ConfigFile string
 	// DroppedLogLines, if not nil, counts the lines that the output of Logger has dropped.
 	DroppedLogLines func() uint64
 
@@ -103,11 +105,16 @@ type Node struct {
 	logStart  logStart
 	logAtRisk atomic.Pointer[string]   // see logRisk
 	services  atomic.Pointer[services] // nil until the control log is open
+
+	control        atomic.Pointer[[]config.ControlNode] // the members of a growing log; nil until they have been read
+	expiries       atomic.Pointer[[]certs.Expiry]
+	backupWarnings atomic.Pointer[[]string]
 }
 
 // New reads the files and opens the sockets specified in cfg, so that errors are reported before Run. cfg
 // must come from config.Load or Config.WithDefaults.
 func New(cfg config.Config, opts Options) (*Node, error) {
+	cfg = withStoredControl(cfg)
 	n := &Node{
 		cfg: cfg, opts: opts, env: opts.Env.WithDefaults(), logger: opts.Logger.With("node", cfg.ID),
 		metrics: metrics.New(opts.Build.Version, opts.Build.Revision), tasks: tasks.New(), began: time.Now(), ready: make(chan struct{}),
@@ -145,11 +152,12 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 		Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, LogAvailable: n.logAvailable, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.joins = joins.New(joins.Config{
-		Config: cfg, Latest: func() config.Config { return n.settings.Load().cfg }, Identity: n.certs.Identity, Mesh: n.mesh,
-		Revoked: n.mesh.Revoked, Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
+		Config: cfg, Latest: func() config.Config { return n.withControl(n.settings.Load().cfg) }, Identity: n.certs.Identity, Mesh: n.mesh,
+		Members: n.members.List, Network: n.env.Network, Revoked: n.mesh.Revoked, Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
 	})
 	n.setSettings(initial)
 	n.Reloaded(nil)
+	n.refreshExpiries()
 	n.publishHealth(n.members.View()) // so that the first scrape has all metrics
 	return n, nil
 }
@@ -165,7 +173,8 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) error { n.watchdog.Run(ctx, n.logger); return nil },
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
-		n.monitor.Run, n.peers.Run, n.joins.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
+		func(ctx context.Context) error { return n.joins.Run(ctx, n.sockets.joins) },
+		n.monitor.Run, n.peers.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
 		n.watchLogRisk, n.runServices,
 	)
 	stopMedia()

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/budget"
-	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
 	"rotunda/node/edge"
@@ -86,6 +84,7 @@ func (n *Node) apply(id *identity.Node, gossipKeys [][]byte, next *settings) err
 		return fmt.Errorf("gossip.key_file: %w", err)
 	}
 	n.setSettings(next)
+	n.refreshExpiries()
 	if s := n.services.Load(); s != nil {
 		if err := s.apply(next); err != nil {
 			return err
@@ -140,16 +139,6 @@ func (n *Node) Reloaded(err error) {
 	if err == nil {
 		n.metrics.ConfigLoaded.Set(metrics.Unix(time.Now()))
 	}
-}
-
-// watchCertificates reloads the certificate files when they change, until ctx ends.
-func (n *Node) watchCertificates(ctx context.Context) error {
-	for wait.Sleep(ctx, watchEvery) {
-		n.reloading.Lock()
-		n.certs.Poll(n.settings.Load().cfg)
-		n.reloading.Unlock()
-	}
-	return nil
 }
 
 // socketLimits returns the current limits of audio sockets.

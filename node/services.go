@@ -60,7 +60,6 @@ type services struct {
 
 // runServices opens the control log, and runs the services and features until ctx ends.
 func (n *Node) runServices(ctx context.Context) error {
-	defer n.sockets.closeJoins()
 	log, err := n.openLog(ctx)
 	if err != nil {
 		return fmt.Errorf("control log: %w", err)
@@ -231,13 +230,17 @@ func (n *Node) serveWeb(ctx context.Context) error {
 	})
 }
 
-// serveJoins waits until the node is ready, and then admits autoscaled nodes until ctx ends.
+// serveJoins waits until the node is ready, and then admits other nodes until ctx ends.
 func (n *Node) serveJoins(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
 	case <-n.ready:
-		return n.joins.Serve(ctx, n.services.Load().log, n.sockets.joins)
+		s := n.services.Load()
+		if revoked := s.people.RevokedNodes(); len(revoked) > 0 { // applyRevocations may not have run yet
+			n.mesh.SetRevoked(revoked)
+		}
+		return n.joins.Admit(ctx, s.log)
 	}
 }
 

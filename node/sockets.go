@@ -24,7 +24,7 @@ import (
 type sockets struct {
 	web, admin net.Listener
 	metrics    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
-	joins      net.Listener // admits autoscaled nodes; nil unless autoscale.issuers is set
+	joins      net.Listener // admits other nodes; nil unless tls.ca_key or autoscale.issuers is set
 	candidates candidates.Addresses
 
 	lastRefusal atomic.Pointer[time.Time] // when a connection was last refused for lack of descriptors; nil: never
@@ -41,7 +41,7 @@ func (n *Node) openSockets() (err error) {
 			return fmt.Errorf("admin.metrics_listen: %w", err)
 		}
 	}
-	if len(n.cfg.Autoscale.Issuers) > 0 {
+	if n.cfg.Admits() {
 		l, err := listen(n.cfg.Autoscale.Address())
 		if err != nil {
 			return fmt.Errorf("autoscale.listen: %w", err)
@@ -103,13 +103,6 @@ func (n *Node) closeSockets() error {
 		errs = append(errs, n.media.Close())
 	}
 	return errors.Join(errs...)
-}
-
-// closeJoins closes the port for autoscaled nodes, which has no server if the node stops before it is ready.
-func (s *sockets) closeJoins() {
-	if s.joins != nil {
-		_ = s.joins.Close() // its server may have closed it
-	}
 }
 
 // metricsAddress returns the bound address of the listener that Prometheus should scrape.

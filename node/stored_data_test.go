@@ -22,7 +22,6 @@ import (
 	"rotunda/control/budget"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
-	"rotunda/node/config"
 	"rotunda/node/feature/push"
 )
 
@@ -257,11 +256,10 @@ func TestDeletedDataLeavesAllStorage(t *testing.T) {
 	})
 }
 
-// A mesh loses its log and its avatars. After a restore, every feature returns what it returned before.
-func TestEveryFeatureSurvivesARestore(t *testing.T) {
-	t.Parallel()
-	m := startRealNodes(t, 1, allowRecording, Features()...)
-	r := useEveryFeature(t, m)
+// awaitEveryFeature returns a function that reads, at the first node, what each feature has stored about the room.
+func (r usedRoom) awaitEveryFeature() (read func() map[string]string) {
+	m, t := r.m, r.m.t
+	r.bob = r.bob.at(0)
 	m.every(askAgain, "the room is complete", func() bool {
 		s, _ := m.nodes[0].services.Load().control.Room(r.id)
 		head, err := m.nodes[0].services.Load().log.Table(r.id).Get(t.Context(), "transcript/head")
@@ -276,7 +274,7 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	var open struct{ Reports []struct{ ID string } }
 	r.olga.do("GET", "/operator/reports", nil, &open, http.StatusOK)
 	r.olga.do("POST", "/operator/reports/"+open.Reports[0].ID+"/ack", map[string]any{"answer": "Seen."}, nil, http.StatusOK)
-	read := func() map[string]string {
+	return func() map[string]string {
 		all := map[string]string{}
 		for path, p := range reads {
 			m.every(askAgain, path+" is served", func() bool {
@@ -296,28 +294,5 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 		r.olga.do("GET", "/operator/audit?user=eve", nil, &audit, http.StatusOK)
 		all["webhooks and audit"] = fmt.Sprint(hooks, audit)
 		return all
-	}
-	before := read()
-	status, backup := m.admin(0, "GET", "/v1/log/backup", nil)
-	if status != http.StatusOK {
-		t.Fatalf("backup: %d %s", status, backup)
-	}
-
-	cfg := m.nodes[0].cfg
-	m.stops[0]()
-	for _, dir := range []string{"log", "avatars"} {
-		must(t, os.RemoveAll(filepath.Join(cfg.Data, dir)))
-	}
-	m.nodes, m.urls, m.stops, m.edit = nil, nil, nil, func(*config.Config, *Options) {}
-	m.start(cfg)
-	<-m.nodes[0].Ready()
-	if status, text := m.admin(0, "POST", "/v1/log/restore", bytes.NewReader(backup)); status != http.StatusNoContent {
-		t.Fatalf("restore: %d %s", status, text)
-	}
-	m.eventually("the lobby lists the room", func() bool { return len(m.nodes[0].services.Load().control.Rooms()) == 1 })
-	for path, after := range read() {
-		if after != before[path] {
-			t.Errorf("%s returned\n%.600s\nbefore the restore, and now returns\n%.600s", path, before[path], after)
-		}
 	}
 }

@@ -236,6 +236,14 @@ func (g *Gossip) SetHealth(h rotunda.Health) {
 	}
 }
 
+// SetControl sets whether this node stores the control log.
+func (g *Gossip) SetControl(control bool) {
+	g.mu.Lock()
+	g.self.Control = control
+	g.mu.Unlock()
+	token(g.wake)
+}
+
 // SetDraining says whether this node takes new work. It is told to the others at once.
 func (g *Gossip) SetDraining(draining bool) {
 	g.mu.Lock()

@@ -20,73 +20,95 @@ import (
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
 	"rotunda/node/identity/autoscale"
+	"rotunda/node/setup"
 )
 
-// The environment variables of an autoscaled node. They are not configuration keys.
+// The environment variables of a node that joins. They are not configuration keys.
 const envJoin, envJoinToken, envJoinTokenFile = "ROTUNDA_JOIN", "ROTUNDA_JOIN_TOKEN", "ROTUNDA_JOIN_TOKEN_FILE"
 
-// autoscaledOptions are the flags of `rotunda node` for a node that joins with a reusable token.
-type autoscaledOptions struct {
-	addresses, tokenFile string
-	drainTimeout         time.Duration
+// joinFlags are the flags of `rotunda node` for a node that joins with a token.
+type joinFlags struct {
+	join, tokenFile string
+	drainTimeout    time.Duration
 }
 
-func (o *autoscaledOptions) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.addresses, "join", "", "run as an autoscaled node: HOST[:PORT] of a node that admits it; separate several with commas ("+envJoin+")")
-	c.Flags().StringVar(&o.tokenFile, "join-token-file", "", "file with the token for --join ("+envJoinTokenFile+", or the token itself in "+envJoinToken+")")
-	c.Flags().DurationVar(&o.drainTimeout, "drain-timeout", nodedrain.TerminateTimeout, "maximum time to drain after SIGTERM; with --join, 1m unless set")
+func (o *joinFlags) addFlags(c *cobra.Command) {
+	c.Flags().StringVar(&o.join, "join", "", "token from rotunda invite, or HOST[:PORT] of the nodes at which to use --join-token-file ("+envJoin+")")
+	c.Flags().StringVar(&o.tokenFile, "join-token-file", "", "file with the token ("+envJoinTokenFile+", or the token itself in "+envJoinToken+")")
+	c.Flags().DurationVar(&o.drainTimeout, "drain-timeout", nodedrain.TerminateTimeout, "maximum time to drain after SIGTERM; in a pool, 1m unless set")
 }
 
-// configEnviron returns the environment without the variables for --join.
+// configEnviron returns the environment without the variables for --join and --domain.
 func configEnviron() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
-		return name == envJoin || name == envJoinToken || name == envJoinTokenFile
+		return name == envJoin || name == envJoinToken || name == envJoinTokenFile || name == envDomain
 	})
 }
 
-// client returns the client that fetches the node's files, or nil if the node is not autoscaled. It sets the data
-// directory in flags, because a relative path would otherwise be resolved against the fetched configuration.
-func (o *autoscaledOptions) client(configFile string, flags map[string]string, log *slog.Logger) (*autoscale.Client, error) {
-	addresses, file, text := cmp.Or(o.addresses, os.Getenv(envJoin)), cmp.Or(o.tokenFile, os.Getenv(envJoinTokenFile)), os.Getenv(envJoinToken)
+// parse returns either the client of a pool's node or a permanent node's invitation. Both are nil if there is no token.
+func (o *joinFlags) parse(s setup.Source, log *slog.Logger) (*autoscale.Client, *autoscale.Invitation, error) {
+	addresses, file, text := cmp.Or(o.join, os.Getenv(envJoin)), cmp.Or(o.tokenFile, os.Getenv(envJoinTokenFile)), os.Getenv(envJoinToken)
+	if autoscale.IsToken(addresses) {
+		addresses, file, text = "", "", addresses
+	}
 	switch {
 	case o.drainTimeout < 0:
-		return nil, usagef("--drain-timeout %v is negative", o.drainTimeout)
+		return nil, nil, usagef("--drain-timeout %v is negative", o.drainTimeout)
 	case addresses == "" && file == "" && text == "":
-		return nil, nil
-	case addresses == "":
-		return nil, usagef("a join token requires --join with the address of a node that admits this one")
+		return nil, nil, nil
 	case file == "" && text == "":
-		return nil, usagef("--join requires a token: set --join-token-file or %s", envJoinToken)
-	case strings.HasPrefix(file, "rotunda-edge-"):
-		return nil, usagef("--join-token-file must be a file path; pass the token itself in %s", envJoinToken)
-	case configFile != "":
-		return nil, usagef("--join cannot be combined with --config: override the fetched configuration with flags or environment variables")
+		return nil, nil, usagef("--join requires a token from `rotunda invite`: pass it instead of the address, or set --join-token-file or %s", envJoinToken)
+	case autoscale.IsToken(file):
+		return nil, nil, usagef("--join-token-file must be a file path; pass the token itself in --join or %s", envJoinToken)
 	}
-	data, err := filepath.Abs(cmp.Or(flags["data"], os.Getenv("ROTUNDA_DATA"), config.Config{}.WithDefaults().Data))
-	if err != nil {
-		return nil, err
-	}
-	flags["data"] = data
-	c := &autoscale.Client{Host: cmp.Or(flags["host"], os.Getenv("ROTUNDA_HOST")), Dir: filepath.Join(data, "autoscaled"), Logger: log}
-	c.Token = func() (string, error) {
+	read := func() (string, error) {
 		if file == "" {
 			return text, nil
 		}
 		b, err := textfile.Read(file)
 		return string(b), err
 	}
-	for address := range strings.SplitSeq(addresses, ",") {
+	given, err := parseJoinAddresses(addresses)
+	if err != nil {
+		return nil, nil, err
+	}
+	current, err := read()
+	invitation, malformed := autoscale.ParseInvitation(current)
+	if len(given) > 0 { // the pool's client reports a bad token itself
+		invitation.Addresses = given
+	} else if err = cmp.Or(err, malformed); err != nil {
+		return nil, nil, usageError{err}
+	}
+	switch {
+	case len(invitation.Addresses) == 0:
+		return nil, nil, usagef("this join token requires --join with the address of a node that admits this one")
+	case invitation.Permanent:
+		return nil, &invitation, nil
+	case s.File != "" && s.WithDefaultFile().File != "":
+		return nil, nil, usagef("a pool's token cannot be combined with --config: override the fetched configuration with flags or environment variables")
+	}
+	s.File = ""
+	own := s.Given()
+	return &autoscale.Client{Addresses: invitation.Addresses, Token: read, Host: own.Host, Dir: filepath.Join(own.Data, "autoscaled"), Logger: log}, nil, nil
+}
+
+// parseJoinAddresses parses HOST[:PORT], separated by commas.
+func parseJoinAddresses(list string) (all []string, err error) {
+	if list == "" {
+		return nil, nil
+	}
+	for address := range strings.SplitSeq(list, ",") {
 		address = strings.TrimSuffix(strings.TrimPrefix(strings.TrimSpace(address), "https://"), "/")
 		if _, _, err := net.SplitHostPort(address); err != nil {
 			address = net.JoinHostPort(strings.Trim(address, "[]"), config.JoinPort)
 		}
 		if strings.HasPrefix(address, ":") || strings.Contains(address, "/") {
-			return nil, usagef("--join %q is not an address like fra-1.example.org or 192.0.2.7:%s", addresses, config.JoinPort)
+			return nil, usagef("--join %q is not an address like fra-1.example.org or 192.0.2.7:%s", list, config.JoinPort)
 		}
-		c.Addresses = append(c.Addresses, address)
+		all = append(all, address)
 	}
-	return c, nil
+	return all, nil
 }
 
 // joinError describes a failure to join. Being stopped while waiting is not a failure.
@@ -98,7 +120,7 @@ func joinError(ctx context.Context, err error) error {
 }
 
 // run runs an autoscaled node.
-func (o *autoscaledOptions) run(ctx context.Context, n *node.Node, cfg config.Config, c *autoscale.Client, reload func()) error {
+func (o *joinFlags) run(ctx context.Context, n *node.Node, cfg config.Config, c *autoscale.Client, reload func()) error {
 	if ip, err := netip.ParseAddr(cfg.Host); err == nil && ip.IsPrivate() && c.Host == "" {
 		c.Logger.Warn("this node advertises a private address; if clients cannot reach it, join through a public address or set --host", "host", cfg.Host)
 	}

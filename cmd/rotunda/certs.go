@@ -10,14 +10,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/node/backup"
 	"rotunda/node/feature/webhook"
 	"rotunda/node/identity"
 )
 
 func newCerts(t *terminal) *cobra.Command {
 	certs := &cobra.Command{
-		Use:   "certs",
-		Short: "Create the certificate authority and node certificates",
+		Use:    "certs",
+		Hidden: true,
+		Short:  "Create the certificate authority and node certificates",
 		Long: `Create the certificates with which nodes authenticate each other. One certificate authority (CA) signs them all.
 
   rotunda certs init --dir certs
@@ -135,18 +137,19 @@ new rooms, and the others decrypt existing rooms.`,
 func newKeygen(t *terminal) *cobra.Command {
 	var dir string
 	c := &cobra.Command{
-		Use:   "keygen [token|gossip|webhook|webhook-ed25519]",
-		Short: "Generate a key for tokens (default), gossip or webhooks",
+		Use:   "keygen [token|gossip|backup|webhook|webhook-ed25519]",
+		Short: "Generate a key for tokens (default), gossip, backups or webhooks",
 		Long: `Generate a key and write it to a file. Secret keys are never printed.
 
   rotunda keygen                  # token.key signs tokens, token.pub verifies them
   rotunda keygen gossip           # gossip.key, shared by all nodes
+  rotunda keygen backup           # backup.key decrypts backups; prints the public key for backup.recipients
   rotunda keygen webhook          # webhook.secret, shared with the receiver
   rotunda keygen webhook-ed25519  # webhook.secret; prints the public key for the receiver
 
 Existing files are never overwritten.`,
 		Args:      cobra.MatchAll(cobra.MaximumNArgs(1), cobra.OnlyValidArgs),
-		ValidArgs: []string{"token", "gossip", "webhook", "webhook-ed25519"},
+		ValidArgs: []string{"token", "gossip", "backup", "webhook", "webhook-ed25519"},
 		RunE: func(_ *cobra.Command, args []string) error {
 			in := func(name string) string { return filepath.Join(dir, name) }
 			if len(args) == 1 && args[0] == "gossip" {
@@ -157,12 +160,22 @@ Existing files are never overwritten.`,
 				fmt.Fprintf(t.out, "%s  %s\n", in("gossip.key"), fingerprint)
 				return nil
 			}
+			if len(args) == 1 && args[0] == "backup" {
+				secret, public, err := backup.NewKey()
+				if err == nil {
+					err = identity.CreateSecret(in("backup.key"), secret)
+				}
+				if err == nil {
+					fmt.Fprintf(t.out, "%s  %s\n", in("backup.key"), public)
+				}
+				return err
+			}
 			if len(args) == 1 && args[0] != "token" {
 				secret, public := webhook.NewSecret(), "shared"
 				if args[0] != "webhook" {
 					secret, public = webhook.NewPrivateSecret()
 				}
-				if err := identity.CreateWebhookSecret(in("webhook.secret"), secret); err != nil {
+				if err := identity.CreateSecret(in("webhook.secret"), secret); err != nil {
 					return err
 				}
 				fmt.Fprintf(t.out, "%s  %s\n", in("webhook.secret"), public)

@@ -1,25 +1,30 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"rotunda/internal/dependency"
 	"rotunda/internal/english"
 	"rotunda/node"
+	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/env"
+	"rotunda/node/identity/autoscale"
+	"rotunda/node/joins"
 )
 
 func newDoctor(t *terminal) *cobra.Command {
-	var file string
+	var file, data string
 	var asJSON bool
 	c := &cobra.Command{
-		Use:   "doctor --config FILE",
+		Use:   "doctor [--config FILE]",
 		Short: "Try the outside services that a node depends on",
 		Long: `Try each outside service in a node's configuration with real requests, and print one line for each. A line
 that fails names the likely cause and the remedy. Run it on the node's machine, as the node's user and with
@@ -27,22 +32,35 @@ its environment. The node may be running or stopped.
 
   rotunda doctor --config /etc/rotunda/node.yaml
 
-It also warns if the socket buffers or the memory are too small. The exit status is 1 if any service fails.
-See docs/operate/dependencies.md for what is tried.`,
+It also warns if the socket buffers or the memory are too small, and of certificates and join tokens that expire
+soon. The exit status is 1 if any service fails. See docs/operate/dependencies.md for what is tried.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			cfg, err := config.Load(file, configEnviron(), nil, node.CheckFiles, checkIdentity)
-			if err != nil && file == "" && os.Getenv("ROTUNDA_ID") == "" {
-				return usagef("--config is required")
+			source := localSource(file, data)
+			cfg, err := source.Load(node.CheckFiles, checkIdentity)
+			if err != nil && file == "" && os.Getenv("ROTUNDA_ID") == "" && !source.Generated() {
+				return usagef("--config is required, unless the data directory has a node that you may read")
 			} else if err != nil {
 				return err
 			}
-			return t.printResults(dependency.Examine(c.Context(), node.Probes(cfg, env.System())), asJSON)
+			probes := append(node.Probes(cfg, env.System()), node.ExpiryProbes(expiries(c.Context(), cfg))...)
+			return t.printResults(dependency.Examine(c.Context(), probes), asJSON)
 		},
 	}
-	c.Flags().StringVar(&file, "config", "", "configuration file (YAML)")
+	localFlags(c, &file, &data)
 	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object for each service")
 	return c
+}
+
+// expiries returns the ends of a node's certificates, and of the join tokens if the node is running.
+func expiries(ctx context.Context, cfg config.Config) []certs.Expiry {
+	var tokens []autoscale.Info
+	if cfg.Admits() {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		_ = fromAdmin(ctx, cfg.Admin.Listen, "/v1/join-tokens", &tokens) // the node may be stopped
+	}
+	return append(node.Expiries(cfg), joins.TokenExpiries(tokens, time.Now())...)
 }
 
 // printResults prints one line for each result, and returns an error if any has failed.

@@ -21,32 +21,33 @@ import (
 
 func newJoinTokens(t *terminal) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "join-tokens",
-		Short: "Create, list and revoke reusable tokens for autoscaled nodes",
-		Long: `Manage the reusable tokens with which autoscaled nodes join one region. A permanent node with the region's
-issuer (see "rotunda certs issuer") must be running to admit them.
+		Use:    "join-tokens",
+		Short:  "Create, list and revoke reusable tokens for autoscaled nodes",
+		Hidden: true,
+		Long: `Manage the reusable tokens with which autoscaled nodes join one region. "rotunda invite" replaces this command,
+except for pools of core nodes.
 
   rotunda join-tokens create --region eu-central --life 90d > join.token
-  rotunda join-tokens list
-  rotunda join-tokens revoke ID
-
-Start each new machine with the same command:
-
   rotunda node --join fra-1.example.org --join-token-file join.token
 
 A token admits edges, which get none of the mesh's signing keys. One that was created with --trusted, or by
 version 0.3.0, admits core nodes and gives access to all of them. Keep both kinds secret. See docs/operate/autoscaling.md.`,
 	}
+	c.AddCommand(newJoinTokensCreate(t), newJoinTokensList(t), newJoinTokensRevoke(t))
+	return c
+}
+
+func newJoinTokensList(t *terminal) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the tokens, without their secrets"}
-	listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"}, func(i autoscale.Info) []string {
+	return listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"}, func(i autoscale.Info) []string {
 		kind := "edge"
-		if i.Trusted {
+		if i.Permanent {
+			kind = "one " + roleName(!i.Trusted)
+		} else if i.Trusted {
 			kind = "trusted"
 		}
-		return []string{i.ID, string(i.Region), i.State(time.Now()), i.Expires.UTC().Format(time.RFC3339), kind, cmp.Or(i.Note, "-")}
+		return []string{i.ID, string(i.Region), i.State(time.Now()), i.Expires.UTC().Format(time.RFC3339), kind, cmp.Or(i.Note, string(i.Node), "-")}
 	})
-	c.AddCommand(newJoinTokensCreate(t), list, newJoinTokensRevoke(t))
-	return c
 }
 
 func newJoinTokensCreate(t *terminal) *cobra.Command {
@@ -106,11 +107,11 @@ func newJoinTokensRevoke(t *terminal) *cobra.Command {
 		Short: "Revoke a token and remove the nodes that use it",
 		Long: `Revoke a token. It admits no more nodes and renews no more certificates. The nodes that use it start to drain
 within a minute and then exit. A node that ignores the revocation is removed when its certificate expires
-(autoscale.cert_life).`,
+(autoscale.cert_life). A permanent node that has already used an invitation is not affected.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
 			if strings.HasPrefix(args[0], "rotunda-") {
-				return usagef("specify the token's ID, not the token; `rotunda join-tokens list` shows the IDs")
+				return usagef("specify the token's ID, not the token; `rotunda invite list` shows the IDs")
 			}
 			at := adminOf(admin)
 			if err := explain(at, at.Call(c.Context(), http.MethodDelete, "/v1/join-tokens/"+url.PathEscape(args[0]), nil, &struct{}{})); err != nil {

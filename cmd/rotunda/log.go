@@ -132,22 +132,19 @@ func verifyNode(ctx context.Context, admin string, mend bool, take func(logadmin
 func newLog(t *terminal) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "log",
-		Short: "Back up, restore and resize the control log",
+		Short: "Inspect, compact and resize the control log",
 		Long: `Manage the control log, which stores the events of every room. A log replicated on three or more control
-nodes survives the loss of one. Keep backups in case you lose more.
+nodes survives the loss of one. Use "rotunda backup" in case you lose more.
 
-  rotunda log backup --out rooms.backup
-  rotunda log backup --out - | zstd >rooms.zst
-  rotunda log restore rooms.backup   # restore into a mesh that has lost its log
   rotunda log space                  # show what fills the log
   rotunda log compact                # reclaim disk space, on one control node at a time
   rotunda log members
   rotunda log remove fra-2           # remove a dead or retired control node
 
-To add a control node, list it in its own log.control and start it with an empty data directory. The existing
-control nodes admit new ones one at a time, so the start order does not matter.`,
+With log.grow, a core node takes a free place by itself. Otherwise, list a new control node in its own log.control
+and start it with an empty data directory.`,
 	}
-	c.AddCommand(newBackup(t), newRestore(t), newLogSpace(t), newLogErase(t), newLogCompact(t), newLogMembers(t), newLogAdd(t), newLogRemove(t))
+	c.AddCommand(newLogBackup(t), newLogRestore(t), newLogSpace(t), newLogErase(t), newLogCompact(t), newLogMembers(t), newLogAdd(t), newLogRemove(t))
 	return c
 }
 
@@ -184,12 +181,13 @@ keep working, so run it on one control node at a time.`,
 	return c
 }
 
-func newBackup(t *terminal) *cobra.Command {
+func newLogBackup(t *terminal) *cobra.Command {
 	var admin, out string
 	c := &cobra.Command{
-		Use:   "backup --out FILE",
-		Short: "Back up the control log and the avatars while the mesh is running",
-		Args:  cobra.NoArgs,
+		Use:    "backup --out FILE",
+		Hidden: true,
+		Short:  "Back up the control log and the avatars while the mesh is running",
+		Args:   cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			node := adminOf(admin)
 			res, err := node.Send(c.Context(), http.MethodGet, "/v1/log/backup", nil, "")
@@ -238,11 +236,12 @@ func writeNew(name string, r io.Reader) (n int64, err error) {
 	return n, f.Sync()
 }
 
-func newRestore(t *terminal) *cobra.Command {
+func newLogRestore(t *terminal) *cobra.Command {
 	var admin string
 	c := &cobra.Command{
-		Use:   "restore FILE|-",
-		Short: "Restore a backup into an empty log and verify it",
+		Use:    "restore FILE|-",
+		Hidden: true,
+		Short:  "Restore a backup into an empty log and verify it",
 		Long: `Restore a backup into an empty log and verify it. Every node loads the rooms from the backup and writes
 back any newer events that it still has. The command lists the parts of the backup that it skipped.
 
@@ -378,7 +377,7 @@ func newLogRemove(t *terminal) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(t.out, "%s is no longer a control node; remove it from log.control on every node\n", args[0])
+			fmt.Fprintf(t.out, "%s is no longer a control node; unless log.grow is set, remove it from log.control on every node\n", args[0])
 			return body.Close()
 		},
 	}

@@ -120,7 +120,7 @@ Inspect the running mesh from another terminal:
   rotunda trace ROOM                               # show a room's latency and loss per hop
   rotunda drain eu-west-1                          # move a node's sessions away and stop it
 
-To deploy on your own servers, read the help of "rotunda certs", "rotunda keygen" and "rotunda node".
+To deploy on your own servers, read the help of "rotunda node". "rotunda certs" manages an offline CA.
 
 The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or configuration.`,
 		Version:       version,
@@ -139,7 +139,7 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 	root.SetIn(t.in)
 	root.AddGroup(
 		&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "hear", Title: "Speak and listen:"},
-		&cobra.Group{ID: "operate", Title: "Operate a mesh:"}, &cobra.Group{ID: "keys", Title: "Keys and certificates:"},
+		&cobra.Group{ID: "operate", Title: "Operate a mesh:"}, &cobra.Group{ID: "keys", Title: "Keys and tokens:"},
 	)
 	add := func(group string, verbs ...*cobra.Command) {
 		for _, v := range verbs {
@@ -147,7 +147,7 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 			root.AddCommand(v)
 		}
 	}
-	add("run", newUp(t), newNode(t))
+	add("run", newUp(t), newNode(t), newInvite(t), newConsole(t), newBackup(t), newRestore(t))
 	add("hear", newSpeak(t), newListen(t), newCaption(t))
 	add("operate", newMembers(t), newRooms(t), newReports(t), newBans(t), newBudgets(t), newAudit(t), newRecordings(t), newTop(t), newTrace(t), newDrain(t), newHealth(t), newDoctor(t), newProbe(t), newWebhooks(t), newLog(t), newVerify(t), newBench(t), newSim(t), newVersion(t))
 	add("keys", newCerts(t), newKeygen(t), newToken(t), newJoinTokens(t))

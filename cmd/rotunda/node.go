@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	stdlog "log"
 	"log/slog"
+	"path/filepath"
 	"runtime/debug"
+	"sync"
 	"syscall"
 	"time"
 
@@ -15,31 +18,32 @@ import (
 	"rotunda/internal/hugepage"
 	"rotunda/internal/logqueue"
 	"rotunda/node"
+	"rotunda/node/certs"
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
 	"rotunda/node/env"
 	"rotunda/node/identity"
+	"rotunda/node/identity/autoscale"
+	"rotunda/node/setup"
 )
 
 // nodeVerb is the verb that runs a node. SIGHUP does not end it.
 const nodeVerb = "node"
 
-const nodeHelp = `Run one node of a mesh. Flags override environment variables, which override the configuration file.
-Keys and certificates are always given as file paths.
+const nodeHelp = `Run one node of a mesh. The first node needs only a domain name that points to its machine. It creates the
+mesh's keys, obtains an HTTPS certificate, and prints links for hosting and for the operator console.
+"rotunda invite" prints the command for each further node.
 
-  rotunda node --config /etc/rotunda/node.yaml
-  rotunda node --config node.yaml --check   # validate the configuration and exit
-  ROTUNDA_LOG_LEVEL=debug rotunda node --config node.yaml --http-listen :8000
+  rotunda node --domain live.example.org --region eu-central
+  rotunda node --join TOKEN --domain iad.example.org
+  rotunda node           # every later start
+  rotunda node --check   # validate the configuration and exit
 
-SIGHUP reloads the configuration file, certificates and keys without dropping sessions. It applies the
-log level, the limits, the web and node certificates, the CAs, and the gossip and token keys. An invalid
-file changes nothing. See docs/reference/config.md for all settings, and docs/operate/key-rotation.md
-for the order in which to replace keys.
+Such a node keeps its keys and a generated configuration in its data directory. To change a setting, put it in
+/etc/rotunda/node.yaml or another --config file. Flags override environment variables, which override that file.
+Keys and certificates are always given as file paths. See docs/reference/config.md for all settings.
 
-SIGTERM moves the node's clients and rooms to other nodes for up to --drain-timeout, and then stops it.
-A second signal ends it at once. Ctrl-C stops a permanent node without a drain.
-
-A minimal configuration ("rotunda certs" and "rotunda keygen" create the files):
+If you create the keys yourself (docs/operate/manual-setup.md), the configuration looks like this:
 
   id: fra-1
   region: eu-central
@@ -50,82 +54,123 @@ A minimal configuration ("rotunda certs" and "rotunda keygen" create the files):
   tls: {ca: certs/ca.crt, cert: certs/fra-1.crt, key: certs/fra-1.key, region: certs/fra-1.region}
   tokens: {signing_key: token.key, guests: true}
 
-Each node has its own id, region, host and certificate files. log.control is the same on all nodes.
+SIGHUP reloads the configuration file, certificates and keys without dropping sessions. It applies the
+log level, the limits, the web and node certificates, the CAs, and the gossip and token keys. An invalid
+file changes nothing.
 
-An autoscaled node needs no configuration file. It fetches its certificate, keys and configuration from a
-running node, renews them automatically, and drains on SIGTERM. See docs/operate/autoscaling.md.
+SIGTERM moves the node's clients and rooms to other nodes for up to --drain-timeout, and then stops it.
+A second signal ends it at once. Ctrl-C stops a permanent node without a drain.`
 
-  rotunda node --join fra-1.example.org --join-token-file /etc/rotunda/join.token`
+// nodeOptions are the flags of `rotunda node`, apart from the configuration keys.
+type nodeOptions struct {
+	file  string
+	check bool
+	join  joinFlags
+	setup setupOptions
+}
 
 func newNode(t *terminal) *cobra.Command {
-	var file string
-	var check bool
-	var autoscaled autoscaledOptions
+	var o nodeOptions
 	c := &cobra.Command{
-		Use:   nodeVerb + " --config FILE",
+		Use:   nodeVerb + " [--domain NAME] [--join TOKEN]",
 		Short: "Run one node",
 		Long:  nodeHelp,
 		Args:  cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
-			flags := changedKeys(c)
-			joiner, err := autoscaled.client(file, flags, t.logger())
-			if err != nil {
-				return err
-			}
-			if joiner != nil {
-				if err := joiner.Join(c.Context()); err != nil {
-					return joinError(c.Context(), err)
-				}
-				file = joiner.ConfigFile()
-			}
-			load := func(checks ...func(config.Config) config.Problems) (config.Config, error) {
-				return config.Load(file, configEnviron(), flags, append(checks, checkIdentity)...)
-			}
-			cfg, err := load(node.CheckFiles)
-			if err != nil {
-				return err
-			}
-			if check {
-				return t.good(c.Context(), cfg)
-			}
-			version, revision := build()
-			var level slog.LevelVar
-			level.Set(levelOf(cfg.LogLevel))
-			output, flush := t.queueLogs()
-			defer flush()
-			log := t.loggerFrom(output, &level, cfg.LogFormat)
-			env.LimitHeap()
-			n, err := node.New(cfg, node.Options{
-				Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
-			})
-			if err != nil {
-				return err
-			}
-			r := &reloader{node: n, load: func() (config.Config, error) { return load() }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
-			defer r.start(c.Context())()
-			ctx, stop := context.WithCancel(c.Context())
-			defer stop()
-			go freeStartMemory(n.Ready(), ctx.Done())
-			go hugepage.Run(ctx)
-			go reportState(n.Ready(), ctx.Done())
-			go feedWatchdog(ctx, n.Stalled, notifySupervisor)
-			if joiner != nil {
-				if !c.Flags().Changed("drain-timeout") {
-					autoscaled.drainTimeout = nodedrain.DefaultDeadline
-				}
-				joiner.Logger = r.log
-				return autoscaled.run(ctx, n, cfg, joiner, r.reload)
-			}
-			return runPermanent(ctx, n, autoscaled.drainTimeout)
-		},
+		RunE:  func(c *cobra.Command, _ []string) error { return t.node(c, o) },
 	}
-	c.Flags().StringVar(&file, "config", "", "configuration file (YAML)")
-	c.Flags().BoolVar(&check, "check", false, "validate the configuration and the files it refers to, then exit")
-	autoscaled.addFlags(c)
+	c.Flags().StringVar(&o.file, "config", "", "configuration file (YAML)")
+	c.Flags().BoolVar(&o.check, "check", false, "validate the configuration and the files it refers to, then exit")
+	o.join.addFlags(c)
+	o.setup.addFlags(c)
 	for _, k := range config.Keys() {
 		c.Flags().String(k.Flag, "", k.Help+" ("+k.Env+")")
 	}
 	return c
+}
+
+// node obtains the node's files if necessary, and then checks or runs the node.
+func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
+	ctx, source := c.Context(), setup.Source{File: o.file, Environ: configEnviron(), Flags: changedKeys(c)}
+	pool, invitation, err := o.join.parse(source, t.logger())
+	if err = cmp.Or(err, o.setup.checkService(source, pool != nil)); err != nil {
+		return err
+	}
+	if pool != nil {
+		if o.setup.domain != "" {
+			return usagef("--domain is for a permanent node; the nodes of a pool get their names from autoscale.url")
+		}
+		if err := pool.Join(ctx); err != nil {
+			return joinError(ctx, err)
+		}
+		if !c.Flags().Changed("drain-timeout") {
+			o.join.drainTimeout = nodedrain.DefaultDeadline
+		}
+		source.File, source.Flags["data"] = pool.ConfigFile(), filepath.Dir(pool.Dir) // a relative path would be resolved against the fetched file
+	}
+	first := false
+	if pool == nil {
+		first, err = o.setup.generate(ctx, source, invitation, t.logger())
+	}
+	if err == nil && !o.check && !o.setup.service {
+		err = catchUp(ctx, source, t.logger())
+	}
+	if err != nil {
+		return err
+	}
+	cfg, err := source.Load(node.CheckFiles, checkIdentity)
+	if err == nil && first {
+		err = t.printLinks(cfg)
+	}
+	switch {
+	case err != nil && source.Resolve().File == "" && source.Given().ID == "" && source.Given().Region == "":
+		return usagef("this machine has no node yet: start a mesh with --domain NAME, join one with --join TOKEN, or name a file with --config")
+	case err != nil:
+		return err
+	case o.check:
+		return t.good(ctx, cfg)
+	case o.setup.service:
+		if err := adopt(cfg.Data, true); err != nil {
+			return err
+		}
+		return t.startService(ctx)
+	}
+	return t.runNode(ctx, source, cfg, o.join, pool)
+}
+
+// runNode runs a node until ctx ends. pool is nil for a permanent node.
+func (t *terminal) runNode(ctx context.Context, source setup.Source, cfg config.Config, join joinFlags, pool *autoscale.Client) error {
+	version, revision := build()
+	var level slog.LevelVar
+	level.Set(levelOf(cfg.LogLevel))
+	output, flush := t.queueLogs()
+	defer flush()
+	log := t.loggerFrom(output, &level, cfg.LogFormat)
+	env.LimitHeap()
+	n, err := node.New(cfg, node.Options{
+		Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
+		ConfigFile: source.Resolve().File,
+	})
+	if err != nil {
+		return err
+	}
+	r := &reloader{node: n, load: func() (config.Config, error) { return source.Load(checkIdentity) }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
+	defer r.start(ctx)()
+	var following sync.WaitGroup
+	defer following.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go freeStartMemory(n.Ready(), ctx.Done())
+	go hugepage.Run(ctx)
+	go reportState(n.Ready(), ctx.Done())
+	go feedWatchdog(ctx, n.Stalled, notifySupervisor)
+	if pool != nil {
+		pool.Logger = r.log
+		return join.run(ctx, n, cfg, pool, r.reload)
+	}
+	if source.Generated() {
+		following.Go(func() { invited(source, r.log).Follow(ctx, cfg, r.reload) })
+	}
+	return runPermanent(ctx, n, join.drainTimeout)
 }
 
 // queueLogs returns a log output that never blocks. Until flush is called, the standard logger, which libraries use, writes to it too.
@@ -170,7 +215,7 @@ func (t *terminal) good(ctx context.Context, cfg config.Config) error {
 		return logErr
 	}
 	fmt.Fprintf(t.out, "good: node %s in %s, page at %s\n", cfg.ID, cfg.Region, cfg.HTTP.URL)
-	for _, warning := range node.Warnings(cfg) {
+	for _, warning := range append(node.Warnings(cfg), certs.Warnings(expiries(ctx, cfg), time.Now())...) {
 		fmt.Fprintf(t.err, "warning: %s\n", warning)
 	}
 	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckDescriptors(cfg), node.CheckBranding(cfg), logErr} {
@@ -199,7 +244,11 @@ func checkIdentity(cfg config.Config) config.Problems {
 		}
 	}
 	if cfg.TLS.CA != "" && cfg.TLS.Cert != "" && cfg.TLS.Key != "" {
-		id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
+		load := identity.FilesOf(cfg).Load
+		if autoscale.Renews(cfg) { // the node renews an expired certificate when it starts
+			load = identity.FilesOf(cfg).LoadExpired
+		}
+		id, err := load(time.Now())
 		if err == nil && (id.ID != cfg.ID || id.Region != cfg.Region) {
 			err = fmt.Errorf("is the certificate of node %q in region %q", id.ID, id.Region)
 		}

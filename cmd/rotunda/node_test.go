@@ -38,3 +38,9 @@ func TestHelpExampleIsValid(t *testing.T) {
 		t.Errorf("--check with another issuer: status %d, %q, %q", status, stdout, stderr)
 	}
 }
+
+func TestNodeWithoutConfigurationNamesTheFirstStep(t *testing.T) {
+	if status, _, stderr := call(t, "node", "--data", t.TempDir()); status != 2 || !strings.Contains(stderr, "--domain NAME") {
+		t.Errorf("got status %d and %q, want 2 and a hint at --domain", status, stderr)
+	}
+}

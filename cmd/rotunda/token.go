@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,7 +36,7 @@ it grants that role in the room. An operator token has neither, and authorizes t
   rotunda token --sub scribe --name Scribe --bot                  # marked as a bot in every room
   rotunda token --sub olga --operator --ttl 8h                    # an operator`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
+		RunE: func(c *cobra.Command, _ []string) error {
 			claims := token.Claims{
 				User: rotunda.UserID(sub), Name: name, Room: rotunda.RoomID(room), Role: rotunda.Role(role), ID: rand.Text(),
 				Operator: operator, Create: create, AssignHost: assignHost, Manage: manage, Caption: captioner, Bot: bot,
@@ -60,7 +62,7 @@ it grants that role in the room. An operator token has neither, and authorizes t
 			if ttl <= 0 || ttl > ttlMax {
 				return usagef("--ttl %v: must be positive and at most %v", ttl, ttlMax)
 			}
-			signed, err := signToken(key, claims, ttl)
+			signed, err := signToken(signingKey(key, c.Flags().Changed("key")), claims, ttl)
 			if err != nil {
 				return err
 			}
@@ -79,10 +81,19 @@ it grants that role in the room. An operator token has neither, and authorizes t
 	c.Flags().BoolVar(&captioner, "caption", false, "allow posting captions in the room")
 	c.Flags().BoolVar(&bot, "bot", false, "mark the holder as a bot")
 	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "validity period of the token")
-	c.Flags().StringVar(&key, "key", "token.key", "path to the signing key")
+	c.Flags().StringVar(&key, "key", "token.key", "path to the signing key; if the default does not exist, that of this machine's node")
 	_ = c.MarkFlagRequired("sub") // fails for a flag that does not exist
 	_ = c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]cobra.Completion{"listener", "speaker", "cohost", "host"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
+}
+
+// signingKey returns file if the user chose it or it exists, and otherwise the signing key of this machine's node, if there is one.
+func signingKey(file string, chosen bool) string {
+	if _, err := os.Stat(file); chosen || err == nil {
+		return file
+	}
+	cfg, _ := localSource("", "").WithDefaultFile().Load()
+	return cmp.Or(cfg.Tokens.SigningKey, file)
 }
 
 // signToken signs claims with the key in a file. The token is valid from now for ttl.

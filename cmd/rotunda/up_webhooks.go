@@ -50,7 +50,7 @@ func newUpWebhooks(folder string, urls []string) (w upWebhooks, err error) {
 		}
 		w.endpoints = append(w.endpoints, endpoint)
 	}
-	if err := identity.CreateWebhookSecret(secretFile, webhook.NewSecret()); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := identity.CreateSecret(secretFile, webhook.NewSecret()); err != nil && !errors.Is(err, fs.ErrExist) {
 		return w, err
 	}
 	w.secret, err = textfile.Line(secretFile)

@@ -33,6 +33,7 @@ const (
 	Etcd       Kind = "etcd"
 	Port       Kind = "port"    // one of the node's own public ports
 	Machine    Kind = "machine" // a limit of the operating system; only for probes
+	Expiry     Kind = "expiry"  // a certificate or token that expires soon; only for probes
 )
 
 // staleAfter is the time after which a failure no longer counts if the service is not tried again.

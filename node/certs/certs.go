@@ -28,15 +28,6 @@ import (
 	"rotunda/node/internal/filewatch"
 )
 
-// The kinds of certificates, as in rotunda_cert_expiry_timestamp_seconds.
-const (
-	kindNode = "node" // tls.cert, shown to other nodes
-	kindWeb  = "web"  // whichever of http.cert and the ACME certificates expires first
-)
-
-// overdueBefore is the remaining validity at which a renewal is overdue. For a short certificate, it is a sixth of the lifetime.
-const overdueBefore = 14 * 24 * time.Hour
-
 // Store holds a node's certificates.
 type Store struct {
 	cfg     config.Config // the configuration at startup
@@ -47,7 +38,6 @@ type Store struct {
 
 	identity       atomic.Pointer[identity.Node]
 	webCertificate atomic.Pointer[tls.Certificate] // of http.cert; nil if that is not set
-	acmeExpiry     atomic.Pointer[time.Time]       // of the ACME certificate that expires first; nil if there is none
 
 	webFiles, meshFiles filewatch.Watcher
 }
@@ -55,14 +45,14 @@ type Store struct {
 // Open reads the certificates that cfg names. Call Attach before the node runs.
 func Open(cfg config.Config, n network.Network, board *dependency.Board, m *metrics.Set, logger *slog.Logger) (*Store, error) {
 	s := &Store{cfg: cfg, metrics: m, logger: logger}
-	id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
+	id, err := identity.FilesOf(cfg).Load(time.Now())
 	if err != nil {
 		return nil, err
 	}
 	if id.ID != cfg.ID || id.Region != cfg.Region {
 		return nil, fmt.Errorf("%s is the certificate of node %s in %s, not of %s in %s", cfg.TLS.Cert, id.ID, id.Region, cfg.ID, cfg.Region)
 	}
-	s.setIdentity(id)
+	s.identity.Store(id)
 	if err := s.LoadWeb(cfg.HTTP); err != nil {
 		return nil, err
 	}
@@ -80,7 +70,7 @@ func (s *Store) Identity() *identity.Node { return s.identity.Load() }
 
 // LoadIdentity reads the node's certificate and checks that it is for this node.
 func (s *Store) LoadIdentity(files config.TLS) (*identity.Node, error) {
-	id, err := identity.LoadNode(files.CA, files.Cert, files.Key, time.Now())
+	id, err := identity.Files{CA: files.CA, Cert: files.Cert, Key: files.Key, Renewed: s.cfg.RenewedCert()}.Load(time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
@@ -95,13 +85,8 @@ func (s *Store) ApplyIdentity(id *identity.Node) error {
 	if err := s.mesh.SetIdentity(id.Certificate, id.Roots); err != nil {
 		return fmt.Errorf("tls: %w", err)
 	}
-	s.setIdentity(id)
-	return nil
-}
-
-func (s *Store) setIdentity(id *identity.Node) {
 	s.identity.Store(id)
-	s.metrics.CertExpiry.With(kindNode).Set(metrics.Unix(id.RenewBy()))
+	return nil
 }
 
 // LoadWeb reads http.cert and uses it for new connections. An open port cannot switch between plain HTTP and TLS, so it
@@ -115,38 +100,7 @@ func (s *Store) LoadWeb(cfg config.HTTP) error {
 		return fmt.Errorf("http.cert: %w", err)
 	}
 	s.webCertificate.Store(&pair)
-	s.reportWebExpiry()
 	return nil
-}
-
-// reportWebExpiry exports the earliest expiry of the web certificates.
-func (s *Store) reportWebExpiry() {
-	s.reportWebOverdue()
-	first := s.acmeExpiry.Load()
-	if c := s.webCertificate.Load(); c != nil && (first == nil || c.Leaf.NotAfter.Before(*first)) {
-		first = &c.Leaf.NotAfter
-	}
-	if first != nil {
-		s.metrics.CertExpiry.With(kindWeb).Set(metrics.Unix(*first))
-	}
-}
-
-// reportWebOverdue exports the earliest time at which the renewal of a web certificate is overdue.
-func (s *Store) reportWebOverdue() {
-	var leaves []*x509.Certificate
-	if s.acme != nil {
-		leaves = s.acme.Certificates()
-	}
-	if c := s.webCertificate.Load(); c != nil {
-		leaves = append(leaves, c.Leaf)
-	}
-	var times []time.Time
-	for _, c := range leaves {
-		times = append(times, c.NotAfter.Add(-min(overdueBefore, c.NotAfter.Sub(c.NotBefore)/6)))
-	}
-	if len(times) > 0 {
-		s.metrics.CertOverdue.With(kindWeb).Set(metrics.Unix(slices.MinFunc(times, time.Time.Compare)))
-	}
 }
 
 func acmeConfig(cfg config.Config, n network.Network) acme.Config {
@@ -175,13 +129,7 @@ func (s *Store) openACME(n network.Network, board *dependency.Board) (*acme.Mana
 			return s.mesh.Fetch(ctx, peer, request) // Attach sets s.mesh later
 		},
 	}
-	c.OnStatus = func(until time.Time, missing int) {
-		if !until.IsZero() {
-			s.acmeExpiry.Store(&until)
-		}
-		s.reportWebExpiry()
-		s.metrics.CertMissing.Set(float64(missing))
-	}
+	c.OnStatus = func(_ time.Time, missing int) { s.metrics.CertMissing.Set(float64(missing)) }
 	return acme.New(c)
 }
 
@@ -210,20 +158,14 @@ func (s *Store) acmePeers() (peers []rotunda.NodeID, joined bool) {
 	return peers, (len(peers) > 0 || len(s.cfg.Gossip.Seeds) == 0) && !slices.ContainsFunc(s.cfg.Log.Control, unseen)
 }
 
-// Faults lists the certificates that are missing or have expired. Only NoHTTPS affects readiness.
-func (s *Store) Faults(now time.Time) (faults []string) {
+// Missing returns a warning for each ACME host that has no certificate. Only NoHTTPS affects readiness.
+func (s *Store) Missing() (warnings []string) {
 	if s.acme != nil {
 		for _, name := range s.acme.Missing() {
-			faults = append(faults, "no certificate for the page at "+name)
+			warnings = append(warnings, "no certificate for the page at "+name)
 		}
 	}
-	if c := s.webCertificate.Load(); c != nil && now.After(c.Leaf.NotAfter) {
-		faults = append(faults, "the web certificate (http.cert) expired on "+c.Leaf.NotAfter.Format(time.DateOnly))
-	}
-	if end := s.identity.Load().NotAfter(); now.After(end) {
-		faults = append(faults, "the node's certificate (tls.cert) expired on "+end.Format(time.DateOnly))
-	}
-	return faults
+	return warnings
 }
 
 // WebTLS returns the TLS configuration of the web port, or nil if the port serves plain HTTP. A client gets the ACME
@@ -283,7 +225,7 @@ func (s *Store) Poll(cfg config.Config) {
 			return err
 		}
 		return s.ApplyIdentity(id)
-	}, cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key)
+	}, cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, s.cfg.RenewedCert())
 	report("tls.cert", changed, err)
 }
 
@@ -291,21 +233,22 @@ func (s *Store) Poll(cfg config.Config) {
 type Leaf struct {
 	Kind                string // "node" or "web"
 	NotBefore, NotAfter time.Time
+	WarnFrom            time.Time
 }
 
 // Status returns the certificates in use, and a warning for each ACME host that has none.
 func (s *Store) Status() (leaves []Leaf, warnings []string) {
-	add := func(kind string, c *x509.Certificate) {
-		if c != nil {
-			leaves = append(leaves, Leaf{kind, c.NotBefore, c.NotAfter})
-		}
+	add := func(c *x509.Certificate, e Expiry) {
+		leaves = append(leaves, Leaf{e.Kind, c.NotBefore, c.NotAfter, e.WarnFrom})
 	}
-	add(kindNode, s.Identity().Certificate.Leaf)
+	add(s.Identity().Certificate.Leaf, nodeExpiry(s.cfg, s.Identity()))
 	if c := s.webCertificate.Load(); c != nil {
-		add(kindWeb, c.Leaf)
+		add(c.Leaf, webExpiry("", c.Leaf, WarnBefore, ""))
 	}
 	if s.acme != nil {
-		add(kindWeb, s.acme.NextToExpire())
+		if c := s.acme.NextToExpire(); c != nil {
+			add(c, webExpiry("", c, acmeOverdueBefore, ""))
+		}
 		for _, name := range s.acme.Missing() {
 			warnings = append(warnings, "there is no valid web certificate for "+name)
 		}

@@ -13,14 +13,14 @@ import (
 	"rotunda"
 )
 
-// Autoscale lets this node admit autoscaled nodes, which join with a token from `rotunda join-tokens create`.
+// Autoscale lets this node admit autoscaled nodes, which join with a token from `rotunda invite --pool`.
 type Autoscale struct {
 	// Issuers (autoscale.issuers) are files from `rotunda certs issuer`, one for each region whose autoscaled nodes this
-	// node admits. Default: none; the node admits no autoscaled nodes.
+	// node admits. They keep the CA's key offline, and are unnecessary with tls.ca_key. Default: none.
 	Issuers []string `yaml:"issuers" help:"issuer files of the regions whose autoscaled nodes this node admits" example:"[/etc/rotunda/eu-central.issuer]" file:"secret" own:"true"`
-	// Listen (autoscale.listen) is the TCP address at which autoscaled nodes join and renew their certificates. The port
-	// is open only if autoscale.issuers is set. Default: port 7444.
-	Listen string `yaml:"listen" help:"TCP address at which autoscaled nodes join" example:"192.0.2.7:7444"`
+	// Listen (autoscale.listen) is the TCP address at which other nodes join and renew their certificates. The port
+	// is open only if tls.ca_key or autoscale.issuers is set. Default: port 7444.
+	Listen string `yaml:"listen" help:"TCP address at which other nodes join" example:"192.0.2.7:7444"`
 	// URL (autoscale.url) is the template for http.url of autoscaled nodes. `{ip}` stands for the node's IP address with
 	// dashes, `{id}` for its ID and `{region}` for its region. The nodes listen on the URL's port. For https, they
 	// use autoscale.cert or, without it, ACME. Default: none; plain HTTP at the node's address.
@@ -70,13 +70,17 @@ func (c *Config) checkAutoscale(k *checker) {
 	}
 }
 
-// AutoscaledNode describes a node that joins with a reusable token.
+// AutoscaledNode describes a node that fetches its files from this one.
 type AutoscaledNode struct {
 	ID     rotunda.NodeID
 	Region rotunda.Region
 	Host   string     // advertised host name or IP address
 	IP     netip.Addr // replaces {ip} in autoscale.url
 
+	Domain string // name of its web page, certified through ACME; if empty, autoscale.url applies
+
+	Permanent    bool   // the node joins with an invitation, and not with a pool's token
+	RegionKey    []byte // its region's key, for a core node in another region than this one; may be nil
 	Edge         bool   // the node gets no secret except the gossip key and autoscale.key
 	HasRegionKey bool   // the node already has its region's key in AutoscaledRegion
 	VerifyKey    []byte // a public key in PEM to add to tokens.verify, or nil
@@ -107,12 +111,12 @@ const (
 
 // ForAutoscaled derives an autoscaled node's configuration from c, which must come from Load. It returns all of the
 // node's files by name, except for its certificate and private key. They include the region key only if the node is in
-// c's region, and never the issuers or the credentials for an external etcd.
+// c's region or n has it, and never the issuers or the credentials for an external etcd.
 func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	from := c
 	c.relocate(NewNode{ID: n.ID, Region: n.Region, Host: n.Host})
 	c.Data, c.GeoIP.File = "", "" // the database is too large to send
-	c.Log = Log{Control: c.Log.Control, Endpoints: c.Log.Endpoints, CA: c.Log.CA, QuotaMiB: c.Log.QuotaMiB}
+	c.Log = Log{Control: c.Log.Control, Grow: c.Log.Grow, Endpoints: c.Log.Endpoints, CA: c.Log.CA, QuotaMiB: c.Log.QuotaMiB}
 	c.Admin = Admin{Listen: withHost("127.0.0.1", c.Admin.Listen), MetricsListen: withHost("", c.Admin.MetricsListen)}
 	if n.Edge {
 		c, n.HasRegionKey = c.forEdge(), false
@@ -127,8 +131,14 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	if n.Region == from.Region && from.TLS.Region != "" {
 		own[AutoscaledRegion] = from.TLS.Region
 	}
-	if own[AutoscaledRegion] != "" || n.HasRegionKey {
+	if own[AutoscaledRegion] == "" && n.RegionKey != nil && !n.Edge {
+		files[AutoscaledRegion] = n.RegionKey
+	}
+	if own[AutoscaledRegion] != "" || n.HasRegionKey || files[AutoscaledRegion] != nil {
 		c.TLS.Region = AutoscaledRegion
+	}
+	if n.Permanent {
+		c.setInvited(from, n, own)
 	}
 	if n.VerifyKey != nil {
 		const name = "node-token.pub"
@@ -150,11 +160,13 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 // HTTPS to own, which maps their names to their paths on this machine.
 func (c *Config) setPage(from Config, n AutoscaledNode, own map[string]string) error {
 	a := from.Autoscale
-	if a.URL == "" {
-		return nil
-	}
 	u, err := a.page(n)
-	if err != nil {
+	switch {
+	case n.Domain != "":
+		a, u = Autoscale{}, &url.URL{Scheme: "https", Host: n.Domain}
+	case a.URL == "":
+		return nil
+	case err != nil:
 		return err
 	}
 	if c.HTTP.URL = u.String(); u.Scheme != "https" {

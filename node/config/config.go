@@ -52,6 +52,7 @@ type Config struct {
 	GeoIP     GeoIP     `yaml:"geoip"`
 	Branding  Branding  `yaml:"branding"`
 	Autoscale Autoscale `yaml:"autoscale"`
+	Backup    Backup    `yaml:"backup"`
 	Push      Push      `yaml:"push"`
 	Captions  Captions  `yaml:"captions"`
 
@@ -127,6 +128,10 @@ type Log struct {
 	// with them. Default: none; unless log.endpoints is set, the node keeps a private log in its data directory and
 	// opens no port for it.
 	Control []ControlNode `yaml:"control" help:"control nodes: [{id: a, peer: 'host:2380', client: 'host:2379'}, …]" example:"[{id: fra-1, client: '192.0.2.7:2379'}]"`
+	// Grow (log.grow) lets core nodes become control nodes by themselves: the log has one member until three core nodes are running,
+	// and then three. The node stores the current list in its data directory, and log.control only names the members to ask first.
+	// Use the same value on all core nodes. Default: false; `rotunda node --domain` sets it.
+	Grow bool `yaml:"grow" help:"replicate the log on three core nodes as soon as there are three" example:"true"`
 	// Join (log.join) declares that the log already exists. A control node with an empty data directory then waits for
 	// the others indefinitely and never creates a new log. Default: false.
 	Join bool `yaml:"join" help:"never create a new log; wait for the other control nodes" example:"true"`
@@ -180,6 +185,15 @@ type TLS struct {
 	// Region (tls.region) is the key of the node's region. Without it, the node cannot create rooms that are restricted
 	// to regions, and redirects requests for such rooms to other nodes. Default: none.
 	Region string `yaml:"region" help:"PEM key file of the node's region, for rooms restricted to regions" example:"/etc/rotunda/fra-1.region" file:"secret" own:"true"`
+	// CAKey (tls.ca_key) is the private key of a CA in tls.ca. With it, the node renews its own certificate and those of other nodes,
+	// and admits invited nodes at autoscale.listen. Default: none; the key stays offline.
+	CAKey string `yaml:"ca_key" help:"PEM private key file of the CA, for renewals and invitations" example:"/etc/rotunda/ca.key" file:"secret" own:"true"`
+	// CertLife (tls.cert_life) is the validity period of the certificates that this node issues to permanent nodes. They are renewed
+	// after half of it. Default: a year.
+	CertLife time.Duration `yaml:"cert_life" help:"validity period of renewed certificates" example:"2160h" reload:"true"`
+	// RenewAt (tls.renew_at) are the addresses (host:port) of nodes with tls.ca_key. The node also tries the control nodes, the seeds
+	// and the running core nodes, on the port of autoscale.listen. Default: none.
+	RenewAt []string `yaml:"renew_at" help:"host:port of nodes that renew this node's certificate" example:"['192.0.2.7:7444']" reload:"true"`
 }
 
 // Tokens configures how clients authenticate.

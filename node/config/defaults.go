@@ -29,14 +29,17 @@ func (c Config) WithDefaults() Config {
 	set(&c.LogLevel, "info")
 	set(&c.LogFormat, "auto")
 	c.Limits = c.Limits.withDefaults()
-	if c.IsControl() {
-		if len(c.Log.Control) > 1 {
+	if c.IsControl() || c.Log.Grow {
+		if len(c.Log.Control) > 1 || c.Log.Grow {
 			set(&c.Log.ListenPeer, ":2380")
 		}
 		set(&c.Log.ListenClient, ":"+LogClientPort)
 	}
 	set(&c.Cascade.Advertise, advertised(c.Host, c.Cascade.Listen))
 	set(&c.Gossip.Advertise, advertised(c.Host, c.Gossip.Listen))
+	if c.Log.Grow && len(c.Log.Control)+len(c.Log.Endpoints) == 0 {
+		c.Log.Control = []ControlNode{c.AsControlNode()}
+	}
 	if address := advertised(c.Host, c.HTTP.Listen); address != "" {
 		scheme := "http://"
 		if c.HTTP.Cert != "" || len(c.ACME.Hosts) > 0 {

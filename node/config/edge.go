@@ -19,6 +19,7 @@ func (c Config) EdgeProblems() (problems Problems) {
 		{"tokens.signing_key", c.Tokens.SigningKey != ""}, {"tls.region", c.TLS.Region != ""}, {"oidc.issuer", c.OIDC.Issuer != ""},
 		{"log.control", len(c.Log.Control) > 0}, {"log.endpoints", len(c.Log.Endpoints) > 0}, {"webhooks", len(c.Webhooks) > 0},
 		{"recording.store", c.Recording.Store != ""}, {"autoscale.issuers", len(c.Autoscale.Issuers) > 0},
+		{"tls.ca_key", c.TLS.CAKey != ""}, {"backup.to", c.Backup.To != ""},
 	} {
 		if s.set {
 			problems = append(problems, Problem{Key: s.key, Text: "must not be set, because this node's certificate makes it an edge"})

@@ -92,7 +92,22 @@ func newLoader(path string) *loader {
 // names included, and then by the caller's checks, whose problems need no more than key and text. Of a key that has a
 // problem already no further ones are reported. A non-nil error is of type Problems, and has them all.
 func Load(path string, environ []string, flags map[string]string, checks ...func(Config) Problems) (Config, error) {
-	l := newLoader(path)
+	return LoadOver("", path, environ, flags, checks...)
+}
+
+// LoadOver is like Load, but first reads the file at base, unless that is "". base must be an absolute path.
+func LoadOver(base, path string, environ []string, flags map[string]string, checks ...func(Config) Problems) (Config, error) {
+	l := newLoader(base)
+	if base != "" {
+		if l.readFile(); slices.ContainsFunc(l.problems, func(p Problem) bool { return p.Key == "" }) {
+			return l.cfg, l.problems.err()
+		}
+		l.cfg.resolve(filepath.Dir(base))
+		for key := range l.places {
+			l.places[key] = place{source: base} // l.lines is about to be replaced
+		}
+	}
+	l.path = path
 	if path != "" {
 		l.readFile()
 		if slices.ContainsFunc(l.problems, func(p Problem) bool { return p.Key == "" }) { // no configuration at all: what it lacks is no news
@@ -191,7 +206,7 @@ func (l *loader) placed(p Problem) Problem {
 
 // namesSecret reports whether people may paste a secret itself where the key wants the name of its file.
 func namesSecret(key string) bool {
-	return mayHoldWebhookSecret(key) || strings.HasSuffix(key, "password") || strings.HasSuffix(key, "secret") ||
+	return mayHoldWebhookSecret(key) || strings.HasPrefix(key, "backup.") || strings.HasSuffix(key, "password") || strings.HasSuffix(key, "secret") ||
 		slices.ContainsFunc(new(Config).files(), func(f file) bool { return f.key == key && f.secret })
 }
 
@@ -236,6 +251,14 @@ func (c *Config) files() (all []file) {
 	return all
 }
 
+// Files returns the names of all files that c refers to.
+func (c Config) Files() (names []string) {
+	for _, f := range c.files() {
+		names = appendNew(names, *f.name)
+	}
+	return names
+}
+
 // resolve makes the names of files in c absolute or relative to the process, from relative to folder.
 func (c *Config) resolve(folder string) {
 	for _, f := range append(c.files(), file{name: &c.Data}) {
@@ -250,6 +273,9 @@ func Restart(running, fresh Config) []string {
 	was, is := leaves(reflect.ValueOf(&running).Elem(), ""), leaves(reflect.ValueOf(&fresh).Elem(), "")
 	var keys []string
 	for i, f := range was {
+		if running.Log.Grow && f.key == "log.control" || len(running.TLS.RenewAt) > 0 && f.key == "gossip.seeds" { // the node has followed the change
+			continue
+		}
 		// A page changes its certificate while it is open, and not between plain HTTP and TLS.
 		door := strings.HasPrefix(f.key, "http.") && f.value.String() != is[i].value.String() && (f.value.IsZero() || is[i].value.IsZero())
 		if (f.tag.Get("reload") != "true" || door) && !reflect.DeepEqual(f.value.Interface(), is[i].value.Interface()) {

@@ -26,6 +26,9 @@ func (c *Config) checkLog(k *checker) {
 	if len(c.Log.Control) > 0 && len(c.Log.Endpoints) > 0 {
 		k.fail("log.endpoints", "cannot be combined with log.control: use either control nodes or an external etcd")
 	}
+	if c.Log.Grow && len(c.Log.Endpoints) > 0 {
+		k.fail("log.grow", "cannot be combined with log.endpoints: set it to false")
+	}
 	if n := len(c.Log.Control); n > controlMax {
 		k.fail("log.control", "has %d nodes, but the maximum is %d", n, controlMax)
 	}
@@ -87,7 +90,7 @@ func (c *Config) Warnings() (all []string) {
 		all = append(all, "log.control is not set, but gossip.seeds lists other nodes: each node would keep a separate control log and not see"+
 			" the others' rooms. Set the same value on every node, for example log: "+c.LogSection())
 	}
-	if n := len(c.Log.Control); n > 0 && n%2 == 0 {
+	if n := len(c.Log.Control); n > 0 && n%2 == 0 && !c.Log.Grow {
 		all = append(all, fmt.Sprintf("log.control has %d nodes, which tolerate no more failures than %d: use an even number only while adding or removing a node", n, n-1))
 	}
 	return append(all, c.secretWarnings()...)

@@ -61,10 +61,11 @@ func (c *Config) relocate(a NewNode) {
 		}
 	}
 	c.Log.Join, c.Log.ListenPeer, c.Log.ListenClient = false, "", ""
+	c.SeedControlNodes()
 	if !slices.Contains(c.Gossip.Seeds, seed) {
 		c.Gossip.Seeds = append(slices.Clone(c.Gossip.Seeds), seed)
 	}
-	c.Autoscale = Autoscale{}
+	c.Autoscale, c.Backup = Autoscale{}, Backup{}
 }
 
 // sharedFiles reads the files that all nodes share, and replaces their paths in c with their base names.

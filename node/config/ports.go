@@ -50,7 +50,7 @@ func (c *Config) checkConflicts(k *checker) {
 		{"admin.listen", "tcp", c.Admin.Listen}, {"admin.metrics_listen", "tcp", c.Admin.MetricsListen},
 		{"log.listen_peer", "tcp", c.Log.ListenPeer}, {"log.listen_client", "tcp", c.Log.ListenClient},
 	}...)
-	if len(c.Autoscale.Issuers) > 0 {
+	if c.Admits() {
 		sockets = append(sockets, socket{"autoscale.listen", "tcp", c.Autoscale.Address()})
 	}
 	reported := map[string]bool{}

@@ -55,6 +55,8 @@ func (c Config) check() Problems {
 	c.checkRecording(k)
 	c.checkGeoIP(k)
 	c.checkAutoscale(k)
+	c.checkRenewal(k)
+	c.checkBackup(k)
 	c.checkWebhooks(k)
 	c.checkPush(k)
 	c.Captions.check(k)

@@ -73,6 +73,9 @@ type Feature struct {
 	// including its erasure, and in every pass that looks for expired rooms.
 	Prune func(ctx context.Context, s *room.State) error
 
+	// BackUp adds the feature's data that is not in the control log to a backup. It returns only errors that end the backup.
+	BackUp func(context.Context, Archive) error
+
 	// Health returns the feature's current problems, for the operator console.
 	Health func() []Problem
 	// Reload applies a configuration that Definition.Check has accepted. It is called once before Run, and at every reload.
@@ -82,6 +85,15 @@ type Feature struct {
 
 	// Provides is a value that implements one or more interfaces in links.go. Other features look it up with Find.
 	Provides any
+}
+
+// Archive is a backup that is being written.
+type Archive interface {
+	// Add adds a file that a restore puts at a slash-separated path in the data directory.
+	Add(path string, data []byte) error
+	// Omit records something that could not be added, and Note something that was left out on purpose.
+	Omit(what string)
+	Note(sentence string)
 }
 
 // Problem is something that an operator should fix.

@@ -101,6 +101,19 @@ func (s Set) AutoStreams() (all []rotunda.RoomID) {
 	return all
 }
 
+// BackUp adds every feature's data to a backup.
+func (s Set) BackUp(ctx context.Context, to Archive) error {
+	for _, f := range s {
+		if f.BackUp == nil {
+			continue
+		}
+		if err := f.BackUp(ctx, to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Pending reports whether any feature still needs a room's events up to a sequence number.
 func (s Set) Pending(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 	return slices.ContainsFunc(s, func(f Feature) bool { return f.Pending != nil && f.Pending(ctx, id, upTo) })

@@ -47,6 +47,10 @@ type Authority struct {
 // CreateAuthority makes a new authority and keeps it in folder as AuthorityCert and AuthorityKey. The mesh's name is for
 // people to tell authorities apart.
 func CreateAuthority(folder, mesh string, now time.Time) (*Authority, error) {
+	return createAuthority(folder, mesh, now, now.Add(AuthorityLife))
+}
+
+func createAuthority(folder, mesh string, now, end time.Time) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -54,7 +58,7 @@ func CreateAuthority(folder, mesh string, now time.Time) (*Authority, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{Organization: []string{"rotunda"}, CommonName: mesh + " authority"},
 		NotBefore:             now.Add(-clockSkew),
-		NotAfter:              now.Add(AuthorityLife),
+		NotAfter:              end,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		BasicConstraintsValid: true,
 		IsCA:                  true,
@@ -215,6 +219,7 @@ type Node struct {
 	Region      rotunda.Region
 	Certificate tls.Certificate // with Leaf
 	Roots       *x509.CertPool
+	Root        *x509.Certificate // the one of Roots that signed the node's chain
 
 	issuer *x509.Certificate // nil unless the node is autoscaled
 }
@@ -228,42 +233,7 @@ func (n *Node) NotAfter() time.Time { return n.Certificate.Leaf.NotAfter }
 // LoadNode reads a node's certificate and key and the mesh's authorities, and checks that they belong together and are
 // good at now.
 func LoadNode(caFile, certFile, keyFile string, now time.Time) (*Node, error) {
-	ca, err := read(caFile)
-	if err != nil {
-		return nil, err
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(ca) {
-		return nil, fmt.Errorf("%s: no certificate found", caFile)
-	}
-	chain, err := read(certFile)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := read(keyFile)
-	if err != nil {
-		return nil, err
-	}
-	pair, err := tls.X509KeyPair(chain, secret)
-	if err != nil {
-		return nil, fmt.Errorf("%s with %s: %v", certFile, keyFile, err)
-	}
-	certs, err := nodecert.Parse(pair.Certificate)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", certFile, err)
-	}
-	n := &Node{Certificate: pair, Roots: roots}
-	if nodecert.Issued(certs) {
-		n.issuer = certs[1]
-	} else if _, _, err := nodeName(pair.Leaf); err != nil { // for its more specific message
-		return nil, fmt.Errorf("%s: %w", certFile, err)
-	}
-	id, err := nodecert.Verify(certs, roots, now, x509.ExtKeyUsageAny)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s", certFile, strings.TrimPrefix(err.Error(), nodecert.ErrNotMember.Error()+": "))
-	}
-	n.Region, n.ID = id.Region, id.ID
-	return n, nil
+	return Files{CA: caFile, Cert: certFile, Key: keyFile}.Load(now)
 }
 
 // Expiry is when the certificate in a file runs out.

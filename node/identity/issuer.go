@@ -31,23 +31,37 @@ type Issuer struct {
 
 // CreateIssuer creates an issuer for a region, writes it to folder as <region>.issuer, and returns its fingerprint.
 func (a *Authority) CreateIssuer(folder string, region rotunda.Region, life time.Duration, now time.Time) (string, error) {
-	if err := region.Valid(); err != nil {
+	issuer, err := a.NewIssuer(region, life, now)
+	if err != nil {
 		return "", err
 	}
+	secret, err := privatePEM(issuer.key)
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(folder, string(region)+IssuerSuffix)
+	return Fingerprint(issuer.cert), create(file{path, append(secret, certPEM(issuer.cert.Raw)...), privateMode})
+}
+
+// NewIssuer returns a new issuer for a region.
+func (a *Authority) NewIssuer(region rotunda.Region, life time.Duration, now time.Time) (*Issuer, error) {
+	if err := region.Valid(); err != nil {
+		return nil, err
+	}
 	if !a.cert.MaxPathLenZero { // the limit keeps autoscaled nodes off etcd's peer port
-		return "", errors.New("the CA certificate must have a path length limit of 0, as those from `rotunda certs init` do")
+		return nil, errors.New("the CA certificate must have a path length limit of 0, as those from `rotunda certs init` do")
 	}
 	end := earliest(now.Add(life), a.cert.NotAfter)
 	if !end.After(now) {
-		return "", fmt.Errorf("the issuer would expire on %s", end.Format(time.DateOnly))
+		return nil, fmt.Errorf("the issuer would expire on %s", end.Format(time.DateOnly))
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	uri, err := url.Parse(nodecert.IssuerURI(region))
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"rotunda"}, CommonName: "issuer " + string(region)},
@@ -55,14 +69,10 @@ func (a *Authority) CreateIssuer(folder string, region rotunda.Region, life time
 		KeyUsage: x509.KeyUsageCertSign, BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
 	}, a.cert, key.Public(), a.key)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	secret, err := privatePEM(key)
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(folder, string(region)+IssuerSuffix)
-	return Fingerprint(&x509.Certificate{Raw: der}), create(file{path, append(secret, certPEM(der)...), privateMode})
+	cert, err := x509.ParseCertificate(der)
+	return &Issuer{Region: region, cert: cert, key: key}, err
 }
 
 // LoadIssuer reads an issuer and checks that one of the roots signed it and that it is valid at now.

@@ -76,8 +76,8 @@ func CreateGossipKey(path string) (fingerprint string, err error) {
 	return gossipFingerprint(key), create(file{path, []byte(base64.StdEncoding.EncodeToString(key) + "\n"), privateMode})
 }
 
-// CreateWebhookSecret writes a secret that messages of webhooks are signed with, as text, into a file.
-func CreateWebhookSecret(path, secret string) error {
+// CreateSecret writes one line of text into a new private file.
+func CreateSecret(path, secret string) error {
 	return create(file{path, []byte(secret + "\n"), privateMode})
 }
 

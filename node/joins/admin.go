@@ -1,6 +1,7 @@
 package joins
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,11 +22,13 @@ import (
 type CreatedToken struct {
 	autoscale.Info
 	Token string `json:"token"`
+	// Invitation is the same token with the addresses at which it is accepted. It is all that `rotunda node --join` needs.
+	Invitation string `json:"invitation"`
 	// Warning is set if the node that created the token cannot admit nodes with it.
 	Warning string `json:"warning,omitempty"`
 }
 
-// AdminRoutes adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…", "trusted": false}.
+// AdminRoutes adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…", "trusted": false, "permanent": false}.
 func (s *Service) AdminRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, f func(*http.Request, *autoscale.Tokens) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
@@ -42,6 +45,9 @@ func (s *Service) AdminRoutes(mux *http.ServeMux) {
 			defer cancel()
 			switch body, err := f(q.WithContext(ctx), tokens); {
 			case err == nil:
+				if q.Method != http.MethodGet {
+					s.tokensChanged()
+				}
 				httpserver.JSON(w, http.StatusOK, body)
 			case errors.Is(err, autoscale.ErrUnknownToken):
 				httpserver.Error(w, http.StatusNotFound, err)
@@ -70,6 +76,7 @@ func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, e
 		Region     rotunda.Region
 		Life, Note string
 		Trusted    bool
+		Permanent  bool
 	}
 	err := json.NewDecoder(http.MaxBytesReader(nil, q.Body, 4<<10)).Decode(&in)
 	life, lifeErr := time.ParseDuration(in.Life)
@@ -79,31 +86,57 @@ func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, e
 		err = fmt.Errorf("life %.40q must be a positive duration of at most ten years, such as 720h", in.Life)
 	case len(in.Note) > tokenNoteMax || strings.ContainsFunc(in.Note, unicode.IsControl):
 		err = fmt.Errorf("the note must be one line of at most %d bytes", tokenNoteMax)
+	case in.Permanent:
+		err = cmp.Or(in.Region.Valid(), s.checkInvitation(in.Trusted, life))
 	default:
 		err = in.Region.Valid()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", errTokenRequest, err)
 	}
-	ca, err := autoscale.RootOf(s.cfg.Identity())
+	now := time.Now()
+	info := autoscale.Info{Region: in.Region, Note: in.Note, Trusted: in.Trusted, Permanent: in.Permanent, Created: now, Expires: now.Add(life)}
+	text, info, err := tokens.Create(q.Context(), info, s.cfg.Identity().Root)
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now()
-	text, info, err := tokens.Create(q.Context(), autoscale.Info{Region: in.Region, Note: in.Note, Trusted: in.Trusted, Created: now, Expires: now.Add(life)}, ca)
-	if err == nil {
-		detail := fmt.Sprintf("region %s, valid for %s", in.Region, formatLife(life))
-		if in.Trusted {
-			detail += ", trusted"
-		}
-		s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
+	detail := fmt.Sprintf("region %s, valid for %s", in.Region, formatLife(life))
+	if in.Trusted {
+		detail += ", trusted"
 	}
-	warning := s.issuerWarning(in.Region, now)
-	return CreatedToken{Info: info, Token: text, Warning: warning}, err
+	if in.Permanent {
+		detail += ", for one permanent node"
+	}
+	s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
+	invitation, err := autoscale.ParseInvitation(text)
+	invitation.Permanent, invitation.Addresses = in.Permanent, []string{s.cfg.Config.JoinAddress()}
+	if others := s.coreAddresses(); !in.Permanent { // a pool outlives this node
+		invitation.Addresses = append(invitation.Addresses, others[:min(len(others), 2)]...)
+	}
+	return CreatedToken{Info: info, Token: text, Invitation: invitation.String(), Warning: s.issuerWarning(in.Region, now)}, err
+}
+
+// coreInvitationMax bounds the validity period of an invitation for a core node, which receives all keys.
+const coreInvitationMax = 24 * time.Hour
+
+// checkInvitation returns why this node cannot invite a permanent node.
+func (s *Service) checkInvitation(core bool, life time.Duration) error {
+	switch cfg := s.cfg.Config; {
+	case cfg.TLS.CAKey == "":
+		return fmt.Errorf("node %s cannot invite nodes, because tls.ca_key is not set; see docs/operate/key-rotation.md", cfg.ID)
+	case core && len(cfg.Log.Control)+len(cfg.Log.Endpoints) == 0:
+		return fmt.Errorf("node %s has a private control log, which a core node could not use: set log.grow to true and restart it", cfg.ID)
+	case core && life > coreInvitationMax:
+		return errors.New("an invitation for a core node is valid for at most a day")
+	}
+	return nil
 }
 
 // issuerWarning returns a warning if this node has no valid issuer for a region, and "" otherwise.
 func (s *Service) issuerWarning(region rotunda.Region, now time.Time) string {
+	if s.cfg.Config.TLS.CAKey != "" {
+		return ""
+	}
 	for _, file := range s.cfg.Config.Autoscale.Issuers {
 		if issuer, err := identity.LoadIssuer(file, s.cfg.Identity().Roots, now); err == nil && issuer.Region == region {
 			return ""

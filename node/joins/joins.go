@@ -1,4 +1,4 @@
-// Package joins admits autoscaled nodes to the mesh, removes them when their certificates expire, and lets operators
+// Package joins admits nodes to the mesh, renews certificates, removes autoscaled nodes whose certificates have expired, and lets operators
 // manage their join tokens. The protocol and the tokens themselves are in node/identity/autoscale.
 package joins
 
@@ -23,8 +23,8 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
+	"rotunda/internal/network"
 	"rotunda/internal/textfile"
-	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
 	"rotunda/node/identity"
@@ -48,53 +48,92 @@ type Config struct {
 	Latest   func() config.Config // returns the configuration of the last reload
 	Identity func() *identity.Node
 	Mesh     *cascade.Mesh
+	Members  func() []rotunda.Member // including those that are missing
+	Network  network.Network
 	Revoked  func(rotunda.NodeID) bool
 	Audit    func(*http.Request, audit.Entry)
 	Metrics  *metrics.Set
 	Logger   *slog.Logger
 }
 
-// Service is a node's part in autoscaling. Its methods may be called concurrently.
+// Service is a node's part in joins and renewals. Its methods may be called concurrently.
 type Service struct {
 	cfg      Config
-	tokens   atomic.Pointer[autoscale.Tokens]             // nil until Serve is called
+	server   *autoscale.Server
+	tokens   atomic.Pointer[autoscale.Tokens]             // nil until Admit is called
 	expiries atomic.Pointer[map[rotunda.NodeID]time.Time] // of the autoscaled members' current certificates
+	pools    atomic.Pointer[[]autoscale.Info]             // the tokens at the last check
+	changed  chan struct{}                                // capacity 1; a token was created or revoked here. Never closed
 }
 
-// New returns a Service. Call Run to start it, and Serve when the node is ready.
-func New(cfg Config) *Service { return &Service{cfg: cfg} }
+// New returns a Service. Call Run to start it, and Admit when the node is ready.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, changed: make(chan struct{}, 1)}
+	s.server = autoscale.NewServer(func() (config.Config, *identity.Node) { return cfg.Latest(), cfg.Identity() }, cfg.Logger)
+	s.server.Revoked, s.server.Member, s.server.Network = cfg.Revoked, s.member, cfg.Network
+	return s
+}
 
-// Run watches the expiry of certificates until ctx ends.
-func (s *Service) Run(ctx context.Context) error {
+// Run renews this node's certificate, serves l and removes expired members until ctx ends. l is nil if this node admits no others.
+func (s *Service) Run(ctx context.Context, l net.Listener) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.dropExpired(ctx) })
-	g.Go(func() error { return s.reportIssuerExpiry(ctx) })
+	renewer := autoscale.Renewer{Config: s.cfg.Latest, Peers: s.coreAddresses, Network: s.cfg.Network, Logger: s.cfg.Logger}
+	g.Go(func() error { return renewer.Run(ctx) })
+	if l != nil {
+		server := httpserver.New(s.server, autoscale.ExchangeTimeout, s.cfg.Logger)
+		server.ReadTimeout, server.WriteTimeout = autoscale.ExchangeTimeout, autoscale.ExchangeTimeout
+		g.Go(func() error {
+			return httpserver.Run(ctx, server, func() error { return server.Serve(tls.NewListener(l, s.server.TLS())) })
+		})
+	}
 	return g.Wait()
 }
 
-// Serve opens the join tokens, and admits autoscaled nodes at l until ctx ends. l is nil if this node has no issuer.
-func (s *Service) Serve(ctx context.Context, log eventlog.Log, l net.Listener) error {
+// Admit opens the join tokens, so that nodes can join, and watches their expiry until ctx ends.
+func (s *Service) Admit(ctx context.Context, log eventlog.Log) error {
 	tokens := autoscale.NewTokens(log)
 	s.tokens.Store(tokens)
-	if l == nil {
-		return nil
+	s.server.SetTokens(tokens)
+	if s.cfg.Config.Admits() {
+		s.watchTokens(ctx, tokens)
 	}
-	handler := autoscale.NewServer(tokens, func() (config.Config, *identity.Node) { return s.cfg.Latest(), s.cfg.Identity() }, s.cfg.Logger)
-	handler.Revoked = s.cfg.Revoked
-	server := httpserver.New(handler, autoscale.ExchangeTimeout, s.cfg.Logger)
-	server.ReadTimeout, server.WriteTimeout = autoscale.ExchangeTimeout, autoscale.ExchangeTimeout
-	return httpserver.Run(ctx, server, func() error { return server.Serve(tls.NewListener(l, handler.TLS())) })
+	return nil
 }
 
-// CheckIssuers returns the problems with the files in autoscale.issuers and autoscale.cert.
+// member returns a known node. A control node counts even if gossip has never reported it.
+func (s *Service) member(id rotunda.NodeID) (rotunda.Member, bool) {
+	members := s.cfg.Members()
+	if i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id }); i >= 0 {
+		return members[i], true
+	}
+	return rotunda.Member{ID: id, State: rotunda.Dead}, slices.ContainsFunc(s.cfg.Latest().Log.Control, func(n config.ControlNode) bool { return n.ID == id })
+}
+
+// coreAddresses returns where the other running permanent core nodes would admit nodes.
+func (s *Service) coreAddresses() (all []string) {
+	_, port, _ := net.SplitHostPort(s.cfg.Config.Autoscale.Address())
+	for _, m := range s.cfg.Mesh.Cores() {
+		if host, _, err := net.SplitHostPort(m.Addresses.Cascade); err == nil && m.State.Up() && !m.Ephemeral && m.ID != s.cfg.Config.ID {
+			all = append(all, net.JoinHostPort(host, port))
+		}
+	}
+	return all
+}
+
+// CheckIssuers returns the problems with the files in tls.ca_key, autoscale.issuers and autoscale.cert.
 func CheckIssuers(cfg config.Config) (problems config.Problems) {
 	if a := cfg.Autoscale; a.Cert != "" && a.Key != "" {
 		if _, err := textfile.KeyPair(a.Cert, a.Key); err != nil {
 			problems = append(problems, config.Problem{Key: "autoscale.cert", Text: err.Error()})
 		}
 	}
+	if cfg.TLS.CAKey != "" && cfg.TLS.CA != "" {
+		_, err := identity.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey)
+		problems = append(problems, config.ProblemOf("tls.ca_key", err)...)
+	}
 	for i, file := range cfg.Autoscale.Issuers {
-		id, err := identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
+		id, err := identity.FilesOf(cfg).LoadExpired(time.Now())
 		if err != nil {
 			break // reported for tls.cert
 		}
@@ -116,26 +155,6 @@ func (s *Service) Repair(ctx context.Context) ([]string, error) {
 		return nil, nil
 	}
 	return tokens.Repair(ctx)
-}
-
-// reportIssuerExpiry exports the earliest expiry of the node's issuers until ctx ends. It rereads the files, because they
-// can be replaced without a reload.
-func (s *Service) reportIssuerExpiry(ctx context.Context) error {
-	for len(s.cfg.Config.Autoscale.Issuers) > 0 {
-		var ends []time.Time
-		for _, file := range s.cfg.Config.Autoscale.Issuers {
-			if end, err := identity.IssuerExpiry(file); err == nil { // a join request reports an unreadable file
-				ends = append(ends, end)
-			}
-		}
-		if len(ends) > 0 {
-			s.cfg.Metrics.CertExpiry.With("issuer").Set(metrics.Unix(slices.MinFunc(ends, time.Time.Compare)))
-		}
-		if !wait.Sleep(ctx, time.Minute) {
-			break
-		}
-	}
-	return nil
 }
 
 // dropExpired removes autoscaled nodes from the mesh when their certificates expire, until ctx ends.

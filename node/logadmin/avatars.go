@@ -51,9 +51,14 @@ func (a *Admin) restoreAvatars(ctx context.Context, backup io.ReadSeeker) error 
 	imports.SetLimit(importParallel)
 	err := etcd.ReadFiles(backup, func(name string, content []byte) error {
 		if strings.HasPrefix(name, avatarPrefix) {
-			imports.Go(func() error { return a.Avatars.Import(ctx, content, a.People.MoveAvatar) })
+			imports.Go(func() error { return a.ImportAvatar(ctx, content) })
 		}
 		return ctx.Err()
 	})
 	return cmp.Or(imports.Wait(), err)
+}
+
+// ImportAvatar stores an avatar from a backup, if a profile shows it and the mesh lacks it.
+func (a *Admin) ImportAvatar(ctx context.Context, picture []byte) error {
+	return a.Avatars.Import(ctx, picture, a.People.MoveAvatar)
 }

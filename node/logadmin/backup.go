@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -28,15 +27,43 @@ const (
 	restoreTimeout = 5 * time.Second
 )
 
-// backUp writes the whole backup to disk before it sends any of it. Otherwise a slow client could still be reading when
-// etcd compacts the revision of the backup.
+// backUp serves the backup of the log.
 func (a *Admin) backUp(w http.ResponseWriter, r *http.Request) error {
+	sent := &startedWriter{Writer: w}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	err := a.writeBackup(r.Context(), sent, func(count string) { w.Header().Set(MissingAvatarsHeader, count) })
+	if err != nil && sent.started {
+		panic(http.ErrAbortHandler) // a partial backup must not look complete
+	}
+	return err
+}
+
+// startedWriter records whether anything has been written.
+type startedWriter struct {
+	io.Writer
+	started bool
+}
+
+func (w *startedWriter) Write(b []byte) (int, error) {
+	w.started = true
+	return w.Writer.Write(b)
+}
+
+// WriteBackup writes a backup of the log to w. It returns the value of MissingAvatarsHeader.
+func (a *Admin) WriteBackup(ctx context.Context, w io.Writer) (missingAvatars string, err error) {
+	err = a.writeBackup(ctx, w, func(count string) { missingAvatars = count })
+	return missingAvatars, err
+}
+
+// writeBackup writes the whole backup to disk before it sends any of it. Otherwise a slow client could still be reading when
+// etcd compacts the revision of the backup.
+func (a *Admin) writeBackup(ctx context.Context, w io.Writer, missingAvatars func(count string)) error {
 	file, remove, err := spool(a.Dir)
 	if err != nil {
 		return err
 	}
 	defer remove()
-	avatars := a.avatarFiles(r.Context(), func(count string) { w.Header().Set(MissingAvatarsHeader, count) })
+	avatars := a.avatarFiles(ctx, missingAvatars)
 	for try := 1; ; try++ {
 		if _, err := file.Seek(0, io.SeekStart); err != nil {
 			return err
@@ -44,33 +71,22 @@ func (a *Admin) backUp(w http.ResponseWriter, r *http.Request) error {
 		if err := file.Truncate(0); err != nil {
 			return err
 		}
-		err := a.Log.Backup(r.Context(), file, avatars)
+		err := a.Log.Backup(ctx, file, avatars)
 		if err == nil {
 			break
 		}
 		if errors.Is(err, syscall.ENOSPC) { // a backup matters most when the disk is full, so stream it
-			if a.Log.Backup(r.Context(), w, avatars) != nil {
-				panic(http.ErrAbortHandler)
-			}
-			return nil
+			return a.Log.Backup(ctx, w, avatars)
 		}
 		if !errors.Is(err, etcd.ErrCompacted) || try == backupTries {
 			return err
 		}
 	}
-	size, err := file.Seek(0, io.SeekCurrent)
-	if err != nil {
-		return err
-	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
-	if _, err := io.Copy(w, file); err != nil {
-		panic(http.ErrAbortHandler) // a partial backup must not look complete
-	}
-	return nil
+	_, err = io.Copy(w, file)
+	return err
 }
 
 // restore receives the whole backup first, so that it can be checked before anything is written.

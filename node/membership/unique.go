@@ -96,7 +96,7 @@ func (u *Uniqueness) findDuplicate(ctx context.Context, mesh *cascade.Mesh, auto
 	case autoscaled:
 		return fmt.Errorf("%w; if this machine was copied from that one, empty %s and remove it from the machine image", err, u.cfg.Data)
 	}
-	return fmt.Errorf("%w; stop that node first, or give this machine its own id and certificate (see `rotunda certs join-token`)", err)
+	return fmt.Errorf("%w; stop that node first, or give this machine its own id and certificate (see `rotunda invite`)", err)
 }
 
 // Await waits until a control node may join the log's other members. A node without data waits for the whole

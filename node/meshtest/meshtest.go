@@ -106,6 +106,8 @@ type Options struct {
 	Env func(*Node, *env.Env)
 	// Configure, if not nil, changes a node's configuration before each start and reload. Defaults are applied afterwards.
 	Configure func(*config.Config)
+	// CertLife is the lifetime of the nodes' certificates. The default is a year.
+	CertLife time.Duration
 	// Stalls makes every machine pause now and then, as if it were short of CPU time.
 	Stalls Stalls
 	// DualStack gives every machine an IPv6 address too. Names resolve to both addresses.
@@ -183,7 +185,7 @@ func (m *Mesh) addNode(region rotunda.Region, edge bool) *Node {
 	m.t.Helper()
 	peers := slices.DeleteFunc(m.Nodes(), func(n *Node) bool { return n.Region != region })
 	id := rotunda.NodeID(fmt.Sprintf("%s-%d", region, len(peers)+1))
-	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{string(id)}, Edge: edge}, time.Now())
+	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{string(id)}, Edge: edge, Life: m.opts.CertLife}, time.Now())
 	m.check(err)
 	n := m.startNode(id, region, &machine{host: m.AddHost(string(id), region), edge: edge})
 	m.nodes = append(m.nodes, n)

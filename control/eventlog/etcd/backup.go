@@ -37,6 +37,9 @@ const filePrefix = prefix + "~file/_files/"
 // Files calls add with files that belong into a backup although they are not in the log, in ascending order of their names.
 type Files func(add func(name string, content []byte) error) error
 
+// IsBackup reports whether data is the beginning of a backup of the log.
+func IsBackup(data []byte) bool { return bytes.HasPrefix(data, []byte(backupMagic)) }
+
 // ReadFiles calls visit with each file in a backup.
 func ReadFiles(r io.Reader, visit func(name string, content []byte) error) error {
 	return readBackup(r, func(key string, value []byte) error {

@@ -63,7 +63,7 @@ const (
 const clusterToken = "rotunda-1"
 
 func openEmbedded(ctx context.Context, cfg Config) (*Log, error) {
-	if _, err := cfg.embedded(); err != nil { // validate before creating the directory
+	if _, err := cfg.embedded(); err != nil && len(cfg.Endpoints) == 0 { // validate before creating the directory
 		return nil, err
 	}
 	if err := os.MkdirAll(cfg.DataDir, 0o700); err != nil {
@@ -73,14 +73,19 @@ func openEmbedded(ctx context.Context, cfg Config) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is in use: %w", cfg.DataDir, err)
 	}
-	s, err := cfg.start(ctx)
+	start, run := cfg.start, (*Log).monitor
+	if cfg.GrowTo > 0 {
+		start, run = cfg.startGrowing, (*Log).followRole
+	}
+	s, err := start(ctx)
 	if err != nil {
 		unlock()
 		return nil, err
 	}
 	l := newLog(s, cfg.Logger)
 	l.unlock = unlock
-	l.monitoring.Go(func() { l.monitor(cfg) })
+	l.config.Store(&cfg)
+	l.monitoring.Go(func() { run(l) })
 	return l, nil
 }
 
@@ -101,7 +106,7 @@ func (c Config) start(ctx context.Context) (*session, error) {
 	err = checkStore(filepath.Join(ec.Dir, "member", "snap", "db"))
 	if err == nil && len(c.Peers) > 1 {
 		err = c.bootstrap(ctx, ec)
-	} else if err == nil {
+	} else if err == nil && c.GrowTo == 0 {
 		err = c.checkStandalone(ec.Dir)
 	}
 	if err == nil {
@@ -211,7 +216,7 @@ func (c Config) embedded() (*embed.Config, error) {
 	}
 	ec.EnableGRPCGateway = false
 	ec.WarningApplyDuration, ec.WarningUnaryRequestDuration = slow, slow
-	if len(c.Peers) <= 1 {
+	if !c.listensForPeers() {
 		return ec, c.alone(ec)
 	}
 	return ec, c.member(ec)

@@ -44,6 +44,7 @@ package etcd
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"sync"
@@ -59,6 +60,8 @@ type TLS struct {
 	CA   string // trusted certificate authority
 	Cert string // this node's certificate, used as both server and client certificate
 	Key  string
+	// Newest, if not nil, may replace the certificate from the files by a renewed one.
+	Newest func(tls.Certificate) tls.Certificate `json:"-"`
 }
 
 // Config configures a Log. If Endpoints is set, the log is remote. Otherwise it is embedded: standalone if Peers lists
@@ -72,6 +75,8 @@ type Config struct {
 	// Clients are the client URLs of the other nodes in Peers, https://host:port. A node with an empty DataDir uses them to join the cluster, and
 	// becomes a voting member once it has replicated the log.
 	Clients []string
+	// GrowTo, if not 0, is the number of members up to which nodes may join. It enables Log.Reconfigure.
+	GrowTo int
 	// Join declares that the log already exists. A node with an empty DataDir then waits for the others and never creates a log.
 	Join bool
 	// AutoStreams lists the streams that nodes write automatically. A log that contains only these counts as empty.
@@ -105,6 +110,7 @@ type Config struct {
 type Log struct {
 	reader                          // implements the read methods on top of this Log
 	session atomic.Pointer[session] // the current session
+	config  atomic.Pointer[Config]  // nil if the log is always remote
 	unlock  func()                  // unlocks the data directory; nil if remote
 	logger  *slog.Logger
 
@@ -149,7 +155,7 @@ func Open(ctx context.Context, cfg Config) (*Log, error) {
 	if cfg.OnWait == nil {
 		cfg.OnWait = func(string) {}
 	}
-	if len(cfg.Endpoints) > 0 {
+	if len(cfg.Endpoints) > 0 && cfg.GrowTo == 0 {
 		return openRemote(cfg)
 	}
 	return openEmbedded(ctx, cfg)

@@ -161,6 +161,11 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 	}
 	peer := c.Peers[c.Name]
 	i := slices.IndexFunc(others, func(m *membership.Member) bool { return m.Name == c.Name || slices.Contains(m.PeerURLs, peer) })
+	if voters := slices.DeleteFunc(slices.Clone(others), isLearner); i < 0 && c.GrowTo > 0 && len(voters) >= c.GrowTo {
+		return "", errEnoughMembers
+	} else if i < 0 && c.GrowTo > 0 && len(voters) < len(others) {
+		return "another node is joining", nil
+	}
 	if i >= 0 && others[i].Name != "" && len(others[i].ClientURLs) == 0 && c.matchesPeers(others) {
 		return "", nil // this node is a founding member that has not started yet
 	}
@@ -196,6 +201,8 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 	c.configureJoin(ec, all)
 	return "", nil
 }
+
+func isLearner(m *membership.Member) bool { return m.IsLearner }
 
 // awaitListed waits until each of the peers that respond lists the new member id, for at most listedTimeout. A starting etcd
 // asks one of them, and fails if that one has not applied the addition yet.

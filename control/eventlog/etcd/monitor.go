@@ -32,17 +32,21 @@ const (
 func init() { wal.SegmentSizeBytes = walSegmentSize }
 
 // monitor monitors the embedded etcd's health, membership and disk until the log is closed.
-func (l *Log) monitor(cfg Config) {
-	if cfg.free == nil {
-		cfg.free = freeSpace
+func (l *Log) monitor() {
+	cfg, freeIn := *l.config.Load(), freeSpace
+	if cfg.free != nil {
+		freeIn = cfg.free
 	}
 	// Earlier releases kept the reserve for offline decisions here.
 	if err := os.Remove(filepath.Join(cfg.DataDir, "spare")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.logger.Warn("control log", "error", err)
 	}
-	clustered, settled, member := len(cfg.Peers) > 1, len(cfg.Peers) <= 1, false
+	clustered, settled, member := cfg.listensForPeers(), !cfg.listensForPeers(), false
 	var store fs.FileInfo // the store file when space was last preallocated
 	for wait := time.Duration(0); l.pause(context.Background(), wait) == nil; wait = monitorEvery {
+		if next := l.config.Load(); len(next.Endpoints) == 0 { // a member keeps its own entry until it notices its removal
+			cfg = *next
+		}
 		if fatalErr := l.session.Load().fatal.Load(); fatalErr != nil {
 			l.handleFatal(cfg, *fatalErr)
 			return
@@ -64,7 +68,7 @@ func (l *Log) monitor(cfg Config) {
 			}
 			settled = settled || l.advanceMembership(s, cfg.Peers[cfg.Name])
 		}
-		free, err := cfg.free(cfg.DataDir)
+		free, err := freeIn(cfg.DataDir)
 		if err != nil {
 			l.logger.Debug("control log: cannot determine free disk space", "error", err)
 			continue
@@ -164,6 +168,9 @@ func (l *Log) restartEmbedded(cfg Config) bool {
 		}
 	}()
 	own, err := cfg.start(ctx)
+	if errors.Is(err, errEnoughMembers) {
+		return false
+	}
 	if err != nil {
 		l.logger.Warn("control log: failed to restart the embedded etcd; will retry", "error", err)
 		return false

@@ -30,6 +30,9 @@ func (t TLS) clientConfig() (*tls.Config, error) {
 	}
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair, err := textfile.KeyPair(t.Cert, t.Key)
+		if err == nil && t.Newest != nil {
+			pair = t.Newest(pair)
+		}
 		return &pair, err
 	}
 	_, err = config.GetClientCertificate(nil)
@@ -45,22 +48,26 @@ func (c Config) serverInfo() (transport.TLSInfo, error) {
 	info := transport.TLSInfo{CertFile: c.TLS.Cert, KeyFile: c.TLS.Key, ClientCertAuth: true, SkipClientSANVerify: true}
 	// etcd does not export its parser hook. The alternative is a copy of the private key that must track the original.
 	hook := reflect.ValueOf(&info).Elem().FieldByName("parseFunc")
-	if !hook.IsValid() || hook.Type() != reflect.TypeOf(parseKeyPair) {
+	if !hook.IsValid() || hook.Type() != reflect.TypeOf(c.TLS.parseKeyPair) {
 		return info, errors.New("this version of etcd has no hook for parsing certificates")
 	}
-	reflect.NewAt(hook.Type(), hook.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(parseKeyPair))
+	reflect.NewAt(hook.Type(), hook.Addr().UnsafePointer()).Elem().Set(reflect.ValueOf(c.TLS.parseKeyPair))
 	var err error
 	info.TrustedCAFile, err = c.readableCA()
 	return info, err
 }
 
-func parseKeyPair(cert, key []byte) (tls.Certificate, error) {
+func (t TLS) parseKeyPair(cert, key []byte) (tls.Certificate, error) {
 	cert, certErr := textfile.Decode(cert)
 	key, keyErr := textfile.Decode(key)
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return tls.Certificate{}, err
 	}
-	return tls.X509KeyPair(cert, key)
+	pair, err := tls.X509KeyPair(cert, key)
+	if err == nil && t.Newest != nil {
+		pair = t.Newest(pair)
+	}
+	return pair, err
 }
 
 // readableCA returns the name of a file with the CA certificates that etcd can parse.

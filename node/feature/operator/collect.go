@@ -147,7 +147,7 @@ func (c *collector) ownReport() peerReport {
 	r.Dependencies = status.Dependencies
 	r.DrainUntil, _ = c.host.Drain.Deadline()
 	for _, leaf := range status.Certificates {
-		r.Certificates = append(r.Certificates, overview.NodeCertificate{Kind: leaf.Kind, Issued: leaf.NotBefore, Expires: leaf.NotAfter})
+		r.Certificates = append(r.Certificates, overview.NodeCertificate{Kind: leaf.Kind, Issued: leaf.NotBefore, Expires: leaf.NotAfter, WarnFrom: leaf.WarnFrom})
 	}
 	for _, s := range c.host.Control.RoomsWithOverlay() {
 		if s.ID.Fenced() && s.State == room.Live && s.Home == c.host.Config.ID && len(r.Restricted) < restrictedMax {

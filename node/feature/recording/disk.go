@@ -91,9 +91,18 @@ func (d *disk) install(temp, path string) error {
 
 // seal encrypts the packets and writes them as a complete segment.
 func (d *disk) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte, packets []*segment.Packet) error {
+	sealed := sealPackets(key, p.Track, packets)
+	if err := d.reserve(len(sealed)); err != nil {
+		return err
+	}
+	return d.files.Replace(d.path(id, p), sealed)
+}
+
+// sealPackets returns a complete segment with the packets.
+func sealPackets(key [segment.KeySize]byte, track segment.Track, packets []*segment.Packet) []byte {
 	var salt [segment.SaltSize]byte
 	rand.Read(salt[:])
-	w := segment.NewWriter(key, salt, p.Track)
+	w := segment.NewWriter(key, salt, track)
 	var sealed []byte
 	for len(packets) > 0 {
 		var b segment.Block
@@ -103,10 +112,7 @@ func (d *disk) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte,
 		}
 		sealed = w.Seal(sealed, &b)
 	}
-	if err := d.reserve(len(sealed)); err != nil {
-		return err
-	}
-	return d.files.Replace(d.path(id, p), sealed)
+	return sealed
 }
 
 // makeKey returns the key in a speaker's directory, and creates it if there is none.

@@ -2,11 +2,8 @@ package recording
 
 import (
 	"context"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,12 +16,9 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/internal/dependency"
-	"rotunda/internal/network"
 	"rotunda/internal/peercall"
-	"rotunda/internal/textfile"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
-	"rotunda/node/bucket"
 	"rotunda/node/config"
 	"rotunda/node/drain"
 	"rotunda/node/env"
@@ -39,7 +33,7 @@ func Feature() feature.Definition {
 }
 
 func check(cfg config.Config) config.Problems {
-	_, err := openBucket(cfg.Recording, nil)
+	_, err := cfg.Recording.OpenBucket(nil)
 	if err == nil {
 		return nil
 	}
@@ -51,7 +45,7 @@ func probes(cfg config.Config, e env.Env) []dependency.Probe {
 	if cfg.Recording.Store == "" {
 		return nil
 	}
-	b, err := openBucket(cfg.Recording, e.Network)
+	b, err := cfg.Recording.OpenBucket(e.Network)
 	if err != nil {
 		return []dependency.Probe{{Kind: dependency.Bucket, Try: func(context.Context) (string, error) { return "", err }}}
 	}
@@ -76,9 +70,10 @@ func open(h *feature.Host) (feature.Feature, error) {
 		offer: api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Config.Recording.Retention()},
 	}
 	return feature.Feature{
-		API:   a.extension(),
-		Admin: map[string]http.HandlerFunc{"GET /v1/recordings": h.OnceStarted(copies.list)},
-		Calls: peercall.Table{peercall.Recordings: store.Serve},
+		API:    a.extension(),
+		Admin:  map[string]http.HandlerFunc{"GET /v1/recordings": h.OnceStarted(copies.list)},
+		Calls:  peercall.Table{peercall.Recordings: store.Serve},
+		BackUp: copies.backUp,
 		Run: func(ctx context.Context) error {
 			g, ctx := errgroup.WithContext(ctx)
 			g.Go(func() error { return store.Run(ctx) })
@@ -97,35 +92,9 @@ type provided struct {
 	webserver.Replays
 }
 
-// openBucket returns the configured bucket, or nil if there is none. An error starts with the key at fault.
-func openBucket(cfg config.Recording, n network.Network) (b *bucket.Bucket, err error) {
-	if cfg.Store == "" {
-		return nil, nil
-	}
-	c := bucket.Config{URL: cfg.Store, Region: cfg.StoreRegion, Credentials: bucket.Source(cfg.StoreCredentials), AccessKey: strings.TrimSpace(cfg.StoreKeyID), Network: n}
-	if cfg.StoreSecretFile != "" {
-		if c.SecretKey, err = textfile.Line(cfg.StoreSecretFile); err != nil {
-			return nil, fmt.Errorf("recording.store_secret_file: %w", err)
-		}
-	}
-	if cfg.StoreCAFile != "" {
-		pem, err := os.ReadFile(cfg.StoreCAFile)
-		if c.Roots = x509.NewCertPool(); err == nil && !c.Roots.AppendCertsFromPEM(pem) {
-			err = errors.New("the file contains no PEM certificate")
-		}
-		if err != nil {
-			return nil, fmt.Errorf("recording.store_ca_file: %w", err)
-		}
-	}
-	if b, err = bucket.New(c); err != nil {
-		return nil, fmt.Errorf("recording.store: %w", err)
-	}
-	return b, nil
-}
-
 func openStore(h *feature.Host) (store *Store, err error) {
 	cfg, self := h.Config.Recording, h.Config.ID
-	b, err := openBucket(cfg, h.Env.Network)
+	b, err := cfg.OpenBucket(h.Env.Network)
 	if err != nil {
 		return nil, err
 	}

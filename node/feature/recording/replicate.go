@@ -226,13 +226,15 @@ func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 	return r.cfg.Copied(ctx, id)
 }
 
+// packetID identifies a packet of one speaker on all holders.
+type packetID struct {
+	epoch  rotunda.Epoch
+	seq    rotunda.Seq
+	origin int64
+}
+
 // copyFrom copies those of a peer's segments that have a packet which this node lacks.
 func (r *replicator) copyFrom(ctx context.Context, id rotunda.RoomID, v *view, node rotunda.NodeID, theirs []segmentInfo) error {
-	type packetID struct {
-		epoch  rotunda.Epoch
-		seq    rotunda.Seq
-		origin int64
-	}
 	speakers := map[rotunda.SSRC][]segmentInfo{}
 	for _, p := range theirs {
 		speakers[p.SSRC] = append(speakers[p.SSRC], p)

@@ -30,13 +30,14 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: api.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{
-		API:     hooks.extension(),
-		Admin:   admin{hooks, h.AuditAdmin}.routes(),
-		Streams: map[rotunda.RoomID]control.RepairFunc{Stream: hooks.Repair},
-		Pending: hooks.DeliveryPending,
-		Health:  func() []feature.Problem { return failing(hooks.List()) },
-		Reload:  hooks.configure,
-		Run:     hooks.Run,
+		API:         hooks.extension(),
+		Admin:       admin{hooks, h.AuditAdmin}.routes(),
+		Streams:     map[rotunda.RoomID]control.RepairFunc{Stream: hooks.Repair},
+		AutoStreams: []rotunda.RoomID{Stream},
+		Pending:     hooks.DeliveryPending,
+		Health:      func() []feature.Problem { return failing(hooks.List()) },
+		Reload:      hooks.configure,
+		Run:         hooks.Run,
 	}, nil
 }
 

@@ -54,7 +54,8 @@ tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}, autosc
 	cfg := must(config.Load(in("node.yaml"), nil, nil))
 	f.self = must(identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()))
 	f.cfg.Store(&cfg)
-	s := NewServer(NewTokens(f.log), func() (config.Config, *identity.Node) { return *f.cfg.Load(), f.self }, slog.New(slog.DiscardHandler))
+	s := NewServer(func() (config.Config, *identity.Node) { return *f.cfg.Load(), f.self }, slog.New(slog.DiscardHandler))
+	s.SetTokens(NewTokens(f.log))
 	s.now = func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
 	web := httptest.NewUnstartedServer(s)
 	web.Listener, web.Config.ErrorLog = tls.NewListener(web.Listener, s.TLS()), log.New(io.Discard, "", 0)
@@ -66,7 +67,7 @@ tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}, autosc
 
 // token creates a token that is valid for three minutes, as another node of the mesh would.
 func (f *fixture) token(region rotunda.Region) (text, id string) {
-	text, info, err := NewTokens(f.log).Create(f.t.Context(), Info{Region: region, Trusted: true, Expires: time.Now().Add(3 * time.Minute)}, must(RootOf(f.self)))
+	text, info, err := NewTokens(f.log).Create(f.t.Context(), Info{Region: region, Trusted: true, Expires: time.Now().Add(3 * time.Minute)}, f.self.Root)
 	must(0, err)
 	return text, info.ID
 }
@@ -221,7 +222,7 @@ func TestRenewalInAnotherRegionKeepsTheRegionKey(t *testing.T) {
 	elsewhere.Region = "ap"
 	f.cfg.Store(&elsewhere)
 	wantRefresh(t, c, "")
-	if cfg := must(config.Load(c.ConfigFile(), nil, nil)); cfg.TLS.Region == "" || c.keyRegion(c.stored()) != "eu" {
+	if cfg := must(config.Load(c.ConfigFile(), nil, nil)); cfg.TLS.Region == "" || keyRegion(c.stored(), c.path(config.AutoscaledRegion)) != "eu" {
 		t.Errorf("the region key is gone: tls = %+v", cfg.TLS)
 	}
 	text, _ = f.token("us")

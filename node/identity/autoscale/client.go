@@ -4,21 +4,16 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
@@ -32,14 +27,6 @@ const (
 	// retryFirst and retryMax bound the delay between attempts to join.
 	retryFirst, retryMax = 250 * time.Millisecond, 15 * time.Second
 )
-
-// RefusedError is a server's definite refusal. Repeating the request does not help.
-type RefusedError struct {
-	Revoked bool // the token has been revoked
-	reason  string
-}
-
-func (e *RefusedError) Error() string { return e.reason }
 
 // Client obtains and renews an autoscaled node's files.
 type Client struct {
@@ -56,9 +43,13 @@ func (c *Client) ConfigFile() string { return c.path(config.AutoscaledConfig) }
 
 func (c *Client) path(name string) string { return filepath.Join(c.Dir, name) }
 
+func (c *Client) files() identity.Files {
+	return identity.Files{CA: c.path(config.AutoscaledCA), Cert: c.path(config.AutoscaledCert), Key: c.path(config.AutoscaledKey)}
+}
+
 // stored returns the identity in c.Dir, or nil if there is none that is valid.
 func (c *Client) stored() *identity.Node {
-	n, err := identity.LoadNode(c.path(config.AutoscaledCA), c.path(config.AutoscaledCert), c.path(config.AutoscaledKey), time.Now())
+	n, err := c.files().Load(time.Now())
 	if err != nil {
 		return nil
 	}
@@ -142,81 +133,28 @@ func (c *Client) refresh(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, &RefusedError{reason: err.Error()}
 	}
-	old := c.stored()
-	body, err := json.Marshal(joinRequest{Token: t.text(), Request: request, Host: c.Host, KeyRegion: c.keyRegion(old)})
-	if err != nil {
-		return false, err
-	}
+	old, _ := c.files().LoadExpired(time.Now()) // an expired certificate still proves that the node joined while the token was valid
+	in := joinRequest{Token: t.text(), Request: request, Host: c.Host, KeyRegion: keyRegion(old, c.path(config.AutoscaledRegion))}
 	var errs []error
 	for _, address := range c.Addresses {
-		files, err := c.post(ctx, address, c.tlsConfig(t, old), body)
+		out, err := exchange(ctx, c.Network, address, joinPath, clientTLS(t, old), in)
 		if err == nil {
-			return c.install(files, old)
+			return c.install(out.Files, old)
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", address, err))
 	}
 	return false, errors.Join(errs...)
 }
 
-// keyRegion returns the region of n if c.Dir has a valid residency key for it, and "" otherwise.
-func (c *Client) keyRegion(n *identity.Node) rotunda.Region {
+// keyRegion returns the region of n if a file has a valid residency key for it, and "" otherwise.
+func keyRegion(n *identity.Node, file string) rotunda.Region {
 	if n == nil {
 		return ""
 	}
-	if _, err := n.LoadRegionKeys(c.path(config.AutoscaledRegion), time.Now()); err != nil {
+	if _, err := n.LoadRegionKeys(file, time.Now()); err != nil {
 		return ""
 	}
 	return n.Region
-}
-
-// tlsConfig accepts only a permanent node of the mesh: one signed by the token's CA, or by a CA that the node trusts.
-func (c *Client) tlsConfig(t token, old *identity.Node) *tls.Config {
-	cfg := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true} // VerifyConnection verifies the chain
-	if old != nil {
-		cfg.Certificates = []tls.Certificate{old.Certificate}
-	}
-	cfg.VerifyConnection = func(s tls.ConnectionState) error {
-		chain, roots := s.PeerCertificates, x509.NewCertPool()
-		if old != nil {
-			roots = old.Roots.Clone()
-		}
-		if i := slices.IndexFunc(chain, func(ca *x509.Certificate) bool { return pinOf(ca) == t.pin }); i >= 0 {
-			roots.AddCert(chain[i])
-		} else if old == nil {
-			return errors.New("the server's CA does not match the token: check the address, and create a new token if the CA was replaced")
-		}
-		if nodecert.Issued(chain) || nodecert.IsEdge(chain[0]) {
-			return errors.New("the server is an autoscaled node or an edge")
-		}
-		_, err := nodecert.Verify(chain, roots, time.Now(), x509.ExtKeyUsageServerAuth)
-		return err
-	}
-	return cfg
-}
-
-func (c *Client) post(ctx context.Context, address string, secure *tls.Config, body []byte) (map[string][]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout)
-	defer cancel()
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+address+joinPath, bytes.NewReader(body))
-	if err != nil {
-		return nil, &RefusedError{reason: "not an address like 192.0.2.7:" + config.JoinPort}
-	}
-	resp, err := (&http.Transport{DialContext: network.DialContext(c.Network, network.DialOptions{}), TLSClientConfig: secure, DisableKeepAlives: true}).RoundTrip(q)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	var out joinResponse
-	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(&out); err != nil {
-		return nil, fmt.Errorf("invalid response with status %d (is this the port of autoscale.listen?): %w", resp.StatusCode, err)
-	}
-	switch resp.StatusCode {
-	case http.StatusOK:
-		return out.Files, nil
-	case http.StatusBadRequest, http.StatusForbidden, http.StatusGone:
-		return nil, &RefusedError{Revoked: resp.StatusCode == http.StatusGone, reason: out.Error}
-	}
-	return nil, errors.New(out.Error)
 }
 
 // install writes the files that differ from those in c.Dir and removes the obsolete ones. The certificate is written

@@ -1,19 +1,24 @@
-// Package autoscale lets nodes join the mesh with a reusable token, and renews their certificates.
+// Package autoscale lets nodes join the mesh with a token, and renews their certificates.
 //
-// A permanent node that has a region's issuer runs a [Server]. A new machine's [Client] sends it the token and a
-// certificate request over TLS 1.3, and receives a short-lived certificate, the shared keys and a configuration. It
-// repeats the request to renew them. The client authenticates the server by the CA hash in the token. The server
-// looks the token up in the control log, where [Tokens] stores only a hash of its secret.
+// A core node that has the CA's key or a region's issuer runs a [Server]. A new machine sends it the token and a certificate request
+// over TLS 1.3, and receives a certificate, the shared keys and a configuration. The machine authenticates the server by the CA hash in
+// the token. The server looks the token up in the control log, where [Tokens] stores only a hash of its secret.
 //
-// A token is "rotunda-edge-1-" followed by these bytes in unpadded base64url:
+//	route           client     credential
+//	/v1/join        [Client]   a pool's reusable token; it repeats the request to renew its short-lived certificate
+//	/v1/invitation  [Invited]  an invitation, which admits one permanent node
+//	/v1/files       [Invited]  a permanent node's certificate
+//	/v1/renew       [Renewer]  a permanent node's certificate, which may have expired
+//
+// Requests are POST with a JSON body (joinRequest), and responses are JSON too (joinResponse). A token is a prefix followed by these
+// bytes in unpadded base64url:
 //
 //	 6 bytes  ID
 //	16 bytes  secret
 //	16 bytes  start of the SHA-256 of the CA certificate
+//	    rest  after "rotunda-invite-1-" and "rotunda-pool-1-": addresses of servers, each followed by a comma; nothing after "rotunda-edge-1-"
 //
-// The request is POST /v1/join with a JSON body (joinRequest), and the response is JSON too (joinResponse).
-//
-// Tokens and Server are safe for concurrent use. A Client is not.
+// Tokens and Server are safe for concurrent use. The clients are not.
 package autoscale
 
 import (
@@ -28,10 +33,12 @@ import (
 )
 
 const (
-	tokenPrefix = "rotunda-edge-1-"
-	idLen       = 6
-	secretLen   = 16
-	pinLen      = 16
+	tokenPrefix  = "rotunda-edge-1-"
+	poolPrefix   = "rotunda-pool-1-"
+	invitePrefix = "rotunda-invite-1-"
+	idLen        = 6
+	secretLen    = 16
+	pinLen       = 16
 )
 
 // token is a parsed join token.
@@ -53,18 +60,66 @@ func pinOf(ca *x509.Certificate) [pinLen]byte {
 	return [pinLen]byte(sum[:])
 }
 
-// parseToken accepts surrounding white space and a byte-order mark. Its errors never contain the text.
+// Invitation is a token together with the addresses at which to present it.
+type Invitation struct {
+	Addresses []string // host:port; empty in a token from `rotunda join-tokens create`
+	Permanent bool     // it admits one permanent node, and not the nodes of a pool
+
+	token token
+}
+
+// IsToken reports whether text begins like a token, and is therefore not an address or a file name.
+func IsToken(text string) bool {
+	return slices.ContainsFunc([]string{tokenPrefix, poolPrefix, invitePrefix, "rotunda-join-1-"}, func(prefix string) bool {
+		return strings.HasPrefix(cleanToken(text), prefix)
+	})
+}
+
+// cleanToken removes a byte-order mark, quotes and all white space, which a terminal or a chat may have added.
+func cleanToken(text string) string {
+	return strings.Trim(strings.Join(strings.Fields(strings.TrimPrefix(text, "\ufeff")), ""), `"'`)
+}
+
+// ParseInvitation parses any kind of token. Its errors never contain the text.
+func ParseInvitation(text string) (Invitation, error) {
+	const fixed = idLen + secretLen + pinLen
+	if text = cleanToken(text); strings.HasPrefix(text, "rotunda-join-") {
+		return Invitation{}, errors.New("this is a single-use token for `rotunda certs join`; create one for --join with `rotunda invite`")
+	}
+	for _, prefix := range []string{tokenPrefix, poolPrefix, invitePrefix} {
+		coded, ok := strings.CutPrefix(text, prefix)
+		raw, err := base64.RawURLEncoding.DecodeString(coded)
+		if !ok || err != nil || len(raw) < fixed {
+			continue
+		}
+		i := Invitation{Permanent: prefix == invitePrefix}
+		i.token = token{id: [idLen]byte(raw), secret: [secretLen]byte(raw[idLen:]), pin: [pinLen]byte(raw[idLen+secretLen:])}
+		if prefix == tokenPrefix && len(raw) == fixed {
+			return i, nil
+		}
+		if list, complete := strings.CutSuffix(string(raw[fixed:]), ","); prefix != tokenPrefix && complete {
+			i.Addresses = strings.Split(list, ",")
+			return i, nil
+		}
+	}
+	return Invitation{}, errors.New("malformed join token: it must be complete, as printed by `rotunda invite`")
+}
+
+// String returns the token's text. It needs at least one address.
+func (i Invitation) String() string {
+	prefix, t := poolPrefix, i.token
+	if i.Permanent {
+		prefix = invitePrefix
+	}
+	return prefix + base64.RawURLEncoding.EncodeToString(slices.Concat(t.id[:], t.secret[:], t.pin[:], []byte(strings.Join(i.Addresses, ",")+",")))
+}
+
+// For reports whether the token is for the mesh with this CA.
+func (i Invitation) For(ca *x509.Certificate) bool { return pinOf(ca) == i.token.pin }
+
 func parseToken(text string) (token, error) {
-	text = strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
-	if strings.HasPrefix(text, "rotunda-join-") {
-		return token{}, errors.New("this is a single-use token for `rotunda certs join`; create a reusable one with `rotunda join-tokens create`")
-	}
-	coded, ok := strings.CutPrefix(text, tokenPrefix)
-	raw, err := base64.RawURLEncoding.DecodeString(coded)
-	if !ok || err != nil || len(raw) != idLen+secretLen+pinLen {
-		return token{}, errors.New("malformed join token: it must be complete and begin with " + tokenPrefix + ", as printed by `rotunda join-tokens create`")
-	}
-	return token{id: [idLen]byte(raw), secret: [secretLen]byte(raw[idLen:]), pin: [pinLen]byte(raw[idLen+secretLen:])}, nil
+	i, err := ParseInvitation(text)
+	return i.token, err
 }
 
 func (t token) text() string {

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -42,26 +43,34 @@ type Info struct {
 	Revoked time.Time      `json:"revoked,omitzero"`
 	// Trusted is set if the token admits core nodes, which get the mesh's secrets. Otherwise it admits edges.
 	Trusted bool `json:"trusted,omitempty"`
+	// Permanent is set for an invitation, which admits one permanent node. Node is that node, once it has joined.
+	Permanent bool           `json:"permanent,omitempty"`
+	Node      rotunda.NodeID `json:"node,omitempty"`
 }
 
-// State returns "active", "expired" or "revoked".
+// State returns "active", "used", "expired" or "revoked".
 func (i Info) State(now time.Time) string {
 	switch {
 	case !i.Revoked.IsZero():
 		return "revoked"
+	case i.Node != "":
+		return "used"
 	case now.After(i.Expires):
 		return "expired"
 	}
 	return "active"
 }
 
-// record is an entry of Stream. A revocation has only ID and Revoked.
+// record is an entry of Stream. A revocation has only ID and Revoked, and the use of an invitation only ID, Node and Key.
 type record struct {
 	Info
 	Hash []byte `json:"hash,omitempty"` // of a trusted token
 	// EdgeHash replaces Hash in a token for edges. Releases without edges ignore such a record, so they cannot admit a core node
 	// with it.
 	EdgeHash []byte `json:"edgeHash,omitempty"`
+	// InvitationHash replaces both in an invitation, which earlier releases would let a pool reuse.
+	InvitationHash []byte `json:"invitationHash,omitempty"`
+	Key            string `json:"key,omitempty"` // identifies the public key of Node
 }
 
 // records is the state of Stream: the tokens by ID.
@@ -73,8 +82,13 @@ func (s *records) apply(e eventlog.Entry) {
 		return // a later version's format
 	}
 	if old, known := s.byID[r.ID]; known && old.Revoked.IsZero() {
-		old.Revoked = r.Revoked
+		if old.Revoked = r.Revoked; old.Node == "" {
+			old.Node, old.Key = r.Node, r.Key
+		}
 		s.byID[r.ID] = old
+	} else if !known && r.InvitationHash != nil {
+		r.Hash, r.Permanent = r.InvitationHash, true
+		s.byID[r.ID] = r
 	} else if !known && (r.Hash != nil || r.EdgeHash != nil) {
 		if r.Trusted = r.EdgeHash == nil; !r.Trusted {
 			r.Hash = r.EdgeHash
@@ -96,13 +110,15 @@ func NewTokens(log eventlog.Log) *Tokens {
 	}, nil)}
 }
 
-// Create stores a token with the Region, Note, Trusted, Created and Expires of info, for the mesh of the given CA. It returns the
+// Create stores a token with the Region, Note, Trusted, Permanent, Created and Expires of info, for the mesh of the given CA. It returns the
 // token's text, which cannot be retrieved later.
 func (t *Tokens) Create(ctx context.Context, info Info, ca *x509.Certificate) (string, Info, error) {
 	created := newToken(ca)
 	info.ID = created.name()
 	r := record{Info: info, EdgeHash: created.hash()}
-	if info.Trusted {
+	if info.Permanent {
+		r = record{Info: info, InvitationHash: created.hash()}
+	} else if info.Trusted {
 		r = record{Info: info, Hash: created.hash()}
 	}
 	err := t.append(ctx, r, func(s *records) error {
@@ -135,6 +151,35 @@ func (t *Tokens) Revoke(ctx context.Context, id string, now time.Time) error {
 		return nil
 	}
 	return err
+}
+
+// use records that a node with the given key has used an invitation. It fails if another has.
+func (t *Tokens) use(ctx context.Context, id string, node rotunda.NodeID, key string) error {
+	return t.append(ctx, record{Info: Info{ID: id, Node: node}, Key: key}, func(s *records) error {
+		switch r := s.byID[id]; {
+		case !r.Revoked.IsZero():
+			return refuse(http.StatusGone, errors.New("the invitation was revoked"))
+		case r.Node != "" && (r.Node != node || r.Key != key):
+			return errUsed(r.Node)
+		}
+		return nil
+	})
+}
+
+// usedBy returns the key of the node that has used an invitation, or "".
+func (t *Tokens) usedBy(id string) (key string) {
+	t.stream.View(func(s *records) { key = s.byID[id].Key })
+	return key
+}
+
+// admittedCore reports whether a core node has ever joined with this ID.
+func (t *Tokens) admittedCore(node rotunda.NodeID) (found bool) {
+	t.stream.View(func(s *records) {
+		for _, r := range s.byID {
+			found = found || r.Trusted && r.Node == node
+		}
+	})
+	return found
 }
 
 // List returns all tokens, oldest first.

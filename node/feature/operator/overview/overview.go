@@ -100,9 +100,10 @@ const (
 
 // NodeCertificate is one of a node's certificates.
 type NodeCertificate struct {
-	Kind    string    `json:"kind" enum:"node,web" example:"web" doc:"node authenticates the node to other nodes; web is for browsers."`
-	Issued  time.Time `json:"issued,omitzero" doc:"When the certificate became valid, if known."`
-	Expires time.Time `json:"expires" example:"2027-02-21T12:00:00Z" doc:"When the certificate expires."`
+	Kind     string    `json:"kind" enum:"node,web" example:"web" doc:"node authenticates the node to other nodes; web is for browsers."`
+	Issued   time.Time `json:"issued,omitzero" doc:"When the certificate became valid, if known."`
+	Expires  time.Time `json:"expires" example:"2027-02-21T12:00:00Z" doc:"When the certificate expires."`
+	WarnFrom time.Time `json:"warnFrom,omitzero" doc:"When the certificate needs an operator's attention, unless it has been renewed."`
 }
 
 // LogOverview is the state of the control log.

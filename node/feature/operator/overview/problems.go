@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// expiryWarning is how long before its expiry a certificate is reported. A short-lived certificate is reported only
+	// expiryWarning is how long before its expiry the certificate of a 0.4.0 node is reported. A short-lived certificate is reported only
 	// in the last sixth of its lifetime, when its automatic renewal is overdue.
 	expiryWarning = 14 * 24 * time.Hour
 	// lossWarning is the packet loss from which a link is reported. Links repair lower loss inaudibly.
@@ -209,7 +209,7 @@ func (m *MeshOverview) nodeProblems() (problems []MeshProblem) {
 			switch left := c.Expires.Sub(m.At); {
 			case left <= 0:
 				add(n, Critical, "certificate-expired", fmt.Sprintf("the %s certificate expired on %s", c.Kind, date))
-			case left < min(expiryWarning, c.Expires.Sub(c.Issued)/6):
+			case c.WarnFrom.IsZero() && left < min(expiryWarning, c.Expires.Sub(c.Issued)/6), !c.WarnFrom.IsZero() && m.At.After(c.WarnFrom):
 				add(n, Warning, "certificate-expiring", fmt.Sprintf("the %s certificate expires on %s", c.Kind, date))
 			}
 		}

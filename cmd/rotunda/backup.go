@@ -1,0 +1,209 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rotunda"
+	"rotunda/internal/textfile"
+	"rotunda/node/backup"
+	"rotunda/node/config"
+	"rotunda/node/setup"
+)
+
+// errIncomplete is returned after the missing parts of a backup or a restore have been printed.
+var errIncomplete = errors.New("some data is missing; the rest is usable")
+
+func newBackup(t *terminal) *cobra.Command {
+	var admin string
+	var recipients []string
+	c := &cobra.Command{
+		Use:   "backup FILE|-",
+		Short: "Back up a node's keys and configuration, the log and all recordings",
+		Long: `Write one file with this node's keys and configuration, the control log, and the mesh's recordings and
+transcripts. Run it on a core node while that is running, as root or as the node's user.
+
+  rotunda backup fra.backup
+  rotunda backup --recipient age1ql3z7… - | ssh vault 'cat >fra.backup'
+
+The file is encrypted if backup.recipients or --recipient is set. The exit status is 1 if anything could not
+be included. See docs/operate/upgrade-and-backup.md for scheduled backups.`,
+		Args: oneArgument,
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := backup.CheckRecipients(recipients); err != nil {
+				return usagef("--recipient: %v", err)
+			}
+			return t.backUp(c.Context(), admin, args[0], recipients)
+		},
+	}
+	c.Flags().StringVar(&admin, "admin", adminDefault, "admin address of the node on this machine")
+	c.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt to this age public `KEY`; may be repeated")
+	return c
+}
+
+func (t *terminal) backUp(ctx context.Context, admin, file string, recipients []string) error {
+	if _, err := os.Lstat(file); err == nil && file != "-" {
+		return fmt.Errorf("%s already exists and will not be overwritten", file)
+	}
+	body, err := askAdmin(ctx, admin, http.MethodPost, "/v1/backup", nil)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	var summary backup.Summary
+	var encrypted bool
+	write := func(out io.Writer) (err error) {
+		summary, encrypted, err = backup.Complete(out, body, recipients)
+		return err
+	}
+	if file == "-" {
+		err = write(t.out)
+	} else if err = backup.WriteFile(file, write); err == nil {
+		fmt.Fprintf(t.out, "wrote %s\n", file)
+	}
+	if err != nil {
+		return err
+	}
+	if !encrypted {
+		fmt.Fprintln(t.err, "The backup is not encrypted and contains the mesh's keys, so keep it private.")
+	}
+	return t.printSummary(summary)
+}
+
+// printSummary prints the notes of a backup and what it lacks.
+func (t *terminal) printSummary(s backup.Summary) error {
+	for _, note := range s.Notes {
+		fmt.Fprintln(t.err, note)
+	}
+	for _, what := range s.Missing {
+		fmt.Fprintf(t.err, "missing: %s\n", what)
+	}
+	if len(s.Missing) > 0 {
+		return errIncomplete
+	}
+	return nil
+}
+
+type restoreOptions struct {
+	config, data, key, node string
+	newLog, service         bool
+}
+
+func newRestore(t *terminal) *cobra.Command {
+	var o restoreOptions
+	c := &cobra.Command{
+		Use:   "restore FILE|-|BUCKET_URL",
+		Short: "Restore a backup on this machine, before its node starts",
+		Long: `Make this machine the node that a backup was taken from. The command checks the whole backup first. It moves
+whatever the machine already has into a directory below the data directory, and deletes nothing.
+
+  rotunda restore fra.backup --service
+  rotunda restore fra.backup --key backup.key
+  rotunda restore https://s3.example.org/rotunda/recordings --key backup.key
+
+A URL is that of recording.store, and selects the newest scheduled backup there. The credentials come from
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the variables of the recording.store keys.
+
+If other control nodes are running, the node gets the current log from them. A file from "rotunda log backup" is
+restored into the node that is configured on this machine. The exit status is 1 if anything is missing.`,
+		Args: oneArgument,
+		RunE: func(c *cobra.Command, args []string) error { return t.restore(c.Context(), args[0], o) },
+	}
+	localFlags(c, &o.config, &o.data)
+	c.Flags().Lookup("data").Usage = "data directory (default: that of the backup's node)"
+	c.Flags().StringVar(&o.key, "key", "", "file with the secret key of an encrypted backup")
+	c.Flags().StringVar(&o.node, "node", "", "node whose backup to take from a bucket")
+	c.Flags().BoolVar(&o.newLog, "new-log", false, "restore the log although it had other members, because they are lost too")
+	c.Flags().BoolVar(&o.service, "service", false, "stop the systemd service first, and enable and start it afterwards")
+	return c
+}
+
+func (t *terminal) restore(ctx context.Context, from string, o restoreOptions) error {
+	local := localSource(o.config, o.data).WithDefaultFile()
+	r := backup.Restore{Data: local.Flags["data"], NewLog: o.newLog, DefaultConfig: setup.DefaultFile, Local: func() (backup.About, error) {
+		cfg, err := local.Load()
+		if err != nil {
+			return backup.About{}, fmt.Errorf("a backup of the log alone needs the node's own keys and configuration (--config): %v", err)
+		}
+		return backup.Describe(cfg, local.File, "", time.Time{}), nil
+	}}
+	if o.key != "" {
+		text, err := textfile.Read(o.key)
+		if r.Keys = string(text); err != nil {
+			return fmt.Errorf("--key: %w", err)
+		}
+	}
+	in, done, err := t.openBackup(ctx, from, local.Given().Recording, rotunda.NodeID(o.node))
+	if err != nil {
+		return err
+	}
+	defer done()
+	if o.service {
+		if err := systemctl(ctx, "stop"); err != nil {
+			return err
+		}
+	}
+	report, err := r.Run(ctx, in)
+	if err == nil {
+		err = adopt(report.About.Data, o.service, report.Written...)
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(t.out, "restored node %s in %s", report.About.Node, report.About.Data)
+	if taken := report.About.Taken; !taken.IsZero() {
+		fmt.Fprintf(t.out, ", as of %s", taken.Format(time.RFC3339))
+	}
+	fmt.Fprintln(t.out)
+	for _, name := range report.Written {
+		fmt.Fprintf(t.out, "restored %s\n", name)
+	}
+	incomplete := t.printSummary(report.Summary)
+	fmt.Fprintln(t.out, "If the log was lost, restart the mesh's edges too.")
+	if o.service {
+		return cmp.Or(t.startService(ctx), incomplete)
+	}
+	fmt.Fprintln(t.out, "Start the node as before.")
+	return incomplete
+}
+
+// openBackup opens a file, standard input, or the newest backup in a bucket. store has the bucket's credentials, if any are configured.
+func (t *terminal) openBackup(ctx context.Context, from string, store config.Recording, node rotunda.NodeID) (_ io.Reader, done func(), err error) {
+	if from == "-" {
+		return t.in, func() {}, nil
+	}
+	if !strings.HasPrefix(from, "https://") && !strings.HasPrefix(from, "http://") {
+		f, err := os.Open(from)
+		return f, func() { f.Close() }, err
+	}
+	if store.Store = from; store.StoreKeyID == "" {
+		store.StoreCredentials = cmp.Or(store.StoreCredentials, "environment")
+	}
+	b, err := store.OpenBucket(nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	name, in, err := backup.Newest(ctx, b, node)
+	if err != nil {
+		b.Close()
+		return nil, nil, err
+	}
+	fmt.Fprintf(t.err, "Reading %s.\n", name)
+	return in, b.Close, nil
+}
+
+// absolutePath returns path unchanged if the working directory is unknown.
+func absolutePath(path string) string {
+	abs, _ := filepath.Abs(path)
+	return cmp.Or(abs, path)
+}

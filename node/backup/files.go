@@ -1,0 +1,58 @@
+package backup
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+)
+
+// writeFile writes and syncs a private file, and creates its directories. mode is os.O_TRUNC or os.O_APPEND.
+func writeFile(path string, content io.Reader, mode int) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|mode, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, content)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// move moves a file or a directory, and merges a directory into one that exists. A mount point or a symbolic link to a directory stays in
+// place, and only its content moves.
+func move(from, to string) error {
+	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+		return err
+	}
+	own, err := os.Lstat(from)
+	if err != nil {
+		return err
+	}
+	target, err := os.Stat(from)
+	isDir := err == nil && target.IsDir()
+	if (!isDir || own.IsDir()) && os.Rename(from, to) == nil {
+		return nil
+	}
+	if !isDir {
+		f, err := os.Open(from)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(writeFile(to, f, os.O_TRUNC), f.Close()); err != nil {
+			return err
+		}
+		return os.Remove(from)
+	}
+	entries, err := os.ReadDir(from)
+	for _, e := range entries {
+		if err == nil && e.Name() != "lost+found" {
+			err = move(filepath.Join(from, e.Name()), filepath.Join(to, e.Name()))
+		}
+	}
+	if own.IsDir() {
+		_ = os.Remove(from) // it fails for a mount point
+	}
+	return err
+}
