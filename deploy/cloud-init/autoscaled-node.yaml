@@ -1,18 +1,18 @@
 #cloud-config
 # User data for an autoscaled Rotunda edge on Debian or Ubuntu. Every machine of a region gets the same file.
-# Replace the token, the address after --join and the package's URL and checksum. See docs/operate/autoscaling.md.
+# Replace the token from `rotunda invite --pool`, and the package's URL and checksum. See docs/operate/autoscaling.md.
 write_files:
   # Any process on the machine may be able to read its user data. To avoid that, fetch the token from your secret store
   # in runcmd instead.
   - path: /etc/rotunda/join.token
     permissions: "0600"
     content: |
-      rotunda-edge-1-REPLACE-WITH-YOUR-TOKEN
+      rotunda-pool-1-REPLACE-WITH-YOUR-TOKEN
   - path: /etc/systemd/system/rotunda.service.d/autoscaled.conf
     content: |
       [Service]
       ExecStart=
-      ExecStart=/usr/bin/rotunda node --join fra-1.example.org --join-token-file /etc/rotunda/join.token --drain-timeout 60s
+      ExecStart=/usr/bin/rotunda node --join-token-file /etc/rotunda/join.token --drain-timeout 60s
       # The node retries until it is admitted. When the machine shuts down, it drains before the network stops.
       TimeoutStartSec=infinity
       TimeoutStopSec=90s

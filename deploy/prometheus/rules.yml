@@ -228,7 +228,7 @@ groups:
           summary: "A mute takes {{ $value | humanizeDuration }} to take effect (p99; the target is 250 ms)"
           runbook: docs/runbooks/RotundaEnforcementSlow.md
       - alert: RotundaCertificateExpires
-        expr: ((rotunda_cert_expiry_timestamp_seconds > 0) - time() < 14 * 86400 unless rotunda_cert_overdue_timestamp_seconds > time()) * on (instance) group_left (node, region) rotunda:place
+        expr: ((rotunda_cert_expiry_timestamp_seconds > 0) - time() < 30 * 86400 unless rotunda_cert_overdue_timestamp_seconds > time()) * on (instance) group_left (node, region) rotunda:place
         for: 1h
         labels: {severity: ticket}
         annotations:
@@ -242,6 +242,15 @@ groups:
         annotations:
           summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} has no certificate for {{ $value }} of its host names, so browsers cannot connect to them"
           runbook: docs/runbooks/RotundaCertificateMissing.md
+      - alert: RotundaBackupOld
+        expr: >-
+          (time() - rotunda_backup_last_success_timestamp_seconds > 2 * (rotunda_backup_interval_seconds > 0))
+          * on (instance) group_left (node, region) rotunda:place
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} has no recent backup"
+          runbook: docs/runbooks/RotundaBackupOld.md
       - alert: RotundaReloadFailed
         expr: (rotunda_config_reload_successful == 0) * on (instance) group_left (node, region) rotunda:place
         for: 5m

@@ -9,7 +9,7 @@ tests:
     input_series:
       - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x4321'}
       - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x4321'}
-      - {series: 'rotunda_cert_expiry_timestamp_seconds{instance="a",cert="node"}', values: '1382400x4400'}
+      - {series: 'rotunda_cert_expiry_timestamp_seconds{instance="a",cert="node"}', values: '2764800x4400'}
       - {series: 'rotunda_cert_expiry_timestamp_seconds{instance="a",cert="web"}', values: '0x4400'}
     alert_rule_test:
       - {eval_time: 47h, alertname: RotundaCertificateExpires}
@@ -17,7 +17,7 @@ tests:
         alertname: RotundaCertificateExpires
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu, cert: node}
-            exp_annotations: {summary: "The node certificate of fra-a in eu expires in 13d 0h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
+            exp_annotations: {summary: "The node certificate of fra-a in eu expires in 29d 0h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
   - name: one-day budgets
     interval: 5m
     input_series:

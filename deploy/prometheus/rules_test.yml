@@ -16,6 +16,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu, cert: web}
             exp_annotations: {summary: "The web certificate of fra-a in eu expires in 23h 0m 0s", runbook: docs/runbooks/RotundaCertificateExpires.md}
+  - name: backups
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x200'}
+      - {series: 'rotunda_node_id{instance="a",node="fra-a"}', values: '1x200'}
+      - {series: 'rotunda_backup_interval_seconds{instance="a"}', values: '3600x200'}
+      - {series: 'rotunda_backup_last_success_timestamp_seconds{instance="a"}', values: '60x200'}
+      - {series: 'rotunda_node_info{instance="b",region="eu"}', values: '1x200'}
+      - {series: 'rotunda_backup_interval_seconds{instance="b"}', values: '0x200'}
+      - {series: 'rotunda_backup_last_success_timestamp_seconds{instance="b"}', values: '0x200'}
+    alert_rule_test:
+      - {eval_time: 175m, alertname: RotundaBackupOld}
+      - eval_time: 190m
+        alertname: RotundaBackupOld
+        exp_alerts:
+          - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
+            exp_annotations: {summary: "fra-a in eu has no recent backup", runbook: docs/runbooks/RotundaBackupOld.md}
   - name: joins
     interval: 1m
     input_series:
