@@ -113,7 +113,7 @@ func readGuide(t *testing.T) (guide, grows *guide) {
 		}
 		return strings.Join(all, "\n")
 	}
-	setup := read("operate/cluster.md", "operate/sign-in.md", "operate/networks.md", "operate/external-etcd.md", "develop/webhooks.md")
+	setup := read("operate/cluster.md", "operate/manual-setup.md", "operate/sign-in.md", "operate/networks.md", "operate/external-etcd.md", "develop/webhooks.md")
 	return parseGuide(t, setup), parseGuide(t, read("operate/resize.md"))
 }
 
@@ -249,7 +249,7 @@ func withoutKey(config, key string) string {
 	return regexp.MustCompile(`(?m)^`+key+`:.*\n(?:\s.*\n)*`).ReplaceAllString(config, "")
 }
 
-// TestGuide runs the code blocks of docs/operate/cluster.md and the related pages unchanged. The simulated machines
+// TestGuide runs the code blocks of docs/operate/manual-setup.md and the related pages unchanged. The simulated machines
 // have the documented addresses and host names, and get their web certificates from a local stand-in for the default
 // ACME CA.
 func TestGuide(t *testing.T) {
@@ -316,37 +316,4 @@ func TestGuide(t *testing.T) {
 		t.Errorf("without domain names, the node's URL is missing from:\n%s\nits previous configuration was\n%s", said, named)
 	}
 	g.done()
-}
-
-// TestReadme runs the documented instructions for one node on a real machine.
-func TestReadme(t *testing.T) {
-	if !runIsolated(t) {
-		return
-	}
-	n := newNetwork(t)
-	guideHosts["fra1.example.org"] = "192.0.2.7"
-	serveACME(t, n.folder)
-	n.environ = append(n.environ, "SSL_CERT_FILE=/etc/roots.crt")
-	n.hosts += gateway + " " + letsEncrypt + "\n192.0.2.7 fra1.example.org\n"
-	m := n.start("fra-1", "192.0.2.7")
-	page, err := os.ReadFile(filepath.Join(repository, "docs", "operate", "one-node.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(page), "\n## Start the node\n")
-	blocks := codeBlock.FindAllStringSubmatch(section, 2)
-	if len(blocks) != 2 {
-		t.Fatalf("the section has %d code blocks, want 2", len(blocks))
-	}
-	m.mustRun("/root", "mkdir mesh")
-	n.write(m, "/root/mesh/rotunda.yaml", blocks[1][2])
-	lines := strings.Split(strings.TrimSpace(blocks[0][2]), "\n")
-	for _, line := range lines[:len(lines)-1] {
-		m.mustRun("/root/mesh", line)
-	}
-	m.startNode("/root/mesh", lines[len(lines)-1])
-	m.waitHealthy()
-	if said := m.startCommand("/", "rotunda speak https://fra1.example.org --tone 440"); !strings.HasPrefix(said, "https://fra1.example.org/r/") {
-		t.Errorf("rotunda speak printed %q, want a link to a room", said)
-	}
 }

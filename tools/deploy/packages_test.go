@@ -34,7 +34,7 @@ exec chroot "$1/all" sh -eu -c "$2"`
 }
 
 // The Debian package installs and creates its user. The unit's command serves clients as that user, with the example
-// configuration and keys generated in the package's directory. Removing the package keeps the configuration and keys.
+// configuration and generated keys. Removing the package keeps the configuration and keys.
 func TestDebInstalls(t *testing.T) {
 	folder, _ := released(t)
 	said := asRoot(t, `
@@ -43,14 +43,13 @@ dpkg -i /tmp/*.deb
 dpkg -V rotunda
 test "$(stat -c %U:%G:%a /etc/rotunda)" = root:rotunda:2750
 cd /etc/rotunda
-rotunda certs init --dir /root/authority
-rotunda certs node fra-1 --region eu-central --host 127.0.0.1 --authority /root/authority --dir .
-cp /root/authority/ca.crt .
-rotunda keygen gossip
-rotunda keygen token
-sed -e 's/^host: [^ ]*/host: 127.0.0.1/' -e 's/^http:.*/http: {listen: ":8080"}/' -e '/^acme:/d' node.yaml.example >node.yaml
-sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/rotunda.service >/tmp/command
+sed -e '/^acme:/d' node.yaml.example >node.yaml
+printf '%s\n' 'acme: {hosts: []}' 'http: {listen: ":8080", url: "http://127.0.0.1:8080"}' >>node.yaml
 install -d -o rotunda -g rotunda -m 0700 /var/lib/rotunda # StateDirectory
+rotunda node --domain fra-1.example.org --host 127.0.0.1 --check
+rotunda keygen webhook
+setpriv --reuid rotunda --regid rotunda --init-groups cat webhook.secret >/dev/null
+sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/rotunda.service >/tmp/command
 setpriv --reuid rotunda --regid rotunda --init-groups sh -c "exec $(cat /tmp/command)" 2>/tmp/log &
 tries=0
 until rotunda health --ready; do
@@ -63,7 +62,7 @@ wait $!
 man=$(zcat /usr/share/man/man1/rotunda.1.gz /usr/share/man/man5/rotunda.yaml.5.gz)
 case "$man" in *'.SS rotunda drain'*'http.idle_timeout'*) ;; *) echo "the man pages are incomplete"; exit 1 ;; esac
 dpkg -r rotunda
-test -e node.yaml -a -e token.key -a ! -e /usr/bin/rotunda
+test -e node.yaml -a -e /var/lib/rotunda/mesh/token.key -a ! -e /usr/bin/rotunda
 echo all is well
 `, filepath.Join(folder, name+".deb"))
 	if !strings.HasSuffix(said, "all is well\n") {

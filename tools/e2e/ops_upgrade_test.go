@@ -3,7 +3,9 @@ package e2e
 import (
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -74,6 +76,39 @@ func TestRollingUpgrade(t *testing.T) {
 			for i := range regions {
 				data.mesh.awaitServing(t, i)
 				awaitLog(t, data.mesh.urls[i])
+			}
+			data.check()
+		})
+	}
+}
+
+// TestRestoreOfEarlierReleases backs up the log with each release, loses it on all nodes, and restores it with this version.
+func TestRestoreOfEarlierReleases(t *testing.T) {
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) {
+			data := startRelease(t, release)
+			m, file := data.mesh, filepath.Join(t.TempDir(), "rooms.backup")
+			admin, _ := m.row(t, 0)
+			if said, err := exec.Command(releaseBinary(t, release), "log", "backup", "--out", file, "--admin", admin).CombinedOutput(); err != nil {
+				t.Fatalf("backup: %v\n%s", err, said)
+			}
+			for i := range regions {
+				m.terminate(t, i)
+				if err := os.RemoveAll(filepath.Join(m.data, m.ids[i], "data", "log")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			restore := exec.Command(builtBinary(t), "restore", file, "--new-log", "--config", filepath.Join(m.data, m.ids[0], "node.yaml"))
+			restore.Env = slices.DeleteFunc(os.Environ(), isSuiteVariable)
+			if said, err := restore.CombinedOutput(); err != nil {
+				t.Fatalf("restore: %v\n%s", err, said)
+			}
+			for i := range regions {
+				m.launch(t, i, builtBinary(t))
+			}
+			for i := range regions {
+				m.awaitServing(t, i)
+				awaitLog(t, m.urls[i])
 			}
 			data.check()
 		})
