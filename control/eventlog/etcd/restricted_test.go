@@ -102,8 +102,8 @@ func TestRestrictedClients(t *testing.T) {
 	if _, err := permanent.client().AlarmList(ctx); err != nil {
 		t.Errorf("a permanent node is restricted: %v", err)
 	}
-	for files, want := range map[TLS]bool{edge: false, c.configs[1].TLS: true} {
-		if err := getPeerMembers(ctx, files, c.configs[0].Peers["node-0"]); (err == nil) != want {
+	for files, want := range map[*TLS]bool{&edge: false, &c.configs[1].TLS: true} {
+		if err := getPeerMembers(ctx, *files, c.configs[0].Peers["node-0"]); (err == nil) != want {
 			t.Errorf("peer port with %s: %v", files.Cert, err)
 		}
 	}
