@@ -47,7 +47,7 @@ run, and --hands of them ask to speak at the halfway point. Use --feeds=false to
 With --rooms, bench creates that many rooms on a node, each with --speakers speakers and --listeners
 listeners. By default all speakers talk at once. --talk chooses a realistic load, with three speakers
 unless --speakers is set:
-  conversation  the floor passes on every 8 s with 300 ms of overlap, and each of the other speakers
+  conversation  the speakers take turns of 8 s with 300 ms of overlap, and each of the others
                 interjects for 0.5 s every 12 s
   monologue     one speaker talks, and the others have open, silent microphones
 The speech is synthetic unless --speech names WAV files. Use a --duration of 24s to cover every turn.
@@ -101,7 +101,7 @@ func newBench(t *terminal) *cobra.Command {
 	c.Flags().IntVar(&o.Sample, "sample", 50, "decrypt one in this many packets per listener")
 	c.Flags().DurationVar(&o.PacketMax, "packet-max", 0, "maximum audio per packet, such as 20ms (default: chosen by the server)")
 	c.Flags().BoolVar(&o.Raw, "raw", true, "also measure a bare send loop as a baseline")
-	c.Flags().StringVar(&o.Token, "token", "", "bearer token for the media sessions (default: join as guests)")
+	c.Flags().StringVar(&o.Token, "token", "", "bearer token for the media sessions (default: join as guests); with --rooms, for creating rooms")
 	c.Flags().BoolVar(&o.Wait, "wait", false, "connect before a scheduled room starts, and begin measuring when it starts")
 	c.Flags().BoolVar(&o.feeds, "feeds", true, "open an event feed for each listener of a room")
 	c.Flags().Float64Var(&o.Churn, "churn", -1, "listeners replaced per second; -1 means one in a thousand")
@@ -173,11 +173,12 @@ func endpointOf(ctx context.Context, link string, o *benchOptions) (*url.URL, er
 	if o.Rooms == 0 {
 		return whepOf(ctx, link, o)
 	}
-	u, err := url.Parse(link)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
+	at, err := api.ParseLink(link)
+	if err != nil || at.Room != "" {
 		return nil, usagef("%q is not a node URL: --rooms requires one, such as http://127.0.0.1:8080", link)
 	}
-	return u, nil
+	o.Token = cmp.Or(o.Token, at.Token)
+	return url.Parse(at.Base)
 }
 
 // whepOf is the endpoint of what was named: a room's, where it is a room's link, with a guest's token if there is none; else

@@ -2,12 +2,15 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"rotunda"
 	"rotunda/node/audio/pcm"
+	"rotunda/node/client/bench"
 )
 
 func TestBenchRejectsBadTalkOptions(t *testing.T) {
@@ -40,5 +43,25 @@ func TestSpeechFilesAreResampledAndJoined(t *testing.T) {
 	}
 	if speech, err := readSpeech([]string{file, file}); err != nil || len(speech) != pcm.Rate/5 {
 		t.Errorf("got %d samples and error %v, want %d samples", len(speech), err, pcm.Rate/5)
+	}
+}
+
+// A node that was started with --domain does not let guests create rooms.
+func TestBenchCreatesRoomsWithAToken(t *testing.T) {
+	dir := t.TempDir()
+	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"eu-west"}, 0, false, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	start(t, "node", "--config", m.configFile(0), "--tokens-create-rooms", "scope").stderr.waitFor(t, `\bready\b`)
+	args := []string{"bench", m.url(0), "--rooms", "30", "--listeners", "1", "--duration", "1s", "--raw=false", "--json"}
+	if status, _, stderr := call(t, args...); status != 1 || strings.Count(stderr, "--assign-host") != 1 {
+		t.Errorf("without a token: got status %d and %q, want one error that names the token", status, stderr)
+	}
+	_, token, _ := call(t, "token", "--key", filepath.Join(dir, "token.key"), "--sub", "bench", "--assign-host")
+	args[1] += "/#token=" + token
+	var got bench.Result
+	if status, stdout, stderr := call(t, args...); status != 0 || json.Unmarshal([]byte(stdout), &got) != nil || got.Listeners != 30 {
+		t.Errorf("with a token: got status %d, %s%s, want 30 listeners", status, stdout, stderr)
 	}
 }

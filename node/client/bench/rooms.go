@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 type rooms struct {
 	*talk
 	base     string
+	creator  string // token that creates the rooms if guests may not
 	all      []smallRoom
 	audience *api.Client // the guest identity that all listeners share
 }
@@ -30,7 +32,7 @@ func newRooms(cfg Config) *rooms {
 	if cfg.Rooms == 0 {
 		return nil
 	}
-	return &rooms{base: cfg.URL, all: make([]smallRoom, cfg.Rooms), talk: newTalk(cfg)}
+	return &rooms{base: cfg.URL, creator: cfg.Token, all: make([]smallRoom, cfg.Rooms), talk: newTalk(cfg)}
 }
 
 // speakers returns how many members of the crowd speak.
@@ -50,7 +52,7 @@ func (r *rooms) open(ctx context.Context, atOnce int) (err error) {
 			for room := range next {
 				if err := r.openOne(ctx, room); err != nil {
 					mu.Lock()
-					failed = errors.Join(failed, err)
+					failed = cmp.Or(failed, err)
 					mu.Unlock()
 				}
 			}
@@ -75,11 +77,10 @@ func (r *rooms) openOne(ctx context.Context, room *smallRoom) error {
 	if err != nil {
 		return err
 	}
-	var made struct{ ID rotunda.RoomID }
-	if err := host.Call(ctx, http.MethodPost, "/v1/rooms", map[string]string{"title": "Load"}, &made); err != nil {
+	if room.id, err = r.create(ctx, host); err != nil {
 		return fmt.Errorf("open a room: %w", err)
 	}
-	room.id, room.speakers = made.ID, []*api.Client{host}
+	room.speakers = []*api.Client{host}
 	for len(room.speakers) < r.perRoom {
 		guest, err := api.SignIn(ctx, api.Target{Base: r.base}, fmt.Sprintf("Speaker %d", len(room.speakers)+1))
 		if err == nil {
@@ -94,6 +95,21 @@ func (r *rooms) openOne(ctx context.Context, room *smallRoom) error {
 		room.speakers = append(room.speakers, guest)
 	}
 	return nil
+}
+
+// create creates a room with the given host.
+func (r *rooms) create(ctx context.Context, host *api.Client) (rotunda.RoomID, error) {
+	var made struct{ ID rotunda.RoomID }
+	body := map[string]any{"title": "Load"}
+	err := host.Call(ctx, http.MethodPost, "/v1/rooms", body, &made)
+	if api.HasStatus(err, http.StatusForbidden) && r.creator != "" {
+		body["host"] = map[string]string{"id": string(host.User), "name": "Speaker 1"}
+		err = api.Connect(api.Target{Base: r.base, Token: r.creator}).Call(ctx, http.MethodPost, "/v1/rooms", body, &made)
+	}
+	if api.HasStatus(err, http.StatusForbidden) {
+		err = fmt.Errorf("%w; pass --token with the output of `rotunda token --sub bench --assign-host`", err)
+	}
+	return made.ID, err
 }
 
 // endpoint returns the URL and token with which member i of the crowd opens a session.
