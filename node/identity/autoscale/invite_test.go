@@ -128,6 +128,11 @@ func TestParseInvitation(t *testing.T) {
 	if _, err := ParseInvitation(text[:len(text)-4]); err == nil {
 		t.Error("a token that was cut short is accepted")
 	}
+	for i := range len(text) - 1 { // the last character may have unused bits
+		if _, err := ParseInvitation(text[:i] + "_" + text[i+1:]); text[i] != '_' && (err == nil || !strings.Contains(err.Error(), "mistyped")) {
+			t.Errorf("character %d is mistyped: got %v", i, err)
+		}
+	}
 }
 
 func FuzzParseInvitation(f *testing.F) {

@@ -16,18 +16,23 @@
 //	 6 bytes  ID
 //	16 bytes  secret
 //	16 bytes  start of the SHA-256 of the CA certificate
-//	    rest  after "rotunda-invite-1-" and "rotunda-pool-1-": addresses of servers, each followed by a comma; nothing after "rotunda-edge-1-"
+//
+// A token with the prefix "rotunda-edge-1-" ends there. After "rotunda-invite-1-" and "rotunda-pool-1-", it continues with the addresses
+// of servers, separated by commas, and the big-endian CRC-32 (IEEE) of all preceding bytes.
 //
 // Tokens and Server are safe for concurrent use. The clients are not.
 package autoscale
 
 import (
+	"bytes"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"hash/crc32"
 	"slices"
 	"strings"
 )
@@ -97,12 +102,12 @@ func ParseInvitation(text string) (Invitation, error) {
 		if prefix == tokenPrefix && len(raw) == fixed {
 			return i, nil
 		}
-		if list, complete := strings.CutSuffix(string(raw[fixed:]), ","); prefix != tokenPrefix && complete {
-			i.Addresses = strings.Split(list, ",")
+		if end := len(raw) - crc32.Size; prefix != tokenPrefix && end > fixed && bytes.Equal(raw, withChecksum(raw[:end:end])) {
+			i.Addresses = strings.Split(string(raw[fixed:end]), ",")
 			return i, nil
 		}
 	}
-	return Invitation{}, errors.New("malformed join token: it must be complete, as printed by `rotunda invite`")
+	return Invitation{}, errors.New("malformed join token: it is incomplete or mistyped; copy it again from the output of `rotunda invite`")
 }
 
 // String returns the token's text. It needs at least one address.
@@ -111,8 +116,10 @@ func (i Invitation) String() string {
 	if i.Permanent {
 		prefix = invitePrefix
 	}
-	return prefix + base64.RawURLEncoding.EncodeToString(slices.Concat(t.id[:], t.secret[:], t.pin[:], []byte(strings.Join(i.Addresses, ",")+",")))
+	return prefix + base64.RawURLEncoding.EncodeToString(withChecksum(slices.Concat(t.id[:], t.secret[:], t.pin[:], []byte(strings.Join(i.Addresses, ",")))))
 }
+
+func withChecksum(b []byte) []byte { return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)) }
 
 // For reports whether the token is for the mesh with this CA.
 func (i Invitation) For(ca *x509.Certificate) bool { return pinOf(ca) == i.token.pin }
