@@ -169,11 +169,10 @@ func (t *terminal) restore(ctx context.Context, from string, o restoreOptions) e
 		fmt.Fprintf(t.out, "restored %s\n", name)
 	}
 	incomplete := t.printSummary(report.Summary)
-	fmt.Fprintln(t.out, "If the log was lost, restart the mesh's edges too.")
 	if o.service {
 		return cmp.Or(t.startService(ctx), incomplete)
 	}
-	fmt.Fprintln(t.out, "Start the node as before.")
+	fmt.Fprintln(t.out, "Start the node with `systemctl enable --now rotunda`, or run `rotunda node` with its earlier flags.")
 	return incomplete
 }
 

@@ -87,7 +87,7 @@ func TestBadRestoreChangesNothing(t *testing.T) {
 		archive   []byte
 		key, want string
 	}{
-		{archive, "", "--key"}, {archive, other, "another key"}, {archive[:len(archive)-1], key, "not a backup"}, {[]byte("text"), "", "not a backup"},
+		{archive, "", "--key"}, {archive, other, "another key"}, {archive[:len(archive)-1], key, "incomplete"}, {[]byte("text"), "", "not a backup"},
 		{plain[:len(plain)-2048], "", "incomplete"}, {bytes.Replace(plain, []byte("secret"), []byte("Secret"), 1), "", "checksum"}, {shared, sharedKey, "--new-log"},
 	} {
 		_, err := Restore{Keys: c.key, Data: about.Data}.Run(t.Context(), bytes.NewReader(c.archive))

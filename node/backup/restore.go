@@ -59,7 +59,9 @@ func (r Restore) Run(ctx context.Context, in io.Reader) (report Report, err erro
 		return report, err
 	}
 	var archive *Reader
-	if start, _ := plain.Peek(64); etcd.IsBackup(start) {
+	if start, unread := plain.Peek(64); unread != nil && unread != io.EOF {
+		err = fmt.Errorf("%w: %v", ErrDamaged, unread)
+	} else if etcd.IsBackup(start) {
 		report.About, err = r.Local()
 	} else if archive, err = NewReader(plain); err == nil {
 		report.About = archive.About
@@ -121,9 +123,9 @@ func (r Restore) plan(ctx context.Context, a About) (loadLog bool, note string, 
 		return false, "", fmt.Errorf("cannot reach the other control nodes (%s), which may have newer data: start them, or use --new-log if they are lost",
 			english.List(others))
 	case len(others) > 0:
-		return true, fmt.Sprintf("This node now has the only copy of the log. Empty the log directory of %s before you start them.", english.List(others)), nil
+		note = fmt.Sprintf("This node now has the only copy of the log. Empty the log directory of %s before you start them. ", english.List(others))
 	}
-	return true, "", nil
+	return true, note + "If the mesh has edges, restart them after this node has started.", nil
 }
 
 func (r Restore) answers(ctx context.Context, address string) bool {
