@@ -37,8 +37,11 @@ soon. The exit status is 1 if any service fails. See docs/operate/dependencies.m
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			source := localSource(file, data)
+			if file == "" && os.Getenv("ROTUNDA_ID") == "" {
+				source = source.WithDefaultFile()
+			}
 			cfg, err := source.Load(node.CheckFiles, checkIdentity)
-			if err != nil && file == "" && os.Getenv("ROTUNDA_ID") == "" && !source.Generated() {
+			if err != nil && source.File == "" && os.Getenv("ROTUNDA_ID") == "" && !source.Generated() {
 				return usagef("--config is required, unless the data directory has a node that you may read")
 			} else if err != nil {
 				return err

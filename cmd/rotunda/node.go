@@ -123,7 +123,7 @@ func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
 	}
 	switch {
 	case err != nil && source.Resolve().File == "" && source.Given().ID == "" && source.Given().Region == "":
-		return usagef("this machine has no node yet: start a mesh with --domain NAME, join one with --join TOKEN, or name a file with --config")
+		return usagef("no configuration: name a file with --config, start a mesh with --domain NAME, or join one with --join TOKEN")
 	case err != nil:
 		return err
 	case o.check:
