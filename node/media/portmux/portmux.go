@@ -26,7 +26,8 @@ import (
 )
 
 const (
-	// classifyMax bounds the time from accepting a connection to knowing its protocol, including the TLS handshake.
+	// classifyMax bounds the time from accepting a connection to its first byte, and from the start of a TLS handshake to knowing the protocol.
+	// The wait for a turn to shake hands does not count, because it is not the client's fault.
 	classifyMax = 5 * time.Second
 	// pendingMax bounds the unclassified connections. A new one evicts the oldest, so idle connections cannot lock clients out.
 	pendingMax = 8192
@@ -142,6 +143,9 @@ func (m *Mux) classify(raw net.Conn) (_ net.Conn, serve func(net.Conn), err erro
 		return plain, m.serveHTTP, nil
 	}
 	m.handshakes.Pass(context.Background()) // a crowd's handshakes must not delay the audio
+	if err := raw.SetDeadline(time.Now().Add(classifyMax)); err != nil {
+		return nil, nil, err
+	}
 	secure := tls.Server(plain, m.tlsConfig())
 	if secure.Handshake() != nil {
 		// Pass the connection on despite the failed handshake. The HTTP server then gets the same error, logs it, and

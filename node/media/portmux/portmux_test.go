@@ -13,9 +13,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"rotunda/internal/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -209,4 +212,26 @@ func TestCrowdedPortPrefersHTTP1(t *testing.T) {
 		}
 		conn.Close()
 	}
+}
+
+// In a crowd, a client may wait for its handshake for longer than it is allowed to stall.
+func TestTheWaitForAHandshakeIsNotAStall(t *testing.T) {
+	t.Parallel()
+	source := httptest.NewTLSServer(nil)
+	defer source.Close()
+	m := New(Config{TLS: source.TLS})
+	m.handshakes = wait.NewTurnstile(func() bool { time.Sleep(2 * classifyMax); return false })
+	synctest.Test(t, func(t *testing.T) {
+		client, server := net.Pipe()
+		defer server.Close()
+		go func() {
+			defer client.Close()
+			_, _ = tls.Client(client, &tls.Config{InsecureSkipVerify: true}).Write([]byte("G"))
+		}()
+		_ = server.SetDeadline(time.Now().Add(classifyMax))
+		conn, _, err := m.classify(server)
+		if _, complete := conn.(*tlsConn); err != nil || !complete {
+			t.Errorf("got %T and error %v, want a completed handshake", conn, err)
+		}
+	})
 }
