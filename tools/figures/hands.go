@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"sync"
@@ -14,9 +15,11 @@ import (
 )
 
 // handsRaised listeners ask to speak within handsWithin, while the host makes a decision every decisionEvery. The
-// benchmark is repeated handsRuns times.
+// benchmark is repeated handsRuns times. Over HTTPS, a crowd must reconnect first. Two cores cannot run both ends of
+// that many handshakes, so the crowd has only secureHands.
 const (
 	handsRaised   = 5000
+	secureHands   = 1000
 	handsWithin   = 2 * time.Second
 	decisionEvery = 50 * time.Millisecond
 	handsRuns     = 5
@@ -52,15 +55,28 @@ type handsResult struct {
 // hands measures thousands of simultaneous requests to speak on three nodes while the host keeps deciding. Each run
 // uses a new mesh.
 func hands(ctx context.Context, root string) ([]figure, error) {
+	return handsOver(ctx, root, secureHands, httpsFlags())
+}
+
+// plainHands is like hands over plain HTTP, where the nodes keep all idle connections.
+func plainHands(ctx context.Context, root string) ([]figure, error) {
+	figures, err := handsOver(ctx, root, handsRaised, nil)
+	for i := range figures {
+		figures[i].name += ", over plain HTTP"
+	}
+	return figures, err
+}
+
+func handsOver(ctx context.Context, root string, count int, flags []string) ([]figure, error) {
 	var runs []handsResult
 	for range handsRuns {
-		q, err := runHandsBurst(ctx, root)
+		q, err := runHandsBurst(ctx, root, count, flags)
 		if err != nil {
 			return nil, err
 		}
 		runs = append(runs, q)
 	}
-	refused, waiting := 0, handsRaised
+	refused, waiting := 0, count
 	for _, q := range runs {
 		refused += q.raised.refused + q.decided.refused
 		waiting = min(waiting, q.waiting)
@@ -77,16 +93,16 @@ func hands(ctx context.Context, root string) ([]figure, error) {
 			fmt.Sprintf("median of %d runs (%.0f to %.0f); %s", handsRuns, p99(0), p99(handsRuns-1), how)}
 	}
 	return []figure{
-		line(fmt.Sprintf("hands: %d raised within %v, response time, p99", handsRaised, handsWithin), "≤ 1 s, none refused",
+		line(fmt.Sprintf("hands: %d raised within %v, response time, p99", count, handsWithin), "≤ 1 s, none refused",
 			fmt.Sprintf("three nodes and the clients share two cores; %d queued, %d refused", waiting, refused), func(q handsResult) *latencies { return q.raised }),
 		line("hands: response time of the host's commands during the burst, p99", "≤ 250 ms, none refused", "the same runs", func(q handsResult) *latencies { return q.decided }),
 	}, nil
 }
 
-func runHandsBurst(ctx context.Context, root string) (q handsResult, err error) {
+func runHandsBurst(ctx context.Context, root string, count int, flags []string) (q handsResult, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	m, err := startMesh(ctx, root)
+	m, err := startPlainMesh(ctx, root, "", flags...)
 	if err != nil {
 		return q, err
 	}
@@ -99,7 +115,7 @@ func runHandsBurst(ctx context.Context, root string) (q handsResult, err error) 
 	if err := host.call(ctx, "POST", "/v1/rooms", map[string]string{"title": "Questions"}, &room); err != nil {
 		return q, err
 	}
-	people, err := newGuests(ctx, m, handsRaised)
+	people, err := newGuests(ctx, m, count)
 	if err != nil {
 		return q, err
 	}
@@ -124,7 +140,7 @@ func runHandsBurst(ctx context.Context, root string) (q handsResult, err error) 
 		}
 	})
 	for i, g := range people {
-		time.Sleep(time.Until(began.Add(handsWithin * time.Duration(i) / handsRaised)))
+		time.Sleep(time.Until(began.Add(handsWithin * time.Duration(i) / time.Duration(count))))
 		all.Go(func() {
 			raised.measure(func() error { return g.call(ctx, "POST", path+"/requests?brief=true", nil, nil) })
 		})
@@ -164,7 +180,11 @@ func (c *oneConnection) RoundTrip(r *http.Request) (*http.Response, error) {
 			return res, err
 		}
 	}
-	conn, err := (&tls.Dialer{Config: &tls.Config{ClientSessionCache: c.sessions}}).DialContext(r.Context(), "tcp", r.URL.Host)
+	dial := new(net.Dialer).DialContext
+	if r.URL.Scheme == "https" {
+		dial = (&tls.Dialer{Config: &tls.Config{ClientSessionCache: c.sessions}}).DialContext
+	}
+	conn, err := dial(r.Context(), "tcp", r.URL.Host)
 	if err != nil {
 		return nil, err
 	}

@@ -85,7 +85,7 @@ var manualGroups = []group{
 
 var extraGroups = []group{
 	{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"large", largeRooms}, {"votes", votes},
-	{"finish", roomEnd}, {"reactions", reactions}, {"benchmarks", benchmarks}, {"soak", soak},
+	{"plain-hands", plainHands}, {"finish", roomEnd}, {"reactions", reactions}, {"benchmarks", benchmarks}, {"soak", soak},
 }
 
 func selectGroups(names []string) (selected []group, err error) {

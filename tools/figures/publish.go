@@ -27,7 +27,7 @@ var published = map[string]string{
 	"The same on a cheap phone with slow 3G":              "page: from opening the link to first audio, a cheap phone on slow 3G",
 	"Mute to last packet at the speaker's node, p99":      "mute at the speaker's node: last packet forwarded there, p99",
 	"Mute to last packet at another node, p99":            "mute at the speaker's node: last packet forwarded at another node, p99",
-	"Raising a hand, p99":                                 "hands: 5000 raised within 2s, response time, p99",
+	"Raising a hand, p99":                                 "hands: 1000 raised within 2s, response time, p99",
 }
 
 // publish replaces the results in the tables of a Markdown file. Rows whose figure was not measured stay as they are.
