@@ -14,7 +14,7 @@ type Backup struct {
 	To string `yaml:"to" help:"directory for scheduled backups, or bucket" example:"/var/lib/rotunda/backups"`
 	// Recipients (backup.recipients) are the age public keys for backups. `rotunda keygen backup` creates one.
 	// They apply to `rotunda backup` too. Required if backup.to is set.
-	Recipients []string `yaml:"recipients" help:"age public keys to which backups are encrypted" example:"[age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]"`
+	Recipients []string `yaml:"recipients" help:"age public keys for backups" example:"[age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]"`
 	// Every (backup.every) is the interval between backups, at least an hour. Default: 1d.
 	Every Span `yaml:"every" help:"interval between scheduled backups" example:"6h"`
 	// Keep (backup.keep) is the number of this node's backups that are kept. Default: 7.

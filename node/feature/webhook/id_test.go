@@ -2,18 +2,23 @@ package webhook_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"rotunda"
+	"rotunda/control"
 	"rotunda/control/eventlog"
+	"rotunda/control/people"
+	"rotunda/control/room"
 	"rotunda/node/feature/webhook"
 	"rotunda/node/feature/webhook/queue"
 )
@@ -96,6 +101,28 @@ func TestIDsAreNotReusedAfterRestore(t *testing.T) {
 			t.Errorf("old backup %v: accepted the sequence numbers %s, want [1 2 2]", old, got)
 		}
 	}
+}
+
+// A room that ended between the last checkpoint and the backup is still reported.
+func TestEndIsDeliveredAfterRestore(t *testing.T) {
+	m, r := newMesh(t), receive(t, nil)
+	n := m.start("n1", r.target())
+	n.ready(t, r.target().ID())
+	n.stop()
+	backup := m.backup(webhook.Stream)
+	c := control.New(control.Config{Log: people.Rooms(backup), Node: "n0"})
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = c.Run(ctx) })
+	a := (&node{control: c}).create(t)
+	if _, err := c.Do(t.Context(), a, ada, room.End{}); err != nil {
+		t.Fatal(err)
+	}
+	cancel()
+	running.Wait()
+	m.log = backup
+	m.start("n1", r.target())
+	r.want(a, 1, 2)
 }
 
 // Events keep the earlier ID format for a minute after the upgrade, and keep their IDs when they are sent again later.

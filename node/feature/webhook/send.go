@@ -97,6 +97,9 @@ func (p *sender) release(ctx context.Context) {
 	})
 }
 
+// endedMargin allows for clock skew, and for rooms whose end the sender had not yet seen when it wrote its last checkpoint.
+const endedMargin = time.Minute
+
 // restore builds the queue from the shard's checkpoint in the webhook stream.
 func (p *sender) restore(ctx context.Context) error {
 	var shard queue.Shard
@@ -121,14 +124,15 @@ func (p *sender) restore(ctx context.Context) error {
 	if positions == nil {
 		positions = map[rotunda.RoomID]uint64{}
 	}
-	if shard.Log != log || now < shard.UpTo { // the log was restored and its revisions restarted, so resend the active rooms
+	if shard.Log != log || now < shard.UpTo { // the log was restored and its revisions restarted, so resend the rooms that may have changed
 		p.reached = now
 		listed, err := rooms.RoomsNow(ctx)
 		if err != nil {
 			return err
 		}
 		for _, s := range listed {
-			if _, exact := positions[s.ID]; !exact && s.EndedAt == nil && p.owns(ctx, s.ID) {
+			active := s.EndedAt == nil || !shard.RestoredFrom.IsZero() && s.EndedAt.After(shard.RestoredFrom.Add(-endedMargin))
+			if _, exact := positions[s.ID]; !exact && active && p.owns(ctx, s.ID) {
 				positions[s.ID] = 0
 			}
 		}

@@ -69,6 +69,8 @@ type Shard struct {
 	// UniqueFrom is the time from which events have IDs that stay unique after a restore from a backup. It is zero in a
 	// shard of an earlier version, until NextUniqueFrom sets it.
 	UniqueFrom time.Time `json:"uniqueFrom,omitzero"`
+	// RestoredFrom is the time of the last report before the log was restored. It is zero again after the next checkpoint.
+	RestoredFrom time.Time `json:"restoredFrom,omitzero"`
 }
 
 // NextUniqueFrom returns the value that UniqueFrom should have. log is the ID of the current control log.
@@ -148,6 +150,9 @@ func (s *State) applyShard(f Entry) {
 		l = *f.Update
 	case f.Type == EntryClaimed: // an empty sender releases the shard
 		l.Sender = f.Update.Sender
+		if f.Update.Log != "" && f.Update.Log != l.Log && l.RestoredFrom.IsZero() {
+			l.RestoredFrom = l.ReportedAt
+		}
 		if !f.Update.UniqueFrom.IsZero() {
 			l.UniqueFrom = f.Update.UniqueFrom
 		}
@@ -159,7 +164,7 @@ func (s *State) applyShard(f Entry) {
 	default:
 		if f.Update.UpTo > 0 {
 			if l.Log != f.Update.Log { // the log was restored from a backup, so revisions restart
-				l.Log, l.Began = f.Update.Log, 0
+				l.Log, l.Began, l.RestoredFrom = f.Update.Log, 0, time.Time{}
 			}
 			l.UpTo, l.Rooms = f.Update.UpTo, nil
 		}
