@@ -116,7 +116,7 @@ func (m *Mesh) open() (err error) {
 	m.endpoint, err = link.New(link.Config{
 		Conn: conn, Self: nodecert.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
 		Known: m.known, Answer: m.answerFetch, Uplinked: m.acceptUplink, Revoked: m.Revoked, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
-		Watchdog: m.cfg.Watchdog, CutoffChanged: m.rerank,
+		Watchdog: m.cfg.Watchdog, CutoffChanged: m.rerank, Newest: func(id rotunda.NodeID) *x509.Certificate { return m.gossip.Certificate(id) },
 	})
 	if err != nil {
 		return err

@@ -127,7 +127,7 @@ func (m *Mesh) carry(ctx context.Context, l *link.Link) {
 func (m *Mesh) renew() {
 	m.mu.Lock()
 	for _, p := range m.peers {
-		p.renew = p.link != nil && !m.endpoint.Believes(p.link) && !(m.endpoint.AcceptsUntilExpiry(p.link) && m.gossip.Certified(p.id))
+		p.renew = p.link != nil && !m.endpoint.Believes(p.link) && !(m.endpoint.AcceptsUntilExpiry(p.link) && m.gossip.Certificate(p.id) != nil)
 	}
 	m.mu.Unlock()
 	token(m.wake)

@@ -43,12 +43,16 @@ func (g *Gossip) Reverify() {
 	token(g.wake)
 }
 
-// Certified reports whether a member has presented a certificate that is accepted.
-func (g *Gossip) Certified(id rotunda.NodeID) bool {
+// Certificate returns the newest accepted certificate of a member, or nil. It may have expired since it was accepted.
+func (g *Gossip) Certificate(id rotunda.NodeID) *x509.Certificate {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	e := g.entries[id]
-	return e != nil && e.key != nil
+	if e == nil || e.key == nil {
+		return nil
+	}
+	leaf, _ := x509.ParseCertificate(e.chain[0]) // it was parsed when it was verified
+	return leaf
 }
 
 // disown takes those for strangers whose certificates the roots do not prove.

@@ -77,6 +77,8 @@ type Config struct {
 	Uplinked func(*UplinkStream)
 	// CutoffChanged is called when Status.Cutoff of a link changes. It must not block, and may be nil.
 	CutoffChanged func()
+	// Newest returns a node's newest accepted certificate, or nil. An uplink stays open for as long as its key is certified.
+	Newest func(rotunda.NodeID) *x509.Certificate
 	// Revoked reports whether a node is excluded although its certificate is valid. It must not block.
 	Revoked  func(rotunda.NodeID) bool
 	Network  network.Network // resolves host names; nil means the system's

@@ -1,13 +1,16 @@
 package link
 
 import (
+	"bytes"
 	"context"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"time"
 
 	"github.com/quic-go/quic-go"
 
+	"rotunda"
 	"rotunda/cascade/nodecert"
 )
 
@@ -95,7 +98,10 @@ func (e *Endpoint) serveUplink(ctx context.Context, conn *quic.Conn) {
 	if err != nil || !peer.Edge {
 		return
 	}
-	for !e.cfg.Revoked(peer.ID) && time.Now().Before(chain[0].NotAfter) {
+	for leaf := chain[0]; !e.cfg.Revoked(peer.ID); {
+		if leaf = e.unexpired(peer.ID, leaf); leaf == nil {
+			return
+		}
 		next, cancel := context.WithTimeout(ctx, time.Second)
 		s, err := conn.AcceptStream(next)
 		cancel()
@@ -105,4 +111,19 @@ func (e *Endpoint) serveUplink(ctx context.Context, conn *quic.Conn) {
 			return
 		}
 	}
+}
+
+// unexpired returns leaf, or its renewal for the same key if leaf has expired. It returns nil if neither is valid.
+func (e *Endpoint) unexpired(id rotunda.NodeID, leaf *x509.Certificate) *x509.Certificate {
+	if time.Now().Before(leaf.NotAfter) {
+		return leaf
+	}
+	if e.cfg.Newest == nil {
+		return nil
+	}
+	next := e.cfg.Newest(id)
+	if next == nil || !time.Now().Before(next.NotAfter) || !bytes.Equal(next.RawSubjectPublicKeyInfo, leaf.RawSubjectPublicKeyInfo) {
+		return nil
+	}
+	return next
 }
