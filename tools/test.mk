@@ -10,8 +10,9 @@ export GORACE ?= atexit_sleep_ms=0
 AGAIN ?=
 # Tests and the linker trade memory for less garbage collection. Nodes in tools/e2e and tools/deploy keep their default.
 ROOMY := env GOGC=300
-# Each package has its own network namespace, so that packages cannot conflict over ports.
-TEST = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 20m -exec '$(CURDIR)/tools/apart-test'
+# Each package has its own network namespace, so that packages cannot conflict over ports. The timeout only detects hangs:
+# on two slow cores that run several suites, the largest packages take nearly 20 minutes.
+TEST = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 40m -exec '$(CURDIR)/tools/apart-test'
 # The timers of a synctest bubble share one context of the race detector, which can crash if two threads use it at once
 # (go.dev/issue/78156).
 RACE = CGO_ENABLED=1 $(TEST) -race -cpu 1 -parallel 4 $(ARITHMETIC:%=-gcflags=%=-race=false)
