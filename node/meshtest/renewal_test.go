@@ -67,6 +67,9 @@ func TestCertificatesRenewWithoutALostFrame(t *testing.T) {
 		}
 		for _, n := range nodes {
 			n.Guest("new at " + string(n.ID)).CreateRoom()
+			if lost := n.Logged("cannot use a core node"); lost > 0 {
+				t.Errorf("%s lost its uplink %d times", n.ID, lost)
+			}
 		}
 	})
 }
