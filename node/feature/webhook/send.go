@@ -130,8 +130,12 @@ func (p *sender) restore(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		since := shard.RestoredFrom
+		if since.IsZero() { // the sender has not changed, so no claim has replaced the time of its last report
+			since = shard.ReportedAt
+		}
 		for _, s := range listed {
-			active := s.EndedAt == nil || !shard.RestoredFrom.IsZero() && s.EndedAt.After(shard.RestoredFrom.Add(-endedMargin))
+			active := s.EndedAt == nil || !since.IsZero() && s.EndedAt.After(since.Add(-endedMargin))
 			if _, exact := positions[s.ID]; !exact && active && p.owns(ctx, s.ID) {
 				positions[s.ID] = 0
 			}
