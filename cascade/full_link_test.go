@@ -12,9 +12,9 @@ import (
 	"rotunda/internal/network/memnet"
 )
 
-// fillLink plays 20 rooms from us-1 to eu-1, and then limits the path between them to half of that. Room i has i listeners. It returns
-// the subscriptions, with what they received once the link had adapted.
-func fillLink(w *world, options ...cascade.Option) (rooms []*heard, frames int) {
+// playRooms plays 20 rooms from us-1 to eu-1 for three seconds, and then calls then. Room i has i listeners.
+func playRooms(w *world, options []cascade.Option, then func(rooms []*heard)) {
+	var rooms []*heard
 	w.settle(time.Minute)
 	audiences := map[rotunda.RoomID]int{}
 	for i := range 20 {
@@ -24,12 +24,25 @@ func fillLink(w *world, options ...cascade.Option) (rooms []*heard, frames int) 
 	}
 	w.nodes["eu-1"].SetAudiences(audiences)
 	time.Sleep(3 * time.Second)
+	then(rooms)
+}
+
+// narrowLink limits the path from us-1 to eu-1 to half of what playRooms sends.
+func narrowLink(w *world) {
 	w.hosts[w.nodes["us-1"].ip].LinkTo(w.hosts[w.nodes["eu-1"].ip]).SetLimits(memnet.Limits{Rate: 600_000, Queue: 7500})
-	time.Sleep(8 * time.Second)
-	for _, h := range rooms {
-		h.reset()
-	}
-	time.Sleep(5 * time.Second)
+}
+
+// fillLink plays rooms over a narrow link. It returns the subscriptions, with what they received once the link had adapted.
+func fillLink(w *world, options ...cascade.Option) (rooms []*heard, frames int) {
+	playRooms(w, options, func(playing []*heard) {
+		narrowLink(w)
+		time.Sleep(8 * time.Second)
+		rooms = playing
+		for _, h := range rooms {
+			h.reset()
+		}
+		time.Sleep(5 * time.Second)
+	})
 	return rooms, 250
 }
 
@@ -73,4 +86,39 @@ func TestStreamsRouteAroundAFullLink(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A link that fills can fall silent for long enough to look broken, so that all streams leave it. They must lose nothing when they return.
+func TestStreamsReturnToAFullLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		defer w.close()
+		for _, region := range []rotunda.Region{"us", "eu", "ap"} {
+			w.add(region, 1)
+		}
+		playRooms(w, nil, func(rooms []*heard) {
+			w.cutOff("us-1", "eu-1")
+			time.Sleep(300 * time.Millisecond)
+			narrowLink(w)
+			w.mu.Lock()
+			clear(w.cut)
+			w.mu.Unlock()
+			time.Sleep(2 * time.Second)
+			if path := w.nodes["eu-1"].Trace("room19")[0].Ways[0].Path; path[0] != "ap-1" {
+				t.Fatalf("the largest room takes %v after the silence, want the detour", path)
+			}
+			for _, h := range rooms {
+				h.reset()
+			}
+			time.Sleep(30 * time.Second)
+			for i, h := range rooms {
+				if got := len(h.now().count); got < 1500-3 { // the paths differ by two frames
+					t.Errorf("the room with %d listeners got %d of 1500 frames", i, got)
+				}
+			}
+			if ways := w.nodes["eu-1"].Trace("room19")[0].Ways; len(ways) != 1 || ways[0].Path[0] != "us-1" {
+				t.Errorf("the largest room takes %v, want only the direct path", ways)
+			}
+		})
+	})
 }

@@ -3,6 +3,7 @@ package cascade
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,6 +18,9 @@ import (
 const (
 	// replanEvery is how often all paths are compared with what would be chosen now.
 	replanEvery = 5 * time.Second
+	// probationFor is how long a stream keeps a second path when it returns to one that has failed. The failure may have been a full link,
+	// which delivers its first frames and then loses half of them until it has found its limit.
+	probationFor = 8 * time.Second
 	// idleMax is how long a link that carries nothing stays.
 	idleMax = 30 * time.Second
 )
@@ -53,6 +57,8 @@ func (m *Mesh) plan(w *want, now time.Time) {
 	case w.hitless, now.Before(w.detourUntil):
 	case w.retry.Detour && backup != nil:
 		primary, backup = backup, nil
+	case w.displaced && w.retry.Stable(now) && backup != nil && !slices.Equal(primary, w.stream.Path()):
+		w.displaced, w.detourUntil = false, now.Add(probationFor)
 	default:
 		m.warm(q, primary, backup, now)
 		backup = nil
@@ -91,6 +97,7 @@ func (m *Mesh) broke(w *want, a relay.Action, now time.Time) {
 		return
 	}
 	at := now
+	w.displaced = true
 	if pause := w.retry.RecordFailure(now, w.key.Origin, a); pause > 0 {
 		at = now.Add(pause*3/4 + rand.N(pause/2)) // jitter, so that the edges of a region do not all retry at once
 	}

@@ -151,7 +151,8 @@ type want struct {
 	retry retry.Path
 
 	hitless     bool      // one of the subscriptions is
-	detourUntil time.Time // until then it has two paths, because a full link has dropped its frames
+	detourUntil time.Time // until then it has two paths, because a full link has dropped its frames or may do so
+	displaced   bool      // a path has failed, and the stream has not returned to it yet
 
 	working bool // a way has brought a frame and has not broken since
 }
