@@ -23,8 +23,12 @@ func TestFiftyListeners(t *testing.T) {
 	var heard [listeners]atomic.Int32
 	took := make(chan struct{}, listeners)
 	players := make(chan *rtc.Player, listeners)
+	// A session has 10 s to connect. With the race detector on a busy machine, fifty clients that share one thread need longer together.
+	dialing := make(chan struct{}, 5)
 	for i := range listeners {
 		go func() {
+			dialing <- struct{}{}
+			defer func() { <-dialing }()
 			p, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{URL: d.URL}, func(r rtc.Received) {
 				if want := heard[i].Load(); r.Sequence != uint16(want) || r.Sources.Len() != 1 {
 					t.Errorf("listener %d: packet %d with %d sources, want number %d", i, r.Sequence, r.Sources.Len(), want)
