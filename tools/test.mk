@@ -12,7 +12,8 @@ AGAIN ?=
 ROOMY := env GOGC=300
 # Each package has its own network namespace, so that packages cannot conflict over ports. The timeout only detects hangs:
 # on two slow cores that run several suites, the largest packages take nearly 20 minutes.
-TEST = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 40m -exec '$(CURDIR)/tools/apart-test'
+# The compiler and the linker run at a low priority, so that they do not starve the tests that run in real time.
+TEST = $(ROOMY) $(GO) test -vet=off $(AGAIN) -timeout 40m -toolexec nice -exec '$(CURDIR)/tools/apart-test'
 # The timers of a synctest bubble share one context of the race detector, which can crash if two threads use it at once
 # (go.dev/issue/78156).
 RACE = CGO_ENABLED=1 $(TEST) -race -cpu 1 -parallel 4 $(ARITHMETIC:%=-gcflags=%=-race=false)
@@ -90,7 +91,7 @@ test-web: $(WEB_CHECKED)
 
 # Simulates a thousand meshes with injected faults. Replay a failing seed with `rotunda sim --seed N`.
 test-sim: build
-	$(ROOMY) bin/rotunda sim --seeds 1000
+	$(ROOMY) nice bin/rotunda sim --seeds 1000
 
 test-e2e: $(E2E_NEEDS)
 	cd tools && $(E2E)
