@@ -161,6 +161,7 @@ func (p *page) editRecording(other, speaker *page, url string) {
 	speaker.screen("withdrawal-confirm")
 	speaker.press("Cancel")
 	access("link")
+	p.press("Share by link")
 	p.press("Undo trim")
 	p.waitForRecordingStart(from)
 }

@@ -74,7 +74,8 @@ func TestAudienceComesBack(t *testing.T) {
 	ada.press("More")
 	ada.press("End room")
 	ada.press("End for everyone")
-	ada.selects(`.edition select`, "public")
+	ada.press("Publish")
+	ada.press("Publish for everyone")
 
 	// He goes to her page, which also has next week's room, and plays the replay.
 	sam.do("wait .ended-host-link")

@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { render } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useErrorBoundary } from "preact/hooks";
 import { App } from "./app.ts";
-import { loadAllText, markNames, speak, wanted } from "./text/text.ts";
+import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
 import { Notes } from "./ui/shared/notes.tsx";
 import { Room } from "./ui/room/room.tsx";
@@ -32,6 +32,23 @@ function Page(): JSX.Element {
   );
 }
 
+/** Guarded replaces a page that fails to render with a message. */
+function Guarded(): JSX.Element {
+  const [failed] = useErrorBoundary((error: unknown) => reportError(error));
+  if (!failed) return <Page />;
+  return (
+    <main class="farewell">
+      <div class="farewell-words" role="alert">
+        <h1>{text.gone.broken}</h1>
+        <p class="soft">{text.gone.brokenLead}</p>
+        <button type="button" class="primary" onClick={() => location.reload()}>
+          {text.gone.reload}
+        </button>
+      </div>
+    </main>
+  );
+}
+
 /** Handoff loads the offer to continue in another room. */
 function Handoff(props: { from: string; to: string; listeners: number }): JSX.Element | null {
   const part = useLater(true, () => import("./ui/room/handoff-offer.tsx"));
@@ -58,7 +75,7 @@ async function begin(root: HTMLElement): Promise<void> {
   if (location.pathname === "/") await Promise.all([loadLobby(), loadAllText()]); // a failure reloads the page, as for the main script
   render(
     <AppContext.Provider value={new App()}>
-      <Page />
+      <Guarded />
     </AppContext.Provider>,
     root,
   );

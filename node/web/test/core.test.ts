@@ -282,6 +282,13 @@ describe("people", () => {
     }
   });
 
+  test("initials without Intl.Segmenter", (t) => {
+    const { Segmenter } = Intl;
+    t.after(() => Object.assign(Intl, { Segmenter }));
+    Object.assign(Intl, { Segmenter: undefined });
+    assert.deepEqual(["e\u0301mile Zola", "", "👩‍🚀 Mae", "👍🏽"].map(initials), ["E\u0301Z", "?", "👩‍🚀M", "👍🏽"]);
+  });
+
   test("tints stay in range and differ", () => {
     const seen = new Set(Array.from({ length: 200 }, (_, i) => tint(`g_${i}`)));
     assert.equal(seen.size, tints);

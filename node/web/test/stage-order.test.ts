@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Places } from "../src/client/core/stage-order.ts";
-import { arrange, empty, frontMax } from "../src/client/core/stage-order.ts";
+import { arrange, empty, frontMax, keepOrder } from "../src/client/core/stage-order.ts";
 
 const people = (n: number) => Array.from({ length: n }, (_, i) => `p${i}`);
 
@@ -81,4 +81,12 @@ test("newcomers are appended, and departures keep the order", () => {
   assert.deepEqual(s.order, ["p0", "p1", "p2", "p3", "p4", "p5", "p6", "p9", "p8", "p7"]);
   s.become(["p0", "new", "p2", "p3", "p4", "p5", "p6", "p7", "p8", "p9"]);
   assert.deepEqual(s.order, ["p0", "p2", "p3", "p4", "p5", "p6", "p9", "p8", "p7", "new"]);
+});
+
+test("newcomers move no one, and neither do leavers while the list is in use", () => {
+  const users = (names: string) => [...names].map((user) => ({ user }));
+  assert.deepEqual(keepOrder(users("abc"), users("dcba"), false), users("abcd"));
+  assert.deepEqual(keepOrder(users("abc"), users("dcb"), false), users("bcd"));
+  assert.deepEqual(keepOrder(users("abc"), users("dcb"), true), users("abc"));
+  assert.deepEqual(keepOrder(users("abc"), users("edcb"), true), users("abce"));
 });

@@ -10,6 +10,7 @@ import type { Trust } from "./trust.ts";
 import type { Asking, AudioQuality, Repeat, View, Visibility } from "./view.ts";
 import { asView } from "./view.ts";
 import { Writes } from "./writes.ts";
+import { anySignal } from "./signals.ts";
 
 /** A room as the lobby lists it. */
 export type Summary = Pick<Schema<"RoomSummary">, "id" | "state" | "title" | "host"> & Partial<Schema<"RoomSummary">>;
@@ -262,7 +263,8 @@ export class Api {
   /** endedBecause asks why the node has ended a session; "" where it does not say. */
   async endedBecause(session: string, signal: AbortSignal): Promise<string> {
     try {
-      const response = await this.#fetch(session, { method: "DELETE", headers: this.#authorization(), signal: AbortSignal.any([signal, AbortSignal.timeout(endedMs)]) });
+      const until = anySignal(signal, AbortSignal.timeout(endedMs));
+      const response = await this.#fetch(session, { method: "DELETE", headers: this.#authorization(), signal: until });
       return response.headers.get("Rotunda-Ended") ?? "";
     } catch {
       return ""; // the node is gone: that is why

@@ -17,6 +17,7 @@ export function initials(name: string): string {
 }
 
 function grapheme(word: string): string {
+  if (!Intl.Segmenter) return /^.(?:[\p{M}\p{EMod}]|\u200d.){0,6}/u.exec(word)?.[0] ?? ""; // Firefox before 125
   for (const { segment } of new Intl.Segmenter(undefined, { granularity: "grapheme" }).segment(word)) {
     return segment.length <= 16 ? segment : segment.slice(0, 2); // a tower of marks is not an initial
   }

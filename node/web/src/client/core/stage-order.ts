@@ -66,3 +66,14 @@ export function arrange(before: Places, { people, speaking, now, still }: Snapsh
   if (promoted === undefined || demoted === undefined) return next;
   return { order: order.map((user) => (user === promoted ? demoted : user === demoted ? promoted : user)), speech, moved: now };
 }
+
+/** keepOrder updates a list so that newcomers move no one. If still is true, those who have left keep their places. */
+export function keepOrder<T extends { user: string }>(before: readonly T[], now: readonly T[], still: boolean): T[] {
+  const newcomers = new Map(now.map((each) => [each.user, each]));
+  const kept = before.flatMap((each) => {
+    const current = newcomers.get(each.user);
+    newcomers.delete(each.user);
+    return current ?? (still ? each : []);
+  });
+  return [...kept, ...newcomers.values()].slice(0, Math.max(kept.length, now.length));
+}

@@ -72,7 +72,7 @@ export class QuestionClient implements Questions {
       // A response that was overtaken by a write would undo that write on the screen.
       if (written.aborted) [state, etag] = [before, ""];
       else if (state !== before && !signal.aborted) listener(state);
-      await sleep(refreshMs * (0.75 + Math.random() / 2), AbortSignal.any([signal, written]));
+      await sleep(refreshMs * (0.75 + Math.random() / 2), signal, written);
     }
   }
 

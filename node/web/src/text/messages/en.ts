@@ -114,6 +114,8 @@ export default {
   },
 
   room: {
+    muteSelf: "Mute myself",
+    unmuteSelf: "Unmute myself",
     back: "All rooms",
     share: "Share",
     more: "More",
@@ -333,6 +335,7 @@ export default {
   },
 
   recording: {
+    not: "Not recorded",
     on: "Recording",
     lead: "This room is recorded for replay. Only speakers who agree are included.",
     ask: "Include your voice in the recording?",
@@ -487,6 +490,9 @@ export default {
   },
 
   gone: {
+    broken: "Something went wrong",
+    brokenLead: "Reload the page. If this happens again, update your browser.",
+    reload: "Reload",
     unknown: "Room not found",
     unknownLead: "Check the link and try again.",
     away: "This room is available only in {regions}",
@@ -637,6 +643,11 @@ export default {
   },
 
   replay: {
+    publishTitle: "Let everyone listen to this replay?",
+    publishLead: "It will be listed in the lobby, on your page and in your podcast feed.",
+    publishConfirm: "Publish for everyone",
+    linkTitle: "Let anyone with the link listen?",
+    linkConfirm: "Share by link",
     play: "Play",
     pause: "Pause",
     back: "Back 15 seconds",

@@ -85,16 +85,25 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
   );
 }
 
+/** The levels of access, from the least to the most public. */
+const reach: readonly Access[] = ["private", "link", "public"];
+
 /** Publishing lets the owner set who may play a recording. It comes first on the page, because a new recording is not published. */
 export function Publishing({ session, view, recorded, editor }: { session: Session; view: View; recorded: Recorded; editor: Editor }): JSX.Element {
   const origin = useShareOrigin();
   const says = text.recording;
   const [saving, setSaving] = useState<Access | null>(null);
   const select = useRef<HTMLSelectElement>(null);
-  const setAccess = (access: Access) => {
+  const [asking, setAsking] = useState<Access | null>(null);
+  const save = (access: Access) => {
+    setAsking(null);
     setSaving(access);
-    select.current?.focus(); // the button is about to disappear
     void editor.save({ access }).then(() => setSaving(null));
+  };
+  const setAccess = (access: Access) => {
+    select.current?.focus(); // the dialog returns the focus here, because the button may disappear
+    if (reach.indexOf(access) > reach.indexOf(saving ?? recorded.access)) setAsking(access);
+    else save(access);
   };
   const published = recorded.access === "public";
   const unlisted = view.visibility === "unlisted";
@@ -108,7 +117,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
           <option value="private">{says.private}</option>
         </select>
       </label>
-      {!published && !isPrivate(view.id) && (
+      {(saving ?? recorded.access) === "link" && !isPrivate(view.id) && (
         <button type="button" class="primary" disabled={editor.busy} onClick={() => setAccess("public")}>
           {text.replay.publish}
         </button>
@@ -122,6 +131,19 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
             </a>
           )}
         </p>
+      )}
+      {asking && (
+        <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
+          {asking === "public" && <p>{unlisted ? text.replay.unlisted : text.replay.publishLead}</p>}
+          <div class="actions">
+            <button type="button" class="plain" onClick={() => setAsking(null)}>
+              {text.replay.cancel}
+            </button>
+            <button type="button" class="primary" onClick={() => save(asking)}>
+              {asking === "public" ? text.replay.publishConfirm : text.replay.linkConfirm}
+            </button>
+          </div>
+        </Dialog>
       )}
     </section>
   );

@@ -9,7 +9,8 @@ import { icon } from "../shared/icons.tsx";
 import { Globe, Subtitles } from "../shared/menu-icons.tsx";
 import { QuestionsChip } from "../questions/entry.tsx";
 import { voiceReceivers } from "./bots.tsx";
-import { hasAgreed, recordingTitle } from "./recording.tsx";
+import { isRecorded } from "./consent.ts";
+import { recordingTitle } from "./recording.tsx";
 import type { StatusProps } from "./status.tsx";
 import { Chip } from "./status.tsx";
 
@@ -38,7 +39,7 @@ export function Chips(props: StatusProps): JSX.Element {
 function RecordingChip({ session, view, open }: StatusProps): JSX.Element | null {
   const on = view.recording?.on === true;
   const live = view.state === "live";
-  if (!on && !(live && hasAgreed(session, view))) return null;
+  if (!on && !(live && isRecorded(view, session.me))) return null;
   const dot = <span class="dot" aria-hidden="true" />;
   return (
     <Chip kind={on && live ? "rec on" : "rec"} icon={dot} label={text.recording.chip} detail={recordingTitle(view)} onClick={() => open({ is: "recording" })} />

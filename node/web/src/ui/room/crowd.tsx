@@ -1,15 +1,19 @@
 import type { JSX } from "preact";
+import { useRef } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { count, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { useStore } from "../shared/hooks.ts";
+import { useStill } from "../shared/still.ts";
 import type { Chosen } from "./person.tsx";
 
 /** Crowd is a sample of those who listen, and how many they are: enough to see that the room is full, whatever its size. */
 export function Crowd({ session, view, choose, everybody }: { session: Session; view: View; choose: (person: Chosen) => void; everybody: () => void }): JSX.Element | null {
   const { listeners, roster: sample } = useStore(session.presence);
-  const roster = sample.filter(({ user }) => !view.participants[user]); // who is on stage is seen there
+  const list = useRef<HTMLUListElement>(null);
+  const offStage = sample.filter(({ user }) => !view.participants[user]);
+  const roster = useStill(offStage, list);
   if (listeners === 0) return null;
   const more = listeners - sample.length;
   return (
@@ -18,7 +22,7 @@ export function Crowd({ session, view, choose, everybody }: { session: Session; 
         {text.room.crowd}
         <span class="count">{count(listeners)}</span>
       </h2>
-      <ul class="faces">
+      <ul class="faces" ref={list}>
         {roster.map((one) => (
           <li key={one.user}>
             <button type="button" class="face" onClick={() => choose(one)}>

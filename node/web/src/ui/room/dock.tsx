@@ -21,8 +21,10 @@ import { Wait } from "../shared/wait.tsx";
 /** Dock is the bar at the thumb: what this person can do now, in one row. Whatever there is to say about it stands above the row. */
 export function Dock({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const { joined } = useStore(session.shown);
+  const recorded = useLater(view.recording?.on === true, () => import("./chips.tsx"));
   return (
     <section class="dock" aria-label={text.room.dock}>
+      {recorded && <recorded.Consent session={session} view={view} />}
       {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
       {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
       {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}

@@ -6,6 +6,8 @@ import { text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Mic, MicOff, Sliders } from "../shared/icons.tsx";
+import { ownMicrophone } from "../shared/own-microphone.tsx";
+import { useUndecided } from "./consent.ts";
 import { isMuted } from "../../client/room/session-state.ts";
 
 /** MicrophoneButton is the one button that matters on stage: turn on, then unmute and mute. */
@@ -43,12 +45,19 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
     if (connected && push && held !== session.shown.value.held) void app.attempt(() => session.hold(held));
   };
   useKeys(connected, push ? hold : undefined, press);
+  const open = connected && !muted && !state.stalled;
+  const status = !connected ? "" : muted ? text.room.muted : state.stalled ? text.room.unheard : view.backstage ? text.backstage.title : text.room.heard;
+  useLayoutEffect(() => {
+    ownMicrophone.set({ state: status, open: !muted, toggle: push ? null : press });
+    return () => ownMicrophone.set({ state: "" });
+  }, [status, muted, push]);
+  const undecided = useUndecided(session, view);
   const hint = state.elsewhere ? "elsewhere" : state.interrupted ? "interrupted" : connected && muted && state.mutedHint ? "mutedHint" : "";
 
   return (
     <>
       <ActionButton
-        class={connected && !muted && !state.stalled ? "mic-button open" : "mic-button shut"}
+        class={open ? "mic-button open" : "mic-button shut"}
         icon={
           <>
             <Level session={session} />
@@ -56,8 +65,8 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
           </>
         }
         label={label}
-        state={!connected ? "" : muted ? text.room.muted : state.stalled ? text.room.unheard : view.backstage ? text.backstage.title : text.room.heard}
-        disabled={(state.muting && !push) || (state.microphone !== "off" && !connected)}
+        state={status}
+        disabled={(state.muting && !push) || (state.microphone === "off" ? undecided : !connected)}
         onClick={press}
         onPointerDown={() => hold(true)}
         onPointerUp={() => hold(false)}
@@ -73,9 +82,15 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
   );
 }
 
+const usesSpace = "input, textarea, select, dialog, a, button:not(.mic-button)";
+const usesLetters = "input:not([type=checkbox], [type=radio], [type=range], [readonly]), textarea, select";
+
+/** isM also accepts the key in M's position on a keyboard without Latin letters. */
+const isM = ({ key, code }: KeyboardEvent): boolean => key.toLowerCase() === "m" || (code === "KeyM" && key.length <= 2 && key.charCodeAt(0) > 0x36f);
+
 /**
- * useKeys listens to the keys of a microphone that is on: M mutes and unmutes, the space bar is held to talk. Keys that mean something
- * where the focus is, in a field or on another button, are left alone.
+ * useKeys handles the keys of a connected microphone. M mutes and unmutes, except in a text field. The space bar is held to talk,
+ * unless the focused element uses it.
  */
 function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggle: () => void): void {
   const latest = useRef({ hold, toggle });
@@ -84,7 +99,7 @@ function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggl
     // not after the next picture: a key pressed as the button appears counts
     if (!on) return;
     const taken = (event: KeyboardEvent) =>
-      event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest("input, textarea, select, dialog, a, button:not(.mic-button)") !== null;
+      event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest(event.code === "Space" ? usesSpace : usesLetters) !== null;
     const down = (event: KeyboardEvent) => {
       const { hold, toggle } = latest.current;
       if (event.repeat || taken(event)) {
@@ -94,7 +109,7 @@ function useKeys(on: boolean, hold: ((held: boolean) => void) | undefined, toggl
       if (event.code === "Space" && hold) {
         event.preventDefault(); // the page would scroll, or the button be pressed
         hold(true);
-      } else if (event.key.toLowerCase() === "m" && !hold) toggle();
+      } else if (isM(event) && !hold) toggle();
     };
     const up = (event: KeyboardEvent) => {
       if (event.code !== "Space" || !latest.current.hold) return;

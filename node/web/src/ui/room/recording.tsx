@@ -1,5 +1,4 @@
 import type { JSX } from "preact";
-import { Store } from "../../client/core/store.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -7,6 +6,7 @@ import "../../style/recorded.css";
 import { language, list, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { Earlier } from "./catch-up.tsx";
+import { isRecorded, refusals, useUndecided } from "./consent.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Withdraw } from "./withdraw.tsx";
 
@@ -15,16 +15,9 @@ interface Props {
   view: View;
 }
 
-/** Rooms in which the user has declined, so that they are not asked twice. */
-const refusals = new Store<Record<string, boolean>>({});
-
 /** recordingTitle says whether the room is being recorded. Nothing is recorded before it is live. */
 export function recordingTitle(view: View): string {
   return !view.recording?.on ? text.recording.stopped : view.state === "scheduled" ? text.schedule.willRecord : text.recording.on;
-}
-
-export function hasAgreed(session: Session, view: View): boolean {
-  return session.me !== undefined && view.recording?.agreed.includes(session.me) === true;
 }
 
 /** RecordingSheet says whose voice is recorded. A speaker can give or withdraw consent there, and a listener can play the recording. */
@@ -32,9 +25,9 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   const joined = useStore(session.shown, (state) => state.joined);
   const { door } = useStore(useApp().state);
   const says = text.recording;
-  const agreed = hasAgreed(session, view);
+  const agreed = isRecorded(view, session.me);
   const speaks = onStage(session.role);
-  const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (view.recording?.agreed.includes(user) ? [] : [name || user]));
+  const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (isRecorded(view, user) ? [] : [name || user]));
   const playable = joined && !speaks && view.state === "live" && view.recording?.on && view.recording.access !== "private" && session.playsFiles;
   return (
     <Dialog title={recordingTitle(view)} close={close}>
@@ -63,12 +56,11 @@ function Agree({ session }: { session: Session }): JSX.Element {
 /** Consent asks a speaker for consent until they answer. */
 export function Consent({ session, view }: Props): JSX.Element | null {
   const { door } = useStore(useApp().state);
-  const refused = useStore(refusals)[view.id];
   const says = text.recording;
-  if (!view.recording?.on || !onStage(session.role) || refused || hasAgreed(session, view)) return null;
+  if (!useUndecided(session, view)) return null;
   return (
     <section class="turn consent" aria-label={says.on}>
-      <p>
+      <p tabIndex={0}>
         <strong>{says.ask}</strong>
         <small class="soft">{terms(view, door?.recordingKeepSeconds)}</small>
       </p>

@@ -123,7 +123,6 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     open({ is: "person", person: { user: person.user, name: person.name } });
   };
   const runs = joined && moderates(session.role);
-  const recorded = useLater(view.recording?.on === true, () => import("./chips.tsx"));
   const later = useLater(runs, () => import("./menu.tsx"));
   return (
     <>
@@ -141,7 +140,6 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           {restarts && <p class="held">{text.room.restarts}</p>}
           {delayed && <p class="held">{text.room.delayed}</p>}
           <PoorUplink session={session} view={view} />
-          {recorded && <recorded.Consent session={session} view={view} />}
           <Turn session={session} view={view} />
           {(view.questions?.current ?? view.poll) && <Spotlight session={session} view={view} />}
           <Pins session={session} view={view} queued={runs} />

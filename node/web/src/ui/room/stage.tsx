@@ -10,6 +10,8 @@ import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
 import { useStore } from "../shared/hooks.ts";
 import { Away, MicOff, WeakSignal } from "../shared/icons.tsx";
+import { inUse } from "../shared/still.ts";
+import { isRecorded } from "./consent.ts";
 import type { Chosen } from "./person.tsx";
 import { Floats } from "./reactions.tsx";
 
@@ -20,6 +22,7 @@ export function Stage({ session, view, choose }: { session: Session; view: View;
   const { speaking } = useStore(session.shown);
   const { poorUplinks } = useStore(session.presence);
   const poor = ({ user, ssrc }: OnStage) => poorUplinks.includes(ssrc) && (user === session.me || moderates(session.role));
+  const unrecorded = ({ user }: OnStage) => view.recording?.on === true && !isRecorded(view, user) && (user === session.me || moderates(session.role));
   const list = useRef<HTMLUListElement>(null);
   const people = useArranged(stage(view).filter(({ user }) => !assignment(view, user)), speaking, list);
   return (
@@ -31,7 +34,14 @@ export function Stage({ session, view, choose }: { session: Session; view: View;
       <ul class="people" ref={list}>
         {people.map((each) => (
           <li key={each.user}>
-            <Tile person={each} self={each.user === session.me} speaking={speaking.includes(each.ssrc)} poor={poor(each)} choose={() => choose(each)} />
+            <Tile
+              person={each}
+              self={each.user === session.me}
+              speaking={speaking.includes(each.ssrc)}
+              poor={poor(each)}
+              unrecorded={unrecorded(each)}
+              choose={() => choose(each)}
+            />
           </li>
         ))}
       </ul>
@@ -61,7 +71,7 @@ function useArranged(people: readonly OnStage[], speaking: readonly number[], li
     people: people.map(({ user }) => user),
     speaking: people.filter(({ ssrc }) => speaking.includes(ssrc)).map(({ user }) => user),
     now: performance.now(),
-    still: pointedAt(list.current),
+    still: inUse(list.current),
   });
   const { order } = places.current;
   const left = order === before ? null : spots(list.current); // where they stand until this is drawn
@@ -77,18 +87,22 @@ function useArranged(people: readonly OnStage[], speaking: readonly number[], li
   return order.flatMap((user) => byUser.get(user) ?? []);
 }
 
-/** pointedAt reports whether a mouse or the keyboard is on one of them. */
-function pointedAt(list: HTMLElement | null): boolean {
-  return list !== null && (list.querySelector(":focus-visible") !== null || (matchMedia("(hover: hover)").matches && list.matches(":hover")));
-}
-
 /** spots is where each stands on the stage. */
 function spots(list: HTMLElement | null): Map<HTMLElement, { x: number; y: number }> {
   return new Map([...(list?.children ?? [])].map((element) => [element as HTMLElement, { x: (element as HTMLElement).offsetLeft, y: (element as HTMLElement).offsetTop }]));
 }
 
+interface TileProps {
+  person: OnStage;
+  self: boolean;
+  speaking: boolean;
+  poor: boolean;
+  unrecorded: boolean;
+  choose: () => void;
+}
+
 /** Tile is one person. Who is away, whose microphone is off and who is muted look different from each other. */
-function Tile({ person, self, speaking, poor, choose }: { person: OnStage; self: boolean; speaking: boolean; poor: boolean; choose: () => void }): JSX.Element {
+function Tile({ person, self, speaking, poor, unrecorded, choose }: TileProps): JSX.Element {
   const role = self ? text.room.self({ role: text.roles[person.role] }) : text.roles[person.role];
   const state = person.away ? "away" : !person.live ? "off" : person.muted ? "muted" : null;
   return (
@@ -120,6 +134,8 @@ function Tile({ person, self, speaking, poor, choose }: { person: OnStage; self:
       <BotTag bot={person.bot} />
       {poor && <span class="hidden">, </span>}
       {poor && <span class="person-role">{text.connection.poor}</span>}
+      {unrecorded && <span class="hidden">, </span>}
+      {unrecorded && <span class="person-role danger-words">{text.recording.not}</span>}
       {state && <span class="hidden">, </span>}
       {state && <span class={state === "away" ? "person-role" : "hidden"}>{text.person[state]}</span>}
     </button>

@@ -3,6 +3,7 @@ import { useEffect, useId, useRef } from "preact/hooks";
 import { text } from "../../text/text.ts";
 import { Cross } from "./icons.tsx";
 import { Notes } from "./notes.tsx";
+import { OwnMicrophone } from "./own-microphone.tsx";
 
 /**
  * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape; a tap beside it closes
@@ -48,6 +49,7 @@ export function Dialog({ title, close, children }: { title: ComponentChildren; c
           <Notes />
         </div>
       </div>
+      <OwnMicrophone />
     </dialog>
   );
 }
