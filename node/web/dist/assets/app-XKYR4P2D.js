@@ -1,0 +1,1 @@
+import"./chunk-DJ7IKV6X.js";

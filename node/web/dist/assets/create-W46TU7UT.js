@@ -1,1 +1,0 @@
-import{a}from"./chunk-6MJPQIL3.js";import"./chunk-FJZTQLUW.js";import"./chunk-HDH7M47G.js";import"./chunk-ILY7BK6A.js";import"./chunk-LKQ6JSF2.js";import"./chunk-72TIHZWV.js";import"./chunk-SSEKP7DF.js";import"./chunk-3XZGDBFO.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-PFPEHH2U.js";import"./chunk-RI6MD52T.js";import"./chunk-ILY7BK6A.js";import"./chunk-LKQ6JSF2.js";import"./chunk-J6WUIEL2.js";import"./chunk-2POEFGVP.js";import"./chunk-3XZGDBFO.js";export{a as ProfileSheet};
