@@ -105,6 +105,14 @@ func (c *Controller) Congested(now time.Time) bool {
 	return c.trial != nil || c.n > 0 && c.back(0).rtt > c.usualRTT(now)+queueMin
 }
 
+// Capacity returns the limit, or what the path delivers while a queue stands on it and no limit is set yet. Otherwise it is infinite.
+func (c *Controller) Capacity(now time.Time) float64 {
+	if c.limit == 0 && c.Congested(now) {
+		return max(c.delivered(0, 1), 1)
+	}
+	return c.Limits().Total
+}
+
 // RandomLoss returns the share of packets that the path loses without congestion.
 func (c *Controller) RandomLoss() float64 { return c.baseLoss }
 
@@ -131,7 +139,8 @@ func (c *Controller) Update(now time.Time, s Sample) (relieved bool) {
 		c.toleratedUntil = time.Time{}
 	}
 	queued, excess := m.standing > c.usualRTT(now)+queueMin, c.excessLoss()
-	overflows := c.steadyLoss(recent) > excess || queued && m.standing > c.base()+queueMax && m.slope > slopeMin
+	overflows := c.steadyLoss(recent) > excess ||
+		queued && (m.standing > c.base()+queueMax && m.slope > slopeMin || c.meanLoss(recent) > max(excess, lossMax))
 	if c.trial != nil {
 		return c.evaluate(now, m, queued, overflows || c.strict && c.meanLoss(recent-1) > excess)
 	}
@@ -172,7 +181,7 @@ func (c *Controller) holdLonger() { c.hold = min(max(2*c.hold, holdMin), holdMax
 
 // reduce sets the limit below the delivered rate, so that the queue drains.
 func (c *Controller) reduce(now time.Time, m measurement, strict bool, fallback float64) {
-	capacity := m.delivered
+	capacity := max(m.delivered, c.deliveredBehind(c.usualRTT(now)+queueMin))
 	// QUIC's own reaction to the losses may have left the path underused. A queue shows that it has not.
 	for i := 1; m.standing < c.usualRTT(now)+queueMin && i+recent <= min(c.n, periodsMax) && c.steadyLoss(i+recent) > c.excessLoss(); i++ {
 		capacity = max(capacity, .95*c.delivered(i, recent))

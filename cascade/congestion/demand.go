@@ -24,8 +24,9 @@ const (
 	demandSpan = 500 * time.Millisecond
 	// paceFactor leaves room for streams whose rate varies.
 	paceFactor = 1.1
-	// readmitMargin is the share of the limit that must stay free when a dropped stream is admitted again, so that streams do not flap.
-	readmitMargin = .01
+	// When a dropped stream is admitted again, half of its rate must stay free, so that it does not flap. That margin is from readmitMin to
+	// readmitMax of the limit. One frame more or less within demandSpan changes a rate by 4 %.
+	readmitMin, readmitMax = .01, .05
 )
 
 // Demand measures the rates of a link's streams by rank. The zero value is ready for use.
@@ -121,7 +122,7 @@ func (d *Demand) Allocate(l Limits, repair float64, previous wire.Rank) Allocati
 			limit = (l.Total - partial) / (1 + repair)
 		}
 		if c.rank < previous {
-			limit *= 1 - readmitMargin
+			limit *= 1 - min(max(c.rate/2/limit, readmitMin), readmitMax)
 		}
 		if used >= guaranteed && used+c.rate*batchedCost > limit {
 			a.Cutoff, a.Starved = c.rank+1, !c.rank.Spare() // the highest rank is admitted first, so this does not overflow

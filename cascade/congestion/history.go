@@ -95,6 +95,19 @@ func (h *history) delivered(i, n int) float64 {
 	return bytes / max(seconds, 1e-3)
 }
 
+// deliveredBehind returns the second highest delivery rate of the latest periods whose round trip was above rtt, or 0. The path was busy
+// in those, but handshakes take a part of it that no report counts. The highest rate may be from before the path shrank.
+func (h *history) deliveredBehind(rtt time.Duration) float64 {
+	var highest, second float64
+	for i := range min(h.n, steady) {
+		if h.back(i).rtt > rtt {
+			rate := h.delivered(i, 1)
+			highest, second = max(highest, rate), max(second, min(highest, rate))
+		}
+	}
+	return second
+}
+
 // measurement describes the recent periods.
 type measurement struct {
 	sentFrom  time.Time     // when the first packets that it describes were sent

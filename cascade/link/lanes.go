@@ -29,7 +29,7 @@ const (
 	// growEvery is the least time between two dials, growAgain the time after one that failed.
 	growEvery, growAgain = 100 * time.Millisecond, 2 * time.Second
 	// handshakeSize is the approximate number of bytes that a dial sends. The link's limit does not cover them, and they would look like a
-	// smaller capacity, so dials get at most handshakeShare of the limit.
+	// smaller capacity, so dials get at most handshakeShare of a full path.
 	handshakeSize, handshakeShare = 5000, .04
 	// repeatReserve is the share of all windows that copies leave to frames.
 	repeatReserve = .1
@@ -356,8 +356,8 @@ func (s *lanes) remove(i int) {
 }
 
 // wants says that something is held back, and reports whether another lane is to be dialled. If there is no place for one and renew
-// is set, it makes one. limit is the link's limit in bytes per second, which may be infinite.
-func (s *lanes) wants(now time.Time, renew bool, limit float64) bool {
+// is set, it makes one. capacity is the path's, in bytes per second, which may be infinite.
+func (s *lanes) wants(now time.Time, renew bool, capacity float64) bool {
 	s.pressed = now
 	if s.pending >= dialsMax || now.Before(s.after) {
 		return false
@@ -370,13 +370,13 @@ func (s *lanes) wants(now time.Time, renew bool, limit float64) bool {
 		return false
 	}
 	s.pending++
-	s.after = now.Add(min(max(growEvery, time.Duration(handshakeSize/(handshakeShare*limit)*float64(time.Second))), growAgain))
+	s.after = now.Add(min(max(growEvery, time.Duration(handshakeSize/(handshakeShare*capacity)*float64(time.Second))), growAgain))
 	return true
 }
 
 // press asks for another lane. Shrunken lanes are replaced only if parity protects their successors, or if rooms are being dropped.
 func (w *writer) press(now time.Time) {
-	if w.l.Greeted() && w.lanes.wants(now, w.plan.parity || w.regulation.narrow, w.regulation.controller.Limits().Total) {
+	if w.l.Greeted() && w.lanes.wants(now, w.plan.parity || w.regulation.narrow, w.regulation.controller.Capacity(now)) {
 		w.l.wanted <- struct{}{} // has room: no more than dialsMax are pending
 	}
 }
