@@ -27,8 +27,9 @@ import (
 
 const (
 	// classifyMax bounds the time from accepting a connection to its first byte, and from the start of a TLS handshake to knowing the protocol.
-	// The wait for a turn to shake hands does not count, because it is not the client's fault.
-	classifyMax = 5 * time.Second
+	// The wait for a turn to shake hands does not count, because it is not the client's fault. A phone that loses three
+	// packets of its handshake needs 7 s for their retransmissions alone.
+	classifyMax = 20 * time.Second
 	// pendingMax bounds the unclassified connections. A new one evicts the oldest, so idle connections cannot lock clients out.
 	pendingMax = 8192
 	// acceptPause is the wait after a failed Accept, usually for lack of file descriptors.
