@@ -227,6 +227,7 @@ func (c End) decide(d *draft) error {
 		return err
 	}
 	if d.Phase != Ended {
+		d.answerCurrent()
 		d.emit(Event{Type: EventEnded, Reason: reason, Totals: c.Totals, Count: d.sampleCount(c.Heard, c.Listeners, c.Peak)})
 	}
 	return nil

@@ -72,7 +72,7 @@ func (s *State) QuestionPolicy() QuestionPolicy {
 	return QuestionsOff
 }
 
-// ShowQuestion makes a question the current one. Question.At is ignored.
+// ShowQuestion makes a question the current one, and marks the previous one as answered, so that it has its chapter. Question.At is ignored.
 type ShowQuestion struct{ Question Question }
 
 // HideQuestion leaves the room without a current question.
@@ -127,6 +127,7 @@ func (d *draft) liveQuestion(q Question) (Question, error) {
 func (c ShowQuestion) decide(d *draft) error {
 	q, err := d.liveQuestion(c.Question)
 	if err == nil && q.ID != d.Questions.Current.ID {
+		d.answerCurrent()
 		d.emit(Event{Type: EventQuestionShown, Question: &q})
 	}
 	return err
@@ -145,16 +146,26 @@ func (c AnswerQuestion) decide(d *draft) error {
 	case err != nil:
 		return err
 	case q.ID == w.Current.ID:
-		q.At = w.Current.At
-	case q.ID == w.LastAnswered || w.answered(q.ID):
-		return nil
+		d.answerCurrent()
+	case q.ID != w.LastAnswered && !w.answered(q.ID):
+		d.answer(q)
 	}
+	return nil
+}
+
+// answerCurrent marks the current question as answered, if there is one.
+func (d *draft) answerCurrent() {
+	if q := d.Questions.Current; q.ID != "" {
+		d.answer(q)
+	}
+}
+
+func (d *draft) answer(q Question) {
 	if title := []rune(q.Text); len(title) > ChapterTitleMax {
 		q.Text = sanitize.Clean(string(title[:ChapterTitleMax-1]), false) + "…"
 	}
 	q.Name = ""
 	d.emit(Event{Type: EventQuestionAnswered, Question: &q})
-	return nil
 }
 
 func (c RemoveQuestion) decide(d *draft) error {

@@ -398,3 +398,23 @@ func TestFloodOfQuestions(t *testing.T) {
 		}
 	})
 }
+
+func TestShowingTheNextQuestionAnswersThePrevious(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		_, us, eu, ap := threeContinents(t)
+		ada, bob, cyd := us.Guest("ada"), eu.Guest("bob"), ap.Guest("cyd")
+		p := panel{t, ada.CreateRoomWith(`{"title":"Tides","record":true,"policy":{"muteOnEntry":false,"questions":"automatic"}}`)}
+		ada.Speak(p.id, 440)
+		for _, q := range []question{p.ask(bob, "Why two?", false), p.ask(cyd, "Why salt?", false)} {
+			p.expect(ada, http.StatusOK, "POST", "/questions/"+q.ID+"/show", "")
+			time.Sleep(3 * time.Second)
+		}
+		if counts := p.list(cyd, "").Counts; counts.Answered != 1 || counts.Approved != 1 {
+			t.Errorf("the counts are %+v, want one answered question and the current one", counts)
+		}
+		ada.EndRoom(p.id)
+		time.Sleep(3 * time.Second)
+		wantText(t, "the recording", p.expect(cyd, http.StatusOK, "GET", "/recording", ""), true, "Why two?", "Why salt?")
+	})
+}

@@ -42,6 +42,8 @@ type roomPresence struct {
 	room  *server     // the room's server
 	dirty atomic.Bool // a user has joined, left or reacted since the last report
 
+	questions atomic.Int64 // see SetQuestionCount
+
 	unconnected unconnected
 	bots        localBots
 

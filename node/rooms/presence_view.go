@@ -14,8 +14,8 @@ const countsEvery = 2 * time.Second
 
 // viewFields lists the JSON fields that followers receive, in order. The first countFields of them are counts.
 var (
-	viewFields  = [...]string{"listeners", "joined", "waiting", "reactions", "roster", "names", "profiles", "reactedBy", "poorUplinks"}
-	countFields = 3
+	viewFields  = [...]string{"listeners", "joined", "waiting", "questions", "reactions", "roster", "names", "profiles", "reactedBy", "poorUplinks"}
+	countFields = 4
 )
 
 // presenceView holds the presence fields that clients of a room's event feed receive. Each field is encoded as JSON
@@ -29,7 +29,8 @@ func newPresenceView(sum presence.Summary, names map[rotunda.UserID]string, prof
 		names = map[rotunda.UserID]string{}
 	}
 	reactions, by := reactors(sum.Reactions)
-	for i, field := range []any{sum.Listeners, sum.Joined, sum.Reactions[waitingKind], reactions, sum.Roster, names, profiles, by, poorUplinks(sum.Reactions)} {
+	waiting, questions := sum.Reactions[waitingKind], sum.Reactions[questionsKind]
+	for i, field := range []any{sum.Listeners, sum.Joined, waiting, questions, reactions, sum.Roster, names, profiles, by, poorUplinks(sum.Reactions)} {
 		b, err := json.Marshal(field)
 		if err != nil {
 			panic(err) // strings and numbers always encode
@@ -55,10 +56,10 @@ func (s presenceView) diff(before presenceView) (change json.RawMessage, counts 
 	return append(change, '}'), counts
 }
 
-// full returns a JSON object of all fields. It omits waiting, names, profiles, reactedBy and poorUplinks if they are empty.
+// full returns a JSON object of all fields. It omits waiting, questions, names, profiles, reactedBy and poorUplinks if they are empty.
 func (s presenceView) full() json.RawMessage {
 	var without presenceView
-	for i, none := range map[int]string{2: "0", 5: "{}", 6: "0", 7: "{}", 8: "[]"} {
+	for i, none := range map[int]string{2: "0", 3: "0", 6: "{}", 7: "0", 8: "{}", 9: "[]"} {
 		if s[i] == none {
 			without[i] = none
 		}

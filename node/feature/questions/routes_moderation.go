@@ -25,7 +25,7 @@ func (a *routes) registerModeration() {
 	api.Register(a, operation("approveQuestion", http.MethodPost, questionPath+"/approve", "Approve a question",
 		"Listeners can then see it and vote for it. "+hostsOnly), a.approve)
 	api.Register(a, operation("showQuestion", http.MethodPost, questionPath+"/show", "Show a question to everyone",
-		"Approves the question, and makes it the room's current question. "+hostsOnly), a.show)
+		"Approves the question, and makes it the room's current question. The previous one is marked as answered. "+hostsOnly), a.show)
 	invite := operation("inviteQuestionAuthor", http.MethodPost, questionPath+"/invite", "Invite a question's author to speak",
 		"Other listeners learn who the author is only if the author accepts. "+hostsOnly)
 	invite.Audit = api.AuditModeration.As("invite")
@@ -83,11 +83,18 @@ func (a *routes) approve(ctx context.Context, in *QuestionCall) (*api.BodyOf[que
 }
 
 func (a *routes) show(ctx context.Context, in *QuestionCall) (*api.RoomResponse, error) {
-	c, _, q, err := a.publish(ctx, in, true)
+	c, r, q, err := a.publish(ctx, in, true)
 	if err != nil {
 		return nil, err
 	}
-	return a.execute(ctx, c, room.ShowQuestion{Question: q.ForEveryone()})
+	out, err := a.execute(ctx, c, room.ShowQuestion{Question: q.ForEveryone()})
+	if err != nil {
+		return nil, err
+	}
+	if v := out.Body.Questions; v != nil && v.LastAnswered != "" { // the command may have answered the previous question
+		_, err = r.edit(ctx, statusEdit(v.LastAnswered, board.Answered, a.cfg.Now().UTC()))
+	}
+	return out, err
 }
 
 func (a *routes) invite(ctx context.Context, in *QuestionCall) (*api.RoomResponse, error) {

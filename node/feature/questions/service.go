@@ -35,11 +35,17 @@ type service struct {
 }
 
 // tends reports whether this node must keep a room's replica open without requests. The home and the standby do so while
-// the log has totals to update or text that a ban would remove.
+// the log has totals to update or text that a ban would remove, and the home while it reports the number of questions.
 func (sv *service) tends(s *room.State) bool {
 	self := sv.host.Config.ID
-	return (s.Home == self || s.Standby.Node == self) &&
+	return sv.reportsCount(s) || (s.Home == self || s.Standby.Node == self) &&
 		(s.Polls.Current().Open() || s.Phase == room.Live && (s.Questions.Current.ID != "" || len(s.Questions.Answered) > 0))
+}
+
+// reportsCount reports whether this node sends the number of a room's unanswered questions to its followers. Users who are locked out
+// follow the room too, and must not learn the number.
+func (sv *service) reportsCount(s *room.State) bool {
+	return s.Home == sv.host.Config.ID && s.Phase == room.Live && !s.Locked() && s.QuestionPolicy() != room.QuestionsOff
 }
 
 // observe opens the replica of a room that this node tends. The caller holds the room's lock.

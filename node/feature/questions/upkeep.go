@@ -68,11 +68,16 @@ func sum(counts []int) (n int) {
 	return n
 }
 
-// tend removes the questions of banned and deleted users, until the replica is idle or ctx ends.
+// tend reports the number of questions and removes those of banned and deleted users, until the replica is idle or ctx ends.
 func (r *replica) tend(ctx context.Context) {
 	var swept sweepInputs
 	for wait.Sleep(ctx, tendEvery) {
 		s, err := r.sv.host.Control.Get(ctx, r.store.Room)
+		unanswered := 0
+		if err == nil && r.sv.reportsCount(s) {
+			r.with(func(b *board.Board) { unanswered = b.Count(board.Approved) })
+		}
+		r.sv.host.Rooms.SetQuestionCount(r.store.Room, unanswered)
 		if (err != nil || !r.sv.tends(s)) && r.sv.closeIfIdle(r) {
 			return
 		}

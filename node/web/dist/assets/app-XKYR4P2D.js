@@ -1,1 +1,0 @@
-import"./chunk-DJ7IKV6X.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-SKQD5XTZ.js";import"./chunk-GYFMOVUM.js";import"./chunk-N6H5MR6H.js";import"./chunk-5GSETAA2.js";import"./chunk-3JJD74P5.js";import"./chunk-SSEKP7DF.js";import"./chunk-GESTJ6LT.js";import"./chunk-DJ7IKV6X.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{c as a}from"./chunk-TRH6EIPK.js";import"./chunk-NVBXB67S.js";import"./chunk-5GSETAA2.js";import"./chunk-L5ZFFOGN.js";import"./chunk-ZXCBW4C5.js";import"./chunk-GESTJ6LT.js";import"./chunk-DJ7IKV6X.js";export{a as ProfileSheet};
