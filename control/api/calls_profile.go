@@ -35,11 +35,15 @@ type (
 		Person
 		Hidden  bool      `json:"hidden" example:"false" doc:"Whether the user is hidden from rosters while listening. Users on stage are always visible."`
 		Expires time.Time `json:"expires" example:"2026-11-24T00:00:00Z" doc:"When the token expires."`
+
+		PodcastEmail string `json:"podcastEmail,omitempty" example:"ada@example.org" doc:"The address in the user's podcast feed, if they have set one."`
 	}
 	profileBody struct {
 		Name   *string `json:"name,omitempty" maxLength:"256" example:"Ada" doc:"At most 64 characters. Invisible characters are removed. If empty, the name in the token applies."`
 		Bio    *string `json:"bio,omitempty" maxLength:"1120" example:"Walks along shores." doc:"A single line of at most 280 characters."`
 		Hidden *bool   `json:"hidden,omitempty" example:"false" doc:"Whether to hide the user from rosters while listening."`
+
+		PodcastEmail *string `json:"podcastEmail,omitempty" maxLength:"512" example:"ada@example.org" doc:"Public in the user's podcast feed. Empty removes it."`
 	}
 	pictureCall struct {
 		RawBody []byte `contentType:"image/*" doc:"PNG, JPEG, GIF or WebP."`
@@ -79,6 +83,7 @@ func (a accounts) registerProfiles() {
 			assign(&p.Name, in.Body.Name)
 			assign(&p.Bio, in.Body.Bio)
 			assign(&p.Hidden, in.Body.Hidden)
+			assign(&p.PodcastEmail, in.Body.PodcastEmail)
 		})
 	})
 	Register(a, Operation{
@@ -164,7 +169,7 @@ func (a accounts) listPeople(ctx context.Context, in *peopleCall) (*BodyOf[peopl
 
 func (a accounts) me(c token.Claims) *BodyOf[meBody] {
 	p, _ := a.cfg.People.Profile(c.User)
-	out := &BodyOf[meBody]{Body: meBody{Person: personOf(c.User, p), Hidden: p.Hidden, Expires: c.Expires}}
+	out := &BodyOf[meBody]{Body: meBody{Person: personOf(c.User, p), Hidden: p.Hidden, Expires: c.Expires, PodcastEmail: p.PodcastEmail}}
 	out.Body.Name = cmp.Or(out.Body.Name, c.Name)
 	return out
 }

@@ -65,6 +65,9 @@ func TestProfileCalls(t *testing.T) {
 	if me := n.want(200, "PATCH", "/v1/profile", ada, `{"hidden":true}`).body; me["hidden"] != true || me["name"] != "Ada" {
 		t.Errorf("changed again: %v", me)
 	}
+	if me := n.want(200, "PATCH", "/v1/profile", ada, `{"podcastEmail":" Ada <ada@example.org> "}`).body; me["podcastEmail"] != "ada@example.org" {
+		t.Errorf("with an email address: %v", me)
+	}
 	// The name that was chosen goes before the token's, in rooms too; and the roster is searched by what people say.
 	room := n.room(ada)
 	n.is(room, "", "Ada", "participants", "ada", "name")
@@ -75,11 +78,12 @@ func TestProfileCalls(t *testing.T) {
 		}
 	}
 	list := n.want(200, "GET", "/v1/people?user=ada&user=bob&user=zed", "", "").body["people"].([]any)
-	if len(list) != 1 || at(list[0], "name") != "Ada" || at(list[0], "hidden") != nil || at(list[0], "expires") != nil {
+	if len(list) != 1 || at(list[0], "name") != "Ada" || at(list[0], "hidden") != nil || at(list[0], "expires") != nil || at(list[0], "podcastEmail") != nil {
 		t.Errorf("everybody sees %v", list)
 	}
 	for what, body := range map[string]string{
 		"invisible name": `{"name":"\u202e\u200b"}`, "long bio": `{"bio":"` + strings.Repeat("x", 281) + `"}`,
+		"no address": `{"podcastEmail":"ada"}`, "two addresses": `{"podcastEmail":"a@example.org, b@example.org"}`,
 		"a foreign picture": `{"avatar":"https://evil.example/x.png"}`, "unknown": `{"admin":true}`, "long name": `{"name":"` + strings.Repeat("x", 65) + `"}`,
 	} {
 		if a := n.ask("PATCH", "/v1/profile", ada, body); a.status != 422 || a.slug() != "invalid" {

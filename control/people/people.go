@@ -13,6 +13,7 @@ package people
 import (
 	"errors"
 	"fmt"
+	"net/mail"
 	"strings"
 	"time"
 
@@ -45,6 +46,7 @@ const (
 	ReasonMax = 280 // characters of a reason or an outcome
 	NoteMax   = 2000
 
+	emailMax        = 254    // bytes (RFC 5321 §4.5.3.1.3)
 	reportsMax      = 10_000 // open ones, and as many answered ones
 	guestReportsMax = reportsMax / 2
 	openMax         = 20 // open reports of one reporter
@@ -61,6 +63,8 @@ type Profile struct {
 	Origin rotunda.NodeID `json:"origin,omitempty"` // the node that took the picture
 	Hidden bool           `json:"hidden,omitempty"` // left out of rosters while listening
 	Until  time.Time      `json:"until,omitzero"`   // a guest's: forgotten then
+
+	PodcastEmail string `json:"podcastEmail,omitempty"` // published only in the user's podcast feed
 }
 
 func (p Profile) expired(now time.Time) bool { return !p.Until.IsZero() && p.Until.Before(now) }
@@ -78,6 +82,13 @@ func (p Profile) checked() (Profile, error) {
 	}
 	if p.Name == "" && strings.TrimSpace(said) != "" {
 		return p, fmt.Errorf("name: %w: %w", ErrInvalid, sanitize.ErrBlank)
+	}
+	if p.PodcastEmail = strings.TrimSpace(p.PodcastEmail); p.PodcastEmail != "" {
+		a, err := mail.ParseAddress(strings.TrimPrefix(p.PodcastEmail, "mailto:"))
+		if err != nil || len(a.Address) > emailMax {
+			return p, fmt.Errorf("podcastEmail: %w: it must be one address such as ada@example.org", ErrInvalid)
+		}
+		p.PodcastEmail = a.Address
 	}
 	return p, clean("bio", &p.Bio, BioMax, false)
 }

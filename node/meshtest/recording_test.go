@@ -123,6 +123,11 @@ func TestRecordingSurvivesNodeLoss(t *testing.T) {
 		if feed := ada.Expect(http.StatusOK, "GET", "/feeds/"+string(ada.User)+".xml", ""); !strings.Contains(feed, "may be missing") {
 			t.Errorf("the feed does not say that the episode is incomplete without the dead holder: %s", feed)
 		}
+		for _, email := range []string{"ada@example.org", ""} {
+			ada.Expect(http.StatusOK, "PATCH", "/v1/profile", `{"podcastEmail":"`+email+`"}`)
+			feed := ada.Expect(http.StatusOK, "GET", "/feeds/"+string(ada.User)+".xml", "")
+			wantText(t, "the feed", feed, email != "", "<itunes:email>ada@example.org</itunes:email>", "<itunes:owner>")
+		}
 		_, noFFmpeg := exec.LookPath("ffmpeg")
 		for _, name := range []string{"talk.opus", "talk.m4a", "talk.mp3"} {
 			if name == "talk.mp3" && noFFmpeg != nil {

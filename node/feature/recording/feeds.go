@@ -51,6 +51,7 @@ func newFeeds(h *feature.Host, files library) *feeds {
 type feed struct {
 	body    []byte
 	rooms   []*lobby.Entry // the rooms in the feed
+	email   string
 	expires time.Time
 }
 
@@ -87,21 +88,24 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // 404.
 func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	rooms, listed := f.published(ctx, user)
+	_ = f.host.People.Load(ctx, user) // while the log is unavailable, the cached profile applies
+	profile, _ := f.host.People.Profile(user)
 	now := time.Now()
 	known, ok := f.cache.Get(user)
-	if ok && now.Before(known.expires) && slices.EqualFunc(known.rooms, rooms, sameVersion) {
+	if ok && now.Before(known.expires) && known.email == profile.PodcastEmail && slices.EqualFunc(known.rooms, rooms, sameVersion) {
 		return known.body, nil
 	}
 	show, complete := f.buildShow(ctx, user, rooms)
 	if complete = complete && listed; len(show.Episodes) == 0 && !complete {
 		return nil, errFeedPending
 	}
+	show.Email = profile.PodcastEmail
 	var b bytes.Buffer
 	if err := podcast.Write(&b, f.host.Config.HTTP.Public(), show); err != nil {
 		return nil, err
 	}
 	if complete {
-		f.cache.Add(user, feed{b.Bytes(), rooms, now.Add(feedTTL)})
+		f.cache.Add(user, feed{b.Bytes(), rooms, show.Email, now.Add(feedTTL)})
 	}
 	return b.Bytes(), nil
 }

@@ -20,6 +20,7 @@ type Show struct {
 	Name     string // the host's name; empty if unknown
 	Service  string // the name of the operator's service, which replaces an unknown Name; empty: Rotunda
 	Language string // language of the newest episode; empty if unspecified
+	Email    string // where directories send the code that proves ownership; may be empty
 	Episodes []Episode
 }
 
@@ -55,6 +56,9 @@ func Write(w io.Writer, base string, s Show) error {
 			Self: selfLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: base + "/", Description: description, Language: s.Language,
 			Author: name, Image: cover, Explicit: "false", Category: category{"Society & Culture"}, Picture: image{cover.Href, name, base + "/"},
 		},
+	}
+	if s.Email != "" {
+		out.Channel.Owner = &owner{name, s.Email}
 	}
 	if out.Channel.Language == "" {
 		out.Channel.Language = "en"
@@ -114,10 +118,15 @@ type (
 		Language    string      `xml:"language"`
 		Picture     image       `xml:"image"`
 		Author      string      `xml:"itunes:author"`
+		Owner       *owner      `xml:"itunes:owner"`
 		Image       itunesImage `xml:"itunes:image"`
 		Explicit    string      `xml:"itunes:explicit"`
 		Category    category    `xml:"itunes:category"`
 		Items       []item      `xml:"item"`
+	}
+	owner struct {
+		Name  string `xml:"itunes:name"`
+		Email string `xml:"itunes:email"`
 	}
 	selfLink struct {
 		Href string `xml:"href,attr"`
