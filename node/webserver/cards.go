@@ -64,5 +64,8 @@ func (s *server) replayCard(r *http.Request, id rotunda.RoomID) (preview.Preview
 	if err != nil || !s.Replays.Embeddable(state) {
 		return preview.Preview{}, false
 	}
-	return preview.Preview{Room: id, Title: state.Details.Title, Host: state.Summary().HostName, State: room.Ended, Language: state.Details.Language}, true
+	return preview.Preview{
+		Room: id, Title: state.Details.Title, Host: state.Summary().HostName, State: room.Ended, Language: state.Details.Language,
+		Replay: preview.Replay{Playable: true},
+	}, true
 }

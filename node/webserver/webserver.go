@@ -111,10 +111,12 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 	})
 	embeds := embedding.Server{Config: embedding.Config{
 		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard,
-		Look:     func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardOf(ctx, id) },
+		Look:     func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) },
 	}}
-	pages := web.Handler(branding, func(id rotunda.RoomID, query url.Values) string { return cards.Tags(id, query) + embeds.Discovery(id) })
+	pages := web.Handler(branding, func(id rotunda.RoomID, query url.Values) string {
+		return cards.Tags(id, query) + embeds.Discovery(id, query)
+	})
 	s.addPage("", "/", api.ProxyOrServe, s.withPeerAssets(pages).ServeHTTP)
 	for _, path := range []string{"/r/{room}", "/r/", "/R/", "/u/{user}/{$}", "/transfer", "/console", "/console/{$}"} {
 		s.addPage(http.MethodGet, path, api.RedirectOrServe, pages.ServeHTTP)

@@ -70,6 +70,9 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 		panic(err) // a struct of strings always marshals
 	}
 	link, query := s.URL+"/r/"+string(c.Room), ""
+	if passage := passageQuery(r.URL.Query()); passage != "" && c.Replay.Playable {
+		c, link = c.AsPassage(0), link+passage
+	}
 	if len(access) > 0 {
 		link, query = link+"#"+access.Encode(), "?"+access.Encode()
 	}
@@ -99,6 +102,14 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", noTime, bytes.NewReader(b.Bytes()))
 }
 
+// passageQuery returns the query string of the passage that a link's query selects, or "".
+func passageQuery(query url.Values) string {
+	if passage, ok := preview.PassageOf(query); ok {
+		return passage.Query()
+	}
+	return ""
+}
+
 // scriptSources returns the origins under which the embed may have been loaded.
 func (s Server) scriptSources() string {
 	if node := strings.TrimSuffix(s.NodeURL, "/"); node != "" && node != s.URL {
@@ -114,13 +125,16 @@ func (s Server) look(id rotunda.RoomID) (preview.Preview, bool) {
 	return s.Look(id)
 }
 
-// find is like look, but also finds replays that are no longer listed. It may read the log.
+// find is like look, but also finds replays that are no longer listed, and those of private rooms. It may read the log.
 func (s Server) find(r *http.Request, id rotunda.RoomID) (preview.Preview, bool) {
 	c, ok := s.look(id)
-	if ok || len(s.Pages) == 0 || s.Replay == nil {
+	if ok && !(id.Private() && c.State == room.Ended) || len(s.Pages) == 0 || s.Replay == nil {
 		return c, ok
 	}
-	return s.Replay(r, id)
+	if replay, found := s.Replay(r, id); found {
+		return replay, true
+	}
+	return c, ok
 }
 
 // oEmbedResponse is the response of the oEmbed endpoint (oembed.com, section 2.3.4).
@@ -162,7 +176,8 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		Version: "1.0", Type: "rich", Title: c.Title, Author: c.Host, Provider: s.Brand.Title(), URL: s.URL + "/", Width: limitSize(width, query.Get("maxwidth")), Height: limitSize(height, query.Get("maxheight")),
 		Thumbnail: at + "/card.png", ThumbnailWidth: preview.Width, ThumbnailHeight: preview.Height,
 	}
-	out.HTML = `<iframe src="` + s.URL + `/embed/` + string(c.Room) + `" width="` + strconv.Itoa(out.Width) + `" height="` + strconv.Itoa(out.Height) +
+	src := s.URL + "/embed/" + string(c.Room) + passageQuery(link.Query())
+	out.HTML = `<iframe src="` + template.HTMLEscapeString(src) + `" width="` + strconv.Itoa(out.Width) + `" height="` + strconv.Itoa(out.Height) +
 		`" style="border: 0" allow="autoplay" title="` + template.HTMLEscapeString(c.Title) + `"></iframe>`
 	h := w.Header()
 	h.Set("Content-Type", "application/json; charset=utf-8")
@@ -183,16 +198,17 @@ func limitSize(size int, limit string) int {
 // Discovery returns the tags by which other sites find the player in the head of a room's page, or "" if the room cannot
 // be embedded. These are the oEmbed link and, if every origin may embed, the twitter:player tags. Sites such as Mastodon
 // replace the preview image with that player, so it must not be offered to a site that cannot show it.
-func (s Server) Discovery(id rotunda.RoomID) string {
+func (s Server) Discovery(id rotunda.RoomID, query url.Values) string {
 	if _, ok := s.look(id); !ok || id.Private() {
 		return ""
 	}
-	to := s.URL + "/oembed?url=" + url.QueryEscape(s.URL+"/r/"+string(id))
+	path := string(id) + passageQuery(query)
+	to := s.URL + "/oembed?url=" + url.QueryEscape(s.URL+"/r/"+path)
 	tags := `    <link rel="alternate" type="application/json+oembed" href="` + template.HTMLEscapeString(to) + "\" />\n"
 	if !slices.Contains(s.Pages, "*") {
 		return tags
 	}
-	return tags + fmt.Sprintf(playerTags, template.HTMLEscapeString(s.URL+"/embed/"+string(id)), width, height)
+	return tags + fmt.Sprintf(playerTags, template.HTMLEscapeString(s.URL+"/embed/"+path), width, height)
 }
 
 const playerTags = `    <meta name="twitter:player" content="%s" />

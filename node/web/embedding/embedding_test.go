@@ -22,13 +22,13 @@ func newHandler(pages ...string) http.Handler {
 	}
 	s := Server{Config{URL: node, Pages: pages, Look: func(id rotunda.RoomID) (preview.Preview, bool) { c, ok := rooms[id]; return c, ok }}}
 	s.Replay = func(_ *http.Request, id rotunda.RoomID) (preview.Preview, bool) {
-		return preview.Preview{Room: id, Title: "Old", State: room.Ended}, id == "unlisted"
+		return preview.Preview{Room: id, Title: "Old", State: room.Ended, Replay: preview.Replay{Playable: true}}, id == "unlisted"
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /embed/{room}", s.Player)
 	mux.HandleFunc("GET /oembed", s.Describe)
 	mux.HandleFunc("GET /tags/{room}", func(w http.ResponseWriter, r *http.Request) {
-		_, _ = w.Write([]byte(s.Discovery(rotunda.RoomID(r.PathValue("room")))))
+		_, _ = w.Write([]byte(s.Discovery(rotunda.RoomID(r.PathValue("room")), r.URL.Query())))
 	})
 	return mux
 }
@@ -46,13 +46,19 @@ func TestPlayer(t *testing.T) {
 		"/embed/tides":    {`src="/v1/rooms/tides/listen.opus"`, "Tides &amp; &#34;&lt;b&gt;salt&#34;", "En directo", "Ir a la sala", `<html lang="es">`, node + "/r/tides"},
 		"/embed/over":     {`src="/v1/rooms/over/recording.opus"`, `src="/v1/rooms/over/recording.m4a"`, "Open room"},
 		"/embed/later":    {"Starts"},
-		"/embed/unlisted": {`src="/v1/rooms/unlisted/recording.opus"`},
+		"/embed/unlisted": {`src="/v1/rooms/unlisted/recording.opus"`, `src="/v1/rooms/unlisted/recording/files/replay.mp3"`, `role="status">Listen<`},
+
+		"/embed/unlisted?t=100&end=160":             {`role="status">Passage<`, node + "/r/unlisted?t=100&amp;end=160"},
+		"/oembed?url=/r/over%3Ft%3D100%26end%3D160": {`/embed/over?t=100\u0026amp;end=160`},
 	} {
 		a := get(h, path)
 		for _, want := range wants {
 			if !strings.Contains(a.Body.String(), want) {
 				t.Errorf("%s lacks %s:\n%s", path, want, a.Body)
 			}
+		}
+		if strings.HasPrefix(path, "/oembed") {
+			continue
 		}
 		if p := a.Header().Get("Content-Security-Policy"); !strings.HasSuffix(p, "frame-ancestors https://blog.example.org https://*.example.net") || !strings.Contains(p, "script-src 'self' "+node+";") {
 			t.Errorf("Content-Security-Policy = %q, want the configured frame-ancestors and the node in script-src", p)

@@ -9,10 +9,13 @@ import (
 var noTime time.Time
 
 // style is the subset of the web client's styles that the player needs (node/web/src/style/tokens.css).
-const style = `:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif; --accent: light-dark(#a43f24, #ee8a5f); --on-accent: light-dark(#fff8ee, #2a0f05); --mark: 20px }
-body { box-sizing: border-box; min-block-size: 100vh; margin: 0; padding: 14px 18px; display: grid; gap: 8px; align-content: center; border: 1px solid light-dark(#e4d8c6, #40322a); border-radius: 18px; background: light-dark(#fffaf2, #171210); color: light-dark(#2a1f18, #f6ebdd) }
+const style = `:root { color-scheme: light dark; font: 16px/1.4 system-ui, sans-serif; --mark: 20px }
+:root { --accent: #a43f24; --on-accent: #fff8ee; --line: #e4d8c6; --paper: #fffaf2; --ink: #2a1f18; --soft: #6b5a4c }
+@media (prefers-color-scheme: dark) { :root { --accent: #ee8a5f; --on-accent: #2a0f05; --line: #40322a; --paper: #171210; --ink: #f6ebdd; --soft: #bca997 } }
+body { box-sizing: border-box; min-block-size: 100vh; margin: 0; padding: 14px 18px; display: grid; gap: 8px; align-content: center }
+body { border: 1px solid var(--line); border-radius: 18px; background: var(--paper); color: var(--ink) }
 h1 { margin: 0; font: 600 1.15rem/1.25 Georgia, serif; overflow-wrap: anywhere; display: -webkit-box; -webkit-box-orient: vertical; -webkit-line-clamp: 2; overflow: hidden }
-p { margin: 0; font-size: .875rem; color: light-dark(#6b5a4c, #bca997) }
+p { margin: 0; font-size: .875rem; color: var(--soft) }
 a { color: var(--accent) }
 audio { inline-size: 100%; block-size: 40px }
 div { display: flex; gap: 16px; align-items: center }
@@ -34,17 +37,17 @@ select { min-inline-size: 0; max-inline-size: 10rem; min-block-size: 44px; paddi
 .captioned input { flex: 1 }
 .captioned button:first-child { flex: none; min-inline-size: 5rem; padding-inline: 12px }
 .captioned [role=status] { font-size: .75rem }
-#spotlight { max-block-size: max(2.8rem, 100vh - 122px); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
+#spotlight { max-block-size: max(2.2rem, 100vh - 134px); overflow-y: auto; overflow-wrap: anywhere; scrollbar-width: thin }
 #spotlight p { font-size: .8125rem; line-height: 1.25; font-weight: 600; color: inherit }
 #spotlight bdi + bdi { margin-inline-start: .5em; font-weight: 400 }
 #spotlight ul { display: flex; flex-wrap: wrap; gap: 0 16px; margin: 0; padding: 0; list-style: none; font-size: .8125rem }
 #spotlight li bdi + bdi { font-weight: 600; color: var(--accent) }
-.spotlit { grid-template-columns: minmax(0, 1fr); gap: 4px; padding-block: 8px }
-.spotlit h1 { position: absolute; clip-path: inset(50%) }
+.spotlit { grid-template-columns: minmax(0, 1fr); gap: 2px; padding-block: 6px }
+.spotlit h1 { font-size: 1rem; -webkit-line-clamp: 1 }
 .spotlit [role=status] { font-size: .75rem }
 .spotlit.captioned :is(#spotlight, #captions) { block-size: max(1.4rem, 50vh - 63px) }
-strong { color: light-dark(#2a1f18, #f6ebdd) }
-footer { display: flex; flex-wrap: wrap; align-items: center; gap: 2px 12px; font-size: .75rem; color: light-dark(#6b5a4c, #bca997) }
+strong { color: var(--ink) }
+footer { display: flex; flex-wrap: wrap; align-items: center; gap: 2px 12px; font-size: .75rem; color: var(--soft) }
 footer p { margin-inline-end: auto }
 footer > a { color: inherit; line-height: 24px }
 .brand { display: flex; align-items: center; gap: 6px; font-weight: 600; overflow-wrap: anywhere }
@@ -71,7 +74,8 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
     <noscript><audio controls preload="none" src="/v1/rooms/{{.Room}}/listen.opus{{.Access}}"></audio></noscript>
     {{else if .Over}}<audio controls preload="metadata">
       <source src="/v1/rooms/{{.Room}}/recording.opus{{.Access}}" type="audio/ogg; codecs=opus" />
-      <source src="/v1/rooms/{{.Room}}/recording.m4a{{.Access}}" type="audio/mp4" />
+      <source src="/v1/rooms/{{.Room}}/recording.m4a{{.Access}}" type="audio/mp4; codecs=opus" />
+      <source src="/v1/rooms/{{.Room}}/recording/files/replay.mp3{{.Access}}" type="audio/mpeg" />
     </audio>
     {{end}}<footer>
       <p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>

@@ -38,7 +38,7 @@ func TestPlayerTags(t *testing.T) {
 		"embedding is off":       get(newHandler(), "/tags/tides").Body.String(),
 		"only one site is known": get(newHandler("https://blog.example.org"), "/tags/tides").Body.String(),
 		"the room is unknown":    get(newHandler("*"), "/tags/none").Body.String(),
-		"the room is private":    everyRoom.Discovery("pv-k3v9q7m2x4ab"),
+		"the room is private":    everyRoom.Discovery("pv-k3v9q7m2x4ab", nil),
 	} {
 		if strings.Contains(got, "twitter:player") {
 			t.Errorf("%s: got tags %s, want no player", name, got)

@@ -23,13 +23,13 @@ func PassageOf(query url.Values) (Passage, bool) {
 	return Passage{time.Unix(start, 0), time.Unix(end, 0)}, true
 }
 
-// query returns the passage's query string, which has none of the link's other parameters.
-func (p Passage) query() string {
+// Query returns the passage's query string, which has none of the link's other parameters.
+func (p Passage) Query() string {
 	return "?t=" + strconv.FormatInt(p.Start.Unix(), 10) + "&end=" + strconv.FormatInt(p.End.Unix(), 10)
 }
 
-// asPassage returns the preview of a passage of c's replay. length is 0 if it is unknown.
-func (c Preview) asPassage(length time.Duration) Preview {
+// AsPassage returns the preview of a passage of c's replay. length is 0 if it is unknown.
+func (c Preview) AsPassage(length time.Duration) Preview {
 	c.Replay = Replay{Playable: true, Length: length}
 	c.passage = true
 	return c
@@ -38,10 +38,10 @@ func (c Preview) asPassage(length time.Duration) Preview {
 // pageOfPassage returns the page of a passage. Its image omits the length, so all passages of a room share one image and
 // links cannot fill the cache.
 func pageOfPassage(base string, c Preview, passage Passage, length time.Duration) page {
-	p := pageOf(base, c.asPassage(0))
-	p.url += passage.query()
+	p := pageOf(base, c.AsPassage(0))
+	p.url += passage.Query()
 	p.picture += "&passage=1"
-	p.description = c.asPassage(length).Describe()
+	p.description = c.AsPassage(length).Describe()
 	return p
 }
 

@@ -141,7 +141,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if c.Replay.Playable && r.URL.Query().Has("passage") {
-		c = c.asPassage(0)
+		c = c.AsPassage(0)
 	}
 	shown, fresh := s.pictureOf(c, func(p *painter) ([]byte, error) { return p.paint(c) }), pictureFresh
 	if shown.of != c {
