@@ -194,6 +194,7 @@ BASE_PACKAGES := fc-list:fontconfig DejaVuSans:fonts-dejavu-core chromium-headle
 SYSTEM_PACKAGES := NotoSans-Regular:fonts-noto-core firefox-esr:firefox-esr chromium:chromium Xvfb:xvfb dbus-daemon:dbus-daemon playerctl:playerctl \
   tmux:tmux sox:sox systemd-analyze:systemd promtool:prometheus etcd:etcd-server rpm:rpm \
   dpkg-source:dpkg-dev gcc:gcc /usr/include/stdio.h:libc6-dev /usr/include/lame/lame.h:libmp3lame-dev \
+  WebKitWebDriver:webkit2gtk-driver pulseaudio:pulseaudio parec:pulseaudio-utils \
   /usr/sbin/nft:nftables /usr/sbin/squid:squid /usr/sbin/haproxy:haproxy /usr/sbin/nginx:nginx-light caddy:caddy \
   /usr/lib/python3/dist-packages/websockets:python3-websockets /usr/lib/python3/dist-packages/jwt:python3-jwt \
   /usr/lib/python3/dist-packages/cryptography:python3-cryptography

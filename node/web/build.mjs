@@ -8,6 +8,7 @@ import { gzipSync } from "node:zlib";
 import path from "node:path";
 import { wholeFirstLoad } from "./first-load.mjs";
 import { readCatalogue, references, splitLanguages, staticImports } from "./messages.mjs";
+import { target } from "./oldest.mjs";
 import { onDemandStyles } from "./styles.mjs";
 import { clientTypes } from "./types.mjs";
 
@@ -31,7 +32,7 @@ const options = {
   minify: true,
   charset: "utf8", // module scripts are always read as UTF-8; escapes are longer, packed too
   format: "esm",
-  target: ["es2022", "chrome105", "firefox110", "safari16"],
+  target,
   jsx: "automatic",
   jsxImportSource: "preact",
   legalComments: "none",
@@ -71,13 +72,22 @@ const lobby = [...withImports(entryOf("src/ui/lobby/lobby.tsx"))].filter((file) 
 const rests = outputs.filter(([, { entryPoint }]) => entryPoint?.startsWith("rest:")).map(([file]) => file);
 const url = (file) => `/${relative(file)}`;
 const byLanguage = (files) => JSON.stringify(Object.fromEntries(files.map((file) => [path.basename(file).slice(0, 2), url(file)])));
+const catalogues = await Promise.all(
+  languages.toSorted().map(async (file) => [path.basename(file).slice(0, 2), await readCatalogue(path.join(here, metafile.outputs[file].entryPoint))]),
+);
+const inEachLanguage = (pick) => JSON.stringify(Object.fromEntries(catalogues.map(([language, catalogue]) => [language, pick(catalogue)])));
 const start = await transform(await readFile(path.join(here, "src/start.ts"), "utf8"), {
   loader: "ts",
   minify: true,
   format: "iife",
   charset: "utf8",
-  target: "es2022",
-  define: { LANGUAGES: byLanguage(languages), RESTS: byLanguage(rests), LOBBY: JSON.stringify(lobby.map(url)) },
+  target: "es2017", // it must run in the browsers that it warns about
+  define: {
+    LANGUAGES: byLanguage(languages),
+    RESTS: byLanguage(rests),
+    LOBBY: JSON.stringify(lobby.map(url)),
+    TOO_OLD: inEachLanguage(({ browser }) => browser.tooOld),
+  },
 });
 // What other pages load has names that stay.
 await build({
@@ -87,13 +97,10 @@ await build({
   minify: true,
   charset: "utf8",
   format: "iife",
-  target: ["es2022", "chrome105", "firefox110", "safari16"],
+  target,
   logLevel: "warning",
 });
 // The service worker contains its own messages in every language, because it must work without a network.
-const workerMessages = await Promise.all(
-  languages.toSorted().map(async (file) => [path.basename(file).slice(0, 2), (await readCatalogue(path.join(here, metafile.outputs[file].entryPoint))).worker]),
-);
 await build({
   entryPoints: { sw: path.join(here, "src/worker/sw.ts") },
   outdir: dist,
@@ -102,7 +109,7 @@ await build({
   charset: "utf8",
   format: "iife",
   target: options.target,
-  define: { MESSAGES: JSON.stringify(Object.fromEntries(workerMessages)) },
+  define: { MESSAGES: inEachLanguage(({ worker }) => worker) },
   logLevel: "warning",
 });
 // The public client, its React hooks and their types. The URLs are a stable API, and npmpack packs this directory.
@@ -141,7 +148,7 @@ const operator = await build({
   minify: true,
   charset: "utf8",
   format: "esm",
-  target: ["es2022", "chrome105", "firefox110", "safari16"],
+  target,
   jsx: "automatic",
   jsxImportSource: "preact",
   legalComments: "none",

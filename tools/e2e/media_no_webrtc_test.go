@@ -15,5 +15,8 @@ func TestPageWithoutWebRTC(t *testing.T) {
 	bob.press("Start listening")
 	bob.hearsTone(again) // over HTTP, not WebRTC
 	bob.until("shows that it is live", phase("live"), patience)
+	bob.press("Ask to speak")
+	bob.sees("Continue in another browser")
+	bob.doesNotSee("Your hand is raised")
 	bob.noErrors()
 }

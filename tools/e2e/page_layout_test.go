@@ -69,7 +69,7 @@ func TestPageLayout(t *testing.T) {
 	l.press("React")
 	l.check("listening")
 	l.press("React")
-	l.press("What would you like to say? (optional)")
+	l.menu("Ask to speak with a note")
 	l.checkDialog("ask")
 	l.clickOn(`//dialog//button[contains(., "Ask to speak")]`)
 	l.sees("You are next")

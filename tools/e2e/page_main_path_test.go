@@ -10,11 +10,13 @@ import (
 )
 
 // TestAHostSpeaksOnOneNodeAndIsHeardOnAnother is the main job, as people do it: two browsers on two nodes, real buttons, and
-// tones found in what the other side plays.
+// tones found in what the other side plays. Both lack every API that one of the oldest supported browsers lacks.
 func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 	mesh := startMesh(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
+	ada.first(oldestBrowser(t))
+	bob.first(oldestBrowser(t))
 	const title = "An evening with old radios"
 
 	// Ada opens a room on the first node. Her microphone is off, then on and muted, then open.

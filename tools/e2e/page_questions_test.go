@@ -64,6 +64,7 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	bob.screen("questions-listener")
 	bob.checkDialog("a listener's questions")
 	bob.closes()
+	cyd.sees("3 · Write a question")
 	cyd.run(questionCode + ` === ""`)
 
 	ada.pressInDialog("Unanswered")
@@ -80,6 +81,8 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	cyd.screen("spotlight-listener")
 	cyd.check("the current question and poll")
 	cyd.press("West")
+	cyd.until("sees the poll collapse", `!document.querySelector("details.spotlight-card").open`, patience)
+	cyd.sees("Your vote: West")
 	ada.sees("1 vote")
 	cyd.run(questionCode + ` === "spotlight" && !performance.getEntriesByType("resource").some((e) => e.name.includes("/questions"))`)
 	cyd.open("about:blank")
@@ -92,11 +95,14 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	cyd.resize(size{"embed", 480, 190}, 1)
 	cyd.sees(question)
 	cyd.sees("West 50%")
+	cyd.run(`(h => h.clientHeight > 15 &&
+		getComputedStyle(h).clipPath === "none" && document.documentElement.scrollHeight <= 190)(document.querySelector("h1"))`)
 	cyd.picture("spotlight-embed")
 	cyd.open("about:blank")
 
 	ada.press("Close poll")
 	bob.sees("Final result")
+	ada.press("Other actions")
 	ada.press("Invite to speak")
 	bob.sees("invited you")
 	ada.press("Mark as answered")
@@ -107,6 +113,9 @@ func TestPageQuestionsAndPolls(t *testing.T) {
 	bob.press("Poll at")
 	bob.until("sees the poll in the replay", `document.querySelector(".replay-polls .poll-share")?.textContent === "50%"`, patience)
 	bob.screen("replay-poll")
+	const counted = `[...document.querySelectorAll(".totals div")].map((e) => e.innerText.replace(/\s+/g, " ")).join()`
+	ada.until("sees questions and votes in the summary", counted+`.endsWith("Questions 25,Answered 1,Votes in polls 2")`, patience)
+	ada.screen("summary-questions")
 	ada.press("Questions and polls")
 	ada.sees("Download questions")
 	ada.noErrors()

@@ -261,7 +261,7 @@ func (p *page) turnsAdaDown() {
 // isAskedWhy: the other asks with a line about what, gets on stage, chooses a loudspeaker, and keeps the screen on.
 func (p *page) isAskedWhy(asks *page) {
 	p.t.Helper()
-	asks.press("What would you like to say? (optional)")
+	asks.menu("Ask to speak with a note")
 	asks.fill("What would you like to say?", "About neap tides")
 	asks.look("ask-why")
 	asks.clickOn(`//dialog//button[contains(., "Ask to speak")]`)

@@ -18,6 +18,7 @@ func TestPageScreens(t *testing.T) {
 	ada.screen("lobby-empty")
 	ada.press("Start a room")
 	ada.fill("Room title", "An evening with old radios")
+	ada.clickOn(`//summary[.="More options"]`)
 	ada.fill("Description", "Valves, crystal sets and the voices that came out of them.\nBring your own stories.")
 	ada.fill("Your name", "Ada Lovelace")
 	ada.screen("create")

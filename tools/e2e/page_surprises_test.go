@@ -1,38 +1,73 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"testing"
 )
 
-// A live speaker can see and mute their microphone from any dialog, and M works wherever the focus is, except in a text field.
-func TestMuteIsAlwaysWithinReach(t *testing.T) {
-	mesh := startMesh(t)
+// A live speaker can see and mute their microphone from every dialog, and M works wherever the focus is, except in a text field.
+func TestPageMuteIsAlwaysWithinReach(t *testing.T) {
+	node := sharedNode(t).urls[0]
+	host, guest := newCaller(t, node, "Ada"), newCaller(t, node, "Bob")
+	var made struct{ ID string }
+	const details = `{"title":"Within reach","mode":"rotation","rules":"Be kind.","record":true,"policy":{"questions":"automatic"}}`
+	host.call("POST", "/v1/rooms", details, http.StatusCreated, &made)
+	path := "/v1/rooms/" + made.ID
+	guest.call("POST", path+"/questions", `{"text":"Why?"}`, http.StatusCreated, nil)
+	host.call("DELETE", path+"/participants/cyd", `{"ban":true}`, http.StatusOK, nil)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
-	ada.opensRoom(mesh.urls[0], "Within reach")
+	ada.open(node + "/r/" + made.ID + "?raw#token=" + host.Token)
+	ada.press("Go on stage")
 	ada.speaksUp()
+	host.call("PUT", path+"/lock", "", http.StatusOK, nil)
 	const reachable = `(b => { const r = b?.getBoundingClientRect(); return !!r && b.contains(document.elementFromPoint(r.x + r.width / 2, r.y + r.height / 2)) })
-		(document.querySelector("dialog[open] .own-microphone.open"))`
-	for _, s := range []size{phone, desktop} {
-		ada.show(s, "light")
-		for _, button := range []string{"More", "Share", "Microphone settings", "Leave"} {
-			ada.press(button)
-			ada.until("sees the microphone in "+button, reachable, patience)
-			ada.pressInDialog("Mute myself")
-			ada.until("is muted", `document.querySelector(".stage .person").dataset.muted === "true"`, patience)
-			ada.run(`(document.querySelector("dialog[open] .sheet-head button").focus(), true)`)
-			ada.key("m")
-			ada.until("is live again", reachable, patience)
-			ada.closes()
+		([...document.querySelectorAll("dialog[open]")].at(-1)?.querySelector(":scope > .own-microphone.%s"))`
+	for i, presses := range [][]string{
+		{"More"}, {"Share"}, {"Leave"}, {"Microphone settings"}, {"REC"}, {"REC", "Remove my voice"}, {"Locked"}, {"Turns"}, {"Ada, Host"},
+		{"Questions"}, {"Questions", "Start a poll"}, {"Questions", "Bob"}, {"Questions", "Bob", "Report"}, {"More", "Pin a link"}, {"More", "End room"},
+		{"More", "Room settings"}, {"More", "Room settings", "Edit room"}, {"More", "Room settings", "Room rules"}, {"More", "Room settings", "Turns"},
+		{"More", "Room settings", "Set up captions"}, {"More", "Room settings", "Interpretation"},
+		{"More", "People and moderation"}, {"More", "People and moderation", "Participants"}, {"More", "People and moderation", "Talk time"},
+		{"More", "People and moderation", "Moderation log"}, {"More", "People and moderation", "Banned users"},
+		{"More", "Your settings"}, {"More", "Your settings", "Connection details"}, {"More", "Your settings", "Your profile"},
+		{"More", "Your settings", "Your profile", "Sign out"},
+	} {
+		ada.press(presses[0])
+		for _, name := range presses[1:] {
+			ada.pressInDialog(name)
 		}
+		sizes := []size{phone, desktop}
+		ada.show(sizes[i%2], "light")
+		ada.until(fmt.Sprint("sees the live microphone in ", presses), fmt.Sprintf(reachable, "open"), patience)
+		ada.clickOn(`(//dialog)[last()]/button[contains(., "Mute myself")]`)
+		ada.until("is muted", `document.querySelector(".stage .person").dataset.muted === "true"`, patience)
+		ada.show(sizes[1-i%2], "light")
+		ada.until(fmt.Sprint("sees the muted microphone in ", presses), fmt.Sprintf(reachable, "shut"), patience)
+		ada.key("m")
+		ada.until("is live again", fmt.Sprintf(reachable, "open"), patience)
+		ada.show(phone, "light")
+		ada.until("has closed all dialogs", `([...document.querySelectorAll(".sheet-close")].at(-1)?.click(), !document.querySelector("dialog"))`, patience)
 	}
-	ada.press("More")
-	ada.screen("menu-live")
-	ada.closes()
 	ada.menu("Edit room")
 	ada.until("types a title", `document.activeElement.matches("dialog input")`, patience)
 	ada.key("m")
-	ada.until("has typed an m and is still live", `document.activeElement.value.includes("m") && `+reachable, patience)
+	ada.until("has typed an m and is still live", `document.activeElement.value.includes("m") && `+fmt.Sprintf(reachable, "open"), patience)
+	ada.clickOn(`//button[@aria-label="Back"]`)
+	ada.sees("Reintroduce the room")
+	ada.screen("submenu-live")
+	ada.closes()
+
+	// On a desktop, the questions stand beside the room, and stay there while a sheet is open.
+	ada.show(desktop, "light")
+	ada.press("Questions")
+	ada.sees("Why?")
+	ada.press("Mute")
+	ada.press("More")
+	ada.closes()
+	ada.run(`document.querySelector(".questions-column").getBoundingClientRect().left >= document.querySelector(".inside").getBoundingClientRect().right - 1`)
+	ada.accessible("the column of questions", everything)
+	ada.screen("questions-column")
 }
 
 // A new speaker answers the question about the recording before the microphone opens. A replay becomes more public only after a confirmation.
@@ -69,26 +104,4 @@ func TestNothingIsRecordedOrPublishedUnnoticed(t *testing.T) {
 	ada.until("has not published", `document.querySelector(".edition select").value === "link"`, patience)
 	ada.selects(`.edition select`, "private")
 	ada.until("is not offered to publish", `document.querySelector(".edition button") === null`, patience)
-}
-
-// Firefox 110 lacks Intl.Segmenter, and Safari 16 lacks AbortSignal.any.
-func TestQuestionsInTheOldestBrowsers(t *testing.T) {
-	mesh := startMesh(t)
-	host := &caller{t: t, url: mesh.urls[0], Token: signedAs(t, mesh, "ada", "Ada")}
-	var room struct{ ID string }
-	host.call("POST", "/v1/rooms", `{"title":"Tea","policy":{"questions":"automatic"}}`, http.StatusCreated, &room)
-	bob := openBrowser(t, "Bob", bobsVoice.record(t))
-	bob.first(`delete Intl.Segmenter; delete AbortSignal.any`)
-	bob.open(mesh.urls[0] + "/r/" + room.ID)
-	bob.fill("Your name", "Bob")
-	bob.press("Start listening")
-	bob.press("Write a question")
-	bob.fill("Your question", "Why tea?")
-	bob.run(`(document.querySelector(".ask-form [type=checkbox]").click(), true)`)
-	bob.closes()
-	bob.press("Write a question")
-	const kept = `(f => f?.question.value === "Why tea?" && f.querySelector("[type=checkbox]").checked)(document.querySelector(".ask-form"))`
-	bob.until("has the whole draft", kept, patience)
-	bob.press("Send")
-	bob.sees("Remove")
 }

@@ -19,7 +19,7 @@ const holdableOffers = `{
 		held: 0,
 		refused: 0,
 		hold() {
-			gate = new Promise((resolve) => (this.release = resolve));
+			gate = new Promise((resolve) => (this.release = () => resolve((gate = undefined))));
 			hangUp();
 		},
 	};
@@ -81,7 +81,8 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	laptop.sees("You are live")
 	phone.run(`(testOffers.release(), true)`)
 	elsewhere(phone, laptop)
-	phone.until("was refused once", `testOffers.refused === 1`, 0)
+	// A move to a nearer node can add a second offer while the first is held.
+	phone.until("has not repeated a refused offer", `testOffers.refused > 0 && testOffers.refused <= testOffers.held`, 0)
 
 	cyd := openBrowser(t, "Cyd", adasVoice.record(t))
 	cyd.first(`Object.defineProperty(navigator, "audioSession", {value: Object.assign(new EventTarget(), {

@@ -15,8 +15,10 @@ class RotundaRoom extends HTMLElement {
     const frame = document.createElement("iframe");
     const parameters = new URLSearchParams(isPrivate(room) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {});
     if (this.getAttribute("media-session") === "false") parameters.set("media-session", "false");
-    const language = link.searchParams.get("lang");
-    if (language) parameters.set("lang", language);
+    for (const name of ["lang", "t", "end"]) {
+      const value = link.searchParams.get(name);
+      if (value) parameters.set(name, value);
+    }
     const query = parameters.toString();
     frame.src = `${link.origin}/embed/${room}${query && `?${query}`}`;
     frame.title = this.title || "Live audio room";

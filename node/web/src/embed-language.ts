@@ -1,6 +1,7 @@
 // The audio language list of the embedded player (see embed.ts).
 import { languageName } from "./client/core/captions.ts";
 import { matchLanguage } from "./client/core/interpretation.ts";
+import type { Recorded } from "./client/core/recorded.ts";
 import type { RoomApi } from "./client/core/room-api.ts";
 import { carriedOver } from "./client/core/timeline.ts";
 
@@ -27,10 +28,13 @@ export class EmbedLanguage {
     select.hidden = languages.length === 0;
   }
 
-  /** attachReplay offers the recorded channels for an element that has loaded the original. A switch keeps the position. */
-  async attachReplay(audio: HTMLAudioElement, api: RoomApi): Promise<void> {
+  /**
+   * attachReplay offers the recorded channels for an element that has loaded the original. A switch keeps the position. The returned
+   * function gives the index of the channel that plays.
+   */
+  async attachReplay(audio: HTMLAudioElement, api: RoomApi, original: Recorded): Promise<() => Recorded> {
     const url = new URL(audio.currentSrc);
-    let current = { language: "", index: await api.recorded() };
+    let current = { language: "", index: original };
     let requests = 0;
     const play = async (language: string) => {
       const request = ++requests;
@@ -48,5 +52,6 @@ export class EmbedLanguage {
     this.update(current.index.languages);
     this.onChange((language) => void play(language));
     if (this.#select?.value) await play(this.#select.value);
+    return () => current.index;
   }
 }

@@ -3,9 +3,12 @@ import type { Room, RoomState, View } from "./client/client.ts";
 import { connect } from "./client/client.ts";
 import { Api } from "./client/core/api.ts";
 import { placeOf } from "./client/core/place.ts";
+import { setsVolume } from "./client/media/abilities.ts";
+import { playsLive } from "./client/media/player.ts";
 import type { CaptionWords } from "./embed-captions.ts";
 import { EmbedCaptions } from "./embed-captions.ts";
 import { EmbedLanguage } from "./embed-language.ts";
+import { attachReplay } from "./embed-replay.ts";
 import { showSpotlight } from "./embed-spotlight.ts";
 
 /**
@@ -19,7 +22,8 @@ const reloadJitterMs = 10_000;
 const namesMax = 6;
 
 const { room: id = "", state: shown = "", words = "{}" } = document.body.dataset;
-const says = JSON.parse(words) as CaptionWords & Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter", string>;
+const says = JSON.parse(words) as CaptionWords &
+  Record<"listen" | "pause" | "delayed" | "bot" | "voices" | "attendance" | "noInterpreter" | "unsupported", string>;
 const own = new URL(location.href).origin; // in a sandbox location.origin is "null"
 const place = placeOf(location.href);
 const mediaSession = new URLSearchParams(location.search).get("media-session") !== "false";
@@ -57,7 +61,7 @@ function play(opened: Room): void {
   opened.listen().catch((error: unknown) => {
     if (room !== opened || !playing || (error instanceof DOMException && error.name === "AbortError")) return; // it was stopped in the meantime
     stop();
-    if (status) status.textContent = error instanceof Error ? error.message : String(error);
+    if (status) status.textContent = !playsLive() ? says.unsupported : error instanceof Error ? error.message : String(error);
   });
 }
 
@@ -155,18 +159,12 @@ button?.addEventListener("click", () => {
   if (!playing || room?.state.needsTap) play(open());
   else stop();
 });
+if (!setsVolume()) volume?.remove();
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 languages.onChange((language) => room?.setLanguage(language));
 if (shown === "ended") {
   const recorded = document.querySelector("audio");
-  // If the room was not recorded, all of the element's sources fail to load, and the element is removed. The second
-  // check covers a failure that happened before this script ran.
-  recorded?.lastElementChild?.addEventListener("error", () => recorded.remove());
-  if (recorded?.networkState === HTMLMediaElement.NETWORK_NO_SOURCE && recorded.currentSrc !== "") recorded.remove();
-  // Without the recording's index, the player offers only the original.
-  const offerLanguages = () => void languages.attachReplay(recorded!, node.of(id)).catch(() => undefined);
-  if (recorded?.readyState) offerLanguages();
-  else recorded?.addEventListener("loadedmetadata", offerLanguages, { once: true });
+  if (recorded) attachReplay(recorded, node.of(id), languages, says.unsupported);
 } else setInterval(() => void poll(), pollMs);
 // The page does not say whether the room has captions or interpretation, and a user who needs them should not wait for the first poll.
 if (shown === "live")

@@ -4,6 +4,8 @@ import { useEffect, useErrorBoundary } from "preact/hooks";
 import { App } from "./app.ts";
 import { loadAllText, markNames, speak, text, wanted } from "./text/text.ts";
 import { AppContext, prefetching, useApp, useLater, useStore } from "./ui/shared/hooks.ts";
+import { ignoreDoubleClicks } from "./ui/shared/double-click.ts";
+import { keepFocus } from "./ui/shared/focus.ts";
 import { Notes } from "./ui/shared/notes.tsx";
 import { Room } from "./ui/room/room.tsx";
 import { surviveTranslation } from "./ui/shared/translation.ts";
@@ -70,6 +72,8 @@ function Withdrawal(props: { room: string; token: string }): JSX.Element | null 
 /** Begins in the person's language, or in English where its messages do not come: a page with the wrong words is better than none. */
 async function begin(root: HTMLElement): Promise<void> {
   surviveTranslation();
+  keepFocus();
+  ignoreDoubleClicks();
   markNames();
   await speak(wanted()).catch(() => speak("en"));
   if (location.pathname === "/") await Promise.all([loadLobby(), loadAllText()]); // a failure reloads the page, as for the main script

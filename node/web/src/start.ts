@@ -1,5 +1,6 @@
 // This script is inlined in the page and runs first. It preloads the user's language in parallel with the main script,
 // and the lobby if the visit starts there.
+// It warns if the browser is older than those of oldest.mjs.
 // If the script, the style sheet or every language fails to load, for example after a network change, it waits until a
 // node responds and then reloads the page.
 
@@ -8,6 +9,8 @@ declare const LANGUAGES: Record<string, string>;
 /** The URL of the rest of each language, and the URLs of the lobby's scripts. */
 declare const RESTS: Record<string, string>;
 declare const LOBBY: string[];
+/** The warning for an old browser, in each language. */
+declare const TOO_OLD: Record<string, string>;
 
 /** The first and the maximum retry delay, in ms. */
 const firstMs = 500;
@@ -58,4 +61,11 @@ try {
 const spoken = [chosen, ...navigator.languages].map((each) => each?.slice(0, 2) ?? "").find((each) => each in LANGUAGES) ?? "en";
 for (const href of [LANGUAGES[spoken], ...(location.pathname === "/" ? [RESTS[spoken], ...LOBBY] : [])]) {
   document.head.append(Object.assign(document.createElement("link"), { rel: "modulepreload", href }));
+}
+
+// Chrome 111, Firefox 113 and Safari 16.2 introduced color-mix. The page still tries to start, because listening may work.
+if (!CSS.supports("color", "color-mix(in srgb, red, red)")) {
+  const warning = Object.assign(document.createElement("p"), { className: "notice", dir: "auto", textContent: TOO_OLD[spoken] });
+  warning.setAttribute("role", "alert");
+  document.addEventListener("DOMContentLoaded", () => document.body.prepend(warning));
 }

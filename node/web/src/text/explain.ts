@@ -1,4 +1,5 @@
 import { Problem, Said } from "../client/core/problem.ts";
+import { inWebView } from "../client/media/abilities.ts";
 import { locale, text } from "./text.ts";
 
 /** explain returns a translated message for an error. A node's own messages are meant for programs and logs. */
@@ -8,7 +9,7 @@ export function explain(error: unknown): string {
   if (error instanceof DOMException) {
     switch (error.name) {
       case "NotAllowedError":
-        return text.mic.denied;
+        return inWebView() ? text.browser.noMicrophone : text.mic.denied;
       case "NotSupportedError":
         return text.mic.listensOnly;
       case "SecurityError":
@@ -50,6 +51,8 @@ function refusal({ slug, code, retryAt }: Problem): string {
       return text.gone.unknown;
     case "full":
       return retryAt ? text.trouble.budget({ time: new Date(retryAt + 59_999).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" }) }) : say.full;
+    case "unplayable":
+      return text.browser.noAudio;
     case "outcome-unknown":
       return text.trouble.slow;
     case "log-unavailable":

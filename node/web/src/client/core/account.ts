@@ -41,3 +41,9 @@ export function transferLinkOf(origin: string, transfer: string): string {
 export function transferOf(hash: string): string {
   return /^#([\w-]+\.[\w-]+\.[\w-]+)/.exec(hash)?.[1] ?? "";
 }
+
+/** destinationOf returns the path to open after a transfer: the room that the link's fragment names, with its keys, or the lobby. */
+export function destinationOf(hash: string): string {
+  const [, room, access] = /&room=([\w-]+)(?:&([\w=&-]+))?/.exec(hash) ?? [];
+  return room ? `/r/${room}${access ? `#${access}` : ""}` : "/";
+}

@@ -5,6 +5,9 @@ import { withAdded } from "./problem.ts";
 import type { View } from "./view.ts";
 import { asView } from "./view.ts";
 
+/** A node has MP3 only if ffmpeg is installed. */
+export type RecordingFormat = "opus" | "m4a" | "mp3";
+
 /** PageApi adds the calls that only our own page makes, so that the public client does not contain them. */
 export class PageApi extends Api {
   readonly #options: ConstructorParameters<typeof Api>[0];
@@ -18,12 +21,13 @@ export class PageApi extends Api {
    * recording returns the URL of a recording's audio file. Players send no headers, so credential is a download token
    * for the URL, or true for the user's own token. edition must change with the file, because browsers cache media.
    */
-  recording(room: string, credential: string | boolean, edition: number, kind: "opus" | "m4a" = "opus", language = ""): string {
+  recording(room: string, credential: string | boolean, edition: number, format: RecordingFormat = "opus", language = ""): string {
     const asked = new URLSearchParams(edition === 0 ? {} : { edition: String(edition) });
     const token = credential === true ? this.#options.token() : credential;
     if (token) asked.set("token", token);
     if (language) asked.set("lang", language);
-    const url = `${this.#options.base()}${roomPath(room)}/recording.${kind}${asked.size === 0 ? "" : `?${asked}`}`;
+    const file = format === "mp3" ? "recording/files/replay.mp3" : `recording.${format}`;
+    const url = `${this.#options.base()}${roomPath(room)}/${file}${asked.size === 0 ? "" : `?${asked}`}`;
     return credential && credential !== true ? url : this.guarded(this.withKey(url)); // a download token needs no invitation
   }
 
@@ -62,7 +66,7 @@ export class PageApi extends Api {
     return this.request("GET", "/v1/profile");
   }
 
-  editProfile(change: { name?: string; bio?: string; hidden?: boolean }): Promise<OwnProfile> {
+  editProfile(change: { name?: string; bio?: string; hidden?: boolean; podcastEmail?: string }): Promise<OwnProfile> {
     return this.request("PATCH", "/v1/profile", change);
   }
 

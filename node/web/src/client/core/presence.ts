@@ -14,6 +14,7 @@ export interface Listener {
 export interface Presence {
   listeners: number;
   waiting: number; // for a scheduled room to start
+  questions: number; // approved and not answered yet
   joined: number; // since the room was refreshed
   reactions: Partial<Record<Emoji, number>>; // of the last two seconds
   reactedBy: Partial<Record<Emoji, readonly string[]>>; // users, where they are few
@@ -23,7 +24,7 @@ export interface Presence {
   poorUplinks: readonly number[]; // SSRCs of the speakers whose connection is poor
 }
 
-export const nobody: Presence = { listeners: 0, waiting: 0, joined: 0, reactions: {}, reactedBy: {}, roster: [], names: {}, profiles: 0, poorUplinks: [] };
+export const nobody: Presence = presenceOf({});
 
 /** presenceOf reads what a node sends. Whatever it is, it comes out well-formed. */
 export function presenceOf(raw: unknown): Presence {
@@ -42,7 +43,8 @@ export function presenceOf(raw: unknown): Presence {
   const roster = Array.isArray(value.roster) ? (value.roster as Listener[]).filter((one) => typeof one?.user === "string" && typeof one.name === "string") : [];
   const names = Object.fromEntries(Object.entries(value.names ?? {}).filter((each): each is [string, string] => typeof each[1] === "string" && each[1] !== ""));
   const poorUplinks = Array.isArray(value.poorUplinks) ? value.poorUplinks.map(count) : [];
-  return { listeners: count(value.listeners), waiting: count(value.waiting), joined: count(value.joined), reactions, reactedBy, roster, names, profiles: count(value.profiles), poorUplinks };
+  const counts = { listeners: count(value.listeners), waiting: count(value.waiting), questions: count(value.questions), joined: count(value.joined) };
+  return { ...counts, reactions, reactedBy, roster, names, profiles: count(value.profiles), poorUplinks };
 }
 
 /** Most signs that float at once for one change: what a crowd does is seen, and does not cover the room. */

@@ -51,6 +51,7 @@ export class Output {
       this.#open = new AbortController();
       const session = (navigator as { audioSession?: AudioSession }).audioSession;
       session?.addEventListener("statechange", () => this.interrupted(session.state === "interrupted"), { signal: this.#open.signal });
+      if (navigator.vendor.startsWith("Apple") && !session?.state) this.#resumeAfterCalls(this.#open.signal);
       // A browser may pause the elements of a page that it freezes.
       for (const type of ["freeze", "resume"]) document.addEventListener(type, () => this.interrupted(type === "freeze"), { signal: this.#open.signal });
       for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element(unused.pop()), this.#open));
@@ -156,6 +157,22 @@ export class Output {
       element.ontimeupdate = () => element.duration - element.currentTime < soonSeconds && soon?.();
       return played(element, sound, pace, signal);
     };
+  }
+
+  /**
+   * resumeAfterCalls is for Safari, which reports a call only as an interruption of Web Audio. Locking the screen interrupts that too, so
+   * playback resumes only if it was paused at the same moment.
+   */
+  #resumeAfterCalls(signal: AbortSignal): void {
+    if (!("AudioContext" in globalThis)) return; // Lockdown Mode
+    const context = new AudioContext();
+    let began = NaN;
+    context.onstatechange = () => {
+      if (context.state === "interrupted") began = performance.now();
+      else if (this.#paused && Math.abs(this.#pausedAt - began) < 1_000) this.#resume();
+    };
+    context.resume().catch(() => undefined); // it rejects if the context is closed first
+    signal.addEventListener("abort", () => void context.close());
   }
 
   get #all(): HTMLAudioElement[] {

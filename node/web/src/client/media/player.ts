@@ -223,6 +223,7 @@ export class Player {
   }
 
   #attempt(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
+    if (!playsLive()) return Promise.reject(new Problem(415, "This browser supports neither WebRTC nor Ogg Opus.", "unplayable"));
     const streams = !hasWebRTC() || (this.#streams && this.#starting === undefined);
     return streams ? this.#stream(opened, signal, base) : this.#connect(opened, signal, base, this.#starting ?? this.#options.route.reason);
   }
@@ -365,6 +366,11 @@ export class Player {
       if (await this.approach(base, "failed")) return recovered?.(base);
     }
   }
+}
+
+/** playsLive reports whether the browser can play a live room in any way. */
+export function playsLive(): boolean {
+  return hasWebRTC() || playsFiles();
 }
 
 /** playsFiles reports whether the browser plays Ogg Opus. */

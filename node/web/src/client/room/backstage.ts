@@ -1,7 +1,6 @@
 import type { RoomApi } from "../core/room-api.ts";
 import type { View } from "../core/view.ts";
 import { onStage } from "../core/view.ts";
-import { hasWebRTC } from "../media/peer.ts";
 import type { Session } from "./session.ts";
 
 /** openBackstage opens or extends the backstage of a scheduled room. */
@@ -22,7 +21,6 @@ export async function enterBackstage(session: Session): Promise<void> {
 /** enterByLink takes a user who has joined with a speaker link on stage, or backstage, and connects the microphone muted. */
 export async function enterByLink(session: Session, key: string): Promise<void> {
   await session.api.takeLink(key);
-  if (!hasWebRTC()) return; // the invitation waits, for example for another device
   await session.api.accept(session.me ?? "");
   if (!(await until(session, () => onStage(session.role)))) return;
   await (session.shown.value.view?.state === "scheduled" ? enterBackstage(session) : session.openMicrophone());

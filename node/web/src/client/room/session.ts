@@ -42,6 +42,9 @@ export class Session implements SessionContext {
   /** playsFiles reports whether this browser can play the audio files that nodes serve. */
   readonly playsFiles = playsFiles();
 
+  /** unlocking holds functions that must run in the user gesture that enables playback. */
+  readonly unlocking = new Set<() => void>();
+
   readonly #options: SessionOptions;
   readonly #feed: Reconnector;
   readonly #player: Player;
@@ -172,7 +175,9 @@ export class Session implements SessionContext {
 
   /** unlock enables playback. Call it in the user gesture that leads to join, before any await. */
   unlock(): void {
-    if (!this.#closed) this.#player.unlock();
+    if (this.#closed) return;
+    this.#player.unlock();
+    for (const each of this.unlocking) each();
   }
 
   /**

@@ -56,9 +56,15 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
     }
     if (open) media.setMicrophoneActive?.(!muted)?.catch(() => undefined); // Safari refuses without a user gesture
   };
+  // Safari lets an element play only if a tap has started it, and the room plays some time after the tap.
+  const unlock = () => {
+    if (media && !silence) silence = loopSilence(loopSilence(undefined, true, true), true, false);
+  };
+  session.unlocking.add(unlock);
   const unsubscribe = session.shown.subscribe(update);
   update();
   return () => {
+    session.unlocking.delete(unlock);
     unsubscribe();
     update(false);
   };

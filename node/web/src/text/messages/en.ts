@@ -182,6 +182,7 @@ export default {
     attendance: "The host sees which signed-in users listen, and for how long",
     status: "Room status",
     bySpeakerLink: "You join as a speaker. You stay muted until you unmute.",
+    askWithNote: "Ask to speak with a note",
   },
 
   admission: {
@@ -204,6 +205,7 @@ export default {
     unavailable: "This room is not available",
     unavailableLead: "It does not exist, or it is private. Ask the host for an invitation link.",
     series: "The link also works for the later rooms of this series.",
+    listedLead: "Anyone can then find it and listen.",
   },
 
   share: {
@@ -397,6 +399,7 @@ export default {
     reacted: "Reacted",
     about: "about {count}",
     attendance: "Download attendance (CSV)",
+    votes: "Votes in polls",
   },
 
   pins: {
@@ -806,6 +809,8 @@ export default {
     emptyOwn: "Your public rooms and published replays appear here.",
     unknown: "No public rooms",
     unknownLead: "This person has no public rooms right now, or the link is incorrect.",
+    email: "Email for podcast directories (optional)",
+    emailLead: "Spotify sends its verification code here. Anyone can read the address in your feed until you remove it.",
   },
 
   devices: {
@@ -988,6 +993,8 @@ export default {
     established: "Everyone except new guests",
     accounts: "Signed-in users only",
     guestAge: "A guest counts as new for",
+    more: "Other actions",
+    showNext: "Finish current and show this",
   },
   polls: {
     title: "Polls",
@@ -1008,5 +1015,32 @@ export default {
     voted: "Your vote was counted.",
     download: "Download results",
     at: "Poll at {time}",
+    prepare: "Prepare a poll",
+    later: "Save for later",
+    prepared: "Prepared in this browser. Only you see it.",
+    saved: "The poll was saved in this browser.",
+    startPrepared: "Start this poll",
+  },
+  sheet: {
+    back: "Back",
+  },
+  browser: {
+    title: "Continue in another browser",
+    lead: "Copy this link and open it in Chrome, Firefox or Safari, or on another device.",
+    personal: "The link signs you in there. Don't share it.",
+    noMicrophone: "This app does not allow the microphone. To speak, open the room in a browser.",
+    noAudio: "This browser cannot play live rooms. On an iPhone in Lockdown Mode, exclude this site from it.",
+    tooOld: "Your browser is out of date, so this page may not work. Update it or use another one.",
+  },
+  soundCheck: {
+    lead: "Record five seconds and hear them back. Nothing leaves this device.",
+    speak: "Speak as you would in the room.",
+    left: "Seconds left: {n}",
+    muteAndTest: "Mute myself and test",
+    play: "Play again",
+    silent: "Silent. Check that the right microphone is selected and not switched off.",
+    quiet: "Too quiet. Move closer to the microphone, or raise its volume.",
+    clipping: "Too loud, so your voice is distorted. Move away from the microphone, or lower its volume.",
+    good: "Good. Your volume is right.",
   },
 } as const;

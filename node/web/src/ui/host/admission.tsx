@@ -52,14 +52,17 @@ export function Admission({ session, view, invitation }: { session: Session; vie
   const { door } = useStore(useApp().state);
   const [busy, run] = useBusy();
   const { admission } = view;
-  const check = (label: string, checked: boolean, change: (checked: boolean) => Promise<void>) => (
+  const check = (label: string, checked: boolean, change: (checked: boolean) => Promise<void>, lead = "") => (
     <label class="check">
       <input type="checkbox" checked={checked} disabled={busy} onChange={({ currentTarget }) => void run(() => change(currentTarget.checked))} />
-      <span>{label}</span>
+      <span>
+        {label}
+        {lead && <small class="soft">{lead}</small>}
+      </span>
     </label>
   );
-  if (!admission)
-    return check(text.admission.listed, view.visibility !== "unlisted", (listed) => session.api.admit({ visibility: listed ? "public" : "unlisted" }));
+  const list = (listed: boolean) => session.api.admit({ visibility: listed ? "public" : "unlisted" });
+  if (!admission) return check(text.admission.listed, view.visibility !== "unlisted", list, text.admission.listedLead);
   const create = async () => {
     const key = freshKey();
     await session.api.admit({ key });

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import type { App } from "../../app.ts";
 import type { RoomDetails } from "../../client/core/api.ts";
 import { isGuest } from "../../client/core/api.ts";
 import { Problem } from "../../client/core/problem.ts";
@@ -14,9 +15,10 @@ import { freshKey, VisibilityField } from "./admission.tsx";
 import type { Draft } from "./details.tsx";
 import { blank, DetailsFields, detailsOf, draftOf } from "./details.tsx";
 import { Dialog } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Legal } from "../shared/legal.tsx";
-import { NameField, useName } from "../shared/name.tsx";
+import { NameField } from "../shared/name.tsx";
 import { localTime, ownTimeZone, RepeatField, StartField } from "./schedule.tsx";
 import { RegionsField, useRegions } from "./regions.tsx";
 
@@ -25,22 +27,30 @@ function copied(previous: View, details: RoomDetails): RoomDetails {
   return details.mode === previous.mode ? { ...details, askers: previous.askers ?? [], policy: { ...previous.policy, ...details.policy } } : details;
 }
 
+/** blankForm returns the fields of the form before the user changes them. */
+function blankForm({ clock, lastName }: App, previous: View | undefined) {
+  return {
+    name: lastName,
+    draft: previous ? draftOf(previous) : ({ ...blank, language } as Draft),
+    later: previous !== undefined,
+    soundCheck: false,
+    at: localTime(previous ? suggestedStart(Date.parse(previous.startsAt ?? previous.startedAt ?? ""), clock.now) : nextHour(clock.now)),
+    rule: "" as RepeatRule | "",
+    within: (previous?.regions ?? null) as string[] | null,
+    visibility: previous?.visibility,
+  };
+}
+
 /** Create is the form that starts or schedules a room and then opens it. If previous is set, the form is prefilled from that room. */
 export function Create({ close, previous }: { close: () => void; previous?: View }): JSX.Element {
   const app = useApp();
-  const [name, setName] = useName();
-  const [draft, setDraft] = useState<Draft>(previous ? draftOf(previous) : { ...blank, language });
-  const [later, setLater] = useState(previous !== undefined);
-  const [soundCheck, setSoundCheck] = useState(false);
+  const [form, change, discard] = useDraft(`room ${previous?.id}`, () => blankForm(app, previous));
+  const { name, draft, later, soundCheck, at, rule, within } = form;
   const checks = soundCheck && !later; // the room is scheduled for now, and its backstage is opened
-  const [at, setAt] = useState(() => localTime(previous ? suggestedStart(Date.parse(previous.startsAt ?? previous.startedAt ?? ""), app.clock.now) : nextHour(app.clock.now)));
-  const [rule, setRule] = useState<RepeatRule | "">("");
   const timeZone = ownTimeZone();
   const regions = useRegions();
-  const [within, setWithin] = useState<string[] | null>(previous?.regions ?? null);
   const usual = useStore(app.state).door?.visibility;
-  const [chosen, setChosen] = useState(previous?.visibility);
-  const visibility = chosen ?? usual;
+  const visibility = form.visibility ?? usual;
   const forgets = useStore(app.state, ({ identity, door }) => (identity ? isGuest(identity.user) : door?.guests !== false)) && !hasStorage();
   const [busy, run] = useBusy();
   const [unavailable, setUnavailable] = useState(false);
@@ -62,52 +72,60 @@ export function Create({ close, previous }: { close: () => void; previous?: View
       if (!room) return;
       for (const id of [room.id, room.series]) if (id && key !== "") keepInvitation(id, key);
       if (checks) await app.attempt(() => openBackstage(app.api.of(room.id))); // after a failure, the room's page offers it again
+      discard();
       app.go(`/r/${room.id}`, later ? null : room.id);
     });
   };
 
+  const cancel = () => {
+    discard();
+    close();
+  };
+  const buttons = (
+    <>
+      {unavailable && <p role="alert">{text.create.unavailable}</p>}
+      <button type="button" class="plain" onClick={cancel}>
+        {text.create.cancel}
+      </button>
+      <button type="submit" form="create" class="primary" disabled={busy}>
+        {later ? text.create.schedule : checks ? text.backstage.join : text.create.submit}
+      </button>
+    </>
+  );
+
   return (
-    <Dialog title={previous ? text.schedule.scheduleNext : text.create.title} close={close}>
-      <form class="form" onSubmit={submit}>
+    <Dialog title={previous ? text.schedule.scheduleNext : text.create.title} close={close} footer={buttons}>
+      <form id="create" class="form" onSubmit={submit}>
         <p class="soft">{text.create.lead}</p>
-        <DetailsFields draft={draft} change={setDraft} open={false}>
-          {regions && <RegionsField regions={regions} chosen={within} choose={setWithin} />}
+        <DetailsFields draft={draft} change={(draft) => change({ draft })} open={false}>
+          {regions && <RegionsField regions={regions} chosen={within} choose={(within) => change({ within })} />}
         </DetailsFields>
-        {visibility && <VisibilityField value={visibility} change={setChosen} />}
+        <NameField value={name} change={(name) => change({ name })} />
+        {visibility && <VisibilityField value={visibility} change={(visibility) => change({ visibility })} />}
         <fieldset class="choice row">
           <legend>{text.create.begins}</legend>
           <label class="check">
-            <input type="radio" name="begins" checked={!later} onChange={() => setLater(false)} />
+            <input type="radio" name="begins" checked={!later} onChange={() => change({ later: false })} />
             <span>{text.create.now}</span>
           </label>
           <label class="check">
-            <input type="radio" name="begins" checked={later} onChange={() => setLater(true)} />
+            <input type="radio" name="begins" checked={later} onChange={() => change({ later: true })} />
             <span>{text.create.later}</span>
           </label>
         </fieldset>
         {!later && (
           <label class="check">
-            <input type="checkbox" checked={soundCheck} onChange={(event) => setSoundCheck(event.currentTarget.checked)} />
+            <input type="checkbox" checked={soundCheck} onChange={(event) => change({ soundCheck: event.currentTarget.checked })} />
             <span>{text.backstage.first}</span>
           </label>
         )}
-        {later && <StartField value={at} change={setAt} />}
-        {later && <RepeatField value={rule} change={setRule} start={at} timeZone={timeZone} />}
+        {later && <StartField value={at} change={(at) => change({ at })} />}
+        {later && <RepeatField value={rule} change={(rule) => change({ rule })} start={at} timeZone={timeZone} />}
         {later && forgets && (
           <p class="held" role="alert">
             {text.create.noStorage}
           </p>
         )}
-        <NameField value={name} change={setName} />
-        {unavailable && <p role="alert">{text.create.unavailable}</p>}
-        <div class="actions">
-          <button type="button" class="plain" onClick={close}>
-            {text.create.cancel}
-          </button>
-          <button type="submit" class="primary" disabled={busy}>
-            {later ? text.create.schedule : checks ? text.backstage.join : text.create.submit}
-          </button>
-        </div>
         <Legal />
       </form>
     </Dialog>

@@ -91,13 +91,19 @@ export function DetailsFields({ draft, change, open, children }: { draft: Draft;
           onInput={(event) => change({ ...draft, title: event.currentTarget.value })}
         />
       </label>
-      <label class="field">
-        <span>{text.create.description}</span>
-        <textarea name="description" rows={2} maxLength={descriptionMax} value={draft.description} onInput={(event) => change({ ...draft, description: event.currentTarget.value })} />
-      </label>
       <details class="fold" open={open}>
         <summary>{text.create.more}</summary>
         <div class="form">
+          <label class="field">
+            <span>{text.create.description}</span>
+            <textarea
+              name="description"
+              rows={2}
+              maxLength={descriptionMax}
+              value={draft.description}
+              onInput={(event) => change({ ...draft, description: event.currentTarget.value })}
+            />
+          </label>
           <label class="field">
             <span>{text.create.rules}</span>
             <textarea rows={3} maxLength={rulesMax} value={draft.rules} onInput={(event) => change({ ...draft, rules: event.currentTarget.value })} />

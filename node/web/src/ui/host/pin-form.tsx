@@ -1,19 +1,18 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { useBusy } from "../shared/hooks.ts";
 
 /** PinForm proposes a link to pin. A host's or co-host's link is pinned immediately. */
 export function PinForm({ session, close }: { session: Session; close: () => void }): JSX.Element {
-  const [url, setURL] = useState("");
-  const [note, setNote] = useState("");
+  const [{ url, note }, change, discard] = useDraft(`pin ${session.shown.value.view?.id}`, () => ({ url: "", note: "" }));
   const [busy, run] = useBusy();
   const submit = (event: Event) => {
     event.preventDefault();
-    void run(() => session.api.pin(url.trim(), note.trim())).then((done) => done && close());
+    void run(() => session.api.pin(url.trim(), note.trim()).then(discard)).then((done) => done && close());
   };
   return (
     <Dialog title={moderates(session.role) ? text.pins.add : text.pins.propose} close={close}>
@@ -28,12 +27,12 @@ export function PinForm({ session, close }: { session: Session; close: () => voi
             placeholder="https://"
             autocapitalize="off"
             value={url}
-            onInput={(event) => setURL(event.currentTarget.value)}
+            onInput={(event) => change({ url: event.currentTarget.value })}
           />
         </label>
         <label class="field">
           <span>{text.pins.note}</span>
-          <input maxLength={280} value={note} onInput={(event) => setNote(event.currentTarget.value)} />
+          <input maxLength={280} value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
         <div class="actions">
           <button type="submit" class="primary" disabled={busy}>

@@ -8,13 +8,14 @@ import { CalendarLink } from "../shared/calendar.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { RemindButton } from "../shared/follow.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
-import { Calendar } from "../shared/icons.tsx";
+import { Calendar, Share } from "../shared/icons.tsx";
 import { CancelChoices, ScheduleSheet } from "./schedule.tsx";
 import { SpeakerLink } from "../room/share.tsx";
+import type { StatusProps } from "../room/status.tsx";
 import { ReturnLink } from "./return-link.tsx";
 
 /** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers a reminder to those who have not joined. */
-export function Upcoming({ session, view }: { session: Session; view: View }): JSX.Element {
+export function Upcoming({ session, view, open }: StatusProps): JSX.Element {
   const joined = useStore(session.shown, (state) => state.joined);
   return (
     <>
@@ -25,7 +26,7 @@ export function Upcoming({ session, view }: { session: Session; view: View }): J
         </p>
       )}
       {session.role === "host" ? (
-        <Prepare session={session} view={view} />
+        <Prepare session={session} view={view} open={open} />
       ) : (
         !joined && (
           <div class="actions start">
@@ -39,7 +40,7 @@ export function Upcoming({ session, view }: { session: Session; view: View }): J
 }
 
 /** Prepare is the host's panel of a scheduled room. It collapses when the host joins, so that the stage is in view. */
-function Prepare({ session, view }: { session: Session; view: View }): JSX.Element {
+function Prepare({ session, view, open: openSheet }: StatusProps): JSX.Element {
   const { door } = useStore(useApp().state);
   const { joined } = useStore(session.shown);
   const [sheet, open] = useState<"schedule" | "skip" | null>(null);
@@ -50,6 +51,15 @@ function Prepare({ session, view }: { session: Session; view: View }): JSX.Eleme
       <details class="prepare fold" open={!joined}>
         <summary>{text.schedule.prepare}</summary>
         <div class="prepare-steps">
+          <div class="actions start">
+            <button type="button" class="plain" onClick={() => openSheet({ is: "share" })}>
+              <Share />
+              {text.share.title}
+            </button>
+            <button type="button" class="plain" onClick={() => openSheet({ is: "poll" })}>
+              {text.polls.prepare}
+            </button>
+          </div>
           <SpeakerLink session={session} view={view} />
           {door?.record && <RecordSwitch session={session} view={view} />}
           <div class="share-link">

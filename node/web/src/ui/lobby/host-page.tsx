@@ -18,6 +18,7 @@ import { Player } from "./mini-player.tsx";
 import { ProfileSheet } from "../settings/profile.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { Link, QR } from "../room/share.tsx";
+import { PodcastEmail } from "./podcast-email.tsx";
 
 /** How often a visible page is reloaded, so that a room appears when it starts. */
 const refreshMs = 15_000;
@@ -103,7 +104,9 @@ export function HostPage({ segment }: { segment: string }): JSX.Element {
         <FeedSheet title={text.hostPage.calendar} lead={text.hostPage.calendarLead} url={origin + host.calendar} calendar close={close} />
       )}
       {host?.podcast && sheet === "podcast" && (
-        <FeedSheet title={text.hostPage.podcast} lead={text.hostPage.podcastLead} url={origin + host.podcast} close={close} />
+        <FeedSheet title={text.hostPage.podcast} lead={text.hostPage.podcastLead} url={origin + host.podcast} close={close}>
+          {app.state.value.identity?.user === host.user && <PodcastEmail />}
+        </FeedSheet>
       )}
       {sheet === "profile" && <ProfileSheet close={close} />}
     </div>
@@ -206,12 +209,14 @@ function FeedSheet({
   url,
   calendar = false,
   close,
+  children,
 }: {
   title: string;
   lead: string;
   url: string;
   calendar?: boolean;
   close: () => void;
+  children?: ComponentChildren;
 }): JSX.Element {
   const copy = useCopy();
   return (
@@ -232,6 +237,7 @@ function FeedSheet({
           {text.share.copy}
         </button>
       </div>
+      {children}
     </Dialog>
   );
 }

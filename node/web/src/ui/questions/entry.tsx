@@ -4,20 +4,22 @@ import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
 import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
-import { text } from "../../text/text.ts";
+import { count, text } from "../../text/text.ts";
 import type { Sheet } from "../room/menu.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { Chip } from "../room/status.tsx";
-import { useLater } from "../shared/hooks.ts";
+import { useLater, useStore } from "../shared/hooks.ts";
 import { Question } from "../shared/menu-icons.tsx";
 
 const usePanel = () => useLater(true, () => import("./panel.tsx"));
 
 /** QuestionsChip opens the panel while the room accepts questions. */
 export function QuestionsChip(props: StatusProps): JSX.Element | null {
+  const waiting = useStore(props.session.presence, ({ questions }) => questions);
   if ((props.view.questions?.policy ?? "off") === "off") return null;
   if (moderates(props.session.role)) return <HostChip {...props} />;
-  return <Chip kind="questions" icon={<Question />} label={text.questions.ask} onClick={() => props.open({ is: "questions" })} />;
+  const label = waiting > 0 ? `${count(waiting)} · ${text.questions.ask}` : text.questions.ask;
+  return <Chip kind="questions" icon={<Question />} label={label} onClick={() => props.open({ is: "questions" })} />;
 }
 
 function HostChip(props: StatusProps): JSX.Element | null {

@@ -16,9 +16,9 @@ export function HostTools(props: StatusProps): JSX.Element {
   return (
     <div>
       <p class="question-actions">
-        {(view.state === "live" || view.polls) && (
+        {(view.state !== "ended" || view.polls) && (
           <button type="button" class="plain" onClick={() => open({ is: "poll" })}>
-            {view.state === "live" ? text.polls.start : text.polls.title}
+            {view.state === "live" ? text.polls.start : view.state === "scheduled" ? text.polls.prepare : text.polls.title}
           </button>
         )}
         {view.questions && <Action label={text.questions.download} work={download} />}

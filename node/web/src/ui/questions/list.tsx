@@ -6,7 +6,7 @@ import { ReportForm } from "../room/report.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { useApp, useNow } from "../shared/hooks.ts";
 import { Flag, icon } from "../shared/icons.tsx";
-import { Action, questionsOf, useAction } from "./actions.tsx";
+import { Action, Actions, questionsOf, RemoveAction, useAction } from "./actions.tsx";
 
 const Up = icon("M6 14.5l6-6 6 6");
 
@@ -35,6 +35,7 @@ export function QuestionList({ questions, ...props }: Props & { questions: reado
       {reported && (
         <ReportForm
           title={text.questions.report}
+          subject={reported}
           report={(reason, note) => questionsOf(props.session).report(reported, reason, note)}
           close={() => report(null)}
         />
@@ -109,27 +110,30 @@ function Moderate(props: Props & { question: Question; about: string }): JSX.Ele
   const questions = questionsOf(session);
   const live = view.state === "live";
   const current = view.questions?.current?.id === id;
+  const approve = status === "pending" && view.state !== "ended" && { label: text.queue.approveShort, work: () => questions.approve(id) };
+  const show = live && !current && { label: view.questions?.current ? text.questions.showNext : text.questions.show, work: () => questions.show(id) };
+  const answer = live && (status === "approved" || current) && { label: text.questions.answer, work: () => questions.answer(id) };
+  const main = approve || (status !== "answered" && show) || answer;
   return (
-    <p class="question-actions">
-      {status === "pending" && view.state !== "ended" && <Action about={about} label={text.queue.approveShort} work={() => questions.approve(id)} />}
-      {live && status !== "answered" && (
-        <Action about={about} label={current ? text.questions.hide : text.questions.show} work={() => questions.show(current ? null : id)} />
-      )}
-      {live && status === "approved" && <Action about={about} label={text.questions.answer} work={() => questions.answer(id)} />}
+    <Actions main={main} about={about}>
+      {[show, answer].map((action) => action && action !== main && <Action key={action.label} about={about} {...action} />)}
+      {current && <Action about={about} label={text.questions.hide} work={() => questions.show(null)} />}
       {live && status !== "pending" && !view.participants[user] && !view.invitations[user] && (
         <Action about={about} label={text.person.invite} work={() => questions.invite(id)} done={text.questions.invited} />
       )}
       <Remove {...props} />
-    </p>
+    </Actions>
   );
 }
 
 /** Remove asks for confirmation, except when a host rejects a pending question. */
 function Remove({ session, hosts, question, about }: Props & { question: Question; about: string }): JSX.Element {
-  const [sure, setSure] = useState(false);
-  const direct = sure || (hosts && question.status === "pending");
-  const work = direct ? () => questionsOf(session).remove(question.id) : async () => setSure(true);
-  return <Action about={about} label={sure ? text.questions.removeSure : text.questions.remove} work={work} />;
+  const work = () => questionsOf(session).remove(question.id);
+  return hosts && question.status === "pending" ? (
+    <Action about={about} label={text.questions.remove} work={work} />
+  ) : (
+    <RemoveAction about={about} work={work} />
+  );
 }
 
 function Vote({ session, view, question, about }: Props & { question: Question; about: string }): JSX.Element {

@@ -1,6 +1,6 @@
 // The panel with a room's written questions. It loads when a user opens it, and for hosts.
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import type { QuestionOptions, QuestionStatus } from "../../client/core/questions.ts";
 import { moderates } from "../../client/core/view.ts";
 import "../../style/poll.css";
@@ -9,6 +9,7 @@ import { count, text } from "../../text/text.ts";
 import type { StatusProps } from "../room/status.tsx";
 import { Chip } from "../room/status.tsx";
 import { Dialog } from "../shared/dialog.tsx";
+import { Cross } from "../shared/icons.tsx";
 import { Question } from "../shared/menu-icons.tsx";
 import { AskForm } from "./ask-form.tsx";
 import { HostTools } from "./host-tools.tsx";
@@ -30,14 +31,47 @@ export function HostChip({ session, view, open }: StatusProps): JSX.Element {
   return <Chip kind="questions" icon={<Question />} label={label} onClick={() => open({ is: "questions" })} />;
 }
 
+const titleFor = ({ session }: StatusProps): string => (moderates(session.role) ? text.questions.setUp : text.questions.title);
+
+/** Panel shows the questions in a sheet. */
 export function Panel(props: StatusProps): JSX.Element {
-  const { session, view, open } = props;
+  return (
+    <Dialog title={titleFor(props)} close={() => props.open(null)}>
+      <Contents {...props} />
+    </Dialog>
+  );
+}
+
+/** Column shows the questions beside the room, which stays usable. */
+export function Column({ close, ...props }: StatusProps & { close: () => void }): JSX.Element {
+  const column = useRef<HTMLElement>(null);
+  useEffect(() => column.current?.focus(), []);
+  const leave = () => {
+    document.querySelector<HTMLElement>(".chip.questions")?.focus();
+    close();
+  };
+  const escape = ({ key, target }: KeyboardEvent) => key === "Escape" && !(target as Element).closest("dialog") && leave();
+  return (
+    <aside ref={column} class="sheet-body questions-column" aria-labelledby="questions-title" tabIndex={-1} onKeyDown={escape}>
+      <div class="sheet-head">
+        <h2 id="questions-title">{titleFor(props)}</h2>
+        <button type="button" class="round quiet" aria-label={text.person.close} onClick={leave}>
+          <Cross />
+        </button>
+      </div>
+      <Contents {...props} />
+    </aside>
+  );
+}
+
+function Contents(props: StatusProps): JSX.Element {
+  const { session, view } = props;
   const hosts = moderates(session.role);
   return (
-    <Dialog title={hosts ? text.questions.setUp : text.questions.title} close={() => open(null)}>
+    <>
       {hosts ? <HostTools {...props} /> : view.state !== "ended" && <AskForm session={session} view={view} />}
       {view.questions && <Lists key={hosts} {...props} hosts={hosts} />}
-    </Dialog>
+    </>
   );
 }
 

@@ -1,13 +1,15 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import type { Poll } from "../../client/core/questions.ts";
 import { text } from "../../text/text.ts";
 import type { StatusProps } from "../room/status.tsx";
 import { Dialog } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { useApp } from "../shared/hooks.ts";
 import { saveFile } from "../shared/save-file.ts";
-import { Action, questionsOf, useAction } from "./actions.tsx";
+import { Action, questionsOf, RemoveAction, useAction } from "./actions.tsx";
 import { PollResults, pollStatus } from "./poll-options.tsx";
+import type { PreparedPoll } from "./prepared-polls.ts";
+import { usePreparedPolls } from "./prepared-polls.ts";
 import { usePolls } from "./use-questions.ts";
 
 /** The API's limits. */
@@ -15,16 +17,27 @@ const textMax = 200;
 const optionMax = 80;
 const optionsMax = 6;
 
-/** PollSheet lets a host start a poll, and read or delete the room's polls. */
+/** PollSheet lets a host prepare and start polls, and read or delete the room's polls. */
 export function PollSheet(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
   const questions = questionsOf(session);
   const [polls, reload] = usePolls(session, view);
+  const [prepared, setPrepared] = usePreparedPolls(session.me, view.id);
   const running = view.poll !== undefined && view.poll.closedAt === undefined;
+  const launch = async (poll: PreparedPoll) => {
+    await questions.openPoll(poll);
+    open(null);
+  };
+  const start = view.state === "live" && !running ? launch : null;
   const download = async () => saveFile(`polls-${view.id}.csv`, await questions.csv("polls"));
   return (
     <Dialog title={text.polls.title} close={() => open(null)}>
-      {view.state === "live" && (running ? <p class="soft">{text.polls.oneAtATime}</p> : <PollForm {...props} />)}
+      {view.state === "live" && running && <p class="soft">{text.polls.oneAtATime}</p>}
+      {view.state !== "ended" &&
+        prepared.map((poll) => (
+          <Prepared key={JSON.stringify(poll)} poll={poll} start={start} remove={async () => setPrepared(prepared.filter((other) => other !== poll))} />
+        ))}
+      {view.state !== "ended" && <PollForm room={view.id} start={start} save={(poll) => setPrepared([...prepared, poll])} />}
       {polls
         .map((poll) => (poll.id === view.poll?.id ? view.poll : poll))
         .reverse()
@@ -40,8 +53,27 @@ export function PollSheet(props: StatusProps): JSX.Element {
   );
 }
 
+/** Start starts a poll. It is null while no poll can start. */
+type Start = ((poll: PreparedPoll) => Promise<void>) | null;
+
+function Prepared({ poll, start, remove }: { poll: PreparedPoll; start: Start; remove: () => Promise<void> }): JSX.Element {
+  return (
+    <div class="spotlight-card">
+      <p class="soft fine">{text.polls.prepared}</p>
+      <p class="spotlight-text" dir="auto">
+        {poll.text}
+      </p>
+      <p dir="auto">{poll.options.join(" · ")}</p>
+      {!poll.live && <p class="soft fine">{text.polls.hidden}</p>}
+      <p class="question-actions">
+        {start && <Action main label={text.polls.startPrepared} work={() => start(poll).then(remove)} />}
+        <RemoveAction work={remove} />
+      </p>
+    </div>
+  );
+}
+
 function Listed({ poll, close, remove }: { poll: Poll; close: () => Promise<void>; remove: () => Promise<void> }): JSX.Element {
-  const [sure, setSure] = useState(false);
   return (
     <div class="spotlight-card">
       <p class="soft fine">{pollStatus(poll)}</p>
@@ -51,23 +83,25 @@ function Listed({ poll, close, remove }: { poll: Poll; close: () => Promise<void
       <PollResults poll={poll} />
       <p class="question-actions">
         {!poll.closedAt && <Action label={text.polls.close} work={close} />}
-        <Action label={sure ? text.questions.removeSure : text.questions.remove} work={sure ? remove : async () => setSure(true)} />
+        <RemoveAction work={remove} />
       </p>
     </div>
   );
 }
 
-function PollForm({ session, open }: StatusProps): JSX.Element {
+function PollForm({ room, start, save }: { room: string; start: Start; save: (poll: PreparedPoll) => void }): JSX.Element {
   const app = useApp();
-  const [question, setQuestion] = useState("");
-  const [typed, setTyped] = useState(["", ""]);
-  const [live, setLive] = useState(true);
+  const [{ question, typed, live }, change, discard] = useDraft(`poll ${room}`, () => ({ question: "", typed: ["", ""], live: true }));
   const [busy, run] = useAction();
-  const submit = (event: Event) => {
+  const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const options = typed.map((option) => option.trim()).filter(Boolean);
     if (options.length < 2 || new Set(options).size < options.length) return app.note(text.polls.distinct, true);
-    void run(() => questionsOf(session).openPoll({ text: question, options, live })).then((done) => done && open(null));
+    const poll = { text: question, options, live };
+    if (start && event.submitter?.getAttribute("name") !== "later") return void run(() => start(poll).then(discard));
+    save(poll);
+    discard();
+    app.note(text.polls.saved);
   };
   return (
     <form class="form" onSubmit={submit}>
@@ -80,7 +114,7 @@ function PollForm({ session, open }: StatusProps): JSX.Element {
           autocomplete="off"
           maxLength={textMax}
           value={question}
-          onInput={(event) => setQuestion(event.currentTarget.value)}
+          onInput={(event) => change({ question: event.currentTarget.value })}
         />
       </label>
       {typed.map((option, i) => (
@@ -93,24 +127,29 @@ function PollForm({ session, open }: StatusProps): JSX.Element {
             autocomplete="off"
             maxLength={optionMax}
             value={option}
-            onInput={(event) => setTyped(typed.map((other, j) => (j === i ? event.currentTarget.value : other)))}
+            onInput={(event) => change({ typed: typed.map((other, j) => (j === i ? event.currentTarget.value : other)) })}
           />
         </label>
       ))}
       {typed.length < optionsMax && (
         <p class="question-actions">
-          <button type="button" class="link" onClick={() => setTyped([...typed, ""])}>
+          <button type="button" class="link" onClick={() => change({ typed: [...typed, ""] })}>
             {text.polls.addOption}
           </button>
         </p>
       )}
       <label class="check">
-        <input type="checkbox" role="switch" checked={live} onChange={(event) => setLive(event.currentTarget.checked)} />
+        <input type="checkbox" role="switch" checked={live} onChange={(event) => change({ live: event.currentTarget.checked })} />
         <span>{text.polls.live}</span>
       </label>
-      <div class="actions">
-        <button type="submit" class="primary" disabled={busy}>
-          {text.polls.start}
+      <div class="actions start">
+        {start && (
+          <button type="submit" class="primary" disabled={busy}>
+            {text.polls.start}
+          </button>
+        )}
+        <button type="submit" name="later" class={start ? "plain" : "primary"} disabled={busy}>
+          {text.polls.later}
         </button>
       </div>
     </form>

@@ -7,7 +7,7 @@ import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
-import { Action, questionsOf, useAction } from "./actions.tsx";
+import { Action, Actions, questionsOf, useAction } from "./actions.tsx";
 import { PollResults, pollStatus } from "./poll-options.tsx";
 
 export function Spotlight({ session, view }: { session: Session; view: View }): JSX.Element {
@@ -33,11 +33,10 @@ function Current({ session, question }: { session: Session; question: CurrentQue
         {question.text}
       </p>
       {moderates(session.role) && (
-        <p class="question-actions">
-          <Action label={text.questions.answer} work={() => questions.answer(question.id)} />
+        <Actions main={{ label: text.questions.answer, work: () => questions.answer(question.id) }} about="current-question">
           <Action label={text.person.invite} work={() => questions.invite(question.id)} done={text.questions.invited} />
           <Action label={text.questions.hide} work={() => questions.show(null)} />
-        </p>
+        </Actions>
       )}
     </section>
   );
@@ -65,10 +64,16 @@ function CurrentPoll({ session, poll }: { session: Session; poll: Poll }): JSX.E
   };
   const shown: Poll = { ...(own?.counts && !poll.counts ? own : poll), ...(own?.choice !== undefined && { choice: own.choice }) };
   return (
-    <details class="spotlight-card" open>
+    <details class="spotlight-card" open={shown.choice === undefined}>
       <summary ref={summary}>
         <span class="soft fine">
           {text.polls.poll} · {pollStatus(shown)}
+          {shown.choice !== undefined && (
+            <>
+              {` · ${text.polls.yours}: `}
+              <bdi>{poll.options[shown.choice]}</bdi>
+            </>
+          )}
         </span>
         <span class="spotlight-text" dir="auto">
           {poll.text}

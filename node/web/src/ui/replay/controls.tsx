@@ -2,6 +2,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Recorded, Span } from "../../client/core/recorded.ts";
 import { current, moved, stepSeconds, trimMin, trimTo } from "../../client/core/timeline.ts";
+import { setsVolume } from "../../client/media/abilities.ts";
 import { count, span, text } from "../../text/text.ts";
 import { icon, Pause, Play, Share } from "../shared/icons.tsx";
 import { type Playback, speeds } from "./playback.ts";
@@ -14,6 +15,8 @@ const loudspeaker = "M4 9.5v5h3.5l4.5 4v-13l-4.5 4Z";
 const Loud = icon(loudspeaker, "M15.5 9a4.2 4.2 0 0 1 0 6", "M18 6.5a7.8 7.8 0 0 1 0 11");
 const Muted = icon(loudspeaker, "M16 9.5l5 5", "M21 9.5l-5 5");
 const Scissors = icon("M6 4a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z", "M6 15a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z", "M8 8l12 10", "M8 16 20 6");
+
+const adjustable = setsVolume();
 
 /** The length of a passage before the user moves its handles. */
 const passageSeconds = 60;
@@ -154,15 +157,17 @@ function Transport({ playback }: { playback: Playback }): JSX.Element {
         >
           {muted ? <Muted /> : <Loud />}
         </button>
-        <input
-          type="range"
-          min={0}
-          max={100}
-          step={5}
-          aria-label={text.replay.volume}
-          value={muted ? 0 : 100 * (audio?.volume ?? 1)}
-          onInput={(event) => audio && Object.assign(audio, { muted: false, volume: event.currentTarget.valueAsNumber / 100 })}
-        />
+        {adjustable && (
+          <input
+            type="range"
+            min={0}
+            max={100}
+            step={5}
+            aria-label={text.replay.volume}
+            value={muted ? 0 : 100 * (audio?.volume ?? 1)}
+            onInput={(event) => audio && Object.assign(audio, { muted: false, volume: event.currentTarget.valueAsNumber / 100 })}
+          />
+        )}
       </span>
     </div>
   );

@@ -27,7 +27,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
     <>
       {next && !playable && <next.EndedHost view={view} />}
       {next && !playable && <next.ScheduleNext view={view} />}
-      {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary view={view} />}
+      {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
       {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}

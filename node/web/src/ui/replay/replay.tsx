@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { matchLanguage } from "../../client/core/interpretation.ts";
+import type { RecordingFormat } from "../../client/core/page-api.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
 import { momentOf, passageOf, type Recorded } from "../../client/core/recorded.ts";
 import { hasChapters, placed } from "../../client/core/timeline.ts";
@@ -149,7 +150,9 @@ function Unavailable({ failure, editor, retry }: { failure: Index["failure"]; ed
   );
 }
 
-const plays = (type: string): boolean => document.createElement("audio").canPlayType(type) !== "";
+const types: Record<RecordingFormat, string> = { opus: "audio/ogg; codecs=opus", m4a: 'audio/mp4; codecs="opus"', mp3: "audio/mpeg" };
+/** The formats that this browser plays, the preferred one first. */
+const formats = (Object.keys(types) as RecordingFormat[]).filter((format) => document.createElement("audio").canPlayType(types[format]) !== "");
 
 /** useFile returns the URLs that the player can load, or null while they wait for a token, and the URL of the download. */
 function useFile(session: Session, room: string, recorded: Recorded, edition: number, language: string): { sources: string[] | null; download: string | null } {
@@ -158,11 +161,10 @@ function useFile(session: Session, room: string, recorded: Recorded, edition: nu
   const restricted = recorded.access === "private" || door?.guests === false;
   const guarded = restricted || isPrivate(room); // a private room's invitation link may be enough
   const token = useDownloadToken(session, guarded);
-  const kind = useMemo(() => (plays("audio/ogg; codecs=opus") ? "opus" : plays('audio/mp4; codecs="opus"') ? "m4a" : null), []);
-  const url = (credential: string | boolean, as?: "opus" | "m4a") => app.apiIn(room).recording(room, credential, edition, as, language);
+  const url = (credential: string | boolean, as?: RecordingFormat) => app.apiIn(room).recording(room, credential, edition, as, language);
   return {
     // The user's own token is the last resort, for a node that does not accept the download token. Links never contain it.
-    sources: token === undefined ? null : kind === null ? [] : [url(token || guarded, kind), url(guarded, kind)],
+    sources: token === undefined ? null : formats.flatMap((format) => [url(token || guarded, format), url(guarded, format)]),
     download: token || !restricted ? url(token ?? "") : null,
   };
 }
@@ -195,6 +197,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
       ),
     [recorded, view],
   );
+  const unplayable = formats.length === 0 || (formats[0] === "mp3" && playback.failed); // the node may be unable to make MP3 files
   const parts = { view, recorded, playback };
   return (
     <>
@@ -202,7 +205,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
         <audio ref={playback.element} preload="metadata" />
         <ReplayStage {...parts} pins={pins} />
         {recorded.gaps && <p class="notice">{text.recording.gaps}</p>}
-        {(playback.failed || (recorded.complete === false && !recorded.gaps)) && (
+        {((playback.failed && !unplayable) || (recorded.complete === false && !recorded.gaps)) && (
           <p class="notice" role="status">
             {text.recording.incomplete}
             <button type="button" class="link" onClick={retry}>
@@ -218,7 +221,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
             </button>
           </p>
         )}
-        {sources?.length === 0 ? (
+        {unplayable ? (
           <p class="notice">{text.recording.cannot}</p>
         ) : (
           <ReplayPlayer

@@ -2,10 +2,12 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { sampledRuns } from "../../client/core/audience.ts";
 import type { Heads, View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
 import "../../style/summary.css";
 import { count, span, text } from "../../text/text.ts";
 import { useApp } from "../shared/hooks.ts";
 import { TalkList } from "../host/moderation-log.tsx";
+import { usePolls, useQuestions } from "../questions/use-questions.ts";
 
 /** When to refetch an ended room, in ms. Its home retries for a minute to report the final talk times. */
 const refetchDelays = [500, 2_000, 5_000, 15_000, 65_000];
@@ -36,7 +38,7 @@ function useSettled(view: View): View {
 }
 
 /** RoomSummary shows the host an ended room's totals, duration, audience over time and talk times. */
-export function RoomSummary({ view }: { view: View }): JSX.Element {
+export function RoomSummary({ session, view }: { session: Session; view: View }): JSX.Element {
   const { startedAt, endedAt, audience = [] } = view;
   const says = text.was;
   const settled = useSettled(view);
@@ -45,6 +47,7 @@ export function RoomSummary({ view }: { view: View }): JSX.Element {
     <section class="stack" aria-labelledby="was">
       <h2 id="was">{says.title}</h2>
       {settled.totals && <Totals totals={settled.totals} />}
+      {(view.questions || view.polls) && <Participation session={session} view={view} />}
       {startedAt && endedAt && (
         <p>
           {says.lasted({ time: span((Date.parse(endedAt) - Date.parse(startedAt)) / 1000) })}
@@ -72,6 +75,22 @@ function Totals({ totals }: { totals: NonNullable<View["totals"]> }): JSX.Elemen
     [text.was.spoke, count(totals.spoke)],
     [text.was.reacted, estimate(totals.reacted)],
   ];
+  return <Counts rows={rows} />;
+}
+
+/** Participation shows the number of written questions, and of the votes in all polls. */
+function Participation({ session, view }: { session: Session; view: View }): JSX.Element {
+  const { counts, status } = useQuestions(session, { limit: 1 });
+  const [polls] = usePolls(session, view);
+  const rows: string[][] = [];
+  if (view.questions && status === "live") {
+    rows.push([text.questions.title, count(counts.pending + counts.approved + counts.answered)], [text.questions.answered, count(counts.answered)]);
+  }
+  if (polls.length > 0) rows.push([text.was.votes, count(polls.reduce((sum, { votes }) => sum + votes, 0))]);
+  return <Counts rows={rows} />;
+}
+
+function Counts({ rows }: { rows: string[][] }): JSX.Element {
   return (
     <dl class="totals">
       {rows.map(([label, value]) => (

@@ -1,25 +1,31 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
+import { useDraft } from "../shared/draft.ts";
 import { useBusy } from "../shared/hooks.ts";
 import { Hand } from "../shared/icons.tsx";
+import { ifAbleToSpeak } from "./may-speak.ts";
+import type { StatusProps } from "./status.tsx";
 
 /** AskSheet sends a request to speak with a note for the host. */
-export function AskSheet({ session, close }: { session: Session; close: () => void }): JSX.Element {
-  const [note, setNote] = useState("");
+export function AskSheet({ session, view, open }: StatusProps): JSX.Element {
+  const [{ note }, change, discard] = useDraft(`request ${view.id}`, () => ({ note: "" }));
   const [busy, run] = useBusy();
+  const send = async () => {
+    await session.ask(note.trim());
+    discard();
+    open(null);
+  };
   const submit = (event: Event) => {
     event.preventDefault();
-    void run(() => session.ask(note.trim())).then((done) => done && close());
+    void run(() => ifAbleToSpeak(open, send));
   };
   return (
-    <Dialog title={text.room.ask} close={close}>
+    <Dialog title={text.room.ask} close={() => open(null)}>
       <form class="form" onSubmit={submit}>
         <label class="field">
           <span>{text.room.askNote}</span>
-          <input maxLength={280} autocomplete="off" value={note} onInput={(event) => setNote(event.currentTarget.value)} />
+          <input maxLength={280} autocomplete="off" value={note} onInput={(event) => change({ note: event.currentTarget.value })} />
         </label>
         <div class="actions">
           <button type="submit" class="primary" disabled={busy}>

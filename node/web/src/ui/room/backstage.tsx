@@ -12,6 +12,7 @@ import { CalendarLink } from "../shared/calendar.tsx";
 import { Invitation, Join } from "./dock.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Door, Mic, Play } from "../shared/icons.tsx";
+import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
 import { useConfirmedStart } from "../host/start.tsx";
@@ -32,13 +33,13 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
   if (speaker) {
     return (
       <div class="dock-row wraps">
-        <SoundCheck session={session} />
+        <Enter session={session} open={open} />
         {session.role === "host" && <Start session={session} view={view} />}
         {session.role === "host" && <CalendarLink room={view} />}
       </div>
     );
   }
-  if (!joined) return <Join session={session} view={view} label={place.key === "" ? text.backstage.wait : text.backstage.join} />;
+  if (!joined) return <Join session={session} view={view} open={open} label={place.key === "" ? text.backstage.wait : text.backstage.join} />;
   if (inviter === undefined) {
     return (
       <div class="dock-row waiting-row">
@@ -53,7 +54,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
     <>
       {!assignment(view, session.me) && <p class="before-start">{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
       <div class="dock-row">
-        <Invitation session={session} />
+        <Invitation session={session} open={open} />
         <Leave session={session} />
       </div>
     </>
@@ -87,13 +88,18 @@ function Backstage({ session, view, open }: Props): JSX.Element {
         <p role="status">
           <strong>{text.backstage.title}</strong> · {text.backstage.lead}
         </p>
-        <Meter session={session} />
+        <div class="backstage-check">
+          <Meter session={session} />
+          <button type="button" class="link" onClick={() => open({ is: "sound-check" })}>
+            {text.mic.test}
+          </button>
+        </div>
       </div>
       <div class="dock-row">
         {blocked ? (
           <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
         ) : (
-          <MicrophoneButton session={session} view={view} configure={() => open({ is: "microphone" })} />
+          <MicrophoneButton session={session} view={view} open={open} />
         )}
         <Leave session={session} />
       </div>
@@ -112,12 +118,12 @@ function Meter({ session }: { session: Session }): JSX.Element {
   );
 }
 
-/** SoundCheck takes a user who is on the stage of a scheduled room backstage. */
-function SoundCheck({ session }: { session: Session }): JSX.Element {
+/** Enter takes a user who is on the stage of a scheduled room backstage. */
+function Enter({ session, open }: Omit<Props, "view">): JSX.Element {
   const [busy, run] = useBusy();
   const enter = () => {
     session.unlock();
-    void run(() => enterBackstage(session));
+    void run(() => ifAbleToSpeak(open, () => enterBackstage(session)));
   };
   return (
     <button type="button" class={session.role === "host" ? "plain grow" : "primary grow"} disabled={busy} onClick={enter}>

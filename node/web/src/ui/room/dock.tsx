@@ -5,12 +5,14 @@ import { assignment } from "../../client/core/interpretation.ts";
 import type { View } from "../../client/core/view.ts";
 import { asking, mayAsk, mayReact, moderates, onStage, place } from "../../client/core/view.ts";
 import { hasWebRTC } from "../../client/media/peer.ts";
+import { playsLive } from "../../client/media/player.ts";
 import type { Session } from "../../client/room/session.ts";
 import { count, text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
-import { Check, Cross, Door, Hand, HandDown, Pencil, Play, Share, Smile } from "../shared/icons.tsx";
+import { Check, Cross, Door, Hand, HandDown, Play, Share, Smile } from "../shared/icons.tsx";
+import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
 import { Legal } from "../shared/legal.tsx";
@@ -22,13 +24,14 @@ import { Wait } from "../shared/wait.tsx";
 export function Dock({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const { joined } = useStore(session.shown);
   const recorded = useLater(view.recording?.on === true, () => import("./chips.tsx"));
+  const Controls = view.state === "scheduled" ? Scheduled : joined ? Inside : Join;
   return (
     <section class="dock" aria-label={text.room.dock}>
       {recorded && <recorded.Consent session={session} view={view} />}
       {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
       {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
       {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}
-      {view.state === "scheduled" ? <Scheduled session={session} view={view} open={open} /> : joined ? <Inside session={session} view={view} open={open} /> : <Join session={session} view={view} />}
+      <Controls session={session} view={view} open={open} />
     </section>
   );
 }
@@ -61,19 +64,24 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             </span>
           </p>
         )}
+        {inviter === undefined && waiting > 0 && (
+          <button type="button" class="link to-sound-check" onClick={() => open({ is: "sound-check" })}>
+            {text.mic.test}
+          </button>
+        )}
       </div>
       {reacting && reacts && <Reactions session={session} />}
       <div class="dock-row">
         {blocked ? (
           <ActionButton icon={<Play />} label={text.room.tap} onClick={() => session.unlock()} />
         ) : inviter !== undefined ? (
-          <Invitation session={session} />
+          <Invitation session={session} open={open} />
         ) : onStage(session.role) ? (
-          <MicrophoneButton session={session} view={view} configure={() => open({ is: "microphone" })} />
+          <MicrophoneButton session={session} view={view} open={open} />
         ) : waiting > 0 ? (
           <HandUp session={session} />
         ) : (
-          <Ask session={session} view={view} write={() => open({ is: "ask" })} />
+          <Ask session={session} view={view} open={open} />
         )}
         {reacts && (
           <button type="button" class="round quiet" aria-label={text.reactions.title} title={text.reactions.title} aria-expanded={reacting} onClick={() => setReacting(!reacting)}>
@@ -125,7 +133,7 @@ function HandoffRequests(props: { session: Session; view: View }): JSX.Element |
 export const agreedTo = new Map<string, number>();
 
 /** Join is the one tap: it says who comes in, and starts the sound. Rules of the house are shown once, before that. */
-export function Join({ session, view, label = text.room.listen }: { session: Session; view: View; label?: string }): JSX.Element {
+export function Join({ session, view, open, label = text.room.listen }: Parameters<typeof Dock>[0] & { label?: string }): JSX.Element {
   const app = useApp();
   const [name, setName] = useName();
   const [reading, setReading] = useState(false);
@@ -142,9 +150,11 @@ export function Join({ session, view, label = text.room.listen }: { session: Ses
       agreedTo.set(view.id, version);
       session.join();
       const { place } = app.state.value;
-      if (granted && !onStage(session.role)) await session.api.request(""); // the node knows what the token gives
-      else if (place.key !== "" && !onStage(session.role)) await app.useKey(async () => (await import("../../client/room/backstage.ts")).enterByLink(session, place.key));
-      else if (place.speak && !onStage(session.role) && mayAsk(view, session.me)) await session.ask("");
+      const enterByLink = async () => (await import("../../client/room/backstage.ts")).enterByLink(session, place.key);
+      if (onStage(session.role)) return;
+      if (granted) await ifAbleToSpeak(open, () => session.api.request("")); // the node knows what the token gives
+      else if (place.key !== "") await ifAbleToSpeak(open, () => app.useKey(enterByLink));
+      else if (place.speak && mayAsk(view, session.me)) await ifAbleToSpeak(open, () => session.ask(""));
     });
   };
   const submit = (event: Event) => {
@@ -152,6 +162,16 @@ export function Join({ session, view, label = text.room.listen }: { session: Ses
     if (rules === "") enter();
     else setReading(true);
   };
+  if (!playsLive()) {
+    return (
+      <>
+        <p class="dock-words">{text.browser.noAudio}</p>
+        <button type="button" class="primary" onClick={() => open({ is: "other-browser" })}>
+          {text.browser.title}
+        </button>
+      </>
+    );
+  }
   return (
     <>
       <form class="join dock-row wraps" onSubmit={submit}>
@@ -195,12 +215,17 @@ function Rules({ rules, agree, close }: { rules: string; agree: () => void; clos
 }
 
 /** Invitation waits for a yes or a no; nobody comes on stage without it. */
-export function Invitation({ session }: { session: Session }): JSX.Element {
+export function Invitation({ session, open }: { session: Session; open: (sheet: Sheet) => void }): JSX.Element {
   const [busy, run] = useBusy();
   const me = session.me ?? "";
   return (
     <>
-      <ActionButton icon={<Check />} label={assignment(session.shown.value.view, me) ? text.interpretation.accept : text.room.accept} disabled={busy} onClick={() => void run(() => session.api.accept(me))} />
+      <ActionButton
+        icon={<Check />}
+        label={assignment(session.shown.value.view, me) ? text.interpretation.accept : text.room.accept}
+        disabled={busy}
+        onClick={() => void run(() => ifAbleToSpeak(open, () => session.api.accept(me)))}
+      />
       <button
         type="button"
         class="round quiet"
@@ -221,18 +246,11 @@ function HandUp({ session }: { session: Session }): JSX.Element {
   return <ActionButton icon={<HandDown />} label={text.room.withdraw} class="plain" disabled={busy} onClick={() => void run(() => session.api.withdraw())} />;
 }
 
-/** Ask raises the hand, with a word on what for where somebody wants to say it. */
-function Ask({ session, view, write }: { session: Session; view: View; write: () => void }): JSX.Element {
+/** Ask raises the hand. */
+function Ask({ session, view, open }: Parameters<typeof Dock>[0]): JSX.Element {
   const [busy, run] = useBusy();
   if (!mayAsk(view, session.me)) return <p class="dock-closed">{view.policy?.requests === "closed" ? text.room.closed : text.room.invitedOnly}</p>;
-  return (
-    <>
-      <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => session.ask(""))} />
-      <button type="button" class="round quiet" aria-label={text.room.askNote} title={text.room.askNote} onClick={write}>
-        <Pencil />
-      </button>
-    </>
-  );
+  return <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => ifAbleToSpeak(open, () => session.ask("")))} />;
 }
 
 /** ToQueue is a link in the dock that scrolls to the queue, which the stage can push out of view. */

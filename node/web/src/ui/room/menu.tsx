@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
-import { moderates, onStage } from "../../client/core/view.ts";
+import { mayAsk, moderates, onStage, place } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { keepSettings, loadSettings } from "../../client/room/settings.ts";
 import { text } from "../../text/text.ts";
@@ -12,10 +12,10 @@ import { BansSheet } from "../host/bans.tsx";
 import { CaptionsSheet } from "../host/captions-setup.tsx";
 import { ConnectionSheet } from "./connection.tsx";
 import { changesOf, DetailsFields, draftOf } from "../host/details.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, GoBack } from "../shared/dialog.tsx";
 import { Exits } from "./exits.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
-import { Flag, Pencil } from "../shared/icons.tsx";
+import { Flag, Hand, Pencil } from "../shared/icons.tsx";
 import { InterpretationSheet } from "../host/interpretation-setup.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
 import { LeaveSheet } from "./leave.tsx";
@@ -31,6 +31,8 @@ import { ProfileSheet } from "../settings/profile.tsx";
 import { RecordSheet, TalkSheet } from "../host/moderation-log.tsx";
 import { ReportSheet } from "./report.tsx";
 import { ShareSheet } from "./share.tsx";
+import { SoundCheck } from "../settings/sound-check.tsx";
+import { OtherBrowser } from "./other-browser.tsx";
 import { TurnsSheet } from "../host/turns-sheet.tsx";
 import { HostMenu, Moderation, RoomSettings } from "../host/menu.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
@@ -44,19 +46,31 @@ export { InterpreterBar } from "./interpreter-bar.tsx";
 export { Queue } from "../host/queue.tsx";
 
 /** Which sheet lies over the room; one at a time. */
-export type Sheet =
+export type Sheet = Kind & { from?: Sheet };
+
+type Kind =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
+  | { is: "sound-check" | "other-browser" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
-/** Sheets shows the sheet that was asked for. */
-export function Sheets({ session, view, sheet, open }: { session: Session; view: View; sheet: Sheet | null; open: (sheet: Sheet | null) => void }): JSX.Element | null {
+/** Sheets shows the sheet that was asked for. One that was opened from another has a button that leads back. */
+export function Sheets({ session, view, sheet, open }: StatusProps & { sheet: Sheet | null }): JSX.Element | null {
   if (!sheet) return null;
+  const { from } = sheet;
+  return (
+    <GoBack.Provider value={from && (() => open(from))}>
+      <Content key={sheet.is} session={session} view={view} sheet={sheet} open={(next) => open(next && { ...next, from: sheet })} />
+    </GoBack.Provider>
+  );
+}
+
+function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet }): JSX.Element {
   const close = () => open(null);
   const props = { session, view, open };
   const titled = (title: string, content: ComponentChildren) => (
-    <Dialog key={sheet.is} title={title} close={close}>
+    <Dialog title={title} close={close}>
       {content}
     </Dialog>
   );
@@ -123,8 +137,12 @@ export function Sheets({ session, view, sheet, open }: { session: Session; view:
       return <NewHost close={close} />;
     case "microphone":
       return <MicrophoneSettings session={session} close={close} />;
+    case "sound-check":
+      return titled(text.mic.title, <SoundCheck session={session} />);
+    case "other-browser":
+      return titled(text.browser.title, <OtherBrowser view={view} />);
     case "ask":
-      return <AskSheet session={session} close={close} />;
+      return <AskSheet {...props} />;
     case "share":
       return <ShareSheet session={session} view={view} close={close} />;
   }
@@ -143,6 +161,7 @@ function Menu(props: StatusProps): JSX.Element {
     );
   }
   const item = (icon: JSX.Element, label: string, sheet: Sheet) => <MenuItem icon={icon} label={label} onClick={() => open(sheet)} />;
+  const asks = joined && view.state === "live" && !onStage(session.role) && mayAsk(view, session.me) && place(view, session.me) === 0;
   return (
     <Dialog title={view.title} close={close}>
       {view.state === "scheduled" && moderates(session.role) && (
@@ -157,6 +176,7 @@ function Menu(props: StatusProps): JSX.Element {
       )}
       <Exits session={session} close={close} />
       <OwnSettings {...props}>
+        {asks && item(<Hand />, text.room.askWithNote, { is: "ask" })}
         {session.me !== undefined && item(<People />, text.people.title, { is: "people" })}
         {view.rules && item(<Book />, text.room.rules, { is: "rules" })}
         {joined && session.role === "speaker" && item(<Link />, text.pins.propose, { is: "pin" })}

@@ -8,10 +8,12 @@ import { useApp, useStore } from "../shared/hooks.ts";
 import { Mic, MicOff, Sliders } from "../shared/icons.tsx";
 import { ownMicrophone } from "../shared/own-microphone.tsx";
 import { useUndecided } from "./consent.ts";
+import { ifAbleToSpeak } from "./may-speak.ts";
+import type { Sheet } from "./menu.tsx";
 import { isMuted } from "../../client/room/session-state.ts";
 
 /** MicrophoneButton is the one button that matters on stage: turn on, then unmute and mute. */
-export function MicrophoneButton({ session, view, configure }: { session: Session; view: View; configure: () => void }): JSX.Element {
+export function MicrophoneButton({ session, view, open: openSheet }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
   const state = useStore(session.shown);
   const push = session.pushToTalk;
@@ -27,10 +29,11 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
 
   const press = () => {
     if (state.microphone === "off") {
-      void app.attempt(async () => {
+      const connect = async () => {
         await session.openMicrophone();
         app.say(text.announce.micOn);
-      });
+      };
+      void app.attempt(() => ifAbleToSpeak(openSheet, connect));
     } else if (connected && !push) void app.attempt(() => session.setMuted(!muted));
   };
 
@@ -51,6 +54,7 @@ export function MicrophoneButton({ session, view, configure }: { session: Sessio
     ownMicrophone.set({ state: status, open: !muted, toggle: push ? null : press });
     return () => ownMicrophone.set({ state: "" });
   }, [status, muted, push]);
+  const configure = () => openSheet({ is: "microphone" });
   const undecided = useUndecided(session, view);
   const hint = state.elsewhere ? "elsewhere" : state.interrupted ? "interrupted" : connected && muted && state.mutedHint ? "mutedHint" : "";
 

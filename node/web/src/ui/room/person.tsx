@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { isGuest } from "../../client/core/api.ts";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
+import { setsVolume } from "../../client/media/abilities.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
@@ -55,7 +56,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
         </div>
       </div>
       {role === "host" && <FollowButton host={person.user} name={person.name} />}
-      {joined && !self && onStage(role) && <Loudness session={session} user={person.user} />}
+      {joined && !self && onStage(role) && setsVolume() && <Loudness session={session} user={person.user} />}
       {joined && !self && moderates(session.role) && outranks(session.role, role) && <Commands session={session} view={view} person={person} role={role} close={close} />}
       {!self && session.me !== undefined && (
         <div class="stack">

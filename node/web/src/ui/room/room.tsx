@@ -16,7 +16,7 @@ import { Crowd } from "./crowd.tsx";
 import { Captions, Dock } from "./dock.tsx";
 import { Ended, Voice } from "../replay/ended.tsx";
 import { Farewell } from "../shared/farewell.tsx";
-import { prefetching, useApp, useLater, useNow, useStore, useTitle } from "../shared/hooks.ts";
+import { prefetching, useApp, useLater, useMedia, useNow, useStore, useTitle } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
 import { Back, More, Share } from "../shared/icons.tsx";
 import type { Sheet, Sheets } from "./menu.tsx";
@@ -25,6 +25,7 @@ import { Pins } from "./pins.tsx";
 import { Stage } from "./stage.tsx";
 import { Turn } from "./turns.tsx";
 import { Waiting } from "../shared/wait.tsx";
+import type { StatusProps } from "./status.tsx";
 import { Status } from "./status.tsx";
 
 /** What is seen anyway: it is said to those who do not see it, and no note covers the room for it. */
@@ -34,12 +35,19 @@ const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitl
 export function Room({ room }: { room: string }): JSX.Element {
   const app = useApp();
   const { identity, door } = useStore(app.state); // who this person is decides what is shown
-  const [sheet, open] = useState<Sheet | null>(null);
+  const [sheet, setSheet] = useState<Sheet | null>(null);
+  const [column, setColumn] = useState(false); // the questions stand beside the room, and stay while sheets come and go
+  const wide = useMedia("(min-width: 1100px)");
+  const open = (next: Sheet | null) => {
+    const beside = wide && next?.is === "questions";
+    if (beside) setColumn(sheet !== null || !column);
+    setSheet(beside ? null : next);
+  };
   const session = useMemo(() => app.background.of(room) ?? app.enter(room), [room]);
   useEffect(
     () =>
       app.background.show(room, session, (news) => {
-        if (news.is === "you-role" && news.role === "host") return open({ is: "host" });
+        if (news.is === "you-role" && news.role === "host") return setSheet({ is: "host" });
         const words = tell(news);
         // The queue and the dock show a new request. A note would cover it, unless they are out of view.
         const queued = (news.is === "raised" || news.is === "pin-proposed") && innerHeight > 500 && session.shown.value.joined && !document.querySelector("dialog[open]");
@@ -86,9 +94,10 @@ export function Room({ room }: { room: string }): JSX.Element {
   if (!view && kept?.away) return <Farewell title={text.gone.away({ regions: list(kept.regions) })} lead={text.gone.awayLead} />;
   if (view?.state === "ended") return <Ended session={session} view={view} />;
   return (
-    <div class="room">
+    <div class={column && wide ? "room with-column" : "room"}>
       <Bar session={session} open={open} />
       {view ? <Inside session={session} view={view} open={open} /> : <p class="opening soft">{kept ? text.room.going({ regions: list(kept.regions) }) : crowded(feed) ? text.refused.wait : text.room.loading}</p>}
+      {view && column && wide && <Questions session={session} view={view} open={open} close={() => setColumn(false)} />}
       {view && <Later session={session} view={view} sheet={sheet} open={open} />}
     </div>
   );
@@ -115,6 +124,12 @@ function Later(props: Parameters<typeof Sheets>[0]): JSX.Element | null {
   return menu && <menu.Sheets {...props} />;
 }
 
+/** Questions loads the column with the room's questions. */
+function Questions(props: StatusProps & { close: () => void }): JSX.Element | null {
+  const part = useLater(true, () => import("../questions/panel.tsx"));
+  return part && <part.Column {...props} />;
+}
+
 function Inside({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet | null) => void }): JSX.Element {
   const app = useApp();
   const { joined, sound, restarts, delayed } = useStore(session.shown);
@@ -134,7 +149,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             <Facts view={view} runs={runs} />
             {view.description && <About words={view.description} />}
           </div>
-          {view.state === "scheduled" && <Upcoming session={session} view={view} />}
+          {view.state === "scheduled" && <Upcoming session={session} view={view} open={open} />}
           <Held view={view} />
           {crowded(sound) && <p class="held">{positionOf(sound) > 0 ? text.refused.inLine({ position: positionOf(sound) }) : text.refused.wait}</p>}
           {restarts && <p class="held">{text.room.restarts}</p>}
@@ -154,7 +169,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
 }
 
 /** Upcoming loads the parts that only a scheduled room shows. */
-function Upcoming(props: { session: Session; view: View }): JSX.Element | null {
+function Upcoming(props: StatusProps): JSX.Element | null {
   const part = useLater(true, () => import("../host/prepare.tsx"));
   return part && <part.Upcoming {...props} />;
 }
@@ -222,7 +237,7 @@ function Bar({ session, open }: { session: Session; open: (sheet: Sheet) => void
       <PhasePill phase={view?.state === "scheduled" ? "scheduled" : session.phase} stage={onStage(session.role)} />
       <span class="bar-end">
         {view?.captions && <Captions session={session} view={view} part="CaptionsButton" />}
-        {!joined && (
+        {(!joined || view?.state === "scheduled") && (
           <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={() => open({ is: "share" })}>
             <Share />
           </button>

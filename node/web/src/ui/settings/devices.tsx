@@ -8,13 +8,14 @@ import { notificationsOf } from "../../notifications.ts";
 import "../../style/devices.css";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
+import { discardDrafts } from "../shared/draft.ts";
 import { useApp, useBusy, useCopy, useNow } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { QR } from "../room/share.tsx";
 
 /** validToken returns the user's token. Any API call renews the token first if it has expired. */
-async function validToken(app: App): Promise<string> {
+export async function validToken(app: App): Promise<string> {
   await app.api.profile();
   return app.state.value.identity?.token ?? "";
 }
@@ -68,6 +69,7 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
       await signOut(everywhere ? await validToken(app) : undefined);
       app.background.stop();
       app.forget();
+      discardDrafts();
       await notificationsOf(app).forget();
       close();
       app.note(text.devices.signedOut);

@@ -2,14 +2,12 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { interprets } from "../../client/core/interpretation.ts";
 import type { Filters } from "../../client/media/capture.ts";
-import { MicrophoneTest } from "../../client/media/microphone-test.ts";
 import type { Session } from "../../client/room/session.ts";
-import type { Settings } from "../../client/room/settings.ts";
 import { keepSettings } from "../../client/room/settings.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp, useBusy, useStore } from "../shared/hooks.ts";
-import { Mic } from "../shared/icons.tsx";
+import { useBusy, useStore } from "../shared/hooks.ts";
+import { SoundCheck } from "./sound-check.tsx";
 
 /** MicrophoneSettings lets the user choose audio devices and the browser's audio processing. */
 export function MicrophoneSettings({ session, close }: { session: Session; close: () => void }): JSX.Element {
@@ -70,7 +68,7 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
       <div class="form">
         {choice(text.mic.device, "audioinput", "device")}
         {"setSinkId" in HTMLMediaElement.prototype && choice(text.mic.speaker, "audiooutput", "speaker")}
-        <Meter session={session} settings={settings} />
+        <SoundCheck session={session} />
         <label class="check">
           <input type="checkbox" role="switch" checked={settings.music} onChange={(event) => change({ ...settings, music: event.currentTarget.checked })} />
           <span>
@@ -106,43 +104,5 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
         </div>
       </div>
     </Dialog>
-  );
-}
-
-/**
- * Meter shows the microphone level. If the microphone is off, it offers a local test that sends nothing. Closing the
- * dialog releases the device.
- */
-function Meter({ session, settings }: { session: Session; settings: Settings }): JSX.Element {
-  const app = useApp();
-  const { microphone } = useStore(session.shown);
-  const own = useStore(session.level);
-  const [trial, setTrial] = useState<MicrophoneTest | null>(null);
-  const [level, setLevel] = useState(0);
-  useEffect(() => {
-    if (!trial) return;
-    const timer = setInterval(() => setLevel(trial.level()), 60);
-    return () => {
-      clearInterval(timer);
-      trial.close();
-    };
-  }, [trial]);
-  useEffect(() => setTrial(null), [settings]); // changing the settings ends the test
-  const shown = microphone === "on" ? own.level : level;
-  return microphone === "on" || trial ? (
-    <label class="field">
-      <span>{text.mic.level}</span>
-      <meter class="loudness" min={0} max={1} high={0.95} value={shown} />
-    </label>
-  ) : (
-    <button
-      type="button"
-      class="plain"
-      disabled={microphone === "asking"}
-      onClick={() => void app.attempt(async () => setTrial(await MicrophoneTest.open(settings)))}
-    >
-      <Mic />
-      {text.mic.test}
-    </button>
   );
 }

@@ -7,7 +7,7 @@ import { Said } from "../../client/core/problem.ts";
 import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
 import { SignOutSheet, TransferSheet } from "./devices.tsx";
-import { Dialog } from "../shared/dialog.tsx";
+import { Dialog, GoBack } from "../shared/dialog.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
 import { nameMax } from "../shared/name.tsx";
@@ -28,7 +28,7 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
   const again = async () => {
     const next = await app.api.profile();
     app.profiles.renew([next.user]);
-    setProfile((before) => ({ ...next, name: before?.name ?? next.name ?? "", bio: before?.bio ?? "" }));
+    setProfile((before) => ({ ...(before ?? next), avatar: next.avatar ?? "" })); // the other fields are not saved yet
   };
   const picture = (file: File | undefined) =>
     void run(async () => {
@@ -49,8 +49,8 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
       app.note(text.profile.kept);
     });
   };
-  if (sheet === "transfer") return <TransferSheet close={close} />;
-  if (sheet === "sign-out") return <SignOutSheet close={close} />;
+  const inner = sheet === "transfer" ? <TransferSheet close={close} /> : <SignOutSheet close={close} />;
+  if (sheet) return <GoBack.Provider value={() => open(null)}>{inner}</GoBack.Provider>;
   const guest = identity && isGuest(identity.user) && claimsOf(identity.token).room === "";
   return (
     <Dialog title={text.profile.title} close={close}>
@@ -60,7 +60,7 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
             <Avatar user={profile.user} name={profile.name ?? ""} size="large" picture={profile.avatar ?? ""} />
             <label class="field">
               <span>{text.profile.picture}</span>
-              <input type="file" accept="image/*" disabled={busy} onChange={(event) => picture(event.currentTarget.files?.[0])} />
+              <input type="file" accept="image/*" disabled={busy} onChange={({ currentTarget: { files } }) => files?.[0] && picture(files[0])} />
               <small class="soft">{text.profile.pictureLead}</small>
             </label>
           </div>

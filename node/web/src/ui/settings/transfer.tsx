@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { redeemTransfer, transferOf } from "../../client/core/account.ts";
+import { destinationOf, redeemTransfer, transferOf } from "../../client/core/account.ts";
 import { claimsOf } from "../../client/core/api.ts";
 import { Problem } from "../../client/core/problem.ts";
 import "../../style/devices.css";
@@ -14,12 +14,14 @@ export function TransferPage(): JSX.Element {
   const app = useApp();
   const { identity, place, door } = useStore(app.state);
   const [transfer, setTransfer] = useState(transferOf(location.hash));
+  const [destination, setDestination] = useState(destinationOf(location.hash));
   const [busy, run] = useBusy();
   const now = useNow(5_000);
   useTitle(`${text.devices.signIn} · ${text.product}`);
   useEffect(() => {
     if (location.hash === "") return;
     setTransfer(transferOf(location.hash));
+    setDestination(destinationOf(location.hash));
     history.replaceState(null, "", location.pathname); // keep the token out of the history
   }, [place]);
 
@@ -31,7 +33,7 @@ export function TransferPage(): JSX.Element {
       app.background.stop();
       app.become(guest);
       history.replaceState(null, "", "/");
-      app.go("/");
+      app.go(destination);
       app.note(text.name.signedIn({ name: guest.name }));
     } catch (error) {
       if (!(error instanceof Problem && error.slug === "forbidden")) throw error;

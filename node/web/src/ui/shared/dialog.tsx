@@ -1,22 +1,34 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useId, useRef } from "preact/hooks";
+import { createContext } from "preact";
+import { useContext, useEffect, useId, useRef } from "preact/hooks";
 import { text } from "../../text/text.ts";
-import { Cross } from "./icons.tsx";
+import { Back, Cross } from "./icons.tsx";
 import { Notes } from "./notes.tsx";
 import { OwnMicrophone } from "./own-microphone.tsx";
+
+/** GoBack holds the function that returns to the dialog from which the next one was opened. */
+export const GoBack = createContext<(() => void) | undefined>(undefined);
+
+interface Props {
+  title: ComponentChildren;
+  close: () => void;
+  footer?: ComponentChildren; // buttons that stay in view while the content scrolls
+  children: ComponentChildren;
+}
 
 /**
  * Dialog is the browser's own modal dialog: it holds the focus, gives it back, and closes on Escape; a tap beside it closes
  * it too.
  */
-export function Dialog({ title, close, children }: { title: ComponentChildren; close: () => void; children: ComponentChildren }): JSX.Element {
+export function Dialog({ title, close, footer, children }: Props): JSX.Element {
+  const back = useContext(GoBack);
   const element = useRef<HTMLDialogElement>(null);
   const here = useRef(true);
   const id = useId();
   useEffect(() => {
     const dialog = element.current;
     dialog?.showModal();
-    dialog?.querySelector<HTMLElement>(".field input")?.focus(); // a form is for typing; elsewhere the browser chooses
+    (dialog?.querySelector<HTMLElement>(".field input") ?? dialog?.querySelector<HTMLElement>(".sheet-close"))?.focus(); // a form is for typing
     return () => {
       here.current = false; // what is said of the closing comes later, when another sheet may be open
       dialog?.close();
@@ -38,17 +50,23 @@ export function Dialog({ title, close, children }: { title: ComponentChildren; c
     >
       <div class="sheet-body">
         <header class="sheet-head">
+          {back && (
+            <button type="button" class="round quiet sheet-back" aria-label={text.sheet.back} onClick={back}>
+              <Back />
+            </button>
+          )}
           <h2 id={id}>{title}</h2>
-          <button type="button" class="round quiet" aria-label={text.person.close} onClick={close}>
+          <button type="button" class="round quiet sheet-close" aria-label={text.person.close} onClick={close}>
             <Cross />
           </button>
         </header>
-        {children}
+        <GoBack.Provider value={undefined}>{children}</GoBack.Provider>
         {/* While a modal dialog is open, the page behind it is neither seen nor said. */}
         <div role="status">
           <Notes />
         </div>
       </div>
+      {footer && <div class="actions sheet-foot">{footer}</div>}
       <OwnMicrophone />
     </dialog>
   );

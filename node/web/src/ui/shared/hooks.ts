@@ -89,3 +89,14 @@ export function useCopy(): (link: string) => Promise<void> {
     }
   };
 }
+
+/** useMedia reports whether a media query matches. */
+export function useMedia(query: string): boolean {
+  const [, render] = useState({});
+  useEffect(() => {
+    const media = matchMedia(query);
+    media.onchange = () => render({});
+    return () => void (media.onchange = null);
+  }, [query]);
+  return matchMedia(query).matches;
+}

@@ -1,0 +1,19 @@
+import { inWebView } from "../../client/media/abilities.ts";
+import { capture } from "../../client/media/capture.ts";
+import { hasWebRTC } from "../../client/media/peer.ts";
+import type { Sheet } from "./menu.tsx";
+
+/**
+ * ifAbleToSpeak runs a step towards the stage, unless this browser could not speak there. Then it offers to continue in another. An app's web
+ * view shows whether it allows the microphone only when it is asked for it.
+ */
+export async function ifAbleToSpeak(open: (sheet: Sheet) => void, step: () => Promise<unknown>): Promise<void> {
+  if (hasWebRTC() && (!inWebView() || (await allowsMicrophone()))) await step();
+  else open({ is: "other-browser" });
+}
+
+async function allowsMicrophone(): Promise<boolean> {
+  const stream = await capture({ echo: true, noise: true, gain: true }, "").catch(() => null);
+  for (const track of stream?.getTracks() ?? []) track.stop();
+  return stream !== null;
+}

@@ -1,0 +1,57 @@
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import type { App } from "../../app.ts";
+import { createTransfer, transferLinkOf } from "../../client/core/account.ts";
+import { claimsOf, isGuest } from "../../client/core/api.ts";
+import { linkOf } from "../../client/core/place.ts";
+import type { View } from "../../client/core/view.ts";
+import { hasWebRTC } from "../../client/media/peer.ts";
+import { playsLive } from "../../client/media/player.ts";
+import { loadInvitation } from "../../client/room/invitations.ts";
+import { text } from "../../text/text.ts";
+import { validToken } from "../settings/devices.tsx";
+import { useApp, useCopy } from "../shared/hooks.ts";
+import { Copy } from "../shared/icons.tsx";
+import { useShareOrigin } from "../shared/share-origin.ts";
+
+/** linkFor returns a link that opens a room in another browser, and whether it also carries the user's identity. */
+async function linkFor(app: App, origin: string, room: string): Promise<{ url: string; personal: boolean }> {
+  const { identity, place } = app.state.value;
+  const key = loadInvitation(room);
+  const token = identity && claimsOf(identity.token).room === room ? identity.token : "";
+  const access = new URLSearchParams({ ...(key && { key }), ...(place.key && { speak: place.key }), ...(token && { token }) }).toString();
+  const plain = { url: linkOf(origin, room) + (access && `#${access}`), personal: token !== "" };
+  if (!identity || token !== "" || !isGuest(identity.user)) return plain;
+  try {
+    const { transfer } = await createTransfer(await validToken(app));
+    return { url: `${transferLinkOf(origin, transfer)}&room=${room}${access && `&${access}`}`, personal: true };
+  } catch {
+    return plain; // a transfer needs cookies, so the user enters their name again
+  }
+}
+
+/** OtherBrowser says what this browser cannot do, and offers a link to continue in another. */
+export function OtherBrowser({ view }: { view: View }): JSX.Element {
+  const app = useApp();
+  const origin = useShareOrigin();
+  const copy = useCopy();
+  const [link, setLink] = useState<{ url: string; personal: boolean } | null>(null);
+  useEffect(() => void linkFor(app, origin, view.id).then(setLink), [origin]);
+  return (
+    <>
+      <p>{!playsLive() ? text.browser.noAudio : hasWebRTC() ? text.browser.noMicrophone : text.mic.listensOnly}</p>
+      <p>{text.browser.lead}</p>
+      <label class="field">
+        <span class="hidden">{text.browser.title}</span>
+        <input readOnly dir="ltr" value={link?.url ?? text.hostPage.loading} onFocus={(event) => event.currentTarget.select()} />
+        {link?.personal && <small class="soft">{text.browser.personal}</small>}
+      </label>
+      <div class="actions">
+        <button type="button" class="primary" disabled={!link} onClick={() => link && void copy(link.url)}>
+          <Copy />
+          {text.share.copy}
+        </button>
+      </div>
+    </>
+  );
+}
