@@ -108,5 +108,6 @@ func TestPageHostsEvening(t *testing.T) {
 	ada.keepsFocus("Invite to speak", ".crowd, .crowd *")
 	ada.press("More")
 	ada.keepsFocus("End room", "dialog, dialog *")
+	ada.sees("Anyone with the link can then play the recording.")
 	ada.keepsFocus("End for everyone", "main h1")
 }

@@ -26,8 +26,9 @@ func TestPageMicrophoneCheck(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.press("Ask to speak")
-	bob.press("Test microphone")
 	bob.run(`(performance.clearResourceTimings(), true)`)
+	bob.press("Test microphone")
+	bob.until("gets a verdict after one press", `document.querySelector(".verdict.good") !== null`, patience)
 	for gain, verdict := range map[float64]string{0: "Silent.", 0.02: "Too quiet.", 8: "Too loud"} {
 		bob.run(fmt.Sprintf(`(window.testGain = %v, true)`, gain))
 		bob.pressInDialog("Test microphone")

@@ -342,8 +342,10 @@ export class App {
     }, announceMs);
   }
 
-  /** unsay takes a sentence out of the live region when it is no longer true. */
+  /** unsay removes a sentence that is no longer true from the notes and the live region. */
   unsay(words: string): void {
+    const { notes } = this.state.value;
+    if (notes.some((note) => note.text === words)) this.state.set({ notes: notes.filter((note) => note.text !== words) });
     this.#unsaid = this.#unsaid.filter((each) => each !== words);
     if (this.state.value.announcement.includes(words)) this.state.set({ announcement: "" }); // a remainder would be read out again
   }

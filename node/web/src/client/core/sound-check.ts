@@ -4,15 +4,15 @@ export type Verdict = "silent" | "quiet" | "clipping" | "good";
 
 /** The length of the windows whose levels are compared, in seconds. */
 const windowSeconds = 0.05;
-/** The level of the speech is that of the window which this share of the windows is below, so that pauses and single clicks do not count. */
-const speechRank = 0.9;
-/** Speech levels in dBFS. Normal speech has about -22, and the noise of a quiet room less than -60. */
+/** The speech level is this quantile of the window levels, so that pauses and single clicks do not affect it. */
+const speechQuantile = 0.9;
+/** Thresholds in dBFS. Normal speech is about -22, and a quiet room is below -60. */
 const silentBelow = -60;
 const quietBelow = -40;
-/** A window is clipped if more than clippedShare of its samples reach clippedLevel. A codec rounds the flat peaks, so that level is below 1. */
+/** A window is clipped if more than clippedShare of its samples reach clippedLevel. That is below 1 because lossy encoding smooths peaks. */
 const clippedLevel = 0.95;
 const clippedShare = 0.01;
-/** The number of clipped windows that a tap on the microphone may cause. */
+/** The maximum number of clipped windows, so that a tap on the microphone is not reported as clipping. */
 const clippedMax = 2;
 
 /** judge returns the verdict on a recording of speech. rate is in samples per second. */
@@ -25,6 +25,6 @@ export function judge(samples: Float32Array, rate: number): Verdict {
     levels.push(10 * Math.log10(window.reduce((sum, sample) => sum + sample * sample, 1e-12) / size));
     if (window.filter((sample) => Math.abs(sample) >= clippedLevel).length > clippedShare * size) clipped++;
   }
-  const speech = levels.sort((a, b) => a - b)[Math.floor(levels.length * speechRank)] ?? -Infinity;
+  const speech = levels.sort((a, b) => a - b)[Math.floor(levels.length * speechQuantile)] ?? -Infinity;
   return clipped > clippedMax ? "clipping" : speech < silentBelow ? "silent" : speech < quietBelow ? "quiet" : "good";
 }

@@ -17,7 +17,7 @@ interface Options {
   signal: AbortSignal;
 }
 
-/** testMicrophone records a few seconds and judges them. It sends nothing. It rejects as capture does, and when signal aborts. */
+/** testMicrophone records five seconds of audio and classifies its level. It sends nothing. It rejects if capture fails or signal is aborted. */
 export async function testMicrophone({ sound, captured, progress, signal }: Options): Promise<{ recording: Blob; verdict: Verdict }> {
   const track = captured?.readyState === "live" ? captured.clone() : (await capture(sound.filters, sound.device, sound.music)).getAudioTracks()[0];
   if (!track) throw new DOMException("no track", "NotFoundError");

@@ -386,6 +386,7 @@ export default {
     feed: "Podcast feed (RSS)",
     chip: "REC",
     termsTracks: "{owner} can also download each voice as a separate file.",
+    afterEnd: "Anyone with the link can then play the recording. You can change that on the next screen.",
   },
 
   was: {

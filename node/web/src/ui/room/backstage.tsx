@@ -70,7 +70,7 @@ function Backstage({ session, view, open }: Props): JSX.Element {
       const { view: next, joined, microphone } = session.shown.value;
       const heard = microphone === "on" && next?.participants[session.me ?? ""]?.muted === false;
       if (joined && next?.state === "live") {
-        app.clear(); // no other note may distract from this one
+        app.clear(); // so that this note stands out
         app.note(!heard ? text.backstage.liveMuted : assignment(next, session.me) ? text.interpretation.youOnAir : text.backstage.live);
       } else if (joined && next?.state === "scheduled" && !next.backstage) app.note(text.backstage.closed);
     },

@@ -11,7 +11,7 @@ import { count, text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
-import { Check, Cross, Door, Hand, HandDown, Play, Share, Smile } from "../shared/icons.tsx";
+import { Check, Cross, Door, Hand, HandDown, Play, Share, Smile, Waveform } from "../shared/icons.tsx";
 import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
@@ -64,11 +64,6 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
             </span>
           </p>
         )}
-        {inviter === undefined && waiting > 0 && (
-          <button type="button" class="link to-sound-check" onClick={() => open({ is: "sound-check" })}>
-            {text.mic.test}
-          </button>
-        )}
       </div>
       {reacting && reacts && <Reactions session={session} />}
       <div class="dock-row">
@@ -79,7 +74,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
         ) : onStage(session.role) ? (
           <MicrophoneButton session={session} view={view} open={open} />
         ) : waiting > 0 ? (
-          <HandUp session={session} />
+          <HandUp session={session} open={open} />
         ) : (
           <Ask session={session} view={view} open={open} />
         )}
@@ -240,10 +235,17 @@ export function Invitation({ session, open }: { session: Session; open: (sheet: 
   );
 }
 
-/** HandUp takes the hand down again. */
-function HandUp({ session }: { session: Session }): JSX.Element {
+/** HandUp has the controls of a listener in the queue: lowering the hand, and the sound check. */
+function HandUp({ session, open }: { session: Session; open: (sheet: Sheet) => void }): JSX.Element {
   const [busy, run] = useBusy();
-  return <ActionButton icon={<HandDown />} label={text.room.withdraw} class="plain" disabled={busy} onClick={() => void run(() => session.api.withdraw())} />;
+  return (
+    <>
+      <ActionButton icon={<HandDown />} label={text.room.withdraw} class="plain" disabled={busy} onClick={() => void run(() => session.api.withdraw())} />
+      <button type="button" class="round quiet" aria-label={text.mic.test} title={text.mic.test} onClick={() => open({ is: "sound-check" })}>
+        <Waveform />
+      </button>
+    </>
+  );
 }
 
 /** Ask raises the hand. */

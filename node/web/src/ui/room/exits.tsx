@@ -40,10 +40,13 @@ export function Exits({ session, close }: { session: Session; close: () => void 
       </div>
     );
   }
+  const { recording, locked, visibility } = view;
+  const sharesRecording = recording && !recording.access && (recording.owner ?? view.host) === session.me && !locked && visibility !== "private";
   return (
     <section class="danger-zone" aria-labelledby="ending">
       <h3 id="ending">{text.room.endTitle}</h3>
       <p class="soft">{text.room.endLead}</p>
+      {sharesRecording && <p class="soft">{text.recording.afterEnd}</p>}
       <button type="button" class="plain" onClick={() => setSending(true)}>
         {text.handoff.send}
       </button>

@@ -138,7 +138,7 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "microphone":
       return <MicrophoneSettings session={session} close={close} />;
     case "sound-check":
-      return titled(text.mic.title, <SoundCheck session={session} />);
+      return titled(text.mic.title, <SoundCheck session={session} start />);
     case "other-browser":
       return titled(text.browser.title, <OtherBrowser view={view} />);
     case "ask":

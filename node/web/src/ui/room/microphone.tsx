@@ -20,7 +20,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   const muted = isMuted(session) || (push && !state.held);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
   useEffect(() => {
-    if (!muted) app.unsay(text.announce.micOn);
+    for (const stale of muted ? [text.backstage.live] : [text.announce.micOn, text.backstage.liveMuted]) app.unsay(stale);
   }, [app, muted]);
   useEffect(() => {
     if (state.stalled) app.say(text.room.unheard);

@@ -8,8 +8,11 @@ import { text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Mic, Play } from "../shared/icons.tsx";
 
-/** SoundCheck shows the microphone's level. On request, it records a few seconds on this device, plays them back and judges them. */
-export function SoundCheck({ session }: { session: Session }): JSX.Element {
+/**
+ * SoundCheck shows the microphone's level. On request, it records five seconds on this device, plays them back and classifies their level.
+ * With start, it begins at once, unless that would mute the user.
+ */
+export function SoundCheck({ session, start = false }: { session: Session; start?: boolean }): JSX.Element {
   const app = useApp();
   const { microphone, settings, track } = useStore(session.shown);
   const own = useStore(session.level);
@@ -53,6 +56,9 @@ export function SoundCheck({ session }: { session: Session }): JSX.Element {
     setRunning(null);
     setProgress(null);
   };
+  useEffect(() => {
+    if (start && !live && microphone !== "asking") void record();
+  }, []);
   return (
     <div class="sound-check">
       {(progress || microphone === "on") && (

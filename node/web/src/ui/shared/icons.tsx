@@ -22,6 +22,7 @@ function drawn(kind: string, paths: string[]): () => JSX.Element {
 
 export const Mic = icon("M12 3.5a3 3 0 0 1 3 3v5a3 3 0 0 1-6 0v-5a3 3 0 0 1 3-3Z", "M5.5 11a6.5 6.5 0 0 0 13 0", "M12 17.5v3");
 export const MicOff = icon("M9 9.2v2.3a3 3 0 0 0 4.6 2.5", "M15 11V6.5a3 3 0 0 0-5.7-1.3", "M5.5 11a6.5 6.5 0 0 0 10.3 5.3", "M18.5 11a6.5 6.5 0 0 1-.6 2.7", "M12 17.5v3", "M4 4l16 16");
+export const Waveform = icon("M4 10.5v3", "M8 7.5v9", "M12 4.5v15", "M16 8.5v7", "M20 10.5v3");
 export const Away = icon("M18.5 14.500a7.500 7.500 0 1 1-8.500-10 6 6 0 0 0 8.500 10Z");
 export const WeakSignal = icon("M5 19v-3", "M10 19v-7", "M18 5v9", "M18 18.500v.5");
 export const Hand = icon("M8 12.5V6.2a1.4 1.4 0 0 1 2.8 0v5", "M10.8 11V4.7a1.4 1.4 0 0 1 2.8 0V11", "M13.6 11.2V6a1.4 1.4 0 0 1 2.8 0v8.5c0 3.6-2 6-5.2 6-2.4 0-3.8-1-5-3l-2.1-3.7a1.4 1.4 0 0 1 2.4-1.4L8 14");
