@@ -1,1 +1,0 @@
-import{a}from"./chunk-SFRWUO26.js";import"./chunk-PONQVWTH.js";import"./chunk-MOJD3SQD.js";import"./chunk-ABJR6GGK.js";import"./chunk-ZO5JITDK.js";import"./chunk-SSEKP7DF.js";import"./chunk-NXPCDKNY.js";import"./chunk-QWPRGP32.js";import"./chunk-YQNVKAGG.js";export{a as Create};

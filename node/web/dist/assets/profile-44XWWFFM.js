@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-GWFVZ4OZ.js";import"./chunk-3BH7W5CO.js";import"./chunk-ABJR6GGK.js";import"./chunk-SMGFR7HN.js";import"./chunk-7D3JP4NM.js";import"./chunk-NXPCDKNY.js";import"./chunk-QWPRGP32.js";import"./chunk-YQNVKAGG.js";export{a as ProfileSheet};
