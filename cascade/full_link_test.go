@@ -27,7 +27,7 @@ func playRooms(w *world, options []cascade.Option, then func(rooms []*heard)) {
 	then(rooms)
 }
 
-// narrowLink limits the path from us-1 to eu-1 to half of what playRooms sends.
+// narrowLink limits the path from us-1 to eu-1 to half the bitrate of playRooms.
 func narrowLink(w *world) {
 	w.hosts[w.nodes["us-1"].ip].LinkTo(w.hosts[w.nodes["eu-1"].ip]).SetLimits(memnet.Limits{Rate: 600_000, Queue: 7500})
 }

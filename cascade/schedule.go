@@ -18,7 +18,7 @@ import (
 const (
 	// replanEvery is how often all paths are compared with what would be chosen now.
 	replanEvery = 5 * time.Second
-	// probationFor is how long a stream keeps a second path when it returns to one that has failed. The failure may have been a full link,
+	// A stream that returns to a failed path keeps a second path for probationFor. The failure may have been a full link,
 	// which delivers its first frames and then loses half of them until it has found its limit.
 	probationFor = 8 * time.Second
 	// idleMax is how long a link that carries nothing stays.
