@@ -122,7 +122,7 @@ func (r *accessRoom) call(t *testing.T, route, caller string) (cell, body string
 			n, err = res.Body.Read(chunk)
 			read = append(read, chunk[:n]...)
 		}
-	case kind != "text/event-stream" && !strings.HasSuffix(route, "/listen.opus") || res.StatusCode != http.StatusOK:
+	case kind != "text/event-stream" && !strings.HasSuffix(route, "/listen.opus") && route != "GET ~/catch-up" || res.StatusCode != http.StatusOK:
 		read, err = io.ReadAll(res.Body)
 		must(t, err)
 	}

@@ -51,6 +51,7 @@ func (a *API) registerPeople() {
 	const tag, one = "People", "/v1/rooms/{room}/participants/{user}"
 	a.registerRoster(tag)
 	a.registerRewind("Rooms")
+	a.registerCatchUp("Rooms")
 	Command(a, Operation{
 		ID: "setRole", Storage: Reserved, Method: http.MethodPut, Path: one + "/role", Tag: tag, Summary: "Change a user's role",
 		About: "The host and co-hosts can assign roles below their own, and the host can transfer the room. Set your own role to " +

@@ -20,6 +20,8 @@ type Replay interface {
 	// Rewind returns what the query asks for as an Ogg Opus file; no file where there is nothing. Call release when it has been
 	// written. An error wraps ErrOverloaded.
 	Rewind(ctx context.Context, id rotunda.RoomID, q RewindQuery) (r Rewound, release func(), err error)
+	// CatchUp opens a catch-up stream. An error wraps ErrNothingKept, ErrOverloaded or room.ErrEnded.
+	CatchUp(ctx context.Context, id rotunda.RoomID, q CatchUpQuery) (CatchUp, error)
 }
 
 // RewindQuery asks for what was heard since an instant, or for the last seconds where that is zero.

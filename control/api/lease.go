@@ -129,3 +129,11 @@ func (w *leasedWriter) SetWriteDeadline(at time.Time) error {
 	}
 	return http.NewResponseController(w.ResponseWriter).SetWriteDeadline(at)
 }
+
+// FlushError is for http.ResponseController.
+func (w *leasedWriter) FlushError() error {
+	if err := w.start(); err != nil {
+		return err
+	}
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}

@@ -31,6 +31,10 @@ func (r *taped) Rewind(_ context.Context, _ rotunda.RoomID, q RewindQuery) (Rewo
 	return Rewound{Ogg: r.file, From: at, Until: at.Add(time.Second)}, func() { r.held-- }, nil
 }
 
+func (r *taped) CatchUp(context.Context, rotunda.RoomID, CatchUpQuery) (CatchUp, error) {
+	return func(_ context.Context, send func([]byte) error) { _ = send(r.file) }, nil
+}
+
 // Who may come in may hear the last minute again; nobody else, and with a bound.
 func TestRewind(t *testing.T) {
 	tape := &taped{file: []byte("OggS…")}

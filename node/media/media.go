@@ -358,6 +358,7 @@ func (s *Server) sweep(now time.Time) {
 	s.metrics.EgressTranscoders.Set(float64(s.transcoders.Load()))
 	s.metrics.IngestPoor.Set(float64(poor))
 	for _, n := range expired {
+		n.timedOut.Store(n.up.Load())
 		n.Close()
 	}
 }

@@ -34,8 +34,9 @@ type Session struct {
 	mid    string  // of its first track
 	asked  time.Time
 
-	up        atomic.Bool   // the handshake is done
-	untimed   atomic.Bool   // see Untimed
+	up        atomic.Bool // the handshake is done
+	untimed   atomic.Bool // see Untimed
+	timedOut  atomic.Bool
 	lossy     atomic.Bool   // it loses packets
 	congested atomic.Bool   // its downlink is too narrow for the program
 	savesData atomic.Bool   // it asked for the low-bitrate rendition
@@ -220,6 +221,9 @@ func (n *Session) Why() string {
 	defer n.mu.Unlock()
 	return n.why
 }
+
+// TimedOut reports whether the session ended because its client fell silent.
+func (n *Session) TimedOut() bool { return n.timedOut.Load() }
 
 // Close starts to end the session: it sends only a goodbye. It does not wait, and may be called twice.
 func (n *Session) Close() {

@@ -107,6 +107,7 @@ var transports = []transport{
 	{name: "rewind", kind: access.Rewind, operations: []string{"rewind"}, accepts: withToken, prepare: func(_ *testing.T, h *holder) dialer {
 		return h.download(h.Client, api.RoomPath(h.scene.live, "/rewind.opus"))
 	}},
+	{name: "catch-up", kind: access.Rewind, operations: []string{"catchUp"}, accepts: anyClient, prepare: endlessInRoom("/catch-up")},
 	{name: "download", kind: access.Download, operations: []string{"getRecording", "getRecordingMP4"}, place: replay, accepts: playsReplay, prepare: func(_ *testing.T, h *holder) dialer {
 		return h.download(h.Client, api.RoomPath(h.scene.replay, "/recording.opus"))
 	}},

@@ -47,6 +47,7 @@ type delivery struct {
 	// These fields are guarded by server.mu.
 	listeners int       // players that receive the program rather than the stage
 	programs  []*pulled // subscriptions to the program and its possible successor
+	keptUntil time.Time // until when the program stays subscribed without listeners
 	awaited   bool      // a task is waiting for the program to become ready
 }
 

@@ -52,7 +52,7 @@ func (rs *Rooms) deliveryFor(ctx context.Context, r *server, requested string) (
 func (r *server) subscribePrograms(view desired.Room, floor []desired.Pull, lingering []*player) {
 	a := r.audience
 	for _, d := range *a.deliveries.Load() {
-		if d.listeners > 0 || slices.ContainsFunc(lingering, func(p *player) bool { return p.delivery == d }) {
+		if d.listeners > 0 || d.kept() || slices.ContainsFunc(lingering, func(p *player) bool { return p.delivery == d }) {
 			r.subscribeProgram(d, view.InLanguage(floor, d.language))
 			continue
 		}

@@ -25,7 +25,8 @@ const (
 // rewinds limits how many rewind files are encoded and sent concurrently.
 type rewinds struct {
 	open     atomic.Int32
-	encoding sync.Mutex // serializes encoding, to leave CPU time for live audio
+	streams  atomic.Int32 // open catch-up streams
+	encoding sync.Mutex   // serializes encoding, to leave CPU time for live audio
 }
 
 var _ api.Replay = (*Rooms)(nil)
@@ -172,4 +173,18 @@ func (t *rewindBuffer) readChunk(kept []egress.Kept, n uint64, since time.Time) 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.ring.Read(kept, n, since)
+}
+
+// appendRecords appends the next records of a catch-up stream to dst, and reports whether there are no more.
+func (t *rewindBuffer) appendRecords(dst []byte, c *egress.Cursor) (_ []byte, current bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return c.Append(dst, &t.ring)
+}
+
+// keeps reports whether the buffer has received a packet in the last minute.
+func (t *rewindBuffer) keeps() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.charged
 }

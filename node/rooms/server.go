@@ -59,6 +59,8 @@ type server struct {
 	silenced       []rotunda.UserID             // the users in hadMic whose frames this node drops
 	hadBackstage   bool                         // stage may hold subscriptions to backstage streams
 	wait           silence                      // how long the listeners have waited for the program
+	absent         absentees
+	closed         bool // shutDown has run
 
 	retain func() (release func()) // increments this server's reference count
 
@@ -217,6 +219,9 @@ func (r *server) reconcile() {
 			local.StageLanguages = append(local.StageLanguages, l)
 		}
 	}
+	if slices.ContainsFunc(*r.audience.deliveries.Load(), (*delivery).kept) {
+		local.Players = append(local.Players, "") // an absent listener
+	}
 	for _, m := range r.mics {
 		local.Mics = append(local.Mics, m.desired())
 	}
@@ -318,6 +323,7 @@ func (r *server) mix(d desired.Duties) {
 func (r *server) shutDown() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.closed = true
 	for _, m := range slices.Concat(slices.Collect(maps.Values(r.mics)), r.oldMics, slices.Collect(maps.Keys(r.suspended))) {
 		m.end()
 	}

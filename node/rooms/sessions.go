@@ -158,6 +158,7 @@ func (rs *Rooms) seat(r *server, p *player, s *media.Session, q access.Request) 
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
 		removeBot()
+		r.expectReturn(p, s)
 		r.leave(p)
 		rs.release(r)
 		rs.cfg.Logger.Info("media session ended", "kind", whip.Play, "room", r.id, "user", p.user, "session", s.ID())

@@ -47,6 +47,24 @@ type entry struct {
 	start     uint16 // in bytes
 	length    uint16 // of the payload; 0: it is not given out any more
 	sources   uint8  // how many
+	level     uint8  // Packet.Level
+}
+
+// payload returns the entry's part of its piece's bytes.
+func (e *entry) payload(bytes []byte) []byte {
+	return bytes[int(e.start)+4*int(e.sources):][:e.length]
+}
+
+func (q *piece) arrival(e *entry) time.Time {
+	return q.begun.Add(time.Duration(e.after) * time.Millisecond)
+}
+
+// piece returns the piece with the number n, which must still be kept.
+func (r *Ring) piece(n uint64) *piece {
+	if n == r.next-1 {
+		return &r.open
+	}
+	return &r.pieces[n%uint64(piecesMax)]
 }
 
 type withheld struct {
@@ -74,7 +92,7 @@ func (r *Ring) Push(now time.Time, p *Packet) {
 	}
 	e := entry{
 		origin: p.Origin, timestamp: p.Timestamp, after: uint32(now.Sub(q.begun).Milliseconds()), start: uint16(len(q.bytes)),
-		length: uint16(len(p.Payload)), sources: uint8(p.Sources.Len()),
+		length: uint16(len(p.Payload)), sources: uint8(p.Sources.Len()), level: p.Level,
 	}
 	for i := range p.Sources.Len() {
 		q.bytes = binary.BigEndian.AppendUint32(q.bytes, uint32(p.Sources.At(i)))
@@ -158,18 +176,14 @@ func (r *Ring) Read(kept []Kept, n uint64, since time.Time) (_ []Kept, next uint
 	if n >= r.next {
 		return kept, n, false
 	}
-	q := &r.pieces[n%uint64(piecesMax)]
-	if n == r.next-1 {
-		q = &r.open
-	}
+	q := r.piece(n)
 	copied := slices.Clone(q.bytes)
 	for _, e := range q.entries {
-		at := q.begun.Add(time.Duration(e.after) * time.Millisecond)
+		at := q.arrival(&e)
 		if e.length == 0 || at.Before(since) {
 			continue
 		}
-		from := int(e.start) + 4*int(e.sources)
-		kept = append(kept, Kept{At: at, Origin: e.origin, Timestamp: e.timestamp, Payload: copied[from : from+int(e.length)]})
+		kept = append(kept, Kept{At: at, Origin: e.origin, Timestamp: e.timestamp, Payload: e.payload(copied)})
 	}
 	return kept, n + 1, true
 }

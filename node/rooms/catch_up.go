@@ -1,0 +1,161 @@
+package rooms
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/room"
+	"rotunda/node/media"
+	"rotunda/node/media/egress"
+	"rotunda/node/media/whip"
+	"rotunda/node/rooms/desired"
+)
+
+const (
+	// catchUpsMax is how many catch-up streams a node serves at once. Together they need at most 40 Mbit/s at the usual bitrate.
+	catchUpsMax = 256
+	// catchUpMax is how long a stream lasts. A listener who is a minute behind needs about three.
+	catchUpMax = 5 * time.Minute
+	// A stream sends a second of its backlog every backlogEvery, and then the new packets every currentEvery.
+	backlogEvery, currentEvery = 250 * time.Millisecond, 80 * time.Millisecond
+	// keepForStream is how long the program stays subscribed after a stream has renewed its claim.
+	keepForStream = 10 * time.Second
+)
+
+// absentees holds what a room keeps for listeners who may return and catch up. server.mu guards it.
+type absentees struct {
+	sessions map[string]time.Time // when each WHEP session timed out, or was ended with the room
+	until    time.Time            // when the server is released; zero if it is not retained
+}
+
+// CatchUp implements api.Replay.
+func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q api.CatchUpQuery) (api.CatchUp, error) {
+	r := rs.peek(id)
+	if r == nil {
+		return nil, api.ErrNothingKept
+	}
+	d := r.audience.delivery(q.Language)
+	if d == nil || !d.rewind.keeps() {
+		return nil, api.ErrNothingKept
+	}
+	s, err := rs.cfg.Control.Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if s.Phase == room.Ended && !r.wasListening(q.Session) {
+		return nil, room.ErrEnded
+	}
+	if rs.rewinds.streams.Add(1) > catchUpsMax {
+		rs.rewinds.streams.Add(-1)
+		return nil, fmt.Errorf("limit of %d catch-up streams reached: %w", catchUpsMax, api.ErrOverloaded)
+	}
+	return func(ctx context.Context, send func([]byte) error) {
+		defer rs.rewinds.streams.Add(-1)
+		ctx, cancel := context.WithTimeout(ctx, catchUpMax)
+		defer cancel()
+		r.streamCatchUp(ctx, d, q.Since, send)
+	}, nil
+}
+
+// streamCatchUp sends the records of a program since a time, until the room ends, ctx ends or send fails.
+func (r *server) streamCatchUp(ctx context.Context, d *delivery, since time.Time, send func([]byte) error) {
+	cursor := egress.Cursor{Since: since}
+	if oldest := time.Now().Add(-egress.RewindMax); since.Before(oldest) {
+		cursor.Since = oldest
+	}
+	var b []byte
+	var renewed time.Time
+	for ended := false; r.life.Err() == nil; {
+		now, wait, current := time.Now(), backlogEvery, false
+		if now.Sub(renewed) >= time.Second/2 { // the listener's session may have moved to another node
+			renewed, ended = now, r.keepProgram(d, keepForStream)
+		}
+		if b, current = d.rewind.appendRecords(b[:0], &cursor); current && ended {
+			_ = send(egress.AppendRecord(b, now, 0, egress.RecordEnded, nil)) // the stream ends in any case
+			return
+		} else if current {
+			b, wait = egress.AppendRecord(b, now, 0, egress.RecordCurrent, nil), currentEvery
+		}
+		if send(b) != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(wait):
+		}
+	}
+}
+
+// expectReturn keeps the program for a listener whose session has timed out or has ended with the room. Call it before leave.
+func (r *server) expectReturn(p *player, s *media.Session) {
+	if !s.TimedOut() && s.Why() != whip.RoomOver || p.hears() == desired.Stage {
+		return
+	}
+	r.mu.Lock()
+	if r.absent.sessions == nil {
+		r.absent.sessions = map[string]time.Time{}
+	}
+	r.absent.sessions[s.ID()] = time.Now()
+	r.mu.Unlock()
+	r.keepProgram(p.delivery, egress.RewindMax)
+}
+
+// wasListening reports whether a WHEP session has timed out or ended with the room in the last minute.
+func (r *server) wasListening(session string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	at, ok := r.absent.sessions[session]
+	return ok && time.Since(at) <= egress.RewindMax
+}
+
+// keepProgram keeps the room served and a program subscribed for a while, even without listeners. It reports whether the room has ended.
+func (r *server) keepProgram(d *delivery, length time.Duration) (ended bool) {
+	release := r.retain()
+	r.mu.Lock()
+	until, subscribed := time.Now().Add(length), d.listeners > 0 || d.kept()
+	if until.After(d.keptUntil) {
+		d.keptUntil = until
+	}
+	first := r.absent.until.IsZero()
+	if until.After(r.absent.until) {
+		r.absent.until = until
+	}
+	if !subscribed && r.state != nil && !r.closed {
+		r.reconcile()
+	}
+	ended = r.state != nil && r.state.Phase == room.Ended
+	r.mu.Unlock()
+	if first {
+		time.AfterFunc(length, func() { r.releaseAbsentees(release) })
+	} else {
+		release()
+	}
+	return ended
+}
+
+// releaseAbsentees forgets expired sessions, and calls release once no program is kept.
+func (r *server) releaseAbsentees(release func()) {
+	r.mu.Lock()
+	maps.DeleteFunc(r.absent.sessions, func(_ string, at time.Time) bool { return time.Since(at) > egress.RewindMax })
+	left := time.Until(r.absent.until)
+	if left <= 0 {
+		r.absent = absentees{}
+	}
+	if r.state != nil && !r.closed {
+		r.reconcile()
+	}
+	r.mu.Unlock()
+	if left > 0 {
+		time.AfterFunc(left, func() { r.releaseAbsentees(release) })
+		return
+	}
+	release()
+}
+
+// kept reports whether the program stays subscribed for absent listeners. The caller holds server.mu.
+func (d *delivery) kept() bool { return time.Now().Before(d.keptUntil) }
