@@ -11,8 +11,11 @@ import (
 )
 
 // ConsentTextVersion is the version of the consent text that users are shown. Version 2 says who can play the recording,
-// how long it is kept, and that it may be published.
-const ConsentTextVersion = 2
+// how long it is kept, and that it may be published. Version 3 adds speech that did not reach the room because of an outage.
+const ConsentTextVersion = 3
+
+// ConsentToBackfill is the first version of the consent text that covers such speech.
+const ConsentToBackfill = 3
 
 // recordersMax is the maximum length of Recording.Nodes. The most recent nodes are kept.
 const recordersMax = 16

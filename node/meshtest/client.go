@@ -112,7 +112,7 @@ func (u *User) OpenMicrophone(id rotunda.RoomID) *rtc.Publisher {
 func (u *User) Speak(id rotunda.RoomID, hertz int) *rtc.Publisher {
 	m := u.mesh
 	m.t.Helper()
-	packets, level, err := encodeTone(hertz)
+	packets, level, err := EncodeTone(hertz)
 	m.check(err)
 	publisher := u.OpenMicrophone(id)
 	m.background(func(ctx context.Context) {
@@ -129,7 +129,7 @@ func (u *User) Speak(id rotunda.RoomID, hertz int) *rtc.Publisher {
 	return publisher
 }
 
-// tones caches the results of encodeTone, by frequency.
+// tones caches the results of EncodeTone, by frequency.
 var tones sync.Map
 
 type encodedTone struct {
@@ -137,8 +137,8 @@ type encodedTone struct {
 	level   uint8
 }
 
-// encodeTone returns one second of a tone, which can be repeated without a discontinuity, and its level in -dBov.
-func encodeTone(hertz int) (packets [][]byte, level uint8, err error) {
+// EncodeTone returns one second of a tone, which can be repeated without a discontinuity, and its level in -dBov.
+func EncodeTone(hertz int) (packets [][]byte, level uint8, err error) {
 	if cached, ok := tones.Load(hertz); ok {
 		return cached.(encodedTone).packets, cached.(encodedTone).level, nil
 	}

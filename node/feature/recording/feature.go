@@ -67,7 +67,8 @@ func open(h *feature.Host) (feature.Feature, error) {
 	files, copies := library{store: store}, copies{h, store}
 	a := &routes{
 		files: files, feeds: newFeeds(h, files), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
-		offer: api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Config.Recording.Retention()},
+		recorders: roomRecorders{store, h.Mesh.Now},
+		offer:     api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Config.Recording.Retention()},
 	}
 	return feature.Feature{
 		API:    a.extension(),

@@ -36,6 +36,7 @@ type request struct {
 	Full      rotunda.NodeID `json:"full,omitempty"`      // the caller, which has no space for recordings; the response is empty
 
 	Attachment *attachmentRequest `json:"attachment,omitempty"`
+	Backfill   *backfillRequest   `json:"backfill,omitempty"`
 }
 
 // listing describes the segments and the state that one node stores for a room.
@@ -98,6 +99,8 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 	case q.Room.Valid() != nil:
 	case q.Attachment != nil:
 		response = s.attachments.serve(ctx, q.Room, *q.Attachment)
+	case q.Backfill != nil:
+		response, _ = json.Marshal(s.recorders.backfill(q.Room, *q.Backfill))
 	case q.Copy:
 		s.replicator.queueCopy(q.Room)
 	case len(q.Segments) == 0:

@@ -46,13 +46,15 @@ type Recorder struct {
 
 	mu        sync.Mutex // guards what follows
 	segments  map[labeledTrack]*openSegment
-	closing   []*openSegment         // segments that accept no more packets and are not completely written
-	failed    error                  // why packets are discarded
-	transient bool                   // the failure is temporary: a successful write clears failed
-	reported  time.Time              // when Config.Failed was last called
-	origin    int64                  // the last packet's Origin
-	arrived   time.Time              // when that packet was added
-	consented map[rotunda.SSRC]int64 // see consentTimes
+	closing   []*openSegment                    // segments that accept no more packets and are not completely written
+	failed    error                             // why packets are discarded
+	transient bool                              // the failure is temporary: a successful write clears failed
+	reported  time.Time                         // when Config.Failed was last called
+	origin    int64                             // the last packet's Origin
+	arrived   time.Time                         // when that packet was added
+	consented map[rotunda.SSRC]int64            // see consentTimes
+	coverage  map[rotunda.SSRC]*speakerCoverage // of the speakers who may upload missing audio
+	lead      time.Duration                     // of the room's timeline over the local clock
 
 	mayOverflow bool               // the room may be stored in the bucket
 	overflow    []*overflowSegment // oldest first
@@ -101,6 +103,9 @@ func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 		t.segments[id] = v
 	}
 	v.block.Add(p)
+	if c := t.coverage[id.SSRC]; c != nil {
+		c.arrive(period{p.Origin, p.Origin + rotunda.FrameDuration.Microseconds()})
+	}
 	v.last, t.origin, t.arrived = now, p.Origin, now
 	if v.block.Size() > waitingMax {
 		t.failed = errSlow

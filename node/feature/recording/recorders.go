@@ -37,6 +37,7 @@ func (rs *recorderSet) start(id rotunda.RoomID) *Recorder {
 	t := rs.recorders[id]
 	if t == nil {
 		t = &Recorder{cfg: rs.cfg, disk: rs.disk, id: id, segments: map[labeledTrack]*openSegment{}, started: time.Now()}
+		t.coverage = map[rotunda.SSRC]*speakerCoverage{}
 		rs.recorders[id] = t
 	}
 	if t.stopped {
@@ -44,6 +45,7 @@ func (rs *recorderSet) start(id rotunda.RoomID) *Recorder {
 		t.attribution.reset()
 		t.mu.Lock()
 		t.failed, t.transient, t.reported = nil, false, time.Time{}
+		clear(t.coverage)
 		t.mu.Unlock()
 	}
 	return t

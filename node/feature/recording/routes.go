@@ -26,6 +26,8 @@ type routes struct {
 	locate func(context.Context) []Location
 	offer  api.RecordingOffer
 
+	recorders roomRecorders
+
 	checkSpace func() error // may be nil
 }
 
@@ -79,6 +81,7 @@ func (a *routes) register() {
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
 	a.registerConsent()
+	a.registerBackfill()
 	a.registerDownloads()
 	a.registerTracks()
 	a.registerOperator()

@@ -16,8 +16,9 @@ func (a *routes) registerConsent() {
 	const tag, path = "Recording", "/v1/rooms/{room}/recording/agreement"
 	api.Command(a, api.Operation{
 		ID: "agreeRecording", Method: http.MethodPut, Path: path, Tag: tag, Summary: "Consent to be recorded",
-		About: "The caller's audio is recorded from now on, whenever the room is recorded. The recording's owner may publish it.",
-		Edge:  api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
+		About: "The caller's audio is recorded from now on, whenever the room is recorded, including speech that they upload after an outage. " +
+			"The recording's owner may publish it.",
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.GiveConsent{} })
 	api.Register(a, api.Operation{
 		ID: "refuseRecording", Storage: api.Unbudgeted, Method: http.MethodDelete, Path: path, Tag: tag, Summary: "Withdraw consent",

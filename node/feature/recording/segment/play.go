@@ -50,6 +50,17 @@ type lastPacket struct {
 	epoch       rotunda.Epoch
 	at          time.Time
 	interpreter bool
+
+	seq            rotunda.Seq // as the mixer received it
+	timestamp      uint32
+	seqShift       rotunda.Seq // added to the numbers of the epoch's packets
+	timestampShift uint32
+}
+
+// continueWith renumbers the packets of another epoch, so that the mixer takes them for the same stream and joins them without a gap.
+func (l *lastPacket) continueWith(p *Packet) {
+	frames := max(1, time.UnixMicro(p.Origin).Sub(l.at).Round(rotunda.FrameDuration)/rotunda.FrameDuration)
+	l.seqShift, l.timestampShift = l.seq+1-p.Seq, l.timestamp+uint32(frames)*rotunda.FrameTicks-p.Timestamp
 }
 
 // newPlayer returns a player that calls out with each frame and the time at which it was mixed, until out returns an error.
@@ -102,15 +113,22 @@ func (p *player) push(packet trackPacket) {
 	}
 	p.applyMutes(at)
 	p.advance(at)
-	switch last, ok := p.last[v.SSRC]; {
-	case ok && last.epoch == v.Epoch && last.interpreter == interpreter && at.Sub(last.at) <= streamTimeout:
+	last, ok := p.last[v.SSRC]
+	switch continues := ok && last.interpreter == interpreter && at.Sub(last.at) <= streamTimeout; {
+	case continues && last.epoch == v.Epoch:
+	case continues && (last.epoch == Backfill || v.Epoch == Backfill):
+		last.continueWith(&packet.Packet)
 	case interpreter:
+		last = lastPacket{}
 		p.mixer.AddInterpreter(v.SSRC)
 	default:
+		last = lastPacket{}
 		p.mixer.Add(v.SSRC)
 	}
-	p.last[v.SSRC], p.latest = lastPacket{v.Epoch, at, interpreter}, at
-	p.mixer.Push(p.now, v.SSRC, &rotunda.Frame{Seq: packet.Seq, Timestamp: packet.Timestamp, Origin: packet.Origin, Level: packet.Level, Payload: packet.Payload})
+	last.epoch, last.at, last.interpreter = v.Epoch, at, interpreter
+	last.seq, last.timestamp = packet.Seq+last.seqShift, packet.Timestamp+last.timestampShift
+	p.last[v.SSRC], p.latest = last, at
+	p.mixer.Push(p.now, v.SSRC, &rotunda.Frame{Seq: last.seq, Timestamp: last.timestamp, Origin: packet.Origin, Level: packet.Level, Payload: packet.Payload})
 }
 
 // finish mixes the frames that follow the last packet, and returns the first error of the output.

@@ -22,6 +22,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	"rotunda"
 )
@@ -54,6 +55,10 @@ type Track struct {
 	SSRC  rotunda.SSRC  `json:"ssrc"`
 	Epoch rotunda.Epoch `json:"epoch"` // identifies the microphone session; each session has its own sequence numbers
 }
+
+// Backfill is the epoch of the packets that a speaker has uploaded after an outage. Their sequence numbers and timestamps
+// count the frames since 1970.
+const Backfill rotunda.Epoch = math.MaxUint32
 
 // Block holds packets that are encrypted together. The zero value is an empty block.
 type Block struct {

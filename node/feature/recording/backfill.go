@@ -1,0 +1,97 @@
+package recording
+
+import (
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/node/audio/opus/packet"
+	"rotunda/node/feature/recording/segment"
+)
+
+// backfillRequest asks a recorder which of a speaker's audio is missing, after it has stored those of the packets that were.
+type backfillRequest struct {
+	SSRC    rotunda.SSRC     `json:"ssrc"`
+	Packets []uploadedPacket `json:"packets,omitempty"`
+}
+
+type backfillResponse struct {
+	Recording bool     `json:"isRecording"` // false if the node does not record the room, or runs an earlier version
+	Stored    int      `json:"stored"`
+	Missing   []period `json:"missing"`
+}
+
+// uploadedPacket is 20 ms of audio that did not arrive live.
+type uploadedPacket struct {
+	At    int64  `json:"at" minimum:"0" maximum:"9000000000000" example:"1795435262020" doc:"When it was spoken, in milliseconds since 1970 by the node's clock."`
+	Level uint8  `json:"level" maximum:"127" example:"28" doc:"The audio level in -dBov."`
+	Data  []byte `json:"data" maxLength:"540" example:"+P/+" doc:"An Opus packet of 20 ms, in base64."`
+}
+
+// setAudible records which speakers may be heard and recorded from a time on. now is the time on the room's timeline.
+func (t *Recorder) setAudible(now, from time.Time, audible map[rotunda.SSRC]bool, stage Stage) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.lead = now.Sub(time.Now().Round(0))
+	for ssrc, c := range t.coverage {
+		if !stage.Consenting[ssrc] || !stage.Withdrawn[ssrc].Equal(c.withdrawn) {
+			delete(t.coverage, ssrc)
+		} else if !audible[ssrc] {
+			c.setAllowed(now.UnixMicro(), false)
+		}
+	}
+	for ssrc := range audible {
+		if t.coverage[ssrc] == nil {
+			t.coverage[ssrc] = &speakerCoverage{withdrawn: stage.Withdrawn[ssrc]}
+		}
+		t.coverage[ssrc].setAllowed(from.UnixMicro(), true)
+	}
+}
+
+// speakerCoverage is a speaker's coverage since their last withdrawal.
+type speakerCoverage struct {
+	coverage
+	withdrawn time.Time
+}
+
+// backfill answers a request. The packets that it accepts become a segment of their own.
+func (t *Recorder) backfill(now time.Time, q backfillRequest) backfillResponse {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r := backfillResponse{Recording: t.failed == nil}
+	c, roomNow := t.coverage[q.SSRC], now.Add(t.lead).UnixMicro()
+	if c == nil || !r.Recording {
+		return r
+	}
+	const frame = int64(rotunda.FrameDuration / time.Microsecond)
+	missing, last := c.missing(roomNow), int64(0)
+	v := &openSegment{segmentInfo: segmentInfo{Track: segment.Track{SSRC: q.SSRC, Epoch: segment.Backfill}}, since: now, last: now}
+	for _, p := range q.Packets {
+		// The numbers follow from the time, so that all recorders store identical packets.
+		slot := (p.At*1000 + frame/2) / frame
+		origin := slot * frame
+		info, err := packet.Parse(p.Data)
+		if err != nil || info.Ticks() != rotunda.FrameTicks || slot <= last || !slices.ContainsFunc(missing, func(m period) bool { return m.contains(origin) }) {
+			continue
+		}
+		if last = slot; r.Stored == 0 {
+			v.Begun = origin
+		}
+		v.block.Add(&segment.Packet{Seq: rotunda.Seq(slot), Timestamp: uint32(slot) * rotunda.FrameTicks, Origin: origin, Level: p.Level, Payload: p.Data})
+		c.upload(period{origin, origin + frame})
+		r.Stored++
+	}
+	if r.Stored > 0 {
+		t.closing = append(t.closing, v)
+	}
+	r.Missing = c.missing(roomNow)
+	return r
+}
+
+// backfill answers a request about a room.
+func (rs *recorderSet) backfill(id rotunda.RoomID, q backfillRequest) backfillResponse {
+	if t, active := rs.get(id); active {
+		return t.backfill(time.Now(), q)
+	}
+	return backfillResponse{}
+}

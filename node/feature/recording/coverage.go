@@ -1,0 +1,93 @@
+package recording
+
+import (
+	"math"
+	"slices"
+	"time"
+)
+
+const (
+	// backfillMax is how old uploaded audio may be. It allows a client some time to upload an outage of a minute.
+	backfillMax = 80 * time.Second
+	// backfillDelay is how old it must be. Newer packets may still arrive live.
+	backfillDelay = time.Second
+	// holeMin is the shortest time without packets that counts as missing. A silent sender pauses for 400 ms.
+	holeMin = 600 * time.Millisecond
+	// periodsMax bounds each list of a coverage. An honest speaker needs backfillMax/holeMin periods.
+	periodsMax = 256
+)
+
+// period is a half-open interval of Origin times.
+type period struct {
+	From  int64 `json:"from"`
+	Until int64 `json:"until"`
+}
+
+func (p period) contains(at int64) bool { return p.From <= at && at < p.Until }
+
+const stillOpen = math.MaxInt64
+
+// coverage tracks which recent audio of one speaker may be recorded, and which of it has arrived. Times are those of Packet.Origin.
+type coverage struct {
+	allowed  []period // in order; the last one may be open
+	arrived  []period // live
+	uploaded []period
+}
+
+// setAllowed records whether the speaker may be heard and recorded from a time on.
+func (c *coverage) setAllowed(at int64, allowed bool) {
+	open := len(c.allowed) > 0 && c.allowed[len(c.allowed)-1].Until == stillOpen
+	switch {
+	case allowed && !open:
+		c.allowed = appendRecent(c.allowed, period{at, stillOpen})
+	case open && !allowed:
+		c.allowed[len(c.allowed)-1].Until = at - consentSlack.Microseconds() // the decision took some time to get here
+	}
+}
+
+// arrive records a live packet.
+func (c *coverage) arrive(p period) {
+	if n := len(c.arrived) - 1; n >= 0 && p.From > c.arrived[n].From-holeMin.Microseconds() && p.From < c.arrived[n].Until+holeMin.Microseconds() {
+		c.arrived[n].Until = max(c.arrived[n].Until, p.Until)
+		return
+	}
+	c.arrived = appendRecent(c.arrived, p)
+}
+
+// upload records an uploaded packet.
+func (c *coverage) upload(p period) {
+	if n := len(c.uploaded) - 1; n >= 0 && p.From == c.uploaded[n].Until {
+		c.uploaded[n].Until = p.Until
+		return
+	}
+	c.uploaded = appendRecent(c.uploaded, p)
+}
+
+// missing returns the periods for which the speaker may upload audio, in order.
+func (c *coverage) missing(now int64) []period {
+	window := []period{{math.MinInt64, now - backfillMax.Microseconds()}, {now - backfillDelay.Microseconds(), stillOpen}}
+	holes := subtract(slices.Clone(c.allowed), slices.Concat(window, c.arrived))
+	return subtract(slices.DeleteFunc(holes, func(p period) bool { return p.Until-p.From < holeMin.Microseconds() }), c.uploaded)
+}
+
+// subtract returns the parts of all that are in none of the others.
+func subtract(all, others []period) []period {
+	for _, o := range others {
+		var rest []period
+		for _, p := range all {
+			for _, part := range [...]period{{p.From, min(p.Until, o.From)}, {max(p.From, o.Until), p.Until}} {
+				if part.From < part.Until {
+					rest = append(rest, part)
+				}
+			}
+		}
+		all = rest
+	}
+	return all
+}
+
+// appendRecent appends p, and removes the periods that no longer matter.
+func appendRecent(all []period, p period) []period {
+	all = slices.DeleteFunc(all, func(old period) bool { return old.Until < p.From-backfillMax.Microseconds() })
+	return append(all[max(0, len(all)+1-periodsMax):], p)
+}

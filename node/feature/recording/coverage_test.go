@@ -1,0 +1,71 @@
+package recording
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+const second = int64(1e6)
+
+func TestCoverage(t *testing.T) {
+	var c coverage
+	speak := func(from, until, every int64) {
+		for at := from; at < until; at += every {
+			c.arrive(period{at, at + 20_000})
+		}
+	}
+	want := func(now int64, periods ...period) {
+		t.Helper()
+		if got := c.missing(now); !slices.Equal(got, periods) {
+			t.Errorf("at %d s, missing = %v, want %v", now/second, got, periods)
+		}
+	}
+	c.setAllowed(100*second, true)
+	speak(100*second, 110*second, 400_000) // DTX
+	speak(110*second, 120*second, 20_000)
+	want(120 * second)
+	want(125*second, period{120 * second, 124 * second})
+	c.setAllowed(126*second, false)
+	c.setAllowed(128*second, true)
+	speak(130*second, 140*second, 20_000)
+	want(140*second, period{120 * second, 125*second + second/2}, period{128 * second, 130 * second})
+	c.upload(period{120 * second, 125*second + second/4})
+	c.setAllowed(140*second, false)
+	want(141*second, period{125*second + second/4, 125*second + second/2}, period{128 * second, 130 * second})
+	want(209*second, period{129 * second, 130 * second})
+	want(220 * second)
+}
+
+// No period is ever missing in which the speaker was muted or a packet arrived, and the state stays bounded.
+func TestCoverageNeverOffersMutedTime(t *testing.T) {
+	for seed := range uint64(20) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var c coverage
+		forbidden := map[int64]bool{}
+		allowed, online := false, true
+		for now := second; now < 300*second; now += 20_000 {
+			if random.IntN(200) == 0 {
+				allowed = !allowed
+			}
+			online = online != (random.IntN(150) == 0)
+			if c.setAllowed(now, allowed); allowed && online {
+				c.arrive(period{now, now + 20_000})
+			}
+			forbidden[now] = !allowed || online
+			if now%(10*second) != 0 {
+				continue
+			}
+			for _, p := range c.missing(now) {
+				for at := p.From; at < p.Until; at += 20_000 {
+					if forbidden[at] {
+						t.Fatalf("seed %d: %v is missing, but the speaker was muted or online at %d", seed, p, at)
+					}
+				}
+			}
+		}
+		if n := len(c.allowed) + len(c.arrived); n > 100 {
+			t.Errorf("seed %d: %d periods are kept", seed, n)
+		}
+	}
+}
