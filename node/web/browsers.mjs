@@ -12,6 +12,7 @@ import { oldest } from "./oldest.mjs";
 const optional = new Set(
   [
     "Notification permission pushManager requestPermission showNotification", // client/push/support.ts
+    "AudioEncoder MediaStreamTrackProcessor copyTo", // client/media/sent-audio.ts
     "Segmenter audioSession contentHint setMicrophoneActive setSinkId sinkId share wakeLock",
     // Styles that only refine a layout, or that the build adds a prefix to
     "contain-intrinsic-block-size contain-intrinsic-size content-visibility forced-color-adjust has mask-image overflow-clip-margin resize round",

@@ -24,6 +24,7 @@ func TestPageCatchUpAfterOutage(t *testing.T) {
 	cyd := newCaller(t, mesh.urls[0], "Cyd")
 	cyd.stage(ada, room)
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
+	bob.first(withoutCatchUp)
 	bob.away(false)
 	bob.hides("tcp") // Chromium's tunnel lets it through, and after 2.5 s it goes that way
 	bob.open(mesh.urls[0] + "/r/" + room)
@@ -50,7 +51,7 @@ func TestPageCatchUpAfterOutage(t *testing.T) {
 	bob.hears(bobsVoice, false)
 	bob.hearsTone(again)
 	bob.look("catching-up")
-	bob.press("Jump to live")
+	bob.press("Go live")
 	bob.hearsTone(live)
 	bob.run(offered + ` === null`)
 

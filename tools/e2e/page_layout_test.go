@@ -40,6 +40,7 @@ func TestPageLayout(t *testing.T) {
 		navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };
 		const ask = RTCPeerConnection.prototype.getStats; // while testAway is set, the statistics show no new packets
 		RTCPeerConnection.prototype.getStats = async function () { return (window.testAway &&= await window.testAway) || ask.call(this); }`)
+	l.first(withoutCatchUp)
 	zoe, bo := newCaller(t, mesh.urls[0], "Zoë Ångström-Fernández"), newCaller(t, mesh.urls[0], "Bo")
 	var room struct{ ID string }
 	zoe.call("POST", "/v1/rooms", `{"title":"An evening with old radios", "description":"Valves, crystal sets and the voices that came out of them. Bring your own stories.",

@@ -145,7 +145,7 @@ func listenFromStart(t *testing.T, mesh *mesh, link string) {
 	cyd.check("catching up")
 	cyd.press("Resume")
 	cyd.until("has resumed", `!`+earlier+`.paused`, patience)
-	cyd.press("Jump to live")
+	cyd.press("Go live")
 	cyd.press("REC")
 	cyd.sees("Listen from the start")
 }

@@ -78,6 +78,7 @@ var page = template.Must(template.New("player").Parse(`<!doctype html>
       <source src="/v1/rooms/{{.Room}}/recording/files/replay.mp3{{.Access}}" type="audio/mpeg" />
     </audio>
     {{end}}<footer>
+      {{if .Live}}<button type="button" id="go-live" hidden>{{.Words.GoLive}}</button>{{end}}
       <p><a href="{{.Link}}" target="_blank" rel="noopener">{{.Open}}</a></p>
       {{if or .Live .Over}}<select id="language" aria-label="{{.Words.AudioLanguage}}" title="{{.Words.AudioLanguage}}" hidden><option value="">{{.Words.Original}}</option></select>{{end}}
       {{if .Live}}<span id="automatic" hidden>{{.Words.Automatic}}</span>{{end}}

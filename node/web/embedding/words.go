@@ -27,6 +27,7 @@ type words struct {
 	NoInterpreter string `json:"noInterpreter"`
 	Spotlight     string `json:"-"`
 	Unsupported   string `json:"unsupported"`
+	GoLive        string `json:"-"`
 }
 
 // english is the fallback for languages without a translation.
@@ -35,6 +36,7 @@ var english = words{
 	"The host sees which signed-in users listen, and for how long", "Automatic captions", "No captions yet", "Captions could not be loaded",
 	"Captions", "Caption language", "Volume", "Terms", "Privacy", "Contact", "Audio language", "Original audio", "No interpreter on air",
 	"Current question and poll", "This browser cannot play the audio.",
+	"Go live",
 }
 
 // translations holds the labels in the web client's other languages, by primary language subtag.
@@ -45,12 +47,14 @@ var translations = map[string]words{
 		"No se pudieron cargar los subtítulos", "Subtítulos", "Idioma de los subtítulos", "Volumen", "Condiciones", "Privacidad", "Contacto",
 		"Idioma del audio", "Audio original", "Ningún intérprete al aire", "Pregunta y encuesta actuales",
 		"Este navegador no puede reproducir el audio.",
+		"Volver al directo",
 	},
 	"pt": {
 		"Ouvir", "Pausar", "Conectando…", "Reconectando…", "Com alguns segundos de atraso", "bot", "Bots que recebem cada voz separadamente:",
 		"O anfitrião vê quais usuários com login ouvem e por quanto tempo", "Legendas automáticas", "Ainda não há legendas",
 		"Não foi possível carregar as legendas", "Legendas", "Idioma das legendas", "Volume", "Termos", "Privacidade", "Contato", "Idioma do áudio",
 		"Áudio original", "Nenhum intérprete no ar", "Pergunta e enquete atuais", "Este navegador não consegue reproduzir o áudio.",
+		"Voltar ao vivo",
 	},
 	"fr": {
 		"Écouter", "Mettre en pause", "Connexion…", "Reconnexion…", "Avec quelques secondes de retard", "robot",
@@ -58,24 +62,28 @@ var translations = map[string]words{
 		"Sous-titres automatiques", "Pas encore de sous-titres", "Impossible de charger les sous-titres", "Sous-titres", "Langue des sous-titres",
 		"Volume", "Conditions", "Confidentialité", "Contact", "Langue audio", "Audio original", "Aucun interprète à l’antenne",
 		"Question et sondage en cours", "Ce navigateur ne peut pas lire l’audio.",
+		"Revenir au direct",
 	},
 	"id": {
 		"Dengarkan", "Jeda", "Menghubungkan…", "Menghubungkan ulang…", "Tertinggal beberapa detik", "bot",
 		"Bot yang menerima setiap suara secara terpisah:", "Host melihat siapa yang masuk akun dan berapa lama mendengarkan", "Takarir otomatis",
 		"Belum ada takarir", "Takarir tidak dapat dimuat", "Takarir", "Bahasa takarir", "Volume", "Ketentuan", "Privasi", "Kontak", "Bahasa audio",
 		"Audio asli", "Tidak ada juru bahasa aktif", "Pertanyaan dan jajak pendapat saat ini", "Browser ini tidak dapat memutar audio.",
+		"Kembali ke siaran langsung",
 	},
 	"ar": {
 		"استمع", "إيقاف مؤقت", "جارٍ الاتصال…", "إعادة الاتصال…", "متأخر بضع ثوانٍ", "روبوت", "روبوتات تتلقى كل صوت على حدة:",
 		"يرى المضيف من استمع من المسجّلين ومدة استماعه", "شرح نصي تلقائي", "لا يوجد شرح نصي بعد", "تعذّر تحميل الشرح النصي", "الشرح النصي",
 		"لغة الشرح النصي", "مستوى الصوت", "الشروط", "الخصوصية", "اتصل بنا", "لغة الصوت", "الصوت الأصلي", "لا مترجم على الهواء",
 		"السؤال والاستطلاع الحاليان", "لا يستطيع هذا المتصفح تشغيل الصوت.",
+		"عد إلى البث المباشر",
 	},
 	"hi": {
 		"सुनें", "रोकें", "जुड़ रहा है…", "फिर जुड़ रहा है…", "कुछ सेकंड पीछे", "बॉट", "हर आवाज़ अलग-अलग पाने वाले बॉट:",
 		"होस्ट देख सकता है कि साइन इन किए किन लोगों ने कितनी देर सुना", "स्वचालित कैप्शन", "अभी कोई कैप्शन नहीं है", "कैप्शन लोड नहीं हो सके",
 		"कैप्शन", "कैप्शन की भाषा", "आवाज़ का स्तर", "शर्तें", "निजता", "संपर्क", "ऑडियो की भाषा", "मूल ऑडियो", "कोई दुभाषिया ऑन एयर नहीं है",
 		"मौजूदा सवाल और पोल", "यह ब्राउज़र ऑडियो नहीं चला सकता।",
+		"लाइव पर लौटें",
 	},
 }
 

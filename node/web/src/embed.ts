@@ -30,6 +30,7 @@ const mediaSession = new URLSearchParams(location.search).get("media-session") !
 const node = new Api({ base: () => own, key: () => place.invitation, token: () => place.token ?? undefined });
 const button = document.querySelector("button");
 const status = document.querySelector<HTMLElement>("[role=status]");
+const goLive = document.querySelector<HTMLButtonElement>("#go-live");
 const volume = document.querySelector<HTMLInputElement>("input[type=range]");
 /** The room's description from the node. The host's name in it is between isolates, and must not be translated. */
 const described = (status?.textContent ?? "").split(/[\u2068\u2069]/);
@@ -47,7 +48,7 @@ let wasLive = false; // room has played since the last call to play
 function open(): Room {
   if (room) return room;
   // The player cannot speak, so a private room's token must not put its user on stage.
-  const opened = connect(`${own}/r/${id}${location.search}`, { applyRole: false, mediaSession, language: languages.wanted });
+  const opened = connect(`${own}/r/${id}${location.search}`, { applyRole: false, catchUp: true, mediaSession, language: languages.wanted });
   room = opened;
   opened.setVolume(volume?.valueAsNumber ?? 1);
   opened.on("change", show);
@@ -74,6 +75,7 @@ function stop(): void {
     room = undefined;
   }
   if (button) button.textContent = says.listen;
+  if (goLive) goLive.hidden = true;
   describe();
 }
 
@@ -85,17 +87,18 @@ function update(view: View): void {
 }
 
 /** show lists the people on stage and highlights the active speakers. */
-function show({ phase, people, bots, channels, language, needsTap, delayed, room: view }: RoomState): void {
+function show({ phase, people, bots, channels, language, needsTap, delayed, behind, room: view }: RoomState): void {
   if (!room || !button || !status) return;
   if (view && view.state !== shown) return reload();
   if (view) update(view);
+  if (goLive) goLive.hidden = behind === 0;
   if (!playing) return;
   if (phase === "preview" && !needsTap && wasLive) return stop(); // stopped by the system's media controls
   wasLive ||= phase === "live";
   document.body.dataset["phase"] = phase;
   button.textContent = needsTap ? says.listen : says.pause;
   if (phase === "connecting" || phase === "reconnecting") status.textContent = says[phase];
-  else if (delayed) status.textContent = says.delayed;
+  else if (delayed || behind > 0) status.textContent = says.delayed;
   else if (people.length > 0)
     status.replaceChildren(
       ...people.slice(0, namesMax).flatMap(({ name, speaking, bot }, i) => [i === 0 ? "" : " · ", named(name, speaking), bot ? ` (${says.bot})` : ""]),
@@ -159,6 +162,7 @@ button?.addEventListener("click", () => {
   if (!playing || room?.state.needsTap) play(open());
   else stop();
 });
+goLive?.addEventListener("click", () => room?.goLive());
 if (!setsVolume()) volume?.remove();
 volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 languages.onChange((language) => room?.setLanguage(language));

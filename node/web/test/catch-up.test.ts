@@ -34,11 +34,12 @@ describe("what was missed", () => {
       base: "b",
       aside: (signal: AbortSignal) => {
         aside = signal;
-        return (_: Blob, pace: number, soon?: () => void) =>
+        const play = (_: Blob, pace: number, soon?: () => void) =>
           new Promise<void>((resolve, reject) => {
             heard.push({ pace, end: resolve, soon });
             signal.addEventListener("abort", () => reject(signal.reason));
           });
+        return { element: {} as HTMLAudioElement, play, unmuteRoom: () => undefined };
       },
     };
     catchUp = new CatchUp({ rewind }, player);

@@ -102,10 +102,11 @@ test("catching up continues at the same position in another language", async () 
     { rewind },
     {
       base: "",
-      aside: (_, created) => {
-        created?.({ duration: 30, currentTime: 10 } as HTMLAudioElement);
-        return () => new Promise(() => catchUp.reload());
-      },
+      aside: () => ({
+        element: { duration: 30, currentTime: 10 } as HTMLAudioElement,
+        play: () => new Promise(() => catchUp.reload()),
+        unmuteRoom: () => undefined,
+      }),
     },
   );
   await catchUp.play(true);

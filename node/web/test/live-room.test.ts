@@ -40,10 +40,11 @@ test("catching up reports its position, and a pause does not skip audio", async 
     { rewind: async () => ({ sound: new Blob(), until: String(now), said: now }) },
     {
       base: "a",
-      aside: (_, created) => {
-        created?.(element as unknown as HTMLAudioElement);
-        return () => new Promise((resolve) => ends.push(resolve));
-      },
+      aside: () => ({
+        element: element as unknown as HTMLAudioElement,
+        play: () => new Promise((resolve) => ends.push(resolve)),
+        unmuteRoom: () => undefined,
+      }),
     },
   );
   const finishPart = async (ms: number) => {

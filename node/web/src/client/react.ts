@@ -56,6 +56,7 @@ const initialState: RoomState = {
   live: false,
   needsTap: false,
   delayed: false,
+  behind: 0,
   quality: "unknown",
   microphone: "",
   microphoneStatus: "off",

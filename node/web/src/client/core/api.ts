@@ -225,6 +225,12 @@ export class Api {
     return this.ask(`${roomPath(room)}/captions?${query}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
   }
 
+  /** catchUp opens a node's stream of missed audio. Empty parameters are omitted. */
+  catchUp(base: string, room: string, query: Record<string, string>, signal: AbortSignal): Promise<Response> {
+    const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value));
+    return this.ask(`${roomPath(room)}/catch-up?${parameters}`, { signal, cache: "no-store" }, base);
+  }
+
   /**
    * offer posts an SDP offer to a node's WHIP or WHEP endpoint for the room (RFC 9725 §4.2) and answers the node's SDP and where the
    * session lives, to be deleted at the end, and what relays there are for networks that do not let media out to the node. The caller bounds the wait with signal.

@@ -1,7 +1,7 @@
 /** How often the client reads its microphone's statistics, in ms. */
 export const deliveryCheckMs = 200;
 /** How long an unmuted microphone counts as live without a confirmation. Nodes send about three per second. */
-const confirmedMs = 2_000;
+export const confirmedMs = 2_000;
 /** A smaller change of a report's timestamp is the browser's rounding, and not a new report. */
 const reportStepMs = 100;
 

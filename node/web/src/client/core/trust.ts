@@ -23,7 +23,7 @@ const originOf = (url: string): string => new URL(url).origin;
 /** The requests below a room that a room token with the scope "media" allows: audio, feeds and urgent moderation. */
 const mediaRoutes = [
   /^\w+ \/wh[ie]p(\/|$)/,
-  /^(GET|HEAD) (\/(events|participants|captions|listen\.opus|rewind\.opus))?$/,
+  /^(GET|HEAD) (\/(events|participants|captions|catch-up|listen\.opus|rewind\.opus))?$/,
   /^(POST \/(reactions|mute-all|requests\/[^/]+\/deny|participants\/[^/]+\/mute)|PUT \/lock|DELETE \/participants\/[^/]+(\/mute)?)$/,
 ];
 

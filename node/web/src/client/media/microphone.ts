@@ -71,6 +71,11 @@ export class Microphone {
     });
   }
 
+  /** sent is the levelled track if the leveller is active, or else the captured one. */
+  get sent(): MediaStreamTrack | undefined {
+    return this.#leveller?.active ? this.#leveller.output : this.#track;
+  }
+
   /** take asks the person for the microphone and holds it, muted. It rejects with a DOMException when there is none or it is refused. */
   async take(): Promise<void> {
     await this.#capture(this.#options.sound);
@@ -168,10 +173,9 @@ export class Microphone {
     if (track === this.#track) this.#leveller = new loaded.Leveller(context, track, () => void this.#replaceTracks().catch(() => undefined));
   }
 
-  /** replaceTracks makes every connection send the levelled track if the leveller is active, or else the captured one. */
+  /** replaceTracks makes every connection send the current track. */
   async #replaceTracks(): Promise<void> {
-    const track = this.#leveller?.active ? this.#leveller.output : this.#track;
-    await Promise.all([...this.#senders].map((sender) => sender.replaceTrack(track ?? null)));
+    await Promise.all([...this.#senders].map((sender) => sender.replaceTrack(this.sent ?? null)));
   }
 
   #release(): void {

@@ -16,6 +16,15 @@ const unused: HTMLAudioElement[] = [];
 /** A WebRTC track, or the URL of a stream or file. */
 type Source = MediaStreamTrack | string;
 
+/** Aside is an audio element that plays in place of the room. */
+export interface Aside {
+  element: HTMLAudioElement;
+  /** play plays a file at the speed pace. It calls soon, possibly more than once, when the file is nearly over. */
+  play: (sound: Blob, pace: number, soon?: () => void) => Promise<void>;
+  /** unmuteRoom makes the room audible while the element still plays. */
+  unmuteRoom: () => void;
+}
+
 /** The part of the Audio Session API that reports phone calls. Few browsers have it. */
 type AudioSession = EventTarget & { state?: string };
 
@@ -30,6 +39,7 @@ export class Output {
   #audible: HTMLAudioElement[] = [];
   #spare: HTMLAudioElement[] = [];
   #prepared: readonly Source[] = []; // what the spare elements play
+  #aside: HTMLAudioElement | undefined;
   #device = "";
   #volume = 1;
   #roomMuted = false; // the room is muted while a file plays instead
@@ -92,6 +102,7 @@ export class Output {
   /** play makes tracks audible at once, in place of what was playing. */
   play(tracks: readonly MediaStreamTrack[]): void {
     this.#audible.forEach((element, i) => load(element, tracks[i]));
+    this.#mute();
     this.#play(this.#audible);
   }
 
@@ -119,13 +130,15 @@ export class Output {
   /** setTrackVolume sets the volume of one track, from 0 to 1, relative to the room's volume. */
   setTrackVolume(track: number, volume: number): void {
     const element = this.#audible[track];
-    if (element) element.volume = this.#volume * volume;
+    if (element && !this.#roomMuted) element.volume = this.#volume * volume;
   }
 
   /** setVolume sets the volume of the room, 0…1. */
   setVolume(volume: number): void {
     this.#volume = Math.min(1, Math.max(0, volume));
     for (const element of this.#all) element.volume = this.#volume;
+    if (this.#aside) this.#aside.volume = this.#volume;
+    this.#mute();
   }
 
   /** playOn selects the output device; "" is the browser's default. */
@@ -134,29 +147,28 @@ export class Output {
     await Promise.all(this.#all.map((element) => setSink(element, device)));
   }
 
-  /**
-   * aside mutes the room until signal aborts, so that files can play in its place. It returns a function that plays one
-   * file at the speed `pace`. That function calls the callback `soon`, possibly more than once, when the file is nearly
-   * over. `created` receives the element that plays the files. Like unlock, aside must be called during a user gesture.
-   */
-  aside(signal: AbortSignal, created?: (element: HTMLAudioElement) => void): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
-    const element = this.#element();
-    created?.(element);
+  /** aside mutes the room and provides an element that plays in its place, until signal aborts. Safari requires a user gesture for it. */
+  aside(signal: AbortSignal): Aside {
+    const element = (this.#aside = this.#element());
     void element.play().catch(() => undefined); // the element is empty; this only obtains autoplay permission
     const muteRoom = (roomMuted: boolean) => {
       this.#roomMuted = roomMuted;
+      for (const each of this.#audible) each.volume = this.#volume;
       this.#mute();
     };
     muteRoom(true);
     signal.addEventListener("abort", () => {
       element.pause();
+      load(element);
       element.remove();
+      this.#aside = undefined;
       muteRoom(false);
     });
-    return (sound, pace, soon) => {
+    const play: Aside["play"] = (sound, pace, soon) => {
       element.ontimeupdate = () => element.duration - element.currentTime < soonSeconds && soon?.();
       return played(element, sound, pace, signal);
     };
+    return { element, play, unmuteRoom: () => muteRoom(false) };
   }
 
   /**
@@ -225,7 +237,12 @@ export class Output {
   }
 
   #mute(): void {
-    for (const element of this.#audible) element.muted = this.#roomMuted;
+    for (const element of this.#audible) {
+      // Chromium pauses a muted element while the page is hidden, and plays a disabled track once its volume changes.
+      if (this.#roomMuted) element.volume = 0;
+      element.muted = this.#roomMuted && element.hasAttribute("src");
+      for (const track of (element.srcObject as MediaStream | null)?.getTracks() ?? []) track.enabled = !this.#roomMuted;
+    }
     for (const element of this.#spare) element.muted = true;
   }
 

@@ -7,6 +7,7 @@ import { receivedOf } from "../core/liveness.ts";
 import type { Received } from "../room/guard.ts";
 import { Reconnector } from "../room/reconnector.ts";
 import { sleep } from "../room/sleep.ts";
+import type { Aside } from "./output.ts";
 import { Output } from "./output.ts";
 import { hasWebRTC, ended, negotiate, openPeer } from "./peer.ts";
 
@@ -57,6 +58,8 @@ export interface PlayerOptions {
 export class Player {
   /** The origin of the node that supplies the audio, or that supplied it last. */
   base = "";
+  /** The URL of the last WHEP session that played, or "". */
+  session = "";
   readonly #reconnector: Reconnector;
   readonly #output: Output;
   readonly #options: PlayerOptions;
@@ -95,9 +98,9 @@ export class Player {
     this.#output.unlock();
   }
 
-  /** aside plays files in place of the room; see Output. */
-  aside(signal: AbortSignal, created?: (element: HTMLAudioElement) => void): (sound: Blob, pace: number, soon?: () => void) => Promise<void> {
-    return this.#output.aside(signal, created);
+  /** aside provides an element that plays in place of the room; see Output. */
+  aside(signal: AbortSignal): Aside {
+    return this.#output.aside(signal);
   }
 
   /**
@@ -263,6 +266,7 @@ export class Player {
       this.#receivers = receivers;
       const over = ended(peer, signal);
       this.#current = { peer, over, language };
+      this.session = session ?? "";
       this.#opened(base, false);
       opened();
       await over.finally(() => this.#lost(peer, signal));

@@ -75,6 +75,7 @@ export class Activity {
       const hint = this.#mutedHint.observe(now, level, muted);
       if (hint !== mutedHint) this.#session.shown.set({ mutedHint: hint });
     } else if (mutedHint) this.#session.shown.set({ mutedHint: false });
+    if (this.#session.shown.value.behind) active.clear(); // the live speakers are not the ones that the user hears
     const next = [...active].sort((a, b) => a - b);
     if (!sameSet(next, speaking)) this.#session.shown.set({ speaking: next });
   }

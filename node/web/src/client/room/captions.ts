@@ -23,6 +23,7 @@ export class CaptionReader {
   readonly #preferred: readonly string[];
   readonly #listener: (state: CaptionState) => void;
   #state = noCaptions;
+  #published: { state: CaptionState; lines: number } | undefined;
   #after = ""; // the ID of the last event in the current language
   #target: string | undefined; // the language, node and user of the current stream; "" if there is none
   #stream = new AbortController();
@@ -51,7 +52,7 @@ export class CaptionReader {
     const language = pickLanguage([...this.#preferred, view?.language ?? ""], view?.captions?.languages ?? []);
     const wanted = language !== "" && view?.state === "live" && feed.at !== "off" && feed.at !== "refused";
     const target = wanted ? JSON.stringify([language, this.#options.route.base, this.#session.me]) : "";
-    if (target === this.#target) return;
+    if (target === this.#target) return this.#publish();
     this.#target = target;
     this.#stream.abort();
     const { signal } = (this.#stream = new AbortController());
@@ -123,6 +124,16 @@ export class CaptionReader {
 
   #set(change: Partial<CaptionState>): void {
     this.#state = { ...this.#state, ...change };
-    this.#listener(this.#state);
+    this.#publish();
+  }
+
+  /** publish tells the listener of a change. It omits the lines whose audio the user has not reached yet. */
+  #publish(): void {
+    const state = this.#state;
+    const { behind } = this.#session.shown.value;
+    const lines = behind ? state.lines.filter(({ start }) => !(Date.parse(start) > behind.at)) : state.lines;
+    if (state === this.#published?.state && lines.length === this.#published.lines) return;
+    this.#published = { state, lines: lines.length };
+    this.#listener(behind ? { ...state, lines } : state);
   }
 }

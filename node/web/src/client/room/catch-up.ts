@@ -93,10 +93,9 @@ export class CatchUp {
     const { signal } = playing;
     this.#playing = playing;
     this.#part = this.#start = this.#at = undefined;
-    const hear = this.#player.aside(signal, (element) => {
-      this.#element = element;
-      element.onpause = () => (this.#wasPaused ||= this.paused);
-    });
+    const { element, play: hear } = this.#player.aside(signal);
+    this.#element = element;
+    element.onpause = () => (this.#wasPaused ||= this.paused);
     this.state.set({ playing: true });
     const recorded = (since?: string) => this.#room.rewind(this.#player.base, { recorded: "true", ...(since && { since }) });
     try {

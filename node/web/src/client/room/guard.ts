@@ -46,6 +46,8 @@ export interface GuardOptions {
  * the silent one itself is asked: a node that has started again has forgotten its sessions.
  */
 export class Guard {
+  /** For how long no packet had arrived at the last look. */
+  silentMs = 0;
   readonly #options: GuardOptions;
   #timer: ReturnType<typeof setInterval> | undefined;
   #looking = false;
@@ -76,6 +78,7 @@ export class Guard {
     this.#timer = undefined;
     this.#last = undefined;
     this.#came = undefined;
+    this.silentMs = 0;
     this.#land();
   }
 
@@ -84,6 +87,7 @@ export class Guard {
     this.#looking = true;
     const now = await this.#options.received().catch(() => undefined);
     this.#looking = false;
+    this.silentMs = this.#came ? this.#options.now() - this.#came.at : 0;
     if (!now || this.#timer === undefined) return;
     if (now.session !== this.#last?.session) {
       this.#watch = new Watch(Math.random());
@@ -96,6 +100,7 @@ export class Guard {
     if (came) {
       if (this.#came && at - this.#came.at >= missedMs) this.#options.missed(at - this.#came.at, this.#came.base);
       this.#came = { at, base: this.#options.base() };
+      this.silentMs = 0;
     }
     const verdict = this.#watch.look(at, came);
     if (this.#left === now.session) return; // it is looked for another one already

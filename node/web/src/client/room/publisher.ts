@@ -36,6 +36,7 @@ export class Publisher {
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #unmuteAfterInterruption = false;
   #unmuteWhenConnected = false;
+  #backfills: Microphone | undefined; // the microphone whose audio is kept for the recording
 
   constructor(session: SessionContext, options: SessionOptions, player: Player) {
     this.#session = session;
@@ -203,12 +204,24 @@ export class Publisher {
    */
   syncMute(): void {
     const { view, muting, interrupted } = this.#session.shown.value;
+    if (view?.recording?.on) this.#startBackfill();
     const mutedInRoom = view?.participants[this.#session.me ?? ""]?.muted !== false;
     if (mutedInRoom && !muting && !this.#unmuting) this.#session.shown.set({ selfMuted: true }); // only the user can undo a host's mute
     if (isMuted(this.#session) || this.waitsForPush()) this.#microphone?.setMuted(true);
     else if (muting) return;
     else if (!interrupted) this.#microphone?.setMuted(false);
     else if (!this.#unmuteAfterInterruption) void this.#interrupted(true); // the unmute was confirmed after the interruption began
+  }
+
+  /** startBackfill loads the code that uploads speech from an outage. If that fails, the next change of the room tries again. */
+  #startBackfill(): void {
+    const microphone = this.#microphone;
+    if (this.#backfills === microphone || !microphone?.sent) return;
+    this.#backfills = microphone;
+    import("./backfill.ts").then(
+      ({ backfill }) => backfill(this.#session, () => microphone.sent),
+      () => (this.#backfills = undefined),
+    );
   }
 
   /** waitsForPush reports whether push-to-talk is enabled and not pressed. */

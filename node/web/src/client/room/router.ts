@@ -68,6 +68,11 @@ export class Router {
     });
   }
 
+  /** silentMs is for how long no packet has arrived. */
+  get silentMs(): number {
+    return this.#guard.silentMs;
+  }
+
   /** playing is false before the user joins, and until a user who waits for the room to start has connected. */
   get #playing(): boolean {
     return this.#player.line.at !== "off";

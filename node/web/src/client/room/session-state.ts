@@ -25,6 +25,7 @@ export interface SessionState {
   blocked: boolean; // playback waits for a tap: the browser refuses to play, or the user paused it
   paused: boolean; // the user left by pressing pause in the system's media controls, and can resume there
   delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
+  behind: { seconds: number; at: number } | null; // while missed audio plays: the delay, and when that audio was live, by the node's clock
   silent: boolean; // no packets arrive, and no other node is available
   restarts: boolean; // the only node has announced its shutdown
   speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
@@ -99,6 +100,7 @@ export function initialState(settings: Settings): SessionState {
     blocked: false,
     paused: false,
     delayed: false,
+    behind: null,
     silent: false,
     restarts: false,
     speaking: [],

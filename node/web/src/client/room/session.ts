@@ -18,6 +18,7 @@ import type { CatchUp } from "./catch-up.ts";
 import { feed } from "./feed.ts";
 import { keptOf } from "./kept.ts";
 import { HeadStart } from "./head-start.ts";
+import { MissedAudio } from "./missed-audio.ts";
 import { Publisher } from "./publisher.ts";
 import { Reconnector } from "./reconnector.ts";
 import { Router } from "./router.ts";
@@ -51,9 +52,9 @@ export class Session implements SessionContext {
   readonly #publisher: Publisher;
   readonly #activity: Activity;
   readonly #router: Router;
+  readonly #missed: MissedAudio;
   readonly #headStart = new HeadStart(() => this.#player.play(listenerTracks));
   #prepared: { joining: Promise<void>; join: () => void } | undefined; // set between prepare and join
-  #catchUp: CatchUp | undefined;
   #lastChange: Change | null = null;
   #received: View | null = null; // the view as received, before name changes are applied
   #reader: string | undefined; // the user that the feed was opened for
@@ -101,15 +102,14 @@ export class Session implements SessionContext {
     this.#publisher = new Publisher(this, options, this.#player);
     this.level = this.#publisher.level;
     this.#activity = new Activity(this, this.#player, this.#publisher, () => this.channel);
-    this.#router = new Router(this, options, { feed: this.#feed, player: this.#player, publisher: this.#publisher }, (ms, base) => {
-      if (!onStage(this.role) && this.playsFiles) this.#catchUp?.missed(ms, base);
-    });
+    this.#router = new Router(this, options, { feed: this.#feed, player: this.#player, publisher: this.#publisher }, (ms, base) => this.#missed.offer(ms, base));
+    this.#missed = new MissedAudio(this, options, this.#player, () => this.#router.silentMs);
     void this.#player.playOn(options.settings.speaker);
   }
 
   get phase(): Phase {
     const { feed, sound, view, silent, restarts } = this.shown.value;
-    return phaseOf({ feed, sound, ended: view?.state === "ended", silent: silent || restarts });
+    return this.#missed.ending ? "live" : phaseOf({ feed, sound, ended: view?.state === "ended", silent: silent || restarts });
   }
 
   get me(): string | undefined {
@@ -263,12 +263,23 @@ export class Session implements SessionContext {
     this.shown.set({ language });
     if (this.channel === this.#player.language) return;
     this.#player.setLanguage(this.channel);
-    this.#catchUp?.reload();
+    this.#missed.languageChanged();
+  }
+
+  /** setCatchUp sets whether playback continues where it stopped after a gap. */
+  setCatchUp(catchUp: boolean): void {
+    this.shown.set({ settings: { ...this.shown.value.settings, catchUp } });
+    void this.#missed.start();
+  }
+
+  /** goLive skips the audio that the user has missed. */
+  goLive(): void {
+    this.#missed.goLive();
   }
 
   /** catchUp returns the player of missed audio. The caller supplies the class, so that it can load on demand. */
   catchUp(Class: typeof CatchUp): CatchUp {
-    return (this.#catchUp ??= new Class({ rewind: (base, from) => this.api.rewind(base, from, this.channel) }, this.#player));
+    return this.#missed.catchUp(Class);
   }
 
   /** setUserVolume sets the local volume of one user, from 0 to 1. */
@@ -358,6 +369,7 @@ export class Session implements SessionContext {
 
   #viewChanged(received: View, change: Change | null): void {
     if (this.#closed) return;
+    if (received.state === "ended" && this.#missed.defer(() => this.#viewChanged(received, change))) return this.#feed.stop();
     this.#received = received;
     const view = named(received, this.presence.value.names);
     const before = this.shown.value.view;
@@ -380,7 +392,7 @@ export class Session implements SessionContext {
       this.#router.stopFinder();
       return;
     }
-    if (onStage(this.role)) this.#catchUp?.stop();
+    this.#missed.viewChanged(before, view);
     this.#syncLanguage(before, view);
     this.#publisher.syncTurn(before, view);
     this.#publisher.syncMute();
@@ -451,8 +463,11 @@ export class Session implements SessionContext {
       this.#headStart.retry();
       return queueMicrotask(() => this.#player.disconnect());
     }
+    const ended = line.at === "refused" && line.status === 409;
+    if (ended && (this.#missed.ending || this.#missed.defer(() => this.#player.line === line && this.#playerChanged(line, error)))) return;
     this.shown.set({ sound: line });
     if (line.at === "up") {
+      void this.#missed.start();
       this.#router.connected();
       this.#activity.reset();
       this.#renewed = false;
@@ -473,7 +488,7 @@ export class Session implements SessionContext {
   #stopMedia(): void {
     this.#headStart.cancel();
     this.#publisher.close();
-    this.#catchUp?.stop();
+    this.#missed.stop();
     this.#router.stopWatching();
     this.#activity.stop();
   }

@@ -10,10 +10,11 @@ export interface Settings {
   push: boolean; // open only while a key or the button is held
   music: boolean; // as it sounds: no filters, in stereo
   saveData: boolean; // receive the room at a low bitrate
+  catchUp: boolean; // after a gap, continue where the audio stopped
 }
 
 /** usual is how people speak and hear who have chosen nothing. */
-export const usual: Settings = { filters: { echo: true, noise: true, gain: true }, device: "", speaker: "", push: false, music: false, saveData: false };
+export const usual: Settings = { filters: { echo: true, noise: true, gain: true }, device: "", speaker: "", push: false, music: false, saveData: false, catchUp: true };
 const none: Filters = { echo: false, noise: false, gain: false };
 
 /** loadSettings answers what was kept; `raw` is a link's wish to have no filter at all, for this visit. */
@@ -42,6 +43,7 @@ function read(): Settings {
       push: value?.push === true,
       music: value?.music === true,
       saveData: value?.saveData === true,
+      catchUp: value?.catchUp !== false,
     };
   } catch {
     return usual;

@@ -53,6 +53,7 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     live: voice.at === "up" && !stalled && !isMuted(session),
     needsTap: blocked || paused,
     delayed,
+    behind: session.shown.value.behind?.seconds ?? 0,
     quality: stalled ? "lost" : phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",
     microphone: settings.device,
     microphoneStatus: interrupted ? "interrupted" : microphone === "ready" ? "on" : microphone,

@@ -177,12 +177,13 @@ export default {
     keep: "Cancel",
     missed: { one: "Play the second you missed", other: "Play the {n} seconds you missed" },
     catchingUp: "Catching up…",
-    backToLive: "Jump to live",
+    backToLive: "Go live",
     nothingMissed: "There is nothing to replay.",
     attendance: "The host sees which signed-in users listen, and for how long",
     status: "Room status",
     bySpeakerLink: "You join as a speaker. You stay muted until you unmute.",
     askWithNote: "Ask to speak with a note",
+    roomMissed: { one: "The room missed about a second of what you said.", other: "The room missed about {n} seconds of what you said." },
   },
 
   admission: {
@@ -387,6 +388,7 @@ export default {
     chip: "REC",
     termsTracks: "{owner} can also download each voice as a separate file.",
     afterEnd: "Anyone with the link can then play the recording. You can change that on the next screen.",
+    termsOutage: "If your connection drops while you are unmuted, what you say is added afterwards.",
   },
 
   was: {
@@ -636,6 +638,8 @@ export default {
   catchUp: {
     behind: "{time} behind live",
     resume: "Resume",
+    setting: "Continue after an outage",
+    settingLead: "Plays what you missed, a little faster, until you are live again.",
   },
 
   leave: {

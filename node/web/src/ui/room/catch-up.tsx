@@ -10,7 +10,25 @@ import { Again, Pause, Play } from "../shared/icons.tsx";
 /** CatchUpBar offers the audio that was missed during an outage, and shows the controls while earlier audio plays. */
 export function CatchUpBar({ session }: { session: Session }): JSX.Element | null {
   const { seconds, playing } = useStore(session.catchUp(CatchUp).state);
+  const behind = useStore(session.shown, (state) => state.behind?.seconds);
+  if (behind !== undefined) return <Behind session={session} seconds={behind} />;
   return playing ? <CatchUpControls session={session} /> : seconds > 0 ? <Missed session={session} seconds={seconds} /> : null;
+}
+
+/** Behind says how far behind the live room a listener is after an outage. */
+function Behind({ session, seconds }: { session: Session; seconds: number }): JSX.Element {
+  const app = useApp();
+  useEffect(() => app.say(text.room.catchingUp), []);
+  return (
+    <div class="missed catch-up">
+      <span class="catch-up-position" role="timer">
+        {text.catchUp.behind({ time: span(seconds) })}
+      </span>
+      <button type="button" class="plain" onClick={() => session.goLive()}>
+        {text.room.backToLive}
+      </button>
+    </div>
+  );
 }
 
 /** Missed offers to play the audio that was missed during an outage. */
@@ -26,6 +44,7 @@ export function Earlier({ session, label, whole, started }: { session: Session; 
   const app = useApp();
   const play = async () => {
     started?.();
+    if (whole) session.goLive();
     const end = await session.catchUp(CatchUp).play(whole);
     if (end === "nothing there") app.note(text.room.nothingMissed);
     else if (end === "caught up") app.say(text.announce.live);

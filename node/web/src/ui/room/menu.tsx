@@ -31,6 +31,7 @@ import { ProfileSheet } from "../settings/profile.tsx";
 import { RecordSheet, TalkSheet } from "../host/moderation-log.tsx";
 import { ReportSheet } from "./report.tsx";
 import { ShareSheet } from "./share.tsx";
+import { CatchUpSetting } from "../settings/catch-up-setting.tsx";
 import { SoundCheck } from "../settings/sound-check.tsx";
 import { OtherBrowser } from "./other-browser.tsx";
 import { TurnsSheet } from "../host/turns-sheet.tsx";
@@ -199,6 +200,7 @@ function OwnSettings({ session, open, children }: StatusProps & { children?: Com
         {known && session.role !== "host" && <MenuItem icon={<Flag />} label={text.report.room} onClick={() => open({ is: "report", person: null })} />}
       </div>
       <SaveData session={session} />
+      <CatchUpSetting session={session} />
       <LanguageChoice />
       <Legal />
     </>

@@ -10,6 +10,7 @@ import { ownMicrophone } from "../shared/own-microphone.tsx";
 import { useUndecided } from "./consent.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
+import { useUnheard } from "./unheard.ts";
 import { isMuted } from "../../client/room/session-state.ts";
 
 /** MicrophoneButton is the one button that matters on stage: turn on, then unmute and mute. */
@@ -19,13 +20,11 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   const push = session.pushToTalk;
   const muted = isMuted(session) || (push && !state.held);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
+  const usable = connected || (state.microphone === "on" && !muted); // a speaker can mute during an outage
   useEffect(() => {
     for (const stale of muted ? [text.backstage.live] : [text.announce.micOn, text.backstage.liveMuted]) app.unsay(stale);
   }, [app, muted]);
-  useEffect(() => {
-    if (state.stalled) app.say(text.room.unheard);
-    else app.unsay(text.room.unheard);
-  }, [app, state.stalled]);
+  useUnheard(state.stalled, () => !isMuted(session));
 
   const press = () => {
     if (state.microphone === "off") {
@@ -34,22 +33,22 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
         app.say(text.announce.micOn);
       };
       void app.attempt(() => ifAbleToSpeak(openSheet, connect));
-    } else if (connected && !push) void app.attempt(() => session.setMuted(!muted));
+    } else if (usable && !push) void app.attempt(() => session.setMuted(!muted));
   };
 
   const label =
     state.microphone === "off" ? (state.elsewhere ? text.room.speakHere : text.room.micOpen)
     : state.microphone === "asking" ? text.room.micAsking
-    : !connected ? text.room.micConnecting
+    : !usable ? text.room.micConnecting
     : push ? text.room.hold
     : muted ? text.room.unmute
     : text.room.mute;
   const hold = (held: boolean) => {
-    if (connected && push && held !== session.shown.value.held) void app.attempt(() => session.hold(held));
+    if (usable && push && held !== session.shown.value.held) void app.attempt(() => session.hold(held));
   };
-  useKeys(connected, push ? hold : undefined, press);
+  useKeys(usable, push ? hold : undefined, press);
   const open = connected && !muted && !state.stalled;
-  const status = !connected ? "" : muted ? text.room.muted : state.stalled ? text.room.unheard : view.backstage ? text.backstage.title : text.room.heard;
+  const status = !usable ? "" : muted ? text.room.muted : state.stalled ? text.room.unheard : !connected ? text.room.micConnecting : view.backstage ? text.backstage.title : text.room.heard;
   useLayoutEffect(() => {
     ownMicrophone.set({ state: status, open: !muted, toggle: push ? null : press });
     return () => ownMicrophone.set({ state: "" });
@@ -65,12 +64,12 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
         icon={
           <>
             <Level session={session} />
-            {connected && !muted ? <Mic /> : <MicOff />}
+            {usable && !muted ? <Mic /> : <MicOff />}
           </>
         }
         label={label}
         state={status}
-        disabled={(state.muting && !push) || (state.microphone === "off" ? undecided : !connected)}
+        disabled={(state.muting && !push) || (state.microphone === "off" ? undecided : !usable)}
         onClick={press}
         onPointerDown={() => hold(true)}
         onPointerUp={() => hold(false)}

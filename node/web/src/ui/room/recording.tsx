@@ -81,5 +81,5 @@ function terms({ recording, participants, host }: View, keep = 0): string {
   const [unit, length] = keep >= 86_400 ? (["day", 86_400] as const) : (["hour", 3600] as const);
   const time = new Intl.NumberFormat(language, { style: "unit", unit, unitDisplay: "long" }).format(Math.ceil(keep / length));
   const who = { link: says.termsLink, public: says.termsPublic, private: says.termsPrivate }[recording?.access ?? ("link" as const)];
-  return [who({ owner }), says.termsTracks({ owner }), keep > 0 ? says.termsKept({ time }) : ""].join(" ");
+  return [who({ owner }), says.termsTracks({ owner }), says.termsOutage, keep > 0 ? says.termsKept({ time }) : ""].join(" ");
 }
