@@ -14,6 +14,8 @@ export interface Options {
     pin?: boolean;
     /** saveData receives the room at about a third of the usual bitrate, in lower quality. See also Room.setSaveData. */
     saveData?: boolean;
+    /** catchUp continues where the audio stopped after a gap of two seconds to a minute, and plays faster until it is live again. See RoomState.behind. */
+    catchUp?: boolean;
     /** language is the initial audio language. The default is the link's lang parameter, or else the original. See Room.setLanguage. */
     language?: string;
     /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
@@ -108,6 +110,8 @@ export interface RoomState {
     needsTap: boolean;
     /** WebRTC is not available, so the room plays as an HTTP stream, a few seconds behind. */
     delayed: boolean;
+    /** How many seconds playback is behind the live room while it catches up, or 0. */
+    behind: number;
     quality: Quality;
     /** The ID of the selected microphone, or "" for the default. It returns to "" if the device is unplugged. */
     microphone: string;
@@ -172,6 +176,8 @@ export interface Room {
     react(emoji: Emoji): Promise<void>;
     /** setVolume sets the playback volume, from 0 to 1. Phones may ignore it in favour of their volume buttons. */
     setVolume(volume: number): void;
+    /** goLive skips the audio that the user has missed. It does nothing unless state.behind is positive. */
+    goLive(): void;
     /** setSaveData changes the saveData option, also during playback. */
     setSaveData(saveData: boolean): void;
     /**

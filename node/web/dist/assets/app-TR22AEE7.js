@@ -1,0 +1,1 @@
+import"./chunk-ZIOM5IH5.js";

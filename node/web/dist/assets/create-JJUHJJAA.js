@@ -1,1 +1,0 @@
-import{a}from"./chunk-DBZLJ5LD.js";import"./chunk-2XFF6F4S.js";import"./chunk-MRMEGG4F.js";import"./chunk-E4OXVCGS.js";import"./chunk-ZCNXR2PJ.js";import"./chunk-SSEKP7DF.js";import"./chunk-RLMG7XCW.js";import"./chunk-CNBZXDMH.js";import"./chunk-GEALIBKQ.js";export{a as Create};

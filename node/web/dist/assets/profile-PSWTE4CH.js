@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-H662JVP5.js";import"./chunk-Z3NQPWW5.js";import"./chunk-E4OXVCGS.js";import"./chunk-ZFAKP26G.js";import"./chunk-R7T3NOUK.js";import"./chunk-RLMG7XCW.js";import"./chunk-CNBZXDMH.js";import"./chunk-GEALIBKQ.js";export{a as ProfileSheet};
