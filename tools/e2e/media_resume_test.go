@@ -62,7 +62,7 @@ func TestPageResumesAfterOutage(t *testing.T) {
 	bob.sees("This room has ended")
 }
 
-// A speaker is told about their outage and its length, and can mute during it.
+// The page shows a speaker their outage and its length, and lets them mute during it.
 func TestPageTellsASpeakerOfAnOutage(t *testing.T) {
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.away(false)

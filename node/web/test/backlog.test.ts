@@ -113,7 +113,7 @@ test("discarded packets do not play unless they arrive again", () => {
 test("playback returns to the live audio only in a pause that it has reached", () => {
   const backlog = new Backlog(packet(0));
   backlog.add([...range(1, 100).map((n) => packet(n)), mark(101)]);
-  assert.equal(mayRejoin(backlog, 1_800, 2_000), false, "somebody is speaking");
+  assert.equal(mayRejoin(backlog, 1_800, 2_000), false, "the speech continues");
   backlog.add([mark(112)]);
   assert.equal(mayRejoin(backlog, 1_800, 2_200), true);
   assert.equal(mayRejoin(backlog, 1_000, 2_200), false, "a second of speech is left");

@@ -102,7 +102,8 @@ export class Session implements SessionContext {
     this.#publisher = new Publisher(this, options, this.#player);
     this.level = this.#publisher.level;
     this.#activity = new Activity(this, this.#player, this.#publisher, () => this.channel);
-    this.#router = new Router(this, options, { feed: this.#feed, player: this.#player, publisher: this.#publisher }, (ms, base) => this.#missed.offer(ms, base));
+    const connections = { feed: this.#feed, player: this.#player, publisher: this.#publisher };
+    this.#router = new Router(this, options, connections, (ms, base) => this.#missed.offer(ms, base));
     this.#missed = new MissedAudio(this, options, this.#player, () => this.#router.silentMs);
     void this.#player.playOn(options.settings.speaker);
   }

@@ -14,7 +14,15 @@ export interface Settings {
 }
 
 /** usual is how people speak and hear who have chosen nothing. */
-export const usual: Settings = { filters: { echo: true, noise: true, gain: true }, device: "", speaker: "", push: false, music: false, saveData: false, catchUp: true };
+export const usual: Settings = {
+  filters: { echo: true, noise: true, gain: true },
+  device: "",
+  speaker: "",
+  push: false,
+  music: false,
+  saveData: false,
+  catchUp: true,
+};
 const none: Filters = { echo: false, noise: false, gain: false };
 
 /** loadSettings answers what was kept; `raw` is a link's wish to have no filter at all, for this visit. */

@@ -183,7 +183,7 @@ export default {
     status: "Room status",
     bySpeakerLink: "You join as a speaker. You stay muted until you unmute.",
     askWithNote: "Ask to speak with a note",
-    roomMissed: { one: "The room missed about a second of what you said.", other: "The room missed about {n} seconds of what you said." },
+    roomMissed: { one: "The room missed about a second of your speech.", other: "The room missed about {n} seconds of your speech." },
   },
 
   admission: {

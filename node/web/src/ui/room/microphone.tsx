@@ -48,7 +48,13 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   };
   useKeys(usable, push ? hold : undefined, press);
   const open = connected && !muted && !state.stalled;
-  const status = !usable ? "" : muted ? text.room.muted : state.stalled ? text.room.unheard : !connected ? text.room.micConnecting : view.backstage ? text.backstage.title : text.room.heard;
+  const status =
+    !usable ? ""
+    : muted ? text.room.muted
+    : state.stalled ? text.room.unheard
+    : !connected ? text.room.micConnecting
+    : view.backstage ? text.backstage.title
+    : text.room.heard;
   useLayoutEffect(() => {
     ownMicrophone.set({ state: status, open: !muted, toggle: push ? null : press });
     return () => ownMicrophone.set({ state: "" });
