@@ -1,0 +1,1 @@
+import"./chunk-SEXN4XWN.js";

@@ -1,1 +1,0 @@
-import"./chunk-ZIOM5IH5.js";

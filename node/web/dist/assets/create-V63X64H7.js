@@ -1,1 +1,0 @@
-import{a}from"./chunk-BDGTNS2P.js";import"./chunk-USPV2MB2.js";import"./chunk-42JAKFKW.js";import"./chunk-6WJ4FZRI.js";import"./chunk-SSEKP7DF.js";import"./chunk-N6K4CNKM.js";import"./chunk-TGAHAENJ.js";import"./chunk-SYZBQFUO.js";import"./chunk-ZIOM5IH5.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-WNVG4MAV.js";import"./chunk-WPFTOQPG.js";import"./chunk-N6K4CNKM.js";import"./chunk-TGAHAENJ.js";import"./chunk-7R4FG6F2.js";import"./chunk-NS5XRCDC.js";import"./chunk-SYZBQFUO.js";import"./chunk-ZIOM5IH5.js";export{a as ProfileSheet};
