@@ -18,13 +18,20 @@ const replayThreshold, replayableOutage = 3 * time.Second, 5 * time.Second
 // TestPageCatchUpAfterOutage: a listener's connection is away for some seconds, in which Cyd speaks. The page offers to hear it, and plays it faster than it was
 // said while the room is silent there, until the room is caught up with or the listener goes back. Where nobody spoke it says so, and a shorter hole
 // is not worth a word.
-func TestPageCatchUpAfterOutage(t *testing.T) {
+func TestPageCatchUpAfterOutage(t *testing.T) { replaysOnRequest(t, withoutCatchUp) }
+
+// A browser without Media Source Extensions offers the replay, and plays it as files.
+func TestPageCatchUpWithoutMediaSource(t *testing.T) {
+	replaysOnRequest(t, `delete window.MediaSource`)
+}
+
+func replaysOnRequest(t *testing.T, script string) {
 	mesh := sharedNode(t)
 	ada, room := mesh.roomWithTone(t, "A tunnel")
 	cyd := newCaller(t, mesh.urls[0], "Cyd")
 	cyd.stage(ada, room)
 	bob := openBrowser(t, "Bob", bobsVoice.record(t))
-	bob.first(withoutCatchUp)
+	bob.first(script)
 	bob.away(false)
 	bob.hides("tcp") // Chromium's tunnel lets it through, and after 2.5 s it goes that way
 	bob.open(mesh.urls[0] + "/r/" + room)

@@ -127,9 +127,8 @@ func (l *layoutChecker) checkMenuAndNotices(host *caller, path string) {
 func listenFromStart(t *testing.T, mesh *mesh, link string) {
 	t.Helper()
 	cyd := &layoutChecker{page: openBrowser(t, "Cyd", bobsVoice.record(t))}
-	// The recording loops, so that a slow test does not catch up before it presses the buttons.
-	cyd.first(`const play = HTMLMediaElement.prototype.play;
-		HTMLMediaElement.prototype.play = function () { this.loop ||= this.src.startsWith("blob:"); return play.call(this); }`)
+	// The recording plays in real time, so that a slow test does not catch up before it presses the buttons.
+	cyd.first(`Object.defineProperty(HTMLMediaElement.prototype, "playbackRate", { get: () => 1, set() {} })`)
 	cyd.open(mesh.urls[0] + link + "?raw")
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")

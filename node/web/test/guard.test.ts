@@ -22,7 +22,6 @@ describe("guard", () => {
   let asked: string[];
   let tries: Try[];
   let gone: string[];
-  let missed: [number, string][];
   let alone: boolean[];
   let guard: Guard;
 
@@ -36,7 +35,6 @@ describe("guard", () => {
     asked = [];
     tries = [];
     gone = [];
-    missed = [];
     alone = [];
     guard = new Guard({
       received: async () => received && { ...received },
@@ -54,7 +52,6 @@ describe("guard", () => {
         }),
       gone: (base) => gone.push(base),
       alone: (is) => alone.push(is),
-      missed: (ms, base) => missed.push([ms, base]),
       now: () => now,
     });
     guard.start();
@@ -77,22 +74,21 @@ describe("guard", () => {
     assert.deepEqual([asked, tries.length], [[], 0]);
   });
 
-  test("tells of three seconds of nothing and more, in whatever session something comes again", async () => {
-    await pass(1_000, true);
-    await pass(2_900, false);
+  test("measures the time without packets across sessions", async () => {
     await pass(1_000, true);
     await pass(4_000, false);
     received = undefined;
     await pass(3_000, false);
+    assert.equal(guard.silentMs, 7_000);
     received = { session: {}, bytes: 0 };
     heard = "b";
     await pass(1_000, true);
-    assert.deepEqual(missed, [[7_050, "a"]]);
+    assert.equal(guard.silentMs, 0);
     guard.stop();
     now += 60_000;
     guard.start();
-    await pass(1_000, true);
-    assert.equal(missed.length, 1, "who was not there has missed nothing");
+    await pass(50, false);
+    assert.equal(guard.silentMs, 0, "the time while it was stopped does not count");
   });
 
   test("a byte count that falls during an outage does not end it", async () => {
@@ -102,8 +98,7 @@ describe("guard", () => {
     received!.bytes -= 10; // the browser has discarded an idle candidate pair
     await pass(2_500, false);
     assert.deepEqual([guard.fleeing, alone], [true, [true]]);
-    await pass(50, true);
-    assert.deepEqual(missed, [[5_050, "a"]]);
+    assert.equal(guard.silentMs, 5_000);
   });
 
   test("asks the others at once and goes to the first that answers", async () => {

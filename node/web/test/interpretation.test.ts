@@ -11,7 +11,6 @@ import type { Recorded } from "../src/client/core/recorded.ts";
 import { retimed } from "../src/client/core/timeline.ts";
 import type { Change } from "../src/client/core/view.ts";
 import { asView, follow } from "../src/client/core/view.ts";
-import { CatchUp } from "../src/client/room/catch-up.ts";
 
 const speaker = (name: string, muted: boolean) => ({ name, role: "speaker", muted, live: true });
 const view = asView({
@@ -88,29 +87,11 @@ test("requests name the channel, and a rewind falls back to the original", async
   };
   const api = new PageApi({ base: () => "", token: () => "t", fetch });
   assert.equal(api.stream("", "r", true, "es"), "/v1/rooms/r/listen.opus?lang=es&token=t");
-  assert.ok(await api.of("r").rewind("", { seconds: "5" }, "es"));
-  assert.deepEqual(asked, ["/v1/rooms/r/rewind.opus?seconds=5&lang=es", "/v1/rooms/r/rewind.opus?seconds=5"]);
+  assert.ok(await api.of("r").excerpt("", 0, "es"));
+  const original = "/v1/rooms/r/rewind.opus?recorded=true&since=1970-01-01T00%3A00%3A00.000Z";
+  assert.deepEqual(asked, [`${original}&lang=es`, original]);
   // A node that lags behind the log must not end playback.
   await assert.rejects(api.offer("", "r", "whep", "", new AbortController().signal, "", "", false, "es"), (error) => error instanceof Problem && !error.final);
-});
-
-test("catching up continues at the same position in another language", async () => {
-  const asked: object[] = [];
-  const rewind = async (_: string, from: object) =>
-    asked.push(from) > 1 ? null : { sound: new Blob(), until: "2030-01-01T00:00:30Z", said: performance.now() };
-  const catchUp: CatchUp = new CatchUp(
-    { rewind },
-    {
-      base: "",
-      aside: () => ({
-        element: { duration: 30, currentTime: 10 } as HTMLAudioElement,
-        play: () => new Promise(() => catchUp.reload()),
-        unmuteRoom: () => undefined,
-      }),
-    },
-  );
-  await catchUp.play(true);
-  assert.deepEqual(asked[1], { recorded: "true", since: "2030-01-01T00:00:10.000Z" });
 });
 
 test("a transcript follows a channel that has another start and other skips", () => {

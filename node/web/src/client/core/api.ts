@@ -1,4 +1,4 @@
-import type { Clock } from "./clock.ts";
+import { Clock } from "./clock.ts";
 import { isPrivate } from "./place.ts";
 import { RoomApi } from "./room-api.ts";
 import { Problem, readProblem, withAdded } from "./problem.ts";
@@ -115,7 +115,8 @@ export class Api {
   readonly #own: string | undefined;
   readonly #token: () => string | undefined;
   readonly #fetch: Fetch;
-  readonly #clock: Clock | undefined;
+  /** clock estimates the time on the node. */
+  readonly clock: Clock;
   readonly #writes: Writes;
   readonly #trust: Trust | undefined;
 
@@ -129,7 +130,7 @@ export class Api {
     this.#own = options.own;
     this.#key = options.key;
     this.#token = options.token;
-    this.#clock = options.clock;
+    this.clock = options.clock ?? new Clock();
     this.#writes = options.writes ?? new Writes();
     this.#trust = options.trust;
     this.#fetch = options.fetch ?? options.trust?.fetch ?? ((input, init) => fetch(input, init));
@@ -319,7 +320,7 @@ export class Api {
     const after = (init.method ?? "GET") === "GET" ? this.#writes.after(roomOf(path)) : undefined;
     // An older node on another origin does not allow Rotunda-After in its CORS preflight response.
     const response = await send(after).catch((error: unknown) => (after && error instanceof TypeError ? send() : Promise.reject(error)));
-    this.#clock?.observe(response.headers.get("Date"));
+    this.clock.observe(response.headers.get("Date"));
     if (!response.ok && response.status !== 304) throw await readProblem(response);
     return response;
   }

@@ -58,6 +58,11 @@ export class PacketParser {
   }
 }
 
+/** pointAt returns a point of which only the time is known. */
+export function pointAt(at: number): Point {
+  return { at, timestamp: Math.round(at * 48) >>> 0 };
+}
+
 /** distance returns by how much a point follows another. It is exact if both come from the same node. */
 export function distance(from: Point, to: Point): number {
   const byTimestamp = ((to.timestamp - from.timestamp) | 0) / 48;
@@ -80,7 +85,7 @@ export class Backlog {
   known = 0;
   /** The position at which the last speech ends. */
   speechEnd = 0;
-  /** Whether the room has ended, and all its packets have arrived. */
+  /** Whether no more packets will arrive. */
   ended = false;
 
   #queue: Array<Placed<Packet>> = [];
@@ -130,13 +135,22 @@ export class Backlog {
     this.ended = false;
   }
 
-  /** take removes and returns the frames that start before a time of the audio that is played. */
-  take(until: number): Frame[] {
+  /** drained reports whether all packets have been taken. */
+  get drained(): boolean {
+    return this.#queue.length === 0;
+  }
+
+  /**
+   * take removes and returns the frames that start before a time of the audio that is played. If pad is set, the pause after the last
+   * speech is not shortened.
+   */
+  take(until: number, pad = false): Frame[] {
     const frames: Frame[] = [];
+    const pauseMax = () => (pad && this.#position >= this.speechEnd ? Infinity : pauseMaxMs);
     const emit = (payload: Uint8Array, quiet: boolean) => {
       const length = duration(payload);
       this.#pause = quiet ? this.#pause + length : 0;
-      if (this.#pause <= pauseMaxMs) {
+      if (this.#pause <= pauseMax()) {
         frames.push({ time: this.#time, payload });
         this.#frames.push({ time: this.#time, position: this.#position });
         this.#time += length;
@@ -146,7 +160,7 @@ export class Backlog {
     while (this.#time < until) {
       const next = this.#queue[0];
       if ((next?.position ?? this.known - jitterMs) - this.#position >= silenceMs) {
-        if (this.#pause >= pauseMaxMs) this.#position = (next?.position ?? this.known - jitterMs) - silenceMs;
+        if (this.#pause >= pauseMax()) this.#position = (next?.position ?? this.known - jitterMs) - silenceMs;
         emit(silence, true);
       } else if (next) {
         this.#queue.shift();
@@ -166,12 +180,12 @@ export class Backlog {
 }
 
 /** The speeds of playback. Speech is easy to follow at the first, and the second applies while the listener is more than farMs behind. */
-const usualRate = 1.25;
+export const usualRate = 1.25;
 const farRate = 1.5;
 const farMs = 20_000;
 /** Playback slows to real time if less than lowMs of audio is left, until there is highMs again. */
 const lowMs = 450;
-const highMs = 700;
+const highMs = 600;
 
 /** rateOf returns the speed at which to play, given the current one and the positions of playback and of the live audio. */
 export function rateOf(backlog: Backlog, played: number, live: number, current: number): number {
@@ -181,12 +195,13 @@ export function rateOf(backlog: Backlog, played: number, live: number, current: 
 
 /** The shortest pause in which playback returns to the live audio. */
 const rejoinPauseMs = 200;
-/** How much speech may be left to play at that moment. It plays during the rest of the pause. */
-const restMaxMs = 450;
+/** Speech that is left to play at that moment must end this soon after the pause began, or it could overlap the next words. */
+const restEndsMs = 560;
 /** How far the backlog may trail the live audio at that moment. */
 const lagMaxMs = 120;
 
 /** mayRejoin reports whether the live audio is in a pause, and all speech before it has been played or is about to be. */
 export function mayRejoin({ known, speechEnd }: Backlog, played: number, live: number): boolean {
-  return known - speechEnd >= rejoinPauseMs && live >= speechEnd && live - known <= lagMaxMs && speechEnd - played <= restMaxMs;
+  const rest = (speechEnd - played) / usualRate;
+  return known - speechEnd >= rejoinPauseMs && live >= speechEnd && live - known <= lagMaxMs && (rest <= 0 || live - speechEnd + rest <= restEndsMs);
 }

@@ -34,6 +34,11 @@ export class LivePosition {
     this.#packet = { connection, timestamp, due: now - due > delayMaxMs ? now : Math.min(due, now), now };
   }
 
+  /** delayMs is how much later the last packet has played than it would have without a queue. */
+  get delayMs(): number {
+    return this.#packet ? this.#packet.now - this.#packet.due : 0;
+  }
+
   /**
    * at returns the point that was live at a time: the last packet that has played, plus any time since. It is undefined until a packet and a
    * sender report have arrived.

@@ -1,3 +1,4 @@
+import type { Excerpt } from "./excerpt.ts";
 import type { AdmissionEdit, RoomDetails } from "./api.ts";
 import { Problem, withAdded } from "./problem.ts";
 import type { Recorded, RecordingEdit } from "./recorded.ts";
@@ -36,13 +37,6 @@ export interface Decision {
 interface Named {
   user: string;
   name: string;
-}
-
-/** Kept is a part of what was heard in a room. */
-export interface Kept {
-  sound: Blob;
-  until: string;
-  said: number;
 }
 
 /** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
@@ -176,20 +170,18 @@ export class RoomApi {
   }
 
   /**
-   * rewind is what the node at base has kept of the last minute: so many seconds back, or since an answer before ended, which `until` says; or the next minute of what was
-   * recorded, from the beginning on. `said` is when its end was said, by performance.now(). It is null where there is nothing.
-   * language selects an interpretation channel. If the channel has no audio, the result is the original.
+   * excerpt returns about a minute of the recording from a time on, or null if there is nothing. language selects an interpretation
+   * channel. If that has no audio, the result is the original.
    */
-  async rewind(base: string, from: { seconds: string } | { since: string } | { recorded: "true"; since?: string }, language = ""): Promise<Kept | null> {
+  async excerpt(base: string, since: number, language = ""): Promise<Excerpt | null> {
     try {
-      const response = await this.#call("GET", `${this.#path}/rewind.opus?${new URLSearchParams({ ...from, ...(language && { lang: language }) })}`, undefined, base);
-      const until = response.headers.get("Rotunda-Until") ?? "";
-      const said = performance.now() - Date.parse(response.headers.get("Date") ?? "") + Date.parse(until);
-      return { sound: await response.blob(), until, said };
+      const query = new URLSearchParams({ recorded: "true", since: new Date(since).toISOString(), ...(language && { lang: language }) });
+      const response = await this.#call("GET", `${this.#path}/rewind.opus?${query}`, undefined, base);
+      const time = (header: string) => Date.parse(response.headers.get(header) ?? "");
+      return { ogg: new Uint8Array(await response.arrayBuffer()), from: time("Rotunda-From"), until: time("Rotunda-Until") };
     } catch (error) {
-      if (language && error instanceof Problem && (error.slug === "nothing-kept" || error.slug === "unknown-language")) return this.rewind(base, from);
-      if (error instanceof Problem && (error.slug === "nothing-kept" || error.status === 422)) return null; // an older node knows no recordings here
-      throw error;
+      if (!(error instanceof Problem) || !["nothing-kept", "unknown-language"].includes(error.slug)) throw error;
+      return language ? this.excerpt(base, since) : null;
     }
   }
 

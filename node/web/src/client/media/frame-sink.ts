@@ -1,19 +1,49 @@
 import type { Frame } from "../core/backlog.ts";
-import { webmCluster, webmHeader, webmType } from "../core/webm.ts";
+import { duration } from "../core/backlog.ts";
+import { webmCluster, webmFile, webmHeader, webmType } from "../core/webm.ts";
 
-/** playsFrames reports whether the browser can use a FrameSink. */
-export function playsFrames(): boolean {
+/** FrameSink plays Opus frames on an audio element, which keeps the pitch at any speed and plays in a hidden tab. */
+export interface FrameSink {
+  /** How much audio the sink accepts ahead of what it plays, in ms. That audio cannot be taken back if its speaker is removed. */
+  readonly aheadMs: number;
+  /** Whether the sink has run out of audio, and waits for more than it has. */
+  readonly stalled: boolean;
+  /** The time of the frame that is playing, in ms. */
+  readonly time: number;
+  write(frames: readonly Frame[]): void;
+  /** end makes the sink play the remaining frames and then finish. */
+  end(): void;
+}
+
+/** Finished is called after a sink's last frame, or with the error that has stopped it. */
+type Finished = (error?: unknown) => void;
+
+/** streamsFrames reports whether the browser plays frames without gaps. iPhones lack Media Source Extensions. */
+export function streamsFrames(): boolean {
   return "MediaSource" in globalThis && MediaSource.isTypeSupported(webmType);
 }
 
-/** FrameSink plays Opus frames on an audio element without gaps. The element keeps the pitch at any speed, also in a hidden tab. */
-export class FrameSink {
+/** playsFrames reports whether openSink works in this browser. */
+export function playsFrames(): boolean {
+  return streamsFrames() || document.createElement("audio").canPlayType(webmType) !== "";
+}
+
+/** openSink returns the best sink that the browser supports. It stops when signal aborts. */
+export function openSink(element: HTMLAudioElement, signal: AbortSignal, finished: Finished): FrameSink {
+  element.srcObject = null;
+  element.addEventListener("error", () => finished(element.error), { signal });
+  return new (streamsFrames() ? StreamSink : FileSink)(element, signal, finished);
+}
+
+/** StreamSink plays frames through Media Source Extensions. */
+class StreamSink implements FrameSink {
+  readonly #element: HTMLAudioElement;
   readonly #source = new MediaSource();
   readonly #pending = [webmHeader()];
   #buffer: SourceBuffer | undefined;
   #ending = false;
 
-  constructor(element: HTMLAudioElement) {
+  constructor(element: HTMLAudioElement, signal: AbortSignal, finished: Finished) {
     const url = URL.createObjectURL(this.#source);
     const opened = () => {
       URL.revokeObjectURL(url);
@@ -22,8 +52,23 @@ export class FrameSink {
       this.#flush();
     };
     this.#source.addEventListener("sourceopen", opened, { once: true });
-    element.srcObject = null;
+    this.#element = element;
+    element.addEventListener("ended", () => finished(), { signal });
     element.src = url;
+    element.play().catch(finished); // Safari requires a user gesture
+  }
+
+  /** After each underrun, Chromium waits for twice as much audio as before, up to three seconds at the speed of playback. */
+  get aheadMs(): number {
+    return this.stalled ? 6_000 : 2_000;
+  }
+
+  get stalled(): boolean {
+    return this.time > 0 && this.#element.readyState < 3; // HAVE_FUTURE_DATA
+  }
+
+  get time(): number {
+    return this.#element.currentTime * 1000;
   }
 
   write(frames: readonly Frame[]): void {
@@ -31,7 +76,6 @@ export class FrameSink {
     this.#flush();
   }
 
-  /** end makes the element play the remaining frames and then end. */
   end(): void {
     this.#ending = true;
     this.#flush();
@@ -42,5 +86,58 @@ export class FrameSink {
     const next = this.#pending.shift();
     if (next) this.#buffer.appendBuffer(next);
     else if (this.#ending) this.#source.endOfStream();
+  }
+}
+
+/** The fewest frames that FileSink puts into a file, except for the last. */
+const fileFramesMin = 15;
+
+/** FileSink plays frames as a series of files, with a short gap between two files. */
+class FileSink implements FrameSink {
+  readonly aheadMs = 30_000;
+  readonly stalled = false;
+  readonly #element: HTMLAudioElement;
+  readonly #finished: Finished;
+  #pending: Frame[] = [];
+  #file: { url: string; start: number } | undefined; // the file that is playing
+  #end = 0; // the time at which the last file ends
+  #ending = false;
+
+  constructor(element: HTMLAudioElement, signal: AbortSignal, finished: Finished) {
+    this.#element = element;
+    this.#finished = finished;
+    const release = () => {
+      URL.revokeObjectURL(this.#file?.url ?? "");
+      this.#file = undefined;
+      if (!signal.aborted) this.#next();
+    };
+    element.addEventListener("ended", release, { signal });
+    signal.addEventListener("abort", release);
+  }
+
+  get time(): number {
+    return this.#file ? this.#file.start + this.#element.currentTime * 1000 : this.#end;
+  }
+
+  write(frames: readonly Frame[]): void {
+    this.#pending.push(...frames);
+    this.#next();
+  }
+
+  end(): void {
+    this.#ending = true;
+    this.#next();
+  }
+
+  #next(): void {
+    if (this.#file || (this.#pending.length < fileFramesMin && !this.#ending)) return;
+    const last = this.#pending.at(-1);
+    if (!last) return this.#finished();
+    const start = this.#end;
+    const frames = this.#pending.splice(0).map(({ time, payload }) => ({ time: time - start, payload }));
+    this.#end = last.time + duration(last.payload);
+    this.#file = { start, url: URL.createObjectURL(new Blob([webmFile(frames, this.#end - start)], { type: "audio/webm" })) };
+    this.#element.src = this.#file.url;
+    this.#element.play().catch(this.#finished);
   }
 }

@@ -4,9 +4,6 @@
  */
 export const speakerTracks = 4;
 
-/** A file counts as nearly over when this many seconds remain. */
-const soonSeconds = 5;
-
 /**
  * The elements of closed outputs. Safari allows autoplay per element, so reusing them lets the next room play without
  * another user gesture.
@@ -19,8 +16,6 @@ type Source = MediaStreamTrack | string;
 /** Aside is an audio element that plays in place of the room. */
 export interface Aside {
   element: HTMLAudioElement;
-  /** play plays a file at the speed pace. It calls soon, possibly more than once, when the file is nearly over. */
-  play: (sound: Blob, pace: number, soon?: () => void) => Promise<void>;
   /** unmuteRoom makes the room audible while the element still plays. */
   unmuteRoom: () => void;
 }
@@ -164,11 +159,7 @@ export class Output {
       this.#aside = undefined;
       muteRoom(false);
     });
-    const play: Aside["play"] = (sound, pace, soon) => {
-      element.ontimeupdate = () => element.duration - element.currentTime < soonSeconds && soon?.();
-      return played(element, sound, pace, signal);
-    };
-    return { element, play, unmuteRoom: () => muteRoom(false) };
+    return { element, unmuteRoom: () => muteRoom(false) };
   }
 
   /**
@@ -268,24 +259,6 @@ function load(element: HTMLAudioElement, source?: Source): void {
   element.removeAttribute("src");
   element.srcObject = typeof source === "string" ? null : new MediaStream(source ? [source] : []);
   if (typeof source === "string") element.src = source;
-}
-
-/** played plays a file to its end. It rejects when signal aborts. */
-async function played(element: HTMLAudioElement, sound: Blob, pace: number, signal: AbortSignal): Promise<void> {
-  signal.throwIfAborted();
-  const url = URL.createObjectURL(sound);
-  element.defaultPlaybackRate = pace; // applies to the next source that is loaded
-  load(element, url);
-  try {
-    await new Promise<void>((resolve, reject) => {
-      signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-      element.onended = () => resolve();
-      element.onerror = () => reject(element.error);
-      element.play().catch(reject);
-    });
-  } finally {
-    URL.revokeObjectURL(url);
-  }
 }
 
 async function setSink(element: HTMLAudioElement, device: string): Promise<void> {

@@ -1,5 +1,7 @@
-import type { Backlog } from "../core/backlog.ts";
+import type { Backlog, Packet } from "../core/backlog.ts";
 import { PacketParser } from "../core/backlog.ts";
+import type { Excerpt } from "../core/excerpt.ts";
+import { recordsOf } from "../core/excerpt.ts";
 import type { Problem } from "../core/problem.ts";
 import { sleep } from "./sleep.ts";
 
@@ -11,11 +13,21 @@ const retryMs = 500;
 const failuresMax = 2;
 /** A request starts this much earlier than necessary, because arrival times are not exact. Backlog removes the duplicates. */
 const overlapMs = 1_500;
+/** Audio that is newer than this comes from the catch-up stream, because the recording may not have it yet. */
+const recentMs = 15_000;
 
 /** The dependencies of a BacklogReader. */
 export interface ReaderOptions {
   /** Opens the catch-up stream of the node at base. */
   open: (base: string, since: Date, signal: AbortSignal) => Promise<Response>;
+  /** Fetches an excerpt of the recording. If it is set, it supplies the audio that is too old for the stream. */
+  recorded: ((base: string, since: number) => Promise<Excerpt | null>) | undefined;
+  /** Returns whether playback needs the next excerpt soon. */
+  hungry: () => boolean;
+  /** Returns the approximate time on the node's clock. */
+  clock: () => number;
+  /** Returns by how much a queue in the network delays the live audio. */
+  delayMs: () => number;
   /** Returns the node from which live audio arrives, or "" during an outage. */
   current: () => string;
   /** Called when records have been added. */
@@ -39,6 +51,11 @@ export class BacklogReader {
     this.#options = options;
   }
 
+  /** slackMs is how much longer than usual data may take. A request needs up to three round trips, and each waits in the network's queue. */
+  get slackMs(): number {
+    return 3 * this.#options.delayMs();
+  }
+
   /** restart replaces the current request without waiting. */
   restart(): void {
     this.#restarted = true;
@@ -57,9 +74,10 @@ export class BacklogReader {
     for (let failures = 0; !signal.aborted && !this.#backlog.ended;) {
       const began = performance.now();
       this.#restarted = false;
-      if (this.#options.current() !== "") {
+      if (this.#wantsExcerpt && !this.#options.hungry()) this.waitingSince = began;
+      else if (this.#options.current() !== "") {
         // This module is bundled separately, so it cannot use instanceof.
-        const error = (await this.#read().catch((reason: unknown) => reason)) as Partial<Problem> | undefined;
+        const error = (await this.#next().catch((reason: unknown) => reason)) as Partial<Problem> | undefined;
         const current = this.#options.current() || this.#base;
         const refused = error?.status !== undefined && error.status !== 429;
         if (refused && current === this.#base) throw error;
@@ -72,10 +90,27 @@ export class BacklogReader {
     }
   }
 
-  async #read(): Promise<void> {
-    const request = (this.#request = new AbortController());
-    const abort = () => request.abort();
-    let watchdog = setTimeout(abort, stallMs);
+  get #wantsExcerpt(): boolean {
+    return this.#options.recorded !== undefined && this.#options.clock() - this.#backlog.clockAt(this.#backlog.known) > recentMs;
+  }
+
+  /** next adds the next excerpt of the recording, or else reads the catch-up stream. */
+  async #next(): Promise<void> {
+    const { signal } = (this.#request = new AbortController());
+    if (!this.#wantsExcerpt) return this.#stream(this.#request);
+    const { known } = this.#backlog;
+    const { waitingSince } = this;
+    this.waitingSince = Infinity; // a file reports no progress
+    const excerpt = await this.#options.recorded!(this.#base, this.#backlog.clockAt(known)).finally(() => (this.waitingSince = waitingSince));
+    if (signal.aborted) return;
+    if (excerpt) this.#add(recordsOf(excerpt));
+    if (this.#backlog.speechEnd === 0 && !excerpt) throw Object.assign(new Error("nothing is recorded"), { status: 404, slug: "nothing-kept" });
+    if (this.#backlog.known - known < 1) return this.#stream(this.#request);
+  }
+
+  async #stream(request: AbortController): Promise<void> {
+    const began = performance.now();
+    const watchdog = setInterval(() => performance.now() - Math.max(began, this.#receivedAt) > stallMs + this.slackMs && request.abort(), retryMs);
     try {
       const since = new Date(this.#backlog.clockAt(this.#backlog.known) - overlapMs);
       const body = (await this.#options.open(this.#base, since, request.signal)).body!.getReader();
@@ -83,15 +118,17 @@ export class BacklogReader {
       for (;;) {
         const { done, value } = await body.read();
         if (done || request.signal.aborted) return;
-        clearTimeout(watchdog);
-        watchdog = setTimeout(abort, stallMs);
-        this.waitingSince = this.#receivedAt = performance.now();
-        this.#backlog.add(parser.push(value));
-        this.#options.received();
+        this.#add(parser.push(value));
       }
     } finally {
-      clearTimeout(watchdog);
-      abort();
+      clearInterval(watchdog);
+      request.abort();
     }
+  }
+
+  #add(records: readonly Packet[]): void {
+    this.waitingSince = this.#receivedAt = performance.now();
+    this.#backlog.add(records);
+    this.#options.received();
   }
 }

@@ -10,8 +10,6 @@ const askMs = 500;
 const goMs = 1_500;
 /** How long the silent node itself may take to say that it has the room: it may have started again, and there is no connection to it. */
 const backMs = 1_500;
-/** Shorter holes in what is heard are not worth a word. */
-const missedMs = 3_000;
 
 /** What a session has received so far. */
 export interface Received {
@@ -34,8 +32,6 @@ export interface GuardOptions {
   gone: (base: string) => void;
   /** Nothing comes, and nobody else has the room; or that is over. */
   alone: (is: boolean) => void;
-  /** Something comes again, from whatever node, after so many ms of nothing from the node at base. */
-  missed: (ms: number, base: string) => void;
   /** A clock in ms that no one sets. */
   now: () => number;
 }
@@ -53,7 +49,7 @@ export class Guard {
   #looking = false;
   #watch = new Watch(0);
   #last: Received | undefined; // of the session that is watched
-  #came: { at: number; base: string } | undefined; // the last sign of life, in whatever session
+  #came: number | undefined; // the last sign of life, in whatever session
   #flight: AbortController | undefined; // while the node is doubted
   #left: object | undefined; // the session whose node has said that it stops
   #alone = false;
@@ -87,7 +83,7 @@ export class Guard {
     this.#looking = true;
     const now = await this.#options.received().catch(() => undefined);
     this.#looking = false;
-    this.silentMs = this.#came ? this.#options.now() - this.#came.at : 0;
+    this.silentMs = this.#came === undefined ? 0 : this.#options.now() - this.#came;
     if (!now || this.#timer === undefined) return;
     if (now.session !== this.#last?.session) {
       this.#watch = new Watch(Math.random());
@@ -98,8 +94,7 @@ export class Guard {
     this.#last = now;
     const at = this.#options.now();
     if (came) {
-      if (this.#came && at - this.#came.at >= missedMs) this.#options.missed(at - this.#came.at, this.#came.base);
-      this.#came = { at, base: this.#options.base() };
+      this.#came = at;
       this.silentMs = 0;
     }
     const verdict = this.#watch.look(at, came);

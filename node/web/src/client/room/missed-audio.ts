@@ -1,21 +1,22 @@
 import type { View } from "../core/view.ts";
 import { onStage } from "../core/view.ts";
 import type { Player } from "../media/player.ts";
-import { playsFiles } from "../media/player.ts";
-import type { CatchUp } from "./catch-up.ts";
+import type { Outcome } from "./playback.ts";
 import type { Resume } from "./resume.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
 
 type Context = SessionContext & { readonly channel: string; readonly pass: string };
 
-/** MissedAudio connects a session to the players of earlier audio, which load on demand. Resume plays a gap automatically, and CatchUp on request. */
+const retryMs = 5_000;
+
+/** MissedAudio connects a session to Resume, which loads on demand and plays earlier audio. */
 export class MissedAudio {
   readonly #session: Context;
   readonly #options: SessionOptions;
   readonly #player: Player;
   readonly #silentMs: () => number;
-  #catchUp: CatchUp | undefined;
   #resume: Resume | undefined;
+  #offers = false;
 
   /** silentMs returns for how long no packet has arrived. */
   constructor(session: Context, options: SessionOptions, player: Player, silentMs: () => number) {
@@ -30,39 +31,58 @@ export class MissedAudio {
     return this.#resume?.ending === true;
   }
 
-  /** start loads Resume, because that is impossible during a gap. If it fails, the next call tries again. */
+  /** start loads Resume once audio plays, because that is impossible during a gap. */
   async start(): Promise<void> {
     const session = this.#session;
-    const loaded = session.shown.value.settings.catchUp && (await import("./resume.ts").catch(() => undefined));
+    const { settings, sound } = session.shown.value;
+    const loaded = (settings.catchUp || this.#offers) && sound.at !== "off" && (await import("./resume.ts").catch(() => undefined));
+    if (loaded === undefined) this.#retry();
     if (!loaded || !session.shown.value.joined) return;
     const { api, room } = this.#options;
     this.#resume ??= new loaded.Resume(session, {
       player: this.#player,
       silentMs: this.#silentMs,
-      busy: () => this.#catchUp?.state.value.playing === true,
+      clock: () => api.clock.now,
       open: (base, query, signal) => api.catchUp(base, room, { ...query, lang: session.channel, pass: session.pass }, signal),
-      failed: (ms, base) => this.offer(ms, base),
+      excerpt: (base, since) => session.api.excerpt(base, since, session.channel),
     });
     this.#resume.start();
   }
 
+  /** retry calls start again when the network returns, or after retryMs. */
+  #retry(): void {
+    const start = () => {
+      clearTimeout(timer);
+      removeEventListener("online", start);
+      void this.start();
+    };
+    const timer = setTimeout(start, retryMs);
+    addEventListener("online", start);
+  }
+
+  /** offerGaps makes the session report the gaps that do not play automatically, even if the setting catchUp is off. */
+  offerGaps(): void {
+    this.#offers = true;
+    if (this.#session.shown.value.sound.at === "up") void this.start();
+  }
+
   stop(): void {
     this.#resume?.stop();
-    this.#catchUp?.stop();
   }
 
+  /** play plays the offered gap, or the recording from its start. Call it during a user gesture. */
+  async play(source: "gap" | "recording"): Promise<Outcome> {
+    if (!this.#resume) await this.start();
+    return this.#resume?.play(source) ?? "nothing there";
+  }
+
+  setPaused(paused: boolean): void {
+    this.#resume?.setPaused(paused);
+  }
+
+  /** goLive skips the rest of the earlier audio. */
   goLive(): void {
     this.#resume?.goLive();
-    this.#catchUp?.stop();
-  }
-
-  catchUp(Class: typeof CatchUp): CatchUp {
-    return (this.#catchUp ??= new Class({ rewind: (base, from) => this.#session.api.rewind(base, from, this.#session.channel) }, this.#player));
-  }
-
-  /** offer offers a listener the audio of a gap that does not play automatically. */
-  offer(ms: number, base: string): void {
-    if (!onStage(this.#session.role) && playsFiles() && !this.#resume?.active) this.#catchUp?.missed(ms, base);
   }
 
   /** defer postpones the handling of the room's end until its last words have played, and reports whether that is necessary. */
@@ -77,7 +97,6 @@ export class MissedAudio {
   }
 
   languageChanged(): void {
-    this.#catchUp?.reload();
     this.#resume?.reload();
   }
 }

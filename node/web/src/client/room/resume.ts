@@ -1,29 +1,27 @@
-// Continues a listener's audio after a gap. It loads on demand, and the public client serves it as /client/v1-resume.js.
+// Plays earlier audio in place of the live audio. It loads on demand, and the public client serves it as /client/v1-resume.js.
 import type { Point } from "../core/backlog.ts";
-import { Backlog, mayRejoin, rateOf } from "../core/backlog.ts";
+import { pointAt } from "../core/backlog.ts";
+import type { Excerpt } from "../core/excerpt.ts";
 import { LivePosition } from "../core/live-position.ts";
 import { onStage } from "../core/view.ts";
-import { FrameSink, playsFrames } from "../media/frame-sink.ts";
+import { playsFrames, streamsFrames } from "../media/frame-sink.ts";
 import type { Player } from "../media/player.ts";
-import { BacklogReader } from "./backlog-reader.ts";
-import type { SessionContext } from "./session-state.ts";
+import type { Outcome } from "./playback.ts";
+import { Playback } from "./playback.ts";
+import type { Behind, SessionContext } from "./session-state.ts";
 
 const tickMs = 100;
 const reportMs = 1_000;
-/** The shortest gap after which playback continues where it stopped. */
+/** The shortest gap after which playback continues where it stopped. Audio that trickles in and falls this far behind also counts as a gap. */
 const gapMinMs = 2_000;
+/** So does delayed audio that skips ahead by this much. */
+const skipMinMs = 1_000;
 /** A gap that begins in a pause may have begun this much earlier than it was noticed, because nodes send little during pauses. */
 const pauseMarginMs = 500;
-/** How long playback waits for more data: during an outage, and while the network works. Nodes keep a minute. */
-const offlineMaxMs = 62_000;
-const onlineMaxMs = 10_000;
-/** A listener who falls further behind than this goes live. */
-const behindMaxMs = 90_000;
-/** How much audio the element holds. It cannot be taken back if its speaker is removed. */
-const bufferMs = 2_000;
-/** A listener who has been less than nearMs behind for pauseWaitMs goes live without a pause, because music has none. */
-const nearMs = 1_200;
-const pauseWaitMs = 8_000;
+/** A gap that does not play automatically is offered for offerMs if its length is within these bounds. Nodes keep a minute. */
+const offerMinMs = 3_000;
+const offerMaxMs = 60_000;
+const offerMs = 20_000;
 /** How far the HTTP stream is behind WebRTC. */
 const httpDelayMs = 3_000;
 
@@ -32,46 +30,41 @@ export interface ResumeOptions {
   player: Pick<Player, "aside" | "base" | "peer" | "session">;
   /** Returns for how long no packet has arrived. */
   silentMs: () => number;
-  /** Returns whether other audio plays in place of the room. */
-  busy: () => boolean;
+  /** Returns the approximate time on the node's clock. */
+  clock: () => number;
   /** Opens the catch-up stream of the node at base. */
   open: (base: string, query: Record<string, string>, signal: AbortSignal) => Promise<Response>;
-  /** Called if a gap cannot be played automatically, with the time since it began. */
-  failed: (ms: number, base: string) => void;
+  /** Fetches the excerpt of the recording that starts at a time, or null if there is none. */
+  excerpt: (base: string, since: number) => Promise<Excerpt | null>;
 }
 
-/** Playback is the state of catching up with one gap, and with those that follow before the listener is live again. */
-interface Playback {
-  backlog: Backlog;
-  reader: BacklogReader;
-  element: HTMLAudioElement;
-  sink: FrameSink;
-  stopped: AbortController;
-  unmuteRoom: () => void;
-  nearSince: number; // when playback came close to the live audio
-  finishBy: number | undefined; // set while the last frames play
+/** Gap is audio that the listener has missed in one or more outages. */
+interface Gap {
+  heard: Point; // the last packet before it
+  base: string; // the node that sent that packet
+  ms: number;
+  expires: number;
 }
 
-/** Resume watches a listener's connection. After a gap, it mutes the live audio and plays from where that stopped, faster, until it has caught up. */
+/** Resume watches a listener's connection, and decides when earlier audio plays: after a gap, or on request. */
 export class Resume {
   readonly #session: Pick<SessionContext, "shown" | "role" | "me">;
   readonly #options: ResumeOptions;
   readonly #sessions = new Map<string, string>(); // the ID of the last WHEP session at each node
   #live = new LivePosition();
   #timer: ReturnType<typeof setInterval> | undefined;
+  #tickedAt = 0;
   #reportedAt = -Infinity;
   #online = true;
-  #playback: Playback | undefined;
+  #invited = false;
+  #delayMinMs = Infinity; // the least delay of the live audio since the listener went live
+  #gap: Gap | undefined;
+  #playing: { playback: Playback; source: "gap" | "recording"; requested: boolean } | undefined;
   #deferred: (() => void) | undefined;
 
   constructor(session: Pick<SessionContext, "shown" | "role" | "me">, options: ResumeOptions) {
     this.#session = session;
     this.#options = options;
-  }
-
-  /** active reports whether the listener is in a gap or behind the live audio. */
-  get active(): boolean {
-    return this.#playback !== undefined;
   }
 
   /** ending reports whether the room has ended, and its last words are still playing. */
@@ -90,120 +83,131 @@ export class Resume {
     this.goLive();
   }
 
-  /** goLive skips the rest of the missed audio. */
+  /** play plays the offered gap, or the recording from its start. Call it during a user gesture. */
+  play(source: "gap" | "recording"): Promise<Outcome> {
+    const gap = source === "gap" ? this.#gap : { heard: pointAt(0), base: this.#options.player.base };
+    this.goLive();
+    return gap ? this.#begin(gap, source, true).done : Promise.resolve("nothing there");
+  }
+
+  setPaused(paused: boolean): void {
+    this.#playing?.playback.setPaused(paused);
+  }
+
+  /** goLive skips the rest of the earlier audio, and withdraws the offer of a gap. */
   goLive(): void {
-    if (!this.#playback) return;
-    this.#playback.stopped.abort();
-    if (this.#deferred) queueMicrotask(this.#deferred);
-    this.#playback = this.#deferred = undefined;
-    this.#session.shown.set({ behind: null });
+    this.#gap = undefined;
+    this.#release();
   }
 
   /** defer postpones the handling of the room's end until its last words have played, and reports whether that is necessary. */
   defer(handle: () => void): boolean {
-    if (this.#playback && !this.#deferred) this.#playback.reader.reconnected();
-    if (this.#playback) this.#deferred = handle;
-    return this.active;
+    if (this.#playing?.source !== "gap") return false;
+    if (!this.#deferred) this.#playing.playback.reconnected();
+    this.#deferred = handle;
+    return true;
   }
 
-  /** reload fetches the missed audio again. Call it when a user was removed or the language has changed. */
+  /** reload fetches the earlier audio again. Call it when a user was removed or the language has changed. */
   reload(): void {
-    if (!this.#playback || this.#playback.backlog.ended) return;
-    this.#playback.backlog.discard();
-    this.#playback.reader.restart();
+    this.#playing?.playback.reload();
   }
 
-  /** allowed reports whether the user may be behind. */
-  get #allowed(): boolean {
-    const { view, settings, blocked, gone, restarts } = this.#session.shown.value;
-    const invited = view?.invitations[this.#session.me ?? ""] !== undefined;
-    return settings.catchUp && view?.state === "live" && !onStage(this.#session.role) && !invited && !blocked && !gone && !restarts;
+  #release(): void {
+    this.#playing?.playback.stop();
+    if (this.#deferred) queueMicrotask(this.#deferred);
+    this.#playing = this.#deferred = undefined;
+    this.#delayMinMs = Infinity;
+    this.#session.shown.set({ behind: null, missed: 0 });
   }
 
   #tick(): void {
     const now = performance.now();
-    const { delayed, sound } = this.#session.shown.value;
+    const { view, settings, blocked, gone, restarts, delayed, sound } = this.#session.shown.value;
     const wasOnline = this.#online;
+    const wasInvited = this.#invited;
     this.#online = delayed ? sound.at === "up" : this.#options.silentMs() < gapMinMs;
-    if (this.#online) this.#observe(now);
-    const heard = this.#live.at(now - this.#options.silentMs() - pauseMarginMs);
-    if (!this.#allowed) this.goLive();
-    else if (this.#playback) {
-      const { reader } = this.#playback;
-      if (this.#online && !wasOnline) reader.reconnected();
-      this.#advance(this.#playback);
-    } else if (wasOnline && !this.#online && !delayed && heard && !this.#options.busy()) this.#begin(heard);
+    this.#invited = view?.invitations[this.#session.me ?? ""] !== undefined;
+    const interrupted = this.#online ? this.#observe(now) : undefined;
+    const automatic = settings.catchUp && streamsFrames() && !this.#invited && !blocked;
+    const listens = view?.state === "live" && !onStage(this.#session.role) && !gone && !restarts;
+    if (!listens || (this.#invited && !wasInvited) || (this.#playing?.requested === false && !automatic)) this.goLive();
+    else if (this.#playing) {
+      if (this.#online && !wasOnline) this.#playing.playback.reconnected();
+      this.#playing.playback.advance();
+    } else if (wasOnline && !this.#online && !delayed) {
+      const since = this.#options.silentMs() + pauseMarginMs;
+      const heard = this.#live.at(now - since) ?? pointAt(this.#options.clock() - since);
+      this.#gap ??= { heard, base: this.#options.player.base, ms: 0, expires: Infinity };
+      this.#gap.ms += gapMinMs;
+      if (automatic) this.#begin({ heard, base: this.#options.player.base }, "gap", false);
+    } else if (interrupted && automatic) this.#begin({ heard: interrupted, base: this.#options.player.base }, "gap", false);
+    this.#offer(now, wasOnline ? 0 : now - this.#tickedAt);
+    this.#tickedAt = now;
   }
 
-  /** observe tracks the position of the live audio. */
-  #observe(now: number): void {
+  /** offer shows the length of a gap that has not played. offlineMs is for how long the network was down since the last call. */
+  #offer(now: number, offlineMs: number): void {
+    const gap = this.#gap;
+    if (gap && offlineMs > 0) Object.assign(gap, { ms: gap.ms + offlineMs, expires: now + offerMs });
+    if (gap && (now > gap.expires || this.#playing?.playback.started)) this.#gap = undefined;
+    const ms = this.#gap?.ms ?? 0;
+    if (this.#online) this.#session.shown.set({ missed: this.#playing || ms < offerMinMs || ms > offerMaxMs ? 0 : Math.round(ms / 1000) });
+  }
+
+  /** observe tracks the position of the live audio. If that has fallen behind or has skipped ahead, it returns the last packet in order. */
+  #observe(now: number): Point | undefined {
     const { peer, base, session } = this.#options.player;
-    if (!peer) return;
+    if (!peer) return undefined;
     this.#sessions.set(base, session.slice(session.lastIndexOf("/") + 1));
+    if (now - this.#reportedAt >= reportMs) {
+      this.#reportedAt = now;
+      peer.getStats().then(
+        (stats) => this.#live.report(performance.now(), peer, stats),
+        () => undefined, // the connection has closed
+      );
+    }
+    const before = { point: this.#live.at(-Infinity), delayMs: this.#live.delayMs };
     const [source] = peer.getReceivers()[0]?.getSynchronizationSources() ?? [];
     if (source) this.#live.played(now, peer, source.rtpTimestamp);
-    if (now - this.#reportedAt < reportMs) return;
-    this.#reportedAt = now;
-    peer.getStats().then(
-      (stats) => this.#live.report(performance.now(), peer, stats),
-      () => undefined, // the connection has closed
-    );
+    const { delayMs } = this.#live;
+    this.#delayMinMs = Math.min(this.#delayMinMs, delayMs);
+    if (before.delayMs - delayMs >= skipMinMs) return before.point;
+    return delayMs - this.#delayMinMs >= gapMinMs ? this.#live.at(-Infinity) : undefined;
   }
 
-  #begin(heard: Point): void {
-    const { player, open, failed } = this.#options;
-    const { base } = player;
-    const began = performance.now() - gapMinMs;
-    const stopped = new AbortController();
-    const backlog = new Backlog(heard);
-    const reader = new BacklogReader(backlog, base, {
+  #begin({ heard, base }: Pick<Gap, "heard" | "base">, source: "gap" | "recording", requested: boolean): Playback {
+    const { player, open, excerpt, clock } = this.#options;
+    const playback = new Playback({
+      heard,
+      base,
+      requested,
+      aside: (signal) => player.aside(signal),
       open: (at, since, signal) => open(at, { since: since.toISOString(), session: this.#sessions.get(at) ?? "" }, signal),
+      recorded: source === "recording" ? excerpt : undefined,
       current: () => (this.#online || this.ending ? player.base : ""),
-      received: () => this.#playback && this.#advance(this.#playback),
+      clock,
+      delayMs: () => this.#live.delayMs,
+      live: () => {
+        const offsetMs = this.#session.shown.value.delayed ? httpDelayMs : 0;
+        return { point: this.#live.at(performance.now()), clock: clock(), offsetMs, online: this.#online, ended: this.ending };
+      },
+      show: (behind) => this.#show(behind),
     });
-    const { element, unmuteRoom } = player.aside(stopped.signal);
-    const fail = (error: unknown) => {
-      if (stopped.signal.aborted) return;
-      const offers = element.currentTime === 0 && !this.ending && (error as { slug?: string }).slug !== "nothing-kept";
-      this.goLive();
-      if (offers) failed(performance.now() - began, base);
-    };
-    this.#playback = { backlog, reader, element, unmuteRoom, stopped, sink: new FrameSink(element), nearSince: Infinity, finishBy: undefined };
-    element.addEventListener("error", fail);
-    element.addEventListener("ended", () => stopped.signal.aborted || this.goLive());
-    element.play().catch(fail); // Safari wants a tap
-    reader.run(stopped.signal).catch(fail);
+    this.#playing = { playback, source, requested };
+    const current = () => this.#playing?.playback === playback;
+    playback.done.then(
+      () => current() && this.goLive(),
+      () => current() && this.#release(), // the gap is offered instead
+    );
+    playback.advance();
+    return playback;
   }
 
-  /** advance feeds the element, sets its speed, and returns to the live audio when the time has come. */
-  #advance(playback: Playback): void {
-    const { backlog, element, sink, reader } = playback;
-    const now = performance.now();
-    if (playback.finishBy !== undefined) return now > playback.finishBy ? this.goLive() : undefined;
-    const time = element.currentTime * 1000;
-    sink.write(backlog.take(time + bufferMs));
-    const played = backlog.playedAt(time);
-    const live = backlog.positionOf(this.#live.at(now)!) - (this.#session.shown.value.delayed ? httpDelayMs : 0);
-    const rate = rateOf(backlog, played, live, element.playbackRate);
-    if (rate !== element.playbackRate) element.playbackRate = rate;
-    const online = this.#online && !this.ending;
-    playback.nearSince = online && live - played < nearMs ? Math.min(playback.nearSince, now) : Infinity;
-    const starved = backlog.known - played < bufferMs && now - reader.waitingSince > (this.#online || this.ending ? onlineMaxMs : offlineMaxMs);
-    if (backlog.ended ? backlog.speechEnd - played < bufferMs / 2 : online && mayRejoin(backlog, played, live)) this.#finish(playback, now);
-    else if (starved || live - played > behindMaxMs || now - playback.nearSince > pauseWaitMs) this.goLive();
-    else if (time > 0) this.#show(Math.max(1, Math.round((live - played) / 1000)), backlog.clockAt(played));
-  }
-
-  /** finish makes the live audio audible, and lets the element play the frames that it still has. */
-  #finish(playback: Playback, now: number): void {
-    if (playback.backlog.speechEnd === 0) return this.goLive(); // nobody spoke
-    playback.finishBy = now + bufferMs;
-    playback.sink.end();
-    playback.unmuteRoom();
-  }
-
-  #show(seconds: number, at: number): void {
+  /** show updates the state if the listener would notice the change. */
+  #show(next: Behind): void {
     const { behind } = this.#session.shown.value;
-    if (behind?.seconds !== seconds || at - behind.at >= 500) this.#session.shown.set({ behind: { seconds, at } });
+    const same = behind?.seconds === next.seconds && next.at - behind.at < 500 && behind.controls?.paused === next.controls?.paused;
+    if (!same) this.#session.shown.set({ behind: next });
   }
 }

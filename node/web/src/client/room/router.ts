@@ -35,10 +35,8 @@ export class Router {
   #finder: Finder | undefined; // loaded on demand
   #finding = false;
   #base = ""; // the node that the player and the microphone were last sent to
-  #restarted = false; // the node has restarted, and the resulting gap has not been reported yet
 
-  /** missed is called after a gap in the audio, with its length and the node that may have buffered it. */
-  constructor(session: SessionContext, options: SessionOptions, connections: Connections, missed: (ms: number, base: string) => void) {
+  constructor(session: SessionContext, options: SessionOptions, connections: Connections) {
     const { api, room, route } = options;
     this.#session = session;
     this.#options = options;
@@ -60,10 +58,6 @@ export class Router {
         this.arrived(base, "failed");
       },
       alone: (silent) => this.#session.shown.set({ silent }),
-      missed: (ms, base) => {
-        if (!this.#restarted) missed(ms, base); // a restarted node has no buffered audio
-        this.#restarted = false;
-      },
       now: () => performance.now(),
     });
   }
@@ -199,9 +193,7 @@ export class Router {
 
   /** clearRestart records that a node that announced its shutdown is available again. */
   #clearRestart(): void {
-    if (!this.#session.shown.value.restarts) return;
     this.#session.shown.set({ restarts: false });
-    this.#restarted = true;
   }
 
   /** loadNodes fetches the current node's neighbours, which are the failover candidates. */

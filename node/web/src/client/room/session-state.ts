@@ -12,6 +12,13 @@ import type { Settings } from "./settings.ts";
 /** Why a room is unavailable. */
 export type Gone = "unknown" | "erased" | "removed" | "banned";
 
+/** Behind is the position of earlier audio. */
+export interface Behind {
+  seconds: number; // the delay, or 0 while the audio loads
+  at: number; // when the audio was live, by the node's clock
+  controls: { paused: boolean; progress: number } | null; // set if the listener has asked for the audio
+}
+
 /** SessionState is everything that our page shows of one room. */
 export interface SessionState {
   view: View | null;
@@ -25,7 +32,8 @@ export interface SessionState {
   blocked: boolean; // playback waits for a tap: the browser refuses to play, or the user paused it
   paused: boolean; // the user left by pressing pause in the system's media controls, and can resume there
   delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
-  behind: { seconds: number; at: number } | null; // while missed audio plays: the delay, and when that audio was live, by the node's clock
+  behind: Behind | null; // set while earlier audio plays in place of the live audio
+  missed: number; // the seconds of a gap that the listener can play on request, or 0
   silent: boolean; // no packets arrive, and no other node is available
   restarts: boolean; // the only node has announced its shutdown
   speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
@@ -101,6 +109,7 @@ export function initialState(settings: Settings): SessionState {
     paused: false,
     delayed: false,
     behind: null,
+    missed: 0,
     silent: false,
     restarts: false,
     speaking: [],

@@ -12,9 +12,8 @@ import type { Change, Role, View } from "../core/view.ts";
 import { named, onStage, roleOf } from "../core/view.ts";
 import { speakerTracks } from "../media/output.ts";
 import { hasWebRTC } from "../media/peer.ts";
-import { listenerTracks, Player, playsFiles } from "../media/player.ts";
+import { listenerTracks, Player } from "../media/player.ts";
 import { Activity } from "./activity.ts";
-import type { CatchUp } from "./catch-up.ts";
 import { feed } from "./feed.ts";
 import { keptOf } from "./kept.ts";
 import { HeadStart } from "./head-start.ts";
@@ -40,8 +39,8 @@ export class Session implements SessionContext {
   readonly presence = new Store<Presence>(nobody);
   /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
   readonly api: RoomApi;
-  /** playsFiles reports whether this browser can play the audio files that nodes serve. */
-  readonly playsFiles = playsFiles();
+  /** earlier plays audio that the user has missed. */
+  readonly earlier: MissedAudio;
 
   /** unlocking holds functions that must run in the user gesture that enables playback. */
   readonly unlocking = new Set<() => void>();
@@ -52,7 +51,6 @@ export class Session implements SessionContext {
   readonly #publisher: Publisher;
   readonly #activity: Activity;
   readonly #router: Router;
-  readonly #missed: MissedAudio;
   readonly #headStart = new HeadStart(() => this.#player.play(listenerTracks));
   #prepared: { joining: Promise<void>; join: () => void } | undefined; // set between prepare and join
   #lastChange: Change | null = null;
@@ -103,14 +101,14 @@ export class Session implements SessionContext {
     this.level = this.#publisher.level;
     this.#activity = new Activity(this, this.#player, this.#publisher, () => this.channel);
     const connections = { feed: this.#feed, player: this.#player, publisher: this.#publisher };
-    this.#router = new Router(this, options, connections, (ms, base) => this.#missed.offer(ms, base));
-    this.#missed = new MissedAudio(this, options, this.#player, () => this.#router.silentMs);
+    this.#router = new Router(this, options, connections);
+    this.earlier = new MissedAudio(this, options, this.#player, () => this.#router.silentMs);
     void this.#player.playOn(options.settings.speaker);
   }
 
   get phase(): Phase {
     const { feed, sound, view, silent, restarts } = this.shown.value;
-    return this.#missed.ending ? "live" : phaseOf({ feed, sound, ended: view?.state === "ended", silent: silent || restarts });
+    return this.earlier.ending ? "live" : phaseOf({ feed, sound, ended: view?.state === "ended", silent: silent || restarts });
   }
 
   get me(): string | undefined {
@@ -264,23 +262,18 @@ export class Session implements SessionContext {
     this.shown.set({ language });
     if (this.channel === this.#player.language) return;
     this.#player.setLanguage(this.channel);
-    this.#missed.languageChanged();
+    this.earlier.languageChanged();
   }
 
   /** setCatchUp sets whether playback continues where it stopped after a gap. */
   setCatchUp(catchUp: boolean): void {
     this.shown.set({ settings: { ...this.shown.value.settings, catchUp } });
-    void this.#missed.start();
+    void this.earlier.start();
   }
 
   /** goLive skips the audio that the user has missed. */
   goLive(): void {
-    this.#missed.goLive();
-  }
-
-  /** catchUp returns the player of missed audio. The caller supplies the class, so that it can load on demand. */
-  catchUp(Class: typeof CatchUp): CatchUp {
-    return this.#missed.catchUp(Class);
+    this.earlier.goLive();
   }
 
   /** setUserVolume sets the local volume of one user, from 0 to 1. */
@@ -370,7 +363,7 @@ export class Session implements SessionContext {
 
   #viewChanged(received: View, change: Change | null): void {
     if (this.#closed) return;
-    if (received.state === "ended" && this.#missed.defer(() => this.#viewChanged(received, change))) return this.#feed.stop();
+    if (received.state === "ended" && this.earlier.defer(() => this.#viewChanged(received, change))) return this.#feed.stop();
     this.#received = received;
     const view = named(received, this.presence.value.names);
     const before = this.shown.value.view;
@@ -393,7 +386,7 @@ export class Session implements SessionContext {
       this.#router.stopFinder();
       return;
     }
-    this.#missed.viewChanged(before, view);
+    this.earlier.viewChanged(before, view);
     this.#syncLanguage(before, view);
     this.#publisher.syncTurn(before, view);
     this.#publisher.syncMute();
@@ -465,10 +458,10 @@ export class Session implements SessionContext {
       return queueMicrotask(() => this.#player.disconnect());
     }
     const ended = line.at === "refused" && line.status === 409;
-    if (ended && (this.#missed.ending || this.#missed.defer(() => this.#player.line === line && this.#playerChanged(line, error)))) return;
+    if (ended && (this.earlier.ending || this.earlier.defer(() => this.#player.line === line && this.#playerChanged(line, error)))) return;
     this.shown.set({ sound: line });
     if (line.at === "up") {
-      void this.#missed.start();
+      void this.earlier.start();
       this.#router.connected();
       this.#activity.reset();
       this.#renewed = false;
@@ -489,7 +482,7 @@ export class Session implements SessionContext {
   #stopMedia(): void {
     this.#headStart.cancel();
     this.#publisher.close();
-    this.#missed.stop();
+    this.earlier.stop();
     this.#router.stopWatching();
     this.#activity.stop();
   }

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
+import { playsFrames } from "../../client/media/frame-sink.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/recorded.css";
 import { language, list, text } from "../../text/text.ts";
@@ -28,7 +29,7 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   const agreed = isRecorded(view, session.me);
   const speaks = onStage(session.role);
   const missing = Object.entries(view.participants).flatMap(([user, { name }]) => (isRecorded(view, user) ? [] : [name || user]));
-  const playable = joined && !speaks && view.state === "live" && view.recording?.on && view.recording.access !== "private" && session.playsFiles;
+  const playable = joined && !speaks && view.state === "live" && view.recording?.on && view.recording.access !== "private" && playsFrames();
   return (
     <Dialog title={recordingTitle(view)} close={close}>
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
@@ -39,7 +40,7 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
           {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} />}
         </div>
       )}
-      {playable && <Earlier session={session} label={says.fromStart} whole started={close} />}
+      {playable && <Earlier session={session} label={says.fromStart} source="recording" started={close} />}
     </Dialog>
   );
 }
