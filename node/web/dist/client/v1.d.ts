@@ -334,18 +334,10 @@ export declare class RoomApi {
         next: string;
     }>;
     /**
-     * rewind is what the node at base has kept of the last minute: so many seconds back, or since an answer before ended, which `until` says; or the next minute of what was
-     * recorded, from the beginning on. `said` is when its end was said, by performance.now(). It is null where there is nothing.
-     * language selects an interpretation channel. If the channel has no audio, the result is the original.
+     * excerpt returns about a minute of the recording from a time on, or null if there is nothing. language selects an interpretation
+     * channel. If that has no audio, the result is the original.
      */
-    rewind(base: string, from: {
-        seconds: string;
-    } | {
-        since: string;
-    } | {
-        recorded: "true";
-        since?: string;
-    }, language?: string): Promise<Kept | null>;
+    excerpt(base: string, since: number, language?: string): Promise<Excerpt | null>;
 }
 export type Role = "listener" | "speaker" | "cohost" | "host";
 /** Phase is what a person is told about the connection: one calm word for several lines. */
@@ -688,12 +680,6 @@ export interface Decision {
     reason?: string;
     note?: string;
 }
-/** Kept is a part of what was heard in a room. */
-export interface Kept {
-    sound: Blob;
-    until: string;
-    said: number;
-}
 /** Somebody on stage. */
 export interface Participant {
     name: string;
@@ -916,6 +902,13 @@ export interface AdmissionEdit {
     signedIn?: boolean;
     members?: string[];
     key?: string;
+}
+/** Excerpt is about a minute of a recording. Its long pauses are shortened. Times are in milliseconds, by the node's clock. */
+export interface Excerpt {
+    ogg: Uint8Array;
+    from: number;
+    /** The start of the next excerpt. */
+    until: number;
 }
 /** AudiencePolicy is the part of a room's policy that concerns questions and votes. */
 export interface AudiencePolicy {

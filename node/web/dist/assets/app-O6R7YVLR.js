@@ -1,1 +1,0 @@
-import"./chunk-SEXN4XWN.js";

@@ -1,0 +1,1 @@
+import"./chunk-M5N7LDHX.js";

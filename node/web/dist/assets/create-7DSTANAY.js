@@ -1,1 +1,0 @@
-import{a}from"./chunk-BP5FH2PJ.js";import"./chunk-MWHBRBTW.js";import"./chunk-FVEBAEG4.js";import"./chunk-TFXXAQ5G.js";import"./chunk-SSEKP7DF.js";import"./chunk-3OJEQWVW.js";import"./chunk-X3CQMDNH.js";import"./chunk-U2EX63ZZ.js";import"./chunk-SEXN4XWN.js";export{a as Create};

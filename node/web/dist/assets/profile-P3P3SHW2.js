@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-FMW54EC5.js";import"./chunk-VN73IZBA.js";import"./chunk-3OJEQWVW.js";import"./chunk-X3CQMDNH.js";import"./chunk-2DRMOOZT.js";import"./chunk-FGQ2DWMM.js";import"./chunk-U2EX63ZZ.js";import"./chunk-SEXN4XWN.js";export{a as ProfileSheet};
