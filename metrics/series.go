@@ -54,6 +54,7 @@ type Set struct {
 	Usage
 	Push       Push
 	Recognizer Recognizer
+	Playback   Playback
 
 	members    *byRegion[*GaugeVec]
 	linkRTT    *byRegion[*Gauge]
@@ -196,7 +197,7 @@ func New(version, revision string) *Set {
 		GossipDropped:         f.counters("rotunda_gossip_dropped_total", "Gossip messages that were rejected, by reason.", "reason", gossipDrops),
 	}
 	s.Health, s.Capacity = newHealth(f), newCapacity(f)
-	s.Usage, s.Push, s.Recognizer = newUsage(f), newPush(f), newRecognizer(f)
+	s.Usage, s.Push, s.Recognizer, s.Playback = newUsage(f), newPush(f), newRecognizer(f), newPlayback(f)
 	s.ofUplinks(f)
 	s.ofEgress(f)
 	s.ofLinks(f)

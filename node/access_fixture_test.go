@@ -97,6 +97,7 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 // accessBodies are valid request bodies, for the routes that need one.
 var accessBodies = map[string]string{
 	"POST /v1/guests": `{"name":"Gil"}`, "POST /v1/rooms": `{"title":"Another"}`, "PATCH /v1/profile": `{"bio":"Hello"}`,
+	"POST ~/playback": `{"code":"K7QM-2X9F","transport":"udp","periodMs":0}`,
 	"POST ~/recording/backfill": `{}`, "POST /v1/guests/token": `{}`, "POST /v1/guests/transfers/redeem": `{"transfer":"invalid"}`,
 	"POST /v1/operator/revocations": `{"jti":"unused"}`, "POST /v1/operator/webhooks": `{"url":"not a URL"}`,
 	"PATCH ~": `{"description":"Changed"}`, "PATCH ~/admission": `{}`, "PATCH ~/recording": `{"whole":true}`, "PATCH ~/recording/transcript/{id}": `{"text":"Corrected"}`,
@@ -132,6 +133,7 @@ func (r *accessRoom) request(route, caller string) (*http.Request, error) {
 		"~", "/v1/rooms/"+r.id, "{room}", r.id, "{title}", r.title, "{user}", r.users["target"].User, "{file}", r.users["owner"].User+".xml", "{pin}", "p1",
 		"{budget}", "none",
 		"{name}", "episode.opus", "{session}", strings.Repeat("0", 32), "{hash}", strings.Repeat("0", 32), "{id}", "none", "{report}", "1", "{node}", "none", "{lang}", "es",
+		"{code}", "0000-0000",
 		"{question}", r.question, "{poll}", "1",
 	).Replace(strings.TrimSuffix(path+"?"+strings.TrimPrefix(query, "&"), "?"))
 	body, contentType := accessBodies[route], "application/json"

@@ -6,6 +6,7 @@ import (
 	"rotunda/node/feature/bots"
 	"rotunda/node/feature/captions"
 	"rotunda/node/feature/operator"
+	"rotunda/node/feature/playback"
 	"rotunda/node/feature/push"
 	"rotunda/node/feature/questions"
 	"rotunda/node/feature/recording"
@@ -27,5 +28,6 @@ func Features() []feature.Definition {
 		recording.Feature(),
 		bots.Feature(),
 		questions.Feature(),
+		playback.Feature(),
 	}
 }

@@ -21,6 +21,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/client/api"
 	"rotunda/node/client/console"
+	"rotunda/node/feature/playback/quality"
 	"rotunda/node/rooms/trace"
 )
 
@@ -261,13 +262,16 @@ func newTrace(t *terminal) *cobra.Command {
 	var admin string
 	var asJSON bool
 	c := &cobra.Command{
-		Use:   "trace ROOM",
-		Short: "Show a room's audio paths, latency and loss",
+		Use:   "trace ROOM|CODE",
+		Short: "Show a room's audio paths, or why a listener's session was bad",
 		Long: `Show how a room's audio travels through the mesh: where each speaker is connected, which paths the program
 and each speaker's stream take to each node, and the latency and loss there.
 Lines that begin with "!" name the regions whose listeners receive no audio, or whose nodes cannot answer.
 
+With the code that a listener has copied from "Can't hear?", show what they heard in the last day and whose fault a problem was.
+
   rotunda trace k3v9m2
+  rotunda trace K7QM-2X9F
   rotunda trace http://127.0.0.1:8080/r/k3v9m2 --admin 127.0.0.1:9091 --json
 
 Columns:
@@ -282,7 +286,7 @@ Columns:
   FIRST        share of frames that arrived on this path before the other one`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usagef("specify one room; `rotunda rooms` lists them")
+				return usagef("specify one room or session code; `rotunda rooms` lists the rooms")
 			}
 			return nil
 		},
@@ -296,12 +300,21 @@ Columns:
 				}
 				id = named.Room
 			}
+			code, isCode := quality.ParseCode(args[0])
+			if isCode && (id.Valid() != nil || code == args[0]) {
+				return traceSession(c.Context(), t, admin, code, asJSON)
+			}
 			if err := id.Valid(); err != nil {
 				return usageError{err}
 			}
 			var r trace.Room
 			err := fromAdmin(c.Context(), admin, tracePath(id), &r)
 			switch {
+			case api.HasStatus(err, http.StatusNotFound) && isCode:
+				if err := traceSession(c.Context(), t, admin, code, asJSON); !api.HasStatus(err, http.StatusNotFound) {
+					return err
+				}
+				return errors.New("there is no room " + string(id) + " in this mesh, and no session with the code " + code + ": `rotunda rooms` lists the rooms")
 			case api.HasStatus(err, http.StatusNotFound):
 				return errors.New("there is no room " + string(id) + " in this mesh: `rotunda rooms` lists them")
 			case err != nil:

@@ -38,6 +38,8 @@ var (
 	Captions = Protocol{Version: 6}
 	// RoomEntries fetches the entries of a room's log that a peer has announced.
 	RoomEntries = Protocol{Version: 8}
+	// Playback finds or erases what listeners' clients have reported to a node.
+	Playback = Protocol{Version: 9}
 )
 
 // Callers says which nodes may use a protocol. A request names its room in the field "room".
@@ -57,7 +59,7 @@ const (
 // callers has a row for each protocol. A protocol without one is never served.
 var callers = map[Protocol]Callers{
 	RoomState: CoresAndServingEdges, Forward: CoresInRegions, Recordings: CoresInRegions, Captions: CoresInRegions,
-	WebCertificate: Cores, WebAsset: Cores, Report: Cores, RoomEntries: CoresInRegions,
+	WebCertificate: Cores, WebAsset: Cores, Report: Cores, RoomEntries: CoresInRegions, Playback: Cores,
 }
 
 // Protocols returns every protocol that a node serves, in any order.

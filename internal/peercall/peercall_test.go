@@ -41,6 +41,7 @@ func TestServeChecksTheCaller(t *testing.T) {
 		WebCertificate: "yyy yyy --- ---",
 		WebAsset:       "yyy yyy --- ---",
 		Report:         "yyy yyy --- ---",
+		Playback:       "yyy yyy --- ---",
 		{Version: 99}:  "--- --- --- ---",
 	}
 	yes, no := func(rotunda.RoomID) bool { return true }, func(rotunda.RoomID) bool { return false }

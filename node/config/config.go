@@ -55,6 +55,7 @@ type Config struct {
 	Backup    Backup    `yaml:"backup"`
 	Push      Push      `yaml:"push"`
 	Captions  Captions  `yaml:"captions"`
+	Playback  Playback  `yaml:"playback"`
 
 	// Webhooks (webhooks) are the endpoints that receive room events in the Standard Webhooks format. Each has a url and
 	// secret_files, with one secret per file. Messages carry one signature per secret, so that you can rotate secrets.

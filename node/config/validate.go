@@ -59,6 +59,7 @@ func (c Config) check() Problems {
 	c.checkBackup(k)
 	c.checkWebhooks(k)
 	c.checkPush(k)
+	c.checkPlayback(k)
 	c.Captions.check(k)
 	c.Branding.parse(k)
 	for _, region := range slices.Sorted(maps.Keys(c.WAN)) {

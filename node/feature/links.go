@@ -54,3 +54,15 @@ type Caption struct {
 	// Timed is false if Line.Start is an estimate, in which case the speech may be up to caption.CaptionerLag older.
 	Timed bool
 }
+
+// Listening summarizes the clients' playback reports.
+type Listening interface {
+	// LastHour returns this node's listening time in the last hour, for each transport that was used.
+	LastHour() []TransportMinutes
+}
+
+// TransportMinutes holds the listener-minutes of one transport: the good ones, and the bad ones by cause.
+type TransportMinutes struct {
+	Transport                             string
+	Good, Speaker, Cascade, Node, Network float64
+}

@@ -139,3 +139,9 @@ const lateAfter = 25 * time.Millisecond
 func (s *Server) Late() bool {
 	return slices.ContainsFunc(s.shards, func(sh *shard) bool { return time.Duration(sh.waited.Load()) > lateAfter })
 }
+
+// Struggles reports whether the node itself has delayed or dropped its listeners' packets in the last two seconds.
+func (s *Server) Struggles(now time.Time) bool {
+	since := now.Add(-2 * time.Second)
+	return s.Late() || s.behind() || s.lostAt.Load() >= since.UnixNano() || s.bandwidth.lostSince(since)
+}

@@ -225,6 +225,25 @@ func (n *Session) Why() string {
 // TimedOut reports whether the session ended because its client fell silent.
 func (n *Session) TimedOut() bool { return n.timedOut.Load() }
 
+// Reason says why a session has ended: the result of Why, "timeout", "unconnected" if it never connected, or else "closed".
+func (n *Session) Reason() string {
+	switch why := n.Why(); {
+	case why != "":
+		return why
+	case n.TimedOut():
+		return "timeout"
+	case !n.up.Load():
+		return "unconnected"
+	}
+	return "closed"
+}
+
+// Opened returns when the client's offer arrived.
+func (n *Session) Opened() time.Time { return n.asked }
+
+// LastHeard returns when the client's last packet arrived.
+func (n *Session) LastHeard() time.Time { return time.Unix(0, n.heard.Load()) }
+
 // Close starts to end the session: it sends only a goodbye. It does not wait, and may be called twice.
 func (n *Session) Close() {
 	if n.ended.Swap(true) {

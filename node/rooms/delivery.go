@@ -34,6 +34,7 @@ type delivery struct {
 	wanted   rotunda.Track  // the track of the current subscriptions
 	origin   rotunda.NodeID // the node that sent the last frame
 	gaps     recentGaps
+	sampled  programSample
 	newer    chan struct{} // closed and replaced when the track or the epoch changes
 
 	rewind rewindBuffer
@@ -83,6 +84,9 @@ func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame
 	if drop != egress.None {
 		return
 	}
+	if f.Sources.Len() > 0 && f.Level <= speechLevel {
+		d.sampled.speech += min(now.Sub(d.arrived), packetMax)
+	}
 	if d.arrived = now; d.since.IsZero() {
 		d.since = now
 	}
@@ -96,6 +100,7 @@ func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame
 	if gap := d.program.Gap(); gap > 0 {
 		d.metrics.ProgramGap.Observe(gap.Seconds())
 		d.gaps[0] += gap
+		d.sampled.gaps += gap
 	}
 	d.fan.Program(now, &d.packet)
 	d.rewind.push(now, &d.packet)

@@ -46,7 +46,8 @@ type mic struct {
 	last      time.Time            // when a packet was last forwarded
 	gate      ingest.Gate
 	timer     *time.Timer // calls gate.Tick; nil until a packet has to wait
-	refused   bool        // the session is being closed, because its audio is unusable
+	uplink    uplinkMeter
+	refused   bool // the session is being closed, because its audio is unusable
 	session   micSession
 	lease     *access.Lease    // of a WHIP session; nil for an audio socket
 	epoch     rotunda.Epoch    // 0 until the log assigns one
@@ -122,6 +123,7 @@ func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
 		origin = m.timeline.at(m.now).Add(spoken.Sub(m.now))
 	}
 	f.Origin, m.last = rotunda.Micros(origin), m.now
+	m.uplink.frame(f)
 	switch {
 	case m.liveAt.IsZero() || !spoken.Before(m.liveAt) && !m.now.Before(m.liveAt):
 		m.pub.Write(f)

@@ -101,7 +101,7 @@ func (rs *Rooms) runMic(r *server, m *mic, actor room.Actor, cmd room.Publish, u
 		if why := m.unusable(); why != ingest.None {
 			rs.cfg.Logger.Warn("closed a microphone session whose audio is unusable", "room", r.id, "user", m.user, "session", s.ID(), "why", why.Advice())
 		}
-		rs.cfg.Logger.Info("media session ended", "kind", whip.Publish, "room", r.id, "user", m.user, "session", s.ID())
+		r.logMicEnd(m)
 	}
 	rs.cfg.Tasks.Start(func(ctx context.Context) {
 		select {

@@ -264,6 +264,9 @@ func (r *server) extraKinds(unlisted func(rotunda.UserID) bool) (kinds map[strin
 	for _, kind := range r.poorKinds() {
 		kinds[kind] = 1
 	}
+	for name, n := range r.counts {
+		kinds[countPrefix+name] = n
+	}
 	if n := r.present.questions.Load(); n > 0 {
 		kinds[questionsKind] = int(n)
 	}

@@ -155,13 +155,14 @@ func (rs *Rooms) seat(r *server, p *player, s *media.Session, q access.Request) 
 	}
 	rs.sessions.listeners.Add(1)
 	removeBot := r.addIfBot(q.Claims.Bot, p.user, p.name)
+	annotation := r.expectAnnotation(s.ID())
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
 		removeBot()
 		r.expectReturn(p, s)
 		r.leave(p)
 		rs.release(r)
-		rs.cfg.Logger.Info("media session ended", "kind", whip.Play, "room", r.id, "user", p.user, "session", s.ID())
+		r.logEnd(whip.Play, p.user, s, annotation()...)
 	})
 	return nil
 }

@@ -145,6 +145,11 @@ func (c *collector) ownReport() peerReport {
 	status := c.host.Node.Status()
 	r := peerReport{NodeReport: overview.NodeReport{Started: status.Began.UTC(), Links: c.measure(time.Now(), c.host.Mesh.Links()), Warnings: status.Warnings}}
 	r.Dependencies = status.Dependencies
+	if listening, ok := feature.Find[feature.Listening](c.host.Features); ok {
+		for _, minutes := range listening.LastHour() {
+			r.Listening = append(r.Listening, overview.NodeListening(minutes))
+		}
+	}
 	r.DrainUntil, _ = c.host.Drain.Deadline()
 	for _, leaf := range status.Certificates {
 		r.Certificates = append(r.Certificates, overview.NodeCertificate{Kind: leaf.Kind, Issued: leaf.NotBefore, Expires: leaf.NotAfter, WarnFrom: leaf.WarnFrom})

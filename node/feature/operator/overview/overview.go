@@ -76,6 +76,18 @@ type NodeReport struct {
 	Certificates []NodeCertificate   `json:"certificates" nullable:"false" doc:"The node's certificates."`
 	Dependencies []dependency.Status `json:"dependencies,omitempty" doc:"The outside services that the node has used."`
 	Warnings     []string            `json:"warnings" nullable:"false" doc:"The problems that the node has detected itself."`
+
+	Listening []NodeListening `json:"listening,omitempty" nullable:"false" doc:"What the node's listeners have heard in the last hour, by transport."`
+}
+
+// NodeListening holds the listener-minutes of one transport at a node.
+type NodeListening struct {
+	Transport string  `json:"transport" example:"udp" doc:"udp, tcp, turn or http."`
+	Good      float64 `json:"good" example:"1180" doc:"The listener-minutes without problems."`
+	Speaker   float64 `json:"speaker" example:"12" doc:"Those that were bad because of a speaker's uplink."`
+	Cascade   float64 `json:"cascade" example:"0" doc:"Those that were bad because of the paths between nodes."`
+	Node      float64 `json:"node" example:"0" doc:"Those that were bad because of this node."`
+	Network   float64 `json:"network" example:"8" doc:"Those that were bad because of the listener's own network."`
 }
 
 // MeshLink is a link from one node to another.

@@ -1,0 +1,89 @@
+// Package playback collects the clients' playback reports. It turns them into the objective of good listener-minutes,
+// into the counts that a room's speakers see, and into sessions that an operator finds by their codes. Package quality makes the decisions.
+//
+// Each node keeps the reports that it receives in its own memory, and core nodes query their peers. Nothing is written to the control log.
+package playback
+
+import (
+	"errors"
+	"hash/maphash"
+	"net/http"
+	"reflect"
+	"sync"
+	"sync/atomic"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/internal/peercall"
+	"rotunda/node/config"
+	"rotunda/node/feature"
+	"rotunda/node/feature/playback/quality"
+	"rotunda/node/rooms"
+)
+
+var (
+	errUnknownCode = errors.New("no node has a session with this code")
+	errCode        = errors.New("a session code has eight letters and digits, such as K7QM-2X9F")
+)
+
+// Feature accepts playback reports, and serves their results to hosts and operators.
+func Feature() feature.Definition {
+	return feature.Definition{Name: "playback", OnEdges: true, Open: open}
+}
+
+// audience is the part of rooms.Rooms that a report needs.
+type audience interface {
+	Listeners(rotunda.RoomID) (n int, ok bool)
+	Sessions() rooms.Sessions
+	Annotate(id rotunda.RoomID, session string, attributes []any)
+}
+
+// service holds a node's reports. It is safe for concurrent use.
+type service struct {
+	host     *feature.Host
+	audience audience
+	seed     maphash.Seed // hashes addresses
+	off      atomic.Bool
+
+	mu       sync.Mutex // guards what follows; no other lock is taken while it is held
+	live     map[rotunda.RoomID]*liveRoom
+	totals   map[rotunda.RoomID]*roomTotal
+	sessions quality.Store
+	quota    quality.Quota
+	hour     quality.Hour
+}
+
+func newService(h *feature.Host, a audience) *service {
+	return &service{host: h, audience: a, seed: maphash.MakeSeed(), live: map[rotunda.RoomID]*liveRoom{}, totals: map[rotunda.RoomID]*roomTotal{}}
+}
+
+func open(h *feature.Host) (feature.Feature, error) {
+	s := newService(h, h.Rooms)
+	f := feature.Feature{
+		API:   s.extension(),
+		Calls: peercall.Table{peercall.Playback: s.servePeer}, Reload: s.reload, Run: s.run, Provides: feature.Listening(s),
+	}
+	if !h.Edge {
+		f.Admin = map[string]http.HandlerFunc{"GET /v1/sessions/{code}": h.OnceStarted(s.serveSession)}
+	}
+	return f, nil
+}
+
+func (s *service) extension() api.Extension {
+	return api.Extension{
+		Routes: s.register, Problems: []api.ProblemType{api.Unknown(errUnknownCode), api.Invalid(errCode)},
+		SchemaNames: map[reflect.Type]string{reflect.TypeFor[quality.Report](): "PlaybackReport", reflect.TypeFor[quality.Span](): "PlaybackSpan"},
+	}
+}
+
+// reload applies playback.reports. Turning it off also deletes what the node has collected.
+func (s *service) reload(cfg config.Config) error {
+	s.off.Store(cfg.Playback.Off())
+	if cfg.Playback.Off() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.sessions, s.hour = quality.Store{}, quality.Hour{}
+		clear(s.totals)
+	}
+	return nil
+}

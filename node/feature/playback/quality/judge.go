@@ -1,0 +1,160 @@
+package quality
+
+import "time"
+
+const (
+	// A period is bad if speech was interrupted for badShare of its length, and at least for badMin.
+	badShare = 0.02
+	badMin   = 400 * time.Millisecond
+	// margin is how far a client's times may differ from the node's, because of buffers and the report's own delay.
+	margin = 2 * time.Second
+	// A decoder may conceal up to spread times the length of the missing audio.
+	spread = 2
+	// jitterShare is the share of the time for which a poor uplink may cause concealment without losing anything.
+	jitterShare = 0.1
+)
+
+// Verdict is the result of one report.
+type Verdict struct {
+	Cause    Cause
+	Period   time.Duration
+	Speech   time.Duration // what the listener should have heard
+	Impaired time.Duration // the part of Speech that was concealed or stalled, even if it played later
+	Missed   time.Duration // the part of Speech that never played
+	Stalls   int
+}
+
+// blame holds the impaired time of each cause.
+type blame struct{ speaker, cascade, node, network time.Duration }
+
+func (b blame) total() time.Duration { return b.speaker + b.cascade + b.node + b.network }
+
+// largest returns the cause with the most time. A tie goes to the cause that is further upstream.
+func (b blame) largest() Cause {
+	switch max(b.speaker, b.cascade, b.node, b.network) {
+	case b.speaker:
+		return Speaker
+	case b.cascade:
+		return Cascade
+	case b.node:
+		return Node
+	default:
+		return Network
+	}
+}
+
+// Judge judges a report that arrived at now. It ignores the time before since, which earlier reports have covered. t may be nil.
+// leftFailed says whether the node that the client has left is down.
+func Judge(now, since time.Time, r Report, t *Timeline, leftFailed bool) Verdict {
+	start := now.Add(-milliseconds(r.PeriodMs))
+	from := later(start, since)
+	v := Verdict{Cause: Good, Period: max(0, now.Sub(from))}
+	var b blame
+	var ends [2]time.Time // of the last concealed span and the last stall, so that no time counts twice
+	for _, s := range r.Spans {
+		end := &ends[0]
+		if s.Stall {
+			end = &ends[1]
+		}
+		first, last := later(start.Add(milliseconds(s.StartMs)), later(from, *end)), start.Add(milliseconds(s.StartMs+s.LengthMs))
+		if last.After(now) {
+			last = now
+		}
+		if !first.Before(last) {
+			continue
+		}
+		*end = last
+		kept, before := float64(last.Sub(first))/float64(milliseconds(s.LengthMs)), b.total()
+		if s.Stall {
+			v.Stalls++
+			b.addStall(t, first, last, leftFailed)
+			v.Missed += scale(b.total()-before, min(1, float64(s.MissedMs)/float64(s.LengthMs)))
+		} else {
+			b.addConcealed(t, first, last, scale(milliseconds(min(s.ImpairedMs, s.LengthMs)), kept))
+			v.Missed += scale(milliseconds(min(s.MissedMs, s.LengthMs)), kept)
+		}
+	}
+	v.addUpstream(&b, t, from, now)
+	v.Impaired = min(b.total(), v.Period)
+	v.Speech = min(max(v.Speech, v.Impaired, v.Missed), v.Period)
+	v.Missed = min(v.Missed, v.Speech)
+	if v.Impaired >= max(badMin, scale(v.Period, badShare)) {
+		v.Cause = b.largest()
+	}
+	return v
+}
+
+// addUpstream adds the period's speech, and the losses of speakers that the client cannot notice. A mixer hides the gaps in a
+// speaker's audio, and a stalled speaker sounds like a pause.
+func (v *Verdict) addUpstream(b *blame, t *Timeline, from, until time.Time) {
+	var lost, stalled time.Duration
+	t.each(from, until, func(s Second, overlap time.Duration) {
+		v.Speech += scale(overlap, s.spoken())
+		lost += scale(s.UplinkLost, overlap.Seconds())
+		stalled += scale(s.UplinkStalled, overlap.Seconds()*(1-s.spoken())) // while another speaker is heard, this one was probably silent
+	})
+	hidden := max(0, lost-b.speaker) + stalled
+	b.speaker += hidden
+	v.Missed += hidden
+	v.Speech += stalled
+}
+
+// addStall blames the speech in a time without packets.
+func (b *blame) addStall(t *Timeline, from, until time.Time, leftFailed bool) {
+	var around Second
+	t.each(from, until.Add(margin), func(s Second, _ time.Duration) {
+		around.Absent, around.Stopped = around.Absent || s.Absent, around.Stopped || s.Stopped
+	})
+	short := until.Sub(from) <= 2*margin // an outage is noticed late, so its first second looks healthy
+	t.each(from, until, func(s Second, overlap time.Duration) {
+		speech := scale(overlap, s.spoken())
+		switch {
+		case s.Stopped, leftFailed, short && around.Stopped:
+			b.node += speech
+		case s.Absent, short && around.Absent:
+			b.cascade += speech
+		case s.Overloaded:
+			b.node += speech
+		default:
+			b.network += speech
+		}
+	})
+}
+
+// addConcealed blames concealed speech. Each cause takes as much as the node's measurements explain, and the listener's network the rest.
+func (b *blame) addConcealed(t *Timeline, from, until time.Time, concealed time.Duration) {
+	var lost, gaps, poor, overloaded, stopped time.Duration
+	t.each(from.Add(-margin), until.Add(margin), func(s Second, overlap time.Duration) {
+		lost += s.UplinkLost + s.UplinkStalled
+		gaps += s.Gaps
+		if s.UplinkPoor {
+			poor += overlap
+		}
+		if s.Overloaded {
+			overloaded += overlap
+		}
+		if s.Stopped {
+			stopped += overlap
+		}
+	})
+	take := func(into *time.Duration, explained time.Duration) {
+		explained = min(concealed, explained)
+		*into += explained
+		concealed -= explained
+	}
+	take(&b.node, stopped)
+	if poor > 0 {
+		lost = max(lost, gaps) // the program has the gaps of a single speaker
+	}
+	take(&b.speaker, spread*lost+scale(poor, jitterShare))
+	take(&b.cascade, spread*gaps)
+	take(&b.node, overloaded)
+	b.network += concealed
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,168 @@
+package quality
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+var now = time.Unix(1_800_000_000, 0)
+
+// timeline returns the last two minutes of a room. edit changes the second that began so many seconds into a period of 30 s.
+func timeline(edit func(second int, s *Second)) *Timeline {
+	t := new(Timeline)
+	for i := -90; i < 30; i++ {
+		s := Second{Receives: true, Speech: time.Second}
+		edit(i, &s)
+		t.Set(now.Add(time.Duration(i-30)*time.Second), s)
+	}
+	return t
+}
+
+// during applies a change to the seconds 10 to 19.
+func during(change func(*Second)) func(int, *Second) {
+	return func(second int, s *Second) {
+		if second >= 10 && second < 20 {
+			change(s)
+		}
+	}
+}
+
+func TestJudge(t *testing.T) {
+	const ms = time.Millisecond
+	healthy, pause := func(int, *Second) {}, during(func(s *Second) { s.Speech = 0 })
+	concealed := []Span{{StartMs: 10_000, LengthMs: 10_000, ImpairedMs: 2000, MissedMs: 2000}}
+	stall := []Span{{Stall: true, StartMs: 10_000, LengthMs: 10_000, ImpairedMs: 10_000, MissedMs: 10_000}}
+	for _, c := range []struct {
+		name   string
+		node   func(int, *Second)
+		spans  []Span
+		cause  Cause
+		missed time.Duration
+	}{
+		{"healthy", healthy, nil, Good, 0},
+		{"a little concealment", healthy, []Span{{LengthMs: 5000, ImpairedMs: 599, MissedMs: 599}}, Good, 599 * ms},
+		{"concealment at the limit", healthy, []Span{{LengthMs: 5000, ImpairedMs: 600, MissedMs: 600}}, Network, 600 * ms},
+		{"lossy downlink", healthy, concealed, Network, 2 * time.Second},
+		{"tunnel", healthy, stall, Network, 10 * time.Second},
+		{"tunnel that is replayed", healthy, []Span{{Stall: true, StartMs: 10_000, LengthMs: 10_000, ImpairedMs: 10_000}}, Network, 0},
+		{"tunnel in a pause", pause, stall, Good, 0},
+		{"lossy cascade", during(func(s *Second) { s.Gaps = 150 * ms }), concealed, Cascade, 2 * time.Second},
+		{"gaps that the client has repaired", during(func(s *Second) { s.Gaps = 150 * ms }), nil, Good, 0},
+		{"one gap and a lossy downlink", during(func(s *Second) { s.Gaps = 2 * ms }), concealed, Network, 2 * time.Second},
+		{"broken cascade", during(func(s *Second) { s.Speech, s.Absent = 0, true }), stall, Cascade, 10 * time.Second},
+		{"overloaded node", during(func(s *Second) { s.Overloaded = true }), concealed, Node, 2 * time.Second},
+		{"stopped node", during(func(s *Second) { *s = Second{Stopped: true} }), stall, Node, 10 * time.Second},
+		{"lossy single speaker", during(func(s *Second) { s.Gaps, s.UplinkLost = 200*ms, 200*ms }), concealed, Speaker, 2 * time.Second},
+		{"lossy speaker in a mix", during(func(s *Second) { s.UplinkLost = 200 * ms }), nil, Speaker, 2 * time.Second},
+		{"stalled speaker", during(func(s *Second) { s.Speech, s.UplinkStalled = 0, time.Second }), nil, Speaker, 10 * time.Second},
+		{"stalled speaker while another speaks", during(func(s *Second) { s.UplinkStalled = time.Second }), nil, Good, 0},
+	} {
+		v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, Spans: c.spans}, timeline(c.node), false)
+		if v.Cause != c.cause || (v.Missed-c.missed).Abs() > ms {
+			t.Errorf("%s: %s with %v missed, want %s with %v", c.name, v.Cause, v.Missed, c.cause, c.missed)
+		}
+	}
+	if v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, Spans: stall}, nil, true); v.Cause != Node {
+		t.Errorf("after a failover: %s, want node", v.Cause)
+	}
+	if v := Judge(now, now.Add(-5*time.Second), Report{PeriodMs: 30_000, Spans: stall}, nil, false); v.Cause != Good || v.Period != 5*time.Second {
+		t.Errorf("a repeated report: %s for %v, want good for 5s", v.Cause, v.Period)
+	}
+}
+
+func TestNoReportBlamesAHealthyMesh(t *testing.T) {
+	r, healthy := rand.New(rand.NewPCG(1, 2)), timeline(func(int, *Second) {})
+	for range 5000 {
+		ms := func() int { return r.IntN(120_001) >> r.IntN(12) }
+		report := Report{PeriodMs: ms()}
+		for range r.IntN(33) {
+			report.Spans = append(report.Spans, Span{r.IntN(2) == 0, ms(), ms(), ms(), ms()})
+		}
+		v := Judge(now, now.Add(-milliseconds(ms())), report, healthy, false)
+		if v.Cause != Good && v.Cause != Network || v.Missed < 0 || v.Missed > v.Speech || v.Speech > v.Period || v.Impaired > v.Period {
+			t.Fatalf("Judge(%+v) = %+v", report, v)
+		}
+	}
+}
+
+func TestOneAddressCountsForTwoListeners(t *testing.T) {
+	var q Quota
+	var counted time.Duration
+	for second := range 3600 {
+		for range 50 {
+			counted += q.Take(now.Add(time.Duration(second)*time.Second), 1, Verdict{Cause: Cascade, Period: time.Minute})
+		}
+	}
+	if end := now.Add(time.Hour); counted > 2*time.Hour+2*time.Minute || q.Affected(end) != 1 || q.Affected(end.Add(affectedFor)) != 0 || len(q.addresses) != 0 {
+		t.Errorf("an hour of flooding counts for %v, and leaves %d addresses", counted, len(q.addresses))
+	}
+	for i := range 240 { // two listeners who report at the same moments
+		if got := q.Take(now.Add(time.Duration(i/2)*Every), 2, Verdict{Cause: Good, Period: Every}); got != Every {
+			t.Fatalf("report %d counts for %v, want %v", i, got, Every)
+		}
+	}
+}
+
+func TestAFloodDoesNotEvictOtherSessions(t *testing.T) {
+	var s Store
+	entry := func(address uint64, age time.Duration, problems int) *Entry {
+		return &Entry{Visit: Visit{Stay: NodeStay{Until: now.Add(-age)}, Problems: make([]SessionProblem, problems)}, Address: address}
+	}
+	s.Put("good", entry(1, time.Hour, 0))
+	s.Put("bad", entry(2, 2*time.Hour, 1))
+	for i := range 2 * SessionsMax {
+		s.Put(fmt.Sprint("flood", i), entry(3, 0, 1))
+	}
+	if s.Get("good") == nil || s.Get("bad") == nil || len(s.entries) > SessionsMax {
+		t.Fatalf("after a flood: good %v, bad %v, %d sessions", s.Get("good"), s.Get("bad"), len(s.entries))
+	}
+	for i := range 2 * SessionsMax {
+		s.Put(fmt.Sprint("honest", i), entry(uint64(10+i), 0, 0))
+	}
+	if s.Get("good") != nil || s.Get("bad") == nil {
+		t.Errorf("on a busy day: good %v, bad %v; want only the bad one", s.Get("good"), s.Get("bad"))
+	}
+}
+
+func TestAVisitKeepsItsLatestProblems(t *testing.T) {
+	var v Visit
+	at := now
+	for i := range 3 * 20 {
+		at = at.Add(Every)
+		v.Add(at, Report{}, Verdict{Cause: []Cause{Good, Node, Node}[i%3], Period: Every, Impaired: time.Second})
+	}
+	last := v.Problems[len(v.Problems)-1]
+	if len(v.Problems) != problemsMax || last.Until.Sub(last.From) != 2*Every || !last.Until.Equal(at) || v.Stay.BadSeconds != 40*Every.Seconds() {
+		t.Errorf("%d problems, the last %+v, in %+v", len(v.Problems), last, v.Stay)
+	}
+}
+
+func TestHourForgets(t *testing.T) {
+	var h Hour
+	for minute := range 200 {
+		h.Add(now.Add(time.Duration(minute)*time.Minute), "udp", Good, 1)
+	}
+	if got := h.Sum(now.Add(199 * time.Minute))["udp"].Good; got != 60 {
+		t.Errorf("the last hour has %v minutes, want 60", got)
+	}
+}
+
+func FuzzParseCode(f *testing.F) {
+	for text, want := range map[string]string{
+		"K7QM-2X9F": "K7QM-2X9F", " k7qm 2x9f\r\n": "K7QM-2X9F", "oIl0–1234": "0110-1234", "K7QM-2X9U": "", "K7U7-2X9F": "", "K7QM": "",
+	} {
+		if got, _ := ParseCode(text); got != want {
+			f.Errorf("ParseCode(%q) = %q, want %q", text, got, want)
+		}
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if code, ok := ParseCode(text); ok {
+			if again, _ := ParseCode(code); again != code || len(code) != codeLength+1 {
+				t.Errorf("ParseCode(%q) = %q, which parses as %q", text, code, again)
+			}
+		}
+	})
+}

@@ -1,0 +1,67 @@
+package quality
+
+import "time"
+
+// Second holds a node's measurements of a room for one second.
+type Second struct {
+	Receives bool          // the node was subscribed to the program; otherwise Speech, Gaps and Absent are unknown
+	Speech   time.Duration // of the program
+	Gaps     time.Duration // missing from the program
+	Absent   bool          // the program did not arrive
+
+	UplinkLost    time.Duration // speech that the speakers' uplinks lost, at any node
+	UplinkStalled time.Duration // for how long nothing arrived from an unmuted speaker
+	UplinkPoor    bool          // a speaker has a poor connection
+
+	Overloaded bool // the node dropped or delayed packets to its listeners
+	Stopped    bool // the node's process did not run
+}
+
+// timelineSeconds covers the longest period of a report, and the margins around it.
+const timelineSeconds = 128
+
+// Timeline holds the last two minutes of a room at one node. The zero value is empty.
+type Timeline struct {
+	slots [timelineSeconds]slot
+}
+
+// slot is a Second in less memory. Durations are in milliseconds.
+type slot struct {
+	unix                                        uint32
+	speech, gaps, lost, stalled                 uint16
+	receives, absent, poor, overloaded, stopped bool
+}
+
+// Set records the second that contains at.
+func (t *Timeline) Set(at time.Time, s Second) {
+	ms := func(d time.Duration) uint16 { return uint16(min(max(d, 0), time.Minute).Milliseconds()) }
+	t.slots[at.Unix()%timelineSeconds] = slot{
+		uint32(at.Unix()), ms(s.Speech), ms(s.Gaps), ms(s.UplinkLost), ms(s.UplinkStalled), s.Receives, s.Absent, s.UplinkPoor, s.Overloaded, s.Stopped,
+	}
+}
+
+// each calls fn for every second that overlaps a period, with the length of the overlap. A second that was not recorded is zero.
+func (t *Timeline) each(from, until time.Time, fn func(s Second, overlap time.Duration)) {
+	for at := from; at.Before(until); {
+		next := at.Truncate(time.Second).Add(time.Second)
+		var s slot
+		if t != nil && t.slots[at.Unix()%timelineSeconds].unix == uint32(at.Unix()) {
+			s = t.slots[at.Unix()%timelineSeconds]
+		}
+		fn(Second{
+			Receives: s.receives, Speech: milliseconds(int(s.speech)), Gaps: milliseconds(int(s.gaps)), Absent: s.absent,
+			UplinkLost: milliseconds(int(s.lost)), UplinkStalled: milliseconds(int(s.stalled)), UplinkPoor: s.poor, Overloaded: s.overloaded, Stopped: s.stopped,
+		}, min(next.Sub(at), until.Sub(at)))
+		at = next
+	}
+}
+
+// spoken returns the share of the second in which the room had speech. If that is unknown, it assumes speech.
+func (s Second) spoken() float64 {
+	if !s.Receives || s.Absent || s.Stopped {
+		return 1
+	}
+	return min(1, (s.Speech + s.Gaps).Seconds())
+}
+
+func scale(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }

@@ -1,0 +1,51 @@
+package rooms
+
+import (
+	"maps"
+	"strings"
+
+	"rotunda"
+)
+
+// countPrefix marks the reaction kinds under which the presence aggregate carries the counts of SetCounts. Older nodes forward them,
+// and no client receives them.
+const countPrefix = poorPrefix + "#"
+
+// SetCounts sets this node's part of named counts that a room's nodes sum up. It has no effect unless this node serves the room. The
+// caller must not modify counts afterwards.
+func (rs *Rooms) SetCounts(id rotunda.RoomID, counts map[string]int) {
+	if r := rs.peek(id); r != nil {
+		r.setCounts(counts)
+	}
+}
+
+func (r *server) setCounts(counts map[string]int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !maps.Equal(counts, r.counts) {
+		r.counts = counts
+		r.present.dirty.Store(true)
+	}
+}
+
+// Counts returns the sums of SetCounts over all nodes of a room. It is nil unless this node serves the room.
+func (rs *Rooms) Counts(id rotunda.RoomID) map[string]int {
+	r := rs.peek(id)
+	if r == nil {
+		return nil
+	}
+	sum, _, _ := r.present.newest()
+	return countsOf(sum.Reactions)
+}
+
+func countsOf(kinds map[string]int) (counts map[string]int) {
+	for kind, n := range kinds {
+		if name, ok := strings.CutPrefix(kind, countPrefix); ok {
+			if counts == nil {
+				counts = map[string]int{}
+			}
+			counts[name] = n
+		}
+	}
+	return counts
+}
