@@ -46,6 +46,26 @@ groups:
         expr: 1 - sum(rate(rotunda_enforcement_seconds_bucket{le="0.25"}[1d])) / sum(rate(rotunda_enforcement_seconds_count[1d]))
       - record: rotunda:log:away_ratio_1d
         expr: 1 - avg(avg_over_time(rotunda_log_available[1d]))
+      # Each region's average number of listeners with each verdict, and the share that heard badly because of the cascade or a node.
+      - record: rotunda:listening:listeners_5m
+        expr: sum by (region, verdict) (sum by (instance, verdict) (rate(rotunda_playback_seconds_total[5m])) * on (instance) group_left (region) rotunda:place)
+      - record: rotunda:listening:mesh_bad_ratio_5m
+        expr: sum by (region) (rotunda:listening:listeners_5m{verdict=~"cascade|node"}) / sum by (region) (rotunda:listening:listeners_5m)
+      - record: rotunda:listening:listeners_1h
+        expr: sum by (region, verdict) (sum by (instance, verdict) (rate(rotunda_playback_seconds_total[1h])) * on (instance) group_left (region) rotunda:place)
+      - record: rotunda:listening:mesh_bad_ratio_1h
+        expr: sum by (region) (rotunda:listening:listeners_1h{verdict=~"cascade|node"}) / sum by (region) (rotunda:listening:listeners_1h)
+      - record: rotunda:listening:listeners_2h
+        expr: sum by (region, verdict) (sum by (instance, verdict) (rate(rotunda_playback_seconds_total[2h])) * on (instance) group_left (region) rotunda:place)
+      - record: rotunda:listening:mesh_bad_ratio_2h
+        expr: sum by (region) (rotunda:listening:listeners_2h{verdict=~"cascade|node"}) / sum by (region) (rotunda:listening:listeners_2h)
+      - record: rotunda:listening:listeners_1d
+        expr: sum by (region, verdict) (sum by (instance, verdict) (rate(rotunda_playback_seconds_total[1d])) * on (instance) group_left (region) rotunda:place)
+      - record: rotunda:listening:mesh_bad_ratio_1d
+        expr: sum by (region) (rotunda:listening:listeners_1d{verdict=~"cascade|node"}) / sum by (region) (rotunda:listening:listeners_1d)
+      # The most client addresses that one node of a region has recently served badly. One address cannot raise it above 1.
+      - record: rotunda:listening:affected_addresses
+        expr: max by (region) (max by (instance) (rotunda_playback_affected_addresses) * on (instance) group_left (region) rotunda:place)
   # Outages, by place. The two sides of a partition each report the other as failed, so these rules decide whom to believe.
   # The group has its own interval, so that its alerts fire within two minutes whatever the global setting is.
   - name: rotunda-outages
@@ -268,19 +288,25 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of joins failed in the last two hours, and the one-day failure rate is over budget"
           runbook: docs/runbooks/RotundaJoinsBudget.md
-      - alert: RotundaProgramGaps
-        expr: rotunda:program:gap_ratio_5m > 14.4 * 0.001 and rotunda:program:gap_ratio_1h > 14.4 * 0.001 unless on () rotunda:outage:recent
+      # Both alerts need an average of ten listeners in the region, and bad reports from three addresses.
+      - alert: RotundaListeningPoor
+        expr: |
+          rotunda:listening:mesh_bad_ratio_5m > 14.4 * 0.001 and rotunda:listening:mesh_bad_ratio_1h > 14.4 * 0.001
+            and sum by (region) (rotunda:listening:listeners_5m) >= 10 and rotunda:listening:affected_addresses >= 3
+            unless max_over_time(rotunda:region:outage[10m]) unless on () rotunda:outage:recent
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of program audio is lost to gaps"
-          runbook: docs/runbooks/RotundaProgramGaps.md
-      - alert: RotundaProgramBudget
-        expr: rotunda:program:gap_ratio_2h > 3 * 0.001 and rotunda:program:gap_ratio_1d > 3 * 0.001
+          summary: "{{ $value | humanizePercentage }} of listener-minutes in {{ $labels.region }} are bad because of the cascade or a node"
+          runbook: docs/runbooks/RotundaListeningPoor.md
+      - alert: RotundaListeningBudget
+        expr: |
+          rotunda:listening:mesh_bad_ratio_2h > 3 * 0.001 and rotunda:listening:mesh_bad_ratio_1d > 3 * 0.001
+            and sum by (region) (rotunda:listening:listeners_2h) >= 10 and max_over_time(rotunda:listening:affected_addresses[2h]) >= 3
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of program audio was lost to gaps in the last two hours, and the one-day rate is over budget"
-          runbook: docs/runbooks/RotundaProgramBudget.md
+          summary: "{{ $value | humanizePercentage }} of listener-minutes in {{ $labels.region }} were bad in the last two hours, and the day is over budget"
+          runbook: docs/runbooks/RotundaListeningBudget.md
       - alert: RotundaEnforcementBudget
         expr: rotunda:enforcement:late_ratio_2h > 3 * 0.01 and rotunda:enforcement:late_ratio_1d > 3 * 0.01
         labels: {severity: ticket}

@@ -23,15 +23,17 @@ tests:
     input_series:
       - {series: 'rotunda_joins_total{instance="a",result="ok"}', values: '0+995x600'}
       - {series: 'rotunda_joins_total{instance="a",result="failed"}', values: '0x288 5+5x312'}
-      - {series: 'rotunda_program_gap_seconds_sum{instance="a"}', values: '0x288 1.2+1.2x312'}
-      - {series: 'rotunda_frame_age_seconds_count{instance="a"}', values: '0+15000x600'}
+      - {series: 'rotunda_node_info{instance="a",region="eu"}', values: '1x600'}
+      - {series: 'rotunda_playback_affected_addresses{instance="a"}', values: '0x288 3x312'}
+      - {series: 'rotunda_playback_seconds_total{instance="a",transport="udp",verdict="good"}', values: '0+59700x600'}
+      - {series: 'rotunda_playback_seconds_total{instance="a",transport="udp",verdict="node"}', values: '0x288 300+300x312'}
       - {series: 'rotunda_enforcement_seconds_bucket{instance="a",le="0.25"}', values: '0+100x288 28895+95x312'}
       - {series: 'rotunda_enforcement_seconds_count{instance="a"}', values: '0+100x600'}
       - {series: 'rotunda_log_available{instance="a"}', values: '1x288 0x312'}
       - {series: 'rotunda_log_available{instance="b"}', values: '1x600'}
     alert_rule_test:
       - {eval_time: 23h, alertname: RotundaJoinsBudget}
-      - {eval_time: 23h, alertname: RotundaProgramBudget}
+      - {eval_time: 23h, alertname: RotundaListeningBudget}
       - {eval_time: 23h, alertname: RotundaEnforcementBudget}
       - {eval_time: 23h, alertname: RotundaLogBudget}
       - eval_time: 48h
@@ -40,10 +42,12 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: "0.5% of joins failed in the last two hours, and the one-day failure rate is over budget", runbook: docs/runbooks/RotundaJoinsBudget.md}
       - eval_time: 48h
-        alertname: RotundaProgramBudget
+        alertname: RotundaListeningBudget
         exp_alerts:
-          - exp_labels: {severity: ticket}
-            exp_annotations: {summary: "0.3984% of program audio was lost to gaps in the last two hours, and the one-day rate is over budget", runbook: docs/runbooks/RotundaProgramBudget.md}
+          - exp_labels: {severity: ticket, region: eu}
+            exp_annotations:
+              summary: "0.5% of listener-minutes in eu were bad in the last two hours, and the day is over budget"
+              runbook: docs/runbooks/RotundaListeningBudget.md
       - eval_time: 48h
         alertname: RotundaEnforcementBudget
         exp_alerts:

@@ -276,18 +276,43 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a, node: fra-a, region: eu}
             exp_annotations: {summary: "fra-a in eu failed to reload its configuration", runbook: docs/runbooks/RotundaReloadFailed.md}
-  - name: gaps
+  # Each region has one case. Only the faults of the mesh page, and only with enough listeners and addresses.
+  - name: listening
     interval: 1m
     input_series:
-      - {series: 'rotunda_program_gap_seconds_sum{instance="a"}', values: '0x60 3+3x60'}
-      - {series: 'rotunda_frame_age_seconds_count{instance="a"}', values: '0+2850x120'}
+      - {series: 'rotunda_node_info{instance="cascade",region="cascade"}', values: '1x120'}
+      - {series: 'rotunda_playback_affected_addresses{instance="cascade"}', values: '0x60 3x60'}
+      - {series: 'rotunda_playback_seconds_total{instance="cascade",transport="udp",verdict="good"}', values: '0+5700x120'}
+      - {series: 'rotunda_playback_seconds_total{instance="cascade",transport="udp",verdict="cascade"}', values: '0x60 300+300x60'}
+      - {series: 'rotunda_node_info{instance="node",region="node"}', values: '1x120'}
+      - {series: 'rotunda_playback_affected_addresses{instance="node"}', values: '0x60 3x60'}
+      - {series: 'rotunda_playback_seconds_total{instance="node",transport="udp",verdict="good"}', values: '0+5700x120'}
+      - {series: 'rotunda_playback_seconds_total{instance="node",transport="udp",verdict="node"}', values: '0x60 300+300x60'}
+      - {series: 'rotunda_node_info{instance="speaker",region="speaker"}', values: '1x120'}
+      - {series: 'rotunda_playback_affected_addresses{instance="speaker"}', values: '0x60 0x60'}
+      - {series: 'rotunda_playback_seconds_total{instance="speaker",transport="udp",verdict="good"}', values: '0+3000x120'}
+      - {series: 'rotunda_playback_seconds_total{instance="speaker",transport="udp",verdict="speaker"}', values: '0x60 3000+3000x60'}
+      - {series: 'rotunda_node_info{instance="network",region="network"}', values: '1x120'}
+      - {series: 'rotunda_playback_affected_addresses{instance="network"}', values: '0x60 0x60'}
+      - {series: 'rotunda_playback_seconds_total{instance="network",transport="udp",verdict="good"}', values: '0+3000x120'}
+      - {series: 'rotunda_playback_seconds_total{instance="network",transport="udp",verdict="network"}', values: '0x60 3000+3000x60'}
+      - {series: 'rotunda_node_info{instance="small",region="small"}', values: '1x120'}
+      - {series: 'rotunda_playback_affected_addresses{instance="small"}', values: '0x60 3x60'}
+      - {series: 'rotunda_playback_seconds_total{instance="small",transport="udp",verdict="good"}', values: '0+240x120'}
+      - {series: 'rotunda_playback_seconds_total{instance="small",transport="udp",verdict="cascade"}', values: '0x60 300+300x60'}
+      - {series: 'rotunda_node_info{instance="liar",region="liar"}', values: '1x120'}
+      - {series: 'rotunda_playback_affected_addresses{instance="liar"}', values: '0x60 1x60'}
+      - {series: 'rotunda_playback_seconds_total{instance="liar",transport="udp",verdict="good"}', values: '0+5700x120'}
+      - {series: 'rotunda_playback_seconds_total{instance="liar",transport="udp",verdict="cascade"}', values: '0x60 300+300x60'}
     alert_rule_test:
-      - {eval_time: 60m, alertname: RotundaProgramGaps}
+      - {eval_time: 60m, alertname: RotundaListeningPoor}
       - eval_time: 119m
-        alertname: RotundaProgramGaps
+        alertname: RotundaListeningPoor
         exp_alerts:
-          - exp_labels: {severity: page}
-            exp_annotations: {summary: "5% of program audio is lost to gaps", runbook: docs/runbooks/RotundaProgramGaps.md}
+          - exp_labels: {severity: page, region: cascade}
+            exp_annotations: {summary: "5% of listener-minutes in cascade are bad because of the cascade or a node", runbook: docs/runbooks/RotundaListeningPoor.md}
+          - exp_labels: {severity: page, region: node}
+            exp_annotations: {summary: "5% of listener-minutes in node are bad because of the cascade or a node", runbook: docs/runbooks/RotundaListeningPoor.md}
   # The targets have the labels region and node, as with service discovery. Alerts must name the peer instead.
   - name: dead node
     interval: 1m
@@ -329,8 +354,8 @@ tests:
       - {series: 'rotunda_probe_success{instance="p",region="ap"}', values: '1x4 0x15'}
       - {series: 'rotunda_joins_total{instance="ap-1",result="ok"}', values: '0+10x4 40x15'}
       - {series: 'rotunda_joins_total{instance="ap-1",result="busy"}', values: '0x4 10+10x15'}
-      - {series: 'rotunda_program_gap_seconds_sum{instance="us-1"}', values: '0x4 30x15'}
-      - {series: 'rotunda_frame_age_seconds_count{instance="us-1"}', values: '0+3000x20'}
+      - {series: 'rotunda_playback_seconds_total{instance="us-1",transport="udp",verdict="cascade"}', values: '0x4 1800+1800x15'}
+      - {series: 'rotunda_playback_affected_addresses{instance="us-1"}', values: '0x4 30x15'}
     alert_rule_test:
       - {eval_time: 4m, alertname: RotundaRegionDown}
       - eval_time: 6m

@@ -28,6 +28,15 @@ func byNodeRegion(expr, labels string) string {
 // perSecond is the rate of a counter on each node.
 func perSecond(name string) string { return fmt.Sprintf(`rate(%s{job=~"$job"}%s)`, name, rate) }
 
+// goodShare is the share of listener-minutes that were good, by labels of the node or of the metric.
+func goodShare(by string) string {
+	minutes := func(where string) string {
+		const format = `sum by (%s) (rate(rotunda_playback_seconds_total{job=~"$job"%s}[5m]) * on (instance) group_left (region, node) rotunda:place)`
+		return fmt.Sprintf(format, by, where)
+	}
+	return minutes(`, verdict="good"`) + " / (" + minutes("") + " > 0)"
+}
+
 const (
 	node = `, instance=~"$instance"`
 	// region is of the nodes that a node sees, not its own: members and links say it.
@@ -38,11 +47,27 @@ var dashboards = []dashboard{
 	{
 		file: "mesh.json", title: "Mesh", about: "The whole mesh: nodes, listeners, speakers and service level objectives.",
 		panels: []panel{
+			{
+				title: "Good listener-minutes", about: "Share of listening time in which clients played the speech without interruption, by region.",
+				unit: "percentunit", series: []series{{goodShare(""), "all"}, {goodShare("region"), "{{region}}"}},
+			},
+			{
+				title: "Bad listener-minutes by cause", about: "Share of listening time that was bad. The cascade and the nodes have a monthly error budget of 0.1 %.",
+				unit:   "percentunit",
+				series: []series{{`sum by (verdict) (rotunda:listening:listeners_5m{verdict!="good"}) / scalar(sum(rotunda:listening:listeners_5m))`, "{{verdict}}"}},
+			},
+			{
+				title: "Good listener-minutes by node", about: "The ten worst nodes.", unit: "percentunit",
+				series: []series{{"bottomk(10, " + goodShare("node") + ")", "{{node}}"}},
+			},
+			{
+				title: "Good listener-minutes by transport", about: "UDP, TCP, TURN and HTTP.", unit: "percentunit",
+				series: []series{{goodShare("transport"), "{{transport}}"}},
+			},
 			{title: "Nodes by state", about: "Number of nodes in each state, as the maximum reported by any node.", unit: "short", series: []series{{`max by (region, state) (rotunda_members{job=~"$job"}) > 0`, "{{region}} {{state}}"}}},
 			{title: "Live rooms", about: "Number of live rooms, as the maximum reported by any node.", unit: "short", series: []series{{`max by (state) (rotunda_rooms{job=~"$job", state="live"})`, "{{state}}"}}},
 			{title: "Listeners and speakers", about: "Media sessions on all nodes.", unit: "short", series: []series{{`sum(rotunda_listeners{job=~"$job"})`, "listeners"}, {`sum(rotunda_speakers{job=~"$job"})`, "speakers"}}},
 			{title: "Join failure rate", about: "Share of joins that failed or were refused for lack of capacity. The monthly error budget is 0.1 %.", unit: "percentunit", series: []series{{"rotunda:joins:failed_ratio_5m", "5 minutes"}, {"rotunda:joins:failed_ratio_1h", "1 hour"}}},
-			{title: "Audio lost to gaps", about: "Share of program time that was lost to gaps. The monthly error budget is 0.1 %.", unit: "percentunit", series: []series{{"rotunda:program:gap_ratio_5m", "5 minutes"}, {"rotunda:program:gap_ratio_1h", "1 hour"}}},
 			{title: "Late enforcement", about: "Share of mutes, removals and bans that took more than 250 ms to take effect. The monthly error budget is 1 %.", unit: "percentunit", series: []series{{"rotunda:enforcement:late_ratio_5m", "5 minutes"}, {"rotunda:enforcement:late_ratio_1h", "1 hour"}}},
 			{title: "Control log unavailability", about: "Share of time that the control log was unavailable, averaged over all nodes. The monthly error budget is 0.1 %.", unit: "percentunit", series: []series{{"rotunda:log:away_ratio_5m", "5 minutes"}, {"rotunda:log:away_ratio_1h", "1 hour"}}},
 			{title: "Versions", about: "Number of nodes that run each version.", unit: "short", series: []series{{`count by (version) (rotunda_build_info{job=~"$job"})`, "{{version}}"}}},
@@ -115,10 +140,22 @@ var dashboards = []dashboard{
 	{
 		file: "audience.json", title: "Audience quality", about: "Audio quality for listeners: join time, latency and loss.", by: "instance", from: "rotunda_build_info",
 		panels: []panel{
-			{title: "Join to first packet", about: "Time from a join to the first audio packet, p50 and p95. The target is 150 ms on an idle node.", unit: "s", series: []series{{quantile("0.5", "", "rotunda_join_seconds", node), "p50"}, {quantile("0.95", "", "rotunda_join_seconds", node), "p95"}}},
+			{
+				title: "Time to first audio", about: "Time from joining to the first audio, as clients measure it.", unit: "s",
+				series: []series{
+					{quantile("0.5", "", "rotunda_playback_first_audio_seconds", node), "p50"}, {quantile("0.95", "", "rotunda_playback_first_audio_seconds", node), "p95"},
+				},
+			},
+			{
+				title: "Speech missed", about: "Share of the speech that listeners' clients never played.", unit: "percentunit",
+				series: []series{{
+					sum("instance", "rotunda_playback_speech_seconds_total", node+`, outcome="missed"`) + " / " +
+						sum("instance", "rotunda_playback_speech_seconds_total", node),
+					"{{instance}}",
+				}},
+			},
 			{title: "Joins", about: "Join attempts by result.", unit: "reqps", series: []series{{sum("result", "rotunda_joins_total", node), "{{result}}"}}},
 			{title: "Program latency", about: "Age of program frames when they reach a node, p99.", unit: "s", series: []series{{quantile("0.99", "instance", "rotunda_frame_age_seconds", node), "{{instance}}"}}},
-			{title: "Audio gaps", about: "Length of gaps in programs (p99), and the number of gaps per second.", unit: "s", series: []series{{quantile("0.99", "instance", "rotunda_program_gap_seconds", node), "{{instance}} p99"}, {sum("instance", "rotunda_program_gap_seconds_count", node), "{{instance}} gaps/s"}}},
 			{title: "Silence", about: "Average number of listeners whose live room does not reach their node, and joins per second that received no audio.", unit: "short", series: []series{{sum("instance", "rotunda_listener_silence_seconds_total", node), "{{instance}} listeners"}, {sum("instance", "rotunda_joins_silent_total", node), "{{instance}} joins/s"}}},
 			{title: "Last-mile packet loss", about: "Share of packets that listeners report as lost.", unit: "percentunit", series: []series{{`rotunda_egress_lost_ratio{job=~"$job"` + node + `}`, "{{instance}}"}}},
 			{title: "Retransmissions to listeners", about: "Packets that were retransmitted at a listener's request.", unit: "pps", series: []series{{sum("instance", "rotunda_egress_resent_total", node), "{{instance}}"}}},

@@ -129,7 +129,7 @@ func (d *drill) play() {
 	d.await("the alerts that name a place have resolved", func() bool {
 		// The error budget alerts use windows of minutes to days.
 		return !slices.ContainsFunc(d.firing(), func(a string) bool {
-			return !strings.Contains(a, "Budget") && !strings.HasSuffix(a, "RotundaProgramGaps") && !strings.Contains(a, "RotundaJoinsFail")
+			return !strings.Contains(a, "Budget") && !strings.Contains(a, "RotundaListeningPoor") && !strings.Contains(a, "RotundaJoinsFail")
 		})
 	})
 	fmt.Printf("%-14s resolved %.0f s after the repair\n", d.name, time.Since(repaired).Seconds())
