@@ -114,13 +114,14 @@ await build({
 });
 // The public client, its React hooks and their types. The URLs are a stable API, and npmpack packs this directory.
 // The hooks import the client instead of containing a second copy of it, and the other parts load on demand.
-const clientFiles = { "./client.ts": "./v1.js", "./leveller.ts": "./v1-leveller.js", "./captions.ts": "./v1-captions.js", "./resume.ts": "./v1-resume.js", "./backfill.ts": "./v1-backfill.js", };
+const clientFiles = { "./client.ts": "./v1.js", "./leveller.ts": "./v1-leveller.js", "./captions.ts": "./v1-captions.js", "./resume.ts": "./v1-resume.js", "./backfill.ts": "./v1-backfill.js", "./reporter.ts": "./v1-reporter.js", };
 await build({
   entryPoints: {
     v1: path.join(here, "src/client/client.ts"),
     "v1-captions": path.join(here, "src/client/room/captions.ts"),
     "v1-leveller": path.join(here, "src/client/media/leveller.ts"),
     "v1-backfill": path.join(here, "src/client/room/backfill.ts"),
+    "v1-reporter": path.join(here, "src/client/room/reporter.ts"),
     "v1-resume": path.join(here, "src/client/room/resume.ts"),
     "v1-react": path.join(here, "src/client/react.ts"),
   },

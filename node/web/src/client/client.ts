@@ -1,6 +1,7 @@
 // The public client for third-party pages. Every node serves it as /client/v1.js, and as an npm package at
 // /client/v1.tgz. It shares its code with our own page, so it fails over in the same way. Its exports are a stable API:
 // names may be added but never removed. Importing it has no side effects, so servers can import it too.
+import type { Diagnosis, Hearing, HearingProblem } from "./core/hearing.ts";
 import type { Identity } from "./core/api.ts";
 import { Api, claimsOf } from "./core/api.ts";
 import type { Caption, CaptionOptions, CaptionState } from "./core/captions.ts";
@@ -23,6 +24,9 @@ import { readStored, store } from "./room/storage.ts";
 
 export { emojis, Problem, RoomApi };
 export type {
+  Diagnosis,
+  Hearing,
+  HearingProblem,
   Caption,
   CaptionOptions,
   CaptionState,
@@ -151,6 +155,8 @@ export interface RoomState {
   delayed: boolean;
   /** How many seconds playback is behind the live room while it catches up, or 0. */
   behind: number;
+  /** While the user is on stage, how well the listeners hear the room. It is null until one of them has reported. */
+  hearing: Hearing | null;
   quality: Quality;
   /** The ID of the selected microphone, or "" for the default. It returns to "" if the device is unplugged. */
   microphone: string;
@@ -219,6 +225,8 @@ export interface Room {
   setVolume(volume: number): void;
   /** goLive skips the audio that the user has missed. It does nothing unless state.behind is positive. */
   goLive(): void;
+  /** diagnose returns why the user may not hear the room, and a code by which an operator finds their session. Call it after listen. */
+  diagnose(): Promise<Diagnosis>;
   /** setSaveData changes the saveData option, also during playback. */
   setSaveData(saveData: boolean): void;
   /**

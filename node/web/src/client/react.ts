@@ -57,6 +57,7 @@ const initialState: RoomState = {
   needsTap: false,
   delayed: false,
   behind: 0,
+  hearing: null,
   quality: "unknown",
   microphone: "",
   microphoneStatus: "off",

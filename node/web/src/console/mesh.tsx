@@ -8,6 +8,7 @@ import type { NodeView } from "./health.ts";
 import { loadTone, regionLinks, viewOf } from "./health.ts";
 import type { Polled } from "./hooks.ts";
 import { byName } from "./layout.ts";
+import { exactPercent, goodShare, grouped, totalOf } from "./minutes.ts";
 import { NodeDialog } from "./node.tsx";
 import { Badge, Empty, Loaded, matches, Meter, Panel, Screen, Search, Stats } from "./parts.tsx";
 
@@ -15,6 +16,8 @@ import { Badge, Empty, Loaded, matches, Meter, Panel, Screen, Search, Stats } fr
 const problemsShown = 6;
 const nodesLinked = 4;
 const regionsRanked = 6;
+/** The share of bad listener-minutes that the mesh may cause. It is the threshold of RotundaListeningPoor. */
+const meshBadMax = 0.0144;
 
 /** MeshScreen shows the regions, nodes and links of the mesh, and its problems. */
 export function MeshScreen({ polled }: { polled: Polled<Mesh> }): JSX.Element {
@@ -41,6 +44,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
   const silent = nodes.reduce((total, node) => total + (node.running ? (node.silent ?? 0) : 0), 0);
   const listed = nodes.filter((node) => (region === "" || node.region === region) && matches(query, node.id, node.region, node.status));
   const node = nodes.find(({ id }) => id === opened);
+  const [heard] = grouped(mesh.nodes, "all");
   const regionPicker = (
     <select class="search" aria-label="Region" value={region} onChange={(event) => setRegion(event.currentTarget.value)}>
       <option value="">All regions</option>
@@ -55,6 +59,12 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
     <>
       <Stats
         items={[
+          {
+            label: "Good listening",
+            value: exactPercent(heard ? goodShare(heard) : NaN),
+            note: heard ? `of ${plural(Math.ceil(totalOf(heard)), "minute")} in the last hour` : "no reports in the last hour",
+            tone: heard && heard.cascade + heard.node > meshBadMax * totalOf(heard) ? "bad" : undefined,
+          },
           {
             label: "Nodes up",
             value: `${up} of ${expected.length}`,

@@ -9,6 +9,7 @@ import { duration } from "./format.ts";
 import { alternatives } from "./health.ts";
 import type { Polled } from "./hooks.ts";
 import { useHash, usePoll, useSession, useSessionState } from "./hooks.ts";
+import { ListeningScreen } from "./listening.tsx";
 import { MeshScreen } from "./mesh.tsx";
 import { User } from "./parts.tsx";
 import { Reports } from "./reports.tsx";
@@ -27,6 +28,7 @@ const sections = [
     name: "Mesh",
     icon: "M12 3.5a2.5 2.5 0 1 0 .01 0M5.5 15a2.5 2.5 0 1 0 .01 0M18.5 15a2.5 2.5 0 1 0 .01 0M10.8 8.3 6.7 15.2M13.2 8.3l4.1 6.9M8 17.5h8",
   },
+  { path: "listening", name: "Listening", icon: "M4.5 15v-3a7.5 7.5 0 0 1 15 0v3M4.5 14h3v5.5h-3zM16.5 14h3v5.5h-3z" },
   { path: "rooms", name: "Rooms", icon: "M4 10.5v3M8 7.5v9M12 4.5v15M16 8.5v7M20 10.5v3" },
   { path: "reports", name: "Reports", icon: "M6 20.5V4M6 4.5h11l-2.5 4 2.5 4H6" },
   { path: "bans", name: "Bans", icon: "M12 4a8 8 0 1 0 .01 0M6.4 6.4l11.2 11.2" },
@@ -103,6 +105,8 @@ function screenOf(section: Section, detail: string, mesh: Polled<Mesh>): JSX.Ele
   switch (section) {
     case "mesh":
       return <MeshScreen polled={mesh} />;
+    case "listening":
+      return <ListeningScreen polled={mesh} code={detail} />;
     case "rooms":
       return detail ? <Room key={detail} id={detail} /> : <Rooms />;
     case "reports":

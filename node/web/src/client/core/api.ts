@@ -226,6 +226,12 @@ export class Api {
     return this.ask(`${roomPath(room)}/captions?${query}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
   }
 
+  /** playback sends a playback report to the node at base. Without a report, it fetches how well the room is heard. */
+  async playback<T>(base: string, room: string, report?: object): Promise<T> {
+    const post = report && { method: "POST", body: JSON.stringify(report), headers: { "Content-Type": "application/json" }, keepalive: true };
+    return (await this.ask(`${roomPath(room)}/playback`, { ...post, signal: AbortSignal.timeout(4_000) }, base)).json() as Promise<T>;
+  }
+
   /** catchUp opens a node's stream of missed audio. Empty parameters are omitted. */
   catchUp(base: string, room: string, query: Record<string, string>, signal: AbortSignal): Promise<Response> {
     const parameters = new URLSearchParams(Object.entries(query).filter(([, value]) => value));

@@ -39,6 +39,7 @@ export interface MeshNode {
   rooms: number;
   notReady?: boolean;
   dependencies?: Dependency[];
+  listening?: Array<Schema<"NodeListening">>;
   silent?: number;
   isolated?: boolean;
   control?: boolean;
@@ -183,6 +184,7 @@ export class OperatorApi {
   check = (): Promise<void> => this.#call("GET", "/bans?limit=1");
 
   mesh = (): Promise<Mesh> => this.#call("GET", "/mesh");
+  listenerSession = (code: string): Promise<Schema<"ListenerSession">> => this.#call("GET", `/sessions/${segment(code)}`);
   drain = (node: string, force: boolean): Promise<void> => this.#call("POST", `/nodes/${segment(node)}/drain`, { force }, slowTimeoutMs);
   cancelDrain = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}/drain`);
   forget = (node: string): Promise<void> => this.#call("DELETE", `/nodes/${segment(node)}`);

@@ -169,6 +169,11 @@ export class RoomApi {
     return { events: body.events ?? [], next: body.nextCursor ?? "" };
   }
 
+  /** listeningTime returns the room's listener-minutes: the good ones, and the bad ones by cause. */
+  listeningTime(): Promise<Record<"good" | "speaker" | "cascade" | "node" | "network", number>> {
+    return this.#json("/playback/summary");
+  }
+
   /**
    * excerpt returns about a minute of the recording from a time on, or null if there is nothing. language selects an interpretation
    * channel. If that has no audio, the result is the original.

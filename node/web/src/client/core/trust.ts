@@ -23,8 +23,8 @@ const originOf = (url: string): string => new URL(url).origin;
 /** The requests below a room that a room token with the scope "media" allows: audio, feeds and urgent moderation. */
 const mediaRoutes = [
   /^\w+ \/wh[ie]p(\/|$)/,
-  /^(GET|HEAD) (\/(events|participants|captions|catch-up|listen\.opus|rewind\.opus))?$/,
-  /^(POST \/(reactions|mute-all|requests\/[^/]+\/deny|participants\/[^/]+\/mute)|PUT \/lock|DELETE \/participants\/[^/]+(\/mute)?)$/,
+  /^(GET|HEAD) (\/(events|participants|captions|catch-up|playback|listen\.opus|rewind\.opus))?$/,
+  /^(POST \/(reactions|playback|mute-all|requests\/[^/]+\/deny|participants\/[^/]+\/mute)|PUT \/lock|DELETE \/participants\/[^/]+(\/mute)?)$/,
 ];
 
 /** roomOf returns the room of a request that an edge may serve, or "" for any other request. */

@@ -65,6 +65,11 @@ export class Output {
     this.#resume();
   }
 
+  /** seconds is the position of the audible element. */
+  get seconds(): number {
+    return this.#audible[0]?.currentTime ?? 0;
+  }
+
   /** pause pauses playback as the system does when headphones are unplugged. */
   pause(): void {
     this.#audible[0]?.pause(); // the element's listener pauses the others

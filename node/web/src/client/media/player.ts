@@ -60,6 +60,8 @@ export class Player {
   base = "";
   /** The URL of the last WHEP session that played, or "". */
   session = "";
+  /** The statistics that the last call to received has fetched. */
+  stats: { peer: RTCPeerConnection; report: RTCStatsReport } | undefined;
   readonly #reconnector: Reconnector;
   readonly #output: Output;
   readonly #options: PlayerOptions;
@@ -91,6 +93,11 @@ export class Player {
   /** peer is the connection that is playing, if there is one. */
   get peer(): RTCPeerConnection | undefined {
     return this.#current?.peer;
+  }
+
+  /** streamSeconds is how much of the HTTP stream has played. */
+  get streamSeconds(): number {
+    return this.#output.seconds;
   }
 
   /** unlock starts or resumes playback. It must be called during a user gesture. */
@@ -164,6 +171,7 @@ export class Player {
     if (!this.#current) return undefined;
     const { peer, over } = this.#current;
     const report = await Promise.race([peer.getStats(), over]); // Firefox never settles getStats if the connection closes meanwhile
+    if (report) this.stats = { peer, report };
     return report ? { session: peer, bytes: receivedOf(report) } : undefined;
   }
 

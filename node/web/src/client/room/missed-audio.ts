@@ -31,6 +31,11 @@ export class MissedAudio {
     return this.#resume?.ending === true;
   }
 
+  /** replay says whether earlier audio is playing or about to, and how much of it has failed to play in total. */
+  get replay(): { active: boolean; abandonedMs: number } {
+    return this.#resume?.replay ?? { active: false, abandonedMs: 0 };
+  }
+
   /** start loads Resume once audio plays, because that is impossible during a gap. */
   async start(): Promise<void> {
     const session = this.#session;

@@ -89,6 +89,11 @@ export class Playback {
     return this.#first !== undefined;
   }
 
+  /** playedAt is when the audio that is playing was live, by the node's clock. */
+  get playedAt(): number {
+    return this.#backlog.clockAt(this.#played);
+  }
+
   stop(): void {
     this.#end("stopped");
   }

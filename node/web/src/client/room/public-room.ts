@@ -1,6 +1,7 @@
 import type { Device, Options, Room, RoomState } from "../client.ts";
 import { claimsOf, grantOf } from "../core/api.ts";
 import { Downlink } from "../core/downlink.ts";
+import type { Diagnosis } from "../core/hearing.ts";
 import { linkOf } from "../core/place.ts";
 import type { Emoji } from "../core/presence.ts";
 import { isPrivate } from "../core/place.ts";
@@ -88,6 +89,10 @@ export class PublicRoom extends OpenRoom implements Room {
     this.#playback.abort();
     if (!this.#lifetime.signal.aborted) this.#playback = new AbortController();
     this.leave();
+  }
+
+  diagnose(): Promise<Diagnosis> {
+    return this.reports.diagnose();
   }
 
   override close(): void {

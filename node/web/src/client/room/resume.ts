@@ -60,6 +60,7 @@ export class Resume {
   #delayMinMs = Infinity; // the least delay of the live audio since the listener went live
   #gap: Gap | undefined;
   #playing: { playback: Playback; source: "gap" | "recording"; requested: boolean } | undefined;
+  #abandonedMs = 0;
   #deferred: (() => void) | undefined;
 
   constructor(session: Pick<SessionContext, "shown" | "role" | "me">, options: ResumeOptions) {
@@ -70,6 +71,11 @@ export class Resume {
   /** ending reports whether the room has ended, and its last words are still playing. */
   get ending(): boolean {
     return this.#deferred !== undefined;
+  }
+
+  /** replay says whether earlier audio is playing or about to, and how much of it has failed to play in total. */
+  get replay(): { active: boolean; abandonedMs: number } {
+    return { active: this.#playing !== undefined, abandonedMs: this.#abandonedMs };
   }
 
   start(): void {
@@ -196,9 +202,16 @@ export class Resume {
     });
     this.#playing = { playback, source, requested };
     const current = () => this.#playing?.playback === playback;
+    const abandoned = () => current() && !requested && (this.#abandonedMs += Math.max(0, clock() - playback.playedAt));
     playback.done.then(
-      () => current() && this.goLive(),
-      () => current() && this.#release(), // the gap is offered instead
+      (outcome) => {
+        if (outcome !== "caught up") abandoned();
+        if (current()) this.goLive();
+      },
+      () => {
+        abandoned();
+        if (current()) this.#release(); // the gap is offered instead
+      },
     );
     playback.advance();
     return playback;

@@ -1,4 +1,5 @@
 import type { Api, Identity } from "../core/api.ts";
+import type { Hearing } from "../core/hearing.ts";
 import type { Line } from "../core/line.ts";
 import { off } from "../core/line.ts";
 import type { News } from "../core/news.ts";
@@ -34,6 +35,7 @@ export interface SessionState {
   delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
   behind: Behind | null; // set while earlier audio plays in place of the live audio
   missed: number; // the seconds of a gap that the listener can play on request, or 0
+  hearing: Hearing | null; // while the user is on stage: how well the listeners hear the room
   silent: boolean; // no packets arrive, and no other node is available
   restarts: boolean; // the only node has announced its shutdown
   speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
@@ -110,6 +112,7 @@ export function initialState(settings: Settings): SessionState {
     delayed: false,
     behind: null,
     missed: 0,
+    hearing: null,
     silent: false,
     restarts: false,
     speaking: [],

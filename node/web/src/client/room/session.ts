@@ -18,6 +18,7 @@ import { feed } from "./feed.ts";
 import { keptOf } from "./kept.ts";
 import { HeadStart } from "./head-start.ts";
 import { MissedAudio } from "./missed-audio.ts";
+import { PlaybackReports } from "./playback-reports.ts";
 import { Publisher } from "./publisher.ts";
 import { Reconnector } from "./reconnector.ts";
 import { Router } from "./router.ts";
@@ -41,6 +42,8 @@ export class Session implements SessionContext {
   readonly api: RoomApi;
   /** earlier plays audio that the user has missed. */
   readonly earlier: MissedAudio;
+  /** reports measures the playback. */
+  readonly reports: PlaybackReports;
 
   /** unlocking holds functions that must run in the user gesture that enables playback. */
   readonly unlocking = new Set<() => void>();
@@ -103,6 +106,7 @@ export class Session implements SessionContext {
     const connections = { feed: this.#feed, player: this.#player, publisher: this.#publisher };
     this.#router = new Router(this, options, connections);
     this.earlier = new MissedAudio(this, options, this.#player, () => this.#router.silentMs);
+    this.reports = new PlaybackReports(this, options, this.#player);
     void this.#player.playOn(options.settings.speaker);
   }
 
@@ -198,6 +202,7 @@ export class Session implements SessionContext {
     const me = this.me;
     this.#joinedRemoval = me === undefined ? undefined : view?.removed[me]?.at;
     this.shown.set({ joined: true, paused: false });
+    this.reports.join();
     this.#prepared?.join();
     this.#prepared = undefined;
     this.followAsUser();
@@ -228,6 +233,7 @@ export class Session implements SessionContext {
 
   /** leave stops playback and the microphone but keeps following the room. A speaker stays on stage. */
   leave(over = false, paused = false): void {
+    this.reports.leave();
     this.#publisher.cancelTurn();
     this.#stopMedia();
     this.#player.close(over);
@@ -462,6 +468,7 @@ export class Session implements SessionContext {
     this.shown.set({ sound: line });
     if (line.at === "up") {
       void this.earlier.start();
+      void this.reports.connected();
       this.#router.connected();
       this.#activity.reset();
       this.#renewed = false;

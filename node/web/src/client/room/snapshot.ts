@@ -54,6 +54,7 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     needsTap: blocked || paused,
     delayed,
     behind: session.shown.value.behind?.seconds ?? 0,
+    hearing: session.shown.value.hearing,
     quality: stalled ? "lost" : phase === "live" ? (poor ? "poor" : "good") : joined && phase === "reconnecting" ? "lost" : "unknown",
     microphone: settings.device,
     microphoneStatus: interrupted ? "interrupted" : microphone === "ready" ? "on" : microphone,

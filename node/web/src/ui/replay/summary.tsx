@@ -55,6 +55,7 @@ export function RoomSummary({ session, view }: { session: Session; view: View })
           {audience.length > 0 ? says.most({ n: most }) : says.uncounted}
         </p>
       )}
+      <Listening session={session} />
       {startedAt && endedAt && most > 0 && audience.length > 1 && <Audience samples={audience} most={most} from={startedAt} until={endedAt} />}
       <details class="fold" style={{ textAlign: "start" }}>
         <summary>{text.host.talk}</summary>
@@ -62,6 +63,23 @@ export function RoomSummary({ session, view }: { session: Session; view: View })
       </details>
     </section>
   );
+}
+
+/** The listeners' last reports arrive within this time after the end. */
+const lastReportsMs = 3_000;
+
+/** Listening says for how much of their time the listeners heard the room well. It shows nothing if no client has reported. */
+function Listening({ session }: { session: Session }): JSX.Element | null {
+  const [share, setShare] = useState(NaN);
+  useEffect(() => {
+    const load = async () => {
+      const { good, speaker, cascade, node, network } = await session.api.listeningTime();
+      setShare(good / (good + speaker + cascade + node + network));
+    };
+    const timer = setTimeout(() => load().catch(() => undefined), lastReportsMs); // the summary is complete without this line
+    return () => clearTimeout(timer);
+  }, [session]);
+  return Number.isNaN(share) ? null : <p>{text.hearing.summary({ percent: count(Math.floor(100 * share + 1e-6)) })}</p>;
 }
 
 /** Nodes count distinct users exactly below this number, and estimate them from there on. */

@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import type { Path } from "../../client/core/path.ts";
 import { pathOf } from "../../client/core/path.ts";
 import type { Session } from "../../client/room/session.ts";
-import { text } from "../../text/text.ts";
+import { count, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useStore } from "../shared/hooks.ts";
 
@@ -11,7 +11,7 @@ const refreshMs = 1_000;
 
 /** ConnectionSheet shows which node carries the audio, how far away it is and how it is reached. */
 export function ConnectionSheet({ session, close }: { session: Session; close: () => void }): JSX.Element {
-  const { node, region, delayed } = useStore(session.shown);
+  const { node, region, delayed, hearing } = useStore(session.shown);
   const [path, setPath] = useState<Path>({});
   useEffect(() => {
     const refresh = async () => setPath(pathOf((await session.peer?.getStats().catch(() => undefined)) ?? []));
@@ -25,6 +25,7 @@ export function ConnectionSheet({ session, close }: { session: Session; close: (
     [words.node, node],
     [words.roundTrip, path.rtt === undefined ? null : words.milliseconds({ ms: Math.round(path.rtt) })],
     [words.transport, delayed ? "HTTP" : path.transport],
+    ...(hearing ? [[text.hearing.well, text.hearing.of({ count: count(hearing.well), all: count(hearing.listeners) })]] : []),
   ];
   return (
     <Dialog title={words.title} close={close}>

@@ -52,6 +52,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     <>
       <div class="dock-words">
         <Missed session={session} />
+        {moderates(session.role) && <Hearing session={session} />}
         {moderates(session.role) && <ToQueue view={view} />}
         {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
         {inviter !== undefined && view.questions && !assignment(view, session.me) && <p class="soft">{text.questions.reveals}</p>}
@@ -92,6 +93,13 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       </div>
     </>
   );
+}
+
+/** Hearing loads the host's warning about listeners who hear badly. */
+function Hearing({ session }: { session: Session }): JSX.Element | null {
+  const wanted = useStore(session.shown, (state) => !!state.hearing?.problem);
+  const sheets = useLater(wanted, () => import("./menu.tsx"));
+  return sheets && <sheets.HearingWarning session={session} />;
 }
 
 /** Missed loads the controls for missed audio in advance, because they cannot load during an outage. */

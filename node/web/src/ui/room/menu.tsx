@@ -31,6 +31,7 @@ import { ProfileSheet } from "../settings/profile.tsx";
 import { RecordSheet, TalkSheet } from "../host/moderation-log.tsx";
 import { ReportSheet } from "./report.tsx";
 import { ShareSheet } from "./share.tsx";
+import { CantHearSheet } from "./cant-hear.tsx";
 import { CatchUpSetting } from "../settings/catch-up-setting.tsx";
 import { SoundCheck } from "../settings/sound-check.tsx";
 import { OtherBrowser } from "./other-browser.tsx";
@@ -43,6 +44,7 @@ import { RecordingSheet } from "./recording.tsx";
 import type { StatusProps } from "./status.tsx";
 
 // These parts load with the sheets, because chunks of their own would split the first load further.
+export { HearingWarning } from "./hearing.tsx";
 export { InterpreterBar } from "./interpreter-bar.tsx";
 export { Queue } from "../host/queue.tsx";
 
@@ -52,7 +54,7 @@ export type Sheet = Kind & { from?: Sheet };
 type Kind =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
-  | { is: "sound-check" | "other-browser" }
+  | { is: "sound-check" | "other-browser" | "cant-hear" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -89,6 +91,8 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "questions":
     case "poll":
       return <QuestionSheets is={sheet.is} {...props} />;
+    case "cant-hear":
+      return <CantHearSheet session={session} close={close} />;
     case "bots":
       return <BotsSheet {...props} />;
     case "recognizer":
@@ -177,6 +181,7 @@ function Menu(props: StatusProps): JSX.Element {
       )}
       <Exits session={session} close={close} />
       <OwnSettings {...props}>
+        {joined && view.state === "live" && !onStage(session.role) && item(<Question />, text.help.title, { is: "cant-hear" })}
         {asks && item(<Hand />, text.room.askWithNote, { is: "ask" })}
         {session.me !== undefined && item(<People />, text.people.title, { is: "people" })}
         {view.rules && item(<Book />, text.room.rules, { is: "rules" })}

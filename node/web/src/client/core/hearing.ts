@@ -1,0 +1,61 @@
+/** HearingProblem says why listeners hear badly: a speaker's connection, the service, their own networks, or playback that waits for a tap. */
+export type HearingProblem = "speaker" | "mesh" | "network" | "blocked";
+
+/** Hearing counts how well a room's listeners have heard it in the last half minute. In a large room, the counts are estimates. */
+export interface Hearing {
+  /** The listeners whose clients report their playback. */
+  listeners: number;
+  /** Those of them who hear the room well. */
+  well: number;
+  /** The problem that the host should act on, if there is one, and how many listeners have it. */
+  problem: HearingProblem | null;
+  affected: number;
+}
+
+/** Diagnosis is the answer to "Can't hear?". */
+export interface Diagnosis {
+  /** muted means that nobody on stage is unmuted, and good that the audio arrives and plays. */
+  verdict: "good" | "muted" | HearingProblem;
+  /** The code by which an operator finds the session, or "" if the mesh accepts no reports. */
+  code: string;
+  /** A few lines in English for a support request. */
+  details: string;
+}
+
+/** The share and the number of listeners from which each problem concerns the host. A few poor networks are normal. */
+const thresholds = { speaker: [0.25, 1], mesh: [0.25, 1], network: [0.5, 2], blocked: [0.5, 2] } as const;
+
+/** hearingOf derives the state from a node's counts. It returns null if no listener has reported. */
+export function hearingOf(counts: Record<HearingProblem | "listeners", number>): Hearing | null {
+  const { listeners } = counts;
+  if (!(listeners > 0)) return null;
+  const problems = Object.keys(thresholds) as HearingProblem[];
+  const serious = (problem: HearingProblem) => counts[problem] >= Math.max(thresholds[problem][0] * listeners, Math.min(thresholds[problem][1], listeners));
+  const problem = problems.filter(serious).sort((a, b) => counts[b] - counts[a])[0] ?? null;
+  const well = Math.max(0, listeners - problems.reduce((sum, each) => sum + counts[each], 0));
+  return { listeners, well, problem, affected: problem ? Math.min(counts[problem], listeners) : 0 };
+}
+
+/** Symptoms describes the state of a client's playback. */
+export interface Symptoms {
+  blocked: boolean;
+  everyoneMuted: boolean;
+  /** The cause that the node named in a recent verdict, "good", or undefined if it has given none. */
+  cause: string | undefined;
+  /** Whether the node cannot be reached. */
+  offline: boolean;
+  /** Whether the client has measured interruptions, and whether an unmuted speaker has a poor connection. */
+  interrupted: boolean;
+  poorSpeaker: boolean;
+}
+
+/** verdictOf returns the most likely reason why a listener cannot hear. */
+export function verdictOf({ blocked, everyoneMuted, cause, offline, interrupted, poorSpeaker }: Symptoms): Diagnosis["verdict"] {
+  if (blocked) return "blocked";
+  if (offline) return "network";
+  if (everyoneMuted) return "muted";
+  if (cause === "cascade" || cause === "node") return "mesh";
+  if (cause === "speaker" || cause === "network") return cause;
+  if (poorSpeaker) return "speaker";
+  return interrupted && cause === undefined ? "network" : "good";
+}

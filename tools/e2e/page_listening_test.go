@@ -1,0 +1,62 @@
+package e2e
+
+import (
+	"context"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+)
+
+// A listener on a lossy network finds the cause under "Can't hear?". The host is warned, and an operator finds the session by its code.
+func TestPageExplainsWhyAListenerCannotHear(t *testing.T) {
+	mesh := sharedNode(t)
+	ada := openBrowser(t, "Ada", adasVoice.record(t))
+	link := ada.opensRoom(mesh.urls[0], "Can you hear me?")
+	bob := &layoutChecker{page: openBrowser(t, "Bob", bobsVoice.record(t))}
+	bob.away(false)
+	bob.hides("tcp")
+	bob.open(mesh.urls[0] + link)
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.until("listens", phase("live"), patience)
+	bob.menu("Can’t hear?")
+	bob.sees("Everyone on stage is muted")
+	bob.press("Play a test sound")
+	bob.until("plays the test sound", `document.querySelector("dialog audio").currentTime > 0.5`, patience)
+
+	ada.speaksUp()
+	bob.sees("The audio is reaching your device")
+	bob.losesPackets(60)
+	bob.sees("Your network is poor")
+	bob.screen("cant-hear")
+	bob.check("the help for listeners")
+	ada.sees("Listeners who cannot hear well: 1 of 1. Their networks are poor.")
+	ada.screen("hearing-warning")
+	bob.losesPackets(0)
+
+	code := regexp.MustCompile(`[0-9A-Z]{4}-[0-9A-Z]{4}`).FindString(bob.textNow())
+	admin, _ := mesh.row(t, 0)
+	if out := terminal(t, "trace", strings.ToLower(code), "--admin", admin).wait(patience); !strings.Contains(out, "The listener's own network") {
+		t.Errorf("rotunda trace %s prints:\n%s", code, out)
+	}
+	host := &caller{t: t, url: mesh.urls[0], Token: (&layoutChecker{page: ada}).identity().Token}
+	host.call("POST", "/v1/rooms/"+strings.TrimPrefix(link, "/r/")+"/end", "", http.StatusOK, nil)
+	ada.sees("Listeners heard the room well")
+}
+
+// losesPackets makes the page's WebRTC connections lose a percentage of their packets. See away for when it applies.
+func (p *page) losesPackets(percent float64) {
+	p.t.Helper()
+	rule := []*network.Conditions{{DownloadThroughput: -1, UploadThroughput: -1, PacketLoss: percent}}
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, network.EmulateNetworkConditionsByRule, network.EmulateNetworkConditionsByRuleParams{MatchedNetworkConditions: rule})
+		return err
+	}))
+	if err != nil {
+		p.t.Fatalf("%s: lose %v %% of the packets: %v", p.who, percent, err)
+	}
+}
