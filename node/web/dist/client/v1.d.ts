@@ -112,6 +112,8 @@ export interface RoomState {
     delayed: boolean;
     /** How many seconds playback is behind the live room while it catches up, or 0. */
     behind: number;
+    /** While the user is on stage, how well the listeners hear the room. It is null until one of them has reported. */
+    hearing: Hearing | null;
     quality: Quality;
     /** The ID of the selected microphone, or "" for the default. It returns to "" if the device is unplugged. */
     microphone: string;
@@ -178,6 +180,8 @@ export interface Room {
     setVolume(volume: number): void;
     /** goLive skips the audio that the user has missed. It does nothing unless state.behind is positive. */
     goLive(): void;
+    /** diagnose returns why the user may not hear the room, and a code by which an operator finds their session. Call it after listen. */
+    diagnose(): Promise<Diagnosis>;
     /** setSaveData changes the saveData option, also during playback. */
     setSaveData(saveData: boolean): void;
     /**
@@ -333,6 +337,8 @@ export declare class RoomApi {
         events: Decision[];
         next: string;
     }>;
+    /** listeningTime returns the room's listener-minutes: the good ones, and the bad ones by cause. */
+    listeningTime(): Promise<Record<"good" | "speaker" | "cascade" | "node" | "network", number>>;
     /**
      * excerpt returns about a minute of the recording from a time on, or null if there is nothing. language selects an interpretation
      * channel. If that has no audio, the result is the original.
@@ -368,6 +374,16 @@ export interface Poll {
     closedAt?: string;
     /** The index of the user's choice. Only the results of Questions.poll and Questions.voteInPoll have it. */
     choice?: number;
+}
+/** Hearing counts how well a room's listeners have heard it in the last half minute. In a large room, the counts are estimates. */
+export interface Hearing {
+    /** The listeners whose clients report their playback. */
+    listeners: number;
+    /** Those of them who hear the room well. */
+    well: number;
+    /** The problem that the host should act on, if there is one, and how many listeners have it. */
+    problem: HearingProblem | null;
+    affected: number;
 }
 /** View is what everybody sees of a room: GET /v1/rooms/{room}, and the feed's snapshot. */
 export interface View {
@@ -619,6 +635,15 @@ export interface Questions {
     /** csv returns all questions, or the results of all polls, as a file for spreadsheets. */
     csv(what: "questions" | "polls"): Promise<Blob>;
 }
+/** Diagnosis is the answer to "Can't hear?". */
+export interface Diagnosis {
+    /** muted means that nobody on stage is unmuted, and good that the audio arrives and plays. */
+    verdict: "good" | "muted" | HearingProblem;
+    /** The code by which an operator finds the session, or "" if the mesh accepts no reports. */
+    code: string;
+    /** A few lines in English for a support request. */
+    details: string;
+}
 /** CaptionState is an immutable snapshot of a room's captions in one language. Unchanged lines keep their identity. */
 export interface CaptionState {
     /** The status is "idle" while there is no stream to read, for example before the room's first line and after its end. */
@@ -680,6 +705,8 @@ export interface Decision {
     reason?: string;
     note?: string;
 }
+/** HearingProblem says why listeners hear badly: a speaker's connection, the service, their own networks, or playback that waits for a tap. */
+export type HearingProblem = "speaker" | "mesh" | "network" | "blocked";
 /** Somebody on stage. */
 export interface Participant {
     name: string;

@@ -1,1 +1,0 @@
-import"./chunk-M5N7LDHX.js";

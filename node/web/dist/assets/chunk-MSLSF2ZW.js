@@ -1,0 +1,1 @@
+function s(c){let e=new Map(c),a=[...e.values()],r=a.map(n=>e.get(n.selectedCandidatePairId)).find(Boolean)??a.find(n=>n.selected===!0),t=e.get(r?.localCandidateId),o=r?.currentRoundTripTime,d=t?.candidateType==="relay"||t?.relayProtocol!==void 0;return{...typeof o=="number"&&{rtt:1e3*o},...t&&{transport:d?"TURN":t.protocol==="tcp"?"TCP":"UDP"}}}export{s as a};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-AMJTSNF6.js";import"./chunk-HTXKTF2A.js";import"./chunk-SIZUIAXA.js";import"./chunk-ZUEGG3RZ.js";import"./chunk-SSEKP7DF.js";import"./chunk-3ARNJFW3.js";import"./chunk-S4XVG2WE.js";import"./chunk-ARHLGR34.js";import"./chunk-M5N7LDHX.js";export{a as Create};

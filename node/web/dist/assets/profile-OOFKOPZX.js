@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-6BVNLZA7.js";import"./chunk-OROBFOWA.js";import"./chunk-3ARNJFW3.js";import"./chunk-S4XVG2WE.js";import"./chunk-EIUMRQCN.js";import"./chunk-ADFWVR2U.js";import"./chunk-ARHLGR34.js";import"./chunk-M5N7LDHX.js";export{a as ProfileSheet};
