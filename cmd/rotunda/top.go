@@ -57,7 +57,7 @@ func newTop(t *terminal) *cobra.Command {
 
 Lines that begin with "!" name the regions with missing, isolated or unready nodes, or with listeners who receive no audio.
 
-Columns:
+Columns for a room:
   AGE      age of the program's frames when they reach a node, by the clocks of both nodes
   LOST     share of the last minute's frames that did not reach the node on any path
   HOME     number of rooms that the node mixes
@@ -268,7 +268,7 @@ func newTrace(t *terminal) *cobra.Command {
 and each speaker's stream take to each node, and the latency and loss there.
 Lines that begin with "!" name the regions whose listeners receive no audio, or whose nodes cannot answer.
 
-With the code that a listener has copied from "Can't hear?", show what they heard in the last day and whose fault a problem was.
+With the code that a listener has copied from "Can't hear?", show what they heard in the last day and the cause of each problem.
 
   rotunda trace k3v9m2
   rotunda trace K7QM-2X9F

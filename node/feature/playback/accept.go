@@ -67,8 +67,13 @@ func (s *service) accept(now time.Time, from sender, r quality.Report) (quality.
 	if live != nil {
 		timeline = &live.timeline
 	}
-	v := quality.Judge(now, e.Stay.Until, r, timeline, leftFailed)
-	e.Add(now.UTC(), r, v)
+	end, since := e.Clock.Place(now, r)
+	v := quality.Judge(end, since, r, timeline, leftFailed)
+	if v.Period == 0 && !first { // a later report has overtaken this one
+		s.mu.Unlock()
+		return v.Cause, share
+	}
+	e.Add(end.UTC(), r, v)
 	summary := summarize(r.Code, e.Visit)
 	var counts time.Duration
 	if live != nil && !r.Unsampled {

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"maps"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -15,15 +16,12 @@ import (
 const (
 	// purgeEvery is how often a node deletes the sessions that have expired or were erased.
 	purgeEvery = 15 * time.Second
-	// erasuresMax limits the rooms and users in one peer call. After more erasures than that in a day, edges delete all sessions.
+	// erasuresMax limits the rooms and users in one peer call.
 	erasuresMax = 500
 )
 
-// erasure names the rooms that were erased and the users who deleted their profiles, by their digests.
-type erasure struct {
-	Digests map[string]time.Time `json:"digests,omitempty"` // sessions that began before the time are deleted
-	All     bool                 `json:"all,omitempty"`
-}
+// erasure maps the digests of erased rooms, and of users who deleted their profiles, to the times of those events.
+type erasure map[string]time.Time
 
 // digest returns a short hash of an ID.
 func digest(id string) string {
@@ -31,47 +29,59 @@ func digest(id string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:9])
 }
 
-// purgeLoop deletes expired and erased sessions. An edge does not follow erasures, so every core node sends them to it, until it has confirmed them.
+// purgeLoop deletes expired and erased sessions. An edge does not follow erasures, so every core node sends them to it.
 func (s *service) purgeLoop(ctx context.Context) {
 	var last erasure
-	confirmed := map[rotunda.NodeID]bool{}
+	var current map[rotunda.NodeID]bool // the edges that have confirmed last
 	for wait.Sleep(ctx, purgeEvery) {
 		now := time.Now()
-		e := s.erasures(now)
-		s.erase(now, e)
-		for id, at := range e.Digests {
-			if !last.Digests[id].Equal(at) {
-				clear(confirmed)
-			}
-		}
-		if last = e; len(e.Digests) == 0 {
-			continue
-		}
-		if len(e.Digests) > erasuresMax {
-			e = erasure{All: true}
-		}
-		responses, _ := s.ask(ctx, query{Erasure: &e}, func(m rotunda.Member) bool { return m.Edge && !confirmed[m.ID] })
-		for id := range responses {
-			confirmed[id] = true
+		all := s.erasures(now)
+		s.erase(now, all)
+		added := maps.Clone(all)
+		maps.DeleteFunc(added, func(id string, at time.Time) bool { return last[id].Equal(at) })
+		confirmed := s.sendErasure(ctx, added, func(id rotunda.NodeID) bool { return current[id] })
+		maps.Copy(confirmed, s.sendErasure(ctx, all, func(id rotunda.NodeID) bool { return !current[id] }))
+		last, current = all, confirmed
+	}
+}
+
+// sendErasure sends an erasure to the running edges that match, and returns those that have confirmed all of it.
+func (s *service) sendErasure(ctx context.Context, e erasure, matches func(rotunda.NodeID) bool) (confirmed map[rotunda.NodeID]bool) {
+	confirmed = map[rotunda.NodeID]bool{}
+	for _, m := range s.host.Members.List() {
+		if m.Edge && m.State.Up() && matches(m.ID) {
+			confirmed[m.ID] = true
 		}
 	}
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(e)), erasuresMax) {
+		part := erasure{}
+		for _, id := range ids {
+			part[id] = e[id]
+		}
+		responses, _ := s.ask(ctx, query{Erasure: part}, func(m rotunda.Member) bool { return confirmed[m.ID] })
+		maps.DeleteFunc(confirmed, func(id rotunda.NodeID, _ bool) bool {
+			_, responded := responses[id]
+			return !responded
+		})
+	}
+	return confirmed
 }
 
 // erasures returns the erasures that may concern a stored session.
 func (s *service) erasures(now time.Time) erasure {
-	e := erasure{Digests: map[string]time.Time{}}
+	e := erasure{}
 	if s.host.Edge {
 		return e
 	}
 	since := now.Add(-quality.Keep)
 	for id, at := range s.host.People.Erased() {
 		if at.After(since) {
-			e.Digests[digest(string(id))] = at
+			e[digest(string(id))] = at
 		}
 	}
 	for u := range s.host.People.Removed(since) {
 		if at, _ := s.host.People.Forgotten(u); at.After(since) {
-			e.Digests[digest(string(u))] = at
+			e[digest(string(u))] = at
 		}
 	}
 	return e
@@ -80,7 +90,7 @@ func (s *service) erasures(now time.Time) erasure {
 // erase deletes the sessions and totals that e names, and those that have expired.
 func (s *service) erase(now time.Time, e erasure) {
 	names := func(id string, began time.Time) bool {
-		return e.All || len(e.Digests) > 0 && began.Before(e.Digests[digest(id)])
+		return len(e) > 0 && began.Before(e[digest(id)])
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

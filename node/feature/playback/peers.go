@@ -25,9 +25,9 @@ const (
 // query is a request of the peer call peercall.Playback. Rooms and users are named by their digests, so that an edge learns no new IDs.
 type query struct {
 	peercall.Protocol
-	Code    string   `json:"code,omitempty"`    // return the session with this code
-	TotalOf string   `json:"totalOf,omitempty"` // return this room's listening time
-	Erasure *erasure `json:"erasure,omitempty"` // delete these sessions
+	Code    string  `json:"code,omitempty"`    // return the session with this code
+	TotalOf string  `json:"totalOf,omitempty"` // return this room's listening time
+	Erasure erasure `json:"erasure,omitempty"` // delete these sessions
 }
 
 // response is the response to a query.
@@ -47,7 +47,7 @@ func (s *service) servePeer(_ context.Context, request []byte) []byte {
 
 func (s *service) answer(q query) (r response) {
 	if q.Erasure != nil {
-		s.erase(time.Now(), *q.Erasure)
+		s.erase(time.Now(), q.Erasure)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

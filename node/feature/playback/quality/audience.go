@@ -7,7 +7,7 @@ import (
 
 const (
 	// roomSample and nodeSample are how many listeners of a room and of a node report, on average.
-	roomSample, nodeSample = 200, 600
+	roomSample, nodeSample = 100, 250
 	// Every is the time between a client's reports, and EveryInTrouble the same after a bad one.
 	Every, EveryInTrouble = 30 * time.Second, 15 * time.Second
 	// addressListeners is for how many listeners one address counts in the objective.

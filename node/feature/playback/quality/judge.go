@@ -10,7 +10,7 @@ const (
 	margin = 2 * time.Second
 	// A decoder may conceal up to spread times the length of the missing audio.
 	spread = 2
-	// jitterShare is the share of the time for which a poor uplink may cause concealment without losing anything.
+	// jitterShare is the largest share of the time that the jitter of a poor uplink can explain.
 	jitterShare = 0.1
 )
 
@@ -43,8 +43,8 @@ func (b blame) largest() Cause {
 	}
 }
 
-// Judge judges a report that arrived at now. It ignores the time before since, which earlier reports have covered. t may be nil.
-// leftFailed says whether the node that the client has left is down.
+// Judge judges a report whose period ends at now. It ignores the time before since, which earlier reports have covered. t may be nil.
+// leftFailed reports whether the client's previous node is down.
 func Judge(now, since time.Time, r Report, t *Timeline, leftFailed bool) Verdict {
 	start := now.Add(-milliseconds(r.PeriodMs))
 	from := later(start, since)
@@ -66,7 +66,9 @@ func Judge(now, since time.Time, r Report, t *Timeline, leftFailed bool) Verdict
 		*end = last
 		kept, before := float64(last.Sub(first))/float64(milliseconds(s.LengthMs)), b.total()
 		if s.Stall {
-			v.Stalls++
+			if first.After(from) { // otherwise the previous report has counted it
+				v.Stalls++
+			}
 			b.addStall(t, first, last, leftFailed)
 			v.Missed += scale(b.total()-before, min(1, float64(s.MissedMs)/float64(s.LengthMs)))
 		} else {
@@ -99,7 +101,7 @@ func (v *Verdict) addUpstream(b *blame, t *Timeline, from, until time.Time) {
 	v.Speech += stalled
 }
 
-// addStall blames the speech in a time without packets.
+// addStall attributes the speech during a stall to its causes.
 func (b *blame) addStall(t *Timeline, from, until time.Time, leftFailed bool) {
 	var around Second
 	t.each(from, until.Add(margin), func(s Second, _ time.Duration) {
@@ -121,7 +123,7 @@ func (b *blame) addStall(t *Timeline, from, until time.Time, leftFailed bool) {
 	})
 }
 
-// addConcealed blames concealed speech. Each cause takes as much as the node's measurements explain, and the listener's network the rest.
+// addConcealed attributes concealed speech to each cause, up to the measured loss, and the rest to the listener's network.
 func (b *blame) addConcealed(t *Timeline, from, until time.Time, concealed time.Duration) {
 	var lost, gaps, poor, overloaded, stopped time.Duration
 	t.each(from.Add(-margin), until.Add(margin), func(s Second, overlap time.Duration) {
@@ -144,7 +146,7 @@ func (b *blame) addConcealed(t *Timeline, from, until time.Time, concealed time.
 	}
 	take(&b.node, stopped)
 	if poor > 0 {
-		lost = max(lost, gaps) // the program has the gaps of a single speaker
+		lost = max(lost, gaps) // with one speaker, uplink gaps also appear in the program
 	}
 	take(&b.speaker, spread*lost+scale(poor, jitterShare))
 	take(&b.cascade, spread*gaps)

@@ -72,6 +72,35 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+// The first report is delayed by an outage. The second arrives after its client has given up, and the third repeats its period.
+func TestLateReportsLoseNothing(t *testing.T) {
+	var c Clock
+	var v Visit
+	stall := func(start, length int) []Span { return []Span{{true, start, length, length, length}} }
+	for _, step := range []struct {
+		arrives int
+		report  Report
+	}{
+		{18_000, Report{ElapsedMs: 12_000, PeriodMs: 12_000, Spans: stall(10_000, 2000)}},
+		{48_000, Report{ElapsedMs: 41_000, PeriodMs: 29_000, Spans: append(stall(0, 6000), stall(28_000, 1000)...)}},
+		{50_000, Report{ElapsedMs: 50_000, PeriodMs: 38_000, Spans: append(stall(0, 6000), stall(28_000, 8000)...)}},
+	} {
+		end, since := c.Place(now.Add(milliseconds(step.arrives)), step.report)
+		v.Add(end, step.report, Judge(end, since, step.report, nil, false))
+	}
+	if s := v.Stay; s.Missed != 16 || s.Stalls != 2 || s.Seconds != 50 || !s.From.Equal(now) {
+		t.Errorf("%+v, want two stalls of 8 s in 50 s", s)
+	}
+	var claimed time.Duration
+	for i := range 100 {
+		end, since := c.Place(now.Add(50*time.Second), Report{ElapsedMs: int64(i+1) * 120_000, PeriodMs: 120_000})
+		claimed += end.Sub(since)
+	}
+	if claimed > lateMax {
+		t.Errorf("a client has reported %v while no time has passed", claimed)
+	}
+}
+
 func TestNoReportBlamesAHealthyMesh(t *testing.T) {
 	r, healthy := rand.New(rand.NewPCG(1, 2)), timeline(func(int, *Second) {})
 	for range 5000 {
@@ -152,6 +181,7 @@ func TestHourForgets(t *testing.T) {
 func FuzzParseCode(f *testing.F) {
 	for text, want := range map[string]string{
 		"K7QM-2X9F": "K7QM-2X9F", " k7qm 2x9f\r\n": "K7QM-2X9F", "oIl0–1234": "0110-1234", "K7QM-2X9U": "", "K7U7-2X9F": "", "K7QM": "",
+		"Code: K7QM-2X9F\nTime: 2026-11-23T14:05:00Z\nRoom: abc": "K7QM-2X9F",
 	} {
 		if got, _ := ParseCode(text); got != want {
 			f.Errorf("ParseCode(%q) = %q, want %q", text, got, want)

@@ -14,7 +14,8 @@ type Report struct {
 	Code         string `json:"code" minLength:"8" maxLength:"9" example:"K7QM-2X9F" doc:"Eight random characters of Crockford's base 32 that name the visit."`
 	Session      string `json:"session,omitempty" maxLength:"64" example:"Zk3v9q7m2x4ab" doc:"The last segment of the URL of the current WHEP session."`
 	Transport    string `json:"transport" enum:"udp,tcp,turn,http" example:"udp" doc:"How the audio arrives."`
-	PeriodMs     int    `json:"periodMs" minimum:"0" maximum:"120000" example:"30000" doc:"The length of the period, which ends now."`
+	PeriodMs     int    `json:"periodMs" minimum:"0" maximum:"120000" example:"30000" doc:"The length of the period."`
+	ElapsedMs    int64  `json:"elapsedMs,omitempty" minimum:"0" maximum:"31622400000" example:"95000" doc:"When the period ends, from the start of the visit."`
 	FirstAudioMs int    `json:"firstAudioMs,omitempty" minimum:"0" maximum:"600000" example:"420" doc:"The time to the first audio, in the first report."`
 	BehindMs     int    `json:"behindMs,omitempty" minimum:"0" maximum:"120000" example:"8000" doc:"For how long playback was catching up after an outage."`
 	Reconnects   int    `json:"reconnects,omitempty" minimum:"0" maximum:"100" example:"1" doc:"The number of new connections."`
@@ -70,7 +71,9 @@ func (c Cause) Explain() string {
 const codeAlphabet, codeLength = "0123456789ABCDEFGHJKMNPQRSTVWXYZ", 8
 
 // ParseCode returns a code in its canonical form, such as K7QM-2X9F. It ignores case, spaces and dashes, and reads O as 0, and I and L as 1.
+// It also accepts the details that a listener has copied.
 func ParseCode(s string) (code string, ok bool) {
+	s, _, _ = strings.Cut(strings.TrimPrefix(strings.TrimSpace(s), "Code:"), "Time:")
 	s = strings.NewReplacer("-", "", "–", "", "‑", "", "O", "0", "I", "1", "L", "1").Replace(strings.ToUpper(strings.Join(strings.Fields(s), "")))
 	if len(s) != codeLength || strings.Trim(s, codeAlphabet) != "" {
 		return "", false

@@ -21,6 +21,7 @@ const (
 // Entry is a stored session.
 type Entry struct {
 	Visit
+	Clock   Clock
 	User    rotunda.UserID // for erasure; empty if the listener is anonymous
 	Address uint64         // a hash of the address that created the entry
 }

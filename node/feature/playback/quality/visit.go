@@ -41,7 +41,7 @@ type SessionProblem struct {
 	Node     rotunda.NodeID `json:"node" example:"fra-1" doc:"The node that received the reports."`
 	From     time.Time      `json:"from" example:"2026-11-23T14:05:00Z" doc:"The start of the first bad report."`
 	Until    time.Time      `json:"until" example:"2026-11-23T14:05:45Z" doc:"The end of the last bad report."`
-	Cause    Cause          `json:"cause" enum:"speaker,cascade,node,network" example:"network" doc:"Whose fault it was."`
+	Cause    Cause          `json:"cause" enum:"speaker,cascade,node,network" example:"network" doc:"The cause."`
 	Impaired float64        `json:"impairedSeconds" example:"9" doc:"The speech that was concealed or stalled."`
 	Missed   float64        `json:"missedSeconds" example:"6.5" doc:"The speech that never played."`
 }
@@ -61,6 +61,9 @@ func (v *Visit) Add(now time.Time, r Report, verdict Verdict) {
 	s, from := &v.Stay, now.Add(-verdict.Period)
 	if s.From.IsZero() {
 		s.From, s.FirstAudioMs = from, r.FirstAudioMs
+	}
+	if from.Before(s.Until) { // the first report was late
+		s.From = s.From.Add(from.Sub(s.Until))
 	}
 	s.Until, s.Transport, s.Reconnects = now, r.Transport, s.Reconnects+r.Reconnects
 	if r.Blocked {

@@ -1,8 +1,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Mesh } from "../client/core/operator.ts";
+import { Problem } from "../client/core/problem.ts";
 import type { Schema } from "../client/core/schema.ts";
-import { absolute, count, millis, none } from "./format.ts";
+import { absolute, count, millis, none, sentence } from "./format.ts";
 import type { Polled } from "./hooks.ts";
 import { usePoll, useSession } from "./hooks.ts";
 import type { Minutes } from "./minutes.ts";
@@ -12,7 +13,7 @@ import { Badge, Empty, Loaded, Panel, Screen, Table } from "./parts.tsx";
 
 const sessionIntervalMs = 10_000;
 const causeNames = { speaker: "Speaker", cascade: "Cascade", node: "Node", network: "Listener’s network" };
-const groups = { region: "Region", node: "Node", transport: "Transport" } as const;
+const groups = { region: "Region", node: "Node ID", transport: "Transport" } as const;
 
 /** ListeningScreen shows the share of good listener-minutes, and finds a listener's session by its code. */
 export function ListeningScreen({ polled, code }: { polled: Polled<Mesh>; code: string }): JSX.Element {
@@ -31,7 +32,7 @@ export function ListeningScreen({ polled, code }: { polled: Polled<Mesh>; code: 
     </form>
   );
   return (
-    <Screen title="Listening" lead="What listeners’ clients have played in the last hour, and whose fault the bad minutes were.">
+    <Screen title="Listening" lead="What listeners’ clients have played in the last hour, and the causes of bad minutes.">
       <Panel title="Find a session" tools={form}>
         {code ? <ListenerSession key={code} code={code} /> : <p class="soft">Enter the code that a listener has copied from More › Can’t hear?</p>}
       </Panel>
@@ -67,7 +68,7 @@ const seconds = (n: number): string => `${n.toFixed(1)}\u00a0s`;
 const period = ({ from, until }: { from: string; until: string }): string => `${absolute(from)}, for ${seconds((Date.parse(until) - Date.parse(from)) / 1000)}`;
 
 const stayColumns: Array<Column<Schema<"NodeStay">>> = [
-  { name: "Node", cell: ({ node, region }) => `${node} (${region})` },
+  { name: "Node", cell: ({ node }) => node },
   { name: "When", kind: "text", cell: period },
   { name: "Transport", cell: ({ transport }) => transport },
   { name: "First audio", kind: "number", cell: ({ firstAudioMs }) => (firstAudioMs > 0 ? millis(firstAudioMs) : none) },
@@ -90,6 +91,7 @@ const problemColumns: Array<Column<Schema<"SessionProblem">>> = [
 function ListenerSession({ code }: { code: string }): JSX.Element {
   const { api } = useSession();
   const polled = usePoll(code, sessionIntervalMs, () => api.listenerSession(code));
+  if (polled.error instanceof Problem && polled.error.status === 404) return <Empty title="Session not found">{sentence(polled.error.message)}</Empty>;
   return (
     <Loaded polled={polled} what="the session">
       {({ room, cause, text, stays, problems }) => (
@@ -98,8 +100,10 @@ function ListenerSession({ code }: { code: string }): JSX.Element {
             <Badge tone={cause === "good" ? "good" : "warn"}>{cause === "good" ? "Good" : causeNames[cause]}</Badge> {text} Room:{" "}
             <a href={`#/rooms/${room}`}>{room}</a>
           </p>
-          {problems.length > 0 && <Table label="Problems" columns={problemColumns} rows={problems} id={(_, i) => String(i)} />}
+          <h3>Nodes</h3>
           <Table label="Nodes of the session" columns={stayColumns} rows={stays} id={({ node }) => node} />
+          {problems.length > 0 && <h3>Bad periods</h3>}
+          {problems.length > 0 && <Table label="Bad periods" columns={problemColumns} rows={problems} id={(_, i) => String(i)} />}
         </>
       )}
     </Loaded>

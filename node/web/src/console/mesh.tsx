@@ -62,7 +62,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
           {
             label: "Good listening",
             value: exactPercent(heard ? goodShare(heard) : NaN),
-            note: heard ? `of ${plural(Math.ceil(totalOf(heard)), "minute")} in the last hour` : "no reports in the last hour",
+            note: heard ? `of ${plural(Math.ceil(totalOf(heard)), "listener-minute")}, last hour` : "no reports in the last hour",
             tone: heard && heard.cascade + heard.node > meshBadMax * totalOf(heard) ? "bad" : undefined,
           },
           {

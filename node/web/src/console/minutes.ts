@@ -12,8 +12,8 @@ export const totalOf = (minutes: Minutes): number => causes.reduce((sum, cause) 
 /** goodShare is NaN if there are no minutes. */
 export const goodShare = (minutes: Minutes): number => minutes.good / totalOf(minutes);
 
-/** exactPercent formats a share with one decimal. It rounds down, so that 100% means all. */
-export const exactPercent = (share: number): string => (Number.isFinite(share) ? `${(Math.floor(share * 1000 + 1e-6) / 10).toFixed(1)}%` : none);
+/** exactPercent formats a share with one decimal. Only a share of 1 becomes 100%. */
+export const exactPercent = (share: number): string => (Number.isFinite(share) ? `${Math.min(100 * share, share < 1 - 1e-9 ? 99.9 : 100).toFixed(1)}%` : none);
 
 /** grouped returns the minutes of each region, node or transport that has any, the worst first. "all" makes one group. */
 export function grouped(

@@ -14,7 +14,7 @@ const onlineMaxMs = 10_000;
 const lowMs = 2_000;
 /** Automatic playback ends if it falls further behind than this. */
 const behindMaxMs = 90_000;
-/** A listener who has been within nearMs of the live audio for pauseWaitMs goes live without a pause, because music has none. */
+/** After pauseWaitMs within nearMs of the live audio, playback switches without waiting for silence, because music may have none. */
 const nearMs = 1_200;
 const pauseWaitMs = 8_000;
 /** The largest error of a time that comes from a Date header. */
@@ -119,7 +119,7 @@ export class Playback {
     this.#reader.restart();
   }
 
-  /** advance feeds the sink, sets its speed, and returns to the live audio when the time has come. Call it ten times a second. */
+  /** advance feeds the sink, sets its speed, and returns to the live audio once it has caught up. Call it ten times a second. */
   advance(): void {
     const now = performance.now();
     if (this.#stopped.signal.aborted) return;
@@ -134,7 +134,7 @@ export class Playback {
     const played = (this.#played = backlog.playedAt(time));
     if (time > 0) this.#first ??= played;
     const live = (point ? backlog.positionOf(point) : Math.max(backlog.known, backlog.positionOf(pointAt(clock - clockErrorMs)))) - offsetMs;
-    const rate = rateOf(backlog, played, this.#options.recorded ? played : live, element.playbackRate); // a whole room is too long for the top speed
+    const rate = rateOf(backlog, played, this.#options.recorded ? played : live, element.playbackRate); // a recording is too long for the maximum rate
     if (rate !== element.playbackRate) element.playbackRate = element.defaultPlaybackRate = rate;
     const paused = this.started && element.paused && !element.ended;
     const joinable = online && !ended && !paused;

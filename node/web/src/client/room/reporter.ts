@@ -23,7 +23,7 @@ const troubleMs = 1_000;
 const periodMinMs = 3_000;
 const retryMs = 5_000;
 /** About this many listeners of a room report. A node that wants fewer is asked again after shareLifeMs. */
-const roomSample = 200;
+const roomSample = 100;
 const shareLifeMs = 600_000;
 /** For how long a bad verdict explains why a listener cannot hear. */
 const verdictLifeMs = 35_000;
@@ -52,7 +52,8 @@ export class Reporter {
   readonly #session: Pick<SessionContext, "shown" | "role" | "me">;
   readonly #options: ReporterOptions;
   readonly #timer = setInterval(() => this.#tick(), tickMs);
-  #from = performance.now(); // the start of the next report's period
+  readonly #began = performance.now();
+  #from = this.#began; // the start of the next report's period
   #dueAt = this.#from + firstReportMs * (1 + Math.random() / 2);
   #counts = { behindMs: 0, reconnects: 0, left: "" }; // of that period
   #sending: Promise<void> | undefined;
@@ -102,7 +103,7 @@ export class Reporter {
       ...(code ? [`Code: ${code}`] : []),
       `Time: ${new Date(this.#options.api.clock.now).toISOString()}`,
       `Room: ${this.#options.room}`,
-      `Verdict: ${verdict}`,
+      `Verdict for the last 30 s: ${verdict}`,
       `Server: ${node ?? "unknown"} (${region ?? "unknown"}), ${this.#transport}`,
       `Interrupted in the last 30 s: ${(recent / 1000).toFixed(1)} s`,
       `Browser: ${navigator.userAgent}`,
@@ -193,6 +194,7 @@ export class Reporter {
       session: player.session.slice(player.session.lastIndexOf("/") + 1),
       transport: this.#transport,
       periodMs: Math.floor(now - from),
+      elapsedMs: Math.ceil(now - this.#began),
       firstAudioMs: this.#reported ? 0 : Math.min(Math.round(firstAudioMs), 600_000),
       behindMs: Math.floor(Math.min(behindMs, now - from)),
       reconnects: Math.min(reconnects, 100),

@@ -20,6 +20,7 @@ function Position({ session, behind: { seconds, controls } }: { session: Session
   const app = useApp();
   const toggle = useRef<HTMLButtonElement>(null);
   useEffect(() => (controls ? toggle.current?.focus() : app.say(text.room.catchingUp)), []); // the button that started playback is gone
+  useEffect(() => () => app.unsay(text.room.catchingUp), []);
   const label = controls?.paused ? text.catchUp.resume : text.player.pause;
   return (
     <div class="missed catch-up">
