@@ -1,0 +1,1 @@
+import"./chunk-W5YQQQL4.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-6PFKH3UQ.js";import"./chunk-ZUVJ33Q2.js";import"./chunk-ZDCUN2PW.js";import"./chunk-T2K4AI7P.js";import"./chunk-SSEKP7DF.js";import"./chunk-NHDU6IVX.js";import"./chunk-ZF257YIH.js";import"./chunk-OS2W24UG.js";import"./chunk-MKISYEJR.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-2R2EXEQ3.js";import"./chunk-D5F3U4YI.js";import"./chunk-NHDU6IVX.js";import"./chunk-ZF257YIH.js";import"./chunk-7S5YX6AF.js";import"./chunk-R4ZOKQUW.js";import"./chunk-OS2W24UG.js";import"./chunk-MKISYEJR.js";export{a as ProfileSheet};
