@@ -9,7 +9,9 @@ class Listener {
   readonly meter = new PlaybackMeter();
   now = 0;
   replays = false;
-  reading = { connection: {}, received: 0, timestamp: 2 ** 32 - 48_000, concealedMs: 0, speech: false };
+  /** Whether each loss is a new concealment. */
+  scattered = false;
+  reading = { connection: {}, received: 0, timestamp: 2 ** 32 - 48_000, concealedMs: 0, concealments: 0, speech: false };
 
   /** speech plays speech, of which a share is lost. */
   speech(seconds: number, lost = 0): this {
@@ -43,7 +45,15 @@ class Listener {
     for (let i = 0; i < Math.round(10 * seconds); i++) {
       const { packets, ms, concealed, speech } = step(i);
       const { connection, received, timestamp, concealedMs } = this.reading;
-      this.reading = { connection, received: received + packets, timestamp: (timestamp + 48 * ms) >>> 0, concealedMs: concealedMs + concealed, speech };
+      const concealments = this.reading.concealments + Number(this.scattered && concealed > 0);
+      this.reading = {
+        connection,
+        received: received + packets,
+        timestamp: (timestamp + 48 * ms) >>> 0,
+        concealedMs: concealedMs + concealed,
+        concealments,
+        speech,
+      };
       this.meter.observe((this.now += 100), this.reading, this.replays);
     }
     return this;
@@ -68,16 +78,20 @@ test("concealed speech is missed, and fits into a report however long it lasts",
   assert.equal(Math.round(spans.reduce((sum, { missedMs }) => sum + missedMs, 0) / 1000), 12);
 });
 
+test("the first 20 ms of a concealment interrupt the speech, but are not missed", () => {
+  const listener = Object.assign(new Listener(), { scattered: true });
+  assert.deepEqual(listener.speech(1).speech(20, 0.3).speech(1).totals, [0, 6, 2]);
+});
+
 test("a stall is missed unless its audio is only delayed or is replayed", () => {
   assert.deepEqual(new Listener().speech(5).outage(10).speech(5).totals, [1, 10, 10]);
   const delayed = new Listener().speech(5).outage(3, true).speech(5);
   assert.deepEqual(delayed.totals, [1, 3, 0]);
-  assert.deepEqual(delayed.skip(2).speech(1).totals, [1, 3, 2], "the decoder has discarded its buffer");
+  assert.equal(delayed.meter.skippedMs, 0);
+  assert.equal(delayed.skip(2).speech(1).meter.skippedMs, 2_000, "the decoder has discarded its buffer");
   const replayed = new Listener().speech(5).outage(2);
   replayed.replays = true;
   assert.deepEqual(replayed.outage(8).speech(5).totals, [1, 10, 0]);
-  replayed.meter.miss(6_000, true);
-  assert.deepEqual(replayed.totals, [1, 10, 6], "the replay has failed");
 });
 
 test("a report has its own part of a stall that continues", () => {

@@ -77,6 +77,7 @@ func Judge(now, since time.Time, r Report, t *Timeline, leftFailed bool) Verdict
 		}
 	}
 	v.addUpstream(&b, t, from, now)
+	v.Missed += scale(milliseconds(r.SkippedMs), float64(v.Speech)/float64(max(1, milliseconds(r.PeriodMs), v.Speech)))
 	v.Impaired = min(b.total(), v.Period)
 	v.Speech = min(max(v.Speech, v.Impaired, v.Missed), v.Period)
 	v.Missed = min(v.Missed, v.Speech)

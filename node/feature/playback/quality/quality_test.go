@@ -64,6 +64,9 @@ func TestJudge(t *testing.T) {
 			t.Errorf("%s: %s with %v missed, want %s with %v", c.name, v.Cause, v.Missed, c.cause, c.missed)
 		}
 	}
+	if v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, SkippedMs: 3000}, timeline(pause), false); (v.Missed - 2*time.Second).Abs() > ms {
+		t.Errorf("3 s were skipped in a room with a third of pauses: %v missed, want 2s", v.Missed)
+	}
 	if v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, Spans: stall}, nil, true); v.Cause != Node {
 		t.Errorf("after a failover: %s, want node", v.Cause)
 	}
@@ -105,7 +108,7 @@ func TestNoReportBlamesAHealthyMesh(t *testing.T) {
 	r, healthy := rand.New(rand.NewPCG(1, 2)), timeline(func(int, *Second) {})
 	for range 5000 {
 		ms := func() int { return r.IntN(120_001) >> r.IntN(12) }
-		report := Report{PeriodMs: ms()}
+		report := Report{PeriodMs: ms(), SkippedMs: ms()}
 		for range r.IntN(33) {
 			report.Spans = append(report.Spans, Span{r.IntN(2) == 0, ms(), ms(), ms(), ms()})
 		}

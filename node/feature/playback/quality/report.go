@@ -18,6 +18,7 @@ type Report struct {
 	ElapsedMs    int64  `json:"elapsedMs,omitempty" minimum:"0" maximum:"31622400000" example:"95000" doc:"When the period ends, from the start of the visit."`
 	FirstAudioMs int    `json:"firstAudioMs,omitempty" minimum:"0" maximum:"600000" example:"420" doc:"The time to the first audio, in the first report."`
 	BehindMs     int    `json:"behindMs,omitempty" minimum:"0" maximum:"120000" example:"8000" doc:"For how long playback was catching up after an outage."`
+	SkippedMs    int    `json:"skippedMs,omitempty" minimum:"0" maximum:"120000" example:"0" doc:"Late audio that the client has discarded."`
 	Reconnects   int    `json:"reconnects,omitempty" minimum:"0" maximum:"100" example:"1" doc:"The number of new connections."`
 	Left         string `json:"left,omitempty" maxLength:"63" example:"fra-2" doc:"The node that the client has left in the period."`
 	Blocked      bool   `json:"blocked,omitempty" doc:"Whether playback is waiting for a tap."`

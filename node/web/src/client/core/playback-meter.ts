@@ -9,6 +9,8 @@ export interface Reading {
   timestamp: number | undefined;
   /** The total audio that the decoder has concealed, which includes pauses. */
   concealedMs: number;
+  /** The number of times that concealment has begun. */
+  concealments: number;
   /** Whether the last packet that has played contained speech. */
   speech: boolean;
 }
@@ -38,21 +40,24 @@ const spansMax = 32;
 const stallMinMs = 1_200;
 /** Concealment within this time is reported as one span. */
 const mergeMs = 5_000;
-/** A smaller change of the delay may be the length of a packet. A drop by skipMinMs means that the decoder has discarded its buffer. */
-const delayStepMs = 70;
+/** If the delay drops by this much at once, the decoder has discarded its buffer. */
 const skipMinMs = 500;
+/** The decoder bridges a gap of this length well enough that no speech is missed. */
+const bridgedMs = 20;
 /** Concealment counts only after this many readings with speech, because statistics lag and would include the pause before. */
 const speechReadingsMin = 2;
 
 /** PlaybackMeter turns ten readings a second into interruptions. Concealment counts only within speech, so pauses and DTX do not. */
 export class PlaybackMeter {
+  /** The total audio that arrived late and was then discarded. */
+  skippedMs = 0;
   #all: Interruption[] = [];
-  #open: (Interruption & { delayed: number }) | undefined; // delayed is by how much the audio has fallen behind during it
+  #open: (Interruption & { spared: number }) | undefined; // spared is the part that was only delayed, or bridged
   #last: Reading | undefined;
   #receivedAt: number | undefined;
   #playedAt = 0; // when the timestamp last changed
   #speechReadings = 0;
-  #pending = 0; // concealed since the last packet; it counts if speech follows
+  #pending = { ms: 0, times: 0 }; // concealed since the last packet; it counts if speech follows
 
   /** observe takes the next reading, which is undefined while there is no connection. replays says whether missed audio is being played. */
   observe(now: number, reading: Reading | undefined, replays: boolean): void {
@@ -64,7 +69,10 @@ export class PlaybackMeter {
     }
     if (this.#open) Object.assign(this.#open, { replayed: this.#open.replayed || replays, ...(this.#open.stall && { end: now }) });
     if (!reading) return;
-    if (last && this.#speechReadings >= speechReadingsMin) this.#pending += Math.max(0, reading.concealedMs - last.concealedMs);
+    if (last && this.#speechReadings >= speechReadingsMin) {
+      this.#pending.ms += Math.max(0, reading.concealedMs - last.concealedMs);
+      this.#pending.times += reading.concealments - last.concealments;
+    }
     if (reading.timestamp !== undefined && reading.timestamp !== last?.timestamp) {
       const advanced = last?.timestamp === undefined ? undefined : ((reading.timestamp - last.timestamp) | 0) / 48;
       this.#played(now, reading.speech, advanced === undefined ? 0 : now - this.#playedAt - advanced, replays);
@@ -77,17 +85,8 @@ export class PlaybackMeter {
   pause(): void {
     this.#close();
     this.#last = this.#receivedAt = undefined;
-    this.#pending = this.#speechReadings = 0;
-  }
-
-  /** miss records that up to ms of the latest interruptions never played, although they seemed to. */
-  miss(ms: number, replayed: boolean): void {
-    if (this.#open && replayed) this.#open.replayed = false;
-    for (const each of [...this.#all].reverse()) {
-      const more = each.replayed === replayed ? Math.min(ms, each.impaired - each.missed) : 0;
-      each.missed += more;
-      ms -= more;
-    }
+    this.#pending = { ms: 0, times: 0 };
+    this.#speechReadings = 0;
   }
 
   /** spans returns the interruptions from a time until now. */
@@ -105,18 +104,19 @@ export class PlaybackMeter {
 
   /** played handles a new packet. delayed is by how much the audio has fallen behind since the previous one. */
   #played(now: number, speech: boolean, delayed: number, replays: boolean): void {
-    const concealed = speech && !this.#open?.stall ? this.#pending : 0;
+    const concealed = speech && !this.#open?.stall ? this.#pending.ms : 0;
+    const bridged = Math.min(concealed, bridgedMs * this.#pending.times);
     if (concealed > 0 && !this.#open) this.#begin(Math.min(this.#playedAt, now - concealed), false).replayed = replays;
     const open = this.#open;
-    if (open && (concealed > 0 || open.stall)) Object.assign(open, { end: now, impaired: open.impaired + concealed, delayed: open.delayed + delayed });
+    if (open && (concealed > 0 || open.stall)) Object.assign(open, { end: now, impaired: open.impaired + concealed, spared: open.spared + delayed + bridged });
     if (open && (open.stall ? now - this.#receivedAt! < stallMinMs : concealed === 0 || now - open.start > stallMinMs)) this.#close();
-    if (-delayed >= skipMinMs && !replays) this.miss(-delayed, false);
-    this.#pending = 0;
+    if (-delayed >= skipMinMs && !replays) this.skippedMs -= delayed;
+    this.#pending = { ms: 0, times: 0 };
     this.#playedAt = now;
   }
 
   #begin(start: number, stall: boolean): Interruption {
-    this.#open = { stall, start, end: start, impaired: 0, missed: 0, replayed: false, delayed: 0 };
+    this.#open = { stall, start, end: start, impaired: 0, missed: 0, replayed: false, spared: 0 };
     return this.#open;
   }
 
@@ -131,8 +131,8 @@ export class PlaybackMeter {
   }
 }
 
-/** settled computes what an interruption has missed. Audio that was only delayed, or is replayed, is not missed. */
-function settled({ delayed, ...rest }: Interruption & { delayed: number }): Interruption {
+/** settled computes what an interruption has missed. Audio that was delayed, bridged or replayed is not missed. */
+function settled({ spared, ...rest }: Interruption & { spared: number }): Interruption {
   const impaired = rest.stall ? rest.end - rest.start : rest.impaired;
-  return { ...rest, impaired, missed: rest.replayed ? 0 : Math.max(0, impaired - (delayed > delayStepMs ? delayed : 0)) };
+  return { ...rest, impaired, missed: rest.replayed ? 0 : Math.max(0, impaired - Math.max(0, spared)) };
 }

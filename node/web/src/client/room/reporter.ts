@@ -55,7 +55,7 @@ export class Reporter {
   readonly #began = performance.now();
   #from = this.#began; // the start of the next report's period
   #dueAt = this.#from + firstReportMs * (1 + Math.random() / 2);
-  #counts = { behindMs: 0, reconnects: 0, left: "" }; // of that period
+  #counts = { behindMs: 0, skippedMs: 0, reconnects: 0, left: "" }; // of that period
   #sending: Promise<void> | undefined;
   #reported = false;
   #failed = false; // the last report did not reach the node
@@ -63,14 +63,14 @@ export class Reporter {
   #asked = false; // the user has asked for help
   #share = { value: 1, at: 0 };
   #problem: { cause: string; at: number } | undefined;
-  #last: { at: number; connection?: object; node: string | null; abandonedMs: number };
+  #last: { at: number; connection?: object; node: string | null; skippedMs: number };
   #stream = { seconds: 0 }; // identifies the current HTTP stream
   #hearingAt = performance.now();
 
   constructor(session: Pick<SessionContext, "shown" | "role" | "me">, options: ReporterOptions) {
     this.#session = session;
     this.#options = options;
-    this.#last = { at: this.#from, node: session.shown.value.node, abandonedMs: options.replay().abandonedMs };
+    this.#last = { at: this.#from, node: session.shown.value.node, skippedMs: options.replay().abandonedMs };
   }
 
   /** stop ends the visit with a last report. */
@@ -129,12 +129,13 @@ export class Reporter {
     const now = performance.now();
     const { view, blocked, behind, node } = this.#session.shown.value;
     const { active, abandonedMs } = this.#options.replay();
+    const skippedMs = abandonedMs + this.#meter.skippedMs;
     const last = this.#last;
     const reading = this.#read();
     this.#last = {
       at: now,
       node: node ?? last.node,
-      abandonedMs,
+      skippedMs,
       ...((reading ?? last.connection) && { connection: reading?.connection ?? last.connection! }),
     };
     if (onStage(this.#session.role) || view?.state !== "live") {
@@ -146,11 +147,14 @@ export class Reporter {
     this.#session.shown.set({ hearing: null });
     if (blocked) this.#meter.pause();
     else this.#meter.observe(now, reading, active);
-    if (abandonedMs > last.abandonedMs) this.#meter.miss(abandonedMs - last.abandonedMs, true);
+    this.#counts.skippedMs += skippedMs - last.skippedMs;
     if (behind && !behind.controls) this.#counts.behindMs += now - last.at;
     if (reading && last.connection && reading.connection !== last.connection) this.#counts.reconnects++;
     if (last.node && node && node !== last.node) this.#counts.left = last.node;
-    if (!this.#wanted) return;
+    if (!this.#wanted) {
+      if (now - this.#from > periodMaxMs) this.#counts = { behindMs: 0, skippedMs: 0, reconnects: 0, left: "" }; // no report will cover them
+      return;
+    }
     const early = !this.#failed && now - this.#from >= earlyMs && this.#meter.spans(this.#from, now).reduce((sum, s) => sum + s.impairedMs, 0) >= troubleMs;
     if (now >= this.#dueAt || early) void this.#report(periodMinMs);
   }
@@ -160,7 +164,14 @@ export class Reporter {
     if (this.#session.shown.value.delayed) {
       if (streamSeconds < this.#stream.seconds) this.#stream = { seconds: 0 };
       this.#stream.seconds = streamSeconds;
-      return { connection: this.#stream, received: streamSeconds, timestamp: Math.round(streamSeconds * 48_000) >>> 0, concealedMs: 0, speech: false };
+      return {
+        connection: this.#stream,
+        received: streamSeconds,
+        timestamp: Math.round(streamSeconds * 48_000) >>> 0,
+        concealedMs: 0,
+        concealments: 0,
+        speech: false,
+      };
     }
     if (!peer || stats?.peer !== peer) return undefined;
     const inbound = [...stats.report.values()].filter(({ type }) => type === "inbound-rtp") as RTCInboundRtpStreamStats[];
@@ -173,6 +184,7 @@ export class Reporter {
       received: track?.packetsReceived ?? 0,
       timestamp: packet?.rtpTimestamp,
       concealedMs: (track?.concealedSamples ?? 0) / 48,
+      concealments: track?.concealmentEvents ?? 0,
       speech: named && (packet?.audioLevel ?? 1) >= speechLevel,
     };
   }
@@ -188,7 +200,7 @@ export class Reporter {
     const { api, room, player, firstAudioMs } = this.#options;
     const now = performance.now();
     const from = Math.max(this.#from, now - periodMaxMs);
-    const { behindMs, reconnects, left } = this.#counts;
+    const { behindMs, skippedMs, reconnects, left } = this.#counts;
     const report: Schema<"PlaybackReport"> = {
       code: this.#code,
       session: player.session.slice(player.session.lastIndexOf("/") + 1),
@@ -197,6 +209,7 @@ export class Reporter {
       elapsedMs: Math.ceil(now - this.#began),
       firstAudioMs: this.#reported ? 0 : Math.min(Math.round(firstAudioMs), 600_000),
       behindMs: Math.floor(Math.min(behindMs, now - from)),
+      skippedMs: Math.floor(Math.min(skippedMs, now - from)),
       reconnects: Math.min(reconnects, 100),
       left,
       blocked: this.#session.shown.value.blocked,
@@ -205,7 +218,8 @@ export class Reporter {
     };
     try {
       const { cause, share, nextMs } = await api.playback<Schema<"PlaybackVerdict">>(player.base, room, report);
-      this.#counts = { behindMs: this.#counts.behindMs - behindMs, reconnects: this.#counts.reconnects - reconnects, left: "" };
+      const counts = this.#counts;
+      this.#counts = { behindMs: counts.behindMs - behindMs, skippedMs: counts.skippedMs - skippedMs, reconnects: counts.reconnects - reconnects, left: "" };
       [this.#from, this.#dueAt, this.#share] = [now, now + Math.max(nextMs, earlyMs), { value: share, at: now }];
       [this.#off, this.#reported, this.#failed] = [!cause, !!cause, false];
       if (cause && cause !== "good") this.#problem = { cause, at: now };
