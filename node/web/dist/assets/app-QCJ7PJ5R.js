@@ -1,1 +1,0 @@
-import"./chunk-W5YQQQL4.js";

@@ -1,0 +1,1 @@
+import"./chunk-AXI4I5HF.js";

@@ -1,0 +1,1 @@
+import{a,b}from"./chunk-PK3VJTYY.js";import"./chunk-AXI4I5HF.js";export{a as CatchUpBar,b as Earlier};

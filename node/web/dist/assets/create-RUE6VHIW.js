@@ -1,1 +1,0 @@
-import{a}from"./chunk-RENN4F5A.js";import"./chunk-6BMHRTVC.js";import"./chunk-WB2EJOBU.js";import"./chunk-Q5GVV5EL.js";import"./chunk-SSEKP7DF.js";import"./chunk-6LTABZSG.js";import"./chunk-27WX7PLT.js";import"./chunk-SLLCTOG5.js";import"./chunk-W5YQQQL4.js";export{a as Create};

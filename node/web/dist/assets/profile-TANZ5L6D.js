@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-5QDHCMLA.js";import"./chunk-FJB7MU3I.js";import"./chunk-6LTABZSG.js";import"./chunk-27WX7PLT.js";import"./chunk-Q5DVYDLM.js";import"./chunk-CIPZZZDF.js";import"./chunk-SLLCTOG5.js";import"./chunk-W5YQQQL4.js";export{a as ProfileSheet};
