@@ -52,11 +52,11 @@ func replaysOnRequest(t *testing.T, script string) {
 	terminal(t, "speak", mesh.urls[0]+"/r/"+room, "--token", cyd.Token, "--file", bobsVoice.record(t)).wait(patience)
 	bob.away(false)
 	bob.said1("seconds you missed")
-	bob.look("missed")
 	bob.tabTo("seconds you missed")
 	bob.key(kb.Enter)
 	bob.hears(bobsVoice, false)
 	bob.hearsTone(again)
+	bob.press("Pause") // or playback could catch up while the screen is checked
 	bob.look("catching-up")
 	bob.press("Go live")
 	bob.hearsTone(live)
@@ -74,6 +74,11 @@ func replaysOnRequest(t *testing.T, script string) {
 	bob.awayFor(replayableOutage)
 	bob.press("seconds you missed")
 	bob.sees("There is nothing to replay.")
+
+	// This comes last, because the offer may expire while the screen is checked.
+	bob.awayFor(replayableOutage)
+	bob.sees("seconds you missed")
+	bob.look("missed")
 }
 
 // offered is the expression for what the page says of what was missed.

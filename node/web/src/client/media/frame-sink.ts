@@ -46,12 +46,13 @@ class StreamSink implements FrameSink {
   constructor(element: HTMLAudioElement, signal: AbortSignal, finished: Finished) {
     const url = URL.createObjectURL(this.#source);
     const opened = () => {
-      URL.revokeObjectURL(url);
+      if (this.#source.readyState !== "open") return; // playback has ended before the event was delivered
       this.#buffer = this.#source.addSourceBuffer(webmType);
       this.#buffer.addEventListener("updateend", () => this.#flush());
       this.#flush();
     };
     this.#source.addEventListener("sourceopen", opened, { once: true });
+    signal.addEventListener("abort", () => URL.revokeObjectURL(url));
     this.#element = element;
     element.addEventListener("ended", () => finished(), { signal });
     element.src = url;
