@@ -1,0 +1,1 @@
+import"./chunk-THGPBU4T.js";

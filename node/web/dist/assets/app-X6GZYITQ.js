@@ -1,1 +1,0 @@
-import"./chunk-AXI4I5HF.js";

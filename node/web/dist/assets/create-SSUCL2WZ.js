@@ -1,1 +1,0 @@
-import{a}from"./chunk-QGEFCWQG.js";import"./chunk-WBQ7FJ2P.js";import"./chunk-DJSCNA2G.js";import"./chunk-77R4BKNA.js";import"./chunk-SSEKP7DF.js";import"./chunk-YZRUSQOW.js";import"./chunk-2TYTTC55.js";import"./chunk-TR7H3EI4.js";import"./chunk-AXI4I5HF.js";export{a as Create};

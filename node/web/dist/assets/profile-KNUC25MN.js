@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-WH37COTU.js";import"./chunk-VUBB5JDC.js";import"./chunk-YZRUSQOW.js";import"./chunk-2TYTTC55.js";import"./chunk-ZV6YNKPC.js";import"./chunk-B7Y6COYK.js";import"./chunk-TR7H3EI4.js";import"./chunk-AXI4I5HF.js";export{a as ProfileSheet};
