@@ -37,7 +37,7 @@ type usedRoom struct {
 // storingFeatures lists what useEveryFeature covers. A feature that stores nothing has the value false.
 var storingFeatures = map[string]bool{
 	"operator": true, "webhooks": true, "push": true, "attendance": true, "transcripts": true, "recordings": true, "questions": true,
-	"captions": false, "bots": false,
+	"captions": false, "bots": false, "playback": false,
 }
 
 func useEveryFeature(t *testing.T, m *testMesh) usedRoom {

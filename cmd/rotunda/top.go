@@ -286,7 +286,7 @@ Columns:
   FIRST        share of frames that arrived on this path before the other one`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return usagef("specify one room or session code; `rotunda rooms` lists the rooms")
+				return usagef("specify a session code or one room; `rotunda rooms` lists them")
 			}
 			return nil
 		},
