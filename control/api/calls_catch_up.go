@@ -25,7 +25,7 @@ type CatchUp func(ctx context.Context, send func([]byte) error)
 const (
 	// CatchUpType is the media type of a catch-up stream.
 	CatchUpType = "application/vnd.rotunda.packets"
-	// catchUpWriteMax is how long one write may block. A client that has been offline for longer makes a new request.
+	// catchUpWriteMax limits the duration of one write. A client that has been offline for longer makes a new request.
 	catchUpWriteMax = 15 * time.Second
 )
 

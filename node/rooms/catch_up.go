@@ -18,7 +18,7 @@ import (
 const (
 	// catchUpsMax is how many catch-up streams a node serves at once. Together they need at most 40 Mbit/s at the usual bitrate.
 	catchUpsMax = 256
-	// catchUpMax is how long a stream lasts. A listener who is a minute behind needs about three.
+	// catchUpMax limits the duration of a stream. A listener who is a minute behind needs about three.
 	catchUpMax = 5 * time.Minute
 	// A stream sends a second of its backlog every backlogEvery, and then the new packets every currentEvery.
 	backlogEvery, currentEvery = 250 * time.Millisecond, 80 * time.Millisecond

@@ -4,7 +4,7 @@ import { webmCluster, webmFile, webmHeader, webmType } from "../core/webm.ts";
 
 /** FrameSink plays Opus frames on an audio element, which keeps the pitch at any speed and plays in a hidden tab. */
 export interface FrameSink {
-  /** How much audio the sink accepts ahead of what it plays, in ms. That audio cannot be taken back if its speaker is removed. */
+  /** The length of the buffer, in ms. That audio cannot be taken back if its speaker is removed. */
   readonly aheadMs: number;
   /** Whether the sink has run out of audio, and waits for more than it has. */
   readonly stalled: boolean;
