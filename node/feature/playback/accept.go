@@ -90,7 +90,7 @@ func (s *service) accept(now time.Time, from sender, r quality.Report) (quality.
 
 // tally adds a verdict to the room's counts and to the objective. It returns how much of the period counts for the objective. The caller holds s.mu.
 func (s *service) tally(now time.Time, from sender, address uint64, r quality.Report, v quality.Verdict, weight float64) time.Duration {
-	live, who := s.live[from.room], cmp.Or(string(from.user), " "+from.address)
+	live, who := s.live[from.room], string(from.user)
 	if _, known := live.reporters[who]; known || len(live.reporters) < reportersMax {
 		live.reporters[who] = reporter{now, v.Cause, r.Blocked, weight}
 	}

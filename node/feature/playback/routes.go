@@ -47,8 +47,8 @@ func (s *service) register(r *api.Router) {
 	a := &routes{r, s, api.NewLimiter(api.Rate{PerSecond: 0.2, Burst: 10}), api.NewLimiter(api.Rate{PerSecond: 50, Burst: 1000})}
 	api.Register(r, api.Operation{
 		ID: "reportPlayback", Method: http.MethodPost, Path: "/v1/rooms/{room}/playback", Tag: "Rooms", Summary: "Report playback",
-		About:        "Our clients report what they have played to the node that they listen to. The node judges the report, and keeps it in memory for a day.",
-		AcceptsToken: true, SkipsProfile: true, Crowd: true, Storage: api.Unbudgeted,
+		About:      "Our clients report what they have played to the node that they listen to. The node judges the report, and keeps it in memory for a day.",
+		NeedsToken: true, SkipsProfile: true, Crowd: true, Storage: api.Unbudgeted,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable},
 		Edge:   api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
 	}, a.report)
@@ -79,7 +79,7 @@ func (a *routes) report(ctx context.Context, in *reportCall) (*api.BodyOf[playba
 	if a.off.Load() {
 		return &api.BodyOf[playbackVerdict]{}, nil
 	}
-	claims, _ := api.OptionalClaims(ctx) // zero without a token
+	claims := api.ClaimsOf(ctx)
 	from, r := sender{rotunda.RoomID(in.Room), claims.User, api.AddressOf(ctx)}, in.Body
 	var ok bool
 	if r.Code, ok = quality.ParseCode(r.Code); !ok {

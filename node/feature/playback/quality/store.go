@@ -22,7 +22,7 @@ const (
 type Entry struct {
 	Visit
 	Clock   Clock
-	User    rotunda.UserID // for erasure; empty if the listener is anonymous
+	User    rotunda.UserID // for erasure
 	Address uint64         // a hash of the address that created the entry
 }
 

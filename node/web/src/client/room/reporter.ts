@@ -98,7 +98,7 @@ export class Reporter {
       interrupted: recent >= troubleMs,
       poorSpeaker: unmuted.some(([, { ssrc }]) => this.#options.presence().poorUplinks.includes(ssrc)),
     });
-    const code = this.#off ? "" : this.#code;
+    const code = this.#mayReport ? this.#code : "";
     const details = [
       ...(code ? [`Code: ${code}`] : []),
       `Time: ${new Date(this.#options.api.clock.now).toISOString()}`,
@@ -116,8 +116,13 @@ export class Reporter {
     return this.#draw < Math.min(share, roomSample / Math.max(1, this.#options.presence().listeners));
   }
 
+  /** mayReport is false for an anonymous listener, because a report needs a token. */
+  get #mayReport(): boolean {
+    return !this.#off && this.#session.me !== undefined;
+  }
+
   get #wanted(): boolean {
-    return !this.#off && (this.#sampled || this.#asked);
+    return this.#mayReport && (this.#sampled || this.#asked);
   }
 
   get #transport(): "udp" | "tcp" | "turn" | "http" {
@@ -191,7 +196,7 @@ export class Reporter {
 
   /** report sends a report if its period has at least this length, unless one is being sent. It never rejects. */
   #report(leastMs: number): Promise<void> {
-    const due = !this.#off && !onStage(this.#session.role) && performance.now() - this.#from >= leastMs;
+    const due = this.#mayReport && !onStage(this.#session.role) && performance.now() - this.#from >= leastMs;
     if (due) this.#sending ??= this.#send().finally(() => (this.#sending = undefined));
     return this.#sending ?? Promise.resolve();
   }
