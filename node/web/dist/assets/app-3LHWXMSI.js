@@ -1,0 +1,1 @@
+import"./chunk-SQDEAAU6.js";

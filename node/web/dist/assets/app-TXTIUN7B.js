@@ -1,1 +1,0 @@
-import"./chunk-THGPBU4T.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-CG7S56AM.js";import"./chunk-464IITJW.js";import"./chunk-NBZG56GH.js";import"./chunk-AOCVHISW.js";import"./chunk-SSEKP7DF.js";import"./chunk-YOQQI5KI.js";import"./chunk-SZSNITV4.js";import"./chunk-OFUD3X4R.js";import"./chunk-THGPBU4T.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-Q4JQBEHU.js";import"./chunk-U3H4V7IH.js";import"./chunk-YOQQI5KI.js";import"./chunk-SZSNITV4.js";import"./chunk-JQC2PVKS.js";import"./chunk-RVEKRRQX.js";import"./chunk-OFUD3X4R.js";import"./chunk-THGPBU4T.js";export{a as ProfileSheet};
