@@ -177,14 +177,11 @@ func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
 		g.log.Error("cannot sign this node's gossip record", "err", err)
 		return
 	}
-	g.later(func() {
-		if err := ml.UpdateNode(streamTimeout); err != nil {
-			g.log.Debug("this node's gossip record has not propagated yet", "err", err)
-		}
-		if isolated {
-			g.pushState(ml)
-		}
-	})
+	// Concurrent calls of UpdateNode race, so only the loop calls it. Its only error is that the broadcast is still queued.
+	_ = ml.UpdateNode(time.Nanosecond) // 0 would wait without a limit
+	if isolated {
+		g.later(func() { g.pushState(ml) })
+	}
 }
 
 // pushState exchanges state with a random live member of another region, over TCP. Announcements travel over UDP, so

@@ -3,77 +3,72 @@ package gossip_test
 import (
 	"context"
 	"log/slog"
-	"net"
+	"net/netip"
 	"sync"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rotunda"
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/nodecert/certtest"
-	"rotunda/internal/network"
+	"rotunda/internal/network/memnet"
 )
 
-// killable is a network whose sockets can be closed while the node is running, to simulate kill -9.
-type killable struct {
-	network.Network
-	packets net.PacketConn
-	streams net.Listener
-	killed  atomic.Bool
-}
-
-func (k *killable) Dial(ctx context.Context, address string, opts network.DialOptions) (net.Conn, error) {
-	if k.killed.Load() {
-		return nil, net.ErrClosed
-	}
-	return k.Network.Dial(ctx, address, opts)
-}
-
-func (k *killable) ListenPacket(address string) (c net.PacketConn, err error) {
-	k.packets, err = k.Network.ListenPacket(address)
-	return k.packets, err
-}
-
-func (k *killable) Listen(address string) (l net.Listener, err error) {
-	k.streams, err = k.Network.Listen(address)
-	return k.streams, err
-}
-
-// startKillable runs a node until kill is called. The killed node sends no leave message.
-func startKillable(t *testing.T, n gossip.Node, seed string) (address string, kill func()) {
+// startOn runs a node on a new host until crash is called. Nothing leaves a crashed host, not even on an open connection.
+func startOn(t *testing.T, world *memnet.Net, ip string, n gossip.Node, seeds ...string) (running *node, crash func()) {
 	t.Helper()
-	sockets := &killable{Network: network.System()}
+	host := world.AddHost(ip, netip.MustParseAddr(ip))
 	n.Logger = slog.New(slog.DiscardHandler)
-	g, err := gossip.New(gossip.Config{Listen: "127.0.0.1:0", Keys: [][]byte{key}, Label: "mesh", Seeds: []string{seed}, Network: sockets}, n)
+	g, err := gossip.New(gossip.Config{Listen: ip + ":7946", Keys: [][]byte{key}, Label: "mesh", Seeds: seeds, Network: host}, n)
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { _ = g.Run(ctx) }) // Run fails when kill closes the sockets
-	kill = sync.OnceFunc(func() {
-		sockets.killed.Store(true)
-		_, _ = sockets.packets.Close(), sockets.streams.Close()
-		cancel()
-		running.Wait()
+	var run sync.WaitGroup
+	run.Go(func() {
+		if err := g.Run(ctx); err != nil {
+			t.Error(err)
+		}
 	})
-	t.Cleanup(kill)
-	return g.Address(), kill
+	crash = func() {
+		host.Crash()
+		cancel()
+	}
+	t.Cleanup(func() {
+		crash()
+		run.Wait()
+	})
+	return &node{Gossip: g}, crash
 }
 
 // A node that restarts at another address is alive as soon as its first record arrives, and stays alive when its old
 // address is declared dead. A later failure at the new address is detected too.
 func TestANodeReturnsAtAnotherAddress(t *testing.T) {
-	t.Parallel() // the test mostly waits
+	t.Parallel()
+	// The node returns before the first failed probe, as a suspect, and after it was declared dead.
+	for downtime := 250 * time.Millisecond; downtime < 10*time.Second; downtime += 750 * time.Millisecond {
+		t.Run(downtime.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { returnAtAnotherAddress(t, downtime) })
+		})
+	}
+}
+
+func returnAtAnotherAddress(t *testing.T, downtime time.Duration) {
+	world := memnet.New(memnet.Config{Delay: func(_, _ netip.Addr) time.Duration { return 40 * time.Millisecond }})
+	t.Cleanup(func() {
+		world.Close()
+		time.Sleep(time.Minute) // memberlist's Shutdown does not wait for its probes
+	})
 	ca := certtest.NewCA()
-	a := start(t, member(ca, "eu", "a"))
-	b := member(ca, "us", "b")
-	_, kill := startKillable(t, b, a.Address())
+	a, _ := startOn(t, world, "10.0.0.1", member(ca, "eu", "a"))
+	identity := member(ca, "us", "b")
+	_, crash := startOn(t, world, "10.0.0.2", identity, a.Address())
 	until(t, "b is alive", a.sees("b", rotunda.Alive))
-	kill()
-	address, kill := startKillable(t, b, a.Address())
-	until(t, "b's new record has arrived", func() bool { return a.Members()[1].Addresses.Gossip == address })
+	crash()
+	time.Sleep(downtime)
+	b, crash := startOn(t, world, "10.0.0.3", identity, a.Address())
+	until(t, "b's new record has arrived", func() bool { return a.Members()[1].Addresses.Gossip == b.Address() })
 	until(t, "memberlist has the new address", func() bool {
 		state, settled := a.Members()[1].State, a.Settled("b")
 		// A probe of the old address may still fail after the change, which makes b a suspect until the next probe.
@@ -83,8 +78,6 @@ func TestANodeReturnsAtAnotherAddress(t *testing.T) {
 		return settled
 	})
 	until(t, "b is alive at the new address", a.sees("b", rotunda.Alive))
-	began := time.Now()
-	kill()
+	crash()
 	until(t, "b is dead", a.sees("b", rotunda.Dead))
-	t.Logf("dead after %v", time.Since(began))
 }
