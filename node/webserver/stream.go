@@ -3,6 +3,7 @@ package webserver
 import (
 	"errors"
 	"net/http"
+	"time"
 
 	"rotunda"
 	"rotunda/control/access"
@@ -46,7 +47,9 @@ func (s *server) serveStream(w http.ResponseWriter, r *http.Request) {
 	if options.Unpadded {
 		kind = httpstream.Plain
 	}
-	stream.Serve(r.Context(), w, kind)
+	opened := time.Now()
+	reason := stream.Serve(r.Context(), w, kind)
+	s.Logger.Info("media session ended", "kind", "stream", "room", id, "reason", reason, "duration", time.Since(opened).Round(time.Second))
 }
 
 // openStream opens the stream. If the request has a valid token for the room, in its header or its query, the stream

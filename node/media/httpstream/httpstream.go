@@ -11,6 +11,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -288,8 +289,9 @@ func (b *Broadcast) initialData(kind Kind, recent, newest *chunk) []byte {
 	return append(first, last...)
 }
 
-// Serve writes the program until the player leaves, the stream is closed or ctx ends.
-func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
+// Serve writes the program until the player leaves, the stream is closed or ctx ends. It returns the reason for the log:
+// "closed" if the player left, "timeout" if it stopped reading, and "ended" if the node ended the stream.
+func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) (reason string) {
 	defer s.Close()
 	SetHeaders(w.Header())
 	g, recent := s.broadcast.join()
@@ -297,18 +299,18 @@ func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 	out := &writer{to: w, control: http.NewResponseController(w), sent: s.broadcast.metrics.HTTPStreamBytes}
 	now := g.turn.Load()
 	at := now.newest
-	if out.write(s.broadcast.initialData(kind, recent, at)) != nil {
-		return
+	if err := out.write(s.broadcast.initialData(kind, recent, at)); err != nil {
+		return writeFailure(err)
 	}
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return "closed"
 		case <-s.done:
 			if newest, last := s.broadcast.last(); newest == at {
 				_ = out.write(last) // fails only if the player has already disconnected
 			}
-			return
+			return "ended"
 		case <-now.over:
 		}
 		now = g.turn.Load()
@@ -318,12 +320,20 @@ func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) {
 				s.broadcast.metrics.EgressDropped.With("queue_full").Add(float64(at.packets))
 				continue
 			}
-			if out.write(at.pages) != nil {
-				return
+			if err := out.write(at.pages); err != nil {
+				return writeFailure(err)
 			}
 			s.broadcast.metrics.EgressPackets.Add(float64(at.packets))
 		}
 	}
+}
+
+// writeFailure returns Serve's reason for a failed write.
+func writeFailure(err error) string {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return "timeout"
+	}
+	return "closed"
 }
 
 // writer writes and flushes chunks to a player's connection, with a write deadline.
