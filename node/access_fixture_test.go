@@ -94,10 +94,12 @@ func (m *testMesh) newAccessRoom(visibility, phase string, audio bool) *accessRo
 	return r
 }
 
+const emptyPlaybackReport = `{"code":"K7QM-2X9F","transport":"udp","periodMs":0}`
+
 // accessBodies are valid request bodies, for the routes that need one.
 var accessBodies = map[string]string{
 	"POST /v1/guests": `{"name":"Gil"}`, "POST /v1/rooms": `{"title":"Another"}`, "PATCH /v1/profile": `{"bio":"Hello"}`,
-	"POST ~/playback":           `{"code":"K7QM-2X9F","transport":"udp","periodMs":0}`,
+	"POST ~/playback": emptyPlaybackReport, "POST ~/whep/{session}/playback": emptyPlaybackReport,
 	"POST ~/recording/backfill": `{}`, "POST /v1/guests/token": `{}`, "POST /v1/guests/transfers/redeem": `{"transfer":"invalid"}`,
 	"POST /v1/operator/revocations": `{"jti":"unused"}`, "POST /v1/operator/webhooks": `{"url":"not a URL"}`,
 	"PATCH ~": `{"description":"Changed"}`, "PATCH ~/admission": `{}`, "PATCH ~/recording": `{"whole":true}`, "PATCH ~/recording/transcript/{id}": `{"text":"Corrected"}`,

@@ -3,15 +3,19 @@ package meshtest_test
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
+	"path"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
 	"rotunda/node/client/api"
+	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/feature/playback/quality"
 	"rotunda/node/meshtest"
@@ -88,6 +92,82 @@ func TestPlaybackVerdictNamesTheCause(t *testing.T) {
 		}
 		if edge.Logged("reason=over duration=") == 0 || m.LogContains(code) {
 			t.Errorf("the session's last line lacks its reason, or the control log has its code")
+		}
+	})
+}
+
+// A listener without a token reports through their WHEP session. No other session, and no other node, accepts the report.
+func TestAnonymousPlaybackNeedsItsSession(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east")
+		core, edge := m.Node("us-east"), m.AddEdge("eu-west")
+		ada, bob := core.Guest("Ada"), edge.Guest("Bob")
+		id, otherRoom := ada.CreateRoom(), ada.CreateRoom()
+		ada.Speak(id, 440)
+		bobsSession := path.Base(bob.Play(id, "", func(rtc.Received) {}).SessionURL())
+		player, err := rtc.DialPlayer(t.Context(), rtc.ClientConfig{URL: edge.URL + api.RoomPath(id, "/whep?pin"), Network: bob.Network}, func(rtc.Received) {})
+		noError(t, err)
+		session := path.Base(player.SessionURL())
+		report := func(want int, at *meshtest.Node, room rotunda.RoomID, session, code string) {
+			t.Helper()
+			anonymous := *bob
+			anonymous.Client = bob.Anonymous(at.URL)
+			body, err := json.Marshal(quality.Report{Code: code, Transport: "udp", PeriodMs: 15_000, Spans: []quality.Span{choppy}})
+			noError(t, err)
+			anonymous.Expect(want, "POST", api.RoomPath(room, "/whep/"+session+"/playback"), string(body))
+		}
+		time.Sleep(2 * reportPeriod)
+		report(http.StatusNotFound, edge, id, strings.Repeat("0", 32), "0000-0001")
+		report(http.StatusNotFound, edge, id, bobsSession, "0000-0001")
+		report(http.StatusNotFound, edge, otherRoom, session, "0000-0001")
+		report(http.StatusNotFound, core, id, session, "0000-0001")
+		report(http.StatusOK, edge, id, session, "K7QM-2X9F")
+		time.Sleep(reportPeriod)
+		if got := ada.Expect(http.StatusOK, "GET", api.RoomPath(id, "/playback"), ""); !strings.Contains(got, `"network":1`) {
+			t.Errorf("the host sees %s, want one listener with a poor network", got)
+		}
+
+		noError(t, player.Close(t.Context()))
+		time.Sleep(time.Second)
+		report(http.StatusOK, edge, id, session, "K7QM-2X9F") // the last report of the visit
+		report(http.StatusNotFound, edge, id, session, "0000-0001")
+		if known, unknown := core.AdminGet("/v1/sessions/K7QM-2X9F"), core.AdminGet("/v1/sessions/0000-0001"); known.Status != 200 || unknown.Status != 404 {
+			t.Errorf("the accepted code gives %+v, and the refused one %+v", known, unknown)
+		}
+		if edge.Logged("quality=network code=K7QM-2X9F") != 1 {
+			t.Error("the session's last line lacks its quality")
+		}
+	})
+}
+
+func TestStreamsLogWhyTheyEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		core := meshtest.Start(t, "us-east").Node("us-east")
+		ada := core.Guest("Ada")
+		id := ada.CreateRoom()
+		ada.Speak(id, 440)
+		open := func() io.ReadCloser {
+			r, err := http.NewRequestWithContext(t.Context(), "GET", core.URL+api.RoomPath(id, "/listen.opus"), nil)
+			noError(t, err)
+			res, err := network.Transport(ada.Network).RoundTrip(r)
+			noError(t, err)
+			t.Cleanup(func() { _ = res.Body.Close() })
+			return res.Body
+		}
+		leaves, stays := open(), open()
+		open() // never reads
+		for _, body := range []io.Reader{leaves, stays} {
+			go func() { _, _ = io.Copy(io.Discard, body) }() // ends with the stream
+		}
+		time.Sleep(10 * time.Second)
+		noError(t, leaves.Close())
+		time.Sleep(3 * time.Minute)
+		ada.EndRoom(id)
+		time.Sleep(10 * time.Second)
+		for _, want := range []string{"closed duration=10s", "timeout duration=", "ended duration=3m"} {
+			if line := fmt.Sprintf("kind=stream room=%s reason=%s", id, want); core.Logged(line) != 1 {
+				t.Errorf("the log lacks %q", line)
+			}
 		}
 	})
 }

@@ -60,9 +60,9 @@ type server struct {
 	hadBackstage   bool                         // stage may hold subscriptions to backstage streams
 	wait           silence                      // how long the listeners have waited for the program
 	absent         absentees
-	counts         map[string]int   // see Rooms.SetCounts
-	annotations    map[string][]any // by WHEP session; see Rooms.Annotate
-	closed         bool             // shutDown has run
+	counts         map[string]int         // see Rooms.SetCounts
+	whepSessions   map[string]whepSession // by ID
+	closed         bool                   // shutDown has run
 
 	retain func() (release func()) // increments this server's reference count
 

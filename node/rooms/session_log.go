@@ -8,6 +8,23 @@ import (
 	"rotunda/node/media/whip"
 )
 
+// whepSession holds the state that playback reports need of an open WHEP session.
+type whepSession struct {
+	anonymous  bool
+	attributes []any // see Rooms.Annotate
+}
+
+// IsAnonymousSession reports whether a WHEP session is open in the room, and was opened without a token.
+func (rs *Rooms) IsAnonymousSession(id rotunda.RoomID, session string) bool {
+	r := rs.peek(id)
+	if r == nil {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.whepSessions[session].anonymous
+}
+
 // Annotate sets the attributes that describe a WHEP session's quality in its last log line. It ignores an unknown session.
 func (rs *Rooms) Annotate(id rotunda.RoomID, session string, attributes []any) {
 	r := rs.peek(id)
@@ -16,24 +33,25 @@ func (rs *Rooms) Annotate(id rotunda.RoomID, session string, attributes []any) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, open := r.annotations[session]; open {
-		r.annotations[session] = attributes
+	if s, open := r.whepSessions[session]; open {
+		s.attributes = attributes
+		r.whepSessions[session] = s
 	}
 }
 
-// expectAnnotation lets Annotate find a session. The function that it returns removes the session, and returns its attributes.
-func (r *server) expectAnnotation(session string) (take func() []any) {
+// trackSession lets reports find a session. The function that it returns removes the session, and returns its attributes.
+func (r *server) trackSession(session string, u rotunda.UserID) (take func() []any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.annotations == nil {
-		r.annotations = map[string][]any{}
+	if r.whepSessions == nil {
+		r.whepSessions = map[string]whepSession{}
 	}
-	r.annotations[session] = nil
+	r.whepSessions[session] = whepSession{anonymous: u == ""}
 	return func() []any {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		attributes := r.annotations[session]
-		delete(r.annotations, session)
+		attributes := r.whepSessions[session].attributes
+		delete(r.whepSessions, session)
 		if attributes == nil {
 			return []any{"quality", "unreported"}
 		}

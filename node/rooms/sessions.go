@@ -155,7 +155,7 @@ func (rs *Rooms) seat(r *server, p *player, s *media.Session, q access.Request) 
 	}
 	rs.sessions.listeners.Add(1)
 	removeBot := r.addIfBot(q.Claims.Bot, p.user, p.name)
-	annotation := r.expectAnnotation(s.ID())
+	annotation := r.trackSession(s.ID(), p.user)
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
 		removeBot()

@@ -48,6 +48,28 @@ func TestPageExplainsWhyAListenerCannotHear(t *testing.T) {
 	ada.sees("Listeners heard the room well")
 }
 
+// The embedded player is anonymous, and its sandboxed frame has no origin. It still reports, and catches up after an outage.
+func TestEmbeddedPlayerReportsAndCatchesUp(t *testing.T) {
+	mesh := startMesh(t)
+	site := startBlog(t, mesh)
+	p := openBrowser(t, "a reader", bobsVoice.record(t))
+	p.away(false)
+	p.hides("tcp")
+	p.open(site.url + "/frame")
+	p.untilInFrame("it plays", playScript)
+	until(t, "a node counts the reader's listening time", func() bool {
+		counted := 0.0
+		for node := range mesh.urls {
+			counted += mesh.series(t, node, `rotunda_playback_seconds_total{transport="udp",verdict="good"}`)
+		}
+		return counted > 0
+	})
+	p.awayFor(replayableOutage)
+	p.untilInFrame("it plays what was missed", `document.body.innerText.includes("Go live")`)
+	p.picture("embed-behind")
+	p.untilInFrame("it is live again", `!document.body.innerText.includes("Go live") && `+playScript)
+}
+
 // losesPackets makes the page's WebRTC connections lose a percentage of their packets. See away for when it applies.
 func (p *page) losesPackets(percent float64) {
 	p.t.Helper()

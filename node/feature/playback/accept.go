@@ -37,7 +37,18 @@ type roomTotal struct {
 type sender struct {
 	room    rotunda.RoomID
 	user    rotunda.UserID
+	session string // the WHEP session that authorizes an anonymous report
 	address string
+}
+
+// ownsSession reports whether an anonymous sender's session is open, or has already reported with this code. The second
+// case admits the last report of a visit, which can arrive after the session has ended.
+func (s *service) ownsSession(from sender, code string) bool {
+	s.mu.Lock()
+	e := s.sessions.Get(code)
+	known := e != nil && e.Room == from.room && e.Session == from.session
+	s.mu.Unlock()
+	return known || s.audience.IsAnonymousSession(from.room, from.session)
 }
 
 // accept judges and records a report whose code is canonical. It returns the verdict, and the share of the listeners who should report.
@@ -62,7 +73,7 @@ func (s *service) accept(now time.Time, from sender, r quality.Report) (quality.
 		s.mu.Unlock()
 		return quality.Good, share
 	}
-	e.User = cmp.Or(from.user, e.User)
+	e.User, e.Session = cmp.Or(from.user, e.User), from.session
 	var timeline *quality.Timeline
 	if live != nil {
 		timeline = &live.timeline
@@ -90,7 +101,7 @@ func (s *service) accept(now time.Time, from sender, r quality.Report) (quality.
 
 // tally adds a verdict to the room's counts and to the objective. It returns how much of the period counts for the objective. The caller holds s.mu.
 func (s *service) tally(now time.Time, from sender, address uint64, r quality.Report, v quality.Verdict, weight float64) time.Duration {
-	live, who := s.live[from.room], string(from.user)
+	live, who := s.live[from.room], cmp.Or(string(from.user), " "+from.address)
 	if _, known := live.reporters[who]; known || len(live.reporters) < reportersMax {
 		live.reporters[who] = reporter{now, v.Cause, r.Blocked, weight}
 	}

@@ -23,6 +23,7 @@ import (
 
 var (
 	errUnknownCode = errors.New("no node has a session with this code")
+	errNoSession   = errors.New("this node has no such session of an anonymous listener; report again after you have reconnected")
 	errCode        = errors.New("a session code has eight letters and digits, such as K7QM-2X9F")
 )
 
@@ -35,6 +36,7 @@ func Feature() feature.Definition {
 type audience interface {
 	Listeners(rotunda.RoomID) (n int, ok bool)
 	Sessions() rooms.Sessions
+	IsAnonymousSession(id rotunda.RoomID, session string) bool
 	Annotate(id rotunda.RoomID, session string, attributes []any)
 }
 
@@ -71,7 +73,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 
 func (s *service) extension() api.Extension {
 	return api.Extension{
-		Routes: s.register, Problems: []api.ProblemType{api.Unknown(errUnknownCode), api.Invalid(errCode)},
+		Routes: s.register, Problems: []api.ProblemType{api.Unknown(errUnknownCode), api.Unknown(errNoSession), api.Invalid(errCode)},
 		SchemaNames: map[reflect.Type]string{reflect.TypeFor[quality.Report](): "PlaybackReport", reflect.TypeFor[quality.Span](): "PlaybackSpan"},
 	}
 }

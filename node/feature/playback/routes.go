@@ -1,6 +1,7 @@
 package playback
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,11 @@ type (
 	reportCall struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Body quality.Report
+	}
+	anonymousReportCall struct {
+		Room    string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+		Session string `path:"session" maxLength:"64" example:"5f1c0b7e9a3d4c2b8e6f0a1d2c3b4a59" doc:"The last segment of the URL of the listener's WHEP session."`
+		Body    quality.Report
 	}
 	playbackVerdict struct {
 		Cause  quality.Cause `json:"cause,omitempty" enum:"good,speaker,cascade,node,network" example:"good" doc:"The verdict. Omitted if reports are turned off."`
@@ -51,7 +57,20 @@ func (s *service) register(r *api.Router) {
 		NeedsToken: true, SkipsProfile: true, Crowd: true, Storage: api.Unbudgeted,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable},
 		Edge:   api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
-	}, a.report)
+	}, func(ctx context.Context, in *reportCall) (*api.BodyOf[playbackVerdict], error) {
+		return a.report(ctx, sender{room: rotunda.RoomID(in.Room), user: api.ClaimsOf(ctx).User}, in.Body)
+	})
+	api.Register(r, api.Operation{
+		ID: "reportAnonymousPlayback", Method: http.MethodPost, Path: "/v1/rooms/{room}/whep/{session}/playback", Tag: "Rooms",
+		Summary:      "Report an anonymous listener's playback",
+		About:        "Like reportPlayback, for a listener without a token. The credential is the URL of their WHEP session, as it is for DELETE.",
+		AcceptsToken: true, SkipsProfile: true, Crowd: true, Storage: api.Unbudgeted,
+		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable},
+		Edge:   api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
+	}, func(ctx context.Context, in *anonymousReportCall) (*api.BodyOf[playbackVerdict], error) {
+		in.Body.Session = in.Session
+		return a.report(ctx, sender{room: rotunda.RoomID(in.Room), session: in.Session}, in.Body)
+	})
 	api.Register(r, api.Operation{
 		ID: "getHearing", Method: http.MethodGet, Path: "/v1/rooms/{room}/playback", Tag: "Rooms", Summary: "Count the listeners who hear badly",
 		About:      "Returns the state of the last half minute. The caller must be on stage.",
@@ -75,12 +94,12 @@ func (s *service) register(r *api.Router) {
 	})
 }
 
-func (a *routes) report(ctx context.Context, in *reportCall) (*api.BodyOf[playbackVerdict], error) {
+func (a *routes) report(ctx context.Context, from sender, r quality.Report) (*api.BodyOf[playbackVerdict], error) {
 	if a.off.Load() {
 		return &api.BodyOf[playbackVerdict]{}, nil
 	}
-	claims := api.ClaimsOf(ctx)
-	from, r := sender{rotunda.RoomID(in.Room), claims.User, api.AddressOf(ctx)}, in.Body
+	claims, _ := api.OptionalClaims(ctx) // zero without a token
+	from.address = api.AddressOf(ctx)
 	var ok bool
 	if r.Code, ok = quality.ParseCode(r.Code); !ok {
 		return nil, errCode
@@ -88,7 +107,10 @@ func (a *routes) report(ctx context.Context, in *reportCall) (*api.BodyOf[playba
 	if err := a.Allow(a.addresses, from.address); err != nil {
 		return nil, err
 	}
-	if err := a.Allow(a.reports, string(from.user)+" "+from.address); err != nil {
+	if from.session != "" && !a.ownsSession(from, r.Code) {
+		return nil, errNoSession
+	}
+	if err := a.Allow(a.reports, cmp.Or(from.session, string(from.user)+" "+from.address)); err != nil {
 		return nil, err
 	}
 	s, err := a.Config().Control.Get(ctx, from.room)

@@ -27,9 +27,10 @@ import (
 // crowd is a node with this many listeners in small rooms, which is the case with the most reports.
 type crowd int
 
-func (crowd) Listeners(rotunda.RoomID) (int, bool)   { return 10, true }
-func (c crowd) Sessions() rooms.Sessions             { return rooms.Sessions{Listeners: int(c)} }
-func (crowd) Annotate(rotunda.RoomID, string, []any) {}
+func (crowd) Listeners(rotunda.RoomID) (int, bool)           { return 10, true }
+func (c crowd) Sessions() rooms.Sessions                     { return rooms.Sessions{Listeners: int(c)} }
+func (crowd) IsAnonymousSession(rotunda.RoomID, string) bool { return false }
+func (crowd) Annotate(rotunda.RoomID, string, []any)         {}
 
 // fixture is a node at which every request comes from another address.
 type fixture struct {

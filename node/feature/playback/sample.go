@@ -31,7 +31,7 @@ const (
 // liveRoom is the state of a room that this node serves. service.mu guards it.
 type liveRoom struct {
 	timeline  quality.Timeline
-	reporters map[string]reporter // by user
+	reporters map[string]reporter // by user, or by address for anonymous listeners
 	sampled   time.Time
 }
 

@@ -22,7 +22,8 @@ const (
 type Entry struct {
 	Visit
 	Clock   Clock
-	User    rotunda.UserID // for erasure
+	User    rotunda.UserID // for erasure; empty if the listener is anonymous
+	Session string         // the WHEP session that authorized the last anonymous report
 	Address uint64         // a hash of the address that created the entry
 }
 

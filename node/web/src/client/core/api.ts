@@ -227,9 +227,9 @@ export class Api {
   }
 
   /** playback sends a playback report to the node at base. Without a report, it fetches how well the room is heard. */
-  async playback<T>(base: string, room: string, report?: object): Promise<T> {
+  async playback<T>(base: string, room: string, report?: object, resource = ""): Promise<T> {
     const post = report && { method: "POST", body: JSON.stringify(report), headers: { "Content-Type": "application/json" }, keepalive: true };
-    return (await this.ask(`${roomPath(room)}/playback`, { ...post, signal: AbortSignal.timeout(4_000) }, base)).json() as Promise<T>;
+    return (await this.ask(`${roomPath(room)}${resource}/playback`, { ...post, signal: AbortSignal.timeout(4_000) }, base)).json() as Promise<T>;
   }
 
   /** catchUp opens a node's stream of missed audio. Empty parameters are omitted. */

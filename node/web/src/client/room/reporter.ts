@@ -116,9 +116,9 @@ export class Reporter {
     return this.#draw < Math.min(share, roomSample / Math.max(1, this.#options.presence().listeners));
   }
 
-  /** mayReport is false for an anonymous listener, because a report needs a token. */
+  /** mayReport is false without a credential, which is the user's token or an anonymous listener's WHEP session. */
   get #mayReport(): boolean {
-    return !this.#off && this.#session.me !== undefined;
+    return !this.#off && (this.#session.me !== undefined || this.#options.player.session !== "");
   }
 
   get #wanted(): boolean {
@@ -206,9 +206,11 @@ export class Reporter {
     const now = performance.now();
     const from = Math.max(this.#from, now - periodMaxMs);
     const { behindMs, skippedMs, reconnects, left } = this.#counts;
+    const session = player.session.slice(player.session.lastIndexOf("/") + 1);
+    const resource = this.#session.me === undefined ? `/whep/${session}` : "";
     const report: Schema<"PlaybackReport"> = {
       code: this.#code,
-      session: player.session.slice(player.session.lastIndexOf("/") + 1),
+      session,
       transport: this.#transport,
       periodMs: Math.floor(now - from),
       elapsedMs: Math.ceil(now - this.#began),
@@ -222,7 +224,7 @@ export class Reporter {
       spans: this.#meter.spans(from, now),
     };
     try {
-      const { cause, share, nextMs } = await api.playback<Schema<"PlaybackVerdict">>(player.base, room, report);
+      const { cause, share, nextMs } = await api.playback<Schema<"PlaybackVerdict">>(player.base, room, report, resource);
       const counts = this.#counts;
       this.#counts = { behindMs: counts.behindMs - behindMs, skippedMs: counts.skippedMs - skippedMs, reconnects: counts.reconnects - reconnects, left: "" };
       [this.#from, this.#dueAt, this.#share] = [now, now + Math.max(nextMs, earlyMs), { value: share, at: now }];
@@ -231,7 +233,8 @@ export class Reporter {
     } catch (error) {
       const { status } = error as { status?: number }; // this module is bundled separately, so it cannot use instanceof
       this.#failed = true;
-      this.#dueAt = performance.now() + (status === undefined ? retryMs : status === 404 ? shareLifeMs : everyMs); // older nodes lack the route
+      const unsupported = status === 404 && resource === ""; // older nodes lack the route; for a session, 404 can also mean that it has ended
+      this.#dueAt = performance.now() + (status === undefined ? retryMs : unsupported ? shareLifeMs : everyMs);
     }
   }
 
