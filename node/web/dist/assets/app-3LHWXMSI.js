@@ -1,1 +1,0 @@
-import"./chunk-SQDEAAU6.js";

@@ -1,0 +1,1 @@
+import"./chunk-E2MHL74Z.js";

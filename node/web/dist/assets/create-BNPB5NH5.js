@@ -1,1 +1,0 @@
-import{a}from"./chunk-PRCQGZMY.js";import"./chunk-3R3FAMNU.js";import"./chunk-FMGFYE4U.js";import"./chunk-O2ZFA4UY.js";import"./chunk-SSEKP7DF.js";import"./chunk-BQ73DCQO.js";import"./chunk-D4L3OGM2.js";import"./chunk-K66VGPJX.js";import"./chunk-SQDEAAU6.js";export{a as Create};

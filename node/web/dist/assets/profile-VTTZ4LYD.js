@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-6AQ7O4H4.js";import"./chunk-UFIGECSA.js";import"./chunk-BQ73DCQO.js";import"./chunk-D4L3OGM2.js";import"./chunk-DWQY2ZWM.js";import"./chunk-LL2XRHUV.js";import"./chunk-K66VGPJX.js";import"./chunk-SQDEAAU6.js";export{a as ProfileSheet};
