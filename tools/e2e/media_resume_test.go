@@ -2,7 +2,9 @@ package e2e
 
 import (
 	"net/http"
+	"strings"
 	"testing"
+	"time"
 )
 
 // withoutCatchUp is a page script that turns off the automatic playback of missed audio.
@@ -60,6 +62,35 @@ func TestPageResumesAfterOutage(t *testing.T) {
 	bob.away(false)
 	bob.hears(bobsVoice, false)
 	bob.sees("This room has ended")
+}
+
+// Firefox catches up with the pitch kept after the firewall has dropped all its packets, and reports the outage.
+func TestFirefoxResumesAfterOutage(t *testing.T) {
+	f := behindFirewall(t, 443)
+	f.run("nft", "insert rule inet wall in meta l4proto udp accept")
+	f.startNode(`http: {listen: ':443', cert: web.crt, key: web.key}`)
+	ada := newCaller(t, "https://"+managementAddress, "Ada")
+	room := ada.room("A fox in a tunnel")
+	stopSpeaking := f.start(builtBinary(t), "speak", ada.url+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "10m")
+	card := startSoundCard(t)
+	fay := startFirefox(t, "https://"+publicAddress+"/r/"+room, card.env)
+	fay.do("open")
+	card.plays(t, "Firefox plays Ada live", true)
+	fay.do("holds " + strings.ReplaceAll(readyToResume, "\n", " "))
+
+	f.run("nft", `add table inet outage; add chain inet outage in { type filter hook input priority -1; }; add rule inet outage in iifname wan drop;
+		add chain inet outage out { type filter hook output priority 0; }; add rule inet outage out oifname wan drop`)
+	time.Sleep(replayableOutage)
+	stopSpeaking() // whatever plays from now on was missed
+	card.plays(t, "Firefox falls silent", false)
+	f.run("nft", "delete table inet outage")
+	for range 20 { // at least two seconds
+		card.plays(t, "Firefox plays what it missed", true)
+	}
+	fay.until("is live again", func(s firefoxState) bool { return s.Phase == "live" && !strings.Contains(s.Text, "behind live") })
+	until(t, "the node blames Fay's network", func() bool {
+		return scraped(t, managementAddress+":9090", `rotunda_playback_seconds_total{transport="udp",verdict="network"}`) > 0
+	})
 }
 
 // The page shows a speaker their outage and its length, and lets them mute during it.
