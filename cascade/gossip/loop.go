@@ -177,8 +177,9 @@ func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
 		g.log.Error("cannot sign this node's gossip record", "err", err)
 		return
 	}
-	// Concurrent calls of UpdateNode race, so only the loop calls it. Its only error is that the broadcast is still queued.
-	_ = ml.UpdateNode(time.Nanosecond) // 0 would wait without a limit
+	// Concurrent calls of UpdateNode race, so only the loop calls it. UpdateNode queues the broadcast and waits for it.
+	// The short timeout skips the wait (0 means no timeout), so an error is expected.
+	_ = ml.UpdateNode(time.Nanosecond)
 	if isolated {
 		g.later(func() { g.pushState(ml) })
 	}

@@ -15,7 +15,7 @@ import (
 	"rotunda/internal/network/memnet"
 )
 
-// startOn runs a node on a new host until crash is called. Nothing leaves a crashed host, not even on an open connection.
+// startOn runs a node on a new host until crash is called. A crashed host sends no packets, even on open connections.
 func startOn(t *testing.T, world *memnet.Net, ip string, n gossip.Node, seeds ...string) (running *node, crash func()) {
 	t.Helper()
 	host := world.AddHost(ip, netip.MustParseAddr(ip))
@@ -46,7 +46,7 @@ func startOn(t *testing.T, world *memnet.Net, ip string, n gossip.Node, seeds ..
 // address is declared dead. A later failure at the new address is detected too.
 func TestANodeReturnsAtAnotherAddress(t *testing.T) {
 	t.Parallel()
-	// The node returns before the first failed probe, as a suspect, and after it was declared dead.
+	// The downtimes cover three cases: the node is still listed as alive, as a suspect, or as dead when it returns.
 	for downtime := 250 * time.Millisecond; downtime < 10*time.Second; downtime += 750 * time.Millisecond {
 		t.Run(downtime.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { returnAtAnotherAddress(t, downtime) })

@@ -96,7 +96,7 @@ func TestPlaybackVerdictNamesTheCause(t *testing.T) {
 	})
 }
 
-// A listener without a token reports through their WHEP session. No other session, and no other node, accepts the report.
+// A listener without a token reports through their WHEP session. The report is refused for any other session, room or node.
 func TestAnonymousPlaybackNeedsItsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := meshtest.Start(t, "us-east")
@@ -129,8 +129,9 @@ func TestAnonymousPlaybackNeedsItsSession(t *testing.T) {
 
 		noError(t, player.Close(t.Context()))
 		time.Sleep(time.Second)
-		report(http.StatusOK, edge, id, session, "K7QM-2X9F") // the last report of the visit
 		report(http.StatusNotFound, edge, id, session, "0000-0001")
+		report(http.StatusOK, edge, id, session, "K7QM-2X9F") // the last report of the visit
+		report(http.StatusNotFound, edge, id, session, "K7QM-2X9F")
 		if known, unknown := core.AdminGet("/v1/sessions/K7QM-2X9F"), core.AdminGet("/v1/sessions/0000-0001"); known.Status != 200 || unknown.Status != 404 {
 			t.Errorf("the accepted code gives %+v, and the refused one %+v", known, unknown)
 		}

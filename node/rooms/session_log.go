@@ -8,7 +8,7 @@ import (
 	"rotunda/node/media/whip"
 )
 
-// whepSession holds the state that playback reports need of an open WHEP session.
+// whepSession holds an open WHEP session's state for playback reports.
 type whepSession struct {
 	anonymous  bool
 	attributes []any // see Rooms.Annotate
@@ -39,7 +39,7 @@ func (rs *Rooms) Annotate(id rotunda.RoomID, session string, attributes []any) {
 	}
 }
 
-// trackSession lets reports find a session. The function that it returns removes the session, and returns its attributes.
+// trackSession registers a session for Annotate and IsAnonymousSession. take removes the session, and returns its attributes.
 func (r *server) trackSession(session string, u rotunda.UserID) (take func() []any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -41,14 +41,20 @@ type sender struct {
 	address string
 }
 
-// ownsSession reports whether an anonymous sender's session is open, or has already reported with this code. The second
-// case admits the last report of a visit, which can arrive after the session has ended.
-func (s *service) ownsSession(from sender, code string) bool {
+// authorize checks an anonymous sender's session. A session that has ended may send one more report with the code that it
+// has used, because the last report of a visit can arrive late. authorize then clears from.session, so that accept does not renew it.
+func (s *service) authorize(from *sender, code string) error {
+	if s.audience.IsAnonymousSession(from.room, from.session) {
+		return nil
+	}
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	e := s.sessions.Get(code)
-	known := e != nil && e.Room == from.room && e.Session == from.session
-	s.mu.Unlock()
-	return known || s.audience.IsAnonymousSession(from.room, from.session)
+	if e == nil || e.Room != from.room || e.Session != from.session {
+		return errNoSession
+	}
+	e.Session, from.session = "", ""
+	return nil
 }
 
 // accept judges and records a report whose code is canonical. It returns the verdict, and the share of the listeners who should report.

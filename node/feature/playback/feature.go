@@ -23,7 +23,7 @@ import (
 
 var (
 	errUnknownCode = errors.New("no node has a session with this code")
-	errNoSession   = errors.New("this node has no such session of an anonymous listener; report again after you have reconnected")
+	errNoSession   = errors.New("this node has no anonymous WHEP session with this ID; reconnect and send the report again")
 	errCode        = errors.New("a session code has eight letters and digits, such as K7QM-2X9F")
 )
 

@@ -53,7 +53,8 @@ func (s *service) register(r *api.Router) {
 	a := &routes{r, s, api.NewLimiter(api.Rate{PerSecond: 0.2, Burst: 10}), api.NewLimiter(api.Rate{PerSecond: 50, Burst: 1000})}
 	api.Register(r, api.Operation{
 		ID: "reportPlayback", Method: http.MethodPost, Path: "/v1/rooms/{room}/playback", Tag: "Rooms", Summary: "Report playback",
-		About:      "Our clients report what they have played to the node that they listen to. The node judges the report, and keeps it in memory for a day.",
+		About: "Our clients report what they have played to the node that they listen to. The node judges the report, and keeps it in memory for a day. " +
+			"Listeners without a token use reportAnonymousPlayback.",
 		NeedsToken: true, SkipsProfile: true, Crowd: true, Storage: api.Unbudgeted,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable},
 		Edge:   api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
@@ -63,7 +64,7 @@ func (s *service) register(r *api.Router) {
 	api.Register(r, api.Operation{
 		ID: "reportAnonymousPlayback", Method: http.MethodPost, Path: "/v1/rooms/{room}/whep/{session}/playback", Tag: "Rooms",
 		Summary:      "Report an anonymous listener's playback",
-		About:        "Like reportPlayback, for a listener without a token. The credential is the URL of their WHEP session, as it is for DELETE.",
+		About:        "Like reportPlayback, for a listener without a token. The URL of their open WHEP session authorizes the request.",
 		AcceptsToken: true, SkipsProfile: true, Crowd: true, Storage: api.Unbudgeted,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable},
 		Edge:   api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
@@ -107,10 +108,13 @@ func (a *routes) report(ctx context.Context, from sender, r quality.Report) (*ap
 	if err := a.Allow(a.addresses, from.address); err != nil {
 		return nil, err
 	}
-	if from.session != "" && !a.ownsSession(from, r.Code) {
-		return nil, errNoSession
+	reporter := cmp.Or(from.session, string(from.user)+" "+from.address)
+	if from.session != "" {
+		if err := a.authorize(&from, r.Code); err != nil {
+			return nil, err
+		}
 	}
-	if err := a.Allow(a.reports, cmp.Or(from.session, string(from.user)+" "+from.address)); err != nil {
+	if err := a.Allow(a.reports, reporter); err != nil {
 		return nil, err
 	}
 	s, err := a.Config().Control.Get(ctx, from.room)

@@ -12,7 +12,7 @@ import (
 // Report describes a client's playback since its previous report.
 type Report struct {
 	Code         string `json:"code" minLength:"8" maxLength:"9" example:"K7QM-2X9F" doc:"Eight random characters of Crockford's base 32 that name the visit."`
-	Session      string `json:"session,omitempty" maxLength:"64" example:"Zk3v9q7m2x4ab" doc:"The last segment of the URL of the current WHEP session."`
+	Session      string `json:"session,omitempty" maxLength:"64" example:"5f1c0b7e9a3d4c2b8e6f0a1d2c3b4a59" doc:"The ID of the current WHEP session."`
 	Transport    string `json:"transport" enum:"udp,tcp,turn,http" example:"udp" doc:"How the audio arrives."`
 	PeriodMs     int    `json:"periodMs" minimum:"0" maximum:"120000" example:"30000" doc:"The length of the period."`
 	ElapsedMs    int64  `json:"elapsedMs,omitempty" minimum:"0" maximum:"31622400000" example:"95000" doc:"When the period ends, from the start of the visit."`

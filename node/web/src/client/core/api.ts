@@ -226,7 +226,10 @@ export class Api {
     return this.ask(`${roomPath(room)}/captions?${query}`, { headers: { Accept: "text/event-stream" }, signal, cache: "no-store" });
   }
 
-  /** playback sends a playback report to the node at base. Without a report, it fetches how well the room is heard. */
+  /**
+   * playback sends a playback report to the node at base. Without a report, it fetches how well the room is heard.
+   * resource is "/whep/ID" for an anonymous listener.
+   */
   async playback<T>(base: string, room: string, report?: object, resource = ""): Promise<T> {
     const post = report && { method: "POST", body: JSON.stringify(report), headers: { "Content-Type": "application/json" }, keepalive: true };
     return (await this.ask(`${roomPath(room)}${resource}/playback`, { ...post, signal: AbortSignal.timeout(4_000) }, base)).json() as Promise<T>;

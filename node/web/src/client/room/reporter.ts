@@ -116,7 +116,7 @@ export class Reporter {
     return this.#draw < Math.min(share, roomSample / Math.max(1, this.#options.presence().listeners));
   }
 
-  /** mayReport is false without a credential, which is the user's token or an anonymous listener's WHEP session. */
+  /** mayReport is false if reports are off, or the listener has neither a token nor a WHEP session. */
   get #mayReport(): boolean {
     return !this.#off && (this.#session.me !== undefined || this.#options.player.session !== "");
   }
