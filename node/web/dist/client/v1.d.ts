@@ -639,7 +639,7 @@ export interface Questions {
 export interface Diagnosis {
     /** muted means that nobody on stage is unmuted, and good that the audio arrives and plays. */
     verdict: "good" | "muted" | HearingProblem;
-    /** The code by which an operator finds the session, or "" if the client cannot report. */
+    /** The code by which an operator finds the session, or "" if reports are off or an anonymous listener has no WHEP session. */
     code: string;
     /** A few lines in English for a support request. */
     details: string;
