@@ -14,9 +14,15 @@ import (
 // Random returns a new seed, or ROTUNDA_SEED if it is set.
 func Random(t testing.TB) uint64 {
 	t.Helper()
+	return Fixed(t, uint64(rand.Uint32()))
+}
+
+// Fixed returns the given seed, or ROTUNDA_SEED if it is set.
+func Fixed(t testing.TB, given uint64) uint64 {
+	t.Helper()
 	seed, ok := requested(t)
 	if !ok {
-		seed = uint64(rand.Uint32())
+		seed = given
 	}
 	logOnFailure(t, seed)
 	return seed
