@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda/cascade/wire"
+	"rotunda/internal/seed"
 )
 
 const tick = 100 * time.Millisecond
@@ -17,6 +18,8 @@ type path struct {
 	queue    time.Duration // its length
 	loss     float64       // at random
 	rtt      time.Duration
+	packet   float64 // size in bytes; a larger one models a link with fewer packets, whose loss rate is noisier
+	unused   float64 // share of the limit that no whole stream fits into
 
 	Controller
 	now      time.Time
@@ -34,6 +37,7 @@ type outcome struct {
 
 func newPath(seed uint64) *path {
 	p := &path{capacity: math.Inf(1), queue: 100 * time.Millisecond, rtt: 250 * time.Millisecond, now: time.Unix(0, 0), random: rand.New(rand.NewPCG(seed, 0))}
+	p.packet = 1200
 	p.run(10 * time.Second)
 	return p
 }
@@ -43,15 +47,15 @@ func (p *path) run(d time.Duration) (o outcome) {
 	for range d / tick {
 		p.now = p.now.Add(tick)
 		l := p.Limits()
-		first := min(essential, l.Essential)
-		sent := max(min(demand, l.Total), first) * tick.Seconds()
+		first := min(essential, l.Essential*(1-p.unused))
+		sent := max(min(demand, l.Total*(1-p.unused)), first) * tick.Seconds()
 		delivered := min(p.queued+sent, p.capacity*tick.Seconds())
 		overflow := max(p.queued+sent-delivered-p.capacity*p.queue.Seconds(), 0)
 		p.queued += sent - delivered - overflow
-		delay, packets := time.Duration(p.queued/p.capacity*float64(time.Second)), sent/1200
+		delay, packets := time.Duration(p.queued/p.capacity*float64(time.Second)), sent/p.packet
 		lost := max(packets*p.loss+p.random.NormFloat64()*math.Sqrt(packets*p.loss), 0)
 		p.feedback = append(p.feedback, Sample{
-			Packets: packets, Lost: lost + overflow/1200, RTT: p.rtt + delay, Delivered: delivered - 1200*lost, DeliveredIn: tick,
+			Packets: packets, Lost: lost + overflow/p.packet, RTT: p.rtt + delay, Delivered: delivered - p.packet*lost, DeliveredIn: tick,
 		})
 		var s Sample
 		if len(p.feedback) > 2 {
@@ -83,7 +87,7 @@ func TestFindsTheCapacityAndItsReturn(t *testing.T) {
 }
 
 func TestRandomLossIsNotCongestion(t *testing.T) {
-	for seed := range uint64(20) {
+	seed.Each(t, 20, 200, func(t *testing.T, seed uint64) {
 		p := newPath(seed)
 		p.loss = .01 + .1*p.random.Float64()
 		for range 600 {
@@ -91,6 +95,62 @@ func TestRandomLossIsNotCongestion(t *testing.T) {
 				t.Fatalf("seed %d: a limit at %.1f %% of random loss", seed, 100*p.loss)
 			}
 		}
+	})
+}
+
+// fewPackets is the packet size that gives 30 packets per sample, as on a link with 50 streams.
+const fewPackets = 3300
+
+// Heavy loss starts a trial, during which the loss is often lower by chance. A significance test lets few such cases pass.
+func TestChanceRarelyConfirmsALimit(t *testing.T) {
+	kept := 0
+	for seed := range uint64(50) {
+		p := newPath(seed)
+		p.loss, p.packet = .25, fewPackets
+		if p.run(8 * time.Second); p.limit > 0 && p.trial == nil {
+			kept++
+		}
+	}
+	if kept > 2 {
+		t.Errorf("%d of 50 links kept a limit", kept)
+	}
+}
+
+func TestLimitEndsInSpiteOfRandomLoss(t *testing.T) {
+	seed.Each(t, 20, 100, func(t *testing.T, seed uint64) {
+		p := newPath(seed)
+		p.loss, p.packet = .02, fewPackets
+		p.run(10 * time.Second)
+		p.capacity = 5e5
+		p.run(10 * time.Second)
+		p.capacity = math.Inf(1)
+		if p.run(time.Minute); p.limit > 0 {
+			t.Errorf("the limit is %g a minute after the congestion", p.limit)
+		}
+	})
+}
+
+func TestFindsAPolicerOnALossyPath(t *testing.T) {
+	seed.Each(t, 10, 100, func(t *testing.T, seed uint64) {
+		p := newPath(seed)
+		p.loss = .05
+		p.run(10 * time.Second)
+		p.capacity, p.queue = 5e5, 0
+		p.run(3 * time.Second)
+		if o := p.run(5 * time.Second); o.overflow > .01 {
+			t.Errorf("%+v, limit %g", o, p.limit)
+		}
+	})
+}
+
+// Handshakes and gossip are outside the limit, and fill the queue of a small path for a moment.
+func TestBurstDoesNotLowerTheCapacity(t *testing.T) {
+	p := newPath(1)
+	p.capacity, p.unused = 5e5, .1
+	p.run(3 * time.Second)
+	p.queued = p.capacity * p.queue.Seconds()
+	if p.run(3 * time.Second); p.limit < .93*p.capacity {
+		t.Errorf("the limit is %.0f %% of the capacity", 100*p.limit/p.capacity)
 	}
 }
 

@@ -23,7 +23,8 @@ const (
 	slopeMin = .005
 	// feedbackLag is the time, beyond the round trip, until the controller notices that a growing limit has passed the capacity.
 	feedbackLag = 500 * time.Millisecond
-	// lossMax is the steady loss from which a path without a queue is tested for congestion, even if repair still works.
+	// lossMax is the steady loss from which a path without a queue is tested for congestion. A full path soon reaches it,
+	// because repair adds traffic. Failing repair is no sign of congestion: random loss also shrinks the windows that copies need.
 	lossMax = .2
 	// drainTime is the time in which a reduction should empty the queue. Each reduction is from drainMin to drainMax below the delivered rate.
 	drainTime          = 2 * time.Second
@@ -47,7 +48,6 @@ type Sample struct {
 	RTT           time.Duration // the shortest round trip that was measured, or 0
 	Delivered     float64       // bytes that the peer has reported to have received
 	DeliveredIn   time.Duration // the time in which it received them
-	Failing       bool          // frames are lost in spite of repair
 	Demand        float64       // bytes per second that the link would send without a limit
 	Essential     float64       // bytes per second of first copies, when batched
 }
@@ -83,6 +83,7 @@ type trial struct {
 	from     time.Time // when it took effect
 	capacity float64   // the rate that the path delivered
 	fallback float64   // the limit to return to if it does not help
+	queued   bool      // a queue stood on the path; otherwise loss was the reason
 	helped   bool
 }
 
@@ -144,7 +145,7 @@ func (c *Controller) Update(now time.Time, s Sample) (relieved bool) {
 	if c.trial != nil {
 		return c.evaluate(now, m, queued, overflows || c.strict && c.meanLoss(recent-1) > excess)
 	}
-	if c.limit == 0 && !s.Failing {
+	if c.limit == 0 {
 		excess = max(excess, lossMax)
 	}
 	switch last := c.back(0); {
@@ -172,9 +173,14 @@ func (c *Controller) Update(now time.Time, s Sample) (relieved bool) {
 	return false
 }
 
-// overshot reports the first signs that a growing limit has passed the capacity. Taking growth back is harmless, so little evidence is enough.
+// overshot reports the first signs that a growing limit has passed the capacity. Taking growth back is cheap, so little evidence is enough.
+// But random loss must not count, or the limit would outlast the congestion.
 func (c *Controller) overshot(now time.Time, m measurement) bool {
-	return m.rtt > c.usualRTT(now)+queueMin/2 && m.slope > 0 || c.steadyLoss(2) > 1.5*c.baseLoss+.004 && c.meanLoss(steady) > 1.5*c.baseLoss
+	random := 1.5 * c.baseLoss
+	if m.standing <= c.calmRTT+shortQueue {
+		random = max(random, c.baseLoss+deviations*math.Sqrt(c.baseLoss/max(c.total(steady).packets, 1)))
+	}
+	return m.rtt > c.usualRTT(now)+queueMin/2 && m.slope > 0 || c.steadyLoss(2) > 1.5*c.baseLoss+.004 && c.meanLoss(steady) > random
 }
 
 func (c *Controller) holdLonger() { c.hold = min(max(2*c.hold, holdMin), holdMax) }
@@ -183,17 +189,22 @@ func (c *Controller) holdLonger() { c.hold = min(max(2*c.hold, holdMin), holdMax
 func (c *Controller) reduce(now time.Time, m measurement, strict bool, fallback float64) {
 	capacity := max(m.delivered, c.deliveredBehind(c.usualRTT(now)+queueMin))
 	// QUIC's own reaction to the losses may have left the path underused. A queue shows that it has not.
-	for i := 1; m.standing < c.usualRTT(now)+queueMin && i+recent <= min(c.n, periodsMax) && c.steadyLoss(i+recent) > c.excessLoss(); i++ {
+	excess := max(c.excessLoss(), m.losses.loss()/2) // periods with only random loss are from before the path shrank
+	for i := 1; m.standing < c.usualRTT(now)+queueMin && i+recent <= min(c.n, periodsMax) && c.steadyLoss(i+recent) > excess; i++ {
 		capacity = max(capacity, .95*c.delivered(i, recent))
 	}
 	if capacity /= 1 - min(c.baseLoss, .5); c.limit > 0 {
 		capacity = min(capacity, c.limit)
 	}
 	if m.standing > c.usualRTT(now)+queueMin {
-		capacity = min(capacity, m.rate)
+		most := m.rate
+		if c.limit > 0 { // a path that drains a burst, such as a handshake, delivers more than the link sends
+			most = max(most, m.delivered)
+		}
+		capacity = min(capacity, most)
 	}
 	drain := min(max((m.rtt-c.usualRTT(now)).Seconds()/drainTime.Seconds(), drainMin), drainMax)
-	c.trial = &trial{before: m, from: now, capacity: capacity, fallback: fallback}
+	c.trial = &trial{before: m, from: now, capacity: capacity, fallback: fallback, queued: m.standing > c.usualRTT(now)+queueMin}
 	c.limit, c.strict = max(capacity*(1-drain), 1), c.strict || strict
 }
 
@@ -207,7 +218,9 @@ func (c *Controller) evaluate(now time.Time, m measurement, queued, overflows bo
 		return false
 	}
 	cut := 1 - m.rate/t.before.rate
-	if !t.helped && cut > .01 && (t.before.shortfall()-m.shortfall() >= max(cut/3, .01) || !queued && !overflows) {
+	// A few hundred packets often lose less by chance, which must not establish a limit.
+	significant := t.queued || t.fallback > 0 || t.before.losses.exceeds(c.total(recent-1))
+	if !t.helped && significant && cut > .01 && (t.before.shortfall()-m.shortfall() >= max(cut/3, .01) || !queued && !overflows) {
 		t.helped, c.toleratedUntil = true, time.Time{}
 		c.congestions++
 	}

@@ -1,6 +1,7 @@
 package congestion
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -16,18 +17,31 @@ const (
 	steady = 6
 	// baseSpan is half of the time for which the shortest round trip counts as that of the empty path.
 	baseSpan = time.Minute
+	// deviations is the number of standard deviations from which a difference in loss is significant.
+	deviations = 3
 )
+
+// losses counts packets, and those of them that were lost.
+type losses struct{ packets, lost float64 }
+
+func (l losses) loss() float64 { return min(max(l.lost/max(l.packets, 1), 0), 1) }
+
+func (l losses) variance() float64 { return l.loss() * (1 - l.loss()) / max(l.packets, 1) }
+
+// exceeds reports whether l's loss is higher than other's by more than the sampling error.
+func (l losses) exceeds(other losses) bool {
+	return l.loss()-other.loss() > deviations*math.Sqrt(l.variance()+other.variance())
+}
 
 // period is the sum of consecutive samples.
 type period struct {
-	from, to             time.Time
-	bytes, packets, lost float64
-	rtt                  time.Duration // the shortest
-	delivered            float64       // bytes
-	deliveredIn          time.Duration
+	losses
+	from, to    time.Time
+	bytes       float64
+	rtt         time.Duration // the shortest
+	delivered   float64       // bytes
+	deliveredIn time.Duration
 }
-
-func (p *period) loss() float64 { return min(max(p.lost/max(p.packets, 1), 0), 1) }
 
 // history holds the last periods.
 type history struct {
@@ -116,6 +130,7 @@ type measurement struct {
 	rtt       time.Duration // of the last period
 	standing  time.Duration // shortest round trip of the last three periods
 	slope     float64       // growth of the round trip, in seconds per second
+	losses    losses
 }
 
 // shortfall returns the share of the sent bytes that the path lost or queued. It is negative while a queue drains.
@@ -125,6 +140,7 @@ func (m measurement) shortfall() float64 { return 1 - m.delivered/m.rate }
 func (h *history) measure() measurement {
 	last, first := h.back(0), h.back(recent-1)
 	m := measurement{sentFrom: first.from.Add(-first.rtt), rtt: last.rtt, standing: min(last.rtt, h.back(1).rtt, h.back(2).rtt)}
+	m.losses = h.total(recent)
 	var slopes [recent - 1]float64
 	for i := range slopes {
 		slopes[i] = (h.back(i).rtt - h.back(i+1).rtt).Seconds() / h.back(i).from.Sub(h.back(i+1).from).Seconds()
@@ -151,12 +167,14 @@ func (h *history) rate(from, to time.Time) float64 {
 }
 
 // meanLoss returns the loss of the last n periods.
-func (h *history) meanLoss(n int) float64 {
-	var all period
+func (h *history) meanLoss(n int) float64 { return h.total(n).loss() }
+
+// total returns the sum of the last n periods.
+func (h *history) total(n int) (all losses) {
 	for i := range n {
 		all.packets, all.lost = all.packets+h.back(i).packets, all.lost+h.back(i).lost
 	}
-	return all.loss()
+	return all
 }
 
 func earlier(a, b time.Time) time.Time {

@@ -100,6 +100,25 @@ func TestDepthRisesAndEnds(t *testing.T) {
 	}
 }
 
+func TestParityReplacesCopiesThatOutgrowTheWindows(t *testing.T) {
+	independent := loss{quick: .1, copies: 2}
+	bursts := loss{quick: .1, copies: 3, blocks: blocksMean, mean: 5, square: 50}
+	for _, c := range []struct {
+		loss           loss
+		streams, lanes int
+		parity         bool
+	}{
+		{independent, 50, 2, false},
+		{independent, 50, crowdedFrom, true},
+		{independent, 20, lanesMax, false},
+		{bursts, 50, lanesMax, false},
+	} {
+		if p := (repairPlan{}).next(&c.loss, float64(50*c.streams), c.lanes, true); p.parity != c.parity {
+			t.Errorf("%+v: the plan is %+v", c, p)
+		}
+	}
+}
+
 // Copies go in their windows, each once, early ones first, not when it is too late, and not of what was overwritten.
 func TestAgain(t *testing.T) {
 	ms := func(n int) time.Time { return time.Unix(0, 0).Add(time.Duration(n) * time.Millisecond) }

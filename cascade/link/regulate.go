@@ -68,7 +68,7 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 	}
 	sample := congestion.Sample{
 		Bytes: float64(in.bytes), Packets: f.packets, Lost: f.lost, RTT: in.rtt, Delivered: f.delivered, DeliveredIn: f.deliveredIn,
-		Failing: r.condition.failing.on, Demand: unlimited * (1 + cost), Essential: d.essential,
+		Demand: unlimited * (1 + cost), Essential: d.essential,
 	}
 	if w.l.modern.Load() && r.controller.Update(now, sample) { // an older peer neither reports nor ranks
 		r.loss.restart(r.controller.RandomLoss())
@@ -77,7 +77,7 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 		r.packets, r.lost = r.packets+f.packets, r.lost+f.lost
 		r.loss.sample(now, uint64(r.packets), uint64(int64(r.lost)))
 	}
-	w.plan = w.plan.next(&r.loss, d.frames, w.l.modern.Load())
+	w.plan = w.plan.next(&r.loss, d.frames, len(w.lanes.all), w.l.modern.Load())
 	w.useParity(w.plan.parity)
 
 	limits := r.controller.Limits()

@@ -14,6 +14,9 @@ const (
 	// parityFrom is the share of lost packets from which a busy link uses parity. It is far below lossNone, because this loss already
 	// keeps the congestion windows too small for a thousand streams.
 	parityFrom = 1e-4
+	// crowdedFrom is the number of connections from which a link that is nearly busy prefers parity against independent loss. Its copies
+	// would outgrow the windows of lanesMax connections.
+	crowdedFrom = lanesMax / 3
 	// creditMax is the time for which an unused repair budget is saved.
 	creditMax = 100 * time.Millisecond
 )
@@ -26,10 +29,10 @@ type repairPlan struct {
 	loss   float64 // share of packets that the parity is sized for
 }
 
-// next returns the plan for a link with the given loss and frames per second. canParity is whether the peer accepts parity.
-func (p repairPlan) next(l *loss, frames float64, canParity bool) repairPlan {
+// next returns the plan for a link with the given loss, frames per second and connections. canParity is whether the peer accepts parity.
+func (p repairPlan) next(l *loss, frames float64, lanes int, canParity bool) repairPlan {
 	framesMin, lossMin := float64(busyFrom), parityFrom
-	if p.parity {
+	if p.parity || lanes >= crowdedFrom && l.burst() < burstMany {
 		framesMin, lossMin = framesMin*lossEase, lossMin/4
 	}
 	if !canParity || frames < framesMin || l.ratio() < lossMin {

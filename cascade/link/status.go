@@ -15,8 +15,6 @@ const (
 	unrepairedMax, unrepairedSpan = .01, 2 * time.Second
 	// A link must lose frames for lossyAfter, or drop first copies for droppingAfter, before its condition says so.
 	lossyAfter, droppingAfter = 5 * time.Second, 2 * time.Second
-	// failingAfter is how long repair may fail before the link tests whether its path is congested. Repair adapts to random loss sooner.
-	failingAfter = 800 * time.Millisecond
 	// reportRepeats is how often a change is reported in quick succession, because a full path loses packets.
 	reportRepeats = 10
 	// reportAfter is the number of datagrams with frames after which a report is due.
@@ -150,8 +148,8 @@ func (s *sustained) update(elapsed time.Duration, set bool, after time.Duration)
 
 // conditionMeter derives a link's condition from its measurements.
 type conditionMeter struct {
-	unrepaired               float64
-	failing, lossy, dropping sustained
+	unrepaired      float64
+	lossy, dropping sustained
 }
 
 type conditionSample struct {
@@ -162,7 +160,6 @@ type conditionSample struct {
 
 func (m *conditionMeter) update(elapsed time.Duration, s conditionSample) wire.Condition {
 	missing := (s.unrepaired*float64(s.frames) + float64(s.expired)) / float64(max(s.frames+s.expired, 1))
-	m.failing.update(elapsed, s.unrepaired > 2*unrepairedMax, failingAfter)
 	m.unrepaired += (missing - m.unrepaired) * min(elapsed.Seconds()/unrepairedSpan.Seconds(), 1)
 	m.unrepaired = min(m.unrepaired, 3*unrepairedMax) // a short, heavy loss must not look like a lasting one
 	lossy := m.lossy.update(elapsed, m.unrepaired > unrepairedMax, lossyAfter)
