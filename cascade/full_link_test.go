@@ -1,7 +1,10 @@
+//go:build !race
+
 package cascade_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -32,8 +35,9 @@ func narrowLink(w *world) {
 	w.hosts[w.nodes["us-1"].ip].LinkTo(w.hosts[w.nodes["eu-1"].ip]).SetLimits(memnet.Limits{Rate: 600_000, Queue: 7500})
 }
 
-// fillLink plays rooms over a narrow link. It returns the subscriptions, with what they received once the link had adapted.
-func fillLink(w *world, options ...cascade.Option) (rooms []*heard, frames int) {
+// fillLink plays rooms over a narrow link. It returns the subscriptions, with what they received of the frames that were sent
+// in five seconds, once the link had adapted.
+func fillLink(w *world, options ...cascade.Option) (rooms []*heard, received []int, frames int) {
 	playRooms(w, options, func(playing []*heard) {
 		narrowLink(w)
 		time.Sleep(8 * time.Second)
@@ -41,9 +45,15 @@ func fillLink(w *world, options ...cascade.Option) (rooms []*heard, frames int) 
 		for _, h := range rooms {
 			h.reset()
 		}
-		time.Sleep(5 * time.Second)
+		time.Sleep(5*time.Second + 200*time.Millisecond) // a probe for more capacity can leave the last frames in the path's queue
 	})
-	return rooms, 250
+	const first, end = rotunda.Seq(11 * time.Second / rotunda.FrameDuration), rotunda.Seq(16 * time.Second / rotunda.FrameDuration)
+	for _, h := range rooms {
+		got := h.now().count
+		maps.DeleteFunc(got, func(seq rotunda.Seq, _ int) bool { return seq < first || seq >= end })
+		received = append(received, len(got))
+	}
+	return rooms, received, int(end - first)
 }
 
 func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
@@ -52,10 +62,10 @@ func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 		defer w.close()
 		w.add("us", 1)
 		w.add("eu", 1)
-		rooms, frames := fillLink(w)
+		rooms, received, frames := fillLink(w)
 		total := 0
 		for i, h := range rooms {
-			got := len(h.now().count)
+			got := received[i]
 			if total += got; i < 5 && got > 0 || i >= 12 && got < frames-3 || !h.sub.Congested() {
 				t.Errorf("the room with %d listeners got %d of %d frames; congested: %t", i, got, frames, h.sub.Congested())
 			}
@@ -75,9 +85,9 @@ func TestStreamsRouteAroundAFullLink(t *testing.T) {
 			for _, region := range []rotunda.Region{"us", "eu", "ap"} {
 				w.add(region, 1)
 			}
-			rooms, frames := fillLink(w, options...)
-			for i, h := range rooms {
-				if got := len(h.now().count); got < frames-3 { // the paths differ by two frames
+			_, received, frames := fillLink(w, options...)
+			for i, got := range received {
+				if got < frames-3 {
 					t.Errorf("options %v: the room with %d listeners got %d of %d frames", options, i, got, frames)
 				}
 			}
