@@ -1,7 +1,6 @@
 package cascade_test
 
 import (
-	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -9,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/plan"
+	"rotunda/internal/seed"
 )
 
 var program = rotunda.StreamID{Room: "k3v9", Track: rotunda.Program, Epoch: 1}
@@ -120,11 +120,7 @@ func (w *world) crossedOnce(ears map[rotunda.NodeID]*heard, frames int, sent flo
 // two and a half round trips (0.2 s) for the next link and the subscription, and two time-outs of a handshake packet that
 // is lost. 0.6 s is usual.
 func TestRelayCrash(t *testing.T) {
-	instants := uint64(3)
-	if os.Getenv("ROTUNDA_THOROUGH") == "" {
-		instants = 1
-	}
-	for seed := range instants {
+	seed.Each(t, 1, 3, func(t *testing.T, seed uint64) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, seed)
 			w.add("us", 1)
@@ -158,7 +154,7 @@ func TestRelayCrash(t *testing.T) {
 			}
 			sp.end()
 		})
-	}
+	})
 }
 
 // Who asks is told when the last way breaks and when there is one again, and nothing in a pause.

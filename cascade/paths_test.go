@@ -3,7 +3,6 @@ package cascade_test
 import (
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/plan"
+	"rotunda/internal/seed"
 )
 
 // fault breaks something of the ways from us-1 to eu.
@@ -27,14 +27,6 @@ var faults = []fault{
 	{"leaf not heard by the first", func(w *world, eu []rotunda.NodeID) { w.cutOff(eu[2], eu[0]) }},
 	{"origin not heard by the first", func(w *world, eu []rotunda.NodeID) { w.cutOff("us-1", eu[0]) }},
 	{"first not heard by the origin", func(w *world, eu []rotunda.NodeID) { w.cutOff(eu[0], "us-1") }},
-}
-
-// seeds is how many instants are tried: ROTUNDA_SEEDS, or one.
-func seeds() uint64 {
-	if n, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEEDS"), 10, 64); err == nil {
-		return n
-	}
-	return 1
 }
 
 // tried reports whether a fault is tried in so manieth world: each in every one; with -short a death, and a cut near the leaf and one
@@ -123,7 +115,7 @@ func TestHitless(t *testing.T) {
 				continue
 			}
 			t.Run(c.name+"/"+f.name, func(t *testing.T) {
-				for seed := range seeds() {
+				seed.Each(t, 1, 3, func(t *testing.T, seed uint64) {
 					synctest.Test(t, func(t *testing.T) {
 						lost, pause := survive(t, seed, f, far, c.regions, cascade.Hitless)
 						t.Logf("seed %d: %d lost, pause %v", seed, lost, pause)
@@ -131,7 +123,7 @@ func TestHitless(t *testing.T) {
 							t.Errorf("seed %d: %d frames lost, silent for %v; want 0, at most %v", seed, lost, silence, c.longer+rotunda.FrameDuration/2)
 						}
 					})
-				}
+				})
 			})
 		}
 	}
@@ -151,7 +143,7 @@ func TestOneWayIsReplaced(t *testing.T) {
 				if far > 5*time.Millisecond && !strings.HasSuffix(f.name, "dead") {
 					most = 200 * time.Millisecond
 				}
-				for seed := range seeds() {
+				seed.Each(t, 1, 3, func(t *testing.T, seed uint64) {
 					synctest.Test(t, func(t *testing.T) {
 						lost, pause := survive(t, seed, f, far, map[rotunda.Region]int{"us": 2})
 						t.Logf("seed %d: %d lost, pause %v", seed, lost, pause)
@@ -162,7 +154,7 @@ func TestOneWayIsReplaced(t *testing.T) {
 							t.Errorf("seed %d: %d frames lost, %v without any; want 0, at most %v", seed, lost, pause, most)
 						}
 					})
-				}
+				})
 			})
 		}
 	}

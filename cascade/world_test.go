@@ -23,6 +23,7 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/nodecert/certtest"
 	"rotunda/internal/network/memnet"
+	"rotunda/internal/seed"
 	"rotunda/metrics"
 )
 
@@ -62,9 +63,10 @@ const (
 	far  = 40 * time.Millisecond // one way, between regions
 )
 
-func newWorld(t *testing.T, seed uint64) *world {
+func newWorld(t *testing.T, defaultSeed uint64) *world {
+	rng := rand.New(rand.NewPCG(seed.Fixed(t, defaultSeed), 0))
 	w := &world{
-		t: t, ca: certtest.NewCA(), nodes: map[rotunda.NodeID]*worldNode{}, rng: rand.New(rand.NewPCG(seed, 0)), payload: 100,
+		t: t, ca: certtest.NewCA(), nodes: map[rotunda.NodeID]*worldNode{}, rng: rng, payload: 100,
 		dead: map[string]bool{}, cut: map[[2]string]bool{}, far: far, hosts: map[string]*memnet.Host{}, regions: map[string]rotunda.Region{},
 	}
 	w.net = memnet.New(memnet.Config{Delay: w.latency, Drop: w.drop})

@@ -1,3 +1,5 @@
+//go:build !race
+
 package link_test
 
 import (
@@ -6,12 +8,6 @@ import (
 	"time"
 
 	"rotunda/cascade/wire"
-)
-
-const (
-	ocean = 250 * time.Millisecond
-	// muteGoal is the time that a mute may take beyond the latency of an ocean link.
-	muteGoal = 250*time.Millisecond - ocean/2
 )
 
 // scenario is a trial with its goals.

@@ -1,9 +1,13 @@
+//go:build !race
+
 package link_test
 
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,43 +103,72 @@ func busyTable(t *testing.T, all []scenario, results []result) string {
 	return text
 }
 
-// TestLossTable measures docs/internals/loss.md: see `make loss`.
+// sweepTable returns the worst of the runs for each number of streams. results is indexed by seed.
+func sweepTable(results []result) string {
+	worst := map[int]map[float64]float64{}
+	for seed, r := range results {
+		c := sweepTrial(uint64(seed))
+		if worst[c.streams] == nil {
+			worst[c.streams] = map[float64]float64{}
+		}
+		worst[c.streams][c.share] = max(worst[c.streams][c.share], r.missing)
+	}
+	text := "| Streams | Missing at 5 % loss, worst run | Missing at 10 % loss, worst run |\n|---|---|---|\n"
+	for _, streams := range slices.Sorted(maps.Keys(worst)) {
+		text += fmt.Sprintf("| %d | %.2f %% | %.2f %% |\n", streams, 100*worst[streams][.05], 100*worst[streams][.1])
+	}
+	return text
+}
+
+// TestLossTable measures docs/internals/loss.md: see `make loss`. Each subtest writes one table.
 func TestLossTable(t *testing.T) {
 	if *tableTo == "" {
 		t.Skip("without -loss.table")
 	}
-	quiet, busy := rows(*tableFrames), scenarios(1, time.Minute)
-	results := make([]result, len(busy)+len(quiet))
-	t.Run("scenarios", func(t *testing.T) {
+	t.Run("sweep", func(t *testing.T) {
+		writeTable(t, "sweep", sweepTable(runAll(t, sweepSeeds, func(t *testing.T, i int) result { return checkRandomLoss(t, uint64(i)) })))
+	})
+	t.Run("busy", func(t *testing.T) {
+		all := scenarios(1, time.Minute)
+		writeTable(t, "busy", busyTable(t, all, runAll(t, len(all), func(t *testing.T, i int) result { return all[i].check(t) })))
+	})
+	t.Run("quiet", func(t *testing.T) {
+		all := rows(*tableFrames)
+		writeTable(t, "quiet", quietTable(t, all, runAll(t, len(all), func(t *testing.T, i int) result {
+			if all[i].paths == 2 {
+				return all[i].both(t)
+			}
+			return all[i].run(t)
+		})))
+	})
+}
+
+// runAll runs n trials in parallel.
+func runAll(t *testing.T, n int, run func(t *testing.T, i int) result) []result {
+	results := make([]result, n)
+	t.Run("trials", func(t *testing.T) {
 		for i := range results {
 			t.Run(fmt.Sprint(i), func(t *testing.T) {
 				t.Parallel()
-				switch k := i - len(busy); {
-				case k < 0:
-					results[i] = busy[i].check(t)
-				case quiet[k].paths == 2:
-					results[i] = quiet[k].both(t)
-				default:
-					results[i] = quiet[k].run(t)
-				}
+				results[i] = run(t, i)
 			})
 		}
 	})
-	b, err := os.ReadFile(*tableTo)
+	return results
+}
+
+func writeTable(t *testing.T, name, table string) {
+	doc, err := os.ReadFile(*tableTo)
 	if err != nil {
 		t.Fatal(err)
 	}
-	doc := string(b)
-	for name, table := range map[string]string{"busy": busyTable(t, busy, results[:len(busy)]), "quiet": quietTable(t, quiet, results[len(busy):])} {
-		begin, end := "<!-- "+name+": begin -->\n", "<!-- "+name+": end -->"
-		head, rest, ok := strings.Cut(doc, begin)
-		_, tail, ok2 := strings.Cut(rest, end)
-		if !ok || !ok2 {
-			t.Fatalf("%s has no place for the table %q", *tableTo, name)
-		}
-		doc = head + begin + table + end + tail
+	begin, end := "<!-- "+name+": begin -->\n", "<!-- "+name+": end -->"
+	head, rest, ok := strings.Cut(string(doc), begin)
+	_, tail, ok2 := strings.Cut(rest, end)
+	if !ok || !ok2 {
+		t.Fatalf("%s has no place for the table %q", *tableTo, name)
 	}
-	if err := os.WriteFile(*tableTo, []byte(doc), 0o644); err != nil {
+	if err := os.WriteFile(*tableTo, []byte(head+begin+table+end+tail), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

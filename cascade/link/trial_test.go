@@ -19,6 +19,7 @@ import (
 	"rotunda/cascade/nodecert/certtest"
 	"rotunda/cascade/wire"
 	"rotunda/internal/network/memnet"
+	"rotunda/internal/seed"
 	"rotunda/metrics"
 )
 
@@ -135,6 +136,7 @@ type result struct {
 	sender           link.Status // at the end
 	receiver         link.Status
 	worst            wire.Condition // of the sender at any time
+	limited          bool           // the sender had a rate limit at some time
 }
 
 // tally receives a link's frames. Origin holds the time at which each was sent.
@@ -209,6 +211,10 @@ const (
 	// settled is the default of trial.settle. The loss is known much earlier, but its bursts are not.
 	settled    = 15 * time.Second
 	frameEvery = 20 * time.Millisecond
+
+	ocean = 250 * time.Millisecond
+	// muteGoal is the time that a mute may take beyond the latency of an ocean link.
+	muteGoal = 250*time.Millisecond - ocean/2
 )
 
 // before returns how many frames of a stream are not counted.
@@ -221,12 +227,14 @@ func (c trial) lasting(d time.Duration) trial {
 }
 
 func (c trial) run(t *testing.T) result {
+	c.seed = seed.Fixed(t, c.seed)
 	r, _ := c.hear(t)
 	return r
 }
 
 // both combines two paths, each of which loses packets as the trial says. The first copy of a frame counts.
 func (c trial) both(t *testing.T) result {
+	c.seed = seed.Fixed(t, c.seed)
 	r, heard := c.hear(t)
 	c.seed++
 	two, other := c.hear(t)
@@ -368,7 +376,8 @@ func (g *rig) speak(t *testing.T, n int, r *result) {
 			f.Seq, f.Origin = rotunda.Seq(seq), time.Now().UnixNano()
 			g.sender.Send(wire.Alias(s+1), ranks[s], f)
 		}
-		r.worst = max(r.worst, g.sender.Status().Condition)
+		status := g.sender.Status()
+		r.worst, r.limited = max(r.worst, status.Condition), r.limited || status.Limit > 0
 	}
 	r.traffic = float64(sent()) * float64(perSecond) / float64(n-g.before())
 	r.sender, r.receiver, r.lanes = g.sender.Status(), g.receiver.Status(), 1+int(g.counted.count(t, `rotunda_cascade_lanes{direction="out"}`))

@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 
@@ -15,7 +16,7 @@ func TestNoWayLeavesTheFence(t *testing.T) {
 	states := []rotunda.MemberState{rotunda.Alive, rotunda.Alive, rotunda.Alive, rotunda.Draining, rotunda.Suspect, rotunda.Dead}
 	ways, backups := 0, 0
 	worlds := uint64(3000)
-	if testing.Short() {
+	if os.Getenv("ROTUNDA_THOROUGH") == "" {
 		worlds = 500
 	}
 	for seed := range worlds {

@@ -5,6 +5,7 @@ import (
 	"container/heap"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -119,13 +120,13 @@ func (p *planned) deliver(until time.Duration, victim rotunda.NodeID, dies time.
 	}
 }
 
-// A thousand times: whichever node but the origin dies at whatever instant, and though nobody notices, no other node lacks
+// Whichever node but the origin dies at whatever instant, and though nobody notices, no other node lacks
 // a frame, and none waits longer for one than the second way is longer (40 ms and a hop or two).
 func TestAnyNodeDies(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 1))
 	pauses := map[time.Duration]int{}
 	worlds := 1000
-	if testing.Short() {
+	if os.Getenv("ROTUNDA_THOROUGH") == "" {
 		worlds = 200
 	}
 	for i := range worlds {
