@@ -1,0 +1,53 @@
+package page
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"rotunda/tools/e2e"
+)
+
+// adjustableMicrophone is a page script that multiplies the microphone's samples by testGain, and clips them as a converter does.
+const adjustableMicrophone = `{
+	const capture = navigator.mediaDevices.getUserMedia.bind(navigator.mediaDevices);
+	navigator.mediaDevices.getUserMedia = async (constraints) => {
+		const context = new AudioContext(), out = context.createMediaStreamDestination();
+		const gain = new GainNode(context, {gain: window.testGain ?? 1}), converter = new WaveShaperNode(context, {curve: [-1, 1]});
+		context.createMediaStreamSource(await capture(constraints)).connect(gain).connect(converter).connect(out);
+		return out.stream;
+	};
+}`
+
+// A listener in the queue tests their microphone. A live speaker is muted for the test, and hears it back.
+func TestPageMicrophoneCheck(t *testing.T) {
+	node := sharedNode(t).URLs[0]
+	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
+	bob.first(adjustableMicrophone)
+	bob.open(node + strings.TrimSuffix(ada.opensRoom(node, "Can you hear me?"), "?raw") + "?raw")
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.press("Ask to speak")
+	bob.run(`(performance.clearResourceTimings(), true)`)
+	bob.press("Test microphone")
+	bob.until("gets a verdict after one press", `document.querySelector(".verdict.good") !== null`, e2e.Patience)
+	for gain, verdict := range map[float64]string{0: "Silent.", 0.02: "Too quiet.", 8: "Too loud"} {
+		bob.run(fmt.Sprintf(`(window.testGain = %v, true)`, gain))
+		bob.pressInDialog("Test microphone")
+		bob.sees("Seconds left")
+		bob.sees(verdict)
+	}
+	bob.run(`!performance.getEntriesByType("resource").some((e) => e.name.includes("/whip"))`)
+	bob.screen("sound-check")
+	bob.closes()
+
+	ada.speaksUp()
+	bob.hears(adasVoice, true)
+	ada.press("Microphone settings")
+	ada.press("Mute myself and test")
+	bob.hearsNothing()
+	ada.sees("Good.")
+	ada.press("Play again")
+	ada.hears(adasVoice, true)
+	bob.hearsNothing()
+}

@@ -1,0 +1,89 @@
+package system
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"rotunda/tools/e2e"
+)
+
+// TestReverseProxies runs the configurations in docs/operate/networks.md. Streams must arrive without waiting for a buffer to fill,
+// and WebSocket upgrades must pass.
+func TestReverseProxies(t *testing.T) {
+	f := e2e.BehindFirewall(t, 443)
+	f.StartNode(`http: {listen: "127.0.0.1:8080", url: "https://` + e2e.PublicAddress + `", trusted_proxies: [127.0.0.1]}`)
+	local := strings.NewReplacer("fra-1.example.org", e2e.PublicAddress, "/etc/rotunda", f.Dir)
+	caddy := "{\nadmin off\n}\n" + strings.Replace(local.Replace(e2e.NetworksSnippet(t, "caddyfile")), "{", "{\ntls web.crt web.key", 1)
+	nginx := "daemon off; master_process off; user root; pid nginx.pid; events {} http { access_log off; gzip on; gzip_types *;\n"
+	for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
+		nginx += kind + "_temp_path " + kind + ";\n"
+	}
+	nginx += local.Replace(e2e.NetworksSnippet(t, "nginx")) + "}"
+	for _, command := range [][]string{
+		{"caddy", "run", "--config", f.Write("Caddyfile", caddy)},
+		{"nginx", "-p", f.Dir, "-e", "stderr", "-c", f.Write("nginx.conf", nginx)},
+	} {
+		stopProxy := f.Start(command...)
+		e2e.Until(t, command[0]+" serves", func() bool { return e2e.Answers(t.Context(), "https://"+e2e.PublicAddress+"/v1/ping") })
+		ada := e2e.NewCaller(t, "https://"+e2e.PublicAddress, "Ada")
+		room := ada.URL + "/v1/rooms/" + ada.Room("Behind "+command[0])
+		for range 10 { // Caddy's compression held back most streams, but not all
+			wantUnbuffered(t, command[0], room+"/events", "event: snapshot")
+			wantUnbuffered(t, command[0], room+"/events?brief=true", "event: snapshot")
+		}
+		wantUnbuffered(t, command[0], room+"/listen.opus", "OpusHead")
+		wantAudioSocket(t, command[0], room+"/audio?token="+ada.Token)
+		stopProxy()
+	}
+}
+
+// wantAudioSocket opens an audio socket and reads it until the first audio arrives.
+func wantAudioSocket(t *testing.T, proxy, url string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), e2e.Patience)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}, "Sec-Websocket-Version": {"13"}, "Sec-Websocket-Key": {"dGhlIHNhbXBsZSBub25jZQ=="}}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatalf("%s: %v", proxy, err)
+	}
+	defer response.Body.Close()
+	context.AfterFunc(ctx, func() { response.Body.Close() }) // the context no longer applies after an upgrade
+	var got strings.Builder
+	for !strings.Contains(got.String(), `"event":"media"`) {
+		if _, err := io.CopyN(&got, response.Body, 1); err != nil {
+			t.Fatalf("%s: the audio socket has status %d and no audio in %q: %v", proxy, response.StatusCode, got.String(), err)
+		}
+	}
+}
+
+// wantUnbuffered requests a stream as a browser does, and reads it until want appears.
+func wantUnbuffered(t *testing.T, proxy, url, want string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 14*time.Second) // before the first keepalive could flush the stream
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Accept-Encoding", "gzip") // set explicitly, so a compressed body is not decoded and fails the test
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatalf("%s: %v", proxy, err)
+	}
+	defer response.Body.Close()
+	var got strings.Builder
+	for !strings.Contains(got.String(), want) {
+		if _, err := io.CopyN(&got, response.Body, 1); err != nil {
+			t.Fatalf("%s: %s: no %q in the first %d bytes (Content-Encoding %q): %v", proxy, url, want, got.Len(), response.Header.Get("Content-Encoding"), err)
+		}
+	}
+}
