@@ -42,6 +42,7 @@ func allRows(t *testing.T, log eventlog.Log) (rows []eventlog.Row) {
 // stored returns everything that a backup would contain of the user stream and its table, with the snapshots decompressed.
 func stored(t *testing.T, log eventlog.Log) string {
 	t.Helper()
+	synctest.Wait() // a compaction that is due at this instant must not run between the reads
 	var all bytes.Buffer
 	var at eventlog.Position
 	segments, err := log.Segments(t.Context(), people.Chain, 0)
