@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"strings"
 	"sync"
@@ -18,6 +19,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"rotunda/internal/network"
+	"rotunda/internal/network/memnet"
 	"rotunda/internal/wait"
 )
 
@@ -149,22 +152,49 @@ func TestACMEChallenge(t *testing.T) {
 
 // Clients that stall before, in or after the handshake are closed, and do not delay other clients.
 func TestStalledClientsAreClosed(t *testing.T) {
-	m := testPort(t, true)
-	silent, partial := dial(t, m), dial(t, m)
-	_, _ = partial.Write([]byte{22, 3, 1})
-	idle := tls.Client(dial(t, m), &tls.Config{InsecureSkipVerify: true})
-	if err := idle.Handshake(); err != nil {
-		t.Fatal(err)
-	}
-	if got := exchange(t, m, false, nil, "\x00"); got != "ice:\x00" {
-		t.Errorf("another client got %q, want the ICE echo", got)
-	}
-	for name, conn := range map[string]net.Conn{"silent": silent, "partial": partial, "idle": idle} {
-		if _, err := io.ReadAll(conn); errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Errorf("the %s connection stays open", name)
+	source := httptest.NewTLSServer(nil)
+	source.Close()
+	synctest.Test(t, func(t *testing.T) {
+		virtual := memnet.New(memnet.Config{})
+		defer virtual.Close()
+		host := virtual.AddHost("node", netip.MustParseAddr("192.0.2.1"))
+		l, err := host.Listen("192.0.2.1:443")
+		if err != nil {
+			t.Fatal(err)
 		}
-		conn.Close()
-	}
+		m := New(Config{Listener: l, TLS: source.TLS, ICE: func(c net.Conn) {
+			_, _ = io.CopyN(c, c, 1)
+			_ = c.Close()
+		}})
+		go m.Run()
+		defer m.Close()
+		dial := func() net.Conn {
+			conn, err := host.Dial(t.Context(), m.Addr().String(), network.DialOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = conn.SetDeadline(time.Now().Add(time.Minute))
+			return conn
+		}
+		silent, partial := dial(), dial()
+		_, _ = partial.Write([]byte{22, 3, 1})
+		idle := tls.Client(dial(), &tls.Config{InsecureSkipVerify: true})
+		if err := idle.Handshake(); err != nil {
+			t.Fatal(err)
+		}
+		other := dial()
+		defer other.Close()
+		_, _ = other.Write([]byte{0})
+		if got, err := io.ReadAll(other); string(got) != "\x00" {
+			t.Errorf("another client got %q and error %v, want the ICE echo", got, err)
+		}
+		for name, conn := range map[string]net.Conn{"silent": silent, "partial": partial, "idle": idle} {
+			if _, err := io.ReadAll(conn); errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Errorf("the %s connection stays open", name)
+			}
+			conn.Close()
+		}
+	})
 }
 
 func TestTheOldestPendingConnectionIsEvicted(t *testing.T) {
