@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,6 +17,7 @@ import (
 
 	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
+	"rotunda/internal/seed"
 )
 
 // The longer run: make kills.
@@ -104,10 +104,7 @@ func parseAck(line string) (a ack, err error) {
 // answered it is told again under the same key, and that is there once, too. There is neither half a file nor a log that folding
 // has left unreadable.
 func TestKilled(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	if s, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64); err == nil {
-		seed = s
-	}
+	seed := seed.Random(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	sites := killSites()
 	random.Shuffle(len(sites), func(i, j int) { sites[i], sites[j] = sites[j], sites[i] })

@@ -19,6 +19,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/seed"
 )
 
 // shaky is a log that answers late, loses answers, keeps what it was asked to keep only later, or is away for a while. All
@@ -182,16 +183,12 @@ func TestLinearizable(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("ROTUNDA_HISTORIES")); err == nil {
 		histories = n
 	}
-	seed := uint64(time.Now().UnixNano())
-	if s, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("seeds from %d", seed)
+	seed := seed.Random(t)
 	count := map[string]int{}
 	for i := 0; i < histories || i < 10*histories && count["unknown"] == 0; i++ { // few outcomes stay unknown
 		synctest.Test(t, func(t *testing.T) { oneHistory(t, seed+uint64(i), count) })
 		if t.Failed() {
-			t.Fatalf("ROTUNDA_SEED=%d", seed+uint64(i))
+			t.Fatalf("the failed history has seed %d", seed+uint64(i))
 		}
 	}
 	t.Logf("%d histories: %v", histories, count)

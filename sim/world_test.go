@@ -2,8 +2,8 @@ package sim
 
 import "testing"
 
-// seeds is how many worlds TestWorlds looks at, and seedsShort with -short; `make test` runs a thousand, by the command.
-const seeds, seedsShort = 200, 50
+// seeds is the number of worlds in TestWorlds, and seedsShort the number with -short. `make thorough` simulates a thousand.
+const seeds, seedsShort = 100, 50
 
 // Whatever fails, and in whatever order: no rule is broken on the way, and a few seconds later all is as if nothing had been.
 func TestWorlds(t *testing.T) {

@@ -3,8 +3,10 @@ package main
 import (
 	"bytes"
 	"crypto/ed25519"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -18,14 +20,21 @@ import (
 // beRotunda makes the test binary the command itself: `up` starts its own executable again for each node.
 const beRotunda = "BE_ROTUNDA"
 
+// testSeed is the seed of the randomized tests.
+var testSeed = uint64(rand.Uint32())
+
 func TestMain(m *testing.M) {
 	if os.Getenv(beRotunda) == "1" {
 		main()
 		return
 	}
 	os.Setenv(beRotunda, "1") // for the processes that tests start
-	// make thorough sets this variable, and a node rejects it as an unknown setting.
-	os.Unsetenv("ROTUNDA_THOROUGH")
+	if replayed, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64); err == nil {
+		testSeed = replayed
+	}
+	for _, name := range []string{"ROTUNDA_THOROUGH", "ROTUNDA_SEED", "ROTUNDA_BROWSER"} {
+		os.Unsetenv(name) // a node would reject it as an unknown setting
+	}
 	os.Exit(m.Run())
 }
 

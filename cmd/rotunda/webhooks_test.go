@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/seed"
 	"rotunda/node/feature/webhook"
 )
 
@@ -73,6 +74,7 @@ func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
+	random := rand.New(rand.NewPCG(seed.Fixed(t, testSeed), 0))
 	dir := t.TempDir()
 	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east", "eu-west", "ap-south"}, 0, false, false)
 	if err != nil {
@@ -127,7 +129,7 @@ func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 		rooms = append(rooms, ada.want("POST", "/v1/rooms", `{"title":"Tides"}`)["id"].(string))
 	}
 	for round := range 6 {
-		killed := rand.IntN(3)
+		killed := random.IntN(3)
 		if err := nodes[killed].Process.Kill(); err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rotunda"
+	"rotunda/internal/seed"
 )
 
 // dice draws whole numbers from 0 up to n: rapid's, which it makes smaller when something fails, or a seed's, which is fast.
@@ -71,7 +72,7 @@ func TestRandomRooms(t *testing.T) {
 		steps = randomStepsShort
 	}
 	happened := map[EventType]int{}
-	for seed, given := uint64(rand.Uint32()), 0; given < steps; seed++ {
+	for seed, given := seed.Random(t), 0; given < steps; seed++ {
 		d := dice(rand.New(rand.NewPCG(seed, 0)).IntN)
 		now := time.Unix(1_700_000_000, 0)
 		s := New("room")

@@ -18,6 +18,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/eventlogtest"
+	"rotunda/internal/seed"
 )
 
 // try is a client's request: an append of one record after a position or, if id is empty, a read of the stream's head.
@@ -63,11 +64,7 @@ func TestLinearizableWhileLeadersDie(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("ROTUNDA_KILLS")); err == nil {
 		kills = n
 	}
-	seed := uint64(time.Now().UnixNano())
-	if s, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("seed %d", seed)
+	seed := seed.Random(t)
 	c := newCluster(t, 3)
 	logs := c.open(t)
 	const room = "contested"

@@ -2,6 +2,7 @@ package mix_test
 
 import (
 	"math/rand/v2"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -13,9 +14,9 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// amount is how much of something is enough: less in the quick loop, under the race detector a second of speech takes one.
+// amount returns all with ROTUNDA_THOROUGH, and quick otherwise.
 func amount[T any](all, quick T) T {
-	if testing.Short() {
+	if os.Getenv("ROTUNDA_THOROUGH") == "" {
 		return quick
 	}
 	return all

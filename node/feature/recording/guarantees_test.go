@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rotunda"
+	"rotunda/internal/seed"
 	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/opus/ogg"
@@ -154,8 +155,9 @@ func TestSeekLatency(t *testing.T) {
 	must(t, err)
 	must(t, whole.Body.Close())
 	var took []time.Duration
+	random := rand.New(rand.NewPCG(seed.Random(t), 0))
 	for range 15 {
-		position := rand.N(long - time.Second)
+		position := time.Duration(random.Int64N(int64(long - time.Second)))
 		start := time.Now()
 		found := seek(t, server.URL, whole.ContentLength, position)
 		took = append(took, time.Since(start))

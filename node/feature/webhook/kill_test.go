@@ -11,8 +11,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,6 +22,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
+	"rotunda/internal/seed"
 	"rotunda/node/feature/webhook"
 )
 
@@ -172,10 +171,7 @@ func (y *countingEndpoint) waitFor(events int) {
 // Nodes that write or deliver events are killed at random, and the log is intermittently unavailable. Every event
 // arrives in order, and duplicates have the same ID.
 func TestNothingIsLostUnderKills(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	if s, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64); err == nil {
-		seed = s
-	}
+	seed := seed.Random(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	secret := webhook.NewSecret()
 	check, err := standardwebhooks.NewWebhook(secret)
