@@ -2,6 +2,7 @@ package transcript
 
 import (
 	"bytes"
+	"cmp"
 	"compress/flate"
 	"context"
 	"encoding/json"
@@ -162,6 +163,11 @@ func (s *Service) move(ctx context.Context, store feature.Attachments, id rotund
 	}
 	lines = slices.DeleteFunc(lines, func(l Line) bool { return l.withdrawn(state, s.cfg.Forgotten) })
 	h.attach(max(version+1, s.cfg.Now().UnixMicro()), lines)
+	// If another node has moved the transcript meanwhile, lines may lack the corrections in the pages that it deleted. Storing them
+	// would leave deleted text in a version that is newer than the committed one, and is therefore not removed.
+	if latest, err := readHead(ctx, t); err != nil || latest.version != h.version {
+		return cmp.Or(err, eventlog.ErrConflict)
+	}
 	data, err := encodeAttached(lines)
 	if err == nil {
 		data, err = s.cfg.Rooms.SealRow(id, data)
