@@ -21,7 +21,7 @@ import (
 var homes = map[string][]string{
 	"filippo.io/age":                          {"node/backup"},
 	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4"},
-	"github.com/coder/websocket":              {"docs/examples/bot", "node/client/captioner", "node/media/audiosocket", "node/recognize"},
+	"github.com/coder/websocket":              {"docs/examples/bot", "node/client/captioner", "node/media/audiosocket", "node/meshtest", "node/recognize"},
 	"github.com/coreos/go-oidc/v3":            {"control/auth/oidc"},
 	"github.com/danielgtaylor/huma/v2":        {"control/api"},
 	"github.com/go-fonts/dejavu":              {"node/web/preview"},
@@ -177,7 +177,7 @@ func TestForeignLibrariesStayHome(t *testing.T) {
 func TestForeignTypesStayOutOfSignatures(t *testing.T) {
 	files, fset := load(t)
 	for _, f := range files {
-		if f.test || f.dir == "cmd/rotunda" {
+		if f.test || f.dir == "cmd/rotunda" || f.dir == "node/meshtest" { // only tests import meshtest
 			continue
 		}
 		report := func(where string, n ast.Node) {
@@ -248,7 +248,7 @@ func TestWhoMayImportWhom(t *testing.T) {
 			if hasPrefix(f.dir, "cascade") && hasPrefix(dep, "control") || hasPrefix(f.dir, "control") && hasPrefix(dep, "cascade") {
 				t.Errorf("%s imports %s: cascade and control do not know each other", f.name, ip)
 			}
-			if dep == "node" && !hasPrefix(f.dir, "cmd") && f.dir != "node/meshtest" && !(f.test && f.dir == "node") {
+			if dep == "node" && !hasPrefix(f.dir, "cmd") && f.dir != "node/meshtest" && !f.testsWholeNodes() {
 				t.Errorf("%s imports %s: nothing imports node but cmd", f.name, ip)
 			}
 			if fault := featureRule(f, dep); fault != "" {
@@ -271,6 +271,11 @@ func TestWhoMayImportWhom(t *testing.T) {
 	}
 }
 
+// testsWholeNodes reports whether s is a test in one of the folders that may start whole nodes.
+func (s source) testsWholeNodes() bool {
+	return s.test && (hasPrefix(s.dir, "node/meshtest") || s.dir == "node/systemtest")
+}
+
 // featureOf returns the name of the feature that contains a package, or "" for any other package.
 func featureOf(dir string) string {
 	rest, ok := strings.CutPrefix(dir, "node/feature/")
@@ -288,7 +293,7 @@ func featureRule(f source, dep string) string {
 	case to == "" || to == from:
 	case from != "":
 		return "features use each other only through node/feature/links.go"
-	case filepath.ToSlash(f.name) != "node/features.go" && !hasPrefix(f.dir, "cmd") && !(f.test && (f.dir == "node" || f.dir == "node/meshtest")):
+	case filepath.ToSlash(f.name) != "node/features.go" && !hasPrefix(f.dir, "cmd") && !f.testsWholeNodes():
 		return "the core does not import a feature"
 	}
 	return ""

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net"
@@ -10,184 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"rotunda/control/auth/oidc/oidctest"
 	"rotunda/internal/dependency"
 	"rotunda/node/config"
 	"rotunda/node/env"
-	"rotunda/node/feature"
-	"rotunda/node/feature/push"
-	"rotunda/node/feature/webhook"
 )
-
-// breakage is a way in which a mock service fails. The zero value means that it works.
-type breakage struct {
-	cause  dependency.Cause
-	status int // 0: the service closes the connection
-}
-
-var breakages = []breakage{{dependency.Credentials, http.StatusUnauthorized}, {dependency.Unreachable, 0}, {dependency.RateLimited, http.StatusTooManyRequests}}
-
-// brittle serves with next, unless it has been broken.
-type brittle struct {
-	broken atomic.Pointer[breakage]
-	next   http.HandlerFunc
-	// credentials selects the requests that need credentials; nil means all.
-	credentials func(*http.Request) bool
-}
-
-func (s *brittle) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch b := s.broken.Load(); {
-	case b == nil, b.cause == dependency.Credentials && s.credentials != nil && !s.credentials(r):
-		s.next(w, r)
-	case b.status == 0:
-		panic(http.ErrAbortHandler)
-	default:
-		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("X-WNS-Error-Description", "JWT refused")
-		w.WriteHeader(b.status)
-		fmt.Fprint(w, `{"error":"invalid_client"}`)
-	}
-}
-
-// examine runs the probes of one kind, as "rotunda doctor" does.
-func examine(t *testing.T, cfg config.Config, e env.Env, kind dependency.Kind) []dependency.Result {
-	t.Helper()
-	results := dependency.Examine(t.Context(), slices.DeleteFunc(Probes(cfg, e), func(p dependency.Probe) bool { return p.Kind != kind }))
-	if len(results) == 0 {
-		t.Fatalf("there is no probe of the kind %s", kind)
-	}
-	return results
-}
-
-// healthOf returns the warning and the status of one kind that a node's health check reports.
-func (m *testMesh) healthOf(n *Node, kind dependency.Kind) (degraded string, status dependency.Status) {
-	response, err := m.client.Get("http://" + n.sockets.admin.Addr().String() + "/healthz")
-	must(m.t, err)
-	defer response.Body.Close()
-	var body struct {
-		Degraded     string
-		Dependencies []dependency.Status
-	}
-	must(m.t, json.NewDecoder(response.Body).Decode(&body))
-	for _, s := range body.Dependencies {
-		if s.Kind == kind {
-			status = s
-		}
-	}
-	return body.Degraded, status
-}
-
-// wantDiagnoses breaks a service in each way and repairs it again. use makes the node send it a request.
-func (m *testMesh) wantDiagnoses(kind dependency.Kind, service *brittle, use func()) {
-	t, n := m.t, m.nodes[0]
-	t.Helper()
-	for _, b := range breakages {
-		service.broken.Store(&b)
-		if got := examine(t, n.cfg, n.env, kind)[0]; got.OK || got.Cause != b.cause || got.Key == "" || got.Remedy == "" {
-			t.Errorf("%s: doctor reports %+v", b.cause, got)
-		}
-		use()
-		m.every(time.Second, "health names the cause "+string(b.cause), func() bool {
-			degraded, s := m.healthOf(n, kind)
-			return s.Cause == b.cause && strings.Contains(degraded, string(kind)+" ") && strings.Contains(degraded, string(b.cause)+": ")
-		})
-		if got := m.counted(0, fmt.Sprintf(`rotunda_dependency_failing{cause=%q,kind=%q}`, b.cause, kind)); got != 1 {
-			t.Errorf("%s: the metric is %v", b.cause, got)
-		}
-		service.broken.Store(nil)
-		if got := examine(t, n.cfg, n.env, kind)[0]; !got.OK {
-			t.Errorf("after %s: doctor reports %+v", b.cause, got)
-		}
-		use()
-		m.every(time.Second, "health is good again", func() bool {
-			degraded, s := m.healthOf(n, kind)
-			return degraded == "" && s.Cause == b.cause && !s.LastSuccess.Before(s.LastFailure)
-		})
-	}
-}
-
-const mockAddress = "127.0.0.1:7001"
-
-func startWithMock(t *testing.T, service *brittle, edit func(*config.Config), features ...feature.Definition) *testMesh {
-	return startNodesWith(t, 1, func(c *config.Config, o *Options) {
-		serveBeside(t, o.Env, mockAddress, service)
-		edit(c)
-	}, features...)
-}
-
-func writeSecret(t *testing.T, secret string) string {
-	name := filepath.Join(t.TempDir(), "secret")
-	must(t, os.WriteFile(name, []byte(secret), 0o600))
-	return name
-}
-
-func TestBrokenWebhookIsDiagnosed(t *testing.T) {
-	virtual(t, func(t *testing.T) {
-		service := &brittle{next: func(http.ResponseWriter, *http.Request) {}}
-		m := startWithMock(t, service, func(c *config.Config) {
-			c.Webhooks = []config.Webhook{{URL: "http://" + mockAddress + "/s3cret", SecretFiles: []string{writeSecret(t, webhook.NewSecret())}, Networks: []string{"127.0.0.0/8"}}}
-		}, webhook.Feature())
-		m.wantDiagnoses(dependency.Webhook, service, func() { m.guest(0, "Ada").createRoom("Tea") })
-		if _, s := m.healthOf(m.nodes[0], dependency.Webhook); strings.Contains(s.String(), "s3cret") {
-			t.Errorf("the status reveals the URL's path: %s", s)
-		}
-	})
-}
-
-func TestBrokenPushServiceIsDiagnosed(t *testing.T) {
-	virtual(t, func(t *testing.T) {
-		service := &brittle{next: func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusCreated) }}
-		m := startWithMock(t, service, func(c *config.Config) {
-			c.Push.Services, c.Push.Networks = []string{"http://" + mockAddress}, []string{"127.0.0.0/8"}
-		}, push.Feature())
-		subscription := map[string]any{"subscription": map[string]any{"endpoint": "http://" + mockAddress + "/bob", "keys": map[string]string{
-			"p256dh": "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4", "auth": "BTBZMqHH6r4Tts7J_aSIgg", // RFC 8291 §5
-		}}}
-		m.wantDiagnoses(dependency.Push, service, func() {
-			host := m.guest(0, "Ada")
-			m.guest(0, "Bob").do("PUT", "/following/hosts/"+host.User, subscription, nil, http.StatusOK)
-			host.createRoom("Tea")
-		})
-		if _, s := m.healthOf(m.nodes[0], dependency.Push); !strings.Contains(s.Error, "JWT refused") {
-			t.Errorf("the status lacks the explanation in the header: %s", s)
-		}
-	})
-}
-
-func TestBrokenSignInIsDiagnosed(t *testing.T) {
-	for _, b := range breakages {
-		t.Run(string(b.cause), func(t *testing.T) {
-			virtual(t, func(t *testing.T) {
-				const issuer = "http://" + mockAddress
-				service := &brittle{credentials: func(r *http.Request) bool { return r.Method == http.MethodPost }, next: func(w http.ResponseWriter, r *http.Request) {
-					w.Header().Set("Content-Type", "application/json")
-					if r.Method == http.MethodPost {
-						w.WriteHeader(http.StatusBadRequest)
-					}
-					fmt.Fprintf(w, `{"issuer":%q,"token_endpoint":"%[1]s/token","error":"invalid_grant"}`, issuer)
-				}}
-				service.broken.Store(&b)
-				m := startWithMock(t, service, func(c *config.Config) {
-					c.OIDC = config.OIDC{Issuer: issuer, ClientID: oidctest.ClientID, RedirectURL: c.HTTP.URL + "/v1/sign-in/callback"}
-				})
-				n := m.nodes[0]
-				got := examine(t, n.cfg, n.env, dependency.SignIn)[0]
-				if degraded, _ := m.healthOf(n, dependency.SignIn); got.Cause != b.cause || !strings.HasPrefix(got.Key, "oidc.") || !strings.Contains(degraded, string(b.cause)+": ") {
-					t.Errorf("doctor reports %+v, and health %q", got, degraded)
-				}
-				service.broken.Store(nil)
-				time.Sleep(61 * time.Second)
-				if degraded, _ := m.healthOf(n, dependency.SignIn); degraded != "" || !examine(t, n.cfg, n.env, dependency.SignIn)[0].OK {
-					t.Errorf("a minute after the repair, health reports %q", degraded)
-				}
-			})
-		})
-	}
-}
 
 // The client of etcd opens real sockets, so this test runs in real time.
 func TestBrokenEtcdIsDiagnosed(t *testing.T) {
@@ -199,10 +27,13 @@ func TestBrokenEtcdIsDiagnosed(t *testing.T) {
 	} {
 		t.Run(string(cause), func(t *testing.T) {
 			t.Parallel()
-			address := freeAddress(t)
-			if cause != dependency.Unreachable {
-				l, err := net.Listen("tcp", address)
-				must(t, err)
+			l, err := net.Listen("tcp", "127.0.0.1:0")
+			must(t, err)
+			address, password := l.Addr().String(), filepath.Join(t.TempDir(), "password")
+			must(t, os.WriteFile(password, []byte("secret"), 0o600))
+			if cause == dependency.Unreachable {
+				must(t, l.Close())
+			} else {
 				server := &http.Server{Protocols: new(http.Protocols), Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 					w.Header().Set("Content-Type", "application/grpc")
 					w.Header().Set("Grpc-Status", refusal[0])
@@ -213,34 +44,17 @@ func TestBrokenEtcdIsDiagnosed(t *testing.T) {
 				defer server.Close()
 			}
 			n := &Node{dependencies: new(dependency.Board), logger: slog.New(slog.DiscardHandler)}
-			n.cfg.Log = config.Log{Endpoints: []string{"http://" + address}, User: "rotunda", PasswordFile: writeSecret(t, "secret")}
+			n.cfg.Log = config.Log{Endpoints: []string{"http://" + address}, User: "rotunda", PasswordFile: password}
 			go n.watchEtcd(t.Context())
-			if got := examine(t, n.cfg, env.System(), dependency.Etcd)[0]; got.Cause != cause || !strings.HasPrefix(got.Key, "log.") {
+			probes := slices.DeleteFunc(Probes(n.cfg, env.System()), func(p dependency.Probe) bool { return p.Kind != dependency.Etcd })
+			if got := dependency.Examine(t.Context(), probes)[0]; got.Cause != cause || !strings.HasPrefix(got.Key, "log.") {
 				t.Errorf("doctor reports %+v", got)
 			}
-			(&testMesh{t: t}).eventually("health names the cause", func() bool { return strings.Contains(fmt.Sprint(n.dependencies.Warnings()), string(cause)+": ") })
+			for began := time.Now(); !strings.Contains(fmt.Sprint(n.dependencies.Warnings()), string(cause)+": "); time.Sleep(10 * time.Millisecond) {
+				if time.Since(began) > time.Minute {
+					t.Fatal("health does not name the cause")
+				}
+			}
 		})
 	}
-}
-
-func TestDoctorReachesThePorts(t *testing.T) {
-	virtual(t, func(t *testing.T) {
-		m := startNodes(t, 1)
-		n := m.nodes[0]
-		elsewhere := n.cfg
-		elsewhere.HTTP.URL, elsewhere.Media.Advertise = "http://127.0.0.1:1", []string{"127.0.0.1:1"}
-		for _, state := range []string{"running", "stopped"} {
-			for _, r := range examine(t, n.cfg, n.env, dependency.Port) {
-				if !r.OK {
-					t.Errorf("%s: %+v", state, r)
-				}
-			}
-			for _, r := range examine(t, elsewhere, n.env, dependency.Port) {
-				if r.Cause != dependency.Unreachable {
-					t.Errorf("%s, with wrong public addresses: %+v", state, r)
-				}
-			}
-			m.stops[0]()
-		}
-	})
 }

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -64,6 +65,8 @@ type Options struct {
 	HandsEvery     time.Duration
 	// IgnoreAnnouncements, if it returns true, makes the node receive log entries only from the log. Tests use it to make a node lag.
 	IgnoreAnnouncements func() bool
+	// IDSource, if not nil, replaces crypto/rand as the source of room IDs and event IDs. Tests use it to replay a seed.
+	IDSource io.Reader
 }
 
 // Node is one process of the mesh. Create it with New, and then call Run once.

@@ -144,7 +144,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 			return s.features.Pending(ctx, id, upTo)
 		},
 		PruneRows: func(ctx context.Context, state *room.State) error { return s.features.Prune(ctx, state) },
-		Jobs:      n.jobs, Metrics: n.metrics, Logger: n.logger,
+		Jobs:      n.jobs, Metrics: n.metrics, Logger: n.logger, Rand: n.opts.IDSource,
 	}
 }
 

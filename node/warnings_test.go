@@ -27,3 +27,11 @@ func TestCheckNamesTheDescriptorLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestStartIsReportedAfterAGracePeriod(t *testing.T) {
+	starting := &Node{began: time.Now(), ready: make(chan struct{})}
+	starting.verdict.Store(new(verdict))
+	if starting.refusesClients(starting.began) || !starting.refusesClients(starting.began.Add(startGrace)) {
+		t.Errorf("gossip must report a start as not ready from %v on", startGrace)
+	}
+}

@@ -8,32 +8,88 @@ import (
 	"net/http/cookiejar"
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/internal/network"
+	"rotunda/internal/network/memnet"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
 	"rotunda/node/client/rtc"
+	"rotunda/node/env"
 )
 
 // User is a guest with a machine of their own. The embedded client calls the user's node.
 type User struct {
 	*api.Client
+	HTTP     *http.Client // on the same machine; it adds no headers
+	Pass     string       // the pass into a locked room that WHEPURL includes
+	Language string       // the interpretation channel that WHEPURL requests
+
 	mesh *Mesh
 	name string
 }
 
-// Guest signs in a new guest at n, from a machine in n's region. The name must be unique in the mesh.
+// Guest signs in a new guest at n, from a new machine in n's region.
 func (n *Node) Guest(name string) *User {
+	n.mesh.t.Helper()
+	return n.signIn(n.mesh.addClientMachine(name, n.Region), name, "")
+}
+
+// signIn returns the user of a token, or a new guest if the token is empty.
+func (n *Node) signIn(on clientMachine, name, token string) *User {
 	m := n.mesh
 	m.t.Helper()
-	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Network: m.AddHost(name, n.Region)}, name)
+	c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Token: token, Network: on.network}, name)
 	m.check(err)
-	return &User{Client: c, mesh: m, name: name}
+	return &User{Client: c, HTTP: on.http, mesh: m, name: name}
 }
+
+// Bearer returns a client of n that sends any token, or none if it is empty. It runs on the region's shared machine.
+func (n *Node) Bearer(token string) *User {
+	on := n.mesh.sharedMachine(n.Region)
+	return &User{Client: api.Connect(api.Target{Base: n.URL, Token: token, Network: on.network}), HTTP: on.http, mesh: n.mesh, name: "a client"}
+}
+
+// clientMachine is a machine on which clients run.
+type clientMachine struct {
+	network network.Network
+	http    *http.Client
+}
+
+// addClientMachine adds a machine. If the name is in use, it appends a number.
+func (m *Mesh) addClientMachine(name string, region rotunda.Region) clientMachine {
+	if use := m.nextUse("machine " + name); use > 1 {
+		name = fmt.Sprint(name, "#", use)
+	}
+	on := m.networkOf(m.AddHost(name, region))
+	return clientMachine{on, &http.Client{Transport: network.Transport(on)}}
+}
+
+// sharedMachine returns the machine of those clients in a region that need none of their own.
+func (m *Mesh) sharedMachine(region rotunda.Region) clientMachine {
+	if _, ok := m.shared[region]; !ok {
+		m.shared[region] = m.addClientMachine("clients", region)
+	}
+	return m.shared[region]
+}
+
+// networkOf returns h, or the real network if Options.System is set.
+func (m *Mesh) networkOf(h *memnet.Host) network.Network {
+	if m.opts.System {
+		return env.System().Network
+	}
+	return h
+}
+
+// Client returns the HTTP client of the first region's shared machine.
+func (m *Mesh) Client() *http.Client { return m.sharedMachine(m.logRegion).http }
+
+// Network returns the network of the first region's shared machine.
+func (m *Mesh) Network() network.Network { return m.sharedMachine(m.logRegion).network }
 
 // Browser adds a machine in n's region, and returns a function that signs in as a guest at n. Its calls share cookies.
 func (n *Node) Browser(machine string) (signIn func(name string) *User) {
@@ -49,15 +105,29 @@ func (n *Node) Browser(machine string) (signIn func(name string) *User) {
 		m.check(browser.Call(m.t.Context(), http.MethodPost, "/v1/guests", map[string]string{"name": name}, &guest))
 		c, err := api.SignIn(m.t.Context(), api.Target{Base: n.URL, Token: guest.Token, Network: host}, name)
 		m.check(err)
-		return &User{Client: c, mesh: m, name: name}
+		return &User{Client: c, HTTP: &http.Client{Transport: network.Transport(host)}, mesh: m, name: name}
 	}
 }
 
 // At returns the same user on the same machine, connected to another node. The user trusts that node with their token.
 func (u *User) At(n *Node) *User {
 	u.Trust(n.URL)
-	return &User{Client: u.Client.At(n.URL), mesh: u.mesh, name: u.name}
+	other := *u
+	other.Client = u.Client.At(n.URL)
+	return &other
 }
+
+// AtNth is like At, for the node with an index in Mesh.Nodes.
+func (u *User) AtNth(i int) *User { return u.At(u.mesh.Nth(i)) }
+
+// ID returns the user's ID as a string, for use in paths.
+func (u *User) ID() string { return string(u.User) }
+
+// Mesh returns the user's mesh.
+func (u *User) Mesh() *Mesh { return u.mesh }
+
+// T returns the test that started the user's mesh.
+func (u *User) T() *testing.T { return u.mesh.t }
 
 // CreateRoom creates a live room with u as its host. The room's home is u's node, and follows u's microphone.
 func (u *User) CreateRoom() rotunda.RoomID {
@@ -132,15 +202,10 @@ func (u *User) Speak(id rotunda.RoomID, hertz int) *rtc.Publisher {
 // tones caches the results of EncodeTone, by frequency.
 var tones sync.Map
 
-type encodedTone struct {
-	packets [][]byte
-	level   uint8
-}
-
 // EncodeTone returns one second of a tone, which can be repeated without a discontinuity, and its level in -dBov.
 func EncodeTone(hertz int) (packets [][]byte, level uint8, err error) {
 	if cached, ok := tones.Load(hertz); ok {
-		return cached.(encodedTone).packets, cached.(encodedTone).level, nil
+		return cached.(Tone).Packets, cached.(Tone).Level, nil
 	}
 	encoder, err := opus.NewEncoder(opus.EncoderConfig{})
 	if err != nil {
@@ -156,19 +221,20 @@ func EncodeTone(hertz int) (packets [][]byte, level uint8, err error) {
 		}
 		packets = append(packets, bytes.Clone(packet[:n]))
 	}
-	tones.Store(hertz, encodedTone{packets, pcm.Level(samples)})
+	tones.Store(hertz, Tone{packets, pcm.Level(samples)})
 	return packets, pcm.Level(samples), nil
 }
 
 // Listener is a WHEP session. It decodes and records every packet, and its Want methods check the packets that have
 // arrived since the previous check.
 type Listener struct {
-	user    *User
-	decoder *opus.Decoder            // owned by receive
-	samples [opus.SamplesMax]float32 // owned by receive
+	user *User
 
-	mu     sync.Mutex // guards frames
-	frames []frame    // begins with an audible frame; empty until one has arrived
+	mu      sync.Mutex     // guards what follows
+	pending []rtc.Received // not decoded yet, because many listeners are never checked
+	decoder *opus.Decoder
+	samples [opus.SamplesMax]float32
+	frames  []frame // begins with an audible frame; empty until one has arrived
 }
 
 // frame describes a received packet.
@@ -191,27 +257,38 @@ func (u *User) Listen(id rotunda.RoomID) *Listener {
 	m.Await(u.name+" receives audio", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
+		l.decode()
 		return len(l.frames) > 0
 	})
 	return l
 }
 
 func (l *Listener) receive(r rtc.Received) {
-	f := frame{arrival: r.Arrival, sequence: r.Sequence, timestamp: r.Timestamp}
-	if n, err := l.decoder.Decode(r.Payload, l.samples[:]); err == nil {
-		f.ticks, f.audible = uint32(n), pcm.Level(l.samples[:n]) <= audibleLevel
-	}
+	r.Payload = bytes.Clone(r.Payload)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if f.audible || len(l.frames) > 0 {
-		l.frames = append(l.frames, f)
+	l.pending = append(l.pending, r)
+}
+
+// decode turns the pending packets into frames. The caller holds mu.
+func (l *Listener) decode() {
+	for _, r := range l.pending {
+		f := frame{arrival: r.Arrival, sequence: r.Sequence, timestamp: r.Timestamp}
+		if n, err := l.decoder.Decode(r.Payload, l.samples[:]); err == nil {
+			f.ticks, f.audible = uint32(n), pcm.Level(l.samples[:n]) <= audibleLevel
+		}
+		if f.audible || len(l.frames) > 0 {
+			l.frames = append(l.frames, f)
+		}
 	}
+	l.pending = nil
 }
 
 // take returns the frames since the previous check, preceded by the last audible frame before it.
 func (l *Listener) take() []frame {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.decode()
 	frames := slices.Clone(l.frames)
 	for i, f := range slices.Backward(frames) {
 		if f.audible {

@@ -17,7 +17,7 @@ import (
 func (m *Mesh) Kill(n *Node) {
 	m.logger().Info("fault: kill", "node", n.ID)
 	n.host.Kill()
-	if !closed(n.killed) {
+	if !HasEnded(n.killed) {
 		close(n.killed)
 	}
 	n.cancel()
@@ -42,7 +42,7 @@ func (m *Mesh) Crash(n *Node) {
 func (m *Mesh) Drain(n *Node) {
 	m.t.Helper()
 	m.logger().Info("fault: drain", "node", n.ID)
-	if !n.node.Leave(2 * waitMax) {
+	if !n.node.Leave(2 * WaitMax) {
 		m.t.Fatalf("cannot drain %s, which is not ready", n.ID)
 	}
 	n.await("drained", n.done)
@@ -71,7 +71,7 @@ func (m *Mesh) Restart(n *Node) *Node {
 }
 
 // Running reports whether n has been neither killed nor drained.
-func (n *Node) Running() bool { return !closed(n.killed) && !closed(n.done) }
+func (n *Node) Running() bool { return !HasEnded(n.killed) && !HasEnded(n.done) }
 
 // Freeze approximates SIGSTOP until thaw is called. The node sends nothing, and its incoming traffic, log calls and frame
 // timers are held. Unlike in a stopped process, its other timers continue, so it may time out its peers meanwhile.
@@ -101,6 +101,18 @@ func (m *Mesh) Partition(side ...*Node) (heal func()) {
 
 // StopLog makes the control log unavailable to all nodes until resume is called. Calls wait until their context ends.
 func (m *Mesh) StopLog() (resume func()) { return m.fault("stop log", nil, closeLog(m.nodes)...) }
+
+// StopFirstNodeAndLog stops the first node and the control log, as if that node stored the log. restart starts both again.
+func (m *Mesh) StopFirstNodeAndLog() (restart func() *Node) {
+	m.t.Helper()
+	m.Stop(m.nodes[0])
+	resume := m.StopLog()
+	return func() *Node {
+		m.t.Helper()
+		resume()
+		return m.Restart(m.nodes[0])
+	}
+}
 
 func closeLog(nodes []*Node) (undo []func()) {
 	for _, n := range nodes {
@@ -138,6 +150,7 @@ func (s Stalls) remaining(host netip.Addr, now time.Time) time.Duration {
 type loss struct {
 	from, to netip.Addr
 	share    float64
+	random   *rand.Rand // its own, so that traffic between other hosts does not change which packets are lost
 }
 
 // Lose drops a share (0 to 1) of the UDP packets between two nodes, in both directions, until restore is called.
@@ -155,7 +168,7 @@ func (m *Mesh) LoseFrom(from *Node, to []*Node, share float64) (restore func()) 
 }
 
 func (m *Mesh) lose(from, to *Node, share float64) (undo func()) {
-	l := &loss{from.host.IP(), to.host.IP(), share}
+	l := &loss{from.host.IP(), to.host.IP(), share, m.Rand(fmt.Sprintf("loss from %s to %s", from.ID, to.ID))}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.losses = append(m.losses, l)
@@ -203,7 +216,7 @@ func (m *Mesh) drop(from, to netip.AddrPort, packet []byte) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.ContainsFunc(m.losses, func(l *loss) bool {
-		return l.from == from.Addr() && l.to == to.Addr() && rand.Float64() < l.share
+		return l.from == from.Addr() && l.to == to.Addr() && l.random.Float64() < l.share
 	})
 }
 
@@ -291,7 +304,8 @@ func (g *gate) wait(ctx context.Context) error {
 	return nil
 }
 
-func closed(c <-chan struct{}) bool {
+// HasEnded reports whether c is closed.
+func HasEnded(c <-chan struct{}) bool {
 	select {
 	case <-c:
 		return true

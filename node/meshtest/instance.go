@@ -41,7 +41,7 @@ func (i *Instance) joinClient(at *Node, token string) *autoscale.Client {
 
 // Enroll fetches the files of an autoscaled node, and returns its configuration.
 func (i *Instance) Enroll(at *Node, token string) (config.Config, error) {
-	ctx, cancel := context.WithTimeout(i.mesh.t.Context(), waitMax)
+	ctx, cancel := context.WithTimeout(i.mesh.t.Context(), WaitMax)
 	defer cancel()
 	c := i.joinClient(at, token)
 	if err := c.Join(ctx); err != nil {
@@ -102,7 +102,7 @@ func (i *Instance) start(cfg config.Config, run func(context.Context, killableNo
 	ctx, terminate := context.WithCancel(context.Background())
 	p := &Process{terminate: terminate, Node: &Node{
 		ID: cfg.ID, Region: i.region, URL: cfg.HTTP.URL, Data: i.Data,
-		machine: i.machine, mesh: m, cancel: kill, done: make(chan struct{}), killed: make(chan struct{}),
+		cfg: cfg, machine: i.machine, mesh: m, cancel: kill, done: make(chan struct{}), killed: make(chan struct{}),
 	}}
 	var err error
 	p.node, err = node.New(cfg, p.options(alive))

@@ -17,6 +17,11 @@
 //
 // A bubble does not fix the order of goroutines, so tests assert bounds and not traces. Call all methods from the test's
 // goroutine. Everything stops when the test ends, and a failed test prints the logs of all nodes.
+//
+// A failed test also prints its seed, which ROTUNDA_SEED replays. The seed determines packet loss, room IDs (and so the choice
+// of standbys) and Mesh.Rand. It does not determine keys, guest IDs or the jitter of the nodes' timers.
+//
+// The tests are in the folders audio, access, failover and features. Helpers that several folders need are in this package.
 package meshtest
 
 import (
@@ -24,24 +29,21 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net/http"
 	"net/netip"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
+	"rotunda/internal/seed"
 	"rotunda/node"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/env"
+	"rotunda/node/feature"
 	"rotunda/node/identity"
 	"rotunda/node/internal/memlog"
 	"rotunda/node/internal/quota"
@@ -50,10 +52,10 @@ import (
 )
 
 const (
-	// waitMax bounds every wait for something that must happen. It is virtual time.
-	waitMax = time.Minute
-	// pollEvery is the interval at which such a wait checks its condition.
-	pollEvery = 100 * time.Millisecond
+	// WaitMax bounds every wait for something that must happen. It is virtual time.
+	WaitMax = time.Minute
+	// PollEvery is the interval at which such a wait checks its condition.
+	PollEvery = 100 * time.Millisecond
 )
 
 // Mesh is a running mesh.
@@ -67,9 +69,12 @@ type Mesh struct {
 	nodes []*Node
 
 	logRegion rotunda.Region
+	seed      uint64
+	shared    map[rotunda.Region]clientMachine // see sharedMachine
 
 	mu       sync.Mutex // guards what follows
 	losses   []*loss
+	uses     map[string]int // see nextUse
 	regions  map[netip.Addr]rotunda.Region
 	received map[netip.Addr]int // bytes of UDP payload
 }
@@ -84,6 +89,7 @@ type Node struct {
 	*machine
 	mesh       *Mesh
 	node       *node.Node
+	cfg        config.Config
 	log        logBuffer
 	connection memlog.Connection
 	cancel     context.CancelFunc
@@ -106,6 +112,15 @@ type Options struct {
 	Env func(*Node, *env.Env)
 	// Configure, if not nil, changes a node's configuration before each start and reload. Defaults are applied afterwards.
 	Configure func(*config.Config)
+	// Edit, if not nil, changes a node's complete configuration and its options before each start.
+	Edit func(*config.Config, *node.Options)
+	// Features, if not nil, replaces node.Features().
+	Features []feature.Definition
+	// Seed, if not nil, replaces the random seed of the mesh.
+	Seed *uint64
+	// System runs the mesh in real time, on the machine's sockets and with etcd, for node/systemtest. Configure must set
+	// loopback addresses and the log. Such a mesh has no delays, and its only faults are Stop and Restart.
+	System bool
 	// CertLife is the lifetime of the nodes' certificates. The default is a year.
 	CertLife time.Duration
 	// Stalls makes every machine pause now and then, as if it were short of CPU time.
@@ -126,7 +141,12 @@ func Start(t *testing.T, regions ...rotunda.Region) *Mesh {
 func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 	t.Helper()
 	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: regions[0], regions: map[netip.Addr]rotunda.Region{}}
-	m.received = map[netip.Addr]int{}
+	m.received, m.uses, m.shared = map[netip.Addr]int{}, map[string]int{}, map[rotunda.Region]clientMachine{}
+	if opts.Seed != nil {
+		m.seed = *opts.Seed
+	} else {
+		m.seed = seed.Random(t)
+	}
 	m.net = memnet.New(memnet.Config{Delay: m.delay, Drop: m.drop})
 	var err error
 	m.ca, err = identity.CreateAuthority(m.dir, "test", time.Now())
@@ -185,7 +205,11 @@ func (m *Mesh) addNode(region rotunda.Region, edge bool) *Node {
 	m.t.Helper()
 	peers := slices.DeleteFunc(m.Nodes(), func(n *Node) bool { return n.Region != region })
 	id := rotunda.NodeID(fmt.Sprintf("%s-%d", region, len(peers)+1))
-	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: []string{string(id)}, Edge: edge, Life: m.opts.CertLife}, time.Now())
+	hosts := []string{string(id)}
+	if m.opts.System {
+		hosts = []string{"127.0.0.1"}
+	}
+	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: hosts, Edge: edge, Life: m.opts.CertLife}, time.Now())
 	m.check(err)
 	n := m.startNode(id, region, &machine{host: m.AddHost(string(id), region), edge: edge})
 	m.nodes = append(m.nodes, n)
@@ -195,12 +219,14 @@ func (m *Mesh) addNode(region rotunda.Region, edge bool) *Node {
 func (m *Mesh) startNode(id rotunda.NodeID, region rotunda.Region, on *machine) *Node {
 	m.t.Helper()
 	n := &Node{ID: id, Region: region, mesh: m, machine: on, done: make(chan struct{}), killed: make(chan struct{})}
-	cfg := m.config(n)
-	n.URL, n.Data = cfg.HTTP.URL, cfg.Data
 	ctx, cancel := context.WithCancel(context.WithoutCancel(m.t.Context())) // nodes stop after the clients
-	n.cancel = cancel
+	cfg, opts := m.config(n), n.options(ctx)
+	if m.opts.Edit != nil {
+		m.opts.Edit(&cfg, &opts)
+	}
+	n.cfg, n.URL, n.Data, n.cancel = cfg, cfg.HTTP.URL, cfg.Data, cancel
 	var err error
-	n.node, err = node.New(cfg, n.options(ctx))
+	n.node, err = node.New(cfg, opts)
 	m.check(err)
 	go func() {
 		defer close(n.done)
@@ -228,6 +254,14 @@ func (n *Node) options(ctx context.Context) node.Options {
 			},
 		},
 	}
+	if m.opts.System {
+		opts.Env, opts.IgnoreOverload = env.Env{}, true // parallel tests share the process's CPU meter
+	} else {
+		opts.IDSource = m.source("IDs of " + string(n.ID))
+	}
+	if m.opts.Features != nil {
+		opts.Features = m.opts.Features
+	}
 	if m.opts.Env != nil {
 		m.opts.Env(n, &opts.Env)
 	}
@@ -240,61 +274,9 @@ func (n *Node) await(state string, reached <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-reached:
-	case <-time.After(waitMax):
-		t.Fatalf("%s is not %s after %v", n.ID, state, waitMax)
+	case <-time.After(WaitMax):
+		t.Fatalf("%s is not %s after %v", n.ID, state, WaitMax)
 	}
-}
-
-// Reload makes n reload its configuration and the files that it names, as SIGHUP does. It calls Options.Configure again.
-func (n *Node) Reload() error {
-	err := n.node.Reload(n.mesh.config(n))
-	n.node.Reloaded(err)
-	return err
-}
-
-// Logged returns how often text occurs in the log that n has written since it started.
-func (n *Node) Logged(text string) int { return n.log.count(text) }
-
-// LogReads returns how often n has read the control log since it started.
-func (n *Node) LogReads() int { return int(n.connection.Reads.Load()) }
-
-// Host returns n's machine.
-func (n *Node) Host() *memnet.Host { return n.host }
-
-// Admin returns a client of n's admin port. It runs on n's machine, so partitions do not affect it.
-func (n *Node) Admin() *api.Client {
-	_, admin := n.node.Addresses()
-	transport := network.Transport(n.host)
-	transport.DisableKeepAlives, transport.DisableCompression = true, true
-	return api.New("http://"+admin.String(), &http.Client{Transport: transport})
-}
-
-// Metric returns the value of a series, such as `rotunda_ingest_dropped_total{reason="muted"}`. It fails the test if n
-// does not export the series.
-func (n *Node) Metric(series string) float64 {
-	m := n.mesh
-	m.t.Helper()
-	// Encoding all metrics is slow, so ask only for the series and for the histogram that it may belong to.
-	name, _, _ := strings.Cut(series, "{")
-	histogram := name[:max(0, strings.LastIndex(name, "_"))]
-	for line := range strings.Lines(n.AdminGet("/metrics?name[]=" + name + "&name[]=" + histogram).Body) {
-		if text, ok := strings.CutPrefix(line, series+" "); ok {
-			value, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
-			m.check(err)
-			return value
-		}
-	}
-	m.t.Fatalf("%s has no series %s", n.ID, series)
-	return 0
-}
-
-// CountAlive returns how many nodes are alive according to n, including n.
-func (n *Node) CountAlive() int {
-	m := n.mesh
-	m.t.Helper()
-	var members []rotunda.Member
-	m.check(n.Admin().Call(m.t.Context(), http.MethodGet, "/v1/members", nil, &members))
-	return len(slices.DeleteFunc(members, func(member rotunda.Member) bool { return member.State != rotunda.Alive }))
 }
 
 // config returns a node's configuration. It uses the default ports, and the other nodes as seeds.
@@ -358,14 +340,20 @@ func (m *Mesh) logger() *slog.Logger { return slog.New(slog.NewTextHandler(m.t.O
 
 // stop stops all nodes and waits for their goroutines, which a bubble requires.
 func (m *Mesh) stop() {
+	if m.opts.System {
+		for _, n := range slices.Backward(m.nodes) { // the node with the log stops last
+			m.Stop(n)
+		}
+		return
+	}
 	for _, n := range m.nodes {
 		n.cancel()
 	}
 	for _, n := range m.nodes {
 		select {
 		case <-n.done:
-		case <-time.After(waitMax):
-			m.t.Errorf("%s has not stopped after %v", n.ID, waitMax)
+		case <-time.After(WaitMax):
+			m.t.Errorf("%s has not stopped after %v", n.ID, WaitMax)
 		}
 	}
 	m.net.Close()
@@ -408,12 +396,24 @@ func (m *Mesh) LogContains(text string) bool { return m.log.Contains(text) }
 // Nodes returns all nodes in the order of Start's regions, including those that have stopped.
 func (m *Mesh) Nodes() []*Node { return slices.Clone(m.nodes) }
 
+// Nth returns the node with an index in Nodes.
+func (m *Mesh) Nth(i int) *Node { return m.nodes[i] }
+
+// T returns the test that started the mesh.
+func (m *Mesh) T() *testing.T { return m.t }
+
 // Await waits until a condition holds, and fails the test if that takes more than a minute.
 func (m *Mesh) Await(what string, holds func() bool) {
 	m.t.Helper()
-	for deadline := time.Now().Add(waitMax); !holds(); time.Sleep(pollEvery) {
+	m.AwaitEvery(PollEvery, what, holds)
+}
+
+// AwaitEvery is like Await, and checks the condition at the given interval.
+func (m *Mesh) AwaitEvery(interval time.Duration, what string, holds func() bool) {
+	m.t.Helper()
+	for deadline := time.Now().Add(WaitMax); !holds(); time.Sleep(interval) {
 		if time.Now().After(deadline) {
-			m.t.Fatalf("timed out after %v waiting until %s", waitMax, what)
+			m.t.Fatalf("timed out after %v waiting until %s", WaitMax, what)
 		}
 	}
 }

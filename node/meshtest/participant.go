@@ -12,7 +12,6 @@ import (
 	"rotunda/node/client/api"
 	"rotunda/node/client/participant"
 	"rotunda/node/client/sink"
-	"rotunda/node/client/source"
 )
 
 // Participant is a running client of `rotunda speak` or `rotunda listen`. If it ends with an error that the test does not
@@ -51,8 +50,8 @@ func (p *Participant) Wait() error {
 	t.Helper()
 	select {
 	case <-p.done:
-	case <-time.After(waitMax):
-		t.Fatalf("%s's client has not ended after %v", p.user.name, waitMax)
+	case <-time.After(WaitMax):
+		t.Fatalf("%s's client has not ended after %v", p.user.name, WaitMax)
 	}
 	p.waited = true
 	return p.err
@@ -73,9 +72,9 @@ func (u *User) target(id rotunda.RoomID) api.Target {
 }
 
 // SpeakWithFailover sends a tone with the client of `rotunda speak`. It starts at u's node, and moves if that node fails
-// or another one is nearer. It encodes every frame, so it uses more CPU time than Speak.
+// or another one is nearer.
 func (u *User) SpeakWithFailover(id rotunda.RoomID, hertz int) *Participant {
-	return u.SpeakWith(id, participant.SpeakOptions{Source: source.Options{Tone: float64(hertz)}})
+	return u.SpeakWith(id, participant.SpeakOptions{Source: u.ToneFile(hertz)})
 }
 
 // SpeakWith is like SpeakWithFailover, with options. It sets o.At and o.Log.
@@ -108,7 +107,7 @@ func (u *User) ListenWith(id rotunda.RoomID, o participant.ListenOptions) *Failo
 		l.summary, err = participant.Listen(ctx, o)
 		return err
 	})
-	u.mesh.Await(u.name+" listens", func() bool { return l.Logged("msg=listening") > 0 || closed(l.done) })
+	u.mesh.Await(u.name+" listens", func() bool { return l.Logged("msg=listening") > 0 || HasEnded(l.done) })
 	return l
 }
 

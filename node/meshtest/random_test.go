@@ -8,7 +8,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/internal/seed"
 	"rotunda/internal/wait"
 	"rotunda/node/client/api"
 	"rotunda/node/client/rtc"
@@ -26,15 +26,10 @@ import (
 // ARCHITECTURE.md, and health must name a problem if users are harmed. Afterwards every node must be healthy, have the same
 // state and play the room without loss. A seed fixes the faults and the users' choices, but not the order of goroutines.
 func TestRandomFaults(t *testing.T) {
-	seeds := 3
-	if os.Getenv("ROTUNDA_THOROUGH") != "" {
-		seeds = 300
-	}
-	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { runRandomFaults(t, seed) })
-		})
-	}
+	seed.Each(t, 1, 300, func(t *testing.T, seed uint64) {
+		t.Parallel()
+		synctest.Test(t, func(t *testing.T) { runRandomFaults(t, seed) })
+	})
 }
 
 const (
@@ -42,11 +37,11 @@ const (
 	requestTimeout = 5 * time.Second
 )
 
-// shapes lists meshes without edges, with more edges than core nodes, and with fewer.
+// shapes lists meshes with more edges than core nodes, with fewer, and without edges.
 var shapes = []struct{ cores, edges []rotunda.Region }{
-	{[]rotunda.Region{"us-east", "us-west", "eu-west", "ap-south"}, nil},
 	{[]rotunda.Region{"us-east", "eu-west"}, []rotunda.Region{"us-west", "eu-west", "ap-south"}},
 	{[]rotunda.Region{"us-east", "us-west", "eu-west"}, []rotunda.Region{"ap-south"}},
+	{[]rotunda.Region{"us-east", "us-west", "eu-west", "ap-south"}, nil},
 }
 
 // crowd is the users of one room. Each user runs on their own goroutine, with their own random source.
@@ -62,7 +57,7 @@ type crowd struct {
 
 func runRandomFaults(t *testing.T, seed uint64) {
 	shape := shapes[seed%uint64(len(shapes))]
-	m := StartWith(t, Options{DualStack: true}, shape.cores...)
+	m := StartWith(t, Options{DualStack: true, Seed: &seed}, shape.cores...)
 	for _, region := range shape.edges {
 		m.AddEdge(region)
 	}

@@ -25,7 +25,7 @@ type Response struct {
 func (u *User) Request(method, path, body string, header ...string) Response {
 	u.mesh.t.Helper()
 	defaults := []string{"Authorization", "Bearer " + u.Token(), "Content-Type", "application/json"}
-	return u.mesh.request(u.Network, method, u.URL(path), body, append(defaults, header...))
+	return u.mesh.request(u.Network, method, u.URL(path), strings.NewReader(body), append(defaults, header...))
 }
 
 // Expect is like Request, and fails the test unless the response has the given status. It returns the body.
@@ -41,13 +41,13 @@ func (u *User) Expect(status int, method, path, body string) string {
 // AdminGet requests a path at n's admin port.
 func (n *Node) AdminGet(path string) Response {
 	n.mesh.t.Helper()
-	return n.mesh.request(n.host, http.MethodGet, n.Admin().URL(path), "", nil)
+	return n.mesh.request(n.network(), http.MethodGet, n.Admin().URL(path), nil, nil)
 }
 
 // request sends a request on a new connection. An empty value removes a header.
-func (m *Mesh) request(from network.Network, method, url, body string, header []string) Response {
+func (m *Mesh) request(from network.Network, method, url string, body io.Reader, header []string) Response {
 	m.t.Helper()
-	q, err := http.NewRequestWithContext(m.t.Context(), method, url, strings.NewReader(body))
+	q, err := http.NewRequest(method, url, body) // without the test's context, so that cleanup functions can send it
 	m.check(err)
 	for pair := range slices.Chunk(header, 2) {
 		if q.Header.Del(pair[0]); pair[1] != "" {
@@ -57,7 +57,7 @@ func (m *Mesh) request(from network.Network, method, url, body string, header []
 	transport := network.Transport(from)
 	transport.DisableKeepAlives, transport.DisableCompression = true, true
 	client := http.Client{
-		Transport: transport, Timeout: waitMax,
+		Transport: transport, Timeout: WaitMax,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	response, err := client.Do(q)

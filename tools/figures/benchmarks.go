@@ -37,7 +37,7 @@ var reactionsResult = regexp.MustCompile(`figure: (\d+ reactions in \S+) .*?; (\
 
 // reactions runs the test that measures what reactions do to the sound beside them.
 func reactions(ctx context.Context, root string) ([]figure, error) {
-	c := exec.CommandContext(ctx, "go", "test", "-count=1", "-v", "-run", "^TestReactionsCostNoAudio$", "./node")
+	c := exec.CommandContext(ctx, "go", "test", "-count=1", "-v", "-run", "^TestReactionsCostNoAudio$", "./node/meshtest/audio")
 	c.Dir = root
 	out, err := c.Output()
 	all := reactionsResult.FindAllStringSubmatch(string(out), -1)

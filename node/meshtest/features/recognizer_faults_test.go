@@ -1,0 +1,44 @@
+package features_test
+
+import (
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"rotunda/internal/dependency"
+	"rotunda/node/client/api"
+	"rotunda/node/client/participant"
+	"rotunda/node/client/source"
+	"rotunda/node/config"
+	"rotunda/node/meshtest"
+)
+
+// The doctor, the home's health and the host at another node all learn that the recognizer fails.
+func TestRecognizerFaultsAreNamed(t *testing.T) {
+	t.Parallel()
+	speech := filepath.Join("..", "recognize", "sample.wav")
+	for _, scheme := range []string{"http", "ws"} {
+		for cause, status := range refusals {
+			meshtest.Scenario(t, scheme+" "+string(cause), func(t *testing.T) {
+				m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) { c.Captions.URL = scheme + "://127.0.0.1:8000" }}, "eu-west", "eu-west")
+				home, other := m.Nodes()[0], m.Nodes()[1]
+				refuseAt(t, home, status)
+				ada := home.Guest("ada")
+				room := ada.CreateRoom()
+				settings := api.RoomPath(room, "/captions/settings")
+				m.Await("the recognizer is on", func() bool { return ada.Request("PATCH", settings, `{"recognizer":true}`).Status == http.StatusOK })
+				if got := ada.Expect(http.StatusOK, "GET", settings, ""); strings.Contains(got, "recognizerProblem") {
+					t.Errorf("settings before the first failure: %s", got)
+				}
+				if err := ada.SpeakWith(room, participant.SpeakOptions{Source: source.Options{File: speech}}).Wait(); err != nil {
+					t.Fatal(err)
+				}
+				wantDiagnosis(t, m, home, dependency.Recognizer, cause, "captions.")
+				if got := ada.At(other).Expect(http.StatusOK, "GET", settings, ""); !strings.Contains(got, `"recognizerProblem":"failing"`) {
+					t.Errorf("the settings name no problem: %s", got)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,5 @@
+package meshtest
+
+import "testing"
+
+func TestMain(m *testing.M) { Main(m) }

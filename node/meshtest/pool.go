@@ -1,0 +1,102 @@
+package meshtest
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"rotunda"
+	"rotunda/node/config"
+	"rotunda/node/identity"
+	"rotunda/node/joins"
+)
+
+// PoolRegion is the region of an EdgePool's edges.
+const PoolRegion = "eu-west"
+
+// EdgePool is one permanent node that admits autoscaled nodes.
+type EdgePool struct {
+	*Mesh
+	t         *testing.T
+	Permanent *Node
+	Config    config.Config // of the permanent node, without defaults
+}
+
+// StartEdgePool starts a mesh that autoscaled edges can join.
+func StartEdgePool(t *testing.T, certLife time.Duration) *EdgePool {
+	t.Helper()
+	p := &EdgePool{t: t}
+	p.Mesh = StartWith(t, Options{Configure: func(c *config.Config) {
+		dir := filepath.Dir(c.TLS.CA)
+		ca, err := identity.LoadAuthority(dir)
+		noError(t, err)
+		_, err = ca.CreateIssuer(dir, PoolRegion, 365*24*time.Hour, time.Now())
+		noError(t, err)
+		noError(t, os.Remove(filepath.Join(dir, "ca.key"))) // it stays offline
+		c.Autoscale = config.Autoscale{Issuers: []string{filepath.Join(dir, PoolRegion+identity.IssuerSuffix)}, CertLife: certLife}
+		c.Gossip.Advertise = "192.0.2.1:7946" // the first host; memberlist would resolve a seed's name outside the virtual network
+		c.Gossip.Seeds = []string{c.Gossip.Advertise}
+		p.Config = *c
+	}}, PoolRegion)
+	p.Permanent = p.Node(PoolRegion)
+	return p
+}
+
+func (p *EdgePool) Admin(method, path string, body, into any) {
+	p.t.Helper()
+	noError(p.t, p.Permanent.Admin().Call(p.t.Context(), method, path, body, into))
+}
+
+// CreateToken creates a join token for the pool.
+func (p *EdgePool) CreateToken(life string) (created joins.CreatedToken) {
+	p.t.Helper()
+	p.Admin(http.MethodPost, "/v1/join-tokens", map[string]string{"region": PoolRegion, "life": life}, &created)
+	return created
+}
+
+// Member returns the permanent node's entry for the address of n, or the zero Member.
+func (p *EdgePool) Member(n *Process) rotunda.Member {
+	p.t.Helper()
+	var all []rotunda.Member
+	p.Admin(http.MethodGet, "/v1/members", nil, &all)
+	for _, m := range all {
+		if m.Addresses.Gossip == n.Host().IP().String()+":7946" {
+			return m
+		}
+	}
+	return rotunda.Member{}
+}
+
+// AwaitServing waits until n is ready and the permanent node lists it as such.
+func (p *EdgePool) AwaitServing(n *Process) {
+	p.t.Helper()
+	n.AwaitReady()
+	p.Await(string(n.ID)+" is listed", func() bool { m := p.Member(n); return m.ID == n.ID && m.State == rotunda.Alive && !m.Health.NotReady })
+	noError(p.t, n.Admin().Call(p.t.Context(), http.MethodGet, "/readyz", nil, nil))
+}
+
+// WantAllLeft checks that the nodes are reported as having left, and not in a metric that triggers an alert.
+func (p *EdgePool) WantAllLeft(edges []*Process) {
+	t := p.t
+	t.Helper()
+	p.Await("all autoscaled nodes have left", func() bool {
+		return !slices.ContainsFunc(edges, func(n *Process) bool { return p.Member(n).State != rotunda.Left })
+	})
+	time.Sleep(2 * time.Second) // the metrics are updated periodically
+	if got := p.Permanent.Metric(`rotunda_members{region="eu-west",state="left"}`); int(got) != len(edges) {
+		t.Errorf("the metrics count %v nodes that left, want %d", got, len(edges))
+	}
+	res, err := p.Permanent.Admin().Send(t.Context(), http.MethodGet, "/metrics", nil, "text/plain")
+	noError(t, err)
+	defer res.Body.Close()
+	text, err := io.ReadAll(res.Body)
+	noError(t, err)
+	if lost := regexp.MustCompile(`(?m)^rotunda_(peer_missing|peer_unreachable|members\{.*state="dead").* [1-9].*`).Find(text); lost != nil {
+		t.Errorf("the metrics report a lost node: %s", lost)
+	}
+}
