@@ -17,7 +17,7 @@ import (
 // The doctor, the home's health and the host at another node all learn that the recognizer fails.
 func TestRecognizerFaultsAreNamed(t *testing.T) {
 	t.Parallel()
-	speech := filepath.Join("..", "recognize", "sample.wav")
+	speech := filepath.Join("..", "..", "recognize", "sample.wav")
 	for _, scheme := range []string{"http", "ws"} {
 		for cause, status := range refusals {
 			meshtest.Scenario(t, scheme+" "+string(cause), func(t *testing.T) {
