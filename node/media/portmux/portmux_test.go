@@ -167,6 +167,7 @@ func TestStalledClientsAreClosed(t *testing.T) {
 			_ = c.Close()
 		}})
 		go m.Run()
+		go func() { _ = http.Serve(m, http.NotFoundHandler()) }()
 		defer m.Close()
 		dial := func() net.Conn {
 			conn, err := host.Dial(t.Context(), m.Addr().String(), network.DialOptions{})
