@@ -46,9 +46,26 @@ func (p *page) accessible(screen, rules string) {
 	}
 }
 
+// checkedBriefly checks that the current screen fits a small phone and that a translator would keep its names, and returns true.
+// It does nothing and returns false if the screen needs the full check with axe, which takes seconds. That applies to the main
+// screens, and to all screens with ROTUNDA_THOROUGH or with pictures.
+func (p *page) checkedBriefly(name string) bool {
+	p.t.Helper()
+	if e2e.Thorough || pictures || p.t.Name() == "TestPageScreens" {
+		return false
+	}
+	p.fits(name)
+	p.show(phone, "light")
+	p.keepsNames(name)
+	return true
+}
+
 // look checks a screen as it is now, on a light phone and on a dark desktop: nothing stands out of a small phone, and axe finds nothing.
 func (p *page) look(name string) {
 	p.t.Helper()
+	if p.checkedBriefly(name) {
+		return
+	}
 	p.fits(name)
 	for _, as := range []struct {
 		size          size

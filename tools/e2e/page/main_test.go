@@ -7,7 +7,41 @@ import (
 	"rotunda/tools/e2e"
 )
 
+// long lists the tests that only `make thorough` runs. Each comment names what CI runs instead.
+var long = []string{
+	// `make test` has already run the main path.
+	"TestAHostSpeaksOnOneNodeAndIsHeardOnAnother",
+	// TestPageScreens and the other tests' brief checks of each screen.
+	"TestPageLayout", "TestBranding", "TestBotsAreMarked", "TestLostMajorityIsExplained",
+	// TestPageHostsEvening, TestPageModeration, TestPageRecurringRoom, TestPageLowersFloorUnderQuietInterpreter and control/room.
+	"TestPageHostTools", "TestPageHostOnPhone", "TestPageModes", "TestPageHandoff", "TestPageModerationReasons", "TestPageScheduledRoom",
+	"TestPageInterpretation", "TestPageLobby", "TestPageMuteIsAlwaysWithinReach",
+	// TestPageReplay, TestNothingIsRecordedOrPublishedUnnoticed and node/meshtest/features.
+	"TestRecordAndReplay", "TestPageTranscript",
+	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
+	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
+	"TestPageExplainsWhyAListenerCannotHear",
+	// TestFirefox, and the same stories in Chromium.
+	"TestConsoleInFirefox", "TestFirefoxResumesAfterOutage", "TestFirefoxWithoutCookies", "TestPageComfortNoiseInFirefox", "TestWebKit",
+	// TestConsoleModeration and TestConsoleSignIn.
+	"TestPageConsoleWithSixtyNodes", "TestConsoleReportScreens", "TestConsoleRooms", "TestConsoleNodes",
+	// TestPageResumesAfterOutage, node/media/httpstream and node/meshtest/audio.
+	"TestPageCatchUpWithoutMediaSource", "TestEmbeddedPlayerReportsAndCatchesUp", "TestPageHTTPPlayerAfterPause", "TestPageAudioMatchesDirectCall",
+	"TestPageCatchUpAfterOutage",
+	// TestEmbeddedPlayer, TestASpeakersPageIsDrained and node/meshtest/failover.
+	"TestAListenersNodeFallsSilent", "TestASpeakersPageFallsSilent", "TestANodeIsDrained", "TestEmbeddedPlayerFailover", "TestTheOnlyNodeRestarts",
+	"TestBrowsersAtAnEdgeWithoutCore", "TestAPageGoesToTheNearestNode", "TestAListenerMovesWithoutAGap", "TestPublicName",
+	// TestPageListensOverTCP, TestHTTPStreamThroughAProxy, node/media/portmux and node/media/turn.
+	"TestTCPLoadBalancer", "TestOnlyPort443", "TestTURNThroughAProxy", "TestListeningThroughTURN", "TestPlainHTTPSharesTheMediaPort",
+	// TestPageAsksFollowerForName, TestPageRecurringRoom and node/feature/push.
+	"TestAudienceComesBack", "TestPushInFirefox", "TestFollowAndRemind",
+	// TestPagePublicClient, TestPageReactExample and TestPageInBackground.
+	"TestExamplePages", "TestExampleBackends", "TestSystemMediaControls",
+	// TestPageCaptions, and the stories about recognizers, residency and waiting lines in node/meshtest.
+	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",
+}
+
 func TestMain(m *testing.M) {
 	defer closeShared()
-	e2e.Suite{PerCore: 1.5}.Main(m)
+	e2e.Suite{PerCore: 1.5, Long: long}.Main(m)
 }

@@ -85,6 +85,9 @@ func TestPageScreens(t *testing.T) {
 // pictures it shows each language in both sizes and both colour schemes.
 func (p *page) screen(name string) {
 	p.t.Helper()
+	if p.checkedBriefly(name) {
+		return
+	}
 	for _, language := range []string{"en", "ar"} {
 		as := name
 		if language != "en" {

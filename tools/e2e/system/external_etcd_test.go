@@ -60,7 +60,7 @@ func TestExternalEtcd(t *testing.T) {
 	first.Stop()
 	second.Stop()
 
-	own := e2e.Site{t, filepath.Join(s.Dir, "own")}
+	own := e2e.Site{T: t, Dir: filepath.Join(s.Dir, "own")}
 	own.Run("certs", "init", "--dir", own.Dir)
 	for _, name := range []string{"etcd", "client"} {
 		own.Run("certs", "node", name, "--region", "eu-west", "--host", "127.0.0.3", "--dir", own.Dir)

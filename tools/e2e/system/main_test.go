@@ -7,6 +7,13 @@ import (
 	"rotunda/tools/e2e"
 )
 
+// long lists the tests that only `make thorough` runs. Each comment names what CI runs instead.
+var long = []string{
+	"TestExampleBotsLeaveADrainingNode", // TestExampleBotsSurviveTheirNode
+	"TestExternalEtcd",                  // TestExternalEtcdWithAuthentication
+	"TestTheLogsAuthorityIsReplaced",    // the key rotation in node/meshtest, and TestRollingUpgrade for the log's restarts
+}
+
 func TestMain(m *testing.M) {
-	e2e.Suite{PerCore: 3}.Main(m)
+	e2e.Suite{PerCore: 2.5, Long: long}.Main(m)
 }
