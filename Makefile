@@ -54,7 +54,7 @@ zones: ## Update the built-in time zone database from Debian's newest tzdata, or
 
 reference: ## Regenerate the generated pages in docs/reference
 	$(GO) test ./node/config ./cmd/rotunda ./metrics ./control/room -count=1 -run '^TestReference$$' -update
-	$(GO) test ./node -count=1 -run '^TestOpenAPIIsCommitted$$' -update
+	$(GO) test ./node/meshtest/features -count=1 -run '^TestOpenAPIIsCommitted$$' -update
 
 fmt: ## Format the Go code
 	gofmt -w $$(git ls-files '*.go')

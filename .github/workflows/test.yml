@@ -29,7 +29,17 @@ jobs:
         with:
           go-version: "1.26" # go-version-file would select the exact version in go.mod
           check-latest: true
-          cache-dependency-path: "**/go.sum"
+          cache: false # its key ignores the source, so the build cache would never be updated
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/go/pkg/mod
+            ~/.cache/go-build
+            ~/.cache/staticcheck
+            ~/.cache/rotunda-tests
+            ~/.npm
+          key: build-${{ hashFiles('**/go.sum') }}-${{ github.sha }}
+          restore-keys: build-${{ hashFiles('**/go.sum') }}-
       - uses: actions/setup-node@v4
         with:
           node-version: 22

@@ -1,4 +1,4 @@
-// Package systems checks that the command compiles for each system that it is released for.
+// Package systems checks that the code compiles for other platforms, and that the test scripts suit other machines.
 package systems
 
 import (
@@ -13,42 +13,55 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// TestTheCommandCompiles type-checks our code for each platform, and only the declarations of its dependencies.
-// Compiling would take minutes.
 func TestTheCommandCompiles(t *testing.T) {
+	for _, platform := range []string{"linux/arm64", "windows/amd64"} {
+		typeCheck(t, platform, ".", false, "./cmd/rotunda")
+	}
+}
+
+// TestTheTestsCompileForMacOS covers the command and all that `make test` runs.
+func TestTheTestsCompileForMacOS(t *testing.T) {
+	typeCheck(t, "darwin/arm64", ".", true, "./...")
+	typeCheck(t, "darwin/arm64", "tools", true, "./e2e/page")
+}
+
+// typeCheck type-checks the packages of a module for a platform, and only the declarations of third-party dependencies.
+// Compiling would take minutes.
+func typeCheck(t *testing.T, platform, module string, tests bool, pattern string) {
+	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, platform := range []string{"darwin/arm64", "linux/arm64"} { // tools/deploy builds the release for Windows
-		system, processor, _ := strings.Cut(platform, "/")
-		found, err := packages.Load(&packages.Config{
-			Mode: packages.NeedName | packages.NeedFiles | packages.NeedCompiledGoFiles | packages.NeedImports | packages.NeedDeps | packages.NeedModule |
-				packages.NeedTypes | packages.NeedTypesSizes | packages.NeedSyntax | packages.NeedTypesInfo,
-			Dir: root, Env: append(os.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0"),
-			ParseFile: func(files *token.FileSet, name string, source []byte) (*ast.File, error) {
-				if strings.HasPrefix(name, root+string(filepath.Separator)) {
-					return parser.ParseFile(files, name, source, parser.AllErrors|parser.SkipObjectResolution)
-				}
-				return parseDeclarations(files, name, source)
-			},
-		}, "./cmd/rotunda")
-		if err != nil {
-			t.Fatal(err)
-		}
-		ours := 0
-		packages.Visit(found, nil, func(p *packages.Package) {
-			if p.Module == nil || !p.Module.Main {
-				return
+	dir := filepath.Join(root, module)
+	system, processor, _ := strings.Cut(platform, "/")
+	found, err := packages.Load(&packages.Config{
+		Mode: packages.NeedName | packages.NeedFiles | packages.NeedCompiledGoFiles | packages.NeedImports | packages.NeedDeps | packages.NeedModule |
+			packages.NeedTypes | packages.NeedTypesSizes | packages.NeedSyntax,
+		Dir: dir, Tests: tests, Env: append(os.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0"),
+		ParseFile: func(files *token.FileSet, name string, source []byte) (*ast.File, error) {
+			if strings.HasPrefix(name, dir+string(filepath.Separator)) || !strings.HasSuffix(name, ".go") { // the latter is a test's generated main
+				return parser.ParseFile(files, name, source, parser.AllErrors|parser.SkipObjectResolution)
 			}
+			return parseDeclarations(files, name, source)
+		},
+	}, pattern)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ours := 0
+	packages.Visit(found, nil, func(p *packages.Package) {
+		if strings.HasPrefix(p.PkgPath, "rotunda") && p.Types.Scope().Len() > 0 {
 			ours++
+		}
+		if p.Module != nil && p.Module.Main {
 			for _, e := range p.Errors {
 				t.Errorf("%s: %v", platform, e)
 			}
-		})
-		if ours < 50 {
-			t.Errorf("%s: %d packages were read, want all", platform, ours)
 		}
+	})
+	if want := map[string]int{".": 50, "tools": 10}[module]; ours < want {
+		t.Errorf("%s: %d packages were read for %s, want at least %d", platform, ours, pattern, want)
 	}
 }
 

@@ -1,0 +1,42 @@
+name: Thorough
+
+on:
+  schedule:
+    - cron: "43 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  thorough:
+    runs-on: ubuntu-latest
+    timeout-minutes: 360
+    container:
+      # The tests install Debian packages and create network namespaces.
+      image: buildpack-deps:bookworm
+      options: --privileged --init --shm-size 2g
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade tests build earlier releases from the history
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26" # go-version-file would select the exact version in go.mod
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: make thorough
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: e2e-logs
+          path: artefacts/e2e
