@@ -76,3 +76,16 @@ func TestFilters(t *testing.T) {
 		t.Errorf("an expired recording is still offered: %+v", s)
 	}
 }
+
+func TestOnlyTheHostAndOperatorsSeeBans(t *testing.T) {
+	s := live("tides", "", time.Hour)
+	s.Host, s.Barred = "ada", []room.Bar{{User: "eve", Host: "ada"}}
+	for _, c := range []struct {
+		caller lobby.Caller
+		want   int
+	}{{lobby.Caller{}, 0}, {lobby.Caller{User: "bob"}, 0}, {lobby.Caller{User: "ada"}, 1}, {lobby.Caller{Operator: true}, 1}} {
+		if got := lobby.NewQuery("", "", "").For(c.caller).Summary(lobby.NewEntry(s, nil)).Barred; len(got) != c.want {
+			t.Errorf("%+v sees the bans %v, want %d", c.caller, got, c.want)
+		}
+	}
+}
