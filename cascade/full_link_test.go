@@ -66,7 +66,7 @@ func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 		total := 0
 		for i, h := range rooms {
 			got := received[i]
-			if total += got; i < 5 && got > 0 || i >= 12 && got < frames-3 || !h.sub.Congested() {
+			if total += got; i < 5 && got > 0 || i >= 12 && got < frames || !h.sub.Congested() {
 				t.Errorf("the room with %d listeners got %d of %d frames; congested: %t", i, got, frames, h.sub.Congested())
 			}
 		}
@@ -87,7 +87,7 @@ func TestStreamsRouteAroundAFullLink(t *testing.T) {
 			}
 			_, received, frames := fillLink(w, options...)
 			for i, got := range received {
-				if got < frames-3 {
+				if got < frames {
 					t.Errorf("options %v: the room with %d listeners got %d of %d frames", options, i, got, frames)
 				}
 			}

@@ -29,8 +29,8 @@ var faults = []fault{
 	{"first not heard by the origin", func(w *world, eu []rotunda.NodeID) { w.cutOff(eu[0], "us-1") }},
 }
 
-// tried reports whether a fault is tried in so manieth world: each in every one; with -short a death, and a cut near the leaf and one
-// near the origin, in one each.
+// tried reports whether a fault is tested in the given world. ROTUNDA_THOROUGH tests all combinations. Otherwise a crash, a cut near
+// the leaf and a cut near the origin are each tested in one world.
 func tried(world, fault int) bool {
 	return os.Getenv("ROTUNDA_THOROUGH") != "" || fault%2 == 0 && world == fault/2%2
 }

@@ -29,7 +29,7 @@ func mesh(nodes, regions int) []rotunda.Member {
 func TestFanOut(t *testing.T) {
 	nodes, origins, sizes := 2000, []rotunda.NodeID{"n0", "n1", "n7", "n13"}, []int{2, 15, 16, 17, 33, 100, 257, 500}
 	if os.Getenv("ROTUNDA_THOROUGH") == "" {
-		nodes, origins, sizes = 700, origins[:2], sizes[:6]
+		origins = origins[:2]
 	}
 	world := mesh(nodes, 30)
 	most := 0
