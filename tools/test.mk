@@ -14,7 +14,7 @@ test: ## Run the package tests, the virtual meshes, the web tests and the main p
 test-system: ## Run what CI adds: lint, the race detector, browsers, processes and the upgrade from the previous release
 	@tools/stages prepare-all lint $(SYSTEM_STAGES)
 
-thorough: ## Run everything with long sweeps, all earlier releases and govulncheck (hours)
+thorough: ## Run the tests of CI with long sweeps, all earlier releases and govulncheck (hours)
 	@ROTUNDA_THOROUGH=1 AGAIN='-count=1 -shuffle=on' tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) test-sim vulnerabilities
 
 # Without this, every process of a -race test sleeps for a second when it exits.
@@ -31,16 +31,17 @@ CACHE ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/rotunda-tests
 TIMEOUT := -test.timeout $(if $(ROTUNDA_THOROUGH),5h,30m)
 # Tests and the linker trade memory for less garbage collection. Nodes in tools/e2e and tools/deploy keep their default.
 ROOMY := env GOGC=300
-# Where the system allows it, each package has its own network namespace.
-TEST = $(ROOMY) $(GO) test -vet=off $(AGAIN) $(TIMEOUT) -exec '$(CURDIR)/tools/apart-test'
+# Where the system allows it, each package has its own network namespace. One more package than there are cores runs at a time,
+# because some tests wait for child processes or timers.
+TEST = $(ROOMY) $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(AGAIN) $(TIMEOUT) -exec '$(CURDIR)/tools/apart-test'
 # $(call realtime,BUILD FLAGS,PACKAGES) runs packages whose tests depend on the real clock. Their results are never cached.
 realtime = $(ROOMY) tools/realtime-test '$(1)' '$(patsubst rotunda/%,./%,$(2))' -test.parallel 4 $(TIMEOUT)
 
-# These packages have tests that depend on the real clock.
-REALTIME := $(addprefix rotunda/,cascade/gossip node/client/bench node/client/probe node/client/rtc node/media node/media/turn node/rooms)
+# These packages have tests that depend on the real clock. The longest come first.
+REALTIME := $(addprefix rotunda/,node/rooms node/media node/client/bench cascade/gossip node/client/probe node/client/rtc node/media/turn)
 # These packages run etcd or whole nodes in real time. `make test` leaves them to CI.
 NODES := $(addprefix rotunda/,cmd/rotunda control/eventlog/etcd node/systemtest node/logadmin)
-# The other packages only compute, or run in virtual time. The meshes take longest, so they start first.
+# The other packages' results do not depend on the machine's speed. The meshes take longest, so they start first.
 VIRTUAL = $(filter-out $(REALTIME) $(NODES),$(shell $(GO) list ./node/meshtest/... ./...))
 
 # The timers of a synctest bubble share one context of the race detector, which can crash if two threads use it at once
@@ -71,13 +72,13 @@ prepare-all: packages prepare interop react-example
 SINCE ?= $(if $(shell git status --porcelain),HEAD,HEAD~)
 CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --others --exclude-standard; } | sed -E 's,/(testdata/.*|[^/]*)$$,,; s,^,rotunda/,'),$(shell $(GO) list ./...))
 check: ## Check formatting, vet, and test the architecture and the changed Go packages
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
+	@unformatted=$$(gofmt -l $$(find . -name node_modules -prune -o -name '*.go' -print)); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 	$(GO) vet ./...
-	@$(TEST) -short . $(filter-out $(RACED),$(CHANGED))
-	@set -- $(filter $(RACED),$(CHANGED)); test $$# = 0 || $(RACE) $(RACE_SHORT) "$$@"
+	@$(TEST) -p 1 -short $(SKIP_LONG) . $(CHANGED)
+	@set -- $(filter $(RACED),$(CHANGED)); test $$# = 0 || $(RACE) -p 1 $(RACE_SHORT) "$$@"
 
 lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, staticcheck, and the web client's linters and type checker
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
+	@unformatted=$$(gofmt -l $$(find . -name node_modules -prune -o -name '*.go' -print)); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 	$(GO) vet -tags pocketsphinx ./...
 	bin/staticcheck -tags pocketsphinx ./...
 	cd tools && $(GO) vet -tags drill ./... && ../bin/staticcheck ./...

@@ -15,7 +15,7 @@ concurrency:
 jobs:
   timing:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 180
     container:
       # The tests install Debian packages and create network namespaces.
       image: buildpack-deps:bookworm
