@@ -35,6 +35,9 @@ func narrowLink(w *world) {
 	w.hosts[w.nodes["us-1"].ip].LinkTo(w.hosts[w.nodes["eu-1"].ip]).SetLimits(memnet.Limits{Rate: 600_000, Queue: 7500})
 }
 
+// probeLossMax is the number of frames that a room may lose when a probe for more capacity overflows the path's queue.
+const probeLossMax = 2
+
 // fillLink plays rooms over a narrow link. It returns the subscriptions, with what they received of the frames that were sent
 // in five seconds, once the link had adapted.
 func fillLink(w *world, options ...cascade.Option) (rooms []*heard, received []int, frames int) {
@@ -66,7 +69,7 @@ func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 		total := 0
 		for i, h := range rooms {
 			got := received[i]
-			if total += got; i < 5 && got > 0 || i >= 12 && got < frames || !h.sub.Congested() {
+			if total += got; i < 5 && got > 0 || i >= 12 && got < frames-probeLossMax || !h.sub.Congested() {
 				t.Errorf("the room with %d listeners got %d of %d frames; congested: %t", i, got, frames, h.sub.Congested())
 			}
 		}
@@ -87,7 +90,7 @@ func TestStreamsRouteAroundAFullLink(t *testing.T) {
 			}
 			_, received, frames := fillLink(w, options...)
 			for i, got := range received {
-				if got < frames {
+				if got < frames-probeLossMax {
 					t.Errorf("options %v: the room with %d listeners got %d of %d frames", options, i, got, frames)
 				}
 			}
