@@ -114,3 +114,17 @@ func TestNewcomersTriggerAnnouncement(t *testing.T) {
 		}
 	}
 }
+
+// A new link replays the last minute's announcements, so a peer can act on one from before the log was open.
+func TestStartingStandaloneNodeBlocksBootstrap(t *testing.T) {
+	control, now := []config.ControlNode{{ID: "a"}, {ID: "b"}}, time.Now()
+	for listed := range len(control) + 1 {
+		var cfg PeersConfig
+		cfg.Config.Log.Control = control[:listed]
+		var peer logAnnouncements
+		peer.record("a", NewPeers(cfg).own(LogState{Stored: true, Empty: true}, logAnnouncement{}, true, now))
+		if why := peer.bootstrapBlocker("b", control, now); (why == "") != (listed == len(control)) {
+			t.Errorf("a lists %d control nodes: bootstrapBlocker = %q", listed, why)
+		}
+	}
+}

@@ -143,7 +143,9 @@ func (p *Peers) own(log LogState, previous logAnnouncement, due bool, now time.T
 	case log.ID != "":
 		a.Log, a.Section = log.ID, p.cfg.Config.LogSection()
 	case log.Stored:
-		a.Empty = log.Empty
+		// A standalone node is about to create its own log. A peer that connects later still receives this announcement,
+		// and must not conclude that it may create another.
+		a.Empty = log.Empty && len(p.cfg.Config.Log.Control) > 1
 	default:
 		return previous
 	}
