@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,12 +17,7 @@ import (
 )
 
 const (
-	// signInCookie holds all the state of a sign-in, so that each step can reach another node: first the flow's secret, and
-	// after the callback the user's token. Browsers never send it with a POST from another site.
-	signInCookie = "rotunda_sign_in"
-	// secureSignInCookie replaces signInCookie over HTTPS. Its prefix prevents other subdomains from setting it.
-	secureSignInCookie = "__Host-" + signInCookie
-	signInPath         = "/v1/sign-in"
+	signInPath = "/v1/sign-in"
 	// signedInLife is how long the page has to fetch the token after the callback.
 	signedInLife = time.Minute
 	// operatorLife is the lifetime of a token that grants the operator scope at sign-in. It bounds how long a user remains an
@@ -37,24 +33,18 @@ type (
 	}
 	signInAnswer struct {
 		Status    int
-		Location  string `header:"Location" example:"https://accounts.example.org/authorize?…" doc:"The redirect target."`
-		SetCookie string `header:"Set-Cookie" doc:"The cookie that binds the sign-in to this browser."`
+		Location  string   `header:"Location" example:"https://accounts.example.org/authorize?…" doc:"The redirect target."`
+		SetCookie []string `header:"Set-Cookie" doc:"The cookie that binds the sign-in to this browser."`
 	}
 	callbackCall struct {
-		State        string `query:"state" maxLength:"128" doc:"The value that identifies this sign-in attempt."`
-		Code         string `query:"code" maxLength:"8192" doc:"The authorization code."`
-		Error        string `query:"error" maxLength:"256" doc:"The provider's error code, if authorization failed."`
-		Detail       string `query:"error_description" maxLength:"2048" doc:"A human-readable description of the error."`
-		Secret       string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTP."`
-		SecureSecret string `cookie:"__Host-rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTPS."`
-		Mode         string `header:"Sec-Fetch-Mode" hidden:"true"` // "navigate" where a person looks at the answer
-	}
-	signedInCall struct {
-		Secret       string `cookie:"rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTP."`
-		SecureSecret string `cookie:"__Host-rotunda_sign_in" doc:"The cookie that binds the sign-in to this browser, over HTTPS."`
+		State  string `query:"state" maxLength:"128" doc:"The value that identifies this sign-in attempt."`
+		Code   string `query:"code" maxLength:"8192" doc:"The authorization code."`
+		Error  string `query:"error" maxLength:"256" doc:"The provider's error code, if authorization failed."`
+		Detail string `query:"error_description" maxLength:"2048" doc:"A human-readable description of the error."`
+		Mode   string `header:"Sec-Fetch-Mode" hidden:"true"` // "navigate" where a person looks at the answer
 	}
 	signedInAnswer struct {
-		SetCookie string `header:"Set-Cookie" doc:"Deletes the sign-in cookie."`
+		SetCookie []string `header:"Set-Cookie" doc:"Deletes the sign-in cookie."`
 		Body      guestAnswerBody
 	}
 )
@@ -84,36 +74,16 @@ func (a accounts) registerSignIn() {
 	}, a.signInToken)
 }
 
-// signInToken moves the token from the sign-in cookie to the response body.
-func (a accounts) signInToken(_ context.Context, in *signedInCall) (*signedInAnswer, error) {
-	now, raw := a.cfg.Now(), a.cookieValue(in.Secret, in.SecureSecret)
-	c, err := a.keys.Load().keyring.Check(now, raw)
-	if err != nil || !oidc.IsAccount(c.User) || now.Sub(c.Issued) > signedInLife+token.Leeway {
-		return nil, errNotSignedIn
+// signInToken moves the newest token from the sign-in cookies to the response body.
+func (a accounts) signInToken(ctx context.Context, _ *struct{}) (*signedInAnswer, error) {
+	now, jar := a.cfg.Now(), a.signInJar(ctx)
+	for _, cookie := range slices.Backward(jar.cookies) {
+		raw := cookie.Value
+		if c, err := a.keys.Load().keyring.Check(now, raw); err == nil && oidc.IsAccount(c.User) && now.Sub(c.Issued) <= signedInLife+token.Leeway {
+			return &signedInAnswer{SetCookie: jar.drop(raw), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: raw, Expires: c.Expires}}, nil
+		}
 	}
-	return &signedInAnswer{SetCookie: a.cookie("", -1), Body: guestAnswerBody{User: c.User, Name: c.Name, Token: raw, Expires: c.Expires}}, nil
-}
-
-// secureSignIn reports whether users sign in over HTTPS.
-func (a accounts) secureSignIn() bool {
-	return a.cfg.SignIn != nil && strings.HasPrefix(a.cfg.SignIn.Origin(), "https://")
-}
-
-// cookie returns the Set-Cookie header for the sign-in cookie.
-func (a accounts) cookie(value string, age int) string {
-	c := &http.Cookie{Name: signInCookie, Value: value, Path: signInPath, MaxAge: age, HttpOnly: true, SameSite: http.SameSiteLaxMode}
-	if a.secureSignIn() {
-		c.Name, c.Path, c.Secure = secureSignInCookie, "/", true // the prefix requires these attributes
-	}
-	return c.String()
-}
-
-// cookieValue selects the value of signInCookie or secureSignInCookie. Over HTTPS, the former is never accepted.
-func (a accounts) cookieValue(plain, secure string) string {
-	if a.secureSignIn() {
-		return secure
-	}
-	return plain
+	return nil, errNotSignedIn
 }
 
 // wayBack is the path in the client, or its front page where that is no path: nobody is sent to another site.
@@ -140,34 +110,36 @@ func (a accounts) signIn(ctx context.Context, in *signInCall) (*signInAnswer, er
 	if err != nil {
 		return nil, err
 	}
-	return &signInAnswer{Status: http.StatusSeeOther, Location: location, SetCookie: a.cookie(secret, int(oidc.FlowLife.Seconds()))}, nil
+	return &signInAnswer{Status: http.StatusSeeOther, Location: location, SetCookie: a.signInJar(ctx).set(oidc.State(secret), secret, oidc.FlowLife)}, nil
 }
 
 // signInCallback finishes a sign-in. If that fails, a browser is redirected to the page and other clients get a problem.
 func (a accounts) signInCallback(ctx context.Context, in *callbackCall) (*signInAnswer, error) {
-	raw, back, err := a.finishSignIn(ctx, in)
-	redirect := func(fragment, cookie string) (*signInAnswer, error) {
-		return &signInAnswer{Status: http.StatusSeeOther, Location: wayBack(back) + fragment, SetCookie: cookie}, nil
+	jar := a.signInJar(ctx)
+	secret := jar.get(in.State)
+	raw, back, err := a.finishSignIn(ctx, in, secret)
+	redirect := func(fragment string, cookies []string) (*signInAnswer, error) {
+		return &signInAnswer{Status: http.StatusSeeOther, Location: wayBack(back) + fragment, SetCookie: cookies}, nil
 	}
 	switch {
 	case err == nil:
-		return redirect("#signed-in", a.cookie(raw, int(signedInLife.Seconds())))
+		return redirect("#signed-in", jar.set(in.State, raw, signedInLife))
 	case errors.Is(err, oidc.ErrCancelled):
-		return redirect("#sign-in-cancelled", a.cookie("", -1))
+		return redirect("#sign-in-cancelled", jar.drop(secret))
 	case in.Mode == "navigate" && errors.Is(err, oidc.ErrUnknownFlow):
-		return redirect("#sign-in-refused", "") // the cookie may belong to another sign-in that is in progress
+		return redirect("#sign-in-refused", nil) // the cookie may belong to another sign-in that is in progress
 	case in.Mode == "navigate":
-		return redirect("#sign-in-refused", a.cookie("", -1))
+		return redirect("#sign-in-refused", jar.drop(secret))
 	}
 	return nil, err
 }
 
 // finishSignIn returns the user's token. It returns the path to go back to even with an error, if that path is known.
-func (a accounts) finishSignIn(ctx context.Context, in *callbackCall) (raw, back string, err error) {
+func (a accounts) finishSignIn(ctx context.Context, in *callbackCall, secret string) (raw, back string, err error) {
 	if a.cfg.SignIn == nil {
 		return "", "", errSignIn
 	}
-	who, back, err := a.cfg.SignIn.Finish(ctx, oidc.Return{State: in.State, Code: in.Code, Error: in.Error, Detail: in.Detail, Secret: a.cookieValue(in.Secret, in.SecureSecret)})
+	who, back, err := a.cfg.SignIn.Finish(ctx, oidc.Return{State: in.State, Code: in.Code, Error: in.Error, Detail: in.Detail, Secret: secret})
 	if err != nil {
 		a.cfg.Logger.Info("sign-in failed", "error", err)
 		return "", back, err

@@ -2,6 +2,9 @@ package api
 
 import (
 	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -197,6 +200,41 @@ func TestWayBack(t *testing.T) {
 	} {
 		if got := wayBack(in); got != want {
 			t.Errorf("wayBack(%q) = %q, want %q", in, got, want)
+		}
+	}
+}
+
+// Tabs share their cookies, and can take the steps of their sign-ins in any order.
+func TestSignInInSeveralTabs(t *testing.T) {
+	issuer := oidctest.New(t, "ES256")
+	for _, steps := range []string{"010011", "011100", "010101", "001011", "012345670011223344556677"} {
+		n := newNode(t, "n1", new(eventlog.Memory), withSignIn(t, issuer))
+		jar, _ := cookiejar.New(nil)
+		send := func(status int, method, path string) string {
+			q := httptest.NewRequest(method, "https://node.example"+path, nil)
+			for _, c := range jar.Cookies(q.URL) {
+				q.AddCookie(c)
+			}
+			a := n.want(status, method, q.URL.String(), "", "", "Cookie", q.Header.Get("Cookie"))
+			jar.SetCookies(q.URL, (&http.Response{Header: a.header}).Cookies())
+			return a.header.Get("Location")
+		}
+		locations := map[rune]string{}
+		for _, tab := range steps {
+			switch at, back := locations[tab], "/r/"+string(tab); {
+			case at == "":
+				locations[tab] = send(303, "GET", "/v1/sign-in?return="+back)
+			case strings.HasPrefix(at, issuer.URL):
+				state, code := issuer.Authorize(t, at, nil)
+				locations[tab] = send(303, "GET", "/v1/sign-in/callback?state="+state+"&code="+code)
+			case at != back+"#signed-in":
+				t.Errorf("steps %s: tab %c returns to %s", steps, tab, at)
+			default:
+				send(200, "POST", "/v1/sign-in/token")
+			}
+		}
+		if left := jar.Cookies(&url.URL{Scheme: "https", Host: "node.example"}); len(left) > 0 {
+			t.Errorf("steps %s leave the cookies %v", steps, left)
 		}
 	}
 }

@@ -43,6 +43,9 @@ func parseFlow(secret string) (flow, bool) {
 	return flow{secret, time.Unix(int64(binary.BigEndian.Uint64(b[flowKeySize:])), 0), string(b[flowKeySize+8:])}, true
 }
 
+// State returns the OAuth state of the sign-in with a secret from Begin.
+func State(secret string) string { return flow{secret: secret}.state() }
+
 func (f flow) state() string    { return f.derive("state") }
 func (f flow) nonce() string    { return f.derive("nonce") }
 func (f flow) verifier() string { return f.derive("verifier") }
