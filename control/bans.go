@@ -22,6 +22,17 @@ func (c *Control) BarredBy(host rotunda.UserID) map[rotunda.UserID]bool {
 	return maps.Clone(c.directory.hostBans()[host])
 }
 
+// AllBarred iterates over the bans of all hosts.
+func (c *Control) AllBarred(yield func(room.Bar) bool) {
+	for host, users := range c.directory.hostBans() {
+		for u := range users {
+			if !yield(room.Bar{Host: host, User: u}) {
+				return
+			}
+		}
+	}
+}
+
 // BarredChanged has a token after the results of Barred may have changed. It is for one consumer, and is never closed.
 func (c *Control) BarredChanged() <-chan struct{} { return c.directory.bansChanged }
 

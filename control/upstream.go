@@ -140,8 +140,9 @@ func (c *Control) HeadForEdge(id rotunda.RoomID, seen *EdgeView) (head eventlog.
 		return head, false
 	}
 	s.Barred = nil
-	for _, u := range slices.Sorted(maps.Keys(c.directory.hostBans()[s.Host])) {
-		s.Barred = append(s.Barred, room.Bar{Host: s.Host, User: u})
+	owner := cmp.Or(s.Owner, s.Host)
+	for _, u := range slices.Sorted(maps.Keys(c.directory.hostBans()[owner])) {
+		s.Barred = append(s.Barred, room.Bar{Host: owner, User: u})
 	}
 	summary, err := c.sealSummary(s)
 	if err != nil {

@@ -96,13 +96,13 @@ func (r *Registry) Admits(s *room.State, h Holder) error {
 
 // Banned reports whether a user is banned from a room, from all rooms of its host, or from the mesh.
 func (r *Registry) Banned(s *room.State, u rotunda.UserID) bool {
-	return u != "" && (s.Banned(u) || r.control.Barred(s.Host, u) || r.people.Banned(u))
+	return u != "" && (s.Banned(u) || r.control.Barred(s.Owner(), u) || r.people.Banned(u))
 }
 
 // banError returns an error if h is banned from the room or from all rooms of its host.
 func (r *Registry) banError(s *room.State, h Holder) error {
 	u := h.Claims.User
-	if h.exempt(s.ID) || !s.Banned(u) && !r.control.Barred(s.Host, u) {
+	if h.exempt(s.ID) || !s.Banned(u) && !r.control.Barred(s.Owner(), u) {
 		return nil
 	}
 	removal, _ := s.Removed(u)

@@ -24,6 +24,7 @@ type Registry struct {
 	people  *people.Store
 	running context.Context // ends when Run returns
 	stop    context.CancelFunc
+	bans    banHistory
 
 	mu    sync.Mutex // guards rooms and its values; never held while a lease is checked or ended
 	rooms map[rotunda.RoomID]*watch
@@ -137,6 +138,7 @@ func (r *Registry) advance(w *watch, c control.Change) []*Lease {
 func (r *Registry) Run(ctx context.Context) error {
 	defer r.stop()
 	for {
+		r.trackBans()
 		select {
 		case <-ctx.Done():
 			return nil

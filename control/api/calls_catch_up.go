@@ -12,11 +12,18 @@ import (
 	"rotunda/control/room"
 )
 
+// Reader is a client that requests a live room's buffered audio or captions.
+type Reader struct {
+	access.Holder
+	Pass    string // from the event "stay"; may be empty
+	Session string // its WHEP session at this node; catching up requires it once the room has ended
+}
+
 // CatchUpQuery selects the audio that a listener has missed.
 type CatchUpQuery struct {
+	Reader
 	Since    time.Time // by this node's clock
 	Language string    // the interpretation channel; empty: the floor
-	Session  string    // the listener's WHEP session; required once the room has ended
 }
 
 // CatchUp writes a catch-up stream with send, until ctx ends or send fails. It must be called exactly once.
@@ -43,7 +50,8 @@ func (a *API) registerCatchUp(tag string) {
 		About: "Streams the room's Opus packets from up to a minute ago, at four times real time, and then as they arrive, for at most five " +
 			"minutes. Each record has the packet's arrival time in milliseconds since 1970 (8 bytes), its RTP timestamp (4), its level in -dBov (1), " +
 			"its length (2) and the packet. Numbers are big-endian. An empty record with level 254 says that the stream is complete up to its " +
-			"time, and one with level 255 that the room has ended. For a minute after the end, the route serves only sessions that were listening.",
+			"time, and one with level 255 that the room has ended. For a minute after the end, the route serves only sessions that were listening. " +
+			"The stream starts after the last time at which the caller was shut out, and the caller counts as a listener.",
 		AcceptsToken: true, TokenInQuery: true, IgnoresUnknownQuery: true,
 		Errors:    []int{http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable},
 		Responses: map[int]Content{http.StatusOK: {Description: "The records.", Types: []string{CatchUpType}, Binary: true}},
@@ -73,7 +81,7 @@ func (a *API) catchUp(ctx context.Context, in *catchUpCall) (Stream, error) {
 		if err := a.Allow(a.limits.rewinds, caller); err != nil {
 			return err
 		}
-		return a.serveCatchUp(w, r, id, CatchUpQuery{Since: in.Since, Language: language, Session: in.Session})
+		return a.serveCatchUp(w, r, id, CatchUpQuery{Reader: Reader{HolderOf(ctx), in.Pass, in.Session}, Since: in.Since, Language: language})
 	}), nil
 }
 

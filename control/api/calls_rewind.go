@@ -26,6 +26,7 @@ type Replay interface {
 
 // RewindQuery asks for what was heard since an instant, or for the last seconds where that is zero.
 type RewindQuery struct {
+	Reader
 	Since time.Time     // by the clock that sender reports tie to the room's sound
 	Last  time.Duration // by this node's
 
@@ -49,6 +50,7 @@ type rewindCall struct {
 
 	Recorded bool   `query:"recorded" doc:"Return about a minute of the room's recording instead, starting at since or at the beginning." example:"false"`
 	Language string `query:"lang" maxLength:"64" example:"es" doc:"The language of an interpretation channel. Omit it for the original audio."`
+	Pass     string `query:"pass" maxLength:"256" example:"x4ab" doc:"The pass that readmits you to a locked room."`
 }
 
 func (a *API) registerRewind(tag string) {
@@ -59,7 +61,8 @@ func (a *API) registerRewind(tag string) {
 	RegisterStream(a, Operation{
 		ID: "rewind", Method: http.MethodGet, Path: "/v1/rooms/{room}/rewind.opus", Tag: tag, Summary: "Get the most recent audio",
 		About: "Returns up to the last minute of the room's program that this node received, as an Ogg Opus file, so that a " +
-			"listener can catch up. The caller must be allowed to enter the room. Audio from users who have since been removed " +
+			"listener can catch up. The file starts after the last time at which the caller was shut out, and the caller counts " +
+			"as a listener for its length. Audio from users who have since been removed " +
 			"is omitted, and pauses longer than a second are shortened. Returns 404 nothing-kept if no one spoke or this node " +
 			"had no listeners. With recorded=true, clients can play a recording in progress from its start, one part at a time; " +
 			"it contains only speakers who consented.",
@@ -88,11 +91,7 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (Stream, error) {
 	case s.Phase != room.Live:
 		return nil, room.ErrNotLive
 	}
-	var since time.Time
-	if a.cfg.Presence != nil {
-		since = a.cfg.Presence.Since(id, who.User)
-	}
-	if err := s.Admitted(who.User, since); err != nil {
+	if err := a.mayCatchUp(s, who.User, in.Pass); err != nil {
 		return nil, err
 	}
 	playable := func(s *room.State) error {
@@ -109,7 +108,10 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (Stream, error) {
 		return nil, err
 	}
 	return a.Download(s, access.Rewind, playable, func(w http.ResponseWriter, r *http.Request) error {
-		return a.serveRewind(w, r, id, RewindQuery{Since: in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language})
+		return a.serveRewind(w, r, id, RewindQuery{
+			Reader: Reader{Holder: HolderOf(ctx), Pass: in.Pass},
+			Since:  in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language,
+		})
 	}), nil
 }
 

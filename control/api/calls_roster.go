@@ -149,7 +149,7 @@ func (a *API) listeners(ctx context.Context, s *room.State, q RosterQuery) (Rost
 	if a.cfg.Presence == nil || s.Phase != room.Live {
 		return RosterPage{Complete: true}, nil
 	}
-	if a.cfg.Control.Barred(s.Host, c.User) {
+	if a.cfg.Control.Barred(s.Owner(), c.User) {
 		return RosterPage{}, room.ErrBanned
 	}
 	if err := s.Admitted(c.User, a.cfg.Presence.Since(s.ID, c.User)); err != nil {

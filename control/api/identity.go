@@ -162,7 +162,7 @@ func (a *Router) RoomActor(ctx context.Context, c token.Claims, id rotunda.RoomI
 	if err != nil {
 		return who, nil, err
 	}
-	who.Barred = a.cfg.Control.Barred(s.Host, c.User)
+	who.Barred = a.cfg.Control.Barred(s.Owner(), c.User)
 	return who, s, nil
 }
 

@@ -220,7 +220,7 @@ func (a *Router) MayFollow(s *room.State, who token.Claims) error {
 	if err := who.For(s.ID); err != nil {
 		return err
 	}
-	if removal, _ := s.Removed(who.User); removal.Ban || a.cfg.Control.Barred(s.Host, who.User) {
+	if removal, _ := s.Removed(who.User); removal.Ban || a.cfg.Control.Barred(s.Owner(), who.User) {
 		return &room.BanError{Reason: removal.Reason}
 	}
 	return nil

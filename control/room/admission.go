@@ -77,7 +77,12 @@ func (s *State) Admits(v Visitor) bool {
 	}
 	_, member := slices.BinarySearch(a.Members, u)
 	recorded := s.Phase == Ended && s.HasConsented(u) && s.SSRC(u) != 0 // any listener can consent, so check that the user also had an audio track
-	return u != "" && (member || u == a.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.Role(u).OnStage() || s.expects(u) && !(v.Uninvited && s.Interprets(u) == "") || recorded)
+	return u != "" && (member || s.belongsTo(u) || s.Role(u).OnStage() || s.expects(u) && !(v.Uninvited && s.Interprets(u) == "") || recorded)
+}
+
+// belongsTo reports whether u created the room, or owns its recording or its attendance report.
+func (s *State) belongsTo(u rotunda.UserID) bool {
+	return u != "" && (u == s.Admission.Creator || u == s.Recording.Owner || u == s.Attendance.Owner)
 }
 
 // KeyProof returns the hash by which the log knows a key, or "" for an empty key.

@@ -22,6 +22,8 @@ func (s *State) Apply(e Event) {
 	s.trackOwnerSettings(e)
 	s.trackCohosts(e)
 	s.trackIssues(e)
+	s.trackStandIn(e)
+	s.trackOpenings(e)
 	s.trackRecoveries(e)
 	s.applyRoom(e)
 }
@@ -222,7 +224,7 @@ func (s *State) applyRole(e Event) {
 		s.endTurn(e.User, e.At)
 	}
 	s.enter(e, e.Role)
-	if e.Role == rotunda.Host {
+	if e.Role == rotunda.Host && s.StandIn.For == "" {
 		s.formers = nil // somebody has decided whose the room is
 	}
 }

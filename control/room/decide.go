@@ -39,6 +39,7 @@ type draft struct {
 // emit adds an event and applies it to the draft's own copy of the state.
 func (d *draft) emit(e Event) {
 	if e.Type == EventEnded {
+		d.returnToOwner()
 		d.restrictLockedRecording()
 	}
 	if len(d.events) == 0 {
@@ -84,7 +85,7 @@ func (d *draft) admit(cmd Command) error {
 	if !d.allowed(d.actor, cmd) {
 		return fmt.Errorf("%s as %s: %w", cmd.Name(), d.effective(d.actor), ErrForbidden)
 	}
-	return nil
+	return d.checkStandIn(d.actor, cmd)
 }
 
 // settled commands make sense in a room that is over: most of them are carried out by its end already.

@@ -120,8 +120,9 @@ func (c SetRole) decide(d *draft) error {
 	if c.User == d.actor.User {
 		mine = before.Rank() // downwards from where one is, whatever the token says
 	}
-	handover := c.Role == rotunda.Host && d.effective(d.actor) == rotunda.Host
+	handover := c.Role == rotunda.Host && (d.effective(d.actor) == rotunda.Host || d.reclaims(d.actor, c))
 	switch {
+	case handover && d.standsIn(c.User) && c.User != d.actor.User: // the stand-in becomes the owner
 	case c.Role == before:
 		return nil
 	case c.Role.Rank() >= mine && !handover:
@@ -234,9 +235,9 @@ func (c Remove) decide(d *draft) error {
 	before := d.removed[c.User]
 	e := Event{Type: EventRemoved, User: c.User, Name: d.called(c.User, c.Called), Ban: c.Ban || c.Everywhere, Bar: before.Bar, Reason: reason}
 	if c.Everywhere && e.Bar == "" {
-		e.Bar = d.Host
+		e.Bar = d.Owner()
 	}
-	extends := e.Ban && before.Confined && !d.actor.Confined // to the later occurrences
+	extends := e.Ban && before.Confined && !d.actor.Confined && !d.confined() // to the later occurrences
 	switch {
 	case c.User == "":
 		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)
@@ -322,7 +323,7 @@ func (d *draft) claim() error {
 	switch {
 	case !d.actor.Grant || !role.OnStage():
 		return fmt.Errorf("the token grants no role here: %w", ErrForbidden)
-	case role.Rank() <= d.Role(u).Rank():
+	case role.Rank() <= d.Role(u).Rank() && (role != rotunda.Host || !d.standsIn(u) || d.Spent(u, role)):
 		return nil
 	case d.Spent(u, role):
 		return fmt.Errorf("the token's role grant was already used or revoked: %w", ErrForbidden)

@@ -45,11 +45,13 @@ func (s *State) Locked() bool { return !s.LockedAt.IsZero() }
 
 // Pass is what a node gives u of whom it knows that they were in the room when it was locked, for another node to let them in: theirs
 // may die, or be emptied. It is worth nothing to others, nor after the next lock. "": there is none.
-func (s *State) Pass(u rotunda.UserID) string {
-	if s.lockKey == "" || u == "" {
+func (s *State) Pass(u rotunda.UserID) string { return passOf(s.lockKey, u) }
+
+func passOf(key string, u rotunda.UserID) string {
+	if key == "" || u == "" {
 		return ""
 	}
-	m := hmac.New(sha256.New, []byte(s.lockKey))
+	m := hmac.New(sha256.New, []byte(key))
 	m.Write([]byte(u))
 	return base64.RawURLEncoding.EncodeToString(m.Sum(nil))
 }

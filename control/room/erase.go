@@ -54,7 +54,8 @@ func (s *State) applyErased(e Event) {
 		ID: s.ID, Seq: s.Seq, Phase: Ended, CreatedAt: s.CreatedAt, StartedAt: s.StartedAt, EndedAt: s.EndedAt, Host: s.Host, HostSince: s.HostSince,
 		Home: s.Home, Epoch: s.Epoch, Fence: s.Fence, Hitless: s.Hitless, Details: Details{Mode: s.Details.Mode, Policy: s.Details.Policy},
 		Admission: Admission{Unlisted: s.Admission.Unlisted}, given: s.given, epochFloor: s.epochFloor, adopted: s.adopted, removed: bans, Erased: Erased{At: e.At, Record: e.Note == keepModerationLog},
-		Setup: Setup{Attendance: s.Setup.Attendance}, // shows that the room may have attendance rows to delete
+		StandIn: s.StandIn,
+		Setup:   Setup{Attendance: s.Setup.Attendance}, // shows that the room may have attendance rows to delete
 	}
 	put(&s.stage, s.Host, Participant{User: host.User, Role: rotunda.Host, Muted: true, SSRC: host.SSRC, Epoch: host.Epoch, Since: host.Since})
 	put(&s.voices, s.Host, voice{ssrc: host.SSRC, epoch: host.Epoch})

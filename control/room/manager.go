@@ -30,7 +30,7 @@ func Manageable(cmd Command) bool {
 
 // HostMay reports whether a is the room's host and has the right to give cmd.
 func (s *State) HostMay(a Actor, cmd Command) bool {
-	return s.effective(a) == rotunda.Host && s.allowed(a, cmd)
+	return s.effective(a) == rotunda.Host && s.allowed(a, cmd) && s.checkStandIn(a, cmd) == nil
 }
 
 // Moderates reports whether the reader u sees the room as its host and co-hosts do.

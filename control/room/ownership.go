@@ -7,10 +7,10 @@ import (
 )
 
 // RecordingOwner returns the user who was host when the recording first started, and their name at that time. If nothing was
-// recorded, or the room was compacted by a version that did not store the owner, it returns the host.
+// recorded, or the room was compacted by a version that did not store the owner, it returns the room's owner.
 func (s *State) RecordingOwner() (rotunda.UserID, string) {
 	if s.Recording.Owner == "" {
-		return s.Host, s.stage[s.Host].Name
+		return s.Owner(), s.called(s.Owner(), "")
 	}
 	return s.Recording.Owner, s.Recording.OwnerName
 }

@@ -157,6 +157,9 @@ func (s *State) allowed(a Actor, cmd Command) bool {
 	if a.Manager {
 		return Manageable(cmd)
 	}
+	if s.reclaims(a, cmd) {
+		return true
+	}
 	role, target := s.effective(a), cmd.subject(s, a)
 	switch right(cmd.Name(), role, a.System) {
 	case Any:

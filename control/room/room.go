@@ -81,6 +81,7 @@ type State struct {
 	StartedAt time.Time // zero: not yet
 	EndedAt   time.Time // zero: not yet
 	Host      rotunda.UserID
+	StandIn   StandIn
 	Home      rotunda.NodeID // where the program is mixed
 	Epoch     rotunda.Epoch  // of the program; grows when home moves
 	Standby   Standby        // who takes over when home is silent; zero: nobody
@@ -139,6 +140,7 @@ type State struct {
 
 	backstageUntil time.Time // when the backstage closes; zero: it is closed. Use Backstage, which also checks the phase
 	handoffs       handoffs
+	opened         openings
 	issues         map[Credential]issue // never changed in place
 }
 

@@ -98,7 +98,7 @@ func (c SetRepeat) decide(d *draft) error {
 	if old := was.Repeat; r.Rule == old.Rule && r.TimeZone == old.TimeZone && r.LocalTime == old.LocalTime {
 		return nil
 	}
-	r.Host, r.Since = cmp.Or(d.actor.User, was.Repeat.Host, d.Host), d.now // a manager does not change the owner
+	r.Host, r.Since = cmp.Or(d.actor.User, was.Repeat.Host, d.Owner()), d.now // a manager does not change the owner
 	d.emit(Event{Type: EventSeries, Series: &Series{Seed: cmp.Or(was.Seed, c.Seed), Repeat: r, Burst: was.Burst}})
 	return nil
 }

@@ -17,7 +17,9 @@ type OwnerSettings struct {
 }
 
 // confined reports whether the actor's changes must stay in this occurrence.
-func (d *draft) confined() bool { return d.actor.Confined && d.Series.Active() }
+func (d *draft) confined() bool {
+	return d.Series.Active() && (d.actor.Confined || d.standsIn(d.actor.User) && d.StandIn.Role != rotunda.Cohost)
+}
 
 // inheritable reports whether the next occurrence can inherit the effect of e.
 func (e Event) inheritable() bool {

@@ -13,6 +13,7 @@ const (
 	SuccessionAway     = "away"     // the host was away for longer than the policy's hold
 	SuccessionReturned = "returned" // a host who had been away is back in time
 	SuccessionRemoved  = "removed"  // the operator removed the host
+	SuccessionEnded    = "ended"    // the room is about to end, and returns to its owner
 )
 
 // former is a host who lost the room by being away and gets it back on coming back in time.
@@ -58,9 +59,10 @@ func (s *State) heir() (u rotunda.UserID, ok bool) {
 	return "", false
 }
 
-// demoted is what the host becomes when next takes over: a co-host where there is a place for one.
+// demoted is what the host becomes when next takes over: a co-host if there is a place for one. A stand-in does not
+// rise above their earlier role.
 func (s *State) demoted(next rotunda.UserID) rotunda.Role {
-	if s.cohosts(next) < s.Details.Policy.CohostsMax {
+	if s.StandIn.Role != rotunda.Speaker && s.cohosts(next) < s.Details.Policy.CohostsMax {
 		return rotunda.Cohost
 	}
 	return rotunda.Speaker
@@ -102,6 +104,9 @@ func (s *State) applySucceeded(e Event) {
 		}
 	default:
 		s.disown(e.User)
+	}
+	if s.StandIn.For == "" {
+		s.formers = nil // a stand-in has no claim against the owner
 	}
 }
 

@@ -59,6 +59,8 @@ type View struct {
 	Totals       *ViewTotals                       `json:"totals,omitempty" doc:"How many users attended, spoke and reacted. Visible to the host after the room has ended. Omitted if they were not counted."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room has a listener or several users on stage." example:"1520"`
 
+	StandIn StandIn `json:"standIn,omitzero" required:"false" doc:"Set if the host has the role only because the owner was away or was removed."`
+
 	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
 
 	Revoked map[Credential]ViewRevoked `json:"revoked,omitempty" doc:"The links that ended because their creator is no longer a host or co-host, under the keys invitationLink, speakerLink and captionUrl. An entry remains until the link is replaced. Only the host and co-hosts see this."`
@@ -236,9 +238,9 @@ func (s *State) ViewAs(r Reader) View {
 
 // viewMore adds what only some rooms have, and what u may know.
 func (s *State) viewMore(v *View, u rotunda.UserID) {
-	v.ErasedAt = unlessZero(s.Erased.At)
+	v.ErasedAt, v.StandIn = unlessZero(s.Erased.At), s.StandIn
 	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
-	if s.Phase == Ended && (u == s.Host || u == ManagerReader) {
+	if s.Phase == Ended && (u == s.Owner() || u == ManagerReader) {
 		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}
 	if r := s.Recording; !r.Since.IsZero() {
@@ -321,6 +323,7 @@ type Summary struct {
 	Visibility Visibility     `json:"visibility,omitempty" enum:"unlisted,private" doc:"Omitted for a public room." example:"unlisted"`
 	Creator    rotunda.UserID `json:"creator,omitempty" doc:"The creator of an unlisted or private room, who can see it in lists." example:"ada"`
 	Publisher  rotunda.UserID `json:"publisher,omitempty" doc:"The user whose podcast feed lists the recording, if that is not the host." example:"g_7h2k9m4p"`
+	Owner      rotunda.UserID `json:"owner,omitempty" doc:"The room's owner, if the host is a stand-in." example:"ada"`
 	// Recorded and RecordingOwner keep a recording in its owner's list. Logs of older versions have neither.
 	Recorded        bool           `json:"recorded,omitempty" doc:"Whether the room has ended and has a recording, whoever may play it." example:"true"`
 	RecordingReady  bool           `json:"recordingReady,omitempty" doc:"Whether the event recording_ready has occurred." example:"true"`
@@ -388,7 +391,7 @@ func (s *State) Summary() Summary {
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: s.floorSize(), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),
 	}
-	v.Backstage = s.Backstage()
+	v.Backstage, v.Owner = s.Backstage(), s.StandIn.For
 	if s.Visibility() != Public {
 		v.Visibility, v.Creator = s.Visibility(), s.Admission.Creator
 	}

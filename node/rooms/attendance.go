@@ -36,6 +36,10 @@ func (r *server) attendees() map[rotunda.UserID]string {
 		p, _ := s.Participant(u)
 		users[u] = p.Name
 	}
+	for one := range r.readers {
+		profile, _ := r.cfg.Profile(one.user)
+		users[one.user] = cmp.Or(profile.Name, one.name, users[one.user])
+	}
 	r.mu.Unlock()
 	for _, p := range *players {
 		if u := cmp.Or(p.user, p.bearer.user); p.connected() && !s.Banned(u) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -28,7 +29,7 @@ const (
 
 // absentees holds what a room keeps for listeners who may return and catch up. server.mu guards it.
 type absentees struct {
-	sessions map[string]time.Time // when each WHEP session timed out, or was ended with the room
+	sessions map[string]room.Stay // the WHEP sessions that timed out, or ended with the room
 	until    time.Time            // when the server is released; zero if it is not retained
 }
 
@@ -57,16 +58,16 @@ func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q api.CatchUpQu
 		defer rs.rewinds.streams.Add(-1)
 		ctx, cancel := context.WithTimeout(ctx, catchUpMax)
 		defer cancel()
-		r.streamCatchUp(ctx, d, q.Since, send)
+		since := slices.MaxFunc([]time.Time{q.Since, time.Now().Add(-egress.RewindMax), r.audioHorizon(s, q.Reader)}, time.Time.Compare)
+		leave := r.addReader(q.Reader, true)
+		defer time.AfterFunc(readerMin, leave)
+		r.streamCatchUp(ctx, d, since, send)
 	}, nil
 }
 
 // streamCatchUp sends the records of a program since a time, until the room ends, ctx ends or send fails.
 func (r *server) streamCatchUp(ctx context.Context, d *delivery, since time.Time, send func([]byte) error) {
 	cursor := egress.Cursor{Since: since}
-	if oldest := time.Now().Add(-egress.RewindMax); since.Before(oldest) {
-		cursor.Since = oldest
-	}
 	var b []byte
 	var renewed time.Time
 	for ended := false; r.life.Err() == nil; {
@@ -98,9 +99,9 @@ func (r *server) expectReturn(p *player, s *media.Session) {
 	}
 	r.mu.Lock()
 	if r.absent.sessions == nil {
-		r.absent.sessions = map[string]time.Time{}
+		r.absent.sessions = map[string]room.Stay{}
 	}
-	r.absent.sessions[s.ID()] = time.Now()
+	r.absent.sessions[s.ID()] = room.Stay{Since: p.joined.Truncate(time.Millisecond), Until: time.Now()}
 	r.mu.Unlock()
 	r.keepProgram(p.delivery, egress.RewindMax)
 }
@@ -109,8 +110,8 @@ func (r *server) expectReturn(p *player, s *media.Session) {
 func (r *server) wasListening(session string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	at, ok := r.absent.sessions[session]
-	return ok && time.Since(at) <= egress.RewindMax
+	stay, ok := r.absent.sessions[session]
+	return ok && time.Since(stay.Until) <= egress.RewindMax
 }
 
 // keepProgram keeps the room served and a program subscribed for a while, even without listeners. It reports whether the room has ended.
@@ -141,7 +142,7 @@ func (r *server) keepProgram(d *delivery, length time.Duration) (ended bool) {
 // releaseAbsentees forgets expired sessions, and calls release once no program is kept.
 func (r *server) releaseAbsentees(release func()) {
 	r.mu.Lock()
-	maps.DeleteFunc(r.absent.sessions, func(_ string, at time.Time) bool { return time.Since(at) > egress.RewindMax })
+	maps.DeleteFunc(r.absent.sessions, func(_ string, stay room.Stay) bool { return time.Since(stay.Until) > egress.RewindMax })
 	left := time.Until(r.absent.until)
 	if left <= 0 {
 		r.absent = absentees{}

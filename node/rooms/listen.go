@@ -51,9 +51,8 @@ type StreamOptions struct {
 	Unpadded bool
 }
 
-// Listen opens a room's program as an HTTP stream. The
-// stream counts towards the attendance of the holder in q, and ends when they lose access. For every other purpose, it is
-// anonymous.
+// Listen opens a room's program as an HTTP stream. The holder in q appears in the list of listeners and the attendance, and
+// the stream ends when they lose access. For every other purpose, it is anonymous.
 func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, o StreamOptions, q access.Request) (*httpstream.Stream, error) {
 	if err := id.Valid(); err != nil {
 		return nil, control.ErrUnknownRoom
@@ -88,7 +87,12 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	if o.Unpadded {
 		broadcast = d.unpadded
 	}
+	state, err := r.current(ctx)
+	if err != nil {
+		return nil, err
+	}
 	s := broadcast.Player()
+	s.Since = r.audioHorizon(state, api.Reader{Holder: q.Holder})
 	p := newPlayer("", "", s, d)
 	if !q.Visitor.Inspecting {
 		p.bearer = bearer{q.Claims.User, q.Claims.Name}

@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -237,13 +238,16 @@ func (r *server) report(now time.Time) {
 		return
 	}
 	a.players, a.state, a.nextReport = list, r.state, now.Add(recomputeEvery)
-	players := r.audience.users()
+	players, counted := r.readingUsers()
+	for _, p := range *list {
+		players = append(players, cmp.Or(p.user, p.bearer.user))
+	}
 	onStage := func(u rotunda.UserID) bool { return u != "" && r.state.Role(u).OnStage() }
 	connected, waiting := r.present.unconnected.update(now, *list)
 	if waiting {
 		r.present.dirty.Store(true) // recompute at the next report, to count players that connect meanwhile
 	}
-	connected = slices.DeleteFunc(connected, r.listedAsBot)
+	connected = slices.DeleteFunc(append(connected, counted...), r.listedAsBot)
 	if r.state.Phase == room.Live {
 		r.tally.attend(connected)
 		r.tally.attend(slices.Collect(maps.Keys(r.mics)))

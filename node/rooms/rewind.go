@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,10 +36,15 @@ var _ api.Replay = (*Rooms)(nil)
 // after sending it.
 func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (r api.Rewound, release func(), err error) {
 	none := func() {}
-	server := rs.peek(id)
-	if q.Recorded && rs.cfg.recorder == nil || !q.Recorded && server == nil { // any node can fetch a recording from its holders
+	if q.Recorded && rs.cfg.recorder == nil || !q.Recorded && rs.peek(id) == nil { // any node can fetch a recording from its holders
 		return api.Rewound{}, none, nil
 	}
+	s, err := rs.cfg.Control.Get(ctx, id)
+	if err != nil {
+		return api.Rewound{}, none, err
+	}
+	server := rs.hold(id)
+	defer rs.release(server)
 	release = func() { rs.rewinds.open.Add(-1) }
 	if rs.rewinds.open.Add(1) > rewindsMax {
 		release()
@@ -47,7 +53,10 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 	if q.Recorded {
 		r, err = rs.cfg.recorder.Rewind(ctx, id, q)
 	} else if d := server.audience.delivery(q.Language); d != nil {
-		r, err = rs.rewinds.encode(ctx, &d.rewind, q)
+		r, err = rs.rewinds.encode(ctx, &d.rewind, q, server.audioHorizon(s, q.Reader))
+	}
+	if err == nil && r.Ogg != nil {
+		err = server.addDownloader(s, q.Reader, !q.Recorded, min(r.Until.Sub(r.From), egress.RewindMax))
 	}
 	if err != nil || r.Ogg == nil {
 		release()
@@ -56,14 +65,14 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 	return r, release, nil
 }
 
-// encode encodes a rewind buffer as a file, one request at a time.
-func (r *rewinds) encode(ctx context.Context, t *rewindBuffer, q api.RewindQuery) (api.Rewound, error) {
+// encode encodes a rewind buffer from the horizon on as a file, one request at a time.
+func (r *rewinds) encode(ctx context.Context, t *rewindBuffer, q api.RewindQuery, horizon time.Time) (api.Rewound, error) {
 	r.encoding.Lock()
 	defer r.encoding.Unlock()
 	if ctx.Err() != nil {
 		return api.Rewound{}, nil
 	}
-	return encodeRewind(t.replay(time.Now(), q))
+	return encodeRewind(slices.DeleteFunc(t.replay(time.Now(), q), func(k egress.Kept) bool { return k.At.Before(horizon) }))
 }
 
 // encodeRewind encodes buffered packets as Ogg Opus.

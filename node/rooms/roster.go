@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -42,8 +43,13 @@ func (r *server) answer(question []byte) []byte {
 func (r *server) listening() []presence.Named {
 	var all []presence.Named
 	for _, p := range *r.audience.players.load() {
-		all = append(all, presence.Named{User: p.user, Name: p.name})
+		all = append(all, presence.Named{User: cmp.Or(p.user, p.bearer.user), Name: cmp.Or(p.name, p.bearer.name)})
 	}
+	r.mu.Lock()
+	for one := range r.readers {
+		all = append(all, presence.Named{User: one.user, Name: one.name})
+	}
+	r.mu.Unlock()
 	r.present.mu.Lock()
 	defer r.present.mu.Unlock()
 	all = slices.Grow(all, len(r.present.followers))

@@ -60,6 +60,7 @@ type server struct {
 	hadBackstage   bool                         // stage may hold subscriptions to backstage streams
 	wait           silence                      // how long the listeners have waited for the program
 	absent         absentees
+	readers        map[*reader]struct{}
 	counts         map[string]int         // see Rooms.SetCounts
 	whepSessions   map[string]whepSession // by ID
 	closed         bool                   // shutDown has run

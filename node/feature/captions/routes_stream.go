@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"strconv"
+	"time"
 
 	"rotunda"
 	"rotunda/control"
@@ -62,17 +63,20 @@ func (a *routes) streamCaptions(w http.ResponseWriter, r *http.Request, in *capt
 	}
 	reader.opened = s.Seq
 	return a.ServeEvents(w, r, s, access.Captions, func(ctx context.Context, lease *access.Lease, write func([]byte) error) {
-		reader.lease, reader.write = lease, write
+		horizon, leave := a.service.host.Rooms.ReadCaptions(s, api.Reader{Holder: api.HolderOf(r.Context()), Pass: in.Pass})
+		defer leave()
+		reader.lease, reader.write, reader.horizon = lease, write, horizon
 		_ = a.service.follow(ctx, s.ID, reader.send) // the client reconnects unless it received the end event
 	})
 }
 
 // captionReader is the state of one caption stream.
 type captionReader struct {
-	lease  *access.Lease
-	write  func([]byte) error
-	opened uint64 // the room's sequence number when the stream was admitted
-	wanted string // the requested language; empty: all
+	lease   *access.Lease
+	write   func([]byte) error
+	opened  uint64    // the room's sequence number when the stream was admitted
+	wanted  string    // the requested language; empty: all
+	horizon time.Time // lines that began earlier are withheld
 
 	after    uint64      // the Seq of the last line that was considered
 	state    *room.State // the last state that was checked
@@ -100,7 +104,7 @@ func (c *captionReader) send(s *room.State, h caption.History) error {
 			break // the line has overtaken the event that adds its language
 		}
 		c.after = e.Line.Seq
-		if c.wanted != "" && e.Line.Language != c.language || s.Banned(e.Line.Speaker) {
+		if c.wanted != "" && e.Line.Language != c.language || s.Banned(e.Line.Speaker) || e.Line.Start.Before(c.horizon) {
 			continue
 		}
 		b = strconv.AppendUint(append(b, "id: "...), e.Line.Seq, 10)

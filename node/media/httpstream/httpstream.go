@@ -54,6 +54,7 @@ type Broadcast struct {
 	mu       sync.Mutex // guards what follows
 	timeline timeline
 	players  int
+	cutAt    time.Time // when the newest chunk was published; zero while begin runs
 	newest   *chunk
 	recent   *chunk // the chunk at which browsers start
 	groups   []*group
@@ -69,6 +70,7 @@ type chunk struct {
 	pages   []byte
 	packets int
 	number  int
+	began   time.Time // its packets arrived after this time; zero if it is initial silence
 	next    *chunk
 }
 
@@ -153,11 +155,13 @@ func (b *Broadcast) join() (g *group, recent *chunk) {
 // begin restarts the timeline for the first player. It publishes browserChunks chunks of silence, so that no audio from
 // an earlier period is played. The caller holds b.mu.
 func (b *Broadcast) begin(now time.Time) {
+	b.cutAt = time.Time{}
 	b.timeline.begin(now.Add(-browserChunks * chunkEvery))
 	for before := browserChunks - 1; before >= 0; before-- {
 		b.publish(b.timeline.cut(now.Add(-time.Duration(before) * chunkEvery)))
 	}
 	b.publish(nil, 0)
+	b.cutAt = now
 }
 
 func (b *Broadcast) leave(g *group) {
@@ -185,6 +189,7 @@ func (b *Broadcast) nextTurn() {
 		b.timeline.skipSuspension(now)
 		if pages, packets := b.timeline.cut(now); packets > 0 {
 			b.publish(pages, packets)
+			b.cutAt = now
 		}
 	}
 	g := b.groups[b.turn]
@@ -195,7 +200,7 @@ func (b *Broadcast) nextTurn() {
 
 // publish appends a chunk of Ogg pages to the broadcast. The caller holds b.mu.
 func (b *Broadcast) publish(pages []byte, packets int) {
-	p := &chunk{pages: pages, packets: packets, number: b.newest.number + 1}
+	p := &chunk{pages: pages, packets: packets, number: b.newest.number + 1, began: b.cutAt}
 	b.newest.next = p
 	b.newest = p
 	if p.number-b.recent.number > browserChunks {
@@ -212,6 +217,9 @@ func (b *Broadcast) last() (*chunk, []byte) {
 
 // Stream is one player's connection to a Broadcast.
 type Stream struct {
+	// Since withholds the audio that had already arrived before this time. Set it before Serve.
+	Since time.Time
+
 	broadcast *Broadcast
 	done      chan struct{} // closed by Close
 	once      sync.Once
@@ -289,6 +297,14 @@ func (b *Broadcast) initialData(kind Kind, recent, newest *chunk) []byte {
 	return append(first, last...)
 }
 
+// startsTooEarly reports whether the initial data would have audio from before s.Since.
+func (s *Stream) startsTooEarly(kind Kind, first, newest *chunk) bool {
+	for first.number < newest.number && (kind == Plain || first.began.IsZero()) {
+		first = first.next
+	}
+	return !first.began.IsZero() && first.began.Before(s.Since)
+}
+
 // Serve writes the program until the player leaves, the stream is closed or ctx ends. It returns the reason for the log:
 // "closed" if the player left, "timeout" if it stopped reading, and "ended" if the node ended the stream.
 func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) (reason string) {
@@ -298,6 +314,18 @@ func (s *Stream) Serve(ctx context.Context, w http.ResponseWriter, kind Kind) (r
 	defer s.broadcast.leave(g)
 	out := &writer{to: w, control: http.NewResponseController(w), sent: s.broadcast.metrics.HTTPStreamBytes}
 	now := g.turn.Load()
+	for s.startsTooEarly(kind, recent, now.newest) { // a browser needs all of its initial chunks, so it waits for newer ones
+		select {
+		case <-ctx.Done():
+			return "closed"
+		case <-s.done:
+			return "ended"
+		case <-now.over:
+		}
+		for now = g.turn.Load(); now.newest.number-recent.number > browserChunks; {
+			recent = recent.next
+		}
+	}
 	at := now.newest
 	if err := out.write(s.broadcast.initialData(kind, recent, at)); err != nil {
 		return writeFailure(err)

@@ -119,6 +119,7 @@ export interface View {
   startedAt?: string | null;
   endedAt?: string | null;
   host: string;
+  standIn?: { for: string; role: "speaker" | "cohost" }; // set if the host only stands in for the owner; role is their earlier one
   home?: string;
   participants: Record<string, Participant>;
   requests: Record<string, SpeakRequest>;

@@ -9,6 +9,7 @@ import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Quest
 import { MenuItem } from "../shared/menu-item.tsx";
 import { QualityField } from "./quality.tsx";
 import { Cancel } from "./schedule.tsx";
+import { lastingRole } from "../shared/ownership.ts";
 
 /**
  * HostMenu is the menu of a host or co-host who has joined. It has four actions for the live moment, three groups and the exit.
@@ -18,6 +19,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
   const records = useStore(useApp().state, ({ door }) => door?.record);
   const close = () => open(null);
+  const warning = view.recording?.access === "private" ? "" : text.host.lockRecorded;
   return (
     <>
       <section class="host-actions" aria-label={text.host.title}>
@@ -25,9 +27,17 @@ export function HostMenu(props: StatusProps): JSX.Element {
         {view.recording?.on ? (
           <Action {...props} icon={<Stop />} label={text.recording.stop} work={() => session.api.setRecorded(false)} />
         ) : (
-          session.role === "host" && records && <Action {...props} icon={<Record />} label={text.recording.start} work={() => session.api.setRecorded(true)} />
+          records && lastingRole(session) === "host" && (
+            <Action {...props} icon={<Record />} label={text.recording.start} work={() => session.api.setRecorded(true)} done={view.locked ? warning : ""} />
+          )
         )}
-        <Action {...props} icon={<Lock />} label={view.locked ? text.host.unlock : text.host.lock} work={() => session.api.lock(!view.locked)} />
+        <Action
+          {...props}
+          icon={<Lock />}
+          label={view.locked ? text.host.unlock : text.host.lock}
+          work={() => session.api.lock(!view.locked)}
+          done={!view.locked && view.recording?.on ? warning : ""}
+        />
         <MenuItem icon={<Link />} label={text.pins.add} onClick={() => open({ is: "pin" })} />
       </section>
       <div class="stack">
@@ -51,7 +61,7 @@ export function RoomSettings(props: StatusProps): JSX.Element {
   const newcomers = useStore(session.presence, ({ joined }) => joined);
   return (
     <div class="stack">
-      <MenuItem icon={<Pencil />} label={text.host.edit} onClick={() => open({ is: "edit" })} />
+      {lastingRole(session) !== "speaker" && <MenuItem icon={<Pencil />} label={text.host.edit} onClick={() => open({ is: "edit" })} />}
       {view.rules && <MenuItem icon={<Book />} label={text.room.rules} onClick={() => open({ is: "rules" })} />}
       <MenuItem icon={<Question />} label={text.questions.setUp} onClick={() => open({ is: "questions" })} />
       <MenuItem icon={<Timer />} label={text.turns.title} onClick={() => open({ is: "turns" })} />

@@ -5,6 +5,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
 import { Farewell } from "../shared/farewell.tsx";
 import { useBusy, useLater } from "../shared/hooks.ts";
+import { ownerOf } from "../shared/ownership.ts";
 
 /** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
@@ -14,25 +15,25 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const last = useRef(recording);
   last.current = recording ?? last.current;
   const deleted = deletedHere || (!recording && last.current !== undefined);
-  const owns = (last.current?.owner ?? view.host) === session.me;
+  const owns = (last.current?.owner ?? ownerOf(view)) === session.me;
   const playable = recording && !deleted && (recording.access !== "private" || owns);
   const offered = useEver(playable === true);
   const speaks = useEver(recording?.agreed.includes(session.me ?? "") === true) && !deleted; // Voice also confirms a withdrawal
   const exists = recording !== undefined;
   useEffect(() => (exists ? session.followEnded() : undefined), [session, exists]);
   const replay = useLater(playable === true, () => import("./replay.tsx"));
-  const summary = useLater(view.host === session.me, () => import("./summary.tsx"));
+  const summary = useLater(ownerOf(view) === session.me, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
   const actions = (
     <>
       {next && !playable && <next.EndedHost view={view} />}
       {next && !playable && <next.ScheduleNext view={view} />}
-      {view.host === session.me && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
+      {ownerOf(view) === session.me && !view.cancelled && summary && <summary.RoomSummary session={session} view={view} />}
       {next && <next.AttendanceDownload session={session} view={view} />}
       {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
       {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
-      {view.host === session.me && <Erase session={session} />}
+      {ownerOf(view) === session.me && <Erase session={session} />}
     </>
   );
   if (view.cancelled)

@@ -19,8 +19,14 @@ export function Exits({ session, close }: { session: Session; close: () => void 
   const act = (work: () => Promise<void>) => void run(work).then((done) => done && close());
   if (!joined || !onStage(session.role)) return null;
   if (session.role !== "host") {
+    const owner = view?.standIn?.for;
     return (
       <div class="stack">
+        {owner && owner === session.me && (
+          <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.api.setRole(owner, "host"))}>
+            {text.host.reclaim}
+          </button>
+        )}
         <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.stepDown())}>
           <Steps />
           {assignment(view, session.me) ? text.interpretation.stop : text.room.stepDown}

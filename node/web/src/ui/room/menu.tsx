@@ -139,7 +139,7 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "leave":
       return <LeaveSheet session={session} view={view} close={close} />;
     case "host":
-      return <NewHost close={close} />;
+      return <NewHost standsIn={view.standIn !== undefined} close={close} />;
     case "microphone":
       return <MicrophoneSettings session={session} close={close} />;
     case "sound-check":
@@ -232,10 +232,11 @@ function SaveData({ session }: { session: Session }): JSX.Element | null {
 }
 
 /** NewHost tells somebody what they have become: nobody asked them. */
-function NewHost({ close }: { close: () => void }): JSX.Element {
+function NewHost({ standsIn, close }: { standsIn: boolean; close: () => void }): JSX.Element {
   return (
     <Dialog title={text.host.youTitle} close={close}>
       <p>{text.host.youLead}</p>
+      {standsIn && <p>{text.host.youStandIn}</p>}
       <p class="soft">{text.host.youPass({ action: text.person.handOver })}</p>
       <div class="actions">
         <button type="button" class="primary" onClick={close}>

@@ -13,6 +13,7 @@ import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
 import { Flag, MicOff } from "../shared/icons.tsx";
 import { interpreterLabel } from "./people.tsx";
+import { lastingRole } from "../shared/ownership.ts";
 
 /** Longest reason, as the API has it. */
 const reasonMax = 280;
@@ -101,7 +102,8 @@ function Commands({ session, view, person, role, close }: { session: Session; vi
       {label}
     </button>
   );
-  const host = session.role === "host";
+  const host = lastingRole(session) === "host";
+  const demotes = user !== view.standIn?.for && (host || role !== "cohost");
   return (
     <div class="stack">
       {onStage(role) && (
@@ -111,17 +113,17 @@ function Commands({ session, view, person, role, close }: { session: Session; vi
             {text.person.mute}
           </button>
           {view.participants[user]?.muted === false && <Because label={text.person.muteWhy} act={(reason) => session.api.mute(user, reason)} close={close} />}
-          {button(text.person.toListeners, () => session.api.setRole(user, "listener"))}
+          {demotes && button(text.person.toListeners, () => session.api.setRole(user, "listener"))}
           {host && role === "speaker" && button(text.person.toCohost, () => session.api.setRole(user, "cohost"))}
           {host && role === "cohost" && button(text.person.toSpeaker, () => session.api.setRole(user, "speaker"))}
-          {host && <HandOver session={session} person={person} close={close} />}
+          {session.role === "host" && <HandOver session={session} person={person} close={close} />}
         </>
       )}
       {!onStage(role) && view.requests[user] && button(text.queue.approve({ name: person.name }), () => session.api.approve(user))}
       {!onStage(role) && view.requests[user] && <Because label={text.person.denyWhy} act={(reason) => session.api.deny(user, reason)} close={close} />}
       {!onStage(role) && !view.requests[user] && button(text.person.invite, () => session.api.invite(user), view.invitations[user] !== undefined)}
-      <Warn session={session} person={person} close={close} />
-      <Remove session={session} person={person} close={close} />
+      {demotes && <Warn session={session} person={person} close={close} />}
+      {demotes && <Remove session={session} person={person} close={close} />}
     </div>
   );
 }
@@ -219,7 +221,7 @@ function Remove({ session, person, close }: { session: Session; person: Chosen; 
         <span>{text.person.ban}</span>
       </label>
       {ban && isGuest(person.user) && <p class="soft fine">{text.person.banGuests}</p>}
-      {ban && session.role === "host" && (
+      {ban && lastingRole(session) === "host" && (
         <label class="check">
           <input type="checkbox" checked={everywhere} onChange={(event) => setEverywhere(event.currentTarget.checked)} />
           <span>{text.person.everywhere}</span>

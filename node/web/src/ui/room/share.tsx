@@ -13,19 +13,21 @@ import { useBusy, useCopy } from "../shared/hooks.ts";
 import { Copy, Share } from "../shared/icons.tsx";
 import { RevokedNote } from "../host/revoked-note.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
+import { lastingRole } from "../shared/ownership.ts";
 
 /** ShareSheet hands the room's link on: by the system's own sheet, as a copy, as a picture for another phone's camera. */
 export function ShareSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
   const origin = useShareOrigin();
   const invitation = useInvitation(view);
+  const invites = moderates(view.visibility === "private" ? lastingRole(session) : session.role);
   const listeners = invitation || linkOf(origin, view.id);
   return (
     <Dialog title={text.share.title} close={close}>
       <Link label={invitation ? text.admission.invitation : text.share.listeners} url={listeners} title={view.title} />
       {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
-      {moderates(session.role) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
+      {moderates(lastingRole(session)) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
       <QR url={listeners} />
-      {moderates(session.role) && view.state !== "ended" && <SpeakerLink session={session} view={view} inSheet />}
+      {invites && view.state !== "ended" && <SpeakerLink session={session} view={view} inSheet />}
     </Dialog>
   );
 }

@@ -1,0 +1,10 @@
+import type { Role, View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+
+/** ownerOf returns the room's owner, who is the host unless a stand-in has taken over. */
+export const ownerOf = (view: View): string => view.standIn?.for ?? view.host;
+
+/** lastingRole returns the role that counts for changes which outlast the room. For a stand-in, it is their earlier role. */
+export function lastingRole({ role, shown }: Session): Role {
+  return role === "host" ? (shown.value.view?.standIn?.role ?? role) : role;
+}
