@@ -99,7 +99,7 @@ func (a accounts) registerProfiles() {
 		ID: "setAvatar", Method: http.MethodPut, Path: me + "/avatar", Tag: tag, Summary: "Upload your avatar",
 		About: "Accepts an image of at most 2 MiB and 4 megapixels. It is cropped to a centered square and re-encoded to at most 64 " +
 			"KiB. Metadata is discarded.",
-		NeedsToken: true, Rate: a.limits.pictures, bodyMax: people.UploadMax, Errors: WriteErrors,
+		NeedsToken: true, Rate: a.limits.pictures, BodyMax: people.UploadMax, Errors: WriteErrors,
 		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, a.setAvatar)
 	Register(a, Operation{

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -158,7 +159,7 @@ func (a *Router) once(w http.ResponseWriter, r *http.Request, o once, do func(ht
 		return err
 	}
 	if len(body) > o.bodyMax {
-		return ErrTooLarge
+		return tooLarge(o.bodyMax)
 	}
 	k := answerKey{o.who, r.Method, r.URL.Path, key}
 	before, err := a.answers.begin(a.cfg.Now(), k, sha256.Sum256(body))
@@ -179,3 +180,6 @@ func (a *Router) once(w http.ResponseWriter, r *http.Request, o once, do func(ht
 	do(rec, r)
 	return nil
 }
+
+// tooLarge returns an ErrTooLarge that names the limit.
+func tooLarge(limit int) error { return fmt.Errorf("the limit is %d bytes: %w", limit, ErrTooLarge) }

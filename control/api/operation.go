@@ -44,13 +44,13 @@ type Operation struct {
 	Check       func() error
 	OperatorMay bool
 
+	BodyMax   int             // the longest body, in bytes; 0 means the constant BodyMax
 	Errors    []int           // error statuses besides those that follow from the other fields
 	Request   *Content        // the body of a POST request, if the handler reads it itself
 	Responses map[int]Content // by status, the responses that are not JSON
 
 	once       bool                      // Idempotency-Key applies without a token, per address
 	perAddress bool                      // Rate applies per address, without a token
-	bodyMax    int                       // the longest body; 0: BodyMax
 	more       map[string]*huma.Response // responses that Responses cannot describe
 }
 

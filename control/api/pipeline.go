@@ -224,9 +224,9 @@ func (x *exchange) limitBody() error {
 	if !x.route.Kind.isCall() {
 		return nil
 	}
-	longest := int64(cmp.Or(x.route.bodyMax, BodyMax))
+	longest := int64(cmp.Or(x.route.BodyMax, BodyMax))
 	if x.r.ContentLength > longest {
-		return ErrTooLarge
+		return tooLarge(int(longest))
 	}
 	if !x.reads() { // even if the handler reads no body, the server reads it before the next request
 		_ = http.NewResponseController(x.w).SetReadDeadline(time.Now().Add(bodyTime)) // fails only without a connection
@@ -311,7 +311,7 @@ func (x *exchange) handle() error {
 		r = withoutKey(r)
 	}
 	if x.writes() && (rt.NeedsToken || rt.once || rt.perAddress) {
-		return x.once(x.w, r, once{x.caller(), cmp.Or(rt.bodyMax, BodyMax)}, x.metered(rt.Operation, rt.handler))
+		return x.once(x.w, r, once{x.caller(), cmp.Or(rt.BodyMax, BodyMax)}, x.metered(rt.Operation, rt.handler))
 	}
 	rt.handler(x.w, r)
 	return nil

@@ -127,7 +127,7 @@ func (s *State) applyPeople(e Event) {
 		s.noteEdge(e)
 		s.applyPublished(e)
 	case EventUnpublished:
-		s.change(e.User, func(p *Participant) { p.Live = p.Live && p.Epoch != e.Epoch })
+		s.applyUnpublished(e)
 	case EventHomed:
 		s.applyHomed(e)
 	case EventStandby:
@@ -262,8 +262,16 @@ func (s *State) applyPublished(e Event) {
 		v.bot = e.Bot
 	}
 	put(&s.voices, e.User, v)
-	s.change(e.User, func(p *Participant) { p.Live, p.Node, p.Epoch = true, e.Node, e.Epoch })
+	s.change(e.User, func(p *Participant) { p.Live, p.Node, p.Epoch, p.Lost = true, e.Node, e.Epoch, time.Time{} })
 	s.applyPresent(e.User, e.Node)
+}
+
+func (s *State) applyUnpublished(e Event) {
+	s.change(e.User, func(p *Participant) {
+		if p.Live = p.Live && p.Epoch != e.Epoch; !p.Live && e.Reason == unpublishedLost {
+			p.Lost = e.At
+		}
+	})
 }
 
 // enter puts e.User on stage, muted, or gives them another role there. A new host takes the place of the old one.

@@ -161,6 +161,7 @@ type Unpublish struct {
 	User  rotunda.UserID // empty: the actor
 	Epoch rotunda.Epoch
 	Node  rotunda.NodeID // that held the session; empty: any
+	Lost  bool           `json:",omitempty"` // the session timed out
 }
 
 // Claim takes up the grant in the actor's token. Every other command of an actor with a grant claims it first where it

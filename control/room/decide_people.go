@@ -305,10 +305,17 @@ func (c Publish) open(d *draft) error {
 	return nil
 }
 
+// unpublishedLost is the Reason of an EventUnpublished whose session timed out.
+const unpublishedLost = "lost"
+
 func (c Unpublish) decide(d *draft) error {
 	u := c.subject(d.State, d.actor)
 	if p := d.stage[u]; p.Live && p.Epoch == c.Epoch && (c.Node == "" || c.Node == p.Node) {
-		d.emit(Event{Type: EventUnpublished, User: u, Epoch: c.Epoch})
+		e := Event{Type: EventUnpublished, User: u, Epoch: c.Epoch}
+		if c.Lost {
+			e.Reason = unpublishedLost
+		}
+		d.emit(e)
 	}
 	return nil
 }

@@ -33,6 +33,22 @@ type RecordingEdit struct {
 	Ends     time.Time `json:"ends,omitzero"`   // zero: the end of the audio
 	Access   Access    `json:"access,omitempty"`
 	Chapters []Chapter `json:"chapters,omitempty"` // nil means derived from the room's titles and pins; never modified in place
+	Dropped  []Upload  `json:"dropped,omitempty"`  // never modified in place
+}
+
+// DroppedMax is how many uploaded passages can be dropped from a recording.
+const DroppedMax = 200
+
+// Upload is a passage that a speaker uploaded after an outage. Its times are in milliseconds since 1970, and Until is exclusive.
+type Upload struct {
+	SSRC  rotunda.SSRC `json:"ssrc"`
+	From  int64        `json:"from"`
+	Until int64        `json:"until"`
+}
+
+// Overlaps reports whether two passages have audio in common.
+func (u Upload) Overlaps(o Upload) bool {
+	return u.SSRC == o.SSRC && u.From < o.Until && o.From < u.Until
 }
 
 // Trimmed reports whether the edit removes the start or the end of the recording.
@@ -46,9 +62,10 @@ type Chapter struct {
 
 // EditRecording edits a recording. Nil fields are unchanged.
 type EditRecording struct {
-	Begins, Ends *time.Time
-	Access       *Access
-	Chapters     *[]Chapter
+	Begins, Ends  *time.Time
+	Access        *Access
+	Chapters      *[]Chapter
+	Drop, Restore []Upload
 }
 
 func (EditRecording) Name() string                         { return "record_edit" }
@@ -85,10 +102,30 @@ func (c EditRecording) decide(d *draft) error {
 		}
 		slices.SortStableFunc(next.Chapters, func(a, b Chapter) int { return a.At.Compare(b.At) })
 	}
+	var err error
+	if next.Dropped, err = c.dropped(next.Dropped); err != nil {
+		return err
+	}
 	if !next.equal(d.Recording.Edit) {
 		d.emit(Event{Type: EventRecordEdited, Edit: &next})
 	}
 	return nil
+}
+
+// dropped returns the passages that are dropped after the command.
+func (c EditRecording) dropped(before []Upload) (after []Upload, err error) {
+	for _, u := range slices.Concat(before, c.Drop) {
+		if !slices.Contains(after, u) && !slices.ContainsFunc(c.Restore, u.Overlaps) {
+			after = append(after, u)
+		}
+	}
+	switch {
+	case slices.ContainsFunc(slices.Concat(c.Drop, c.Restore), func(u Upload) bool { return u.From >= u.Until }):
+		return nil, fmt.Errorf("uploads: %w: use the IDs in the recording's index", ErrInvalid)
+	case len(after) > DroppedMax:
+		return nil, fmt.Errorf("dropUploads: %w: at most %d passages can be dropped", ErrInvalid, DroppedMax)
+	}
+	return after, nil
 }
 
 func replace[T any](to, from *T) {
@@ -98,7 +135,7 @@ func replace[T any](to, from *T) {
 }
 
 func (e RecordingEdit) equal(o RecordingEdit) bool {
-	return e.Begins.Equal(o.Begins) && e.Ends.Equal(o.Ends) && e.Access == o.Access &&
+	return e.Begins.Equal(o.Begins) && e.Ends.Equal(o.Ends) && e.Access == o.Access && slices.Equal(e.Dropped, o.Dropped) &&
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }
 

@@ -106,7 +106,7 @@ var eventDocs = []struct {
 	}},
 	{"Media and presence", []eventDoc{
 		{EventPublished, "`user` started sending audio."},
-		{EventUnpublished, "`user` stopped sending audio."},
+		{EventUnpublished, "`user` stopped sending audio. `reason` is `lost` if the connection timed out."},
 		{EventHomed, "Another node became the room's home."},
 		{EventStandby, "The room's standby node changed."},
 		{EventPresent, "`user`, who is on stage, connected to a node."},
@@ -137,7 +137,7 @@ var eventDocs = []struct {
 		{EventRecording, "Recording started."},
 		{EventRecordingStopped, "Recording stopped."},
 		{EventRecordDropped, "The recording was deleted."},
-		{EventRecordEdited, "The recording was trimmed, or its chapters or access changed."},
+		{EventRecordEdited, "The recording was trimmed, or its chapters, access or dropped uploads changed."},
 		{EventRecordKept, "Another node stores a copy of the recording."},
 		{EventRecordReady, "The recording of an ended room [can be downloaded](../develop/webhooks.md#download-the-recording). `reason` is `incomplete` if part of the audio was unreachable or not recorded."},
 		{EventRecordMeasured, "A node measured the recording again after a trim or a withdrawal. Room lists have the new `duration`."},

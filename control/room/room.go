@@ -165,6 +165,7 @@ type Participant struct {
 	Node  rotunda.NodeID // where the latest mic session is or was; empty: never had one
 	Epoch rotunda.Epoch  // of the latest mic session; 0: never had one
 	Since time.Time      // on stage since
+	Lost  time.Time      `json:",omitzero"` // when the latest mic session timed out; zero if it did not
 
 	Appointed uint64           // the event that made a co-host; 0: is none
 	Nodes     []rotunda.NodeID // where they are connected, sorted; never changed in place

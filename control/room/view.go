@@ -90,6 +90,7 @@ type ViewParticipant struct {
 	Node  rotunda.NodeID `json:"node"` // where; empty: never had one
 	Since time.Time      `json:"since"`
 
+	Lost *time.Time `json:"lost,omitempty" doc:"When the connection of the user's microphone timed out. Omitted once it has reconnected." example:"2026-11-23T12:11:12Z"`
 	Away *time.Time `json:"away" doc:"When the user lost their last connection."`
 	Bot  bool       `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
 }
@@ -212,6 +213,7 @@ func (s *State) ViewAs(r Reader) View {
 	for u, p := range s.stage {
 		v.Participants[u] = ViewParticipant{
 			Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since, Away: unlessZero(p.Away), Bot: s.IsBot(u),
+			Lost: unlessZero(p.Lost),
 		}
 	}
 	for i, t := range s.Talk() {

@@ -26,6 +26,7 @@ type micSession interface {
 	ID() string
 	Connected() <-chan struct{}
 	PoorUplink() bool
+	TimedOut() bool
 	Because(why string)
 	Close()
 	Done() <-chan struct{}

@@ -194,8 +194,9 @@ func (r *server) publishCommand(replaces string) (cmd room.Publish, err error) {
 // unpublish records the end of a microphone session in the log. It retries until the log accepts or rejects the
 // command, or the node stops.
 func (rs *Rooms) unpublish(ctx context.Context, id rotunda.RoomID, m *mic) {
+	cmd := room.Unpublish{User: m.user, Epoch: m.epoch, Node: rs.cfg.Node, Lost: m.session.TimedOut()}
 	for retry := (wait.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}); ; {
-		_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, room.Unpublish{User: m.user, Epoch: m.epoch, Node: rs.cfg.Node})
+		_, err := rs.cfg.Control.Do(ctx, id, room.Actor{System: true}, cmd)
 		if err == nil || ctx.Err() != nil {
 			return
 		}

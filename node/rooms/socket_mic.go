@@ -25,6 +25,7 @@ type socketMicSession struct {
 func (s *socketMicSession) ID() string                 { return s.id }
 func (s *socketMicSession) Connected() <-chan struct{} { return s.connected }
 func (s *socketMicSession) PoorUplink() bool           { return false }
+func (s *socketMicSession) TimedOut() bool             { return false }
 
 // socketSpeaker is the sending side of a socket. Except for mic, its fields are owned by the caller of Socket.update.
 type socketSpeaker struct {

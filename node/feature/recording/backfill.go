@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/feature/recording/segment"
 )
@@ -29,29 +30,46 @@ type uploadedPacket struct {
 }
 
 // setAudible records which speakers may be heard and recorded from a time on. now is the time on the room's timeline.
-func (t *Recorder) setAudible(now, from time.Time, audible map[rotunda.SSRC]bool, stage Stage) {
+func (t *Recorder) setAudible(now, from time.Time, s *room.State) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lead = now.Sub(time.Now().Round(0))
 	for ssrc, c := range t.coverage {
-		if !stage.Consenting[ssrc] || !stage.Withdrawn[ssrc].Equal(c.withdrawn) {
+		p, onStage := s.Participant(c.user)
+		removal, removed := s.Removed(c.user)
+		if !s.HasConsented(c.user) || !s.Recording.Withdrawn[ssrc].Equal(c.withdrawn) || removed && !removal.At.Equal(c.removed) {
 			delete(t.coverage, ssrc)
-		} else if !audible[ssrc] {
+		} else if !onStage || !mayBackfill(s, p) {
 			c.setAllowed(now.UnixMicro(), false)
 		}
 	}
-	for ssrc := range audible {
-		if t.coverage[ssrc] == nil {
-			t.coverage[ssrc] = &speakerCoverage{withdrawn: stage.Withdrawn[ssrc]}
+	for _, p := range s.Stage() {
+		if !mayBackfill(s, p) {
+			continue
 		}
-		t.coverage[ssrc].setAllowed(from.UnixMicro(), true)
+		c := t.coverage[p.SSRC]
+		if c == nil {
+			removal, _ := s.Removed(p.User)
+			c = &speakerCoverage{user: p.User, withdrawn: s.Recording.Withdrawn[p.SSRC], removed: removal.At}
+			t.coverage[p.SSRC] = c
+		}
+		if c.session = 0; p.Live {
+			c.session = p.Epoch
+		}
+		c.setAllowed(from.UnixMicro(), true)
 	}
 }
 
-// speakerCoverage is a speaker's coverage since their last withdrawal.
+// mayBackfill reports whether p is an unmuted floor speaker whose consent covers audio that did not arrive live.
+func mayBackfill(s *room.State, p room.Participant) bool {
+	return s.Consents()[p.User].TextVersion >= room.ConsentToBackfill && p.Epoch != 0 && !p.Muted && s.CanSpeak(p.User) && s.Interprets(p.User) == ""
+}
+
+// speakerCoverage is a speaker's coverage since their last withdrawal or removal.
 type speakerCoverage struct {
 	coverage
-	withdrawn time.Time
+	user               rotunda.UserID
+	withdrawn, removed time.Time
 }
 
 // backfill answers a request. The packets that it accepts become a segment of their own.

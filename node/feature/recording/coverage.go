@@ -4,17 +4,19 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"rotunda"
 )
 
 const (
-	// backfillMax is how old uploaded audio may be. It allows a client some time to upload an outage of a minute.
-	backfillMax = 80 * time.Second
+	// backfillMax is how old uploaded audio may be. It allows a speaker two minutes to decide about an outage of a minute.
+	backfillMax = 3 * time.Minute
 	// backfillDelay is how old it must be. Newer packets may still arrive live.
 	backfillDelay = time.Second
 	// holeMin is the shortest time without packets that counts as missing. A silent sender pauses for 400 ms.
 	holeMin = 600 * time.Millisecond
 	// periodsMax bounds each list of a coverage. An honest speaker needs backfillMax/holeMin periods.
-	periodsMax = 256
+	periodsMax = 512
 )
 
 // period is a half-open interval of Origin times.
@@ -32,6 +34,10 @@ type coverage struct {
 	allowed  []period // in order; the last one may be open
 	arrived  []period // live
 	uploaded []period
+
+	session rotunda.Epoch // of the connected microphone; 0 if there is none
+	first   int64         // the time of the first live packet; 0 if there was none
+	newest  probedPacket
 }
 
 // setAllowed records whether the speaker may be heard and recorded from a time on.
@@ -45,8 +51,24 @@ func (c *coverage) setAllowed(at int64, allowed bool) {
 	}
 }
 
+// continues reports whether the newest packet belongs to a session, and the speaker has been allowed ever since.
+func (c *coverage) continues(session rotunda.Epoch) bool {
+	n := len(c.allowed) - 1
+	return session == c.newest.epoch && n >= 0 && c.allowed[n].Until == stillOpen && c.allowed[n].contains(c.newest.origin)
+}
+
 // arrive records a live packet.
-func (c *coverage) arrive(p period) {
+func (c *coverage) arrive(packet probedPacket) {
+	p := period{packet.origin, packet.origin + rotunda.FrameDuration.Microseconds()}
+	if c.continues(packet.epoch) && packet.seq == c.newest.seq+1 {
+		p.From = min(p.From, c.newest.origin) // nothing was lost, so any pause was the sender's own
+	}
+	if c.first == 0 {
+		c.first = packet.origin
+	}
+	if packet.origin > c.newest.origin {
+		c.newest = packet
+	}
 	if n := len(c.arrived) - 1; n >= 0 && p.From > c.arrived[n].From-holeMin.Microseconds() && p.From < c.arrived[n].Until+holeMin.Microseconds() {
 		c.arrived[n].Until = max(c.arrived[n].Until, p.Until)
 		return
@@ -63,9 +85,17 @@ func (c *coverage) upload(p period) {
 	c.uploaded = appendRecent(c.uploaded, p)
 }
 
-// missing returns the periods for which the speaker may upload audio, in order.
+// missing returns the periods for which the speaker may upload audio, in order. An outage interrupts a stream, so none precedes
+// the first packet. While a session is connected, only its next packet shows whether any were lost.
 func (c *coverage) missing(now int64) []period {
-	window := []period{{math.MinInt64, now - backfillMax.Microseconds()}, {now - backfillDelay.Microseconds(), stillOpen}}
+	if c.first == 0 {
+		return nil
+	}
+	until := now - backfillDelay.Microseconds()
+	if c.continues(c.session) {
+		until = min(until, c.newest.origin)
+	}
+	window := []period{{math.MinInt64, max(c.first, now-backfillMax.Microseconds())}, {until, stillOpen}}
 	holes := subtract(slices.Clone(c.allowed), slices.Concat(window, c.arrived))
 	return subtract(slices.DeleteFunc(holes, func(p period) bool { return p.Until-p.From < holeMin.Microseconds() }), c.uploaded)
 }

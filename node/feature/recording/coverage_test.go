@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"rotunda"
 )
 
 const second = int64(1e6)
@@ -12,7 +14,7 @@ func TestCoverage(t *testing.T) {
 	var c coverage
 	speak := func(from, until, every int64) {
 		for at := from; at < until; at += every {
-			c.arrive(period{at, at + 20_000})
+			c.arrive(probedPacket{at, 1, rotunda.Seq(at / 20_000)})
 		}
 	}
 	want := func(now int64, periods ...period) {
@@ -33,8 +35,37 @@ func TestCoverage(t *testing.T) {
 	c.upload(period{120 * second, 125*second + second/4})
 	c.setAllowed(140*second, false)
 	want(141*second, period{125*second + second/4, 125*second + second/2}, period{128 * second, 130 * second})
-	want(209*second, period{129 * second, 130 * second})
-	want(220 * second)
+	want(309*second, period{129 * second, 130 * second})
+	want(320 * second)
+}
+
+func TestCoverageOffersOnlyOutages(t *testing.T) {
+	first := probedPacket{10 * second, 1, 1}
+	for name, test := range map[string]struct {
+		packets []probedPacket
+		session rotunda.Epoch
+		until   int64 // of the missing period; 0 if there is none
+	}{
+		"nothing was ever sent":      {nil, 0, 0},
+		"the sender is still silent": {[]probedPacket{first}, 1, 0},
+		"the sender paused":          {[]probedPacket{first, {20 * second, 1, 2}}, 1, 0},
+		"packets were lost":          {[]probedPacket{first, {20 * second, 1, 500}}, 1, 20 * second},
+		"the sender reconnected":     {[]probedPacket{first, {20 * second, 2, 2}}, 2, 20 * second},
+		"the session has ended":      {[]probedPacket{first}, 0, 29 * second},
+	} {
+		c := coverage{session: test.session}
+		c.setAllowed(second, true)
+		for _, p := range test.packets {
+			c.arrive(p)
+		}
+		var want []period
+		if test.until != 0 {
+			want = []period{{first.origin + 20_000, test.until}}
+		}
+		if got := c.missing(30 * second); !slices.Equal(got, want) {
+			t.Errorf("%s: missing = %v, want %v", name, got, want)
+		}
+	}
 }
 
 // No period is ever missing in which the speaker was muted or a packet arrived, and the state stays bounded.
@@ -50,7 +81,7 @@ func TestCoverageNeverOffersMutedTime(t *testing.T) {
 			}
 			online = online != (random.IntN(150) == 0)
 			if c.setAllowed(now, allowed); allowed && online {
-				c.arrive(period{now, now + 20_000})
+				c.arrive(probedPacket{now, 1, rotunda.Seq(now / 20_000)})
 			}
 			forbidden[now] = !allowed || online
 			if now%(10*second) != 0 {

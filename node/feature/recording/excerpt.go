@@ -56,6 +56,7 @@ func (b *builder) since(ctx context.Context, id rotunda.RoomID, language string,
 	if err != nil {
 		return Excerpt{}, err
 	}
+	sources = room.withoutDropped(sources)
 	if since.Before(room.TrimStart) {
 		since = room.TrimStart
 	}

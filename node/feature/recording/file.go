@@ -27,7 +27,7 @@ import (
 
 // A cached file is named recording-KEY[-VARIANT][.part]=HASH, and a file derived from it has +NAME=HASH appended.
 // VARIANT is empty for the floor, the language of a channel, or track_DIGEST for a speaker's track.
-// KEY identifies the consents and trim points, .part marks an incomplete recording, and HASH is the hash of the content.
+// KEY identifies the consents and edits, .part marks an incomplete recording, and HASH is the hash of the content.
 const (
 	filePrefix, tempPrefix = "recording-", "making-"
 	partSuffix             = ".part"
@@ -68,7 +68,7 @@ const fileVersion = 2
 // cacheStem returns the path prefix that the room's current cached files share.
 func (d *disk) cacheStem(id rotunda.RoomID, room Room) string {
 	key := digest(fileVersion, sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(),
-		slices.Sorted(slices.Values(room.Others)), room.Ended)
+		slices.Sorted(slices.Values(room.Others)), room.Ended, room.Dropped)
 	return filepath.Join(d.dir(id), filePrefix+key)
 }
 
@@ -335,11 +335,13 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
 	sources := b.surveyor.allSources(ctx, id, v, slowLimits)
 	p.Languages = languages(sources, room)
-	from := newProgram(sources, language, room.Speakers, b.cfg.Codecs)
+	uploads := findUploads(room, sources)
+	from := newProgram(room.withoutDropped(sources), language, room.Speakers, b.cfg.Codecs)
 	finder := findGaps(room, from.tracks)
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
 		path, err = b.cache(id, func(w io.Writer) error { return b.play(w, id, from, &p) }, func(hash string) (string, error) {
+			p.Uploads = uploads()
 			if gaps := finder.gaps(); len(gaps) > 0 && !v.incomplete() { // otherwise an unreachable holder may have the audio
 				p.Gaps = gaps
 				b.cfg.Logger.Warn("a recording lacks audio that no node recorded", "room", id, "gaps", len(gaps), "first", gaps[0].From)

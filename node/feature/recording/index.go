@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/room"
 	"rotunda/node/audio/opus"
 	"rotunda/node/feature/recording/segment"
 )
@@ -30,6 +31,8 @@ type Index struct {
 	Pauses []Pause       `json:"pauses"`
 	Skips  []Skip        `json:"skips,omitempty"` // in order of position
 	Gaps   []Gap         `json:"gaps,omitempty"`
+
+	Uploads []room.Upload `json:"uploads,omitempty"` // including the dropped ones, and those outside the trim points
 
 	Languages []string `json:"languages,omitempty"` // the recording's interpretation channels, sorted
 }

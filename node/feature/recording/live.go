@@ -23,7 +23,7 @@ type liveRecorder struct {
 func (l liveRecorder) Record(now time.Time, s *room.State) rooms.FrameSink {
 	recorder, stage := l.store.Recorder(s.ID), recordingStage(l.now(), s)
 	recorder.SetStage(stage)
-	recorder.setAudible(now, now.Add(max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now()))), mayBackfill(s), stage)
+	recorder.setAudible(now, now.Add(max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now()))), s)
 	since := recorder.consentTimes(now, stage.Consenting)
 	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {
 		track := segment.Track{SSRC: from.SSRC, Epoch: from.Stream.Epoch}
@@ -117,17 +117,6 @@ func recordable(s *room.State) map[rotunda.SSRC]bool {
 	for u := range s.Consents() {
 		if ssrc := s.SSRC(u); ssrc != 0 {
 			voices[ssrc] = true
-		}
-	}
-	return voices
-}
-
-// mayBackfill returns the SSRCs of the unmuted floor speakers whose consent covers audio that did not arrive live.
-func mayBackfill(s *room.State) map[rotunda.SSRC]bool {
-	voices := map[rotunda.SSRC]bool{}
-	for _, p := range s.Stage() {
-		if s.Consents()[p.User].TextVersion >= room.ConsentToBackfill && p.Epoch != 0 && !p.Muted && s.CanSpeak(p.User) && s.Interprets(p.User) == "" {
-			voices[p.SSRC] = true
 		}
 	}
 	return voices

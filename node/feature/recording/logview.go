@@ -83,7 +83,7 @@ func (l logView) read(ctx context.Context, id rotunda.RoomID) (r Room, ended tim
 			l.submitWithdrawal(id, room.WithdrawConsent{User: u})
 		}
 	}
-	r.Recoveries = s.Recording.Recoveries
+	r.Recoveries, r.Dropped = s.Recording.Recoveries, s.Recording.Edit.Dropped
 	r.TrimStart, r.TrimEnd = s.Recording.Edit.Begins, s.Recording.Edit.Ends
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended
 	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == l.node })

@@ -104,7 +104,7 @@ func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
 	}
 	v.block.Add(p)
 	if c := t.coverage[id.SSRC]; c != nil {
-		c.arrive(period{p.Origin, p.Origin + rotunda.FrameDuration.Microseconds()})
+		c.arrive(probedPacket{p.Origin, id.Epoch, p.Seq})
 	}
 	v.last, t.origin, t.arrived = now, p.Origin, now
 	if v.block.Size() > waitingMax {

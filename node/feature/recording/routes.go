@@ -93,7 +93,7 @@ func (a *routes) register() {
 	}, a.recordingIndex)
 	api.Command(a, api.Operation{
 		ID: "editRecording", Storage: api.Reserved, Method: http.MethodPatch, Path: root, Tag: tag, Summary: "Edit a recording",
-		About: "Trims the recording, sets its chapters or changes its access. Omitted fields are unchanged. Trimming deletes " +
+		About: "Trims the recording, sets its chapters, drops uploaded passages or changes its access. Omitted fields are unchanged. Trimming deletes " +
 			"nothing; set whole to undo it. Only the recording's owner and the room's back end can edit it, even after the room has ended.",
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, editOf)
@@ -122,6 +122,8 @@ type (
 		AllChapters []chapterName `json:"allChapters,omitempty" nullable:"false" doc:"All chapters, including those that trimming has removed. Only the recording's owner receives them."`
 
 		Gaps []recordingGap `json:"gaps,omitempty" nullable:"false" doc:"The periods in which a speaker was live, but an outage kept every node from recording them."`
+
+		Uploads []recordingUpload `json:"uploads,omitempty" nullable:"false" doc:"The passages that were not heard live. Only the owner receives them."`
 
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
 		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
@@ -152,6 +154,9 @@ type (
 			Whole    bool           `json:"whole,omitempty" doc:"Undoes trimming and restores the whole recording." example:"false"`
 			Access   *string        `json:"access,omitempty" enum:"link,public,private" doc:"Who can play the recording." example:"public"`
 			Chapters *[]chapterName `json:"chapters,omitempty" maxItems:"100" doc:"The chapters. An empty list restores the default chapters, derived from the room's titles, pinned links and answered questions."`
+
+			DropUploads    []string `json:"dropUploads,omitempty" maxItems:"200" doc:"The IDs of uploaded passages to leave out." example:"[\"7-1000-9000\"]"`
+			RestoreUploads []string `json:"restoreUploads,omitempty" maxItems:"200" doc:"The IDs of dropped passages to restore." example:"[]"`
 		}
 	}
 	chapterName struct {
@@ -248,7 +253,7 @@ func (a *routes) recordingError(s *room.State, err error) error {
 var accesses = map[room.Access]string{room.AccessLink: "link", room.AccessPublic: "public", room.AccessPrivate: "private"}
 
 func editOf(in *recordingEdit) (string, room.Command) {
-	edit := room.EditRecording{Begins: in.Body.Begins, Ends: in.Body.Ends}
+	edit := room.EditRecording{Begins: in.Body.Begins, Ends: in.Body.Ends, Drop: parseUploads(in.Body.DropUploads), Restore: parseUploads(in.Body.RestoreUploads)}
 	if in.Body.Whole {
 		edit.Begins, edit.Ends = new(time.Time), new(time.Time)
 	}
@@ -304,16 +309,21 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 		gaps = append(gaps, recordingGap(g))
 	}
 	return &recordingBody{
-		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps,
+		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps, Uploads: ownUploads(ctx, s, index),
 		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.offer.Keep), Access: accesses[edition.Access],
 		Cut: edition.Trimmed(), Complete: index.Complete && len(gaps) == 0, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
 }
 
+// mayEdit reports whether the caller may edit a room's recording.
+func mayEdit(ctx context.Context, s *room.State) bool {
+	who, known := api.OptionalClaims(ctx)
+	return known && (who.Manages(s.ID) || s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}))
+}
+
 // ownChapters returns all chapters of a recording if the caller owns it, so that an edit can keep those outside the trim.
 func ownChapters(ctx context.Context, s *room.State) (all []chapterName) {
-	who, known := api.OptionalClaims(ctx)
-	if !known || !who.Manages(s.ID) && !s.OwnsRecording(room.Actor{User: who.User, Role: who.Role}) {
+	if !mayEdit(ctx, s) {
 		return nil
 	}
 	for _, c := range s.Chapters() {
@@ -323,12 +333,17 @@ func ownChapters(ctx context.Context, s *room.State) (all []chapterName) {
 	return all
 }
 
-// turnsOf adds the speaker's user ID and name to each turn. It omits the turns of speakers who have no consent on record.
-func turnsOf(s *room.State, turns []Turn) []recordingTurn {
+func consentingUsers(s *room.State) map[rotunda.SSRC]rotunda.UserID {
 	users := map[rotunda.SSRC]rotunda.UserID{}
 	for u := range s.Consents() {
 		users[s.SSRC(u)] = u
 	}
+	return users
+}
+
+// turnsOf adds the speaker's user ID and name to each turn. It omits the turns of speakers who have no consent on record.
+func turnsOf(s *room.State, turns []Turn) []recordingTurn {
+	users := consentingUsers(s)
 	all := []recordingTurn{}
 	for _, t := range turns {
 		if u, ok := users[t.SSRC]; ok {

@@ -12,6 +12,9 @@ import (
 	"rotunda/control/room"
 )
 
+// backfillBodyMax holds the largest request that the schema allows, with indentation.
+const backfillBodyMax = 160 << 10
+
 type (
 	backfillCall struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
@@ -33,10 +36,10 @@ type (
 func (a *routes) registerBackfill() {
 	api.Register(a, api.Operation{
 		ID: "backfillRecording", Storage: api.Unbudgeted, Method: http.MethodPost, Path: "/v1/rooms/{room}/recording/backfill", Tag: "Recording",
-		Summary: "Upload speech from an outage",
+		Summary: "Upload speech from an outage", BodyMax: backfillBodyMax,
 		About: "Adds the caller's audio that did not arrive live to the recording in progress. Call it without packets to get the node's clock " +
-			"and the missing periods. These lie in the last 80 seconds, at times when the caller was unmuted on stage and had consented. Other " +
-			"packets are ignored, and none is played live.",
+			"and the missing periods. These are interruptions of the caller's stream in the last three minutes, while the caller was unmuted " +
+			"on stage and had consented. Other packets are ignored, and none is played live. A removed user cannot upload.",
 		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, a.backfill)
@@ -55,6 +58,9 @@ func (a *routes) backfill(ctx context.Context, in *backfillCall) (*api.BodyOf[ba
 		return nil, fmt.Errorf("the room is not being recorded: %w", room.ErrConflict)
 	case !s.HasConsented(who.User) || s.SSRC(who.User) == 0:
 		return nil, fmt.Errorf("only speakers who have consented can upload audio: %w", room.ErrForbidden)
+	}
+	if _, removed := s.Removed(who.User); removed && s.Role(who.User) == rotunda.Listener {
+		return nil, fmt.Errorf("a removed user cannot upload audio: %w", room.ErrForbidden)
 	}
 	r := a.recorders.backfill(ctx, s, backfillRequest{SSRC: s.SSRC(who.User), Packets: in.Body.Packets})
 	if !r.Recording {

@@ -107,7 +107,8 @@ type Room struct {
 
 	Recoveries []room.Recovery // where audio may be missing
 
-	TrimStart, TrimEnd time.Time // the trim points; zero: not trimmed
+	TrimStart, TrimEnd time.Time     // the trim points; zero: not trimmed
+	Dropped            []room.Upload // the uploaded passages that are not played
 }
 
 // Stats describes the health of a Store.

@@ -163,7 +163,7 @@ func (b *builder) buildTrack(ctx context.Context, id rotunda.RoomID, room Room, 
 		return "", errNoTrack
 	}
 	path, err := b.cache(id, func(w io.Writer) error {
-		unread, err := t.writeTrack(tags.NewOggTagger(w), sources, b.stopped)
+		unread, err := t.writeTrack(tags.NewOggTagger(w), room.withoutDropped(sources), b.stopped)
 		if unread > 0 {
 			b.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
 		}

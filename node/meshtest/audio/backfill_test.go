@@ -123,3 +123,119 @@ func TestBackfillRespectsWithdrawals(t *testing.T) {
 		}
 	})
 }
+
+// afterOutage returns a recorded room in which the speaker Bob has lost six seconds from the returned time on.
+func afterOutage(t *testing.T) (ada, bob *meshtest.User, id rotunda.RoomID, lost time.Time) {
+	m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) { c.Recording.Allowed = true }}, "us-east", "eu-west")
+	ada, bob = m.Node("us-east").Guest("ada"), m.Node("eu-west").Guest("bob")
+	id = ada.CreateRoom()
+	bob.JoinStage(id, ada)
+	ada.Expect(http.StatusOK, "POST", api.RoomPath(id, "/recording"), "")
+	bob.Expect(http.StatusOK, "PUT", api.RoomPath(id, "/recording/agreement"), "")
+	bob.Speak(id, 440)
+	time.Sleep(5 * time.Second)
+	lost = time.Now()
+	bob.Uplink().Interrupt(6 * time.Second)
+	time.Sleep(9 * time.Second)
+	return ada, bob, id, lost
+}
+
+func TestBackfillEndsWithARemoval(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ada, bob, id, lost := afterOutage(t)
+		ada.Expect(http.StatusOK, "DELETE", api.RoomPath(id, "/participants/"+bob.ID()), "")
+		time.Sleep(time.Second)
+		bob.Expect(http.StatusForbidden, "POST", api.RoomPath(id, "/recording/backfill"), "{}")
+		bob.JoinStage(id, ada)
+		if stored := uploadTone(t, bob, id, 1000, lost, time.Now()); stored != 0 {
+			t.Errorf("%v from before the removal were stored", stored)
+		}
+	})
+}
+
+func TestBackfillAcceptsWhatItsSchemaAllows(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ada, bob, id, lost := afterOutage(t)
+		var packets []map[string]any
+		for i := range int64(200) {
+			packets = append(packets, map[string]any{"at": lost.UnixMilli() + 1000 + 20*i, "level": 127, "data": "+P/+" + strings.Repeat("A", 536)})
+		}
+		if ada.Home(id) == bob.Mesh().Node("eu-west") { // the request must also fit into a call between nodes
+			bob = bob.At(bob.Mesh().Node("us-east"))
+		}
+		var answer struct{ Stored int }
+		path := api.RoomPath(id, "/recording/backfill")
+		noError(t, bob.Call(t.Context(), "POST", path, map[string]any{"packets": packets}, &answer))
+		if answer.Stored != 200 {
+			t.Errorf("%d packets were stored, want 200", answer.Stored)
+		}
+		if body := bob.Expect(http.StatusRequestEntityTooLarge, "POST", path, "{}"+strings.Repeat(" ", 160<<10)); !strings.Contains(body, "163840 bytes") {
+			t.Errorf("the refusal does not name the limit: %s", body)
+		}
+	})
+}
+
+func TestBackfillCanBeDroppedByTheOwner(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ada, bob, id, lost := afterOutage(t)
+		stored := uploadTone(t, bob, id, 1000, lost, time.Now())
+		ada.EndRoom(id)
+		time.Sleep(10 * time.Second)
+		path := api.RoomPath(id, "/recording")
+		check := func(dropped bool, want time.Duration) (passage string) {
+			t.Helper()
+			var index struct {
+				Uploads []struct {
+					ID, User string
+					Length   float64
+					Dropped  bool
+				}
+			}
+			noError(t, ada.Call(t.Context(), "GET", path, nil, &index))
+			if u := index.Uploads; len(u) != 1 || u[0].User != bob.ID() || u[0].Length != stored.Seconds() || u[0].Dropped != dropped {
+				t.Fatalf("uploads = %+v, want %v of Bob with dropped = %v", u, stored, dropped)
+			}
+			for _, file := range []string{".opus", "/tracks/" + bob.ID()} {
+				audio := ada.Expect(http.StatusOK, "GET", path+file, "")
+				if got, live := toneLength(t, audio, 1000), toneLength(t, audio, 440); (got-want).Abs() > want/20 || live < 5*time.Second {
+					t.Errorf("%s has %v of the upload and %v of live audio, want %v and at least 5 s", file, got, live, want)
+				}
+			}
+			return index.Uploads[0].ID
+		}
+		passage := check(false, stored)
+		if strings.Contains(bob.Expect(http.StatusOK, "GET", path, ""), "uploads") {
+			t.Error("a user other than the owner gets the uploads")
+		}
+		bob.Expect(http.StatusForbidden, "PATCH", path, `{"dropUploads":["`+passage+`"]}`)
+		ada.Expect(http.StatusUnprocessableEntity, "PATCH", path, `{"dropUploads":["`+passage+`x"]}`)
+		ada.Expect(http.StatusOK, "PATCH", path, `{"dropUploads":["`+passage+`"]}`)
+		ada.Expect(http.StatusOK, "PATCH", path, `{"access":"public"}`)
+		check(true, 0)
+		ada.Expect(http.StatusOK, "PATCH", path, `{"restoreUploads":["`+passage+`"]}`)
+		check(false, stored)
+	})
+}
+
+// The room marks a microphone as lost after a timeout, but not after its client has closed it.
+func TestLostMicrophoneIsMarked(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ada, bob, id, _ := afterOutage(t)
+		bob.Uplink().Interrupt(15 * time.Second)
+		time.Sleep(16 * time.Second)
+		if p := ada.View(id).Participants[bob.User]; p.Lost == nil {
+			t.Errorf("after a timeout, the speaker is %+v", p)
+		}
+		microphone := bob.OpenMicrophone(id)
+		time.Sleep(time.Second)
+		microphone.Close()
+		time.Sleep(15 * time.Second)
+		if p := ada.View(id).Participants[bob.User]; p.Live || p.Lost != nil {
+			t.Errorf("after closing the microphone, the speaker is %+v", p)
+		}
+	})
+}
