@@ -117,6 +117,7 @@ export class App {
       api: this.apiIn(room),
       route: this.route,
       settings: loadSettings(this.raw),
+      askBeforeUpload: true,
       auth: { identity: () => this.identityIn(room), identify: async () => undefined, renew: () => this.renew(), renewed: (token) => this.#renewed(token, room) },
     });
     rememberLanguage(entered, room);

@@ -5,28 +5,9 @@ import { Route } from "../src/client/core/route.ts";
 import { Trust } from "../src/client/core/trust.ts";
 import { Session } from "../src/client/room/session.ts";
 import { usual } from "../src/client/room/settings.ts";
+import { inert } from "./inert.ts";
 
 const [core, edge] = ["https://core", "https://edge"];
-
-/** inert returns an object that accepts any call. It stands in for the browser's audio and DOM classes. */
-function inert(own: object = {}): never {
-  const get = (target: object, key: string | symbol): unknown =>
-    key in own
-      ? Reflect.get(own, key)
-      : key === "then"
-        ? undefined
-        : key === Symbol.toPrimitive
-          ? () => 0
-          : key === Symbol.iterator
-            ? () => [].values()
-            : inert(target);
-  return new Proxy(function () {}, {
-    get: (_, key) => get({}, key),
-    set: (_, key, value) => Reflect.set(own, key, value),
-    apply: () => inert(),
-    construct: () => inert(),
-  }) as never;
-}
 
 async function advance(ms: number): Promise<void> {
   for (let step = 0; step < 5; step++) {

@@ -112,6 +112,7 @@ test("the verdict prefers what the listener can fix, and then the node's cause",
   const fine = { blocked: false, everyoneMuted: false, cause: "good", offline: false, interrupted: false, poorSpeaker: false };
   for (const [symptoms, want] of [
     [{}, "good"],
+    [{ quiet: true }, "quiet"],
     [{ blocked: true, everyoneMuted: true }, "blocked"],
     [{ everyoneMuted: true, cause: "network" }, "muted"],
     [{ offline: true, everyoneMuted: true }, "network"],

@@ -115,3 +115,46 @@ func TestPageTellsASpeakerOfAnOutage(t *testing.T) {
 	ada.press("Mute")
 	ada.doesNotSee("No one can hear you")
 }
+
+// Speech from an outage is recorded only if its speaker adds it, and the owner can drop it again.
+func TestSpeechFromAnOutageIsReviewed(t *testing.T) {
+	node := sharedNode(t).URLs[0]
+	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
+	ada.away(false)
+	ada.hides("tcp")
+	link := ada.opensRoom(node, "From a train")
+	ada.speaksUp()
+	ada.menu("Start recording")
+	bob.open(node + link)
+	ada.until("is being recorded", `(window.testSince ??= performance.now()) < performance.now() - 5000`, e2e.Patience)
+
+	ada.away(true)
+	ada.sees("Your words are being kept")
+	ada.screen("outage-kept")
+	ada.away(false)
+	ada.press("Discard")
+
+	ada.away(true)
+	bob.sees("reconnecting")
+	bob.screen("speaker-reconnecting")
+	ada.press("Mute")
+	ada.sees("You are muted")
+	ada.screen("outage-muted")
+	ada.away(false)
+	ada.sees("Add what you said")
+	ada.screen("outage-question")
+	bob.until("sees the mute", `document.querySelector(".stage .person").dataset.muted === "true"`, e2e.Patience)
+	ada.run(`(performance.clearResourceTimings(), true)`)
+	ada.press("Add to the recording")
+	ada.until("uploads", `performance.getEntriesByType("resource").filter((r) => r.name.includes("/backfill")).length > 1`, e2e.Patience)
+
+	ada.menu("End room")
+	ada.press("End for everyone")
+	ada.sees("speech that nobody heard live")
+	ada.until("sees one passage", `document.querySelectorAll(".uploads li").length === 1`, e2e.Patience)
+	ada.run(`(document.querySelector(".uploads").scrollIntoView({block: "end"}), true)`)
+	ada.screen("added-passages")
+	ada.press("Drop")
+	ada.sees("Restore")
+	ada.doesNotSee("speech that nobody heard live")
+}

@@ -51,3 +51,18 @@ func TestPageMicrophoneCheck(t *testing.T) {
 	ada.hears(adasVoice, true)
 	bob.hearsNothing()
 }
+
+// A headset's mute switch makes the microphone deliver digital silence.
+func TestPageReportsASilentMicrophone(t *testing.T) {
+	node := sharedNode(t).URLs[0]
+	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
+	ada.first("window.testGain = 0;" + adjustableMicrophone)
+	bob.open(node + ada.opensRoom(node, "A mute switch"))
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	ada.speaksUp()
+	bob.menu("Can’t hear?")
+	ada.sees("Your microphone is silent")
+	ada.screen("microphone-silent")
+	bob.sees("Nobody is speaking")
+}

@@ -16,6 +16,7 @@ import { RoomApi } from "./core/room-api.ts";
 import { Route } from "./core/route.ts";
 import { Trust } from "./core/trust.ts";
 import type { Change, Role, View } from "./core/view.ts";
+import type { Voice } from "./core/voice.ts";
 import { expired } from "./room/identity.ts";
 import { PublicRoom } from "./room/public-room.ts";
 import type { Gone, Auth } from "./room/session-state.ts";
@@ -42,6 +43,7 @@ export type {
   QuestionState,
   Role,
   View,
+  Voice,
 };
 
 /**
@@ -62,6 +64,8 @@ export interface Options {
   saveData?: boolean;
   /** catchUp continues where the audio stopped after a gap of two seconds to a minute, and plays faster until it is live again. See RoomState.behind. */
   catchUp?: boolean;
+  /** askBeforeUpload holds speech from an outage until Room.resolveUnsent is called. By default, it is added to the recording without asking. */
+  askBeforeUpload?: boolean;
   /** language is the initial audio language. The default is the link's lang parameter, or else the original. See Room.setLanguage. */
   language?: string;
   /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
@@ -146,6 +150,10 @@ export interface RoomState {
   muted: boolean;
   /** Whether the user is unmuted and a node forwards their audio. It turns false within 3 s after that stops. */
   live: boolean;
+  /** What happens to the user's speech, live and in the recording. */
+  voice: Voice;
+  /** The seconds of speech from an outage that wait for Room.resolveUnsent. It is 0 without the option askBeforeUpload. */
+  unsent: number;
   /**
    * Whether playback is waiting for a tap, because the browser blocks autoplay or the user paused playback, for example
    * by unplugging headphones. To resume, call listen() from a tap or click handler.
@@ -218,6 +226,8 @@ export interface Room {
   speak(): Promise<void>;
   /** mute mutes the microphone immediately. Call speak() to unmute. */
   mute(): Promise<void>;
+  /** resolveUnsent adds the speech in state.unsent to the recording, or discards it. */
+  resolveUnsent(add: boolean): void;
   /** ask requests to speak. The optional note tells the host the topic. */
   ask(note?: string): Promise<void>;
   react(emoji: Emoji): Promise<void>;
@@ -262,7 +272,14 @@ export function connect(link: string | URL, options: Options = {}): Room {
   const visitor = new Visitor(api, origin, { ...(token === null ? {} : { token }), ...options });
   if (typeof document === "undefined") throw new Said("connect() needs a browser. With server-side rendering, call it after the page has mounted.");
   return new PublicRoom(
-    { room, api, route, settings: { ...usual, saveData: options.saveData === true, catchUp: options.catchUp === true }, auth: visitor },
+    {
+      room,
+      api,
+      route,
+      settings: { ...usual, saveData: options.saveData === true, catchUp: options.catchUp === true },
+      auth: visitor,
+      askBeforeUpload: options.askBeforeUpload === true,
+    },
     { ...options, language: options.language ?? searchParams.get("lang") ?? "" },
   );
 }

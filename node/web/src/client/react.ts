@@ -54,6 +54,8 @@ const initialState: RoomState = {
   role: "listener",
   muted: true,
   live: false,
+  voice: "off",
+  unsent: 0,
   needsTap: false,
   delayed: false,
   behind: 0,

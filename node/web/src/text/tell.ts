@@ -61,6 +61,8 @@ export function tell(news: News): string {
       return say.ended;
     case "mic-gone":
       return text.mic.gone;
+    case "mic-away":
+      return text.room.wasAway;
     case "mic-usual":
       return text.mic.usualInstead;
     case "mic-taken":

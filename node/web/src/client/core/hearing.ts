@@ -14,8 +14,8 @@ export interface Hearing {
 
 /** Diagnosis is the answer to "Can't hear?". */
 export interface Diagnosis {
-  /** muted means that nobody on stage is unmuted, and good that the audio arrives and plays. */
-  verdict: "good" | "muted" | HearingProblem;
+  /** muted means that nobody on stage is unmuted, quiet that nobody is speaking, and good that the audio arrives and plays. */
+  verdict: "good" | "muted" | "quiet" | HearingProblem;
   /** The code by which an operator finds the session, or "" if reports are off or an anonymous listener has no WHEP session. */
   code: string;
   /** A few lines in English for a support request. */
@@ -36,10 +36,17 @@ export function hearingOf(counts: Record<HearingProblem | "listeners", number>):
   return { listeners, well, problem, affected: problem ? Math.min(counts[problem], listeners) : 0 };
 }
 
+/** nobodySpeaks reports whether the audio is known to have no speech. Only the live WebRTC stream names its active speakers. */
+export function nobodySpeaks({ quiet, delayed, behind }: { quiet: boolean; delayed: boolean; behind: object | null }): boolean {
+  return quiet && !delayed && !behind;
+}
+
 /** Symptoms describes the state of a client's playback. */
 export interface Symptoms {
   blocked: boolean;
   everyoneMuted: boolean;
+  /** Whether the stream has had no active speaker for a while. */
+  quiet?: boolean;
   /** The cause that the node named in a recent verdict, "good", or undefined if it has given none. */
   cause: string | undefined;
   /** Whether the node cannot be reached. */
@@ -50,12 +57,12 @@ export interface Symptoms {
 }
 
 /** verdictOf returns the most likely reason why a listener cannot hear. */
-export function verdictOf({ blocked, everyoneMuted, cause, offline, interrupted, poorSpeaker }: Symptoms): Diagnosis["verdict"] {
+export function verdictOf({ blocked, everyoneMuted, quiet, cause, offline, interrupted, poorSpeaker }: Symptoms): Diagnosis["verdict"] {
   if (blocked) return "blocked";
   if (offline) return "network";
   if (everyoneMuted) return "muted";
   if (cause === "cascade" || cause === "node") return "mesh";
   if (cause === "speaker" || cause === "network") return cause;
   if (poorSpeaker) return "speaker";
-  return interrupted && cause === undefined ? "network" : "good";
+  return interrupted && cause === undefined ? "network" : quiet ? "quiet" : "good";
 }

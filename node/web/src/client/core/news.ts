@@ -32,6 +32,7 @@ export type News =
   | { is: "retitled"; title: string }
   | { is: "ended"; next?: string } // next is the room to which the host sends the listeners
   | { is: "mic-gone" } // the device was unplugged, or its battery is empty
+  | { is: "mic-away" } // the user was muted after a sleep or a minute without a connection
   | { is: "mic-usual" } // the chosen one is not there, the browser's choice is used
   | { is: "mic-taken" }; // the system has given it to something else
 

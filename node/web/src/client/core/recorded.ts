@@ -45,6 +45,8 @@ export interface Recorded {
   gaps?: ReadonlyArray<{ from: string; until: string }>;
   /** The interpretation channels that have recorded audio. */
   languages?: string[];
+  /** The passages that speakers uploaded after an outage. Only the owner receives them. */
+  uploads?: ReadonlyArray<{ id: string; user: string; name?: string; from: number; length: number; dropped: boolean }>;
   turns: Turn[];
 }
 
@@ -55,6 +57,8 @@ export interface RecordingEdit {
   whole?: boolean;
   access?: Access;
   chapters?: ChapterName[];
+  dropUploads?: string[];
+  restoreUploads?: string[];
 }
 
 /** Seconds kept at each end of a skipped pause, so that speech does not start abruptly. */

@@ -16,6 +16,7 @@ export interface Participant {
   live: boolean; // a microphone is connected
   node?: string;
   since?: string;
+  lost?: string; // when the microphone's connection timed out
   away?: string | null; // nowhere connected since
   bot?: boolean;
 }

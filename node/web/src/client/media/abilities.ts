@@ -12,3 +12,8 @@ export function setsVolume(): boolean {
   const audio = Object.assign(document.createElement("audio"), { volume: 0.5 });
   return audio.volume === 0.5 && !(CSS.supports("selector(:volume-locked)") && audio.matches(":volume-locked"));
 }
+
+/** keepsSentAudio reports whether the browser can keep speech from an outage for the recording. */
+export function keepsSentAudio(): boolean {
+  return "MediaStreamTrackProcessor" in globalThis && "AudioEncoder" in globalThis;
+}

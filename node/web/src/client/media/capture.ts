@@ -44,6 +44,11 @@ export class Ear {
     return meter(this.#samples);
   }
 
+  /** silent reports whether the last call to level saw digital silence. A working microphone has noise even in a quiet room. */
+  get silent(): boolean {
+    return this.context.state === "running" && this.#samples.every((sample) => Math.abs(sample) < 1e-5);
+  }
+
   close(): void {
     this.#track.stop();
     void this.context.close();

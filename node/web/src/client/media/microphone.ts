@@ -110,6 +110,11 @@ export class Microphone {
     return this.#ear?.level() ?? 0;
   }
 
+  /** silent reports whether the last call to level saw digital silence. */
+  get silent(): boolean {
+    return !!this.#ear?.silent;
+  }
+
   kick(): void {
     this.#reconnector.kick();
   }

@@ -1,10 +1,12 @@
-/** How much audio is kept. Nodes accept the last 80 seconds. */
-const keptMs = 80_000;
+/** How much audio is kept. Nodes accept the last three minutes. */
+export const keptMs = 180_000;
 const frameMs = 20;
 /** Packets at this level in -dBov come from a muted track, and are not kept. */
 const mutedLevel = 120;
 /** The share by which the audio clock may be slower than the page's. */
 const drift = 0.0003;
+/** A smaller step in the timestamps of the capture is jitter, and not a gap. */
+const gapMs = 100;
 
 /** SentPacket is an Opus packet of 20 ms. at is when its last sample was captured, by performance.now. */
 export interface SentPacket {
@@ -14,11 +16,6 @@ export interface SentPacket {
 }
 
 declare const MediaStreamTrackProcessor: new (init: { track: MediaStreamTrack; maxBufferSize: number }) => { readable: ReadableStream<AudioData> };
-
-/** keepsSentAudio reports whether the browser can use SentAudio. */
-export function keepsSentAudio(): boolean {
-  return "MediaStreamTrackProcessor" in globalThis && "AudioEncoder" in globalThis;
-}
 
 /** Clock converts the timestamps of one track to performance.now. */
 interface Clock {
@@ -31,31 +28,44 @@ export class SentAudio {
   #track: MediaStreamTrack | undefined;
   #reader: ReadableStreamDefaultReader<AudioData> | undefined;
 
+  /** active reports whether audio is being kept. */
+  get active(): boolean {
+    return !!this.#reader;
+  }
+
   /** follow switches to another track, or stops. */
   follow(track: MediaStreamTrack | undefined): void {
     if (track === this.#track) return;
     this.#track = track;
     this.#reader?.cancel().catch(() => undefined);
     this.#reader = track?.readyState === "live" ? new MediaStreamTrackProcessor({ track, maxBufferSize: 500 }).readable.getReader() : undefined;
-    if (this.#reader) this.#encode(this.#reader).catch(() => undefined); // the recording then has the gap, as in other browsers
+    const reader = this.#reader;
+    if (reader) this.#encode(reader).catch(() => reader === this.#reader && (this.#reader = undefined)); // the recording then has the gap
   }
 
   clear(): void {
     this.#packets = [];
   }
 
-  /** packets returns what is kept, in order. */
-  packets(): SentPacket[] {
-    return this.#packets.map(({ at, level, data, clock }) => ({ at: at + clock.offset, level, data }));
+  /** take removes and returns the packets whose times are wanted, in order. */
+  take(wanted: (at: number) => boolean): SentPacket[] {
+    const taken = this.#packets.map(({ at, level, data, clock }) => ({ at: at + clock.offset, level, data })).filter(({ at }) => wanted(at));
+    this.#packets = this.#packets.filter(({ at, clock }) => !wanted(at + clock.offset));
+    return taken;
   }
 
   async #encode(reader: ReadableStreamDefaultReader<AudioData>): Promise<void> {
     const clock: Clock = { offset: Infinity };
-    const levels: Array<{ end: number; level: number }> = []; // of the input that has not been encoded
+    // The encoder's timestamps ignore gaps in its input. Packets are therefore matched with their input by position, which counts
+    // the milliseconds of audio. shift converts a position to the track's timestamp.
+    const inputs: Array<{ from: number; until: number; shift: number; level: number }> = []; // not completely encoded
+    let [read, encoded, shift] = [0, 0, Infinity];
     const output = (chunk: EncodedAudioChunk) => {
-      const at = chunk.timestamp / 1000 + frameMs;
-      const level = Math.min(127, ...levels.filter(({ end }) => end <= at + 1).map((each) => each.level));
-      while ((levels[0]?.end ?? Infinity) < at - frameMs / 2) levels.shift();
+      while (inputs[0] && inputs[0].until < encoded + 1) inputs.shift();
+      encoded += frameMs;
+      const own = inputs.filter(({ from }) => from < encoded - 1);
+      const at = encoded + (own.at(-1)?.shift ?? shift);
+      const level = Math.min(127, ...own.map((each) => each.level));
       const data = new Uint8Array(chunk.byteLength);
       chunk.copyTo(data);
       if (level < mutedLevel && reader === this.#reader) this.#packets.push({ at, level, data, clock });
@@ -68,7 +78,10 @@ export class SentAudio {
         if (encoder.state === "unconfigured") encoder.configure({ codec: "opus", sampleRate, numberOfChannels, bitrate: 32_000 * numberOfChannels });
         const end = (timestamp + duration) / 1000;
         clock.offset = Math.min(clock.offset + (duration / 1000) * drift, performance.now() - end);
-        levels.push({ end, level: levelOf(value) });
+        const from = read;
+        read += (value.numberOfFrames * 1000) / sampleRate;
+        if (Math.abs(end - read - shift) > gapMs) shift = end - read;
+        inputs.push({ from, until: read, shift, level: levelOf(value) });
         encoder.encode(value);
         value.close();
       }

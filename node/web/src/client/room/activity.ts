@@ -3,14 +3,17 @@ import { assignment } from "../core/interpretation.ts";
 import { TalkingWhileMuted } from "../core/level.ts";
 import { sameSet, Speaking } from "../core/speaking.ts";
 import { onStage } from "../core/view.ts";
+import { isOpen } from "../core/voice.ts";
 import type { Player } from "../media/player.ts";
 import { TrackLevels } from "../media/track-levels.ts";
 import type { Publisher } from "./publisher.ts";
 import type { SessionContext } from "./session-state.ts";
-import { isMuted } from "./session-state.ts";
+import { voiceOf } from "./session-state.ts";
 
 /** How often audio activity is sampled. At this rate the indicators have no visible lag. */
 const sampleMs = 50;
+/** After this long, silence is more than a pause. */
+const quietMs = 10_000;
 
 /** Activity tracks who is speaking. It also updates the microphone level and sets the volume of each track. */
 export class Activity {
@@ -23,6 +26,8 @@ export class Activity {
   readonly #levels = new TrackLevels();
   readonly #mutedHint = new TalkingWhileMuted();
   readonly #volumes = new Map<string, number>(); // by user; the default is 1
+  #speech = 0; // when another speaker was last active
+  #signal = 0; // when the microphone was last muted or delivered a signal
   #timer: ReturnType<typeof setInterval> | undefined;
 
   /** channel returns the language that the user hears. */
@@ -46,6 +51,7 @@ export class Activity {
 
   /** reset forgets the sources of the previous connection. */
   reset(): void {
+    this.#speech = performance.now();
     this.#speaking.reset();
     this.#levels.release();
   }
@@ -59,17 +65,22 @@ export class Activity {
   }
 
   #sample(): void {
+    this.#publisher.enforce();
     const now = performance.now();
     const { view, microphone, speaking, mutedHint } = this.#session.shown.value;
     this.#speaking.observe(now, this.#player.sources());
     const active = new Set(this.#speaking.active(now));
     this.#mix(now, active);
+    const muted = !isOpen(voiceOf(this.#session));
+    if (active.size > 0) this.#speech = now;
+    if (muted || !this.#publisher.microphone?.silent) this.#signal = now;
+    const quiet = now - this.#speech > quietMs;
+    this.#session.shown.set({ quiet, noSignal: quiet && now - this.#signal > quietMs });
     const me = this.#session.me;
     const mine = me === undefined ? undefined : view?.participants[me];
     if (microphone === "on" && this.#publisher.microphone) {
       const level = this.#publisher.microphone.level();
       this.#publisher.level.set({ level: Math.round(level * 50) / 50 });
-      const muted = isMuted(this.#session) || this.#publisher.waitsForPush();
       // Speakers do not receive their own audio, so their indicator uses the local level.
       if (mine && !muted && level > 0.3) active.add(mine.ssrc);
       const hint = this.#mutedHint.observe(now, level, muted);

@@ -1,69 +1,132 @@
 // Adds a speaker's words from an outage to the recording. It loads on demand, and the public client serves it as /client/v1-backfill.js.
+import { assignment } from "../core/interpretation.ts";
 import type { Problem } from "../core/problem.ts";
 import type { Schema } from "../core/schema.ts";
+import { keepsSentAudio } from "../media/abilities.ts";
 import type { SentPacket } from "../media/sent-audio.ts";
-import { keepsSentAudio, SentAudio } from "../media/sent-audio.ts";
+import { keptMs, SentAudio } from "../media/sent-audio.ts";
 import type { SessionContext } from "./session-state.ts";
+import { voiceOf } from "./session-state.ts";
 import { sleep } from "./sleep.ts";
 
 const checkMs = 250;
 /** The wait before each attempt. It lets packets that were only delayed arrive first. */
 const retryMs = 2_000;
-/** After this long, the nodes accept nothing from an outage. */
-const giveUpMs = 80_000;
 /** How many packets one request may have. */
 const batchMax = 200;
 /** The clock is read this often, and the fastest response counts. */
 const clockSamples = 3;
+const packetsPerSecond = 50;
 
-type Session = Pick<SessionContext, "shown" | "me" | "api">;
 type Answer = Schema<"BackfillBody">;
 
-/** backfill keeps the audio that a consenting speaker sends, and uploads what did not arrive. It runs until track returns undefined. */
-export async function backfill(session: Session, track: () => MediaStreamTrack | undefined): Promise<void> {
-  if (!keepsSentAudio()) return;
-  const audio = new SentAudio();
-  const consents = () => {
-    const recording = session.shown.value.view?.recording;
-    return recording?.on === true && recording.agreed.includes(session.me ?? "");
-  };
-  let outage = -Infinity; // when audio last failed to arrive, unless it has been uploaded since
-  let uploading = false;
-  while (track() || performance.now() - outage < giveUpMs) {
-    const now = performance.now();
-    audio.follow(consents() ? track() : undefined);
-    if (!consents()) audio.clear();
-    if (session.shown.value.stalled) outage = now;
-    else if (!uploading && now - outage < giveUpMs) {
-      const handled = outage;
-      uploading = true;
-      void sleep(retryMs).then(async () => {
-        const done = await upload(session, audio).then(
-          () => true,
-          (error: Partial<Problem>) => error.final === true, // this module is bundled separately, so it cannot use instanceof
-        );
-        if (done && outage === handled) outage = -Infinity;
-        uploading = false;
-      });
-    }
+/**
+ * backfill keeps the audio that a consenting speaker sends, and uploads what did not arrive. If ask is set, it first waits for the
+ * user's decision. It runs until track returns undefined and nothing is left to upload.
+ */
+export async function backfill(session: SessionContext, track: () => MediaStreamTrack | undefined, ask = false): Promise<void> {
+  const uploader = new Uploader(session, ask);
+  do {
     await sleep(checkMs);
-  }
-  audio.follow(undefined);
+    uploader.check(track());
+  } while (track() || uploader.pending);
 }
 
-/** upload asks the node which periods are missing, and sends their packets. */
-async function upload({ api }: Session, audio: SentAudio): Promise<void> {
-  if (audio.packets().length === 0) return;
-  const send = (packets: object[]) => api.send<Answer>("POST", "/recording/backfill", { packets });
-  let offset = Infinity; // includes the way to the node, as the times of live packets do
-  let missing: Answer["missing"] = [];
-  for (let i = 0; i < clockSamples; i++) {
-    const sent = performance.now();
-    const answer = await send([]);
-    offset = Math.min(offset, answer.now - sent);
-    missing = answer.missing;
+/** Uploader holds the audio of outages. A packet is first kept, then offered if the node lacks it, and then approved or discarded. */
+class Uploader {
+  readonly #session: SessionContext;
+  readonly #ask: boolean;
+  readonly #audio = new SentAudio();
+  #offered: SentPacket[] = [];
+  #approved: SentPacket[] = [];
+  #outage = -Infinity; // when audio last failed to arrive, unless it has been offered since
+  #offset = 0; // of the node's clock; it includes the way to the node, as the times of live packets do
+  #origin = Date.now() - performance.now();
+  #due = 0; // the time of the next attempt
+  #busy = false;
+
+  constructor(session: SessionContext, ask: boolean) {
+    this.#session = session;
+    this.#ask = ask;
   }
-  const encode = ({ at, level, data }: SentPacket) => ({ at: Math.round(at + offset), level, data: btoa(String.fromCharCode(...data)) });
-  const packets = audio.packets().filter(({ at }) => missing.some(({ from, until }) => at + offset >= from && at + offset < until));
-  while (packets.length > 0 && audio.packets().length > 0) await send(packets.splice(0, batchMax).map(encode)); // a withdrawal clears the audio
+
+  get pending(): boolean {
+    return performance.now() - this.#outage < keptMs || this.#offered.length + this.#approved.length > 0;
+  }
+
+  check(track: MediaStreamTrack | undefined): void {
+    const { shown, me = "" } = this.#session;
+    const { view, gone, stalled, selfMuted, voice, feed } = shown.value;
+    const now = performance.now();
+    const consents = view?.recording?.on && view.recording.agreed.includes(me);
+    const allowed = keepsSentAudio() && consents && view.state === "live" && !gone && !assignment(view, me);
+    const slept = Date.now() - now - this.#origin > 1_000; // performance.now has stopped, so the packets' times are wrong
+    this.#origin = Date.now() - now;
+    if (!allowed || slept || (this.#ask && feed.at === "off")) this.#clear();
+    this.#audio.follow(allowed ? track : undefined);
+    shown.set({ keeping: this.#audio.active });
+    if (voiceOf(this.#session) === "kept") this.#outage = now;
+    const recent = ({ at }: SentPacket) => now - at < keptMs;
+    this.#approved = this.#approved.filter(recent);
+    this.#offer(this.#offered.filter(recent));
+    // The node knows what is missing only when the audio or the user's mute has reached it.
+    if (stalled || (track && (voice.at !== "up" || (selfMuted && view?.participants[me]?.muted === false)))) this.#due = now + retryMs;
+    if (now >= this.#due && !this.#busy) void this.#attempt();
+  }
+
+  #clear(): void {
+    this.#audio.clear();
+    this.#offered = [];
+    this.#approved = [];
+    this.#outage = -Infinity;
+  }
+
+  #offer(packets: SentPacket[]): void {
+    this.#offered = packets;
+    this.#session.shown.set({ unsent: Math.ceil(packets.length / packetsPerSecond), resolveUnsent: this.#resolve });
+  }
+
+  readonly #resolve = (add: boolean): void => {
+    if (add) this.#approved.push(...this.#offered);
+    this.#offer([]);
+  };
+
+  async #attempt(): Promise<void> {
+    this.#busy = true;
+    try {
+      if (performance.now() - this.#outage < keptMs) await this.#findMissing();
+      while (this.#approved.length > 0) {
+        const batch = this.#approved.slice(0, batchMax);
+        await this.#send(batch);
+        this.#approved = this.#approved.filter((packet) => !batch.includes(packet));
+      }
+    } catch (error) {
+      if ((error as Partial<Problem>).final) this.#clear(); // this module is bundled separately, so it cannot use instanceof
+      this.#due = performance.now() + retryMs;
+    }
+    this.#busy = false;
+  }
+
+  /** findMissing asks the node which periods it lacks, and offers their packets. */
+  async #findMissing(): Promise<void> {
+    const outage = this.#outage;
+    let offset = Infinity;
+    let missing: Answer["missing"] = [];
+    for (let i = 0; i < clockSamples; i++) {
+      const sent = performance.now();
+      const answer = await this.#send([]);
+      offset = Math.min(offset, answer.now - sent);
+      missing = answer.missing;
+    }
+    this.#offset = offset;
+    if (outage === this.#outage) this.#outage = -Infinity;
+    this.#offered.push(...this.#audio.take((at) => missing.some(({ from, until }) => at + offset >= from && at + offset < until)));
+    if (this.#ask) this.#offer(this.#offered);
+    else this.#resolve(true);
+  }
+
+  #send(packets: SentPacket[]): Promise<Answer> {
+    const encode = ({ at, level, data }: SentPacket) => ({ at: Math.round(at + this.#offset), level, data: btoa(String.fromCharCode(...data)) });
+    return this.#session.api.send<Answer>("POST", "/recording/backfill", { packets: packets.map(encode) });
+  }
 }

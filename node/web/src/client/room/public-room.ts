@@ -120,6 +120,10 @@ export class PublicRoom extends OpenRoom implements Room {
     return cancellable(this.#lifetime.signal, () => this.setMuted(true));
   }
 
+  resolveUnsent(add: boolean): void {
+    this.shown.value.resolveUnsent?.(add);
+  }
+
   override ask(note = ""): Promise<void> {
     // In a room with timed turns, asking acquires the microphone, which stop releases.
     return cancellable((this.shown.value.view?.rotation ? this.#playback : this.#lifetime).signal, async (signal) => {

@@ -4,16 +4,19 @@ import { Problem } from "../core/problem.ts";
 import { Store } from "../core/store.ts";
 import type { View } from "../core/view.ts";
 import { beginsTurn, isNext, onStage, place } from "../core/view.ts";
+import { Absence, isOpen, sleepMs } from "../core/voice.ts";
 import type { Sound } from "../media/microphone.ts";
 import { Microphone } from "../media/microphone.ts";
 import { hasWebRTC } from "../media/peer.ts";
 import type { Player } from "../media/player.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
-import { isMuted } from "./session-state.ts";
+import { isMuted, voiceOf } from "./session-state.ts";
 import type { Settings } from "./settings.ts";
 
 /** How long the feed may take to show the result of the user's action. */
 const feedLagMs = 5_000;
+/** The wait before a failed mute request is repeated. */
+const muteRetryMs = 1_000;
 
 /**
  * Publisher controls the user's microphone. It captures and unmutes only as the result of a call on this device. The room's state
@@ -26,6 +29,7 @@ export class Publisher {
   readonly #session: SessionContext;
   readonly #options: SessionOptions;
   readonly #player: Player;
+  readonly #absence = new Absence();
   #microphone: Microphone | undefined;
   #acquiring: Promise<void> | undefined; // the attempt that acquired the microphone or is acquiring it
   #closes = 0; // the number of calls to close, by which a pending call detects that it was cancelled
@@ -36,12 +40,14 @@ export class Publisher {
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
   #unmuteAfterInterruption = false;
   #unmuteWhenConnected = false;
-  #backfills: Microphone | undefined; // the microphone whose audio is kept for the recording
+  #muteDue = Infinity; // when to send a mute that the room has not received
+  #backfills = false; // backfill is loading or running
 
   constructor(session: SessionContext, options: SessionOptions, player: Player) {
     this.#session = session;
     this.#options = options;
     this.#player = player;
+    session.shown.subscribe(() => this.enforce());
   }
 
   get microphone(): Microphone | undefined {
@@ -56,10 +62,36 @@ export class Publisher {
       done.catch(() => turn === this.#turn && (this.#turn = undefined));
     } else if (path.endsWith(`/participants/${encodeURIComponent(this.#session.me ?? "")}/mute`)) {
       this.#setSelfMuted(method === "POST");
-      if (method === "POST") return;
+      if (method === "POST") return void done.catch((error: unknown) => refused(error) || (this.#muteDue = Date.now() + muteRetryMs));
       const confirmed = () => this.#session.shown.value.selfMuted || this.#setSelfMuted(false);
       done.then(confirmed, () => this.#setSelfMuted(true));
     }
+  }
+
+  /**
+   * enforce makes the track follow the Voice, and is the only code that enables it. It runs before any other observer sees a change
+   * of the state, and periodically while the room plays or the microphone is on.
+   */
+  enforce(): void {
+    const { shown, me = "", api, waits } = this.#session;
+    const { joined, microphone, voice, stalled, selfMuted, view } = shown.value;
+    const now = Date.now();
+    const on = microphone === "on";
+    if (this.#absence.observe(now, on || (joined && !waits), on && (stalled || voice.at !== "up")) && !view?.participants[me]?.bot) this.#absent();
+    else if (now >= this.#muteDue && selfMuted && voice.at === "up") api.mute(me).catch(() => undefined); // requested schedules the next attempt
+    this.#microphone?.setMuted(!isOpen(voiceOf(this.#session)));
+  }
+
+  /** absent mutes the user after a sleep or a long outage, and cancels everything that would unmute them. */
+  #absent(): void {
+    const open = !this.#session.shown.value.selfMuted || this.#unmuteAfterInterruption || this.#unmuteWhenConnected;
+    this.#mutes++;
+    this.#turn = undefined;
+    this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
+    if (!open) return;
+    this.#muteDue = Date.now() + sleepMs; // the connection may only appear to be up, while the user speaks from another device
+    this.#session.shown.set({ selfMuted: true, held: false, wasAway: true });
+    this.#options.news({ is: "mic-away" });
   }
 
   /** cancelTurn keeps the microphone closed even if the user's turn comes. */
@@ -74,7 +106,8 @@ export class Publisher {
       this.syncMute();
     };
     this.#unmuting = selfMuted ? undefined : setTimeout(expire, feedLagMs);
-    this.#session.shown.set({ selfMuted });
+    this.#muteDue = Infinity;
+    this.#session.shown.set(selfMuted ? { selfMuted } : { selfMuted, wasAway: false });
     this.syncMute();
   }
 
@@ -129,8 +162,8 @@ export class Publisher {
   }
 
   /**
-   * setMuted updates the user's mute state in the room. Muting applies locally at once; unmuting waits for the room to
-   * confirm. While the microphone is connecting, unmuting is deferred, because a room may mute each new connection.
+   * setMuted updates the user's mute state in the room. Muting applies locally at once, and is retried in the background.
+   * Unmuting waits for the room to confirm. While the microphone is connecting, unmuting is deferred, because a room may mute each new connection.
    */
   async setMuted(muted: boolean): Promise<void> {
     const me = this.#session.me;
@@ -145,6 +178,7 @@ export class Publisher {
     try {
       await (muted ? this.#session.api.mute(me) : this.#session.api.unmute(me));
     } catch (error) {
+      if (muted && !refused(error)) return;
       if (!wasOnStage || !(await this.#leftStage(error))) throw error;
     } finally {
       this.#session.shown.set({ muting: false });
@@ -166,7 +200,7 @@ export class Publisher {
   async configure(settings: Settings): Promise<void> {
     const before = this.#session.shown.value.settings;
     const push = settings.push !== before.push;
-    this.#session.shown.set(push ? { settings, held: false } : { settings });
+    this.#session.shown.set(push ? { settings, held: false, selfMuted: !settings.push || this.#session.shown.value.selfMuted } : { settings });
     // When push-to-talk is enabled, mute only the local track and send no mute request to the node. The node could
     // apply that request after the user's first press, and would then drop their audio while they hold the button.
     if (push && settings.push) this.syncMute();
@@ -199,7 +233,7 @@ export class Publisher {
   }
 
   /**
-   * syncMute enables the local track if both the user and the room have unmuted it. If the room lists the user as
+   * syncMute adopts a mute by the room. If the room lists the user as
    * unmuted while the system has taken the microphone, for example for a phone call, it asks the node to mute them.
    */
   syncMute(): void {
@@ -207,26 +241,15 @@ export class Publisher {
     if (view?.recording?.on) this.#startBackfill();
     const mutedInRoom = view?.participants[this.#session.me ?? ""]?.muted !== false;
     if (mutedInRoom && !muting && !this.#unmuting) this.#session.shown.set({ selfMuted: true }); // only the user can undo a host's mute
-    if (isMuted(this.#session) || this.waitsForPush()) this.#microphone?.setMuted(true);
-    else if (muting) return;
-    else if (!interrupted) this.#microphone?.setMuted(false);
-    else if (!this.#unmuteAfterInterruption) void this.#interrupted(true); // the unmute was confirmed after the interruption began
+    if (interrupted && !muting && !isMuted(this.#session) && !this.#unmuteAfterInterruption) void this.#interrupted(true);
   }
 
   /** startBackfill loads the code that uploads speech from an outage. If that fails, the next change of the room tries again. */
   #startBackfill(): void {
-    const microphone = this.#microphone;
-    if (this.#backfills === microphone || !microphone?.sent) return;
-    this.#backfills = microphone;
-    import("./backfill.ts").then(
-      ({ backfill }) => backfill(this.#session, () => microphone.sent),
-      () => (this.#backfills = undefined),
-    );
-  }
-
-  /** waitsForPush reports whether push-to-talk is enabled and not pressed. */
-  waitsForPush(): boolean {
-    return this.#session.pushToTalk && !this.#session.shown.value.held;
+    if (this.#backfills || !this.#microphone?.sent) return;
+    this.#backfills = true;
+    const stopped = () => (this.#backfills = false);
+    import("./backfill.ts").then(({ backfill }) => backfill(this.#session, () => this.#microphone?.sent, this.#options.askBeforeUpload)).then(stopped, stopped);
   }
 
   /**
@@ -248,8 +271,15 @@ export class Publisher {
         route,
         sound,
         changed: (line, error) => this.#connectionChanged(line, error),
-        stalled: (stalled) => this.#session.shown.set({ stalled }),
-        captured: (track) => this.#session.shown.set({ track }),
+        stalled: (stalled) => {
+          this.#session.shown.set({ stalled });
+          this.enforce();
+        },
+        captured: (track) => {
+          this.#session.shown.set({ track });
+          this.#unmuteAfterInterruption = false;
+          if (this.#session.shown.value.interrupted) void this.#interrupted(track.muted); // the previous track reports no more
+        },
         unplugged: () => void this.#unplugged(),
         interrupted: (is) => void this.#interrupted(is),
       });
@@ -309,6 +339,7 @@ export class Publisher {
   }
 
   #connectionChanged(line: Line, error: unknown): void {
+    if (this.#muteDue < Infinity) this.#muteDue = this.#unmuteWhenConnected ? Infinity : 0;
     this.#session.shown.set({ voice: line });
     if (line.at === "up" && this.#unmuteWhenConnected) this.setMuted(false).catch((failure: unknown) => this.#options.failed(failure));
     if (line.at !== "refused") return;
@@ -326,8 +357,7 @@ export class Publisher {
     if (!microphone) return;
     this.#options.news({ is: "mic-gone" });
     try {
-      await this.setMuted(true);
-      await microphone.change({ ...this.#session.shown.value.settings, device: "" });
+      await Promise.all([this.setMuted(true), microphone.change({ ...this.#session.shown.value.settings, device: "" })]);
     } catch {
       if (this.#microphone === microphone) this.close(); // there is no other microphone
     }
@@ -355,6 +385,11 @@ export class Publisher {
       this.#options.failed(error);
     }
   }
+}
+
+/** refused reports whether repeating a failed request cannot help. */
+function refused(error: unknown): boolean {
+  return error instanceof Problem && error.final;
 }
 
 /** missing reports whether an error means that the device does not exist. */

@@ -1,7 +1,7 @@
 // Reports a listener's playback to their node. It loads on demand, and the public client serves it as /client/v1-reporter.js.
 import type { Api } from "../core/api.ts";
 import type { Diagnosis, HearingProblem } from "../core/hearing.ts";
-import { hearingOf, verdictOf } from "../core/hearing.ts";
+import { hearingOf, nobodySpeaks, verdictOf } from "../core/hearing.ts";
 import { pathOf } from "../core/path.ts";
 import type { Reading } from "../core/playback-meter.ts";
 import { periodMaxMs, PlaybackMeter } from "../core/playback-meter.ts";
@@ -93,6 +93,7 @@ export class Reporter {
     const verdict = verdictOf({
       blocked: blocked || paused,
       everyoneMuted: unmuted.length === 0,
+      quiet: nobodySpeaks(this.#session.shown.value),
       cause,
       offline: (sound.at !== "up" || silent) && (this.#failed || !this.#reported),
       interrupted: recent >= troubleMs,

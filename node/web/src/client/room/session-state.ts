@@ -7,6 +7,8 @@ import type { RoomApi } from "../core/room-api.ts";
 import type { Route } from "../core/route.ts";
 import type { Store } from "../core/store.ts";
 import type { Change, Role, View } from "../core/view.ts";
+import type { Voice } from "../core/voice.ts";
+import { deriveVoice } from "../core/voice.ts";
 import type { Kept } from "./kept.ts";
 import type { Settings } from "./settings.ts";
 
@@ -42,6 +44,12 @@ export interface SessionState {
   microphone: "off" | "asking" | "ready" | "on"; // ready: acquired but not yet connected
   track: MediaStreamTrack | null; // the captured microphone track
   stalled: boolean; // the microphone is unmuted, but no node forwards its audio
+  keeping: boolean; // this device keeps what the microphone sends, to fill gaps in the recording
+  unsent: number; // the seconds of speech from an outage that wait for the user's decision
+  resolveUnsent?: (add: boolean) => void; // adds that speech to the recording, or discards it
+  noSignal: boolean; // the open microphone has delivered digital silence for a while, and nobody else speaks
+  quiet: boolean; // nobody else has spoken for a while
+  wasAway: boolean; // the user is muted because of a sleep or a long outage
   selfMuted: boolean; // the user has not unmuted on this device since they were last muted
   muting: boolean; // a mute or unmute request is in flight
   held: boolean; // the push-to-talk button or key is down
@@ -75,6 +83,8 @@ export interface SessionOptions {
   route: Route;
   settings: Settings;
   auth: Auth;
+  /** Whether speech from an outage is uploaded only after resolveUnsent. */
+  askBeforeUpload?: boolean;
   news: (news: News) => void;
   /** Called for each entry of the room's event log. */
   changed: (change: Change) => void;
@@ -95,6 +105,11 @@ export interface SessionContext {
 /** isMuted reports whether the user is muted on this device or in the room. */
 export function isMuted({ shown, me }: Pick<SessionContext, "shown" | "me">): boolean {
   return shown.value.selfMuted || shown.value.view?.participants[me ?? ""]?.muted !== false;
+}
+
+/** voiceOf returns what happens to the user's speech. */
+export function voiceOf(session: Pick<SessionContext, "shown" | "me" | "pushToTalk">): Voice {
+  return deriveVoice(session.shown.value, isMuted(session), session.pushToTalk);
 }
 
 export function initialState(settings: Settings): SessionState {
@@ -119,6 +134,11 @@ export function initialState(settings: Settings): SessionState {
     microphone: "off",
     track: null,
     stalled: false,
+    keeping: false,
+    unsent: 0,
+    noSignal: false,
+    quiet: false,
+    wasAway: false,
     selfMuted: true,
     muting: false,
     held: false,

@@ -2,8 +2,9 @@ import type { RoomState } from "../client.ts";
 import { onAir } from "../core/channels.ts";
 import { assignment } from "../core/interpretation.ts";
 import type { Role } from "../core/view.ts";
+import { isOpen } from "../core/voice.ts";
 import type { Session } from "./session.ts";
-import { isMuted } from "./session-state.ts";
+import { voiceOf } from "./session-state.ts";
 
 const order: readonly Role[] = ["host", "cohost", "speaker", "listener"];
 
@@ -12,9 +13,10 @@ const order: readonly Role[] = ["host", "cohost", "speaker", "listener"];
  * which a private room appears not to exist.
  */
 export function snapshotOf(session: Session, { poorDownlink, identifying }: { poorDownlink: boolean; identifying: boolean }): RoomState {
-  const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted, voice, stalled } = session.shown.value;
+  const { view, gone, speaking, joined, blocked, paused, delayed, node, region, settings, microphone, interrupted, unsent, stalled } = session.shown.value;
   const { listeners, reactions, poorUplinks } = session.presence.value;
   const { phase } = session;
+  const voice = voiceOf(session);
   const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, live, ssrc, bot = false }]) => ({
     user,
     name,
@@ -49,8 +51,10 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
     poll: view?.poll ?? null,
     user: session.me ?? null,
     role: session.role,
-    muted: microphone !== "on" || isMuted(session),
-    live: voice.at === "up" && !stalled && !isMuted(session),
+    muted: !isOpen(voice),
+    live: voice === "live" || voice === "silent",
+    voice,
+    unsent,
     needsTap: blocked || paused,
     delayed,
     behind: session.shown.value.behind?.seconds ?? 0,

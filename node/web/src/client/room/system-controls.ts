@@ -1,8 +1,9 @@
 // The operating system's controls for a session: the Media Session API and the Screen Wake Lock API.
 import { isPrivate } from "../core/place.ts";
+import { isOpen } from "../core/voice.ts";
 import { silenceURL } from "../media/silence.ts";
 import type { Session } from "./session.ts";
-import { isMuted } from "./session-state.ts";
+import { voiceOf } from "./session-state.ts";
 
 type MediaControls = MediaSession & { setMicrophoneActive?(active: boolean): Promise<void> | undefined };
 
@@ -19,13 +20,13 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
   let own: MediaMetadata | null = null;
   let silence: HTMLAudioElement | undefined;
   const update = (attached = true) => {
-    const { joined, paused, blocked, view, microphone, voice } = session.shown.value;
+    const { joined, paused, blocked, view, voice } = session.shown.value;
     const active = attached && (joined || paused);
     const playing = active && joined && !blocked;
     const title = view?.title ?? "";
     const artist = view?.participants[view.host]?.name ?? "";
-    const open = active && microphone === "on" && voice.at === "up";
-    const muted = isMuted(session);
+    const muted = !isOpen(voiceOf(session));
+    const open = active && (!muted || voice.at === "up"); // a speaker can mute during an outage
     const next = active ? JSON.stringify([playing, title, artist, open, muted]) : "";
     if (!media || next === current) return;
     current = next;
@@ -54,7 +55,7 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
         // the browser does not support this action
       }
     }
-    if (open) media.setMicrophoneActive?.(!muted)?.catch(() => undefined); // Safari refuses without a user gesture
+    if (voice.at !== "off") media.setMicrophoneActive?.(!muted)?.catch(() => undefined); // Safari refuses without a user gesture
   };
   // Safari lets an element play only if a tap has started it, and the room plays some time after the tap.
   const unlock = () => {

@@ -106,6 +106,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
     else save(access);
   };
   const published = recorded.access === "public";
+  const review = recorded.uploads?.some(({ dropped }) => !dropped) && <p>{text.replay.uploadsNotice}</p>;
   const unlisted = view.visibility === "unlisted";
   return (
     <section class="replay-panel edition" aria-label={says.access}>
@@ -122,6 +123,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
           {text.replay.publish}
         </button>
       )}
+      {review}
       {published && (
         <p class="soft fine">
           {unlisted ? text.replay.unlisted : text.replay.listed}{" "}
@@ -135,6 +137,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
       {asking && (
         <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
           {asking === "public" && <p>{unlisted ? text.replay.unlisted : text.replay.publishLead}</p>}
+          {review}
           <div class="actions">
             <button type="button" class="plain" onClick={() => setAsking(null)}>
               {text.replay.cancel}

@@ -25,6 +25,7 @@ import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
 import { ReplayPlayer } from "./controls.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { TranscriptPanel } from "./transcript.tsx";
+import { Uploads } from "./uploads.tsx";
 
 const Download = icon("M12 3.5v11", "M8 11l4 4 4-4", "M5.5 19.5h13");
 
@@ -250,6 +251,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
         <TranscriptPanel {...parts} original={original} session={session} owns={editor !== null} download={download} />
       </div>
       <div class="replay-side">
+        {editor && <Uploads recorded={recorded} playback={playback} editor={editor} />}
         <Chapters {...parts} editor={editor} />
         <Links pins={pins} playback={playback} />
         <Turns {...parts} />

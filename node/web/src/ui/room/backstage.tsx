@@ -4,6 +4,8 @@ import { assignment } from "../../client/core/interpretation.ts";
 import type { View } from "../../client/core/view.ts";
 import { onStage } from "../../client/core/view.ts";
 import { enterBackstage } from "../../client/room/backstage.ts";
+import { isOpen } from "../../client/core/voice.ts";
+import { voiceOf } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/backstage.css";
 import { text } from "../../text/text.ts";
@@ -67,8 +69,8 @@ function Backstage({ session, view, open }: Props): JSX.Element {
   const { blocked } = useStore(session.shown);
   useEffect(
     () => () => {
-      const { view: next, joined, microphone } = session.shown.value;
-      const heard = microphone === "on" && next?.participants[session.me ?? ""]?.muted === false;
+      const { view: next, joined } = session.shown.value;
+      const heard = isOpen(voiceOf(session));
       if (joined && next?.state === "live") {
         app.clear(); // so that this note stands out
         app.note(!heard ? text.backstage.liveMuted : assignment(next, session.me) ? text.interpretation.youOnAir : text.backstage.live);

@@ -14,7 +14,7 @@ import { recordingTitle } from "./recording.tsx";
 import type { StatusProps } from "./status.tsx";
 import { Chip } from "./status.tsx";
 
-export { Consent } from "./recording.tsx";
+export { Consent, Unsent } from "./recording.tsx";
 
 const Robot = icon(
   "M6 8.5h12a1.5 1.5 0 0 1 1.5 1.5v8a1.5 1.5 0 0 1-1.5 1.5H6A1.5 1.5 0 0 1 4.5 18v-8A1.5 1.5 0 0 1 6 8.5Z",

@@ -28,6 +28,7 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
   return (
     <section class="dock" aria-label={text.room.dock}>
       {recorded && <recorded.Consent session={session} view={view} />}
+      {recorded && <recorded.Unsent session={session} />}
       {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
       {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
       {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}

@@ -11,20 +11,25 @@ import { useUndecided } from "./consent.ts";
 import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
 import { useUnheard } from "./unheard.ts";
-import { isMuted } from "../../client/room/session-state.ts";
+import { isOpen } from "../../client/core/voice.ts";
+import { voiceOf } from "../../client/room/session-state.ts";
+import { attempts } from "../../client/core/line.ts";
+import { voiceWords } from "./voice-words.ts";
 
 /** MicrophoneButton is the one button that matters on stage: turn on, then unmute and mute. */
 export function MicrophoneButton({ session, view, open: openSheet }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
   const state = useStore(session.shown);
   const push = session.pushToTalk;
-  const muted = isMuted(session) || (push && !state.held);
+  const voice = voiceOf(session);
+  const muted = !isOpen(voice);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
-  const usable = connected || (state.microphone === "on" && !muted); // a speaker can mute during an outage
+  const usable = connected || !muted; // a speaker can mute during an outage
   useEffect(() => {
     for (const stale of muted ? [text.backstage.live] : [text.announce.micOn, text.backstage.liveMuted]) app.unsay(stale);
   }, [app, muted]);
-  useUnheard(state.stalled, () => !isMuted(session));
+  useUnheard(state.stalled, () => isOpen(voiceOf(session)));
+  const starting = state.microphone !== "on" || (muted && state.voice.at !== "up" && attempts(state.voice) === 0);
 
   const press = () => {
     if (state.microphone === "off") {
@@ -39,43 +44,47 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   const label =
     state.microphone === "off" ? (state.elsewhere ? text.room.speakHere : text.room.micOpen)
     : state.microphone === "asking" ? text.room.micAsking
-    : !usable ? text.room.micConnecting
+    : starting ? text.room.micConnecting
     : push ? text.room.hold
     : muted ? text.room.unmute
     : text.room.mute;
   const hold = (held: boolean) => {
-    if (usable && push && held !== session.shown.value.held) void app.attempt(() => session.hold(held));
+    if ((usable || !held) && push && held !== session.shown.value.held) void app.attempt(() => session.hold(held));
   };
-  useKeys(usable, push ? hold : undefined, press);
-  const open = connected && !muted && !state.stalled;
-  const status =
-    !usable ? ""
-    : muted ? text.room.muted
-    : state.stalled ? text.room.unheard
-    : !connected ? text.room.micConnecting
-    : view.backstage ? text.backstage.title
-    : text.room.heard;
+  useKeys(usable || state.held, push ? hold : undefined, press);
+  const words = voiceWords(voice, !!view.backstage);
+  const status = starting ? "" : words.status;
+  useEffect(() => {
+    if (!words.warning) return undefined;
+    app.say(words.warning);
+    return () => app.unsay(words.warning);
+  }, [app, words.warning]);
   useLayoutEffect(() => {
-    ownMicrophone.set({ state: status, open: !muted, toggle: push ? null : press });
+    ownMicrophone.set({ state: voice === "kept" ? words.warning : status, open: !muted, toggle: push || !usable ? null : press });
     return () => ownMicrophone.set({ state: "" });
-  }, [status, muted, push]);
+  }, [status, voice, usable, push]);
   const configure = () => openSheet({ is: "microphone" });
   const undecided = useUndecided(session, view);
-  const hint = state.elsewhere ? "elsewhere" : state.interrupted ? "interrupted" : connected && muted && state.mutedHint ? "mutedHint" : "";
+  const hint =
+    state.elsewhere ? text.room.elsewhere
+    : state.interrupted ? text.room.interrupted
+    : state.wasAway ? text.room.wasAway
+    : connected && muted && state.mutedHint ? text.room.mutedHint
+    : words.warning;
 
   return (
     <>
       <ActionButton
-        class={open ? "mic-button open" : "mic-button shut"}
+        class={muted ? "mic-button shut" : "mic-button open"}
         icon={
           <>
             <Level session={session} />
-            {usable && !muted ? <Mic /> : <MicOff />}
+            {muted ? <MicOff /> : <Mic />}
           </>
         }
         label={label}
         state={status}
-        disabled={(state.muting && !push) || (state.microphone === "off" ? undecided : !usable)}
+        disabled={(state.muting && muted && !push) || (state.microphone === "off" ? undecided : !usable)}
         onClick={press}
         onPointerDown={() => hold(true)}
         onPointerUp={() => hold(false)}
@@ -86,7 +95,7 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
       <button type="button" class="round quiet" aria-label={text.room.micSettings} title={text.room.micSettings} onClick={configure}>
         <Sliders />
       </button>
-      {hint !== "" && <p class="mic-hint">{text.room[hint]}</p>}
+      {hint !== "" && <p class="mic-hint">{hint}</p>}
     </>
   );
 }

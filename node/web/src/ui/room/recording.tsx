@@ -1,10 +1,13 @@
 import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import { assignment } from "../../client/core/interpretation.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
+import { keepsSentAudio } from "../../client/media/abilities.ts";
 import { playsFrames } from "../../client/media/frame-sink.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/recorded.css";
-import { language, list, text } from "../../text/text.ts";
+import { language, list, span, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { Earlier } from "./catch-up.tsx";
 import { isRecorded, refusals, useUndecided } from "./consent.ts";
@@ -33,7 +36,7 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   return (
     <Dialog title={recordingTitle(view)} close={close}>
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
-      <p class="soft">{terms(view, door?.recordingKeepSeconds)}</p>
+      <p class="soft">{terms(view, session.me, door?.recordingKeepSeconds)}</p>
       {view.recording?.on && moderates(session.role) && missing.length > 0 && <p>{says.missing({ names: list(missing) })}</p>}
       {(agreed || speaks) && (
         <div class="actions start">
@@ -63,7 +66,7 @@ export function Consent({ session, view }: Props): JSX.Element | null {
     <section class="turn consent" aria-label={says.on}>
       <p tabIndex={0}>
         <strong>{says.ask}</strong>
-        <small class="soft">{terms(view, door?.recordingKeepSeconds)}</small>
+        <small class="soft">{terms(view, session.me, door?.recordingKeepSeconds)}</small>
       </p>
       <div class="actions start">
         <Agree session={session} />
@@ -75,12 +78,41 @@ export function Consent({ session, view }: Props): JSX.Element | null {
   );
 }
 
+/** Unsent asks a speaker whether to add what they said during an outage to the recording. */
+export function Unsent({ session }: { session: Session }): JSX.Element | null {
+  const app = useApp();
+  const { unsent, resolveUnsent } = useStore(session.shown);
+  const says = text.recording;
+  useEffect(() => {
+    if (unsent > 0) app.say(says.unsent);
+  }, [unsent > 0]);
+  if (unsent === 0) return null;
+  return (
+    <section class="turn consent" aria-label={says.unsent}>
+      <p tabIndex={0}>
+        <strong>{says.unsent}</strong>
+        <small class="soft">{says.unsentLead({ time: span(unsent) })}</small>
+      </p>
+      <div class="actions start">
+        <button type="button" class="plain" onClick={() => resolveUnsent?.(true)}>
+          {says.unsentAdd}
+        </button>
+        <button type="button" class="plain" onClick={() => resolveUnsent?.(false)}>
+          {says.unsentDiscard}
+        </button>
+      </div>
+    </section>
+  );
+}
+
 /** terms says who can play the recording, that it may be published or split by speaker, and how long it is kept. keep is in seconds; older nodes do not report it. */
-function terms({ recording, participants, host }: View, keep = 0): string {
+function terms(view: View, me: string | undefined, keep = 0): string {
+  const { recording, participants, host } = view;
   const says = text.recording;
   const owner = recording?.ownerName || participants[recording?.owner ?? host]?.name || text.roles.host;
   const [unit, length] = keep >= 86_400 ? (["day", 86_400] as const) : (["hour", 3600] as const);
   const time = new Intl.NumberFormat(language, { style: "unit", unit, unitDisplay: "long" }).format(Math.ceil(keep / length));
   const who = { link: says.termsLink, public: says.termsPublic, private: says.termsPrivate }[recording?.access ?? ("link" as const)];
-  return [who({ owner }), says.termsTracks({ owner }), says.termsOutage, keep > 0 ? says.termsKept({ time }) : ""].join(" ");
+  const outage = keepsSentAudio() && !assignment(view, me) ? says.termsOutage : "";
+  return [who({ owner }), says.termsTracks({ owner }), outage, keep > 0 ? says.termsKept({ time }) : ""].join(" ");
 }

@@ -29,7 +29,7 @@ import type { StatusProps } from "./status.tsx";
 import { Status } from "./status.tsx";
 
 /** What is seen anyway: it is said to those who do not see it, and no note covers the room for it. */
-const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitled", "your-turn-ends", "locked", "unlocked", "recorded", "unrecorded"]);
+const quiet: ReadonlySet<News["is"]> = new Set(["on-stage", "off-stage", "retitled", "your-turn-ends", "locked", "unlocked", "recorded", "unrecorded", "mic-away"]);
 
 /** Room is one room, from the first look to the last word. */
 export function Room({ room }: { room: string }): JSX.Element {

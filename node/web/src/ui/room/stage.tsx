@@ -8,7 +8,7 @@ import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
-import { useStore } from "../shared/hooks.ts";
+import { useApp, useNow, useStore } from "../shared/hooks.ts";
 import { Away, MicOff, WeakSignal } from "../shared/icons.tsx";
 import { inUse } from "../shared/still.ts";
 import { isRecorded } from "./consent.ts";
@@ -92,6 +92,9 @@ function spots(list: HTMLElement | null): Map<HTMLElement, { x: number; y: numbe
   return new Map([...(list?.children ?? [])].map((element) => [element as HTMLElement, { x: (element as HTMLElement).offsetLeft, y: (element as HTMLElement).offsetTop }]));
 }
 
+/** How long a speaker whose connection has timed out is shown as reconnecting. */
+const reconnectMs = 60_000;
+
 interface TileProps {
   person: OnStage;
   self: boolean;
@@ -104,7 +107,10 @@ interface TileProps {
 /** Tile is one person. Who is away, whose microphone is off and who is muted look different from each other. */
 function Tile({ person, self, speaking, poor, unrecorded, choose }: TileProps): JSX.Element {
   const role = self ? text.room.self({ role: text.roles[person.role] }) : text.roles[person.role];
-  const state = person.away ? "away" : !person.live ? "off" : person.muted ? "muted" : null;
+  const { clock } = useApp();
+  useNow(person.lost ? 5_000 : reconnectMs);
+  const absent = clock.now - Date.parse(person.lost ?? "") < reconnectMs ? "reconnecting" : person.away && "away";
+  const state = absent ? absent : !person.live ? "off" : person.muted ? "muted" : null;
   return (
     // What changes with every word is on the element, for the eye and for tests; a screen reader hears the words themselves.
     <button
@@ -119,7 +125,7 @@ function Tile({ person, self, speaking, poor, unrecorded, choose }: TileProps): 
     >
       <span class="ring">
         <Avatar user={person.user} name={person.name} size="large" />
-        {state && <span class={`badge ${state}`}>{state === "away" ? <Away /> : <MicOff />}</span>}
+        {state && <span class={`badge ${absent ? "away" : state}`}>{absent ? <Away /> : <MicOff />}</span>}
         {poor && (
           <span class="badge poor" title={text.connection.poor}>
             <WeakSignal />
@@ -130,14 +136,14 @@ function Tile({ person, self, speaking, poor, unrecorded, choose }: TileProps): 
         <bdi translate={false}>{person.name}</bdi>
       </span>
       <span class="hidden">, </span>
-      <span class={state === "away" || poor ? "hidden" : "person-role"}>{role}</span>
+      <span class={absent || poor ? "hidden" : "person-role"}>{role}</span>
       <BotTag bot={person.bot} />
       {poor && <span class="hidden">, </span>}
       {poor && <span class="person-role">{text.connection.poor}</span>}
       {unrecorded && <span class="hidden">, </span>}
       {unrecorded && <span class="person-role danger-words">{text.recording.not}</span>}
       {state && <span class="hidden">, </span>}
-      {state && <span class={state === "away" ? "person-role" : "hidden"}>{text.person[state]}</span>}
+      {state && <span class={absent ? "person-role" : "hidden"}>{text.person[state]}</span>}
     </button>
   );
 }

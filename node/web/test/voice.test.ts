@@ -1,0 +1,173 @@
+// What the page says about the microphone is what happens to the user's voice, live and in the recording.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { speak, text } from "../src/text/text.ts";
+import { World } from "./speaker-world.ts";
+
+async function onAir(options?: ConstructorParameters<typeof World>[0]): Promise<World> {
+  const world = new World(options);
+  await speak("en", []);
+  await world.pass(400);
+  await world.session.openMicrophone();
+  await world.pass(400);
+  void world.session.setMuted(false);
+  await world.pass(1_000);
+  assert.equal(world.words.status, "You are live");
+  return world;
+}
+
+async function outage(world: World, ms: number): Promise<void> {
+  world.setOnline(false);
+  await world.pass(ms);
+  world.setOnline(true);
+  await world.pass(15_000);
+}
+
+/** Story plays random steps, and tracks what the user expects without looking at the client's own flags. */
+class Story {
+  readonly log: string[] = [];
+  readonly #world: World;
+  readonly #decisions: Array<{ at: number; add: boolean }> = [];
+  #wanted = true; // the user has unmuted since the last mute, sleep or long outage
+  #closed = 0; // when the microphone was last closed
+  #online = Date.now();
+  #offline = 0;
+  #uploads = 0;
+
+  constructor(world: World) {
+    this.#world = world;
+    world.check = () => this.#check();
+  }
+
+  async step(): Promise<void> {
+    const world = this.#world;
+    const { session } = world;
+    const { settings, unsent, resolveUnsent } = session.shown.value;
+    const closes = (action: () => unknown) => () => ((this.#wanted = false), action());
+    const decide = (add: boolean) => () => unsent > 0 && (this.#decisions.push({ at: Date.now(), add }), resolveUnsent?.(add));
+    const steps: Record<string, () => unknown> = {
+      unmute: () => ((this.#wanted = true), (this.#online = Date.now()), (settings.push ? session.hold(true) : session.setMuted(false)).catch(() => undefined)),
+      mute: closes(() => (settings.push ? session.hold(false) : session.setMuted(true))),
+      sleep: closes(() => world.sleep(pick([11_000, 600_000]), pick([true, false]))),
+      unplug: closes(() => world.device("ended")),
+      pushToTalk: closes(() => session.configure({ ...settings, push: !settings.push })),
+      select: () => session.configure({ ...settings, device: String(Math.random()) }),
+      offline: () => world.setOnline(false),
+      online: () => world.setOnline(true),
+      call: () => world.device(pick(["mute", "unmute", "unmute"])),
+      hostMutes: () => world.change({ muted: true }),
+      consent: () => world.change({ consents: pick([true, true, false]) }),
+      muteSwitch: () => (world.switchedOff = pick([true, false, false])),
+      captureGap: () => (world.capturing = false),
+      add: decide(true),
+      discard: decide(false),
+    };
+    const likely = unsent > 0 ? pick(["add", "discard"]) : !world.online ? "online" : world.open ? "offline" : "unmute";
+    const name = pick([likely, pick(Object.keys(steps))]);
+    const ms = name === "offline" ? pick([1_000, 4_000, 4_000, 12_000, 66_000]) : pick([200, 1_000, 3_000, 8_000]);
+    this.log.push(`${name} ${ms}`);
+    Promise.resolve(steps[name]!()).catch((error: unknown) => world.errors.push(error));
+    await world.pass(ms);
+    world.capturing = true;
+  }
+
+  #check(): void {
+    const world = this.#world;
+    const { status } = world.words;
+    const now = Date.now();
+    if (world.online) this.#online = now;
+    else this.#offline = now;
+    if (!world.open) this.#closed = now;
+    if (now - this.#online > (world.open ? 63_000 : 70_000) && now - this.#closed > 63_000) this.#wanted = false;
+    assert.equal(world.open, status !== "You are muted", `the track contradicts "${status}"`);
+    assert.ok(this.#wanted || !world.open, "the microphone is open without a press");
+    if (status === "You are live") assert.ok(now - Math.max(world.heard, this.#closed) <= 3_000, "live, but not heard");
+    if (status === "No one can hear you" && now - this.#offline > 20_000) assert.fail("unheard without an outage");
+    for (const { at, spoken } of world.uploads.slice(this.#uploads)) {
+      const said = world.said.get(spoken)!;
+      assert.ok(said.status !== "You are muted" && said.warning !== text.room.unheardHint, `uploaded what was said under "${said.status}"`);
+      assert.ok(
+        this.#decisions.some((decision) => decision.add && decision.at >= spoken),
+        "uploaded without a press",
+      );
+      assert.ok(Math.abs(at - spoken) <= 20, `uploaded ${spoken - at} ms early`);
+    }
+    this.#uploads = world.uploads.length;
+  }
+}
+
+const pick = <T>(choices: T[]): T => choices[Math.floor(Math.random() * choices.length)]!;
+
+test("the page's words match the microphone and the uploads in random stories", async () => {
+  const { ROTUNDA_SEED: only, ROTUNDA_THOROUGH: thorough } = process.env;
+  let uploads = 0;
+  for (const seed of only ? [Number(only)] : Array(thorough ? 200 : 8).keys()) {
+    let state = seed;
+    Math.random = () => (state = (Math.imul(state, 1664525) + 1013904223) >>> 0) / 2 ** 32;
+    const world = await onAir({ encodes: seed % 4 !== 3 });
+    const story = new Story(world);
+    try {
+      for (let step = 0; step < 50; step++) await story.step();
+    } catch (error) {
+      throw new Error(`ROTUNDA_SEED=${seed}: ${String(error)} after ${story.log.join(", ")}`, { cause: error });
+    }
+    uploads += world.uploads.length;
+  }
+  assert.ok(only || uploads > 0, "no story uploaded anything");
+});
+
+test("a mute during an outage reaches the room later, without an error", async () => {
+  const world = await onAir();
+  world.setOnline(false);
+  const muting = world.session.setMuted(true).catch((error: unknown) => world.errors.push(error));
+  await outage(world, 12_000);
+  await muting;
+  assert.deepEqual([world.words.status, world.room.muted, world.errors], ["You are muted", true, []]);
+});
+
+test("a speaker stays on air after 40 s offline, and only a bot does after a sleep", async () => {
+  for (const bot of [false, true]) {
+    const world = await onAir();
+    world.change({ bot });
+    await outage(world, 40_000);
+    assert.equal(world.words.status, "You are live");
+    world.sleep(600_000, true);
+    await world.pass(5_000);
+    assert.deepEqual([world.open, world.room.muted, world.session.shown.value.wasAway], [bot, !bot, !bot]);
+  }
+});
+
+test("discarded speech is not uploaded with a later outage", async () => {
+  const world = await onAir();
+  await outage(world, 5_000);
+  assert.equal(world.session.shown.value.unsent, 5);
+  world.session.shown.value.resolveUnsent?.(false);
+  const discarded = Date.now();
+  await outage(world, 4_000);
+  world.session.shown.value.resolveUnsent?.(true);
+  await world.pass(1_000);
+  assert.deepEqual([world.uploads.length, world.uploads.every(({ spoken }) => spoken > discarded)], [200, true]);
+});
+
+test("without the option to ask, an outage is uploaded whole and on time, also after a gap in the capture", async () => {
+  const world = await onAir({ ask: false });
+  world.capturing = false;
+  await world.pass(3_000);
+  world.capturing = true;
+  await outage(world, 5_000);
+  assert.deepEqual([world.uploads.length, world.uploads.filter(({ at, spoken }) => at !== spoken).length], [250, 0]);
+});
+
+test("digital silence is reported unless another speaker talks, and a quiet room is not", async () => {
+  const world = await onAir();
+  for (const [switchedOff, otherSpeaks, warns] of [
+    [false, false, false],
+    [true, true, false],
+    [true, false, true],
+    [false, false, false],
+  ]) {
+    Object.assign(world, { switchedOff, otherSpeaks });
+    await world.pass(12_000);
+    assert.equal(world.words.warning.startsWith("Your microphone is silent"), warns);
+  }
+});
