@@ -181,7 +181,7 @@ var rules = []rule{
 	{err: room.ErrPollClosed, status: 409, slug: "poll-closed", title: "The poll is closed"},
 	{err: room.ErrConflict, status: 409, slug: "conflict", title: "The request conflicts with the room's state", tell: true},
 	{err: errKeyRunning, status: 409, slug: "idempotency-running", title: "A request with this idempotency key is still in progress", retry: time.Second},
-	{err: ErrTooLarge, status: 413, slug: "body-too-large", title: "The body is too large"},
+	{err: ErrTooLarge, status: 413, slug: "body-too-large", title: "The body is too large", tell: true},
 	{err: room.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: people.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},

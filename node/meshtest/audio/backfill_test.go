@@ -148,6 +148,7 @@ func TestBackfillEndsWithARemoval(t *testing.T) {
 		time.Sleep(time.Second)
 		bob.Expect(http.StatusForbidden, "POST", api.RoomPath(id, "/recording/backfill"), "{}")
 		bob.JoinStage(id, ada)
+		time.Sleep(time.Second)
 		if stored := uploadTone(t, bob, id, 1000, lost, time.Now()); stored != 0 {
 			t.Errorf("%v from before the removal were stored", stored)
 		}
@@ -232,7 +233,7 @@ func TestLostMicrophoneIsMarked(t *testing.T) {
 		}
 		microphone := bob.OpenMicrophone(id)
 		time.Sleep(time.Second)
-		microphone.Close()
+		noError(t, microphone.Close(t.Context()))
 		time.Sleep(15 * time.Second)
 		if p := ada.View(id).Participants[bob.User]; p.Live || p.Lost != nil {
 			t.Errorf("after closing the microphone, the speaker is %+v", p)

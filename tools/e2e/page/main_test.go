@@ -21,7 +21,7 @@ var long = []string{
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
 	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
 	"TestPageExplainsWhyAListenerCannotHear",
-	"TestSpeechFromAnOutageIsReviewed", "TestPageReportsASilentMicrophone",
+	"TestPageReviewsSpeechFromAnOutage", "TestPageReportsASilentMicrophone",
 	// TestFirefox, and the same stories in Chromium.
 	"TestConsoleInFirefox", "TestFirefoxResumesAfterOutage", "TestFirefoxWithoutCookies", "TestPageComfortNoiseInFirefox", "TestWebKit",
 	// TestConsoleModeration and TestConsoleSignIn.

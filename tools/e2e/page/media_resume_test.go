@@ -117,7 +117,7 @@ func TestPageTellsASpeakerOfAnOutage(t *testing.T) {
 }
 
 // Speech from an outage is recorded only if its speaker adds it, and the owner can drop it again.
-func TestSpeechFromAnOutageIsReviewed(t *testing.T) {
+func TestPageReviewsSpeechFromAnOutage(t *testing.T) {
 	node := sharedNode(t).URLs[0]
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.away(false)
@@ -130,19 +130,19 @@ func TestSpeechFromAnOutageIsReviewed(t *testing.T) {
 
 	ada.away(true)
 	ada.sees("Your words are being kept")
-	ada.screen("outage-kept")
+	ada.picture("outage-kept")
 	ada.away(false)
 	ada.press("Discard")
 
 	ada.away(true)
 	bob.sees("reconnecting")
-	bob.screen("speaker-reconnecting")
+	bob.picture("speaker-reconnecting")
 	ada.press("Mute")
 	ada.sees("You are muted")
-	ada.screen("outage-muted")
+	ada.picture("outage-muted")
 	ada.away(false)
 	ada.sees("Add what you said")
-	ada.screen("outage-question")
+	ada.picture("outage-question")
 	bob.until("sees the mute", `document.querySelector(".stage .person").dataset.muted === "true"`, e2e.Patience)
 	ada.run(`(performance.clearResourceTimings(), true)`)
 	ada.press("Add to the recording")
