@@ -56,6 +56,7 @@ export class World {
   readonly room = { muted: true, consents: true, bot: false };
   online = true;
   switchedOff = false; // the headset's mute switch
+  latency = 0; // of the requests that read the clock
   capturing = true;
   otherSpeaks = false;
   /** When the node last forwarded the microphone. */
@@ -178,7 +179,7 @@ export class World {
     if (!url.endsWith("/backfill")) return Response.json({}, { headers: { Location: "/v1/rooms/r1/whip/s" } });
     const { packets } = JSON.parse(init?.body as string) as { packets: Array<{ at: number; data: string }> };
     this.uploads.push(...packets.map(({ at, data }) => ({ at, spoken: Number(atob(data)) })));
-    return Response.json({ now: this.#now, missing: this.#missing });
+    return Response.json({ now: this.#now + this.latency, missing: this.#missing });
   }
 
   #peer(): object {

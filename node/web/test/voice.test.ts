@@ -143,6 +143,7 @@ test("discarded speech is not uploaded with a later outage", async () => {
   assert.equal(world.session.shown.value.unsent, 5);
   world.session.shown.value.resolveUnsent?.(false);
   const discarded = Date.now();
+  world.latency = 60;
   await outage(world, 4_000);
   world.session.shown.value.resolveUnsent?.(true);
   await world.pass(1_000);

@@ -153,7 +153,7 @@ func TestPageReviewsSpeechFromAnOutage(t *testing.T) {
 	ada.sees("speech that nobody heard live")
 	ada.until("sees one passage", `document.querySelectorAll(".uploads li").length === 1`, e2e.Patience)
 	ada.run(`(document.querySelector(".uploads").scrollIntoView({block: "end"}), true)`)
-	ada.screen("added-passages")
+	ada.picture("added-passages")
 	ada.press("Drop")
 	ada.sees("Restore")
 	ada.doesNotSee("speech that nobody heard live")

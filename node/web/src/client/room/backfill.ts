@@ -16,6 +16,8 @@ const retryMs = 2_000;
 const batchMax = 200;
 /** The clock is read this often, and the fastest response counts. */
 const clockSamples = 3;
+/** Two readings of the clock may differ by this much, which would move neighbouring packets into a discarded period. */
+const clockErrorMs = 500;
 const packetsPerSecond = 50;
 
 type Answer = Schema<"BackfillBody">;
@@ -87,7 +89,9 @@ class Uploader {
   }
 
   readonly #resolve = (add: boolean): void => {
+    const end = (this.#offered.at(-1)?.at ?? -Infinity) + clockErrorMs;
     if (add) this.#approved.push(...this.#offered);
+    else this.#audio.take((at) => at < end);
     this.#offer([]);
   };
 

@@ -106,7 +106,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
     else save(access);
   };
   const published = recorded.access === "public";
-  const review = recorded.uploads?.some(({ dropped }) => !dropped) && <p>{text.replay.uploadsNotice}</p>;
+  const review = recorded.uploads?.some(({ dropped }) => !dropped) && <p class="fine">{text.replay.uploadsNotice}</p>;
   const unlisted = view.visibility === "unlisted";
   return (
     <section class="replay-panel edition" aria-label={says.access}>
