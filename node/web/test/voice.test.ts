@@ -144,6 +144,7 @@ test("discarded speech is not uploaded with a later outage", async () => {
   world.session.shown.value.resolveUnsent?.(false);
   const discarded = Date.now();
   world.latency = 60;
+  await world.pass(1_000);
   await outage(world, 4_000);
   world.session.shown.value.resolveUnsent?.(true);
   await world.pass(1_000);

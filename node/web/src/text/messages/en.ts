@@ -156,7 +156,7 @@ export default {
     heard: "You are live",
     unheard: "No one can hear you",
     unheardHint: "No one can hear you. Your microphone is still on.",
-    keptHint: "You are offline. Your words are being kept, and you can add them to the recording later.",
+    keptHint: "The connection is lost. Your words are being kept, and you can add them to the recording later.",
     noSignal: "No signal",
     noSignalHint: "Your microphone is silent. Check its mute switch.",
     wasAway: "You were muted because your device was asleep or offline.",
