@@ -234,6 +234,7 @@ func (n *Node) publishHealth(v health.View) {
 		silent, byHome := s.rooms.MeasureSilence(now)
 		h.Silent, silence = uint32(silent), v.Silence(n.cfg.Region, byHome)
 		n.judgeOutcomes(s, v, byHome)
+		s.rooms.BufferAtHomes()
 	}
 	h.NotReady = n.refusesClients(now)
 	h.NoLog = !n.logAvailable() && (h.NotReady || n.Started())
