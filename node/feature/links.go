@@ -63,6 +63,6 @@ type Listening interface {
 
 // TransportMinutes holds the listener-minutes of one transport: the good ones, and the bad ones by cause.
 type TransportMinutes struct {
-	Transport                             string
-	Good, Speaker, Cascade, Node, Network float64
+	Transport                                      string
+	Good, Speaker, Cascade, Node, Network, Unknown float64
 }

@@ -2,9 +2,9 @@ package playback
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"hash/maphash"
-	"slices"
 	"time"
 
 	"rotunda"
@@ -58,14 +58,18 @@ func (s *service) authorize(from *sender, code string) error {
 }
 
 // accept judges and records a report whose code is canonical. It returns the verdict, and the share of the listeners who should report.
-func (s *service) accept(now time.Time, from sender, r quality.Report) (quality.Cause, float64) {
+// A report from a sender who does not listen is kept for the operator, but gets no cause and counts nowhere.
+func (s *service) accept(ctx context.Context, now time.Time, from sender, r quality.Report) (quality.Cause, float64) {
 	h := s.host
 	listeners, _ := s.audience.Listeners(from.room)
 	open := s.audience.Sessions()
 	share := quality.Share(listeners, open.Listeners+open.Players)
-	leftFailed := r.Left != "" && slices.ContainsFunc(h.Members.List(), func(m rotunda.Member) bool {
-		return string(m.ID) == r.Left && (m.State == rotunda.Dead || m.State == rotunda.Suspect)
-	})
+	listener := s.findListener(now, from, r)
+	var evidence quality.Evidence
+	var moved bool
+	if listener != nil {
+		evidence, moved = s.previousNode(ctx, from.room, rotunda.NodeID(r.Left))
+	}
 	address := maphash.String(s.seed, from.address)
 
 	s.mu.Lock()
@@ -80,12 +84,17 @@ func (s *service) accept(now time.Time, from sender, r quality.Report) (quality.
 		return quality.Good, share
 	}
 	e.User, e.Session = cmp.Or(from.user, e.User), from.session
-	var timeline *quality.Timeline
-	if live != nil {
-		timeline = &live.timeline
-	}
 	end, since := e.Clock.Place(now, r)
-	v := quality.Judge(end, since, r, timeline, leftFailed)
+	listens := listener != nil && live != nil
+	if listens {
+		if moved {
+			evidence.Moved = listener.Latest
+		} else if since.Before(listener.First) && (from.user != "" || !e.Listens) { // only the code links an anonymous listener's sessions
+			since = listener.First
+		}
+		evidence.Here, e.Listens = &live.timeline, true
+	}
+	v := quality.Judge(end, since, r, evidence)
 	if v.Period == 0 && !first { // a later report has overtaken this one
 		s.mu.Unlock()
 		return v.Cause, share
@@ -93,8 +102,10 @@ func (s *service) accept(now time.Time, from sender, r quality.Report) (quality.
 	e.Add(end.UTC(), r, v)
 	summary := summarize(r.Code, e.Visit)
 	var counts time.Duration
-	if live != nil && !r.Unsampled {
-		counts = s.tally(now, from, address, r, v, 1/share)
+	if listens && !r.Unsampled {
+		uncounted := v
+		uncounted.Period = listener.Count(end, v.Period)
+		counts = s.tally(now, from, address, r, uncounted, 1/share)
 	}
 	s.mu.Unlock()
 
@@ -155,7 +166,9 @@ func (s *service) LastHour() (all []feature.TransportMinutes) {
 	sum := s.hour.Sum(time.Now())
 	for _, transport := range quality.Transports() {
 		if m, ok := sum[transport]; ok {
-			all = append(all, feature.TransportMinutes{Transport: transport, Good: m.Good, Speaker: m.Speaker, Cascade: m.Cascade, Node: m.Node, Network: m.Network})
+			all = append(all, feature.TransportMinutes{
+				Transport: transport, Good: m.Good, Speaker: m.Speaker, Cascade: m.Cascade, Node: m.Node, Network: m.Network, Unknown: m.Unknown,
+			})
 		}
 	}
 	return all

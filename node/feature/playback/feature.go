@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"rotunda"
 	"rotunda/control/api"
@@ -37,6 +38,7 @@ type audience interface {
 	Listeners(rotunda.RoomID) (n int, ok bool)
 	Sessions() rooms.Sessions
 	IsAnonymousSession(id rotunda.RoomID, session string) bool
+	EachListener(id rotunda.RoomID, fn func(user rotunda.UserID, session string, joined time.Time))
 	Annotate(id rotunda.RoomID, session string, attributes []any)
 }
 
@@ -46,6 +48,7 @@ type service struct {
 	audience audience
 	seed     maphash.Seed // hashes addresses
 	off      atomic.Bool
+	scratch  []openSession // owned by run
 
 	mu       sync.Mutex // guards what follows; no other lock is taken while it is held
 	live     map[rotunda.RoomID]*liveRoom

@@ -25,15 +25,17 @@ const (
 // query is a request of the peer call peercall.Playback. Rooms and users are named by their digests, so that an edge learns no new IDs.
 type query struct {
 	peercall.Protocol
-	Code    string  `json:"code,omitempty"`    // return the session with this code
-	TotalOf string  `json:"totalOf,omitempty"` // return this room's listening time
-	Erasure erasure `json:"erasure,omitempty"` // delete these sessions
+	Code       string  `json:"code,omitempty"`       // return the session with this code
+	TotalOf    string  `json:"totalOf,omitempty"`    // return this room's listening time
+	TimelineOf string  `json:"timelineOf,omitempty"` // return this room's recent measurements
+	Erasure    erasure `json:"erasure,omitempty"`    // delete these sessions
 }
 
 // response is the response to a query.
 type response struct {
-	Visit   *quality.Visit           `json:"visit,omitempty"`
-	Minutes quality.ListeningMinutes `json:"minutes,omitzero"`
+	Visit    *quality.Visit           `json:"visit,omitempty"`
+	Minutes  quality.ListeningMinutes `json:"minutes,omitzero"`
+	Timeline *quality.Timeline        `json:"timeline,omitempty"`
 }
 
 func (s *service) servePeer(_ context.Context, request []byte) []byte {
@@ -53,6 +55,12 @@ func (s *service) answer(q query) (r response) {
 	defer s.mu.Unlock()
 	if e := s.sessions.Get(q.Code); e != nil {
 		r.Visit = &quality.Visit{Room: e.Room, Stay: e.Stay, Problems: slices.Clone(e.Problems)}
+	}
+	for id, live := range s.live {
+		if q.TimelineOf != "" && digest(string(id)) == q.TimelineOf {
+			timeline := live.timeline
+			r.Timeline = &timeline
+		}
 	}
 	if q.TotalOf == "" {
 		return r

@@ -26,7 +26,7 @@ type (
 		Body    quality.Report
 	}
 	playbackVerdict struct {
-		Cause  quality.Cause `json:"cause,omitempty" enum:"good,speaker,cascade,node,network" example:"good" doc:"The verdict. Omitted if reports are turned off."`
+		Cause  quality.Cause `json:"cause,omitempty" enum:"good,speaker,cascade,node,network,unknown" example:"good" doc:"The verdict. Omitted if reports are turned off."`
 		Share  float64       `json:"share" example:"1" doc:"The share of listeners who should report. A client compares it with a number that it has drawn once."`
 		NextMs int64         `json:"nextMs" example:"30000" doc:"When to send the next report."`
 	}
@@ -54,7 +54,7 @@ func (s *service) register(r *api.Router) {
 	api.Register(r, api.Operation{
 		ID: "reportPlayback", Method: http.MethodPost, Path: "/v1/rooms/{room}/playback", Tag: "Rooms", Summary: "Report playback",
 		About: "Our clients report what they have played to the node that they listen to. The node judges the report, and keeps it in memory for a day. " +
-			"Listeners without a token use reportAnonymousPlayback.",
+			"It counts only for the time in which the caller has listened. Listeners without a token use reportAnonymousPlayback.",
 		NeedsToken: true, SkipsProfile: true, Crowd: true, Storage: api.Unbudgeted,
 		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusServiceUnavailable},
 		Edge:   api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
@@ -127,7 +127,7 @@ func (a *routes) report(ctx context.Context, from sender, r quality.Report) (*ap
 	if s.Phase != room.Live && !a.sampled(from.room) {
 		return nil, room.ErrNotLive
 	}
-	cause, share := a.accept(time.Now(), from, r)
+	cause, share := a.accept(ctx, time.Now(), from, r)
 	next := quality.Every
 	if cause != quality.Good {
 		next = quality.EveryInTrouble

@@ -32,6 +32,10 @@ func (c crowd) Sessions() rooms.Sessions                     { return rooms.Sess
 func (crowd) IsAnonymousSession(rotunda.RoomID, string) bool { return false }
 func (crowd) Annotate(rotunda.RoomID, string, []any)         {}
 
+func (crowd) EachListener(_ rotunda.RoomID, fn func(rotunda.UserID, string, time.Time)) {
+	fn("ada", "session", time.Now().Add(-time.Hour))
+}
+
 // fixture is a node at which every request comes from another address.
 type fixture struct {
 	*featuretest.Node
@@ -57,7 +61,6 @@ func newFixture(t testing.TB, listeners int) *fixture {
 // liveRoom creates a room, and returns the path of its reports.
 func (f *fixture) liveRoom() string {
 	path := f.Want(http.StatusCreated, "POST", "/v1/rooms", f.token, `{"title":"Tides"}`).Header.Get("Location")
-	f.service.live[rotunda.RoomID(strings.TrimPrefix(path, "/v1/rooms/"))] = &liveRoom{reporters: map[string]reporter{}}
 	return path + "/playback"
 }
 

@@ -32,7 +32,16 @@ const (
 type liveRoom struct {
 	timeline  quality.Timeline
 	reporters map[string]reporter // by user, or by address for anonymous listeners
+	roster    quality.Roster
 	sampled   time.Time
+}
+
+// liveRoom returns a room's state, and creates it if necessary. The caller holds s.mu.
+func (s *service) liveRoom(now time.Time, id rotunda.RoomID) *liveRoom {
+	if s.live[id] == nil {
+		s.live[id] = &liveRoom{reporters: map[string]reporter{}, roster: quality.Roster{}, sampled: now}
+	}
+	return s.live[id]
 }
 
 // run samples the node's rooms at the start of every second, and deletes obsolete sessions, until ctx ends.
@@ -61,14 +70,15 @@ func (s *service) run(ctx context.Context) error {
 func (s *service) sample(last, now time.Time, stopped bool) int {
 	samples, overloaded := s.host.Rooms.SampleAudio(now)
 	counts := make(map[rotunda.RoomID]map[string]int, len(samples))
+	self, _ := s.member(s.host.Config.ID)
+	for id := range samples {
+		s.scratch = s.observeListeners(now, id, nil, s.scratch)
+	}
 	s.mu.Lock()
 	for id, a := range samples {
-		live := s.live[id]
-		if live == nil {
-			live = &liveRoom{reporters: map[string]reporter{}}
-			s.live[id] = live
-		}
-		second := secondOf(a)
+		live, second := s.liveRoom(now, id), secondOf(a)
+		live.roster.Expire(now)
+		second.Absent = second.Absent || self.Health.Isolated && !a.Receives
 		second.Overloaded, second.Stopped, live.sampled = overloaded, stopped, now
 		live.timeline.Set(last, second)
 		for at := now.Add(-time.Second); stopped && at.After(last) && now.Sub(at) < 2*time.Minute; at = at.Add(-time.Second) {
@@ -104,7 +114,7 @@ func (r *liveRoom) counts(now time.Time, a rooms.AudioSample) (counts map[string
 	}
 	sums := map[string]float64{}
 	for who, each := range r.reporters {
-		if now.Sub(each.at) > reporterLife {
+		if now.Sub(each.at) > reporterLife || each.cause == quality.Unknown && !each.blocked { // the latter fits no count
 			delete(r.reporters, who)
 			continue
 		}

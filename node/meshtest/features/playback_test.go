@@ -97,6 +97,67 @@ func TestPlaybackVerdictNamesTheCause(t *testing.T) {
 	})
 }
 
+// A listener leaves an edge after five seconds without audio. The verdict depends on what happened at that edge, and the room's home has the audio.
+func TestPlaybackVerdictAfterAMove(t *testing.T) {
+	t.Parallel()
+	for _, fault := range []string{"none", "healed", "lasting"} {
+		synctest.Test(t, func(t *testing.T) {
+			m := meshtest.Start(t, "us-east")
+			core, edge := m.Node("us-east"), m.AddEdge("eu-west")
+			ada, bob := core.Guest("Ada"), edge.Guest("Bob")
+			id := ada.CreateRoom()
+			ada.Speak(id, 440)
+			bob.Listen(id)
+			time.Sleep(10 * time.Second)
+			heal := func() {}
+			if fault != "none" {
+				heal = m.Lose(core, edge, 1)
+			}
+			time.Sleep(5 * time.Second)
+			bob = bob.At(core)
+			if status, heard, _ := bob.Rewind(string(id), ""); status != http.StatusOK || len(heard) < 5*48_000 {
+				t.Errorf("fault %s: the home returns %d with %d samples, want the missed five seconds", fault, status, len(heard))
+			}
+			bob.Listen(id)
+			if fault == "healed" {
+				heal()
+			}
+			time.Sleep(15 * time.Second)
+			stall := quality.Span{Stall: true, StartMs: 5000, LengthMs: 5000, ImpairedMs: 5000}
+			report := quality.Report{Code: "K7QM-2X9F", Transport: "udp", PeriodMs: 25_000, Left: string(edge.ID), Spans: []quality.Span{stall}}
+			var verdict struct{ Cause quality.Cause }
+			noError(t, bob.Call(t.Context(), http.MethodPost, api.RoomPath(id, "/playback"), report, &verdict))
+			if got := verdict.Cause; fault == "none" && got != quality.Network || fault != "none" && !got.OfMesh() {
+				t.Errorf("fault %s: the verdict is %s", fault, got)
+			}
+		})
+	}
+}
+
+func TestPlaybackCountsOnlyListeningTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		core := meshtest.Start(t, "us-east").Node("us-east")
+		ada, bob, eve := core.Guest("Ada"), core.Guest("Bob"), core.Guest("Eve")
+		id := ada.CreateRoom()
+		ada.Speak(id, 440)
+		time.Sleep(reportPeriod)
+		bob.Listen(id)
+		time.Sleep(6 * time.Second)
+		for i := range 5 {
+			reportPlayback(t, bob, id, fmt.Sprint("0000-000", i), choppy)
+			if got := reportPlayback(t, eve, id, fmt.Sprint("0000-001", i), choppy); got != quality.Unknown {
+				t.Errorf("a guest who never listened gets the verdict %s", got)
+			}
+		}
+		var minutes quality.ListeningMinutes
+		noError(t, ada.Call(t.Context(), "GET", api.RoomPath(id, "/playback/summary"), nil, &minutes))
+		if minutes.Network < 0.1 || minutes.Network > 0.11 || minutes != (quality.ListeningMinutes{Network: minutes.Network}) {
+			t.Errorf("the summary is %+v, want only Bob's six seconds", minutes)
+		}
+	})
+}
+
 // A listener without a token reports through their WHEP session. The report is refused for any other session, room or node.
 func TestAnonymousPlaybackNeedsItsSession(t *testing.T) {
 	t.Parallel()

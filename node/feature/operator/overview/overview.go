@@ -88,6 +88,7 @@ type NodeListening struct {
 	Cascade   float64 `json:"cascade" example:"0" doc:"Those that were bad because of the paths between nodes."`
 	Node      float64 `json:"node" example:"0" doc:"Those that were bad because of this node."`
 	Network   float64 `json:"network" example:"8" doc:"Those that were bad because of the listener's own network."`
+	Unknown   float64 `json:"unknown,omitempty" example:"1" doc:"Those that were bad without evidence of a cause."`
 }
 
 // MeshLink is a link from one node to another.

@@ -70,16 +70,19 @@ type ListeningMinutes struct {
 	Cascade float64 `json:"cascade" example:"0" doc:"Those that were bad because of the paths between nodes."`
 	Node    float64 `json:"node" example:"0" doc:"Those that were bad because of the listener's node."`
 	Network float64 `json:"network" example:"8" doc:"Those that were bad because of the listener's own network."`
+	Unknown float64 `json:"unknown,omitempty" example:"1" doc:"Those that were bad without evidence of a cause."`
 }
 
 // Add adds minutes with a verdict.
 func (m *ListeningMinutes) Add(c Cause, minutes float64) {
-	*map[Cause]*float64{Good: &m.Good, Speaker: &m.Speaker, Cascade: &m.Cascade, Node: &m.Node, Network: &m.Network}[c] += minutes
+	*map[Cause]*float64{Good: &m.Good, Speaker: &m.Speaker, Cascade: &m.Cascade, Node: &m.Node, Network: &m.Network, Unknown: &m.Unknown}[c] += minutes
 }
 
 // Plus returns the sum of m and other.
 func (m ListeningMinutes) Plus(other ListeningMinutes) ListeningMinutes {
-	return ListeningMinutes{m.Good + other.Good, m.Speaker + other.Speaker, m.Cascade + other.Cascade, m.Node + other.Node, m.Network + other.Network}
+	return ListeningMinutes{
+		m.Good + other.Good, m.Speaker + other.Speaker, m.Cascade + other.Cascade, m.Node + other.Node, m.Network + other.Network, m.Unknown + other.Unknown,
+	}
 }
 
 // Hour holds the listening time of the last hour, by transport. The zero value is empty.

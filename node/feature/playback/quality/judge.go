@@ -25,27 +25,29 @@ type Verdict struct {
 }
 
 // blame holds the impaired time of each cause.
-type blame struct{ speaker, cascade, node, network time.Duration }
+type blame struct{ speaker, cascade, node, network, unknown time.Duration }
 
-func (b blame) total() time.Duration { return b.speaker + b.cascade + b.node + b.network }
+func (b blame) total() time.Duration { return b.speaker + b.cascade + b.node + b.network + b.unknown }
 
 // largest returns the cause with the most time. A tie goes to the cause that is further upstream.
 func (b blame) largest() Cause {
-	switch max(b.speaker, b.cascade, b.node, b.network) {
+	switch max(b.speaker, b.cascade, b.node, b.network, b.unknown) {
 	case b.speaker:
 		return Speaker
 	case b.cascade:
 		return Cascade
 	case b.node:
 		return Node
-	default:
+	case b.network:
 		return Network
+	default:
+		return Unknown
 	}
 }
 
-// Judge judges a report whose period ends at now. It ignores the time before since, which earlier reports have covered. t may be nil.
-// leftFailed reports whether the client's previous node is down.
-func Judge(now, since time.Time, r Report, t *Timeline, leftFailed bool) Verdict {
+// Judge judges a report whose period ends at now. It ignores the time before since, which earlier reports have covered.
+// It is the only function that names the cause of an interruption, and returns Unknown unless e supports one.
+func Judge(now, since time.Time, r Report, e Evidence) Verdict {
 	start := now.Add(-milliseconds(r.PeriodMs))
 	from := later(start, since)
 	v := Verdict{Cause: Good, Period: max(0, now.Sub(from))}
@@ -69,14 +71,14 @@ func Judge(now, since time.Time, r Report, t *Timeline, leftFailed bool) Verdict
 			if first.After(from) { // otherwise the previous report has counted it
 				v.Stalls++
 			}
-			b.addStall(t, first, last, leftFailed)
+			b.addStall(e, first, last)
 			v.Missed += scale(b.total()-before, min(1, float64(s.MissedMs)/float64(s.LengthMs)))
 		} else {
-			b.addConcealed(t, first, last, scale(milliseconds(min(s.ImpairedMs, s.LengthMs)), kept))
+			b.addConcealed(e, first, last, scale(milliseconds(min(s.ImpairedMs, s.LengthMs)), kept))
 			v.Missed += scale(milliseconds(min(s.MissedMs, s.LengthMs)), kept)
 		}
 	}
-	v.addUpstream(&b, t, from, now)
+	v.addUpstream(&b, e, from, now)
 	v.Missed += scale(milliseconds(r.SkippedMs), float64(v.Speech)/float64(max(1, milliseconds(r.PeriodMs), v.Speech)))
 	v.Impaired = min(b.total(), v.Period)
 	v.Speech = min(max(v.Speech, v.Impaired, v.Missed), v.Period)
@@ -89,9 +91,9 @@ func Judge(now, since time.Time, r Report, t *Timeline, leftFailed bool) Verdict
 
 // addUpstream adds the period's speech, and the losses of speakers that the client cannot notice. A mixer hides the gaps in a
 // speaker's audio, and a stalled speaker sounds like a pause.
-func (v *Verdict) addUpstream(b *blame, t *Timeline, from, until time.Time) {
+func (v *Verdict) addUpstream(b *blame, e Evidence, from, until time.Time) {
 	var lost, stalled time.Duration
-	t.each(from, until, func(s Second, overlap time.Duration) {
+	e.each(from, until, func(s Second, overlap time.Duration) {
 		v.Speech += scale(overlap, s.spoken())
 		lost += scale(s.UplinkLost, overlap.Seconds())
 		stalled += scale(s.UplinkStalled, overlap.Seconds()*(1-s.spoken())) // while another speaker is heard, this one was probably silent
@@ -103,33 +105,39 @@ func (v *Verdict) addUpstream(b *blame, t *Timeline, from, until time.Time) {
 }
 
 // addStall attributes the speech during a stall to its causes.
-func (b *blame) addStall(t *Timeline, from, until time.Time, leftFailed bool) {
+func (b *blame) addStall(e Evidence, from, until time.Time) {
+	fault := e.faultDuring(from, until)
 	var around Second
-	t.each(from, until.Add(margin), func(s Second, _ time.Duration) {
+	e.each(from, until.Add(margin), func(s Second, _ time.Duration) {
 		around.Absent, around.Stopped = around.Absent || s.Absent, around.Stopped || s.Stopped
 	})
 	short := until.Sub(from) <= 2*margin // an outage is noticed late, so its first second looks healthy
-	t.each(from, until, func(s Second, overlap time.Duration) {
+	e.each(from, until, func(s Second, overlap time.Duration) {
 		speech := scale(overlap, s.spoken())
 		switch {
-		case s.Stopped, leftFailed, short && around.Stopped:
+		case s.Stopped, fault == Node, short && around.Stopped:
 			b.node += speech
-		case s.Absent, short && around.Absent:
+		case s.Absent, fault == Cascade, short && around.Absent:
 			b.cascade += speech
 		case s.Overloaded:
 			b.node += speech
-		default:
+		case s.sent():
 			b.network += speech
+		default:
+			b.unknown += speech
 		}
 	})
 }
 
-// addConcealed attributes concealed speech to each cause, up to the measured loss, and the rest to the listener's network.
-func (b *blame) addConcealed(t *Timeline, from, until time.Time, concealed time.Duration) {
-	var lost, gaps, poor, overloaded, stopped time.Duration
-	t.each(from.Add(-margin), until.Add(margin), func(s Second, overlap time.Duration) {
+// addConcealed attributes concealed speech to each cause, up to the measured loss. The listener's network gets the rest, for the
+// time in which the node is known to have sent the audio.
+func (b *blame) addConcealed(e Evidence, from, until time.Time, concealed time.Duration) {
+	var lost, gaps, poor, overloaded, stopped, absent, sent time.Duration
+	e.each(from.Add(-margin), until.Add(margin), func(s Second, overlap time.Duration) {
 		lost += s.UplinkLost + s.UplinkStalled
-		gaps += s.Gaps
+		if gaps += s.Gaps; s.Absent {
+			absent += overlap
+		}
 		if s.UplinkPoor {
 			poor += overlap
 		}
@@ -150,9 +158,21 @@ func (b *blame) addConcealed(t *Timeline, from, until time.Time, concealed time.
 		lost = max(lost, gaps) // with one speaker, uplink gaps also appear in the program
 	}
 	take(&b.speaker, spread*lost+scale(poor, jitterShare))
-	take(&b.cascade, spread*gaps)
+	take(&b.cascade, spread*gaps+absent)
 	take(&b.node, overloaded)
-	b.network += concealed
+	switch e.faultDuring(from, until) {
+	case Node:
+		take(&b.node, concealed)
+	case Cascade:
+		take(&b.cascade, concealed)
+	}
+	e.each(from, until, func(s Second, overlap time.Duration) {
+		if s.sent() {
+			sent += overlap
+		}
+	})
+	take(&b.network, scale(concealed, float64(sent)/float64(until.Sub(from))))
+	b.unknown += concealed
 }
 
 func later(a, b time.Time) time.Time {

@@ -59,20 +59,82 @@ func TestJudge(t *testing.T) {
 		{"stalled speaker", during(func(s *Second) { s.Speech, s.UplinkStalled = 0, time.Second }), nil, Speaker, 10 * time.Second},
 		{"stalled speaker while another speaks", during(func(s *Second) { s.UplinkStalled = time.Second }), nil, Good, 0},
 	} {
-		v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, Spans: c.spans}, timeline(c.node), false)
+		v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, Spans: c.spans}, Evidence{Here: timeline(c.node)})
 		if v.Cause != c.cause || (v.Missed-c.missed).Abs() > ms {
 			t.Errorf("%s: %s with %v missed, want %s with %v", c.name, v.Cause, v.Missed, c.cause, c.missed)
 		}
 	}
-	if v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, SkippedMs: 3000}, timeline(pause), false); (v.Missed - 2*time.Second).Abs() > ms {
+	if v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, SkippedMs: 3000}, Evidence{Here: timeline(pause)}); (v.Missed - 2*time.Second).Abs() > ms {
 		t.Errorf("3 s were skipped in a room with a third of pauses: %v missed, want 2s", v.Missed)
 	}
-	if v := Judge(now, time.Time{}, Report{PeriodMs: 30_000, Spans: stall}, nil, true); v.Cause != Node {
-		t.Errorf("after a failover: %s, want node", v.Cause)
-	}
-	if v := Judge(now, now.Add(-5*time.Second), Report{PeriodMs: 30_000, Spans: stall}, nil, false); v.Cause != Good || v.Period != 5*time.Second {
+	if v := Judge(now, now.Add(-5*time.Second), Report{PeriodMs: 30_000, Spans: stall}, Evidence{}); v.Cause != Good || v.Period != 5*time.Second {
 		t.Errorf("a repeated report: %s for %v, want good for 5s", v.Cause, v.Period)
 	}
+}
+
+func TestACauseNeedsEvidence(t *testing.T) {
+	healthy, moved := timeline(func(int, *Second) {}), now.Add(-10*time.Second)
+	cutOff := timeline(during(func(s *Second) { s.Speech, s.Absent = 0, true }))
+	for name, c := range map[string]struct {
+		evidence Evidence
+		want     Cause
+	}{
+		"no measurements":                {Evidence{}, Unknown},
+		"the node was not subscribed":    {Evidence{Here: timeline(during(func(s *Second) { *s = Second{} }))}, Unknown},
+		"nothing from the previous node": {Evidence{Here: healthy, Moved: moved}, Unknown},
+		"a fault here before the move":   {Evidence{Here: cutOff, Moved: moved}, Unknown},
+		"the previous node was healthy":  {Evidence{Here: cutOff, Moved: moved, Before: healthy}, Network},
+		"the previous node had no audio": {Evidence{Here: healthy, Moved: moved, Before: cutOff}, Cascade},
+		"the previous node is cut off":   {Evidence{Here: healthy, Moved: moved, Fault: Cascade}, Cascade},
+		"the previous node is down":      {Evidence{Moved: moved, Fault: Node}, Node},
+		"it failed after the problem":    {Evidence{Here: healthy, Moved: now, Fault: Node}, Unknown},
+		"it failed before the problem":   {Evidence{Here: healthy, Moved: now.Add(-25 * time.Second), Fault: Node}, Network},
+	} {
+		for _, stall := range []bool{true, false} {
+			r := Report{PeriodMs: 30_000, Spans: []Span{{stall, 10_000, 10_000, 5000, 5000}}}
+			if got := Judge(now, time.Time{}, r, c.evidence).Cause; got != c.want {
+				t.Errorf("%s (stall: %v): %s, want %s", name, stall, got, c.want)
+			}
+		}
+	}
+}
+
+func TestRoster(t *testing.T) {
+	r, ada, bob, eve := Roster{}, ListenerID{User: "ada"}, ListenerID{User: "bob"}, ListenerID{User: "eve"}
+	r.Observe(now, ada, now)
+	r.Observe(now, IdentifySession("", "", now), now)
+	if r.Find(now, eve, "udp") != nil || r.Find(now, bob, "http") == nil || r.Find(now, eve, "http") != nil || r.Find(now, bob, "http") == nil {
+		t.Error("an anonymous HTTP stream must belong to exactly one user")
+	}
+	end := now.Add(Every)
+	if l := r.Find(end, ada, "udp"); l.Count(end, Every) != Every || l.Count(end, Every) != 0 || r.Find(end, ada, "udp") != nil {
+		t.Error("exactly one report must count after a session's end")
+	}
+	if r.Observe(end, ada, end); !r.Find(end, ada, "udp").First.Equal(now) {
+		t.Error("a reconnect has reset the start of listening")
+	}
+	if r.Expire(end.Add(periodMax)); len(r) != 1 {
+		t.Errorf("%d listeners remain, want 1", len(r))
+	}
+}
+
+// A timeline may come from an edge, which is not trusted.
+func FuzzTimeline(f *testing.F) {
+	want, got := timeline(during(func(s *Second) { s.Absent = true })), new(Timeline)
+	text, err := want.MarshalText()
+	if err != nil || got.UnmarshalText(text) != nil || *got != *want {
+		f.Fatalf("the timeline has changed in transit (%v)", err)
+	}
+	f.Add(text)
+	f.Fuzz(func(t *testing.T, text []byte) {
+		e := Evidence{Before: new(Timeline), Moved: now}
+		if e.Before.UnmarshalText(text) != nil {
+			return
+		}
+		if v := Judge(now, time.Time{}, Report{PeriodMs: 30_000}, e); v.Missed < 0 || v.Missed > v.Speech || v.Speech > v.Period {
+			t.Errorf("Judge = %+v", v)
+		}
+	})
 }
 
 // The first report is delayed by an outage. The second arrives after its client has given up, and the third repeats its period.
@@ -89,7 +151,7 @@ func TestLateReportsLoseNothing(t *testing.T) {
 		{50_000, Report{ElapsedMs: 50_000, PeriodMs: 38_000, Spans: append(stall(0, 6000), stall(28_000, 8000)...)}},
 	} {
 		end, since := c.Place(now.Add(milliseconds(step.arrives)), step.report)
-		v.Add(end, step.report, Judge(end, since, step.report, nil, false))
+		v.Add(end, step.report, Judge(end, since, step.report, Evidence{}))
 	}
 	if s := v.Stay; s.Missed != 16 || s.Stalls != 2 || s.Seconds != 50 || !s.From.Equal(now) {
 		t.Errorf("%+v, want two stalls of 8 s in 50 s", s)
@@ -112,7 +174,7 @@ func TestNoReportBlamesAHealthyMesh(t *testing.T) {
 		for range r.IntN(33) {
 			report.Spans = append(report.Spans, Span{r.IntN(2) == 0, ms(), ms(), ms(), ms()})
 		}
-		v := Judge(now, now.Add(-milliseconds(ms())), report, healthy, false)
+		v := Judge(now, now.Add(-milliseconds(ms())), report, Evidence{Here: healthy})
 		if v.Cause != Good && v.Cause != Network || v.Missed < 0 || v.Missed > v.Speech || v.Speech > v.Period || v.Impaired > v.Period {
 			t.Fatalf("Judge(%+v) = %+v", report, v)
 		}

@@ -1,5 +1,5 @@
 // Package quality judges what listeners have heard, and names the cause of a problem. It combines a client's report, which is
-// untrusted, with what the node has measured in the same seconds. A report alone can blame only the listener's own network.
+// untrusted, with what the node has measured in the same seconds. A report alone names no cause.
 //
 // The package is pure. Its types are not safe for concurrent use.
 package quality
@@ -48,6 +48,7 @@ const (
 	Cascade Cause = "cascade" // the paths between nodes
 	Node    Cause = "node"    // the listener's node
 	Network Cause = "network" // the listener's own network or device
+	Unknown Cause = "unknown" // no node has measurements that explain it
 )
 
 // OfMesh reports whether the mesh's operator can fix the cause.
@@ -64,6 +65,8 @@ func (c Cause) Explain() string {
 		return "The listener's node was overloaded, stopped, or had a full uplink. Check its load and its log."
 	case Network:
 		return "The node had the audio and sent it. The listener's own network or device lost or delayed it."
+	case Unknown:
+		return "Playback was interrupted, but no measurements of the listener's node are available for that time. The cause is unknown."
 	default:
 		return "The listener's client played the room without problems."
 	}

@@ -22,6 +22,7 @@ const (
 type Entry struct {
 	Visit
 	Clock   Clock
+	Listens bool           // an earlier report came from a listener of this node
 	User    rotunda.UserID // for erasure; empty if the listener is anonymous
 	Session string         // the WHEP session that authorized the last anonymous report
 	Address uint64         // a hash of the address that created the entry

@@ -1,6 +1,10 @@
 package quality
 
-import "time"
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"time"
+)
 
 // Second holds a node's measurements of a room for one second.
 type Second struct {
@@ -15,6 +19,8 @@ type Second struct {
 
 	Overloaded bool // the node dropped or delayed packets to its listeners
 	Stopped    bool // the node's process did not run
+
+	elsewhere bool // measured at a node that did not serve the listener
 }
 
 // timelineSeconds covers the longest period of a report, and the margins around it.
@@ -25,11 +31,26 @@ type Timeline struct {
 	slots [timelineSeconds]slot
 }
 
-// slot is a Second in less memory. Durations are in milliseconds.
+// slot is a Second in less memory. Durations are in milliseconds. It is sent between nodes, so its layout must not change.
 type slot struct {
-	unix                                        uint32
-	speech, gaps, lost, stalled                 uint16
-	receives, absent, poor, overloaded, stopped bool
+	Unix                                        uint32
+	Speech, Gaps, Lost, Stalled                 uint16
+	Receives, Absent, Poor, Overloaded, Stopped bool
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (t *Timeline) MarshalText() ([]byte, error) {
+	b, err := binary.Append(nil, binary.BigEndian, &t.slots)
+	return base64.StdEncoding.AppendEncode(nil, b), err
+}
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (t *Timeline) UnmarshalText(text []byte) error {
+	b, err := base64.StdEncoding.AppendDecode(nil, text)
+	if err == nil {
+		_, err = binary.Decode(b, binary.BigEndian, &t.slots)
+	}
+	return err
 }
 
 // Set records the second that contains at.
@@ -45,12 +66,12 @@ func (t *Timeline) each(from, until time.Time, fn func(s Second, overlap time.Du
 	for at := from; at.Before(until); {
 		next := at.Truncate(time.Second).Add(time.Second)
 		var s slot
-		if t != nil && t.slots[at.Unix()%timelineSeconds].unix == uint32(at.Unix()) {
+		if t != nil && t.slots[at.Unix()%timelineSeconds].Unix == uint32(at.Unix()) {
 			s = t.slots[at.Unix()%timelineSeconds]
 		}
 		fn(Second{
-			Receives: s.receives, Speech: milliseconds(int(s.speech)), Gaps: milliseconds(int(s.gaps)), Absent: s.absent,
-			UplinkLost: milliseconds(int(s.lost)), UplinkStalled: milliseconds(int(s.stalled)), UplinkPoor: s.poor, Overloaded: s.overloaded, Stopped: s.stopped,
+			Receives: s.Receives, Speech: milliseconds(int(s.Speech)), Gaps: milliseconds(int(s.Gaps)), Absent: s.Absent,
+			UplinkLost: milliseconds(int(s.Lost)), UplinkStalled: milliseconds(int(s.Stalled)), UplinkPoor: s.Poor, Overloaded: s.Overloaded, Stopped: s.Stopped,
 		}, min(next.Sub(at), until.Sub(at)))
 		at = next
 	}

@@ -12,7 +12,7 @@ import (
 type ListenerSession struct {
 	Code     string           `json:"code" example:"K7QM-2X9F" doc:"The session's code."`
 	Room     rotunda.RoomID   `json:"room" example:"k3v9q7m2x4ab" doc:"The room's ID."`
-	Cause    Cause            `json:"cause" enum:"good,speaker,cascade,node,network" example:"network" doc:"The cause of most of the interruptions."`
+	Cause    Cause            `json:"cause" enum:"good,speaker,cascade,node,network,unknown" example:"network" doc:"The cause of most of the interruptions."`
 	Text     string           `json:"text" example:"The node had the audio and sent it." doc:"The cause in English sentences."`
 	Stays    []NodeStay       `json:"stays" nullable:"false" doc:"The nodes that received reports, oldest first."`
 	Problems []SessionProblem `json:"problems" nullable:"false" doc:"The most recent problems at each node, oldest first."`
@@ -41,7 +41,7 @@ type SessionProblem struct {
 	Node     rotunda.NodeID `json:"node" example:"fra-1" doc:"The node that received the reports."`
 	From     time.Time      `json:"from" example:"2026-11-23T14:05:00Z" doc:"The start of the first bad report."`
 	Until    time.Time      `json:"until" example:"2026-11-23T14:05:45Z" doc:"The end of the last bad report."`
-	Cause    Cause          `json:"cause" enum:"speaker,cascade,node,network" example:"network" doc:"The cause."`
+	Cause    Cause          `json:"cause" enum:"speaker,cascade,node,network,unknown" example:"network" doc:"The cause."`
 	Impaired float64        `json:"impairedSeconds" example:"9" doc:"The speech that was concealed or stalled."`
 	Missed   float64        `json:"missedSeconds" example:"6.5" doc:"The speech that never played."`
 }
