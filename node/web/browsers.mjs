@@ -13,6 +13,7 @@ const optional = new Set(
   [
     "Notification permission pushManager requestPermission showNotification", // client/push/support.ts
     "AudioEncoder MediaStreamTrackProcessor copyTo", // client/media/sent-audio.ts
+    "disableRemotePlayback", // client/media/frame-sink.ts
     "Segmenter audioSession contentHint setMicrophoneActive setSinkId sinkId share wakeLock",
     // Styles that only refine a layout, or that the build adds a prefix to
     "contain-intrinsic-block-size contain-intrinsic-size content-visibility forced-color-adjust has mask-image overflow-clip-margin resize round",

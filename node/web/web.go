@@ -47,7 +47,7 @@ The API under /v1 and the terminal client (rotunda speak, rotunda listen) work w
 // script and the branding's inline style are named by their hashes. The client may call other nodes, whose names nobody can know here: a listener moves to another
 // one when this one fails. The only Trusted Types policy creates the URL of the service worker.
 const policy = "default-src 'none'; script-src 'self'%s; style-src 'self'%s; img-src 'self' data:; media-src 'self' blob: https: http:; " +
-	"manifest-src 'self'; connect-src 'self' https: http:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
+	"manifest-src 'self'; connect-src 'self' https: http: wss: ws:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types service-worker"
 
 // gzipMin is the size in bytes from which compressing pays: less fits into one packet anyway.

@@ -75,3 +75,13 @@ func (c *connections) setIdle(this idleConnection, idle bool) (surplus []*tls.Co
 	}
 	return surplus
 }
+
+// revealProtocol lets a page of any origin see the HTTP version of the node list, which every client fetches. On HTTP/1.1, clients limit their streams.
+func revealProtocol(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/edges" {
+			w.Header().Set("Timing-Allow-Origin", "*")
+		}
+		next.ServeHTTP(w, r)
+	})
+}

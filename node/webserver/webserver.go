@@ -89,7 +89,7 @@ func Serve(ctx context.Context, cfg Config) error {
 	defer port.close()
 	s.addPages(ctx, branding)
 	s.addMedia(relays, port.relays)
-	public := s.rejectMisdirected(repairLinks(cfg.API.Handler()))
+	public := s.rejectMisdirected(repairLinks(revealProtocol(cfg.API.Handler())))
 	run := cfg.Attach(public)
 	h := httpserver.New(public, cfg.Node.HTTP.IdleTimeout, cfg.Logger)
 	h.ConnContext, h.ConnState = withConnection, s.connections.changed

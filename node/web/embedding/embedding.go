@@ -97,7 +97,7 @@ func (s Server) Player(w http.ResponseWriter, r *http.Request) {
 	h.Set("Referrer-Policy", "no-referrer")
 	// A sandboxed page has an opaque origin that 'self' may not match, so the policy also lists our URLs.
 	h.Set("Content-Security-Policy", "default-src 'none'; script-src 'self' "+s.scriptSources()+"; style-src 'sha256-"+hashOf(css)+"'; img-src 'self' "+s.URL+"; "+
-		"media-src 'self' blob: https: http:; connect-src 'self' https: http:; "+
+		"media-src 'self' blob: https: http:; connect-src 'self' https: http: wss: ws:; "+
 		"base-uri 'none'; form-action 'none'; frame-ancestors "+strings.Join(s.Pages, " "))
 	http.ServeContent(w, r, "", noTime, bytes.NewReader(b.Bytes()))
 }

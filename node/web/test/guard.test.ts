@@ -101,6 +101,20 @@ describe("guard", () => {
     assert.equal(guard.silentMs, 5_000);
   });
 
+  test("after a long outage, it tries within two seconds and lets a slow device connect", async () => {
+    await pass(1_000, true);
+    for (let seconds = 45; seconds <= 52; seconds++) {
+      [alive, tries] = [new Set(), []];
+      await pass(1_000 * seconds, false);
+      alive.add("a");
+      await pass(2_000, false);
+      assert.equal(tries.length, 1);
+      await pass(2_500, false);
+      assert.equal(tries[0]!.signal.aborted, false);
+      await pass(1_000, true);
+    }
+  });
+
   test("asks the others at once and goes to the first that answers", async () => {
     alive = new Set(["c"]);
     await pass(1_000, true);

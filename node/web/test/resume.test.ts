@@ -130,6 +130,9 @@ class World {
   n: number;
   queue = 0;
   online = true;
+  /** Whether the node sends only keepalives, and the first packet that each node has buffered. */
+  cutOff = false;
+  readonly buffered: Record<string, number> = {};
   refusal: object | undefined;
   #arrived: number;
   #silentMs = 0;
@@ -152,10 +155,12 @@ class World {
     this.resume = new Resume(
       { shown: this.shown, role: "listener", me: "bob" },
       {
+        api: { gate: undefined },
         player: this.#player(),
         silentMs: () => this.#silentMs,
+        others: () => ["b", "home"],
         clock: () => epoch + 20 * this.n,
-        open: (_, { since }, signal) => this.#open(Math.ceil((Date.parse(since!) - epoch) / 20), signal),
+        open: (base, { since }, signal) => this.#open(Math.max(this.buffered[base] ?? 0, Math.ceil((Date.parse(since!) - epoch) / 20)), signal),
         excerpt: async (_, since) => this.#excerpt(Math.max(0, Math.round((since - epoch) / 20))),
       },
     );
@@ -167,8 +172,8 @@ class World {
     for (const _ of range(0, seconds * 50)) {
       step?.();
       this.n++;
-      const arrives = this.online && this.n - Math.floor(this.queue) > this.#arrived;
-      this.#silentMs = arrives ? 0 : this.#silentMs + 20;
+      const arrives = this.online && !this.cutOff && this.n - Math.floor(this.queue) > this.#arrived;
+      this.#silentMs = arrives || this.cutOff ? 0 : this.#silentMs + 20;
       if (arrives) this.#arrived = this.n - Math.floor(this.queue);
       if (arrives && !this.#muted && spoken(this.#arrived)) this.heard.push(this.#arrived);
       this.heard.push(...(this.#element?.advance() ?? []).filter((n) => n >= 0));
@@ -198,7 +203,8 @@ class World {
       signal.addEventListener("abort", () => ((this.#element = undefined), (this.#muted = false)));
       return { element: element as unknown as HTMLAudioElement, unmuteRoom: () => (this.#muted = false) };
     };
-    return { base: "a", session: "/whep/s", peer: peer as unknown as RTCPeerConnection, aside };
+    const stats = { peer, report: { values: () => [{ type: "inbound-rtp", packetsReceived: this.#arrived }] } } as never;
+    return { stats, base: "a", session: "/whep/s", peer: peer as unknown as RTCPeerConnection, aside };
   }
 
   /** open streams the last minute at four times real time. */
@@ -352,6 +358,60 @@ test("a recording plays from its start, through a pause and a change of language
   await world.pass(320);
   assert.equal(await outcome, "caught up");
   wantComplete(world.heard, 0, world.n - 50);
+});
+
+for (const homeHasIt of [true, false]) {
+  test(`audio that a cut-off node has missed ${homeHasIt ? "comes from the node that has it" : "is reported as lost if no node has it"}`, async () => {
+    const world = new World();
+    await world.pass(5);
+    world.cutOff = true;
+    await world.pass(5);
+    world.cutOff = false;
+    Object.assign(world.buffered, { a: world.n, b: world.n, home: homeHasIt ? 0 : world.n });
+    await world.pass(3);
+    assert.equal(world.shown.value.lost, homeHasIt ? 0 : 5);
+    await world.pass(40);
+    assert.deepEqual([world.shown.value.behind, world.shown.value.lost], [null, 0]);
+    wantComplete(world.heard, homeHasIt ? 1 : 500, world.n - 50);
+  });
+}
+
+for (const [seconds, lost] of [
+  [52, 0],
+  [63, 3],
+  [80, 80],
+] as const) {
+  test(`after an outage of ${seconds} s, audio plays within a second, and ${lost} s are reported as lost`, async () => {
+    const world = new World();
+    await world.pass(5);
+    await world.outage(seconds);
+    world.heard.length = 0;
+    await world.pass(1);
+    assert.deepEqual([world.heard.length > 0, world.shown.value.lost], [true, lost]);
+  });
+}
+
+test("a recording keeps its position through a system pause, leaving and a long outage", async () => {
+  const world = new World({ start: 20_000 });
+  void world.resume.play("recording");
+  await world.pass(5);
+  world.shown.set({ blocked: true });
+  await world.pass(5);
+  assert.equal(world.shown.value.behind?.controls?.paused, true);
+  world.shown.set({ blocked: false });
+  await world.pass(5);
+  wantComplete(world.heard, 0, 550);
+  for (const interrupt of [() => world.resume.stop(), () => world.outage(130)]) {
+    await interrupt();
+    const last = world.heard.splice(0).at(-1)!;
+    world.resume.start();
+    void world.resume.play("bookmark");
+    await world.pass(5);
+    wantComplete(world.heard, last + 1, last + 200);
+    assert.ok(world.heard[0]! > last - 20);
+  }
+  world.resume.goLive();
+  assert.equal(world.shown.value.bookmark, 0);
 });
 
 test("Go live ends playback at once", async () => {

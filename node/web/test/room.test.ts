@@ -426,14 +426,15 @@ describe("reconnector", () => {
     assert.equal(await reconnector.escape("http://b", new AbortController().signal), false);
   });
 
-  test("a connection that is lost during an escape is lost, and so is the escape", async () => {
+  test("an escape outlasts the loss of the connection", async () => {
     reconnector.start();
     held[0]!.opened();
     const escaping = reconnector.escape("http://b", new AbortController().signal);
     held[0]!.lose();
     await settled();
-    assert.equal(await escaping, false);
     assert.equal(reconnector.line.at, "waiting");
+    held[1]!.opened();
+    assert.deepEqual([await escaping, reconnector.line.at], [true, "up"]);
   });
 
   test("a node that asks for time is given it", async () => {

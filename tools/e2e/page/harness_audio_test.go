@@ -61,8 +61,9 @@ const ear = `(asked) => {
 	for (const audio of document.querySelectorAll("audio")) {
 		const live = audio.srcObject !== null;
 		if (!live && audio.currentTime === 0) continue; // of a file that does not play yet Chromium captures silence, now and then for good
+		if (audio.testSource !== audio.src) [audio.testSource, audio.testStream] = [audio.src, undefined]; // a captured stream keeps its first source
 		const track = (live ? audio.srcObject : (audio.testStream ??= audio.captureStream())).getAudioTracks()[0];
-		if (!track || track.readyState !== "live" || audio.paused || audio.muted || audio.volume === 0) continue;
+		if (!track?.enabled || track.readyState !== "live" || audio.paused || audio.muted || audio.volume === 0) continue;
 		let analyser = ears.analysers.get(track.id);
 		if (!analyser) {
 			analyser = ears.context.createAnalyser();

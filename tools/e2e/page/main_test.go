@@ -20,14 +20,14 @@ var long = []string{
 	"TestRecordAndReplay", "TestPageTranscript",
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
 	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
-	"TestPageExplainsWhyAListenerCannotHear",
+	"TestPageExplainsWhyAListenerCannotHear", "TestPageCommandsPassWithManyTabs",
 	// TestFirefox, and the same stories in Chromium.
 	"TestConsoleInFirefox", "TestFirefoxResumesAfterOutage", "TestFirefoxWithoutCookies", "TestPageComfortNoiseInFirefox", "TestWebKit",
 	// TestConsoleModeration and TestConsoleSignIn.
 	"TestPageConsoleWithSixtyNodes", "TestConsoleReportScreens", "TestConsoleRooms", "TestConsoleNodes",
 	// TestPageResumesAfterOutage, node/media/httpstream and node/meshtest/audio.
 	"TestPageCatchUpWithoutMediaSource", "TestEmbeddedPlayerReportsAndCatchesUp", "TestPageHTTPPlayerAfterPause", "TestPageAudioMatchesDirectCall",
-	"TestPageCatchUpAfterOutage",
+	"TestPageCatchUpAfterOutage", "TestPageCatchesUpOnAnIPhone",
 	// TestEmbeddedPlayer, TestASpeakersPageIsDrained and node/meshtest/failover.
 	"TestAListenersNodeFallsSilent", "TestASpeakersPageFallsSilent", "TestANodeIsDrained", "TestEmbeddedPlayerFailover", "TestTheOnlyNodeRestarts",
 	"TestBrowsersAtAnEdgeWithoutCore", "TestAPageGoesToTheNearestNode", "TestAListenerMovesWithoutAGap", "TestPublicName",

@@ -12,7 +12,7 @@ import type { Column } from "./parts.tsx";
 import { Badge, Empty, Loaded, Panel, Screen, Table } from "./parts.tsx";
 
 const sessionIntervalMs = 10_000;
-const causeNames = { speaker: "Speaker", cascade: "Cascade", node: "Node", network: "Listener’s network" };
+const causeNames = { speaker: "Speaker", cascade: "Cascade", node: "Node", network: "Listener’s network", unknown: "Unknown" };
 const groups = { region: "Region", node: "Node ID", transport: "Transport" } as const;
 
 /** ListeningScreen shows the share of good listener-minutes, and finds a listener's session by its code. */

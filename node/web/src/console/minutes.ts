@@ -2,7 +2,7 @@
 import type { MeshNode } from "../client/core/operator.ts";
 import { none } from "./format.ts";
 
-export const causes = ["speaker", "cascade", "node", "network"] as const;
+export const causes = ["speaker", "cascade", "node", "network", "unknown"] as const;
 
 /** Minutes holds the good listener-minutes, and the bad ones by cause. */
 export type Minutes = Record<"good" | (typeof causes)[number], number>;
@@ -24,8 +24,8 @@ export function grouped(
   for (const { id, region, listening = [] } of nodes) {
     for (const minutes of listening) {
       const name = { region, node: id, transport: minutes.transport, all: "" }[by];
-      const group = groups.get(name) ?? { name, good: 0, speaker: 0, cascade: 0, node: 0, network: 0 };
-      for (const verdict of ["good", ...causes] as const) group[verdict] += minutes[verdict];
+      const group = groups.get(name) ?? { name, good: 0, speaker: 0, cascade: 0, node: 0, network: 0, unknown: 0 };
+      for (const verdict of ["good", ...causes] as const) group[verdict] += minutes[verdict] ?? 0;
       groups.set(name, group);
     }
   }

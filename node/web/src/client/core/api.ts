@@ -117,6 +117,8 @@ export class Api {
   readonly #fetch: Fetch;
   /** clock estimates the time on the node. */
   readonly clock: Clock;
+  /** gate holds requests during an outage. */
+  gate: { wait(url: string, signal?: AbortSignal | null): Promise<void> } | undefined;
   readonly #writes: Writes;
   readonly #trust: Trust | undefined;
 
@@ -133,7 +135,11 @@ export class Api {
     this.clock = options.clock ?? new Clock();
     this.#writes = options.writes ?? new Writes();
     this.#trust = options.trust;
-    this.#fetch = options.fetch ?? options.trust?.fetch ?? ((input, init) => fetch(input, init));
+    const send = options.fetch ?? options.trust?.fetch;
+    this.#fetch = async (input, init) => {
+      if (this.gate) await this.gate.wait(input, init?.signal);
+      return (send ?? fetch)(input, init);
+    };
   }
 
   async guest(name: string): Promise<Identity> {

@@ -135,6 +135,11 @@ export class Backlog {
     this.ended = false;
   }
 
+  /** retract takes back up to ms of the pause at the end, because the node may have been missing audio. */
+  retract(ms: number): void {
+    this.known = Math.max(this.#received.position, this.known - ms);
+  }
+
   /** drained reports whether all packets have been taken. */
   get drained(): boolean {
     return this.#queue.length === 0;

@@ -46,6 +46,9 @@ const skipMinMs = 500;
 const bridgedMs = 20;
 /** Concealment counts only after this many readings with speech, because statistics lag and would include the pause before. */
 const speechReadingsMin = 2;
+/** A device has slept if its timers have stopped for this long. It may then need wakeMs to reconnect. */
+const sleepMinMs = 3_000;
+const wakeMs = 15_000;
 
 /** PlaybackMeter turns ten readings a second into interruptions. Concealment counts only within speech, so pauses and DTX do not. */
 export class PlaybackMeter {
@@ -58,9 +61,21 @@ export class PlaybackMeter {
   #playedAt = 0; // when the timestamp last changed
   #speechReadings = 0;
   #pending = { ms: 0, times: 0 }; // concealed since the last packet; it counts if speech follows
+  #clocks: [monotonic: number, wall: number] | undefined;
+  #wakingUntil = -Infinity;
+
+  /** slept reports whether the device has slept since the last call, which is not an interruption. Some systems stop the monotonic clock meanwhile. */
+  slept(now: number, wall: number): boolean {
+    const [before, wallBefore] = this.#clocks ?? [now, wall];
+    this.#clocks = [now, wall];
+    if (Math.max(now - before, wall - wallBefore) < sleepMinMs) return false;
+    this.#wakingUntil = now + wakeMs;
+    return true;
+  }
 
   /** observe takes the next reading, which is undefined while there is no connection. replays says whether missed audio is being played. */
   observe(now: number, reading: Reading | undefined, replays: boolean): void {
+    if (now < this.#wakingUntil) return this.pause();
     const last = reading?.connection === this.#last?.connection ? this.#last : undefined;
     if (this.#receivedAt === undefined || (reading && reading.received > (last?.received ?? 0))) this.#receivedAt = now;
     else if (now - this.#receivedAt >= stallMinMs && !this.#open?.stall) {

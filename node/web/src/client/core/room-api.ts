@@ -170,7 +170,7 @@ export class RoomApi {
   }
 
   /** listeningTime returns the room's listener-minutes: the good ones, and the bad ones by cause. */
-  listeningTime(): Promise<Record<"good" | "speaker" | "cascade" | "node" | "network", number>> {
+  listeningTime(): Promise<Record<"good" | "speaker" | "cascade" | "node" | "network", number> & { unknown?: number }> {
     return this.#json("/playback/summary");
   }
 

@@ -18,9 +18,15 @@ export interface FrameSink {
 /** Finished is called after a sink's last frame, or with the error that has stopped it. */
 type Finished = (error?: unknown) => void;
 
-/** streamsFrames reports whether the browser plays frames without gaps. iPhones lack Media Source Extensions. */
+/** sourceClass returns the browser's implementation of Media Source Extensions. iPhones have only the managed one. */
+function sourceClass(): typeof MediaSource | undefined {
+  const scope = globalThis as { MediaSource?: typeof MediaSource; ManagedMediaSource?: typeof MediaSource };
+  return scope.MediaSource ?? scope.ManagedMediaSource;
+}
+
+/** streamsFrames reports whether the browser plays frames without gaps. */
 export function streamsFrames(): boolean {
-  return "MediaSource" in globalThis && MediaSource.isTypeSupported(webmType);
+  return sourceClass()?.isTypeSupported(webmType) === true;
 }
 
 /** playsFrames reports whether openSink works in this browser. */
@@ -31,6 +37,8 @@ export function playsFrames(): boolean {
 /** openSink returns the best sink that the browser supports. It stops when signal aborts. */
 export function openSink(element: HTMLAudioElement, signal: AbortSignal, finished: Finished): FrameSink {
   element.srcObject = null;
+  element.muted = false; // the element is reused
+  signal.addEventListener("abort", () => (element.playbackRate = element.defaultPlaybackRate = 1));
   element.addEventListener("error", () => finished(element.error), { signal });
   return new (streamsFrames() ? StreamSink : FileSink)(element, signal, finished);
 }
@@ -38,7 +46,7 @@ export function openSink(element: HTMLAudioElement, signal: AbortSignal, finishe
 /** StreamSink plays frames through Media Source Extensions. */
 class StreamSink implements FrameSink {
   readonly #element: HTMLAudioElement;
-  readonly #source = new MediaSource();
+  readonly #source = new (sourceClass()!)();
   readonly #pending = [webmHeader()];
   #buffer: SourceBuffer | undefined;
   #ending = false;
@@ -55,8 +63,9 @@ class StreamSink implements FrameSink {
     signal.addEventListener("abort", () => URL.revokeObjectURL(url));
     this.#element = element;
     element.addEventListener("ended", () => finished(), { signal });
+    element.disableRemotePlayback = true; // otherwise a ManagedMediaSource never opens
     element.src = url;
-    element.play().catch(finished); // Safari requires a user gesture
+    element.play().catch(finished);
   }
 
   /** After each underrun, Chromium waits for twice as much audio as before, up to three seconds at the speed of playback. */

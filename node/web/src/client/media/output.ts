@@ -35,6 +35,7 @@ export class Output {
   #spare: HTMLAudioElement[] = [];
   #prepared: readonly Source[] = []; // what the spare elements play
   #aside: HTMLAudioElement | undefined;
+  #reserve: HTMLAudioElement | undefined; // unlocked in advance, for aside
   #device = "";
   #volume = 1;
   #roomMuted = false; // the room is muted while a file plays instead
@@ -61,6 +62,10 @@ export class Output {
       for (const type of ["freeze", "resume"]) document.addEventListener(type, () => this.interrupted(type === "freeze"), { signal: this.#open.signal });
       for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element(unused.pop()), this.#open));
       this.#mute();
+    }
+    if (!this.#aside) {
+      load((this.#reserve ??= unused.pop() ?? document.createElement("audio")));
+      void this.#reserve.play().catch(() => undefined);
     }
     this.#resume();
   }
@@ -91,6 +96,8 @@ export class Output {
     this.#open?.abort();
     this.#open = this.#call = undefined;
     this.#paused = false;
+    if (this.#reserve) unused.push(this.#reserve);
+    this.#reserve = undefined;
     for (const element of [...this.#audible.splice(0), ...this.#spare.splice(0)]) {
       element.pause();
       load(element);
@@ -147,9 +154,9 @@ export class Output {
     await Promise.all(this.#all.map((element) => setSink(element, device)));
   }
 
-  /** aside mutes the room and provides an element that plays in its place, until signal aborts. Safari requires a user gesture for it. */
+  /** aside mutes the room and provides an element that plays in its place, until signal aborts. */
   aside(signal: AbortSignal): Aside {
-    const element = (this.#aside = this.#element());
+    const element = (this.#aside = this.#element(this.#reserve));
     void element.play().catch(() => undefined); // the element is empty; this only obtains autoplay permission
     const muteRoom = (roomMuted: boolean) => {
       this.#roomMuted = roomMuted;

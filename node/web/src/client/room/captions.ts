@@ -6,9 +6,14 @@ import type { Problem } from "../core/problem.ts";
 import { EventParser } from "../core/sse.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
 import { sleep } from "./sleep.ts";
+import { budgetStream } from "./stream-budget.ts";
 
 /** Nodes send a comment every 15 seconds. A stream that misses two is dead. */
 const silenceMs = 35_000;
+/** While the browser has more than streamsMax streams at a node with HTTP/1.1, captions are polled. */
+const streamsMax = 4;
+const pollMs = 1_000;
+const overBudget = new Error("too many streams are open");
 
 /** Source says where captions come from. pass returns the pass that admits the user to a locked room at another node, or "". */
 type Source = Pick<SessionOptions, "api" | "room" | "route"> & { pass: () => string };
@@ -77,14 +82,18 @@ export class CaptionReader {
         retryAfter = after;
       }
       if (signal.aborted) return;
+      if (end === "live") {
+        await sleep(pollMs, signal);
+        continue;
+      }
       this.#set({ status: end ?? "reconnecting" });
       if (end) return;
       await sleep(Math.max(retryAfter, backoff(failures, Math.random())), signal);
     }
   }
 
-  /** read reads one stream. It returns the final status if the node ends the stream permanently. */
-  async #read(signal: AbortSignal, opened: () => void): Promise<"idle" | "failed" | undefined> {
+  /** read reads one stream. It returns the final status if the node ends the stream permanently, and "live" after a poll. */
+  async #read(signal: AbortSignal, opened: () => void): Promise<"idle" | "failed" | "live" | undefined> {
     const request = new AbortController();
     const abort = () => request.abort();
     signal.addEventListener("abort", abort);
@@ -92,7 +101,9 @@ export class CaptionReader {
     try {
       const pass = this.#options.pass();
       const query = new URLSearchParams({ lang: this.#state.language, ...(this.#after && { after: this.#after }), ...(pass && { pass }) });
-      const bytes = (await this.#options.api.captions(this.#options.room, query, request.signal)).body!.getReader();
+      const response = await this.#options.api.captions(this.#options.room, query, request.signal);
+      void budgetStream(response, "", streamsMax, request.signal, () => request.abort(overBudget));
+      const bytes = response.body!.getReader();
       signal.throwIfAborted();
       opened();
       this.#set({ status: "live" });
@@ -115,6 +126,9 @@ export class CaptionReader {
         const end = events.find(({ type }) => type === "end");
         if (end) return (JSON.parse(end.data) as { reason?: string }).reason === "ended" ? "idle" : "failed";
       }
+    } catch (error) {
+      if (request.signal.reason === overBudget) return "live";
+      throw error;
     } finally {
       clearTimeout(watchdog);
       signal.removeEventListener("abort", abort);

@@ -6,9 +6,12 @@ import { asView, follow } from "../core/view.ts";
 import type { Presence } from "../core/presence.ts";
 import { presenceOf } from "../core/presence.ts";
 import type { Attempt } from "./reconnector.ts";
+import { budgetStream } from "./stream-budget.ts";
 
 /** The node sends a comment every 15 seconds; after two that did not come the connection is dead, whatever TCP thinks. */
 const silenceMs = 35_000;
+/** How many feeds of a browser stay open at a node with HTTP/1.1. Further ones reconnect every few seconds. */
+const feedsMax = 4;
 
 /** feed makes the attempt that follows a room: a snapshot first, then every change. It resumes after the last change it saw. */
 export function feed(options: {
@@ -107,6 +110,7 @@ export function feed(options: {
         lastId = "";
         return open(); // the room is everybody's to see, and the field for a name comes with it
       });
+      void budgetStream(response, "feed", feedsMax, silence.signal, end);
       const bytes = response.body!.getReader();
       const decoder = new TextDecoder();
       const parser = new EventParser();

@@ -8,6 +8,8 @@ import { sleep } from "./sleep.ts";
 const askMs = 500;
 /** How long a session at a node that has said so may take to come up before the next node is tried. */
 const goMs = 1_500;
+/** The same after every node has failed once. The network or the device may be slow, so a new attempt would not be faster. */
+const slowGoMs = 5_000;
 /** How long the silent node itself may take to say that it has the room: it may have started again, and there is no connection to it. */
 const backMs = 1_500;
 
@@ -129,6 +131,7 @@ export class Guard {
     const { base, candidates } = this.#options;
     const began = this.#options.now();
     for (let first = true; !flight.signal.aborted; first = false) {
+      const pause = sleep(restartDelay(this.#options.now() - began, Math.random()), flight.signal); // timeouts count towards it
       const free = (each: string) => (this.#busy.get(each) ?? 0) <= this.#options.now();
       const left = order(candidates(), base(), Math.random).filter(free);
       while (left.length > 0 && !flight.signal.aborted) {
@@ -138,7 +141,7 @@ export class Guard {
         this.#tell(true);
         if (free(base()) && (await this.#tryOf([base()], flight.signal, backMs))) return;
       }
-      await sleep(restartDelay(this.#options.now() - began, Math.random()), flight.signal);
+      await (first ? sleep(restartDelay(0, Math.random()), flight.signal) : pause);
     }
   }
 
@@ -151,7 +154,7 @@ export class Guard {
       const base = await Promise.any(asking.values()).catch(() => undefined);
       if (base === undefined || flight.aborted) return false;
       asking.delete(base);
-      if (!(await within(goMs, flight, (signal) => this.#options.go(base, signal)).catch((error: unknown) => this.#refused(base, error)))) continue;
+      if (!(await within(this.#alone ? slowGoMs : goMs, flight, (signal) => this.#options.go(base, signal)).catch((error: unknown) => this.#refused(base, error)))) continue;
       if (this.#flight?.signal === flight) this.#flight = undefined;
       this.#tell(false);
       this.#options.gone(base);

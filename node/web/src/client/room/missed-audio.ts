@@ -2,7 +2,7 @@ import type { View } from "../core/view.ts";
 import { onStage } from "../core/view.ts";
 import type { Player } from "../media/player.ts";
 import type { Outcome } from "./playback.ts";
-import type { Resume } from "./resume.ts";
+import type { Resume, Source } from "./resume.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
 
 type Context = SessionContext & { readonly channel: string; readonly pass: string };
@@ -43,10 +43,12 @@ export class MissedAudio {
     const loaded = (settings.catchUp || this.#offers) && sound.at !== "off" && (await import("./resume.ts").catch(() => undefined));
     if (loaded === undefined) this.#retry();
     if (!loaded || !session.shown.value.joined) return;
-    const { api, room } = this.#options;
+    const { api, room, route } = this.#options;
     this.#resume ??= new loaded.Resume(session, {
+      api,
       player: this.#player,
       silentMs: this.#silentMs,
+      others: () => route.others,
       clock: () => api.clock.now,
       open: (base, query, signal) => api.catchUp(base, room, { ...query, lang: session.channel, pass: session.pass }, signal),
       excerpt: (base, since) => session.api.excerpt(base, since, session.channel),
@@ -75,8 +77,8 @@ export class MissedAudio {
     this.#resume?.stop();
   }
 
-  /** play plays the offered gap, or the recording from its start. Call it during a user gesture. */
-  async play(source: "gap" | "recording"): Promise<Outcome> {
+  /** play plays the offered gap, or the recording from its start or the bookmark. Call it during a user gesture. */
+  async play(source: Source): Promise<Outcome> {
     if (!this.#resume) await this.start();
     return this.#resume?.play(source) ?? "nothing there";
   }

@@ -1,4 +1,4 @@
-import type { Diagnosis } from "../core/hearing.ts";
+import type { Diagnosis } from "../core/diagnosis.ts";
 import type { Presence } from "../core/presence.ts";
 import { Said } from "../core/problem.ts";
 import type { Store } from "../core/store.ts";

@@ -54,6 +54,8 @@ export interface PlaybackOptions extends Omit<ReaderOptions, "received" | "hungr
 export class Playback {
   /** done settles when the listener is live again. It rejects if no audio could be played. */
   readonly done: Promise<Outcome>;
+  /** Whether playback has failed to get the rest of the audio. */
+  incomplete = false;
   readonly #options: PlaybackOptions;
   readonly #backlog: Backlog;
   readonly #reader: BacklogReader;
@@ -78,6 +80,7 @@ export class Playback {
     const hungry = () => this.#first === undefined || this.#backlog.known - this.#played < prefetchMs;
     this.#reader = new BacklogReader(this.#backlog, options.base, { ...options, hungry, received: () => this.advance() });
     this.#reader.run(signal).catch((error: unknown) => {
+      this.incomplete = true;
       if (this.#backlog.speechEnd > 0)
         this.#backlog.ended = true; // play what has arrived
       else this.#end((error as { slug?: string }).slug === "nothing-kept" ? "nothing there" : { error });
@@ -112,6 +115,11 @@ export class Playback {
     this.#reader.reconnected();
   }
 
+  /** starved reports that the node has had no audio for ms. */
+  starved(ms: number): void {
+    this.#reader.starved(ms);
+  }
+
   /** reload fetches the rest of the audio again. Call it when a user was removed or the language has changed. */
   reload(): void {
     if (this.#backlog.ended) return this.stop();
@@ -143,8 +151,10 @@ export class Playback {
     const starved = !paused && !backlog.ended && backlog.drained && (stalled || backlog.known - played < lowMs) && now - this.#reader.waitingSince > patience;
     if (!backlog.ended && joinable && mayRejoin(backlog, played, live)) this.#finish(now);
     else if (now - this.#nearSince > (streamsFrames() ? pauseWaitMs : 0)) this.#end("caught up");
-    else if (starved || (!this.#options.requested && live - played > behindMaxMs)) this.#end(this.started ? "stopped" : "nothing there");
-    else this.#show(played, live, paused);
+    else if (starved || (!this.#options.requested && live - played > behindMaxMs)) {
+      this.incomplete = true;
+      this.#end(this.started ? "stopped" : "nothing there");
+    } else this.#show(played, live, paused);
   }
 
   /** finish makes the live audio audible, and lets the sink play the frames that it still has. */

@@ -1,7 +1,7 @@
 import type { Device, Options, Room, RoomState } from "../client.ts";
 import { claimsOf, grantOf } from "../core/api.ts";
 import { Downlink } from "../core/downlink.ts";
-import type { Diagnosis } from "../core/hearing.ts";
+import type { Diagnosis } from "../core/diagnosis.ts";
 import { linkOf } from "../core/place.ts";
 import type { Emoji } from "../core/presence.ts";
 import { isPrivate } from "../core/place.ts";

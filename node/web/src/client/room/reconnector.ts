@@ -26,6 +26,9 @@ const churnMax = 4;
 /** A pause of this length ends such a series. */
 const stableMs = 5_000;
 
+/** The first quickAttempts that get no response are at most 1.6 s apart. That covers the minute for which nodes buffer audio. */
+const quickAttempts = 60;
+
 /** What a reconnector needs. */
 export interface ReconnectorOptions {
   attempt: Attempt;
@@ -134,16 +137,16 @@ export class Reconnector {
   }
 
   #restart(): void {
-    this.#end();
+    this.#end(true);
     void this.#run();
   }
 
-  #end(): void {
+  /** end aborts all connections. keepTrials spares the escapes, which may be about to succeed. */
+  #end(keepTrials = false): void {
     clearTimeout(this.#timer);
     clearTimeout(this.#parting);
-    for (const controller of [...this.#alive, ...this.#trials]) controller.abort();
+    for (const controller of [...this.#alive, ...(keepTrials ? [] : this.#trials)]) controller.abort();
     this.#alive.clear();
-    this.#trials.clear();
   }
 
   async #run(): Promise<void> {
@@ -189,7 +192,7 @@ export class Reconnector {
       this.#missed(old, base, failure, least);
       return failure;
     }
-    this.#end();
+    this.#end(!(failure instanceof Problem && failure.final));
     this.#lost(base, failure, least);
     return failure;
   }
@@ -261,7 +264,7 @@ export class Reconnector {
 /** wait is how many ms to wait before attempt n: at least as long as the node asks for. */
 function wait(n: number, failure: unknown): number {
   const asked = failure instanceof Problem ? failure.after : 0;
-  return Math.max(positionIn(failure) > 0 ? 0 : backoff(n, Math.random()), Math.round(asked * (1 + Math.random() / 3)));
+  return Math.max(positionIn(failure) > 0 ? 0 : backoff(failure instanceof Problem || n > quickAttempts ? n : Math.min(n, 3), Math.random()), Math.round(asked * (1 + Math.random() / 3)));
 }
 
 /** positionIn returns the position in a full node's line that a refusal gives, or 0. */

@@ -1,7 +1,9 @@
 // Reports a listener's playback to their node. It loads on demand, and the public client serves it as /client/v1-reporter.js.
 import type { Api } from "../core/api.ts";
-import type { Diagnosis, HearingProblem } from "../core/hearing.ts";
-import { hearingOf, verdictOf } from "../core/hearing.ts";
+import type { Diagnosis } from "../core/diagnosis.ts";
+import { supportedVerdict } from "../core/diagnosis.ts";
+import type { HearingProblem } from "../core/hearing.ts";
+import { hearingOf } from "../core/hearing.ts";
 import { pathOf } from "../core/path.ts";
 import type { Reading } from "../core/playback-meter.ts";
 import { periodMaxMs, PlaybackMeter } from "../core/playback-meter.ts";
@@ -58,19 +60,20 @@ export class Reporter {
   #counts = { behindMs: 0, skippedMs: 0, reconnects: 0, left: "" }; // of that period
   #sending: Promise<void> | undefined;
   #reported = false;
-  #failed = false; // the last report did not reach the node
+  #failed = false; // the last report was not accepted
+  #unanswered = false; // it got no response at all
   #off = false; // the mesh accepts no reports
   #asked = false; // the user has asked for help
   #share = { value: 1, at: 0 };
   #problem: { cause: string; at: number } | undefined;
-  #last: { at: number; connection?: object; node: string | null; skippedMs: number };
+  #last: { at: number; connection?: object; base: string; node: string | null; skippedMs: number };
   #stream = { seconds: 0 }; // identifies the current HTTP stream
   #hearingAt = performance.now();
 
   constructor(session: Pick<SessionContext, "shown" | "role" | "me">, options: ReporterOptions) {
     this.#session = session;
     this.#options = options;
-    this.#last = { at: this.#from, node: session.shown.value.node, skippedMs: options.replay().abandonedMs };
+    this.#last = { at: this.#from, base: options.player.base, node: session.shown.value.node, skippedMs: options.replay().abandonedMs };
   }
 
   /** stop ends the visit with a last report. */
@@ -86,16 +89,16 @@ export class Reporter {
     await this.#report(this.#asked ? earlyMs : this.#reported ? periodMinMs : 0);
     this.#asked = true;
     const now = performance.now();
-    const { view, blocked, paused, sound, silent, node, region } = this.#session.shown.value;
+    const { view, blocked, paused, sound, feed, silent, node, region } = this.#session.shown.value;
     const unmuted = Object.entries(view?.participants ?? {}).filter(([user, { live, muted }]) => live && !muted && user !== this.#session.me);
     const recent = this.#meter.spans(now - everyMs, now).reduce((sum, { impairedMs }) => sum + impairedMs, 0);
     const cause = this.#problem && now - this.#problem.at < verdictLifeMs ? this.#problem.cause : this.#reported ? "good" : undefined;
-    const verdict = verdictOf({
+    const verdict = supportedVerdict({
       blocked: blocked || paused,
       everyoneMuted: unmuted.length === 0,
       cause,
-      offline: (sound.at !== "up" || silent) && (this.#failed || !this.#reported),
-      interrupted: recent >= troubleMs,
+      offline: (sound.at !== "up" || silent) && (this.#unanswered || feed.at !== "up"),
+      interrupted: recent >= troubleMs || sound.at !== "up" || silent,
       poorSpeaker: unmuted.some(([, { ssrc }]) => this.#options.presence().poorUplinks.includes(ssrc)),
     });
     const code = this.#mayReport ? this.#code : "";
@@ -137,9 +140,12 @@ export class Reporter {
     const skippedMs = abandonedMs + this.#meter.skippedMs;
     const last = this.#last;
     const reading = this.#read();
+    const { base } = this.#options.player;
+    if (this.#meter.slept(now, Date.now())) this.#from = now;
     this.#last = {
       at: now,
-      node: node ?? last.node,
+      base,
+      node: base === last.base ? (last.node ?? node) : node, // the state names the next node before its audio plays
       skippedMs,
       ...((reading ?? last.connection) && { connection: reading?.connection ?? last.connection! }),
     };
@@ -155,7 +161,7 @@ export class Reporter {
     this.#counts.skippedMs += skippedMs - last.skippedMs;
     if (behind && !behind.controls) this.#counts.behindMs += now - last.at;
     if (reading && last.connection && reading.connection !== last.connection) this.#counts.reconnects++;
-    if (last.node && node && node !== last.node) this.#counts.left = last.node;
+    if (last.node && base !== last.base) this.#counts.left = last.node;
     if (!this.#wanted) {
       if (now - this.#from > periodMaxMs) this.#counts = { behindMs: 0, skippedMs: 0, reconnects: 0, left: "" }; // no report will cover them
       return;
@@ -226,13 +232,18 @@ export class Reporter {
     try {
       const { cause, share, nextMs } = await api.playback<Schema<"PlaybackVerdict">>(player.base, room, report, resource);
       const counts = this.#counts;
-      this.#counts = { behindMs: counts.behindMs - behindMs, skippedMs: counts.skippedMs - skippedMs, reconnects: counts.reconnects - reconnects, left: "" };
+      this.#counts = {
+        behindMs: counts.behindMs - behindMs,
+        skippedMs: counts.skippedMs - skippedMs,
+        reconnects: counts.reconnects - reconnects,
+        left: counts.left === left ? "" : counts.left,
+      };
       [this.#from, this.#dueAt, this.#share] = [now, now + Math.max(nextMs, earlyMs), { value: share, at: now }];
-      [this.#off, this.#reported, this.#failed] = [!cause, !!cause, false];
+      [this.#off, this.#reported, this.#failed, this.#unanswered] = [!cause, !!cause, false, false];
       if (cause && cause !== "good") this.#problem = { cause, at: now };
     } catch (error) {
       const { status } = error as { status?: number }; // this module is bundled separately, so it cannot use instanceof
-      this.#failed = true;
+      [this.#failed, this.#unanswered] = [true, status === undefined];
       const unsupported = status === 404 && resource === ""; // older nodes lack the route; for a session, 404 can also mean that it has ended
       this.#dueAt = performance.now() + (status === undefined ? retryMs : unsupported ? shareLifeMs : everyMs);
     }

@@ -1,4 +1,5 @@
 // Plays earlier audio in place of the live audio. It loads on demand, and the public client serves it as /client/v1-resume.js.
+import type { Api } from "../core/api.ts";
 import type { Point } from "../core/backlog.ts";
 import { pointAt } from "../core/backlog.ts";
 import type { Excerpt } from "../core/excerpt.ts";
@@ -6,6 +7,7 @@ import { LivePosition } from "../core/live-position.ts";
 import { onStage } from "../core/view.ts";
 import { playsFrames, streamsFrames } from "../media/frame-sink.ts";
 import type { Player } from "../media/player.ts";
+import { OutageGate } from "./outage-gate.ts";
 import type { Outcome } from "./playback.ts";
 import { Playback } from "./playback.ts";
 import type { Behind, SessionContext } from "./session-state.ts";
@@ -24,12 +26,20 @@ const offerMaxMs = 60_000;
 const offerMs = 20_000;
 /** How far the HTTP stream is behind WebRTC. */
 const httpDelayMs = 3_000;
+/** A node that sends keepalives this often, but no audio, is cut off from the room. */
+const keepaliveMs = 500;
+
+/** Source selects the offered gap, or the recording from its start or from the bookmark. */
+export type Source = "gap" | "recording" | "bookmark";
 
 /** The dependencies of Resume. */
 export interface ResumeOptions {
-  player: Pick<Player, "aside" | "base" | "peer" | "session">;
+  api: Pick<Api, "gate">;
+  player: Pick<Player, "aside" | "base" | "peer" | "session" | "stats">;
   /** Returns for how long no packet has arrived. */
   silentMs: () => number;
+  /** Returns the other nodes that can serve the room. */
+  others: () => readonly string[];
   /** Returns the approximate time on the node's clock. */
   clock: () => number;
   /** Opens the catch-up stream of the node at base. */
@@ -42,6 +52,7 @@ export interface ResumeOptions {
 interface Gap {
   heard: Point; // the last packet before it
   base: string; // the node that sent that packet
+  starved?: boolean; // that node was missing the audio too
   ms: number;
   expires: number;
 }
@@ -57,9 +68,13 @@ export class Resume {
   #reportedAt = -Infinity;
   #online = true;
   #invited = false;
+  #pausedBySystem = false;
+  #audio: { peer: object; packets: number; at: number } | undefined; // when audio last arrived
+  #lostUntil = 0;
+  #gate: OutageGate | undefined;
   #delayMinMs = Infinity; // the least delay of the live audio since the listener went live
   #gap: Gap | undefined;
-  #playing: { playback: Playback; source: "gap" | "recording"; requested: boolean } | undefined;
+  #playing: { playback: Playback; source: Source; requested: boolean } | undefined;
   #abandonedMs = 0;
   #deferred: (() => void) | undefined;
 
@@ -79,19 +94,23 @@ export class Resume {
   }
 
   start(): void {
-    if (playsFrames()) this.#timer ??= setInterval(() => this.#tick(), tickMs);
+    this.#timer ??= setInterval(() => this.#tick(), tickMs);
   }
 
   stop(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
     this.#live = new LivePosition();
-    this.goLive();
+    this.#audio = undefined;
+    this.#holdRequests(false);
+    this.#session.shown.set({ lost: 0 });
+    this.#interrupt();
   }
 
-  /** play plays the offered gap, or the recording from its start. Call it during a user gesture. */
-  play(source: "gap" | "recording"): Promise<Outcome> {
-    const gap = source === "gap" ? this.#gap : { heard: pointAt(0), base: this.#options.player.base };
+  /** play plays earlier audio on request. Call it during a user gesture. */
+  play(source: Source): Promise<Outcome> {
+    const gap =
+      source === "gap" ? this.#gap : { heard: pointAt(source === "bookmark" ? this.#session.shown.value.bookmark : 0), base: this.#options.player.base };
     this.goLive();
     return gap ? this.#begin(gap, source, true).done : Promise.resolve("nothing there");
   }
@@ -100,8 +119,16 @@ export class Resume {
     this.#playing?.playback.setPaused(paused);
   }
 
-  /** goLive skips the rest of the earlier audio, and withdraws the offer of a gap. */
+  /** goLive skips the rest of the earlier audio, and withdraws all offers. */
   goLive(): void {
+    this.#gap = undefined;
+    this.#release();
+    this.#session.shown.set({ bookmark: 0 });
+  }
+
+  /** interrupt is like goLive, but keeps the position in the recording. */
+  #interrupt(): void {
+    if (this.#playing && this.#playing.source !== "gap") this.#session.shown.set({ bookmark: this.#playing.playback.playedAt });
     this.#gap = undefined;
     this.#release();
   }
@@ -132,24 +159,60 @@ export class Resume {
     const { view, settings, blocked, gone, restarts, delayed, sound } = this.#session.shown.value;
     const wasOnline = this.#online;
     const wasInvited = this.#invited;
-    this.#online = delayed ? sound.at === "up" : this.#options.silentMs() < gapMinMs;
+    const silentMs = this.#withoutAudioMs(now);
+    this.#online = delayed ? sound.at === "up" : silentMs < gapMinMs;
+    this.#holdRequests(!delayed && !restarts && this.#options.silentMs() >= gapMinMs);
+    const starved = wasOnline && !this.#online && !delayed && this.#options.silentMs() < keepaliveMs;
     this.#invited = view?.invitations[this.#session.me ?? ""] !== undefined;
     const interrupted = this.#online ? this.#observe(now) : undefined;
     const automatic = settings.catchUp && streamsFrames() && !this.#invited && !blocked;
     const listens = view?.state === "live" && !onStage(this.#session.role) && !gone && !restarts;
-    if (!listens || (this.#invited && !wasInvited) || (this.#playing?.requested === false && !automatic)) this.goLive();
+    if (!listens || (this.#invited && !wasInvited) || (this.#playing?.requested === false && !automatic)) this.#interrupt();
     else if (this.#playing) {
       if (this.#online && !wasOnline) this.#playing.playback.reconnected();
+      if (starved) this.#playing.playback.starved(silentMs);
+      this.#followSystem(blocked);
       this.#playing.playback.advance();
     } else if (wasOnline && !this.#online && !delayed) {
-      const since = this.#options.silentMs() + pauseMarginMs;
+      const since = silentMs + pauseMarginMs;
       const heard = this.#live.at(now - since) ?? pointAt(this.#options.clock() - since);
-      this.#gap ??= { heard, base: this.#options.player.base, ms: 0, expires: Infinity };
-      this.#gap.ms += gapMinMs;
-      if (automatic) this.#begin({ heard, base: this.#options.player.base }, "gap", false);
+      this.#gap ??= { heard, base: this.#options.player.base, starved, ms: 0, expires: Infinity };
+      this.#gap.ms += silentMs;
+      if (automatic) this.#begin({ heard, base: this.#options.player.base, starved }, "gap", false);
     } else if (interrupted && automatic) this.#begin({ heard: interrupted, base: this.#options.player.base }, "gap", false);
     this.#offer(now, wasOnline ? 0 : now - this.#tickedAt);
     this.#tickedAt = now;
+  }
+
+  #holdRequests(hold: boolean): void {
+    if (hold === (this.#gate !== undefined)) return;
+    this.#gate?.open();
+    this.#options.api.gate = this.#gate = hold ? new OutageGate() : undefined;
+  }
+
+  /** withoutAudioMs returns for how long no audio has arrived. Keepalives do not count, and a silent room still sends a packet every 400 ms. */
+  #withoutAudioMs(now: number): number {
+    const { player, silentMs } = this.#options;
+    const { stats } = player;
+    let packets = 0;
+    for (const entry of stats?.report.values() ?? []) if (entry.type === "inbound-rtp") packets += entry.packetsReceived;
+    if (stats && packets > (stats.peer === this.#audio?.peer ? this.#audio.packets : 0)) this.#audio = { peer: stats.peer, packets, at: now };
+    if (onStage(this.#session.role) || this.#session.shown.value.delayed) this.#audio = undefined;
+    // If the page's timers have stopped, the statistics are stale until the next tick.
+    if (this.#audio && this.#online) this.#audio.at = Math.min(now, this.#audio.at + Math.max(0, now - this.#tickedAt - keepaliveMs));
+    return Math.max(silentMs(), now - (this.#audio?.at ?? now));
+  }
+
+  /** followSystem pauses and resumes earlier audio with the room's output, for example when headphones are unplugged. */
+  #followSystem(blocked: boolean): void {
+    if (blocked !== this.#pausedBySystem) this.setPaused(blocked);
+    this.#pausedBySystem = blocked;
+  }
+
+  /** lose tells the listener of audio that cannot be played. */
+  #lose(ms: number): void {
+    this.#lostUntil = performance.now() + offerMs;
+    this.#session.shown.set({ lost: this.#session.shown.value.lost + Math.round(ms / 1000) });
   }
 
   /** offer shows the length of a gap that has not played. offlineMs is for how long the network was down since the last call. */
@@ -158,7 +221,14 @@ export class Resume {
     if (gap && offlineMs > 0) Object.assign(gap, { ms: gap.ms + offlineMs, expires: now + offerMs });
     if (gap && (now > gap.expires || this.#playing?.playback.started)) this.#gap = undefined;
     const ms = this.#gap?.ms ?? 0;
-    if (this.#online) this.#session.shown.set({ missed: this.#playing || ms < offerMinMs || ms > offerMaxMs ? 0 : Math.round(ms / 1000) });
+    if (now > this.#lostUntil) this.#session.shown.set({ lost: 0 });
+    if (!this.#online) return;
+    const pending = !this.#playing && ms >= offerMinMs;
+    if (pending && (ms > offerMaxMs || !playsFrames())) {
+      this.#gap = undefined;
+      this.#lose(ms);
+    }
+    this.#session.shown.set({ missed: pending && this.#gap ? Math.round(ms / 1000) : 0 });
   }
 
   /** observe tracks the position of the live audio. If that has fallen behind or has skipped ahead, it returns the last packet in order. */
@@ -182,15 +252,20 @@ export class Resume {
     return delayMs - this.#delayMinMs >= gapMinMs ? this.#live.at(-Infinity) : undefined;
   }
 
-  #begin({ heard, base }: Pick<Gap, "heard" | "base">, source: "gap" | "recording", requested: boolean): Playback {
-    const { player, open, excerpt, clock } = this.#options;
+  #begin({ heard, base, starved }: Pick<Gap, "heard" | "base" | "starved">, source: Source, requested: boolean): Playback {
+    const { player, open, excerpt, clock, others } = this.#options;
     const playback = new Playback({
       heard,
       base,
       requested,
       aside: (signal) => player.aside(signal),
       open: (at, since, signal) => open(at, { since: since.toISOString(), session: this.#sessions.get(at) ?? "" }, signal),
-      recorded: source === "recording" ? excerpt : undefined,
+      recorded: source === "gap" ? undefined : excerpt,
+      others,
+      lost: (ms) => {
+        if (!requested) this.#abandonedMs += ms;
+        this.#lose(ms);
+      },
       current: () => (this.#online || this.ending ? player.base : ""),
       clock,
       delayMs: () => this.#live.delayMs,
@@ -201,18 +276,21 @@ export class Resume {
       show: (behind) => this.#show(behind),
     });
     this.#playing = { playback, source, requested };
-    const current = () => this.#playing?.playback === playback;
-    const abandoned = () => current() && !requested && (this.#abandonedMs += Math.max(0, clock() - playback.playedAt));
+    const ended = (failed: boolean) => {
+      if (this.#playing?.playback !== playback) return;
+      if (!failed) return source === "gap" ? this.#interrupt() : this.goLive();
+      if (requested) return this.#interrupt();
+      const ms = Math.max(0, clock() - playback.playedAt);
+      this.#abandonedMs += ms;
+      // The rest is offered instead, or reported as lost.
+      if (!this.#gap || ms > offerMaxMs) this.#gap = { heard: pointAt(playback.playedAt), base, ms, expires: performance.now() + offerMs };
+      this.#release();
+    };
     playback.done.then(
-      (outcome) => {
-        if (outcome !== "caught up") abandoned();
-        if (current()) this.goLive();
-      },
-      () => {
-        abandoned();
-        if (current()) this.#release(); // the gap is offered instead
-      },
+      () => ended(playback.incomplete),
+      () => ended(true),
     );
+    if (starved) playback.starved(0);
     playback.advance();
     return playback;
   }

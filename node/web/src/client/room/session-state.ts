@@ -35,6 +35,8 @@ export interface SessionState {
   delayed: boolean; // the room plays as an HTTP stream, a few seconds behind
   behind: Behind | null; // set while earlier audio plays in place of the live audio
   missed: number; // the seconds of a gap that the listener can play on request, or 0
+  lost: number; // the seconds of a recent gap that cannot be played, or 0
+  bookmark: number; // where playback of the recording was interrupted, by the node's clock, or 0
   hearing: Hearing | null; // while the user is on stage: how well the listeners hear the room
   silent: boolean; // no packets arrive, and no other node is available
   restarts: boolean; // the only node has announced its shutdown
@@ -112,6 +114,8 @@ export function initialState(settings: Settings): SessionState {
     delayed: false,
     behind: null,
     missed: 0,
+    lost: 0,
+    bookmark: 0,
     hearing: null,
     silent: false,
     restarts: false,

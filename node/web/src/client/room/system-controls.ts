@@ -19,9 +19,9 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
   let own: MediaMetadata | null = null;
   let silence: HTMLAudioElement | undefined;
   const update = (attached = true) => {
-    const { joined, paused, blocked, view, microphone, voice } = session.shown.value;
+    const { joined, paused, blocked, view, microphone, voice, behind } = session.shown.value;
     const active = attached && (joined || paused);
-    const playing = active && joined && !blocked;
+    const playing = active && joined && !blocked && !behind?.controls?.paused;
     const title = view?.title ?? "";
     const artist = view?.participants[view.host]?.name ?? "";
     const open = active && microphone === "on" && voice.at === "up";
@@ -41,9 +41,14 @@ export function attachMediaSession(session: Session, { link, album = "" }: { lin
     const handlers = {
       play: () => {
         session.unlock();
+        session.earlier.setPaused(false);
         if (!session.shown.value.joined) session.join();
       },
-      pause: () => session.pause(),
+      pause: () => {
+        const { behind } = session.shown.value;
+        if (behind?.controls && behind.seconds) session.earlier.setPaused(true);
+        else session.pause();
+      },
       stop: () => session.leave(),
       togglemicrophone: open ? () => void session.setMuted(!muted).catch(failed) : null,
     };

@@ -637,6 +637,8 @@ export default {
 
   catchUp: {
     behind: "{time} behind live",
+    lost: "You missed up to {time} of the room. It cannot be played here.",
+    bookmark: "Continue where you stopped",
     resume: "Resume",
     setting: "Continue after an outage",
     settingLead: "Plays what you missed, a little faster, until you are live again.",
@@ -1064,6 +1066,10 @@ export default {
     speakerRemedy: "This is not caused by your device. The host’s page shows the problem too.",
     mesh: "The service has a problem",
     meshRemedy: "This is not caused by your device. If it continues, copy the details and send them to support.",
+    unreachable: "The service cannot be reached",
+    unreachableRemedy: "No server is answering. This can be your connection or the service. The page keeps trying.",
+    unknown: "The audio was interrupted",
+    unknownRemedy: "The cause is not known. If it continues, copy the details and send them to support.",
     test: "Play a test sound",
     copy: "Copy details",
     copied: "Details copied",

@@ -43,10 +43,10 @@ const mediaEvents = ["timeupdate", "play", "pause", "waiting", "playing", "seeke
 
 /**
  * usePlayback plays a recording. sources are URLs of its file, the preferred one first, or null while they are not known.
- * Playback starts at the position in the page's link. When recorded changes, for example after a trim, the new file
+ * Playback starts at bookmark, which is in Unix milliseconds, or else at the position in the page's link. When recorded changes, for example after a trim, the new file
  * continues at the same audio. A change of sources alone, such as a renewed token, does not interrupt playback.
  */
-export function usePlayback(recorded: Recorded, sources: readonly string[] | null): Playback {
+export function usePlayback(recorded: Recorded, sources: readonly string[] | null, bookmark = 0): Playback {
   const element = useRef<HTMLAudioElement>(null);
   const [, render] = useReducer((n: number) => n + 1, 0);
   const [preferences, setPreferences] = useState(loadPreferences);
@@ -56,7 +56,7 @@ export function usePlayback(recorded: Recorded, sources: readonly string[] | nul
   const latest = useRef({ sources, preferences, passage });
   latest.current = { sources, preferences, passage };
   const file = useRef<Recorded | null>(null); // the recording that the element has
-  const pending = useRef<number | null>(placeOfMoment(recorded, location.search)); // the position while the file loads
+  const pending = useRef<number | null>(placeOfMoment(recorded, bookmark ? `?t=${bookmark / 1000}` : location.search)); // the position while the file loads
   const position = () => pending.current ?? element.current?.currentTime ?? 0;
   const play = () => void element.current?.play().catch(() => undefined); // a failure also fires an error event
 

@@ -185,7 +185,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
   const origin = useShareOrigin();
   const copy = useCopy();
   const { sources, download } = useFile(session, view.id, recorded, edition, language);
-  const playback = usePlayback(recorded, sources);
+  const playback = usePlayback(recorded, sources, session.shown.value.bookmark);
   usePlaybackKeys(playback);
   useLockScreen(playback, view.title, hostName(view), linkOf(location.origin, view.id));
   const share = (query: string) => void copy(linkOf(origin, view.id) + query + (language && `&lang=${language}`));

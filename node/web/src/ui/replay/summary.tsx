@@ -73,8 +73,8 @@ function Listening({ session }: { session: Session }): JSX.Element | null {
   const [share, setShare] = useState(NaN);
   useEffect(() => {
     const load = async () => {
-      const { good, speaker, cascade, node, network } = await session.api.listeningTime();
-      setShare(good / (good + speaker + cascade + node + network));
+      const { good, speaker, cascade, node, network, unknown = 0 } = await session.api.listeningTime();
+      setShare(good / (good + speaker + cascade + node + network + unknown));
     };
     const timer = setTimeout(() => load().catch(() => undefined), lastReportsMs); // the summary is complete without this line
     return () => clearTimeout(timer);

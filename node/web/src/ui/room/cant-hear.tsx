@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Diagnosis } from "../../client/core/hearing.ts";
+import type { Diagnosis } from "../../client/core/diagnosis.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
@@ -17,7 +17,7 @@ export function CantHearSheet({ session, close }: { session: Session; close: () 
   const audio = useRef<HTMLAudioElement>(null);
   const [sound] = useState(() => URL.createObjectURL(testSound()));
   useEffect(() => {
-    const offline = { verdict: "network", code: "", details: "" } as const; // the reporter could not load
+    const offline = { verdict: "unreachable", code: "", details: "" } as const; // the reporter could not load
     const refresh = () => void session.reports.diagnose().then(setDiagnosis, () => (session.shown.value.joined ? setDiagnosis(offline) : close()));
     refresh();
     const timer = setInterval(refresh, refreshMs);

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import type { Source } from "../../client/room/resume.ts";
 import type { Behind } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/earlier.css";
@@ -11,7 +12,14 @@ import { Again, Pause, Play } from "../shared/icons.tsx";
 export function CatchUpBar({ session }: { session: Session }): JSX.Element | null {
   const behind = useStore(session.shown, (state) => state.behind);
   const missed = useStore(session.shown, (state) => state.missed);
+  const lost = useStore(session.shown, (state) => state.lost);
+  const bookmark = useStore(session.shown, (state) => state.bookmark);
+  const app = useApp();
+  useEffect(() => {
+    if (lost > 0) app.note(text.catchUp.lost({ time: span(lost) }));
+  }, [lost]);
   useEffect(() => session.earlier.offerGaps(), [session]);
+  if (bookmark && !behind && !missed) return <Earlier session={session} label={text.catchUp.bookmark} source="bookmark" />;
   return behind ? <Position session={session} behind={behind} /> : missed > 0 ? <Missed session={session} seconds={missed} /> : null;
 }
 
@@ -48,8 +56,8 @@ function Missed({ session, seconds }: { session: Session; seconds: number }): JS
   return <Earlier session={session} label={label} source="gap" />;
 }
 
-/** Earlier is a button that plays the missed audio, or the recording from its start. */
-export function Earlier(props: { session: Session; label: string; source: "gap" | "recording"; started?: () => void }): JSX.Element {
+/** Earlier is a button that plays the missed audio, or the recording from its start or the bookmark. */
+export function Earlier(props: { session: Session; label: string; source: Source; started?: () => void }): JSX.Element {
   const app = useApp();
   const play = async () => {
     props.started?.();
