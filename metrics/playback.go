@@ -31,7 +31,7 @@ func newPlayback(f factory) Playback {
 	}, []string{"transport", "verdict"})
 	f.r.MustRegister(seconds)
 	for _, transport := range []string{"udp", "tcp", "turn", "http"} {
-		for _, verdict := range []string{"good", "speaker", "cascade", "node", "network"} {
+		for _, verdict := range []string{"good", "speaker", "cascade", "node", "network", "unknown"} {
 			p.seconds[[2]string{transport, verdict}] = &Counter{seconds.WithLabelValues(transport, verdict)}
 		}
 	}
