@@ -14,8 +14,11 @@ export interface Hearing {
 
 /** Diagnosis is the answer to "Can't hear?". */
 export interface Diagnosis {
-  /** muted means that nobody on stage is unmuted, quiet that nobody is speaking, and good that the audio arrives and plays. */
-  verdict: "good" | "muted" | "quiet" | HearingProblem;
+  /**
+   * muted means that nobody on stage is unmuted, quiet that nobody is speaking, and good that the audio arrives and plays. unreachable means
+   * that no node answers, and unknown that the audio was interrupted without evidence of a cause.
+   */
+  verdict: "good" | "muted" | "quiet" | "unreachable" | "unknown" | HearingProblem;
   /** The code by which an operator finds the session, or "" if reports are off or an anonymous listener has no WHEP session. */
   code: string;
   /** A few lines in English for a support request. */
@@ -56,13 +59,13 @@ export interface Symptoms {
   poorSpeaker: boolean;
 }
 
-/** verdictOf returns the most likely reason why a listener cannot hear. */
+/** verdictOf returns why a listener cannot hear. The client can measure an interruption, but only a node can name its cause. */
 export function verdictOf({ blocked, everyoneMuted, quiet, cause, offline, interrupted, poorSpeaker }: Symptoms): Diagnosis["verdict"] {
   if (blocked) return "blocked";
-  if (offline) return "network";
+  if (offline) return "unreachable";
   if (everyoneMuted) return "muted";
   if (cause === "cascade" || cause === "node") return "mesh";
   if (cause === "speaker" || cause === "network") return cause;
   if (poorSpeaker) return "speaker";
-  return interrupted && cause === undefined ? "network" : quiet ? "quiet" : "good";
+  return interrupted || cause === "unknown" ? "unknown" : quiet ? "quiet" : "good";
 }
