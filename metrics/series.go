@@ -118,6 +118,7 @@ type Set struct {
 	EgressRTT         *Histogram
 	EgressJitter      *Histogram
 	MixLate           *Counter
+	MixCodecFailures  *Counter
 	MixedFrames       *Counter
 	DrainRemaining    *Gauge
 	HTTPResponses     *CounterVec // code
@@ -246,6 +247,7 @@ func (s *Set) ofCertificates(f factory) {
 func (s *Set) ofUplinks(f factory) {
 	s.IngestMissed = f.counter("rotunda_ingest_missed_total", "RTP packets from speakers that were missing when a later one arrived, including those repaired afterwards.")
 	s.IngestRepaired = f.counters("rotunda_ingest_repaired_total", "Missing RTP packets from speakers that were recovered from redundant audio (red) or by retransmission (nack).", "method", ingestRepairs)
+	s.MixCodecFailures = f.counter("rotunda_mix_codec_failures_total", "Errors and panics of codecs in this home's mixers. Each costs a frame and replaces the codec.")
 	s.MixLate = f.counter("rotunda_mix_late_frames_total", "Frames of speakers that reached this home too late to be played live. Recordings contain them.")
 	s.IngestPoor = f.gauge("rotunda_ingest_poor_connections", "Microphone sessions on this node whose connection is poor.", nil)
 }

@@ -119,9 +119,10 @@ func (h *home) set(sources []desired.Pull, languages []string, other *desired.Pu
 func (h *home) setEncoding(e room.Encoding) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
-	h.mixer.SetBitrates(e.Mix, e.ForwardMax)
+	o := mix.Options{Bitrate: e.Mix, Music: e.Music, ForwardMax: e.ForwardMax}
+	h.mixer.SetOptions(o)
 	for _, c := range h.channels {
-		c.mixer.SetBitrates(e.Mix, e.ForwardMax)
+		c.mixer.SetOptions(o)
 	}
 }
 
@@ -178,8 +179,7 @@ func (h *home) updateSubscriptions() {
 	h.watchOther()
 }
 
-// frame passes a speaker's frame to the mixers that carry that speaker. While only one user speaks, a mixer forwards the
-// frame immediately, without waiting for its next tick.
+// frame passes a speaker's frame to the mixers that carry that speaker.
 func (h *home) frame(now time.Time, p *desired.Pull, f *rotunda.Frame) {
 	h.mixMu.Lock()
 	defer h.mixMu.Unlock()
@@ -245,11 +245,15 @@ func (h *home) tick() (next time.Time) {
 		for h.now = time.Now(); !m.Next().After(h.now); h.now = time.Now() {
 			m.Tick(h.now)
 		}
-		if late := m.TakeLate(); late > 0 && language == "" {
-			h.metrics.MixLate.Add(float64(late))
+		stats := m.TakeStats()
+		if stats.Late > 0 && language == "" {
+			h.metrics.MixLate.Add(float64(stats.Late))
+		}
+		if stats.CodecFailures > 0 {
+			h.metrics.MixCodecFailures.Add(float64(stats.CodecFailures))
 		}
 		due := m.Next()
-		if !m.Mixes() {
+		if !m.Urgent() {
 			due = onGrid(due)
 		}
 		if next.IsZero() || due.Before(next) {

@@ -30,7 +30,7 @@ const (
 	lossRunMax = 3                // of packets missing in a row that count: error correction helps against single losses
 	lossHigh   = .015             // loss from which waiting for in-band error correction pays
 	lossLow    = .005             // loss below which it no longer does
-	peakFall   = time.Millisecond // for each packet; slower than the mixer can shorten speech
+	peakFall   = time.Millisecond // for each packet; slower than the player can shorten speech
 	strangeMin = 2 * time.Second  // a transit this far from the last ones belongs to another clock
 )
 

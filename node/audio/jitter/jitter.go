@@ -1,7 +1,7 @@
-// Package jitter puts one speaker's frames in order and says, for every piece of audio that the mixer needs, what it is to
+// Package jitter puts one speaker's frames in order and says, for every piece of audio that the player needs, what it is to
 // be made of: a packet, a repair, concealment or silence. A frame is waited for no longer than the target delay, which follows
 // the measured jitter between 20 and 200 ms; where the audio runs ahead of or behind its time (a clock that drifts, a burst,
-// a target that moved), the buffer says by how much the mixer may shorten or stretch it.
+// a target that moved), the buffer says by how much the player may shorten or stretch it.
 //
 // Its invariant: audio leaves in the order it was spoken, nothing twice, and never later than staleMax behind its time.
 // Silence is not loss: where consecutive sequence numbers carry timestamps that are apart, the speaker said nothing (DTX).
@@ -78,19 +78,17 @@ type Stats struct {
 	Played, Repaired, Concealed uint64 // items by kind
 	Late, Duplicate             uint64 // frames dropped on arrival
 	Discarded                   uint64 // frames dropped because their audio had become too old, or the buffer full
-	Missed                      uint64 // frames from PushSpeech that were late or discarded
 	Restarts                    uint64 // changes of the sender's count or clock
 }
 
 type slot struct {
-	full   bool
-	seq    rotunda.Seq
-	ts     uint32
-	ticks  int
-	level  uint8
-	empty  bool // a DTX packet
-	speech bool // added with PushSpeech
-	data   []byte
+	full  bool
+	seq   rotunda.Seq
+	ts    uint32
+	ticks int
+	level uint8
+	empty bool // a DTX packet
+	data  []byte
 }
 
 // Buffer is the jitter buffer of one speaker. Make it with New.
@@ -124,7 +122,6 @@ func (b *Buffer) Reset() {
 	for i := range b.slots {
 		if s := &b.slots[i]; s.full {
 			s.full = false
-			b.countMissed(s)
 		}
 	}
 	b.est.reset()
@@ -169,7 +166,7 @@ func (b *Buffer) Push(now time.Time, f *rotunda.Frame) Drop {
 		b.discardBefore(f.Seq - Slots + 1)
 	}
 	s.full, s.seq, s.ts, s.level = true, f.Seq, f.Timestamp, f.Level
-	s.ticks, s.empty, s.speech = info.Ticks(), info.Empty, false
+	s.ticks, s.empty = info.Ticks(), info.Empty
 	s.data = append(s.data[:0], f.Payload...)
 	b.held++
 	if f.Seq > b.newest {
@@ -179,22 +176,6 @@ func (b *Buffer) Push(now time.Time, f *rotunda.Frame) Drop {
 		b.est.overtaken()
 	}
 	return None
-}
-
-// PushSpeech is like Push, and counts the frame in Stats.Missed if it is never played.
-func (b *Buffer) PushSpeech(now time.Time, f *rotunda.Frame) {
-	switch b.Push(now, f) {
-	case None:
-		b.slots[f.Seq%Slots].speech = true
-	case Late:
-		b.stats.Missed++
-	}
-}
-
-func (b *Buffer) countMissed(s *slot) {
-	if s.speech {
-		b.stats.Missed++
-	}
 }
 
 // Take takes out the oldest frame, whatever its time; ok is false where there is none. It says nothing of the time.
@@ -208,43 +189,6 @@ func (b *Buffer) Take() (it Item, ok bool) {
 	return Item{Kind: Play, Seq: h.seq, Stamp: h.ts, Payload: h.data, Ticks: h.ticks, Level: h.level}, true
 }
 
-// Passed notes a frame that arrived now and was played at once, past the buffer: what comes next goes on behind it. It reports false
-// where the frame belongs to another count or clock than those before.
-func (b *Buffer) Passed(now time.Time, f *rotunda.Frame, quiet bool) bool {
-	same := b.est.arrived(now, f.Timestamp) && f.Seq+restartMin >= b.next
-	if !same {
-		b.Reset()
-		b.stats.Restarts++
-		b.est.arrived(now, f.Timestamp)
-	}
-	b.stats.Played++
-	if same && b.started && f.Seq < b.next { // overtaken
-		b.est.overtaken()
-		return true
-	}
-	if b.held > 0 {
-		b.discardBefore(f.Seq + 1)
-	}
-	if b.started && same {
-		b.est.missed(f.Seq - b.next)
-	}
-	b.started, b.playing = true, true
-	b.next, b.newest, b.nextTS = f.Seq+1, f.Seq, f.Timestamp+windowTicks
-	b.ticks, b.quiet, b.run, b.debt = windowTicks, quiet, 0, 0
-	return same
-}
-
-// DiscardOverdue drops the oldest frames that should have been played more than grace ago. It keeps the newest frame.
-func (b *Buffer) DiscardOverdue(now time.Time, grace time.Duration) {
-	for b.held > 1 {
-		h := b.head()
-		if now.Sub(b.est.due(now, h.ts)) <= grace {
-			return
-		}
-		b.discardBefore(h.seq + 1)
-	}
-}
-
 // discardBefore lets go of all frames before seq.
 func (b *Buffer) discardBefore(seq rotunda.Seq) {
 	for i := range b.slots {
@@ -252,7 +196,6 @@ func (b *Buffer) discardBefore(seq rotunda.Seq) {
 			s.full = false
 			b.held--
 			b.stats.Discarded++
-			b.countMissed(s)
 		}
 	}
 	b.next = seq
@@ -272,7 +215,7 @@ func (b *Buffer) head() *slot {
 	panic("jitter: frames held but none in the window")
 }
 
-// Pop says what is played next. now is the start of the mixer's window of 20 ms, and queued, less than FrameTicks, how many
+// Pop says what is played next. now is the start of the player's window of 20 ms, and queued, less than FrameTicks, how many
 // ticks of it are filled already. The mixer calls Pop until the window is full or the answer is Silence.
 func (b *Buffer) Pop(now time.Time, queued int) Item {
 	at := now.Add(rotunda.DurationOf(queued))
@@ -283,7 +226,6 @@ func (b *Buffer) Pop(now time.Time, queued int) Item {
 			return b.drained()
 		case b.stale(now, at, h):
 			b.stats.Discarded++
-			b.countMissed(h)
 			b.release(h)
 		case !b.playing:
 			return b.begin(now, at, queued, h)

@@ -15,8 +15,8 @@ import (
 func TestProgramDoesNotDrift(t *testing.T) {
 	t.Parallel()
 	m := tap(mix.Options{}, mix.Codecs{
-		NewDecoder: func() (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 300, Amplitude: .1}}, nil },
-		NewEncoder: func(mix.Options) (mix.Encoder, error) { return deaf{}, nil },
+		NewDecoder: func(int) (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 300, Amplitude: .1}}, nil },
+		NewEncoder: func(int, int) (mix.Encoder, error) { return deaf{}, nil },
 	})
 	random, talks := rand.New(rand.NewPCG(1, 2)), map[rotunda.SSRC]bool{}
 	people := []rotunda.SSRC{1, 2}

@@ -64,10 +64,7 @@ func (m *Mixer) updateInterpreters() {
 	if d.spoke.IsZero() {
 		return
 	}
-	now := m.clock
-	if d.spoke.After(now) { // the clock stands still during a solo
-		now = d.spoke
-	}
+	now := m.clock()
 	switch present := slices.ContainsFunc(m.speakers, func(s *speaker) bool { return s.interpreter }); {
 	case !present && d.removed.IsZero():
 		d.removed = now
@@ -79,38 +76,47 @@ func (m *Mixer) updateInterpreters() {
 // trackInterpreter starts or extends the ducking if s is an interpreter who has just spoken.
 func (m *Mixer) trackInterpreter(s *speaker) {
 	d := &m.duck
-	if !s.interpreter || !s.voice.After(d.spoke) {
+	if !s.interpreter || !s.current.voice {
 		return
 	}
-	if !m.ducks(s.voice) {
+	if !m.ducks() {
 		*d = ducking{gain: duckGainMax}
 	}
-	d.spoke, d.removed, d.power = s.voice, time.Time{}, s.meter.Power()
+	d.spoke, d.removed, d.power = m.clock(), time.Time{}, s.power()
 	d.windows++
 }
 
-// measureLoudness measures the current window of s if it holds a voice and ducking needs its loudness.
+// measureLoudness measures the track of s if it holds a voice and ducking needs its loudness.
 func (m *Mixer) measureLoudness(s *speaker) {
-	if !s.voice.Equal(m.clock) || !s.interpreter && !m.ducks(m.clock) {
+	t := s.track
+	if s.current == nil || !s.current.voice || !m.ducks() {
 		return
 	}
-	if s.meter == nil {
-		s.meter = loudness.NewMeter()
+	if t.meter == nil {
+		t.meter = loudness.NewMeter()
 	}
-	s.meter.Add(m.part[:])
+	t.meter.Add(downmix(&m.bus.input, &t.samples))
+}
+
+// power returns the measured loudness of a speaker, or 0.
+func (s *speaker) power() float64 {
+	if s.track == nil {
+		return 0
+	}
+	return s.track.meter.Power()
 }
 
 // adaptDucking sets the floor's gain for the next window. All floor speakers share it, which preserves their balance.
 // It stays as it is while the floor is silent.
 func (m *Mixer) adaptDucking() {
 	d := &m.duck
-	if d.power == 0 || !m.ducks(m.clock) {
+	if d.power == 0 || !m.ducks() {
 		return
 	}
 	floor := 0.0
 	for _, s := range m.speakers {
-		if s.active && !s.interpreter {
-			floor += s.meter.Power()
+		if s.placed && !s.interpreter {
+			floor += s.power()
 		}
 	}
 	if floor > 0 {
@@ -118,25 +124,28 @@ func (m *Mixer) adaptDucking() {
 	}
 }
 
-// ducks reports whether any attenuation applies at the given time.
-func (m *Mixer) ducks(now time.Time) bool {
-	return !m.duck.spoke.IsZero() && now.Sub(m.duck.releaseAt()) < duckRelease
+// clock returns the time of the cursor.
+func (m *Mixer) clock() time.Time { return m.zero.Add(time.Duration(m.cursor) * slotTime) }
+
+// ducks reports whether any attenuation applies.
+func (m *Mixer) ducks() bool {
+	return !m.duck.spoke.IsZero() && m.clock().Sub(m.duck.releaseAt()) < duckRelease
 }
 
-// gainOf returns the gain of an audible speaker in the current window.
+// gainOf returns the gain of a speaker in the current window.
 func (m *Mixer) gainOf(s *speaker) float32 {
-	if s.interpreter || !m.ducks(m.clock) {
+	if !s.heard {
+		return 0
+	}
+	if s.interpreter || !m.ducks() {
 		return 1
 	}
-	released := float64(max(0, m.clock.Sub(m.duck.releaseAt()))) / float64(duckRelease)
+	released := float64(max(0, m.clock().Sub(m.duck.releaseAt()))) / float64(duckRelease)
 	return float32(m.duck.gain + (1-m.duck.gain)*released)
 }
 
-// mayForward reports whether ducking allows the mixer to start forwarding s. A forwarded packet can be neither
-// attenuated nor measured. Only an overloaded mixer forwards an interpreter, and it then omits the other speakers.
-func (m *Mixer) mayForward(now time.Time, s *speaker) bool {
-	if s.interpreter {
-		return m.overloaded
-	}
-	return !m.ducks(now)
+// mayForward reports whether a packet may be forwarded. It could then be neither attenuated nor measured, so only an overloaded
+// mixer forwards an interpreter.
+func (m *Mixer) mayForward(s *speaker, in *input) bool {
+	return !in.oversized && (s.interpreter && m.overloaded || !s.interpreter && !m.ducks())
 }

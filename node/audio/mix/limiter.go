@@ -1,10 +1,8 @@
 package mix
 
-import "math"
-
 const (
-	// limitBlock is the limiter's look-ahead, 2.5 ms: how much later the program is for it.
-	limitBlock = 120
+	// limitBlock is the limiter's look-ahead, 2.5 ms of interleaved stereo.
+	limitBlock = 240
 	// ceiling is the highest peak that leaves the limiter, -0.5 dBFS: the codec overshoots its input a little.
 	ceiling = .944
 	// release is how much of the way back to unity the gain goes in one block: a time constant of 250 ms, slower than
@@ -88,6 +86,3 @@ func addRamp(out, in []float32, from, to float32, over int) {
 		}
 	}
 }
-
-// sound reports whether a power is that of a signal: a broken decoder must not silence the room with NaN.
-func sound(power float64) bool { return power >= 0 && !math.IsInf(power, 0) && power < 1e4 }

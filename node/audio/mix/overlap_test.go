@@ -9,7 +9,6 @@ import (
 	"rotunda"
 	"rotunda/node/audio/conversation"
 	"rotunda/node/audio/mix"
-	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
 )
 
@@ -103,7 +102,7 @@ func TestInterjectionsAreNotClipped(t *testing.T) {
 			t.Fatalf("seed %d: heard %v, want %v", seed, got, lengths)
 		}
 		for i := range got {
-			if got[i] < lengths[i]*4/5-10*time.Millisecond { // the jitter buffer may speed a voice up by a sixth
+			if got[i] < lengths[i]-10*time.Millisecond {
 				t.Errorf("seed %d: interjection %d lasts %v, want %v", seed, i, got[i], lengths[i])
 			}
 		}
@@ -135,21 +134,6 @@ func TestSilenceAfterAVoiceIsNotDecoded(t *testing.T) {
 	}
 }
 
-// The first five seconds of an overlap are encoded with CELT. After that, the mix has the mode with in-band error correction.
-func TestLongOverlapUsesErrorCorrection(t *testing.T) {
-	t.Parallel()
-	ada := talker{ssrc: 1, audio: withNoise(pcm.Speech(5, 7*pcm.Rate))}
-	bob := talker{ssrc: 2, audio: withNoise(pcm.Speech(6, 6*pcm.Rate)), from: time.Second}
-	h := play(t, 7*time.Second, mix.Options{}, ada, bob)
-	for i, f := range h.frames {
-		info, _ := packet.Parse(f.Payload)
-		early, late := h.times[i] > 1200*time.Millisecond && h.times[i] < 5900*time.Millisecond, h.times[i] > 6300*time.Millisecond
-		if early && info.Mode != packet.CELT || late && info.Mode == packet.CELT {
-			t.Fatalf("at %v the program has mode %d", h.times[i], info.Mode)
-		}
-	}
-}
-
 // Steady noise stops counting as a voice after two seconds. A steady sound that is loud, or coded as music, never does.
 func TestSteadyNoiseIsNotAVoice(t *testing.T) {
 	t.Parallel()
@@ -168,7 +152,7 @@ func TestSteadyNoiseIsNotAVoice(t *testing.T) {
 		push := func(i int, level byte) bool {
 			f := rotunda.Frame{Seq: rotunda.Seq(1 + i), Timestamp: uint32(i * frame), Level: level, Payload: []byte{c.toc, 1, 2, 3}}
 			m.Push(start.Add(time.Duration(i)*rotunda.FrameDuration), 1, &f)
-			return len(m.Active(nil)) == 1
+			return len(m.sources) == 1
 		}
 		for i := range 150 {
 			if got := push(i, c.level+byte(i/5%2*c.swing)); i < 99 && !got || i > 125 && got != c.voice {
@@ -181,10 +165,7 @@ func TestSteadyNoiseIsNotAVoice(t *testing.T) {
 	}
 }
 
-// switchLeadMax is how far the program may be ahead of the clock after a switch from mixing to forwarding.
-const switchLeadMax = 200 * time.Millisecond
-
-// On a path with much jitter, each return to forwarding puts the program ahead of the clock. That lead does not add up.
+// On a path with much jitter, overlaps do not put the program ahead of the clock.
 func TestOverlapsDoNotMakeTheProgramDrift(t *testing.T) {
 	t.Parallel()
 	const length = 20 * time.Second
@@ -195,7 +176,7 @@ func TestOverlapsDoNotMakeTheProgramDrift(t *testing.T) {
 	ada := talker{ssrc: 1, audio: withNoise(pcm.Speech(7, len(interjections))), delay: jittery(0, 80*time.Millisecond, 0)}
 	h := play(t, length, mix.Options{}, ada, talker{ssrc: 2, audio: interjections, dtx: true})
 	for i, f := range h.frames {
-		if lead := time.Duration(f.Timestamp)*time.Second/pcm.Rate - h.times[i]; lead > switchLeadMax {
+		if lead := time.Duration(f.Timestamp)*time.Second/pcm.Rate - h.times[i]; lead > 100*time.Millisecond {
 			t.Fatalf("at %v the program is %v ahead of the clock", h.times[i], lead)
 		}
 	}

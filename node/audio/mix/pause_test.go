@@ -119,7 +119,7 @@ func TestNoFrameGapDuringSpeech(t *testing.T) {
 		"pauses": {ssrc: 1, audio: speechWithNoise(20), dtx: true}, "a note fades": {ssrc: 1, audio: slices.Concat(fading, fading), dtx: true},
 	} {
 		h := play(t, time.Duration(len(ada.audio))*time.Second/pcm.Rate, mix.Options{}, ada)
-		if h.mixer.Stats().Passed == 0 {
+		if h.mixer.Stats().Forwarded == 0 {
 			t.Errorf("%s: no packet was forwarded", name)
 		}
 		for i, f := range h.frames[:len(h.frames)-1] {

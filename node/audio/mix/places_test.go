@@ -10,14 +10,14 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// Of eight who talk at once the first five are mixed, until one of them pauses or somebody much louder comes; who is not mixed is neither
+// Of eight who talk at once the first five are mixed, until one of them pauses or somebody louder comes; who is not mixed is neither
 // decoded nor named, and nobody is cut off in the middle of a sample.
 func TestCrowdTalks(t *testing.T) {
 	const people, voices = 8, 5
 	rec := &recorder{}
 	m := tap(mix.Options{}, mix.Codecs{
-		NewDecoder: func() (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 110, Amplitude: .1}}, nil },
-		NewEncoder: func(mix.Options) (mix.Encoder, error) { return rec, nil },
+		NewDecoder: func(int) (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 110, Amplitude: .1}}, nil },
+		NewEncoder: func(int, int) (mix.Encoder, error) { return rec, nil },
 	})
 	for id := rotunda.SSRC(1); id <= people; id++ {
 		m.Add(id)
@@ -35,7 +35,7 @@ func TestCrowdTalks(t *testing.T) {
 				t.Fatalf("%d are heard at once", f.Sources.Len())
 			}
 		}
-		heard := m.Active(nil)
+		heard := m.sources
 		slices.Sort(heard)
 		return heard
 	}
@@ -57,10 +57,10 @@ func TestCrowdTalks(t *testing.T) {
 	want("one pauses", talk(time.Second, all), 1, 3, 4, 5, 6)
 	all[1] = talks
 	want("and goes on", talk(time.Second, all), 1, 3, 4, 5, 6)
-	all[7] = 3
+	all[7] = talks - 6
 	heard := talk(time.Second, all)
 	if len(heard) != voices || !slices.Contains(heard, 8) {
-		t.Errorf("somebody shouts: %v are heard, want 8 among %d", heard, voices)
+		t.Errorf("a speaker is 6 dB louder: %v are heard, want 8 among %d", heard, voices)
 	}
 	steepest := float32(0)
 	for k := pcm.Rate; k < len(rec.heard); k++ {

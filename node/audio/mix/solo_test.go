@@ -40,8 +40,8 @@ func TestOneVoiceIsPassedOn(t *testing.T) {
 	others := talker{ssrc: 8, audio: make([]float32, 2*pcm.Rate)}
 	h := play(t, 4*time.Second, mix.Options{}, ada, others)
 	st := h.mixer.Stats()
-	if n := h.passed(t, ada); uint64(n) < st.Passed || st.Passed < 140 || st.Decoded > 0 {
-		t.Errorf("%d packets of 150 were passed on, %d of them as they came; %+v", st.Passed, n, st)
+	if n := h.passed(t, ada); uint64(n) < st.Forwarded || st.Forwarded < 140 || st.Decoded > 0 {
+		t.Errorf("%d packets of 150 were passed on, %d of them as they came; %+v", st.Forwarded, n, st)
 	}
 	for i, f := range h.frames {
 		if f.Sources.Len() > 0 && (f.Sources.Len() > 1 || f.Sources.At(0) != 7) {
@@ -87,7 +87,7 @@ func TestWhatIsPassedOn(t *testing.T) {
 			m.Push(start.Add(a.at), 1, &a.frame)
 			m.Tick(start.Add(a.at))
 		}
-		if st := m.Stats(); c.passed && st.Passed < 90 || !c.passed && st.Passed > 20 {
+		if st := m.Stats(); c.passed && st.Forwarded < 90 || !c.passed && st.Forwarded > 20 {
 			t.Errorf("%s: %+v", c.name, st)
 		}
 	}
@@ -100,7 +100,7 @@ func TestSecondVoice(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			ada := talker{ssrc: 1, audio: pcm.Speech(10+seed, 7*pcm.Rate)}
-			tones := slices.Concat(make([]float32, 3*pcm.Rate), tone(900, .2, time.Second), make([]float32, 3*pcm.Rate))
+			tones := slices.Concat(silence(1), tone(900, .2, time.Second), silence(5)) // while she speaks
 			h := play(t, 7*time.Second, mix.Options{}, ada, talker{ssrc: 2, audio: tones})
 			sent, last, both, again := map[string]bool{}, 0, 0, 0
 			for _, a := range ada.arrivals(t, nil) {
@@ -111,7 +111,7 @@ func TestSecondVoice(t *testing.T) {
 				if n == 2 {
 					both++
 				}
-				if n == 1 && sent[string(f.Payload)] && last == 1 && !sent[string(h.frames[i-1].Payload)] {
+				if n == 1 && sent[string(f.Payload)] && last > 0 && !sent[string(h.frames[i-1].Payload)] {
 					again++
 					if f.Level < 40 { // a gap is at least 15 dB below her peaks
 						t.Errorf("at %v: her packets are passed on again in the middle of a word, at -%d dBov", h.times[i], f.Level)
@@ -122,7 +122,7 @@ func TestSecondVoice(t *testing.T) {
 			if both < 35 || both > 75 || again == 0 {
 				t.Errorf("%d frames of both, passed on again %d times", both, again)
 			}
-			if st := h.mixer.Stats(); st.Passed < 200 || st.Decoded > 220 { // a second's 100 packets of both, and one's until a pause a second later
+			if st := h.mixer.Stats(); st.Forwarded < 200 || st.Decoded > 220 { // a second's 100 packets of both, and one's until a pause a second later
 				t.Errorf("%+v", st)
 			}
 			sum := slices.Clone(ada.audio)
@@ -132,7 +132,7 @@ func TestSecondVoice(t *testing.T) {
 			if got := pcm.Compare(sum, h.audio, pcm.Rate/5); got.Correlation < .93 || got.Missing > 0 {
 				t.Errorf("%+v", got)
 			}
-			if level := dB(pcm.ToneAmplitude(h.audio[3300*48:3900*48], 900) / .2); math.Abs(level) > 1.5 {
+			if level := dB(pcm.ToneAmplitude(h.audio[1300*48:1900*48], 900) / .2); math.Abs(level) > 1.5 {
 				t.Errorf("the tone is heard at %.1f dB of its level", level)
 			}
 		})
@@ -168,7 +168,7 @@ func TestJoin(t *testing.T) {
 			first-- // she is mixed from here on
 		}
 		begin := int(h.frames[first].Timestamp)
-		if pcm.Level(sum[begin-3000:begin+1000]) > 30 || h.mixer.Stats().Passed < 50 {
+		if pcm.Level(sum[begin-3000:begin+1000]) > 30 || h.mixer.Stats().Forwarded < 50 {
 			continue // it came between two words
 		}
 		joins++
@@ -265,8 +265,7 @@ func TestAVoiceIsTakenAway(t *testing.T) {
 type deaf struct{}
 
 func (deaf) Encode(_ []float32, b []byte) (int, error) { return copy(b, []byte{15 << 3, 1}), nil }
-func (deaf) Reset()                                    {}
-func (deaf) SetFast(bool)                              {}
+func (deaf) Delay() int                                { return 120 }
 func (deaf) Independent(bool)                          {}
 
 // Whatever people and paths do: numbers follow one another but for packets that were lost, time runs on, nobody is named who is not on stage, no packet is
@@ -279,8 +278,8 @@ func TestProgramProperty(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		m := tap(mix.Options{}, mix.Codecs{
-			NewDecoder: func() (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 300, Amplitude: .1}}, nil },
-			NewEncoder: func(mix.Options) (mix.Encoder, error) { return deaf{}, nil },
+			NewDecoder: func(int) (mix.Decoder, error) { return &hum{pcm.Tone{Hertz: 300, Amplitude: .1}}, nil },
+			NewEncoder: func(int, int) (mix.Encoder, error) { return deaf{}, nil },
 		})
 		on, seqs := map[rotunda.SSRC]bool{}, map[rotunda.SSRC]int{}
 		var lastSeq, missing, holes rotunda.Seq
@@ -312,12 +311,8 @@ func TestProgramProperty(t *testing.T) {
 				f.Seq, f.Timestamp = rotunda.Seq(seqs[id]), uint32(seqs[id])*frame
 				m.Push(now, id, &f)
 			}
-			passed := m.Stats().Passed
 			for !m.Next().After(now) {
 				m.Mixer.Tick(now)
-			}
-			if m.Stats().Passed > passed { // the switch to forwarding has emitted a whole jitter buffer
-				ahead = int(switchLeadMax/rotunda.FrameDuration) * frame
 			}
 			for _, f := range m.frames {
 				for k := range f.Sources.Len() {
@@ -351,14 +346,13 @@ func TestProgramProperty(t *testing.T) {
 				t.Fatalf("tick %d: nothing for %v after a voice: the standby would take over", i, pause)
 			}
 		}
-		if st := m.Stats(); st.EncodeFailed+st.Corrupt > 0 {
+		if st := m.Stats(); st.CodecFailures > 0 {
 			t.Fatalf("%+v", st)
 		}
 	})
 }
 
-// Music stays in stereo where packets are lost, or come late all at once as from a machine that stood still: players fill the holes. While somebody
-// else talks it is mixed, for one ear, and a second later it is passed on again.
+// Music stays in stereo where packets are lost, or come late all at once as from a machine that stood still: players fill the holes.
 func TestMusicStaysInStereo(t *testing.T) {
 	t.Parallel()
 	in := talker{ssrc: 1, audio: tone(440, .3, 16*time.Second)}.arrivals(t, nil)
@@ -392,7 +386,7 @@ func TestMusicStaysInStereo(t *testing.T) {
 		}
 	}
 	over := talks + len(other)
-	for what, c := range map[string][3]int{"before anybody talks": {50, talks, 2}, "while somebody talks": {talks + 10, over, 1}, "three seconds later": {over + 150, len(in), 2}} {
+	for what, c := range map[string][3]int{"before anybody talks": {50, talks, 2}, "while somebody talks": {talks + 10, over, 2}, "three seconds later": {over + 150, len(in), 2}} {
 		for i := c[0]; i < c[1]; i++ {
 			if nothing := ears[i] == 0 && (i == lost || i >= stood && i < stood+stands); ears[i] != c[2] && !nothing {
 				t.Fatalf("%s, packet %d is for %d ears, want %d", what, i, ears[i], c[2])

@@ -1,268 +1,129 @@
 package mix
 
 import (
-	"time"
+	"slices"
 
 	"rotunda"
-	"rotunda/node/audio/jitter"
-	"rotunda/node/audio/loudness"
 	"rotunda/node/audio/pcm"
 )
 
+// Durations in frames.
 const (
-	longest = 3 * window // a packet of the mesh
-	// scratchSize holds the longest packet that decodes, and what stretching adds.
-	scratchSize = 5760 + lagMax
-	// skipLevel is the level the sender gives to silence; such packets are decoded only directly after a voice.
-	skipLevel = 70
-	// fadeTicks is over how much audio is faded out where it ends in silence: 2.5 ms.
-	fadeTicks = 120
-	// far is how many samples from its time a voice is brought back twice as fast: 60 ms.
-	far = 3 * window
-	// loudFall is by how many dB a speaker's remembered loudness falls in one frame.
-	loudFall = .4
-	// popsMax bounds the pieces that one window is made of; pieces are at least 2.5 ms.
-	popsMax = window/fadeTicks + 2
+	hangover    = 10  // a longer silence is a pause: the voice leaves the mix, and its offset may change
+	listedFor   = 20  // a speaker stays in the sources for this long after their voice
+	primeFrames = 6   // earlier packets that bring a decoder up to date
+	queueMax    = 128 // waiting frames of one speaker; a longer queue ends all waiting
+	longAgo     = -1 << 40
 )
 
-// speaker is one person's way into the mix.
+// input is a speaker's frame.
+type input struct {
+	seq     rotunda.Seq
+	index   int64 // its position in the speaker's stream, in frames
+	payload []byte
+	level   uint8
+
+	voice, paused           bool // paused: it is part of DTX
+	stereo, celt, oversized bool
+}
+
+// loudness returns the level in dB above digital silence.
+func (in *input) loudness() float64 { return float64(pcm.Silence - in.level) }
+
+// speaker is the state of one microphone.
 type speaker struct {
-	// A forwarded packet needs the fields from here to jit, so they share cache lines.
 	ssrc        rotunda.SSRC
-	says        bool // the sender reports its audio levels
-	interpreter bool // added with AddInterpreter
-	active      bool
-	loud        float64     // level in dB above silence, falling slowly
-	voice       time.Time   // the last window above the threshold; zero: none
-	arriving    packetStats // of the packets as they arrive
-	noise       noiseFloor
-	jit         jitter.Buffer
+	interpreter bool
 
-	dec  Decoder   // nil until needed, and again after a long silence
-	used time.Time // window in which it decoded last
+	// These fields describe the frames that have arrived.
+	afterEmpty bool
+	noise      noiseFloor
+	rate       rateMeter
+	path       path
+	frames     []input // in order; those before next are done, and are kept to prime the decoder
+	next       int
 
-	adjusted time.Time // window in which its delay was corrected last
+	offset  int64 // a frame's slot is its index plus offset
+	delay   int64 // the slots by which offset exceeded the least possible one when it was set
+	awaited bool  // the program waits for the next frame
 
-	fifo *[window + longest + lagMax]float32 // decoded and not yet mixed; nil until needed
-	n    int                                 // samples in it
+	// These fields describe the slot that was rendered last.
+	current    *input // nil if the speaker had no frame in it
+	heard      bool   // the speaker is part of it
+	rests      bool   // it has the speaker's comfort noise
+	background uint8  // level of the last packet that was not empty
+	placed     bool   // the speaker is one of the loudest
+	lost       int64  // frames that are missing before the newest one that is done
+	spoke      int64  // index of the last frame with a voice
+	loud       float64
 
-	playing packetStats // of the packets as they leave the jitter buffer
-	spoke   time.Time   // when a packet with a voice last went into the jitter buffer
-	level   uint8       // as measured here last, if says is false
-	guess   int         // counts the packets without a level, to measure one in measureEvery
-
-	meter *loudness.Meter // nil until ducking needs it
-	aside bool            // active but not mixed, because the mix is full
-	gain  float32         // at the end of the last window
-
-	primer  [rotunda.PayloadMax]byte // the last packet that was not decoded: the decoder's run-up
-	primerN int
+	track *track // nil unless the speaker was recently decoded
 }
 
-func newSpeaker(ssrc rotunda.SSRC) *speaker {
-	return &speaker{ssrc: ssrc, jit: *jitter.New(), level: pcm.Silence, guess: -1}
+func newSpeaker(ssrc rotunda.SSRC, interpreter bool) *speaker {
+	return &speaker{ssrc: ssrc, interpreter: interpreter, offset: longAgo, spoke: longAgo}
 }
 
-// restart forgets the audio on its way. The decoder stays: what follows is usually the same voice.
-func (s *speaker) restart() {
-	s.jit.Reset()
-	s.n, s.primerN = 0, 0
-}
-
-// fill gets the speaker's next window into the fifo, or as much of it as there is.
-func (m *Mixer) fill(now time.Time, s *speaker) {
-	if s.fifo == nil {
-		s.fifo = new([window + longest + lagMax]float32)
+// enqueue stores a copy of a frame. It reports false if a later one is already done.
+func (s *speaker) enqueue(in input) bool {
+	if s.next > 0 && in.seq <= s.last().seq {
+		return false
 	}
-	for range popsMax {
-		if s.n >= window {
-			return
-		}
-		it := s.jit.Pop(m.clock, s.n)
-		if it.Kind == jitter.Silence {
-			s.playing.paused = s.playing.paused || s.playing.level > onsetLevel // the packet that says so may be lost
-			if !m.pause(s) {
-				s.fadeOut()
-			}
-			return
-		}
-		x := m.measure(s, &it)
-		if m.trySolo(now, s, it) {
-			return
-		}
-		s.silence(it.Offset)
-		if it.Kind == jitter.Play && m.skip(s, it) {
-			if x != nil {
-				s.primerN = 0
-			}
-			continue
-		}
-		if x == nil {
-			x = m.decode(s, it)
-		}
-		if it.Kind == jitter.Play {
-			x = m.adjust(s, x, it.Adjust)
-		}
-		s.n += copy(s.fifo[s.n:], x)
+	var buffer []byte
+	if old := s.next - primeFrames; old > 0 {
+		buffer = s.frames[0].payload
+		s.frames, s.next = slices.Delete(s.frames, 0, old), primeFrames
 	}
+	i := len(s.frames)
+	for i > s.next && s.frames[i-1].seq > in.seq {
+		i--
+	}
+	if i == 0 || s.frames[i-1].seq != in.seq {
+		in.payload = append(buffer[:0], in.payload...)
+		s.frames = slices.Insert(s.frames, i, in)
+	}
+	return true
 }
 
-// measure decodes a packet whose sender does not say how loud it is, and finds out; x is nil where the sender says.
-func (m *Mixer) measure(s *speaker, it *jitter.Item) (x []float32) {
-	if it.Kind != jitter.Play || s.says {
+// head returns the first waiting frame, or nil. Like all pointers to frames, it is valid until the next enqueue.
+func (s *speaker) head() *input {
+	if s.next == len(s.frames) {
 		return nil
 	}
-	x = m.decode(s, *it)
-	it.Level = pcm.Level(x)
-	s.level = it.Level
-	return x
+	return &s.frames[s.next]
 }
 
-// pause fills the window of a speaker who pauses while the others talk with the noise of the room behind them, and reports whether it did.
-func (m *Mixer) pause(s *speaker) bool {
-	if !s.playing.paused || s.playing.sound >= skipLevel || s.dec == nil || !s.active && !m.behind(s) {
-		return false
+// last returns the newest frame that is done. There must be one.
+func (s *speaker) last() *input { return &s.frames[s.next-1] }
+
+// missing returns how many frames before the head have not arrived.
+func (s *speaker) missing() int64 {
+	if s.next == 0 || s.head() == nil {
+		return 0
 	}
-	s.n += copy(s.fifo[s.n:window], m.decode(s, jitter.Item{Kind: jitter.Conceal, Ticks: window}))
-	return true
+	return int64(s.head().seq - s.last().seq - 1)
 }
 
-// skip leaves a packet alone that nobody is to hear, and reports whether it did.
-func (m *Mixer) skip(s *speaker, it jitter.Item) bool {
-	// An active speaker's first silent packet is decoded, because the codec delays the end of the voice into it.
-	if s.active && min(it.Level, s.playing.previous) < skipLevel || m.behind(s) {
-		return false
+// pop marks the head as done.
+func (s *speaker) pop() {
+	in := s.head()
+	if s.next > 0 {
+		s.loud -= float64(max(1, in.index-s.last().index)) * loudFall
 	}
-	noise := s.noise.level != 0 && it.Level > m.threshold(s) && s.gain == 0 // it would be decoded and then not mixed
-	if it.Level < skipLevel && !s.playing.paused && !noise {
-		if s.aside = !m.place(s, it.Level); !s.aside || s.gain > 0 { // who has just lost the place is faded out
-			return false
-		}
-		s.hear(m.clock, it.Level, m.threshold(s))
+	if s.loud, s.lost = max(s.loud, in.loudness()), s.missing(); in.voice {
+		s.spoke = in.index
 	}
-	s.primerN = copy(s.primer[:], it.Payload)
-	m.stats.Skipped++
-	s.silence(m.adjustSilence(it))
-	return true
+	if len(in.payload) > 2 {
+		s.background = in.level
+	}
+	s.next++
 }
 
-// adjustSilence is the length of a silent packet after correcting the delay, which nobody hears here.
-func (m *Mixer) adjustSilence(it jitter.Item) int {
-	take := max(-lagMax, min(it.Adjust, it.Ticks-fadeTicks))
-	m.count(take)
-	return it.Ticks - take
-}
+// speaking reports whether the frame with an index follows the speaker's voice without a pause.
+func (s *speaker) speaking(index int64) bool { return index-s.spoke <= hangover }
 
-// decode makes the audio of an item; a packet that does not decode is silence.
-func (m *Mixer) decode(s *speaker, it jitter.Item) []float32 {
-	m.begin()
-	x := m.scratch[:it.Ticks]
-	if !m.decoder(s) {
-		m.stats.Corrupt++
-		clear(x)
-		return x
-	}
-	if s.primerN > 0 {
-		_, _ = s.dec.Decode(s.primer[:s.primerN], m.scratch[:]) // only for the state it leaves
-		s.primerN = 0
-	}
-	s.used = m.clock
-	var n int
-	var err error
-	switch it.Kind {
-	case jitter.Play:
-		m.stats.Decoded++
-		n, err = s.dec.Decode(it.Payload, m.scratch[:])
-	case jitter.Repair:
-		n, err = s.dec.DecodeLost(it.Payload, x)
-	case jitter.Conceal:
-		n, err = s.dec.Conceal(x)
-	default:
-		panic("mix: nothing to decode")
-	}
-	if err != nil || n > longest || !sound(pcm.Power(m.scratch[:n])) {
-		m.stats.Corrupt++
-		clear(x)
-		return x
-	}
-	return m.scratch[:n]
-}
-
-func (m *Mixer) decoder(s *speaker) bool {
-	if s.dec == nil {
-		dec, err := m.codecs.NewDecoder()
-		if err != nil {
-			return false
-		}
-		s.dec = dec
-	}
-	return true
-}
-
-// adjust shortens or stretches a decoded packet by up to the given number of samples. In a voice it does so seldom enough
-// that speech gets faster or slower by a sixth or so, twice that when it is far from its time.
-func (m *Mixer) adjust(s *speaker, x []float32, by int) []float32 {
-	rest := 3 * rotunda.FrameDuration
-	if by > far || by < -far {
-		rest = 2 * rotunda.FrameDuration
-	}
-	if by == 0 || m.clock.Sub(s.adjusted) < rest && pcm.Power(x) > faint {
-		return x
-	}
-	before := len(x)
-	if by > 0 {
-		x = shorten(x, by)
-	} else {
-		x = stretch(x, -by)
-	}
-	if len(x) != before {
-		s.adjusted = m.clock
-	}
-	m.count(before - len(x))
-	return x
-}
-
-func (m *Mixer) count(taken int) {
-	if taken > 0 {
-		m.stats.Shortened += uint64(taken)
-	} else {
-		m.stats.Stretched += uint64(-taken)
-	}
-}
-
-func (s *speaker) silence(n int) {
-	n = max(0, min(n, len(s.fifo)-s.n))
-	clear(s.fifo[s.n : s.n+n])
-	s.n += n
-}
-
-// fadeOut ends what is in the fifo softly and fills the window with silence.
-func (s *speaker) fadeOut() {
-	if s.n == 0 {
-		return
-	}
-	end := s.fifo[:s.n]
-	end = end[max(0, len(end)-fadeTicks):]
-	for i := range end {
-		end[i] *= 1 - float32(i+1)/float32(len(end))
-	}
-	s.silence(window - s.n)
-}
-
-// take moves one window from the fifo to x; it reports false when the speaker has nothing to say.
-func (s *speaker) take(x *[window]float32) bool {
-	if s.n == 0 {
-		return false
-	}
-	copy(x[:], s.fifo[:window])
-	s.n = copy(s.fifo[:], s.fifo[window:max(s.n, window)])
-	return true
-}
-
-// hear judges a window by its level: is it a voice, and how loud.
-func (s *speaker) hear(now time.Time, level, threshold uint8) {
-	s.loud = max(s.loud, float64(pcm.Silence-min(level, pcm.Silence)))
-	if level <= threshold {
-		s.voice = now
-	}
+// audible reports whether the head has a voice or its decay. The codec delays the end of a voice into the first silent packet.
+func (s *speaker) audible() bool {
+	in := s.head()
+	return in.voice || s.speaking(in.index) && !in.paused && min(in.level, s.last().level) < silentLevel
 }

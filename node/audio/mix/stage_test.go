@@ -29,12 +29,13 @@ const frame = rotunda.FrameTicks
 
 // talker is a speaker with a microphone, an encoder, a clock of their own and a path to the mixer.
 type talker struct {
-	ssrc  rotunda.SSRC
-	audio []float32 // what they say, 48 kHz of their own clock
-	from  time.Duration
-	ppm   float64                                            // how much their clock runs fast
-	delay func(r *rand.Rand, at time.Duration) time.Duration // transit of a packet sent at; negative: lost
-	dtx   bool
+	ssrc   rotunda.SSRC
+	audio  []float32 // what they say, 48 kHz of their own clock
+	from   time.Duration
+	ppm    float64                                            // how much their clock runs fast
+	delay  func(r *rand.Rand, at time.Duration) time.Duration // transit of a packet sent at; negative: lost
+	dtx    bool
+	stereo bool // audio is interleaved music
 
 	interpreter bool
 	unmutesLate bool          // the interpreter is added at from, not at the start
@@ -58,15 +59,27 @@ type utterance struct {
 // encoded remembers utterances: the same words go over many paths, and encoding is what these tests take their time for.
 var encoded sync.Map // of utterance: func() ([][]byte, error)
 
+// samples returns the audio of a frame.
+func (k talker) samples(i int) []float32 {
+	if k.stereo {
+		return k.audio[2*i*frame:][:2*frame]
+	}
+	return k.audio[i*frame:][:frame]
+}
+
 // packets encodes what a talker says, one packet a frame.
 func (k talker) packets(t testing.TB) [][]byte {
 	t.Helper()
 	encode, _ := encoded.LoadOrStore(utterance{&k.audio[0], len(k.audio), k.dtx}, sync.OnceValues(func() (out [][]byte, err error) {
-		enc, err := opus.NewEncoder(opus.EncoderConfig{DTX: k.dtx, Bitrate: 40000})
+		config := opus.EncoderConfig{DTX: k.dtx, Bitrate: 40000}
+		if k.stereo {
+			config = opus.EncoderConfig{Application: opus.Music, Bitrate: 128_000, LossPercent: -1, Stereo: true}
+		}
+		enc, err := opus.NewEncoder(config)
 		buf := make([]byte, opus.PacketMax)
-		for i := 0; err == nil && (i+1)*frame <= len(k.audio); i++ {
+		for i := 0; err == nil && (i+1)*len(k.samples(0)) <= len(k.audio); i++ {
 			var n int
-			n, err = enc.Encode(k.audio[i*frame:(i+1)*frame], buf)
+			n, err = enc.Encode(k.samples(i), buf)
 			out = append(out, slices.Clone(buf[:n]))
 		}
 		return out, err
@@ -97,7 +110,7 @@ func (k talker) arrivals(t testing.TB, r *rand.Rand) (out []arrival) {
 			continue
 		}
 		out = append(out, arrival{at: sent + late, ssrc: k.ssrc, frame: rotunda.Frame{
-			Seq: seq, Timestamp: uint32(i*frame) + 4_294_900_000, Level: pcm.Level(k.audio[i*frame : (i+1)*frame]), Payload: slices.Clone(payload),
+			Seq: seq, Timestamp: uint32(i*frame) + 4_294_900_000, Level: pcm.Level(k.samples(i)), Payload: slices.Clone(payload),
 		}})
 	}
 	return out
@@ -106,7 +119,8 @@ func (k talker) arrivals(t testing.TB, r *rand.Rand) (out []arrival) {
 // tapped is a mixer whose frames are kept.
 type tapped struct {
 	*mix.Mixer
-	frames []rotunda.Frame // since the last Tick
+	frames  []rotunda.Frame // since the last Tick
+	sources []rotunda.SSRC  // of the last frame
 }
 
 func tap(o mix.Options, c mix.Codecs) *tapped {
@@ -114,7 +128,10 @@ func tap(o mix.Options, c mix.Codecs) *tapped {
 	m.Mixer = mix.New(o, c, rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
 		kept := *f
 		kept.Payload = slices.Clone(f.Payload)
-		m.frames = append(m.frames, kept)
+		m.frames, m.sources = append(m.frames, kept), nil
+		for i := range f.Sources.Len() {
+			m.sources = append(m.sources, f.Sources.At(i))
+		}
 	}))
 
 	return m
@@ -202,6 +219,9 @@ func (h *heard) decode(t testing.TB) {
 	frames := slices.Clone(h.frames)
 	slices.SortStableFunc(frames, func(a, b rotunda.Frame) int { return int(a.Seq) - int(b.Seq) })
 	for i, f := range frames {
+		if i > 0 && f.IsKeepalive(frames[i-1].Timestamp) {
+			continue
+		}
 		if i > 0 && f.Seq > frames[i-1].Seq+1 {
 			pauses = true // made up in the same way
 		}

@@ -2,12 +2,19 @@ package opus
 
 import "rotunda/node/audio/mix"
 
-// Codecs are this package's decoder and encoder as the mixer asks for them.
+// celtMin is the bitrate from which a mix is encoded with CELT. Below it, SILK sounds better, at three times the CPU time.
+const celtMin = 32_000
+
+// Codecs returns this package's codecs for a mixer.
 func Codecs() mix.Codecs {
 	return mix.Codecs{
-		NewDecoder: func() (mix.Decoder, error) { return NewDecoder() },
-		NewEncoder: func(o mix.Options) (mix.Encoder, error) {
-			return NewEncoder(EncoderConfig{Bitrate: o.Bitrate, LossPercent: o.LossPercent, Complexity: o.Complexity})
+		NewDecoder: func(channels int) (mix.Decoder, error) { return newDecoder(channels) },
+		NewEncoder: func(channels, bitrate int) (mix.Encoder, error) {
+			if bitrate < celtMin {
+				return NewEncoder(EncoderConfig{Bitrate: bitrate, Complexity: 2, Stereo: channels == 2})
+			}
+			// Complexity 5 enables the pitch filter, which high voices need.
+			return NewEncoder(EncoderConfig{Application: LowDelay, Bitrate: bitrate, Complexity: 5, LossPercent: -1, Stereo: channels == 2})
 		},
 	}
 }

@@ -35,8 +35,9 @@ type Application uint8
 
 // The applications. The zero value is Voice.
 const (
-	Voice Application = iota // speech: SILK or hybrid, with in-band error correction
-	Music                    // anything: CELT mostly
+	Voice    Application = iota // speech: SILK or hybrid, with in-band error correction
+	Music                       // anything: CELT mostly
+	LowDelay                    // CELT only, with a delay of 2.5 ms
 )
 
 // EncoderConfig is how to encode. The zero value is the default.
@@ -60,7 +61,7 @@ func (c EncoderConfig) filled() EncoderConfig {
 func (c EncoderConfig) Validate() error {
 	c = c.filled()
 	var errs []error
-	if c.Application > Music {
+	if c.Application > LowDelay {
 		errs = append(errs, fmt.Errorf("unknown application %d", c.Application))
 	}
 	if c.Bitrate < bitrateMin || c.Bitrate > bitrateMax {
@@ -77,9 +78,9 @@ func (c EncoderConfig) Validate() error {
 
 // Encoder makes Opus packets of 48 kHz audio. For one channel it holds 431 kB.
 type Encoder struct {
-	enc                 *gopus.Encoder
-	size                int // values of 20 ms
-	bitrate, complexity int
+	enc     *gopus.Encoder
+	size    int // values of 20 ms
+	bitrate int
 }
 
 // NewEncoder makes an encoder; the error is that of Validate.
@@ -88,10 +89,7 @@ func NewEncoder(c EncoderConfig) (*Encoder, error) {
 		return nil, fmt.Errorf("opus encoder: %w", err)
 	}
 	c = c.filled()
-	app := gopus.ApplicationVoIP
-	if c.Application == Music {
-		app = gopus.ApplicationAudio
-	}
+	app := [...]gopus.Application{Voice: gopus.ApplicationVoIP, Music: gopus.ApplicationAudio, LowDelay: gopus.ApplicationLowDelay}[c.Application]
 	channels := 1
 	if c.Stereo {
 		channels = 2
@@ -108,7 +106,7 @@ func NewEncoder(c EncoderConfig) (*Encoder, error) {
 		enc.SetFrameSize(FrameSamples)); err != nil {
 		return nil, fmt.Errorf("opus encoder: %v", err)
 	}
-	return &Encoder{enc, channels * FrameSamples, c.Bitrate, c.Complexity}, nil
+	return &Encoder{enc, channels * FrameSamples, c.Bitrate}, nil
 }
 
 // Encode writes the packet of 20 ms of audio (FrameSamples values of -1 to 1 for each channel) into b, which has room for PacketMax bytes,
@@ -132,15 +130,8 @@ func (e *Encoder) Reset() { e.enc.Reset() }
 // bits, or lets them depend on those before again.
 func (e *Encoder) Independent(yes bool) { e.enc.SetPredictionDisabled(yes) }
 
-// SetFast restricts the encoder to CELT at the lowest complexity, or lets it choose its mode again. CELT takes a fraction of the CPU time, but has no
-// in-band error correction.
-func (e *Encoder) SetFast(fast bool) {
-	mode, complexity := gopus.EncoderModeAuto, e.complexity
-	if fast {
-		mode, complexity = gopus.EncoderModeCELT, 1
-	}
-	_, _ = e.enc.SetMode(mode), e.enc.SetComplexity(complexity) // the values are valid
-}
+// Delay returns the number of samples by which the decoded audio lags behind the input.
+func (e *Encoder) Delay() int { return e.enc.Lookahead() }
 
 // Spread has an encoder of two channels spend a packet's bytes on both, at the bitrate it was made for, or on one at half of that.
 func (e *Encoder) Spread(both bool) error {
@@ -158,9 +149,12 @@ func (e *Encoder) Spread(both bool) error {
 type Decoder struct{ dec *gopus.Decoder }
 
 // NewDecoder makes a decoder.
-func NewDecoder() (*Decoder, error) {
+func NewDecoder() (*Decoder, error) { return newDecoder(1) }
+
+// newDecoder returns a decoder with one channel, or with two interleaved ones.
+func newDecoder(channels int) (*Decoder, error) {
 	dec, err := gopus.NewDecoder(gopus.DecoderConfig{
-		SampleRate: rotunda.ClockRate, Channels: 1, MaxPacketSamples: SamplesMax, MaxPacketBytes: 2 * packet.FrameBytesMax,
+		SampleRate: rotunda.ClockRate, Channels: channels, MaxPacketSamples: SamplesMax, MaxPacketBytes: 2 * packet.FrameBytesMax,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("opus decoder: %v", err)

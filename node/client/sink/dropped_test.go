@@ -30,8 +30,7 @@ func receiveTone(t *testing.T, o Options, change func(i int, r *rtc.Received)) S
 	if err != nil {
 		t.Fatal(err)
 	}
-	encoder, _ := opus.NewEncoder(opus.EncoderConfig{})
-	encoder.SetFast(true)
+	encoder, _ := opus.NewEncoder(opus.EncoderConfig{Application: opus.LowDelay, Complexity: 1})
 	tone, samples := pcm.Tone{Hertz: 440, Amplitude: 0.3}, make([]float32, opus.FrameSamples)
 	session, start := e.AddSession(&reports{}), time.Unix(1000, 0)
 	for i := range 100 {

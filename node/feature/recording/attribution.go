@@ -109,7 +109,7 @@ func (m *meter) level(codecs mix.Codecs, epoch rotunda.Epoch, p *segment.Packet)
 		return p.Level
 	}
 	if m.decoder == nil {
-		decoder, err := codecs.NewDecoder()
+		decoder, err := codecs.NewDecoder(1)
 		if err != nil {
 			return p.Level
 		}

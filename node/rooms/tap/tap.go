@@ -71,13 +71,11 @@ type speaker struct {
 	stream  *stream
 }
 
-// submix mixes all speakers but one. It uses the same mixer as the room's home, so a single speaker is forwarded without
-// delay.
+// submix mixes all speakers but one. It uses the same mixer as the room's home.
 type submix struct {
-	mixer   *mix.Mixer
-	stream  *stream
-	now     time.Time // of the current call to mixer
-	decoded uint64    // the mixer's count at the last TakeStats
+	mixer  *mix.Mixer
+	stream *stream
+	now    time.Time // of the current call to mixer
 }
 
 // NewRouter returns a Router without outputs. The timestamps of all its chunks count from origin.
@@ -222,9 +220,7 @@ func (r *Router) TakeStats() Stats {
 	stats := r.shared.stats
 	r.shared.stats = Stats{}
 	for _, m := range r.mixes {
-		total := m.mixer.Stats().Decoded
-		stats.Decoded += int(total - m.decoded)
-		m.decoded = total
+		stats.Decoded += int(m.mixer.TakeStats().Decoded)
 	}
 	return stats
 }

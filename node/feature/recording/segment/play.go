@@ -67,8 +67,8 @@ func (l *lastPacket) continueWith(p *Packet) {
 func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) error) *player {
 	p := &player{newest: map[Track]rotunda.Seq{}, last: map[rotunda.SSRC]lastPacket{}}
 	newEncoder := codecs.NewEncoder
-	codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
-		enc, err := newEncoder(o)
+	codecs.NewEncoder = func(channels, bitrate int) (mix.Encoder, error) {
+		enc, err := newEncoder(channels, bitrate)
 		return lateEncoder{enc, p}, err
 	}
 	var frame rotunda.Frame
