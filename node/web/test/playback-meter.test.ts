@@ -115,11 +115,11 @@ test("the verdict prefers what the listener can fix, and then the node's cause",
     [{ quiet: true }, "quiet"],
     [{ blocked: true, everyoneMuted: true }, "blocked"],
     [{ everyoneMuted: true, cause: "network" }, "muted"],
-    [{ offline: true, everyoneMuted: true }, "network"],
+    [{ offline: true, everyoneMuted: true }, "unreachable"],
     [{ cause: "cascade", interrupted: true }, "mesh"],
     [{ cause: "network", poorSpeaker: true }, "network"],
     [{ cause: undefined, interrupted: true, poorSpeaker: true }, "speaker"],
-    [{ cause: undefined, interrupted: true }, "network"],
+    [{ cause: undefined, interrupted: true }, "unknown"],
   ] as const) {
     assert.equal(verdictOf({ ...fine, ...symptoms }), want, JSON.stringify(symptoms));
   }

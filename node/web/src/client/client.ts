@@ -1,8 +1,7 @@
 // The public client for third-party pages. Every node serves it as /client/v1.js, and as an npm package at
 // /client/v1.tgz. It shares its code with our own page, so it fails over in the same way. Its exports are a stable API:
 // names may be added but never removed. Importing it has no side effects, so servers can import it too.
-import type { Diagnosis } from "./core/hearing.ts";
-import type { Hearing, HearingProblem } from "./core/hearing.ts";
+import type { Diagnosis, Hearing, HearingProblem } from "./core/hearing.ts";
 import type { Identity } from "./core/api.ts";
 import { Api, claimsOf } from "./core/api.ts";
 import type { Caption, CaptionOptions, CaptionState } from "./core/captions.ts";
