@@ -1,5 +1,5 @@
 import type { CaptionOptions, CaptionState } from "../core/captions.ts";
-import { assignment, interprets, matchLanguage } from "../core/interpretation.ts";
+import { interprets, matchLanguage } from "../core/interpretation.ts";
 import type { Line, Phase } from "../core/line.ts";
 import { phaseOf } from "../core/line.ts";
 import { newsOf, reasonOf } from "../core/news.ts";
@@ -271,12 +271,6 @@ export class Session implements SessionContext {
     this.earlier.languageChanged();
   }
 
-  /** setCatchUp sets whether playback continues where it stopped after a gap. */
-  setCatchUp(catchUp: boolean): void {
-    this.shown.set({ settings: { ...this.shown.value.settings, catchUp } });
-    void this.earlier.start();
-  }
-
   /** goLive skips the audio that the user has missed. */
   goLive(): void {
     this.earlier.goLive();
@@ -299,14 +293,6 @@ export class Session implements SessionContext {
       () => reading.signal.aborted || listener({ status: "failed", language: "", lines: [] }),
     );
     return () => reading.abort();
-  }
-
-  /** stepDown leaves the stage and ends an interpreter's assignment. Playback continues. */
-  async stepDown(): Promise<void> {
-    const me = this.me;
-    if (me === undefined) return;
-    this.#publisher.close();
-    await (assignment(this.shown.value.view, me) ? this.api.removeInterpreter(me) : this.api.setRole(me, "listener"));
   }
 
   // The microphone methods are documented on Publisher.

@@ -7,6 +7,7 @@ import { text } from "../../text/text.ts";
 import { Handoff, isHandingOff } from "../host/handoff.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
 import { Steps, Stop } from "../shared/icons.tsx";
+import { stepDown } from "./step-down.ts";
 
 /**
  * Exits holds the actions that must not be triggered by accident: leaving the stage and, for the host, ending the room.
@@ -27,7 +28,7 @@ export function Exits({ session, close }: { session: Session; close: () => void 
             {text.host.reclaim}
           </button>
         )}
-        <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.stepDown())}>
+        <button type="button" class="plain" disabled={busy} onClick={() => act(() => stepDown(session))}>
           <Steps />
           {assignment(view, session.me) ? text.interpretation.stop : text.room.stepDown}
         </button>

@@ -8,6 +8,7 @@ import { localName } from "../../text/language-name.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
+import { stepDown } from "./step-down.ts";
 
 /** InterpreterBar shows an interpreter their invitation, or their channel and who is on air in it. */
 export function InterpreterBar({ session, view }: { session: Session; view: View }): JSX.Element {
@@ -51,7 +52,7 @@ export function InterpreterBar({ session, view }: { session: Session; view: View
             <button type="button" class="plain" onClick={() => setStopping(false)}>
               {text.create.cancel}
             </button>
-            {action(say.stop, () => session.stepDown())}
+            {action(say.stop, () => stepDown(session))}
           </div>
         </Dialog>
       )}

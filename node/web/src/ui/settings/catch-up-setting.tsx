@@ -12,7 +12,8 @@ export function CatchUpSetting({ session }: { session: Session }): JSX.Element |
   if (onStage(session.role) || !streamsFrames()) return null;
   const change = (catchUp: boolean) => {
     keepSettings({ ...loadSettings(false), catchUp });
-    session.setCatchUp(catchUp);
+    session.shown.set({ settings: { ...session.shown.value.settings, catchUp } });
+    void session.earlier.start();
   };
   return (
     <label class="check">
