@@ -16,6 +16,8 @@ export interface Options {
     saveData?: boolean;
     /** catchUp continues where the audio stopped after a gap of two seconds to a minute, and plays faster until it is live again. See RoomState.behind. */
     catchUp?: boolean;
+    /** askBeforeUpload holds speech from an outage until Room.resolveUnsent is called. By default, it is added to the recording without asking. */
+    askBeforeUpload?: boolean;
     /** language is the initial audio language. The default is the link's lang parameter, or else the original. See Room.setLanguage. */
     language?: string;
     /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
@@ -103,6 +105,10 @@ export interface RoomState {
     muted: boolean;
     /** Whether the user is unmuted and a node forwards their audio. It turns false within 3 s after that stops. */
     live: boolean;
+    /** What happens to the user's speech, live and in the recording. */
+    voice: Voice;
+    /** The seconds of speech from an outage that wait for Room.resolveUnsent. It is 0 without the option askBeforeUpload. */
+    unsent: number;
     /**
      * Whether playback is waiting for a tap, because the browser blocks autoplay or the user paused playback, for example
      * by unplugging headphones. To resume, call listen() from a tap or click handler.
@@ -173,6 +179,8 @@ export interface Room {
     speak(): Promise<void>;
     /** mute mutes the microphone immediately. Call speak() to unmute. */
     mute(): Promise<void>;
+    /** resolveUnsent adds the speech in state.unsent to the recording, or discards it. */
+    resolveUnsent(add: boolean): void;
     /** ask requests to speak. The optional note tells the host the topic. */
     ask(note?: string): Promise<void>;
     react(emoji: Emoji): Promise<void>;
@@ -338,7 +346,9 @@ export declare class RoomApi {
         next: string;
     }>;
     /** listeningTime returns the room's listener-minutes: the good ones, and the bad ones by cause. */
-    listeningTime(): Promise<Record<"good" | "speaker" | "cascade" | "node" | "network", number>>;
+    listeningTime(): Promise<Record<"good" | "speaker" | "cascade" | "node" | "network", number> & {
+        unknown?: number;
+    }>;
     /**
      * excerpt returns about a minute of the recording from a time on, or null if there is nothing. language selects an interpretation
      * channel. If that has no audio, the result is the original.
@@ -375,6 +385,11 @@ export interface Poll {
     /** The index of the user's choice. Only the results of Questions.poll and Questions.voteInPoll have it. */
     choice?: number;
 }
+/**
+ * Voice says what happens to the user's speech. The page's words, the microphone's track and the audio that is kept for the
+ * recording all follow this one value.
+ */
+export type Voice = "off" | "muted" | "live" | "silent" | "connecting" | "unheard" | "kept";
 /** Hearing counts how well a room's listeners have heard it in the last half minute. In a large room, the counts are estimates. */
 export interface Hearing {
     /** The listeners whose clients report their playback. */
@@ -401,6 +416,10 @@ export interface View {
     startedAt?: string | null;
     endedAt?: string | null;
     host: string;
+    standIn?: {
+        for: string;
+        role: "speaker" | "cohost";
+    };
     home?: string;
     participants: Record<string, Participant>;
     requests: Record<string, SpeakRequest>;
@@ -587,6 +606,8 @@ export type News = {
 } | {
     is: "mic-gone";
 } | {
+    is: "mic-away";
+} | {
     is: "mic-usual";
 } | {
     is: "mic-taken";
@@ -637,8 +658,11 @@ export interface Questions {
 }
 /** Diagnosis is the answer to "Can't hear?". */
 export interface Diagnosis {
-    /** muted means that nobody on stage is unmuted, and good that the audio arrives and plays. */
-    verdict: "good" | "muted" | HearingProblem;
+    /**
+     * muted means that nobody on stage is unmuted, quiet that nobody is speaking, and good that the audio arrives and plays. unreachable means
+     * that no node answers, and unknown that the audio was interrupted without evidence of a cause.
+     */
+    verdict: "good" | "muted" | "quiet" | "unreachable" | "unknown" | HearingProblem;
     /** The code by which an operator finds the session, or "" if reports are off or an anonymous listener has no WHEP session. */
     code: string;
     /** A few lines in English for a support request. */
@@ -716,6 +740,7 @@ export interface Participant {
     live: boolean;
     node?: string;
     since?: string;
+    lost?: string;
     away?: string | null;
     bot?: boolean;
 }
@@ -913,6 +938,15 @@ export interface Recorded {
     }>;
     /** The interpretation channels that have recorded audio. */
     languages?: string[];
+    /** The passages that speakers uploaded after an outage. Only the owner receives them. */
+    uploads?: ReadonlyArray<{
+        id: string;
+        user: string;
+        name?: string;
+        from: number;
+        length: number;
+        dropped: boolean;
+    }>;
     turns: Turn[];
 }
 /** A host's edit of a recording. All times are wall-clock times. */
@@ -922,6 +956,8 @@ export interface RecordingEdit {
     whole?: boolean;
     access?: Access;
     chapters?: ChapterName[];
+    dropUploads?: string[];
+    restoreUploads?: string[];
 }
 /** A change of who can find and enter a room. An empty key revokes the invitation link. */
 export interface AdmissionEdit {

@@ -1,1 +1,0 @@
-import"./chunk-E2MHL74Z.js";

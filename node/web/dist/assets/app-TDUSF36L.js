@@ -1,0 +1,1 @@
+import"./chunk-2C3JAG64.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-VCH7XCN6.js";import"./chunk-A7SMOJAE.js";import"./chunk-VIMV5TCZ.js";import"./chunk-EFCTTMFE.js";import"./chunk-SSEKP7DF.js";import"./chunk-Q4J776XK.js";import"./chunk-HC3RYPKF.js";import"./chunk-IWBE2PH3.js";import"./chunk-E2MHL74Z.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-X2HHDGT6.js";import"./chunk-FUTL53SP.js";import"./chunk-Q4J776XK.js";import"./chunk-HC3RYPKF.js";import"./chunk-IEKU4HVP.js";import"./chunk-V65JBH7N.js";import"./chunk-IWBE2PH3.js";import"./chunk-E2MHL74Z.js";export{a as ProfileSheet};
