@@ -80,9 +80,9 @@ func (s *State) Admits(v Visitor) bool {
 	return u != "" && (member || s.belongsTo(u) || s.Role(u).OnStage() || s.expects(u) && !(v.Uninvited && s.Interprets(u) == "") || recorded)
 }
 
-// belongsTo reports whether u created the room, or owns its recording or its attendance report.
+// belongsTo reports whether u created or owns the room, or owns its recording or its attendance report.
 func (s *State) belongsTo(u rotunda.UserID) bool {
-	return u != "" && (u == s.Admission.Creator || u == s.Recording.Owner || u == s.Attendance.Owner)
+	return u != "" && (u == s.Admission.Creator || u == s.Recording.Owner || u == s.Attendance.Owner || s.awaitsOwner(u))
 }
 
 // KeyProof returns the hash by which the log knows a key, or "" for an empty key.

@@ -183,6 +183,7 @@ func (s *State) applyEnded(e Event) {
 	s.queue, s.invited, s.formers, s.HeldSince = speakerQueue{}, nil, nil, time.Time{}
 	s.endTurn(s.Rotation.User, e.At)
 	s.Rotation, s.pace, s.bots = Rotation{}, pace{}, nil
+	maps.DeleteFunc(s.removed, func(_ rotunda.UserID, r Removal) bool { return r.Temporary && r.Bar == "" })
 	for u := range s.stage {
 		s.change(u, func(p *Participant) { p.Live = false })
 	}
@@ -241,7 +242,8 @@ func (s *State) applyRemoved(e Event) {
 	before := s.removed[e.User]
 	put(&s.removed, e.User, Removal{
 		By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name,
-		Confined: e.Confined || before.Confined && !e.Ban,
+		Confined:  e.Confined || before.Confined && !e.Ban,
+		Temporary: s.temporary(e.By) && e.Ban && !before.Ban,
 	})
 	if !s.Banned(e.User) { // else there is not one more of them
 		s.forgetRemovals()

@@ -132,7 +132,9 @@ func (c SetRole) decide(d *draft) error {
 	}
 	ask, asked := d.queue.get(c.User)
 	if !before.OnStage() {
-		if !asked {
+		if c.User == d.actor.User && d.reclaims(d.actor, c) {
+			ask.Name = d.called(c.User, d.actor.Name)
+		} else if !asked {
 			return fmt.Errorf("%s has not asked to speak: %w", c.User, ErrConflict)
 		}
 		if err := d.place(); err != nil {
@@ -237,7 +239,7 @@ func (c Remove) decide(d *draft) error {
 	if c.Everywhere && e.Bar == "" {
 		e.Bar = d.Owner()
 	}
-	extends := e.Ban && before.Confined && !d.actor.Confined && !d.confined() // to the later occurrences
+	extends := e.Ban && (before.Confined && !d.actor.Confined || before.Temporary) && !d.temporary(d.actor.User) // beyond this room
 	switch {
 	case c.User == "":
 		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)

@@ -77,7 +77,7 @@ func (s *State) Admitted(u rotunda.UserID, since time.Time) error {
 	case !s.Locked(), !since.IsZero() && !since.After(s.LockedAt) && !s.removedSinceLocked(u):
 		return nil
 	}
-	if r, asked := s.queue.get(u); asked && !r.At.After(s.LockedAt) || s.Role(u).OnStage() || s.expects(u) {
+	if r, asked := s.queue.get(u); asked && !r.At.After(s.LockedAt) || s.Role(u).OnStage() || s.expects(u) || s.awaitsOwner(u) {
 		return nil
 	}
 	return ErrLocked

@@ -18,7 +18,7 @@ type openings struct {
 	Members   map[rotunda.UserID]time.Time `json:"members,omitempty"` // those added after the room's creation
 	SignedIn  time.Time                    `json:"signedIn,omitzero"`
 	Link      time.Time                    `json:"link,omitzero"`
-	Forgotten time.Time                    `json:"forgotten,omitzero"` // the latest opening that did not fit; it applies to everyone
+	Forgotten time.Time                    `json:"forgotten,omitzero"` // the latest opening that did not fit; it applies to all listeners
 }
 
 // lockPeriod is a time during which the room was locked.
@@ -36,20 +36,20 @@ type Stay struct {
 }
 
 // Horizon returns the time since which a visitor has been allowed to listen without a break. Buffered audio and captions
-// from before it must be withheld. It is zero if they were never shut out, and now if they are shut out now.
+// from before it must be withheld. If in doubt, it errs towards a later time. The caller checks current bans.
 func (s *State) Horizon(now time.Time, v Visitor, stay Stay) time.Time {
-	u, called := v.User, s.calledSince(now, v.User)
-	horizon := later(s.opened.Forgotten, s.opened.Unbanned[u])
+	u, staged := v.User, s.onStageSince(now, v.User)
+	horizon := later(minTime(staged, s.opened.Forgotten), s.opened.Unbanned[u])
 	if s.ID.Private() {
-		horizon = later(horizon, minTime(called, s.admittedSince(now, v, stay)))
+		horizon = later(horizon, minTime(staged, s.admittedSince(now, v, stay)))
 	}
 	locks := s.opened.Locks
 	if s.Locked() {
 		locks = append(slices.Clip(locks), lockPeriod{s.LockedAt, now, s.lockKey})
 	}
 	for _, l := range locks {
-		if called.After(l.From) && !s.wasInside(u, stay, l) {
-			horizon = later(horizon, minTime(called, l.Until))
+		if staged.After(l.From) && !s.wasInside(u, stay, l) {
+			horizon = later(horizon, minTime(staged, l.Until))
 		}
 	}
 	return horizon
@@ -62,8 +62,11 @@ func (s *State) wasInside(u rotunda.UserID, stay Stay, l lockPeriod) bool {
 	return !s.removed[u].At.After(l.From) && (connected || sameHash(passOf(l.Key, u), stay.Pass) || asked && !request.At.After(l.From))
 }
 
-// calledSince returns since when u has been on stage or invited to it, or now.
-func (s *State) calledSince(now time.Time, u rotunda.UserID) time.Time {
+// onStageSince returns since when u has been on stage or invited to it, or now.
+func (s *State) onStageSince(now time.Time, u rotunda.UserID) time.Time {
+	if s.awaitsOwner(u) {
+		return s.CreatedAt
+	}
 	if p, ok := s.stage[u]; ok {
 		return p.Since
 	}
@@ -103,7 +106,7 @@ func minTime(a, b time.Time) time.Time {
 	return a
 }
 
-// trackOpenings records an event that admits users. It must be called before e is applied.
+// trackOpenings records an event that admits users. It must be staged before e is applied.
 func (s *State) trackOpenings(e Event) {
 	o := &s.opened
 	switch {
@@ -124,7 +127,7 @@ func (s *State) trackOpenings(e Event) {
 	}
 }
 
-// admit records the credentials that next accepts and was does not.
+// admit records the credentials that a change of the admission adds.
 func (o *openings) admit(was, next Admission, at time.Time) {
 	if next.SignedIn && !was.SignedIn {
 		o.SignedIn = at

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"rotunda"
 )
 
 // ErrGrants is the refusal of a command that gives something to somebody while the log is away: only what takes away may
@@ -39,7 +41,9 @@ func (s *State) Restrict(now time.Time, a Actor, cmd Command) ([]Event, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cmd.Name(), err)
 	}
-	d.events = slices.DeleteFunc(d.events, func(e Event) bool { return e.Type == EventRecordEdited || e.Type == EventSucceeded }) // Adopt derives them from the end
+	d.events = slices.DeleteFunc(d.events, func(e Event) bool { // Adopt derives these from the end
+		return e.Type == EventRecordEdited || e.Role == rotunda.Host
+	})
 	for i := range d.events {
 		e := &d.events[i]
 		e.Fact = true
@@ -89,7 +93,11 @@ func (d *draft) adoptEnd(e Event) {
 	d.now, d.actor = e.At, Actor{System: true}
 	d.emit(Event{ID: id, Type: EventEnded, Reason: e.Reason, Count: e.Count})
 	for i := first; i < len(d.events); i++ {
-		d.events[i].ID, d.events[i].Fact = cmp.Or(d.events[i].ID, e.ID+string(d.events[i].Type[:1])), true
+		suffix := "r"
+		if d.events[i].Role == rotunda.Host {
+			suffix = "h"
+		}
+		d.events[i].ID, d.events[i].Fact = cmp.Or(d.events[i].ID, e.ID+suffix), true
 		d.adopt(d.events[i].ID)
 	}
 }

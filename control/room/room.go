@@ -196,7 +196,8 @@ type Removal struct {
 	Reason string `json:",omitempty"` // as the host gave it
 	Name   string `json:",omitempty"` // what the person was called
 
-	Confined bool `json:",omitempty"` // the next occurrence does not inherit the ban
+	Confined  bool `json:",omitempty"` // the next occurrence does not inherit the ban
+	Temporary bool `json:",omitempty"` // a stand-in made the ban, so it ends with the room
 }
 
 // New is the state before the first event of a room.

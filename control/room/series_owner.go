@@ -18,7 +18,7 @@ type OwnerSettings struct {
 
 // confined reports whether the actor's changes must stay in this occurrence.
 func (d *draft) confined() bool {
-	return d.Series.Active() && (d.actor.Confined || d.standsIn(d.actor.User) && d.StandIn.Role != rotunda.Cohost)
+	return d.Series.Active() && (d.actor.Confined || d.temporary(d.actor.User))
 }
 
 // inheritable reports whether the next occurrence can inherit the effect of e.

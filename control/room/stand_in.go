@@ -21,6 +21,17 @@ func (s *State) Owner() rotunda.UserID { return cmp.Or(s.StandIn.For, s.Host) }
 // standsIn reports whether u is the host in place of the owner.
 func (s *State) standsIn(u rotunda.UserID) bool { return s.StandIn.For != "" && u == s.Host }
 
+// awaitsOwner reports whether u owns the room beside a stand-in, and has not been removed by an operator or the back end.
+func (s *State) awaitsOwner(u rotunda.UserID) bool {
+	r, removed := s.removed[u]
+	return u != "" && u == s.StandIn.For && (!removed || r.By != "" && !r.Ban || s.Role(u).OnStage())
+}
+
+// temporary reports whether u moderates only as a stand-in, so that their bans end with the room.
+func (s *State) temporary(u rotunda.UserID) bool {
+	return s.standsIn(u) && s.StandIn.Role != rotunda.Cohost
+}
+
 // trackStandIn updates StandIn. It must be called before e is applied.
 func (s *State) trackStandIn(e Event) {
 	appoints := (e.Type == EventRole || e.Type == EventClaimed) && e.Role == rotunda.Host
@@ -42,7 +53,7 @@ func (s *State) reclaims(a Actor, cmd Command) bool {
 	}
 	c, sets := cmd.(SetRole)
 	_, erases := cmd.(Erase)
-	return erases || sets && c.Role == rotunda.Host && s.Role(a.User).OnStage()
+	return erases || sets && c.Role == rotunda.Host && s.awaitsOwner(a.User)
 }
 
 // checkStandIn refuses a user's command that would harm an owner who is not the host, or that a stand-in may not give.
@@ -90,9 +101,11 @@ func (s *State) lastingRole(cmd Command) rotunda.Role {
 		cohost = c.rewrites(s.Details)
 	case Unban:
 		cohost = s.removed[c.User].By != s.Host
+	case ProposePin, ApprovePin: // pins become chapters
+		cohost = !s.Recording.Since.IsZero()
 	case Unpin:
 		cohost = s.pins[c.Pin].User == s.StandIn.For
-	case Unlock: // the owner's lock keeps the recording private
+	case Unlock: // an earlier lock keeps the recording private
 		cohost = s.Locked() && !s.Recording.Since.IsZero() && s.LockedAt.Before(s.HostSince)
 	case Invite, OpenLink, AssignInterpreter: // a private room's speakers can play its recording
 		cohost = s.ID.Private()
@@ -119,5 +132,7 @@ func (c Edit) rewrites(d Details) bool {
 func (d *draft) returnToOwner() {
 	if owner := d.StandIn.For; d.Role(owner).OnStage() {
 		d.emitAsNode(Event{Type: EventSucceeded, User: owner, Role: rotunda.Host, Former: d.demoted(owner), Reason: SuccessionEnded})
+	} else if d.awaitsOwner(owner) && d.place() == nil {
+		d.emitAsNode(Event{Type: EventRole, User: owner, Name: d.called(owner, ""), SSRC: d.ssrc(owner), Role: rotunda.Host, Former: d.demoted(owner)})
 	}
 }

@@ -45,7 +45,7 @@ func (st *seriesTest) legacy() string {
 	s := fold(st.s.Clone(), events)
 	_, next, _, _ := s.NextOccurrence(st.now, nil)
 	d, in := s.Details, next.inherited
-	return fmt.Sprint(s.Host, s.Erased, s.Recording.Owner, s.Recording.Edit, s.Recording.DeletedAt, s.Admission, s.bars(), s.Series.Repeat,
+	return fmt.Sprint(s.Host, s.Erased, s.Recording.Owner, s.Recording.Edit, s.Recording.DeletedAt, s.Admission, s.bars(), s.bans(), s.Chapters(), s.Series.Repeat,
 		d.Title, d.Description, d.Rules, d.Tags, d.Language, next.Mode, in.policy, in.bans, in.cohosts)
 }
 
@@ -67,7 +67,7 @@ func TestStandInLeavesNothingBehind(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{"remove", "edit", "role", "pin"} {
+	for _, name := range []string{"remove", "edit", "role"} {
 		if !accepted[name] {
 			t.Errorf("a stand-in could never give the command %s", name)
 		}
@@ -104,6 +104,17 @@ func TestStandInEnds(t *testing.T) {
 			st.appoint("bob", rotunda.Host, "cyd")
 			st.wantHost("cyd", "ada")
 			returns(st)
+		},
+		"the owner returns from the audience": func(st *seriesTest) {
+			st.appoint("ada", rotunda.Listener, "ada")
+			if err := st.s.Admitted("ada", time.Time{}); err != nil {
+				t.Errorf("the owner is shut out: %v", err)
+			}
+			st.do(who("ada"), SetRole{User: "ada", Role: rotunda.Host})
+		},
+		"the room ends with the owner in the audience": func(st *seriesTest) {
+			st.appoint("ada", rotunda.Listener, "ada")
+			st.do(who("bob"), End{})
 		},
 		"the owner returns late": func(st *seriesTest) {
 			st.now = st.now.Add(time.Hour)

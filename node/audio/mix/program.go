@@ -12,7 +12,7 @@ import (
 const (
 	// voicesMax is how many floor speakers are mixed at once. A user on stage receives four others.
 	voicesMax = 5
-	// Another speaker must be louder by louderBy dB to take a place in the mix, or by overloadedBy to take the only one.
+	// Another speaker must be louder by louderBy dB to take a place in the mix, or by overloadedBy during overload.
 	louderBy, overloadedBy = 3, 12
 	// concealMax is for how many slots the mix conceals a missing voice.
 	concealMax = 3
@@ -30,7 +30,7 @@ const (
 	holdMax = 60 * time.Millisecond
 	// stoppedAfter is how long a forwarded speaker may send nothing before the program is silent.
 	stoppedAfter = time.Second
-	// tailFrames is the number of silent frames after the last voice. They bring the listeners' decoders to rest.
+	// tailFrames is the number of silent frames after the last voice. They flush the listeners' decoders.
 	tailFrames = 3
 )
 

@@ -98,9 +98,9 @@ func (m *Mixer) waitUntil(at time.Duration) bool {
 func (m *Mixer) pump() {
 	for {
 		m.wake = never
-		slot, overdue, full := int64(math.MaxInt64), -never, false
+		slot, overdue := int64(math.MaxInt64), -never
+		full := slices.ContainsFunc(m.speakers, func(s *speaker) bool { return len(s.frames)-s.next >= queueMax })
 		for _, s := range m.speakers {
-			full = full || len(s.frames)-s.next >= queueMax
 			if s.current = m.ready(s, full); s.current != nil {
 				slot = min(slot, s.current.index+s.offset)
 			} else if s.awaited {
@@ -123,14 +123,14 @@ func (m *Mixer) pump() {
 	}
 }
 
-// waits reports whether a slot must wait, for a missing voice until overdue or for its own time.
+// waits reports whether a slot must wait. overdue is the latest expected arrival of a missing frame, or -never.
 func (m *Mixer) waits(slot int64, overdue time.Duration) bool {
 	if overdue != -never {
 		if m.waiting = min(m.waiting, m.now); m.waitUntil(m.waiting + max(waitMin, min(overdue-m.waiting, waitMax))) {
 			return true
 		}
 	}
-	// If all voices are delayed, they leave at their own pace. Otherwise the program would get ahead of the clock, and delay the others.
+	// If all voices are delayed, their frames are paced. Otherwise the program would get ahead of the clock, and delay the others.
 	due, resumes := never, -never
 	for _, o := range m.speakers {
 		switch index := slot - o.offset; {

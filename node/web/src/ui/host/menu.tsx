@@ -38,7 +38,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
           work={() => session.api.lock(!view.locked)}
           done={!view.locked && view.recording?.on ? warning : ""}
         />
-        <MenuItem icon={<Link />} label={text.pins.add} onClick={() => open({ is: "pin" })} />
+        {(!view.recording || lastingRole(session) !== "speaker") && <MenuItem icon={<Link />} label={text.pins.add} onClick={() => open({ is: "pin" })} />}
       </section>
       <div class="stack">
         <MenuItem icon={<Sliders />} label={text.host.settings} onClick={() => open({ is: "room-settings" })} />

@@ -18,16 +18,18 @@ export function Exits({ session, close }: { session: Session; close: () => void 
   const [sending, setSending] = useState(false);
   const [busy, run] = useBusy();
   const act = (work: () => Promise<void>) => void run(work).then((done) => done && close());
-  if (!joined || !onStage(session.role)) return null;
+  if (!joined) return null;
+  const owner = view?.standIn?.for;
+  const reclaim = owner !== undefined && owner === session.me && (
+    <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.api.setRole(owner, "host"))}>
+      {text.host.reclaim}
+    </button>
+  );
+  if (!onStage(session.role)) return reclaim ? <div class="stack">{reclaim}</div> : null;
   if (session.role !== "host") {
-    const owner = view?.standIn?.for;
     return (
       <div class="stack">
-        {owner && owner === session.me && (
-          <button type="button" class="plain" disabled={busy} onClick={() => act(() => session.api.setRole(owner, "host"))}>
-            {text.host.reclaim}
-          </button>
-        )}
+        {reclaim}
         <button type="button" class="plain" disabled={busy} onClick={() => act(() => stepDown(session))}>
           <Steps />
           {assignment(view, session.me) ? text.interpretation.stop : text.room.stepDown}
