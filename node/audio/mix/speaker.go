@@ -20,6 +20,7 @@ const (
 type input struct {
 	seq     rotunda.Seq
 	index   int64 // its position in the speaker's stream, in frames
+	origin  int64 // rotunda.Frame.Origin
 	payload []byte
 	level   uint8
 

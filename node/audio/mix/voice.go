@@ -36,7 +36,7 @@ func (m *Mixer) classify(ssrc rotunda.SSRC, f *rotunda.Frame) (*speaker, input) 
 		return nil, input{}
 	}
 	s, level := m.speakers[i], min(f.Level, pcm.Silence)
-	in := input{seq: f.Seq, level: level, stereo: info.Stereo, celt: info.Mode == packet.CELT, payload: f.Payload}
+	in := input{seq: f.Seq, origin: f.Origin, level: level, stereo: info.Stereo, celt: info.Mode == packet.CELT, payload: f.Payload}
 	in.paused = info.Empty || s.afterEmpty && level > noiseLevel // DTX updates its comfort noise with single packets
 	s.afterEmpty = info.Empty
 	in.oversized = s.rate.exceeds(&in, m.opt.ForwardMax)
