@@ -30,6 +30,9 @@ const (
 // ErrCorrupt is wrapped by the error of every packet that cannot be decoded.
 var ErrCorrupt = errors.New("corrupt opus packet")
 
+// errPanic is wrapped by the error of a call in which the codec library panicked. The codec has then been replaced.
+var errPanic = errors.New("the opus codec panicked")
+
 // Application is what the encoder is tuned for.
 type Application uint8
 
@@ -78,9 +81,13 @@ func (c EncoderConfig) Validate() error {
 
 // Encoder makes Opus packets of 48 kHz audio. For one channel it holds 431 kB.
 type Encoder struct {
-	enc     *gopus.Encoder
-	size    int // values of 20 ms
-	bitrate int
+	enc  *gopus.Encoder
+	size int // values of 20 ms
+
+	// These fields are the settings for a replacement of enc.
+	config      EncoderConfig
+	independent bool
+	tuning      func(*gopus.Encoder) error // may be nil
 }
 
 // NewEncoder makes an encoder; the error is that of Validate.
@@ -88,7 +95,16 @@ func NewEncoder(c EncoderConfig) (*Encoder, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("opus encoder: %w", err)
 	}
-	c = c.filled()
+	e := &Encoder{config: c.filled()}
+	if err := e.open(); err != nil {
+		return nil, err
+	}
+	return e, nil
+}
+
+// open creates the library's encoder.
+func (e *Encoder) open() error {
+	c := e.config
 	app := [...]gopus.Application{Voice: gopus.ApplicationVoIP, Music: gopus.ApplicationAudio, LowDelay: gopus.ApplicationLowDelay}[c.Application]
 	channels := 1
 	if c.Stereo {
@@ -96,7 +112,7 @@ func NewEncoder(c EncoderConfig) (*Encoder, error) {
 	}
 	enc, err := gopus.NewEncoder(gopus.EncoderConfig{SampleRate: rotunda.ClockRate, Channels: channels, Application: app})
 	if err != nil {
-		return nil, fmt.Errorf("opus encoder: %v", err)
+		return fmt.Errorf("opus encoder: %v", err)
 	}
 	enc.SetVBR(true)
 	enc.SetVBRConstraint(true) // no frame outgrows what a link's budget expects of it
@@ -104,19 +120,40 @@ func NewEncoder(c EncoderConfig) (*Encoder, error) {
 	enc.SetFEC(c.LossPercent > 0)
 	if err := errors.Join(enc.SetBitrate(c.Bitrate), enc.SetComplexity(c.Complexity), enc.SetPacketLoss(max(0, c.LossPercent)),
 		enc.SetFrameSize(FrameSamples)); err != nil {
-		return nil, fmt.Errorf("opus encoder: %v", err)
+		return fmt.Errorf("opus encoder: %v", err)
 	}
-	return &Encoder{enc, channels * FrameSamples, c.Bitrate}, nil
+	enc.SetPredictionDisabled(e.independent)
+	if e.enc, e.size = enc, channels*FrameSamples; e.tuning != nil {
+		return e.tune(e.tuning)
+	}
+	return nil
+}
+
+// tune applies settings that EncoderConfig does not have. A replacement receives those of the last call.
+func (e *Encoder) tune(tuning func(*gopus.Encoder) error) error {
+	if err := tuning(e.enc); err != nil {
+		return fmt.Errorf("opus encoder: %v", err)
+	}
+	e.tuning = tuning
+	return nil
+}
+
+// replaceOnPanic turns a panic into an error and replaces the codec, whose state is then unknown. It must be deferred.
+func replaceOnPanic(codec interface{ open() error }, err *error) {
+	if cause := recover(); cause != nil {
+		*err = errors.Join(fmt.Errorf("%w: %v", errPanic, cause), codec.open())
+	}
 }
 
 // Encode writes the packet of 20 ms of audio (FrameSamples values of -1 to 1 for each channel) into b, which has room for PacketMax bytes,
 // and returns its length. With DTX a length of at most 2 says that nothing needs to be sent. It allocates nothing, but
 // with error correction the library copies its quantiser's state, in five pieces.
-func (e *Encoder) Encode(pcm []float32, b []byte) (int, error) {
+func (e *Encoder) Encode(pcm []float32, b []byte) (n int, err error) {
 	if len(pcm) != e.size {
 		return 0, fmt.Errorf("opus: got %d samples to encode, want %d", len(pcm), e.size)
 	}
-	n, err := e.enc.Encode(pcm, b)
+	defer replaceOnPanic(e, &err)
+	n, err = e.enc.Encode(pcm, b)
 	if err != nil {
 		return 0, fmt.Errorf("opus: encode: %v", err)
 	}
@@ -128,38 +165,67 @@ func (e *Encoder) Reset() { e.enc.Reset() }
 
 // Independent makes the packets from now on such that they need none before them to be decoded (RFC 6716 §4.2.7.6, §4.3.2.1), which costs
 // bits, or lets them depend on those before again.
-func (e *Encoder) Independent(yes bool) { e.enc.SetPredictionDisabled(yes) }
+func (e *Encoder) Independent(yes bool) {
+	e.independent = yes
+	e.enc.SetPredictionDisabled(yes)
+}
 
 // Delay returns the number of samples by which the decoded audio lags behind the input.
 func (e *Encoder) Delay() int { return e.enc.Lookahead() }
 
 // Spread has an encoder of two channels spend a packet's bytes on both, at the bitrate it was made for, or on one at half of that.
 func (e *Encoder) Spread(both bool) error {
-	channels, bitrate := 1, e.bitrate/2
+	channels, bitrate := 1, e.config.Bitrate/2
 	if both {
-		channels, bitrate = 2, e.bitrate
+		channels, bitrate = 2, e.config.Bitrate
 	}
-	if err := errors.Join(e.enc.SetForceChannels(channels), e.enc.SetBitrate(bitrate)); err != nil {
-		return fmt.Errorf("opus encoder: %v", err)
-	}
-	return nil
+	return e.tune(func(enc *gopus.Encoder) error {
+		return errors.Join(enc.SetForceChannels(channels), enc.SetBitrate(bitrate))
+	})
 }
 
 // Decoder makes 48 kHz mono audio of one speaker's Opus packets, stereo ones included. It holds 217 kB.
-type Decoder struct{ dec *gopus.Decoder }
+type Decoder struct {
+	dec                *gopus.Decoder
+	channels, bytesMax int
+}
 
 // NewDecoder makes a decoder.
 func NewDecoder() (*Decoder, error) { return newDecoder(1) }
 
 // newDecoder returns a decoder with one channel, or with two interleaved ones.
 func newDecoder(channels int) (*Decoder, error) {
+	return newSizedDecoder(channels, 2*packet.FrameBytesMax)
+}
+
+// newSizedDecoder is like newDecoder, for packets of up to bytesMax bytes.
+func newSizedDecoder(channels, bytesMax int) (*Decoder, error) {
+	d := &Decoder{channels: channels, bytesMax: bytesMax}
+	if err := d.open(); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+// open creates the library's decoder.
+func (d *Decoder) open() error {
 	dec, err := gopus.NewDecoder(gopus.DecoderConfig{
-		SampleRate: rotunda.ClockRate, Channels: channels, MaxPacketSamples: SamplesMax, MaxPacketBytes: 2 * packet.FrameBytesMax,
+		SampleRate: rotunda.ClockRate, Channels: d.channels, MaxPacketSamples: SamplesMax, MaxPacketBytes: d.bytesMax,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("opus decoder: %v", err)
+		return fmt.Errorf("opus decoder: %v", err)
 	}
-	return &Decoder{dec}, nil
+	d.dec = dec
+	return nil
+}
+
+// decode decodes a packet or its error correction, or conceals a loss if b is nil. All decoding goes through it.
+func (d *Decoder) decode(b []byte, pcm []float32, fec bool) (n int, err error) {
+	defer replaceOnPanic(d, &err)
+	if fec {
+		return d.dec.DecodeWithFEC(b, pcm, true)
+	}
+	return d.dec.Decode(b, pcm)
 }
 
 // Decode writes the audio of the next packet into pcm, which has room for the packet (at most SamplesMax), and returns its
@@ -168,9 +234,9 @@ func (d *Decoder) Decode(b []byte, pcm []float32) (int, error) {
 	if _, err := packet.Parse(b); err != nil {
 		return 0, ErrCorrupt
 	}
-	n, err := d.dec.Decode(b, pcm)
+	n, err := d.decode(b, pcm, false)
 	if err != nil {
-		return 0, fmt.Errorf("%w: %v", ErrCorrupt, err)
+		return 0, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return n, nil
 }
@@ -181,18 +247,18 @@ func (d *Decoder) DecodeLost(next []byte, pcm []float32) (int, error) {
 	if _, err := packet.Parse(next); err != nil {
 		return 0, ErrCorrupt
 	}
-	n, err := d.dec.DecodeWithFEC(next, pcm, true)
+	n, err := d.decode(next, pcm, true)
 	if err != nil {
-		return 0, fmt.Errorf("%w: %v", ErrCorrupt, err)
+		return 0, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	return n, nil
 }
 
 // Conceal fills pcm, a multiple of 2.5 ms and at most SamplesMax, with what the voice might have gone on like.
 func (d *Decoder) Conceal(pcm []float32) (int, error) {
-	n, err := d.dec.Decode(nil, pcm)
+	n, err := d.decode(nil, pcm, false)
 	if err != nil {
-		return 0, fmt.Errorf("opus: conceal: %v", err)
+		return 0, fmt.Errorf("opus: conceal: %w", err)
 	}
 	return n, nil
 }

@@ -1,10 +1,6 @@
 package opus
 
 import (
-	"fmt"
-
-	"github.com/thesyncim/gopus"
-
 	"rotunda"
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
@@ -21,13 +17,15 @@ const (
 )
 
 // A Reframer converts one stream of Opus packets to packets of 20 ms and at most PacketMax bytes, and measures their levels.
-// It splits packets without loss where it can. It re-encodes other frame lengths, larger frames, and stereo that has audio on
-// only one side, which it moves to the center. The zero value is ready to use, and allocates nothing before the first packet.
+// It splits packets without loss where it can. It re-encodes other frame lengths, larger frames, stereo that has audio on
+// only one side, which it moves to the center, and stereo with an inverted channel, which it corrects. The zero value is ready
+// to use, and allocates nothing before the first packet.
 type Reframer struct {
-	dec      *gopus.Decoder // always stereo
-	enc      *Encoder       // nil until it is needed
+	dec      *Decoder // always stereo
+	enc      *Encoder // nil until it is needed
 	balance  pcm.Balance
 	stereo   bool // re-encoded frames have two channels
+	inverted bool // the right channel is negated before it is re-encoded
 	afterGap bool // decoders have concealed a gap, so the next frame must not depend on their state
 	encoding int  // frames that remain to be re-encoded
 
@@ -71,8 +69,11 @@ func (r *Reframer) Reframe(position int64, payload []byte, out func(position int
 	if err != nil {
 		return err
 	}
-	oneSided := info.Stereo && r.balance.OneSided(samples)
-	if r.stereo = info.Stereo && !oneSided; !fits || oneSided {
+	oneSided, inverted := false, false
+	if info.Stereo {
+		oneSided, inverted = r.balance.Add(samples)
+	}
+	if r.stereo, r.inverted = info.Stereo && !oneSided, inverted; !fits || oneSided || inverted {
 		r.encoding = encodeFor
 	}
 	if r.encoding == 0 {
@@ -110,15 +111,14 @@ func (r *Reframer) conceal(ticks int, out func(int64, []byte, uint8)) error {
 // decode returns the samples of a packet, or concealment if payload is nil. They are valid until the next call.
 func (r *Reframer) decode(payload []byte, ticks int) (samples []float32, err error) {
 	if r.dec == nil {
-		config := gopus.DecoderConfig{SampleRate: rotunda.ClockRate, Channels: 2, MaxPacketSamples: SamplesMax, MaxPacketBytes: 2 * packet.FrameBytesMax}
-		if r.dec, err = gopus.NewDecoder(config); err != nil {
-			return nil, fmt.Errorf("opus decoder: %v", err)
+		if r.dec, err = newDecoder(2); err != nil {
+			return nil, err
 		}
 		r.decoded, r.mono, r.out = make([]float32, 2*SamplesMax), make([]float32, FrameSamples), make([]byte, PacketMax)
 	}
 	samples = r.decoded[:2*ticks]
-	if n, err := r.dec.Decode(payload, samples); err != nil || n != ticks || !(pcm.Power(samples) < 100) { // NaN would stay in the encoder's state
-		r.dec.Reset()
+	if n, err := r.dec.decode(payload, samples, false); err != nil || n != ticks || !(pcm.Power(samples) < 100) { // NaN would stay in the encoder's state
+		r.dec.dec.Reset()
 		return nil, ErrCorrupt
 	}
 	return samples, nil
@@ -126,6 +126,9 @@ func (r *Reframer) decode(payload []byte, ticks int) (samples []float32, err err
 
 // encode appends samples to the pending ones, and encodes the complete frames.
 func (r *Reframer) encode(samples []float32, out func(int64, []byte, uint8)) (err error) {
+	for i := 1; r.inverted && i < len(samples); i += 2 {
+		samples[i] = -samples[i]
+	}
 	for r.pending = append(r.pending, samples...); len(r.pending) >= 2*FrameSamples; r.position += FrameSamples {
 		input := r.pending[:2*FrameSamples]
 		mono := r.downmix(input)

@@ -2,7 +2,6 @@ package opus
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/thesyncim/gopus"
 )
@@ -33,8 +32,10 @@ func NewTranscoder() (*Transcoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(enc.enc.SetMode(gopus.EncoderModeSILK), enc.enc.SetBandwidth(gopus.BandwidthWideband)); err != nil {
-		return nil, fmt.Errorf("opus encoder: %v", err)
+	if err := enc.tune(func(enc *gopus.Encoder) error {
+		return errors.Join(enc.SetMode(gopus.EncoderModeSILK), enc.SetBandwidth(gopus.BandwidthWideband))
+	}); err != nil {
+		return nil, err
 	}
 	return &Transcoder{dec: dec, enc: enc}, nil
 }

@@ -2,13 +2,9 @@ package opus
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"math"
 
-	"github.com/thesyncim/gopus"
-
-	"rotunda"
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/audio/pcm"
 )
@@ -17,7 +13,7 @@ import (
 // pre-skip. Stereo is mixed down, and packets that cannot be decoded become silence. The zero value is ready to use.
 type Unpacker struct {
 	head *Head
-	dec  *gopus.Decoder
+	dec  *Decoder
 	skip int // remaining pre-skip, in samples per channel
 	gain float32
 	mix  pcm.Mixdown
@@ -28,16 +24,14 @@ type Unpacker struct {
 // Unpack returns the audio of the next packet, valid until the next call. It supports chained streams.
 func (u *Unpacker) Unpack(p FilePacket) ([]float32, error) {
 	if p.Head != u.head {
-		dec, err := gopus.NewDecoder(gopus.DecoderConfig{
-			SampleRate: rotunda.ClockRate, Channels: p.Head.Channels, MaxPacketSamples: SamplesMax, MaxPacketBytes: packetMax,
-		})
+		dec, err := newSizedDecoder(p.Head.Channels, packetMax)
 		if err != nil {
-			return nil, fmt.Errorf("opus decoder: %v", err)
+			return nil, err
 		}
 		u.head, u.dec, u.skip, u.gain = p.Head, dec, p.Head.PreSkip, float32(math.Pow(10, p.Head.Gain/20))
 		u.mix, u.buf = pcm.Mixdown{}, make([]float32, packet.TicksMax*p.Head.Channels)
 	}
-	n, err := u.dec.Decode(p.Payload, u.buf)
+	n, err := u.dec.decode(p.Payload, u.buf, false)
 	if err != nil {
 		n = p.Ticks
 		clear(u.buf)

@@ -205,7 +205,7 @@ func (g *Gate) admit(p *Packet, info packet.Info, position int64, lost int) {
 func (g *Gate) reframe(p Packet, position int64, tooLate bool) bool {
 	own := p.HasLevel && ticksOf(p.Payload) == frame
 	err := g.reframer.Reframe(position, p.Payload, func(position int64, payload []byte, level uint8) {
-		if own {
+		if own && !g.reframer.Encodes() { // the sender's level describes the audio before its correction
 			level = p.Level & 0x7f
 		} else if level == rotunda.LevelUnknown {
 			level--

@@ -51,7 +51,7 @@ func (g *Gate) fillHole(p *Packet, info packet.Info, back int) {
 	case g.seen>>back&1 != 0:
 		g.out.Dropped(Duplicate)
 		return
-	case i < 0 || info.FrameTicks != frame || info.Frames != g.holes[i].frames:
+	case i < 0 || g.encodes || info.FrameTicks != frame || info.Frames != g.holes[i].frames: // an original packet does not fit between re-encoded ones
 		g.out.Dropped(Late)
 		return
 	}
