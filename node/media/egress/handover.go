@@ -2,7 +2,6 @@ package egress
 
 import (
 	"bytes"
-	"hash/crc32"
 	"slices"
 	"time"
 
@@ -10,30 +9,41 @@ import (
 )
 
 const (
-	// handoverWait is the longest time that a new home's frames are held.
-	handoverWait   = 400 * time.Millisecond
-	handoverFrames = int(handoverWait / rotunda.FrameDuration)
-	// handoverStall is how long the old home must have sent nothing to count as stopped.
-	handoverStall = 2 * rotunda.FrameDuration
+	// handoverWait is how long a handover waits for a pause, or for audio that both homes have. Waiting for the slower of
+	// two aligned programs ends after handoverMax, which is less than the time for which an old home keeps publishing.
+	handoverWait, handoverMax = 400 * time.Millisecond, 900 * time.Millisecond
+	handoverFrames            = int(handoverWait / rotunda.FrameDuration)
+	// The old home counts as stopped if it has sent nothing for handoverStall, or for missingStall if audio would be lost.
+	handoverStall, missingStall = 2 * rotunda.FrameDuration, 5 * rotunda.FrameDuration
+	// pauseLevel is the level, in -dBov, from which a frame is a pause between words.
+	pauseLevel = 50
 )
 
-// Handover orders the frames of a program while its room moves between two live homes. If the path through the new home
-// is shorter, its first frames overtake the old home's last ones, which a Program would then drop. Handover holds the
-// new frames until the old home has delivered the same audio or has stopped. It does not delay them after a failure or
-// during silence. If the new path is longer, the difference is played twice.
+// Handover joins the programs of a room's old and new home, so that a speaking voice keeps its timeline. It aligns them
+// (align.go), and continues with the new home's frame that follows the last one passed. After a failure, the gap in the
+// timestamps is as long as the lost audio.
 //
-// T identifies a frame's subscription. The zero value is ready for use. Frame allocates only during a handover.
-type Handover[T any] struct {
-	epoch  rotunda.Epoch          // of the last frame that was passed
-	speech time.Time              // when that frame was passed; zero if it had no speaker
-	recent [handoverFrames]uint32 // checksums of the last payloads
-	next   int                    // index in recent
-	held   []heldFrame[T]         // frames of newer epochs; those of one epoch are in order
-	resume rotunda.Seq            // the current epoch's frames before this one were skipped, because the old home has played them
-	since  time.Time              // when the wait for the current epoch to end began
+// The switch is immediate if both homes have delivered the same packet. Otherwise it may be audible: a longer path stalls the
+// stream, and two mixes may place a second voice differently. Handover then stays with the old home until a pause.
+//
+// T identifies a frame's subscription. The zero value is ready for use. Frame allocates only when the epoch changes.
+type Handover[T comparable] struct {
+	epoch  rotunda.Epoch // this and the next four fields describe the newest frame that was passed
+	from   T
+	seq    rotunda.Seq
+	due    time.Time
+	speech time.Time // when it was passed; zero if it had no speaker
+
+	held  []heldFrame[T] // frames of newer epochs; those of one epoch are in order
+	since time.Time      // when the wait for the current epoch to end began
+	cut   bool           // the current epoch has ended, and the next one has yet to catch up
+
+	count  int                         // of the subscription's frames
+	recent [handoverFrames]fingerprint // a ring of the last ones
 }
 
 type heldFrame[T any] struct {
+	fingerprint
 	from  T
 	epoch rotunda.Epoch
 	frame rotunda.Frame
@@ -45,17 +55,11 @@ type PassFunc[T any] func(due time.Time, from T, f *rotunda.Frame)
 // Frame takes a frame, and calls pass with each frame that is now ready.
 func (h *Handover[T]) Frame(now time.Time, from T, epoch rotunda.Epoch, f *rotunda.Frame, pass PassFunc[T]) {
 	switch {
-	case epoch < h.epoch:
-		return
-	case epoch == h.epoch && f.Seq < h.resume && now.Sub(h.since) < handoverWait:
-		// If this late frame began the epoch, the skipped frames would be a hole. The time limit protects other tracks,
-		// which have their own sequence numbers.
-		return
-	case epoch == h.epoch, len(h.held) == 0 && (h.stopped(now) || h.played(f)):
-		h.record(now, epoch, f)
+	case epoch > h.epoch:
+		h.hold(now, heldFrame[T]{fingerprintOf(now, f), from, epoch, *f})
+	case epoch == h.epoch && (!h.cut || f.Seq < h.seq):
+		h.record(now, now, from, f)
 		pass(now, from, f)
-	default:
-		h.hold(now, heldFrame[T]{from, epoch, *f})
 	}
 	for len(h.held) > 0 && h.release(now, pass) {
 	}
@@ -74,57 +78,95 @@ func (h *Handover[T]) hold(now time.Time, w heldFrame[T]) {
 		at = len(h.held)
 	}
 	h.held = slices.Insert(h.held, at, w)
-	if first >= 0 && h.held[first].frame.Sources.Len() == 0 {
+	if first >= 0 && h.held[first].sources == 0 {
 		h.held = slices.Delete(h.held, first, first+1)
 	}
 }
 
 // release switches to the epoch of the first held frame if that is due, and reports whether it did.
 func (h *Handover[T]) release(now time.Time, pass PassFunc[T]) bool {
-	switch {
-	case h.played(&h.held[0].frame), h.stopped(now):
-	case now.Sub(h.since) >= handoverWait, len(h.held) > 2*handoverFrames:
-		// Both homes continue with different audio, as after a partition.
-		h.held = h.held[len(h.held)-1:]
-	default:
+	held, epoch := h.held, h.held[0].epoch
+	next := make([]fingerprint, 0, len(held))
+	for i := range held {
+		if held[i].epoch == epoch {
+			next = append(next, held[i].fingerprint)
+		}
+	}
+	skip, due, ready := h.joint(now, next)
+	if !ready {
 		return false
 	}
-	held, due, overlap := h.held, now, true
-	if now.Sub(h.speech) <= 2*handoverStall { // the wait must not leave a hole in the timestamps
-		due = h.speech
-	}
-	h.epoch, h.held, h.since, h.resume = held[0].epoch, nil, now, 0
+	h.epoch, h.held, h.since, h.cut, h.count = epoch, nil, now, false, 0
 	for i := range held {
 		switch w := &held[i]; {
-		case w.epoch > h.epoch:
+		case w.epoch > epoch:
 			h.held = append(h.held, *w)
-		case w.epoch < h.epoch:
-		case overlap && h.played(&w.frame):
-			h.resume = w.frame.Seq + 1
+		case w.epoch < epoch:
+		case skip > 0:
+			h.record(now, due, w.from, &w.frame) // a third home may have to be aligned with it
+			skip--
 		default:
-			h.record(now, w.epoch, &w.frame)
+			h.record(now, due, w.from, &w.frame)
 			pass(due, w.from, &w.frame)
-			due, overlap = now, false
+			due = now
 		}
 	}
 	return true
 }
 
-func (h *Handover[T]) stopped(now time.Time) bool { return now.Sub(h.speech) >= handoverStall }
-
-// played reports whether the same packet was passed recently. Both homes forward a single speaker's packets unchanged.
-func (h *Handover[T]) played(f *rotunda.Frame) bool {
-	return len(f.Payload) >= speakingMin && slices.Contains(h.recent[:], checksum(f.Payload))
+// joint reports whether to switch to the next epoch now, how many of its frames to skip, and when the one after those is due.
+func (h *Handover[T]) joint(now time.Time, next []fingerprint) (skip int, due time.Time, ready bool) {
+	old := make([]fingerprint, 0, handoverFrames)
+	for i := max(0, h.count-handoverFrames); i < h.count; i++ {
+		old = append(old, h.recent[i%handoverFrames])
+	}
+	waited, stalled := now.Sub(h.since), now.Sub(h.speech)
+	if due = now; stalled <= 2*handoverStall { // the wait must not leave a hole in the timestamps
+		due = h.due
+	}
+	if len(h.held) > 8*handoverFrames {
+		return len(next) - 1, due, true
+	}
+	switch end, aligned := align(old, next); {
+	case aligned:
+		if skip, ready = h.alignedJoint(now, next, end); ready {
+			return skip, h.due.Add(next[skip].after(end)), true
+		}
+		return len(next) - 1, due, waited >= handoverMax
+	case stalled >= handoverStall:
+		return 0, due, true
+	}
+	return len(next) - 1, due, waited >= handoverWait // both homes continue with different audio, as after a partition
 }
 
-func (h *Handover[T]) record(now time.Time, epoch rotunda.Epoch, f *rotunda.Frame) {
-	if h.epoch, h.speech, h.resume = epoch, (time.Time{}), 0; f.Sources.Len() > 0 {
+// alignedJoint is like joint. end is the timestamp that the last frame passed has in the next epoch.
+func (h *Handover[T]) alignedJoint(now time.Time, next []fingerprint, end uint32) (skip int, ready bool) {
+	for skip < len(next) && next[skip].after(end) <= 0 {
+		skip++
+	}
+	last, stalled := h.last(), now.Sub(h.speech)
+	if skip < len(next) && next[skip].after(end) > rotunda.FrameDuration { // either home may still deliver the frames between
+		return skip, stalled >= missingStall && (skip == 0 || now.Sub(time.UnixMicro(next[skip].arrived)) >= handoverStall)
+	}
+	same := skip > 0 && next[skip-1].samePacket(last)
+	pause := last.level >= pauseLevel && next[min(skip, len(next)-1)].sources >= last.sources // the new home has all voices
+	h.cut = h.cut || same || pause || stalled >= handoverStall || now.Sub(h.since) >= handoverWait
+	return skip, h.cut && skip < len(next)
+}
+
+func (h *Handover[T]) last() *fingerprint { return &h.recent[(h.count-1)%handoverFrames] }
+
+// record remembers a frame of the current epoch, unless it is late or takes no time.
+func (h *Handover[T]) record(now, due time.Time, from T, f *rotunda.Frame) {
+	if from != h.from { // each track has its own sequence numbers and timestamps
+		h.from, h.count = from, 0
+	}
+	if h.count > 0 && (f.Seq <= h.seq || f.IsKeepalive(h.last().timestamp)) {
+		return
+	}
+	if h.seq, h.due, h.speech = f.Seq, due, (time.Time{}); f.Sources.Len() > 0 {
 		h.speech = now
 	}
-	h.recent[h.next], h.next = checksum(f.Payload), (h.next+1)%handoverFrames
+	h.count++
+	*h.last() = fingerprintOf(now, f)
 }
-
-// castagnoli selects the polynomial that processors compute in hardware, without lookup tables.
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func checksum(payload []byte) uint32 { return crc32.Checksum(payload, castagnoli) }

@@ -11,10 +11,12 @@ import (
 
 func TestHandover(t *testing.T) {
 	// A frame is written as its epoch and a letter for its audio, with "-" for silence. A comma stands for 20 ms.
-	// Sequence numbers follow the alphabet, and silence has the lowest.
+	// Sequence numbers follow the alphabet, and silence has the lowest. The letter p is a pause between words.
 	for name, c := range map[string]struct{ in, want string }{
 		"shorter path":           {"1a, 1b 2d, 1c 2e, 1d 2f, 1e 2g", "1a, 1b, 1c, 1d 2e 2f, 2g"},
-		"longer path":            {"1a, 1b, 1c 2b, 1d 2c", "1a, 1b, 1c 2b, 2c"},
+		"longer path":            {"1a, 1b, 1c 2b, 1d 2c, 2d, 2e", "1a, 1b, 1c, 1d,, 2e"},
+		"longer path, pause":     {"1n, 1o 2n, 1p 2o, 1q 2p, 1r 2q", "1n, 1o, 1p,, 2q"},
+		"the joint is overtaken": {"1a, 1b 2b, 2d 2c", "1a, 1b, 2c 2d"},
 		"different mixes":        {"1a 2w, 1b 2x, 2y, 2z", "1a, 1b,, 2w 2x 2y 2z"},
 		"failed home":            {"1a,,, 2x", "1a,,, 2x"},
 		"silent room":            {"1- 2-", "1- 2-"},
@@ -26,17 +28,26 @@ func TestHandover(t *testing.T) {
 		"two moves":              {"1a 2b 3d, 1b 2c 3e, 2d 3f", "1a, 1b 2c, 2d 3e 3f"},
 		"both homes continue":    {strings.Repeat("1a 2x, ", 21) + "1a 2y", strings.Repeat("1a, ", 20) + "1a 2x 2x, 2y"},
 	} {
-		var h Handover[string]
+		var h Handover[byte]
 		var got []string
+		sent := map[string]int{}
 		for i, tick := range strings.Split(c.in, ",") {
 			now, passed := time.Unix(1, 0).Add(time.Duration(i)*rotunda.FrameDuration), ""
 			for _, text := range strings.Fields(tick) {
 				f := rotunda.Frame{Payload: fmt.Appendf(nil, "%8c", text[1])}
+				if text[1] == 'p' {
+					f.Level = pauseLevel
+				}
 				if text[1] != '-' {
-					f.Seq = rotunda.Seq(text[1])
+					f.Seq, f.Timestamp = rotunda.Seq(text[1]), uint32(text[1])*rotunda.FrameTicks+uint32(text[0])
 					f.Sources.Add(1)
 				}
-				h.Frame(now, text, rotunda.Epoch(text[0]-'0'), &f, func(_ time.Time, from string, _ *rotunda.Frame) { passed += " " + from })
+				if sent[text]++; sent[text] > 1 { // a steady sound
+					f.Seq, f.Timestamp = f.Seq+rotunda.Seq(i), f.Timestamp+uint32(i)*rotunda.FrameTicks
+				}
+				h.Frame(now, text[0], rotunda.Epoch(text[0]-'0'), &f, func(_ time.Time, from byte, f *rotunda.Frame) {
+					passed += fmt.Sprintf(" %c%c", from, f.Payload[7])
+				})
 			}
 			got = append(got, passed)
 		}
