@@ -40,9 +40,11 @@ var SweepPackets = sync.OnceValues(func() (packets [][]byte, err error) {
 })
 
 // WantSweep checks that the listener's file has every packet of speakSweep unchanged, from the first that arrived. Unlike
-// sequence numbers, this also reveals a frame that a home has concealed, skipped or repeated.
-func (l OggListener) WantSweep(t *testing.T) {
+// sequence numbers, this also reveals a frame that a home has concealed or skipped. Each move of the home may repeat the
+// audio by which the path became longer.
+func (l OggListener) WantSweep(t *testing.T, homeMoves int) {
 	t.Helper()
+	const repeatMax = 20
 	sent, err := SweepPackets()
 	noError(t, err)
 	r, err := opus.NewReader(l.ogg)
@@ -54,12 +56,15 @@ func (l OggListener) WantSweep(t *testing.T) {
 		}
 		noError(t, err)
 		i := slices.IndexFunc(sent, func(b []byte) bool { return bytes.Equal(b, p.Payload) })
-		switch {
+		switch repeated := (previous + 1 - i + len(sent)) % len(sent); {
 		case previous < 0: // a program begins with silence
 		case i < 0:
 			t.Errorf("packet %d, after frame %d, is not from the sweep", n, previous)
 			continue
-		case i != (previous+1)%len(sent):
+		case repeated == 0:
+		case repeated <= repeatMax && homeMoves > 0:
+			homeMoves--
+		default:
 			t.Errorf("packet %d is frame %d of the sweep, and follows frame %d", n, i, previous)
 		}
 		previous = i

@@ -59,7 +59,7 @@ func TestAutoscaledNodesJoinAndLeave(t *testing.T) {
 		for _, l := range listeners {
 			s := l.Stop()
 			meshtest.WantGapless(t, s, 100)
-			l.WantSweep(t)
+			l.WantSweep(t, 0)
 			if s.Sessions < 2 || s.Node != string(p.Permanent.ID) {
 				t.Errorf("a listener had %d sessions and ended at %s, want a move to %s", s.Sessions, s.Node, p.Permanent.ID)
 			}

@@ -79,7 +79,7 @@ func TestDrainLosesNoFrame(t *testing.T) {
 				m.Terminate(m.Node(region))
 				time.Sleep(3 * time.Second)
 				meshtest.WantGapless(t, cyd.Stop(), 250)
-				cyd.WantSweep(t)
+				cyd.WantSweep(t, map[string]int{"home": 1}[role])
 			})
 		})
 	}
@@ -128,7 +128,7 @@ func TestRollingRestartLosesNoFrame(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		for _, l := range listeners {
 			meshtest.WantGapless(t, l.Stop(), 250)
-			l.WantSweep(t)
+			l.WantSweep(t, 2*len(m.Nodes())) // to the standby, and then to the host's node
 		}
 	})
 }

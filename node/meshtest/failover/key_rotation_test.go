@@ -104,7 +104,7 @@ func TestKeyRotationLosesNoFrame(t *testing.T) {
 		_, err = bob.Room(t.Context(), bob.At(us).CreateRoom()) // works only if the new key signed his token
 		noError(t, err)
 		s := listener.Stop()
-		listener.WantSweep(t)
+		listener.WantSweep(t, 0)
 		// Replacing the link delays frames by its round trip of 75 ms, of which the player buffers 60 ms.
 		if s.Sessions != 1 || s.Missing > 0 || s.Expected < 900 || s.LongestGap > 20 {
 			t.Errorf("got %+v, want one session with at least 900 packets, none missing, and a gap of at most 20 ms", s)
