@@ -46,32 +46,39 @@ func (p *fingerprint) after(timestamp uint32) time.Duration {
 	return rotunda.DurationOf(int32(p.timestamp - timestamp))
 }
 
+func (p *fingerprint) arrivedAfter(o *fingerprint) time.Duration {
+	return time.Duration(p.arrived-o.arrived) * time.Microsecond
+}
+
 // spokenAfter returns how long after o the frame was spoken. Stamps wrap, so it chooses the result nearest to an estimate.
 func (p *fingerprint) spokenAfter(o *fingerprint, estimate time.Duration) time.Duration {
 	d := p.spoken - o.spoken
 	return d + (estimate - d).Round(mix.StampPeriod)
 }
 
-// align returns the timestamp that the last frame of old has in the program of next. It uses the mixers' stamps, or else a
-// packet that both homes have forwarded. It reports false if it finds neither, or if nobody is speaking.
+// align returns the timestamp that the last frame of old has in the program of next. It reports false if the two
+// have nothing in common, or if nobody is speaking.
 func align(old, next []fingerprint) (end uint32, ok bool) {
 	if len(old) == 0 || old[len(old)-1].sources == 0 {
 		return 0, false
 	}
-	stamps := len(old) > 1 && stamped(old) && stamped(next)
+	// A forwarded packet is better evidence than a stamp, whose time jumps when its speaker moves to another node.
+	for _, o := range slices.Backward(old) {
+		for _, n := range slices.Backward(next) {
+			if n.samePacket(&o) {
+				return n.timestamp + old[len(old)-1].timestamp - o.timestamp, true
+			}
+		}
+	}
+	if len(old) == 1 || !stamped(old) || !stamped(next) {
+		return 0, false
+	}
 	for _, o := range slices.Backward(old) {
 		nearest := alignMax // a voice's offset may change, so the closest pair of frames counts
 		for _, n := range next {
-			var apart time.Duration
-			if stamps && o.speaker != 0 && n.speaker == o.speaker {
-				elapsed := time.Duration(n.arrived-o.arrived) * time.Microsecond
-				if apart = n.spokenAfter(&o, elapsed).Round(rotunda.FrameDuration); len(next) == 1 && (apart-elapsed).Abs() > unconfirmedMax {
-					continue
-				}
-			} else if !n.samePacket(&o) {
-				continue
-			}
-			if apart.Abs() < nearest {
+			elapsed := n.arrivedAfter(&o)
+			apart := n.spokenAfter(&o, elapsed).Round(rotunda.FrameDuration)
+			if o.speaker != 0 && n.speaker == o.speaker && apart.Abs() < nearest && (len(next) > 1 || (apart-elapsed).Abs() <= unconfirmedMax) {
 				nearest, ok = apart.Abs(), true
 				end = n.timestamp - uint32(rotunda.TicksIn(apart)) + old[len(old)-1].timestamp - o.timestamp
 			}

@@ -109,13 +109,13 @@ func TestHandoverKeepsTimeline(t *testing.T) {
 		old, next          testHome
 		interpreted, fails bool
 	}{
-		"alone, longer path":      {old: testHome{up: []int{3}}, next: testHome{up: []int{90}, down: 110}},
+		"alone, longer path":      {old: testHome{up: []int{3}}, next: testHome{up: []int{20}, down: 10}},
 		"alone, shorter path":     {old: testHome{up: []int{90}, down: 110}, next: testHome{up: []int{3}}},
-		"from an earlier release": {old: testHome{up: []int{3}, unstamped: true}, next: testHome{up: []int{90}, down: 45}},
+		"from an earlier release": {old: testHome{up: []int{3}, down: 110, unstamped: true}, next: testHome{up: []int{90}, down: 45}},
 		"to an earlier release":   {old: testHome{up: []int{90}, down: 45}, next: testHome{up: []int{3}, unstamped: true}},
-		"overlap, longer path":    {old: testHome{up: []int{3, 48}}, next: testHome{up: []int{95, 7}, down: 70}},
+		"overlap, longer path":    {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}},
 		"overlap, shorter path":   {old: testHome{up: []int{95, 7}, down: 70}, next: testHome{up: []int{3, 48}}},
-		"interpretation":          {old: testHome{up: []int{3, 48}}, next: testHome{up: []int{95, 7}, down: 70}, interpreted: true},
+		"interpretation":          {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}, interpreted: true},
 		"failure, alone":          {old: testHome{up: []int{90}, down: 45}, next: testHome{up: []int{3}}, fails: true},
 		"failure in an overlap":   {old: testHome{up: []int{3, 48}}, next: testHome{up: []int{85, 7}, down: 70}, fails: true},
 	} {

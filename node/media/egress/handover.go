@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// handoverWait is how long a handover waits for a pause, or for audio that both homes have. Waiting for the slower of
+	// handoverWait limits the wait for a pause or for an alignment. Waiting for the slower of
 	// two aligned programs ends after handoverMax, which is less than the time for which an old home keeps publishing.
 	handoverWait, handoverMax = 400 * time.Millisecond, 900 * time.Millisecond
 	handoverFrames            = int(handoverWait / rotunda.FrameDuration)
@@ -17,14 +17,17 @@ const (
 	handoverStall, missingStall = 2 * rotunda.FrameDuration, 5 * rotunda.FrameDuration
 	// pauseLevel is the level, in -dBov, from which a frame is a pause between words.
 	pauseLevel = 50
+	// absorbedMax is the largest increase in delay that is left to the listeners' jitter buffers.
+	absorbedMax = 2 * rotunda.FrameDuration
 )
 
 // Handover joins the programs of a room's old and new home, so that a speaking voice keeps its timeline. It aligns them
 // (align.go), and continues with the new home's frame that follows the last one passed. After a failure, the gap in the
 // timestamps is as long as the lost audio.
 //
-// The switch is immediate if both homes have delivered the same packet. Otherwise it may be audible: a longer path stalls the
-// stream, and two mixes may place a second voice differently. Handover then stays with the old home until a pause.
+// The switch is immediate if both homes have delivered the same packet. Otherwise Handover stays with the old home until a
+// pause, because two mixes may place a second voice differently, and a longer path leaves time to fill. The pause grows by that
+// time. If no pause comes and the listeners' buffers would run empty, the difference is played twice.
 //
 // T identifies a frame's subscription. The zero value is ready for use. Frame allocates only when the epoch changes.
 type Handover[T comparable] struct {
@@ -130,7 +133,11 @@ func (h *Handover[T]) joint(now time.Time, next []fingerprint) (skip int, due ti
 	switch end, aligned := align(old, next); {
 	case aligned:
 		if skip, ready = h.alignedJoint(now, next, end); ready {
-			return skip, h.due.Add(next[skip].after(end)), true
+			due = h.due.Add(max(0, next[skip].after(end)))
+			if h.last().level >= pauseLevel && now.Sub(due) > absorbedMax {
+				due = now
+			}
+			return skip, due, true
 		}
 		return len(next) - 1, due, waited >= handoverMax
 	case stalled >= handoverStall:
@@ -151,6 +158,9 @@ func (h *Handover[T]) alignedJoint(now time.Time, next []fingerprint, end uint32
 	same := skip > 0 && next[skip-1].samePacket(last)
 	pause := last.level >= pauseLevel && next[min(skip, len(next)-1)].sources >= last.sources // the new home has all voices
 	h.cut = h.cut || same || pause || stalled >= handoverStall || now.Sub(h.since) >= handoverWait
+	if n := &next[len(next)-1]; h.cut && skip == len(next) && last.level < pauseLevel && n.arrivedAfter(last)-n.after(end) > absorbedMax {
+		return skip - 1, true
+	}
 	return skip, h.cut && skip < len(next)
 }
 

@@ -79,7 +79,7 @@ func TestDrainLosesNoFrame(t *testing.T) {
 				m.Terminate(m.Node(region))
 				time.Sleep(3 * time.Second)
 				meshtest.WantGapless(t, cyd.Stop(), 250)
-				cyd.WantSweep(t, map[string]int{"home": 1}[role])
+				cyd.WantSweep(t, 0)
 			})
 		})
 	}
