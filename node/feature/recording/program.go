@@ -76,22 +76,21 @@ func (p *program) play(from segment.Ticks, out segment.Sink) (unread int, err er
 // before mixFrom instead of mixing it. That saves time, but the encoded output then depends on which premixes exist.
 // With a mixFrom of 0, the output is always the same.
 func (p *program) frames(from, mixFrom segment.Ticks, out segment.Sink) (unread int, err error) {
-	splicer := segment.Splicer{Out: func(at segment.Ticks, f *rotunda.Frame) error {
+	trimmed := func(at segment.Ticks, f *rotunda.Frame) error {
 		if at < from {
 			return nil
 		}
 		return out(at, f)
-	}}
+	}
 	spans := segment.NewSpans(p.tracks, max(0, from.Add(-segment.SpanCell)))
 	for span, ok := spans.Next(); ok; span, ok = spans.Next() {
 		if span.Until <= from {
 			continue
 		}
-		splicer.StartSpan()
-		found, err := p.playPremix(span, splicer.Frame)
+		found, err := p.playPremix(span, trimmed)
 		if !found {
 			span.From = max(span.From, mixFrom)
-			err = span.Mix(p.codecs, splicer.Frame)
+			err = span.Mix(p.codecs, trimmed)
 		}
 		if err != nil {
 			return spans.Unread, err

@@ -34,8 +34,8 @@ func (c countingEncoder) Encode(pcm []float32, packet []byte) (int, error) {
 func (m *mesh) countMixes(id rotunda.NodeID) (frames *int) {
 	frames = new(int)
 	codecs := opus.Codecs()
-	m.stores[id].cfg.Codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
-		e, err := codecs.NewEncoder(o)
+	m.stores[id].cfg.Codecs.NewEncoder = func(channels, bitrate int) (mix.Encoder, error) {
+		e, err := codecs.NewEncoder(channels, bitrate)
 		return countingEncoder{e, frames}, err
 	}
 	return frames

@@ -84,11 +84,11 @@ func TestWithdrawalDuringPremix(t *testing.T) {
 	m.recordLoop("a", 2, 700, 0, 1)
 	codecs := &m.stores["a"].cfg.Codecs
 	newEncoder, withdrew := codecs.NewEncoder, false
-	codecs.NewEncoder = func(o mix.Options) (mix.Encoder, error) {
+	codecs.NewEncoder = func(channels, bitrate int) (mix.Encoder, error) {
 		withdrew = true
 		m.logged.Withdrawn = map[rotunda.SSRC]time.Time{2: began.Add(2 * time.Second)}
 		m.logged.ConsentedAt = map[rotunda.SSRC]time.Time{2: began.Add(3 * time.Second)}
-		return newEncoder(o)
+		return newEncoder(channels, bitrate)
 	}
 	m.premix("a", 60)
 	if left := m.premixFiles("a"); len(left) > 0 || !withdrew {

@@ -107,9 +107,8 @@ func (a *aligner) read(source Source) {
 		a.sessions[source.Epoch] = s
 	}
 	for _, p := range packets {
-		if info, err := packet.Parse(p.Payload); err == nil && (!s.started || p.Seq > s.last.Seq) {
-			length := Ticks(info.Ticks())
-			s.queue = append(s.queue, queued{p, length, TicksOf(p.Origin) + frameTicks - length, info.Empty || p.Level >= quietLevel})
+		if q, ok := newQueued(p); ok && (!s.started || p.Seq > s.last.Seq) {
+			s.queue = append(s.queue, q)
 		}
 	}
 	slices.SortFunc(s.queue, func(a, b queued) int { return cmp.Compare(a.Seq, b.Seq) })
@@ -125,6 +124,19 @@ type queued struct {
 	length  Ticks
 	arrival Ticks // the position that Origin implies; a longer packet was captured earlier
 	quiet   bool
+}
+
+// newQueued reports false if the packet is not Opus.
+func newQueued(p Packet) (queued, bool) {
+	info, err := packet.Parse(p.Payload)
+	length := Ticks(info.Ticks())
+	return queued{p, length, TicksOf(p.Origin) + frameTicks - length, info.Empty || p.Level >= quietLevel}, err == nil
+}
+
+// jumps reports whether the timestamps have jumped ahead since an earlier packet.
+func (q *queued) jumps(before *queued) bool {
+	missing := Ticks(q.Seq-before.Seq-1) * before.length
+	return q.after(before)-missing-(q.arrival-before.arrival) > ticks(timestampJumpMin)
 }
 
 // after returns by how much the packet's timestamp follows that of another.
@@ -165,9 +177,8 @@ func (s *session) estimate() (at Ticks, samples int) {
 	first := &s.queue[0]
 	at, until := first.arrival, first.Origin+alignWindow.Microseconds()
 	for i := 1; i < len(s.queue) && s.queue[i].Origin <= until; i++ {
-		p, before := &s.queue[i], &s.queue[i-1]
-		missing := Ticks(p.Seq-before.Seq-1) * before.length
-		if p.after(before)-missing-(p.arrival-before.arrival) > ticks(timestampJumpMin) {
+		p := &s.queue[i]
+		if p.jumps(&s.queue[i-1]) {
 			break
 		}
 		implied := p.arrival - p.after(first)

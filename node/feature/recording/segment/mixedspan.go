@@ -27,6 +27,11 @@ func (t Ticks) Time() time.Time { return time.UnixMicro(t.Micros()) }
 // Add returns t+d.
 func (t Ticks) Add(d time.Duration) Ticks { return t + Ticks(rotunda.TicksIn(d)) }
 
+func (t Ticks) slot() int64            { return int64(t / frameTicks) }
+func (t Ticks) abs() Ticks             { return max(t, -t) }
+func (t Ticks) floor(unit Ticks) Ticks { return t - (t%unit+unit)%unit }
+func (t Ticks) round(unit Ticks) Ticks { return (t + unit/2).floor(unit) }
+
 const (
 	// SpanMax is the length of the longest span.
 	SpanMax = SpanCell + cutSearch

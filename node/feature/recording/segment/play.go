@@ -1,98 +1,69 @@
 package segment
 
 import (
+	"bytes"
+	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/node/audio/mix"
+	"rotunda/node/audio/opus"
 )
 
 const (
-	// originSkewMax is how much earlier than a segment's first packet its other packets can be stamped, in
-	// microseconds.
-	originSkewMax = int64(2 * time.Second / time.Microsecond)
-	// streamTimeout is the pause after which a speaker's stream is treated as a new one.
-	streamTimeout = 10 * time.Second
-	// mixTail is how long the mixer runs after the last packet.
+	// idleMax is how long the program continues in a gap between packets. It covers two DTX intervals.
+	idleMax = 900 * time.Millisecond
+	// mixTail is how long it continues after the last packet.
 	mixTail = 500 * time.Millisecond
+	// muteDelay is how long after their last packet an interpreter is taken to have muted.
+	muteDelay = 200 * time.Millisecond
 )
-
-// Source is a segment that can be read.
-type Source struct {
-	Track
-	Label Label
-	Begun int64 // Origin of its first packet, or a little earlier
-	Read  func() ([]Packet, error)
-}
-
-// trackPacket is a packet together with the track that it belongs to.
-type trackPacket struct {
-	Track
-	Packet
-	label Label // set for an interpreter's packet
-}
-
-// player feeds recorded packets to a mixer in simulated time.
-type player struct {
-	mixer  *mix.Mixer
-	err    error // the first error of the output
-	now    time.Time
-	latest time.Time             // time of the last packet
-	newest map[Track]rotunda.Seq // highest sequence number of each track
-	last   map[rotunda.SSRC]lastPacket
-
-	finishing  bool      // all packets have been pushed
-	mutes      []mute    // those still to come, in order of time
-	encodeFrom time.Time // earlier frames are discarded, so they need not be encoded
-}
-
-type lastPacket struct {
-	epoch       rotunda.Epoch
-	at          time.Time
-	interpreter bool
-
-	seq            rotunda.Seq // as the mixer received it
-	timestamp      uint32
-	seqShift       rotunda.Seq // added to the numbers of the epoch's packets
-	timestampShift uint32
-}
-
-// continueWith renumbers the packets of another epoch, so that the mixer takes them for the same stream and joins them without a gap.
-func (l *lastPacket) continueWith(p *Packet) {
-	frames := max(1, time.UnixMicro(p.Origin).Sub(l.at).Round(rotunda.FrameDuration)/rotunda.FrameDuration)
-	l.seqShift, l.timestampShift = l.seq+1-p.Seq, l.timestamp+uint32(frames)*rotunda.FrameTicks-p.Timestamp
-}
-
-// newPlayer returns a player that calls out with each frame and the time at which it was mixed, until out returns an error.
-func newPlayer(codecs mix.Codecs, out func(now time.Time, f *rotunda.Frame) error) *player {
-	p := &player{newest: map[Track]rotunda.Seq{}, last: map[rotunda.SSRC]lastPacket{}}
-	newEncoder := codecs.NewEncoder
-	codecs.NewEncoder = func(channels, bitrate int) (mix.Encoder, error) {
-		enc, err := newEncoder(channels, bitrate)
-		return lateEncoder{enc, p}, err
-	}
-	var frame rotunda.Frame
-	p.mixer = mix.New(mix.Options{}, codecs, rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
-		if keepalive := frame.Seq != 0 && f.IsKeepalive(frame.Timestamp); p.err == nil && (!keepalive || p.finishing) {
-			if frame = *f; keepalive { // no late packet can follow, and decoders need a frame to play the end of the last one
-				frame.Timestamp += rotunda.FrameTicks
-			}
-			frame.Sources = p.maskInterpreters(&f.Sources)
-			p.err = out(p.now, &frame)
-		}
-	}))
-
-	return p
-}
 
 // Interpreter is the placeholder SSRC for an interpreter in the sources of a channel's frames. The same user may be a floor
 // speaker at another time, so the SSRC alone would not tell the roles apart.
 const Interpreter rotunda.SSRC = 0
 
-func (p *player) maskInterpreters(sources *rotunda.Sources) (masked rotunda.Sources) {
+// Mix calls out with each frame of the span, and returns the first error that out returns. Periods without recorded packets
+// have no frames. To mix only the end of a span, which is faster, a caller may raise s.From; the encoded bytes then differ
+// from those of a full mix.
+func (s Span) Mix(codecs mix.Codecs, out Sink) (err error) {
+	packets := reframe(between(s.packets, s.From.Add(-lookback), s.Until.Add(mixTail)))
+	if len(packets) == 0 {
+		return nil
+	}
+	var latest Ticks // position of the last packet
+	start, mutes, interprets := packets[0].at, findMutes(s.packets), map[rotunda.SSRC]bool{}
+	replay := mix.NewReplay(codecs, start.slot(), s.From.slot(), s.Until.slot(), func(slot int64, f *rotunda.Frame) {
+		if at := Ticks(slot) * frameTicks; err == nil && at <= latest.Add(idleMax) {
+			f.Sources = maskInterpreters(&f.Sources, interprets)
+			err = out(at, f)
+		}
+	})
+	for at, end := start, min(s.Until, s.packets[len(s.packets)-1].at.Add(mixTail)); at <= end && err == nil; at += frameTicks {
+		for _, ssrc := range mutes[at.slot()] {
+			if interprets[ssrc] { // the user may have moved to the floor
+				replay.Remove(ssrc)
+				delete(interprets, ssrc)
+			}
+		}
+		for ; len(packets) > 0 && packets[0].at <= at+frameTicks; packets = packets[1:] {
+			p := &packets[0]
+			if was, known := interprets[p.SSRC]; !known || was != (p.label != "") {
+				interprets[p.SSRC] = p.label != ""
+				replay.Add(p.SSRC, p.label != "")
+			}
+			replay.Push(p.at.slot(), p.SSRC, p.Level, p.Payload)
+			latest = p.at
+		}
+		replay.Render()
+	}
+	return err
+}
+
+func maskInterpreters(sources *rotunda.Sources, interprets map[rotunda.SSRC]bool) (masked rotunda.Sources) {
 	for i := range sources.Len() {
 		ssrc := sources.At(i)
-		if p.last[ssrc].interpreter {
+		if interprets[ssrc] {
 			ssrc = Interpreter
 		}
 		masked.Add(ssrc)
@@ -100,54 +71,52 @@ func (p *player) maskInterpreters(sources *rotunda.Sources) (masked rotunda.Sour
 	return masked
 }
 
-// push advances to the time of a packet and passes it to the mixer.
-func (p *player) push(packet trackPacket) {
-	v, interpreter := packet.Track, packet.label != ""
-	if newest, ok := p.newest[v]; ok && packet.Seq <= newest {
-		return
-	}
-	p.newest[v] = packet.Seq
-	at := time.UnixMicro(packet.Origin)
-	if p.now.IsZero() {
-		p.now = at
-	}
-	p.applyMutes(at)
-	p.advance(at)
-	last, ok := p.last[v.SSRC]
-	switch continues := ok && last.interpreter == interpreter && at.Sub(last.at) <= streamTimeout; {
-	case continues && last.epoch == v.Epoch:
-	case continues && (last.epoch == Backfill || v.Epoch == Backfill):
-		last.continueWith(&packet.Packet)
-	case interpreter:
-		last = lastPacket{}
-		p.mixer.AddInterpreter(v.SSRC)
-	default:
-		last = lastPacket{}
-		p.mixer.Add(v.SSRC)
-	}
-	last.epoch, last.at, last.interpreter = v.Epoch, at, interpreter
-	last.seq, last.timestamp = packet.Seq+last.seqShift, packet.Timestamp+last.timestampShift
-	p.last[v.SSRC], p.latest = last, at
-	p.mixer.Push(p.now, v.SSRC, &rotunda.Frame{Seq: last.seq, Timestamp: last.timestamp, Origin: packet.Origin, Level: packet.Level, Payload: packet.Payload})
-}
-
-// finish mixes the frames that follow the last packet, and returns the first error of the output.
-func (p *player) finish() error {
-	if p.finishing = true; !p.now.IsZero() {
-		p.advance(p.now.Add(mixTail))
-	}
-	return p.err
-}
-
-// advance runs the mixer up to a time.
-func (p *player) advance(at time.Time) {
-	for next := p.mixer.Next(); !next.After(at) && p.err == nil; next = p.mixer.Next() {
-		if next.After(p.now) {
-			p.now = next
+// findMutes returns the interpreters who mute in each slot. Recordings do not store mutes, so it infers one wherever
+// an interpreter has no packet for mix.DuckHold. A shorter gap may be a pause, in which audio sockets send nothing.
+func findMutes(packets []trackPacket) map[int64][]rotunda.SSRC {
+	mutes, next := map[int64][]rotunda.SSRC{}, map[rotunda.SSRC]Ticks{}
+	for _, p := range slices.Backward(packets) {
+		if p.label == "" {
+			continue
 		}
-		p.mixer.Tick(p.now)
+		if at, ok := next[p.SSRC]; !ok || at > p.at.Add(mix.DuckHold) {
+			slot := p.at.Add(muteDelay).slot()
+			mutes[slot] = append(mutes[slot], p.SSRC)
+		}
+		next[p.SSRC] = p.at
 	}
-	if at.After(p.now) {
-		p.now = at
+	return mutes
+}
+
+// reframe converts the tracks that earlier releases stored without levels, or with packets that are not 20 ms long.
+func reframe(packets []trackPacket) []trackPacket {
+	type stream struct {
+		opus.Reframer
+		measured, uneven bool
+		end              Ticks
 	}
+	streams := map[Track]*stream{}
+	for _, p := range packets {
+		s := streams[p.Track]
+		if s == nil {
+			s = new(stream)
+			streams[p.Track] = s
+		}
+		s.measured = s.measured || p.Level != rotunda.LevelUnknown && len(p.Payload) > 2
+		s.uneven = s.uneven || p.length != frameTicks
+	}
+	frames := make([]trackPacket, 0, len(packets))
+	for _, p := range packets {
+		if s := streams[p.Track]; s.measured && !s.uneven {
+			frames = append(frames, p)
+		} else if p.at >= s.end {
+			s.end = p.at + p.length
+			_ = s.Reframe(int64(p.at), p.Payload, func(at int64, payload []byte, level uint8) { // a corrupt packet counts as lost
+				p.at, p.Payload, p.Level = Ticks(at), bytes.Clone(payload), level
+				frames = append(frames, p)
+			})
+		}
+	}
+	slices.SortFunc(frames, byPosition)
+	return frames
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -13,9 +12,9 @@ import (
 	"rotunda/node/audio/mix"
 )
 
-// A program is mixed in spans. Each span is a function of the packets around it, so all nodes compute the same frames,
-// whichever spans were mixed in advance. Time is divided into cells of SpanCell; a span starts at the first quiet
-// moment of its cell.
+// A program is mixed in spans. Each span is a function of the packets around it and their positions, so all nodes compute
+// the same frames, whichever spans were mixed in advance. Time is divided into cells of SpanCell; a span starts at
+// the first quiet moment of its cell.
 const (
 	// SpanCell is the mean length of a span.
 	SpanCell = 20 * time.Second
@@ -24,26 +23,38 @@ const (
 	cutSearch = 10 * time.Second
 	// cutQuiet is the silence required before and after a quiet moment.
 	cutQuiet = 80 * time.Millisecond
-	// warmUp is how much audio before a span is mixed and discarded, so that the mixer learns the speakers and their
-	// jitter.
-	warmUp = 2 * time.Second
-	// A span with an interpreter has more packets around it. channelLookback restores the ducking and the speakers'
-	// loudness at its start; that audio is decoded but not encoded. channelLookahead distinguishes pauses from mutes.
-	channelLookback, channelLookahead = 10 * time.Second, mix.DuckHold
+	// The packets in lookback before a span restore the mixer's state: steady noise, stereo, ducking and loudness.
+	// Those in lookahead after it distinguish an interpreter's pauses from mutes.
+	lookback, lookahead = 10 * time.Second, mix.DuckHold
+	// originSkewMax is how much earlier than a segment's first packet its other packets can be stamped, in microseconds.
+	originSkewMax = int64(2 * time.Second / time.Microsecond)
 	// reorderMax is how long after the next packet in sequence a reordered packet can arrive. The speaker's node drops
 	// packets that arrive later.
 	reorderMax = 1500 * time.Millisecond
-	// idleMax is how long the mixer's output is kept after the last packet. It covers two DTX intervals.
-	idleMax = 900 * time.Millisecond
 	// SpanReach is how far a span's inputs extend past the start of its cell. Later packets do not affect the span.
-	SpanReach = SpanCell + cutSearch + channelLookahead
+	SpanReach = SpanCell + cutSearch + lookahead + placeWindow
 	// SegmentMax is an upper bound on the time from a segment's first packet to its last.
 	SegmentMax = 2 * time.Minute
 
 	// spanVersion is part of every span's digest. Change it when the same packets give different frames.
-	// channelVersion replaces it for spans with an interpreter.
-	spanVersion, channelVersion = "rotunda span 2\n", "rotunda channel span 3\n"
+	spanVersion = "rotunda span 4\n"
 )
+
+// Source is a segment that can be read.
+type Source struct {
+	Track
+	Label Label
+	Begun int64 // Origin of its first packet, or a little earlier
+	Read  func() ([]Packet, error)
+}
+
+// trackPacket is a packet together with the track that it belongs to.
+type trackPacket struct {
+	Track
+	queued
+	label Label // set for an interpreter's packet
+	at    Ticks // set by the placer
+}
 
 // Cell returns the start of the cell that contains t.
 func (t Ticks) Cell() Ticks { return t - t%Ticks(0).Add(SpanCell) }
@@ -51,7 +62,7 @@ func (t Ticks) Cell() Ticks { return t - t%Ticks(0).Add(SpanCell) }
 // Span is a part of a program, with the packets that it is mixed from.
 type Span struct {
 	Cell, From, Until Ticks
-	packets           []trackPacket // without duplicates, in order of time
+	packets           []trackPacket // without duplicates, in order of position
 }
 
 // Spans divides the packets of several nodes into spans. It reads each source at most once, in order of Begun. Create
@@ -60,16 +71,19 @@ type Spans struct {
 	Unread int // sources that could not be read
 
 	sources []Source      // not read yet, the earliest first
-	packets []trackPacket // read and still needed, in order of time
+	start   int64         // packets with an earlier Origin are ignored
+	pending []trackPacket // read but not placed, in order of time
+	placer  placer
+	packets []trackPacket // placed and still needed, in order of position
 	cell    Ticks         // cell of the next span
 }
 
 // NewSpans returns an iterator over the spans of the sources, starting with the cell that contains from.
 func NewSpans(sources []Source, from Ticks) *Spans {
-	earliest := from.Cell().Add(-SegmentMax - channelLookback).Micros()
-	sources = slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.Begun < earliest })
+	start := placerStart(from.Cell().Add(-lookback)).Micros()
+	sources = slices.DeleteFunc(slices.Clone(sources), func(s Source) bool { return s.Begun < start-SegmentMax.Microseconds() })
 	slices.SortStableFunc(sources, func(a, b Source) int { return cmp.Compare(a.Begun, b.Begun) })
-	return &Spans{sources: sources, cell: from.Cell()}
+	return &Spans{sources: sources, start: start, cell: from.Cell(), placer: placer{map[Track]*placement{}, map[rotunda.SSRC]*placement{}}}
 }
 
 // Next returns the next span that has packets, and false after the last one.
@@ -78,18 +92,18 @@ func (s *Spans) Next() (Span, bool) {
 		cell := s.cell
 		s.cell = cell.Add(SpanCell)
 		s.read(cell.Add(SpanReach))
-		s.packets = s.packets[search(s.packets, cell.Add(-channelLookback)):]
+		s.place(cell.Add(SpanReach - placeWindow))
+		s.packets = slices.Delete(s.packets, 0, search(s.packets, cell.Add(-lookback)))
 		span := Span{Cell: cell, From: cut(s.packets, cell), Until: cut(s.packets, s.cell)}
-		if span.packets = between(s.packets, span.From.Add(-warmUp), span.Until.Add(warmUp)); len(span.packets) > 0 {
-			if span.Language() != "" {
-				span.packets = between(s.packets, span.From.Add(-channelLookback), span.Until.Add(channelLookahead))
-			}
-			span.packets = reorder(span.packets)
+		if len(between(s.packets, span.From.Add(-idleMax), span.Until)) > 0 {
+			span.packets = slices.Clone(between(s.packets, span.From.Add(-lookback), span.Until.Add(lookahead)))
 			return span, true
 		}
 		next := int64(microsMax)
 		if len(s.packets) > 0 {
-			next = s.packets[0].Origin
+			next = s.packets[0].at.Micros()
+		} else if len(s.pending) > 0 {
+			next = s.pending[0].Origin
 		}
 		if len(s.sources) > 0 {
 			next = min(next, s.sources[0].Begun-originSkewMax)
@@ -103,7 +117,7 @@ func (s *Spans) Next() (Span, bool) {
 
 // read reads all sources that can have packets before until.
 func (s *Spans) read(until Ticks) {
-	before := len(s.packets)
+	before := len(s.pending)
 	for ; len(s.sources) > 0 && s.sources[0].Begun-originSkewMax < until.Micros(); s.sources = s.sources[1:] {
 		source := s.sources[0]
 		packets, err := source.Read()
@@ -112,19 +126,48 @@ func (s *Spans) read(until Ticks) {
 			continue
 		}
 		for _, p := range packets {
-			s.packets = append(s.packets, trackPacket{source.Track, p, source.Label})
+			if q, ok := newQueued(p); ok && p.Origin >= s.start {
+				s.pending = append(s.pending, trackPacket{Track: source.Track, queued: q, label: source.Label})
+			}
 		}
 	}
-	if len(s.packets) > before {
+	if len(s.pending) > before {
 		// Nodes may label copies of a packet differently. The same copy must be kept whichever was read first.
-		slices.SortFunc(s.packets, func(a, b trackPacket) int {
+		slices.SortFunc(s.pending, func(a, b trackPacket) int {
 			if order := byTime(a, b); order != 0 {
 				return order
 			}
 			return cmp.Compare(b.label, a.label)
 		})
-		s.packets = slices.CompactFunc(s.packets, func(a, b trackPacket) bool { return byTime(a, b) == 0 })
+		s.pending = slices.CompactFunc(s.pending, func(a, b trackPacket) bool { return byTime(a, b) == 0 })
 	}
+}
+
+// place places the pending packets before until.
+func (s *Spans) place(until Ticks) {
+	n := 0
+	for ; n < len(s.pending) && s.pending[n].Origin < until.Micros(); n++ {
+		if at, ok := s.placer.place(s.pending[n:]); ok {
+			s.pending[n].at = at
+			s.packets = append(s.packets, s.pending[n])
+		}
+	}
+	s.pending = slices.Delete(s.pending, 0, n)
+	slices.SortFunc(s.packets, byPosition)
+}
+
+// byPosition orders placed packets. Of a speaker's packets for one slot, the first is played: sound before silence, and
+// then the earlier session.
+func byPosition(a, b trackPacket) int {
+	switch {
+	case a.at != b.at:
+		return cmp.Compare(a.at, b.at)
+	case a.quiet == b.quiet:
+		return cmp.Or(bySequence(a, b), cmp.Compare(a.Origin, b.Origin))
+	case a.quiet:
+		return 1
+	}
+	return -1
 }
 
 // byTime orders packets by Origin and then by track and sequence number. Copies of a packet on different nodes compare
@@ -142,7 +185,7 @@ func bySequence(a, b trackPacket) int {
 
 // search returns the index of the first packet at or after t.
 func search(packets []trackPacket, t Ticks) int {
-	n, _ := slices.BinarySearchFunc(packets, t.Micros(), func(p trackPacket, at int64) int { return cmp.Compare(p.Origin, at) })
+	n, _ := slices.BinarySearchFunc(packets, t, func(p trackPacket, at Ticks) int { return cmp.Compare(p.at, at) })
 	return n
 }
 
@@ -155,12 +198,11 @@ func between(packets []trackPacket, from, until Ticks) []trackPacket {
 func cut(packets []trackPacket, cell Ticks) Ticks {
 	at := cell
 	for _, p := range packets[search(packets, cell.Add(-cutQuiet)):] {
-		origin := TicksOf(p.Origin)
-		if origin >= at.Add(cutQuiet) {
+		if p.at >= at.Add(cutQuiet) {
 			break
 		}
-		if p.Level < quietLevel {
-			at = origin.Add(cutQuiet + rotunda.FrameDuration)
+		if !p.quiet {
+			at = p.at.Add(cutQuiet + rotunda.FrameDuration)
 			at -= at % frameTicks
 		}
 		if at >= cell.Add(cutSearch) {
@@ -170,33 +212,14 @@ func cut(packets []trackPacket, cell Ticks) Ticks {
 	return at
 }
 
-// reorder returns a sorted copy of the packets in which each reordered packet has the Origin of its successor in
-// sequence, so that it is played in sequence order.
-func reorder(packets []trackPacket) []trackPacket {
-	packets = slices.Clone(packets)
-	slices.SortStableFunc(packets, bySequence)
-	for i := len(packets) - 2; i >= 0; i-- {
-		p, next := &packets[i], &packets[i+1]
-		if late := p.Origin - next.Origin; p.Track == next.Track && late > 0 && late <= reorderMax.Microseconds() {
-			p.Origin = next.Origin
-		}
-	}
-	slices.SortStableFunc(packets, byTime)
-	return packets
-}
-
 // Digest identifies the span's bounds and packets in 63 bits. Spans with the same digest have the same frames.
 func (s Span) Digest() uint64 {
 	h := sha256.New()
-	version := spanVersion
-	if s.Language() != "" {
-		version = channelVersion
-	}
-	b := binary.BigEndian.AppendUint64([]byte(version), uint64(s.From))
+	b := binary.BigEndian.AppendUint64([]byte(spanVersion), uint64(s.From))
 	h.Write(binary.BigEndian.AppendUint64(b, uint64(s.Until)))
 	for _, p := range s.packets {
 		b = binary.BigEndian.AppendUint32(b[:0], uint32(p.SSRC))
-		for _, n := range [...]uint64{uint64(p.Epoch), uint64(p.Seq), uint64(p.Origin)} {
+		for _, n := range [...]uint64{uint64(p.Epoch), uint64(p.Seq), uint64(p.Origin), uint64(p.at)} {
 			b = binary.BigEndian.AppendUint64(b, n)
 		}
 		h.Write(append(b, p.label.Language()...))
@@ -239,43 +262,4 @@ func (s Span) Complete() bool {
 		last[p.Track] = p.Seq
 	}
 	return true
-}
-
-var errSpanEnds = errors.New("end of the span")
-
-// Mix calls out with each frame of the span and its position, and returns the first error that out returns. A frame
-// belongs to the span during which the mixer emits it. Each forwarded packet is therefore in exactly one span, although
-// its position can be slightly outside that span. Periods without recorded packets have no frames. To mix only the end
-// of a span, which is faster, a caller may raise s.From; the encoded bytes then differ from those of a full mix.
-func (s Span) Mix(codecs mix.Codecs, out func(at Ticks, f *rotunda.Frame) error) error {
-	var zero Ticks // position of timestamp 0
-	from, until := s.From.Time(), s.Until.Time()
-	var p *player
-	p = newPlayer(codecs, func(now time.Time, f *rotunda.Frame) error {
-		if zero == 0 {
-			zero = TicksOf(now.UnixMicro()) - Ticks(f.Timestamp)
-		}
-		switch {
-		case !now.Before(until):
-			return errSpanEnds
-		case now.Before(from) || now.Sub(p.latest) > idleMax:
-			return nil
-		}
-		return out(zero+Ticks(f.Timestamp), f)
-	})
-	lookback := warmUp
-	if s.Language() != "" {
-		lookback, p.encodeFrom = channelLookback, from.Add(-warmUp)
-	}
-	packets := s.packets[search(s.packets, s.From.Add(-lookback)):]
-	p.mutes = findMutes(packets)
-	for _, packet := range packets {
-		if p.push(packet); p.err != nil {
-			break
-		}
-	}
-	if err := p.finish(); !errors.Is(err, errSpanEnds) {
-		return err
-	}
-	return nil
 }

@@ -10,41 +10,6 @@ import (
 // Sink receives the frames of a program with their positions. f is valid only during the call.
 type Sink = func(at Ticks, f *rotunda.Frame) error
 
-// spliceMax is the longest gap between the audio of two spans that a Splicer closes. It attributes shorter gaps to
-// jitter, and longer ones to a real pause.
-const spliceMax = 200 * time.Millisecond
-
-// Splicer joins consecutive spans without gaps or overlaps in the audio. Spans are mixed independently, so the
-// positions in each are offset by the jitter of its first packets.
-type Splicer struct {
-	Out Sink
-
-	end     Ticks // end of the last frame
-	audible bool  // the last frame had a speaker
-	shift   Ticks // added to the positions of the current span
-	joined  bool  // shift has been computed for the current span
-}
-
-// StartSpan must be called before the first frame of each span.
-func (s *Splicer) StartSpan() { s.joined = false }
-
-// Frame processes the next frame of the current span.
-func (s *Splicer) Frame(at Ticks, f *rotunda.Frame) error {
-	audible := f.Sources.Len() > 0
-	if !s.joined {
-		if at < s.end && !audible {
-			return nil // drop silence that overlaps the previous span, so that delay does not accumulate
-		}
-		s.joined, s.shift = true, 0
-		if at < s.end || s.audible && at < s.end.Add(spliceMax) {
-			s.shift = s.end - at
-		}
-	}
-	at += s.shift
-	s.end, s.audible = max(s.end, at+frameTicks), audible
-	return s.Out(at, f)
-}
-
 const (
 	// BreakMin is the shortest gap between two frames that counts as a break in the recording. During recorded silence,
 	// frames are about 400 ms apart.
