@@ -135,6 +135,12 @@ func TestRecording(t *testing.T) {
 	if a := n.Want(206, "GET", audio, "", "", "Range", "bytes=2-4"); a.Raw != "234" {
 		t.Errorf("range 2-4 = %q, want 234", a.Raw)
 	}
+	// A download resumes only within the same bytes. A date cannot identify them.
+	for validator, status := range map[string]int{whole.Header.Get("ETag"): 206, `"another-version"`: 200, "Fri, 01 Jan 2100 00:00:00 GMT": 200} {
+		if a := n.Want(status, "GET", audio, "", "", "Range", "bytes=2-", "If-Range", validator); a.Header.Get("Last-Modified") != "" {
+			t.Errorf("got the headers %v, want no Last-Modified", a.Header)
+		}
+	}
 	n.Want(304, "GET", audio, "", "", "If-None-Match", whole.Header.Get("ETag"))
 	if a := n.Want(200, "HEAD", audio, "", ""); a.Raw != "" || a.Header.Get("Content-Length") != "10" {
 		t.Errorf("HEAD = %q with headers %v, want no body and Content-Length 10", a.Raw, a.Header)
