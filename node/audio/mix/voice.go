@@ -41,7 +41,8 @@ func (m *Mixer) classify(ssrc rotunda.SSRC, f *rotunda.Frame) (*speaker, input) 
 	s.afterEmpty = info.Empty
 	in.oversized = s.rate.exceeds(&in, m.opt.ForwardMax)
 	if in.voice = s.noise.above(&in) && !in.paused; in.voice && !s.interpreter {
-		masked := s.noise.steady() && m.loudest.by != s && m.loudest.at(m.cursor) >= in.loudness()+farBelow
+		onset := float64(level) <= s.noise.mean-belowNoise
+		masked := s.noise.steady() && !onset && m.loudest.by != s && m.loudest.at(m.cursor) >= in.loudness()+farBelow
 		if in.voice = !masked; in.loudness() > m.loudest.at(m.cursor) {
 			m.loudest = peak{s, in.loudness(), m.cursor}
 		}
