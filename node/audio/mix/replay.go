@@ -53,13 +53,16 @@ func (r *Replay) Add(ssrc rotunda.SSRC, interpreter bool) { r.m.addSpeaker(ssrc,
 func (r *Replay) Remove(ssrc rotunda.SSRC) { r.m.Remove(ssrc) }
 
 // Push adds a speaker's frame for a slot that has not been rendered. It ignores a second frame for the same slot.
-// A frame that is pushed a slot early can restore a lost predecessor.
+// A frame that is pushed a slot early can restore a lost predecessor, or show that it began a word.
 func (r *Replay) Push(slot int64, ssrc rotunda.SSRC, level uint8, payload []byte) {
 	s, in := r.m.classify(ssrc, &rotunda.Frame{Seq: rotunda.Seq(slot), Level: level, Payload: payload})
 	if s == nil {
 		return
 	}
 	in.index, s.offset = slot, 0
+	if before := s.head(); in.voice && before != nil && before.index == slot-1 && before.level < silentLevel && len(before.payload) > 2 {
+		before.voice, before.paused = true, false // a soft onset, which a live mixer takes for background
+	}
 	s.enqueue(in)
 	if r.m.lead == nil && level < silentLevel && !s.interpreter { // the background continues through a long pause
 		r.m.lead = s

@@ -177,3 +177,25 @@ func TestLoneSourceKeepsItsBitrate(t *testing.T) {
 		t.Errorf("%d of %d packets are unchanged, error %v", forwarded, len(packets), err)
 	}
 }
+
+// A soft start of a turn is played, after DTX and after steady silence.
+func TestSoftOnsetIsKept(t *testing.T) {
+	ada, said := tone(t, 233, 0, 3*time.Second), tone(t, 617, 0, 4*time.Second)
+	const onset = 165
+	for _, silence := range [][]byte{{0xf8}, {0xf8, 0xff, 0xfe}} {
+		bob, played := changed(said, func(i int, p *segment.Packet) {
+			if p.Level = 47; i < onset {
+				p.Level, p.Payload = 93, silence
+			}
+		}), 0
+		_, err := play([]segment.Source{sourceOf(1, 1, ada), sourceOf(2, 1, bob)}, opus.Codecs(), func(_ time.Time, f *rotunda.Frame) error {
+			if f.Sources.Len() > 0 && f.Sources.At(0) == 2 {
+				played++
+			}
+			return nil
+		})
+		if err != nil || played != len(bob)-onset {
+			t.Errorf("after %x: %d of %d frames are played, error %v", silence, played, len(bob)-onset, err)
+		}
+	}
+}
