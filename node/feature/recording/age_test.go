@@ -43,7 +43,8 @@ func (r *agingRoom) WriteFrame(f *rotunda.Frame) {
 
 // speaker returns a function that sends the next frame of a tone, numbered as in a session that is as old as the room.
 func (r *agingRoom) speaker(ssrc rotunda.SSRC, hertz float64) func() {
-	enc, err := opus.NewEncoder(opus.EncoderConfig{})
+	// The mixer's decoder outlives this encoder. With SILK, that mismatch would make a pure tone waver.
+	enc, err := opus.NewEncoder(opus.EncoderConfig{Application: opus.LowDelay, LossPercent: -1})
 	must(r.T, err)
 	tone, samples, buf := pcm.Tone{Hertz: hertz, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
 	return func() {
@@ -109,6 +110,7 @@ func TestRecordedRoomPlaysForAYear(t *testing.T) {
 			ada, bob := r.speaker(1, first), r.speaker(2, second)
 			r.run(1500*time.Millisecond, ada)
 			r.run(time.Second, ada, bob)
+			r.run(2*rotunda.FrameDuration, r.speaker(1, 0), r.speaker(2, 0)) // silence, so that no concealment prolongs the tones
 			r.run(time.Second)
 		}
 		player.Close()
