@@ -8,13 +8,14 @@ import (
 	"rotunda"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 )
 
 const (
 	// idleMax is how long the program continues in a gap between packets. It covers two DTX intervals.
 	idleMax = 900 * time.Millisecond
 	// mixTail is how long it continues after the last packet.
-	mixTail = 500 * time.Millisecond
+	mixTail = 120 * time.Millisecond
 	// muteDelay is how long after their last packet an interpreter is taken to have muted.
 	muteDelay = 200 * time.Millisecond
 )
@@ -31,11 +32,13 @@ func (s Span) Mix(codecs mix.Codecs, out Sink) (err error) {
 	if len(packets) == 0 {
 		return nil
 	}
-	var latest Ticks // position of the last packet
+	var latest, emitted Ticks // positions of the last packet and the last frame
+	var toc byte              // of that frame
 	start, mutes, interprets := packets[0].at, findMutes(s.packets), map[rotunda.SSRC]bool{}
 	replay := mix.NewReplay(codecs, start.slot(), s.From.slot(), s.Until.slot(), func(slot int64, f *rotunda.Frame) {
 		if at := Ticks(slot) * frameTicks; err == nil && at <= latest.Add(idleMax) {
 			f.Sources = maskInterpreters(&f.Sources, interprets)
+			emitted, toc = at, f.Payload[0]
 			err = out(at, f)
 		}
 	})
@@ -56,6 +59,9 @@ func (s Span) Mix(codecs mix.Codecs, out Sink) (err error) {
 			latest = p.at
 		}
 		replay.Render()
+	}
+	if at := emitted + frameTicks; err == nil && emitted == latest && at < s.Until { // a decoder needs an empty frame to play the end of the last packet
+		return out(at, &rotunda.Frame{Timestamp: uint32(at), Level: pcm.Silence, Payload: []byte{toc &^ 3}})
 	}
 	return err
 }
