@@ -38,6 +38,7 @@ type speaker struct {
 
 	// These fields describe the frames that have arrived.
 	afterEmpty bool
+	level      uint8 // of the last packet that was not empty
 	noise      noiseFloor
 	rate       rateMeter
 	path       path

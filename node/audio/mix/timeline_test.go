@@ -215,3 +215,19 @@ func TestVariableBitrateIsForwarded(t *testing.T) {
 		t.Errorf("%+v, want 2000 forwarded frames", st)
 	}
 }
+
+func TestSoftOnsetAfterDTXIsHeard(t *testing.T) {
+	for background, want := range map[uint8]uint64{80: 1, 58: 0} { // over a similar background, the packet is comfort noise
+		m := tap(mix.Options{}, opus.Codecs())
+		m.Add(1)
+		for i, f := range []rotunda.Frame{
+			{Level: background, Payload: []byte{0x78, 1, 2}}, {Level: background, Payload: []byte{0x78}}, {Level: 50, Payload: []byte{0x78, 3, 4}},
+		} {
+			f.Seq, f.Timestamp = rotunda.Seq(i+1), uint32(i*frame)
+			m.Push(start.Add(rotunda.DurationOf(f.Timestamp)), 1, &f)
+		}
+		if got := m.Stats().Forwarded; got != want {
+			t.Errorf("background at -%d dBov: %d frames are forwarded, want %d", background, got, want)
+		}
+	}
+}

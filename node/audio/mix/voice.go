@@ -37,8 +37,11 @@ func (m *Mixer) classify(ssrc rotunda.SSRC, f *rotunda.Frame) (*speaker, input) 
 	}
 	s, level := m.speakers[i], min(f.Level, pcm.Silence)
 	in := input{seq: f.Seq, origin: f.Origin, level: level, stereo: info.Stereo, celt: info.Mode == packet.CELT, payload: f.Payload}
-	in.paused = info.Empty || s.afterEmpty && level > noiseLevel // DTX updates its comfort noise with single packets
-	s.afterEmpty = info.Empty
+	// DTX updates its comfort noise with single packets. One that is much louder than the previous one is the start of a word.
+	in.paused = info.Empty || s.afterEmpty && level > noiseLevel && (level > voiceLevel || level+belowNoise > s.level)
+	if s.afterEmpty = info.Empty; !info.Empty {
+		s.level = level
+	}
 	in.oversized = s.rate.exceeds(&in, m.opt.ForwardMax)
 	if in.voice = s.noise.above(&in) && !in.paused; in.voice && !s.interpreter {
 		onset := float64(level) <= s.noise.mean-belowNoise
