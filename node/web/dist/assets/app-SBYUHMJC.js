@@ -1,0 +1,1 @@
+import"./chunk-YBDBZCE7.js";

@@ -1,1 +1,0 @@
-import"./chunk-2C3JAG64.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-FL5FZPTR.js";import"./chunk-6VVAG3GP.js";import"./chunk-F3UT7DL6.js";import"./chunk-V2E3UB23.js";import"./chunk-SSEKP7DF.js";import"./chunk-WRXIT2Z5.js";import"./chunk-FZUOJQ2H.js";import"./chunk-DFVBWKSO.js";import"./chunk-2C3JAG64.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-2BB6WJH4.js";import"./chunk-PQNDIOQS.js";import"./chunk-WRXIT2Z5.js";import"./chunk-FZUOJQ2H.js";import"./chunk-H4QTFDQW.js";import"./chunk-KGVWB2N4.js";import"./chunk-DFVBWKSO.js";import"./chunk-2C3JAG64.js";export{a as ProfileSheet};
