@@ -327,6 +327,9 @@ func (m *Mixer) idle() {
 		h.Payload = append(h.Payload[:0], h.Payload[0]&^3) // one empty frame, which continues comfort noise (RFC 6716 §3.1)
 	} else {
 		h.Payload, m.tail = append(h.Payload[:0], silence...), max(0, m.tail-1)
+		if m.tail == 0 { // a browser keeps its delay through DTX, but takes any other gap for loss and then stretches the next word
+			h.Payload = h.Payload[:1]
+		}
 	}
 	if !keepalive {
 		m.cursor = max(m.cursor, slot) + 1
