@@ -315,8 +315,8 @@ func (m *Mixer) idle() {
 		return
 	}
 	slot := slots(m.now)
-	if m.lead != nil { // leave room for frames in flight
-		slot -= 1 + slots(m.lead.path.jitter())
+	if m.lead != nil { // as late as a held frame, because listeners measure their jitter on this one too
+		slot--
 	}
 	if m.now-h.since >= stoppedAfter {
 		m.forwarding = nil

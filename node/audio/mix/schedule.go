@@ -52,9 +52,11 @@ func (p *path) observe(now time.Duration, f *rotunda.Frame) int64 {
 		p.known, p.least[0], p.most[0], p.since = true, transit, transit, now-pathWindow
 	}
 	if now-p.since >= pathWindow {
-		p.since, p.least, p.most = now, [2]time.Duration{transit, p.least[0]}, [2]time.Duration{transit, p.most[0]}
+		p.since, p.least, p.most = now, [2]time.Duration{transit, p.least[0]}, [2]time.Duration{p.least[0], p.most[0]}
 	}
-	p.least[0], p.most[0] = min(p.least[0], transit), max(p.most[0], transit)
+	if p.least[0] = min(p.least[0], transit); len(f.Payload) > 2 { // a lost empty packet is repaired only after the pause
+		p.most[0] = max(p.most[0], transit)
+	}
 	return index
 }
 
@@ -64,7 +66,9 @@ func (p *path) earliest(index int64) time.Duration {
 }
 func (p *path) latest(index int64) time.Duration { return p.earliest(index) + p.jitter() }
 
-func (p *path) jitter() time.Duration { return min(jitterMax, max(p.most[0], p.most[1])-p.earliest(0)) }
+func (p *path) jitter() time.Duration {
+	return max(0, min(jitterMax, max(p.most[0], p.most[1])-p.earliest(0)))
+}
 
 // offset returns the offset at which the fastest frames arrive at the time of their slots.
 func (p *path) offset() int64 { return slots(p.earliest(0)) }
@@ -150,7 +154,8 @@ func (m *Mixer) ready(s *speaker, full bool) *input {
 		if s.missing() > 0 && !full && !m.forwardsOnly(s) && m.waitUntil(s.path.latest(in.index-1)+slack) {
 			return nil // the frames may have been reordered
 		}
-		if m.carries(s) && m.place(s) {
+		stale := len(in.payload) <= 2 && s.path.arrived > s.path.latest(in.index+s.delay)+slack // it would enlarge the listeners' buffers
+		if !stale && m.carries(s) && m.place(s) {
 			return in
 		}
 		s.pop()
