@@ -22,7 +22,7 @@ const (
 )
 
 // floodCopyDelays separate the copies from the original and from each other, so that one overflow of a queue rarely drops all.
-var floodCopyDelays = [...]time.Duration{8 * time.Millisecond, 20 * time.Millisecond}
+var floodCopyDelays = [...]time.Duration{4 * time.Millisecond, 8 * time.Millisecond, 12 * time.Millisecond, 16 * time.Millisecond, 20 * time.Millisecond}
 
 // floodCopy is a datagram that waits to be sent.
 type floodCopy struct {
