@@ -34,7 +34,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 		}
 		r.home.mixMu.Lock()
 		defer r.home.mixMu.Unlock()
-		return !slices.ContainsFunc(people, func(u rotunda.UserID) bool { return r.home.mixer.Target(r.state.SSRC(u)) == 0 })
+		return !slices.ContainsFunc(people, func(u rotunda.UserID) bool { return !r.home.mixer.Has(r.state.SSRC(u)) })
 	})
 	a.listen(r, "dan")
 	a.eventually("the program arrives", func() bool { e, _ := r.audience.last(); return e != 0 })
@@ -46,7 +46,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 		old.mixMu.Lock()
 		defer old.mixMu.Unlock()
 		for _, u := range people {
-			if is := old.mixer.Target(r.state.SSRC(u)) > 0; is != slices.Contains(want, u) {
+			if is := old.mixer.Has(r.state.SSRC(u)); is != slices.Contains(want, u) {
 				t.Errorf("want %v mixed; %s mixed = %v", want, u, is)
 			}
 		}

@@ -125,6 +125,12 @@ func (m *Mixer) Remove(ssrc rotunda.SSRC) {
 	}
 }
 
+// Has reports whether a speaker was added and not removed.
+func (m *Mixer) Has(ssrc rotunda.SSRC) bool {
+	_, ok := m.find(ssrc)
+	return ok
+}
+
 func (m *Mixer) find(ssrc rotunda.SSRC) (int, bool) {
 	return slices.BinarySearchFunc(m.speakers, ssrc, func(s *speaker, id rotunda.SSRC) int { return cmp.Compare(s.ssrc, id) })
 }
