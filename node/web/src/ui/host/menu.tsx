@@ -27,7 +27,8 @@ export function HostMenu(props: StatusProps): JSX.Element {
         {view.recording?.on ? (
           <Action {...props} icon={<Stop />} label={text.recording.stop} work={() => session.api.setRecorded(false)} />
         ) : (
-          records && lastingRole(session) === "host" && (
+          records &&
+          lastingRole(session) === "host" && (
             <Action {...props} icon={<Record />} label={text.recording.start} work={() => session.api.setRecorded(true)} done={view.locked ? warning : ""} />
           )
         )}
