@@ -21,7 +21,7 @@ const (
 
 	// A listener's decoder loses its state where the mix ends and SILK packets resume. So a voice that has been alone for
 	// aloneMin slots is forwarded again at a packet gapDepth dB below its peak, or else after aloneMax slots.
-	aloneMin, aloneMax, gapDepth = 12, 50, 25
+	aloneMin, aloneMax, gapDepth = 8, 50, 25
 
 	// The standby takes over after 240 ms without a frame during speech, and after 640 ms in silence. A silent program has a
 	// frame every refreshEvery, as DTX has.
