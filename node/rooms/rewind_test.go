@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -42,10 +43,12 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 
 // The number of concurrent rewinds is limited.
 func TestRewindsAreBounded(t *testing.T) {
-	rs := &Rooms{served: map[rotunda.RoomID]*server{"r": {audience: newAudience(&delivery{})}}}
+	t.Parallel()
+	rs := startNode(t)
+	r := rs.open("Again")
 	rs.rewinds.open.Store(rewindsMax)
-	if _, _, err := rs.Rewind(t.Context(), "r", api.RewindQuery{Last: time.Second}); err == nil {
-		t.Error("a rewind above the limit was accepted")
+	if _, _, err := rs.Rewind(t.Context(), r.id, api.RewindQuery{Last: time.Second}); !errors.Is(err, api.ErrOverloaded) {
+		t.Errorf("a rewind above the limit returns %v, want ErrOverloaded", err)
 	}
 	if rs.rewinds.open.Load() != rewindsMax {
 		t.Errorf("%d rewinds are open after a refusal, want %d", rs.rewinds.open.Load(), rewindsMax)
