@@ -3,8 +3,10 @@ package compat
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -198,7 +200,7 @@ func (d *releaseData) writeRecording() {
 
 	d.keep(host, urls, path, `"ended"`, "title", "state", "endedAt", "host")
 	if full {
-		d.keep(host, urls, path+"/recording/transcript", "Welcome aboard.", "lines")
+		d.keepTranscript(host, urls, path)
 		d.await(host, path+"/attendance", `"ready":true`)
 		d.keep(host, urls, path+"/attendance", "u18", "attendees", "total")
 	}
@@ -210,6 +212,36 @@ func (d *releaseData) writeRecording() {
 			}
 		}
 		e2e.Until(t, "the pending webhook is delivered", func() bool { return delivered("ended") })
+	})
+}
+
+// keepTranscript is like keep for a room's transcript. Its positions count whole milliseconds from the start of the recording's
+// file, which each version builds itself. A line must therefore keep its wall-clock time.
+func (d *releaseData) keepTranscript(c *e2e.Caller, nodes []string, path string) {
+	type words struct{ ID, Speaker, Name, Text string }
+	type line struct {
+		words
+		From, Until float64
+	}
+	get := func(c *e2e.Caller) (time.Time, line) {
+		var index struct{ Began time.Time }
+		var transcript struct{ Lines []line }
+		err := json.Unmarshal(d.await(c, path+"/recording/transcript", "Welcome aboard."), &transcript)
+		if err = errors.Join(err, json.Unmarshal(d.await(c, path+"/recording", "began"), &index)); err != nil {
+			d.t.Fatalf("%s: %v", path, err)
+		}
+		return index.Began, transcript.Lines[0]
+	}
+	began, before := get(c)
+	d.checks = append(d.checks, func() {
+		for _, url := range nodes {
+			begins, after := get(c.At(url))
+			shift := began.Sub(begins).Seconds()
+			same := func(was, is float64) bool { return math.Abs(max(0, was+shift)-is) < .0011 || was == 0 && is <= shift } // 0 also means earlier
+			if after.words != before.words || !same(before.From, after.From) || !same(before.Until, after.Until) {
+				d.t.Errorf("%s%s: the line is %v from %v, and was %v from %v in %s", url, path, after, begins, before, began, d.release)
+			}
+		}
 	})
 }
 
