@@ -231,7 +231,14 @@ func TestSilence(t *testing.T) {
 			in = in[1:]
 		}
 		f, ok := m.Tick(start.Add(at))
-		if off := int(f.Timestamp) - int(at.Milliseconds()*48); ok && (off > frame || off < -2*frame) && (at < 2*time.Second || at > 2500*time.Millisecond) { // both stop in mid-word, so the mixer waits
+		lateMax := 2 * frame
+		if at >= 2*time.Second && at <= 2500*time.Millisecond { // both stop in mid-word, so the last frame is held for 60 ms
+			lateMax += 3 * frame
+			if len(f.Payload) == 1 { // a keepalive repeats its timestamp 160 ms later
+				lateMax += 8 * frame
+			}
+		}
+		if off := int(f.Timestamp) - int(at.Milliseconds()*48); ok && (off > frame || off < -lateMax) {
 			t.Fatalf("at %v: timestamp %d, want %d", at, f.Timestamp, at.Milliseconds()*48)
 		}
 		if !ok || at < 6800*time.Millisecond || at > 62*time.Second { // for four seconds the rooms behind them are heard

@@ -10,7 +10,7 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// Of eight who talk at once the first five are mixed, until one of them pauses or somebody louder comes; who is not mixed is neither
+// Five of eight speakers are mixed, until one pauses or a louder one starts. The others are neither
 // decoded nor named, and nobody is cut off in the middle of a sample.
 func TestCrowdTalks(t *testing.T) {
 	const people, voices = 8, 5
