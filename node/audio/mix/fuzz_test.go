@@ -16,6 +16,7 @@ type fuzzCodec struct{ err *error }
 
 func (c fuzzCodec) Decode([]byte, []float32) (int, error)     { return window, *c.err }
 func (c fuzzCodec) DecodeLost([]byte, []float32) (int, error) { return window, *c.err }
+func (fuzzCodec) Predicted() bool                             { return false }
 func (c fuzzCodec) Conceal([]float32) (int, error)            { return window, *c.err }
 func (c fuzzCodec) Encode(_ []float32, b []byte) (int, error) { return copy(b, silence), *c.err }
 func (fuzzCodec) Independent(bool)                            {}

@@ -21,6 +21,7 @@ type Decoder interface {
 	Decode(packet []byte, pcm []float32) (samples int, err error)
 	DecodeLost(next []byte, pcm []float32) (samples int, err error) // fills pcm with the packet before next
 	Conceal(pcm []float32) (samples int, err error)                 // fills pcm
+	Predicted() bool                                                // whether the last packet was predicted from the pitch periods before it
 }
 
 // Encoder encodes 20 ms at a time.

@@ -107,6 +107,7 @@ func (h *hum) Decode(_ []byte, x []float32) (int, error) {
 	return frame, nil
 }
 func (h *hum) DecodeLost(_ []byte, x []float32) (int, error) { return h.Conceal(x) }
+func (*hum) Predicted() bool                                 { return true }
 func (h *hum) Conceal(x []float32) (int, error)              { h.Fill(x); return len(x), nil }
 
 // Ten people shout at full scale: nothing clips, and the level stands still.

@@ -184,3 +184,15 @@ func TestOverlapsDoNotMakeTheProgramDrift(t *testing.T) {
 		t.Errorf("%.0f %% of the frames are forwarded, want at least half", 100*share)
 	}
 }
+
+// Remarks that follow each other closely do not make the program switch to forwarding between them.
+func TestCrosstalkStaysMixed(t *testing.T) {
+	t.Parallel()
+	const length = 5 * time.Second
+	ada := talker{ssrc: 1, audio: withNoise(pcm.Speech(4, 5*pcm.Rate))}
+	remark := slices.Concat(tone(1900, .1, 500*time.Millisecond), tone(1900, 0, 500*time.Millisecond))
+	bob := talker{ssrc: 2, audio: slices.Repeat(remark, 5)}
+	if share := play(t, length, mix.Options{}, ada, bob).forwardedShare(t, 2*time.Second, ada, bob); share > 0 {
+		t.Errorf("%.0f %% of the frames are forwarded, want none", 100*share)
+	}
+}

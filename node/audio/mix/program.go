@@ -21,7 +21,11 @@ const (
 
 	// A listener's decoder loses its state where the mix ends and SILK packets resume. So a voice that has been alone for
 	// aloneMin slots is forwarded again at a packet gapDepth dB below its peak, or else after aloneMax slots.
-	aloneMin, aloneMax, gapDepth = 8, 50, 25
+	// An unvoiced packet needs little of that state, so unvoicedDepth is enough for it.
+	aloneMin, aloneMax, gapDepth, unvoicedDepth = 8, 50, 25, 18
+	// Crosstalk stays mixed, because each switch is slightly audible. It begins when more slots have overlapped than a remark has.
+	// That count falls by overlapFall in each other slot.
+	crosstalk, overlapMax, overlapFall = 30, 40, .25
 
 	// The standby takes over after 240 ms without a frame during speech, and after 640 ms in silence. A silent program has a
 	// frame every refreshEvery, as DTX has.
@@ -48,11 +52,12 @@ type program struct {
 		pending, mixed bool
 		since          time.Duration
 	}
-	made   rotunda.Frame // the frame that out receives
-	sent   time.Duration // when the last frame was emitted
-	listed bool          // that frame had sources
-	tail   int           // silent frames that are still to be sent
-	alone  int           // consecutive slots with at most one voice
+	made    rotunda.Frame // the frame that out receives
+	sent    time.Duration // when the last frame was emitted
+	listed  bool          // that frame had sources
+	tail    int           // silent frames that are still to be sent
+	alone   int           // consecutive slots with at most one voice
+	overlap float64       // recent slots with several voices
 
 	forwarding *speaker // nil while the program is mixed or silent
 	run        run
@@ -88,15 +93,17 @@ func (m *Mixer) render(slot int64) {
 	for _, s := range m.speakers {
 		m.take(s, slot)
 	}
-	if m.alone++; m.chooseVoices() > 1 || m.lead != nil && m.lead.rests {
-		m.alone = 0
+	if m.chooseVoices() > 1 || m.lead != nil && m.lead.rests {
+		m.alone, m.overlap = 0, min(m.overlap+1, overlapMax)
+	} else {
+		m.alone, m.overlap = m.alone+1, max(0, m.overlap-overlapFall)
 	}
 	lead := m.lead
 	sounds := lead != nil && lead.heard && (lead.current != nil || m.alone == 0 || m.held.mixed)
-	forwards := sounds && m.forwards(lead)
-	if mixes := sounds && !forwards; mixes || m.held.mixed {
-		m.mix(mixes)
+	if m.held.mixed || sounds && !m.forwards(lead) {
+		m.mix(sounds)
 	}
+	forwards := sounds && m.forwards(lead) // at the end of a mix, this depends on the decoded packet
 	m.flush()
 	h := &m.held
 	switch {
@@ -182,8 +189,18 @@ func (m *Mixer) forwards(lead *speaker) bool {
 		return false
 	case !m.held.mixed || m.overloaded || in.paused:
 		return true
+	case m.alone < aloneMin:
+		return false
+	case in.celt && in.stereo || !lead.speaking(in.index):
+		return true
+	case m.overlap >= crosstalk:
+		return false
 	}
-	return m.alone >= aloneMin && (in.celt && in.stereo || !in.voice || in.loudness() <= lead.loud-gapDepth || m.alone >= aloneMax)
+	depth := float64(gapDepth)
+	if t := lead.track; !in.celt && t != nil && t.decoder != nil && !t.decoder.Predicted() {
+		depth = unvoicedDepth
+	}
+	return !in.voice || in.loudness() <= lead.loud-depth || m.alone >= aloneMax
 }
 
 // extendRun numbers the lead's frame. It leaves a gap for the frames that are missing before it.
@@ -286,7 +303,7 @@ func (m *Mixer) idleAt() time.Duration {
 	switch h, expects := &m.held, m.expects(); {
 	case h.pending && !expects:
 		return h.since + slotTime
-	case h.mixed:
+	case h.mixed && slices.ContainsFunc(m.speakers, func(s *speaker) bool { return s.heard && s.last().level < silentLevel }): // encoding it now would click
 		return h.since + keepaliveAfter
 	case h.pending:
 		return h.since + holdMax

@@ -262,3 +262,6 @@ func (d *Decoder) Conceal(pcm []float32) (int, error) {
 	}
 	return n, nil
 }
+
+// Predicted reports whether the last packet used the pitch periods before it: a voiced SILK frame, or CELT with its pitch filter.
+func (d *Decoder) Predicted() bool { return d.dec.Pitch() != 0 }
