@@ -18,7 +18,7 @@ import (
 	"rotunda/node/identity"
 	"rotunda/node/identity/acme"
 	"rotunda/node/internal/candidates"
-	"rotunda/node/joins"
+	"rotunda/node/join"
 	"rotunda/node/webserver"
 )
 
@@ -71,7 +71,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		_, err := id.LoadRegionKeys(cfg.TLS.Region, time.Now())
 		fail("tls.region", err)
 	}
-	return append(problems, joins.CheckIssuers(cfg)...)
+	return append(problems, join.CheckIssuers(cfg)...)
 }
 
 // Warnings returns warnings about settings that are valid but probably unintended.

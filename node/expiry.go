@@ -14,7 +14,7 @@ import (
 	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/identity/autoscale"
+	"rotunda/node/join"
 )
 
 // expiryLogEvery is how often the log repeats the warnings about expiries.
@@ -23,7 +23,7 @@ const expiryLogEvery = 24 * time.Hour
 // RenewExpired renews the certificate of a node that was stopped beyond its expiry. Call it before New.
 func RenewExpired(ctx context.Context, cfg config.Config, n network.Network, logger *slog.Logger) error {
 	cfg = withStoredControl(cfg)
-	r := autoscale.Renewer{Config: func() config.Config { return cfg }, Network: network.OrSystem(n), Logger: logger}
+	r := join.Renewer{Config: func() config.Config { return cfg }, Network: network.OrSystem(n), Logger: logger}
 	return r.RenewExpired(ctx)
 }
 

@@ -40,7 +40,7 @@ import (
 	"rotunda/node/internal/outcome"
 	"rotunda/node/internal/quota"
 	"rotunda/node/internal/tasks"
-	"rotunda/node/joins"
+	"rotunda/node/join"
 	"rotunda/node/media"
 	"rotunda/node/membership"
 )
@@ -101,7 +101,7 @@ type Node struct {
 	members      *membership.Members
 	peers        *membership.Peers
 	drain        *drain.Drainer
-	joins        *joins.Service
+	joins        *join.Service
 
 	reloading sync.Mutex               // serializes reloads with each other and with the start of the services
 	settings  atomic.Pointer[settings] // replaced by each successful reload
@@ -154,7 +154,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n.drain = drain.New(drain.Config{
 		Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, LogAvailable: n.logAvailable, Metrics: n.metrics, Logger: n.logger,
 	})
-	n.joins = joins.New(joins.Config{
+	n.joins = join.New(join.Config{
 		Config: cfg, Latest: func() config.Config { return n.withControl(n.settings.Load().cfg) }, Identity: n.certs.Identity, Mesh: n.mesh,
 		Members: n.members.List, Network: n.env.Network, Revoked: n.mesh.Revoked, Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
 	})

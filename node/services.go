@@ -28,9 +28,9 @@ import (
 	"rotunda/node/edge"
 	"rotunda/node/env"
 	"rotunda/node/feature"
-	"rotunda/node/identity/autoscale"
 	"rotunda/node/internal/floods"
 	"rotunda/node/internal/geo"
+	"rotunda/node/join"
 	"rotunda/node/logadmin"
 	"rotunda/node/rooms"
 	"rotunda/node/webserver"
@@ -138,7 +138,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 		Erased:    s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
 		UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{
-			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, autoscale.Stream: n.joins.Repair,
+			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, join.Stream: n.joins.Repair,
 		},
 		DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 			return s.features.Pending(ctx, id, upTo)

@@ -19,8 +19,7 @@ import (
 	"rotunda/node"
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
-	"rotunda/node/identity/autoscale"
-	"rotunda/node/setup"
+	"rotunda/node/join"
 )
 
 // The environment variables of a node that joins. They are not configuration keys.
@@ -47,9 +46,9 @@ func configEnviron() []string {
 }
 
 // parse returns either the client of a pool's node or a permanent node's invitation. Both are nil if there is no token.
-func (o *joinFlags) parse(s setup.Source, log *slog.Logger) (*autoscale.Client, *autoscale.Invitation, error) {
+func (o *joinFlags) parse(s join.Source, log *slog.Logger) (*join.Client, *join.Invitation, error) {
 	addresses, file, text := cmp.Or(o.join, os.Getenv(envJoin)), cmp.Or(o.tokenFile, os.Getenv(envJoinTokenFile)), os.Getenv(envJoinToken)
-	if autoscale.IsToken(addresses) {
+	if join.IsToken(addresses) {
 		addresses, file, text = "", "", addresses
 	}
 	switch {
@@ -59,7 +58,7 @@ func (o *joinFlags) parse(s setup.Source, log *slog.Logger) (*autoscale.Client, 
 		return nil, nil, nil
 	case file == "" && text == "":
 		return nil, nil, usagef("--join requires a token from `rotunda invite`: pass it instead of the address, or set --join-token-file or %s", envJoinToken)
-	case autoscale.IsToken(file):
+	case join.IsToken(file):
 		return nil, nil, usagef("--join-token-file must be a file path; pass the token itself in --join or %s", envJoinToken)
 	}
 	read := func() (string, error) {
@@ -74,7 +73,7 @@ func (o *joinFlags) parse(s setup.Source, log *slog.Logger) (*autoscale.Client, 
 		return nil, nil, err
 	}
 	current, err := read()
-	invitation, malformed := autoscale.ParseInvitation(current)
+	invitation, malformed := join.ParseInvitation(current)
 	if len(given) > 0 { // the pool's client reports a bad token itself
 		invitation.Addresses = given
 	} else if err = cmp.Or(err, malformed); err != nil {
@@ -90,7 +89,7 @@ func (o *joinFlags) parse(s setup.Source, log *slog.Logger) (*autoscale.Client, 
 	}
 	s.File = ""
 	own := s.Given()
-	return &autoscale.Client{Addresses: invitation.Addresses, Token: read, Host: own.Host, Dir: filepath.Join(own.Data, "autoscaled"), Logger: log}, nil, nil
+	return &join.Client{Addresses: invitation.Addresses, Token: read, Host: own.Host, Dir: filepath.Join(own.Data, "autoscaled"), Logger: log}, nil, nil
 }
 
 // parseJoinAddresses parses HOST[:PORT], separated by commas.
@@ -120,7 +119,7 @@ func joinError(ctx context.Context, err error) error {
 }
 
 // run runs an autoscaled node.
-func (o *joinFlags) run(ctx context.Context, n *node.Node, cfg config.Config, c *autoscale.Client, reload func()) error {
+func (o *joinFlags) run(ctx context.Context, n *node.Node, cfg config.Config, c *join.Client, reload func()) error {
 	if ip, err := netip.ParseAddr(cfg.Host); err == nil && ip.IsPrivate() && c.Host == "" {
 		c.Logger.Warn("this node advertises a private address; if clients cannot reach it, join through a public address or set --host", "host", cfg.Host)
 	}

@@ -18,7 +18,7 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/node/backup"
 	"rotunda/node/config"
-	"rotunda/node/setup"
+	"rotunda/node/join"
 )
 
 // errIncomplete is returned after the missing parts of a backup or a restore have been printed.
@@ -130,7 +130,7 @@ restored into the node that is configured on this machine. The exit status is 1 
 
 func (t *terminal) restore(ctx context.Context, from string, o restoreOptions) error {
 	local := localSource(o.config, o.data).WithDefaultFile()
-	r := backup.Restore{Data: local.Flags["data"], NewLog: o.newLog, DefaultConfig: setup.DefaultFile, Local: func() (backup.About, error) {
+	r := backup.Restore{Data: local.Flags["data"], NewLog: o.newLog, DefaultConfig: join.DefaultFile, Local: func() (backup.About, error) {
 		cfg, err := local.Load()
 		if err != nil {
 			return backup.About{}, fmt.Errorf("a backup of the log alone needs the node's own keys and configuration (--config): %v", err)

@@ -9,7 +9,7 @@ import (
 
 	"rotunda/control/auth/token"
 	"rotunda/node/config"
-	"rotunda/node/setup"
+	"rotunda/node/join"
 )
 
 func newConsole(t *terminal) *cobra.Command {
@@ -36,13 +36,13 @@ Run this on a core node, as root or as the node's user.
 
 // localFlags adds the flags with which a command finds the node on this machine.
 func localFlags(c *cobra.Command, file, data *string) {
-	c.Flags().StringVar(file, "config", "", "configuration file (default: "+setup.DefaultFile+", if it exists)")
+	c.Flags().StringVar(file, "config", "", "configuration file (default: "+join.DefaultFile+", if it exists)")
 	c.Flags().StringVar(data, "data", "", "data directory of the node (default: that of its configuration)")
 }
 
 // localSource returns the configuration that localFlags name.
-func localSource(file, data string) setup.Source {
-	s := setup.Source{File: file, Environ: configEnviron(), Flags: map[string]string{}}
+func localSource(file, data string) join.Source {
+	s := join.Source{File: file, Environ: configEnviron(), Flags: map[string]string{}}
 	if data != "" {
 		s.Flags["data"] = absolutePath(data)
 	}

@@ -16,8 +16,7 @@ import (
 	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/env"
-	"rotunda/node/identity/autoscale"
-	"rotunda/node/joins"
+	"rotunda/node/join"
 )
 
 func newDoctor(t *terminal) *cobra.Command {
@@ -57,13 +56,13 @@ soon. The exit status is 1 if any service fails. See docs/operate/dependencies.m
 
 // expiries returns the ends of a node's certificates, and of the join tokens if the node is running.
 func expiries(ctx context.Context, cfg config.Config) []certs.Expiry {
-	var tokens []autoscale.Info
+	var tokens []join.Info
 	if cfg.Admits() {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
 		_ = fromAdmin(ctx, cfg.Admin.Listen, "/v1/join-tokens", &tokens) // the node may be stopped
 	}
-	return append(node.Expiries(cfg), joins.TokenExpiries(tokens, time.Now())...)
+	return append(node.Expiries(cfg), join.TokenExpiries(tokens, time.Now())...)
 }
 
 // printResults prints one line for each result, and returns an error if any has failed.

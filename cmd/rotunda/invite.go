@@ -13,7 +13,7 @@ import (
 	"rotunda"
 	"rotunda/internal/wait"
 	"rotunda/node/client/api"
-	"rotunda/node/joins"
+	"rotunda/node/join"
 )
 
 // inviteWait limits the wait for a starting node.
@@ -41,7 +41,7 @@ for a year; see docs/operate/autoscaling.md.`,
 			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
 				return usageError{err}
 			}
-			var created joins.CreatedToken
+			var created join.CreatedToken
 			at, request := adminOf(admin), map[string]any{"region": region, "life": d.String(), "note": note, "trusted": !edge && !pool, "permanent": !pool}
 			for end := time.Now().Add(inviteWait); ; {
 				err = at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)
@@ -69,7 +69,7 @@ for a year; see docs/operate/autoscaling.md.`,
 	return c
 }
 
-func (t *terminal) printInvitation(created joins.CreatedToken, asJSON bool) error {
+func (t *terminal) printInvitation(created join.CreatedToken, asJSON bool) error {
 	if created.Warning != "" {
 		fmt.Fprintf(t.err, "warning: %s\n", created.Warning)
 	}

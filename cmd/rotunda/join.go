@@ -19,7 +19,7 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/identity/enroll"
+	"rotunda/node/join"
 )
 
 const (
@@ -114,7 +114,7 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 		return err
 	}
 	defer l.Close()
-	door, err := enroll.New(o.at)
+	door, err := join.NewOfflineServer(o.at)
 	if err != nil {
 		return err
 	}
@@ -123,14 +123,14 @@ func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
 	fmt.Fprintf(t.err, "\nWaiting for the new node at %s.\n", o.at)
 	ctx, cancel := context.WithTimeout(ctx, o.within)
 	defer cancel()
-	to, err := door.Serve(ctx, l, func(request []byte) (enroll.Bundle, error) {
+	to, err := door.Serve(ctx, l, func(request []byte) (join.Bundle, error) {
 		files, err := a.Sign(request, o.request, trusted, time.Now())
 		if err != nil {
-			return enroll.Bundle{}, err
+			return join.Bundle{}, err
 		}
 		maps.Copy(files, shared)
 		files[joinedConfig] = text
-		return enroll.Bundle{Node: string(o.request.ID), Files: files}, nil
+		return join.Bundle{Node: string(o.request.ID), Files: files}, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("the token expired: no machine joined within %v", o.within)
@@ -181,7 +181,7 @@ func redeemJoinToken(ctx context.Context, t *terminal, token, dir string) error 
 	if err != nil {
 		return err
 	}
-	p, err := enroll.Fetch(ctx, token, request)
+	p, err := join.FetchBundle(ctx, token, request)
 	if err != nil {
 		return err
 	}

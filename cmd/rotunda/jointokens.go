@@ -15,8 +15,7 @@ import (
 	"rotunda"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/identity/autoscale"
-	"rotunda/node/joins"
+	"rotunda/node/join"
 )
 
 func newJoinTokens(t *terminal) *cobra.Command {
@@ -39,7 +38,7 @@ version 0.3.0, admits core nodes and gives access to all of them. Keep both kind
 
 func newJoinTokensList(t *terminal) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the tokens, without their secrets"}
-	return listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"}, func(i autoscale.Info) []string {
+	return listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"}, func(i join.Info) []string {
 		kind := "edge"
 		if i.Permanent {
 			kind = "one " + roleName(!i.Trusted)
@@ -62,7 +61,7 @@ func newJoinTokensCreate(t *terminal) *cobra.Command {
 			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
 				return usageError{err}
 			}
-			var created joins.CreatedToken
+			var created join.CreatedToken
 			at, request := adminOf(admin), map[string]any{"region": region, "life": d.String(), "note": note, "trusted": trusted}
 			if err := explain(at, at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)); err != nil {
 				return err

@@ -23,8 +23,7 @@ import (
 	nodedrain "rotunda/node/drain"
 	"rotunda/node/env"
 	"rotunda/node/identity"
-	"rotunda/node/identity/autoscale"
-	"rotunda/node/setup"
+	"rotunda/node/join"
 )
 
 // nodeVerb is the verb that runs a node. SIGHUP does not end it.
@@ -90,7 +89,7 @@ func newNode(t *terminal) *cobra.Command {
 
 // node obtains the node's files if necessary, and then checks or runs the node.
 func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
-	ctx, source := c.Context(), setup.Source{File: o.file, Environ: configEnviron(), Flags: changedKeys(c)}
+	ctx, source := c.Context(), join.Source{File: o.file, Environ: configEnviron(), Flags: changedKeys(c)}
 	pool, invitation, err := o.join.parse(source, t.logger())
 	if err = cmp.Or(err, o.setup.checkService(source, pool != nil)); err != nil {
 		return err
@@ -138,7 +137,7 @@ func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
 }
 
 // runNode runs a node until ctx ends. pool is nil for a permanent node.
-func (t *terminal) runNode(ctx context.Context, source setup.Source, cfg config.Config, join joinFlags, pool *autoscale.Client) error {
+func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.Config, flags joinFlags, pool *join.Client) error {
 	version, revision := build()
 	var level slog.LevelVar
 	level.Set(levelOf(cfg.LogLevel))
@@ -165,12 +164,12 @@ func (t *terminal) runNode(ctx context.Context, source setup.Source, cfg config.
 	go feedWatchdog(ctx, n.Stalled, notifySupervisor)
 	if pool != nil {
 		pool.Logger = r.log
-		return join.run(ctx, n, cfg, pool, r.reload)
+		return flags.run(ctx, n, cfg, pool, r.reload)
 	}
 	if source.Generated() {
 		following.Go(func() { invited(source, r.log).Follow(ctx, cfg, r.reload) })
 	}
-	return runPermanent(ctx, n, join.drainTimeout)
+	return runPermanent(ctx, n, flags.drainTimeout)
 }
 
 // queueLogs returns a log output that never blocks. Until flush is called, the standard logger, which libraries use, writes to it too.
@@ -245,7 +244,7 @@ func checkIdentity(cfg config.Config) config.Problems {
 	}
 	if cfg.TLS.CA != "" && cfg.TLS.Cert != "" && cfg.TLS.Key != "" {
 		load := identity.FilesOf(cfg).Load
-		if autoscale.Renews(cfg) { // the node renews an expired certificate when it starts
+		if cfg.Renews() { // the node renews an expired certificate when it starts
 			load = identity.FilesOf(cfg).LoadExpired
 		}
 		id, err := load(time.Now())

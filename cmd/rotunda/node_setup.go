@@ -19,8 +19,7 @@ import (
 	"rotunda/node"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/identity/autoscale"
-	"rotunda/node/setup"
+	"rotunda/node/join"
 )
 
 const envDomain = "ROTUNDA_DOMAIN"
@@ -44,26 +43,26 @@ func (o *setupOptions) addFlags(c *cobra.Command) {
 var storedKeys = []string{"id", "region", "host"}
 
 // checkService refuses the flags that the service would not get.
-func (o *setupOptions) checkService(s setup.Source, pool bool) error {
+func (o *setupOptions) checkService(s join.Source, pool bool) error {
 	for _, key := range slices.Sorted(maps.Keys(s.Flags)) {
 		if o.service && !slices.Contains(storedKeys, key) {
-			return usagef("--service: the service would not get %s; set it in %s", key, setup.DefaultFile)
+			return usagef("--service: the service would not get %s; set it in %s", key, join.DefaultFile)
 		}
 	}
-	if o.service && (pool || s.File != "" && s.File != setup.DefaultFile) {
-		return usagef("--service is for a permanent node that reads %s; see deploy/cloud-init for a pool", setup.DefaultFile)
+	if o.service && (pool || s.File != "" && s.File != join.DefaultFile) {
+		return usagef("--service is for a permanent node that reads %s; see deploy/cloud-init for a pool", join.DefaultFile)
 	}
 	return nil
 }
 
 // generate creates the node's files if it has a domain or an invitation and they do not exist yet. It reports whether the node begins a new mesh.
-func (o *setupOptions) generate(ctx context.Context, s setup.Source, invitation *autoscale.Invitation, log *slog.Logger) (first bool, err error) {
+func (o *setupOptions) generate(ctx context.Context, s join.Source, invitation *join.Invitation, log *slog.Logger) (first bool, err error) {
 	domain := cmp.Or(o.domain, strings.TrimSpace(os.Getenv(envDomain)))
 	if domain == "" && invitation == nil {
 		return false, nil
 	}
 	if domain != "" {
-		if domain, err = setup.CleanDomain(domain); err != nil {
+		if domain, err = join.CleanDomain(domain); err != nil {
 			return false, usagef("--domain: %v", err)
 		}
 	}
@@ -78,7 +77,7 @@ func (o *setupOptions) generate(ctx context.Context, s setup.Source, invitation 
 	if invitation == nil {
 		return true, errors.Join(s.First(domain, time.Now()), adopt(given.Data, o.service))
 	}
-	application := autoscale.Application{Invitation: *invitation, Domain: domain, Host: given.Host, ID: given.ID}
+	application := join.Application{Invitation: *invitation, Domain: domain, Host: given.Host, ID: given.ID}
 	if !o.skipChecks {
 		application.Ports = func(file string) []config.Port {
 			cfg, _ := config.LoadOver(file, own.File, own.Environ, own.Flags) // the files that it names do not exist yet
@@ -91,8 +90,8 @@ func (o *setupOptions) generate(ctx context.Context, s setup.Source, invitation 
 	return false, adopt(given.Data, o.service)
 }
 
-func invited(s setup.Source, log *slog.Logger) *autoscale.Invited {
-	return &autoscale.Invited{Dir: s.Dir(), Network: network.System(), Logger: log}
+func invited(s join.Source, log *slog.Logger) *join.Invited {
+	return &join.Invited{Dir: s.Dir(), Network: network.System(), Logger: log}
 }
 
 // checkName returns an error if other machines could not reach this one at a name.
@@ -111,7 +110,7 @@ func checkName(ctx context.Context, name string) error {
 }
 
 // checkSameNode returns an error if the command asks for another node than the one in the data directory. Repeating the first command is fine.
-func checkSameNode(s setup.Source, domain string, invitation *autoscale.Invitation) error {
+func checkSameNode(s join.Source, domain string, invitation *join.Invitation) error {
 	cfg, _ := s.Load() // the caller reports its problems
 	const remedy = "to set up a new node, move that directory away or choose another with --data"
 	if domain != "" && !slices.Contains(cfg.ACME.Hosts, domain) && cfg.HTTP.URL != "https://"+domain {
@@ -124,7 +123,7 @@ func checkSameNode(s setup.Source, domain string, invitation *autoscale.Invitati
 }
 
 // catchUp renews the certificate of a permanent node and fetches its configuration, which may both have changed while it was stopped.
-func catchUp(ctx context.Context, s setup.Source, log *slog.Logger) error {
+func catchUp(ctx context.Context, s join.Source, log *slog.Logger) error {
 	cfg, err := s.Load()
 	if err != nil {
 		return nil // the caller loads it again, and reports all problems together

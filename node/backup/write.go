@@ -13,14 +13,14 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
-	"rotunda/node/setup"
+	"rotunda/node/join"
 )
 
 // MembersFile, in the data directory, lists the control nodes of a log with log.grow.
 const MembersFile = "log-members.json"
 
 // ownData lists what a backup takes from the data directory as it is. The rest is the log, recordings, or can be recreated.
-var ownData = []string{setup.Dir, "acme", "renewed.crt", MembersFile}
+var ownData = []string{join.Dir, "acme", "renewed.crt", MembersFile}
 
 // About describes a backup and its node. It has no secret.
 type About struct {
@@ -49,7 +49,7 @@ func Describe(cfg config.Config, configFile, version string, now time.Time) Abou
 	}
 	for _, name := range append([]string{configFile}, cfg.Files()...) {
 		name = absolute(name)
-		if inside, err := filepath.Rel(filepath.Join(a.Data, setup.Dir), name); name != "" && (err != nil || !filepath.IsLocal(inside)) {
+		if inside, err := filepath.Rel(filepath.Join(a.Data, join.Dir), name); name != "" && (err != nil || !filepath.IsLocal(inside)) {
 			a.Files = append(a.Files, name)
 		}
 	}

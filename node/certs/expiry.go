@@ -8,7 +8,6 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/identity/autoscale"
 )
 
 // The kinds of things that expire, as in rotunda_cert_expiry_timestamp_seconds.
@@ -81,7 +80,7 @@ func nodeExpiry(cfg config.Config, id *identity.Node) Expiry {
 	switch {
 	case id.Autoscaled():
 		e.What, e.Remedy = "the issuer of this node's certificate", "replace it on the permanent nodes"
-	case autoscale.Renews(cfg):
+	case cfg.Renews():
 		e.WarnFrom, e.Remedy = e.Ends.Add(-min(WarnBefore, id.Lifetime()/4)), "its renewal is overdue, and the node's log has the cause"
 	}
 	return e

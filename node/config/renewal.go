@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -14,6 +15,12 @@ func (t TLS) Life() time.Duration { return cmp.Or(t.CertLife, 365*24*time.Hour) 
 
 // RenewedCert returns the file in which the node stores the renewal of tls.cert.
 func (c Config) RenewedCert() string { return filepath.Join(c.Data, "renewed.crt") }
+
+// Renews reports whether a permanent node is known to have a way to renew its certificate.
+func (c Config) Renews() bool {
+	_, err := os.Stat(c.RenewedCert())
+	return c.TLS.CAKey != "" || len(c.TLS.RenewAt) > 0 || err == nil
+}
 
 // Admits reports whether other nodes can join through this one.
 func (c Config) Admits() bool { return c.TLS.CAKey != "" || len(c.Autoscale.Issuers) > 0 }

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 	"rotunda/node"
 	"rotunda/node/config"
-	"rotunda/node/identity/autoscale"
+	"rotunda/node/join"
 )
 
 // Instance is a machine on which a test starts nodes that may fail, such as autoscaled ones. Mesh.Nodes does not list them.
@@ -32,8 +32,8 @@ type Process struct {
 	err       error // set before done is closed
 }
 
-func (i *Instance) joinClient(at *Node, token string) *autoscale.Client {
-	return &autoscale.Client{
+func (i *Instance) joinClient(at *Node, token string) *join.Client {
+	return &join.Client{
 		Addresses: []string{string(at.ID) + ":" + config.JoinPort}, Token: func() (string, error) { return token, nil },
 		Dir: filepath.Join(i.Data, "autoscaled"), Network: i.host, Logger: i.mesh.logger(),
 	}
@@ -50,7 +50,7 @@ func (i *Instance) Enroll(at *Node, token string) (config.Config, error) {
 	return i.load(c)
 }
 
-func (i *Instance) load(c *autoscale.Client) (config.Config, error) {
+func (i *Instance) load(c *join.Client) (config.Config, error) {
 	return config.Load(c.ConfigFile(), nil, map[string]string{"data": i.Data})
 }
 

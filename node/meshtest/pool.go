@@ -13,7 +13,7 @@ import (
 	"rotunda"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/joins"
+	"rotunda/node/join"
 )
 
 // PoolRegion is the region of an EdgePool's edges.
@@ -53,7 +53,7 @@ func (p *EdgePool) Admin(method, path string, body, into any) {
 }
 
 // CreateToken creates a join token for the pool.
-func (p *EdgePool) CreateToken(life string) (created joins.CreatedToken) {
+func (p *EdgePool) CreateToken(life string) (created join.CreatedToken) {
 	p.t.Helper()
 	p.Admin(http.MethodPost, "/v1/join-tokens", map[string]string{"region": PoolRegion, "life": life}, &created)
 	return created

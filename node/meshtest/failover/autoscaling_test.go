@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/identity/autoscale"
+	"rotunda/node/join"
 	"rotunda/node/meshtest"
 )
 
@@ -107,7 +107,7 @@ func TestAutoscaledNodesRenewAndAreRevoked(t *testing.T) {
 			_, err = vm.Enroll(p.Permanent, token.Token)
 			wantErrorText(t, err, "was revoked")
 		}
-		var list []autoscale.Info
+		var list []join.Info
 		p.Admin(http.MethodGet, "/v1/join-tokens", nil, &list)
 		states := map[string]string{}
 		for _, info := range list {

@@ -13,7 +13,7 @@ import (
 	"rotunda/node"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/joins"
+	"rotunda/node/join"
 	"rotunda/node/meshtest"
 )
 
@@ -44,7 +44,7 @@ func TestCertificatesRenewWithoutALostFrame(t *testing.T) {
 		m := startRenewingMesh(t, "eu-west", "us-east", "ap-south")
 		m.AddEdge("sa-east")
 		m.AddEdge("au-east")
-		var token joins.CreatedToken
+		var token join.CreatedToken
 		noError(t, m.Node("eu-west").Admin().Call(t.Context(), http.MethodPost, "/v1/join-tokens", map[string]string{"region": "us-west", "life": "1h"}, &token))
 		pooled := m.AddInstance("pooled", "us-west").Join(m.Node("eu-west"), token.Invitation)
 		pooled.AwaitReady()

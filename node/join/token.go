@@ -1,4 +1,4 @@
-// Package autoscale lets nodes join the mesh with a token, and renews their certificates.
+// Package join creates the first node of a mesh, lets further nodes join with a token, and renews their certificates.
 //
 // A core node that has the CA's key or a region's issuer runs a [Server]. A new machine sends it the token and a certificate request
 // over TLS 1.3, and receives a certificate, the shared keys and a configuration. The machine authenticates the server by the CA hash in
@@ -21,7 +21,7 @@
 // of servers, separated by commas, and the big-endian CRC-32 (IEEE) of all preceding bytes.
 //
 // Tokens and Server are safe for concurrent use. The clients are not.
-package autoscale
+package join
 
 import (
 	"bytes"
@@ -75,7 +75,7 @@ type Invitation struct {
 
 // IsToken reports whether text begins like a token, and is therefore not an address or a file name.
 func IsToken(text string) bool {
-	return slices.ContainsFunc([]string{tokenPrefix, poolPrefix, invitePrefix, "rotunda-join-1-"}, func(prefix string) bool {
+	return slices.ContainsFunc([]string{tokenPrefix, poolPrefix, invitePrefix, offlinePrefix}, func(prefix string) bool {
 		return strings.HasPrefix(cleanToken(text), prefix)
 	})
 }

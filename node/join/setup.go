@@ -1,8 +1,4 @@
-// Package setup finds a node's configuration, and creates the files of a mesh's first node.
-//
-// A node that was started with --domain or an invitation keeps its keys and a generated configuration in the directory Dir of its data
-// directory. The operator's own file, the environment and the flags override that configuration, in this order.
-package setup
+package join
 
 import (
 	"cmp"
@@ -28,7 +24,8 @@ const (
 	DefaultRegion = "main"
 )
 
-// Source lists where a node's settings come from.
+// Source lists where a node's settings come from. A node that was started with --domain or an invitation has a generated configuration in
+// Dir. The operator's own file, the environment and the flags override it, in this order.
 type Source struct {
 	File    string // may be empty
 	Environ []string

@@ -1,14 +1,4 @@
-// Package enroll gives a new machine its node certificate, the mesh's keys and a configuration in exchange for one
-// token, so that the operator need not copy files.
-//
-// The machine with the CA runs a [Server] for one node and prints its token, and the new machine calls [Fetch] with it.
-// They use TLS 1.3. The client authenticates the server by the certificate hash in the token, and the server
-// authenticates the client by the token's secret. The node's private key never leaves its machine, which sends a
-// certificate request (PKCS #10).
-//
-// A token yields one bundle, and only while its server runs. Call Serve once; everything else is safe for concurrent
-// use.
-package enroll
+package join
 
 import (
 	"bytes"
@@ -34,15 +24,12 @@ import (
 )
 
 const (
-	// prefix identifies a token and the version of its format.
-	prefix = "rotunda-join-1-"
+	// offlinePrefix identifies a token and the version of its format.
+	offlinePrefix = "rotunda-join-1-"
 	// fieldLen is the length in bytes of the secret and of the hash in a token: 128 bits each.
 	fieldLen = 16
-	// requestMax and bundleMax bound the request and the response, in bytes.
-	requestMax = 16 << 10
-	bundleMax  = 4 << 20
-	// exchangeTimeout bounds the whole exchange.
-	exchangeTimeout = 30 * time.Second
+	// offlineTimeout bounds the whole exchange.
+	offlineTimeout = 30 * time.Second
 )
 
 // Bundle holds the files that a new node receives, keyed by base name.
@@ -51,16 +38,17 @@ type Bundle struct {
 	Files map[string][]byte `json:"files"`
 }
 
-// Server enrolls one node.
-type Server struct {
+// OfflineServer admits one node from the machine of an offline CA, which has neither a node's certificate nor the control log. The token
+// has the hash of a temporary certificate, and yields one Bundle while Serve runs.
+type OfflineServer struct {
 	address     string
 	secret      [fieldLen]byte
 	certificate tls.Certificate
 }
 
-// New returns a server that clients reach at address, a host:port.
-func New(address string) (*Server, error) {
-	d := &Server{address: address}
+// NewOfflineServer returns a server that clients reach at address, a host:port.
+func NewOfflineServer(address string) (*OfflineServer, error) {
+	d := &OfflineServer{address: address}
 	_, _ = rand.Read(d.secret[:]) // never fails
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -76,19 +64,19 @@ func New(address string) (*Server, error) {
 }
 
 // Token returns the token for the new machine. Keep it secret until it has been used.
-func (d *Server) Token() string {
+func (d *OfflineServer) Token() string {
 	pin := sha256.Sum256(d.certificate.Certificate[0])
-	return prefix + base64.RawURLEncoding.EncodeToString([]byte(string(d.secret[:])+string(pin[:fieldLen])+d.address))
+	return offlinePrefix + base64.RawURLEncoding.EncodeToString([]byte(string(d.secret[:])+string(pin[:fieldLen])+d.address))
 }
 
 // Serve accepts connections on l until a client presents the token, and responds with the bundle that issue returns for
 // its certificate request. It returns the client's address, or an error if ctx ends first. An error from issue is sent
 // to the client and does not use up the token.
-func (d *Server) Serve(ctx context.Context, l net.Listener, issue func(request []byte) (Bundle, error)) (to string, err error) {
+func (d *OfflineServer) Serve(ctx context.Context, l net.Listener, issue func(request []byte) (Bundle, error)) (to string, err error) {
 	delivered := make(chan string, 1)
 	var used atomic.Bool
 	s := &http.Server{
-		ReadTimeout: exchangeTimeout, WriteTimeout: exchangeTimeout, ErrorLog: log.New(io.Discard, "", 0), // any client can cause handshake errors
+		ReadTimeout: offlineTimeout, WriteTimeout: offlineTimeout, ErrorLog: log.New(io.Discard, "", 0), // any client can cause handshake errors
 		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{d.certificate}},
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 			secret, _ := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(q.Header.Get("Authorization"), "Bearer "))
@@ -125,19 +113,19 @@ func (d *Server) Serve(ctx context.Context, l net.Listener, issue func(request [
 	case err := <-served:
 		return "", err
 	}
-	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), exchangeTimeout)
+	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), offlineTimeout)
 	defer cancel()
 	err = errors.Join(err, s.Shutdown(end)) // waits until the bundle is sent
 	<-served
 	return to, err
 }
 
-// Fetch exchanges a token and a certificate request (PEM) for the node's bundle.
-func Fetch(ctx context.Context, token string, request []byte) (Bundle, error) {
-	coded, ok := strings.CutPrefix(strings.TrimSpace(token), prefix)
+// FetchBundle exchanges a token and a certificate request (PEM) for the node's bundle.
+func FetchBundle(ctx context.Context, token string, request []byte) (Bundle, error) {
+	coded, ok := strings.CutPrefix(strings.TrimSpace(token), offlinePrefix)
 	raw, err := base64.RawURLEncoding.DecodeString(coded)
 	if !ok || err != nil || len(raw) <= 2*fieldLen {
-		return Bundle{}, fmt.Errorf("malformed join token: it must be complete and begin with %s, as printed by `rotunda certs join-token`", prefix)
+		return Bundle{}, fmt.Errorf("malformed join token: it must be complete and begin with %s, as printed by `rotunda certs join-token`", offlinePrefix)
 	}
 	secret, pin, address := raw[:fieldLen], raw[fieldLen:2*fieldLen], string(raw[2*fieldLen:])
 	transport := &http.Transport{TLSClientConfig: &tls.Config{
@@ -150,7 +138,7 @@ func Fetch(ctx context.Context, token string, request []byte) (Bundle, error) {
 		},
 	}}
 	defer transport.CloseIdleConnections()
-	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, offlineTimeout)
 	defer cancel()
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+address+"/", bytes.NewReader(request))
 	if err != nil {
@@ -162,7 +150,7 @@ func Fetch(ctx context.Context, token string, request []byte) (Bundle, error) {
 		return Bundle{}, fmt.Errorf("cannot connect to %s (is `certs join-token` still running there, and is its port open?): %w", address, err)
 	}
 	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, bundleMax))
+	b, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
 	if err != nil {
 		return Bundle{}, err
 	}

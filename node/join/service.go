@@ -1,6 +1,4 @@
-// Package joins admits nodes to the mesh, renews certificates, removes autoscaled nodes whose certificates have expired, and lets operators
-// manage their join tokens. The protocol and the tokens themselves are in node/identity/autoscale.
-package joins
+package join
 
 import (
 	"context"
@@ -28,7 +26,6 @@ import (
 	"rotunda/metrics"
 	"rotunda/node/config"
 	"rotunda/node/identity"
-	"rotunda/node/identity/autoscale"
 	"rotunda/node/internal/httpserver"
 )
 
@@ -59,17 +56,17 @@ type Config struct {
 // Service is a node's part in joins and renewals. Its methods may be called concurrently.
 type Service struct {
 	cfg      Config
-	server   *autoscale.Server
-	tokens   atomic.Pointer[autoscale.Tokens]             // nil until Admit is called
+	server   *Server
+	tokens   atomic.Pointer[Tokens]                       // nil until Admit is called
 	expiries atomic.Pointer[map[rotunda.NodeID]time.Time] // of the autoscaled members' current certificates
-	pools    atomic.Pointer[[]autoscale.Info]             // the tokens at the last check
+	pools    atomic.Pointer[[]Info]                       // the tokens at the last check
 	changed  chan struct{}                                // capacity 1; a token was created or revoked here. Never closed
 }
 
 // New returns a Service. Call Run to start it, and Admit when the node is ready.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, changed: make(chan struct{}, 1)}
-	s.server = autoscale.NewServer(func() (config.Config, *identity.Node) { return cfg.Latest(), cfg.Identity() }, cfg.Logger)
+	s.server = NewServer(func() (config.Config, *identity.Node) { return cfg.Latest(), cfg.Identity() }, cfg.Logger)
 	s.server.Revoked, s.server.Member, s.server.Network = cfg.Revoked, s.member, cfg.Network
 	return s
 }
@@ -78,11 +75,11 @@ func New(cfg Config) *Service {
 func (s *Service) Run(ctx context.Context, l net.Listener) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.dropExpired(ctx) })
-	renewer := autoscale.Renewer{Config: s.cfg.Latest, Peers: s.coreAddresses, Network: s.cfg.Network, Logger: s.cfg.Logger}
+	renewer := Renewer{Config: s.cfg.Latest, Peers: s.coreAddresses, Network: s.cfg.Network, Logger: s.cfg.Logger}
 	g.Go(func() error { return renewer.Run(ctx) })
 	if l != nil {
-		server := httpserver.New(s.server, autoscale.ExchangeTimeout, s.cfg.Logger)
-		server.ReadTimeout, server.WriteTimeout = autoscale.ExchangeTimeout, autoscale.ExchangeTimeout
+		server := httpserver.New(s.server, ExchangeTimeout, s.cfg.Logger)
+		server.ReadTimeout, server.WriteTimeout = ExchangeTimeout, ExchangeTimeout
 		g.Go(func() error {
 			return httpserver.Run(ctx, server, func() error { return server.Serve(tls.NewListener(l, s.server.TLS())) })
 		})
@@ -92,7 +89,7 @@ func (s *Service) Run(ctx context.Context, l net.Listener) error {
 
 // Admit opens the join tokens, so that nodes can join, and watches their expiry until ctx ends.
 func (s *Service) Admit(ctx context.Context, log eventlog.Log) error {
-	tokens := autoscale.NewTokens(log)
+	tokens := NewTokens(log)
 	s.tokens.Store(tokens)
 	s.server.SetTokens(tokens)
 	if s.cfg.Config.Admits() {
@@ -175,7 +172,7 @@ func (s *Service) dropExpired(ctx context.Context) error {
 // LogAccess returns the rules for autoscaled clients of this node's control log. A connection outlives the certificate
 // with which it was opened only if its node has announced a renewed one through gossip.
 func (s *Service) LogAccess() etcd.Restricted {
-	return etcd.Restricted{ReadOnly: []rotunda.RoomID{autoscale.Stream}, Admit: func(chain []*x509.Certificate) error {
+	return etcd.Restricted{ReadOnly: []rotunda.RoomID{Stream}, Admit: func(chain []*x509.Certificate) error {
 		id, err := nodecert.CheckIssued(chain)
 		if err != nil {
 			return err

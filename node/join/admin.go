@@ -1,4 +1,4 @@
-package joins
+package join
 
 import (
 	"cmp"
@@ -14,13 +14,12 @@ import (
 	"rotunda"
 	"rotunda/control/audit"
 	"rotunda/node/identity"
-	"rotunda/node/identity/autoscale"
 	"rotunda/node/internal/httpserver"
 )
 
 // CreatedToken is the response to POST /v1/join-tokens.
 type CreatedToken struct {
-	autoscale.Info
+	Info
 	Token string `json:"token"`
 	// Invitation is the same token with the addresses at which it is accepted. It is all that `rotunda node --join` needs.
 	Invitation string `json:"invitation"`
@@ -30,7 +29,7 @@ type CreatedToken struct {
 
 // AdminRoutes adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…", "trusted": false, "permanent": false}.
 func (s *Service) AdminRoutes(mux *http.ServeMux) {
-	handle := func(pattern string, f func(*http.Request, *autoscale.Tokens) (any, error)) {
+	handle := func(pattern string, f func(*http.Request, *Tokens) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
 			tokens := s.tokens.Load()
 			if tokens == nil {
@@ -41,7 +40,7 @@ func (s *Service) AdminRoutes(mux *http.ServeMux) {
 				httpserver.Error(w, http.StatusForbidden, errors.New("an autoscaled node cannot create or revoke join tokens: use a permanent node"))
 				return
 			}
-			ctx, cancel := context.WithTimeout(q.Context(), autoscale.ExchangeTimeout)
+			ctx, cancel := context.WithTimeout(q.Context(), ExchangeTimeout)
 			defer cancel()
 			switch body, err := f(q.WithContext(ctx), tokens); {
 			case err == nil:
@@ -49,7 +48,7 @@ func (s *Service) AdminRoutes(mux *http.ServeMux) {
 					s.tokensChanged()
 				}
 				httpserver.JSON(w, http.StatusOK, body)
-			case errors.Is(err, autoscale.ErrUnknownToken):
+			case errors.Is(err, ErrUnknownToken):
 				httpserver.Error(w, http.StatusNotFound, err)
 			case errors.Is(err, errTokenRequest):
 				httpserver.Error(w, http.StatusBadRequest, err)
@@ -58,9 +57,9 @@ func (s *Service) AdminRoutes(mux *http.ServeMux) {
 			}
 		})
 	}
-	handle("GET /v1/join-tokens", func(q *http.Request, t *autoscale.Tokens) (any, error) { return t.List(q.Context()) })
+	handle("GET /v1/join-tokens", func(q *http.Request, t *Tokens) (any, error) { return t.List(q.Context()) })
 	handle("POST /v1/join-tokens", s.createToken)
-	handle("DELETE /v1/join-tokens/{id}", func(q *http.Request, t *autoscale.Tokens) (any, error) {
+	handle("DELETE /v1/join-tokens/{id}", func(q *http.Request, t *Tokens) (any, error) {
 		err := t.Revoke(q.Context(), q.PathValue("id"), time.Now())
 		if err == nil {
 			s.cfg.Audit(q, audit.Entry{Action: "revokeJoinToken", Target: q.PathValue("id")})
@@ -71,7 +70,7 @@ func (s *Service) AdminRoutes(mux *http.ServeMux) {
 
 var errTokenRequest = errors.New("invalid request")
 
-func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, error) {
+func (s *Service) createToken(q *http.Request, tokens *Tokens) (any, error) {
 	var in struct {
 		Region     rotunda.Region
 		Life, Note string
@@ -95,7 +94,7 @@ func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, e
 		return nil, fmt.Errorf("%w: %v", errTokenRequest, err)
 	}
 	now := time.Now()
-	info := autoscale.Info{Region: in.Region, Note: in.Note, Trusted: in.Trusted, Permanent: in.Permanent, Created: now, Expires: now.Add(life)}
+	info := Info{Region: in.Region, Note: in.Note, Trusted: in.Trusted, Permanent: in.Permanent, Created: now, Expires: now.Add(life)}
 	text, info, err := tokens.Create(q.Context(), info, s.cfg.Identity().Root)
 	if err != nil {
 		return nil, err
@@ -108,7 +107,7 @@ func (s *Service) createToken(q *http.Request, tokens *autoscale.Tokens) (any, e
 		detail += ", for one permanent node"
 	}
 	s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
-	invitation, err := autoscale.ParseInvitation(text)
+	invitation, err := ParseInvitation(text)
 	invitation.Permanent, invitation.Addresses = in.Permanent, []string{s.cfg.Config.JoinAddress()}
 	if others := s.coreAddresses(); !in.Permanent { // a pool outlives this node
 		invitation.Addresses = append(invitation.Addresses, others[:min(len(others), 2)]...)

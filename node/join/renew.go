@@ -1,4 +1,4 @@
-package autoscale
+package join
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"slices"
 	"time"
 
@@ -36,12 +35,6 @@ type Renewer struct {
 	Logger  *slog.Logger
 }
 
-// Renews reports whether a permanent node is known to have a way to renew its certificate.
-func Renews(cfg config.Config) bool {
-	_, err := os.Stat(cfg.RenewedCert())
-	return cfg.TLS.CAKey != "" || len(cfg.TLS.RenewAt) > 0 || err == nil
-}
-
 // Run keeps the certificate valid until ctx ends. The node reloads the renewed file by itself.
 func (r *Renewer) Run(ctx context.Context) error {
 	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
@@ -54,7 +47,7 @@ func (r *Renewer) Run(ctx context.Context) error {
 		if time.Until(n.NotAfter()) > n.Lifetime()/2 {
 			continue
 		}
-		if err := r.renew(ctx, cfg, n); err != nil && ctx.Err() == nil && Renews(cfg) {
+		if err := r.renew(ctx, cfg, n); err != nil && ctx.Err() == nil && cfg.Renews() {
 			r.Logger.Warn("cannot renew the certificate yet", "expires", n.NotAfter().UTC(), "error", err)
 		}
 	}
@@ -75,7 +68,7 @@ func (r *Renewer) RenewExpired(ctx context.Context) error {
 		switch {
 		case err == nil || time.Now().Before(n.NotAfter()):
 			return nil
-		case refused || cfg.TLS.CAKey != "" || !Renews(cfg):
+		case refused || cfg.TLS.CAKey != "" || !cfg.Renews():
 			return fmt.Errorf("tls.cert: the certificate expired on %s and could not be renewed (see docs/operate/key-rotation.md): %w",
 				n.NotAfter().UTC().Format(time.DateOnly), err)
 		}

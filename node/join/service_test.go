@@ -1,4 +1,4 @@
-package joins
+package join
 
 import (
 	"crypto/ecdsa"

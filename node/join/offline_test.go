@@ -1,4 +1,4 @@
-package enroll
+package join
 
 import (
 	"context"
@@ -11,13 +11,13 @@ import (
 )
 
 // newTestServer returns a server and its loopback listener.
-func newTestServer(t *testing.T) (*Server, net.Listener) {
+func newTestServer(t *testing.T) (*OfflineServer, net.Listener) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := New(l.Addr().String())
+	d, err := NewOfflineServer(l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +40,7 @@ func TestTokenIsSingleUse(t *testing.T) {
 	var asking sync.WaitGroup
 	for range cap(got) {
 		asking.Go(func() {
-			if p, err := Fetch(t.Context(), d.Token(), []byte("me")); err == nil {
+			if p, err := FetchBundle(t.Context(), d.Token(), []byte("me")); err == nil {
 				got <- p
 			}
 		})
@@ -53,7 +53,7 @@ func TestTokenIsSingleUse(t *testing.T) {
 	if p := <-got; p.Node != "sin-1" || string(p.Files["ca.crt"]) != "for me" {
 		t.Errorf("got bundle %+v, want the one issued for the request", p)
 	}
-	if _, err := Fetch(t.Context(), d.Token(), nil); err == nil {
+	if _, err := FetchBundle(t.Context(), d.Token(), nil); err == nil {
 		t.Error("a used token was accepted again")
 	}
 }
@@ -68,7 +68,7 @@ func TestEnrollmentFailures(t *testing.T) {
 		_, err := d.Serve(ctx, l, func([]byte) (Bundle, error) { return Bundle{}, refuse })
 		ended <- err
 	}()
-	other, err := New(l.Addr().String())
+	other, err := NewOfflineServer(l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestEnrollmentFailures(t *testing.T) {
 		"a request that the CA refuses": {d.Token(), refuse.Error()},
 		"the same once more, with \\n":  {d.Token() + "\n", refuse.Error()},
 	} {
-		if p, err := Fetch(t.Context(), c.token, nil); err == nil || !strings.Contains(err.Error(), c.want) || p.Files != nil {
+		if p, err := FetchBundle(t.Context(), c.token, nil); err == nil || !strings.Contains(err.Error(), c.want) || p.Files != nil {
 			t.Errorf("%s: got %+v, %v; want an error containing %q", what, p, err, c.want)
 		}
 	}
@@ -92,10 +92,10 @@ func TestEnrollmentFailures(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("Serve returned %v, want context.Canceled", err)
 		}
-	case <-time.After(exchangeTimeout):
+	case <-time.After(offlineTimeout):
 		t.Fatal("the server is still running")
 	}
-	if _, err := Fetch(t.Context(), d.Token(), nil); err == nil || !strings.Contains(err.Error(), "still running") {
+	if _, err := FetchBundle(t.Context(), d.Token(), nil); err == nil || !strings.Contains(err.Error(), "still running") {
 		t.Errorf("stopped server: got %v, want a connection error", err)
 	}
 }

@@ -1,4 +1,4 @@
-package joins
+package join
 
 import (
 	"context"
@@ -7,18 +7,17 @@ import (
 	"time"
 
 	"rotunda/node/certs"
-	"rotunda/node/identity/autoscale"
 )
 
 // tokenCheckEvery is how often a node reads the tokens that other nodes have created or revoked.
 const tokenCheckEvery = time.Minute
 
 // watchTokens reads the tokens for Expiries until ctx ends.
-func (s *Service) watchTokens(ctx context.Context, tokens *autoscale.Tokens) {
+func (s *Service) watchTokens(ctx context.Context, tokens *Tokens) {
 	tick := time.NewTicker(tokenCheckEvery)
 	defer tick.Stop()
 	for {
-		read, cancel := context.WithTimeout(ctx, autoscale.ExchangeTimeout)
+		read, cancel := context.WithTimeout(ctx, ExchangeTimeout)
 		all, err := tokens.List(read)
 		if cancel(); err == nil { // the node reports an unavailable log by itself
 			s.pools.Store(&all)
@@ -49,11 +48,11 @@ func (s *Service) Expiries(now time.Time) []certs.Expiry {
 
 // TokenExpiries returns the expiry of each pool's token that is neither revoked nor replaced by a later one of its region and role. An
 // expired token is listed for as long after its expiry as it was reported before.
-func TokenExpiries(tokens []autoscale.Info, now time.Time) (all []certs.Expiry) {
-	tokens = slices.DeleteFunc(slices.Clone(tokens), func(t autoscale.Info) bool { return t.Permanent || !t.Revoked.IsZero() })
+func TokenExpiries(tokens []Info, now time.Time) (all []certs.Expiry) {
+	tokens = slices.DeleteFunc(slices.Clone(tokens), func(t Info) bool { return t.Permanent || !t.Revoked.IsZero() })
 	for _, t := range tokens {
 		lead := min(certs.WarnBefore, t.Expires.Sub(t.Created)/2)
-		replaced := slices.ContainsFunc(tokens, func(o autoscale.Info) bool {
+		replaced := slices.ContainsFunc(tokens, func(o Info) bool {
 			return o.Region == t.Region && o.Trusted == t.Trusted && o.Created.After(t.Created) && o.Expires.After(t.Expires)
 		})
 		if !replaced && now.Before(t.Expires.Add(lead)) {
