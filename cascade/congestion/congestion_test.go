@@ -143,6 +143,21 @@ func TestFindsAPolicerOnALossyPath(t *testing.T) {
 	})
 }
 
+// The losses of an outage must not be added to what a full path delivers.
+func TestOutageDoesNotRaiseTheCapacity(t *testing.T) {
+	p := newPath(1)
+	p.loss = .9
+	p.run(5 * tick)
+	p.loss = 0
+	p.run(time.Second)
+	for p.capacity = 5e5; p.trial == nil; {
+		p.run(tick)
+	}
+	if p.trial.capacity > 1.03*p.capacity {
+		t.Errorf("the estimate is %.0f %% of the capacity", 100*p.trial.capacity/p.capacity)
+	}
+}
+
 // Handshakes and gossip are outside the limit, and fill the queue of a small path for a moment.
 func TestBurstDoesNotLowerTheCapacity(t *testing.T) {
 	p := newPath(1)

@@ -26,6 +26,8 @@ const (
 	// lossMax is the steady loss from which a path without a queue is tested for congestion. A full path soon reaches it,
 	// because repair adds traffic. Failing repair is no sign of congestion: random loss also shrinks the windows that copies need.
 	lossMax = .2
+	// outageLoss is the loss from which a period does not count as usual. Otherwise an outage would inflate the next estimate of the capacity.
+	outageLoss = .5
 	// drainTime is the time in which a reduction should empty the queue. Each reduction is from drainMin to drainMax below the delivered rate.
 	drainTime          = 2 * time.Second
 	drainMin, drainMax = .03, .2
@@ -163,7 +165,7 @@ func (c *Controller) Update(now time.Time, s Sample) (relieved bool) {
 		c.reduce(now, m, overflows, c.limit)
 	default:
 		elapsed := last.to.Sub(last.from).Seconds()
-		if !c.Congested(now) && !c.growing(now) {
+		if !c.Congested(now) && !c.growing(now) && last.loss() < outageLoss {
 			weight := min(elapsed/calmSpan.Seconds(), 1)
 			c.baseLoss += (last.loss() - c.baseLoss) * weight
 			c.calmRTT += time.Duration(float64(last.rtt-c.calmRTT) * weight)
@@ -193,7 +195,7 @@ func (c *Controller) reduce(now time.Time, m measurement, strict bool, fallback 
 	for i := 1; m.standing < c.usualRTT(now)+queueMin && i+recent <= min(c.n, periodsMax) && c.steadyLoss(i+recent) > excess; i++ {
 		capacity = max(capacity, .95*c.delivered(i, recent))
 	}
-	if capacity /= 1 - min(c.baseLoss, .5); c.limit > 0 {
+	if capacity /= 1 - min(c.baseLoss, outageLoss); c.limit > 0 {
 		capacity = min(capacity, c.limit)
 	}
 	if m.standing > c.usualRTT(now)+queueMin {
