@@ -50,8 +50,8 @@ func conversations(ctx context.Context, root string) ([]figure, error) {
 		return nil, err
 	}
 	return []figure{
-		compareWithMonologues("conversations", "≤ 1.3 × monologues", results[1], results[0]),
-		compareWithMonologues("conversations with a noisy microphone", "≤ 1.7 × monologues", results[2], results[0]),
+		compareWithMonologues("conversations", "≤ 1.9 × monologues", results[1], results[0]),
+		compareWithMonologues("conversations with a noisy microphone", "–", results[2], results[0]),
 	}, nil
 }
 

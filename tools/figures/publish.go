@@ -22,6 +22,7 @@ var published = map[string]string{
 	"Memory of an idle control node":                      "idle control node: resident memory",
 	"CPU of an idle control node, as a share of one core": "idle control node: CPU, share of one core",
 	"Mouth to ear, p95":                                   "mouth to ear, p95",
+	"The same with several open microphones":              "mouth to ear with two open microphones, p95",
 	"Join to first audio packet, p95":                     "join: request to first audio packet, p95",
 	"Opening a link to first audio":                       "page: from opening the link to first audio",
 	"The same on a cheap phone with slow 3G":              "page: from opening the link to first audio, a cheap phone on slow 3G",

@@ -274,6 +274,38 @@ func faraway(ctx context.Context, root string) ([]figure, error) {
 		return nil, err
 	}
 	defer v.stop()
+	alone, err := mouthToEar(ctx, m, v, "mouth to ear, p95", 100)
+	if err != nil {
+		return nil, err
+	}
+	second, err := v.addMicrophone(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer second.Close(ctx)
+	several, err := mouthToEar(ctx, m, v, "mouth to ear with two open microphones, p95", 110)
+	return append(alone, several...), err
+}
+
+// addMicrophone opens a silent microphone in the room.
+func (v *voice) addMicrophone(ctx context.Context) (*rtc.Publisher, error) {
+	g, err := newGuest(ctx, v.host.url, "Cyd")
+	if err != nil {
+		return nil, err
+	}
+	room := "/v1/rooms/" + v.room
+	if err := errors.Join(g.call(ctx, "POST", room+"/requests", nil, nil), v.host.call(ctx, "POST", room+"/requests/"+g.User+"/approve", nil, nil)); err != nil {
+		return nil, err
+	}
+	pub, err := rtc.DialPublisher(ctx, rtc.ClientConfig{URL: g.url + room + "/whip", Token: g.Token})
+	if err != nil {
+		return nil, err
+	}
+	return pub, g.call(ctx, "DELETE", room+"/participants/"+g.User+"/mute", nil, nil)
+}
+
+// mouthToEar times the clicks of v at the second node. The goal is in milliseconds.
+func mouthToEar(ctx context.Context, m *mesh, v *voice, name string, goal int) ([]figure, error) {
 	bob, err := newGuest(ctx, m.nodes[1].url, "Bob")
 	if err != nil {
 		return nil, err
@@ -299,9 +331,9 @@ func faraway(ctx context.Context, root string) ([]figure, error) {
 		return nil, err
 	}
 	return []figure{
-		{"mouth to ear, p95", fmt.Sprintf("%.0f ms (p50 %.0f)", percentile(heard, .95), percentile(heard, .5)),
-			fmt.Sprintf("≤ 100 ms at a round trip of %.0f ms", rtt*1e3),
-			fmt.Sprintf("%d clicks, from input sample to decoded packet; one speaker, forwarded without mixing; includes packetization and the codec, but not the player's buffer", len(heard))},
+		{name, fmt.Sprintf("%.0f ms (p50 %.0f)", percentile(heard, .95), percentile(heard, .5)),
+			fmt.Sprintf("≤ %d ms at a round trip of %.0f ms", goal, rtt*1e3),
+			fmt.Sprintf("%d clicks, from input sample to decoded packet; includes packetization and the codec, but not the player's buffer", len(heard))},
 	}, nil
 }
 
