@@ -72,7 +72,7 @@ var pure = []string{
 	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "internal/zoneinfo", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
 	"node/feature/playback/quality",
 	"cascade/congestion", "cascade/parity", "node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
-	"node/media/uplink",
+	"node/media/uplink", "node/internal/voters",
 	"node/media/audiosocket/pacer", "node/media/ingest", "node/media/waitlist", "node/audio/conversation", "node/audio/demux", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
 }
 

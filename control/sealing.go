@@ -56,7 +56,7 @@ func (c *Control) Fence(id rotunda.RoomID) (f rotunda.Fence, known bool) {
 // Regions lists the regions that a room may be kept in: those that ever had a node with a key. It costs a read of the log. Errors:
 // ErrNoFence, ErrUnavailable.
 func (c *Control) Regions(ctx context.Context) ([]rotunda.Region, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	regions, err := c.cfg.Fence.Regions(ctx)
 	if errors.Is(err, ErrNoFence) {
@@ -134,7 +134,7 @@ func (c *Control) lock(id rotunda.RoomID, envelope []byte) (*residency.Lock, err
 	c.locks.mu.Lock()
 	known, away := c.locks.inside[id], c.locks.away[id]
 	c.locks.mu.Unlock()
-	if known == nil && away != nil {
+	if known == nil && away != nil && !away.Holds(c.cfg.Region) { // a node of the region may have received the key since
 		return nil, &Outside{Fence: away}
 	}
 	found, err := c.cfg.Fence.Lock(id, envelope)

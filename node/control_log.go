@@ -35,7 +35,7 @@ type logStart struct {
 // that to its peers.
 func (n *Node) openLog(ctx context.Context) (env.Log, error) {
 	if n.isEdge {
-		return n.uplink.Log(), nil
+		return distantLog{n.uplink.Log(), n.logRoundTrip}, nil
 	}
 	if n.env.OpenLog != nil {
 		return n.env.OpenLog(ctx)
@@ -54,6 +54,55 @@ func (n *Node) openLog(ctx context.Context) (env.Log, error) {
 	return etcd.Open(ctx, c)
 }
 
+// etcdLog returns the control log, or nil if it is not open or not etcd.
+func (n *Node) etcdLog() (log *etcd.Log) {
+	if s := n.services.Load(); s != nil && !s.logClosed.Load() {
+		log, _ = s.log.(*etcd.Log)
+	}
+	return log
+}
+
+// logTrustStale reports whether the control log has yet to apply the current content of the CA file.
+func (n *Node) logTrustStale() bool {
+	log := n.etcdLog()
+	return log != nil && log.TrustStale()
+}
+
+// reloadLogTrust applies a changed CA file to the control log, and waits until the log is usable again. Call it on one node at a time.
+func (n *Node) reloadLogTrust(ctx context.Context) error {
+	if log := n.etcdLog(); log != nil {
+		return log.ReloadTrust(ctx)
+	}
+	return nil
+}
+
+// distantLog adds the method that eventlog.Timeout needs to an edge's log.
+type distantLog struct {
+	env.Log
+	eventlog.RoundTrip
+}
+
+// logDistance is a cached result of logRoundTrip.
+type logDistance struct {
+	roundTrip time.Duration
+	at        time.Time
+}
+
+// logRoundTrip returns gossip's round-trip time to the farthest running control node. Every request calls it, so it is cached for a second.
+func (n *Node) logRoundTrip() time.Duration {
+	d := n.logDistance.Load()
+	if d == nil || time.Since(d.at) > time.Second {
+		d = &logDistance{at: time.Now()}
+		for _, m := range n.mesh.Members() {
+			if m.Control && m.State.Up() {
+				d.roundTrip = max(d.roundTrip, m.RoundTrip)
+			}
+		}
+		n.logDistance.Store(d)
+	}
+	return d.roundTrip
+}
+
 // logConfig builds the etcd configuration from the node's configuration.
 func (n *Node) logConfig() etcd.Config { return n.logConfigOf(n.cfg) }
 
@@ -70,8 +119,9 @@ func (n *Node) logConfigOf(cfg config.Config) etcd.Config {
 		c.User, c.PasswordFile, c.ExternalQuota = cfg.Log.User, cfg.Log.PasswordFile, int64(cfg.Log.QuotaMiB)<<20
 		return c
 	}
+	c.Restricted.AdmitPermanent, c.RoundTrip = n.logPeer, n.logRoundTrip
 	if cfg.Log.Grow {
-		c.GrowTo = grownMembers
+		c.MayJoin = n.mayJoinLog
 	}
 	if len(cfg.Log.Control) > 0 {
 		c.Peers = map[string]string{}

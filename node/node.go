@@ -10,6 +10,7 @@ package node
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/outbox"
 	"rotunda/internal/dependency"
@@ -35,7 +37,6 @@ import (
 	"rotunda/node/edge"
 	"rotunda/node/env"
 	"rotunda/node/feature"
-	"rotunda/node/identity"
 	"rotunda/node/internal/floods"
 	"rotunda/node/internal/outcome"
 	"rotunda/node/internal/quota"
@@ -83,8 +84,8 @@ type Node struct {
 	ready   chan struct{} // closed when the node serves rooms
 
 	certs        *certs.Store
-	isEdge       bool                // according to the certificate at startup
-	regionKeys   identity.RegionKeys // empty if this node serves no restricted rooms
+	isEdge       bool // according to the certificate at startup
+	regionKeys   regionKeys
 	sockets      sockets
 	media        *media.Server
 	mesh         *cascade.Mesh
@@ -103,6 +104,9 @@ type Node struct {
 	drain        *drain.Drainer
 	joins        *join.Service
 
+	logPeer func(leaf *x509.Certificate) error // admits a permanent client of the log; nil admits all; set before the node runs
+	leaving func(rotunda.NodeID) bool          // reports whether a node is being or has been removed; may be nil; set before the node runs
+
 	reloading sync.Mutex               // serializes reloads with each other and with the start of the services
 	settings  atomic.Pointer[settings] // replaced by each successful reload
 	logStart  logStart
@@ -111,6 +115,7 @@ type Node struct {
 
 	control        atomic.Pointer[[]config.ControlNode] // the members of a growing log; nil until they have been read
 	expiries       atomic.Pointer[[]certs.Expiry]
+	logDistance    atomic.Pointer[logDistance]
 	backupWarnings atomic.Pointer[[]string]
 }
 
@@ -136,10 +141,8 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	if problems := cfg.EdgeProblems(); n.isEdge && len(problems) > 0 {
 		return nil, problems
 	}
-	if cfg.TLS.Region != "" {
-		if n.regionKeys, err = n.certs.Identity().LoadRegionKeys(cfg.TLS.Region, time.Now()); err != nil {
-			return nil, err
-		}
+	if err := n.reloadRegionKeys(n.certs.Identity(), cfg); err != nil {
+		return nil, err
 	}
 	initial, err := n.loadSettings(cfg)
 	if err != nil {

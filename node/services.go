@@ -153,10 +153,7 @@ func (n *Node) openFeatures(s *services) error {
 	host := &feature.Host{
 		Config: n.cfg, Env: n.env, Node: n, Edge: n.isEdge, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
 		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Jobs: n.jobs, Metrics: n.metrics, Logger: n.logger,
-		Dependencies: n.dependencies,
-	}
-	if keys := n.regionKeys.Keys; len(keys) > 0 {
-		host.RegionSecret = keys[0].Bytes()
+		Dependencies: n.dependencies, RegionSecrets: n.regionKeys.secrets,
 	}
 	if err := host.Open(n.opts.Features); err != nil {
 		return err

@@ -141,7 +141,8 @@ nodes survives the loss of one. Use "rotunda backup" in case you lose more.
   rotunda log members
   rotunda log remove fra-2           # remove a dead or retired control node
 
-With log.grow, a core node takes a free place by itself. Otherwise, list a new control node in its own log.control
+With log.grow, a core node takes a free place by itself. That may be the removed node, unless you use
+"rotunda remove" or lower log.voters. Without log.grow, list a new control node in its own log.control
 and start it with an empty data directory.`,
 	}
 	c.AddCommand(newLogBackup(t), newLogRestore(t), newLogSpace(t), newLogErase(t), newLogCompact(t), newLogMembers(t), newLogAdd(t), newLogRemove(t))

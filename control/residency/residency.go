@@ -23,6 +23,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -69,15 +70,18 @@ func (o *Outside) Is(target error) bool {
 	return ok
 }
 
+// Prover verifies a proof against the trusted CAs, and returns the region and its public key.
+type Prover func(proof []byte) (rotunda.Region, *ecdh.PublicKey, error)
+
 // Config is what a Ring needs.
 type Config struct {
 	Region rotunda.Region
 	// Keys are the private P-256 keys of the node's region, the newest first; older ones open older rooms. None: the node
 	// has no part in fenced rooms.
 	Keys []*ecdh.PrivateKey
-	// Proof proves the public half of the first key. Prove reads a proof of the mesh's authority, and says whose key it is.
+	// Proof proves the public half of the first key.
 	Proof []byte
-	Prove func(proof []byte) (rotunda.Region, *ecdh.PublicKey, error)
+	Prove Prover
 	Log   eventlog.Log
 	// Present reports whether a node of a region is in the mesh now. Without it, no key is waited for.
 	Present func(rotunda.Region) bool
@@ -88,15 +92,23 @@ type Config struct {
 // Ring is the keys that this node has and knows.
 type Ring struct {
 	cfg    Config
-	keys   []hpke.PrivateKey
+	own    atomic.Pointer[ownKeys] // replaces the Keys, Proof and Prove of cfg
 	stream *logstate.OnDemand[regionKeys]
 	lost   []eventlog.Entry // entries of a replaced log that the current one may lack; guarded by the stream's lock
 }
 
+// ownKeys are the arguments of SetKeys.
+type ownKeys struct {
+	private []hpke.PrivateKey
+	public  *ecdh.PublicKey // of the first private key; nil if there is none
+	proof   []byte
+	prove   Prover
+}
+
 // regionKeys is the state of the key stream.
 type regionKeys struct {
-	public map[rotunda.Region]*ecdh.PublicKey // the newest of each region
-	proofs int
+	public map[rotunda.Region]*ecdh.PublicKey // the newest trusted key of each region
+	proofs [][]byte                           // one for each entry, trusted or not; nil if it is too large
 }
 
 // New returns a Ring.
@@ -106,33 +118,51 @@ func New(cfg Config) (*Ring, error) {
 		Log: cfg.Log, Stream: Chain, Summary: []byte("{}"), Apply: r.apply,
 		New: func() *regionKeys { return &regionKeys{public: map[rotunda.Region]*ecdh.PublicKey{}} },
 	}, func(old logstate.Replica[regionKeys]) { r.lost = append(r.lost, old.Tail.Copy().Entries...) })
-	for _, k := range cfg.Keys {
-		key, err := hpke.NewDHKEMPrivateKey(k)
-		if err != nil {
-			return nil, fmt.Errorf("region key: %w", err)
-		}
-		r.keys = append(r.keys, key)
+	if err := r.SetKeys(cfg.Keys, cfg.Proof, cfg.Prove); err != nil {
+		return nil, err
 	}
 	return r, nil
 }
 
+// SetKeys replaces Config.Keys, Config.Proof and Config.Prove. It verifies all published keys again, so new rooms are sealed only for
+// keys that prove accepts. Call Publish afterwards.
+func (r *Ring) SetKeys(keys []*ecdh.PrivateKey, proof []byte, prove Prover) error {
+	own := &ownKeys{proof: proof, prove: prove}
+	for _, k := range keys {
+		key, err := hpke.NewDHKEMPrivateKey(k)
+		if err != nil {
+			return fmt.Errorf("region key: %w", err)
+		}
+		own.private, own.public = append(own.private, key), keys[0].PublicKey()
+	}
+	r.stream.Update(func(current *logstate.Replica[regionKeys]) {
+		r.own.Store(own)
+		clear(current.State.public)
+		for _, proof := range current.State.proofs {
+			current.State.adopt(proof, prove)
+		}
+	})
+	return nil
+}
+
 // Publish adds the node's region key to the chain, unless the newest one of the region there is the same.
 func (r *Ring) Publish(ctx context.Context) error {
-	if len(r.cfg.Keys) == 0 {
+	own := r.own.Load()
+	if own.public == nil {
 		return nil
 	}
 	if err := r.read(ctx); err != nil {
 		return err
 	}
-	id := sha256.Sum256(r.cfg.Proof)
+	id := sha256.Sum256(own.proof)
 	return r.write(ctx, func(s *regionKeys) ([]eventlog.Record, error) {
-		if known := s.public[r.cfg.Region]; known != nil && known.Equal(r.cfg.Keys[0].PublicKey()) {
+		if known := s.public[r.cfg.Region]; known != nil && known.Equal(own.public) {
 			return nil, nil
 		}
-		if s.proofs >= proofsMax {
-			return nil, fmt.Errorf("the mesh already has %d region keys", s.proofs)
+		if len(s.proofs) >= proofsMax {
+			return nil, fmt.Errorf("the mesh already has %d region keys", len(s.proofs))
 		}
-		return []eventlog.Record{{ID: hex.EncodeToString(id[:16]), Data: r.cfg.Proof}}, nil
+		return []eventlog.Record{{ID: hex.EncodeToString(id[:16]), Data: own.proof}}, nil
 	})
 }
 
@@ -159,7 +189,7 @@ func (r *Ring) read(ctx context.Context) error {
 		return nil
 	}
 	for _, e := range slices.Backward(lost) {
-		region, _, err := r.cfg.Prove(e.Data)
+		region, _, err := r.own.Load().prove(e.Data)
 		if err != nil || r.publicKey(region) != nil {
 			continue
 		}
@@ -182,11 +212,16 @@ func (r *Ring) read(ctx context.Context) error {
 }
 
 func (r *Ring) apply(s *regionKeys, e eventlog.Entry) {
-	s.proofs++
 	if len(e.Data) > proofMax {
-		return
+		e.Data = nil
 	}
-	if region, key, err := r.cfg.Prove(e.Data); err == nil { // otherwise its authority is no longer trusted
+	s.proofs = append(s.proofs, e.Data)
+	s.adopt(e.Data, r.own.Load().prove)
+}
+
+// adopt makes the key in a proof the newest of its region, if its CA is trusted.
+func (s *regionKeys) adopt(proof []byte, prove Prover) {
+	if region, key, err := prove(proof); err == nil {
 		s.public[region] = key
 	}
 }
@@ -208,7 +243,7 @@ func (r *Ring) Repair(ctx context.Context) ([]string, error) {
 // Regions lists, in order, the regions that a room may be kept in: those that ever had a node with a key in the mesh. Errors are
 // ErrNoKey, where this node makes no fenced rooms, and the log's.
 func (r *Ring) Regions(ctx context.Context) ([]rotunda.Region, error) {
-	if r == nil || len(r.keys) == 0 {
+	if r == nil || len(r.own.Load().private) == 0 {
 		return nil, ErrNoKey
 	}
 	if err := r.read(ctx); err != nil {
@@ -239,7 +274,7 @@ func (r *Ring) started(ctx context.Context, regions []rotunda.Region) error {
 
 // Make makes the lock of a new room. Errors wrap ErrNoKey, ErrUnknownRegion or rotunda.ErrBadID, or are the log's.
 func (r *Ring) Make(ctx context.Context, room rotunda.RoomID, fence rotunda.Fence) (*Lock, error) {
-	if len(r.keys) == 0 {
+	if len(r.own.Load().private) == 0 {
 		return nil, ErrNoKey
 	}
 	if err := fence.Valid(); err != nil {
@@ -293,7 +328,7 @@ func (r *Ring) Lock(room rotunda.RoomID, envelope []byte) (*Lock, error) {
 		if r == nil || region != r.cfg.Region {
 			continue
 		}
-		for _, private := range r.keys {
+		for _, private := range r.own.Load().private {
 			if key, err := hpke.Open(private, kdf, aead, info, sealed[i]); err == nil && len(key) == keySize {
 				return newLock(room, fence, header, key)
 			}

@@ -204,3 +204,50 @@ func FuzzEnvelope(f *testing.F) {
 		}
 	})
 }
+
+// After a CA rotation, old rooms stay readable, and new rooms are sealed only for trusted keys.
+func TestKeyRotation(t *testing.T) {
+	log := new(eventlog.Memory)
+	a, stolen, late := newRing(t, log, "a"), newRing(t, log, "b"), newRing(t, log, "c")
+	seal := func(r *Ring) []byte {
+		t.Helper()
+		l, err := r.Make(t.Context(), "in-room", rotunda.Fence{"b"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return l.Seal(Event, 1, nil, true)
+	}
+	distrust := func(r, author *Ring, keys ...*ecdh.PrivateKey) {
+		t.Helper()
+		err := r.SetKeys(append(r.cfg.Keys, keys...), r.cfg.Proof, func(proof []byte) (rotunda.Region, *ecdh.PublicKey, error) {
+			if bytes.Equal(proof, author.cfg.Proof) {
+				return "", nil, errors.New("unknown CA")
+			}
+			return r.cfg.Prove(proof)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	before := seal(a)
+	distrust(a, stolen)
+	if _, err := a.Make(t.Context(), "in-room", rotunda.Fence{"b"}); !errors.Is(err, ErrUnknownRegion) {
+		t.Errorf("a region without a trusted key: %v, want ErrUnknownRegion", err)
+	}
+	b := newRing(t, log, "b")
+	distrust(b, stolen, stolen.cfg.Keys...)
+	distrust(late, b)
+	seal(late) // it reads the new key before it trusts the new CA
+	distrust(late, stolen)
+	if err := stolen.Publish(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for i, envelope := range [][]byte{before, seal(a), seal(late)} {
+		if _, err := b.Lock("in-room", envelope); err != nil {
+			t.Errorf("room %d is unreadable in its region: %v", i, err)
+		}
+		if _, err := stolen.Lock("in-room", envelope); (err == nil) != (i == 0) {
+			t.Errorf("room %d with the old key: %v", i, err)
+		}
+	}
+}

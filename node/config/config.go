@@ -130,9 +130,13 @@ type Log struct {
 	// opens no port for it.
 	Control []ControlNode `yaml:"control" help:"control nodes: [{id: a, peer: 'host:2380', client: 'host:2379'}, …]" example:"[{id: fra-1, client: '192.0.2.7:2379'}]"`
 	// Grow (log.grow) lets core nodes become control nodes by themselves: the log has one member until three core nodes are running,
-	// and then three. The node stores the current list in its data directory, and log.control only names the members to ask first.
+	// and then up to log.voters. The node stores the current list in its data directory, and log.control only names the members to ask first.
 	// Use the same value on all core nodes. Default: false; `rotunda node --domain` sets it.
 	Grow bool `yaml:"grow" help:"replicate the log on three core nodes as soon as there are three" example:"true"`
+	// Voters (log.voters) is the number of control nodes to which log.grow extends the log: 3, 5 or 7. They tolerate one, two or three
+	// failures. The log grows by two whenever two more core nodes are running, and shrinks if you lower the value. Use the same value on
+	// all core nodes. Default: 3.
+	Voters int `yaml:"voters" help:"number of control nodes with log.grow: 3, 5 or 7" example:"5" reload:"true"`
 	// Join (log.join) declares that the log already exists. A control node with an empty data directory then waits for
 	// the others indefinitely and never creates a new log. Default: false.
 	Join bool `yaml:"join" help:"never create a new log; wait for the other control nodes" example:"true"`

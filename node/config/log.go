@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -22,7 +23,13 @@ type ControlNode struct {
 // controlMax limits the number of control nodes, because every write waits for a majority of them.
 const controlMax = 7
 
+// VotersWanted returns log.voters or its default. WithDefaults leaves the key unset, because earlier releases reject it.
+func (l Log) VotersWanted() int { return cmp.Or(l.Voters, 3) }
+
 func (c *Config) checkLog(k *checker) {
+	if !slices.Contains([]int{3, 5, 7}, c.Log.VotersWanted()) {
+		k.fail("log.voters", "%d is not 3, 5 or 7", c.Log.Voters)
+	}
 	if len(c.Log.Control) > 0 && len(c.Log.Endpoints) > 0 {
 		k.fail("log.endpoints", "cannot be combined with log.control: use either control nodes or an external etcd")
 	}
@@ -92,6 +99,9 @@ func (c *Config) Warnings() (all []string) {
 	}
 	if n := len(c.Log.Control); n > 0 && n%2 == 0 && !c.Log.Grow {
 		all = append(all, fmt.Sprintf("log.control has %d nodes, which tolerate no more failures than %d: use an even number only while adding or removing a node", n, n-1))
+	}
+	if c.Log.Voters != 0 && !c.Log.Grow {
+		all = append(all, "log.voters has no effect without log.grow")
 	}
 	return append(all, c.secretWarnings()...)
 }

@@ -54,3 +54,15 @@ func TestEndpoints(t *testing.T) {
 		}
 	}
 }
+
+func TestVoters(t *testing.T) {
+	for value, want := range map[string]int{"0": 3, "3": 3, "5": 5, "7": 7, "1": 0, "4": 0, "9": 0, "-3": 0} {
+		c, err := Load(folder(t, good+"log: {grow: true, voters: "+value+"}\n"), nil, nil)
+		if (err != nil) != (want == 0) || err == nil && c.Log.VotersWanted() != want {
+			t.Errorf("log.voters %s: got %d and %v, want %d", value, c.Log.VotersWanted(), err, want)
+		}
+	}
+	if text, err := (Config{Log: Log{Grow: true}}).WithDefaults().YAML(); err != nil || strings.Contains(string(text), "voters") {
+		t.Errorf("the default is written out, which earlier releases reject: %v\n%s", err, text)
+	}
+}

@@ -119,8 +119,9 @@ type Host struct {
 	Peers   *membership.Peers   // the capabilities of other nodes
 	Drain   *drain.Drainer
 
-	// RegionSecret is known only in this node's region. It is nil if the node serves no restricted rooms.
-	RegionSecret []byte
+	// RegionSecrets returns secrets that are known only in this node's region: the current CA's, and then those of the next and former
+	// CAs. It returns none if the node serves no restricted rooms.
+	RegionSecrets func() [][]byte
 
 	Tasks        *tasks.Tasks      // for work that outlives a request
 	Jobs         *jobstatus.Board  // receives the results of maintenance, for health checks

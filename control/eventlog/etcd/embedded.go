@@ -73,19 +73,17 @@ func openEmbedded(ctx context.Context, cfg Config) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is in use: %w", cfg.DataDir, err)
 	}
-	start, run := cfg.start, (*Log).monitor
-	if cfg.GrowTo > 0 {
-		start, run = cfg.startGrowing, (*Log).followRole
+	start := cfg.start
+	if cfg.grows() {
+		start = cfg.startGrowing
 	}
 	s, err := start(ctx)
 	if err != nil {
 		unlock()
 		return nil, err
 	}
-	l := newLog(s, cfg.Logger)
+	l := newLog(s, cfg)
 	l.unlock = unlock
-	l.config.Store(&cfg)
-	l.monitoring.Go(func() { run(l) })
 	return l, nil
 }
 
@@ -99,15 +97,18 @@ func (c Config) start(ctx context.Context) (*session, error) {
 	s := &session{calls: newCalls(c.Name)}
 	remember := endGoroutine{&s.fatal, len(c.Peers) <= 1}
 	ec.ZapLoggerBuilder = embed.NewZapLoggerBuilder(zapTo(c.Logger).WithOptions(zap.WithFatalHook(remember), zap.WithPanicHook(remember)))
-	ec.GRPCAdditionalServerOptions = []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.calls.take)}
-	if err := c.admitRestricted(ec); err != nil {
-		return nil, err
-	}
+	ec.GRPCAdditionalServerOptions = []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.calls.take), grpc.ChainStreamInterceptor(s.calls.stream)}
 	err = checkStore(filepath.Join(ec.Dir, "member", "snap", "db"))
 	if err == nil && len(c.Peers) > 1 {
 		err = c.bootstrap(ctx, ec)
-	} else if err == nil && c.GrowTo == 0 {
+	} else if err == nil && !c.grows() {
 		err = c.checkStandalone(ec.Dir)
+	}
+	if err == nil && len(ec.ListenClientUrls) > 0 { // the CAs may have changed while bootstrap waited
+		s.trusted = c.TLS.authorities()
+		if _, err = c.readableCA(); err == nil {
+			err = c.admitRestricted(ec)
+		}
 	}
 	if err == nil {
 		s.server, err = startEtcd(ec)
@@ -115,12 +116,16 @@ func (c Config) start(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, c.advise(err)
 	}
-	s.client = inProcess(s.server.Server)
+	s.client = inProcess(s.server.Server, s.calls)
+	s.server.Server.GoAttach(func() { // a removed member stops by itself, and waits for this function before it closes its store
+		<-s.server.Server.StoppingNotify()
+		s.calls.end()
+	})
 	if len(c.Peers) <= 1 {
 		go lead(s.server.Server)
 	}
 	if err := s.waitReady(ctx, c); err != nil {
-		return nil, c.advise(errors.Join(err, s.close(c.Logger)))
+		return nil, c.advise(errors.Join(err, s.close(c)))
 	}
 	return s, nil
 }
@@ -170,7 +175,7 @@ func (s *session) waitReady(ctx context.Context, c Config) error {
 	case <-s.server.Server.StopNotify():
 	}
 	if len(c.Peers) > 1 && s.wasRemoved() {
-		return nil // tend will rejoin the cluster
+		return nil // the monitor handles the removal
 	}
 	return err
 }

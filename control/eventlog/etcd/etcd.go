@@ -55,7 +55,8 @@ import (
 	"rotunda/control/eventlog"
 )
 
-// TLS names the PEM files that a control node or a client of the log needs. They are reloaded when they change.
+// TLS names the PEM files that a control node or a client of the log needs. The certificate and the key are reloaded
+// when they change. For the CA, see Log.ReloadTrust.
 type TLS struct {
 	CA   string // trusted certificate authority
 	Cert string // this node's certificate, used as both server and client certificate
@@ -75,8 +76,11 @@ type Config struct {
 	// Clients are the client URLs of the other nodes in Peers, https://host:port. A node with an empty DataDir uses them to join the cluster, and
 	// becomes a voting member once it has replicated the log.
 	Clients []string
-	// GrowTo, if not 0, is the number of members up to which nodes may join. It enables Log.Reconfigure.
-	GrowTo int
+	// MayJoin, if not nil, makes the log a growing one, and enables Log.Reconfigure. It reports whether this node may become a member,
+	// given the names of the current voters. A node that may not is a client.
+	MayJoin func(voters []string) bool `json:"-"`
+	// RoundTrip scales the timeouts of requests to other nodes.
+	RoundTrip eventlog.RoundTrip `json:"-"`
 	// Join declares that the log already exists. A node with an empty DataDir then waits for the others and never creates a log.
 	Join bool
 	// AutoStreams lists the streams that nodes write automatically. A log that contains only these counts as empty.
@@ -102,6 +106,9 @@ type Config struct {
 	// OnWait, if not nil, is called with the reason why Open is waiting for other control nodes, and with "" when the wait ends.
 	OnWait func(why string) `json:"-"`
 
+	background bool // the Log is open, so start returns an error instead of waiting for the other nodes
+	joining    bool // the node is a client of a growing log, so its data directory may be outdated
+
 	batch time.Duration                   // overrides the batch constant in tests
 	free  func(dir string) (int64, error) // overrides freeSpace in tests
 }
@@ -110,7 +117,7 @@ type Config struct {
 type Log struct {
 	reader                          // implements the read methods on top of this Log
 	session atomic.Pointer[session] // the current session
-	config  atomic.Pointer[Config]  // nil if the log is always remote
+	config  atomic.Pointer[Config]  // replaced by Reconfigure
 	unlock  func()                  // unlocks the data directory; nil if remote
 	logger  *slog.Logger
 
@@ -118,9 +125,10 @@ type Log struct {
 	id         atomic.Pointer[string] // the log's ID
 	storageErr atomic.Pointer[string] // why this node cannot store the log (full or failing disk); nil if it can
 	monitoring sync.WaitGroup
+	reloading  atomic.Bool   // set by ReloadTrust, and cleared by the monitor when it has replaced the session
+	wake       chan struct{} // capacity 1; makes the monitor run at once; never closed
 
 	reserveChecked atomic.Int64                   // when keepReserve last found nothing to do, in Unix nanoseconds
-	quota          int64                          // Config.ExternalQuota
 	remoteSpace    atomic.Pointer[eventlog.Space] // of the server that answered the last Ping
 
 	closing sync.Once
@@ -155,7 +163,7 @@ func Open(ctx context.Context, cfg Config) (*Log, error) {
 	if cfg.OnWait == nil {
 		cfg.OnWait = func(string) {}
 	}
-	if len(cfg.Endpoints) > 0 && cfg.GrowTo == 0 {
+	if len(cfg.Endpoints) > 0 && !cfg.grows() {
 		return openRemote(cfg)
 	}
 	return openEmbedded(ctx, cfg)
@@ -167,11 +175,16 @@ func (l *Log) Close() error {
 	l.closing.Do(func() {
 		close(l.closed)
 		l.monitoring.Wait()
-		if err = l.session.Load().close(l.logger); err == nil && l.unlock != nil {
+		if err = l.session.Load().close(*l.config.Load()); err == nil && l.unlock != nil {
 			l.unlock()
 		}
 	})
 	return err
+}
+
+// Timeout scales a timeout by the distance to the control nodes; see eventlog.Timeout.
+func (l *Log) Timeout(near time.Duration) time.Duration {
+	return l.config.Load().RoundTrip.Timeout(near)
 }
 
 // pause sleeps before a retry. It returns an error if ctx ends or the log is closed.

@@ -16,7 +16,7 @@ import (
 
 // ask retries a read-only call until it succeeds, ctx ends or the log is closed.
 func ask[T any](ctx context.Context, l *Log, read func(context.Context) (T, error)) (answer T, err error) {
-	return askWithin(ctx, l, readTimeout, read)
+	return askWithin(ctx, l, l.Timeout(readTimeout), read)
 }
 
 // askWithin is like ask, with another timeout for each attempt.
@@ -44,12 +44,7 @@ func askWithin[T any](ctx context.Context, l *Log, timeout time.Duration, read f
 }
 
 // servers returns the number of servers that the client rotates through.
-func (l *Log) servers() int {
-	if l.server() != nil {
-		return 1
-	}
-	return len(l.client().Endpoints())
-}
+func (l *Log) servers() int { return max(1, len(l.session.Load().endpoints)) }
 
 // hedge sends a read to one server, and to another each time hedgeAfter passes without a response, with at most one
 // open call per server. A hung server therefore costs hedgeAfter instead of readTimeout. The first successful response

@@ -108,20 +108,21 @@ func (l *Log) StorageProblem() string {
 
 // alarms returns the etcd alarms known to the embedded member or, for a remote log, to the member it is connected to.
 func (l *Log) alarms(ctx context.Context) (raised []string, err error) {
-	if s := l.server(); s != nil {
-		for _, a := range s.Server.Alarms() {
+	s := l.session.Load()
+	if s.server != nil {
+		for _, a := range s.server.Server.Alarms() {
 			raised = append(raised, a.String())
 		}
 		return raised, nil
 	}
 	// Reuse the existing connection. The client's Status method would open a new one for each call.
-	status, err := etcdserverpb.NewMaintenanceClient(l.client().ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
+	status, err := etcdserverpb.NewMaintenanceClient(s.client.ActiveConnection()).Status(ctx, &etcdserverpb.StatusRequest{})
 	if isOneOf(err, rpctypes.ErrPermissionDenied) {
 		return nil, nil // some versions show alarms only to the root role; an alarm then shows when an append fails
 	}
 	if err != nil {
 		return nil, err
 	}
-	l.remoteSpace.Store(new(spaceOf(status, l.quota)))
+	l.remoteSpace.Store(new(spaceOf(status, l.config.Load().ExternalQuota)))
 	return status.Errors, nil
 }

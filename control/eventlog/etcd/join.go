@@ -39,10 +39,9 @@ const (
 	joinTimeout = 2 * time.Second
 	// listedTimeout limits the wait until all other nodes know of a new member.
 	listedTimeout = 10 * time.Second
-	// standaloneProbeTimeout is used instead of peerProbeTimeout when a node that had a standalone log looks for the
-	// other control nodes. It is longer because a node that mistook slow peers for absent ones would keep running a
-	// second, separate log.
-	standaloneProbeTimeout = 5 * time.Second
+	// patientProbeTimeout replaces peerProbeTimeout where slow peers must not be mistaken for absent ones: a node that had a standalone
+	// log would keep running it as a second log, and a joining node would never join.
+	patientProbeTimeout = 5 * time.Second
 )
 
 // ErrOtherLog means that this node's log contains rooms and the other control nodes have a different log.
@@ -52,11 +51,12 @@ var ErrOtherLog = errors.New("the other control nodes have another control log")
 // ends.
 func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
 	defer c.OnWait("")
-	within := peerProbeTimeout
-	if own, _ := c.ownMembers(ec.Dir); len(own) == 1 { // tryBootstrap reads the members again and reports any error
-		within = standaloneProbeTimeout
-	}
+	own, _ := c.ownMembers(ec.Dir) // tryBootstrap reads the members again and reports any error
 	for last := time.Now(); ; {
+		within := c.RoundTrip.Timeout(peerProbeTimeout)
+		if len(own) == 1 || len(own) == 0 && c.Join || c.joining {
+			within = patientProbeTimeout
+		}
 		served := c.othersServe(within)
 		reason, err := c.tryBootstrap(ctx, ec, served, within)
 		if err == nil && reason == "" && served {
@@ -64,6 +64,9 @@ func (c Config) bootstrap(ctx context.Context, ec *embed.Config) error {
 		}
 		if err != nil || reason == "" {
 			return err
+		}
+		if c.background {
+			return errors.New(reason)
 		}
 		c.OnWait(reason)
 		if time.Since(last) > joinWarnEvery {
@@ -102,7 +105,7 @@ func (c Config) tryBootstrap(ctx context.Context, ec *embed.Config, served bool,
 		}
 	}
 	switch {
-	case len(others) == 0 && len(own) == 0 && c.Join:
+	case len(others) == 0 && (len(own) == 0 && c.Join || c.joining):
 		return "no other control node is responding", nil
 	case len(others) == 0 && len(own) == 0 && c.MayCreate != nil:
 		return c.MayCreate(), nil
@@ -161,9 +164,10 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 	}
 	peer := c.Peers[c.Name]
 	i := slices.IndexFunc(others, func(m *membership.Member) bool { return m.Name == c.Name || slices.Contains(m.PeerURLs, peer) })
-	if voters := slices.DeleteFunc(slices.Clone(others), isLearner); i < 0 && c.GrowTo > 0 && len(voters) >= c.GrowTo {
-		return "", errEnoughMembers
-	} else if i < 0 && c.GrowTo > 0 && len(voters) < len(others) {
+	if c.grows() && !c.MayJoin(voterNames(others)) {
+		return "", errNoPlace
+	}
+	if c.grows() && i < 0 && slices.ContainsFunc(others, isLearner) {
 		return "another node is joining", nil
 	}
 	if i >= 0 && others[i].Name != "" && len(others[i].ClientURLs) == 0 && c.matchesPeers(others) {
@@ -180,17 +184,24 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 		defer log.Close()
 		if i >= 0 { // a former member that lost its data; remove the old membership
 			c.Logger.Warn("this control node's log directory is empty; replicating the log from the other control nodes", "folder", c.DataDir)
+			ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+			defer cancel()
 			if err := log.RemoveMember(ctx, others[i].PeerURLs[0]); err != nil && !errors.Is(err, ErrUnknownMember) {
 				return fmt.Sprintf("this node lost its data and cannot remove its old membership: %v", err), nil
 			}
+			if c.grows() { // MayJoin must decide again
+				return "this node has removed its old membership", nil
+			}
 		}
-		addCtx, cancel := context.WithTimeout(ctx, joinTimeout)
+		addCtx, cancel := context.WithTimeout(ctx, c.RoundTrip.Timeout(joinTimeout))
 		defer cancel()
 		resp, err := log.client().MemberAddAsLearner(addCtx, []string{peer})
 		if err != nil {
 			return fmt.Sprintf("the cluster has not accepted this node yet: %v", err), nil
 		}
-		awaitListed(ctx, resp.Member.ID, c.otherURLs(), func(url string) ([]*membership.Member, error) { return c.membersAt(peerProbeTimeout, url) })
+		awaitListed(ctx, resp.Member.ID, c.otherURLs(), func(url string) ([]*membership.Member, error) {
+			return c.membersAt(c.RoundTrip.Timeout(peerProbeTimeout), url)
+		})
 		c.configureJoin(ec, resp.Members)
 		return "", nil
 	}
@@ -203,6 +214,15 @@ func (c Config) join(ctx context.Context, ec *embed.Config, others []*membership
 }
 
 func isLearner(m *membership.Member) bool { return m.IsLearner }
+
+func voterNames(members []*membership.Member) (names []string) {
+	for _, m := range members {
+		if !m.IsLearner {
+			names = append(names, cmp.Or(m.Name, cmp.Or(m.PeerURLs...)))
+		}
+	}
+	return names
+}
 
 // awaitListed waits until each of the peers that respond lists the new member id, for at most listedTimeout. A starting etcd
 // asks one of them, and fails if that one has not applied the addition yet.
@@ -278,7 +298,8 @@ func (c Config) archiveIfStale(dir string, own, others []*membership.Member) err
 	left := slices.ContainsFunc(own, func(m *membership.Member) bool {
 		return m.Name != c.Name && slices.ContainsFunc(others, func(o *membership.Member) bool { return sameMember(m, o) })
 	})
-	if !left {
+	formerMember := c.joining && (len(own) > 1 || own[0].Name != c.Name) // all members that it knew may have been replaced
+	if !left && !formerMember {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(c.Peers)), func(name string) bool { return name == c.Name })
 		return fmt.Errorf("%w, and this node's log contains rooms: to keep the rooms, stop %s, empty %s there, and start this node first; to discard them, empty %s here",
 			ErrOtherLog, strings.Join(names, " and "), filepath.Base(c.DataDir), c.DataDir)

@@ -177,9 +177,9 @@ func (l *Log) disarm(ctx context.Context, member uint64) error {
 
 // advanceMembership performs the next step toward becoming a voting member: it updates this node's peer URL if that has
 // changed, and promotes the node once it has caught up. It reports whether no steps remain.
-func (l *Log) advanceMembership(s *session, peer string) (done bool) {
-	etcd := s.server.Server
-	ctx, cancel := context.WithTimeout(context.Background(), promoteTimeout)
+func (m *monitor) advanceMembership(s *session) (done bool) {
+	l, etcd, peer := m.log, s.server.Server, m.cfg.Peers[m.cfg.Name]
+	ctx, cancel := context.WithTimeout(context.Background(), l.Timeout(promoteTimeout))
 	defer cancel()
 	served := s.wasReady() // read this before the member list, so that the list is at least as recent
 	own := etcd.Cluster().Member(etcd.MemberID())
@@ -189,7 +189,12 @@ func (l *Log) advanceMembership(s *session, peer string) (done bool) {
 	case !slices.Equal(own.PeerURLs, []string{peer}):
 		own.PeerURLs = []string{peer}
 		_, err = etcd.UpdateMember(ctx, *own)
+	case own.IsLearner && m.cfg.grows() && !m.cfg.MayJoin(l.Voters()):
+		if m.unwanted++; m.unwanted >= unwantedChecks {
+			_, err = etcd.RemoveMember(ctx, uint64(own.ID))
+		}
 	case own.IsLearner:
+		m.unwanted = 0
 		if _, err = etcd.PromoteMember(ctx, uint64(etcd.MemberID())); err == nil {
 			l.logger.Info("control log: this node has caught up and is now a voting member")
 		}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,54 +32,144 @@ const (
 
 func init() { wal.SegmentSizeBytes = walSegmentSize }
 
-// monitor monitors the embedded etcd's health, membership and disk until the log is closed.
-func (l *Log) monitor() {
-	cfg, freeIn := *l.config.Load(), freeSpace
-	if cfg.free != nil {
-		freeIn = cfg.free
-	}
-	// Earlier releases kept the reserve for offline decisions here.
-	if err := os.Remove(filepath.Join(cfg.DataDir, "spare")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		l.logger.Warn("control log", "error", err)
-	}
-	clustered, settled, member := cfg.listensForPeers(), !cfg.listensForPeers(), false
-	var store fs.FileInfo // the store file when space was last preallocated
-	for wait := time.Duration(0); l.pause(context.Background(), wait) == nil; wait = monitorEvery {
-		if next := l.config.Load(); len(next.Endpoints) == 0 { // a member keeps its own entry until it notices its removal
-			cfg = *next
+// monitor checks the embedded etcd's health, membership and disk. It is the only goroutine that replaces a Log's session.
+type monitor struct {
+	log *Log
+	cfg Config // the latest configuration that lists this node as a member
+
+	failed    bool      // etcd has stopped permanently and cannot run again in this process
+	resume    bool      // this node stopped its member, and must start it again
+	nextStart time.Time // the embedded etcd is not started before this time
+	warned    time.Time // when a failed start was last logged
+	memberState
+}
+
+// memberState is what the monitor knows about the running embedded etcd.
+type memberState struct {
+	listed      bool        // it has appeared in its own member list
+	settled     bool        // it is a voter with the right address
+	unwanted    int         // consecutive checks in which it was a learner that Config.MayJoin refused
+	learnerSeen time.Time   // when the cluster last had no learner or a responding one
+	store       fs.FileInfo // the store file when space was last preallocated
+}
+
+// run runs until the log is closed.
+func (m *monitor) run() {
+	l := m.log
+	if l.server() != nil { // earlier releases kept the reserve for offline decisions here
+		if err := os.Remove(filepath.Join(m.cfg.DataDir, "spare")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			l.logger.Warn("control log", "error", err)
 		}
-		if fatalErr := l.session.Load().fatal.Load(); fatalErr != nil {
-			l.handleFatal(cfg, *fatalErr)
+	}
+	for {
+		m.check()
+		var stopping <-chan struct{}
+		if s := l.session.Load(); s.server != nil && s.calls.closed.Err() == nil {
+			stopping = s.calls.closed.Done()
+		}
+		select {
+		case <-l.closed:
+			return
+		case <-l.wake:
+		case <-stopping:
+		case <-time.After(monitorEvery):
+		}
+	}
+}
+
+func (m *monitor) check() {
+	l := m.log
+	latest, reloading := *l.config.Load(), l.reloading.Load()
+	if len(latest.Endpoints) == 0 { // a member keeps its own entry until it notices its removal
+		m.cfg = latest
+	}
+	if reloading {
+		m.dropStaleSession()
+	}
+	if s := l.session.Load(); s.server == nil || s.ended.Load() {
+		m.checkClient(s, latest)
+	} else if !m.failed {
+		m.checkMember(s)
+	}
+	if reloading && !l.session.Load().stale(m.cfg.TLS) && (!m.resume || l.storageErr.Load() != nil) {
+		l.reloading.Store(false)
+	}
+}
+
+// checkMember checks the running embedded etcd.
+func (m *monitor) checkMember(s *session) {
+	l := m.log
+	if fatalErr := s.fatal.Load(); fatalErr != nil {
+		m.failed = true
+		l.handleFatal(m.cfg, *fatalErr)
+		return
+	}
+	if m.cfg.listensForPeers() {
+		was := m.listed
+		if m.listed = s.server.Server.Cluster().Member(s.server.Server.MemberID()) != nil; was && !m.listed || s.wasRemoved() {
+			m.handleRemoval(s)
 			return
 		}
-		if s := l.session.Load(); s.server != nil && clustered {
-			if s.wasRemoved() && !s.wasReady() {
-				l.logger.Warn("this node was removed from the control log cluster before it started; rejoining")
-				l.becomeClient(cfg)
-				if settled, member = false, false; !l.restartEmbedded(cfg) {
-					return
-				}
-				continue
-			}
-			was := member
-			if member = s.server.Server.Cluster().Member(s.server.Server.MemberID()) != nil; was && !member || s.wasRemoved() {
-				l.logger.Warn("this node was removed from the control log cluster and is now a client; remove it from log.control")
-				l.becomeClient(cfg)
-				return
-			}
-			settled = settled || l.advanceMembership(s, cfg.Peers[cfg.Name])
-		}
-		free, err := freeIn(cfg.DataDir)
-		if err != nil {
-			l.logger.Debug("control log: cannot determine free disk space", "error", err)
-			continue
-		}
-		if l.storageErr.Load() == nil {
-			store = l.checkDisk(cfg, free, store)
-		} else if l.resumeIfSpace(cfg, free) {
-			settled = !clustered
+		m.settled = m.settled || m.advanceMembership(s)
+		m.removeDeadLearner(s)
+	}
+	switch free, err := m.freeSpace(); {
+	case err != nil:
+		l.logger.Debug("control log: cannot determine free disk space", "error", err)
+	case l.storageErr.Load() == nil:
+		m.store = l.checkDisk(m.cfg, free, m.store)
+		m.resume = s.ended.Load()
+	case free >= diskGood:
+		s.calls.full.Store(false)
+		l.clearDiskFull()
+	}
+}
+
+// handleRemoval makes this node a client after the cluster has removed its member.
+func (m *monitor) handleRemoval(s *session) {
+	switch {
+	case m.cfg.grows():
+		m.log.logger.Info("control log: this node is no longer a member and is now a client")
+		m.nextStart = time.Now().Add(rejoinAfter)
+	case !s.wasReady():
+		m.log.logger.Warn("this node was removed from the control log cluster before it started; rejoining")
+		m.resume = true
+	default:
+		m.log.logger.Warn("this node was removed from the control log cluster and is now a client; remove it from log.control")
+	}
+	m.log.becomeClient()
+}
+
+// checkClient follows the list of servers while no embedded etcd runs, and starts one if this node should be a member.
+func (m *monitor) checkClient(s *session, latest Config) {
+	l := m.log
+	if !slices.Equal(s.endpoints, latest.remotes()) {
+		l.becomeClient()
+	}
+	listed := len(latest.Endpoints) == 0
+	m.resume = m.resume && listed
+	joining, full := !m.resume && listed && latest.grows() && len(latest.Peers) > 1, l.storageErr.Load() != nil
+	if m.failed || time.Now().Before(m.nextStart) {
+		return
+	}
+	if joining || full {
+		if free, err := m.freeSpace(); err == nil && free < diskGood+walSegmentSize {
+			return
 		}
 	}
+	if joining || m.resume {
+		m.startMember(joining)
+	}
+	if full && !m.resume {
+		l.clearDiskFull()
+	}
+}
+
+func (m *monitor) freeSpace() (int64, error) {
+	if m.cfg.free != nil {
+		return m.cfg.free(m.cfg.DataDir)
+	}
+	return freeSpace(m.cfg.DataDir)
 }
 
 // errBehind is part of raft's fatal message when a member lacks entries that it has acknowledged. A restart does not help, because
@@ -96,7 +187,7 @@ func (l *Log) handleFatal(cfg Config, fatalErr string) {
 	l.logger.Error("control log: " + trouble)
 	l.storageErr.Store(&trouble)
 	if len(cfg.Peers) > 1 {
-		l.becomeClient(cfg)
+		l.becomeClient()
 	}
 }
 
@@ -120,46 +211,39 @@ func (l *Log) checkDisk(cfg Config, free int64, before fs.FileInfo) fs.FileInfo 
 	l.storageErr.Store(&full)
 	l.session.Load().calls.full.Store(true)
 	if len(cfg.Peers) > 1 {
-		l.becomeClient(cfg)
+		l.becomeClient()
 	}
 	return nil
 }
 
-// resumeIfSpace resumes normal operation if a full disk has space again, and reports whether it did.
-func (l *Log) resumeIfSpace(cfg Config, free int64) bool {
-	s := l.session.Load()
-	switch {
-	case s.server == nil && free >= diskGood+walSegmentSize:
-		if !l.restartEmbedded(cfg) {
-			return false
-		}
-	case s.server != nil && free >= diskGood:
-		s.calls.full.Store(false)
-	default:
-		return false
-	}
+func (l *Log) clearDiskFull() {
 	l.storageErr.Store(nil)
 	l.logger.Info("control log: disk space is available again")
-	return true
 }
 
-// becomeClient makes this node a client of the other members and stops the embedded etcd.
-func (l *Log) becomeClient(cfg Config) {
-	client, d, err := cfg.connect(cfg.Clients)
-	if err != nil {
-		l.logger.Error("control log: cannot connect to the other control nodes", "error", err)
+// becomeClient connects to the other servers, if there are any, and stops the embedded etcd.
+func (l *Log) becomeClient() {
+	cfg, old := *l.config.Load(), l.session.Load()
+	if len(cfg.remotes()) > 0 {
+		if s, err := cfg.startClient(); err != nil {
+			l.logger.Error("control log: cannot connect to the other control nodes", "error", err)
+		} else {
+			l.session.Store(s)
+		}
+	}
+	if old.server == nil && old == l.session.Load() {
 		return
 	}
-	own := l.session.Swap(&session{client: client, dialer: d})
-	if err := own.close(l.logger); err != nil {
+	if err := old.close(cfg); err != nil {
 		l.logger.Error("control log", "error", err)
 	}
 }
 
-// restartEmbedded restarts the embedded etcd and reports whether it succeeded.
-func (l *Log) restartEmbedded(cfg Config) bool {
+// startMember makes one attempt to start the embedded etcd.
+func (m *monitor) startMember(joining bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	l, cfg := m.log, m.cfg.withStoredPeers()
 	go func() {
 		select {
 		case <-l.closed:
@@ -167,16 +251,23 @@ func (l *Log) restartEmbedded(cfg Config) bool {
 		case <-ctx.Done():
 		}
 	}()
+	cfg.Join, cfg.background, cfg.joining = true, true, joining
 	own, err := cfg.start(ctx)
-	if errors.Is(err, errEnoughMembers) {
-		return false
+	if err == nil {
+		m.resume, m.memberState, m.warned = false, memberState{}, time.Time{}
+		if err := l.session.Swap(own).close(cfg); err != nil {
+			l.logger.Warn("control log", "error", err)
+		}
+		return
 	}
-	if err != nil {
-		l.logger.Warn("control log: failed to restart the embedded etcd; will retry", "error", err)
-		return false
+	m.nextStart = time.Now().Add(joinRetry)
+	switch {
+	case errors.Is(err, errNoPlace):
+		m.resume, m.warned = false, time.Time{}
+	case joining && m.warned.IsZero(): // nodes join one at a time, so a short wait is normal
+		m.warned = time.Now()
+	case ctx.Err() == nil && time.Since(m.warned) > joinWarnEvery:
+		m.warned = time.Now()
+		l.logger.Warn("control log: cannot start the embedded etcd yet; will retry", "error", err)
 	}
-	if err := l.session.Swap(own).close(l.logger); err != nil {
-		l.logger.Warn("control log", "error", err)
-	}
-	return true
 }

@@ -28,21 +28,29 @@ const (
 	keepaliveInterval, keepaliveTimeout = 5 * time.Second, 2 * time.Second
 )
 
-// redial retries an unavailable server once a second. gRPC's default backoff grows to two minutes, which would delay
+// redial retries an unavailable server at least once a second. gRPC's default backoff grows to two minutes, which would delay
 // recovery by that long.
 var redial = grpc.ConnectParams{
-	Backoff:           backoff.Config{BaseDelay: time.Second, MaxDelay: time.Second, Multiplier: 1, Jitter: 0.2},
+	Backoff:           backoff.Config{BaseDelay: 200 * time.Millisecond, MaxDelay: time.Second, Multiplier: 1.5, Jitter: 0.2},
 	MinConnectTimeout: 20 * time.Second, // gRPC's default
 }
 
 func openRemote(cfg Config) (*Log, error) {
-	client, d, err := cfg.connect(cfg.Endpoints)
+	s, err := cfg.startClient()
 	if err != nil {
 		return nil, fmt.Errorf("control log: %w", err)
 	}
-	l := newLog(&session{client: client, dialer: d}, cfg.Logger)
-	l.quota = cfg.ExternalQuota
-	return l, nil
+	return newLog(s, cfg), nil
+}
+
+// remotes returns the client URLs of all servers other than this node.
+func (c Config) remotes() []string { return slices.Concat(c.Endpoints, c.Clients) }
+
+// startClient returns a session with the other servers.
+func (c Config) startClient() (s *session, err error) {
+	s = &session{endpoints: c.remotes(), trusted: c.TLS.authorities()}
+	s.client, s.dialer, err = c.connect(s.endpoints)
+	return s, err
 }
 
 // connect returns a client for the etcd at endpoints. The servers need not be reachable yet.

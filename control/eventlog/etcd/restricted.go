@@ -32,7 +32,9 @@ type Restricted struct {
 	// Admit is called for every request and every streamed response, with the client's chain, leaf first. The chain was
 	// verified when the connection was opened. If Admit is nil, such clients are rejected in the handshake.
 	Admit func(chain []*x509.Certificate) error `json:"-"`
-	// ReadOnly lists the streams that these clients cannot modify.
+	// AdmitPermanent is like Admit, for all other clients. If it is nil, they are all admitted.
+	AdmitPermanent func(leaf *x509.Certificate) error `json:"-"`
+	// ReadOnly lists the streams whose entries and tables restricted clients cannot modify.
 	ReadOnly []rotunda.RoomID
 }
 
@@ -44,9 +46,11 @@ var restrictedMethods = []string{
 	"/etcdserverpb.KV/Range", "/etcdserverpb.KV/Txn", "/etcdserverpb.Watch/Watch", "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Cluster/MemberList",
 }
 
-// admitRestricted makes the client port accept restricted clients, and limits their requests.
+// admitRestricted makes the client port accept restricted clients, and authorizes all requests.
 func (c Config) admitRestricted(ec *embed.Config) error {
-	if c.Restricted.Admit == nil || len(ec.ListenClientUrls) == 0 {
+	ec.GRPCAdditionalServerOptions = append(ec.GRPCAdditionalServerOptions,
+		grpc.ChainUnaryInterceptor(c.Restricted.unary), grpc.ChainStreamInterceptor(c.Restricted.stream))
+	if c.Restricted.Admit == nil {
 		return nil
 	}
 	anchors, err := withRestrictedAnchors(ec.ClientTLSInfo.TrustedCAFile)
@@ -61,8 +65,6 @@ func (c Config) admitRestricted(ec *embed.Config) error {
 		}
 	}
 	ec.ClientTLSInfo.TrustedCAFile = file
-	ec.GRPCAdditionalServerOptions = append(ec.GRPCAdditionalServerOptions,
-		grpc.ChainUnaryInterceptor(c.Restricted.unary), grpc.ChainStreamInterceptor(c.Restricted.stream))
 	return nil
 }
 
@@ -120,6 +122,11 @@ func (r Restricted) authorize(ctx context.Context, method string) (restricted bo
 		return true, status.Error(codes.Unauthenticated, "a client certificate is required")
 	}
 	if slices.ContainsFunc(chains, func(c []*x509.Certificate) bool { return c[len(c)-1].Issuer.CommonName != restrictedAnchor }) {
+		if r.AdmitPermanent != nil {
+			if err := r.AdmitPermanent(chains[0][0]); err != nil {
+				return false, status.Error(codes.PermissionDenied, err.Error())
+			}
+		}
 		return false, nil
 	}
 	if err := r.Admit(chains[0]); err != nil {
@@ -143,30 +150,23 @@ func (r Restricted) unary(ctx context.Context, request any, info *grpc.UnaryServ
 }
 
 func (r Restricted) stream(server any, s grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler) error {
-	restricted, err := r.authorize(s.Context(), info.FullMethod)
-	if err != nil {
+	if _, err := r.authorize(s.Context(), info.FullMethod); err != nil {
 		return err
 	}
-	if restricted {
-		ctx, cancel := context.WithCancel(s.Context())
-		defer cancel()
-		s = restrictedStream{s, ctx, cancel, r, info.FullMethod}
-	}
-	return handle(server, s)
+	ctx, cancel := context.WithCancel(s.Context())
+	defer cancel()
+	return handle(server, authorizedStream{contextStream{s, ctx}, cancel, r, info.FullMethod})
 }
 
-// restrictedStream is a stream that ends when its client is no longer admitted.
-type restrictedStream struct {
-	grpc.ServerStream
-	ctx    context.Context
+// authorizedStream is a stream that ends when its client is no longer admitted.
+type authorizedStream struct {
+	contextStream
 	cancel context.CancelFunc
 	rules  Restricted
 	method string
 }
 
-func (s restrictedStream) Context() context.Context { return s.ctx }
-
-func (s restrictedStream) SendMsg(m any) error {
+func (s authorizedStream) SendMsg(m any) error {
 	if _, err := s.rules.authorize(s.Context(), s.method); err != nil {
 		s.cancel() // after a failed send, etcd would keep the stream open and silent
 		return err
@@ -194,7 +194,7 @@ func (r Restricted) coversReadOnly(from, to string) bool {
 		to = from + "\x00"
 	}
 	for _, id := range r.ReadOnly {
-		for _, p := range []string{headKey(id), baseKey(id), summaryKey(id), entryPrefix(id), segmentPrefix(id), snapshotPrefix(id)} {
+		for _, p := range []string{headKey(id), baseKey(id), summaryKey(id), entryPrefix(id), segmentPrefix(id), snapshotPrefix(id), tablePrefix(id)} {
 			if from < end(p) && (to == "\x00" || to > p) {
 				return true
 			}

@@ -54,7 +54,7 @@ func (a *authority) intermediate(t *testing.T) TLS {
 func TestRestrictedClients(t *testing.T) {
 	c := newCluster(t, 2)
 	edge := c.authority.intermediate(t)
-	var expired atomic.Bool
+	var expired, removed atomic.Bool
 	for i := range c.configs {
 		c.configs[i].Restricted = Restricted{ReadOnly: []rotunda.RoomID{"_tokens"}, Admit: func([]*x509.Certificate) error {
 			if expired.Load() {
@@ -62,8 +62,14 @@ func TestRestrictedClients(t *testing.T) {
 			}
 			return nil
 		}}
+		c.configs[i].Restricted.AdmitPermanent = func(leaf *x509.Certificate) error {
+			if removed.Load() && leaf.Subject.CommonName == "permanent" {
+				return errors.New("removed")
+			}
+			return nil
+		}
 	}
-	c.open(t)
+	member := c.open(t)[0]
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	connect := func(files TLS) *Log {
@@ -91,6 +97,8 @@ func TestRestrictedClients(t *testing.T) {
 		"compact":          errorOf(client.Compact(ctx, 1)),
 		"put":              errorOf(client.Put(ctx, headKey("_tokens"), "")),
 		"write":            txn(clientv3.OpPut(entryKey("_tokens", 2), "")),
+		"write a row":      restricted.Table("_tokens").Update(ctx, eventlog.Update{Put: []eventlog.Row{{Key: "a", Value: []byte("b")}}}),
+		"delete a row":     restricted.Table("_tokens").Update(ctx, eventlog.Update{Delete: []string{"a"}}),
 		"nested delete":    txn(clientv3.OpTxn(nil, []clientv3.Op{clientv3.OpDelete(headKey("_tokens"))}, nil)),
 		"delete a prefix":  txn(clientv3.OpDelete(prefix, clientv3.WithPrefix())),
 		"delete the rest":  txn(clientv3.OpDelete("/", clientv3.WithFromKey())),
@@ -107,16 +115,23 @@ func TestRestrictedClients(t *testing.T) {
 			t.Errorf("peer port with %s: %v", files.Cert, err)
 		}
 	}
+	wantShutOut(ctx, t, member, client, &expired, "expired")
+	wantShutOut(ctx, t, member, permanent.client(), &removed, "removed")
+}
 
-	watch := client.Watch(ctx, headKey("later"), clientv3.WithCreatedNotify())
+// wantShutOut sets refused, and checks that the client's open connection and watch stop working.
+func wantShutOut(ctx context.Context, t *testing.T, member *Log, client *clientv3.Client, refused *atomic.Bool, why string) {
+	t.Helper()
+	room := rotunda.RoomID(why)
+	watch := client.Watch(ctx, headKey(room), clientv3.WithCreatedNotify())
 	<-watch
-	expired.Store(true)
-	if _, err := client.Get(ctx, headKey("room")); err == nil || !strings.Contains(err.Error(), "expired") {
-		t.Errorf("read on an open connection after expiry: %v", err)
+	refused.Store(true)
+	if _, err := client.Get(ctx, headKey("room")); err == nil || !strings.Contains(err.Error(), why) {
+		t.Errorf("%s: read on an open connection: %v", why, err)
 	}
-	appendUntilKept(t, permanent, "later", restrictedHead(ctx, t, permanent, "later"), "after expiry")
+	appendUntilKept(t, member, room, eventlog.Position{}, "secret")
 	if got := <-watch; len(got.Events) > 0 || ctx.Err() != nil {
-		t.Errorf("an open watch does not end after expiry: %+v", got)
+		t.Errorf("%s: an open watch does not end: %+v", why, got)
 	}
 }
 

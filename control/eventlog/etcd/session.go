@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -16,19 +15,26 @@ import (
 )
 
 // session is a Log's connection to etcd: either the embedded server or a client of remote servers. A Log may switch
-// between the two; see Log.monitor.
+// between the two; see monitor.
 type session struct {
 	client *clientv3.Client
 	server *embed.Etcd            // nil if remote
-	calls  *calls                 // in-flight calls from other nodes; nil if remote
+	calls  *calls                 // in-flight calls; nil if remote
 	dialer *dialer                // nil if embedded
 	fatal  atomic.Pointer[string] // the embedded etcd's fatal error; nil if there was none
+	ended  atomic.Bool            // close has been called
+
+	endpoints []string // of the remote servers; nil if embedded
+	trusted   string   // the content of the CA file when the session started; empty if it uses no TLS
 }
 
-func newLog(s *session, logger *slog.Logger) *Log {
-	l := &Log{logger: logger, closed: make(chan struct{})}
+// newLog returns a Log with a running monitor.
+func newLog(s *session, cfg Config) *Log {
+	l := &Log{logger: cfg.Logger, wake: make(chan struct{}, 1), closed: make(chan struct{})}
 	l.reader = reader{l}
 	l.session.Store(s)
+	l.config.Store(&cfg)
+	l.monitoring.Go((&monitor{log: l, cfg: cfg}).run)
 	return l
 }
 
@@ -40,6 +46,8 @@ func (s *session) failureReason() string {
 	switch {
 	case s.dialer != nil:
 		return s.dialer.failureReason()
+	case s.ended.Load():
+		return "the embedded etcd has stopped"
 	case s.server.Server.Leader() == 0:
 		return fmt.Sprintf("a majority of the %d control nodes is unreachable", len(s.server.Server.Cluster().Members()))
 	}
@@ -68,7 +76,10 @@ func (s *session) wasReady() bool {
 }
 
 // close ends the session. It waits up to closeTimeout for an embedded etcd to stop.
-func (s *session) close(logger *slog.Logger) error {
+func (s *session) close(cfg Config) error {
+	if s.ended.Swap(true) {
+		return nil
+	}
 	err := s.client.Close()
 	if errors.Is(err, context.Canceled) {
 		err = nil // the client's normal result on Close
@@ -78,7 +89,7 @@ func (s *session) close(logger *slog.Logger) error {
 	}
 	done := make(chan struct{})
 	go func() {
-		s.transferLeadership(logger)
+		s.transferLeadership(cfg)
 		s.calls.end()
 		s.server.Server.HardStop() // skip etcd's leadership transfer, which takes seconds when all members stop at once
 		s.server.Close()
@@ -94,7 +105,7 @@ func (s *session) close(logger *slog.Logger) error {
 
 // transferLeadership transfers leadership to another member if this one is the leader, so that a graceful shutdown causes no
 // outage.
-func (s *session) transferLeadership(logger *slog.Logger) {
+func (s *session) transferLeadership(cfg Config) {
 	own := s.server.Server
 	for _, m := range own.Cluster().Members() {
 		if own.Leader() != own.MemberID() {
@@ -103,11 +114,11 @@ func (s *session) transferLeadership(logger *slog.Logger) {
 		if m.ID == own.MemberID() || m.IsLearner {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), cfg.RoundTrip.Timeout(transferTimeout))
 		err := own.MoveLeader(ctx, uint64(own.MemberID()), uint64(m.ID))
 		cancel()
 		if err != nil {
-			logger.Warn("control log: failed to transfer leadership", "to", m.Name, "error", err)
+			cfg.Logger.Warn("control log: failed to transfer leadership", "to", m.Name, "error", err)
 		}
 	}
 }
@@ -120,13 +131,21 @@ func (l *Log) reachable(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", eventlog.ErrUnavailable, errClosed)
 	default:
 	}
-	s := l.session.Load()
-	if s.server != nil {
-		if full := l.storageErr.Load(); full != nil {
+	for {
+		s := l.session.Load()
+		if full := l.storageErr.Load(); full != nil && s.server != nil {
 			return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, *full)
 		}
-		if s.server.Server.Leader() == 0 {
-			return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, s.failureReason())
+		if err := s.reachable(ctx); err == nil || !s.ended.Load() || l.pause(ctx, retryWait) != nil { // an ended session is about to be replaced
+			return err
+		}
+	}
+}
+
+func (s *session) reachable(ctx context.Context) error {
+	if s.server != nil {
+		if why := s.failureReason(); why != "" {
+			return fmt.Errorf("%w: %s", eventlog.ErrUnavailable, why)
 		}
 		return nil
 	}

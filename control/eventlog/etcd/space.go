@@ -50,7 +50,7 @@ func (l *Log) Usage(ctx context.Context, visit func(stream rotunda.RoomID, table
 	_, err := l.scan(ctx, prefix, func(page []*mvccpb.KeyValue) error {
 		for _, kv := range page {
 			stream, table := streamOf(string(kv.Key)), ""
-			if row, ok := strings.CutPrefix(string(kv.Key), rowPrefix+string(stream)+"/"); ok {
+			if row, ok := strings.CutPrefix(string(kv.Key), tablePrefix(stream)); ok {
 				table, _, _ = strings.Cut(row, "/")
 			}
 			visit(stream, table, len(kv.Key)+len(kv.Value))
@@ -64,11 +64,12 @@ func (l *Log) Usage(ctx context.Context, visit func(stream rotunda.RoomID, table
 // blocked while the live data is copied. A log that had reached its quota accepts appends again once all control nodes
 // are below it.
 func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
-	if l.server() == nil {
+	s := l.session.Load()
+	if s.server == nil {
 		return 0, 0, ErrNotControlNode
 	}
 	before = l.Space().Size
-	client := l.client()
+	client := s.client
 	now, err := client.Get(ctx, prefix+"ping")
 	if err == nil {
 		_, err = client.Compact(ctx, now.Header.Revision, clientv3.WithCompactPhysical())
@@ -76,27 +77,28 @@ func (l *Log) Compact(ctx context.Context) (before, after int64, err error) {
 	if err != nil && rpctypes.Error(err) != rpctypes.ErrCompacted {
 		return 0, 0, fmt.Errorf("%w: compact: %w", eventlog.ErrUnavailable, err)
 	}
-	if err := l.server().Server.Backend().Defrag(); err != nil { // the client's Defragment works only over a socket
+	// The client's Defragment works only over a socket.
+	if _, err := track(ctx, s.calls, func(context.Context) (any, error) { return nil, s.server.Server.Backend().Defrag() }); err != nil {
 		return 0, 0, fmt.Errorf("%w: defragment: %w", eventlog.ErrUnavailable, err)
 	}
 	space := l.Space()
 	if space.Size >= space.Quota {
 		return before, space.Size, nil
 	}
-	return before, space.Size, l.clearSpaceAlarm(ctx)
+	return before, space.Size, s.clearSpaceAlarm(ctx)
 }
 
 // clearSpaceAlarm clears this member's NOSPACE alarm.
-func (l *Log) clearSpaceAlarm(ctx context.Context) error {
-	raised, err := l.client().AlarmList(ctx)
+func (s *session) clearSpaceAlarm(ctx context.Context) error {
+	raised, err := s.client.AlarmList(ctx)
 	if err != nil {
 		return fmt.Errorf("alarms: %w", err)
 	}
 	for _, a := range raised.Alarms {
-		if a.Alarm != etcdserverpb.AlarmType_NOSPACE || a.MemberID != uint64(l.server().Server.MemberID()) {
+		if a.Alarm != etcdserverpb.AlarmType_NOSPACE || a.MemberID != uint64(s.server.Server.MemberID()) {
 			continue
 		}
-		if _, err := l.client().AlarmDisarm(ctx, (*clientv3.AlarmMember)(a)); err != nil {
+		if _, err := s.client.AlarmDisarm(ctx, (*clientv3.AlarmMember)(a)); err != nil {
 			return fmt.Errorf("alarms: %w", err)
 		}
 	}

@@ -21,6 +21,9 @@ type MemberStatus struct {
 	Answers bool  // it responded to this node
 	Leader  bool  // the responding members follow it
 	Bytes   int64 // size of its database; 0 if unknown
+
+	id       uint64
+	endpoint string // the client URL at which it responded
 }
 
 // serverStatus is one server's response.
@@ -28,13 +31,17 @@ type serverStatus struct {
 	id, leader, term uint64 // id is 0 if the server did not respond
 	bytes            int64
 	members          []*etcdserverpb.Member
+	endpoint         string // empty for the embedded server
 }
 
 // Status asks every member for its state, and returns the members sorted by peer address. It needs no quorum. If no
 // server responds, it returns the members in cfg.Peers or cfg.Endpoints. cfg is the Config that the log was opened with.
 func (l *Log) Status(ctx context.Context, cfg Config) []MemberStatus {
+	if cfg.grows() {
+		cfg = *l.config.Load()
+	}
 	cfg.Logger = slog.New(slog.DiscardHandler) // failures are part of the result
-	asked := slices.Concat(cfg.Endpoints, cfg.Clients)
+	asked := cfg.remotes()
 	servers := append(cfg.statusOfAll(ctx, asked), l.ownStatus())
 	newest := newestStatus(servers)
 	var others []string // of members that the configuration does not list
@@ -50,7 +57,7 @@ func (l *Log) Status(ctx context.Context, cfg Config) []MemberStatus {
 	for _, m := range newest.members {
 		status := MemberStatus{Member: Member{Name: m.Name, Peer: cmp.Or(m.PeerURLs...), Learner: m.IsLearner}, Leader: m.ID == newest.leader}
 		if i := slices.IndexFunc(servers, func(s serverStatus) bool { return s.id == m.ID }); i >= 0 {
-			status.Answers, status.Bytes = true, servers[i].bytes
+			status.Answers, status.Bytes, status.id, status.endpoint = true, servers[i].bytes, m.ID, servers[i].endpoint
 		}
 		out = append(out, status)
 	}
@@ -98,7 +105,7 @@ func (l *Log) ownStatus() serverStatus {
 }
 
 func (c Config) statusOfAll(ctx context.Context, endpoints []string) []serverStatus {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.RoundTrip.Timeout(statusTimeout))
 	defer cancel()
 	all := make([]serverStatus, len(endpoints))
 	var wg sync.WaitGroup
@@ -124,17 +131,14 @@ func (c Config) statusOf(ctx context.Context, endpoint string) (s serverStatus) 
 	if list, err := etcdserverpb.NewClusterClient(conn).MemberList(ctx, &etcdserverpb.MemberListRequest{}); err == nil {
 		s.id, s.members = list.GetHeader().GetMemberId(), list.Members
 	}
+	s.endpoint = endpoint
 	return s
 }
 
 // Voters returns the names of the voting members according to the embedded server, or nil if there is none.
-func (l *Log) Voters() (names []string) {
+func (l *Log) Voters() []string {
 	if own := l.server(); own != nil {
-		for _, m := range own.Server.Cluster().Members() {
-			if !m.IsLearner {
-				names = append(names, cmp.Or(m.Name, cmp.Or(m.PeerURLs...)))
-			}
-		}
+		return voterNames(own.Server.Cluster().Members())
 	}
-	return names
+	return nil
 }

@@ -15,8 +15,10 @@ import (
 
 // Table implements eventlog.Log. Its keys have the same form as the stream's own, so backups include them.
 func (l *Log) Table(stream rotunda.RoomID) eventlog.Table {
-	return table{l, rowPrefix + string(stream) + "/"}
+	return table{l, tablePrefix(stream)}
 }
+
+func tablePrefix(stream rotunda.RoomID) string { return rowPrefix + string(stream) + "/" }
 
 type table struct {
 	log    *Log

@@ -16,8 +16,9 @@ import (
 // inProcess returns a client that calls the server directly. etcd's own in-process client deadlocks when many watches
 // end at once: the client blocks sending a request while the server blocks sending a response. The client returned here
 // queues its requests, so it never blocks.
-func inProcess(s *etcdserver.EtcdServer) *clientv3.Client {
+func inProcess(s *etcdserver.EtcdServer, calls *calls) *clientv3.Client {
 	c := v3client.New(s)
+	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(trackedKV{v3rpc.NewQuotaKVServer(s), calls}), c)
 	watches := adapter.WatchServerToWatchClient(v3rpc.NewWatchServer(s))
 	c.Watcher = opaqueContextWatcher{clientv3.NewWatchFromWatchClient(queueingWatchClient{watches}, c)}
 	return c

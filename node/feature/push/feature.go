@@ -19,7 +19,7 @@ func remoteRoutes(r *api.Router) { new(Notifier).extension().Routes(r) }
 func open(h *feature.Host) (feature.Feature, error) {
 	cfg := h.Config.Push
 	n := New(Config{
-		Log: h.Log, Table: h.Log.Table(KeyStream), Rooms: h.Control, People: h.People, Node: h.Config.ID, RegionSecret: h.RegionSecret,
+		Log: h.Log, Table: h.Log.Table(KeyStream), Rooms: h.Control, People: h.People, Node: h.Config.ID, RegionSecrets: h.RegionSecrets,
 		Contact: h.Config.PushContact(), Services: cfg.AllowedServices(), Networks: cfg.Prefixes(), StorageMax: int64(cfg.StorageMiB) << 20,
 		Network: h.Env.Network, Members: h.Mesh.Cores, Jobs: h.Jobs,
 		Now: h.Mesh.Now, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,

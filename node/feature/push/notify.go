@@ -103,7 +103,7 @@ func (n *Notifier) notify(ctx context.Context, kind Kind, s room.Summary, at tim
 	job := p.snapshot()
 	b := &broadcast{
 		Notifier: n, kind: kind, summary: s, at: at, signer: signer, progress: p, group: g,
-		followers: job.Followers && job.Owner == n.ownerOf(s), // the room may have a new host since the job began
+		followers: job.Followers && slices.Contains(n.pseudonyms(s), job.Owner), // the room may have a new host since the job began
 		message:   webpush.Message{Payload: data, Tag: payload.Tag, TTL: messageTTL},
 	}
 	byCursor := map[string][]lane{}

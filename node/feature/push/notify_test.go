@@ -3,6 +3,7 @@ package push
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -106,9 +107,15 @@ func TestRestrictedRoomsRevealNoContent(t *testing.T) {
 			t.Errorf("got %+v, want only the kind, room and tag", got)
 		}
 	}
-	inside, outside := Notifier{cfg: Config{RegionSecret: []byte("secret")}}, Notifier{}
+	secrets := [][]byte{[]byte("old"), []byte("new")}
+	inside, outside := Notifier{cfg: Config{RegionSecrets: func() [][]byte { return secrets }}}, Notifier{}
 	if inside.ownerOf(s) == outside.ownerOf(s) {
 		t.Error("a node outside the region can compute the host's pseudonym")
+	}
+	before := inside.ownerOf(s)
+	slices.Reverse(secrets)
+	if inside.ownerOf(s) == before || !slices.Contains(inside.pseudonyms(s), before) {
+		t.Error("after a CA rotation, new jobs must have a new pseudonym, and running jobs must keep their host")
 	}
 }
 

@@ -67,8 +67,8 @@ type Config struct {
 	Services   []webpush.Service // the allowed push services; if empty, nothing is sent
 	Networks   []netip.Prefix    // private networks that the services may be in
 	StorageMax int64             // limit of the table's size in bytes; 0 means DefaultStorageMax
-	// RegionSecret is known only in this node's region. It hides the hosts of rooms that are restricted to regions.
-	RegionSecret []byte
+	// RegionSecrets is feature.Host.RegionSecrets, or nil. The secrets hide the hosts of rooms that are restricted to regions.
+	RegionSecrets func() [][]byte
 
 	Members      func() []rotunda.Member // nil for a standalone node
 	Jobs         *jobstatus.Board        // receives the results of compactions; may be nil

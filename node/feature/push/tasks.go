@@ -65,14 +65,23 @@ func dueAt(kind Kind, s room.Summary, now time.Time) (at time.Time, due bool) {
 func announces(s room.Summary) bool { return s.Listed() && !s.Locked }
 
 // ownerOf returns the pseudonym under which a room's host is rate-limited.
-func (n *Notifier) ownerOf(s room.Summary) string {
-	var secret []byte
-	if s.ID.Fenced() {
-		secret = n.cfg.RegionSecret
+func (n *Notifier) ownerOf(s room.Summary) string { return n.pseudonyms(s)[0] }
+
+// pseudonyms returns the current pseudonym of a room's host, followed by those that a job may have from before or after a CA rotation.
+func (n *Notifier) pseudonyms(s room.Summary) (all []string) {
+	var secrets [][]byte
+	if s.ID.Fenced() && n.cfg.RegionSecrets != nil {
+		secrets = n.cfg.RegionSecrets()
 	}
-	h := hmac.New(sha256.New, secret)
-	h.Write([]byte("rotunda push owner 1\n" + s.Host))
-	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:9])
+	if len(secrets) == 0 {
+		secrets = [][]byte{nil}
+	}
+	for _, secret := range secrets {
+		h := hmac.New(sha256.New, secret)
+		h.Write([]byte("rotunda push owner 1\n" + s.Host))
+		all = append(all, base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:9]))
+	}
+	return all
 }
 
 // tasks returns the tasks that are due. The directory omits rooms that are restricted to other regions. It omits the
