@@ -174,7 +174,7 @@ func (c *Control) scanRows(ctx context.Context, r archiveRange) ([]eventlog.Row,
 	if err := c.ProbeError(); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	select {
 	case c.archive.reading <- struct{}{}:

@@ -38,7 +38,7 @@ func (wr *writer) serve(f *follower) {
 // await waits for the result of a queued command. If the caller cancels while the command is being committed, await
 // returns ErrUnknownOutcome.
 func (wr *writer) await(f *follower, p *pendingCommand) (*room.State, error) {
-	timeout := commandMax
+	timeout := wr.c.Timeout(commandMax)
 	if p.crowd {
 		timeout = crowdTimeout
 	}
@@ -66,7 +66,7 @@ func (wr *writer) await(f *follower, p *pendingCommand) (*room.State, error) {
 // commitBatch commits as many commands as fit in one append, replies to them and requeues the rest. After a write
 // conflict, and before it rejects a command, it reloads the room's state from the log and evaluates the commands again.
 func (wr *writer) commitBatch(f *follower, cmds []*pendingCommand) {
-	ctx, cancel := context.WithDeadline(context.Background(), f.batcher.deadline(cmds...))
+	ctx, cancel := context.WithDeadline(context.Background(), f.batcher.deadline(wr.c.Timeout(commandMax), cmds...))
 	defer cancel()
 	fresh := false // the state has been read from the log since the commands arrived
 	for try := time.Duration(1); ; try++ {
@@ -135,7 +135,7 @@ func (wr *writer) postpone(f *follower, cmds []*pendingCommand, err error) {
 	}
 	unavailable := !wr.c.Available()
 	f.batcher.requeue(slices.DeleteFunc(slices.Concat(cmds, f.batcher.takeAll()), func(p *pendingCommand) bool {
-		if !unavailable && time.Now().Before(f.batcher.deadline(p)) {
+		if !unavailable && time.Now().Before(f.batcher.deadline(wr.c.Timeout(commandMax), p)) {
 			return false
 		}
 		p.result <- commandResult{err: p.failure(cmp.Or(p.lastErr, ErrUnavailable))}

@@ -178,7 +178,7 @@ func (b *batcher) noteAppend() {
 
 // deadline returns the earliest deadline among the commands. Each successful append to the room extends the deadline of
 // crowd commands.
-func (b *batcher) deadline(cmds ...*pendingCommand) (first time.Time) {
+func (b *batcher) deadline(timeout time.Duration, cmds ...*pendingCommand) (first time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, p := range cmds {
@@ -186,7 +186,7 @@ func (b *batcher) deadline(cmds ...*pendingCommand) (first time.Time) {
 		if p.crowd && b.lastAppend.After(at) {
 			at = b.lastAppend
 		}
-		if at = at.Add(commandMax - replyMargin); first.IsZero() || at.Before(first) {
+		if at = at.Add(timeout - replyMargin); first.IsZero() || at.Before(first) {
 			first = at
 		}
 	}

@@ -265,7 +265,7 @@ func (fs *followers) verifyCheckpoints(ctx context.Context, before []checkpointL
 	broken, logs := 0, fs.c.checkpoints.met()
 	for _, l := range before {
 		for {
-			rctx, cancel := context.WithTimeout(ctx, commandMax)
+			rctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 			_, _, err := fs.cfg.Log.Read(rctx, l.room, l.at, 1)
 			cancel()
 			if ctx.Err() != nil {

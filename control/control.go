@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -46,7 +47,7 @@ var errContended = fmt.Errorf("too many conflicting writes: %w", ErrUnavailable)
 
 // Times and bounds.
 const (
-	// commandMax is how long a command or a read waits for the log.
+	// commandMax is how long a command or a read waits for a nearby log; see Control.Timeout.
 	commandMax = 2 * time.Second
 	// attemptsMax limits the retries after a conflict. Each conflict means that another command was committed.
 	attemptsMax = 16
@@ -120,6 +121,7 @@ type Change struct {
 type Control struct {
 	cfg    Config
 	random *randomness
+	outage atomic.Bool // the last probe of the log failed
 
 	writer      *writer // decides commands and appends their events
 	announcer   announcer
@@ -238,7 +240,7 @@ func (c *Control) Sync(ctx context.Context, id rotunda.RoomID) (*room.State, err
 }
 
 func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context.Context, *follower) error) (*room.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	f, err := c.followers.acquire(ctx, id)
 	if err != nil {
@@ -250,6 +252,14 @@ func (c *Control) get(ctx context.Context, id rotunda.RoomID, first func(context
 	}
 	s, _ := f.current()
 	return c.offline.over(id, s), nil
+}
+
+// Timeout scales a timeout for a call to the log by the log's distance. During an outage it does not, so that requests fail promptly.
+func (c *Control) Timeout(near time.Duration) time.Duration {
+	if c.outage.Load() {
+		return near
+	}
+	return eventlog.Timeout(c.cfg.Log, near)
 }
 
 // Available reports whether the log accepted appends at the last probe.

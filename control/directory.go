@@ -64,7 +64,7 @@ func (c *Control) Rooms() []Summary {
 
 // RoomsNow is Rooms after a look into the log: it knows what was appended before the call.
 func (c *Control) RoomsNow(ctx context.Context) ([]Summary, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	seen := errors.New("seen")
 	err := c.cfg.Log.Watch(ctx, func(_ bool, heads []eventlog.Head) error {

@@ -101,7 +101,7 @@ func (c *Control) reader(ctx context.Context, id rotunda.RoomID, after uint64, f
 	r.f = f
 	s, _ := f.current()
 	if after > s.Seq { // from a node that was ahead of this one, or made up
-		rctx, cancel := context.WithTimeout(ctx, commandMax)
+		rctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 		err := c.followers.refresh(rctx, f)
 		cancel()
 		if err != nil {
@@ -180,7 +180,7 @@ func (r *reader) tell(ctx context.Context) (more []context.Context, err error) {
 }
 
 func (fs *followers) acquireSoon(ctx context.Context, id rotunda.RoomID) (*follower, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 	defer cancel()
 	return fs.acquire(ctx, id)
 }
@@ -194,11 +194,11 @@ func (fs *followers) replay(ctx context.Context, f *follower, seq uint64, over *
 		}
 		return s.Seq, nil
 	}
-	rctx, cancel := context.WithTimeout(ctx, commandMax)
+	rctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 	s, at, err := fs.before(rctx, f.id, seq)
 	cancel()
 	for err == nil {
-		rctx, cancel := context.WithTimeout(ctx, commandMax)
+		rctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 		var entries []eventlog.Entry
 		var end eventlog.Position
 		entries, end, err = fs.cfg.Log.Read(rctx, f.id, at, eventlog.ReadMax)

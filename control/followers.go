@@ -228,7 +228,7 @@ func (fs *followers) forget(f *follower) {
 // probeEvery after each check.
 func (fs *followers) probe(ctx context.Context) error {
 	for first := true; ; first = false {
-		pctx, cancel := context.WithTimeout(ctx, commandMax)
+		pctx, cancel := context.WithTimeout(ctx, eventlog.Timeout(fs.cfg.Log, commandMax))
 		id, err := fs.cfg.Log.Ping(pctx)
 		cancel()
 		if ctx.Err() != nil {
@@ -248,6 +248,7 @@ func (fs *followers) setAvailable(err error, first bool) {
 	fs.mu.Lock()
 	changed := first || fs.available != (err == nil)
 	fs.available, fs.probeErr = err == nil, err
+	fs.c.outage.Store(err != nil)
 	fs.mu.Unlock()
 	if !changed {
 		return

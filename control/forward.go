@@ -128,7 +128,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCo
 	if err != nil {
 		return slices.Concat(cmds, rest), false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), wr.c.Timeout(forwardTimeout))
 	defer cancel()
 	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
 	var d forwardResponse
@@ -199,7 +199,7 @@ func (wr *writer) commitForwarded(ctx context.Context, e forwardRequest) (d forw
 		return d, ErrUnavailable
 	}
 	d = forwardResponse{Version: peercall.Forward.Version, Committed: make([]bool, len(e.Commands))}
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	ctx, cancel := context.WithTimeout(ctx, wr.c.Timeout(forwardTimeout))
 	defer cancel()
 	cmds := make([]*pendingCommand, 0, len(e.Commands))
 	stored := make([]atomic.Int64, len(e.Commands))

@@ -154,7 +154,7 @@ func (fs *followers) find(ctx context.Context, id rotunda.RoomID) (opened, error
 			return o, nil
 		}
 	}
-	rctx, cancel := context.WithTimeout(ctx, commandMax)
+	rctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 	defer cancel()
 	o, err := fs.open(rctx, id)
 	if err == nil {
@@ -170,7 +170,7 @@ func (fs *followers) find(ctx context.Context, id rotunda.RoomID) (opened, error
 
 // reload reloads a follower whose position was compacted.
 func (fs *followers) reload(ctx context.Context, f *follower) error {
-	rctx, cancel := context.WithTimeout(ctx, commandMax)
+	rctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 	defer cancel()
 	o, err := fs.open(rctx, f.id)
 	if err == nil {

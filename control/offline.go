@@ -59,7 +59,7 @@ func (o *overlays) appendPendingNow(ctx context.Context, id rotunda.RoomID) erro
 	if !o.c.Available() {
 		return fmt.Errorf("room %s: %w", id, ErrUnavailable)
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, o.c.Timeout(commandMax))
 	defer cancel()
 	return o.appendPending(ctx, id)
 }
@@ -79,7 +79,7 @@ func (o *overlays) confirm(ctx context.Context, s *room.State) *room.State {
 	if o.appendPending(limited, s.ID) != nil {
 		if ctx.Err() == nil && limited.Err() != nil {
 			o.mu.Lock()
-			o.silentUntil = time.Now().Add(outageAssumedFor)
+			o.silentUntil = time.Now().Add(o.c.Timeout(outageAssumedFor))
 			o.mu.Unlock()
 		}
 		return s
@@ -93,7 +93,7 @@ func (o *overlays) confirm(ctx context.Context, s *room.State) *room.State {
 // decide evaluates cmd against the room's last known state, without the log. The resulting offline decision takes
 // effect on this node first. It stays in effect even if storing or broadcasting it then fails.
 func (o *overlays) decide(ctx context.Context, id rotunda.RoomID, a room.Actor, cmd room.Command, now time.Time) (*room.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, o.c.Timeout(commandMax))
 	defer cancel()
 	f, err := o.c.followers.acquire(ctx, id)
 	if err != nil {
@@ -200,7 +200,7 @@ func (c *Control) WithOverlay(s *room.State) *room.State { return c.offline.over
 func (o *overlays) compare(ctx context.Context, late bool) (available, more bool) {
 	available = !o.logUnavailable()
 	for _, id := range o.review(time.Now(), available, late) {
-		sctx, cancel := context.WithTimeout(ctx, commandMax)
+		sctx, cancel := context.WithTimeout(ctx, o.c.Timeout(commandMax))
 		err := o.appendPending(sctx, id)
 		cancel()
 		if err != nil && ctx.Err() == nil {

@@ -104,7 +104,7 @@ func (o *overlays) logUnavailable() bool {
 func (o *overlays) markUnavailable() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.unavailableUntil = time.Now().Add(outageAssumedFor)
+	o.unavailableUntil = time.Now().Add(o.c.Timeout(outageAssumedFor))
 }
 
 func (o *overlays) pending(id rotunda.RoomID) bool {

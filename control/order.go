@@ -39,7 +39,7 @@ func (c *Control) Changes(ctx context.Context, id rotunda.RoomID, after, upTo ui
 	}
 	defer c.followers.release(f)
 	if s, _ := f.current(); s.Seq < upTo {
-		rctx, cancel := context.WithTimeout(ctx, commandMax)
+		rctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 		err := c.followers.refresh(rctx, f)
 		cancel()
 		if err != nil {
@@ -82,14 +82,14 @@ func (c *Control) Order(ctx context.Context, after uint64, fn func(upTo uint64, 
 
 // At returns the length of a room's log at a revision; see eventlog.Log.
 func (c *Control) At(ctx context.Context, id rotunda.RoomID, revision uint64) (seq uint64, sure bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	return c.cfg.Log.At(ctx, id, revision)
 }
 
 // Length returns the number of events in a room's log.
 func (c *Control) Length(ctx context.Context, id rotunda.RoomID) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	head, err := c.cfg.Log.Head(ctx, id)
 	return head.Seq, err
@@ -97,7 +97,7 @@ func (c *Control) Length(ctx context.Context, id rotunda.RoomID) (uint64, error)
 
 // LogID returns the ID of the log. A revision is meaningful only within the log that has this ID.
 func (c *Control) LogID(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	return c.cfg.Log.Ping(ctx)
 }

@@ -102,7 +102,7 @@ func (fs *followers) confirmPeerState(ctx context.Context, f *follower) error {
 	if !lent {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 	defer cancel()
 	_, end, err := fs.cfg.Log.Read(ctx, f.id, at, 1)
 	switch {

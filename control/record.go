@@ -36,7 +36,7 @@ func recorded(e room.Event) bool {
 // Record returns events of a room's moderation record after a sequence number, in their order: some, and none after the
 // last. Errors: ErrUnknownRoom, ErrUnavailable.
 func (c *Control) Record(ctx context.Context, id rotunda.RoomID, after uint64) ([]room.Event, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
 	defer cancel()
 	if err := id.Valid(); err != nil {
 		return nil, fmt.Errorf("%w: %v", ErrUnknownRoom, err)

@@ -50,7 +50,7 @@ func (fs *followers) observeLogID(log string) {
 // replaced pings the log and reports whether it has been replaced by a different log since the caller called
 // checkpoints.met. The argument logs is the number of replacements that checkpoints.met returned then.
 func (fs *followers) replaced(ctx context.Context, logs int) bool {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 	defer cancel()
 	if log, err := fs.cfg.Log.Ping(ctx); err == nil {
 		fs.observeLogID(log)
@@ -64,7 +64,7 @@ func (fs *followers) restoredToNewLog(ctx context.Context, f *follower) bool {
 	if !fs.replaced(ctx, f.logs) {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, fs.c.Timeout(commandMax))
 	defer cancel()
 	head, err := fs.cfg.Log.Head(ctx, f.id)
 	if err != nil || head.Seq == 0 {

@@ -174,7 +174,7 @@ func (m *maintenance) eraseExpired(ctx context.Context, r *retentionState) {
 	if m.cfg.Now().Before(r.next) {
 		return
 	}
-	rctx, cancel := context.WithTimeout(ctx, commandMax)
+	rctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
 	ids, err := m.cfg.Log.Rooms(rctx, r.after)
 	cancel()
 	if err != nil {
@@ -212,7 +212,7 @@ func (m *maintenance) wasErased(id rotunda.RoomID) bool {
 
 // unarchiveExpired deletes a room's rows from the archive if it is too old to be listed, or has been erased.
 func (m *maintenance) unarchiveExpired(ctx context.Context, s *room.State) error {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
 	defer cancel()
 	return m.c.replaceArchived(ctx, s.ID, nil, func(e *lobby.Entry) bool {
 		return !s.Erased.At.IsZero() || m.c.listingOver(&e.Summary, m.cfg.Now())
@@ -223,7 +223,7 @@ func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) err
 	if s, listed := m.c.Room(id); listed && s.State != room.Ended {
 		return nil
 	}
-	rctx, cancel := context.WithTimeout(ctx, commandMax)
+	rctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
 	snapshots, err := m.cfg.Log.Snapshots(rctx, id)
 	cancel()
 	if err != nil || len(snapshots) == 0 {

@@ -171,7 +171,7 @@ func (m *maintenance) retireEnded(ctx context.Context) {
 		if n++; n > tidyMax || !m.c.Available() {
 			return
 		}
-		rctx, cancel := context.WithTimeout(ctx, commandMax)
+		rctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
 		err := m.unlist(rctx, s.ID, s.Seq)
 		cancel()
 		m.report(ctx, jobstatus.RoomRetention, s.ID, err)

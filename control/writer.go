@@ -82,7 +82,7 @@ func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, c
 		}
 	}
 	arrived, caller := time.Now(), ctx
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, wr.c.Timeout(commandMax))
 	defer cancel()
 	if _, creating := cmd.(room.Create); creating {
 		return nil, fmt.Errorf("create: %w: a room cannot be created with a given ID", room.ErrInvalid)
@@ -109,7 +109,7 @@ func (wr *writer) submit(ctx context.Context, id rotunda.RoomID, a room.Actor, c
 
 // create appends the first events of a new room. It retries with another ID if the ID is taken.
 func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*room.State, error) {
-	ctx, cancel := context.WithTimeout(ctx, commandMax)
+	ctx, cancel := context.WithTimeout(ctx, wr.c.Timeout(commandMax))
 	defer cancel()
 	if cmd.Node == "" {
 		cmd.Node = wr.cfg.Node

@@ -59,7 +59,7 @@ func (a *Router) sync(ctx context.Context, id rotunda.RoomID) (context.Context, 
 	if result, ok := ctx.Value(syncedKey{id}).(synced); ok {
 		return ctx, result.err
 	}
-	timeout := syncTimeout
+	timeout := a.cfg.Control.Timeout(syncTimeout)
 	if a.cfg.Control.ProbeError() != nil {
 		timeout = outageSyncTimeout
 	}

@@ -102,7 +102,7 @@ func (s *Store[S, E]) Write(ctx context.Context, decide func(*S, time.Time) (E, 
 	if !s.Loaded() {
 		return ErrUnavailable
 	}
-	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, eventlog.Timeout(s.cfg.Log, WriteTimeout))
 	defer cancel()
 	return s.Store.Write(ctx, func(r logstate.Replica[S]) ([]eventlog.Record, error) {
 		e, err := decide(r.State, s.cfg.Now())

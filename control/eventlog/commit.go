@@ -21,7 +21,7 @@ const (
 // nothing of b is or will be in the log; after ErrConflict the chain has moved past the place where it belonged.
 func Commit(ctx context.Context, log Log, chain rotunda.RoomID, b Batch) error {
 	for unknown := false; ; {
-		actx, cancel := context.WithTimeout(ctx, answerMax)
+		actx, cancel := context.WithTimeout(ctx, Timeout(log, answerMax))
 		_, err := log.Append(actx, chain, b)
 		cancel()
 		switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"rotunda"
 	"rotunda/control/eventlog"
@@ -16,6 +17,8 @@ const Chain rotunda.RoomID = "_people"
 func Rooms(log eventlog.Log) eventlog.Log { return roomsOnly{log} }
 
 type roomsOnly struct{ eventlog.Log }
+
+func (l roomsOnly) Timeout(near time.Duration) time.Duration { return eventlog.Timeout(l.Log, near) }
 
 // isRoom reports whether a chain is a room's: the names of the others start with '_'.
 func isRoom(id rotunda.RoomID) bool { return !strings.HasPrefix(string(id), "_") }

@@ -32,7 +32,7 @@ func (s *Store) Avatars(ctx context.Context) ([]ShownAvatar, error) {
 		}
 	})
 	for after, more := "", true; more; {
-		read, cancel := context.WithTimeout(ctx, writeMax)
+		read, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 		rows, err := s.table.Scan(read, picturePrefix, after, eventlog.ScanMax)
 		cancel()
 		if err != nil {

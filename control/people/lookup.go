@@ -60,7 +60,7 @@ func (s *Store) load(ctx context.Context, timeout time.Duration, users []rotunda
 	reads.SetLimit(loadsMax)
 	for batch := range slices.Chunk(users, eventlog.RowsMax) {
 		reads.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, timeout)
+			ctx, cancel := context.WithTimeout(ctx, s.timeout(timeout))
 			defer cancel()
 			_, err := s.readRows(ctx, batch...)
 			return err
@@ -131,7 +131,7 @@ func (s *Store) Shown(ctx context.Context, h Hash) (origin rotunda.NodeID, ok bo
 	if !s.cfg.Available() {
 		return "", false, ErrUnavailable
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(lookupTimeout))
 	defer cancel()
 	rows, err := s.table.Scan(ctx, pictureKey(h, ""), "", 1)
 	if err != nil {

@@ -128,7 +128,7 @@ func (s *Store) lacks(id string) (held bool) {
 
 // deliver writes down what waits, as soon as the log takes it: this node's own, and late also others', which may have died.
 func (s *Store) deliver(ctx context.Context, late bool) (here, more bool) {
-	rctx, cancel := context.WithTimeout(ctx, writeMax)
+	rctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	here = s.stream.CatchUp(rctx) == nil
 	var held map[string]heldFact

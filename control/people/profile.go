@@ -70,7 +70,7 @@ func (s *Store) editOnce(ctx context.Context, id string, u rotunda.UserID, apply
 	if err := row.replace(&update, &next); err != nil {
 		return p, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	switch err := s.table.Update(ctx, update); {
 	case err == nil:
@@ -91,7 +91,7 @@ func (s *Store) latestRow(ctx context.Context, u rotunda.UserID) (profileRow, er
 	if !s.stream.Loaded() {
 		return profileRow{}, ErrUnavailable
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	var syncing errgroup.Group
 	syncing.Go(func() error { return s.stream.CatchUp(ctx) }) // Sync would pace successive edits
@@ -135,7 +135,7 @@ func (s *Store) Forget(ctx context.Context, by, u rotunda.UserID) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeMax)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timeout(writeMax))
 	defer cancel()
 	rows, err := s.readRows(ctx, u)
 	if err == nil {

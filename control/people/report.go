@@ -225,7 +225,7 @@ func (s *Store) sweepReports(ctx context.Context) error {
 // retryRows calls attempt until it neither conflicts with another write nor has an unknown outcome. attempt must recognize its
 // own earlier write. retryRows converts the errors of the log to ErrUnavailable or ErrUnknownOutcome.
 func (s *Store) retryRows(ctx context.Context, attempt func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*writeMax) // for a read and a write
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(2*writeMax)) // for a read and a write
 	defer cancel()
 	failure := ErrUnavailable
 	for range editAttemptsMax {

@@ -128,7 +128,7 @@ func (s *Store) getReports(ctx context.Context, keys []string) ([]reportRow, err
 
 // mergedReportsBy returns the reports of a user that were merged into others. The error wraps ErrUnavailable.
 func (s *Store) mergedReportsBy(ctx context.Context, u rotunda.UserID) (all []reportRow, err error) {
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	err = eventlog.ScanAll(ctx, s.table, mergedByPrefix+string(u)+"/", eventlog.RowsMax, func(rows []eventlog.Row) error {
 		var own []mergedReport
@@ -158,7 +158,7 @@ func (s *Store) MergedCount(ctx context.Context, r Report) (n int) {
 	if !r.Merged || !s.cfg.Available() {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	_ = eventlog.ScanAll(ctx, s.table, mergedPrefix+r.ID+"/", eventlog.ScanMax, func(rows []eventlog.Row) error {
 		if n += len(rows); n >= mergedCountMax {

@@ -160,7 +160,7 @@ func (s *Store) allReportRows(ctx context.Context) ([]reportRow, error) {
 	if !s.cfg.Available() {
 		return nil, ErrUnavailable
 	}
-	read, cancel := context.WithTimeout(ctx, writeMax)
+	read, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	current, err := s.table.Get(read, reportsVersionKey)
 	if err != nil {
@@ -181,7 +181,7 @@ func (s *Store) scanReports(ctx context.Context, prefix string) (all []reportRow
 		return nil, ErrUnavailable
 	}
 	for after := ""; ; {
-		read, cancel := context.WithTimeout(ctx, writeMax)
+		read, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 		rows, err := s.table.Scan(read, prefix, after, reportsPerScan)
 		cancel()
 		if err != nil {
@@ -231,7 +231,7 @@ func (s *Store) writeReports(ctx context.Context, changes ...reportChange) error
 			update.Put = append(update.Put, eventlog.Row{Key: r.openKey()})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	err := s.table.Update(ctx, update)
 	if err == nil {

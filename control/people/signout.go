@@ -81,7 +81,7 @@ func (s *Store) readSignOut(ctx context.Context, u rotunda.UserID) (at time.Time
 	if !s.cfg.Available() {
 		return at, ErrUnavailable
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(lookupTimeout))
 	defer cancel()
 	rows, err := s.table.Get(ctx, signOutRow(u, at).Key)
 	if err == nil && rows[0].Version != 0 {
@@ -103,7 +103,7 @@ func (s *Store) SignOut(ctx context.Context, by, u rotunda.UserID) error {
 	})
 	if err == nil && !f.At.IsZero() && s.cfg.Available() && !s.lacks(f.ID) {
 		// The row is written early, so that backups have it by the time the entry leaves the stream.
-		ctx, cancel := context.WithTimeout(ctx, writeMax)
+		ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 		defer cancel()
 		_ = s.table.Update(ctx, eventlog.Update{Put: []eventlog.Row{signOutRow(u, f.At)}}) // moveSignOuts writes it again
 	}

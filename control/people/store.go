@@ -139,7 +139,7 @@ func (s *Store) follow(ctx context.Context) error {
 
 // which is the id of the log; empty: it does not answer.
 func (s *Store) which(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	id, err := s.cfg.Log.Ping(ctx)
 	if err != nil {
@@ -267,7 +267,7 @@ func (s *Store) write(ctx context.Context, kind FactType, decide func(s *State, 
 	id := factID(ctx, kind)
 	f, err := s.append(ctx, id, kind, decide)
 	if errors.Is(err, ErrUnknown) { // another node may just have written what the fact refers to
-		limited, cancel := context.WithTimeout(ctx, writeMax)
+		limited, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 		defer cancel()
 		if s.Sync(limited) == nil {
 			f, err = s.append(ctx, id, kind, decide)
@@ -291,7 +291,7 @@ func (s *Store) now() time.Time { return s.cfg.Now().UTC().Truncate(time.Millise
 // append writes the fact that decide returns, unless the stream's recent entries already have its ID. In that case the
 // result has only an ID and a type.
 func (s *Store) append(ctx context.Context, id string, kind FactType, decide func(s *State, now time.Time) (Fact, error)) (f Fact, err error) {
-	ctx, cancel := context.WithTimeout(ctx, writeMax)
+	ctx, cancel := context.WithTimeout(ctx, s.timeout(writeMax))
 	defer cancel()
 	if ctx.Value(keyOf{}) != nil { // it may be a repetition of what another node has just written
 		_ = s.stream.CatchUp(ctx) // if the log is unavailable, the write reports that
@@ -325,3 +325,11 @@ func (s *Store) append(ctx context.Context, id string, kind FactType, decide fun
 
 // Adopt applies entries that another node has announced.
 func (s *Store) Adopt(entries []eventlog.Entry) { s.stream.Adopt(entries) }
+
+// timeout scales a timeout by the log's distance, unless the log is unavailable.
+func (s *Store) timeout(near time.Duration) time.Duration {
+	if far := eventlog.Timeout(s.cfg.Log, near); far > near && s.cfg.Available() {
+		return far
+	}
+	return near
+}

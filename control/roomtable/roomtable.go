@@ -70,7 +70,7 @@ func (t Table) Get(ctx context.Context, key string) (eventlog.Row, error) {
 
 // GetAll is like Get, for up to eventlog.RowsMax keys.
 func (t Table) GetAll(ctx context.Context, keys ...string) ([]eventlog.Row, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, t.Rooms.Timeout(timeout))
 	defer cancel()
 	rows, err := t.Rows.Get(ctx, keys...)
 	return rows, t.storeError(err)
@@ -78,7 +78,7 @@ func (t Table) GetAll(ctx context.Context, keys ...string) ([]eventlog.Row, erro
 
 // Update applies u. The error wraps eventlog.ErrConflict if a row in u.If has changed.
 func (t Table) Update(ctx context.Context, u eventlog.Update) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, t.Rooms.Timeout(timeout))
 	defer cancel()
 	return t.storeError(t.Rows.Update(ctx, u))
 }
@@ -87,7 +87,7 @@ func (t Table) Update(ctx context.Context, u eventlog.Update) error {
 func (t Table) Scan(ctx context.Context, prefix string, visit func(eventlog.Row) error) error {
 	limit := cmp.Or(t.PageRows, BatchRows)
 	for after := ""; ; {
-		read, cancel := context.WithTimeout(ctx, timeout)
+		read, cancel := context.WithTimeout(ctx, t.Rooms.Timeout(timeout))
 		rows, err := t.Rows.Scan(read, prefix, after, limit)
 		cancel()
 		if err != nil {

@@ -84,14 +84,14 @@ func (g *Gateway) Serve(ctx context.Context, public http.Handler) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /feed", g.serveFeed)
 	mux.HandleFunc("GET /echo", serveEcho)
-	handle(mux, "read", g.read)
-	handle(mux, "snapshots", g.snapshots)
-	handle(mux, "admit", g.admit)
-	handle(mux, "command", g.command)
-	handle(mux, "renew", func(ctx context.Context, _ nodecert.Peer, token string) (string, error) {
+	handle(g, mux, "read", g.read)
+	handle(g, mux, "snapshots", g.snapshots)
+	handle(g, mux, "admit", g.admit)
+	handle(g, mux, "command", g.command)
+	handle(g, mux, "renew", func(ctx context.Context, _ nodecert.Peer, token string) (string, error) {
 		return g.cfg.API.RenewForEdge(ctx, token)
 	})
-	handle(mux, "rows", func(ctx context.Context, _ nodecert.Peer, keys []string) ([]eventlog.Row, error) {
+	handle(g, mux, "rows", func(ctx context.Context, _ nodecert.Peer, keys []string) ([]eventlog.Row, error) {
 		return g.cfg.People.RowsForEdge(ctx, keys)
 	})
 	server := httpserver.New(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -140,9 +140,9 @@ func (l *streamListener) Close() error   { l.once.Do(func() { close(l.closed) })
 func (l *streamListener) Addr() net.Addr { return &net.UDPAddr{} }
 
 // handle adds a call to mux.
-func handle[Q, R any](mux *http.ServeMux, name string, do func(context.Context, nodecert.Peer, Q) (R, error)) {
+func handle[Q, R any](g *Gateway, mux *http.ServeMux, name string, do func(context.Context, nodecert.Peer, Q) (R, error)) {
 	mux.HandleFunc("POST /"+name, func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), callTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), g.cfg.Control.Timeout(callTimeout))
 		defer cancel()
 		var q Q
 		var result R
