@@ -132,7 +132,7 @@ func TestKeysAreRenewed(t *testing.T) {
 	}
 	before := seal()
 	fresh := newRing(t, log, "a")
-	fresh.keys = append(fresh.keys, old.keys...)
+	fresh.own.Load().private = append(fresh.own.Load().private, old.own.Load().private...)
 	after := seal()
 	for name, sealed := range map[string][]byte{"before": before, "after": after} {
 		if _, err := fresh.Lock("in-k3v9", sealed); err != nil {

@@ -20,7 +20,7 @@ import (
 // lists it in Peers and Config.MayJoin agrees.
 
 const (
-	// rejoinAfter is how long a removed member stays a client, so that another node can take its place.
+	// rejoinAfter is the delay before a removed member may join again. It gives spare nodes priority.
 	rejoinAfter = 10 * time.Second
 	// unwantedChecks is the number of the monitor's checks after which a learner that is no longer needed withdraws.
 	unwantedChecks = 10

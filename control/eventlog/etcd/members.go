@@ -189,6 +189,7 @@ func (m *monitor) advanceMembership(s *session) (done bool) {
 	case !slices.Equal(own.PeerURLs, []string{peer}):
 		own.PeerURLs = []string{peer}
 		_, err = etcd.UpdateMember(ctx, *own)
+	case own.IsLearner && m.cfg.grows() && !served: // it may have no name yet, so ReleaseVote would overlook its vote
 	case own.IsLearner && m.cfg.grows() && !m.cfg.MayJoin(l.Voters()):
 		if m.unwanted++; m.unwanted >= unwantedChecks {
 			_, err = etcd.RemoveMember(ctx, uint64(own.ID))

@@ -44,7 +44,7 @@ type monitor struct {
 	memberState
 }
 
-// memberState is what the monitor knows about the running embedded etcd.
+// memberState is reset at each start of the embedded etcd.
 type memberState struct {
 	listed      bool        // it has appeared in its own member list
 	settled     bool        // it is a voter with the right address
