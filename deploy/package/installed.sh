@@ -11,6 +11,7 @@ chown root:rotunda /etc/rotunda
 chmod 2750 /etc/rotunda
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload
-	# This applies all files in their order, so the operator's own values win. It fails in a container.
-	systemctl restart systemd-sysctl || true
+	# This sets only our two keys, because other programs, such as Docker, may have changed others since the boot. It reads all
+	# files in their order, so the operator's own values win. It fails in a container.
+	PATH=/usr/lib/systemd:/lib/systemd systemd-sysctl --prefix=net.core.rmem_max --prefix=net.core.wmem_max || true
 fi

@@ -27,8 +27,8 @@ const (
 	packagePages  = "/usr/share/doc/rotunda"
 )
 
-// formats maps each package format to the name of the dependency that provides useradd.
-var formats = map[string]string{"deb": "passwd", "rpm": "shadow-utils"}
+// formats maps each package format to its dependencies. They provide useradd, and /bin/kill for the unit's ExecReload.
+var formats = map[string][]string{"deb": {"passwd", "procps"}, "rpm": {"shadow-utils", "util-linux"}}
 
 // packages builds the packages for systemd distributions. Each has the binary, its unit and user, an example
 // configuration, man pages, shell completions and the documentation.
@@ -60,13 +60,13 @@ func (r release) packages(arch, binary string, all []entry) (map[string][]byte, 
 		contents = append(contents, c)
 	}
 	made := map[string][]byte{}
-	for format, users := range formats {
+	for format, depends := range formats {
 		info := nfpm.WithDefaults(&nfpm.Info{
 			Name: "rotunda", Arch: arch, Platform: "linux", Version: packageVersion(r.version), VersionSchema: "none", Section: "net", Priority: "optional",
 			Maintainer: "Rotunda <rotunda@localhost>", License: "Apache-2.0", Description: "Live audio rooms on a mesh of edge nodes\nOne static binary: node, web client, operator's tools, and a speaker and a listener for the terminal.",
 			MTime: r.at, DisableGlobbing: true,
 			Overridables: nfpm.Overridables{
-				Contents: contents, Depends: []string{users}, Deb: nfpm.Deb{Compression: compression},
+				Contents: contents, Depends: depends, Deb: nfpm.Deb{Compression: compression},
 				RPM:     nfpm.RPM{BuildHost: "localhost", Summary: "Live audio rooms on a mesh of edge nodes", Compression: compression},
 				Scripts: nfpm.Scripts{PostInstall: filepath.Join(r.root, "deploy/package/installed.sh"), PreRemove: filepath.Join(r.root, "deploy/package/removing.sh")},
 			},

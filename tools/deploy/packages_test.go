@@ -41,6 +41,7 @@ func TestDebInstalls(t *testing.T) {
 rm -f /var/lib/man-db/auto-update # avoid rebuilding the system's man page index
 dpkg -i /tmp/*.deb
 dpkg -V rotunda
+dpkg-query -W -f '${Depends}' rotunda | grep -qw procps # for the unit's /bin/kill
 test "$(stat -c %U:%G:%a /etc/rotunda)" = root:rotunda:2750
 cd /etc/rotunda
 sed -e '/^acme:/d' node.yaml.example >node.yaml
@@ -85,6 +86,19 @@ func TestUnit(t *testing.T) {
 		if !slices.Contains(lines, line) {
 			t.Errorf("the unit does not contain %s", line)
 		}
+	}
+}
+
+// The installation applies exactly the keys of the package's sysctl file.
+func TestInstallationSetsOnlyOurKernelSettings(t *testing.T) {
+	command := "systemd-sysctl"
+	for line := range strings.Lines(repositoryFile(t, "deploy/systemd/60-rotunda.conf")) {
+		if key, _, ok := strings.Cut(line, " = "); ok {
+			command += " --prefix=" + key
+		}
+	}
+	if script := repositoryFile(t, "deploy/package/installed.sh"); strings.Count(script, "sysctl") != 1 || !strings.Contains(script, command+" ||") {
+		t.Errorf("the script does not run only %q:\n%s", command, script)
 	}
 }
 
