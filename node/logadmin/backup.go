@@ -55,6 +55,12 @@ func (a *Admin) WriteBackup(ctx context.Context, w io.Writer) (missingAvatars st
 	return missingAvatars, err
 }
 
+// StreamBackup is like WriteBackup, but needs no disk space. It fails if w is so slow that etcd compacts the log meanwhile.
+func (a *Admin) StreamBackup(ctx context.Context, w io.Writer) (missingAvatars string, err error) {
+	err = a.Log.Backup(ctx, w, a.avatarFiles(ctx, func(count string) { missingAvatars = count }))
+	return missingAvatars, err
+}
+
 // writeBackup writes the whole backup to disk before it sends any of it. Otherwise a slow client could still be reading when
 // etcd compacts the revision of the backup.
 func (a *Admin) writeBackup(ctx context.Context, w io.Writer, missingAvatars func(count string)) error {
