@@ -234,7 +234,7 @@ var CertKinds = []string{"node", "web", "issuer", "ca", "join_token"}
 // ofCertificates adds the metrics of the node's certificates and backups.
 func (s *Set) ofCertificates(f factory) {
 	s.BackupSucceeded = f.gauge("rotunda_backup_last_success_timestamp_seconds",
-		"Time of this node's newest scheduled backup, as Unix time; 0 if there is none.", nil)
+		"Time of the newest complete backup of this node's schedule, whichever node wrote it, as Unix time; 0 if there is none.", nil)
 	s.BackupInterval = f.gauge("rotunda_backup_interval_seconds", "Interval between scheduled backups (backup.every); 0 if backup.to is not set.", nil)
 	s.CertExpiry = f.gauges("rotunda_cert_expiry_timestamp_seconds", "Expiry of the certificate for other nodes (node) or for browsers (web), of an issuer, "+
 		"of the CA or of a pool's join token, as Unix time; 0 if there is none. An autoscaled node reports its issuer's expiry as node.", "cert", CertKinds)

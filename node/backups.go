@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -9,6 +10,8 @@ import (
 
 	"rotunda/control/audit"
 	"rotunda/node/backup"
+	"rotunda/node/config"
+	"rotunda/node/internal/disk"
 	"rotunda/node/internal/httpserver"
 )
 
@@ -20,12 +23,19 @@ func (n *Node) describeBackup() backup.About {
 // writeData adds the log and the features' data to a backup. The log is first, so the backup has the audio of everything that it lists.
 func (n *Node) writeData(ctx context.Context, w *backup.Writer) error {
 	s := n.services.Load()
-	if s == nil || s.logAdmin == nil || s.logClosed.Load() {
+	if s == nil || s.logClosed.Load() {
 		return errors.New("the control log is not open")
 	}
-	log := w.Stream(backup.LogEntry)
-	avatars, err := s.logAdmin.WriteBackup(ctx, log)
-	if err = errors.Join(err, log.Flush()); err != nil {
+	if s.logAdmin == nil { // Env.OpenLog has replaced etcd
+		w.Note("This node's kind of control log cannot be backed up.")
+		return s.features.BackUp(ctx, w)
+	}
+	log, write := w.Stream(backup.LogEntry), s.logAdmin.WriteBackup
+	if free, total := n.env.Disks.Space(n.cfg.Data); disk.NearlyFull(free-s.log.Space().Used, total) {
+		write = s.logAdmin.StreamBackup
+	}
+	avatars, err := write(ctx, log)
+	if err = cmp.Or(err, log.Flush()); err != nil {
 		return err
 	}
 	if avatars != "" {
@@ -67,17 +77,24 @@ func (n *Node) runBackups(ctx context.Context) error {
 			n.logger.Warn("cannot import the restored avatars; the next start tries again", "error", err)
 		}
 	}
-	if n.cfg.Backup.To == "" {
-		return nil
-	}
 	schedule := backup.Schedule{
-		Config: n.cfg, Network: n.env.Network, Describe: n.describeBackup, Data: n.writeData, Metrics: n.metrics, Logger: n.logger,
-		Report: func(warnings []string) { n.backupWarnings.Store(&warnings) },
+		Config: func() config.Config { return n.settings.Load().cfg }, Network: n.env.Network, Disks: n.env.Disks,
+		Describe: n.describeBackup, Data: n.writeData, Metrics: n.metrics, Logger: n.logger,
+		Report: func(problems []string) { n.backupWarnings.Store(&problems) },
 	}
-	return schedule.Run(ctx)
+	if backup.Generated(n.cfg.Data) {
+		schedule.Duty, schedule.Members = n.services.Load().log.Table(backup.Stream), n.members.List
+	}
+	schedule.Run(ctx)
+	return nil
 }
 
-// backupProblems returns why the last scheduled backup failed or is incomplete.
+// checkRestored keeps a node that has just been restored from starting its services while the original is running.
+func (n *Node) checkRestored(ctx context.Context) error {
+	return backup.CheckFirstStart(ctx, n.env.Network, n.cfg.Data, func() error { return n.unique.Await(ctx, true) })
+}
+
+// backupProblems says if the last scheduled backup failed, is incomplete or is overdue, whichever node is on duty.
 func (n *Node) backupProblems() []string {
 	if warnings := n.backupWarnings.Load(); warnings != nil {
 		return slices.Clone(*warnings)

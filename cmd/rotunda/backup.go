@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/internal/english"
 	"rotunda/internal/textfile"
 	"rotunda/node/backup"
 	"rotunda/node/config"
@@ -95,8 +96,8 @@ func (t *terminal) printSummary(s backup.Summary) error {
 }
 
 type restoreOptions struct {
-	config, data, key, node string
-	newLog, service         bool
+	config, data, key, node, host         string
+	newLog, service, check, complete, yes bool
 }
 
 func newRestore(t *terminal) *cobra.Command {
@@ -108,8 +109,11 @@ func newRestore(t *terminal) *cobra.Command {
 whatever the machine already has into a directory below the data directory, and deletes nothing.
 
   rotunda restore fra.backup --service
-  rotunda restore fra.backup --key backup.key
+  rotunda restore fra.backup --key backup.key --check
   rotunda restore https://s3.example.org/rotunda/recordings --key backup.key
+
+Use --check to test a backup on any machine. A real restore is refused while the original node is running. It needs
+--yes if the backup has paths outside the data directory and /etc/rotunda, or a command in its configuration.
 
 A URL is that of recording.store, and selects the newest scheduled backup there. The credentials come from
 AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the variables of the recording.store keys.
@@ -124,7 +128,11 @@ restored into the node that is configured on this machine. The exit status is 1 
 	c.Flags().StringVar(&o.key, "key", "", "file with the secret key of an encrypted backup")
 	c.Flags().StringVar(&o.node, "node", "", "node whose backup to take from a bucket")
 	c.Flags().BoolVar(&o.newLog, "new-log", false, "restore the log although it had other members, because they are lost too")
-	c.Flags().BoolVar(&o.service, "service", false, "stop the systemd service first, and enable and start it afterwards")
+	c.Flags().BoolVar(&o.service, "service", false, "stop the systemd service once the backup is checked, and enable and start it afterwards")
+	c.Flags().BoolVar(&o.check, "check", false, "verify the backup and change nothing")
+	c.Flags().BoolVar(&o.complete, "complete", false, "ignore the incomplete backups in a bucket")
+	c.Flags().StringVar(&o.host, "host", "", "public `ADDRESS` of this machine, for a node that was started with --host")
+	c.Flags().BoolVar(&o.yes, "yes", false, "accept the backup's paths and commands")
 	return c
 }
 
@@ -137,26 +145,24 @@ func (t *terminal) restore(ctx context.Context, from string, o restoreOptions) e
 		}
 		return backup.Describe(cfg, local.File, "", time.Time{}), nil
 	}}
+	r.Host, r.Confirmed, r.StopsNode, r.LocalData = o.host, o.yes, o.service, local.Given().Data
 	if o.key != "" {
 		text, err := textfile.Read(o.key)
 		if r.Keys = string(text); err != nil {
 			return fmt.Errorf("--key: %w", err)
+		} else if r.Keys == "" {
+			return fmt.Errorf("--key: %s is empty", o.key)
 		}
 	}
-	in, done, err := t.openBackup(ctx, from, local.Given().Recording, rotunda.NodeID(o.node))
+	in, done, err := t.openBackup(ctx, from, local.Given().Recording, backup.Choice{Node: rotunda.NodeID(o.node), AnyNode: o.check, Complete: o.complete})
 	if err != nil {
 		return err
 	}
 	defer done()
-	if o.service {
-		if err := systemctl(ctx, "stop"); err != nil {
-			return err
-		}
+	if o.check {
+		return t.checkBackup(ctx, r, in)
 	}
-	report, err := r.Run(ctx, in)
-	if err == nil {
-		err = adopt(report.About.Data, o.service, report.Written...)
-	}
+	report, err := installBackup(ctx, r, in)
 	if err != nil {
 		return err
 	}
@@ -176,8 +182,51 @@ func (t *terminal) restore(ctx context.Context, from string, o restoreOptions) e
 	return incomplete
 }
 
+// installBackup restores a backup. If it is refused, the service stays as it was.
+func installBackup(ctx context.Context, r backup.Restore, in io.Reader) (backup.Report, error) {
+	staged, err := r.Stage(ctx, in)
+	if err != nil {
+		return backup.Report{}, err
+	}
+	defer staged.Discard()
+	wasActive := r.StopsNode && systemctl(ctx, "is-active") == nil
+	if r.StopsNode {
+		err = systemctl(ctx, "stop")
+	}
+	if err == nil {
+		err = staged.CheckStopped(ctx)
+	}
+	if err != nil && wasActive {
+		err = errors.Join(err, systemctl(context.WithoutCancel(ctx), "start"))
+	}
+	if err != nil {
+		return backup.Report{}, err
+	}
+	if err := staged.Install(); err != nil {
+		return backup.Report{}, fmt.Errorf("the restore is unfinished, so repeat it before you start the node: %w", err)
+	}
+	return staged.Report, adopt(staged.About.Data, r.StopsNode, staged.Written...)
+}
+
+// checkBackup serves "rotunda restore --check".
+func (t *terminal) checkBackup(ctx context.Context, r backup.Restore, in io.Reader) error {
+	report, err := r.Check(ctx, in)
+	if err != nil {
+		return err
+	}
+	if a := report.About; a.Node != "" {
+		fmt.Fprintf(t.out, "backup of node %s, as of %s\n", a.Node, a.Taken.Format(time.RFC3339))
+	}
+	fmt.Fprintf(t.out, "The backup is intact, and its log loads. It has %s and %s. Nothing was changed.\n",
+		english.Count(report.Recordings, "recording"), english.Count(report.Avatars, "avatar"))
+	if len(report.Risks) > 0 {
+		fmt.Fprintf(t.err, "A restore on this machine needs --yes, because it would\n  %s\n", strings.Join(report.Risks, "\n  "))
+	}
+	return t.printSummary(report.Summary)
+}
+
 // openBackup opens a file, standard input, or the newest backup in a bucket. store has the bucket's credentials, if any are configured.
-func (t *terminal) openBackup(ctx context.Context, from string, store config.Recording, node rotunda.NodeID) (_ io.Reader, done func(), err error) {
+func (t *terminal) openBackup(ctx context.Context, from string, store config.Recording, choice backup.Choice) (_ io.Reader, done func(), err error) {
 	if from == "-" {
 		return t.in, func() {}, nil
 	}
@@ -192,7 +241,7 @@ func (t *terminal) openBackup(ctx context.Context, from string, store config.Rec
 	if err != nil {
 		return nil, nil, err
 	}
-	name, in, err := backup.Newest(ctx, b, node)
+	name, in, err := backup.Newest(ctx, b, choice)
 	if err != nil {
 		b.Close()
 		return nil, nil, err

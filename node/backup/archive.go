@@ -57,10 +57,11 @@ type Summary struct {
 
 // Writer writes a backup.
 type Writer struct {
-	tar       *tar.Writer
-	encrypted io.Closer // nil without recipients
-	sum       hash.Hash
-	Summary   Summary
+	tar        *tar.Writer
+	encrypted  io.Closer // nil without recipients
+	sum        hash.Hash
+	incomplete bool // Omit was called
+	Summary    Summary
 }
 
 // parseRecipients parses age public keys.
@@ -130,6 +131,12 @@ func (w *Writer) Add(path string, data []byte) error { return w.add(DataPrefix+p
 
 // Omit records something that the backup should have and lacks.
 func (w *Writer) Omit(what string) {
+	w.incomplete = true
+	w.Exclude(what)
+}
+
+// Exclude is like Omit, for something that this node may never read. A scheduled backup still counts as complete.
+func (w *Writer) Exclude(what string) {
 	if n := len(w.Summary.Missing); n < omissionsMax {
 		w.Summary.Missing = append(w.Summary.Missing, what)
 	} else if n == omissionsMax {
@@ -180,6 +187,9 @@ type Reader struct {
 func decrypt(in io.Reader, keys string) (*bufio.Reader, error) {
 	buffered := bufio.NewReader(in)
 	if start, _ := buffered.Peek(len(ageMagic)); string(start) != ageMagic {
+		if keys != "" {
+			return nil, errors.New("--key: the backup is not encrypted, so someone else may have written it; if you trust it, omit --key")
+		}
 		return buffered, nil
 	}
 	if keys == "" {

@@ -2,27 +2,26 @@ package backup
 
 import (
 	"bytes"
-	"context"
-	"crypto/rand"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
-	"log/slog"
+	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/johannesboyne/gofakes3"
-	"github.com/johannesboyne/gofakes3/backend/s3mem"
-
 	"rotunda/control/eventlog/etcd"
-	"rotunda/metrics"
-	"rotunda/node/bucket"
+	"rotunda/internal/network/memnet"
 	"rotunda/node/config"
+	"rotunda/node/identity"
+	"rotunda/node/join"
 )
 
 func must[T any](v T, err error) T {
@@ -61,7 +60,10 @@ func TestRestoreMovesAsideWhatIsInTheWay(t *testing.T) {
 	write(t, filepath.Join(elsewhere, "room", "file"), "on another disk")
 	write(t, about.Files[0], "newer")
 	must(0, os.Symlink(elsewhere, filepath.Join(about.Data, "recordings")))
-	report := must(Restore{Keys: key + "\r\n"}.Run(t.Context(), bytes.NewReader(archive)))
+	report := must(restore(t, Restore{Keys: key + "\r\n", Confirmed: true}, archive))
+	if !strings.Contains(strings.Join(report.Notes, " "), "repeat erasures") {
+		t.Errorf("the notes do not say what is undone: %q", report.Notes)
+	}
 	aside := must(filepath.Glob(filepath.Join(about.Data, asidePrefix+"*")))[0]
 	for path, want := range map[string]string{
 		filepath.Join(about.Data, "mesh", "ca.key"): "secret", about.Files[0]: "outside", filepath.Join(aside, "mesh", "ca.key"): "of a fresh node",
@@ -89,8 +91,9 @@ func TestBadRestoreChangesNothing(t *testing.T) {
 	}{
 		{archive, "", "--key"}, {archive, other, "another key"}, {archive[:len(archive)-1], key, "incomplete"}, {[]byte("text"), "", "not a backup"},
 		{plain[:len(plain)-2048], "", "incomplete"}, {bytes.Replace(plain, []byte("secret"), []byte("Secret"), 1), "", "checksum"}, {shared, sharedKey, "--new-log"},
+		{plain, key, "not encrypted"},
 	} {
-		_, err := Restore{Keys: c.key, Data: about.Data}.Run(t.Context(), bytes.NewReader(c.archive))
+		_, err := restore(t, Restore{Keys: c.key, Data: about.Data, Confirmed: true}, c.archive)
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)
 		}
@@ -114,60 +117,135 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-func TestSchedule(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		_, public, err := NewKey()
-		must(0, err)
-		cfg := config.Config{ID: "a", Data: t.TempDir(), Backup: config.Backup{To: t.TempDir(), Recipients: []string{public}, Keep: 2}}
-		write(t, filepath.Join(cfg.Backup.To, "b_19990101T000000Z.backup"), "another node's")
-		var failure error
-		var warnings []string
-		run := func(d time.Duration, want ...string) {
-			t.Helper()
-			ctx, cancel := context.WithTimeout(t.Context(), d)
-			defer cancel()
-			must(0, Schedule{
-				Config: cfg, Describe: func() About { return Describe(cfg, "", "test", time.Now()) }, Data: func(context.Context, *Writer) error { return failure },
-				Report: func(w []string) { warnings = w }, Metrics: metrics.New("", ""), Logger: slog.New(slog.DiscardHandler),
-			}.Run(ctx))
-			if got := must(directory(cfg.Backup.To).list(ctx)); !slices.Equal(got, append(want, "b_19990101T000000Z.backup")) || len(warnings) > 0 != (failure != nil) {
-				t.Errorf("got %v and the warnings %q, want %v", got, warnings, want)
-			}
-		}
-		run(50*time.Hour, "a_20000102T000000Z.backup", "a_20000103T000000Z.backup")
-		run(time.Hour, "a_20000102T000000Z.backup", "a_20000103T000000Z.backup") // a restart does not write one early
-		failure = errors.New("the log is unavailable")
-		run(48*time.Hour+time.Minute, "a_20000102T000000Z.backup", "a_20000103T000000Z.backup")
-		failure = nil
-		run(time.Hour, "a_20000103T000000Z.backup", "a_20000105T030100Z.backup")
-	})
+func restore(t *testing.T, r Restore, archive []byte) (Report, error) {
+	s, err := r.Stage(t.Context(), bytes.NewReader(archive))
+	if err != nil {
+		return Report{}, err
+	}
+	defer s.Discard()
+	err = s.Install()
+	return s.Report, err
 }
 
-func TestBucket(t *testing.T) {
-	backend := s3mem.New()
-	must(0, backend.CreateBucket("bucket"))
-	server := httptest.NewServer(gofakes3.New(backend).Server())
-	defer server.Close()
-	b := must(bucket.New(bucket.Config{URL: server.URL + "/bucket/mesh", AccessKey: "id", SecretKey: "secret"}))
-	defer b.Close()
-	content := make([]byte, partSize+100)
-	rand.Read(content)
-	for i, name := range []string{"a_20000101T000000Z.backup", "a_20000102T000000Z.backup", "a_20000103T000000Z.backup", "b_20000104T000000Z.backup"} {
-		err := inBucket{b}.put(t.Context(), name, func(w io.Writer) error {
-			for chunk := range slices.Chunk(content[:[]int{1, len(content), 1, 1}[i]], 1<<16) {
-				must(w.Write(chunk))
-			}
-			return []error{nil, nil, errors.New("interrupted"), nil}[i]
-		})
-		if (err != nil) != (i == 2) {
-			t.Fatalf("%s: %v", name, err)
+func wantError(t *testing.T, err error, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if err == nil || !strings.Contains(err.Error(), part) {
+			t.Errorf("got %v, want %q", err, part)
 		}
 	}
-	if _, _, err := Newest(t.Context(), b, ""); err == nil || !strings.Contains(err.Error(), "--node") {
-		t.Errorf("with two nodes: got %v", err)
+}
+
+// emptyLog returns the backup of an empty log.
+func emptyLog() []byte {
+	content := []byte("rotunda log backup 1\n\x00\x00\x00\x00\x00")
+	sum := sha256.Sum256(content)
+	return append(content, sum[:]...)
+}
+
+// archiveOf returns a backup with an empty log. entries lists further names and contents in turn.
+func archiveOf(about About, entries ...string) []byte {
+	var b bytes.Buffer
+	about.Format, about.Node = format, "a"
+	w := must(NewWriter(&b, about, nil))
+	for e := range slices.Chunk(entries, 2) {
+		must(0, w.add(e[0], []byte(e[1])))
 	}
-	must(0, inBucket{b}.prune(t.Context(), func(name string) bool { return name[0] == 'b' }))
-	if name, r, err := Newest(t.Context(), b, ""); err != nil || !bytes.Equal(must(io.ReadAll(r)), content) {
-		t.Errorf("Newest = %s, %v, want the second backup whole", name, err)
+	must(0, errors.Join(w.add(LogEntry, emptyLog()), w.Close()))
+	return b.Bytes()
+}
+
+func TestCheckLeavesNothingBehind(t *testing.T) {
+	root := t.TempDir()
+	t.Setenv("TMPDIR", root)
+	about := About{Data: filepath.Join(root, "data")}
+	report := must(Restore{}.Check(t.Context(), bytes.NewReader(archiveOf(about, "data/recordings/r/1", "", "data/recordings/r/2", ""))))
+	_, err := Restore{}.Check(t.Context(), bytes.NewReader(archiveOf(about, LogEntry, "damaged")))
+	if left := must(os.ReadDir(root)); len(left) > 0 || report.Recordings != 1 || !errors.Is(err, etcd.ErrBackup) {
+		t.Errorf("left %v, counted %d recordings, and got %v for a damaged log", left, report.Recordings, err)
+	}
+}
+
+func TestForeignPathsAndCommandsNeedConfirmation(t *testing.T) {
+	root := t.TempDir()
+	data, other, own := filepath.Join(root, "data"), filepath.Join(root, "other"), filepath.Join(root, "etc", "node.yaml")
+	r := Restore{LocalData: data, DefaultConfig: own}
+	const command = "captions: {command: [recognize, now]}"
+	for _, c := range []struct {
+		archive []byte
+		want    []string
+	}{
+		{archiveOf(About{Data: other}, "data/mesh/working.yaml", command), []string{other, "recognize", "--yes"}},
+		{archiveOf(About{Data: data, Files: []string{other}}, "file/0", ""), []string{other, "--yes"}},
+		{archiveOf(About{Data: data, Files: []string{own}}, "file/0", command), []string{"recognize", "--yes"}},
+		{archiveOf(About{Data: data, Files: []string{data + "/../other"}}, "file/0", ""), []string{"invalid path"}},
+		{archiveOf(About{Data: data, Files: []string{own}}), []string{"lacks"}},
+		{archiveOf(About{Data: data}, "data/mesh/settings.json", `{"values": {"captions.command": "[recognize]"}}`), []string{"recognize", "--yes"}},
+		{archiveOf(About{Data: data}, "../../other", ""), []string{"invalid name"}},
+		{archiveOf(About{Data: data}, "data/backups/x", ""), []string{"invalid name"}},
+	} {
+		_, err := restore(t, r, c.archive)
+		wantError(t, err, c.want...)
+		if _ = os.Remove(data); len(must(os.ReadDir(root))) > 0 {
+			t.Fatalf("%q: the refused restore wrote %v", c.want, must(os.ReadDir(root)))
+		}
+	}
+	must(restore(t, r, archiveOf(About{Data: data, Files: []string{own}, External: true}, "file/0", "recording: {allowed: true}")))
+}
+
+func TestCopyWaitsForTheOriginalToStop(t *testing.T) {
+	var answering atomic.Value
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"self": {"node": %q}}`, answering.Load())
+	}))
+	defer server.Close()
+	r := Restore{Data: t.TempDir()}
+	archive := archiveOf(About{Data: r.Data, URL: server.URL, External: true})
+	start := func() error { return CheckFirstStart(t.Context(), nil, r.Data, func() error { return nil }) }
+	answering.Store("a")
+	_, err := restore(t, r, archive)
+	wantError(t, err, "still running", "--check")
+	moved := About{Node: "a", Host: "127.0.0.1", URL: strings.Replace(server.URL, "127.0.0.1", "127.0.0.2", 1)}
+	wantError(t, checkOriginal(t.Context(), nil, moved), "still running at 127.0.0.1")
+	answering.Store("b") // a load balancer leads to another node
+	must(restore(t, r, archive))
+	answering.Store("a")
+	wantError(t, start(), "still running")
+	answering.Store("b")
+	must(0, start())
+	answering.Store("a")
+	must(0, start()) // later starts do not ask
+}
+
+func TestRestoreAtAnotherAddress(t *testing.T) {
+	data, world := t.TempDir(), memnet.New(memnet.Config{})
+	defer world.Close()
+	must(0, join.Source{Flags: map[string]string{"data": data, "host": "192.0.2.1"}}.First("a.example.org", time.Now()))
+	for _, name := range []string{workingConfig, inviterFile, "settings.json", "file-1"} {
+		write(t, filepath.Join(data, join.Dir, name), "{}")
+	}
+	source := join.Source{Flags: map[string]string{"data": data}}
+	about, files := Describe(must(source.Load()), "", "test", time.Now()), len(must(os.ReadDir(source.Dir())))
+	about.Host, about.URL = "", "" // as in earlier versions
+	var b bytes.Buffer
+	w := must(NewWriter(&b, about, nil))
+	must(0, errors.Join(w.addFiles(about), w.add(LogEntry, emptyLog()), w.Close()))
+	world.AddHost("old", netip.MustParseAddr("192.0.2.1"))
+	r := Restore{Data: data, Network: world.AddHost("a.example.org", netip.MustParseAddr("192.0.2.2"))}
+	_, err := restore(t, r, b.Bytes())
+	wantError(t, err, "192.0.2.1", "--host")
+	r.Host = "192.0.2.2:443"
+	_, err = restore(t, r, b.Bytes())
+	wantError(t, err, "neither an IP address")
+	r.Host = "192.0.2.2"
+	must(restore(t, r, b.Bytes()))
+	cfg := must(source.Load())
+	must(0, must(identity.FilesOf(cfg).Load(time.Now())).Certificate.Leaf.VerifyHostname(r.Host))
+	if inviter := string(must(os.ReadFile(filepath.Join(source.Dir(), inviterFile)))); inviter != `{"host":"192.0.2.2"}` {
+		t.Errorf("%s has %s", inviterFile, inviter)
+	}
+	members, left := string(must(os.ReadFile(filepath.Join(data, MembersFile)))), must(os.ReadDir(source.Dir()))
+	if cfg.Host != r.Host || cfg.HTTP.URL != "https://a.example.org" || strings.Contains(members, "192.0.2.1") || len(left) != files-1 {
+		t.Errorf("got the host %s, the URL %s, the members %s and the files %v", cfg.Host, cfg.HTTP.URL, members, left)
 	}
 }

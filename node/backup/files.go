@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -55,4 +56,15 @@ func move(from, to string) error {
 		_ = os.Remove(from) // it fails for a mount point
 	}
 	return err
+}
+
+// sameContent reports whether name is a regular file with the content of the file staged.
+func sameContent(staged, name string) bool {
+	want, err1 := os.ReadFile(staged)
+	info, err2 := os.Stat(name)
+	if err1 != nil || err2 != nil || !info.Mode().IsRegular() || info.Size() != int64(len(want)) {
+		return false
+	}
+	have, err := os.ReadFile(name)
+	return err == nil && bytes.Equal(want, have)
 }

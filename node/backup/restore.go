@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,7 +17,6 @@ import (
 	"rotunda/control/eventlog/etcd"
 	"rotunda/internal/english"
 	"rotunda/internal/network"
-	"rotunda/node/config"
 )
 
 const (
@@ -32,10 +29,17 @@ const (
 	dialTimeout             = 3 * time.Second
 )
 
-// Restore restores a backup on a machine whose node is stopped.
+// Restore checks or restores a backup.
 type Restore struct {
 	Keys string // content of the key file, for an encrypted backup
 	Data string // absolute path of the data directory; if empty, that of the backup's node
+	Host string // the node's new address or name; if empty, it keeps the old one
+	// StopsNode means that the caller stops this machine's node after Stage, and then calls Staged.CheckStopped. It requires Local.
+	StopsNode bool
+	// Confirmed accepts Report.Risks.
+	Confirmed bool
+	// LocalData is the data directory that a node on this machine would use. Like the directory of DefaultConfig, it needs no confirmation.
+	LocalData string
 	// NewLog restores the log although the backup's node shared it with other control nodes.
 	NewLog bool
 	// Local describes the node that is configured on this machine. A backup of the log alone needs it.
@@ -49,59 +53,109 @@ type Restore struct {
 type Report struct {
 	About About
 	Summary
-	Written []string // the files outside the data directory
+	Recordings, Avatars int
+	Risks               []string // what needs the operator's confirmation, each as a verb phrase
+	Written             []string // the files outside the data directory
 }
 
-// Run checks the whole backup, and only then changes the machine. It deletes nothing: what is in the way is moved aside.
-func (r Restore) Run(ctx context.Context, in io.Reader) (report Report, err error) {
-	plain, err := decrypt(in, r.Keys)
+// Check verifies a backup by loading its log into a temporary directory. It changes nothing else, and contacts no other machine.
+func (r Restore) Check(ctx context.Context, in io.Reader) (Report, error) {
+	s, err := r.open(in)
 	if err != nil {
-		return report, err
+		return Report{}, err
 	}
-	var archive *Reader
-	if start, unread := plain.Peek(64); unread != nil && unread != io.EOF {
-		err = fmt.Errorf("%w: %v", ErrDamaged, unread)
-	} else if etcd.IsBackup(start) {
-		report.About, err = r.Local()
-	} else if archive, err = NewReader(plain); err == nil {
-		report.About = archive.About
+	defer s.Discard()
+	if err = s.inspect(); err == nil {
+		err = s.stageLog(ctx, true)
 	}
-	if err != nil {
-		return report, err
-	}
-	report.About.Data = cmp.Or(r.Data, report.About.Data)
-	a, staging := report.About, filepath.Join(report.About.Data, stagingDir)
-	loadLog, note, err := r.plan(ctx, a)
-	if err != nil {
-		return report, err
-	}
-	if err := errors.Join(os.RemoveAll(staging), os.MkdirAll(filepath.Join(staging, DataPrefix), 0o700)); err != nil {
-		return report, err
-	}
-	defer os.RemoveAll(staging)
-	if archive != nil {
-		report.Summary, err = archive.Each(func(name string, data []byte) error { return stage(staging, name, data) })
-	} else {
-		report.Notes = []string{"This backup has only the log and the avatars. The keys, configuration and recordings on this machine were kept."}
-		err = writeFile(filepath.Join(staging, LogEntry), plain, os.O_TRUNC)
-	}
-	if err == nil {
-		err = stageLog(ctx, a, staging, loadLog)
-	}
-	if err != nil {
-		return report, err
-	}
-	if note != "" {
-		report.Notes = append(report.Notes, note)
-	}
-	return report, r.install(&report, staging, archive != nil)
+	return s.Report, err
 }
+
+// inspect unpacks the backup without its audio into a temporary directory.
+func (s *Staged) inspect() (err error) {
+	if s.dir, err = os.MkdirTemp("", "rotunda-check-"); err != nil {
+		return err
+	}
+	return s.unpack(true)
+}
+
+// Stage unpacks and checks the whole backup below the data directory. The machine's node may still be running.
+func (r Restore) Stage(ctx context.Context, in io.Reader) (*Staged, error) {
+	s, err := r.open(in)
+	if err == nil && s.archive == nil {
+		s.About, err = r.Local()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := s.prepare(ctx); err != nil {
+		s.Discard()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *Staged) prepare(ctx context.Context) (err error) {
+	switch {
+	case s.archive == nil && s.r.Host != "":
+		return errors.New("--host: this backup has only the log, and no address to change")
+	case s.foreignData() && !s.r.Confirmed:
+		err = s.inspect() // to list all risks without writing to that directory
+	default:
+		s.dir = filepath.Join(s.About.Data, stagingDir)
+		if err = os.RemoveAll(s.dir); err == nil {
+			err = s.unpack(false)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if len(s.Risks) > 0 && !s.r.Confirmed {
+		return fmt.Errorf("the restore would\n  %s\nIf you expect this and know who wrote the backup, repeat the command with --yes", strings.Join(s.Risks, "\n  "))
+	}
+	if !s.r.StopsNode || !s.runsHere(ctx) {
+		if err := s.checkConflicts(ctx, !s.r.StopsNode); err != nil {
+			return err
+		}
+	}
+	loadLog, note, err := s.r.plan(ctx, s.About)
+	if err == nil && s.archive != nil {
+		err = cmp.Or(s.writeJSON(originFile, s.About), s.placeNode(ctx))
+	}
+	if err != nil {
+		return err
+	}
+	s.Notes = append(s.Notes, note)
+	return s.stageLog(ctx, loadLog)
+}
+
+// nodeRuns reports whether any node is running on this machine.
+func (s *Staged) nodeRuns(ctx context.Context) bool {
+	return etcd.InUse(filepath.Join(s.About.Data, "log")) || s.r.answers(ctx, s.About.Admin)
+}
+
+// runsHere reports whether the node that is running on this machine may be the original.
+func (s *Staged) runsHere(ctx context.Context) bool {
+	local, err := s.r.Local()
+	return (err != nil || local.Node == s.About.Node) && s.nodeRuns(ctx)
+}
+
+// CheckStopped returns an error if a node is running on this machine, or the original is running anywhere.
+func (s *Staged) CheckStopped(ctx context.Context) error { return s.checkConflicts(ctx, true) }
+
+func (s *Staged) checkConflicts(ctx context.Context, local bool) error {
+	if local && s.nodeRuns(ctx) {
+		return errors.New("a node is running on this machine: stop it first, or use --service if systemd runs it")
+	}
+	return cmp.Or(checkOriginal(ctx, s.r.Network, s.About), ctx.Err())
+}
+
+// undone is the warning that follows the restore of a log.
+const undone = "Restoring the log undoes what happened after the backup. Repeat any later revocations of nodes, invitations and links, and " +
+	"key rotations. Unless another core node kept running, also repeat erasures, deletions, withdrawals from recordings, bans and sign-outs."
 
 // plan decides whether the log is loaded from the backup, and returns a note about that.
 func (r Restore) plan(ctx context.Context, a About) (loadLog bool, note string, err error) {
-	if etcd.InUse(filepath.Join(a.Data, "log")) || r.answers(ctx, a.Admin) {
-		return false, "", errors.New("a node is running on this machine: stop it first, or use --service if systemd runs it")
-	}
 	var others, running []string
 	for _, c := range a.Control {
 		if c.ID == a.Node {
@@ -118,14 +172,14 @@ func (r Restore) plan(ctx context.Context, a About) (loadLog bool, note string, 
 		return false, fmt.Sprintf("The log was not restored, because the node gets the current one from %s.", english.List(running)), nil
 	case a.External || len(others) == len(a.Control) && len(others) > 0 && !a.Grow:
 		return false, fmt.Sprintf("This node does not store the log. If that is lost too, run `rotunda log restore %s`; otherwise delete that file.",
-			filepath.Join(a.Data, keptLog)), nil
+			filepath.Join(a.Data, keptLog)) + "\n" + undone, nil
 	case len(others) > 0 && !r.NewLog:
 		return false, "", fmt.Errorf("cannot reach the other control nodes (%s), which may have newer data: start them, or use --new-log if they are lost",
 			english.List(others))
 	case len(others) > 0:
 		note = fmt.Sprintf("This node now has the only copy of the log. Empty the log directory of %s before you start them. ", english.List(others))
 	}
-	return true, note + "If the mesh has edges, restart them after this node has started.", nil
+	return true, note + "If the mesh has edges, restart them after this node has started.\n" + undone, nil
 }
 
 func (r Restore) answers(ctx context.Context, address string) bool {
@@ -138,63 +192,20 @@ func (r Restore) answers(ctx context.Context, address string) bool {
 	return err == nil
 }
 
-// stage writes one entry below the staging directory.
-func stage(staging, name string, data []byte) error {
-	if !filepath.IsLocal(name) {
-		return fmt.Errorf("%w: invalid name %.80q", ErrDamaged, name)
-	}
-	mode := os.O_TRUNC
-	if name == LogEntry {
-		mode = os.O_APPEND
-	}
-	return writeFile(filepath.Join(staging, name), bytes.NewReader(data), mode)
+// survivesRestore reports whether a restore leaves an entry of the data directory in place.
+func survivesRestore(name string) bool {
+	return name == stagingDir || name == "lost+found" || name == "backups" || strings.HasPrefix(name, asidePrefix)
 }
 
-// stageLog turns the staged backup of the log into the files of the data directory.
-func stageLog(ctx context.Context, a About, staging string, load bool) error {
-	data := filepath.Join(staging, DataPrefix)
-	file, err := os.Open(filepath.Join(staging, LogEntry))
-	if err != nil {
-		return fmt.Errorf("%w: it has no log", ErrDamaged)
-	}
-	defer file.Close()
-	count := 0
-	err = etcd.ReadFiles(file, func(_ string, content []byte) error {
-		count++
-		return writeFile(filepath.Join(data, avatarsDir, strconv.Itoa(count)), bytes.NewReader(content), os.O_TRUNC)
-	})
-	if err != nil {
-		return err
-	}
-	if !load && (a.External || !a.Grow && !slices.ContainsFunc(a.Control, func(c config.ControlNode) bool { return c.ID == a.Node })) {
-		return os.Rename(file.Name(), filepath.Join(data, keptLog))
-	} else if !load {
-		return nil
-	}
-	if a.Grow {
-		text, _ := json.Marshal([]config.ControlNode{a.Self}) // strings always encode
-		if err := writeFile(filepath.Join(data, MembersFile), bytes.NewReader(text), os.O_TRUNC); err != nil {
-			return err
-		}
-	}
-	log, err := etcd.Open(ctx, etcd.Config{Name: string(a.Node), DataDir: filepath.Join(data, "log")})
-	if err != nil {
-		return err
-	}
-	if _, err = file.Seek(0, io.SeekStart); err == nil {
-		_, err = log.Restore(ctx, file)
-	}
-	return errors.Join(err, log.Close())
-}
-
-// install moves the staged files into place. whole is false for a backup of the log alone, which replaces nothing else.
-func (r Restore) install(report *Report, staging string, whole bool) error {
-	a := report.About
+// Install moves the staged files into place. It deletes nothing: what is in the way is moved aside. A backup of the log alone replaces
+// nothing else.
+func (s *Staged) Install() error {
+	a, staging, whole := s.About, s.dir, s.archive != nil
 	aside := filepath.Join(a.Data, asidePrefix+time.Now().UTC().Format("20060102T150405.000Z"))
 	entries, err := os.ReadDir(a.Data)
 	for _, e := range entries {
 		name := e.Name()
-		replaced := whole && name != stagingDir && name != "lost+found" && !strings.HasPrefix(name, asidePrefix) && name != "backups"
+		replaced := whole && !survivesRestore(name)
 		if _, staged := os.Lstat(filepath.Join(staging, DataPrefix, name)); err == nil && (replaced || name == "log" || staged == nil) {
 			err = move(filepath.Join(a.Data, name), filepath.Join(aside, name))
 		}
@@ -205,30 +216,29 @@ func (r Restore) install(report *Report, staging string, whole bool) error {
 	if err != nil {
 		return err
 	}
-	if _, err := os.Stat(r.DefaultConfig); whole && a.ConfigFile == "" && err == nil {
-		if err := move(r.DefaultConfig, filepath.Join(aside, "files", r.DefaultConfig)); err != nil {
+	if _, err := os.Stat(s.r.DefaultConfig); whole && a.ConfigFile == "" && err == nil {
+		if err := move(s.r.DefaultConfig, filepath.Join(aside, "files", s.r.DefaultConfig)); err != nil {
 			return err
 		}
 	}
 	for i, name := range a.Files {
 		if whole {
-			report.restoreFile(filepath.Join(staging, filePrefix, strconv.Itoa(i)), name, aside)
+			s.restoreFile(filepath.Join(staging, filePrefix, strconv.Itoa(i)), name, aside)
 		}
 	}
 	if _, err := os.Stat(aside); err == nil {
-		report.Notes = append(report.Notes, fmt.Sprintf("What was on this machine before is in %s. Delete it when you no longer need it.", aside))
+		s.note("What was on this machine before is in %s. Delete it when you no longer need it.", aside)
 	}
 	return nil
 }
 
 // restoreFile puts a staged file at its original path. If that fails, as on a read-only mount, it keeps the file in the data directory.
 func (report *Report) restoreFile(staged, name, aside string) {
-	want, err := os.ReadFile(staged)
-	have, missing := os.ReadFile(name)
-	if err == nil && missing == nil && slices.Equal(want, have) {
+	if sameContent(staged, name) {
 		return
 	}
-	if err == nil && missing == nil {
+	want, err := os.ReadFile(staged)
+	if info, missing := os.Lstat(name); err == nil && missing == nil && !info.IsDir() {
 		err = move(name, filepath.Join(aside, "files", name))
 	}
 	if err == nil {

@@ -6,120 +6,183 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
-	"strings"
+	"path/filepath"
+	"reflect"
+	"sync"
 	"time"
 
 	"rotunda"
+	"rotunda/control/eventlog"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
+	"rotunda/node/internal/disk"
 )
 
 const (
-	nameSuffix = ".backup"
-	timeLayout = "20060102T150405Z"
-	// retryAfter is the delay after a failed backup.
-	retryAfter = 10 * time.Minute
+	// settingsCheckEvery is how often a Schedule looks for new settings.
+	settingsCheckEvery = time.Second
+	// futureMax is how far in the future a backup may be dated. A later one comes from a wrong clock, and is ignored.
+	futureMax = 5 * time.Minute
+	// abandonedAfter is the age at which another node's unfinished backup is deleted. That node may still be writing a younger one.
+	abandonedAfter = 24 * time.Hour
 )
 
-// store holds scheduled backups.
-type store interface {
-	// put stores all that write writes, or nothing.
-	put(ctx context.Context, name string, write func(io.Writer) error) error
-	// list returns the names of the complete backups.
-	list(ctx context.Context) ([]string, error)
-	// prune deletes the backups, complete or not, for whose names doomed returns true.
-	prune(ctx context.Context, doomed func(name string) bool) error
-}
-
-func nameOf(node rotunda.NodeID, at time.Time) string {
-	return string(node) + "_" + at.UTC().Format(timeLayout) + nameSuffix
-}
-
-// parseName is the inverse of nameOf.
-func parseName(name string) (node rotunda.NodeID, at time.Time, ok bool) {
-	id, stamp, _ := strings.Cut(strings.TrimSuffix(name, nameSuffix), "_")
-	at, err := time.Parse(timeLayout, stamp)
-	return rotunda.NodeID(id), at, err == nil && strings.HasSuffix(name, nameSuffix)
-}
-
-// Schedule writes a node's backups to backup.to. Every field is required.
+// Schedule writes backups to backup.to. Every field is required, except that Duty and Members may both be nil.
 type Schedule struct {
-	Config   config.Config
+	Config func() config.Config // returns the configuration of the last reload
+	// Duty is the table of Stream, in which nodes with the same destination elect a writer. Without it, the node writes its own backups.
+	Duty     eventlog.Table
+	Members  func() []rotunda.Member // including those that are missing
 	Network  network.Network
+	Disks    disk.Disks
 	Describe func() About
 	Data     func(context.Context, *Writer) error // adds the log and the recordings
-	Report   func(warnings []string)              // receives the outcome of each attempt
+	Report   func(problems []string)
 	Metrics  *metrics.Set
 	Logger   *slog.Logger
 }
 
-// Run writes a backup whenever the newest one is older than backup.every, until ctx ends.
-func (s Schedule) Run(ctx context.Context) error {
-	var to store = directory(s.Config.Backup.To)
-	if s.Config.Backup.To == config.BackupToBucket {
-		b, err := s.Config.Recording.OpenBucket(s.Network)
+// Run writes a backup whenever one is due and this node is on duty, until ctx ends.
+func (s Schedule) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		cfg, stop := s.Config(), func() {}
+		if cfg.Backup.To != "" {
+			stop = start(ctx, (&duty{Schedule: s, cfg: cfg}).run)
+		} else {
+			s.Metrics.BackupInterval.Set(0)
+			s.Metrics.BackupSucceeded.Set(0)
+			s.Report(nil)
+		}
+		for wait.Sleep(ctx, settingsCheckEvery) {
+			if next := s.Config(); !reflect.DeepEqual(next.Backup, cfg.Backup) || destination(next) != destination(cfg) {
+				break
+			}
+		}
+		stop()
+	}
+}
+
+// start calls run in a goroutine. stop cancels it and waits for it.
+func start(ctx context.Context, run func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { run(ctx) })
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// destination returns the directory or the bucket's URL.
+func destination(cfg config.Config) string {
+	if cfg.Backup.To == config.BackupToBucket {
+		return cfg.Recording.Store
+	}
+	return absolute(cfg.Backup.To)
+}
+
+// writeBackups writes backups until ctx ends, and sends each change of their status to updates.
+func (d *duty) writeBackups(ctx context.Context, s status, updates chan<- status) {
+	send := func() {
+		select {
+		case updates <- s:
+		case <-ctx.Done():
+		}
+	}
+	for pause := time.Duration(0); wait.Sleep(ctx, pause); send() {
+		s.Failed = false
+		due, err := d.step(ctx, &s, send)
+		if pause = time.Until(due); err != nil && ctx.Err() == nil {
+			d.Logger.Error("the scheduled backup failed", "error", err)
+			s.Failed, s.Problem, pause = true, fmt.Sprintf("the backup to %s failed on %s: %v", d.cfg.Backup.To, d.cfg.ID, err), retryAfter
+		}
+	}
+}
+
+// step writes a backup if one is due, updates s, and returns when the next one is due. It calls starting before it writes.
+func (d *duty) step(ctx context.Context, s *status, starting func()) (due time.Time, err error) {
+	var to store = directory{d.cfg.Backup.To, d.checkSpace}
+	if d.cfg.Backup.To == config.BackupToBucket {
+		b, err := d.cfg.Recording.OpenBucket(d.Network)
 		if err != nil {
-			return err
+			return due, err
 		}
 		defer b.Close()
 		to = inBucket{b}
 	}
-	s.Metrics.BackupInterval.Set(s.Config.Backup.Interval().Seconds())
-	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
-		var err error
-		if pause, err = s.step(ctx, to); err != nil && ctx.Err() == nil {
-			s.Logger.Error("the scheduled backup failed", "error", err)
-			s.Report([]string{fmt.Sprintf("the backup to %s failed: %v", s.Config.Backup.To, err)})
-			pause = retryAfter
+	all, err := to.list(ctx)
+	if err != nil {
+		return due, err
+	}
+	every, keep, h := d.cfg.Backup.Interval(), d.cfg.Backup.Kept(), historyOf(all, d.covers)
+	if last := h.lastComplete().at; last.After(s.Last) {
+		s.Last = last
+	}
+	if due = h.due(every, keep); time.Now().Before(due) {
+		if s.Problem = ""; h[0].incomplete {
+			s.Problem = "the last backup is incomplete: `rotunda restore --check` lists what it lacks"
+		}
+		return due, nil
+	}
+	starting()
+	// A crash may have left an unfinished backup, whose space is needed now. The second call of prune reports a failure.
+	_ = to.prune(ctx, func(b stored) bool { return b.node == d.cfg.ID && !history(all).has(b) })
+	written, missing, err := d.write(ctx, to)
+	if err != nil {
+		return due, err
+	}
+	h = append(history{written}, h...)
+	if s.Problem, s.Cutoff = "", h.cutoff(keep); !written.incomplete {
+		s.Last = written.at
+	}
+	kept := h.kept(keep)
+	err = to.prune(ctx, func(b stored) bool {
+		return !kept.has(b) && d.covers(b) && (h.has(b) || b.node == d.cfg.ID || time.Since(b.at) > abandonedAfter)
+	})
+	if len(missing) > 0 {
+		s.Problem = fmt.Sprintf("the last backup lacks %s (%d in all)", missing[0], len(missing))
+	} else if err != nil {
+		s.Problem = fmt.Sprintf("%s cannot delete old backups from %s: %v", d.cfg.ID, d.cfg.Backup.To, err)
+	}
+	return kept.due(every, keep), nil
+}
+
+// write writes one backup, and returns what it lacks.
+func (d *duty) write(ctx context.Context, to store) (b stored, missing []string, err error) {
+	about := d.Describe()
+	b = stored{node: about.Node, at: about.Taken.Truncate(time.Second)}
+	err = to.put(ctx, b.name(), func(out io.Writer) (incomplete bool, err error) {
+		w, err := NewWriter(out, about, d.cfg.Backup.Recipients)
+		if err == nil {
+			err = w.addFiles(about)
+		}
+		if err == nil {
+			err = d.Data(ctx, w)
+		}
+		if err != nil {
+			return false, err
+		}
+		missing, b.incomplete = w.Summary.Missing, w.incomplete
+		return b.incomplete, errors.Join(w.Close(), ctx.Err())
+	})
+	if err == nil {
+		d.Logger.Info("wrote a backup", "name", b.name(), "missing", len(missing))
+	}
+	return b, missing, err
+}
+
+// checkSpace returns an error if size more bytes in the backup directory would take space that the log or the recordings need.
+func (d *duty) checkSpace(size int64) error {
+	free, total := d.Disks.Space(d.cfg.Backup.To)
+	if !disk.NearlyFull(free-size, total) {
+		return nil
+	}
+	for _, name := range []string{"", "log", "recordings"} {
+		if _, other := d.Disks.Space(filepath.Join(d.cfg.Data, name)); other == total { // a file system of another size is another one
+			return errors.New("the disk is nearly full, and the log and the recordings need the rest: free space, or set backup.to to another disk")
 		}
 	}
 	return nil
-}
-
-// step writes a backup if one is due, and returns the time until the next step.
-func (s Schedule) step(ctx context.Context, to store) (time.Duration, error) {
-	names, err := to.list(ctx)
-	if err != nil {
-		return 0, err
-	}
-	names = slices.DeleteFunc(names, func(name string) bool { return !s.owns(name) })
-	if slices.Sort(names); len(names) > 0 {
-		_, last, _ := parseName(names[len(names)-1])
-		s.Metrics.BackupSucceeded.Set(metrics.Unix(last))
-		if age := time.Since(last); age >= 0 && age < s.Config.Backup.Interval() {
-			return s.Config.Backup.Interval() - age, nil
-		}
-	}
-	about := s.Describe()
-	name := nameOf(about.Node, about.Taken)
-	var missing []string
-	err = to.put(ctx, name, func(out io.Writer) error {
-		w, err := NewWriter(out, about, s.Config.Backup.Recipients)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(w.addFiles(about), s.Data(ctx, w)); err != nil {
-			return err
-		}
-		missing = w.Summary.Missing
-		return w.Close()
-	})
-	if err != nil {
-		return 0, err
-	}
-	s.Metrics.BackupSucceeded.Set(metrics.Unix(about.Taken))
-	s.Logger.Info("wrote a backup", "name", name, "missing", len(missing))
-	if s.Report(nil); len(missing) > 0 {
-		s.Report([]string{fmt.Sprintf("the last backup lacks %s (%d in all)", missing[0], len(missing))})
-	}
-	kept := append(names[max(len(names)+1-s.Config.Backup.Kept(), 0):], name)
-	return time.Until(about.Taken.Add(s.Config.Backup.Interval())), to.prune(ctx, func(n string) bool { return s.owns(n) && !slices.Contains(kept, n) })
-}
-
-func (s Schedule) owns(name string) bool {
-	node, _, ok := parseName(name)
-	return ok && node == s.Config.ID
 }

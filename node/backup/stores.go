@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,66 +18,116 @@ import (
 	"rotunda/node/bucket"
 )
 
+// store holds scheduled backups.
+type store interface {
+	// put stores all that write writes, or nothing.
+	put(ctx context.Context, name string, write func(io.Writer) (incomplete bool, err error)) error
+	// list returns the finished backups.
+	list(ctx context.Context) ([]stored, error)
+	// prune deletes the backups, finished or not, for which doomed returns true.
+	prune(ctx context.Context, doomed func(stored) bool) error
+}
+
 // directory stores each backup as a file.
-type directory string
+type directory struct {
+	path       string
+	checkSpace func(size int64) error // reports whether that many more bytes may be written
+}
 
 const partialSuffix = ".partial"
 
-func (d directory) put(_ context.Context, name string, write func(io.Writer) error) error {
-	if err := os.MkdirAll(string(d), 0o700); err != nil {
+func (d directory) put(_ context.Context, name string, write func(io.Writer) (bool, error)) error {
+	if err := os.MkdirAll(d.path, 0o700); err != nil {
 		return err
 	}
-	return WriteFile(filepath.Join(string(d), name), write)
+	path := filepath.Join(d.path, name)
+	return writeAndRename(path+partialSuffix, func(out io.Writer) (string, error) {
+		incomplete, err := write(guardedWriter{out, d.checkSpace})
+		if incomplete {
+			return strings.TrimSuffix(path, nameSuffix) + incompleteSuffix, err
+		}
+		return path, err
+	})
+}
+
+// guardedWriter checks the free space before each write.
+type guardedWriter struct {
+	out        io.Writer
+	checkSpace func(size int64) error
+}
+
+func (w guardedWriter) Write(b []byte) (int, error) {
+	if err := w.checkSpace(int64(len(b))); err != nil {
+		return 0, err
+	}
+	return w.out.Write(b)
 }
 
 // WriteFile creates a private file with all that write writes. After an error or a crash, there is no file of that name.
 func WriteFile(path string, write func(io.Writer) error) error {
-	f, err := os.OpenFile(path+partialSuffix, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	return writeAndRename(path+partialSuffix, func(out io.Writer) (string, error) { return path, write(out) })
+}
+
+// writeAndRename writes a temporary file, and renames it to the path that write returns.
+func writeAndRename(temporary string, write func(io.Writer) (path string, err error)) error {
+	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())
+	defer os.Remove(temporary)
 	out := bufio.NewWriter(f)
-	if err := errors.Join(write(out), out.Flush(), f.Sync(), f.Close()); err != nil {
+	path, err := write(out)
+	if err := cmp.Or(err, out.Flush(), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), path)
+	return os.Rename(temporary, path)
 }
 
-func (d directory) list(context.Context) (names []string, err error) {
-	entries, err := os.ReadDir(string(d))
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
+func (d directory) entries() ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(d.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	return names, err
+	return entries, err
 }
 
-func (d directory) prune(ctx context.Context, doomed func(string) bool) error {
-	names, err := d.list(ctx)
-	for _, name := range names {
-		if doomed(strings.TrimSuffix(name, partialSuffix)) {
-			err = errors.Join(err, os.Remove(filepath.Join(string(d), name)))
+func (d directory) list(context.Context) (all []stored, err error) {
+	entries, err := d.entries()
+	for _, e := range entries {
+		if b, ok := parseName(e.Name()); ok {
+			all = append(all, b)
+		}
+	}
+	return all, err
+}
+
+func (d directory) prune(_ context.Context, doomed func(stored) bool) error {
+	entries, err := d.entries()
+	for _, e := range entries {
+		if b, ok := parseName(strings.TrimSuffix(e.Name(), partialSuffix)); ok && doomed(b) {
+			err = errors.Join(err, os.Remove(filepath.Join(d.path, e.Name())))
 		}
 	}
 	return err
 }
 
-// inBucket stores each backup as the objects .backups/NAME/000001, .backups/NAME/000002 and so on, followed by .backups/NAME/complete.
-// The prefix is not a valid room ID, so the recordings ignore it.
+// inBucket stores each backup as the objects .backups/NAME/000001, .backups/NAME/000002 and so on, followed by .backups/NAME/complete
+// or .backups/NAME/incomplete. The prefix is not a valid room ID, so the recordings ignore it.
 type inBucket struct{ *bucket.Bucket }
 
 const (
-	bucketPrefix, completeName = ".backups/", "complete"
-	partSize                   = 8 << 20
+	bucketPrefix, completeName, incompleteName = ".backups/", "complete", "incomplete"
+	partSize                                   = 8 << 20
 )
 
-func (b inBucket) put(ctx context.Context, name string, write func(io.Writer) error) error {
+func (b inBucket) put(ctx context.Context, name string, write func(io.Writer) (bool, error)) error {
 	p := &parts{put: func(part string, data []byte) error { return b.Put(ctx, bucketPrefix+name+"/"+part, data) }}
-	if err := errors.Join(write(p), p.flush()); err != nil {
-		return errors.Join(err, b.prune(ctx, func(n string) bool { return n == name }))
+	incomplete, err := write(p)
+	if err := cmp.Or(err, p.flush()); err != nil {
+		return errors.Join(err, b.prune(ctx, func(s stored) bool { return s.name() == name }))
+	}
+	if incomplete {
+		return p.put(incompleteName, fmt.Appendln(nil, p.count))
 	}
 	return p.put(completeName, fmt.Appendln(nil, p.count))
 }
@@ -107,44 +157,59 @@ func (p *parts) flush() error {
 
 func partName(n int) string { return fmt.Sprintf("%06d", n) }
 
-func (b inBucket) list(ctx context.Context) (names []string, err error) {
-	objects, err := b.List(ctx, bucketPrefix)
-	for _, o := range objects {
-		if name, ok := strings.CutSuffix(strings.TrimPrefix(o.Key, bucketPrefix), "/"+completeName); ok {
-			names = append(names, name)
-		}
-	}
-	return names, err
+// parseKey returns the backup that an object belongs to, and the name of the part.
+func parseKey(key string) (s stored, part string, ok bool) {
+	name, part, _ := strings.Cut(strings.TrimPrefix(key, bucketPrefix), "/")
+	s, ok = parseName(name)
+	s.incomplete = part == incompleteName
+	return s, part, ok
 }
 
-func (b inBucket) prune(ctx context.Context, doomed func(string) bool) error {
+func (b inBucket) list(ctx context.Context) (all []stored, err error) {
+	objects, err := b.List(ctx, bucketPrefix)
+	for _, o := range objects {
+		if s, part, ok := parseKey(o.Key); ok && (part == completeName || part == incompleteName) {
+			all = append(all, s)
+		}
+	}
+	return all, err
+}
+
+func (b inBucket) prune(ctx context.Context, doomed func(stored) bool) error {
 	_, err := b.Delete(ctx, bucketPrefix, func(key string) bool {
-		name, _, _ := strings.Cut(strings.TrimPrefix(key, bucketPrefix), "/")
-		return doomed(name)
+		s, _, ok := parseKey(key)
+		return ok && doomed(s)
 	})
 	return err
 }
 
-// Newest returns the name and the content of a node's newest backup in a bucket. node may be empty if only one node writes backups there.
-func Newest(ctx context.Context, b *bucket.Bucket, node rotunda.NodeID) (name string, _ io.Reader, err error) {
-	names, err := inBucket{b}.list(ctx)
+// Choice selects among the backups in a bucket.
+type Choice struct {
+	Node     rotunda.NodeID // may be empty if only one node has backups there, or with AnyNode
+	AnyNode  bool
+	Complete bool // ignore incomplete backups
+}
+
+// Newest returns the name and the content of the newest backup in a bucket that matches c.
+func Newest(ctx context.Context, b *bucket.Bucket, c Choice) (name string, _ io.Reader, err error) {
+	all, err := inBucket{b}.list(ctx)
 	if err != nil {
 		return "", nil, err
 	}
-	var nodes []rotunda.NodeID
-	var newest time.Time
-	for _, n := range names {
-		if of, at, ok := parseName(n); ok && (node == "" || of == node) {
-			if nodes = append(nodes, of); at.After(newest) {
-				name, newest = n, at
-			}
+	h := historyOf(all, func(s stored) bool { return (c.Node == "" || s.node == c.Node) && (!c.Complete || !s.incomplete) })
+	var nodes []string
+	seen := map[rotunda.NodeID]bool{}
+	for _, s := range h {
+		if !seen[s.node] {
+			nodes, seen[s.node] = append(nodes, fmt.Sprintf("%q (%s)", s.node, s.at.Format(time.RFC3339))), true
 		}
 	}
-	if slices.Sort(nodes); len(slices.Compact(nodes)) > 1 {
-		return "", nil, errors.New("the bucket has backups of several nodes: choose one with --node")
-	} else if name == "" {
+	if len(nodes) > 1 && !c.AnyNode {
+		return "", nil, fmt.Errorf("the bucket has backups of %s: choose with --node which of them this machine becomes", strings.Join(nodes, ", "))
+	} else if len(h) == 0 {
 		return "", nil, errors.New("the bucket has no such backup")
 	}
+	name = h[0].name()
 	return name, &partReader{get: func(part string) ([]byte, error) { return b.Get(ctx, bucketPrefix+name+"/"+part) }}, nil
 }
 

@@ -20,7 +20,15 @@ import (
 const MembersFile = "log-members.json"
 
 // ownData lists what a backup takes from the data directory as it is. The rest is the log, recordings, or can be recreated.
-var ownData = []string{join.Dir, "acme", "renewed.crt", MembersFile}
+var ownData = []string{join.Dir, "acme", renewedCert, MembersFile}
+
+const renewedCert = "renewed.crt"
+
+// Generated reports whether a data directory belongs to a node that was started with --domain or an invitation.
+func Generated(data string) bool {
+	_, err := os.Stat(filepath.Join(data, join.Dir, config.AutoscaledCert))
+	return err == nil
+}
 
 // About describes a backup and its node. It has no secret.
 type About struct {
@@ -32,6 +40,8 @@ type About struct {
 	Data       string   `json:"data"`             // the data directory
 	ConfigFile string   `json:"config,omitempty"` // the operator's configuration file
 	Files      []string `json:"files,omitempty"`  // that file and those that the configuration names, unless they are in ownData
+	Host       string   `json:"host,omitempty"`
+	URL        string   `json:"url,omitempty"` // http.url
 	Admin      string   `json:"admin"`
 	Recipients []string `json:"recipients,omitempty"` // backup.recipients
 
@@ -46,10 +56,10 @@ func Describe(cfg config.Config, configFile, version string, now time.Time) Abou
 	a := About{
 		Format: format, Version: version, Node: cfg.ID, Taken: now.UTC(), Data: absolute(cfg.Data), ConfigFile: absolute(configFile), Admin: cfg.Admin.Listen,
 		Recipients: cfg.Backup.Recipients, Self: cfg.AsControlNode(), Control: cfg.Log.Control, Grow: cfg.Log.Grow, External: len(cfg.Log.Endpoints) > 0,
+		Host: cfg.Host, URL: cfg.HTTP.URL,
 	}
 	for _, name := range append([]string{configFile}, cfg.Files()...) {
-		name = absolute(name)
-		if inside, err := filepath.Rel(filepath.Join(a.Data, join.Dir), name); name != "" && (err != nil || !filepath.IsLocal(inside)) {
+		if name = absolute(name); name != "" && !within(filepath.Join(a.Data, join.Dir), name) {
 			a.Files = append(a.Files, name)
 		}
 	}
@@ -68,21 +78,21 @@ func (w *Writer) addFiles(a About) error {
 	if _, err := os.Stat(a.Data); err != nil {
 		return err
 	}
+	root := os.DirFS(a.Data)
 	for _, name := range ownData {
-		err := filepath.WalkDir(filepath.Join(a.Data, name), func(path string, d fs.DirEntry, err error) error {
+		err := fs.WalkDir(root, name, func(path string, _ fs.DirEntry, err error) error {
 			var data []byte
-			if err == nil && d.IsDir() {
+			if info, unknown := fs.Stat(root, path); err == nil && unknown == nil && !info.Mode().IsRegular() {
 				return nil
 			} else if err == nil {
-				data, err = os.ReadFile(path)
+				data, err = fs.ReadFile(root, path)
 			}
 			if errors.Is(err, fs.ErrNotExist) { // it is optional, or was a temporary file
 				return nil
 			} else if err != nil {
 				return err
 			}
-			inside, _ := filepath.Rel(a.Data, path) // both are absolute
-			return w.Add(filepath.ToSlash(inside), data)
+			return w.Add(path, data)
 		})
 		if err != nil {
 			return err

@@ -7,18 +7,19 @@ import (
 	"time"
 )
 
-// Backup makes this node write encrypted backups on a schedule. Nodes that join through it do not copy these settings.
+// Backup schedules encrypted backups. Nodes that were started with --domain or an invitation and have the same backup.to choose one of them
+// to write these. Any other node writes its own.
 type Backup struct {
 	// To (backup.to) is the absolute path of a directory, or `bucket` for the bucket in recording.store. Default: none; there are no
 	// scheduled backups.
-	To string `yaml:"to" help:"directory for scheduled backups, or bucket" example:"/var/lib/rotunda/backups"`
+	To string `yaml:"to" help:"directory for scheduled backups, or bucket" example:"/var/lib/rotunda/backups" reload:"true"`
 	// Recipients (backup.recipients) are the age public keys for backups. `rotunda keygen backup` creates one.
 	// They apply to `rotunda backup` too. Required if backup.to is set.
-	Recipients []string `yaml:"recipients" help:"age public keys for backups" example:"[age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]"`
+	Recipients []string `yaml:"recipients" help:"age keys for backups" example:"[age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p]" reload:"true"`
 	// Every (backup.every) is the interval between backups, at least an hour. Default: 1d.
-	Every Span `yaml:"every" help:"interval between scheduled backups" example:"6h"`
-	// Keep (backup.keep) is the number of this node's backups that are kept. Default: 7.
-	Keep int `yaml:"keep" help:"number of scheduled backups to keep" example:"14"`
+	Every Span `yaml:"every" help:"interval between scheduled backups" example:"6h" reload:"true"`
+	// Keep (backup.keep) is the number of backups that are kept. The newest complete one is never deleted. Default: 7.
+	Keep int `yaml:"keep" help:"number of scheduled backups to keep" example:"14" reload:"true"`
 }
 
 // BackupToBucket is the value of backup.to that selects recording.store.

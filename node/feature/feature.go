@@ -94,6 +94,8 @@ type Archive interface {
 	// Omit records something that could not be added, and Note something that was left out on purpose.
 	Omit(what string)
 	Note(sentence string)
+	// Exclude is like Omit, for something that this node may never read.
+	Exclude(what string)
 }
 
 // Problem is something that an operator should fix.

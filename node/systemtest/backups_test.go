@@ -66,13 +66,21 @@ func TestEveryFeatureSurvivesTheLossOfAllMachines(t *testing.T) {
 	var file bytes.Buffer
 	_, _, err := backup.Complete(&file, bytes.NewReader(data), nil)
 	noError(t, err)
+	awaitUnique := func() error { return nil }
+	spare, origin := t.TempDir(), fmt.Appendf(nil, `{"node": %q, "url": %q}`, cfg.ID, cfg.HTTP.URL)
+	noError(t, os.WriteFile(filepath.Join(spare, "restored-from.json"), origin, 0o600))
+	if backup.CheckFirstStart(t.Context(), nil, spare, awaitUnique) == nil {
+		t.Error("a copy may start while the original is running")
+	}
 	m.Stop(m.Nth(1))
 	m.Stop(m.Nth(0))
 	noError(t, os.RemoveAll(filepath.Dir(cfg.Data)))
-	report, err := backup.Restore{}.Run(t.Context(), &file)
-	if err != nil || len(report.Missing) > 0 {
-		t.Fatalf("restore: %v, missing %q", err, report.Missing)
+	staged, err := backup.Restore{Confirmed: true}.Stage(t.Context(), &file)
+	noError(t, err)
+	if err := staged.Install(); err != nil || len(staged.Missing) > 0 || staged.Recordings != 1 {
+		t.Fatalf("restore: %v, %+v", err, staged.Report)
 	}
+	staged.Discard()
 	m.Restart(m.Nth(0))
 	wantSameReads(t, before, read())
 }

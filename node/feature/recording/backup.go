@@ -23,7 +23,11 @@ func (c copies) backUp(ctx context.Context, to feature.Archive) error {
 		case "deleting":
 			continue
 		case "unchecked":
-			to.Omit(fmt.Sprintf("the recording of room %s, which is restricted to other regions, or the log is unavailable", l.Room))
+			omit := to.Omit
+			if l.Room.Fenced() {
+				omit = to.Exclude
+			}
+			omit(fmt.Sprintf("the recording of room %s, which is restricted to other regions, or the log is unavailable", l.Room))
 			continue
 		case "unknown", "unavailable":
 			to.Omit(fmt.Sprintf("the recording of room %s, which is %s", l.Room, l.State))

@@ -18,6 +18,9 @@ import (
 // A disk is nearly full if less than warnMax is free, or less than a fifth of a small disk. Recording needs half of that at most.
 const warnMax = 2 << 30
 
+// NearlyFull reports whether a disk is nearly full. One of unknown size never is.
+func NearlyFull(free, total int64) bool { return total > 0 && free < min(warnMax, total/5) }
+
 // writeMax is the time after which a trial write has failed.
 const writeMax = 10 * time.Second
 
@@ -74,7 +77,7 @@ func Probe(d Disks, dir string) dependency.Probe {
 			return "wrote and removed a file", nil
 		}
 		space := fmt.Sprintf("%d MiB of %d MiB are free", free>>20, total>>20)
-		if free < min(warnMax, total/5) {
+		if NearlyFull(free, total) {
 			return "", &dependency.Fault{Cause: dependency.Full, Key: "data", Remedy: freeSpace, Err: errors.New("the disk is nearly full: " + space)}
 		}
 		return "wrote and removed a file; " + space, nil

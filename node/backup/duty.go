@@ -1,0 +1,180 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/metrics"
+	"rotunda/node/config"
+)
+
+const (
+	// Stream names the table with one lease for each destination of backups. The stream itself has no entries.
+	Stream rotunda.RoomID = "_backups"
+	// renewEvery is how often a lease is read and renewed. It expires after leaseTime without a change, which outlasts a restart.
+	renewEvery, leaseTime = 15 * time.Second, 2 * time.Minute
+	leaseTimeout          = 10 * time.Second
+	// TakeoverMax is the longest time until another node replaces a writer that has died, while the log is available.
+	TakeoverMax = leaseTime + 2*renewEvery
+)
+
+// status is the state of the backups at one destination.
+type status struct {
+	Since   time.Time `json:"since"`           // when the schedule began
+	Last    time.Time `json:"last,omitzero"`   // of the newest complete backup
+	Cutoff  time.Time `json:"cutoff,omitzero"` // see history.cutoff
+	Problem string    `json:"problem,omitempty"`
+	Failed  bool      `json:"failed,omitempty"` // the last attempt failed, so another node may take over
+}
+
+func (s status) problems(now time.Time, every time.Duration) (all []string) {
+	if s.Problem != "" {
+		all = append(all, s.Problem)
+	}
+	if since := cmp.Or(s.Last, s.Since); now.Sub(since) > 2*every {
+		all = append(all, "the backup is overdue: there has been no complete one since "+since.UTC().Format(time.RFC3339))
+	}
+	return all
+}
+
+// lease is the value of a row of Stream.
+type lease struct {
+	Holder rotunda.NodeID   `json:"holder"`
+	Nodes  []rotunda.NodeID `json:"nodes"` // all that have had this destination
+	status
+}
+
+// free reports whether a node may take the lease, given how long it has seen it unchanged and the time since its own last failure.
+func (l lease) free(unchanged, sinceFailure time.Duration) bool {
+	return l.Holder == "" || unchanged >= leaseTime || l.Failed && sinceFailure >= retryAfter
+}
+
+// duty runs a Schedule with one version of the settings.
+type duty struct {
+	Schedule
+	cfg   config.Config
+	nodes atomic.Pointer[[]rotunda.NodeID] // lease.Nodes; nil without Schedule.Duty
+
+	// The rest is owned by run.
+	status  status
+	version int64     // of the lease
+	changed time.Time // when this node saw that version first
+	failed  time.Time // when a backup last failed on this node
+	pruned  time.Time // the last cutoff that this node has applied
+}
+
+// run follows the lease, runs the writer while this node holds it, and reports the status until ctx ends.
+func (d *duty) run(ctx context.Context) {
+	d.status.Since = time.Now().UTC()
+	updates, tick := make(chan status), time.NewTicker(renewEvery) // updates is never closed
+	defer tick.Stop()
+	var stopWriter func() // nil while this node is off duty
+	for ctx.Err() == nil {
+		switch holds := d.Duty == nil || d.renew(ctx, stopWriter != nil); {
+		case holds && stopWriter == nil:
+			d.Logger.Info("this node writes the scheduled backups", "to", d.cfg.Backup.To)
+			initial := d.status
+			stopWriter = start(ctx, func(ctx context.Context) { d.writeBackups(ctx, initial, updates) })
+		case !holds && stopWriter != nil:
+			stopWriter()
+			stopWriter = nil
+		case !holds:
+			d.pruneOwn(ctx)
+		}
+		d.publish()
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		case d.status = <-updates:
+			if d.status.Failed {
+				d.failed = time.Now()
+			}
+		}
+	}
+	if stopWriter != nil {
+		stopWriter()
+	}
+}
+
+func (d *duty) publish() {
+	last := 0.0
+	if !d.status.Last.IsZero() {
+		last = metrics.Unix(d.status.Last)
+	}
+	d.Metrics.BackupSucceeded.Set(last)
+	d.Metrics.BackupInterval.Set(d.cfg.Backup.Interval().Seconds())
+	d.Report(d.status.problems(time.Now(), d.cfg.Backup.Interval()))
+}
+
+// renew reads the lease, renews or takes it if it may, and reports whether this node holds it. The holder continues while the log is
+// unavailable, because a second backup does less harm than none.
+func (d *duty) renew(ctx context.Context, held bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
+	defer cancel()
+	key, self := fmt.Sprintf("lease/%x", sha256.Sum256([]byte(destination(d.cfg)))), d.cfg.ID
+	rows, err := d.Duty.Get(ctx, key)
+	if err != nil {
+		d.changed = time.Now() // the holder may be unable to renew it
+		return held
+	}
+	if rows[0].Version != d.version {
+		d.version, d.changed = rows[0].Version, time.Now()
+	}
+	var l lease
+	if json.Unmarshal(rows[0].Value, &l) != nil {
+		l = lease{status: d.status}
+	}
+	switch held = held && l.Holder == self; {
+	case held:
+		l.status = d.status
+	case l.free(time.Since(d.changed), time.Since(d.failed)):
+		l.Holder, l.Failed = self, false
+	}
+	listed := slices.Contains(l.Nodes, self)
+	if d.status = l.status; !listed {
+		l.Nodes = append(l.Nodes, self)
+	}
+	if d.nodes.Store(&l.Nodes); listed && l.Holder != self {
+		return false
+	}
+	value, err := json.Marshal(l)
+	if err == nil {
+		err = d.Duty.Update(ctx, eventlog.Update{If: rows, Put: []eventlog.Row{{Key: key, Value: value}}})
+	}
+	return held || err == nil && l.Holder == self
+}
+
+// covers reports whether a backup belongs to this schedule. A bucket belongs to one mesh, so an unknown node there is a former member.
+// A directory may also hold the backups of other meshes.
+func (d *duty) covers(b stored) bool {
+	switch nodes := d.nodes.Load(); {
+	case time.Until(b.at) > futureMax:
+		return false
+	case nodes == nil:
+		return b.node == d.cfg.ID
+	case slices.Contains(*nodes, b.node):
+		return true
+	}
+	return d.cfg.Backup.To == config.BackupToBucket &&
+		!slices.ContainsFunc(d.Members(), func(m rotunda.Member) bool { return m.ID == b.node && m.State != rotunda.Left })
+}
+
+// pruneOwn deletes the backups that this node wrote to its own disk while it was on duty, once the new writer has replaced them.
+func (d *duty) pruneOwn(ctx context.Context) {
+	if d.cfg.Backup.To == config.BackupToBucket || d.status.Cutoff.Equal(d.pruned) {
+		return
+	}
+	d.pruned = d.status.Cutoff
+	err := directory{path: d.cfg.Backup.To}.prune(ctx, func(b stored) bool { return b.node == d.cfg.ID && b.at.Before(d.pruned) })
+	if err != nil {
+		d.Logger.Warn("cannot delete old backups", "error", err)
+	}
+}

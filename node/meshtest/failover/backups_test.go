@@ -1,0 +1,59 @@
+package failover_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/node/backup"
+	"rotunda/node/config"
+	"rotunda/node/join"
+	"rotunda/node/meshtest"
+)
+
+// A reload schedules backups. One node writes them, and another takes over when that machine is lost with its disk.
+func TestAnotherNodeTakesOverTheBackups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, public, err := backup.NewKey()
+		noError(t, err)
+		var settings config.Backup
+		m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) {
+			c.Backup = settings
+			noError(t, os.MkdirAll(filepath.Join(c.Data, join.Dir), 0o700))
+			noError(t, os.WriteFile(filepath.Join(c.Data, join.Dir, config.AutoscaledCert), nil, 0o600)) // marks the node as invited
+		}}, "us-east", "eu-west", "ap-south")
+		settings = config.Backup{To: t.TempDir(), Recipients: []string{public}}
+		for _, n := range m.Nodes() {
+			noError(t, n.Reload())
+		}
+		writerAfter := func(d time.Duration) *meshtest.Node {
+			t.Helper()
+			began := time.Now().Unix()
+			time.Sleep(d + 20*time.Second) // the other nodes read the result
+			files, err := os.ReadDir(settings.To)
+			if err != nil || len(files) != 1 {
+				t.Fatalf("got %v, %v, want one backup", files, err)
+			}
+			for _, n := range m.Nodes() {
+				if n.Running() && (n.Metric("rotunda_backup_last_success_timestamp_seconds") < float64(began) || strings.Contains(n.Warnings(), "backup")) {
+					t.Errorf("%s does not report %s as a success: %s", n.ID, files[0].Name(), n.Warnings())
+				}
+			}
+			id, _, _ := strings.Cut(files[0].Name(), "_")
+			return m.NodeByID(rotunda.NodeID(id))
+		}
+		m.Kill(writerAfter(0))
+		noError(t, os.RemoveAll(settings.To))
+		second := writerAfter(backup.TakeoverMax)
+		if !second.Running() {
+			t.Fatalf("the dead node %s wrote the backup", second.ID)
+		}
+		settings = config.Backup{}
+		noError(t, second.Reload())
+		m.Await("the schedule has ended", func() bool { return second.Metric("rotunda_backup_interval_seconds") == 0 })
+	})
+}
