@@ -60,6 +60,9 @@ type services struct {
 
 // runServices opens the control log, and runs the services and features until ctx ends.
 func (n *Node) runServices(ctx context.Context) error {
+	if err := n.checkRestored(ctx); err != nil {
+		return err
+	}
 	log, err := n.openLog(ctx)
 	if err != nil {
 		return fmt.Errorf("control log: %w", err)
