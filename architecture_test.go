@@ -49,6 +49,7 @@ var homes = map[string][]string{
 	"go.uber.org/zap":                         {"control/eventlog/etcd"},
 	"golang.org/x/crypto/acme":                {"node/identity/acme"},
 	"golang.org/x/image":                      {"control/people", "node/web/brand", "node/web/preview"},
+	"golang.org/x/net/dns/dnsmessage":         {"internal/network"},
 	"golang.org/x/net/ipv4":                   {"cascade/link"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},

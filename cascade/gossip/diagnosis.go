@@ -104,6 +104,8 @@ func (g *Gossip) checkAddress(ctx context.Context, local bool) string {
 	switch now, err := network.Resolve(ctx, g.cfg.Network, g.cfg.Advertise); {
 	case err == nil && !slices.Contains(now, g.address):
 		return fmt.Sprintf("this node's address has changed from %s to %s: restart the node to announce it", g.address.Addr(), now[0].Addr())
+	case err == nil && network.IsHostnameAlias(g.address.Addr()) && g.cfg.Advertise != g.address.String():
+		return fmt.Sprintf("other machines cannot reach this node, because its name resolves only to %s: create a DNS record for it", g.address.Addr())
 	case local:
 		return fmt.Sprintf("this machine no longer has the address %s: %s", g.address.Addr(), changeHost)
 	}

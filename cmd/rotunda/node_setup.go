@@ -104,7 +104,7 @@ func checkName(ctx context.Context, name string) error {
 		return fmt.Errorf("cannot resolve %s: create a DNS record that points to this machine, and repeat the command", name)
 	}
 	if ip := ips[0].Unmap(); ip.IsLoopback() && ip.String() != strings.Trim(name, "[]") {
-		return fmt.Errorf("%s resolves to %s on this machine: remove that line from /etc/hosts, or set --host to the public address", name, ip)
+		return fmt.Errorf("%s resolves only to %s: create a DNS record that points to this machine, or set --host to the public address", name, ip)
 	}
 	return nil
 }

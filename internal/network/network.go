@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"os"
 	"syscall"
 	"time"
 )
@@ -23,6 +24,7 @@ type Network interface {
 	// Dial opens a TCP connection.
 	Dial(ctx context.Context, address string, opts DialOptions) (net.Conn, error)
 	// LookupIP returns at least one address of a host, or an error. The host may be an IP address.
+	// If /etc/hosts maps the machine's own domain name to loopback, the addresses come from DNS.
 	LookupIP(ctx context.Context, host string) ([]netip.Addr, error)
 	// InterfaceAddrs returns the addresses of this host's interfaces. IPv4 addresses are not mapped to IPv6.
 	InterfaceAddrs() ([]netip.Addr, error)
@@ -76,7 +78,11 @@ func (system) Dial(ctx context.Context, address string, opts DialOptions) (net.C
 }
 
 func (system) LookupIP(ctx context.Context, host string) ([]netip.Addr, error) {
-	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	if hostname, _ := os.Hostname(); shadowed(host, hostname, found) {
+		return unshadow(ctx, host, found, nameServers())
+	}
+	return found, err
 }
 
 func (system) InterfaceAddrs() ([]netip.Addr, error) {
