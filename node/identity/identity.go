@@ -44,7 +44,7 @@ type file struct {
 }
 
 // create writes new files: all of them or, as far as the file system lets it, none. It refuses to overwrite: the error
-// then wraps fs.ErrExist. Folders that lack are made, for the owner alone.
+// then wraps fs.ErrExist. Missing directories are created.
 func create(files ...file) (err error) {
 	for _, f := range files { // the common refusal, before anything is written
 		if _, err := os.Lstat(f.path); err == nil {
@@ -60,7 +60,7 @@ func create(files ...file) (err error) {
 		}
 	}()
 	for _, f := range files {
-		if err := os.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
+		if err := makeDir(filepath.Dir(f.path)); err != nil {
 			return err
 		}
 		if err := createOne(f, &done); err != nil {
@@ -70,14 +70,29 @@ func create(files ...file) (err error) {
 	return syncFolders(files)
 }
 
+// makeDir creates a directory and its missing parents. They are private, unless they are created in a shared directory.
+func makeDir(dir string) error {
+	parent := filepath.Dir(dir)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := makeDir(parent); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil || !shared(parent) {
+		return err
+	}
+	return os.Chmod(dir, 0o750|fs.ModeSetgid)
+}
+
 func createOne(f file, done *[]string) error {
 	w, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, f.mode)
 	if err != nil {
 		return err
 	}
 	*done = append(*done, f.path)
-	if f.mode == privateMode && shared(filepath.Dir(f.path)) {
-		err = w.Chmod(groupMode)
+	if shared(filepath.Dir(f.path)) { // regardless of the umask
+		err = w.Chmod(f.mode | groupMode)
 	}
 	if err == nil {
 		_, err = w.Write(f.data)

@@ -93,3 +93,23 @@ func TestModes(t *testing.T) {
 		}
 	}
 }
+
+// New directories in a setgid directory, such as /etc/rotunda, are readable by its group.
+func TestModesOfNewDirectories(t *testing.T) {
+	for parent, want := range map[fs.FileMode][3]fs.FileMode{0o755: {0o700, 0o700, 0o600}, 0o750 | fs.ModeSetgid: {0o750, 0o750, 0o640}} {
+		dir := t.TempDir()
+		if err := os.Chmod(dir, parent); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := CreateGossipKey(filepath.Join(dir, "keys/next/gossip.key")); err != nil {
+			t.Fatal(err)
+		}
+		for i, name := range []string{"keys", "keys/next", "keys/next/gossip.key"} {
+			if info, err := os.Stat(filepath.Join(dir, name)); err != nil {
+				t.Error(err)
+			} else if got := info.Mode().Perm(); got != want[i] {
+				t.Errorf("%s in a directory with mode %v: got %v, want %v", name, parent, got, want[i])
+			}
+		}
+	}
+}
