@@ -126,9 +126,12 @@ func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
 	case err != nil:
 		return err
 	case o.check:
+		if err := checkAsService(source); err != nil {
+			return err
+		}
 		return t.good(ctx, cfg)
 	case o.setup.service:
-		if err := adopt(cfg.Data, true); err != nil {
+		if err := cmp.Or(adopt(cfg.Data, true), checkAsService(source)); err != nil {
 			return err
 		}
 		return t.startService(ctx)

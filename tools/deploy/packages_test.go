@@ -49,6 +49,15 @@ install -d -o rotunda -g rotunda -m 0700 /var/lib/rotunda # StateDirectory
 rotunda node --domain fra-1.example.org --host 127.0.0.1 --check
 rotunda keygen webhook
 setpriv --reuid rotunda --regid rotunda --init-groups cat webhook.secret >/dev/null
+(umask 077; rotunda keygen --dir next)
+echo 'tokens: {signing_key: next/token.key, verify: [next/token.pub]}' >>node.yaml
+rotunda node --check
+chmod 600 next/token.key # only root can read it
+for flag in --check --service; do
+  if rotunda node $flag 2>/tmp/refusal; then exit 1; fi
+  grep 'tokens.signing_key.*permission denied.*the user rotunda' /tmp/refusal
+done
+chmod 640 next/token.key
 sed -n 's/^ExecStart=//p' /usr/lib/systemd/system/rotunda.service >/tmp/command
 setpriv --reuid rotunda --regid rotunda --init-groups sh -c "exec $(cat /tmp/command)" 2>/tmp/log &
 tries=0
