@@ -61,6 +61,7 @@ func (n *Node) serviceAdminRoutes(s *services) *http.ServeMux {
 	if s.logAdmin != nil {
 		s.logAdmin.Routes(mux)
 	}
+	n.hostLinks(s).AdminRoutes(mux, n.Started)
 	for pattern, h := range s.features.Admin() {
 		mux.HandleFunc(pattern, h)
 	}

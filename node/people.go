@@ -19,6 +19,7 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
+	"rotunda/node/hostlink"
 	"rotunda/node/internal/floods"
 )
 
@@ -80,4 +81,12 @@ func (s *services) removeBanned(ctx context.Context) error {
 		s.api.RemoveBanned(ctx)
 	}
 	return nil
+}
+
+// hostLinks returns the links of `rotunda invite --host`.
+func (n *Node) hostLinks(s *services) hostlink.Links {
+	return hostlink.Links{
+		Rows: s.log.Table(hostlink.Table), People: s.people, PublicURL: n.cfg.HTTP.Public(), Audit: n.auditAdmin,
+		Keys: func() (*token.Signer, []string) { k := n.settings.Load().keys; return k.signer, k.ids },
+	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"rotunda"
 	"rotunda/internal/wait"
 	"rotunda/node/client/api"
+	"rotunda/node/hostlink"
 	"rotunda/node/join"
 )
 
@@ -20,22 +22,28 @@ import (
 const inviteWait = 20 * time.Second
 
 func newInvite(t *terminal) *cobra.Command {
-	var admin, region, life, note string
+	var admin, region, host, life, note string
 	var edge, pool, asJSON bool
 	c := &cobra.Command{
-		Use:   "invite --region REGION",
-		Short: "Print the command with which another machine joins the mesh",
-		Long: `Print the command with which another machine joins the mesh. Run this on a core node.
+		Use:   "invite (--region REGION | --host NAME)",
+		Short: "Invite a machine to join the mesh, or a colleague to host rooms",
+		Long: `Print the command with which another machine joins the mesh, or a link for hosting rooms. Run this on a core node.
 
   rotunda invite --region us-east          # one core node
   rotunda invite --region us-east --edge   # one permanent edge
   rotunda invite --region us-east --pool   # any number of autoscaled edges
+  rotunda invite --host "Ada Lovelace"     # a colleague who may create rooms
 
 An invitation for one node works once, and for an hour. A core node receives all keys of the mesh, so treat its
 invitation like a password. An edge receives no signing key, and cannot become a core node. A pool's token works
-for a year; see docs/operate/autoscaling.md.`,
+for a year; see docs/operate/autoscaling.md.
+
+A link for hosting works for 30 days, and does not open the console. Links with the same name belong to the same user.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if c.Flags().Changed("host") {
+				return t.inviteHost(c.Context(), adminOf(admin), hostlink.Request{Host: host, Life: cmp.Or(life, "30d"), Note: note}, asJSON)
+			}
 			region = strings.ToLower(region)
 			d, err := parseLife(cmp.Or(life, map[bool]string{false: "1h", true: "1y"}[pool]))
 			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
@@ -43,13 +51,7 @@ for a year; see docs/operate/autoscaling.md.`,
 			}
 			var created join.CreatedToken
 			at, request := adminOf(admin), map[string]any{"region": region, "life": d.String(), "note": note, "trusted": !edge && !pool, "permanent": !pool}
-			for end := time.Now().Add(inviteWait); ; {
-				err = at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)
-				if !api.HasStatus(err, http.StatusServiceUnavailable) || time.Now().After(end) || !wait.Sleep(c.Context(), 250*time.Millisecond) {
-					break
-				}
-			}
-			if err != nil {
+			if err := postWhenStarted(c.Context(), at, "/v1/join-tokens", request, &created); err != nil {
 				return explain(at, err)
 			}
 			if created.Invitation == "" {
@@ -58,14 +60,18 @@ for a year; see docs/operate/autoscaling.md.`,
 			return t.printInvitation(created, asJSON)
 		},
 	}
-	c.Flags().StringVar(&region, "region", "", "region of the new node (required)")
+	c.Flags().StringVar(&region, "region", "", "region of the new node")
+	c.Flags().StringVar(&host, "host", "", "print a link with which the person of this name can host rooms")
 	c.Flags().BoolVar(&edge, "edge", false, "invite an edge instead of a core node")
 	c.Flags().BoolVar(&pool, "pool", false, "create a reusable token for autoscaled edges")
-	c.Flags().StringVar(&life, "life", "", "how long the token admits nodes, such as 15m, 90d or 1y (default: 1h, or 1y with --pool)")
+	c.Flags().StringVar(&life, "life", "", "validity period, such as 15m, 90d or 1y (default: 1h; 1y with --pool; 30d with --host)")
 	c.Flags().StringVar(&note, "note", "", "description to show in the list")
-	_ = c.MarkFlagRequired("region") // fails only if the flag does not exist
+	c.MarkFlagsOneRequired("region", "host")
+	for _, forNodes := range []string{"region", "edge", "pool"} {
+		c.MarkFlagsMutuallyExclusive("host", forNodes)
+	}
 	adminFlags(c, &admin, &asJSON)
-	c.AddCommand(newJoinTokensList(t), newJoinTokensRevoke(t))
+	c.AddCommand(newInviteList(t), newJoinTokensRevoke(t))
 	return c
 }
 
@@ -85,4 +91,69 @@ func (t *terminal) printInvitation(created join.CreatedToken, asJSON bool) error
 		fmt.Fprintf(t.out, "rotunda node --join %s\n", created.Invitation)
 	}
 	return nil
+}
+
+// postWhenStarted sends a POST request, and repeats it while the node is starting.
+func postWhenStarted(ctx context.Context, at *api.Client, path string, request, into any) error {
+	for end := time.Now().Add(inviteWait); ; {
+		err := at.Call(ctx, http.MethodPost, path, request, into)
+		if !api.HasStatus(err, http.StatusServiceUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, 250*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+// inviteHost creates a link for hosting and prints it. request.Life has the format of --life.
+func (t *terminal) inviteHost(ctx context.Context, at *api.Client, request hostlink.Request, asJSON bool) error {
+	life, err := parseLife(request.Life)
+	if err != nil {
+		return usageError{err}
+	}
+	request.Life = life.String()
+	var link hostlink.Status
+	switch err := postWhenStarted(ctx, at, "/v1/host-links", request, &link); {
+	case api.HasStatus(err, http.StatusNotFound):
+		return fmt.Errorf("the node at %s is too old for --host: upgrade it", at.Base)
+	case err != nil:
+		return explain(at, err)
+	case asJSON:
+		return t.printJSON(link)
+	}
+	fmt.Fprintf(t.err, "Send this link only to %s. It works until %s, and cannot be shown again.\nTo revoke it, run `rotunda invite revoke %s`.\n",
+		link.Host, link.Expires.Format(time.RFC3339), link.ID)
+	return t.printLines([]string{link.URL})
+}
+
+func newInviteList(t *terminal) *cobra.Command {
+	var admin string
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "list",
+		Short: "List the tokens and the links for hosting, without their secrets",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			var tokens []join.Info
+			if err := fromAdmin(c.Context(), admin, "/v1/join-tokens", &tokens); err != nil {
+				return err
+			}
+			var links []hostlink.Status // earlier releases do not have the route
+			if err := fromAdmin(c.Context(), admin, "/v1/host-links", &links); err != nil && !api.HasStatus(err, http.StatusNotFound) {
+				return err
+			}
+			all, rows := []any{}, [][]string{joinTokenHeader()}
+			for _, i := range tokens {
+				all, rows = append(all, i), append(rows, joinTokenRow(i))
+			}
+			for _, l := range links {
+				note := strings.TrimSuffix(l.Host+": "+l.Note, ": ")
+				all, rows = append(all, l), append(rows, []string{l.ID, "-", l.State, l.Expires.Format(time.RFC3339), "host", note})
+			}
+			if asJSON {
+				return t.printJSON(all)
+			}
+			return t.printTable(rows)
+		},
+	}
+	adminFlags(c, &admin, &asJSON)
+	return c
 }

@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
+	"rotunda/node/hostlink"
 	"rotunda/node/identity"
 	"rotunda/node/join"
 )
@@ -38,15 +39,19 @@ version 0.3.0, admits core nodes and gives access to all of them. Keep both kind
 
 func newJoinTokensList(t *terminal) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the tokens, without their secrets"}
-	return listing(t, list, "/v1/join-tokens", []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"}, func(i join.Info) []string {
-		kind := "edge"
-		if i.Permanent {
-			kind = "one " + roleName(!i.Trusted)
-		} else if i.Trusted {
-			kind = "trusted"
-		}
-		return []string{i.ID, string(i.Region), i.State(time.Now()), i.Expires.UTC().Format(time.RFC3339), kind, cmp.Or(i.Note, string(i.Node), "-")}
-	})
+	return listing(t, list, "/v1/join-tokens", joinTokenHeader(), joinTokenRow)
+}
+
+func joinTokenHeader() []string { return []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"} }
+
+func joinTokenRow(i join.Info) []string {
+	kind := "edge"
+	if i.Permanent {
+		kind = "one " + roleName(!i.Trusted)
+	} else if i.Trusted {
+		kind = "trusted"
+	}
+	return []string{i.ID, string(i.Region), i.State(time.Now()), i.Expires.UTC().Format(time.RFC3339), kind, cmp.Or(i.Note, string(i.Node), "-")}
 }
 
 func newJoinTokensCreate(t *terminal) *cobra.Command {
@@ -103,17 +108,22 @@ func newJoinTokensRevoke(t *terminal) *cobra.Command {
 	var admin string
 	c := &cobra.Command{
 		Use:   "revoke ID",
-		Short: "Revoke a token and remove the nodes that use it",
+		Short: "Revoke a link for hosting, or a token and the nodes that use it",
 		Long: `Revoke a token. It admits no more nodes and renews no more certificates. The nodes that use it start to drain
 within a minute and then exit. A node that ignores the revocation is removed when its certificate expires
-(autoscale.cert_life). A permanent node that has already used an invitation is not affected.`,
+(autoscale.cert_life). A permanent node that has already used an invitation is not affected.
+
+A link for hosting stops working at once, also in browsers that have already opened it.`,
 		Args: oneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
-			if strings.HasPrefix(args[0], "rotunda-") {
+			if strings.HasPrefix(args[0], "rotunda-") || strings.Contains(args[0], "token=") {
 				return usagef("specify the token's ID, not the token; `rotunda invite list` shows the IDs")
 			}
-			at := adminOf(admin)
-			if err := explain(at, at.Call(c.Context(), http.MethodDelete, "/v1/join-tokens/"+url.PathEscape(args[0]), nil, &struct{}{})); err != nil {
+			at, path, id := adminOf(admin), "/v1/join-tokens/", strings.ToLower(strings.TrimSpace(args[0]))
+			if strings.HasPrefix(id, hostlink.IDPrefix) {
+				path = "/v1/host-links/"
+			}
+			if err := explain(at, at.Call(c.Context(), http.MethodDelete, path+url.PathEscape(id), nil, &struct{}{})); err != nil {
 				return err
 			}
 			fmt.Fprintf(t.out, "revoked %s\n", args[0])

@@ -65,6 +65,10 @@ func TestModerationFromATerminal(t *testing.T) {
 
 	awaitOutput(t, here, "warning: node us-east-1 has no valid issuer for region mars", "join-tokens", "create", "--region", "mars", "--life", "90d")
 	awaitOutput(t, here, `createJoinToken .* region mars, valid for 90d`, "audit")
+	hostLink := awaitOutput(t, here, `(?s)^http\S+/#token=\S+\n.*invite revoke (host-\w+)`, "invite", "--host", "Grace Hopper")[1]
+	awaitOutput(t, there, `(?s)mars +active.*`+hostLink+` +- +active +\S+ +host +Grace Hopper\n`, "invite", "list")
+	awaitOutput(t, there, "^revoked "+hostLink, "invite", "revoke", hostLink)
+	awaitOutput(t, here, hostLink+` +- +revoked`, "invite", "list")
 	awaitOutput(t, here, `(?m)voting +yes +yes$`, "log", "members")
 	if _, err := ada.Room(t.Context(), id); err != nil { // keeps the room loaded
 		t.Fatal(err)

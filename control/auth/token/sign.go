@@ -37,6 +37,9 @@ func (s *Signer) String() string { return "signer " + s.kid }
 // GoString is like String, so that %#v does not reveal the key either.
 func (s *Signer) GoString() string { return s.String() }
 
+// KeyID returns the kid of the tokens that s signs.
+func (s *Signer) KeyID() string { return s.kid }
+
 // Mint signs c. It rejects claims that Check would reject: a malformed user, room, role or ID, a name that is too long, or a missing expiry
 // time. It sanitizes the name and truncates times to whole seconds.
 func (s *Signer) Mint(c Claims) (string, error) { return s.mint(c, Audience) }
