@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"rotunda/internal/jobstatus"
+	"rotunda/internal/problem"
 )
 
 // Health holds the metrics that reveal outages: silence, readiness, and this node's view of the other nodes.
@@ -18,6 +19,7 @@ type Health struct {
 	SilentJoins     *Counter
 
 	droppedLines *func() uint64
+	problems     *GaugeVec
 	view         *viewCollector
 	dependencies *dependencyCollector
 }
@@ -34,6 +36,11 @@ func newHealth(f factory) Health {
 		view:            &viewCollector{},
 		dependencies:    &dependencyCollector{},
 	}
+	var kinds []string
+	for _, kind := range problem.Kinds {
+		kinds = append(kinds, string(kind))
+	}
+	h.problems = f.gauges("rotunda_problems", "Problems that `rotunda health` lists for this node, by kind.", "kind", kinds)
 	dropped := prometheus.CounterOpts{Name: "rotunda_logger_dropped_lines_total", Help: "Lines of log output that were dropped because their reader was too slow."}
 	f.r.MustRegister(h.view, h.dependencies, prometheus.NewCounterFunc(dropped, func() float64 {
 		if count := *h.droppedLines; count != nil {
@@ -46,6 +53,17 @@ func newHealth(f factory) Health {
 
 // SetDroppedLogLines sets the source of rotunda_logger_dropped_lines_total, which may be nil. Call it before the first scrape.
 func (h *Health) SetDroppedLogLines(count func() uint64) { *h.droppedLines = count }
+
+// SetProblems exports the number of problems of each kind.
+func (h *Health) SetProblems(all []problem.Problem) {
+	counts := map[problem.Kind]float64{}
+	for _, p := range all {
+		counts[p.Kind]++
+	}
+	for _, kind := range problem.Kinds {
+		h.problems.With(string(kind)).Set(counts[kind])
+	}
+}
 
 // View is a node's view of the mesh.
 type View struct {

@@ -18,6 +18,7 @@ import (
 	"rotunda/node/identity"
 	"rotunda/node/identity/acme"
 	"rotunda/node/internal/candidates"
+	"rotunda/node/internal/fdlimit"
 	"rotunda/node/join"
 	"rotunda/node/webserver"
 )
@@ -163,4 +164,21 @@ func tryEtcd(ctx context.Context, cfg config.Config, logger *slog.Logger) error 
 	ctx, cancel := context.WithTimeout(ctx, checkLogTimeout)
 	defer cancel()
 	return log.CheckAccess(ctx)
+}
+
+// sufficientFileLimit is the open file limit at which CheckDescriptors stops warning. Few nodes reach the default
+// connection limits.
+const sufficientFileLimit = 16384
+
+// CheckDescriptors returns an error if the open file limit is low and allows fewer connections than the configuration
+// does.
+func CheckDescriptors(cfg config.Config) error { return checkDescriptors(cfg, fdlimit.Limit()) }
+
+func checkDescriptors(cfg config.Config, limit int) error {
+	wanted := cfg.Limits.Streams + cfg.Limits.Players
+	if admitted := fdlimit.Admitted(limit); limit > 0 && limit < sufficientFileLimit && admitted < wanted {
+		return fmt.Errorf("the limit of %d open files allows fewer than %d connections, but limits.streams and limits.players allow %d: %s",
+			limit, admitted, wanted, fdlimit.RaiseHint)
+	}
+	return nil
 }

@@ -2,8 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"rotunda/internal/dependency"
@@ -11,6 +15,7 @@ import (
 	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/env"
+	"rotunda/node/internal/disk"
 	"rotunda/node/internal/portcheck"
 )
 
@@ -73,4 +78,51 @@ func (n *Node) watchEtcd(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// diskProbeEvery is how often a node checks its disks.
+const diskProbeEvery = 15 * time.Second
+
+// diskProbes returns a probe for the data directory, and for each of its large directories that is on another disk.
+func diskProbes(cfg config.Config, e env.Env) []dependency.Probe {
+	probes := []dependency.Probe{disk.Probe(e.Disks, cfg.Data)}
+	for _, name := range []string{"log", "recordings"} {
+		if dir := filepath.Join(cfg.Data, name); disk.Separate(e.Disks, dir) {
+			probes = append(probes, disk.Probe(e.Disks, dir))
+		}
+	}
+	return probes
+}
+
+// monitorDisks records the status of the node's disks until ctx ends.
+func (n *Node) monitorDisks(ctx context.Context) error {
+	var monitors sync.WaitGroup
+	for _, p := range diskProbes(n.cfg, n.env) {
+		monitors.Go(func() { n.dependencies.Monitor(ctx, p, diskProbeEvery) })
+	}
+	monitors.Wait()
+	return nil
+}
+
+// machineProbes checks the limits of the operating system. A node works without them, but not at its full capacity.
+func machineProbes(cfg config.Config, e env.Env) (probes []dependency.Probe) {
+	q := e.Quota()
+	add := func(name string, ok bool, found, key, remedy string) {
+		probes = append(probes, dependency.Probe{Kind: dependency.Machine, Name: name, Advisory: true, Try: func(context.Context) (string, error) {
+			if ok {
+				return found, nil
+			}
+			return "", &dependency.Fault{Cause: dependency.Configuration, Key: key, Remedy: remedy, Err: errors.New(found)}
+		}})
+	}
+	if q.SocketBuffer > 0 {
+		add("socket buffers", q.SocketBuffer >= socketBuffer, fmt.Sprintf("the kernel grants %d KiB", q.SocketBuffer>>10), "",
+			fmt.Sprintf("set net.core.rmem_max and net.core.wmem_max to %d, or bursts of packets are dropped", socketBuffer))
+	}
+	if q.Memory > 0 {
+		listeners := max(int(memoryFull*float64(q.Memory)-idleMemory)/listenerMemory, 0)
+		add("memory", listeners >= cfg.Limits.Listeners, fmt.Sprintf("%d MiB hold about %d listeners", q.Memory>>20, listeners), "limits.listeners",
+			"raise the memory limit, or lower limits.listeners")
+	}
+	return probes
 }

@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/internal/jobstatus"
 	"rotunda/metrics"
+	"rotunda/node/rooms"
 )
 
 // loadEvery is how often a node reports its load.
@@ -60,4 +62,55 @@ func age(now, since time.Time) float64 {
 		return 0
 	}
 	return max(0, now.Sub(since).Seconds())
+}
+
+const (
+	// memoryFull is the share of its memory at which a node admits no more listeners. The garbage collector needs the rest.
+	memoryFull = 0.8
+	// idleMemory and listenerMemory estimate the bytes that a node needs by itself, and for each listener over HTTPS.
+	idleMemory, listenerMemory = 100 << 20, 64 << 10
+)
+
+// measureUtilization publishes the use of each resource, and returns the highest. That is the node's load.
+func (n *Node) measureUtilization(cpu float64, open rooms.Sessions) (highest float64) {
+	media, memory := n.media.Utilization(), 0.0
+	if n.quota.Memory > 0 {
+		memory = float64(n.env.Memory()) / (memoryFull * float64(n.quota.Memory))
+	}
+	n.media.SetMemoryFull(memory >= 1)
+	players := float64(open.Players+open.Sockets) / float64(n.settings.Load().cfg.Limits.Players)
+	for resource, share := range map[string]float64{
+		"cpu": cpu, "loop": media.Loop, "bandwidth": media.Bandwidth, "memory": memory, "places": max(media.Places, players),
+	} {
+		n.metrics.Utilization.With(resource).Set(min(share, 1))
+		highest = max(highest, min(share, 1))
+	}
+	n.metrics.Load.Set(highest)
+	return highest
+}
+
+// cpuMeter measures how much of its CPU quota the node uses.
+type cpuMeter struct {
+	read  func() time.Duration
+	cores float64
+	at    time.Time
+	used  time.Duration
+}
+
+// share returns the share of the quota that was used since the last call. The first call returns 0.
+func (m *cpuMeter) share(now time.Time) float64 {
+	last := *m
+	m.at, m.used = now, m.read()
+	if last.at.IsZero() || !now.After(last.at) {
+		return 0
+	}
+	return min(1, max(0, float64(m.used-last.used)/float64(now.Sub(last.at))/m.cores))
+}
+
+// memoryProblem says if the memory is full, and returns "" otherwise.
+func (n *Node) memoryProblem() string {
+	if !n.media.MemoryFull() {
+		return ""
+	}
+	return fmt.Sprintf("the memory of %d MiB is nearly used up, so new listeners are refused", n.quota.Memory>>20)
 }

@@ -26,6 +26,7 @@ import (
 	"rotunda/control/outbox"
 	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
+	"rotunda/internal/problem"
 	"rotunda/internal/wait"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
@@ -92,6 +93,7 @@ type Node struct {
 	monitor      *cascade.Monitor
 	watchdog     watchdog.Watchdog // of the media path
 	outcomes     outcome.Recorder
+	problems     problem.List
 	verdict      atomic.Pointer[verdict]
 	floods       floods.Floods
 	jobs         *jobstatus.Board
@@ -161,6 +163,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n.setSettings(initial)
 	n.Reloaded(nil)
 	n.refreshExpiries()
+	n.registerProblems()
 	n.publishHealth(n.members.View()) // so that the first scrape has all metrics
 	return n, nil
 }
@@ -173,6 +176,7 @@ func (n *Node) Run(ctx context.Context) error {
 	go func() { mediaDone <- n.media.Run(mediaCtx) }()
 	err := runAll(ctx,
 		n.serveAdmin,
+		n.exportProblems,
 		func(ctx context.Context) error { n.watchdog.Run(ctx, n.logger); return nil },
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },

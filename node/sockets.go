@@ -3,18 +3,18 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
 	"strconv"
-	"sync/atomic"
-	"time"
 
 	"rotunda/internal/network"
 	"rotunda/node/audio/opus"
 	"rotunda/node/config"
 	"rotunda/node/internal/candidates"
+	"rotunda/node/internal/fdlimit"
 	"rotunda/node/internal/proxyprotocol"
 	"rotunda/node/media"
 	"rotunda/node/webserver"
@@ -26,8 +26,7 @@ type sockets struct {
 	metrics    net.Listener // serves only metrics and health checks; nil unless admin.metrics_listen is set
 	joins      net.Listener // admits other nodes; nil unless tls.ca_key or autoscale.issuers is set
 	candidates candidates.Addresses
-
-	lastRefusal atomic.Pointer[time.Time] // when a connection was last refused for lack of descriptors; nil: never
+	refusals   fdlimit.Refusals
 }
 
 // openSockets opens the TCP listeners and the media server.
@@ -146,4 +145,14 @@ func listenMedia(n network.Network, address string, shared bool) (net.PacketConn
 			return nil, nil, err
 		}
 	}
+}
+
+// reserveDescriptors wraps a public listener so that it refuses connections when file descriptors run low. The
+// remaining descriptors are reserved for the control log and recordings.
+func (n *Node) reserveDescriptors(l net.Listener, http bool, secure *tls.Config) *fdlimit.Listener {
+	return fdlimit.New(l, fdlimit.Config{Limit: fdlimit.Limit(), HTTP: http, TLS: secure, Refused: func() {
+		if n.sockets.refusals.Record() {
+			n.logger.Warn(n.sockets.refusals.Problem())
+		}
+	}})
 }

@@ -8,14 +8,6 @@ import (
 	"rotunda/node/config"
 )
 
-func TestSkewWarning(t *testing.T) {
-	for skew, want := range map[time.Duration]string{time.Second: "", -time.Second: "", -10 * time.Second: "10s behind", 1520 * time.Millisecond: "1.5s ahead of"} {
-		if got := skewWarning(skew); !strings.Contains(got, want) || (got == "") != (want == "") {
-			t.Errorf("skewWarning(%v) = %q, want %q in it", skew, got, want)
-		}
-	}
-}
-
 func TestCheckNamesTheDescriptorLimit(t *testing.T) {
 	cfg := config.Config{}.WithDefaults()
 	if err := checkDescriptors(cfg, 1024); err == nil || !strings.Contains(err.Error(), "1024 open files") {

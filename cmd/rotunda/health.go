@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,8 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda"
 	"rotunda/internal/dependency"
+	"rotunda/internal/problem"
 	"rotunda/node/client/api"
+	"rotunda/node/client/console"
 )
 
 // healthWithin bounds the question: who asks every few seconds does not want answers to queue.
@@ -76,4 +80,37 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 	c.Flags().BoolVar(&all, "dependencies", false, "also print the last success and the last error of each outside service")
 	c.MarkFlagsMutuallyExclusive("ready", "dependencies")
 	return c
+}
+
+// readiness is the response of /readyz on the admin port.
+type readiness struct {
+	Node             rotunda.NodeID
+	Reason, Degraded string
+	Problems         []problem.Problem
+}
+
+// readinessOf returns a node's readiness. It is not an error if the node is not ready.
+func readinessOf(ctx context.Context, admin string) (ready readiness, err error) {
+	err = fromAdmin(ctx, admin, "/readyz", &ready)
+	if refused, ok := errors.AsType[*api.Error](err); ok && refused.Status == http.StatusServiceUnavailable {
+		err = json.Unmarshal(refused.Body, &ready)
+	}
+	return ready, err
+}
+
+// reportsOf returns the problems of the nodes that answer. An edge, a starting node and an earlier release know only their own.
+func reportsOf(ctx context.Context, admin string) (reports console.Reports) {
+	ctx, cancel := context.WithTimeout(ctx, 2*healthWithin)
+	defer cancel()
+	if fromAdmin(ctx, admin, "/v1/problems", &reports) == nil {
+		return reports
+	}
+	own, err := readinessOf(ctx, admin)
+	if err != nil {
+		return nil
+	}
+	if len(own.Problems) == 0 && own.Degraded != "" {
+		own.Problems = []problem.Problem{{Kind: problem.Other, Text: own.Degraded}}
+	}
+	return console.Reports{own.Node: append([]problem.Problem{}, own.Problems...)}
 }

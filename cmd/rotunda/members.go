@@ -16,6 +16,8 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/english"
+	"rotunda/internal/problem"
 	"rotunda/node/client/api"
 	"rotunda/node/client/console"
 )
@@ -24,23 +26,66 @@ import (
 const adminDefault = "127.0.0.1:9090"
 
 func newMembers(t *terminal) *cobra.Command {
+	var admin string
+	var asJSON bool
 	c := &cobra.Command{
 		Use:   "members",
 		Short: "List the nodes of a mesh",
 		Long: `List the nodes of a mesh, as seen by the node at --admin. The column PROBLEM shows which nodes are missing,
-unreachable, isolated or not ready, or have listeners who receive no audio.
+unreachable, isolated or not ready, or have listeners who receive no audio. For other nodes, it shows the kinds of
+their problems. Each node's problems follow the table, as "rotunda health" prints them there.
 
   rotunda members
   rotunda members --admin 127.0.0.1:9091 --json`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			var members []reportedMember
+			if err := fromAdmin(c.Context(), admin, "/v1/members", &members); err != nil {
+				return err
+			}
+			reports, running := reportsOf(c.Context(), admin), console.Reports{}
+			for i, m := range members {
+				if m.State.Up() { // a report can be a few seconds old
+					members[i].Problems, running[m.ID] = reports[m.ID], reports[m.ID]
+				}
+			}
+			if asJSON {
+				return t.printJSON(members)
+			}
+			return t.printMembers(members, running)
+		},
 	}
+	adminFlags(c, &admin, &asJSON)
 	c.AddCommand(newMembersForget(t), newMembersRevoke(t))
-	header := []string{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "LOAD", "VERSION", "ROLE", "PROBLEM"}
-	return listing(t, c, "/v1/members", header, func(m rotunda.Member) []string {
-		return []string{
-			string(m.ID), string(m.Region), string(m.State), m.Addresses.HTTP, fmt.Sprint(m.Load.Listeners),
-			fmt.Sprint(m.Load.Speakers), fmt.Sprintf("%.0f %%", m.Load.Utilization*100), m.Version, roleName(m.Edge), console.Problem(m),
+	return c
+}
+
+// reportedMember is a member with the problems that it reports. Problems is nil if they are unknown.
+type reportedMember struct {
+	rotunda.Member
+	Problems []problem.Problem `json:"problems,omitzero"`
+}
+
+func (t *terminal) printMembers(members []reportedMember, reports console.Reports) error {
+	rows := [][]string{{"NODE", "REGION", "STATE", "URL", "LISTENERS", "SPEAKERS", "LOAD", "VERSION", "ROLE", "PROBLEM"}}
+	var unknown []rotunda.NodeID
+	for _, m := range members {
+		rows = append(rows, []string{
+			string(m.ID), string(m.Region), string(m.State), m.Addresses.HTTP, fmt.Sprint(m.Load.Listeners), fmt.Sprint(m.Load.Speakers),
+			fmt.Sprintf("%.0f %%", m.Load.Utilization*100), m.Version, roleName(m.Edge), cmp.Or(console.Problem(m.Member), reports.Kinds(m.ID)),
+		})
+		if m.State.Up() && m.Problems == nil {
+			unknown = append(unknown, m.ID)
 		}
-	})
+	}
+	err := t.printTable(rows)
+	if lines := reports.Lines(func(nodes []string) string { return strings.Join(nodes, ", ") }); err == nil && len(lines) > 0 {
+		err = t.printLines(append([]string{""}, lines...))
+	}
+	if len(unknown) > 0 {
+		fmt.Fprintf(t.err, "warning: this node has no report of the problems of %s: run `rotunda health` there\n", english.List(unknown))
+	}
+	return err
 }
 
 func roleName(edge bool) string {

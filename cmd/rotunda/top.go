@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -56,6 +55,7 @@ func newTop(t *terminal) *cobra.Command {
   rotunda top --json --every 10s   # print one JSON object per line
 
 Lines that begin with "!" name the regions with missing, isolated or unready nodes, or with listeners who receive no audio.
+The problems that each node reports follow them; "rotunda members" prints those in full.
 
 Columns for a room:
   AGE      age of the program's frames when they reach a node, by the clocks of both nodes
@@ -199,14 +199,7 @@ func (t *terminal) printLines(lines []string) error {
 
 // lookAtMesh asks one node for all that top shows.
 func lookAtMesh(ctx context.Context, admin string) (console.Top, error) {
-	var ready struct {
-		Node             rotunda.NodeID
-		Reason, Degraded string
-	}
-	err := fromAdmin(ctx, admin, "/readyz", &ready)
-	if busy, ok := errors.AsType[*api.Error](err); ok && busy.Status == http.StatusServiceUnavailable {
-		err = json.Unmarshal(busy.Body, &ready) // draining, or starting: it says so
-	}
+	ready, err := readinessOf(ctx, admin)
 	if err != nil {
 		return console.Top{}, err
 	}
@@ -226,8 +219,11 @@ func lookAtMesh(ctx context.Context, admin string) (console.Top, error) {
 			})
 		}
 	}
+	reports := make(chan console.Reports, 1) // like the traces, they may wait for an unreachable node
+	go func() { reports <- reportsOf(ctx, admin) }()
 	top := console.Sum(time.Now(), ready.Node, members, live, tracesOf(ctx, admin, live))
 	top.Ready = cmp.Or(ready.Reason, ready.Degraded)
+	top.SetReports(<-reports)
 	return top, nil
 }
 

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"rotunda/internal/problem"
 )
 
 // Kind is a type of dependency. Its value is a metric label.
@@ -152,4 +154,17 @@ func (b *Board) Warnings(except ...Kind) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// ReportProblems registers the failing dependencies. Webhooks have their own kind, because all nodes share them.
+func (b *Board) ReportProblems(l *problem.List) {
+	l.Register(problem.Dependency, func() []string { return b.Warnings(Webhook) })
+	l.Register(problem.Webhook, func() (texts []string) {
+		for _, s := range b.All() {
+			if s.Failing() && s.Kind == Webhook {
+				texts = append(texts, s.String())
+			}
+		}
+		return texts
+	})
 }

@@ -236,8 +236,8 @@ type Leaf struct {
 	WarnFrom            time.Time
 }
 
-// Status returns the certificates in use, and a warning for each ACME host that has none.
-func (s *Store) Status() (leaves []Leaf, warnings []string) {
+// Leaves returns the certificates in use.
+func (s *Store) Leaves() (leaves []Leaf) {
 	add := func(c *x509.Certificate, e Expiry) {
 		leaves = append(leaves, Leaf{e.Kind, c.NotBefore, c.NotAfter, e.WarnFrom})
 	}
@@ -249,9 +249,6 @@ func (s *Store) Status() (leaves []Leaf, warnings []string) {
 		if c := s.acme.NextToExpire(); c != nil {
 			add(c, webExpiry("", c, acmeOverdueBefore, ""))
 		}
-		for _, name := range s.acme.Missing() {
-			warnings = append(warnings, "there is no valid web certificate for "+name)
-		}
 	}
-	return leaves, warnings
+	return leaves
 }

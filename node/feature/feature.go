@@ -21,6 +21,7 @@ import (
 	"rotunda/internal/dependency"
 	"rotunda/internal/jobstatus"
 	"rotunda/internal/peercall"
+	"rotunda/internal/problem"
 	"rotunda/metrics"
 	"rotunda/node/certs"
 	"rotunda/node/config"
@@ -156,7 +157,7 @@ type Status struct {
 	Began        time.Time
 	Certificates []certs.Leaf
 	Dependencies []dependency.Status
-	Warnings     []string
+	Problems     []problem.Problem
 }
 
 // AuditAdmin records an action that came through the admin port.

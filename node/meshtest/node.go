@@ -96,4 +96,4 @@ func (n *Node) AdminRequest(method, path string, body io.Reader, header ...strin
 }
 
 // Warnings returns the warnings that the console shows for n.
-func (n *Node) Warnings() string { return fmt.Sprint(n.node.Status().Warnings) }
+func (n *Node) Warnings() string { return fmt.Sprint(n.node.Status().Problems) }

@@ -81,6 +81,8 @@ var dashboards = []dashboard{
 			{title: "Nodes that refuse clients", about: "Nodes that are not ready because they are starting, draining or cut off, and those that are cut off.", unit: "short", series: []series{{byNodeRegion(`(1 - rotunda_ready{job=~"$job"})`, ""), "{{region}} not ready"}, {byNodeRegion(`rotunda_isolated{job=~"$job"}`, ""), "{{region}} cut off"}}},
 			{title: "Missing and unreachable nodes", about: "Number of nodes that report a peer as missing, or as running but unable to exchange audio. Empty in a healthy mesh.", unit: "short", series: []series{{`sum by (peer) (rotunda_peer_missing{job=~"$job"})`, "{{peer}} missing"}, {`sum by (peer) (rotunda_peer_unreachable{job=~"$job"})`, "{{peer}} unreachable"}}},
 			{title: "Reachable nodes", about: "Nodes in each region that the other nodes can reach, as the median of their reports.", unit: "short", series: []series{{`quantile by (peer_region) (0.5, rotunda_region_reachable_nodes{job=~"$job"})`, "{{peer_region}}"}}},
+			{title: "Health problems", about: "Nodes that report a problem of each kind. Run rotunda members for the details.", unit: "short",
+				series: []series{{`sum by (kind) (rotunda_problems{job=~"$job"} > bool 0)`, "{{kind}}"}}},
 
 			{row: "Usage", title: "Listener-minutes per hour", about: "Listening time served by each region, as an hourly rate.", unit: "short", series: []series{{"60 * " + byNodeRegion(perSecond("rotunda_listener_seconds_total"), ""), "{{region}}"}}},
 			{title: "Traffic to clients", about: "Audio traffic from each region to clients, without IP and transport headers.", unit: "bps", series: []series{{"8 * " + byNodeRegion(perSecond("rotunda_egress_bytes_total"), ", protocol") + " > 0", "{{region}} {{protocol}}"}}},

@@ -2,10 +2,13 @@ package console
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"rotunda"
+	"rotunda/internal/english"
+	"rotunda/internal/problem"
 	"rotunda/node/internal/health"
 	"rotunda/node/rooms/trace"
 )
@@ -16,8 +19,53 @@ const problemLinesMax = 6
 // Problem describes what is wrong with a member. It returns "" if nothing is.
 func Problem(m rotunda.Member) string { return health.Problem(m) }
 
+// Reports holds the problems of each node that has reported them.
+type Reports map[rotunda.NodeID][]problem.Problem
+
+// Kinds lists the kinds of a node's problems.
+func (r Reports) Kinds(node rotunda.NodeID) string {
+	var kinds []string
+	for _, p := range r[node] {
+		kinds = append(kinds, string(p.Kind))
+	}
+	return strings.Join(slices.Compact(kinds), ", ")
+}
+
+// Lines returns one line for each problem. Nodes with the same problem share a line, which names them with list.
+func (r Reports) Lines(list func([]string) string) (lines []string) {
+	nodes := map[string][]string{}
+	for _, id := range slices.Sorted(maps.Keys(r)) {
+		for _, p := range r[id] {
+			if nodes[p.Text] == nil {
+				lines = append(lines, p.Text)
+			}
+			nodes[p.Text] = append(nodes[p.Text], string(id))
+		}
+	}
+	for i, text := range lines {
+		lines[i] = Printable(fmt.Sprintf("! %s: %s", list(nodes[text]), text))
+	}
+	return lines
+}
+
+// SetReports adds the nodes' own problems to t.
+func (t *Top) SetReports(r Reports) {
+	for i, n := range t.Nodes {
+		t.Nodes[i].Problems = r[n.Node]
+	}
+}
+
+// reportLines returns the lines for the nodes' own problems, except for those whose text is already in shown.
+func (t Top) reportLines(shown []string) []string {
+	r := Reports{}
+	for _, n := range t.Nodes {
+		r[n.Node] = slices.DeleteFunc(slices.Clone(n.Problems), func(p problem.Problem) bool { return slices.Contains(shown, "! "+p.Text) })
+	}
+	return clip(r.Lines(english.List[string]), problemLinesMax)
+}
+
 // problems returns one line for each region that has a problem. A problem that all running nodes share belongs to no
-// region, and gets a line of its own.
+// region, and gets a line of its own. The nodes' own problems follow.
 func (t Top) problems() []string {
 	var lines []string
 	noLog := len(t.Members) > 0 && !slices.ContainsFunc(t.Members, func(m rotunda.Member) bool { return m.State.Up() && !m.Health.NoLog })
@@ -33,7 +81,7 @@ func (t Top) problems() []string {
 			failed = append(failed, trace.Failed{Node: m.ID, Region: m.Region, Problem: problem})
 		}
 	}
-	return append(lines, problemLines(failed)...)
+	return slices.Concat(lines, problemLines(failed), t.reportLines(lines))
 }
 
 // traceProblems returns one line for each region whose listeners receive no audio or whose nodes could not answer.

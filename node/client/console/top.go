@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/problem"
 	"rotunda/node/internal/health"
 	"rotunda/node/rooms/trace"
 )
@@ -52,6 +53,7 @@ type NodeRow struct {
 	Version   string              `json:"version"`
 	Silent    int                 `json:"silent"` // listeners without audio
 	Problem   string              `json:"problem,omitempty"`
+	Problems  []problem.Problem   `json:"problems,omitempty"` // as the node reports them
 }
 
 // RoomRow is one live room. Listeners, age and loss are known for traced rooms.

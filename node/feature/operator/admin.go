@@ -38,13 +38,14 @@ func describeMissing(err error, text string) error {
 	return err
 }
 
-// adminRoutes returns the moderation commands of the admin port. Lists are plain JSON arrays and errors are
+// adminRoutes returns the feature's routes on the admin port. Lists are plain JSON arrays and errors are
 // {"error": "…"}, like everything else on that port.
 func (a *routes) adminRoutes() map[string]http.HandlerFunc {
 	all := map[string]http.HandlerFunc{}
 	handle := func(pattern string, do func(context.Context, *http.Request, adminBody) (any, error)) {
 		all[pattern] = a.host.OnceStarted(api.Identified(a.serveAdmin(do)).ServeHTTP)
 	}
+	handle("GET /v1/problems", func(ctx context.Context, _ *http.Request, _ adminBody) (any, error) { return a.collector.problems(ctx) })
 	handle("GET /v1/moderation/reports", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
 		reports, err := a.reports(ctx, r.URL.Query().Get("state") != "answered")
 		return a.queued(ctx, reports), err

@@ -16,6 +16,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/internal/peercall"
+	"rotunda/internal/problem"
 	"rotunda/node/feature"
 	"rotunda/node/feature/operator/overview"
 )
@@ -43,11 +44,12 @@ type peerReport struct {
 
 // collected is the result of asking all nodes. It is immutable once done is closed.
 type collected struct {
-	done    chan struct{}
-	at      time.Time // when the last response arrived
-	answers map[rotunda.NodeID]overview.Answer
-	reports map[rotunda.NodeID]peerReport
-	log     []overview.LogMember
+	done     chan struct{}
+	reported chan struct{} // closed before done, when answers and reports are complete
+	at       time.Time     // when the last response arrived
+	answers  map[rotunda.NodeID]overview.Answer
+	reports  map[rotunda.NodeID]peerReport
+	log      []overview.LogMember
 }
 
 // collector gathers the reports of all nodes. It caches the latest collection, and the samples from which link loss is
@@ -65,19 +67,26 @@ type linkSample struct {
 	cascade.LinkStatus
 }
 
-// collect returns the reports of all nodes. Concurrent callers share one collection, which continues if they leave.
-func (c *collector) collect(ctx context.Context) (*collected, error) {
+// start returns the latest collection, which may be in progress. It starts another if that one is stale.
+func (c *collector) start() (*collected, error) {
 	c.mu.Lock()
-	latest := c.latest
-	if latest == nil || latest.stale(time.Now()) {
-		latest = &collected{done: make(chan struct{})}
-		if !c.host.Tasks.Start(func(ctx context.Context) { c.fill(ctx, latest) }) {
-			c.mu.Unlock()
+	defer c.mu.Unlock()
+	if c.latest == nil || c.latest.stale(time.Now()) {
+		next := &collected{done: make(chan struct{}), reported: make(chan struct{})}
+		if !c.host.Tasks.Start(func(ctx context.Context) { c.fill(ctx, next) }) {
 			return nil, api.ErrOverloaded // the node is stopping
 		}
-		c.latest = latest
+		c.latest = next
 	}
-	c.mu.Unlock()
+	return c.latest, nil
+}
+
+// collect returns the reports of all nodes. Concurrent callers share one collection, which continues if they leave.
+func (c *collector) collect(ctx context.Context) (*collected, error) {
+	latest, err := c.start()
+	if err != nil {
+		return nil, err
+	}
 	select {
 	case <-latest.done:
 		return latest, nil
@@ -101,20 +110,23 @@ func (c *collector) fill(ctx context.Context, into *collected) {
 	answers, reports := make([]overview.Answer, len(members)), make([]peerReport, len(members))
 	var calls errgroup.Group
 	calls.SetLimit(reportCallsMax)
-	calls.Go(func() error {
+	var log sync.WaitGroup
+	log.Go(func() {
 		for _, m := range c.host.Node.LogMembers(ctx) {
 			into.log = append(into.log, overview.LogMember(m))
 		}
-		return nil
 	})
 	for i, m := range members {
 		calls.Go(func() error { reports[i], answers[i] = c.askReport(ctx, m.ID); return nil })
 	}
 	_ = calls.Wait() // the calls return no errors
-	into.at, into.answers, into.reports = time.Now(), map[rotunda.NodeID]overview.Answer{}, map[rotunda.NodeID]peerReport{}
+	into.answers, into.reports = map[rotunda.NodeID]overview.Answer{}, map[rotunda.NodeID]peerReport{}
 	for i, m := range members {
 		into.answers[m.ID], into.reports[m.ID] = answers[i], reports[i]
 	}
+	close(into.reported)
+	log.Wait()
+	into.at = time.Now()
 }
 
 func (c *collector) askReport(ctx context.Context, id rotunda.NodeID) (peerReport, overview.Answer) {
@@ -132,6 +144,7 @@ func (c *collector) askReport(ctx context.Context, id rotunda.NodeID) (peerRepor
 	if len(response) > reportBytesMax || json.Unmarshal(response, &r) != nil {
 		return peerReport{}, overview.Unsupported
 	}
+	r.Problems = peerProblems(r.NodeReport)
 	return r, overview.Answered
 }
 
@@ -143,8 +156,8 @@ func (c *collector) serveReport(context.Context, []byte) []byte {
 
 func (c *collector) ownReport() peerReport {
 	status := c.host.Node.Status()
-	r := peerReport{NodeReport: overview.NodeReport{Started: status.Began.UTC(), Links: c.measure(time.Now(), c.host.Mesh.Links()), Warnings: status.Warnings}}
-	r.Dependencies = status.Dependencies
+	r := peerReport{NodeReport: overview.NodeReport{Started: status.Began.UTC(), Links: c.measure(time.Now(), c.host.Mesh.Links())}}
+	r.Dependencies, r.Problems, r.Warnings = status.Dependencies, status.Problems, problem.Texts(status.Problems)
 	if listening, ok := feature.Find[feature.Listening](c.host.Features); ok {
 		for _, minutes := range listening.LastHour() {
 			r.Listening = append(r.Listening, overview.NodeListening(minutes))

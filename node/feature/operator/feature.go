@@ -13,6 +13,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/internal/dependency"
 	"rotunda/internal/peercall"
+	"rotunda/internal/problem"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
 	"rotunda/node/media/httpstream"
@@ -62,7 +63,7 @@ func (a *routes) extension() api.Extension {
 			a.Router, a.cfg = r, r.Config()
 			a.register()
 		},
-		SchemaNames: map[reflect.Type]string{reflect.TypeFor[dependency.Status](): "DependencyStatus"},
+		SchemaNames: map[reflect.Type]string{reflect.TypeFor[dependency.Status](): "DependencyStatus", reflect.TypeFor[problem.Problem](): "NodeProblem"},
 		Problems: []api.ProblemType{
 			api.Unknown(membership.ErrUnknownNode), conflict(membership.ErrNotMissing), conflict(membership.ErrNotRevocable), conflict(drain.ErrRefused),
 			{Status: http.StatusServiceUnavailable, Type: "operations-off", Title: "This node does not provide mesh operations", Before: "elsewhere"},

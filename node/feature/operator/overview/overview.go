@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/internal/dependency"
+	"rotunda/internal/problem"
 )
 
 // MeshOverview is the state of the whole mesh as one node sees it.
@@ -75,7 +76,8 @@ type NodeReport struct {
 	Links        []MeshLink          `json:"links" nullable:"false" doc:"The node's links to other nodes. A link exists only while it is needed."`
 	Certificates []NodeCertificate   `json:"certificates" nullable:"false" doc:"The node's certificates."`
 	Dependencies []dependency.Status `json:"dependencies,omitempty" doc:"The outside services that the node has used."`
-	Warnings     []string            `json:"warnings" nullable:"false" doc:"The problems that the node has detected itself."`
+	Warnings     []string            `json:"warnings" nullable:"false" doc:"The texts of the node's problems."`
+	Problems     []problem.Problem   `json:"problems,omitempty" nullable:"false" doc:"The problems that the node has detected itself."`
 
 	Listening []NodeListening `json:"listening,omitempty" nullable:"false" doc:"What the node's listeners have heard in the last hour, by transport."`
 }

@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/internal/english"
+	"rotunda/internal/problem"
 )
 
 const (
@@ -32,7 +33,8 @@ type Backlog struct {
 
 // Diagnose sets m.Problems and the health of each node. Nodes of one region with the same problem share an entry.
 func (m *MeshOverview) Diagnose(b Backlog) {
-	m.Problems = slices.Concat(m.logProblems(), m.availabilityProblems(), m.linkProblems(), m.nodeProblems(), m.backlogProblems(b))
+	mesh := slices.Concat(m.logProblems(), m.availabilityProblems(), m.linkProblems())
+	m.Problems = slices.Concat(mesh, m.nodeProblems(slices.Concat(mesh, b.Features)), m.backlogProblems(b))
 	if m.Problems == nil {
 		m.Problems = []MeshProblem{}
 	}
@@ -190,8 +192,30 @@ func (n NodeOverview) problem(severity Severity, kind, text string) MeshProblem 
 	return MeshProblem{Severity: severity, Kind: kind, Text: text, Region: n.Region, Nodes: []rotunda.NodeID{n.ID}}
 }
 
-// nodeProblems reports certificates and the nodes' own warnings. Nodes with identical texts share an entry.
-func (m *MeshOverview) nodeProblems() (problems []MeshProblem) {
+// covers reports whether p already describes a node's own problem of a kind.
+func (p MeshProblem) covers(node rotunda.NodeID, kind problem.Kind) bool {
+	named := slices.Contains(p.Nodes, node)
+	switch p.Kind {
+	case "log-unavailable":
+		return kind == problem.LogUnavailable || kind == problem.LogAtRisk
+	case "log-degraded":
+		return kind == problem.LogAtRisk
+	case "node-without-log":
+		return kind == problem.LogUnavailable && named
+	case "isolated":
+		return kind == problem.LinkDown || kind == problem.Isolated && named
+	case "link-down", "unreachable", "node-missing", "region-missing":
+		return kind == problem.LinkDown
+	case "certificate-expired", "certificate-expiring":
+		return kind == problem.Certificate && named
+	case "webhook-failing":
+		return kind == problem.Webhook
+	}
+	return false
+}
+
+// nodeProblems reports certificates, and those of the nodes' own problems that known does not cover. Nodes with identical texts share an entry.
+func (m *MeshOverview) nodeProblems(known []MeshProblem) (problems []MeshProblem) {
 	index := map[string]int{}
 	add := func(n NodeOverview, severity Severity, kind, text string) {
 		i, found := index[text]
@@ -213,8 +237,11 @@ func (m *MeshOverview) nodeProblems() (problems []MeshProblem) {
 				add(n, Warning, "certificate-expiring", fmt.Sprintf("the %s certificate expires on %s", c.Kind, date))
 			}
 		}
-		for _, warning := range n.Warnings {
-			add(n, Warning, "node-warning", strings.TrimSuffix(warning, "."))
+		for _, own := range n.Problems {
+			covers := func(p MeshProblem) bool { return p.covers(n.ID, own.Kind) }
+			if !slices.ContainsFunc(known, covers) && !slices.ContainsFunc(problems, covers) {
+				add(n, Warning, "node-warning", strings.TrimRight(own.Text, ".?"))
+			}
 		}
 	}
 	for i, p := range problems {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/problem"
 )
 
 var now = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
@@ -45,6 +46,13 @@ func TestDiagnose(t *testing.T) {
 				"warning: Control log member b-1 does not respond (1 of 3 members). One more failure would stop the log.",
 			}, " b-1",
 		},
+		"the nodes' own problems": {
+			func(m *MeshOverview, _ *Backlog) {
+				m.Nodes[0].Problems = []problem.Problem{{Kind: problem.Audio, Text: "listeners receive audio with gaps"}}
+				m.Nodes[1].Problems = []problem.Problem{{Kind: problem.LogAtRisk, Text: "the log is at risk"}}
+			},
+			[]string{"warning: On a-1, listeners receive audio with gaps.", "warning: On a-2, the log is at risk."}, " a-1 a-2",
+		},
 		"lost majority": {
 			func(m *MeshOverview, _ *Backlog) {
 				m.Log.Available, m.Log.Members[1].Answers, m.Log.Members[2].Answers, m.Nodes[0].NoLog = false, false, false, true
@@ -55,6 +63,8 @@ func TestDiagnose(t *testing.T) {
 			func(m *MeshOverview, _ *Backlog) {
 				m.Nodes[0].Links = []MeshLink{{Peer: "c-1", State: LinkDown}}
 				m.Nodes[3].Links, m.Nodes[3].Isolated, m.Nodes[3].Silent = []MeshLink{{Peer: "a-1", State: LinkDown}}, true, 12
+				m.Nodes[0].Problems = []problem.Problem{{Kind: problem.LinkDown, Text: "no link to c-1"}}
+				m.Nodes[3].Problems = []problem.Problem{{Kind: problem.Isolated, Text: "isolated"}}
 			},
 			[]string{"critical: 12 listeners in c receive no audio in a live room (on c-1).", "critical: Node c-1 in c cannot reach most of the mesh."}, " c-1",
 		},
@@ -100,7 +110,7 @@ func TestDiagnoseGroupsALargeMesh(t *testing.T) {
 	m := &MeshOverview{At: now, Log: LogOverview{Available: true}}
 	for i := range 60 {
 		m.Nodes = append(m.Nodes, NodeOverview{ID: rotunda.NodeID(fmt.Sprint("n", i)), Region: rotunda.Region(fmt.Sprint("r", i/10)), State: rotunda.Alive})
-		m.Nodes[i].Warnings = []string{"the limit of open files is too low"}
+		m.Nodes[i].Problems = []problem.Problem{{Kind: problem.Capacity, Text: "the limit of open files is too low"}}
 	}
 	m.Diagnose(Backlog{})
 	const want = "On n0, n1, n2, n3, n4 and 55 others, the limit of open files is too low."

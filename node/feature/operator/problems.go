@@ -1,0 +1,48 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+
+	"rotunda"
+	"rotunda/internal/problem"
+	"rotunda/node/feature/operator/overview"
+)
+
+// problemsMax and problemTextMax limit the problems of a peer, which may be an untrusted edge.
+const problemsMax, problemTextMax = 64, 1000
+
+// peerProblems returns the problems in a peer's report. Earlier releases send only their texts.
+func peerProblems(r overview.NodeReport) []problem.Problem {
+	all := r.Problems
+	if len(all) == 0 {
+		for _, text := range r.Warnings {
+			all = append(all, problem.Problem{Kind: problem.Other, Text: text})
+		}
+	}
+	all = all[:min(len(all), problemsMax)]
+	for i, p := range all {
+		all[i] = problem.Problem{Kind: problem.Kind(fmt.Sprintf("%.32s", p.Kind)), Text: fmt.Sprintf("%.*s", problemTextMax, p.Text)}
+	}
+	return all
+}
+
+// problems returns the problems of each node that has sent a report. It does not wait for the control log.
+func (c *collector) problems(ctx context.Context) (map[rotunda.NodeID][]problem.Problem, error) {
+	all, err := c.start()
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-all.reported:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	byNode := map[rotunda.NodeID][]problem.Problem{}
+	for id, r := range all.reports {
+		if all.answers[id] == overview.Answered {
+			byNode[id] = nonNil(r.Problems)
+		}
+	}
+	return byNode, nil
+}

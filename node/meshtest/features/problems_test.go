@@ -1,0 +1,53 @@
+package features_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/internal/problem"
+	"rotunda/node/feature/operator/overview"
+	"rotunda/node/meshtest"
+)
+
+// An edge's problem appears in its health checks and metrics, and in a core node's list and console.
+func TestProblemIsShownEverywhere(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.Start(t, "us-east")
+		core, edge := m.Nth(0), m.AddEdge("eu-west")
+		const series = `rotunda_problems{kind="dependency"}`
+		edge.SetDisk(1<<20, nil)
+		time.Sleep(2 * time.Minute)
+		var byNode map[rotunda.NodeID][]problem.Problem
+		noError(t, core.Admin().Call(t.Context(), "GET", "/v1/problems", nil, &byNode))
+		if len(byNode) != 2 || len(byNode[core.ID]) != 0 || len(byNode[edge.ID]) != 1 || edge.Metric(series) != 1 {
+			t.Fatalf("got %v and the metric %v, want one problem, at the edge", byNode, edge.Metric(series))
+		}
+		text := byNode[edge.ID][0].Text
+		for _, path := range []string{"/healthz", "/readyz"} {
+			var got struct {
+				Degraded string
+				Problems []problem.Problem
+			}
+			noError(t, edge.Admin().Call(t.Context(), "GET", path, nil, &got))
+			if got.Degraded != text || !slices.Equal(got.Problems, byNode[edge.ID]) {
+				t.Errorf("%s: got %+v, want %q", path, got, text)
+			}
+		}
+		var console overview.MeshOverview
+		core.Operator("olga").Do("GET", "/operator/mesh", nil, &console, http.StatusOK)
+		if len(console.Problems) != 1 || !strings.Contains(console.Problems[0].Text, text) {
+			t.Errorf("the console shows %+v, want %q", console.Problems, text)
+		}
+		edge.SetDisk(50<<30, nil)
+		time.Sleep(time.Minute)
+		if listed := core.AdminGet("/v1/problems").Body; edge.Metric(series) != 0 || strings.Contains(listed, "kind") {
+			t.Errorf("after the repair: got %s and the metric %v, want no problem", listed, edge.Metric(series))
+		}
+	})
+}
