@@ -23,6 +23,7 @@ func (n *Node) serveAdmin(ctx context.Context) error {
 	n.members.AdminRoutes(mux, n.auditAdmin)
 	n.drain.AdminRoutes(mux, n.Started, n.auditAdmin)
 	n.joins.AdminRoutes(mux)
+	n.shared.AdminRoutes(mux)
 	mux.HandleFunc("POST /v1/members/{node}/revoke", httpserver.When(n.Started, n.revokeNode))
 	mux.HandleFunc("GET /v1/rooms", n.listRooms)
 	mux.HandleFunc("POST /v1/backup", httpserver.When(n.Started, n.serveBackup))

@@ -60,6 +60,7 @@ func (n *Node) registerProblems() {
 		}
 		return ""
 	})
+	l.Register(problem.Settings, n.shared.Problems)
 	l.Register(problem.Backup, n.backupProblems)
 }
 

@@ -92,7 +92,7 @@ func (n *Node) followLogMembers(ctx context.Context) error {
 			pause = settledCheckEvery
 		}
 		log.Reconfigure(n.logConfigOf(cfg))
-		if id, ok := view.Surplus(cfg.ID); !ok || !log.Leads() {
+		if id, ok := view.Surplus(cfg.ID); !ok || !log.Leads() || n.settings.Load().cfg.Log.Voters == 0 { // members may have been added by hand
 			sizeOK = time.Now()
 		} else if time.Since(sizeOK) >= shrinkAfter {
 			if err := log.ReleaseVote(ctx, string(id)); err != nil && ctx.Err() == nil {

@@ -36,7 +36,8 @@ func (n *Node) openMesh() error {
 		Self: n.self(), Certificate: id.Certificate, Roots: id.Roots, Conn: links,
 		Gossip: gossip.Config{
 			Network: n.env.Network, Listen: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Keys: gossipKeys,
-			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, Hold: n.unique.Cleared(),
+			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, MoreSeeds: func() []string { return n.settings.Load().cfg.Gossip.Seeds },
+			Hold: n.unique.Cleared(),
 		},
 		Delay: delay, Sum: rooms.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
 		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,

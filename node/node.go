@@ -45,6 +45,7 @@ import (
 	"rotunda/node/join"
 	"rotunda/node/media"
 	"rotunda/node/membership"
+	meshsettings "rotunda/node/settings"
 )
 
 // Build identifies the binary in rotunda_build_info, in the member list and in logs.
@@ -59,6 +60,8 @@ type Options struct {
 
 	// ConfigFile is the operator's configuration file, which backups include. It may be empty.
 	ConfigFile string
+	// Process lets the node follow the mesh's settings, and restart.
+	Process meshsettings.Process
 	// DroppedLogLines, if not nil, counts the lines that the output of Logger has dropped.
 	DroppedLogLines func() uint64
 
@@ -105,6 +108,7 @@ type Node struct {
 	peers        *membership.Peers
 	drain        *drain.Drainer
 	joins        *join.Service
+	shared       *meshsettings.Service
 
 	logPeer func(leaf *x509.Certificate) error // admits a permanent client of the log; nil admits all; set before the node runs
 	leaving func(rotunda.NodeID) bool          // reports whether a node is being or has been removed; may be nil; set before the node runs
@@ -124,6 +128,7 @@ type Node struct {
 // New reads the files and opens the sockets specified in cfg, so that errors are reported before Run. cfg
 // must come from config.Load or Config.WithDefaults.
 func New(cfg config.Config, opts Options) (*Node, error) {
+	configured := cfg
 	cfg = withStoredControl(cfg)
 	n := &Node{
 		cfg: cfg, opts: opts, env: opts.Env.WithDefaults(), logger: opts.Logger.With("node", cfg.ID),
@@ -159,10 +164,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n.drain = drain.New(drain.Config{
 		Node: cfg.ID, Mesh: n.mesh, Members: n.members, Floods: n.floods, LogAvailable: n.logAvailable, Metrics: n.metrics, Logger: n.logger,
 	})
-	n.joins = join.New(join.Config{
-		Config: cfg, Latest: func() config.Config { return n.withControl(n.settings.Load().cfg) }, Identity: n.certs.Identity, Mesh: n.mesh,
-		Members: n.members.List, Network: n.env.Network, Revoked: n.mesh.Revoked, Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
-	})
+	n.openJoins(configured)
 	n.setSettings(initial)
 	n.Reloaded(nil)
 	n.refreshExpiries()
@@ -171,7 +173,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	return n, nil
 }
 
-// Run serves until ctx ends or the node has been drained.
+// Run serves until ctx ends or the node has been drained. After drain.ErrRestart, the caller must start a new node.
 func (n *Node) Run(ctx context.Context) error {
 	// The media server stops last, so that it can notify the clients of the sessions that end.
 	mediaCtx, stopMedia := context.WithCancel(context.WithoutCancel(ctx))
@@ -184,7 +186,7 @@ func (n *Node) Run(ctx context.Context) error {
 		func(ctx context.Context) error { return n.unique.Run(ctx, n.mesh, n.certs.Identity().Autoscaled()) },
 		func(ctx context.Context) error { return n.members.Run(ctx, n.ready, n.publishHealth) },
 		func(ctx context.Context) error { return n.joins.Run(ctx, n.sockets.joins) },
-		n.monitor.Run, n.peers.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
+		n.shared.Run, n.monitor.Run, n.peers.Run, n.tasks.Run, n.refreshCandidates, n.watchCertificates, n.watchEtcd, n.monitorDisks,
 		n.watchLogRisk, n.runServices,
 	)
 	stopMedia()

@@ -77,6 +77,9 @@ func (n *Node) Reload(cfg config.Config) error {
 
 // apply starts to use what Reload has read and checked.
 func (n *Node) apply(id *identity.Node, gossipKeys [][]byte, next *settings) error {
+	if err := n.reloadRegionKeys(id, next.cfg); err != nil {
+		return fmt.Errorf("tls.region: %w", err)
+	}
 	if err := n.certs.ApplyIdentity(id); err != nil {
 		return err
 	}
@@ -90,6 +93,7 @@ func (n *Node) apply(id *identity.Node, gossipKeys [][]byte, next *settings) err
 			return err
 		}
 	}
+	n.shared.Reloaded(next.cfg)
 	n.logger.Info("keys in use", "certificate", id.Fingerprint(), "good_until", id.NotAfter().UTC(), "gossip_keys", len(gossipKeys), "token_keys", next.keys.ids)
 	return nil
 }
@@ -169,6 +173,15 @@ func loadKeys(cfg config.Tokens) (keys, error) {
 			return k, err
 		}
 		public[kid] = key
+	}
+	for _, file := range slices.Concat(cfg.Verify, []string{cfg.SigningKey}) {
+		further, err := identity.LoadFurtherKeys(file)
+		if err != nil && file != "" {
+			return k, err
+		}
+		for _, key := range further {
+			public[token.KeyID(key)] = key
+		}
 	}
 	var err error
 	k.public, k.ids = public, slices.Sorted(maps.Keys(public))

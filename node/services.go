@@ -86,7 +86,7 @@ func (n *Node) runServices(ctx context.Context) error {
 	return runAll(ctx, append(n.roleTasks(s),
 		s.control.Run, s.people.Run, s.features.Run, s.access.Run,
 		n.publishRegionKey, n.reportLoad, n.serveWeb, n.certs.RunACME, n.serveRooms, n.applyRevocations,
-		func(ctx context.Context) error { defer stop(); return n.drain.Run(ctx) },
+		func(ctx context.Context) error { defer stop(); return n.runDrain(ctx) },
 		func(ctx context.Context) error { return n.drain.Evacuate(ctx, n.monitor) },
 	)...)
 }
@@ -203,7 +203,7 @@ func (n *Node) publish(s *services) error {
 
 	calls := s.features.Calls()
 	calls[peercall.RoomState], calls[peercall.Forward] = s.control.ServeState, s.control.ServeForward
-	calls[peercall.RoomEntries] = s.control.ServeEntries
+	calls[peercall.RoomEntries], calls[peercall.Settings] = s.control.ServeEntries, n.shared.ServeOrder
 	calls[peercall.WebCertificate], calls[peercall.WebAsset] = n.certs.ServeACME, webserver.ServeAsset
 	n.mesh.OnFetch(func(ctx context.Context, from nodecert.Peer, request []byte) []byte {
 		return calls.Serve(ctx, n.callerOf(ctx, s, from), request)

@@ -139,13 +139,13 @@ test-sim: build
 	$(ROOMY) bin/rotunda sim --seeds 1000
 
 # Only `make thorough` runs these. In CI, tools/systems type-checks for Windows, TestGuide sets up a mesh as the manual says,
-# and the tests of processes and of node/backup grow and restore one.
-DEPLOY_LONG := ^Test(WindowsArchive|Reproducible|Readme|AMeshGrows)$$
+# and the tests of processes and of node/backup grow and restore one. node/meshtest replaces its machines and migrates its settings.
+DEPLOY_LONG := ^Test(WindowsArchive|Reproducible|Readme|AMeshGrows|SecondDay|InvitedMeshUpgrades)$$
 
 # Checks the systemd unit, the container file, the compose file and the Helm chart.
 # systemd-analyze only warns about unknown keys, so any output fails the check, except for two keys that are newer than
 # Debian's systemd. /bin/true stands in for the binary, which need not be installed.
-test-deploy: $(WEB_CHECKED) packages bin/image/usr/bin/ffmpeg
+test-deploy: $(WEB_CHECKED) $(if $(ROTUNDA_THOROUGH),bin/rotunda-e121b5f5) packages bin/image/usr/bin/ffmpeg
 	@d=$$(mktemp -d); sed 's|/usr/local/bin/rotunda|/bin/true|' deploy/systemd/rotunda.service >$$d/rotunda.service; \
 	  said=$$(systemd-analyze verify --man=no $$d/rotunda.service 2>&1 | grep -vE "Unknown key( name)? 'Restart(Steps|MaxDelaySec)'"); rm -r $$d; test -z "$$said" || { echo "$$said"; exit 1; }
 	@systemd-analyze security --offline=true --threshold=20 deploy/systemd/rotunda.service 2>&1 | tail -1

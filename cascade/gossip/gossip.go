@@ -411,7 +411,11 @@ func (g *Gossip) joinSeeds(ctx context.Context, ml *memberlist.Memberlist, seeds
 
 // others lists the seeds that are not this node.
 func (g *Gossip) others() []string {
-	return slices.DeleteFunc(slices.Clone(g.cfg.Seeds), func(s string) bool {
+	seeds := slices.Clone(g.cfg.Seeds)
+	if g.cfg.MoreSeeds != nil { // first, because the original ones may be gone
+		seeds = append(slices.DeleteFunc(slices.Clone(g.cfg.MoreSeeds()), func(s string) bool { return slices.Contains(seeds, s) }), seeds...)
+	}
+	return slices.DeleteFunc(seeds, func(s string) bool {
 		return s == g.cfg.Listen || s == g.cfg.Advertise || s == g.address.String()
 	})
 }

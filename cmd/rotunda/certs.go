@@ -37,7 +37,7 @@ rooms restricted to that region. To create it for a node that already has a cert
   rotunda certs region fra-1 --region eu-central --dir certs
 
 Existing files are never overwritten. To renew a certificate, write it to another directory and
-follow docs/operate/key-rotation.md:
+follow docs/operate/manual-setup.md:
 
   rotunda certs node fra-1 --region eu-central --host 192.0.2.7 --authority certs --dir certs-2027`,
 	}

@@ -12,12 +12,14 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"rotunda/node/client/api"
 	"rotunda/node/config"
+	nodedrain "rotunda/node/drain"
 )
 
 // Exit statuses.
@@ -25,6 +27,8 @@ const (
 	exitDone   = 0
 	exitFailed = 1
 	exitUsage  = 2
+	// exitRestart (EX_TEMPFAIL) asks the service manager for a restart, where the process cannot replace itself.
+	exitRestart = 75
 )
 
 // signalError is the cause of a context that a signal has canceled.
@@ -32,6 +36,13 @@ type signalError struct{ signal os.Signal }
 
 func (e signalError) Error() string { return e.signal.String() + " signal received" }
 func (signalError) Unwrap() error   { return context.Canceled }
+
+// A node restarts from the main thread, because only that thread has the parent-death signal of `rotunda up`.
+func init() {
+	if len(os.Args) > 1 && os.Args[1] == nodeVerb {
+		runtime.LockOSThread()
+	}
+}
 
 func main() {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
@@ -47,7 +58,12 @@ func main() {
 		signal.Stop(received) // a second signal ends the process at once
 		stop(signalError{first})
 	}()
-	os.Exit(run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	binary, _ := os.Executable() // before an upgrade renames the file; Exec reports an empty path
+	status := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	if status == exitRestart {
+		fmt.Fprintf(os.Stderr, "rotunda: cannot restart: %v\n", syscall.Exec(binary, os.Args, os.Environ()))
+	}
+	os.Exit(status)
 }
 
 // run does what args ask for until it is done or ctx ends, and returns the exit status.
@@ -61,6 +77,10 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	}
 	var problems config.Problems
 	switch {
+	case errors.Is(err, nodedrain.ErrRestart) && ctx.Err() != nil:
+		return exitDone
+	case errors.Is(err, nodedrain.ErrRestart):
+		return exitRestart
 	case errors.As(err, &problems):
 		if t.errIsTerminal {
 			fmt.Fprintln(t.err, problems.Explain())
@@ -147,10 +167,10 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 			root.AddCommand(v)
 		}
 	}
-	add("run", newUp(t), newNode(t), newInvite(t), newConsole(t), newBackup(t), newRestore(t))
+	add("run", newUp(t), newNode(t), newInvite(t), newConfig(t), newRestart(t), newRemove(t), newConsole(t), newBackup(t), newRestore(t))
 	add("hear", newSpeak(t), newListen(t), newCaption(t))
 	add("operate", newMembers(t), newRooms(t), newReports(t), newBans(t), newBudgets(t), newAudit(t), newRecordings(t), newTop(t), newTrace(t), newDrain(t), newHealth(t), newDoctor(t), newProbe(t), newWebhooks(t), newLog(t), newVerify(t), newBench(t), newSim(t), newVersion(t))
-	add("keys", newCerts(t), newKeygen(t), newToken(t), newJoinTokens(t))
+	add("keys", newRotate(t), newCerts(t), newKeygen(t), newToken(t), newJoinTokens(t))
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()

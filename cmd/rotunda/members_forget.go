@@ -21,7 +21,7 @@ func newMembersForget(t *terminal) *cobra.Command {
   rotunda members forget sin-1 sin-2
 
 A node that stops without leaving the mesh stays missing until it returns or is forgotten. A forgotten
-node can rejoin at any time. To retire a control node, also run "rotunda log remove NODE".`,
+node can rejoin at any time. To retire a node, run "rotunda remove NODE" instead.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usagef("specify a missing node; `rotunda members` lists them")

@@ -8,8 +8,8 @@ import (
 	stdlog "log"
 	"log/slog"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
-	"sync"
 	"syscall"
 	"time"
 
@@ -24,6 +24,7 @@ import (
 	"rotunda/node/env"
 	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/settings"
 )
 
 // nodeVerb is the verb that runs a node. SIGHUP does not end it.
@@ -38,8 +39,8 @@ mesh's keys, obtains an HTTPS certificate, and prints links for hosting and for 
   rotunda node           # every later start
   rotunda node --check   # validate the configuration and exit
 
-Such a node keeps its keys and a generated configuration in its data directory. To change a setting, put it in
-/etc/rotunda/node.yaml or another --config file. Flags override environment variables, which override that file.
+Such a node keeps its keys and a generated configuration in its data directory. "rotunda config" changes the settings
+of all nodes. /etc/rotunda/node.yaml or another --config file, environment variables and flags override them, in this order.
 Keys and certificates are always given as file paths. See docs/reference/config.md for all settings.
 
 If you create the keys yourself (docs/operate/manual-setup.md), the configuration looks like this:
@@ -106,12 +107,12 @@ func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
 		}
 		source.File, source.Flags["data"] = pool.ConfigFile(), filepath.Dir(pool.Dir) // a relative path would be resolved against the fetched file
 	}
-	first := false
+	first, process := false, settings.Process{Pool: pool}
 	if pool == nil {
-		first, err = o.setup.generate(ctx, source, invitation, t.logger())
+		first, err = o.setup.generate(ctx, source, invitation)
 	}
 	if err == nil && !o.check && !o.setup.service {
-		err = catchUp(ctx, source, t.logger())
+		process.Dir, err = catchUp(ctx, source, t.logger())
 	}
 	if err != nil {
 		return err
@@ -136,11 +137,11 @@ func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
 		}
 		return t.startService(ctx)
 	}
-	return t.runNode(ctx, source, cfg, o.join, pool)
+	return t.runNode(ctx, source, cfg, o.join, process)
 }
 
-// runNode runs a node until ctx ends. pool is nil for a permanent node.
-func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.Config, flags joinFlags, pool *join.Client) error {
+// runNode runs a node until ctx ends.
+func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.Config, flags joinFlags, process settings.Process) error {
 	version, revision := build()
 	var level slog.LevelVar
 	level.Set(levelOf(cfg.LogLevel))
@@ -148,29 +149,42 @@ func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.C
 	defer flush()
 	log := t.loggerFrom(output, &level, cfg.LogFormat)
 	env.LimitHeap()
-	n, err := node.New(cfg, node.Options{
-		Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
-		ConfigFile: source.Resolve().File,
-	})
-	if err != nil {
+	r := &reloader{load: func() (config.Config, error) { return source.Load(checkIdentity) }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
+	process.Reload, process.Check = r.reload, func() error {
+		if runtime.GOOS == "windows" {
+			return errors.New("a node cannot restart itself on Windows")
+		}
+		_, err := source.Load(node.CheckFiles, checkIdentity)
 		return err
 	}
-	r := &reloader{node: n, load: func() (config.Config, error) { return source.Load(checkIdentity) }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
+	var err error
+	r.node, err = node.New(cfg, node.Options{
+		Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
+		ConfigFile: source.Resolve().File, Process: process,
+	})
+	if err == nil {
+		err = supervise(ctx, r, flags, process.Pool)
+	}
+	if err != nil && (r.node == nil || !r.node.Started()) && process.Dir.FallBack(err) {
+		r.log.Error("cannot start with the mesh's settings; returning to the last working ones", "error", err)
+		return nodedrain.ErrRestart
+	}
+	return err
+}
+
+// supervise runs the node of r together with the work of its process. pool is nil for a permanent node.
+func supervise(ctx context.Context, r *reloader, flags joinFlags, pool *join.Client) error {
+	n := r.node
 	defer r.start(ctx)()
-	var following sync.WaitGroup
-	defer following.Wait()
+	go reportState(n.Ready(), ctx.Done()) // a restart must not be reported as a stop
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go freeStartMemory(n.Ready(), ctx.Done())
 	go hugepage.Run(ctx)
-	go reportState(n.Ready(), ctx.Done())
 	go feedWatchdog(ctx, n.Stalled, notifySupervisor)
 	if pool != nil {
 		pool.Logger = r.log
-		return flags.run(ctx, n, cfg, pool, r.reload)
-	}
-	if source.Generated() {
-		following.Go(func() { invited(source, r.log).Follow(ctx, cfg, r.reload) })
+		return flags.run(ctx, n, r.began, pool, func() { _ = r.reload() }) // it logs the error
 	}
 	return runPermanent(ctx, n, flags.drainTimeout)
 }

@@ -11,21 +11,17 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"rotunda/internal/network"
 	"rotunda/node"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/settings"
 )
 
 const envDomain = "ROTUNDA_DOMAIN"
-
-// refreshAtStart limits how long an invited node waits for a newer configuration before it starts.
-const refreshAtStart = 3 * time.Second
 
 // setupOptions are the flags of `rotunda node` that create a permanent node's files.
 type setupOptions struct {
@@ -56,7 +52,7 @@ func (o *setupOptions) checkService(s join.Source, pool bool) error {
 }
 
 // generate creates the node's files if it has a domain or an invitation and they do not exist yet. It reports whether the node begins a new mesh.
-func (o *setupOptions) generate(ctx context.Context, s join.Source, invitation *join.Invitation, log *slog.Logger) (first bool, err error) {
+func (o *setupOptions) generate(ctx context.Context, s join.Source, invitation *join.Invitation) (first bool, err error) {
 	domain := cmp.Or(o.domain, strings.TrimSpace(os.Getenv(envDomain)))
 	if domain == "" && invitation == nil {
 		return false, nil
@@ -67,15 +63,18 @@ func (o *setupOptions) generate(ctx context.Context, s join.Source, invitation *
 		}
 	}
 	if s.Generated() {
-		return false, checkSameNode(s, domain, invitation)
+		return false, o.checkSameNode(s, domain, invitation)
 	}
 	own := s.WithDefaultFile()
 	given := own.Given()
 	if err := cmp.Or(s.CheckUnused(), checkName(ctx, cmp.Or(given.Host, domain))); err != nil {
 		return false, err
 	}
+	if id, err := nodeAt(ctx, given.Admin.Listen); err == nil { // the service would keep running as that node
+		return false, fmt.Errorf("node %s is still running at %s: stop it first, with `systemctl stop rotunda`", id, given.Admin.Listen)
+	}
 	if invitation == nil {
-		return true, errors.Join(s.First(domain, time.Now()), adopt(given.Data, o.service))
+		return true, errors.Join(settings.Found(s, domain), adopt(given.Data, o.service))
 	}
 	application := join.Application{Invitation: *invitation, Domain: domain, Host: given.Host, ID: given.ID}
 	if !o.skipChecks {
@@ -84,14 +83,15 @@ func (o *setupOptions) generate(ctx context.Context, s join.Source, invitation *
 			return cfg.Ports()
 		}
 	}
-	if err := invited(s, log).Join(ctx, application); err != nil {
+	if err := invited(s).Join(ctx, application); err != nil {
 		return false, fmt.Errorf("cannot join the mesh: %w", err)
 	}
-	return false, adopt(given.Data, o.service)
+	dir, err := settings.OpenDir(s, node.CheckFiles)
+	return false, errors.Join(err, dir.Render(), adopt(given.Data, o.service))
 }
 
-func invited(s join.Source, log *slog.Logger) *join.Invited {
-	return &join.Invited{Dir: s.Dir(), Network: network.System(), Logger: log}
+func invited(s join.Source) *join.Invited {
+	return &join.Invited{Dir: s.Dir(), Network: network.System()}
 }
 
 // checkName returns an error if other machines could not reach this one at a name.
@@ -110,31 +110,39 @@ func checkName(ctx context.Context, name string) error {
 }
 
 // checkSameNode returns an error if the command asks for another node than the one in the data directory. Repeating the first command is fine.
-func checkSameNode(s join.Source, domain string, invitation *join.Invitation) error {
+func (o *setupOptions) checkSameNode(s join.Source, domain string, invitation *join.Invitation) error {
+	flags := s.Flags
+	s.Flags = config.Values(flags).Where(func(key, _ string) bool { return !slices.Contains(storedKeys, key) })
 	cfg, _ := s.Load() // the caller reports its problems
-	const remedy = "to set up a new node, move that directory away or choose another with --data"
+	var differs string
 	if domain != "" && !slices.Contains(cfg.ACME.Hosts, domain) && cfg.HTTP.URL != "https://"+domain {
-		return usagef("%s has the node at %s; %s", filepath.Dir(s.Dir()), cfg.HTTP.URL, remedy)
+		differs = "is at " + cfg.HTTP.URL
 	}
-	if id, err := identity.FilesOf(cfg).LoadExpired(time.Now()); err == nil && invitation != nil && !invitation.For(id.Root) {
-		return usagef("%s has a node of another mesh than the invitation's; %s", filepath.Dir(s.Dir()), remedy)
+	for _, key := range storedKeys {
+		if have := cfg.Values()[key]; flags[key] != "" && have != "" && !strings.EqualFold(flags[key], have) && (o.service || key != "host") {
+			differs = "has the " + key + " " + have
+		}
 	}
-	return nil
+	if invitation != nil { // a container repeats its invitation at every start, and earlier releases did not record it
+		if used, known := invited(s).Used(*invitation); !used && (known || o.service) {
+			differs = "was not set up with this invitation"
+		}
+	}
+	if differs == "" {
+		return nil
+	}
+	return usagef("%[1]s has node %[2]s, which %[3]s. Nothing has changed. To start again, run `rotunda remove %[2]s` on a core node if the mesh has others, "+
+		"then `systemctl stop rotunda; mv %[1]s %[1]s.old` here, and repeat this command (an invitation must be unused)", filepath.Dir(s.Dir()), cfg.ID, differs)
 }
 
-// catchUp renews the certificate of a permanent node and fetches its configuration, which may both have changed while it was stopped.
-func catchUp(ctx context.Context, s join.Source, log *slog.Logger) error {
-	cfg, err := s.Load()
-	if err != nil {
-		return nil // the caller loads it again, and reports all problems together
+// catchUp fetches the settings of a permanent node and renews its certificate, which may both be outdated after a stop.
+func catchUp(ctx context.Context, s join.Source, log *slog.Logger) (*settings.Dir, error) {
+	dir, err := settings.OpenDir(s, node.CheckFiles)
+	if err == nil {
+		err = dir.CatchUp(ctx, network.System(), log)
 	}
-	if err := node.RenewExpired(ctx, cfg, nil, log); err != nil || !s.Generated() {
-		return err
+	if cfg, invalid := s.Load(); err == nil && invalid == nil { // the caller reports all problems together
+		err = node.RenewExpired(ctx, cfg, nil, log)
 	}
-	ctx, cancel := context.WithTimeout(ctx, refreshAtStart)
-	defer cancel()
-	if _, err := invited(s, log).Refresh(ctx, cfg); err != nil {
-		log.Warn("starting with the stored configuration", "error", err)
-	}
-	return nil
+	return dir, err
 }

@@ -36,7 +36,7 @@ func (r *reloader) start(ctx context.Context) (stop func()) {
 			case <-ctx.Done():
 				return
 			case <-hangups:
-				r.reload()
+				_ = r.reload() // it logs the error
 			}
 		}
 	})
@@ -44,7 +44,7 @@ func (r *reloader) start(ctx context.Context) (stop func()) {
 }
 
 // reload takes over a good configuration and leaves everything as it is where there is a mistake.
-func (r *reloader) reload() {
+func (r *reloader) reload() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	cfg, err := r.load()
@@ -58,16 +58,17 @@ func (r *reloader) reload() {
 		for _, p := range problems {
 			r.log.Error("configuration not reloaded", "problem", p.String())
 		}
-		return
+		return err
 	case err != nil:
 		r.log.Error("configuration not reloaded", "problem", err)
-		return
+		return err
 	}
 	r.level.Set(levelOf(cfg.LogLevel))
 	waiting := config.Restart(r.began, cfg)
 	if len(waiting) > 0 {
 		r.log.Warn("configuration reloaded; some keys require a restart", "keys", waiting)
-		return
+		return nil
 	}
 	r.log.Info("configuration reloaded")
+	return nil
 }

@@ -40,6 +40,8 @@ var (
 	RoomEntries = Protocol{Version: 8}
 	// Playback finds or erases what listeners' clients have reported to a node.
 	Playback = Protocol{Version: 9}
+	// Settings reports a node's use of the mesh's settings, and makes it fetch them or restart.
+	Settings = Protocol{Version: 11}
 )
 
 // Callers says which nodes may use a protocol. A request names its room in the field "room".
@@ -59,7 +61,7 @@ const (
 // callers has a row for each protocol. A protocol without one is never served.
 var callers = map[Protocol]Callers{
 	RoomState: CoresAndServingEdges, Forward: CoresInRegions, Recordings: CoresInRegions, Captions: CoresInRegions,
-	WebCertificate: Cores, WebAsset: Cores, Report: Cores, RoomEntries: CoresInRegions, Playback: Cores,
+	WebCertificate: Cores, WebAsset: Cores, Report: Cores, RoomEntries: CoresInRegions, Playback: Cores, Settings: Cores,
 }
 
 // Protocols returns every protocol that a node serves, in any order.

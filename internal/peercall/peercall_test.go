@@ -42,6 +42,7 @@ func TestServeChecksTheCaller(t *testing.T) {
 		WebAsset:       "yyy yyy --- ---",
 		Report:         "yyy yyy --- ---",
 		Playback:       "yyy yyy --- ---",
+		Settings:       "yyy yyy --- ---",
 		{Version: 99}:  "--- --- --- ---",
 	}
 	yes, no := func(rotunda.RoomID) bool { return true }, func(rotunda.RoomID) bool { return false }

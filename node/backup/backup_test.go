@@ -175,7 +175,7 @@ func TestForeignPathsAndCommandsNeedConfirmation(t *testing.T) {
 		archive []byte
 		want    []string
 	}{
-		{archiveOf(About{Data: other}, "data/mesh/working.yaml", command), []string{other, "recognize", "--yes"}},
+		{archiveOf(About{Data: other}, "data/mesh/node.yaml", command), []string{other, "recognize", "--yes"}},
 		{archiveOf(About{Data: data, Files: []string{other}}, "file/0", ""), []string{other, "--yes"}},
 		{archiveOf(About{Data: data, Files: []string{own}}, "file/0", command), []string{"recognize", "--yes"}},
 		{archiveOf(About{Data: data, Files: []string{data + "/../other"}}, "file/0", ""), []string{"invalid path"}},
@@ -221,7 +221,7 @@ func TestRestoreAtAnotherAddress(t *testing.T) {
 	data, world := t.TempDir(), memnet.New(memnet.Config{})
 	defer world.Close()
 	must(0, join.Source{Flags: map[string]string{"data": data, "host": "192.0.2.1"}}.First("a.example.org", time.Now()))
-	for _, name := range []string{workingConfig, inviterFile, "settings.json", "file-1"} {
+	for _, name := range []string{inviterFile, "settings.json", "file-1"} {
 		write(t, filepath.Join(data, join.Dir, name), "{}")
 	}
 	source := join.Source{Flags: map[string]string{"data": data}}
@@ -245,7 +245,7 @@ func TestRestoreAtAnotherAddress(t *testing.T) {
 		t.Errorf("%s has %s", inviterFile, inviter)
 	}
 	members, left := string(must(os.ReadFile(filepath.Join(data, MembersFile)))), must(os.ReadDir(source.Dir()))
-	if cfg.Host != r.Host || cfg.HTTP.URL != "https://a.example.org" || strings.Contains(members, "192.0.2.1") || len(left) != files-1 {
+	if cfg.Host != r.Host || cfg.HTTP.URL != "https://a.example.org" || strings.Contains(members, "192.0.2.1") || len(left) != files {
 		t.Errorf("got the host %s, the URL %s, the members %s and the files %v", cfg.Host, cfg.HTTP.URL, members, left)
 	}
 }

@@ -21,8 +21,7 @@ import (
 
 // Generated files that repeat a node's host.
 const (
-	workingConfig = "working.yaml" // the last configuration with which it started
-	inviterFile   = "inviter.json" // the names with which it joined
+	inviterFile = "inviter.json" // the names with which it joined
 )
 
 // placeNode applies Restore.Host to the staged files. Without it, it checks that the node's address leads to this machine.
@@ -84,7 +83,7 @@ func (s *Staged) changeHost(old, host string) error {
 		files[inviterFile], _ = json.Marshal(inviter) // it was decoded from JSON
 	}
 	_, err := identity.Replace(dir, files)
-	return errors.Join(err, os.RemoveAll(filepath.Join(dir, workingConfig)), os.RemoveAll(s.path(DataPrefix, renewedCert)))
+	return errors.Join(err, os.RemoveAll(s.path(DataPrefix, renewedCert)))
 }
 
 // certify returns a certificate like the one among the generated files in dir, with host instead of old.

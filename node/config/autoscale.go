@@ -77,7 +77,8 @@ type AutoscaledNode struct {
 	Host   string     // advertised host name or IP address
 	IP     netip.Addr // replaces {ip} in autoscale.url
 
-	Domain string // name of its web page, certified through ACME; if empty, autoscale.url applies
+	Domain  string   // name of its web page, certified through ACME; if empty, autoscale.url applies
+	Servers []string // where the node can renew its files
 
 	Permanent    bool   // the node joins with an invitation, and not with a pool's token
 	RegionKey    []byte // its region's key, for a core node in another region than this one; may be nil
@@ -107,6 +108,10 @@ const (
 	AutoscaledKey    = "node.key"
 	AutoscaledConfig = "node.yaml"
 	AutoscaledRegion = "node.region"
+
+	AutoscaledTokenKey = "node-token.pub"
+	AutoscaledWebCert  = "node-web.crt"
+	AutoscaledWebKey   = "node-web.key"
 )
 
 // ForAutoscaled derives an autoscaled node's configuration from c, which must come from Load. It returns all of the
@@ -117,7 +122,9 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	c.relocate(NewNode{ID: n.ID, Region: n.Region, Host: n.Host})
 	c.Data, c.GeoIP.File = "", "" // the database is too large to send
 	c.Log = Log{Control: c.Log.Control, Grow: c.Log.Grow, Endpoints: c.Log.Endpoints, CA: c.Log.CA, QuotaMiB: c.Log.QuotaMiB}
-	c.Admin = Admin{Listen: withHost("127.0.0.1", c.Admin.Listen), MetricsListen: withHost("", c.Admin.MetricsListen)}
+	if c.Admin.Listen = withHost("127.0.0.1", c.Admin.Listen); ofOneMachine(c.Admin.MetricsListen) {
+		c.Admin.MetricsListen = withHost("127.0.0.1", c.Admin.MetricsListen) // all addresses would include a public one
+	}
 	if n.Edge {
 		c, n.HasRegionKey = c.forEdge(), false
 		from.TLS.Region, from.HTTP.PublicURL = "", "" // so that it gets neither the region's key nor the public name's
@@ -126,7 +133,7 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.TLS = TLS{CA: AutoscaledCA, Cert: AutoscaledCert, Key: AutoscaledKey}
+	c.TLS = TLS{CA: AutoscaledCA, Cert: AutoscaledCert, Key: AutoscaledKey, RenewAt: n.Servers}
 	own := map[string]string{AutoscaledCA: from.TLS.CA}
 	if n.Region == from.Region && from.TLS.Region != "" {
 		own[AutoscaledRegion] = from.TLS.Region
@@ -141,8 +148,7 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 		c.setInvited(from, n, own)
 	}
 	if n.VerifyKey != nil {
-		const name = "node-token.pub"
-		c.Tokens.Verify, files[name] = append(c.Tokens.Verify, name), n.VerifyKey
+		c.Tokens.Verify, files[AutoscaledTokenKey] = append(c.Tokens.Verify, AutoscaledTokenKey), n.VerifyKey
 	}
 	if err := c.setPage(from, n, own); err != nil {
 		return nil, err
@@ -178,7 +184,7 @@ func (c *Config) setPage(from Config, n AutoscaledNode, own map[string]string) e
 	if a.Cert == "" {
 		hosts = append([]string{u.Hostname()}, hosts...)
 	} else {
-		c.HTTP.Cert, c.HTTP.Key = "node-web.crt", "node-web.key"
+		c.HTTP.Cert, c.HTTP.Key = AutoscaledWebCert, AutoscaledWebKey
 		own[c.HTTP.Cert], own[c.HTTP.Key] = a.Cert, a.Key
 	}
 	if len(hosts) == 0 {

@@ -119,7 +119,7 @@ type Gossip struct {
 	Label string `yaml:"label" help:"name of the mesh; must be the same on all nodes" example:"example"`
 	// Seeds (gossip.seeds) are the gossip addresses (host:port) of some existing nodes, through which this node
 	// discovers the rest. Default: none; this node starts a new mesh.
-	Seeds []string `yaml:"seeds" help:"host:port of existing nodes to join" example:"[198.51.100.8:7946]"`
+	Seeds []string `yaml:"seeds" help:"host:port of existing nodes to join" example:"[198.51.100.8:7946]" reload:"true"`
 }
 
 // Log configures the control log, which stores the events of every room.
@@ -134,7 +134,7 @@ type Log struct {
 	// Use the same value on all core nodes. Default: false; `rotunda node --domain` sets it.
 	Grow bool `yaml:"grow" help:"replicate the log on three core nodes as soon as there are three" example:"true"`
 	// Voters (log.voters) is the number of control nodes to which log.grow extends the log: 3, 5 or 7. They tolerate one, two or three
-	// failures. The log grows by two whenever two more core nodes are running, and shrinks if you lower the value. Use the same value on
+	// failures. The log grows by two whenever two more core nodes are running, and shrinks if you set a lower value. Use the same value on
 	// all core nodes. Default: 3.
 	Voters int `yaml:"voters" help:"number of control nodes with log.grow: 3, 5 or 7" example:"5" reload:"true"`
 	// Join (log.join) declares that the log already exists. A control node with an empty data directory then waits for
@@ -181,7 +181,7 @@ type Admin struct {
 // TLS configures mutual TLS between nodes. `rotunda certs` creates the files.
 type TLS struct {
 	// CA (tls.ca) are the PEM certificates of the mesh's CAs. A node is trusted if any of them signed its certificate. A
-	// replicated control log picks up new CAs only after a restart. Required.
+	// replicated control log picks up new CAs only after a restart, or in `rotunda rotate ca`. Required.
 	CA string `yaml:"ca" help:"PEM CA certificates of the mesh" example:"/etc/rotunda/ca.crt" reload:"true" file:"public" own:"true"`
 	// Cert (tls.cert) is the node's PEM certificate, which contains its ID and region. Required.
 	Cert string `yaml:"cert" help:"PEM certificate of this node" example:"/etc/rotunda/fra-1.crt" reload:"true" file:"public" own:"true"`

@@ -4,7 +4,7 @@ package config
 // not reach edges unless it is listed here.
 func (c Config) forEdge() Config {
 	return Config{
-		ID: c.ID, Region: c.Region, Host: c.Host, Data: c.Data, WAN: c.WAN,
+		ID: c.ID, Region: c.Region, Host: c.Host, Data: c.Data, WAN: c.WAN, LogLevel: c.LogLevel, LogFormat: c.LogFormat,
 		HTTP: c.HTTP, ACME: c.ACME, Media: c.Media, Cascade: c.Cascade, Gossip: c.Gossip, Admin: c.Admin, TLS: TLS{CA: c.TLS.CA},
 		Tokens: Tokens{Verify: c.Tokens.Verify}, Limits: c.Limits, Branding: c.Branding, GeoIP: c.GeoIP,
 	}

@@ -273,7 +273,7 @@ func Restart(running, fresh Config) []string {
 	was, is := leaves(reflect.ValueOf(&running).Elem(), ""), leaves(reflect.ValueOf(&fresh).Elem(), "")
 	var keys []string
 	for i, f := range was {
-		if running.Log.Grow && f.key == "log.control" || len(running.TLS.RenewAt) > 0 && f.key == "gossip.seeds" { // the node has followed the change
+		if running.Log.Grow && f.key == "log.control" { // the node has followed the change
 			continue
 		}
 		// A page changes its certificate while it is open, and not between plain HTTP and TLS.

@@ -70,7 +70,7 @@ func (c *Config) relocate(a NewNode) {
 
 // sharedFiles reads the files that all nodes share, and replaces their paths in c with their base names.
 func (c *Config) sharedFiles() (map[string][]byte, error) {
-	shared := map[string][]byte{}
+	shared, reserved := map[string][]byte{}, []string{AutoscaledCA, AutoscaledCAKey, AutoscaledCert, AutoscaledKey, AutoscaledConfig}
 	c.Tokens.Verify, c.Webhooks = slices.Clone(c.Tokens.Verify), slices.Clone(c.Webhooks)
 	for i, w := range c.Webhooks {
 		c.Webhooks[i].SecretFiles = slices.Clone(w.SecretFiles)
@@ -85,8 +85,8 @@ func (c *Config) sharedFiles() (map[string][]byte, error) {
 			return nil, err
 		}
 		*name = filepath.Base(*name)
-		if was, taken := shared[*name]; taken && string(was) != string(data) {
-			return nil, fmt.Errorf("the configuration refers to two different files named %s: rename one", *name)
+		for was, taken := shared[*name]; taken && string(was) != string(data) || slices.Contains(reserved, *name); was, taken = shared[*name] {
+			*name = "other-" + *name
 		}
 		shared[*name] = data
 	}

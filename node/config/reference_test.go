@@ -281,12 +281,12 @@ func TestReferenceExamples(t *testing.T) {
 func TestRestart(t *testing.T) {
 	running := Config{ID: "a", LogLevel: "info", HTTP: HTTP{Listen: ":1", Cert: "a.crt", Key: "a.key"}}
 	fresh := running
-	fresh.LogLevel, fresh.HTTP.Cert, fresh.HTTP.Key = "debug", "b.crt", "b.key"
+	fresh.LogLevel, fresh.HTTP.Cert, fresh.HTTP.Key, fresh.Gossip.Seeds = "debug", "b.crt", "b.key", []string{"b:1"}
 	if keys := Restart(running, fresh); len(keys) > 0 {
 		t.Errorf("%v wait for a restart", keys)
 	}
-	fresh.HTTP.Listen, fresh.Gossip.Seeds, fresh.HTTP.Cert, fresh.HTTP.Key = ":2", []string{"b:1"}, "", ""
-	if d := cmp.Diff([]string{"http.listen", "http.cert", "http.key", "gossip.seeds"}, Restart(running, fresh)); d != "" {
+	fresh.HTTP.Listen, fresh.Media.Advertise, fresh.HTTP.Cert, fresh.HTTP.Key = ":2", []string{"192.0.2.7"}, "", ""
+	if d := cmp.Diff([]string{"http.listen", "http.cert", "http.key", "media.advertise"}, Restart(running, fresh)); d != "" {
 		t.Error(d)
 	}
 }

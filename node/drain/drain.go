@@ -39,6 +39,8 @@ const (
 var (
 	// ErrDrained is returned by Run when the node is empty or its deadline has passed.
 	ErrDrained = errors.New("drained")
+	// ErrRestart replaces ErrDrained after Restart.
+	ErrRestart = errors.New("the node must start again")
 	// ErrDraining is the reason for refusing a new session during a drain. It wraps api.ErrOverloaded.
 	ErrDraining = fmt.Errorf("the node is draining: %w", api.ErrOverloaded)
 )
@@ -107,6 +109,9 @@ func (d *Drainer) Draining() bool {
 	_, ok := d.Deadline()
 	return ok
 }
+
+// HandedOver reports whether a finished drain has included the recordings.
+func (d *Drainer) HandedOver() bool { return !d.active().keepDisk }
 
 func (d *Drainer) active() order {
 	d.mu.Lock()
@@ -178,7 +183,9 @@ func (d *Drainer) Run(ctx context.Context) error {
 			d.cfg.Mesh.SetDraining(true)
 			d.cfg.Logger.Info("draining", "until", o.Until)
 		}
-		if d.drain(ctx, s) {
+		if stops := d.drain(ctx, s); stops && d.active().restart {
+			return ErrRestart
+		} else if stops {
 			return ErrDrained
 		}
 		d.set(order{})

@@ -56,6 +56,7 @@ type order struct {
 
 	signal   bool // the process is terminating, so the drain does not wait for what cannot move
 	keepDisk bool // the node will return with its recordings
+	restart  bool
 }
 
 // orderError has the text of err and matches kind, which is membership.ErrUnknownNode or ErrRefused.
@@ -102,6 +103,13 @@ func (d *Drainer) order(ctx context.Context, r Request, accepted func()) (order,
 func (d *Drainer) Leave(timeout time.Duration, keepDisk bool) {
 	now := time.Now()
 	d.submit(order{Node: d.cfg.Node, Given: now, Until: now.Add(timeout), Force: true, signal: true, keepDisk: keepDisk})
+}
+
+// Restart is like Leave with keepDisk, and makes Run return ErrRestart. It does nothing during another drain.
+func (d *Drainer) Restart() {
+	if now := time.Now(); !d.Draining() {
+		d.submit(order{Node: d.cfg.Node, Given: now, Until: now.Add(TerminateTimeout), Force: true, signal: true, keepDisk: true, restart: true})
+	}
 }
 
 // submit passes an order to Run. It replaces an order that Run has not read yet.

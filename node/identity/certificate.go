@@ -51,9 +51,21 @@ func CreateAuthority(folder, mesh string, now time.Time) (*Authority, error) {
 }
 
 func createAuthority(folder, mesh string, now, end time.Time) (*Authority, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	key, cert, err := newAuthority(mesh, now, end)
+	if err == nil {
+		err = create(file{filepath.Join(folder, AuthorityKey), key, privateMode}, file{filepath.Join(folder, AuthorityCert), cert, publicMode})
+	}
 	if err != nil {
 		return nil, err
+	}
+	return ParseAuthority(cert, key)
+}
+
+// newAuthority returns the private key and the certificate of a new CA, in PEM.
+func newAuthority(mesh string, now, end time.Time) (private, cert []byte, err error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
 	}
 	template := &x509.Certificate{
 		Subject:               pkix.Name{Organization: []string{"rotunda"}, CommonName: mesh + " authority"},
@@ -66,29 +78,15 @@ func createAuthority(folder, mesh string, now, end time.Time) (*Authority, error
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, err
-	}
-	secret, err := privatePEM(key)
-	if err != nil {
-		return nil, err
-	}
-	err = create(
-		file{filepath.Join(folder, AuthorityKey), secret, privateMode},
-		file{filepath.Join(folder, AuthorityCert), certPEM(der), publicMode},
-	)
-	if err != nil {
-		return nil, err
-	}
-	return &Authority{cert, key}, nil
+	private, err = privatePEM(key)
+	return private, certPEM(der), err
 }
 
 // LoadAuthority reads the authority in folder.
 func LoadAuthority(folder string) (*Authority, error) {
-	cert, err := readCert(filepath.Join(folder, AuthorityCert))
+	cert, err := ReadCertificate(filepath.Join(folder, AuthorityCert))
 	if err != nil {
 		return nil, err
 	}
@@ -238,14 +236,15 @@ func LoadNode(caFile, certFile, keyFile string, now time.Time) (*Node, error) {
 
 // Expiry is when the certificate in a file runs out.
 func Expiry(file string) (time.Time, error) {
-	cert, err := readCert(file)
+	cert, err := ReadCertificate(file)
 	if err != nil {
 		return time.Time{}, err
 	}
 	return cert.NotAfter, nil
 }
 
-func readCert(file string) (*x509.Certificate, error) {
+// ReadCertificate reads a PEM file with one certificate.
+func ReadCertificate(file string) (*x509.Certificate, error) {
 	der, err := readPEM(file, "CERTIFICATE")
 	if err != nil {
 		return nil, err

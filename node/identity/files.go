@@ -80,7 +80,7 @@ func (f Files) Newest(pair tls.Certificate) tls.Certificate {
 	if f.Renewed == "" {
 		return pair
 	}
-	if renewed, err := readCert(f.Renewed); err == nil && Renews(renewed, pair.Leaf) {
+	if renewed, err := ReadCertificate(f.Renewed); err == nil && Renews(renewed, pair.Leaf) {
 		pair.Leaf, pair.Certificate = renewed, [][]byte{renewed.Raw}
 	}
 	return pair
@@ -99,19 +99,29 @@ func (n *Node) Lifetime() time.Duration {
 	return n.NotAfter().Sub(n.Certificate.Leaf.NotBefore) - clockSkew
 }
 
-// readCerts returns the certificates in a PEM file. Like x509.CertPool, it skips those that it cannot parse.
+// readCerts returns the certificates in a PEM file.
 func readCerts(file string) (all []*x509.Certificate, err error) {
 	text, err := read(file)
 	if err != nil {
 		return nil, err
 	}
+	if all = ParseCertificates(text); len(all) == 0 {
+		return nil, fmt.Errorf("%s: no certificate found", file)
+	}
+	return all, nil
+}
+
+// ParseCertificates returns the certificates in a PEM text. Like x509.CertPool, it skips those that it cannot parse.
+func ParseCertificates(text []byte) (all []*x509.Certificate) {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil && !slices.ContainsFunc(all, c.Equal) {
 			all = append(all, c)
 		}
 	}
-	if len(all) == 0 {
-		return nil, fmt.Errorf("%s: no certificate found", file)
-	}
-	return all, nil
+	return all
+}
+
+// Signed reports whether one of the CAs in a PEM text has signed a certificate.
+func Signed(authorities []byte, c *x509.Certificate) bool {
+	return slices.ContainsFunc(ParseCertificates(authorities), func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil })
 }

@@ -145,7 +145,7 @@ func readPEM(path, blockType string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: no PEM block", path)
 	case block.Type != blockType:
 		return nil, fmt.Errorf("%s: PEM block %q, want %q", path, block.Type, blockType)
-	case strings.TrimSpace(string(rest)) != "":
+	case strings.TrimSpace(string(rest)) != "" && !strings.HasPrefix(strings.TrimSpace(string(rest)), "-----BEGIN PUBLIC KEY"): // see LoadFurtherKeys
 		return nil, fmt.Errorf("%s: more than one PEM block", path)
 	}
 	return block.Bytes, nil

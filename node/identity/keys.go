@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
@@ -9,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"rotunda/control/auth/token"
@@ -23,22 +25,72 @@ const gossipKeysMax = 8
 // CreateSigningKey makes an Ed25519 key that signs tokens: the private half in privateFile (PKCS #8), the public half in
 // publicFile (PKIX). It returns the key's id (token.KeyID).
 func CreateSigningKey(privateFile, publicFile string) (keyID string, err error) {
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		return "", err
+	private, public, err := NewSigningKey()
+	if err == nil {
+		err = create(file{privateFile, private, privateMode}, file{publicFile, public, publicMode})
 	}
-	secret, err := privatePEM(private)
-	if err != nil {
-		return "", err
+	if err == nil {
+		keyID, _, err = LoadVerifyKey(publicFile)
 	}
-	der, err := x509.MarshalPKIXPublicKey(public)
+	return keyID, err
+}
+
+// NewSigningKey returns the two halves of a new key for tokens, in PEM.
+func NewSigningKey() (private, public []byte, err error) {
+	publicKey, key, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
-		return "", err
+		return nil, nil, err
 	}
-	return token.KeyID(public), create(
-		file{privateFile, secret, privateMode},
-		file{publicFile, pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), publicMode},
-	)
+	private, err = privatePEM(key)
+	return private, publicPEM(publicKey), err
+}
+
+func publicPEM(key ed25519.PublicKey) []byte {
+	der, _ := x509.MarshalPKIXPublicKey(key) // it supports this type
+	return pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
+}
+
+// blocksOf returns the contents of the PEM blocks of one type.
+func blocksOf(text []byte, blockType string) (all [][]byte) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == blockType {
+			all = append(all, block.Bytes)
+		}
+	}
+	return all
+}
+
+// SamePrivateKeys reports whether two PEM texts have the same private keys in the same order.
+func SamePrivateKeys(a, b []byte) bool {
+	return slices.EqualFunc(blocksOf(a, "PRIVATE KEY"), blocksOf(b, "PRIVATE KEY"), bytes.Equal)
+}
+
+// LoadFurtherKeys returns the public keys in the file of a signing key or a verification key. They follow that key after a rotation.
+func LoadFurtherKeys(path string) (keys []ed25519.PublicKey, err error) {
+	text, err := read(path)
+	for _, der := range blocksOf(text, "PUBLIC KEY") {
+		parsed, err := x509.ParsePKIXPublicKey(der)
+		key, ok := parsed.(ed25519.PublicKey)
+		if err != nil || !ok {
+			return nil, fmt.Errorf("%s: not an Ed25519 public key in PKIX", path)
+		}
+		keys = append(keys, key)
+	}
+	return keys, err
+}
+
+// PublicKeysPEM returns the file of a signing key with the public half in place of the private one.
+func PublicKeysPEM(path string) ([]byte, error) {
+	_, private, err := LoadSigningKey(path)
+	if err != nil {
+		return nil, err
+	}
+	further, err := LoadFurtherKeys(path)
+	text := publicPEM(private.Public().(ed25519.PublicKey))
+	for _, key := range further {
+		text = append(text, publicPEM(key)...)
+	}
+	return text, err
 }
 
 // LoadSigningKey reads the private half of a signing key and its id.
@@ -71,9 +123,16 @@ func LoadVerifyKey(path string) (keyID string, key ed25519.PublicKey, err error)
 
 // CreateGossipKey makes a file of one gossip key and returns the key's fingerprint.
 func CreateGossipKey(path string) (fingerprint string, err error) {
+	line := NewGossipKey()
+	key, _ := base64.StdEncoding.DecodeString(string(line)) // it ignores the line feed
+	return gossipFingerprint(key), create(file{path, line, privateMode})
+}
+
+// NewGossipKey returns a new line for a file of gossip keys.
+func NewGossipKey() []byte {
 	key := make([]byte, GossipKeySize)
 	_, _ = rand.Read(key) // never fails
-	return gossipFingerprint(key), create(file{path, []byte(base64.StdEncoding.EncodeToString(key) + "\n"), privateMode})
+	return []byte(base64.StdEncoding.EncodeToString(key) + "\n")
 }
 
 // CreateSecret writes one line of text into a new private file.

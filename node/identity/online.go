@@ -32,6 +32,20 @@ func LoadAuthorityKey(caFile, keyFile string) (*Authority, error) {
 	if err != nil {
 		return nil, err
 	}
+	return findAuthority(roots, secret, caFile, keyFile)
+}
+
+// NewLastingAuthority returns the private key and the certificate of a new CA that does not expire, in PEM.
+func NewLastingAuthority(mesh string, now time.Time) (key, cert []byte, err error) {
+	return newAuthority(mesh, now, noExpiry)
+}
+
+// ParseAuthority is like LoadAuthorityKey, for the contents of the files.
+func ParseAuthority(certs, key []byte) (*Authority, error) {
+	return findAuthority(ParseCertificates(certs), slices.Concat(blocksOf(key, "PRIVATE KEY")...), AuthorityCert, AuthorityKey)
+}
+
+func findAuthority(roots []*x509.Certificate, secret []byte, caFile, keyFile string) (*Authority, error) {
 	parsed, err := x509.ParsePKCS8PrivateKey(secret)
 	key, ok := parsed.(crypto.Signer)
 	if err != nil || !ok {
@@ -59,15 +73,20 @@ var ErrOtherCA = errors.New("the certificate is not a permanent node's from this
 // Recognize returns the request for a certificate like old, which may have expired. A certificate from another trusted CA is not
 // recognized, so that replacing the CA excludes a compromised node.
 func (a *Authority) Recognize(old *x509.Certificate) (NodeRequest, error) {
-	id, err := nodecert.Named(old)
-	if err != nil || old.IsCA || old.CheckSignatureFrom(a.cert) != nil {
+	if _, err := nodecert.Named(old); err != nil || old.IsCA || old.CheckSignatureFrom(a.cert) != nil {
 		return NodeRequest{}, ErrOtherCA
 	}
+	return RequestOf(old), nil
+}
+
+// RequestOf returns the request for a certificate like old, whoever has signed it.
+func RequestOf(old *x509.Certificate) NodeRequest {
+	id, _ := nodecert.Named(old) // the request is then invalid
 	r := NodeRequest{ID: id.ID, Region: id.Region, Hosts: slices.Clone(old.DNSNames), Edge: nodecert.IsEdge(old)}
 	for _, ip := range old.IPAddresses {
 		r.Hosts = append(r.Hosts, ip.String())
 	}
-	return r, nil
+	return r
 }
 
 // Renew returns a PEM certificate that differs from old only in its validity period.

@@ -28,8 +28,8 @@ const (
 	regionPrefix = "spiffe://rotunda/region/"
 	// regionKeyInfo is what the key of a region is derived for (RFC 5869 §3.2), with the region behind it.
 	regionKeyInfo = "rotunda region key 1 "
-	// regionKeysMax is how many keys a file holds: one for each authority that the mesh has had.
-	regionKeysMax = 16
+	// RegionKeysMax is how many keys a file holds: one for each authority that the mesh has had.
+	RegionKeysMax = 128
 )
 
 // RegionKeys are the private keys of a node's region, the newest first: what is sealed for the region they open. All nodes of
@@ -127,8 +127,8 @@ func (n *Node) LoadRegionKeys(path string, now time.Time) (k RegionKeys, err err
 		case block.Type == "PRIVATE KEY":
 			parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 			secret, ok := parsed.(*ecdsa.PrivateKey)
-			if err != nil || !ok || secret.Curve != elliptic.P256() || len(k.Keys) >= regionKeysMax {
-				return k, fmt.Errorf("%s: want 1 to %d P-256 keys in PKCS #8", path, regionKeysMax)
+			if err != nil || !ok || secret.Curve != elliptic.P256() || len(k.Keys) >= RegionKeysMax {
+				return k, fmt.Errorf("%s: want 1 to %d P-256 keys in PKCS #8", path, RegionKeysMax)
 			}
 			key, err := secret.ECDH()
 			if err != nil {

@@ -23,7 +23,7 @@ type CreatedToken struct {
 	Token string `json:"token"`
 	// Invitation is the same token with the addresses at which it is accepted. It is all that `rotunda node --join` needs.
 	Invitation string `json:"invitation"`
-	// Warning is set if the node that created the token cannot admit nodes with it.
+	// Warning is set if the node that created the token cannot admit nodes with it, or has settings that they will not get.
 	Warning string `json:"warning,omitempty"`
 }
 
@@ -109,10 +109,14 @@ func (s *Service) createToken(q *http.Request, tokens *Tokens) (any, error) {
 	s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
 	invitation, err := ParseInvitation(text)
 	invitation.Permanent, invitation.Addresses = in.Permanent, []string{s.cfg.Config.JoinAddress()}
-	if others := s.coreAddresses(); !in.Permanent { // a pool outlives this node
+	if others := s.CoreAddresses(); !in.Permanent { // a pool outlives this node
 		invitation.Addresses = append(invitation.Addresses, others[:min(len(others), 2)]...)
 	}
-	return CreatedToken{Info: info, Token: text, Invitation: invitation.String(), Warning: s.issuerWarning(in.Region, now)}, err
+	warning := s.issuerWarning(in.Region, now)
+	if shared := s.server.Settings; in.Permanent && shared != nil && len(shared.Unshared()) > 0 {
+		warning = fmt.Sprintf("the new node will not get this node's own %s; `rotunda config set` changes all nodes", strings.Join(shared.Unshared(), ", "))
+	}
+	return CreatedToken{Info: info, Token: text, Invitation: invitation.String(), Warning: warning}, err
 }
 
 // coreInvitationMax bounds the validity period of an invitation for a core node, which receives all keys.
@@ -122,7 +126,7 @@ const coreInvitationMax = 24 * time.Hour
 func (s *Service) checkInvitation(core bool, life time.Duration) error {
 	switch cfg := s.cfg.Config; {
 	case cfg.TLS.CAKey == "":
-		return fmt.Errorf("node %s cannot invite nodes, because tls.ca_key is not set; see docs/operate/key-rotation.md", cfg.ID)
+		return fmt.Errorf("node %s cannot invite nodes, because tls.ca_key is not set; see docs/operate/manual-setup.md", cfg.ID)
 	case core && len(cfg.Log.Control)+len(cfg.Log.Endpoints) == 0:
 		return fmt.Errorf("node %s has a private control log, which a core node could not use: set log.grow to true and restart it", cfg.ID)
 	case core && life > coreInvitationMax:

@@ -2,6 +2,7 @@ package join
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -36,6 +38,31 @@ type Client struct {
 	Dir       string                 // directory for the node's key, certificate and configuration
 	Network   network.Network        // nil means the system's
 	Logger    *slog.Logger
+
+	answered string // the last server
+	fetched  Applied
+	applied  atomic.Pointer[Applied]
+	wake     atomic.Pointer[context.CancelFunc] // ends the current pause of Renew
+}
+
+// Applied returns the version of the mesh's settings that the node uses. It may be called concurrently.
+func (c *Client) Applied() Applied { return *cmp.Or(c.applied.Load(), &Applied{}) }
+
+// Wake makes Renew fetch the files now, unless it is doing so. It may be called concurrently.
+func (c *Client) Wake() {
+	if wake := c.wake.Load(); wake != nil {
+		(*wake)()
+	}
+}
+
+// servers returns c.Addresses and the core nodes of the last response, which may have replaced them.
+func (c *Client) servers() []string {
+	stored, _ := config.Load(c.ConfigFile(), nil, nil) // there may be none yet
+	all := slices.Concat(c.Addresses, slices.DeleteFunc(stored.TLS.RenewAt, func(a string) bool { return slices.Contains(c.Addresses, a) }))
+	if i := slices.Index(all, c.answered); i > 0 && c.fetched.Version > 0 { // all servers have the same settings
+		all[0], all[i] = all[i], all[0]
+	}
+	return all
 }
 
 // ConfigFile returns the path of the node's configuration.
@@ -91,7 +118,11 @@ func (c *Client) Renew(ctx context.Context, changed func()) error {
 			end = n.NotAfter()
 			interval = max(min(time.Until(end)/10, refreshMax), retryFirst)
 		}
-		if !wait.Sleep(ctx, jitter(interval)) {
+		c.applied.Store(new(c.fetched))
+		pause, wake := context.WithCancel(ctx)
+		c.wake.Store(&wake)
+		wait.Sleep(pause, jitter(interval))
+		if wake(); ctx.Err() != nil {
 			return nil
 		}
 		updated, err := c.refresh(ctx)
@@ -136,10 +167,13 @@ func (c *Client) refresh(ctx context.Context) (changed bool, err error) {
 	old, _ := c.files().LoadExpired(time.Now()) // an expired certificate still proves that the node joined while the token was valid
 	in := joinRequest{Token: t.text(), Request: request, Host: c.Host, KeyRegion: keyRegion(old, c.path(config.AutoscaledRegion))}
 	var errs []error
-	for _, address := range c.Addresses {
+	for _, address := range c.servers() {
 		out, err := exchange(ctx, c.Network, address, joinPath, clientTLS(t, old), in)
 		if err == nil {
-			return c.install(out.Files, old)
+			if changed, err = c.install(out.Files, old); err == nil {
+				c.answered, c.fetched = address, out.Applied
+			}
+			return changed, err
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", address, err))
 	}
@@ -172,6 +206,9 @@ func (c *Client) install(files map[string][]byte, old *identity.Node) (changed b
 	}
 	delete(files, config.AutoscaledCert)
 	delete(files, config.AutoscaledKey)
+	if stored, err := os.ReadFile(c.path(config.AutoscaledRegion)); err == nil && identity.SamePrivateKeys(stored, files[config.AutoscaledRegion]) {
+		files[config.AutoscaledRegion] = stored // only the signatures differ
+	}
 	if changed, err = identity.Replace(c.Dir, files); err != nil {
 		return changed, err
 	}

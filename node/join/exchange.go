@@ -39,12 +39,16 @@ type joinRequest struct {
 	DryRun bool           `json:"dry_run,omitempty"` // return only the configuration, and leave the invitation unused
 	Probes []probe        `json:"probes,omitempty"`  // ports at which the node answers with Nonce
 	Nonce  string         `json:"nonce,omitempty"`
+
+	SettingsRequest
 }
 
 type joinResponse struct {
 	Files map[string][]byte `json:"files,omitempty"` // by base name
 	Ports []config.Port     `json:"ports,omitempty"` // of the server, in the response to a dry run
 	Error string            `json:"error,omitempty"`
+
+	Applied Applied `json:"applied,omitzero"` // the version from which a pool's Files derive
 }
 
 // RefusedError is a server's definite refusal. Repeating the request does not help.

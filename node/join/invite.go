@@ -62,8 +62,23 @@ func (s *Server) invite(r *http.Request) (joinResponse, error) {
 	if err := s.tokens.Load().use(r.Context(), info.ID, node.ID, key); err != nil {
 		return joinResponse{}, err
 	}
+	if err := s.addSettings(r.Context(), files); err != nil {
+		return joinResponse{}, err
+	}
 	s.logger.Info("admitted an invited node", "peer", node.ID, "region", node.Region, "edge", node.Edge, "token", info.ID, "from", r.RemoteAddr)
 	return joinResponse{Files: files}, nil
+}
+
+// addSettings lists an invited node in the mesh's settings, and adds those to its files.
+func (s *Server) addSettings(ctx context.Context, files map[string][]byte) error {
+	if s.Settings == nil {
+		return nil
+	}
+	text, err := s.Settings.Admit(ctx, identity.ParseCertificates(files[config.AutoscaledCert])[0], files[config.AutoscaledWebCert] != nil)
+	if text != nil {
+		files[SettingsFile] = text
+	}
+	return err
 }
 
 // chooseID returns the ID that a node asks for, or else the first label of its domain, or else one from its key.
@@ -158,7 +173,7 @@ func (s *Server) tryNode(ctx context.Context, in joinRequest, node config.Autosc
 	return nil
 }
 
-// files serves filesPath: the current configuration and shared keys of a permanent node. Its certificate decides its role.
+// files serves filesPath: the configuration and shared keys for a permanent node without versioned settings. Its certificate decides its role.
 func (s *Server) files(r *http.Request) (joinResponse, error) {
 	if s.tokens.Load() == nil { // the revocations are not known yet
 		return joinResponse{}, errStarting

@@ -36,7 +36,7 @@ func (f *fixture) invitation(core bool) Invitation {
 }
 
 func (f *fixture) machine() *Invited {
-	return &Invited{Dir: f.t.TempDir(), Network: network.System(), Logger: slog.New(slog.DiscardHandler)}
+	return &Invited{Dir: f.t.TempDir(), Network: network.System()}
 }
 
 func wantJoin(t *testing.T, c *Invited, a Application, message string) {
@@ -81,7 +81,7 @@ func TestEdgeInvitationYieldsNoCoreNode(t *testing.T) {
 	must(edge.Refresh(t.Context(), cfg))
 	cfg.TLS.RenewAt = []string{f.address}
 	f.ahead.Store(int64(time.Minute))
-	must(0, (&Renewer{Logger: edge.Logger}).renew(t.Context(), cfg, must(identity.FilesOf(cfg).Load(time.Now()))))
+	must(0, (&Renewer{Logger: slog.New(slog.DiscardHandler)}).renew(t.Context(), cfg, must(identity.FilesOf(cfg).Load(time.Now()))))
 	id := must(identity.FilesOf(cfg).Load(time.Now()))
 	if leaf := id.Certificate.Leaf; !id.Edge() || len(leaf.IPAddresses)+len(leaf.DNSNames) > 0 || len(cfg.EdgeProblems()) > 0 {
 		t.Errorf("edge: %t, names: %v %v, problems: %v", id.Edge(), leaf.IPAddresses, leaf.DNSNames, cfg.EdgeProblems())

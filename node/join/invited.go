@@ -7,14 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
 
 	"rotunda"
 	"rotunda/internal/network"
-	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 )
@@ -24,16 +22,16 @@ const inviterFile = "inviter.json"
 
 // inviter holds the inviting node's address and the names with which this node joined.
 type inviter struct {
-	Address string `json:"address"`
-	Domain  string `json:"domain,omitempty"`
-	Host    string `json:"host"`
+	Address    string `json:"address"`
+	Domain     string `json:"domain,omitempty"`
+	Host       string `json:"host"`
+	Invitation string `json:"invitation,omitempty"` // its ID
 }
 
-// Invited obtains a permanent node's files, and keeps them equal to those of the node that invited it. A Renewer renews its certificate.
+// Invited obtains a permanent node's files. A Renewer renews its certificate.
 type Invited struct {
 	Dir     string // absolute path of the directory for the node's files
 	Network network.Network
-	Logger  *slog.Logger
 }
 
 // Application describes the node that accepts an invitation.
@@ -83,7 +81,7 @@ func (c *Invited) Join(ctx context.Context, a Application) error {
 	if err != nil {
 		return err
 	}
-	return c.install(out.Files, inviter{Address: address, Domain: a.Domain, Host: a.Host})
+	return c.install(out.Files, inviter{Address: address, Domain: a.Domain, Host: a.Host, Invitation: a.Invitation.token.name()})
 }
 
 // install writes a new node's files. The certificate is last, so it shows that the others exist.
@@ -120,7 +118,7 @@ func (c *Invited) replace(files map[string][]byte) (changed bool, err error) {
 	return changed || also, err
 }
 
-// Refresh fetches the node's files once, and reports whether any has changed. It does nothing on a node that was not invited.
+// Refresh copies the files of the node's inviter, and reports whether any has changed. It does nothing on a node that was not invited.
 func (c *Invited) Refresh(ctx context.Context, cfg config.Config) (changed bool, err error) {
 	text, err := os.ReadFile(c.path(inviterFile))
 	if errors.Is(err, os.ErrNotExist) {
@@ -130,7 +128,7 @@ func (c *Invited) Refresh(ctx context.Context, cfg config.Config) (changed bool,
 	if err = cmp.Or(err, json.Unmarshal(text, &from)); err != nil {
 		return false, err
 	}
-	own, err := identity.FilesOf(cfg).Load(time.Now())
+	own, err := identity.FilesOf(cfg).LoadExpired(time.Now())
 	if err != nil {
 		return false, err
 	}
@@ -142,16 +140,18 @@ func (c *Invited) Refresh(ctx context.Context, cfg config.Config) (changed bool,
 	return c.replace(out.Files)
 }
 
-// Follow refreshes the files until ctx ends, and calls changed after it has replaced any. cfg names the node's certificate.
-func (c *Invited) Follow(ctx context.Context, cfg config.Config, changed func()) {
-	for failing := false; wait.Sleep(ctx, jitter(refreshMax)); {
-		updated, err := c.Refresh(ctx, cfg)
-		if updated {
-			changed()
-		}
-		if err != nil && !failing && ctx.Err() == nil {
-			c.Logger.Warn("cannot fetch the configuration from the node that invited this one; the stored one stays in use", "error", err)
-		}
-		failing = err != nil
+// WasInvited reports whether the node has joined with an invitation.
+func (c *Invited) WasInvited() bool {
+	_, err := os.Stat(c.path(inviterFile))
+	return !errors.Is(err, os.ErrNotExist)
+}
+
+// Used reports whether the node has joined with this invitation. known is false for a node that did not record its invitation.
+func (c *Invited) Used(i Invitation) (used, known bool) {
+	var from inviter
+	text, err := os.ReadFile(c.path(inviterFile))
+	if err != nil || json.Unmarshal(text, &from) != nil {
+		return false, true
 	}
+	return from.Invitation == i.token.name(), from.Invitation != ""
 }

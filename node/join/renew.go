@@ -146,9 +146,12 @@ func (s *Server) recognize(r *http.Request) (*identity.Authority, identity.NodeR
 		return nil, identity.NodeRequest{}, err
 	}
 	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
-		return nil, identity.NodeRequest{}, refuse(http.StatusForbidden, errors.New("a client certificate is required"))
+		return nil, identity.NodeRequest{}, errNoCertificate
 	}
 	node, err := ca.Recognize(r.TLS.PeerCertificates[0])
+	if err == nil && s.Settings != nil {
+		err = s.Settings.Check(r.TLS.PeerCertificates[0])
+	}
 	if err != nil {
 		return nil, node, refuse(http.StatusForbidden, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -41,8 +40,9 @@ type Server struct {
 	// Revoked reports whether a node is excluded from the mesh.
 	Revoked func(rotunda.NodeID) bool
 	// Member returns a node that is or recently was in the mesh.
-	Member  func(rotunda.NodeID) (_ rotunda.Member, known bool)
-	Network network.Network // for trying the ports of an invited node
+	Member   func(rotunda.NodeID) (_ rotunda.Member, known bool)
+	Network  network.Network // for trying the ports of an invited node
+	Settings Settings        // may be nil
 
 	tokens   atomic.Pointer[Tokens]
 	current  func() (config.Config, *identity.Node)
@@ -94,10 +94,15 @@ type refusal struct {
 
 func refuse(status int, err error) error { return refusal{status, err} }
 
-var errStarting = errors.New("the node is still starting")
+var (
+	errStarting      = errors.New("the node is still starting")
+	errNoCertificate = refuse(http.StatusForbidden, errors.New("a client certificate is required"))
+)
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	serve := map[string]func(*http.Request) (joinResponse, error){joinPath: s.join, invitationPath: s.invite, filesPath: s.files, renewPath: s.renew}[r.URL.Path]
+	serve := map[string]func(*http.Request) (joinResponse, error){
+		joinPath: s.join, invitationPath: s.invite, filesPath: s.files, renewPath: s.renew, settingsPath: s.serveSettings,
+	}[r.URL.Path]
 	out, status, err := joinResponse{}, http.StatusOK, refuse(http.StatusNotFound, errors.New("this port serves only nodes that join the mesh"))
 	if serve != nil && r.Method == http.MethodPost {
 		r.Body = http.MaxBytesReader(w, r.Body, requestMax)
@@ -159,6 +164,12 @@ func (s *Server) join(r *http.Request) (joinResponse, error) {
 	if err != nil {
 		return joinResponse{}, err
 	}
+	var shared PoolSettings
+	if s.Settings != nil { // before the files are read, so that they are at least as new
+		if shared, err = s.Settings.ForPool(info.Region); err != nil {
+			return joinResponse{}, err
+		}
+	}
 	cfg, self := s.current()
 	now := s.now()
 	renewal := renews(r.TLS, self.Roots, csr, info, now)
@@ -173,6 +184,7 @@ func (s *Server) join(r *http.Request) (joinResponse, error) {
 		return joinResponse{}, err
 	}
 	node.Edge, node.HasRegionKey = !info.Trusted, in.KeyRegion == info.Region
+	node.Servers, node.RegionKey = shared.Servers, shared.RegionKeys
 	var chain []byte
 	var files map[string][]byte
 	issuer, err := s.issuer(info.Region, now)
@@ -190,25 +202,21 @@ func (s *Server) join(r *http.Request) (joinResponse, error) {
 		s.logger.Info("admitted an autoscaled node", "peer", node.ID, "region", node.Region, "token", info.ID, "from", r.RemoteAddr)
 	}
 	files[config.AutoscaledCert] = chain
-	return joinResponse{Files: files}, nil
+	return joinResponse{Files: files, Applied: shared.Applied}, nil
 }
 
 // filesFor returns a node's files. An edge, and an autoscaled node that serves neither guests nor sign-in, gets only the public half of
 // the token signing key.
 func (s *Server) filesFor(cfg config.Config, node config.AutoscaledNode) (map[string][]byte, error) {
-	if ca, err := s.authority(); err == nil && !node.Edge && !node.HasRegionKey {
+	if ca, err := s.authority(); err == nil && !node.Edge && !node.HasRegionKey && node.RegionKey == nil {
 		node.RegionKey, _ = ca.RegionKey(node.Region, s.now()) // a CA from another tool has none
 	}
 	if cfg.Tokens.SigningKey != "" && (node.Edge || !node.Permanent && !cfg.Tokens.Guests && cfg.OIDC.Issuer == "") {
-		_, key, err := identity.LoadSigningKey(cfg.Tokens.SigningKey)
+		public, err := identity.PublicKeysPEM(cfg.Tokens.SigningKey)
 		if err != nil {
 			return nil, err
 		}
-		der, err := x509.MarshalPKIXPublicKey(key.Public())
-		if err != nil {
-			return nil, err
-		}
-		cfg.Tokens.SigningKey, node.VerifyKey = "", pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
+		cfg.Tokens.SigningKey, node.VerifyKey = "", public
 	}
 	return cfg.ForAutoscaled(node)
 }

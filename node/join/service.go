@@ -75,7 +75,7 @@ func New(cfg Config) *Service {
 func (s *Service) Run(ctx context.Context, l net.Listener) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return s.dropExpired(ctx) })
-	renewer := Renewer{Config: s.cfg.Latest, Peers: s.coreAddresses, Network: s.cfg.Network, Logger: s.cfg.Logger}
+	renewer := Renewer{Config: s.cfg.Latest, Peers: s.CoreAddresses, Network: s.cfg.Network, Logger: s.cfg.Logger}
 	g.Go(func() error { return renewer.Run(ctx) })
 	if l != nil {
 		server := httpserver.New(s.server, ExchangeTimeout, s.cfg.Logger)
@@ -98,6 +98,28 @@ func (s *Service) Admit(ctx context.Context, log eventlog.Log) error {
 	return nil
 }
 
+// SetSettings connects the service to the mesh's settings. Call it before Run.
+func (s *Service) SetSettings(settings Settings) { s.server.Settings = settings }
+
+// Admits reports whether Admit has been called.
+func (s *Service) Admits() bool { return s.tokens.Load() != nil }
+
+// RevokeTokens revokes the tokens and invitations for which match returns true.
+func (s *Service) RevokeTokens(ctx context.Context, match func(Info) bool) error {
+	tokens := s.tokens.Load()
+	if tokens == nil {
+		return errStarting
+	}
+	defer s.tokensChanged()
+	all, err := tokens.List(ctx)
+	for _, t := range all {
+		if err == nil && t.Revoked.IsZero() && match(t) {
+			err = tokens.Revoke(ctx, t.ID, time.Now())
+		}
+	}
+	return err
+}
+
 // member returns a known node. A control node counts even if gossip has never reported it.
 func (s *Service) member(id rotunda.NodeID) (rotunda.Member, bool) {
 	members := s.cfg.Members()
@@ -107,8 +129,8 @@ func (s *Service) member(id rotunda.NodeID) (rotunda.Member, bool) {
 	return rotunda.Member{ID: id, State: rotunda.Dead}, slices.ContainsFunc(s.cfg.Latest().Log.Control, func(n config.ControlNode) bool { return n.ID == id })
 }
 
-// coreAddresses returns where the other running permanent core nodes would admit nodes.
-func (s *Service) coreAddresses() (all []string) {
+// CoreAddresses returns where the other running permanent core nodes would admit nodes.
+func (s *Service) CoreAddresses() (all []string) {
 	_, port, _ := net.SplitHostPort(s.cfg.Config.Autoscale.Address())
 	for _, m := range s.cfg.Mesh.Cores() {
 		if host, _, err := net.SplitHostPort(m.Addresses.Cascade); err == nil && m.State.Up() && !m.Ephemeral && m.ID != s.cfg.Config.ID {

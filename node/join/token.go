@@ -8,6 +8,7 @@
 //	/v1/join        [Client]   a pool's reusable token; it repeats the request to renew its short-lived certificate
 //	/v1/invitation  [Invited]  an invitation, which admits one permanent node
 //	/v1/files       [Invited]  a permanent node's certificate
+//	/v1/settings    (settings) a key that the mesh's settings list
 //	/v1/renew       [Renewer]  a permanent node's certificate, which may have expired
 //
 // Requests are POST with a JSON body (joinRequest), and responses are JSON too (joinResponse). A token is a prefix followed by these
@@ -120,9 +121,6 @@ func (i Invitation) String() string {
 }
 
 func withChecksum(b []byte) []byte { return binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b)) }
-
-// For reports whether the token is for the mesh with this CA.
-func (i Invitation) For(ca *x509.Certificate) bool { return pinOf(ca) == i.token.pin }
 
 func parseToken(text string) (token, error) {
 	i, err := ParseInvitation(text)

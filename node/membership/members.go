@@ -136,7 +136,7 @@ func (m *Members) CheckRevocable(id rotunda.NodeID) error {
 	case i < 0:
 		return fmt.Errorf("revoke %.70q: %w", id, ErrUnknownNode)
 	}
-	return fmt.Errorf("%w: %s is a permanent core node, which only a new CA excludes", ErrNotRevocable, id)
+	return fmt.Errorf("%w: %s is a permanent core node, which only a new CA excludes: run `rotunda remove %[2]s --compromised`", ErrNotRevocable, id)
 }
 
 // AdminRoutes adds the routes that list and forget nodes to the admin port.

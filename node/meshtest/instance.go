@@ -61,7 +61,7 @@ func (i *Instance) Join(at *Node, token string) *Process {
 	cfg, err := i.Enroll(at, token)
 	m.check(err)
 	c := i.joinClient(at, token)
-	return i.start(cfg, func(ctx context.Context, n killableNode) error {
+	return i.start(cfg, c, func(ctx context.Context, n killableNode) error {
 		return c.Run(ctx, n, time.Minute, func() {
 			cfg, err := i.load(c)
 			if err == nil {
@@ -78,7 +78,7 @@ func (i *Instance) Join(at *Node, token string) *Process {
 func (i *Instance) Start(cfg config.Config) *Process {
 	i.mesh.t.Helper()
 	cfg.Data = i.Data
-	return i.start(cfg.WithDefaults(), func(ctx context.Context, n killableNode) error { return n.Run(ctx) })
+	return i.start(cfg.WithDefaults(), nil, func(ctx context.Context, n killableNode) error { return n.Run(ctx) })
 }
 
 // killableNode is a node that also stops, without a drain, when it is killed.
@@ -95,7 +95,7 @@ func (n killableNode) Run(ctx context.Context) error {
 	return n.Node.Run(ctx)
 }
 
-func (i *Instance) start(cfg config.Config, run func(context.Context, killableNode) error) *Process {
+func (i *Instance) start(cfg config.Config, pool *join.Client, run func(context.Context, killableNode) error) *Process {
 	m := i.mesh
 	m.t.Helper()
 	alive, kill := context.WithCancel(context.Background())
@@ -105,7 +105,9 @@ func (i *Instance) start(cfg config.Config, run func(context.Context, killableNo
 		cfg: cfg, machine: i.machine, mesh: m, cancel: kill, done: make(chan struct{}), killed: make(chan struct{}),
 	}}
 	var err error
-	p.node, err = node.New(cfg, p.options(alive))
+	opts := p.options(alive)
+	opts.Process.Pool = pool
+	p.node, err = node.New(cfg, opts)
 	m.check(err)
 	go func() {
 		defer close(p.done)

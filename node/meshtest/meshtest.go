@@ -67,6 +67,7 @@ type Mesh struct {
 	net   *memnet.Net
 	log   *memlog.Log
 	nodes []*Node
+	stops []func() // of the Servers
 
 	logRegion rotunda.Region
 	seed      uint64
@@ -140,7 +141,20 @@ func Start(t *testing.T, regions ...rotunda.Region) *Mesh {
 // StartWith is like Start, with options.
 func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 	t.Helper()
-	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: regions[0], regions: map[netip.Addr]rotunda.Region{}}
+	m := newMesh(t, opts, regions[0])
+	for _, region := range regions {
+		m.addNode(region, false)
+	}
+	for _, n := range m.nodes {
+		n.await("ready", n.node.Ready())
+	}
+	m.AwaitMembership()
+	return m
+}
+
+func newMesh(t *testing.T, opts Options, logRegion rotunda.Region) *Mesh {
+	t.Helper()
+	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: logRegion, regions: map[netip.Addr]rotunda.Region{}}
 	m.received, m.uses, m.shared = map[netip.Addr]int{}, map[string]int{}, map[rotunda.Region]clientMachine{}
 	if opts.Seed != nil {
 		m.seed = *opts.Seed
@@ -156,13 +170,6 @@ func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 	_, err = identity.CreateSigningKey(m.path("token.key"), m.path("token.pub"))
 	m.check(err)
 	t.Cleanup(m.stop)
-	for _, region := range regions {
-		m.addNode(region, false)
-	}
-	for _, n := range m.nodes {
-		n.await("ready", n.node.Ready())
-	}
-	m.AwaitMembership()
 	return m
 }
 
@@ -355,6 +362,9 @@ func (m *Mesh) stop() {
 		case <-time.After(WaitMax):
 			m.t.Errorf("%s has not stopped after %v", n.ID, WaitMax)
 		}
+	}
+	for _, stop := range m.stops {
+		stop()
 	}
 	m.net.Close()
 	time.Sleep(time.Minute) // memberlist's goroutines end only when their last timers fire

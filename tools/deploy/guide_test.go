@@ -99,7 +99,7 @@ type guide struct {
 	room   string // ID of the room that the test created, which replaces the documented one
 }
 
-// readGuide returns the code blocks of the setup pages, which TestGuide runs, and those of the resizing page, which TestAMeshGrows runs.
+// readGuide returns the code blocks of the setup pages, which TestGuide runs, and those for resizing, which TestAMeshGrows runs.
 func readGuide(t *testing.T) (guide, grows *guide) {
 	t.Helper()
 	read := func(pages ...string) string {
@@ -114,7 +114,8 @@ func readGuide(t *testing.T) (guide, grows *guide) {
 		return strings.Join(all, "\n")
 	}
 	setup := read("operate/cluster.md", "operate/manual-setup.md", "operate/sign-in.md", "operate/networks.md", "operate/external-etcd.md", "develop/webhooks.md")
-	return parseGuide(t, setup), parseGuide(t, read("operate/resize.md"))
+	_, resize, _ := strings.Cut(read("operate/manual-setup.md"), "\n## Resize the log\n")
+	return parseGuide(t, strings.Replace(setup, resize, "", 1)), parseGuide(t, resize)
 }
 
 func parseGuide(t *testing.T, page string) *guide {

@@ -109,7 +109,7 @@ func (s *site) tryFailures(join string) {
 }
 
 // follow runs the README's commands as written, and returns the token in the link for hosting.
-func (s *site) follow() (host string) {
+func (s *site) follow(beforeFirstJoin func(line string)) (host string) {
 	_, section, _ := strings.Cut(repositoryFile(s.t, "README.md"), "\n## Set up a mesh\n")
 	lines := strings.Split(strings.TrimSpace(codeBlock.FindStringSubmatch(section)[2]), "\n")
 	if len(lines) > 9 {
@@ -119,11 +119,14 @@ func (s *site) follow() (host string) {
 	for _, line := range lines {
 		node := regexp.MustCompile(`# on ([a-z]+-1)`).FindStringSubmatch(line)[1]
 		if line = strings.Replace(line, "TOKEN", invitation, 1); node == "iad-1" {
-			s.tryFailures(line)
+			beforeFirstJoin(line)
 		}
 		said := s.run(node, line)
 		if node == "iad-1" {
 			s.wantFailure("sin-1", strings.ReplaceAll(line, "iad-1", "sin-1"), "iad-1 has already used")
+			s.wantFailure(node, line+" --region us-west", "has the region us-east. Nothing has changed")
+			s.wantFailure(node, strings.Replace(s.run("fra-1", "rotunda invite --region us-east --edge"), "NAME", "iad-1.example.org", 1), "To start again")
+			s.wantFailure(node, "rotunda node --domain iad-1.example.org --data /root/other", "iad-1 is still running")
 			s.await(node, "rotunda health --ready", "^good\n")
 			s.await(node, "rotunda log members | grep -c https", "^1\n") // two members would tolerate no failure
 		}
@@ -143,8 +146,7 @@ func TestReadme(t *testing.T) {
 		return
 	}
 	s := newSite(t)
-	host := s.follow()
-	const threeVoters = `(?s)(voting +yes.*){3}`
+	host := s.follow(s.tryFailures)
 	s.await("iad-1", "rotunda log members", threeVoters)
 	for _, m := range s.machines {
 		m.waitHealthy()

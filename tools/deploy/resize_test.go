@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// resizeMesh is a mesh that is resized by following docs/operate/resize.md.
+// resizeMesh is a mesh that is resized by following docs/operate/manual-setup.md.
 type resizeMesh struct {
 	*guide
 	first    machine
@@ -173,7 +173,7 @@ func (g *resizeMesh) startMachines(list string) (ids []string) {
 	return ids
 }
 
-// TestAMeshGrows follows docs/operate/resize.md. A single node that has rooms grows to three control nodes and then to
+// TestAMeshGrows follows docs/operate/manual-setup.md. A single node that has rooms grows to three control nodes and then to
 // five. A dead node is replaced, and the mesh shrinks to three again. After each step, every node must have every room.
 func TestAMeshGrows(t *testing.T) {
 	if !runIsolated(t) {

@@ -53,7 +53,7 @@ func (r *keyRotation) concat(names ...string) string {
 	return path
 }
 
-// The gossip key, the token key, the nodes' certificates and the CA are replaced as docs/operate/key-rotation.md
+// The gossip key, the token key, the nodes' certificates and the CA are replaced as docs/operate/manual-setup.md
 // describes. A listener loses no frame and keeps the same session, and old tokens stop working.
 func TestKeyRotationLosesNoFrame(t *testing.T) {
 	t.Parallel()

@@ -66,7 +66,7 @@ func (r rotation) reload(step string) {
 	r.Log(step)
 }
 
-// The authority is replaced in a mesh of three nodes that keep the control log and one that does not, as docs/operate/key-rotation.md says: all
+// The authority is replaced in a mesh of three nodes that keep the control log and one that does not, as docs/operate/manual-setup.md says: all
 // are drained and started again one after another, twice. While each is away somebody decides; whatever was acknowledged is known on all
 // nodes at the end, and a listener is carried from node to node.
 func TestTheLogsAuthorityIsReplaced(t *testing.T) {

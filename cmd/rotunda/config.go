@@ -1,0 +1,195 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rotunda/internal/textfile"
+	"rotunda/node/client/console"
+	"rotunda/node/client/operate"
+	"rotunda/node/config"
+	"rotunda/node/settings"
+)
+
+const configHelp = `Show and change the settings of all nodes. Run this on any core node.
+
+  rotunda config set recording.allowed=true recording.keep=90d
+  rotunda config set branding.logo=logo.svg   # uploads the file
+  rotunda config set recording.keep=          # returns to the default
+  rotunda config undo
+
+A node that cannot use a setting keeps its last working value. A node's own file overrides the mesh's settings.
+See docs/operate/settings.md, and docs/reference/config.md for the keys.`
+
+func newConfig(t *terminal) *cobra.Command {
+	c := &cobra.Command{Use: "config", Short: "Show and change the settings of all nodes", Long: configHelp}
+	var asJSON bool
+	show := func(use, short string, args cobra.PositionalArgs, run func(context.Context, operate.Mesh, settings.Overview, []string, bool) error) *cobra.Command {
+		sub := t.meshCommand(&cobra.Command{Use: use, Short: short, Args: args}, func(ctx context.Context, m operate.Mesh, args []string) error {
+			o, err := m.Stored(ctx)
+			if err == nil && o.Version == 0 {
+				o, err = m.Newest(ctx) // it says why there are none
+			}
+			if err != nil {
+				return err
+			}
+			return run(ctx, m, o, args, asJSON)
+		})
+		sub.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+		return sub
+	}
+	c.AddCommand(
+		show("get [KEY|SECTION]", "Print the mesh's settings", cobra.MaximumNArgs(1), t.configGet),
+		show("history", "List the last 100 versions", cobra.NoArgs, t.configHistory),
+		show("status", "List each node's version, key and overrides", cobra.NoArgs, t.configStatus),
+		t.meshCommand(&cobra.Command{Use: "set KEY=VALUE...", Short: "Change settings", Args: cobra.MinimumNArgs(1)}, configSet),
+		t.meshCommand(&cobra.Command{Use: "edit", Short: "Change the settings as YAML in $VISUAL or $EDITOR", Args: cobra.NoArgs}, t.configEdit),
+		t.meshCommand(&cobra.Command{Use: "undo [VERSION]", Short: "Revert the last change of settings, or another", Args: cobra.MaximumNArgs(1)}, configUndo),
+	)
+	return c
+}
+
+// cleanKey accepts a key in any letter case, and with the dashes of its flag.
+func cleanKey(text string) string {
+	key := strings.ToLower(strings.TrimSpace(text))
+	for _, k := range config.Keys() {
+		if k.Flag == strings.NewReplacer(".", "-", "_", "-").Replace(key) {
+			return k.Name
+		}
+	}
+	return key
+}
+
+func configSet(ctx context.Context, m operate.Mesh, args []string) error {
+	changes := config.Values{}
+	for i, arg := range args {
+		key, value, ok := strings.Cut(arg, "=")
+		if !ok {
+			return usagef("argument %d is not KEY=VALUE, such as recording.allowed=true", i+1)
+		}
+		changes[cleanKey(key)] = strings.TrimSpace(value)
+	}
+	return m.Set(ctx, changes)
+}
+
+func configUndo(ctx context.Context, m operate.Mesh, args []string) error {
+	version, err := strconv.ParseUint(cmp.Or(append(args, "0")...), 10, 64)
+	if err != nil {
+		return usagef("%q is not a version; `rotunda config history` lists them", args[0])
+	}
+	return m.Undo(ctx, version)
+}
+
+func (t *terminal) configGet(_ context.Context, _ operate.Mesh, o settings.Overview, args []string, asJSON bool) error {
+	name := cleanKey(cmp.Or(args...))
+	values := o.Values.Where(func(key, _ string) bool { return name == "" || key == name || config.Section(key) == name })
+	single := name != "" && !slices.ContainsFunc(config.Keys(), func(k config.Key) bool { return strings.HasPrefix(k.Name, name+".") })
+	if err := settings.CheckShared(config.Values{name: ""}); single && err != nil {
+		return err
+	}
+	switch {
+	case asJSON:
+		return t.printJSON(values)
+	case len(values) == 0:
+		fmt.Fprintln(t.err, "This is not set, so the default in docs/reference/config.md applies.")
+	case single:
+		fmt.Fprintln(t.out, console.Printable(values[name]))
+	default:
+		fmt.Fprintln(t.out, strings.Join(assignments(values), "\n"))
+	}
+	return nil
+}
+
+func assignments(v config.Values) (all []string) {
+	for _, key := range v.Keys() {
+		all = append(all, console.Printable(key+"="+v[key]))
+	}
+	return all
+}
+
+func (t *terminal) configHistory(_ context.Context, _ operate.Mesh, o settings.Overview, _ []string, asJSON bool) error {
+	if asJSON {
+		return t.printJSON(o.History)
+	}
+	rows := [][]string{{"VERSION", "TIME", "NODE", "CHANGE"}}
+	for _, c := range o.History {
+		what := strings.TrimSuffix(c.What+": "+strings.Join(assignments(c.After), " "), ": ")
+		if c.Undone {
+			what += " (undone)"
+		}
+		rows = append(rows, []string{fmt.Sprint(c.Version), c.Time.Format(time.RFC3339), string(c.By), what})
+	}
+	return t.printTable(rows)
+}
+
+func (t *terminal) configStatus(ctx context.Context, m operate.Mesh, o settings.Overview, _ []string, asJSON bool) error {
+	if fmt.Fprintf(t.err, "This is %s, with the key %s, at version %d.\n", o.Self.ID, o.Self.Fingerprint(), o.Version); o.Self.Edge {
+		return nil
+	}
+	nodes, err := m.Survey(ctx, o)
+	if err != nil {
+		return err
+	}
+	if asJSON {
+		return t.printJSON(nodes)
+	}
+	rows := [][]string{{"NODE", "ROLE", "KEY", "VERSION", "SETTINGS"}}
+	for _, n := range nodes {
+		version := cmp.Or(strings.TrimPrefix(fmt.Sprint(n.Settings.Version), "0"), "-")
+		rows = append(rows, []string{string(n.ID), roleName(n.Edge), cmp.Or(n.Fingerprint, "-"), version, n.Describe(o)})
+	}
+	return t.printTable(rows)
+}
+
+// configEdit sends only the settings that the operator has changed, so it keeps a colleague's concurrent change of others.
+func (t *terminal) configEdit(ctx context.Context, m operate.Mesh, _ []string) error {
+	o, err := m.Newest(ctx)
+	if err != nil {
+		return err
+	}
+	cfg, _ := o.Values.Config() // the keys of a later release stay as they are
+	text, err1 := cfg.YAML()
+	file, err2 := os.CreateTemp("", "rotunda-*.yaml")
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(file, "# The settings of all nodes (docs/reference/config.md). To upload a file, write its path.\n%s", text)
+	if err = cmp.Or(err, file.Close()); err != nil {
+		return err
+	}
+	words := strings.Fields(cmp.Or(strings.TrimSpace(os.Getenv("VISUAL")), strings.TrimSpace(os.Getenv("EDITOR")), "vi"))
+	editor := exec.Command(words[0], append(words[1:], file.Name())...)
+	editor.Stdin, editor.Stdout, editor.Stderr = t.in, t.out, t.err
+	if err = editor.Run(); err != nil {
+		err = fmt.Errorf("the editor failed (choose one with $EDITOR): %w", err)
+	} else if err = t.applyEdit(ctx, m, cfg.Values(), file.Name()); err == nil {
+		return os.Remove(file.Name())
+	}
+	fmt.Fprintf(t.err, "Your text is in %s.\n", file.Name())
+	return err
+}
+
+func (t *terminal) applyEdit(ctx context.Context, m operate.Mesh, before config.Values, file string) error {
+	text, err := textfile.Read(file)
+	if err != nil {
+		return err
+	}
+	after, err := config.ParseValues(file, text)
+	if err != nil {
+		return err
+	}
+	if changes := before.ChangesTo(after); len(changes) > 0 && len(after) > 0 { // an emptied file cancels the edit
+		return m.Set(ctx, changes)
+	}
+	_, err = fmt.Fprintln(t.out, "Nothing has changed.")
+	return err
+}

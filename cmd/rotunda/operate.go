@@ -1,0 +1,150 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rotunda"
+	"rotunda/node/client/operate"
+	"rotunda/node/settings"
+)
+
+// meshCommand completes a command that uses package operate.
+func (t *terminal) meshCommand(c *cobra.Command, run func(context.Context, operate.Mesh, []string) error) *cobra.Command {
+	admin := c.Flags().String("admin", adminDefault, "admin address of a core node")
+	if strings.Contains(c.Use, "NODE") {
+		c.ValidArgsFunction = completeNodes(admin)
+	}
+	c.RunE = func(c *cobra.Command, args []string) error {
+		m := operate.Mesh{Admin: adminOf(*admin), Progress: t.out}
+		if _, err := m.Stored(c.Context()); err != nil {
+			return explain(m.Admin, err)
+		}
+		return run(c.Context(), m, args)
+	}
+	return c
+}
+
+func lowerAll[T ~string](args []string) (all []T) {
+	for _, arg := range args {
+		all = append(all, T(strings.ToLower(strings.TrimSpace(arg))))
+	}
+	return all
+}
+
+func newRestart(t *terminal) *cobra.Command {
+	var all bool
+	c := t.meshCommand(&cobra.Command{
+		Use:   "restart --all|NODE...",
+		Short: "Drain and restart nodes, one at a time",
+		Long: `Restart nodes, one at a time. Each moves its clients to other nodes for up to 20 s, and then executes the
+installed binary again. The command stops at the first node that does not become ready, or that has to return to
+its last working settings.
+
+  rotunda restart --all
+  rotunda restart fra-1`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if all == (len(args) > 0) {
+				return usagef("specify either --all or node IDs; `rotunda members` lists the nodes")
+			}
+			return nil
+		},
+	}, func(ctx context.Context, m operate.Mesh, args []string) error {
+		return m.Restart(ctx, lowerAll[rotunda.NodeID](args)...)
+	})
+	c.Flags().BoolVar(&all, "all", false, "restart all running nodes")
+	return c
+}
+
+func newRotate(t *terminal) *cobra.Command {
+	var compromised bool
+	c := t.meshCommand(&cobra.Command{
+		Use:   "rotate token|gossip|ca...",
+		Short: "Replace a key on all nodes",
+		Long: `Replace the key that signs tokens, the gossip key or the CA. Audio continues, and users stay signed in. If the
+command is interrupted, repeat it on any core node. See docs/operate/key-rotation.md.
+
+  rotunda rotate token
+  rotunda rotate gossip ca
+  rotunda rotate token --compromised   # all tokens of the old key stop working`,
+		ValidArgs: []string{"token", "gossip", "ca"},
+		Args: func(_ *cobra.Command, args []string) error {
+			kinds := lowerAll[settings.Kind](args)
+			if len(kinds) == 0 || slices.ContainsFunc(kinds, func(k settings.Kind) bool { return !slices.Contains(settings.Kinds, k) }) {
+				return usagef("specify token, gossip or ca")
+			}
+			if compromised && slices.Contains(kinds, settings.CA) {
+				return usagef("a disk or a backup with the CA's key also has a node's: run `rotunda remove NODE --compromised`")
+			}
+			return nil
+		},
+	}, func(ctx context.Context, m operate.Mesh, args []string) error {
+		return m.Rotate(ctx, lowerAll[settings.Kind](args), compromised)
+	})
+	c.Flags().BoolVar(&compromised, "compromised", false, "refuse the tokens of the old key")
+	return c
+}
+
+func newRemove(t *terminal) *cobra.Command {
+	var compromised, yes bool
+	var deadline time.Duration
+	c := t.meshCommand(&cobra.Command{
+		Use:   "remove NODE... [--compromised]",
+		Short: "Retire a node, running or dead",
+		Long: `Retire a node. It hands over its vote in the control log, its clients and its recordings, and stops. If the
+command is interrupted, repeat it on any core node. See docs/operate/resize.md.
+
+  rotunda remove sin-1
+  rotunda remove sin-1 --compromised
+
+With --compromised, the node is shut out without a drain, and the mesh replaces the keys that it held. For a core
+node, that signs all users out and revokes all join tokens. See docs/operate/key-rotation.md.`,
+		Args: cobra.MinimumNArgs(1),
+	}, func(ctx context.Context, m operate.Mesh, args []string) error {
+		ids := lowerAll[rotunda.NodeID](args)
+		if compromised {
+			return m.Exclude(ctx, ids, func(trusted []settings.Node) error { return t.confirmNodes(ctx, trusted, yes) })
+		}
+		if deadline < 0 || deadline > 24*time.Hour {
+			return usagef("--deadline must be between 0s and 24h")
+		}
+		return m.Remove(ctx, deadline, ids...)
+	})
+	c.Flags().BoolVar(&compromised, "compromised", false, "shut the node out, and replace the keys that it held")
+	c.Flags().BoolVar(&yes, "yes", false, "trust the remaining nodes without asking")
+	c.Flags().DurationVar(&deadline, "deadline", 2*time.Minute, "maximum time to wait for the node to empty")
+	return c
+}
+
+// confirmNodes shows the nodes that are to get new keys.
+func (t *terminal) confirmNodes(ctx context.Context, nodes []settings.Node, yes bool) error {
+	fmt.Fprintln(t.out, "Only these nodes get the new keys. A thief can have added one. `rotunda config status` on a machine prints its key.")
+	rows := [][]string{{"NODE", "REGION", "ROLE", "KEY", "ADDED"}}
+	for _, n := range nodes {
+		rows = append(rows, []string{string(n.ID), string(n.Region), roleName(n.Edge), n.Fingerprint(), n.Added.Format(time.RFC3339)})
+	}
+	if err := t.printTable(rows); err != nil || yes {
+		return err
+	}
+	fmt.Fprint(t.err, "Removing a compromised core node signs all users out and stops all pools. Are all of these nodes yours? [y/N] ")
+	answers := make(chan string, 1)
+	go func() {
+		answer, _ := bufio.NewReader(t.in).ReadString('\n') // the end of the input means no
+		answers <- strings.ToLower(strings.TrimSpace(answer))
+	}()
+	select {
+	case answer := <-answers:
+		if answer == "y" || answer == "yes" {
+			return nil
+		}
+	case <-ctx.Done():
+	}
+	return errors.New("nothing has changed: add the nodes that are not yours to the command, or confirm with --yes")
+}

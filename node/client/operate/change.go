@@ -1,0 +1,103 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"rotunda/node/config"
+	"rotunda/node/settings"
+)
+
+// Set changes settings on all nodes. It uploads the files that they name. An empty value selects the default.
+func (m Mesh) Set(ctx context.Context, changes config.Values) error {
+	if err := settings.CheckShared(changes); err != nil {
+		return err
+	}
+	before, err := m.Newest(ctx)
+	if err != nil {
+		return err
+	}
+	c, size := settings.Command{Files: map[string][]byte{}}, 0
+	c.Set, err = changes.MapFiles(func(f config.File) (string, error) {
+		if slices.ContainsFunc(before.Values.Files(), func(stored config.File) bool { return stored.Name == f.Name }) {
+			return f.Name, nil
+		}
+		file, err := os.Open(f.Name)
+		if err != nil {
+			return "", err
+		}
+		defer file.Close()
+		c.Files[f.Name], err = io.ReadAll(io.LimitReader(file, settings.SizeMax+1))
+		if size += len(c.Files[f.Name]); size > settings.SizeMax {
+			err = fmt.Errorf("%s: the files of the settings may have at most %d KiB together", f.Name, settings.SizeMax>>10)
+		}
+		return f.Name, err
+	})
+	if err != nil {
+		return err
+	}
+	return m.change(ctx, c, changes)
+}
+
+// Undo reverts the settings that a version changed. Version 0 selects the newest change that has not been undone.
+func (m Mesh) Undo(ctx context.Context, version uint64) error {
+	o, err := m.Newest(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range slices.Backward(o.History) {
+		if len(c.Before) > 0 && (c.Version == version || version == 0 && !c.Undone) {
+			m.printf("Undoing version %d, which changed %s.", c.Version, strings.Join(c.Before.Keys(), ", "))
+			return m.change(ctx, settings.Command{Undo: c.Version}, c.Before)
+		}
+	}
+	return errors.New("there is no such change of a setting to undo; see `rotunda config history`")
+}
+
+func (m Mesh) change(ctx context.Context, c settings.Command, changes config.Values) error {
+	o, err := m.do(ctx, c)
+	if err != nil {
+		return err
+	}
+	m.printf("The settings are at version %d.", o.Version)
+	nodes, err := m.converge(ctx, o)
+	for _, n := range nodes {
+		n.Settings.Overrides = slices.DeleteFunc(n.Settings.Overrides, func(key string) bool { _, changed := changes[key]; return !changed })
+		if m.printf("%s: %s", n.ID, n.Describe(o)); n.Settings.Refusal != "" && err == nil {
+			err = errors.New("a node has refused a setting and keeps its last working value: fix that machine, or run `rotunda config undo`")
+		}
+	}
+	if err == nil && slices.ContainsFunc(nodes, func(n Node) bool { return len(n.Settings.Restart) > 0 }) {
+		m.printf("Run `rotunda restart --all` to finish.")
+	}
+	return err
+}
+
+// Describe says how far a node has applied a version.
+func (n Node) Describe(o settings.Overview) string {
+	s := n.Settings
+	switch {
+	case !n.State.Up():
+		return "not running; it fetches the settings when it starts"
+	case s.Mode == settings.Files:
+		return "configured by its own files"
+	case s.Mode == settings.Older:
+		return "is starting, or runs an earlier release and copies its inviter"
+	case s.Time.Before(o.Time) || s.Mode == "":
+		return strings.TrimSuffix("behind: "+s.Error, ": ")
+	}
+	notes := []string{s.Refusal}
+	if len(s.Restart) > 0 {
+		notes = append(notes, "needs a restart for "+strings.Join(s.Restart, ", "))
+	}
+	if own := slices.Concat(s.Overrides, s.OwnKeys); len(own) > 0 {
+		notes = append(notes, "its own settings override "+strings.Join(own, ", "))
+	}
+	return cmp.Or(strings.TrimPrefix(strings.Join(notes, "; "), "; "), "up to date")
+}

@@ -1,0 +1,212 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/node/client/api"
+	"rotunda/node/config"
+	"rotunda/node/settings"
+)
+
+// Remove retires nodes, running or not. deadline limits each drain.
+func (m Mesh) Remove(ctx context.Context, deadline time.Duration, ids ...rotunda.NodeID) error {
+	o, err := m.Stored(ctx)
+	if i := slices.Index(ids, o.Self.ID); i >= 0 { // its admin port closes
+		ids = slices.Concat(ids[:i], ids[i+1:], ids[i:i+1])
+	}
+	for _, id := range ids {
+		if err == nil {
+			err = m.remove(ctx, id, deadline)
+		}
+	}
+	return err
+}
+
+func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Duration) error {
+	o, err := m.Newest(ctx)
+	if api.HasStatus(err, http.StatusConflict) { // the mesh has no versioned settings
+		o, err = m.Stored(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	nodes, err := m.nodes(ctx, o)
+	if err != nil {
+		return err
+	}
+	n, err := target(nodes, o, id)
+	if err != nil {
+		return err
+	}
+	if n.permanentCore() && !slices.ContainsFunc(nodes, func(o Node) bool { return o.ID != id && o.permanentCore() && o.State == rotunda.Alive }) {
+		return fmt.Errorf("%s is the last running core node: invite another one first", id)
+	}
+	if err := m.release(ctx, n, false); err != nil {
+		return err
+	}
+	if n.State.Up() {
+		err = m.drain(ctx, id, id == o.Self.ID, deadline)
+	} else if !n.Edge {
+		m.printf("%s is not running. The other nodes replace its copies of recordings; `rotunda recordings list` shows them.", id)
+	}
+	if err == nil && id != o.Self.ID {
+		err = m.forget(ctx, n)
+	}
+	if err != nil {
+		return err
+	}
+	m.printf("Removed %s. Disable its service, and erase its disk, which still has keys of the mesh.", id)
+	if o.Version == 0 && n.permanentCore() {
+		m.printf("Delete it from log.control and gossip.seeds wherever you have listed it.")
+	}
+	return nil
+}
+
+// target finds a node, which may already have been removed.
+func target(nodes []Node, o settings.Overview, id rotunda.NodeID) (Node, error) {
+	n := find(nodes, id)
+	for _, listed := range slices.Backward(slices.Concat(o.Removed, o.Nodes)) {
+		if listed.ID == id {
+			n = cmp.Or(n, &Node{Member: rotunda.Member{ID: id, Region: listed.Region, State: rotunda.Left}})
+			n.Edge = listed.Edge // the thief of a core node can show an edge's certificate
+			break
+		}
+	}
+	if n == nil {
+		return Node{}, fmt.Errorf("the mesh has no node %q; `rotunda members` lists the nodes", id)
+	}
+	return *n, nil
+}
+
+// release takes a core node's vote. Unless it is urgent, it first waits until all nodes know the remaining core nodes.
+func (m Mesh) release(ctx context.Context, n Node, urgent bool) error {
+	if !n.permanentCore() {
+		return nil
+	}
+	if n.Fingerprint != "" {
+		o, err := m.do(ctx, settings.Command{Leave: n.ID})
+		if err != nil {
+			return err
+		}
+		if !urgent {
+			if _, err := m.converge(ctx, o); err != nil { // a broken node must not prevent its own removal
+				m.printf("warning: %v", err)
+			}
+		}
+	}
+	m.printf("Taking %s out of the control log.", n.ID)
+	return m.call(ctx, http.MethodDelete, memberPath(n.ID, "/vote"), nil, nil)
+}
+
+// drain moves a node's clients and recordings away, and waits until it has stopped.
+func (m Mesh) drain(ctx context.Context, id rotunda.NodeID, self bool, deadline time.Duration) error {
+	m.printf("Moving the clients and recordings of %s to other nodes.", id)
+	request := map[string]any{"node": id, "deadline": deadline.String()}
+	if err := m.call(ctx, http.MethodPost, "/v1/drain", request, nil); err != nil {
+		if member, failure := m.member(ctx, id); failure != nil || member.State.Up() {
+			return err
+		}
+	}
+	var member rotunda.Member
+	err := poll(ctx, deadline+applyTimeout, func() string {
+		var err error
+		if member, err = m.member(ctx, id); err != nil && (!self || ctx.Err() != nil) {
+			return err.Error()
+		} else if member.State.Up() {
+			return fmt.Sprintf("%s has not stopped, because it has recordings without another copy: see `rotunda recordings list`, and try a longer --deadline", id)
+		}
+		return ""
+	})
+	if err == nil && member.State == rotunda.Dead {
+		m.printf("warning: %s failed before its drain ended. Keep its disk until `rotunda recordings list` shows all recordings.", id)
+	}
+	return err
+}
+
+func (m Mesh) forget(ctx context.Context, n Node) error {
+	if n.Fingerprint != "" {
+		if _, err := m.do(ctx, settings.Command{Remove: n.ID}); err != nil {
+			return err
+		}
+	}
+	err := m.call(ctx, http.MethodDelete, memberPath(n.ID, ""), nil, nil)
+	if api.HasStatus(err, http.StatusNotFound) || api.HasStatus(err, http.StatusConflict) { // it is not missing
+		return nil
+	}
+	return err
+}
+
+// Exclude shuts compromised nodes out, and replaces the keys that they held. confirm receives the nodes that will get the new keys.
+func (m Mesh) Exclude(ctx context.Context, ids []rotunda.NodeID, confirm func([]settings.Node) error) error {
+	o, err := m.Newest(ctx)
+	if err != nil {
+		return err
+	}
+	if slices.Contains(ids, o.Self.ID) {
+		return fmt.Errorf("run this command on another core node than %s", o.Self.ID)
+	}
+	nodes, err := m.nodes(ctx, o)
+	c := settings.Command{Trust: slices.DeleteFunc(slices.Clone(o.Nodes), func(n settings.Node) bool { return slices.Contains(ids, n.ID) })}
+	var targets []Node
+	for _, id := range ids {
+		n, unknown := target(nodes, o, id)
+		targets, c.Exclude, err = append(targets, n), append(c.Exclude, settings.Node{ID: id, Region: n.Region, Edge: n.Edge}), errors.Join(err, unknown)
+	}
+	if err == nil {
+		err = confirm(c.Trust)
+	}
+	for _, n := range targets {
+		if err == nil { // first, because the log may need its vote for this change
+			err = m.release(ctx, n, true)
+		}
+	}
+	if err == nil {
+		o, err = m.do(ctx, c)
+	}
+	if err != nil {
+		return err
+	}
+	m.printf("Shut out %s. Replacing the keys.", strings.Trim(fmt.Sprint(ids), "[]"))
+	if err := m.finishRotation(ctx, o); err != nil {
+		return err
+	}
+	m.printAdvice(o.Values, slices.ContainsFunc(targets, func(n Node) bool { return !n.Edge }))
+	return nil
+}
+
+// printAdvice lists what a compromised node had that the mesh cannot replace.
+func (m Mesh) printAdvice(values config.Values, core bool) {
+	m.printf("\nThe rest is up to you (docs/operate/key-rotation.md):")
+	m.printf("- Delete the node's DNS records, revoke its HTTPS certificate, and change any secret in its own configuration.")
+	if !core {
+		values = values.ForEdge(true)
+	}
+	for _, f := range values.Files() {
+		if f.Secret {
+			m.printf("- Change the secret in %s at its provider, and set it with `rotunda config`.", f.Key)
+		}
+	}
+	for _, key := range values.Keys() {
+		if passwordInURL.MatchString(values[key]) {
+			m.printf("- Change the password in the URL of %s.", key)
+		}
+	}
+	if hosts := values["acme.hosts"]; hosts != "" {
+		m.printf("- Replace and revoke the certificate of %s (docs/operate/public-name.md).", hosts)
+	}
+	if core {
+		m.printf("- Look for changes that are not yours in `rotunda config get`, `rotunda log members` and `rotunda audit`.")
+		m.printf("This cannot undo what the thief has read or changed: the control log, recordings, existing restricted rooms and the key for push notifications.")
+	}
+}
+
+var passwordInURL = regexp.MustCompile(`://[^/\s"]*@`)

@@ -1,0 +1,78 @@
+package operate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/node/settings"
+)
+
+// Restart drains and restarts nodes, one at a time, and stops at the first failure. Without IDs, it restarts all running nodes.
+func (m Mesh) Restart(ctx context.Context, ids ...rotunda.NodeID) error {
+	o, err := m.Stored(ctx)
+	if err != nil {
+		return err
+	}
+	nodes, err := m.nodes(ctx, o)
+	if err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(ids, func(id rotunda.NodeID) bool { n := find(nodes, id); return n == nil || !n.State.Up() }); i >= 0 {
+		return fmt.Errorf("no node %q is running; `rotunda members` lists the nodes", ids[i])
+	}
+	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return !n.State.Up() || len(ids) > 0 && !slices.Contains(ids, n.ID) })
+	for i, n := range nodes {
+		m.printf("Restarting %s (%d of %d).", n.ID, i+1, len(nodes))
+		if err := m.restart(ctx, n); err != nil {
+			return fmt.Errorf("%s: %w; no further node was restarted", n.ID, err)
+		}
+	}
+	m.printf("The restarted nodes are ready.")
+	return nil
+}
+
+func (m Mesh) restart(ctx context.Context, n Node) error {
+	var before settings.Status
+	err := poll(ctx, applyTimeout, func() (pending string) {
+		var err error
+		if before, err = m.order(ctx, n.ID, settings.Order{}); err != nil {
+			return err.Error()
+		} else if before.Mode == settings.Older {
+			return "it is starting, or runs an earlier release that must be restarted on its machine"
+		}
+		return ""
+	})
+	if member, failure := m.member(ctx, n.ID); n.Ephemeral && failure == nil && member.State != rotunda.Alive {
+		return nil // its pool has shrunk
+	}
+	if err != nil {
+		return err
+	}
+	if ordered, _ := m.order(ctx, n.ID, settings.Order{Restart: before.Began}); ordered.Declined != "" { // an empty node may stop before it answers
+		return fmt.Errorf("it could not start again: %s", ordered.Declined)
+	}
+	after, err := m.awaitRestart(ctx, n.ID, before.Began)
+	if err == nil && after.Refusal != "" && after.Refusal != before.Refusal {
+		return fmt.Errorf("it runs with its last working settings, and %s", after.Refusal)
+	}
+	return err
+}
+
+// awaitRestart waits until a node that began at a time has started again, and the mesh can send it clients.
+func (m Mesh) awaitRestart(ctx context.Context, id rotunda.NodeID, began time.Time) (status settings.Status, err error) {
+	err = poll(ctx, stepTimeout, func() string {
+		if member, err := m.member(ctx, id); err != nil || member.State != rotunda.Alive || member.Unreachable {
+			return "it has not returned; see its log"
+		}
+		ask, cancel := context.WithTimeout(ctx, 2*time.Second) // it may be stopping
+		defer cancel()
+		if status, _ = m.order(ask, id, settings.Order{}); !status.Ready || status.Began.Equal(began) {
+			return "it has not become ready; run `rotunda health --ready` on it"
+		}
+		return ""
+	})
+	return status, err
+}

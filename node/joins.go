@@ -1,0 +1,51 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/node/config"
+	"rotunda/node/drain"
+	"rotunda/node/join"
+	meshsettings "rotunda/node/settings"
+)
+
+// openJoins creates the services that admit nodes and distribute the mesh's settings. cfg is the argument of New.
+func (n *Node) openJoins(cfg config.Config) {
+	latest := func() config.Config { return n.withControl(n.settings.Load().cfg) }
+	n.joins = join.New(join.Config{
+		Config: n.cfg, Latest: latest, Identity: n.certs.Identity, Mesh: n.mesh,
+		Members: n.members.List, Network: n.env.Network, Revoked: n.mesh.Revoked, Audit: n.auditAdmin, Metrics: n.metrics, Logger: n.logger,
+	})
+	n.shared = meshsettings.New(meshsettings.Config{
+		Process: n.opts.Process, Config: cfg, Latest: latest, Identity: n.certs.Identity, Mesh: n.mesh, Joins: n.joins, Network: n.env.Network,
+		Started: n.ready, Restart: n.drain.Restart, Audit: n.auditAdmin, Logger: n.logger,
+		LogTrustStale: n.logTrustStale, ReloadLogTrust: n.reloadLogTrust, ReleaseVote: n.releaseVote,
+		Ready: func() bool {
+			cause, _ := n.unready(time.Now())
+			return (cause == "" || cause == causeNoHTTPS) && n.logAvailable() // the operator may be correcting the ACME settings
+		},
+		Revoke: func(ctx context.Context, id rotunda.NodeID) error {
+			return n.services.Load().people.RevokeNode(ctx, api.AdminUser, id)
+		},
+	})
+	n.joins.SetSettings(n.shared)
+	n.logPeer, n.leaving = n.shared.Check, n.shared.Leaving
+}
+
+// followSettings watches the log for new versions of the settings until ctx ends.
+func (n *Node) followSettings(ctx context.Context) error {
+	return n.shared.Follow(ctx, n.services.Load().log)
+}
+
+// runDrain carries out drains until ctx ends or the node is to stop.
+func (n *Node) runDrain(ctx context.Context) error {
+	err := n.drain.Run(ctx)
+	if errors.Is(err, drain.ErrDrained) && n.drain.HandedOver() {
+		n.shared.Drained(ctx)
+	}
+	return err
+}

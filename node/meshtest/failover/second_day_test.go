@@ -1,0 +1,317 @@
+package failover_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/node/backup"
+	"rotunda/node/client/api"
+	"rotunda/node/config"
+	"rotunda/node/join"
+	"rotunda/node/meshtest"
+	"rotunda/node/settings"
+)
+
+// site is a mesh that was set up with the README's commands.
+type site struct {
+	*meshtest.Mesh
+	t            *testing.T
+	cores, edges []*meshtest.Server
+}
+
+func startSite(t *testing.T, cores, edges int) *site {
+	s := &site{Mesh: meshtest.NewSite(t, "eu-west"), t: t}
+	first := s.AddServer("core-0", "eu-west").Found()
+	noError(t, first.Operate().Set(t.Context(), config.Values{"tokens.create_rooms": "everyone", "recording.allowed": "true"}))
+	noError(t, first.Operate().Restart(t.Context()))
+	s.cores = append(s.cores, first)
+	for i, region := range []rotunda.Region{"us-east", "ap-south"}[:cores-1] {
+		s.cores = append(s.cores, first.Invite(rotunda.NodeID(fmt.Sprint("core-", i+1)), region, false))
+	}
+	for i, region := range []rotunda.Region{"sa-east", "au-east"}[:edges] {
+		s.edges = append(s.edges, first.Invite(rotunda.NodeID(fmt.Sprint("edge-", i)), region, true))
+	}
+	s.awaitAlive(0)
+	return s
+}
+
+func (s *site) all() []*meshtest.Server { return slices.Concat(s.cores, s.edges) }
+
+// awaitAlive waits until the site's nodes, and a number of others, are alive according to each.
+func (s *site) awaitAlive(others int) {
+	s.t.Helper()
+	for _, n := range s.all() {
+		s.Await(string(n.ID)+" knows all nodes", func() bool { return n.Node().CountAlive() == len(s.all())+others })
+	}
+}
+
+func fileOf(t *testing.T, n *meshtest.Server, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(n.Path(name))
+	noError(t, err)
+	return string(text)
+}
+
+// valueAt returns a setting as a node would load it now.
+func valueAt(t *testing.T, n *meshtest.Server, key string) string {
+	t.Helper()
+	cfg, err := n.Source().Load()
+	noError(t, err)
+	return cfg.Values()[key]
+}
+
+func healthOf(n *meshtest.Server) string { return n.Node().AdminGet("/readyz").Body }
+
+// wantAgreement changes a setting, and checks that the nodes have it, have the same keys, and are healthy.
+func (s *site) wantAgreement() {
+	t := s.t
+	t.Helper()
+	noError(t, s.cores[0].Operate().Set(t.Context(), config.Values{"limits.players": "77"}))
+	for _, n := range s.all() {
+		for _, name := range []string{"ca.crt", "gossip.key"} {
+			if fileOf(t, n, name) != fileOf(t, s.cores[0], name) {
+				t.Errorf("%s has another %s", n.ID, name)
+			}
+		}
+		if got := valueAt(t, n, "limits.players"); got != "77" {
+			t.Errorf("%s has limits.players %s, want 77", n.ID, got)
+		}
+		meshtest.WantText(t, "the health of "+string(n.ID), healthOf(n), false, "settings", "restart", "refused", `"ready":false`)
+	}
+}
+
+func (s *site) wantBackup(pattern string) {
+	s.t.Helper()
+	for end := time.Now().Add(backup.TakeoverMax); time.Now().Before(end); time.Sleep(time.Second) {
+		if found, _ := filepath.Glob(pattern); len(found) > 0 {
+			return
+		}
+	}
+	s.t.Errorf("there is no %s", pattern)
+}
+
+// Every machine is replaced in a seeded order, while a room is live. Between the steps, a setting or a key changes.
+func TestEveryMachineIsReplaced(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx, backups := startSite(t, 3, 2), t.Context(), t.TempDir()
+		random := s.Rand("replacements")
+		anyCore := func() *meshtest.Server { return s.cores[random.IntN(len(s.cores))] }
+		ada := s.cores[0].Node().Guest("ada")
+		recorded := ada.CreateRoom()
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(recorded, "/recording"), "")
+		ada.Speak(recorded, 440)
+		time.Sleep(3 * time.Second)
+		ada.EndRoom(recorded)
+		time.Sleep(5 * time.Second)
+		original := ada.Expect(http.StatusOK, "GET", api.RoomPath(recorded, "/recording.opus"), "")
+		_, recipient, err := backup.NewKey()
+		noError(t, err)
+		noError(t, anyCore().Operate().Set(ctx, config.Values{"backup.to": backups, "backup.recipients": recipient}))
+		live := ada.CreateRoom()
+		speaker := ada.SpeakWithFailover(live, 440)
+		listener := s.cores[1].Node().Guest("bob").ListenWithFailover(live)
+		began := time.Now()
+
+		changes := random.Perm(len(s.all()))
+		for step, i := range random.Perm(len(s.all())) {
+			old, edge := s.all()[i], i >= len(s.cores)
+			fresh := anyCore().Invite("new-"+old.ID, old.Node().Region, edge)
+			s.awaitAlive(1)
+			noError(t, anyCore().Operate().Remove(ctx, time.Minute, old.ID)) // sometimes on the node itself
+			noError(t, old.Wait())
+			onDisk, _ := filepath.Glob(filepath.Join(backups, string(old.ID)+"_*"))
+			for _, name := range append(onDisk, old.Data) {
+				noError(t, os.RemoveAll(name))
+			}
+			if edge {
+				s.edges[i-len(s.cores)] = fresh
+			} else {
+				s.cores[i] = fresh
+			}
+			switch c := changes[step]; c {
+			case 3:
+				noError(t, anyCore().Operate().Set(ctx, config.Values{"limits.listeners": "123"}))
+			case 4:
+				noError(t, anyCore().Operate().Set(ctx, config.Values{"branding.name": "Harbour"}))
+				noError(t, anyCore().Operate().Restart(ctx))
+			default:
+				noError(t, anyCore().Operate().Rotate(ctx, settings.Kinds[c:c+1], false))
+			}
+		}
+
+		if heard := listener.Stop(); heard.Missing > 0 || int(heard.Expected) < int((time.Since(began)-2*time.Second)/rotunda.FrameDuration) {
+			t.Errorf("after %v, the listener has %+v", time.Since(began), heard)
+		}
+		speaker.Stop()
+		s.wantAgreement()
+		for _, n := range s.all() {
+			if name, limit := n.Node().Config().Branding.Name, valueAt(t, n, "limits.listeners"); name != "Harbour" || limit != "123" {
+				t.Errorf("%s has the name %q and the limit %s", n.ID, name, limit)
+			}
+		}
+		if o, err := anyCore().Operate().Newest(ctx); err != nil || len(o.Nodes) != 5 {
+			t.Errorf("the settings list %+v, %v", o.Nodes, err)
+		}
+		file := anyCore().Node().Bearer(ada.Token()).Expect(http.StatusOK, "GET", api.RoomPath(recorded, "/recording.opus"), "")
+		if !strings.HasPrefix(file, "OggS") || file != original {
+			t.Errorf("the first recording has %d bytes, and had %d", len(file), len(original))
+		}
+		s.wantBackup(filepath.Join(backups, "new-*.backup"))
+	})
+}
+
+func TestBadSettingTakesNoNodeDown(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := startSite(t, 2, 1), t.Context()
+		m, other := s.cores[0].Operate(), s.cores[1]
+		for want, v := range map[string]config.Values{
+			"did you mean": {"recording.alowed": "true"}, "true or false": {"recording.allowed": "maybe"}, "one node": {"gossip.label": "other"},
+			"one machine": {"admin.metrics_listen": "10.0.1.2:9091"}, "no-such-program": {"captions.command": "no-such-program"},
+			"requires oidc.issuer": {"tokens.create_rooms": "accounts"}, "no such file": {"branding.logo": "missing.png"},
+		} {
+			wantErrorText(t, m.Set(ctx, v), want)
+		}
+
+		// Another program has the port on one machine, which shows only when the node starts.
+		taken, err := other.Host().Listen(":9091")
+		noError(t, err)
+		defer taken.Close()
+		noError(t, m.Set(ctx, config.Values{"branding.name": "Harbour"}))
+		noError(t, m.Set(ctx, config.Values{"admin.metrics_listen": ":9091"}))
+		meshtest.WantText(t, "the health", healthOf(other), true, "needs a restart for admin.metrics_listen")
+		edge := s.edges[0].Node()
+		wantErrorText(t, m.Restart(ctx), "core-1: it runs with its last working settings")
+		meshtest.WantText(t, "the health", healthOf(other), true, `"ready":true`, "refused admin.metrics_listen")
+		if other.Node().Config().Branding.Name != "Harbour" || s.edges[0].Node() != edge {
+			t.Error("the good setting was dropped, or the restart went on")
+		}
+		noError(t, m.Rotate(ctx, []settings.Kind{settings.Gossip}, false)) // keys do not wait for the setting
+		noError(t, other.Operate().Undo(ctx, 0))
+
+		// A setting conflicts with one node's own file.
+		other.WriteFile("admin: {metrics_listen: ':7000'}\nlimits: {speakers: 5}")
+		noError(t, other.Reload())
+		wantErrorText(t, m.Set(ctx, config.Values{"media.listen": ":7000"}), "has refused")
+		noError(t, m.Restart(ctx, other.ID))
+		noError(t, m.Undo(ctx, 0))
+		noError(t, m.Set(ctx, config.Values{"limits.speakers": "9"}))
+		noError(t, m.Restart(ctx))
+		if own, shared := other.Node().Config().Limits.Speakers, s.edges[0].Node().Config().Limits.Speakers; own != 5 || shared != 9 {
+			t.Errorf("limits.speakers is %d with an override and %d without, want 5 and 9", own, shared)
+		}
+		s.wantAgreement()
+	})
+}
+
+// A rotation is interrupted and finished on another node. A pool follows it, and nodes that were off catch up, unless they were removed.
+func TestRotationReachesEveryKindOfNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := startSite(t, 3, 2), t.Context()
+		var token join.CreatedToken
+		noError(t, s.cores[0].Node().Admin().Call(ctx, "POST", "/v1/join-tokens", map[string]string{"region": "us-west", "life": "24h"}, &token))
+		pooled := s.AddInstance("pooled", "us-west").Join(s.cores[0].Node(), token.Invitation)
+		pooled.AwaitReady()
+		ada := s.cores[1].Node().Guest("ada")
+		restricted := ada.CreateRoomWith(`{"title":"Restricted","regions":["us-east"]}`)
+		s.Stop(s.cores[2].Node())
+		s.Stop(s.edges[0].Node())
+		dead := s.edges[1]
+		s.Kill(dead.Node())
+		noError(t, s.cores[1].Operate().Remove(ctx, time.Minute, dead.ID))
+		s.edges = s.edges[:1]
+		oldCA := fileOf(t, s.cores[0], "ca.crt")
+
+		short, cancel := context.WithTimeout(ctx, time.Duration(1+s.Rand("interruption").IntN(6))*time.Second)
+		defer cancel()
+		if s.cores[0].Operate().Rotate(short, settings.Kinds, false) == nil {
+			t.Fatal("the rotation was not interrupted")
+		}
+		noError(t, s.cores[1].Operate().Remove(ctx, time.Minute, s.cores[0].ID)) // the pool knew only this node
+		s.cores = s.cores[1:]
+		noError(t, s.cores[0].Operate().Rotate(ctx, settings.Kinds, false))
+
+		noError(t, s.cores[1].Boot())
+		noError(t, s.edges[0].Boot())
+		wantErrorText(t, dead.Boot(), "has removed this node")
+		s.awaitAlive(1)
+		s.wantAgreement()
+		if strings.Contains(fileOf(t, s.cores[0], "ca.crt"), oldCA) {
+			t.Error("the old CA is still trusted")
+		}
+		noError(t, s.cores[0].Operate().Restart(ctx, s.cores[0].ID))
+		meshtest.WantText(t, "the restricted room", ada.Expect(http.StatusOK, "GET", api.RoomPath(restricted, ""), ""), true, "Restricted")
+		for _, n := range []*meshtest.Node{s.cores[1].Node(), s.edges[0].Node(), pooled.Node} {
+			n.Bearer(ada.Token()).CreateRoom()
+		}
+	})
+}
+
+// A mesh whose nodes copied their inviters gets versioned settings, with or without its first node.
+func TestInvitedMeshMigrates(t *testing.T) {
+	t.Parallel()
+	for _, withFirst := range []bool{true, false} {
+		meshtest.Scenario(t, fmt.Sprint("with the first node: ", withFirst), func(t *testing.T) {
+			s, ctx := startSite(t, 2, 1), t.Context()
+			for _, n := range s.all() { // leave only the files of the previous release
+				s.Stop(n.Node())
+				noError(t, errors.Join(os.Remove(n.Path(join.SettingsFile)), os.RemoveAll(n.Path("local.json"))))
+			}
+			noError(t, s.Log().Table(join.Stream).Update(ctx, eventlog.Update{Delete: []string{"settings"}}))
+			first, other := s.cores[0], s.cores[1]
+			if first.WriteFile("tokens: {create_rooms: scope}"); !withFirst {
+				s.cores = s.cores[1:]
+			}
+			for _, n := range s.all() {
+				noError(t, n.Boot())
+			}
+			s.awaitAlive(0)
+			if s.wantAgreement(); !withFirst {
+				noError(t, first.Boot())
+			}
+			await := func(key, want string) {
+				t.Helper()
+				s.Await(key+" is "+want, func() bool { return valueAt(t, other, key) == want })
+			}
+			await("tokens.create_rooms", "scope")
+			first.WriteFile("limits: {speakers: 5}")
+			noError(t, first.Reload())
+			await("limits.speakers", "5")
+			await("tokens.create_rooms", "everyone")
+
+			noError(t, other.Operate().Set(ctx, config.Values{"limits.speakers": "5"}))
+			first.WriteFile("log_level: warn")
+			noError(t, first.Reload())
+			await("log_level", "warn")
+			await("limits.speakers", "5")
+		})
+	}
+}
+
+// A node that was invited by one with hand-made files keeps copying it.
+func TestMeshOfFilesKeepsCopying(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := startRenewingMesh(t, "eu-west")
+		invited := m.AddServer("invited", "us-east")
+		invited.Accept(m.Nth(0), false)
+		noError(t, invited.Boot())
+		wantErrorText(t, invited.Operate().Set(t.Context(), config.Values{"limits.speakers": "9"}), "configured by files")
+		m.Nth(0).SetLimits(func(l *config.Limits) { l.Speakers = 5 })
+		time.Sleep(30 * time.Second)
+		m.Await("the setting is copied", func() bool { return valueAt(t, invited, "limits.speakers") == "5" })
+	})
+}

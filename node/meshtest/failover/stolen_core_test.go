@@ -1,0 +1,114 @@
+package failover_test
+
+import (
+	"errors"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/node/identity"
+	"rotunda/node/join"
+	"rotunda/node/meshtest"
+	"rotunda/node/settings"
+)
+
+// A copy of a removed core node's disk has the old CA, so it can certify any name. It gets no link and no new secret, during the rotation or after it.
+func TestCompromisedCoreIsShutOut(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := startSite(t, 3, 1), t.Context()
+		first, stolen, thief := s.cores[0], s.cores[2], s.AddServer("thief", "ap-south")
+		s.cores = s.cores[:2]
+		noError(t, os.MkdirAll(thief.Path(""), 0o700))
+		names := []string{"ca.crt", "ca.key", "gossip.key", "token.key", "node.crt", "node.key", "node.region", "node.yaml", join.SettingsFile}
+		for _, name := range names {
+			noError(t, os.WriteFile(thief.Path(name), []byte(fileOf(t, stolen, name)), 0o600))
+		}
+		ada := stolen.Node().Guest("ada")
+		var unused join.CreatedToken
+		noError(t, stolen.Node().Admin().Call(ctx, "POST", "/v1/join-tokens", map[string]any{"region": "us-west", "life": "1h", "trusted": true}, &unused))
+		identities := stolenIdentities(t, thief)
+		wantNothing := func() {
+			t.Helper()
+			for _, id := range identities {
+				for _, core := range s.cores {
+					leaf, err := identity.ReadCertificate(core.Path("node.crt"))
+					noError(t, err)
+					got, err := join.FetchSettings(ctx, thief.Host(), core.Node().Config().JoinAddress(), leaf.RawSubjectPublicKeyInfo, id, join.SettingsRequest{})
+					if got != nil || err == nil {
+						t.Errorf("as %s, the thief got %d bytes from %s, %v", id.ID, len(got), core.ID, err)
+					}
+				}
+			}
+		}
+		exclude := func(answer error) error {
+			return first.Operate().Exclude(ctx, []rotunda.NodeID{stolen.ID}, func(trusted []settings.Node) error {
+				if len(trusted) != 3 {
+					t.Errorf("the operator is to confirm %+v", trusted)
+				}
+				return answer
+			})
+		}
+		wantErrorText(t, exclude(errors.New("declined")), "declined")
+		s.awaitAlive(1)
+
+		s.Stop(s.edges[0].Node())
+		wantErrorText(t, exclude(nil), "edge-0 is not running")
+		wantNothing() // the old CA is still in use
+		noError(t, s.edges[0].Boot())
+		s.awaitAlive(0)
+		noError(t, exclude(nil))
+		wantNothing()
+
+		if stolen.Wait() == nil {
+			t.Error("the removed node stopped without an error")
+		}
+		for _, name := range []string{"ca.key", "gossip.key", "token.key"} {
+			if key := fileOf(t, first, name); strings.Contains(fileOf(t, stolen, name), key) || s.LogContains(key) {
+				t.Errorf("the stolen node or the log has the new %s", name)
+			}
+		}
+		for _, n := range s.all() {
+			n.Node().Bearer(ada.Token()).Expect(http.StatusUnauthorized, "POST", "/v1/rooms", `{"title":"Old"}`)
+			n.Node().Guest("new at " + string(n.ID)).CreateRoom()
+		}
+		var tokens []join.Info
+		noError(t, first.Node().Admin().Call(ctx, "GET", "/v1/join-tokens", nil, &tokens))
+		if !slices.ContainsFunc(tokens, func(i join.Info) bool { return i.ID == unused.ID && !i.Revoked.IsZero() }) {
+			t.Errorf("the thief's token is not revoked: %+v", tokens)
+		}
+		wantErrorText(t, thief.Boot(), "has removed this node")
+
+		cfg, err := thief.Source().Load()
+		noError(t, err)
+		cfg.ID, cfg.TLS.Cert, cfg.TLS.Key, cfg.Gossip.KeyFile = "forged", thief.Path("forged.crt"), thief.Path("forged.key"), first.Path("gossip.key")
+		forged := thief.Start(cfg) // even with the new gossip key
+		time.Sleep(10 * time.Second)
+		if got := forged.CountAlive(); got != 1 {
+			t.Errorf("a node with a forged certificate sees %d nodes", got)
+		}
+		s.awaitAlive(0)
+		s.wantAgreement()
+	})
+}
+
+// stolenIdentities returns the stolen node's identity, a new one, and one with the name of a remaining node.
+func stolenIdentities(t *testing.T, thief *meshtest.Server) (all []*identity.Node) {
+	ca, err := identity.LoadAuthority(thief.Path(""))
+	noError(t, err)
+	for _, name := range []string{"node", "forged", "core-1"} {
+		if name != "node" {
+			_, err := ca.CreateNode(thief.Path(""), identity.NodeRequest{ID: rotunda.NodeID(name), Region: "ap-south"}, time.Now())
+			noError(t, err)
+		}
+		id, err := identity.LoadNode(thief.Path("ca.crt"), thief.Path(name+".crt"), thief.Path(name+".key"), time.Now())
+		noError(t, err)
+		all = append(all, id)
+	}
+	return all
+}

@@ -1,0 +1,204 @@
+package settings
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade/nodecert"
+	"rotunda/control/audit"
+	"rotunda/node/config"
+	"rotunda/node/internal/httpserver"
+	"rotunda/node/join"
+)
+
+// Overview is a version without its secrets, as the admin port returns it. Version is 0 if the settings are not versioned.
+type Overview struct {
+	join.Applied
+	Self     Node          `json:"self"`
+	Values   config.Values `json:"values"`
+	Nodes    []Node        `json:"nodes"`
+	Removed  []Node        `json:"removed,omitempty"`
+	History  []Change      `json:"history"`
+	Rotation *Rotation     `json:"rotation,omitempty"`
+}
+
+// Command is one step of an operator's command. Each can be repeated. With no field set, it only reads the newest version from the log.
+type Command struct {
+	Set   config.Values     `json:"set,omitempty"`
+	Files map[string][]byte `json:"files,omitempty"` // those that Set names
+	Undo  uint64            `json:"undo,omitempty"`  // a version
+
+	Rotate  *Rotation `json:"rotate,omitempty"`  // begins or resumes a rotation
+	Advance *Rotation `json:"advance,omitempty"` // takes the step after this one
+
+	Leave  rotunda.NodeID `json:"leave,omitempty"` // keeps a node from getting a vote
+	Remove rotunda.NodeID `json:"remove,omitempty"`
+	// Exclude lists compromised nodes. Trust lists all remaining ones, as the operator has confirmed them.
+	Exclude []Node `json:"exclude,omitempty"`
+	Trust   []Node `json:"trust,omitempty"`
+}
+
+// AdminRoutes adds the routes that package operate uses.
+func (s *Service) AdminRoutes(mux *http.ServeMux) {
+	handle(mux, "GET /v1/settings", func(*http.Request, struct{}) (any, error) { return s.overview(), nil })
+	handle(mux, "POST /v1/settings", func(r *http.Request, c Command) (any, error) {
+		err := s.command(r, c)
+		return s.overview(), err
+	})
+	handle(mux, "POST /v1/members/{node}/order", func(r *http.Request, o Order) (any, error) {
+		if !o.Restart.IsZero() {
+			s.cfg.Audit(r, audit.Entry{Action: "restartNode", Target: r.PathValue("node")})
+		}
+		return s.order(r.Context(), rotunda.NodeID(r.PathValue("node")), o)
+	})
+	handle(mux, "DELETE /v1/members/{node}/vote", func(r *http.Request, _ struct{}) (any, error) {
+		if !s.started() {
+			return nil, httpserver.ErrStarting
+		}
+		return struct{}{}, s.cfg.ReleaseVote(r.Context(), rotunda.NodeID(r.PathValue("node")))
+	})
+}
+
+// handle adds a route with a JSON request. The status 503 means that the client may retry.
+func handle[T any](mux *http.ServeMux, pattern string, serve func(*http.Request, T) (any, error)) {
+	mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+		var in T
+		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 2*SizeMax)).Decode(&in); err != nil && !errors.Is(err, io.EOF) {
+			httpserver.Error(w, http.StatusBadRequest, err)
+			return
+		}
+		switch out, err := serve(r, in); {
+		case err == nil:
+			httpserver.JSON(w, http.StatusOK, out)
+		case errors.As(err, new(config.Problems)):
+			httpserver.Error(w, http.StatusBadRequest, err)
+		case errors.As(err, new(refusal)):
+			httpserver.Error(w, http.StatusConflict, err)
+		default:
+			httpserver.Error(w, http.StatusServiceUnavailable, err)
+		}
+	})
+}
+
+func (s *Service) overview() (o Overview) {
+	o.Self, _ = nodeOf(s.cfg.Identity().Certificate.Leaf, time.Time{}) // the node has verified its certificate
+	if state := s.state.Load(); state != nil {
+		o.Applied, o.Values, o.Nodes, o.Removed, o.History, o.Rotation = state.applied(), state.Values, state.Nodes, state.Removed, state.History, state.Rotation
+	}
+	return o
+}
+
+func (s *Service) command(r *http.Request, c Command) error {
+	ctx := r.Context()
+	switch {
+	case s.cfg.Pool != nil:
+		return refusef("an autoscaled node cannot change the settings: use a permanent core node")
+	case s.cfg.Dir == nil:
+		return errUnversioned
+	case !s.started() || s.table.Load() == nil:
+		return httpserver.ErrStarting
+	case s.state.Load() == nil:
+		if err := s.syncUnversioned(ctx, true); err != nil {
+			return err
+		}
+	}
+	if r := s.state.Load().Rotation; c.Advance != nil && r.Closed() { // until the last step, a thief might reach the log and create a token
+		if err := s.cfg.Joins.RevokeTokens(ctx, func(join.Info) bool { return true }); err != nil {
+			return err
+		}
+	}
+	var change Change
+	_, err := s.update(ctx, func(next *State) (_ Change, err error) {
+		change, err = s.decide(next, c)
+		return change, err
+	})
+	if err != nil {
+		return err
+	}
+	if change.What != "" {
+		s.cfg.Audit(r, audit.Entry{Action: "changeSettings", Detail: strings.TrimSpace(change.What + " " + strings.Join(change.After.Keys(), ", "))})
+	}
+	return s.revoke(ctx, c.Exclude)
+}
+
+// revoke closes the links of compromised nodes. For an autoscaled node, it also revokes the tokens with which it may have joined.
+func (s *Service) revoke(ctx context.Context, nodes []Node) (err error) {
+	for _, n := range nodes {
+		if nodecert.IsAutoscaledID(n.ID) && s.state.Load().Rotation != nil {
+			err = errors.Join(err, s.cfg.Joins.RevokeTokens(ctx, func(t join.Info) bool { return !t.Permanent && t.Region == n.Region }))
+		}
+		if !s.cfg.Mesh.Revoked(n.ID) {
+			err = errors.Join(err, s.cfg.Revoke(ctx, n.ID))
+		}
+	}
+	return err
+}
+
+func (s *Service) decide(next *State, c Command) (Change, error) {
+	switch {
+	case c.Set != nil:
+		return s.decideSet(next, c)
+	case c.Undo != 0:
+		return next.undo(c.Undo)
+	case c.Rotate != nil:
+		return next.rotate(c.Rotate.Kinds, c.Rotate.Compromised)
+	case c.Advance != nil:
+		return next.advance(*c.Advance, func(kind Kind) (Key, error) { return createKey(kind, s.cfg.Config.Gossip.Label, time.Now()) })
+	case c.Remove == s.id || find(c.Exclude, withID(s.id)) != nil:
+		return Change{}, refusef("run this command on another core node than %s", s.id)
+	case c.Remove != "":
+		return next.remove(c.Remove), nil
+	case c.Exclude != nil:
+		change := next.exclude(c.Exclude)
+		if !slices.EqualFunc(next.Nodes, c.Trust, func(a, b Node) bool { return a.ID == b.ID && a.Edge == b.Edge && slices.Equal(a.Key, b.Key) }) {
+			return Change{}, refusef("the list of nodes has changed since it was confirmed: repeat the command")
+		}
+		return change, nil
+	}
+	if n := find(next.Nodes, withID(c.Leave)); n != nil && !n.Leaving {
+		n.Leaving = true
+		return Change{What: "begin to remove node " + string(n.ID)}, nil
+	}
+	return Change{}, nil
+}
+
+func (s *Service) decideSet(next *State, c Command) (Change, error) {
+	if err := CheckShared(c.Set); err != nil {
+		return Change{}, err
+	}
+	changes, err := next.pack(c.Set, func(name string) ([]byte, error) {
+		if content, ok := c.Files[name]; ok {
+			return content, nil
+		}
+		return nil, fmt.Errorf("%.200s: no such file", name)
+	})
+	if err != nil {
+		return Change{}, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return next.setByOperator("set", changes), s.cfg.Dir.validate(next, changes)
+}
+
+// CheckShared returns config.Problems unless all of v are well-formed settings that can apply to a whole mesh.
+func CheckShared(v config.Values) error {
+	if _, err := v.Config(); err != nil {
+		return err
+	}
+	var problems config.Problems
+	for _, key := range v.Keys() {
+		problems = append(problems, config.ProblemOf(key, config.CheckShared(key, v[key]))...)
+	}
+	if len(problems) > 0 {
+		return problems
+	}
+	return nil
+}

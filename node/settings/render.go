@@ -1,0 +1,222 @@
+package settings
+
+import (
+	"bytes"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade/nodecert"
+	"rotunda/node/config"
+	"rotunda/node/identity"
+)
+
+// The names of the files that render writes, besides those in package config.
+const gossipFile, tokenFile, tokenPublicFile, candidateFile = "gossip.key", "token.key", "token.pub", "candidate.yaml"
+
+// render writes the files of d.state, and reports whether any has changed. The keys never depend on whether a setting works.
+func (d *Dir) render(now time.Time) (changed bool, err error) {
+	files, err := d.keyFiles(now)
+	if err != nil {
+		return false, err
+	}
+	maps.Copy(files, d.state.filesOf(d.state.Values))
+	generated, err := d.generated()
+	if err != nil {
+		return false, err
+	}
+	if v := d.state.Values; generated["http.cert"] == config.AutoscaledWebCert && v["autoscale.cert"] != "" {
+		files[config.AutoscaledWebCert], files[config.AutoscaledWebKey] = d.state.Files[v["autoscale.cert"]], d.state.Files[v["autoscale.key"]]
+	}
+	if changed, err = identity.Replace(d.path, files); err != nil {
+		return changed, err
+	}
+	d.choose(generated)
+	text, err := d.state.configuration(generated, d.chosen)
+	if err != nil {
+		return changed, err
+	}
+	also, err := d.write(config.AutoscaledConfig, text)
+	return changed || also, err
+}
+
+func (s *State) filesOf(v config.Values) map[string][]byte {
+	files := map[string][]byte{}
+	for _, f := range v.Files() {
+		if content, ok := s.Files[f.Name]; ok {
+			files[f.Name] = content
+		}
+	}
+	return files
+}
+
+// choose sets d.chosen to the mesh's settings. A section that does not work on this machine keeps its last working values.
+func (d *Dir) choose(generated config.Values) {
+	want, working := d.state.Values.With(nil), d.local.Working
+	if d.chosen != nil && maps.Equal(d.chosen, want) && len(d.local.Failed) == 0 {
+		d.refusal = ""
+		return
+	}
+	chosen := want
+	revert := func(match func(key string) bool) {
+		chosen = chosen.With(chosen.ChangesTo(working).Where(func(key, _ string) bool { return match(key) }))
+	}
+	var reasons []string
+	if revert(func(key string) bool { failed, ok := d.local.Failed[key]; return ok && failed == want[key] }); !maps.Equal(chosen, want) {
+		reasons = append(reasons, d.local.Failure)
+	}
+	own := d.source.WithDefaultFile()
+	try := func() error { return d.try(generated, chosen, own.File, own.Environ, own.Flags) }
+	if err := try(); err != nil {
+		reasons = append(reasons, oneLine(err))
+		problems, _ := errors.AsType[config.Problems](err)
+		revert(func(key string) bool {
+			// Without working values, the defaults apply, and those of these sections could open the node to more users.
+			return (working != nil || !slices.Contains([]string{"tokens", "rooms"}, config.Section(key))) &&
+				slices.ContainsFunc(problems, func(p config.Problem) bool { return config.Section(p.Key) == config.Section(key) })
+		})
+		if working != nil && try() != nil {
+			chosen = working
+		}
+	}
+	if d.chosen, d.refusal = chosen, ""; !maps.Equal(chosen, want) {
+		d.refusal = fmt.Sprintf("refused %s (%s)", strings.Join(chosen.ChangesTo(want).Keys(), ", "), strings.Join(reasons, "; "))
+	}
+}
+
+// try loads the configuration that some shared settings would give.
+func (d *Dir) try(generated, shared config.Values, file string, environ []string, flags map[string]string) error {
+	text, err := d.state.configuration(generated, shared)
+	if err != nil {
+		return err
+	}
+	name := config.AutoscaledConfig
+	if current, _ := d.read(name); !bytes.Equal(current, text) { // a node must be able to start on a full disk
+		name = candidateFile
+		defer os.Remove(d.file(name))
+		if _, err := d.write(name, text); err != nil {
+			return err
+		}
+	}
+	_, err = config.LoadOver(d.file(name), file, environ, flags, d.check)
+	problems, _ := errors.AsType[config.Problems](err)
+	for i, p := range problems {
+		if p.Source == d.file(name) {
+			problems[i].Source = ""
+		}
+	}
+	return err
+}
+
+// validate returns the problems that changes would cause on this node if its own file did not override them. next has their files.
+func (d *Dir) validate(next *State, changes config.Values) error {
+	generated, err1 := d.generated()
+	own, err2 := d.own()
+	_, err3 := identity.Replace(d.path, next.filesOf(changes))
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return err
+	}
+	return d.try(generated, d.chosen.With(changes), "", nil, own.Where(func(key, _ string) bool { _, changed := changes[key]; return !changed }))
+}
+
+// configuration returns a node's generated configuration with other shared settings.
+func (s *State) configuration(generated, shared config.Values) ([]byte, error) {
+	old, _ := generated.Config() // it has been parsed before
+	c, err := generated.Where(config.Local).With(shared.Where(config.Shared)).Config()
+	if err != nil {
+		return nil, err
+	}
+	c.ACME.Hosts = appendMissing(old.OwnHosts(), c.ACME.Hosts...)
+	c.Gossip.KeyFile, c.Gossip.Seeds, c.TLS.RenewAt = gossipFile, nil, nil
+	for _, n := range last(s.cores(c.ID), serversMax) {
+		c.Gossip.Seeds, c.TLS.RenewAt = append(c.Gossip.Seeds, n.Gossip), append(c.TLS.RenewAt, n.Join)
+	}
+	if s.isEdgeCopy() {
+		c.Tokens.Verify = appendMissing(c.Tokens.Verify, config.AutoscaledTokenKey)
+	} else {
+		c.Tokens.SigningKey = tokenFile
+	}
+	text, err := c.YAML()
+	return append([]byte("# Generated. Change settings with `rotunda config`, or override them in the node's own file.\n"), text...), err
+}
+
+func (s *State) isEdgeCopy() bool { return s.Keys[CA][0].Private == nil }
+
+func appendMissing(list []string, more ...string) []string {
+	return append(list, slices.DeleteFunc(slices.Clone(more), func(s string) bool { return slices.Contains(list, s) })...)
+}
+
+// keyFiles returns the contents of the node's key files.
+func (d *Dir) keyFiles(now time.Time) (map[string][]byte, error) {
+	s, files := d.state, map[string][]byte{}
+	for _, k := range s.Keys[Gossip] {
+		files[gossipFile] = append(files[gossipFile], k.Private...)
+	}
+	for _, k := range s.Keys[CA] {
+		files[config.AutoscaledCA] = append(files[config.AutoscaledCA], k.Public...)
+	}
+	leaf, err := identity.ReadCertificate(d.file(config.AutoscaledCert))
+	if err != nil {
+		return nil, err
+	}
+	ca, token := s.Keys[CA][0], s.Keys[Token][0]
+	if s.isEdgeCopy() {
+		if files[config.AutoscaledTokenKey] = token.Public; s.Certificate != nil && !identity.Signed(ca.Public, leaf) {
+			files[config.AutoscaledCert] = s.Certificate
+		}
+		return files, nil
+	}
+	files[config.AutoscaledCAKey], files[tokenFile], files[tokenPublicFile] = ca.Private, token.Private, token.Public
+	for _, k := range slices.Concat(s.Keys[Token][1:], s.Retired[Token]) {
+		if k.Until.IsZero() || now.Before(k.Until) {
+			files[tokenFile] = slices.Concat(files[tokenFile], k.Public)
+		}
+	}
+	if !identity.Signed(ca.Public, leaf) {
+		if files[config.AutoscaledCert], err = s.certify(identity.RequestOf(leaf), leaf, now); err != nil {
+			return nil, err
+		}
+	}
+	id, err := nodecert.Named(leaf)
+	if err != nil {
+		return nil, err
+	}
+	regionKeys, err := s.regionKeys(id.Region, now)
+	if current, _ := d.read(config.AutoscaledRegion); err == nil && !identity.SamePrivateKeys(current, regionKeys) { // a CA from another tool has none
+		files[config.AutoscaledRegion] = regionKeys
+	}
+	return files, nil
+}
+
+// certify returns a certificate from the current CA for the key of leaf.
+func (s *State) certify(r identity.NodeRequest, leaf *x509.Certificate, now time.Time) ([]byte, error) {
+	ca, err := s.Keys[CA][0].authority()
+	if err != nil {
+		return nil, err
+	}
+	c, _ := s.Values.Config() // only tls.cert_life matters
+	r.Life = c.TLS.Life()
+	return ca.Certify(r, leaf.PublicKey, now)
+}
+
+// regionKeys returns a region's keys from all CAs, beginning with the current one's.
+func (s *State) regionKeys(region rotunda.Region, now time.Time) (all []byte, err error) {
+	for _, k := range slices.Concat(s.Keys[CA], s.Retired[CA]) {
+		ca, err := k.authority()
+		if err != nil {
+			return nil, err
+		}
+		key, err := ca.RegionKey(region, now)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, key...)
+	}
+	return all, nil
+}
