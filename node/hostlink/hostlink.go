@@ -37,7 +37,7 @@ const IDPrefix = "host-"
 const (
 	// lifeMax is the time for which `rotunda rotate token` keeps the previous key, so that a rotation ends no link early.
 	lifeMax = 90 * 24 * time.Hour
-	// keepExpired is how long a link stays listed and revoked after its expiry. It exceeds the day for which tokens are renewed.
+	// keepExpired is how long a link stays listed and revoked after its expiry. A renewed token can outlive its link by a day.
 	keepExpired = 30 * 24 * time.Hour
 	noteMax     = 200
 )
