@@ -28,7 +28,7 @@ const (
 	regionPrefix = "spiffe://rotunda/region/"
 	// regionKeyInfo is what the key of a region is derived for (RFC 5869 §3.2), with the region behind it.
 	regionKeyInfo = "rotunda region key 1 "
-	// RegionKeysMax is how many keys a file holds: one for each authority that the mesh has had.
+	// RegionKeysMax limits the keys in a file, which has one for each current or former CA.
 	RegionKeysMax = 128
 )
 

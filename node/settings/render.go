@@ -158,7 +158,8 @@ func (d *Dir) keyFiles(now time.Time) (map[string][]byte, error) {
 	for _, k := range s.Keys[Gossip] {
 		files[gossipFile] = append(files[gossipFile], k.Private...)
 	}
-	for _, k := range s.Keys[CA] {
+	// The order is fixed, because the control log restarts after every change of this file.
+	for _, k := range slices.SortedFunc(slices.Values(s.Keys[CA]), func(a, b Key) int { return bytes.Compare(a.Public, b.Public) }) {
 		files[config.AutoscaledCA] = append(files[config.AutoscaledCA], k.Public...)
 	}
 	leaf, err := identity.ReadCertificate(d.file(config.AutoscaledCert))

@@ -124,7 +124,7 @@ func (s *site) follow(beforeFirstJoin func(line string)) (host string) {
 		said := s.run(node, line)
 		if node == "iad-1" {
 			s.wantFailure("sin-1", strings.ReplaceAll(line, "iad-1", "sin-1"), "iad-1 has already used")
-			s.wantFailure(node, line+" --region us-west", "has the region us-east. Nothing has changed")
+			s.wantFailure(node, strings.Replace(line, "--service", "--service --region us-west", 1), "has the region us-east. Nothing has changed")
 			s.wantFailure(node, strings.Replace(s.run("fra-1", "rotunda invite --region us-east --edge"), "NAME", "iad-1.example.org", 1), "To start again")
 			s.wantFailure(node, "rotunda node --domain iad-1.example.org --data /root/other", "iad-1 is still running")
 			s.await(node, "rotunda health --ready", "^good\n")

@@ -23,8 +23,24 @@ func (m Mesh) Restart(ctx context.Context, ids ...rotunda.NodeID) error {
 	if i := slices.IndexFunc(ids, func(id rotunda.NodeID) bool { n := find(nodes, id); return n == nil || !n.State.Up() }); i >= 0 {
 		return fmt.Errorf("no node %q is running; `rotunda members` lists the nodes", ids[i])
 	}
-	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return !n.State.Up() || len(ids) > 0 && !slices.Contains(ids, n.ID) })
+	var running, stopped []Node
+	for _, n := range nodes {
+		switch {
+		case len(ids) > 0 && !slices.Contains(ids, n.ID):
+		case n.State.Up():
+			running = append(running, n)
+		case n.Control && n.State == rotunda.Dead:
+			return fmt.Errorf("the control node %s is dead, so a restart could stop the log: start or remove it first, or name the nodes to restart", n.ID)
+		case n.Fingerprint != "":
+			stopped = append(stopped, n) // last, because gossip may not have noticed its return yet
+		}
+	}
+	nodes = slices.Concat(running, stopped)
 	for i, n := range nodes {
+		if member, err := m.member(ctx, n.ID); i >= len(running) && err == nil && !member.State.Up() {
+			m.printf("Skipping %s, which is not running.", n.ID)
+			continue
+		}
 		m.printf("Restarting %s (%d of %d).", n.ID, i+1, len(nodes))
 		if err := m.restart(ctx, n); err != nil {
 			return fmt.Errorf("%s: %w; no further node was restarted", n.ID, err)
