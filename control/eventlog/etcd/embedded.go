@@ -157,8 +157,12 @@ func startEtcd(ec *embed.Config) (server *embed.Etcd, err error) {
 // waitReady waits until etcd accepts appends. A cluster member may become ready only after waitReady has returned.
 func (s *session) waitReady(ctx context.Context, c Config) error {
 	var late <-chan time.Time
+	timeout := readyTimeout
+	if c.joining {
+		timeout = catchUpTimeout
+	}
 	if len(c.Peers) > 1 {
-		t := time.NewTimer(readyTimeout)
+		t := time.NewTimer(timeout)
 		defer t.Stop()
 		late = t.C
 	}
@@ -167,7 +171,7 @@ func (s *session) waitReady(ctx context.Context, c Config) error {
 	case <-s.server.Server.ReadyNotify():
 		return nil
 	case <-late:
-		c.Logger.Warn("control log is waiting for the other control nodes", "after", readyTimeout)
+		c.Logger.Warn("control log is waiting for the other control nodes", "after", timeout)
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -24,6 +24,8 @@ const (
 	rejoinAfter = 10 * time.Second
 	// unwantedChecks is the number of the monitor's checks after which a learner that is no longer needed withdraws.
 	unwantedChecks = 10
+	// catchUpTimeout replaces readyTimeout for a joining node, which keeps using its client while it copies the log.
+	catchUpTimeout = 20 * time.Second
 	// learnerTimeout is how long a learner has to open its peer port.
 	learnerTimeout = 30 * time.Second
 )
