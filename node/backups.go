@@ -78,7 +78,8 @@ func (n *Node) runBackups(ctx context.Context) error {
 		}
 	}
 	schedule := backup.Schedule{
-		Config: func() config.Config { return n.settings.Load().cfg }, Network: n.env.Network, Disks: n.env.Disks,
+		Removed: n.shared.Removed,
+		Config:  func() config.Config { return n.settings.Load().cfg }, Network: n.env.Network, Disks: n.env.Disks,
 		Describe: n.describeBackup, Data: n.writeData, Metrics: n.metrics, Logger: n.logger,
 		Report: func(problems []string) { n.backupWarnings.Store(&problems) },
 	}

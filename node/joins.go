@@ -49,3 +49,12 @@ func (n *Node) runDrain(ctx context.Context) error {
 	}
 	return err
 }
+
+// forgetRemoved forgets the removed nodes among some failed ones. Gossip may have lost their last message.
+func (n *Node) forgetRemoved(failed []rotunda.Member) {
+	for _, m := range failed {
+		if m.State == rotunda.Dead && n.shared.Removed(m.ID) {
+			_ = n.members.Forget(m.ID) // it fails only if the node is no longer missing
+		}
+	}
+}

@@ -135,7 +135,7 @@ func (d *duty) renew(ctx context.Context, held bool) bool {
 	switch held = held && l.Holder == self; {
 	case held:
 		l.status = d.status
-	case l.free(time.Since(d.changed), time.Since(d.failed)):
+	case l.free(time.Since(d.changed), time.Since(d.failed)) || d.Removed != nil && d.Removed(l.Holder):
 		l.Holder, l.Failed = self, false
 	}
 	listed := slices.Contains(l.Nodes, self)

@@ -34,7 +34,8 @@ type Schedule struct {
 	Config func() config.Config // returns the configuration of the last reload
 	// Duty is the table of Stream, in which nodes with the same destination elect a writer. Without it, the node writes its own backups.
 	Duty     eventlog.Table
-	Members  func() []rotunda.Member // including those that are missing
+	Members  func() []rotunda.Member   // including those that are missing
+	Removed  func(rotunda.NodeID) bool // frees the lease of a retired node at once; may be nil
 	Network  network.Network
 	Disks    disk.Disks
 	Describe func() About

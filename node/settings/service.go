@@ -398,7 +398,13 @@ func (s *Service) Leaving(id rotunda.NodeID) bool {
 	if n := find(state.Nodes, withID(id)); n != nil {
 		return n.Leaving
 	}
-	return find(state.Removed, withID(id)) != nil
+	return s.Removed(id)
+}
+
+// Removed reports whether a node has been removed, and no other has taken its ID.
+func (s *Service) Removed(id rotunda.NodeID) bool {
+	state := s.state.Load()
+	return state != nil && find(state.Nodes, withID(id)) == nil && find(state.Removed, withID(id)) != nil
 }
 
 // Drained completes this node's removal, if one has begun. The command cannot do so if it runs on this node.

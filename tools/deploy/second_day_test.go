@@ -69,6 +69,7 @@ func TestSecondDay(t *testing.T) {
 		s.await(node[:4]+"2", "rotunda config get limits.listeners", "^123\n")
 		s.machines[node[:4]+"2"].waitHealthy()
 	}
+	s.await(anyCore(), "! rotunda members | grep dead", "")
 	s.operate(anyCore(), "rotunda config status; rotunda config history; rotunda members")
 	s.await("fra-2", "ls "+s.folder+"/*-2/var/lib/rotunda/backups/*", `-2_.*\.backup`)
 

@@ -31,7 +31,9 @@ const (
 	retryFor = 20 * time.Second
 	// applyTimeout limits the wait for a node to apply a version. stepTimeout limits slower steps, such as a restart.
 	applyTimeout, stepTimeout = 30 * time.Second, 3 * time.Minute
-	concurrency               = 16
+	// surveyTimeout lets an edge fetch a version for which no command has waited.
+	surveyTimeout = 2 * time.Second
+	concurrency   = 16
 )
 
 // Mesh is a mesh as one of its core nodes sees it.
@@ -167,10 +169,16 @@ func forRunning(nodes []Node, f func(*Node) error) error {
 func (m Mesh) Survey(ctx context.Context, o settings.Overview) ([]Node, error) {
 	all, err := m.nodes(ctx, o)
 	all = slices.DeleteFunc(all, func(n Node) bool { return n.State == rotunda.Left && n.Fingerprint == "" })
-	return all, errors.Join(err, forRunning(all, func(n *Node) (err error) {
-		if n.Settings, err = m.order(ctx, n.ID, settings.Order{}); err != nil {
-			n.Settings.Error = "no answer: " + err.Error()
-		}
+	return all, errors.Join(err, forRunning(all, func(n *Node) error {
+		_ = poll(ctx, surveyTimeout, func() (pending string) { // the status shows a node that stays behind
+			var err error
+			if n.Settings, err = m.order(ctx, n.ID, settings.Order{Fetch: o.Time}); err != nil {
+				n.Settings.Error = "no answer: " + err.Error()
+			} else if n.Settings.Mode == settings.Versioned && n.Settings.Time.Before(o.Time) {
+				return "behind"
+			}
+			return ""
+		})
 		return nil
 	}))
 }
