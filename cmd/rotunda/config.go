@@ -53,7 +53,7 @@ func newConfig(t *terminal) *cobra.Command {
 		show("status", "List each node's version, key and overrides", cobra.NoArgs, t.configStatus),
 		t.meshCommand(&cobra.Command{Use: "set KEY=VALUE...", Short: "Change settings", Args: cobra.MinimumNArgs(1)}, configSet),
 		t.meshCommand(&cobra.Command{Use: "edit", Short: "Change the settings as YAML in $VISUAL or $EDITOR", Args: cobra.NoArgs}, t.configEdit),
-		t.meshCommand(&cobra.Command{Use: "undo [VERSION]", Short: "Revert the last change of settings, or another", Args: cobra.MaximumNArgs(1)}, configUndo),
+		t.meshCommand(&cobra.Command{Use: "undo [VERSION]", Short: "Revert the latest change, or the given version", Args: cobra.MaximumNArgs(1)}, configUndo),
 	)
 	return c
 }
@@ -100,7 +100,7 @@ func (t *terminal) configGet(_ context.Context, _ operate.Mesh, o settings.Overv
 	case asJSON:
 		return t.printJSON(values)
 	case len(values) == 0:
-		fmt.Fprintln(t.err, "This is not set, so the default in docs/reference/config.md applies.")
+		fmt.Fprintln(t.err, operate.DescribeDefault(cmp.Or(name, "Every key")))
 	case single:
 		fmt.Fprintln(t.out, console.Printable(values[name]))
 	default:
@@ -134,6 +134,9 @@ func (t *terminal) configHistory(_ context.Context, _ operate.Mesh, o settings.O
 func (t *terminal) configStatus(ctx context.Context, m operate.Mesh, o settings.Overview, _ []string, asJSON bool) error {
 	if fmt.Fprintf(t.err, "This is %s, with the key %s, at version %d.\n", o.Self.ID, o.Self.Fingerprint(), o.Version); o.Self.Edge {
 		return nil
+	}
+	if o.Rotation != nil {
+		fmt.Fprintf(t.err, "A rotation is not finished. If it was interrupted, run `rotunda rotate %s`.\n", o.Rotation)
 	}
 	nodes, err := m.Survey(ctx, o)
 	if err != nil {

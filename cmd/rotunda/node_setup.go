@@ -131,8 +131,12 @@ func (o *setupOptions) checkSameNode(s join.Source, domain string, invitation *j
 	if differs == "" {
 		return nil
 	}
+	next := "repeat this command, which creates a new mesh"
+	if invitation != nil || invited(s).WasInvited() {
+		next = "join with an unused invitation, which decides the region and the role"
+	}
 	return usagef("%[1]s has node %[2]s, which %[3]s. Nothing has changed. To start again, run `rotunda remove %[2]s` on a core node if the mesh has others, "+
-		"then `systemctl stop rotunda; mv %[1]s %[1]s.old` here, and repeat this command (an invitation must be unused)", filepath.Dir(s.Dir()), cfg.ID, differs)
+		"then `systemctl stop rotunda; mv %[1]s %[1]s.old` here, and %[4]s", filepath.Dir(s.Dir()), cfg.ID, differs, next)
 }
 
 // catchUp fetches the settings of a permanent node and renews its certificate, which may both be outdated after a stop.

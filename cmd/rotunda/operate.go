@@ -27,7 +27,11 @@ func (t *terminal) meshCommand(c *cobra.Command, run func(context.Context, opera
 		if _, err := m.Stored(c.Context()); err != nil {
 			return explain(m.Admin, err)
 		}
-		return run(c.Context(), m, args)
+		err := run(c.Context(), m, args)
+		if err != nil && c.Context().Err() != nil {
+			return errors.New("interrupted: repeat the command to finish it, and name the version if it was an undo")
+		}
+		return err
 	}
 	return c
 }
@@ -125,7 +129,7 @@ node, that signs all users out and revokes all join tokens. See docs/operate/key
 
 // confirmNodes shows the nodes that are to get new keys.
 func (t *terminal) confirmNodes(ctx context.Context, nodes []settings.Node, yes bool) error {
-	fmt.Fprintln(t.out, "Only these nodes get the new keys. A thief can have added one. `rotunda config status` on a machine prints its key.")
+	fmt.Fprintln(t.out, "Only these nodes get the new keys. An attacker may have added one. `rotunda config status` on a machine prints its key.")
 	rows := [][]string{{"NODE", "REGION", "ROLE", "KEY", "ADDED"}}
 	for _, n := range nodes {
 		rows = append(rows, []string{string(n.ID), string(n.Region), roleName(n.Edge), n.Fingerprint(), n.Added.Format(time.RFC3339)})

@@ -29,7 +29,7 @@ const (
 	abandonedAfter = 24 * time.Hour
 )
 
-// Schedule writes backups to backup.to. Every field is required, except that Duty and Members may both be nil.
+// Schedule writes backups to backup.to. Every field is required, except Duty, Members and Removed.
 type Schedule struct {
 	Config func() config.Config // returns the configuration of the last reload
 	// Duty is the table of Stream, in which nodes with the same destination elect a writer. Without it, the node writes its own backups.

@@ -120,6 +120,8 @@ func (s *Server) checkInvitation(info Info, id rotunda.NodeID, key string) error
 		why = "has been revoked"
 	case known && m.State.Up():
 		why = "belongs to a running node"
+	case s.Settings != nil && s.Settings.Removed(id):
+		return nil
 	case !info.Trusted && (known && !m.Edge || s.tokens.Load().admittedCore(id)):
 		why = "belongs to a core node"
 	default:

@@ -24,6 +24,8 @@ const (
 type Settings interface {
 	// Check returns an error if a node is excluded although its certificate is valid.
 	Check(leaf *x509.Certificate) error
+	// Removed reports whether an operator has removed the node with an ID.
+	Removed(rotunda.NodeID) bool
 	// Admit adds an invited node, and returns its SettingsFile.
 	Admit(ctx context.Context, leaf *x509.Certificate, wildcard bool) ([]byte, error)
 	// Serve returns a node's SettingsFile if it has changed. The caller has the key of leaf, which is otherwise unverified.

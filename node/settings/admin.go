@@ -185,7 +185,14 @@ func (s *Service) decideSet(next *State, c Command) (Change, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return next.setByOperator("set", changes), s.cfg.Dir.validate(next, changes)
+	err = s.cfg.Dir.validate(next, changes)
+	problems, _ := errors.AsType[config.Problems](err)
+	for i := range problems {
+		for k, stored := range changes.Files() { // show the operator's own names
+			problems[i].Text = strings.ReplaceAll(problems[i].Text, s.cfg.Dir.file(stored.Name), c.Set.Files()[k].Name)
+		}
+	}
+	return next.setByOperator("set", changes), err
 }
 
 // CheckShared returns config.Problems unless all of v are well-formed settings that can apply to a whole mesh.

@@ -118,11 +118,31 @@ func (d *Dir) store(s *State) error {
 			return err
 		}
 	}
+	if d.state != nil && d.state.Rotation.Closed() && !s.Rotation.Closed() { // the attacker can no longer copy new certificates
+		if err := d.discardSharedCertificates(); err != nil {
+			return err
+		}
+	}
 	if err := d.writeJSON(join.SettingsFile, s); err != nil {
 		return err
 	}
 	d.state = s
 	return nil
+}
+
+// discardSharedCertificates deletes the cached certificates of the public names, which makes package acme order new ones.
+func (d *Dir) discardSharedCertificates() (err error) {
+	cfg, _ := d.source.Load() // only the names matter
+	cache := filepath.Join(filepath.Dir(d.path), "acme")
+	authorities, _ := os.ReadDir(cache) // it exists only if the node uses ACME
+	for _, ca := range authorities {
+		for _, host := range cfg.SharedHosts() {
+			if ca.IsDir() && filepath.IsLocal(host) {
+				err = errors.Join(err, os.RemoveAll(filepath.Join(cache, ca.Name(), host)))
+			}
+		}
+	}
+	return err
 }
 
 // Render writes the configuration and the keys of the stored version. d may be nil.

@@ -132,7 +132,9 @@ func (s *State) configuration(generated, shared config.Values) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.ACME.Hosts = appendMissing(old.OwnHosts(), c.ACME.Hosts...)
+	if c.ACME.Hosts = appendMissing(old.OwnHosts(), c.ACME.Hosts...); len(c.ACME.Hosts) == 0 || !strings.HasPrefix(c.HTTP.URL, "https:") {
+		c.ACME = config.ACME{} // the node joined without a domain
+	}
 	c.Gossip.KeyFile, c.Gossip.Seeds, c.TLS.RenewAt = gossipFile, nil, nil
 	for _, n := range last(s.cores(c.ID), serversMax) {
 		c.Gossip.Seeds, c.TLS.RenewAt = append(c.Gossip.Seeds, n.Gossip), append(c.TLS.RenewAt, n.Join)

@@ -27,8 +27,8 @@ const (
 	// syncEvery is how often a node looks for a change of which it was not notified. After an error, it retries sooner.
 	syncEvery, retryFirst = time.Minute, time.Second
 	logTimeout            = 5 * time.Second
-	// patience is how long a node waits before it reports that it cannot fetch the settings, or reloads its log's CAs unasked.
-	patience = 2 * time.Minute
+	// gracePeriod delays the report of a failing sync, and the fallback in keepLogTrust.
+	gracePeriod = 2 * time.Minute
 )
 
 // Process connects a Service to the program that runs the node. The zero value suits a node whose configuration is not in files.
@@ -170,16 +170,16 @@ func (s *Service) keepLogTrust(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.trust:
-		case <-time.After(patience / 8):
+		case <-time.After(gracePeriod / 8):
 			if s.applied().Version == 0 || !s.cfg.LogTrustStale() {
 				current = time.Now()
 				continue
-			} else if time.Since(current) < patience {
+			} else if time.Since(current) < gracePeriod {
 				continue
 			}
 		}
 		s.trusting.Store(true)
-		reload, cancel := context.WithTimeout(ctx, patience)
+		reload, cancel := context.WithTimeout(ctx, gracePeriod)
 		if err := s.cfg.ReloadLogTrust(reload); err != nil && ctx.Err() == nil {
 			s.cfg.Logger.Warn("the control log has not loaded the new CAs yet", "error", err)
 		}
@@ -334,7 +334,7 @@ func (s *Service) leftBehind(row eventlog.Row) bool {
 	return err == nil && logged.Time.Equal(state.Time)
 }
 
-// write replaces the row if it still has a revision, and applies the version.
+// write replaces the row if its revision still equals the given one, and applies the version.
 func (s *Service) write(ctx context.Context, next *State, revision int64) error {
 	sealed, err := seal(next, s.cfg.Identity().Certificate.PrivateKey)
 	if err != nil {

@@ -49,7 +49,7 @@ func newDir(t testing.TB) *Dir {
 }
 
 func (d *Dir) edit(e edit) {
-	d.state = must(d.state.next("fra", time.Now(), e))
+	must(0, d.store(must(d.state.next("fra", time.Now(), e))))
 	must(0, d.Render())
 }
 
@@ -184,6 +184,19 @@ func TestCompromiseDuringARotation(t *testing.T) {
 	}
 }
 
+func TestCompromiseDiscardsTheSharedCertificate(t *testing.T) {
+	d := newDir(t)
+	d.edit(setting(config.Values{"http.public_url": "https://live.example.org", "acme.hosts": "live.example.org"}, nil))
+	cache := d.file("../acme/ca")
+	must(identity.Replace(cache, map[string][]byte{"fra.example.org": nil, "live.example.org": nil}))
+	for i, compromised := range []bool{false, true} {
+		d.rotate(compromised, CA)
+		if left := must(os.ReadDir(cache)); len(left) != 2-i || left[0].Name() != "fra.example.org" {
+			t.Errorf("compromised: %t; the cache has %v", compromised, left)
+		}
+	}
+}
+
 func TestRefusalKeepsOtherSettings(t *testing.T) {
 	d := newDir(t)
 	d.edit(setting(config.Values{"captions.command": "whisper", "acme.hosts": "live.example.org", "branding.name": "Ada's: #1 \"ü\""}, nil))
@@ -196,6 +209,13 @@ func TestRefusalKeepsOtherSettings(t *testing.T) {
 	}
 	if d.edit(func(s *State) (Change, error) { return s.undo(2) }); d.refusal != "" || must(d.source.Load()).Branding.Name != "" {
 		t.Errorf("after undo: the refusal is %q, and the settings are %v", d.refusal, d.chosen)
+	}
+}
+
+func TestNodeWithoutADomainIgnoresACME(t *testing.T) {
+	text := must(newDir(t).state.configuration(config.Values{"id": "plain"}, config.Values{"acme.email": "ops@example.org", "acme.hosts": "live.example.org"}))
+	if bytes.Contains(text, []byte("acme")) {
+		t.Errorf("got %s", text)
 	}
 }
 

@@ -102,10 +102,11 @@ func (s *Service) Problems() (all []string) {
 	}
 	applied, p, restart := s.applied(), s.progress.Load(), *s.restart.Load()
 	add(s.ignored.Load(), "invited nodes follow the mesh's settings (`rotunda config`), and not this node's files")
-	add(p.refusal != "", "%s: fix the machine, or run `rotunda config undo`", p.refusal)
+	add(p.refusal != "", "%s: fix the machine and restart the node, or run `rotunda config undo`", p.refusal)
 	add(p.err != "", "the settings are behind, at version %d: %s", applied.Version, p.err)
 	if f := s.failure.Load(); f != nil && p.err == "" {
-		add(time.Since(f.since) > patience || s.wanted.Load().After(applied.Time), "the settings may be behind, at version %d: %s", applied.Version, oneLine(f.err))
+		overdue := time.Since(f.since) > gracePeriod || s.wanted.Load().After(applied.Time)
+		add(overdue, "the settings may be behind, at version %d: %s", applied.Version, oneLine(f.err))
 	}
 	add(applied.Version > 0 && len(restart) > 0, "needs a restart for %s: run `rotunda restart --all`", strings.Join(restart, ", "))
 	state := s.state.Load()
@@ -114,7 +115,7 @@ func (s *Service) Problems() (all []string) {
 	}
 	own := s.ownKeys()
 	add(len(own) > 0 && state.Import == nil, "its own file replaces the mesh's %s: delete that setting, and use `rotunda rotate`", strings.Join(own, ", "))
-	if time.Since(state.Time) > patience {
+	if time.Since(state.Time) > gracePeriod {
 		add(state.Rotation != nil, "a rotation was interrupted: run `rotunda rotate %s`", state.Rotation)
 		for _, n := range state.Nodes {
 			add(n.Leaving, "a removal is not finished: run `rotunda remove %s`", n.ID)

@@ -66,6 +66,9 @@ func (m Mesh) change(ctx context.Context, c settings.Command, changes config.Val
 		return err
 	}
 	m.printf("The settings are at version %d.", o.Version)
+	for _, key := range changes.Where(func(_, value string) bool { return value == "" }).Keys() {
+		m.printf("%s", DescribeDefault(key))
+	}
 	nodes, err := m.converge(ctx, o)
 	for _, n := range nodes {
 		n.Settings.Overrides = slices.DeleteFunc(n.Settings.Overrides, func(key string) bool { _, changed := changes[key]; return !changed })
@@ -77,6 +80,11 @@ func (m Mesh) change(ctx context.Context, c settings.Command, changes config.Val
 		m.printf("Run `rotunda restart --all` to finish.")
 	}
 	return err
+}
+
+// DescribeDefault says what applies to a key that is not set.
+func DescribeDefault(key string) string {
+	return fmt.Sprintf("%s is not set, so the default applies: %s.", key, cmp.Or(config.Config{}.WithDefaults().Values()[key], "see docs/reference/config.md"))
 }
 
 // Describe says how far a node has applied a version.

@@ -81,7 +81,7 @@ func poll(ctx context.Context, timeout time.Duration, pending func() string) err
 		case time.Now().After(end):
 			return errors.New(what)
 		case !wait.Sleep(ctx, pollEvery):
-			return fmt.Errorf("interrupted; repeat the command to finish it: %w", ctx.Err())
+			return ctx.Err()
 		}
 	}
 }

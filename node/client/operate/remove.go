@@ -13,14 +13,15 @@ import (
 
 	"rotunda"
 	"rotunda/node/client/api"
-	"rotunda/node/config"
 	"rotunda/node/settings"
 )
+
+const twoVoters = "Two core nodes remain, and the control log needs both. Invite a third, or remove one more."
 
 // Remove retires nodes, running or not. deadline limits each drain.
 func (m Mesh) Remove(ctx context.Context, deadline time.Duration, ids ...rotunda.NodeID) error {
 	o, err := m.Stored(ctx)
-	if i := slices.Index(ids, o.Self.ID); i >= 0 { // its admin port closes
+	if i := slices.Index(ids, o.Self.ID); i >= 0 { // this node is last, because its removal closes the admin port
 		ids = slices.Concat(ids[:i], ids[i+1:], ids[i:i+1])
 	}
 	for _, id := range ids {
@@ -65,6 +66,9 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 		return err
 	}
 	m.printf("Removed %s. Disable its service, and erase its disk, which still has keys of the mesh.", id)
+	if left := slices.DeleteFunc(nodes, func(o Node) bool { return o.ID == id || !o.permanentCore() || !o.State.Up() }); n.Control && len(left) == 2 {
+		m.printf(twoVoters)
+	}
 	if o.Version == 0 && n.permanentCore() {
 		m.printf("Delete it from log.control and gossip.seeds wherever you have listed it.")
 	}
@@ -87,7 +91,7 @@ func target(nodes []Node, o settings.Overview, id rotunda.NodeID) (Node, error) 
 	return *n, nil
 }
 
-// release takes a core node's vote. Unless it is urgent, it first waits until all nodes know the remaining core nodes.
+// release removes a core node from the log's voters. Unless it is urgent, it first waits until all nodes know the remaining core nodes.
 func (m Mesh) release(ctx context.Context, n Node, urgent bool) error {
 	if !n.permanentCore() {
 		return nil
@@ -139,7 +143,7 @@ func (m Mesh) forget(ctx context.Context, n Node) error {
 		}
 	}
 	err := m.call(ctx, http.MethodDelete, memberPath(n.ID, ""), nil, nil)
-	if api.HasStatus(err, http.StatusNotFound) || api.HasStatus(err, http.StatusConflict) { // it is not missing
+	if api.HasStatus(err, http.StatusNotFound) || api.HasStatus(err, http.StatusConflict) { // the node is not listed as missing
 		return nil
 	}
 	return err
@@ -179,12 +183,16 @@ func (m Mesh) Exclude(ctx context.Context, ids []rotunda.NodeID, confirm func([]
 	if err := m.finishRotation(ctx, o); err != nil {
 		return err
 	}
-	m.printAdvice(o.Values, slices.ContainsFunc(targets, func(n Node) bool { return !n.Edge }))
+	if slices.ContainsFunc(targets, func(n Node) bool { return n.Control }) && len(slices.DeleteFunc(c.Trust, func(n settings.Node) bool { return n.Edge })) == 2 {
+		m.printf(twoVoters)
+	}
+	m.printAdvice(o, slices.ContainsFunc(targets, func(n Node) bool { return !n.Edge }))
 	return nil
 }
 
 // printAdvice lists what a compromised node had that the mesh cannot replace.
-func (m Mesh) printAdvice(values config.Values, core bool) {
+func (m Mesh) printAdvice(o settings.Overview, core bool) {
+	values := o.Values
 	m.printf("\nThe rest is up to you (docs/operate/key-rotation.md):")
 	m.printf("- Delete the node's DNS records, revoke its HTTPS certificate, and change any secret in its own configuration.")
 	if !core {
@@ -201,7 +209,14 @@ func (m Mesh) printAdvice(values config.Values, core bool) {
 		}
 	}
 	if hosts := values["acme.hosts"]; hosts != "" {
-		m.printf("- Replace and revoke the certificate of %s (docs/operate/public-name.md).", hosts)
+		m.printf("- Revoke the current certificate of %s once the nodes have replaced it, in a few minutes.", hosts)
+	}
+	for _, c := range o.History {
+		for _, f := range c.Before.Files() {
+			if core && f.Secret {
+				m.printf("- Revoke the former secret in %s, which the node kept for undoing version %d.", f.Key, c.Version)
+			}
+		}
 	}
 	if core {
 		m.printf("- Look for changes that are not yours in `rotunda config get`, `rotunda log members` and `rotunda audit`.")

@@ -260,6 +260,22 @@ func TestRotationReachesEveryKindOfNode(t *testing.T) {
 	})
 }
 
+// An operator has forgotten --edge, and starts again with the same name.
+func TestRemovedCoreReturnsAsAnEdge(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startSite(t, 2, 0)
+		first, other := s.cores[0], s.cores[1]
+		wantErrorText(t, first.Operate().Remove(t.Context(), time.Minute, first.ID, other.ID), "core-0 is the last running core node")
+		noError(t, errors.Join(other.Wait(), os.RemoveAll(other.Data)))
+		other.Accept(first.Node(), true)
+		noError(t, other.Boot())
+		s.awaitAlive(0)
+		s.wantAgreement()
+		other.Node().Guest("ada").CreateRoom()
+	})
+}
+
 // A mesh whose nodes copied their inviters gets versioned settings, with or without its first node.
 func TestInvitedMeshMigrates(t *testing.T) {
 	t.Parallel()
