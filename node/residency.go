@@ -34,8 +34,11 @@ func (n *Node) reloadRegionKeys(id *identity.Node, cfg config.Config) (err error
 	defer k.mu.Unlock()
 	file := k.file
 	if n.cfg.TLS.Region != "" && cfg.TLS.Region != "" {
-		if file, err = id.LoadRegionKeys(cfg.TLS.Region, time.Now()); err != nil {
+		if file, err = id.LoadRegionKeys(cfg.TLS.Region, time.Now()); err != nil && k.prove == nil {
 			return err
+		} else if err != nil { // this must not prevent the removal of a compromised CA
+			n.logger.Warn("tls.region is not usable, so the previous keys stay in use; replace it before the node restarts", "error", err)
+			file = k.file
 		}
 	}
 	prove := func(proof []byte) (rotunda.Region, *ecdh.PublicKey, error) { return id.ProveRegion(proof, time.Now()) }
