@@ -213,6 +213,17 @@ func (g *guide) run(m machine, folder, begin string) {
 	}
 }
 
+// inviteHost creates a link for hosting on one machine, and revokes it on another.
+func (g *guide) inviteHost(first, second machine) {
+	g.t.Helper()
+	block, id := steps(g.take("rotunda invite --host")), regexp.MustCompile(`host-[0-9a-z]+`)
+	first.mustRun("/", block[0].line)
+	second.mustRun("/", id.ReplaceAllString(block[2].line, id.FindString(second.mustRun("/", block[1].line))))
+	if list := second.mustRun("/", block[1].line); !strings.Contains(list, "revoked") {
+		g.t.Errorf("the link is not revoked:\n%s", list)
+	}
+}
+
 // awaitOutput repeats a command for up to a minute until it prints want, and returns its last output. Gossip takes a few
 // seconds to spread the health of nodes that have just started.
 func (m machine) awaitOutput(folder, command, want string) string {
@@ -290,6 +301,7 @@ func TestGuide(t *testing.T) {
 	}
 	g.run(fra, "/", "rotunda health --ready")
 	g.run(desk, "/root", "rotunda token")
+	g.inviteHost(fra, iad)
 	g.run(fra, "/", "rotunda speak")
 	g.run(sin, "/", "rotunda drain --self")
 
