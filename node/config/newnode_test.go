@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -60,5 +61,27 @@ webhooks: [{url: "https://example.org/hooks", secret_files: [hook.secret]}]
 	c.Log.Control = nil
 	if _, _, err := c.ForNewNode(NewNode{ID: "sin-1"}); err == nil || !strings.Contains(err.Error(), `control: [{id: fra-1, client: "192.0.2.7:2379"}]`) {
 		t.Errorf("with a private control log: %v", err)
+	}
+}
+
+// A copied configuration keeps two files of one name apart, and does not widen a private address.
+func TestCopiedFilesAndAddresses(t *testing.T) {
+	cfg, err := Load(folder(t, good), nil, map[string]string{"admin.metrics_listen": "10.0.1.2:9091"})
+	cfg.Tokens.Verify = nil
+	for _, content := range []string{"old", "new"} {
+		name := filepath.Join(t.TempDir(), "token.pub")
+		cfg.Tokens.Verify, err = append(cfg.Tokens.Verify, name), errors.Join(err, os.WriteFile(name, []byte(content), 0o600))
+	}
+	files, err1 := cfg.ForAutoscaled(AutoscaledNode{ID: "b", Region: "us", Host: "192.0.2.8"})
+	values, err2 := ParseValues(AutoscaledConfig, files[AutoscaledConfig])
+	got, err3 := values.Config()
+	if err := errors.Join(err, err1, err2, err3); err != nil {
+		t.Fatal(err)
+	}
+	if v := got.Tokens.Verify; len(v) != 2 || string(files[v[0]]) != "old" || string(files[v[1]]) != "new" {
+		t.Errorf("tokens.verify is %q, want the old and the new key", v)
+	}
+	if got.Admin.MetricsListen != "127.0.0.1:9091" {
+		t.Errorf("admin.metrics_listen is %q, want the loopback address", got.Admin.MetricsListen)
 	}
 }
