@@ -30,9 +30,7 @@ func (g *Gate) addHole(p *Packet, info packet.Info, position int64, lost int) {
 	if info.FrameTicks != frame || position%frame != 0 || lost*frames > room || g.lost != int64(lost*info.Ticks()) {
 		return
 	}
-	if len(g.holes) == holesMax {
-		g.holes = slices.Delete(g.holes, 0, 1)
-	}
+	g.holes = slices.Delete(g.holes, 0, max(0, len(g.holes)+1-holesMax))
 	g.holes = append(g.holes, hole{
 		packets: lost, frames: frames, room: room, sequence: p.Sequence, sent: p.Timestamp, timestamp: g.base + uint32(position+g.timeline.shift),
 		seq: g.seq + 1 + rotunda.Seq(lost*frames), spoken: g.timeline.spoken(position),
@@ -56,12 +54,13 @@ func (g *Gate) fillHole(p *Packet, info packet.Info, back int) {
 		return
 	}
 	g.seen |= 1 << back
-	h, level := &g.holes[i], g.frame.Level
+	h, level := g.holes[i], g.frame.Level
 	if p.HasLevel {
 		level = p.Level & 0x7f
 	}
 	numbers := int(h.sequence-p.Sequence) * h.frames
 	before := max(numbers, min((int(int32(h.sent-p.Timestamp))+frame/2)/frame, numbers+h.room-h.packets*h.frames))
+	g.splitHole(i, p, before)
 	for n, payload := range packet.Split(p.Payload) {
 		if len(payload) > rotunda.PayloadMax {
 			g.out.Dropped(Late)
@@ -70,4 +69,16 @@ func (g *Gate) fillHole(p *Packet, info packet.Info, back int) {
 		g.frame = rotunda.Frame{Seq: h.seq - rotunda.Seq(numbers-n), Timestamp: h.timestamp - uint32((before-n)*frame), Level: level, Payload: payload}
 		g.out.Frame(&g.frame, g.zero.Add(h.spoken-time.Duration(before-n)*rotunda.FrameDuration))
 	}
+}
+
+// splitHole replaces a hole with those on each side of p, so that its other packets cannot overlap p. p begins before frames from the hole's end.
+func (g *Gate) splitHole(i int, p *Packet, before int) {
+	h := g.holes[i]
+	later, packets := h, int(h.sequence-p.Sequence)
+	later.packets, later.room = packets-1, before-h.frames
+	earlier := hole{
+		packets: h.packets - packets, frames: h.frames, room: h.room - before, sequence: p.Sequence, sent: p.Timestamp,
+		timestamp: h.timestamp - uint32(before*frame), seq: h.seq - rotunda.Seq(packets*h.frames), spoken: h.spoken - time.Duration(before)*rotunda.FrameDuration,
+	}
+	g.holes = slices.DeleteFunc(slices.Replace(g.holes, i, i+1, earlier, later), func(h hole) bool { return h.packets == 0 })
 }
