@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"rotunda"
 	"rotunda/control/audit"
 	"rotunda/node/backup"
 	"rotunda/node/config"
@@ -78,7 +79,7 @@ func (n *Node) runBackups(ctx context.Context) error {
 		}
 	}
 	schedule := backup.Schedule{
-		Removed: n.shared.Removed,
+		Removed: func(id rotunda.NodeID) bool { return n.shared.Removed(id) && n.shared.Settled() },
 		Config:  func() config.Config { return n.settings.Load().cfg }, Network: n.env.Network, Disks: n.env.Disks,
 		Describe: n.describeBackup, Data: n.writeData, Metrics: n.metrics, Logger: n.logger,
 		Report: func(problems []string) { n.backupWarnings.Store(&problems) },

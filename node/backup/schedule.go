@@ -35,7 +35,7 @@ type Schedule struct {
 	// Duty is the table of Stream, in which nodes with the same destination elect a writer. Without it, the node writes its own backups.
 	Duty     eventlog.Table
 	Members  func() []rotunda.Member   // including those that are missing
-	Removed  func(rotunda.NodeID) bool // frees the lease of a retired node at once; may be nil
+	Removed  func(rotunda.NodeID) bool // frees the lease of a retired node early; may be nil
 	Network  network.Network
 	Disks    disk.Disks
 	Describe func() About

@@ -27,6 +27,8 @@ const (
 	// syncEvery is how often a node looks for a change of which it was not notified. After an error, it retries sooner.
 	syncEvery, retryFirst = time.Minute, time.Second
 	logTimeout            = 5 * time.Second
+	// settleTime exceeds the usual pause between two steps of a command.
+	settleTime = 20 * time.Second
 	// gracePeriod delays the report of a failing sync, and the fallback in keepLogTrust.
 	gracePeriod = 2 * time.Minute
 )
@@ -406,6 +408,9 @@ func (s *Service) Removed(id rotunda.NodeID) bool {
 	state := s.state.Load()
 	return state != nil && find(state.Nodes, withID(id)) == nil && find(state.Removed, withID(id)) != nil
 }
+
+// Settled reports whether the last version is old enough that no rotation or removal is likely to interrupt the log or a node.
+func (s *Service) Settled() bool { return time.Since(s.applied().Time) > settleTime }
 
 // Drained completes this node's removal, if one has begun. The command cannot do so if it runs on this node.
 func (s *Service) Drained(ctx context.Context) {

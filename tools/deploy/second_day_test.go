@@ -39,6 +39,7 @@ func TestSecondDay(t *testing.T) {
 		seed = rand.Uint64()
 	}
 	t.Logf("ROTUNDA_SEED=%d", seed)
+	t.Setenv("ROTUNDA_SEED", "") // a node refuses unknown variables
 	random, old, cores := rand.New(rand.NewPCG(seed, 0)), slices.Sorted(maps.Keys(readmeHosts)), []string{"fra-1", "iad-1", "sin-1"}
 	anyCore := func() string { return cores[random.IntN(len(cores))] }
 	for _, node := range old {
