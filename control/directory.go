@@ -218,7 +218,9 @@ func (d *directory) tell(c *Control) {
 	d.mu.Lock()
 	d.indexBans()
 	for _, p := range phases {
-		c.cfg.Metrics.Rooms.With(string(p)).Set(float64(len(d.shelves[p].Entries())))
+		if s := d.shelves[p]; s != nil { // a room can be retired before the directory has loaded
+			c.cfg.Metrics.Rooms.With(string(p)).Set(float64(len(s.Entries())))
+		}
 	}
 	d.mu.Unlock()
 	select {
