@@ -18,7 +18,7 @@ import (
 	"rotunda/node/settings"
 )
 
-// Server is a machine whose node has generated files, as after the README's commands. Like `rotunda node`, it restarts when it is told to.
+// Server is a machine whose node has generated files, as after the README's commands. Like `rotunda node`, it restarts on request.
 type Server struct {
 	*Instance
 	ID      rotunda.NodeID

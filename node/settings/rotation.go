@@ -24,7 +24,7 @@ const (
 // Kinds lists all kinds.
 var Kinds = []Kind{CA, Gossip, Token}
 
-// TokenGrace is how long tokens of a replaced key stay valid. A guest's additional device is signed out unless it is used within that time.
+// TokenGrace limits the validity of tokens from a replaced key. A guest's additional device is signed out unless it is used within that time.
 const TokenGrace = 90 * 24 * time.Hour
 
 // Key holds the text of a key's files.

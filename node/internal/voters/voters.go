@@ -9,7 +9,7 @@ import (
 	"rotunda"
 )
 
-// View is what a node knows about the log and the mesh.
+// View holds the voters and the core nodes, as one node sees them.
 type View struct {
 	Wanted  int // log.voters
 	Voters  []rotunda.NodeID
