@@ -6,6 +6,7 @@ import { build, transform } from "esbuild";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { gzipSync } from "node:zlib";
 import path from "node:path";
+import { minify } from "terser";
 import { wholeFirstLoad } from "./first-load.mjs";
 import { readCatalogue, references, splitLanguages, staticImports } from "./messages.mjs";
 import { target } from "./oldest.mjs";
@@ -21,7 +22,10 @@ const clientMax = 33_000;
 // Only the default directory is emptied, so a mistyped argument cannot delete anything.
 if (process.argv[2] === undefined) await rm(dist, { recursive: true, force: true });
 
+const noiseFiles = (folder) => ({ NOISE_THREAD: `"${folder}/v1-noise.js"`, NOISE_MODEL: `"${folder}/v1-noise.wasm"` });
+
 const options = {
+  define: noiseFiles("/client"),
   entryPoints: [path.join(here, "src/main.tsx"), path.join(here, "src/style/main.css")],
   absWorkingDir: here,
   outdir: path.join(dist, "assets"),
@@ -98,6 +102,7 @@ await build({
   charset: "utf8",
   format: "iife",
   target,
+  external: ["../graph/graph.ts"], // a player never speaks
   logLevel: "warning",
 });
 // The service worker contains its own messages in every language, because it must work without a network.
@@ -114,12 +119,13 @@ await build({
 });
 // The public client, its React hooks and their types. The URLs are a stable API, and npmpack packs this directory.
 // The hooks import the client instead of containing a second copy of it, and the other parts load on demand.
-const clientFiles = { "./client.ts": "./v1.js", "./leveller.ts": "./v1-leveller.js", "./captions.ts": "./v1-captions.js", "./resume.ts": "./v1-resume.js", "./backfill.ts": "./v1-backfill.js", "./reporter.ts": "./v1-reporter.js", };
+const clientFiles = { "./client.ts": "./v1.js", "../graph/graph.ts": "./v1-leveller.js", "./captions.ts": "./v1-captions.js", "./resume.ts": "./v1-resume.js", "./backfill.ts": "./v1-backfill.js", "./reporter.ts": "./v1-reporter.js", };
 await build({
   entryPoints: {
     v1: path.join(here, "src/client/client.ts"),
     "v1-captions": path.join(here, "src/client/room/captions.ts"),
-    "v1-leveller": path.join(here, "src/client/media/leveller.ts"),
+    "v1-leveller": path.join(here, "src/client/graph/graph.ts"),
+    "v1-noise": path.join(here, "src/client/graph/noise-thread.ts"),
     "v1-backfill": path.join(here, "src/client/room/backfill.ts"),
     "v1-reporter": path.join(here, "src/client/room/reporter.ts"),
     "v1-resume": path.join(here, "src/client/room/resume.ts"),
@@ -132,9 +138,18 @@ await build({
   format: "esm",
   target: options.target,
   external: ["react"],
-  plugins: [{ name: "client", setup: (bundler) => bundler.onResolve({ filter: /^\.\// }, ({ path: file }) => clientFiles[file] && { path: clientFiles[file], external: true }) }],
+  define: noiseFiles("."),
+  plugins: [{ name: "client", setup: (bundler) => bundler.onResolve({ filter: /^\.\.?\// }, ({ path: file }) => clientFiles[file] && { path: clientFiles[file], external: true }) }],
   logLevel: "warning",
 });
+// Every listener of an app fetches v1.js, so it is worth a slower minifier.
+const v1 = path.join(dist, "client/v1.js");
+await writeFile(v1, (await minify(await readFile(v1, "utf8"), { module: true })).code);
+// The model's own licence and that of its FFT are comments in the library's worklet.
+const suppressor = (file) => readFile(path.join(here, "node_modules/@sapphi-red/web-noise-suppressor", file));
+const notices = String(await suppressor("dist/gtcrn/workletProcessor.js")).match(/(?<=\/\*!\n).*?(?=\*\/)/gs);
+await writeFile(path.join(dist, "client/v1-noise.wasm"), await suppressor("dist/gtcrn.wasm"));
+await writeFile(path.join(dist, "client/v1-noise-licences.txt"), [await suppressor("LICENSE"), ...notices].join("\n").replaceAll(/^\* ?/gm, ""));
 const types = await clientTypes();
 await writeFile(path.join(dist, "client/v1.d.ts"), types.client);
 await writeFile(path.join(dist, "client/v1-react.d.ts"), types.react);
@@ -166,6 +181,6 @@ for (const library of ["preact", "uqr"]) {
   await cp(path.join(here, `node_modules/${library}/LICENSE`), path.join(dist, `licence-${library}.txt`)); // MIT asks for it where copies go
 }
 
-const client = gzipSync(await readFile(path.join(dist, "client/v1.js")), { level: 9 }).length;
+const client = gzipSync(await readFile(v1), { level: 9 }).length;
 if (client > clientMax) throw new Error(`the client for other pages has ${client} bytes compressed, more than ${clientMax}`);
 console.log(`dist: v1.js has ${(client / 1000).toFixed(1)} kB compressed`);

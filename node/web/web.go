@@ -45,10 +45,10 @@ The API under /v1 and the terminal client (rotunda speak, rotunda listen) work w
 
 // policy is the Content-Security-Policy of a page. Scripts, styles and pictures come from this node alone and nothing is evaluated; the inline
 // script and the branding's inline style are named by their hashes. The client may call other nodes, whose names nobody can know here: a listener moves to another
-// one when this one fails. The only Trusted Types policy creates the URL of the service worker.
-const policy = "default-src 'none'; script-src 'self'%s; style-src 'self'%s; img-src 'self' data:; media-src 'self' blob: https: http:; " +
-	"manifest-src 'self'; connect-src 'self' https: http: wss: ws:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
-	"require-trusted-types-for 'script'; trusted-types service-worker"
+// one when this one fails. The Trusted Types policies create the URLs of two workers. The noise filter needs WebAssembly.
+const policy = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'%s; style-src 'self'%s; img-src 'self' data:; " +
+	"media-src 'self' blob: https: http:; manifest-src 'self'; connect-src 'self' https: http: wss: ws:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
+	"require-trusted-types-for 'script'; trusted-types service-worker noise-filter"
 
 // gzipMin is the size in bytes from which compressing pays: less fits into one packet anyway.
 const gzipMin = 1400
@@ -192,6 +192,8 @@ func newAsset(name string, body []byte) *asset {
 		a.policy = policyOf(body)
 	case ".svg":
 		a.mediaType, a.policy = "image/svg+xml", brand.SVGPolicy
+	case ".wasm":
+		a.mediaType = "application/wasm"
 	case ".png":
 		a.mediaType = "image/png"
 	case ".ts":
@@ -202,8 +204,11 @@ func newAsset(name string, body []byte) *asset {
 	if strings.HasPrefix(name, "assets/") { // named by a hash of their content
 		a.cache = "public, max-age=31536000, immutable"
 	}
-	if name == workerFile {
+	switch name {
+	case workerFile:
 		a.policy = workerPolicy
+	case "client/v1-noise.js":
+		a.policy = "default-src 'none'; script-src 'wasm-unsafe-eval'"
 	}
 	a.shared = strings.HasPrefix(name, "client/") || name == "rotunda-room.js"
 	a.etag = tagOf(body)

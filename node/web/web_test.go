@@ -75,12 +75,12 @@ func TestRoutes(t *testing.T) {
 
 func TestPolicyForbidsWhatIsInlineOrForeign(t *testing.T) {
 	got := get(bundle(t), "/r/k3v9", nil).Header.Get("Content-Security-Policy")
-	for _, want := range []string{"default-src 'none'", "script-src 'self';", "style-src 'self';", "frame-ancestors 'none'", "connect-src 'self' https: http:"} {
+	for _, want := range []string{"default-src 'none'", "script-src 'self' 'wasm-unsafe-eval';", "style-src 'self';", "frame-ancestors 'none'", "connect-src 'self' https: http:"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("policy %q lacks %q", got, want)
 		}
 	}
-	if strings.Contains(got, "unsafe") {
+	if strings.Contains(strings.ReplaceAll(got, "'wasm-unsafe-eval'", ""), "unsafe") {
 		t.Errorf("policy %q allows something unsafe", got)
 	}
 }
@@ -93,7 +93,7 @@ func TestPolicyNamesTheScriptInThePage(t *testing.T) {
 		t.Fatal(err)
 	}
 	const hash = "'sha256-bhHHL3z2vDgxUt0W3dWQOrprscmda2Y5pLsLg4GF+pI='" // openssl dgst -sha256 -binary | base64
-	if got := get(h, "/", nil).Header.Get("Content-Security-Policy"); !strings.Contains(got, "script-src 'self' "+hash+";") {
+	if got := get(h, "/", nil).Header.Get("Content-Security-Policy"); !strings.Contains(got, "script-src 'self' 'wasm-unsafe-eval' "+hash+";") {
 		t.Errorf("policy %q", got)
 	}
 }

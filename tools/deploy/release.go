@@ -38,7 +38,7 @@ type module struct {
 }
 
 // pagePackages are those of npm whose code is in the page.
-var pagePackages = []string{"preact", "uqr"}
+var pagePackages = []string{"preact", "uqr", "@sapphi-red/web-noise-suppressor"}
 
 // modules are all that the binary holds, as it says itself, and what its page was made of.
 func (r release) modules(binary string) ([]module, error) {
@@ -72,7 +72,7 @@ func (r release) modules(binary string) ([]module, error) {
 		if err := json.Unmarshal(b, &p); err != nil {
 			return nil, err
 		}
-		list = append(list, module{name, p.Version, "pkg:npm/" + name + "@" + p.Version, folder})
+		list = append(list, module{name, p.Version, "pkg:npm/" + strings.ReplaceAll(name, "@", "%40") + "@" + p.Version, folder})
 	}
 	return list, nil
 }
@@ -112,8 +112,12 @@ func (r release) licences(binary string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var texts []string
-	of := map[string][]string{}
+	model, err := os.ReadFile(filepath.Join(r.root, "node/web/dist/client/v1-noise-licences.txt"))
+	if err != nil {
+		return nil, err
+	}
+	texts := []string{string(model)}
+	of := map[string][]string{texts[0]: {"The noise filter: GTCRN and PFFFT"}}
 	for _, m := range modules {
 		files, err := filepath.Glob(filepath.Join(m.folder, "*"))
 		if err != nil {

@@ -35,6 +35,12 @@ func (l FileListener) AwaitPackets(n int) {
 	})
 }
 
+// Ogg returns what the listener has written so far.
+func (l FileListener) Ogg() []byte {
+	b, _ := os.ReadFile(l.file) // it may not exist yet
+	return b
+}
+
 // CountAudioPackets counts the packets in an Ogg Opus file that is still being written, except for those of silence.
 func CountAudioPackets(file string) (n int) {
 	const silenceMax = 16     // bytes

@@ -33,7 +33,7 @@ const browser = await puppeteer.launch({
   acceptInsecureCerts: true,
   timeout: timeoutMs,
   args: push ? ["--remote-allow-system-access"] : [], // notifications are windows of the browser itself
-  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs, ...pushPrefs, ...outputPrefs, ...cookiePrefs },
+  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": !process.env.PULSE_SOURCE, "intl.accept_languages": "en", ...proxyPrefs, ...pushPrefs, ...outputPrefs, ...cookiePrefs },
 });
 let page = await browser.newPage();
 page.setDefaultTimeout(timeoutMs);
@@ -103,6 +103,7 @@ const steps = {
   listen: async () => undefined,
   press,
   run: (expression) => page.evaluate(expression),
+  upload: async (file) => (await page.waitForSelector("input[type=file]")).uploadFile(file),
   wait: (selector) => page.waitForSelector(selector),
   holds: async (expression) => {
     const deadline = Date.now() + timeoutMs;

@@ -1,5 +1,6 @@
 // Two pages speak, and a third listens. See the script session.
 import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { appendFileSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 const puppeteer = createRequire(new URL("../interop/", import.meta.url))("puppeteer-core");
 const [work, chromium, path] = process.argv.slice(2);
 const node = "http://192.0.2.1:8080";
+const captures = !!process.env.MIC; // the first speaker uses a sound card, so the filters apply
 
 /** @param {string} settings emulink's settings in addition to the delay; WAY stands for the direction */
 function setPath(settings) {
@@ -17,7 +19,13 @@ function setPath(settings) {
 function launch(executablePath, sink) {
   const args = ["--no-sandbox", "--disable-background-networking", "--autoplay-policy=no-user-gesture-required", "--use-fake-ui-for-media-stream"];
   args.push(`--unsafely-treat-insecure-origin-as-secure=${node}`);
-  return puppeteer.launch({ executablePath, args, pipe: true, ignoreDefaultArgs: ["--mute-audio"], env: { ...process.env, PULSE_SINK: sink } });
+  return puppeteer.launch({
+    executablePath,
+    args,
+    pipe: true,
+    ignoreDefaultArgs: ["--mute-audio"],
+    env: { ...process.env, PULSE_SINK: sink, PULSE_SOURCE: "microphone" },
+  });
 }
 
 /** @param {string} route @param {string} token @param {object} [body] makes the request a POST */
@@ -42,10 +50,10 @@ function replaceMicrophone() {
 }
 
 /** @param {import("puppeteer-core").Browser} browser @param {{token?: string, name?: string}} options a user with a token speaks */
-async function join(browser, options) {
+async function join(browser, options, synthetic = true) {
   const page = await (await browser.createBrowserContext()).newPage();
   await page.setBypassCSP(true);
-  await page.evaluateOnNewDocument(replaceMicrophone);
+  if (synthetic) await page.evaluateOnNewDocument(replaceMicrophone);
   await page.goto(`${node}/v1/door`);
   const connect = async (url, options) => {
     const room = (await import("/client/v1.js")).connect(url, options);
@@ -76,20 +84,21 @@ const [far, near] = await Promise.all([launch(`${work}/far-chromium`, "speaker")
 const { token } = await (await request("/v1/guests", "", { name: "Host" })).json();
 const { id } = await (await request("/v1/rooms", token, { title: "Sound", record: true })).json();
 const [first, second] = await Promise.all([
-  join(far, { token }),
-  join(far, speaker("guest")),
+  join(far, { token }, !captures),
+  !captures && join(far, speaker("guest")), // the echo canceller would hear this page
   join(near, process.env.STAGE ? speaker("listener") : { name: "Listener" }),
 ]);
-await first.evaluate(load, readFileSync(`${work}/first.wav`, "base64"));
-const seconds = await second.evaluate(load, readFileSync(`${work}/second.wav`, "base64"));
+const tracks = Object.entries(captures ? {} : { first, second });
+const [seconds] = await Promise.all(tracks.map(([name, page]) => page.evaluate(load, readFileSync(`${work}/${name}.wav`, "base64"))));
 setPath(path);
 await sleep(4000); // the jitter buffers adapt
 
 const format = ["--format=s16le", "--rate=48000", "--channels=1", "--latency-msec=50"];
 const card = spawn("parec", ["-d", "listener.monitor", ...format], { stdio: ["ignore", openSync(`${work}/heard.raw`, "w"), "inherit"] });
 const start = Date.now() + 1000;
-for (const page of [first, second]) await page.evaluate((at) => window.track.start(window.audio.currentTime + (at - Date.now()) / 1000), start);
-await sleep(1000 * (seconds + 2));
+for (const [, page] of tracks) await page.evaluate((at) => window.track.start(window.audio.currentTime + (at - Date.now()) / 1000), start);
+await (captures ? once(spawn("paplay", ["-d", "voice", `${work}/first.wav`]), "exit") : sleep(1000 * seconds));
+await sleep(2000);
 card.kill();
 
 await request(`/v1/rooms/${id}/end`, token, {});

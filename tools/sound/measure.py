@@ -1,7 +1,7 @@
 """Prints the table of speech quality in docs/internals/performance.md. `make sound` runs it, as root.
 
 RUNS      the number of runs, of which the table has the median; default 3
-NETWORKS  some of: clean wifi loss
+NETWORKS  some of: clean wifi loss microphone; the last is a clean network, with the first speaker at a sound card
 SPEECH    a glob of other sentences
 STAGE=1   puts the listener on stage, where each speaker has a separate track
 WIFI      the path of another trace for emulink, without its endings .up and .down
@@ -20,6 +20,7 @@ from scipy.io import wavfile
 from scenes import RATE, Script, read
 
 NETWORKS = {"clean": ["alone", "turns", "interject", "crosstalk"], "wifi": ["interject"], "loss": ["interject"]}
+NETWORKS["microphone"] = ["alone", "treble", "typing", "fan"]
 
 
 def wifi_trace(work: str) -> str:
@@ -40,8 +41,9 @@ def measure(script: Script, network: str) -> list[dict[str, float]]:
         random = np.random.default_rng(1)
         for name, x in ("first", script.first), ("second", script.second):
             wavfile.write(f"{work}/{name}.wav", RATE, (np.clip(x + random.normal(size=len(x)) * 3e-5, -1, 1) * 32767).astype("i2"))
-        path = {"clean": "", "loss": "loss=0.03", "wifi": f"trace={os.environ.get('WIFI') or wifi_trace(work)}.WAY"}[network]
-        subprocess.run(["unshare", "--net", "--pid", "--kill-child", "--mount-proc", Path(__file__).with_name("session"), work, path], check=True)
+        path = {"loss": "loss=0.03", "wifi": f"trace={os.environ.get('WIFI') or wifi_trace(work)}.WAY"}.get(network, "")
+        env = os.environ | {"MIC": "1" if network == "microphone" else ""}
+        subprocess.run(["unshare", "--net", "--pid", "--kill-child", "--mount-proc", Path(__file__).with_name("session"), work, path], check=True, env=env)
         return [script.score(np.fromfile(f"{work}/heard.raw", "i2") / 32768), script.score(read(f"{work}/recording.opus", "-c:a", "libopus"))]
 
 

@@ -39,8 +39,27 @@ def locate(part: Audio, whole: Audio) -> int:
     return int(signal.correlate(np.diff(whole), np.diff(part), "valid").argmax())
 
 
+def noise(scene: str) -> Audio:
+    """Returns a fan or a keyboard, 10 dB below the voice."""
+    random = np.random.default_rng(1)
+    if scene == "fan":
+        x = signal.sosfilt(signal.butter(1, [80, 600], "band", fs=RATE, output="sos"), random.normal(size=SCENE))
+    else:
+        keys, x = [read(f)[:RATE] for f in sorted(glob.glob("/usr/share/buckle/wav/1*.wav"))[:12]], np.zeros(SCENE + RATE)
+        for at in random.integers(0, SCENE, 200):
+            key = keys[at % len(keys)]
+            x[at : at + len(key)] += key
+    return levelled(x[:SCENE]) / 10**0.5
+
+
+def treble(x: Audio) -> float:
+    """Returns the power from 9 to 14 kHz relative to that from 0.3 to 4 kHz, in dB."""
+    hertz, power = signal.welch(x, RATE, nperseg=1024)
+    return float(10 * np.log10(power[(hertz > 9000) & (hertz < 14000)].sum() / power[(hertz > 300) & (hertz < 4000)].sum()))
+
+
 class Script:
-    """Consecutive scenes: alone, turns, interject or crosstalk. Positions count samples at 16 kHz."""
+    """Consecutive scenes: alone, turns, interject, crosstalk, typing, fan or treble. Positions count samples at 16 kHz."""
 
     def __init__(self, scenes: list[str]) -> None:
         sentences = [levelled(read(f)) for f in sorted(glob.glob(os.environ.get("SPEECH", f"{DATA}/librivox/*.wav")))]
@@ -55,10 +74,13 @@ class Script:
         self.remarks: list[tuple[int, Audio]] = []
         for n, scene in enumerate(scenes):
             at = begin = LEAD + n * SCENE
-            for i, s in enumerate(sentences):
+            full_band = sorted(glob.glob("/usr/share/sounds/alsa/*_*.wav")) * 2
+            for i, s in enumerate([levelled(read(f)) for f in full_band] if scene == "treble" else sentences):
                 (self.second if scene == "turns" and i % 2 else self.first)[at : at + len(s)] = clean[at : at + len(s)] = s
                 self.sentences[scene].append((at // 3, (at + len(s)) // 3))
                 at += len(s) + RATE // 5
+            if scene in ("typing", "fan"):
+                self.first[begin : begin + SCENE] += noise(scene)
             if scene in REMARK_EVERY:
                 for i, at in enumerate(range(begin + RATE, begin + SCENE - 2 * RATE, REMARK_EVERY[scene])):
                     self.second[at : at + REMARK] = word = words[i % len(words)]
@@ -66,10 +88,17 @@ class Script:
         self.clean = wideband(clean)
 
     def score(self, output: Audio) -> dict[str, float]:
-        """Returns each scene's mean over its sentences."""
+        """Returns each scene's mean over its sentences. For the scene treble, it returns the change in dB."""
         x = np.pad(wideband(output), 64000)
         shift = 80 * int(signal.correlate(envelope(x), envelope(self.clean), "valid").argmax())
-        return {scene: float(np.mean([self.score_sentence(x, a, b, shift) for a, b in spans])) for scene, spans in self.sentences.items()}
+        scores = {}
+        for scene, spans in self.sentences.items():
+            if scene == "treble":
+                whole = np.arange(3 * spans[0][0], 3 * spans[-1][1])
+                scores[scene] = treble(output[whole + 3 * (shift - 64000)]) - treble(self.first[whole])
+            else:
+                scores[scene] = float(np.mean([self.score_sentence(x, a, b, shift) for a, b in spans]))
+        return scores
 
     def score_sentence(self, x: Audio, a: int, b: int, shift: int) -> float:
         """The reference has each remark where it was heard, so the speakers may have different delays."""

@@ -56,7 +56,7 @@ class Visit {
       return inert({ connectionState: "connected", createOffer: async () => ({ sdp: "" }), getStats: async () => new Map() });
     };
     Object.defineProperty(globalThis, "navigator", { configurable: true, value: { mediaDevices: { getUserMedia }, userAgent: "" } });
-    Object.assign(globalThis, { RTCPeerConnection }, ...["window", "document", "Audio", "AudioContext", "MediaStream"].map((name) => ({ [name]: inert() })));
+    Object.assign(globalThis, { RTCPeerConnection }, ...["window", "document", "Audio", "MediaStream"].map((name) => ({ [name]: inert() })));
     const renewed = () => void this.violations.push("adopted a token");
     const route = new Route(edge, true);
     const trust = new Trust(core, renewed, async (url, init) => Object.defineProperty(this.#answer(url, init), "url", { value: url }));

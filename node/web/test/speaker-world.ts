@@ -7,6 +7,7 @@ import { Session } from "../src/client/room/session.ts";
 import { usual } from "../src/client/room/settings.ts";
 import { voiceWords } from "../src/ui/room/voice-words.ts";
 import { inert } from "./inert.ts";
+import { PlayedAudio } from "../src/client/room/played-audio.ts";
 
 const stepMs = 200;
 const frameMs = 20;
@@ -16,6 +17,7 @@ class Track extends EventTarget {
   muted = false;
   readyState = "live";
   reader: ReadableStreamDefaultController | undefined;
+  getSettings = () => ({});
   clone = () => new Track();
   stop = () => (this.readyState = "ended");
 }
@@ -54,6 +56,8 @@ export class World {
   readonly said = new Map<number, { status: string; warning: string }>();
   readonly uploads: Array<{ at: number; spoken: number }> = [];
   readonly room = { muted: true, consents: true, bot: false };
+  played: PlayedAudio | undefined;
+  file = { audible: false };
   online = true;
   switchedOff = false; // the headset's mute switch
   latency = 0; // of the requests that read the clock
@@ -66,6 +70,7 @@ export class World {
 
   readonly #tracks: Track[] = [];
   readonly #missing: Array<{ from: number; until: number }> = [];
+  #mixed: Track | undefined; // the graph's newest output, which carries what the microphone's track does
   #connections: Connection[] = [];
   #feed: ReadableStreamDefaultController<Uint8Array> | undefined;
   #seq = 0;
@@ -100,6 +105,15 @@ export class World {
     return this.#tracks.some(({ enabled, readyState }) => enabled && readyState === "live");
   }
 
+  /** play starts a file. Its own audio is not simulated. */
+  play(): void {
+    const file: World["file"] = (this.file = { audible: false });
+    const setPaused = (paused: boolean) => (file.audible = !paused);
+    const played = new PlayedAudio(this.session, inert({ setPaused, close: () => setPaused(true) }));
+    played.run(this.played).catch((error: unknown) => this.errors.push(error));
+    this.played = played;
+  }
+
   /** device fires an event of the current microphone. */
   device(type: "ended" | "mute" | "unmute"): void {
     const track = this.#tracks.at(-1)!;
@@ -113,7 +127,7 @@ export class World {
   /** change changes the room at the node. */
   change(change: Partial<World["room"]>): void {
     const { muted, consents, bot } = Object.assign(this.room, change);
-    const participants = { bob: { name: "Bob", role: "speaker", muted, live: true, ssrc: 1, bot } };
+    const participants = { bob: { name: "Bob", role: "cohost", muted, live: true, ssrc: 1, bot } };
     const view = { id: "r1", seq: ++this.#seq, state: "live", participants, recording: { on: true, agreed: consents ? ["bob"] : [] } };
     if (this.online) this.#feed?.enqueue(Buffer.from(`event: snapshot\ndata: ${JSON.stringify(view)}\n\n`));
   }
@@ -161,7 +175,15 @@ export class World {
       const [spoken, timestamp] = [this.#now - ago, (this.#uptime - ago - frameMs) * 1000];
       this.said.set(spoken, words);
       const copyTo = (to: Float32Array) => to.fill(level);
-      track.reader?.enqueue({ spoken, timestamp, duration: frameMs * 1000, sampleRate: 50, numberOfFrames: 1, copyTo, close: () => undefined });
+      (track.reader ?? this.#mixed?.reader)?.enqueue({
+        spoken,
+        timestamp,
+        duration: frameMs * 1000,
+        sampleRate: 50,
+        numberOfFrames: 1,
+        copyTo,
+        close: () => undefined,
+      });
     }
   }
 
@@ -221,11 +243,13 @@ export class World {
       return { getAudioTracks: () => [track], getTracks: () => [track] };
     };
     const classOf = (create: (options: never) => object) => new Proxy(Object, { construct: (_, [options]) => create(options as never) });
-    const getFloatTimeDomainData = (to: Float32Array) => to.fill(this.switchedOff ? 0 : 0.0002);
+    const getFloatTimeDomainData = (to: Float32Array) => to.fill(this.switchedOff ? 0 : 0.0002, -1024);
+    const createMediaStreamDestination = (tracks = [(this.#mixed = new Track())]) => ({ stream: { getAudioTracks: () => tracks } });
+    const context = { state: "running", sampleRate: 4000, createAnalyser: () => ({ getFloatTimeDomainData }), createMediaStreamDestination };
     Object.defineProperty(globalThis, "navigator", { configurable: true, value: { mediaDevices: { getUserMedia }, userAgent: "" } });
-    Object.assign(globalThis, ...["window", "document", "Audio", "MediaStream"].map((name) => ({ [name]: inert() })), {
+    Object.assign(globalThis, ...["window", "document", "Audio", "MediaStream", "GainNode", "DynamicsCompressorNode"].map((name) => ({ [name]: inert() })), {
       RTCPeerConnection: classOf(() => this.#peer()),
-      AudioContext: classOf(() => inert({ state: "running", createAnalyser: () => ({ getFloatTimeDomainData }) })),
+      AudioContext: classOf(() => inert(Object.defineProperty({ ...context }, "currentTime", { get: () => this.#uptime / 1000 }))),
       AudioEncoder: Encoder,
       MediaStreamTrackProcessor: classOf(({ track }: { track: Track }) => ({
         readable: new ReadableStream({ start: (reader) => void (track.reader = reader), cancel: () => (track.reader = undefined) }),

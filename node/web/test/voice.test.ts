@@ -59,6 +59,8 @@ class Story {
       consent: () => world.change({ consents: pick([true, true, false]) }),
       muteSwitch: () => (world.switchedOff = pick([true, false, false])),
       captureGap: () => (world.capturing = false),
+      play: () => world.play(),
+      stop: () => world.played?.stop(),
       add: decide(true),
       discard: decide(false),
     };
@@ -81,6 +83,7 @@ class Story {
     if (now - this.#online > (world.open ? 63_000 : 70_000) && now - this.#closed > 63_000) this.#wanted = false;
     assert.equal(world.open, status !== "You are muted", `the track contradicts "${status}"`);
     assert.ok(this.#wanted || !world.open, "the microphone is open without a press");
+    if (world.online && world.room.muted) assert.ok(!world.file.audible, "a file plays for a muted user");
     if (status === "You are live") assert.ok(now - Math.max(world.heard, this.#closed) <= 3_000, "live, but not heard");
     if (status === "No one can hear you" && now - this.#offline > 20_000) assert.fail("unheard without an outage");
     for (const { at, spoken } of world.uploads.slice(this.#uploads)) {
@@ -172,4 +175,22 @@ test("digital silence is reported unless another speaker talks, and a quiet room
     await world.pass(12_000);
     assert.equal(world.words.warning.startsWith("Your microphone is silent"), warns);
   }
+});
+
+test("a file continues through the user's own mute, and ends at a moderator's or after a sleep", async () => {
+  const world = await onAir();
+  const after = async (action: unknown, [open, audible, muted]: boolean[]) => {
+    await Promise.all([action, world.pass(2_000)]);
+    assert.deepEqual([world.open, world.file.audible, world.room.muted, world.errors], [open, audible, muted, []]);
+  };
+  await after(world.play(), [true, true, false]);
+  await after(world.session.setMuted(true), [false, true, false]);
+  await after(world.play(), [false, true, false]);
+  await after(world.session.setMuted(false), [true, true, false]);
+  await after(world.change({ muted: true }), [false, false, true]);
+  await after(world.play(), [false, true, false]);
+  await after(world.played?.stop(), [false, false, true]);
+  await after(world.play(), [false, true, false]);
+  world.sleep(600_000, true);
+  await after(await world.pass(5_000), [false, false, true]);
 });

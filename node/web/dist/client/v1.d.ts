@@ -18,6 +18,8 @@ export interface Options {
     catchUp?: boolean;
     /** askBeforeUpload holds speech from an outage until Room.resolveUnsent is called. By default, it is added to the recording without asking. */
     askBeforeUpload?: boolean;
+    /** noiseSuppression selects what removes noise from the microphone. The default is "model", and "browser" on phones and tablets. */
+    noiseSuppression?: "model" | "browser" | "off";
     /** language is the initial audio language. The default is the link's lang parameter, or else the original. See Room.setLanguage. */
     language?: string;
     /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */

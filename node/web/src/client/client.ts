@@ -20,7 +20,7 @@ import type { Voice } from "./core/voice.ts";
 import { expired } from "./room/identity.ts";
 import { PublicRoom } from "./room/public-room.ts";
 import type { Gone, Auth } from "./room/session-state.ts";
-import { usual } from "./room/settings.ts";
+import { usual, withNoise } from "./room/settings.ts";
 import { readStored, store } from "./room/storage.ts";
 
 export { emojis, Problem, RoomApi };
@@ -66,6 +66,8 @@ export interface Options {
   catchUp?: boolean;
   /** askBeforeUpload holds speech from an outage until Room.resolveUnsent is called. By default, it is added to the recording without asking. */
   askBeforeUpload?: boolean;
+  /** noiseSuppression selects what removes noise from the microphone. The default is "model", and "browser" on phones and tablets. */
+  noiseSuppression?: "model" | "browser" | "off";
   /** language is the initial audio language. The default is the link's lang parameter, or else the original. See Room.setLanguage. */
   language?: string;
   /** applyRole puts the user on stage if the token grants a role in this room. The default is true. */
@@ -276,7 +278,12 @@ export function connect(link: string | URL, options: Options = {}): Room {
       room,
       api,
       route,
-      settings: { ...usual, saveData: options.saveData === true, catchUp: options.catchUp === true },
+      settings: {
+        ...usual,
+        filters: withNoise(usual.filters, options.noiseSuppression),
+        saveData: options.saveData === true,
+        catchUp: options.catchUp === true,
+      },
       auth: visitor,
       askBeforeUpload: options.askBeforeUpload === true,
     },

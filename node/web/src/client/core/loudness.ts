@@ -1,8 +1,9 @@
 // A port of Tracker in node/audio/loudness, which explains the constants. Both are tested against the same vectors.
+import { highPass, shelf } from "./biquad.ts";
 
 export const framesPerSecond = 50;
 
-const target = -23;
+export const target = -23;
 const gainMin = -20;
 const gainMax = 30;
 const gainRise = 0.3;
@@ -27,24 +28,20 @@ export class Tracker {
   /** gain is the gain in dB that brings the speech so far to -23 LUFS. It changes only during speech. */
   gain = 0;
 
-  readonly #shelf: Filter;
-  readonly #highPass: Filter;
+  readonly #measure: (frame: Float32Array) => number;
   readonly #pitch: PitchDetector;
   readonly #levels: number[] = []; // dB; the latest frames that are not digital silence
   readonly #powers: number[] = []; // the latest speech frames
   #run = 0; // number of consecutive voiced frames
 
   constructor(rate: number) {
-    this.#shelf = shelf(rate);
-    this.#highPass = highPass(38.135, 0.50033, rate);
+    this.#measure = weightedPower(rate);
     this.#pitch = new PitchDetector(rate);
   }
 
   /** add analyses the next 20 ms of audio and reports whether they are speech. */
   add(frame: Float32Array): boolean {
-    let power = 0;
-    for (const x of frame) power += this.#highPass(this.#shelf(x)) ** 2;
-    power /= frame.length;
+    const power = this.#measure(frame);
     this.#pitch.add(frame);
     const level = lufs(power);
     if (level > silence) appendLatest(this.#levels, level, floorFrames);
@@ -102,41 +99,18 @@ class PitchDetector {
   }
 }
 
+/** weightedPower returns a function that measures the K-weighted mean square of consecutive frames. */
+export function weightedPower(rate: number): (frame: Float32Array) => number {
+  const [first, second] = [shelf(rate), highPass(38.135, 0.50033, rate)];
+  return (frame) => frame.reduce((sum, x) => sum + second(first(x)) ** 2, 0) / frame.length;
+}
+
 /** lufs converts a K-weighted mean square to LUFS (ITU-R BS.1770). */
-function lufs(power: number): number {
+export function lufs(power: number): number {
   return 10 * Math.log10(power) - 0.691;
 }
 
 /** appendLatest appends a value and drops the oldest one if there are more than n. */
-function appendLatest(values: number[], value: number, n: number): void {
+export function appendLatest(values: number[], value: number, n: number): void {
   if (values.push(value) > n) values.shift();
-}
-
-type Filter = (sample: number) => number;
-
-/** biquad returns a second-order filter. Its poles are given by the prewarped frequency k and the quality factor q. */
-function biquad(k: number, q: number, b0: number, b1: number, b2: number): Filter {
-  const a0 = 1 + k / q + k * k;
-  const a1 = 2 * (k * k - 1);
-  const a2 = 1 - k / q + k * k;
-  let z1 = 0;
-  let z2 = 0;
-  return (sample) => {
-    const x = sample + 1e-20; // keeps the state out of the denormal range, where arithmetic is slow
-    const y = (b0 * x + z1) / a0;
-    z1 = b1 * x - a1 * y + z2;
-    z2 = b2 * x - a2 * y;
-    return y;
-  };
-}
-
-/** shelf returns the first stage of K-weighting. */
-function shelf(rate: number): Filter {
-  const [high, band, q] = [1.58486, 1.25872, 0.70718];
-  const k = Math.tan((Math.PI * 1681.97) / rate);
-  return biquad(k, q, high + (band * k) / q + k * k, 2 * (k * k - high), high - (band * k) / q + k * k);
-}
-
-function highPass(hertz: number, q: number, rate: number): Filter {
-  return biquad(Math.tan((Math.PI * hertz) / rate), q, 1, -2, 1);
 }

@@ -4,9 +4,9 @@ import type { Line } from "../core/line.ts";
 import { Problem } from "../core/problem.ts";
 import type { Route } from "../core/route.ts";
 import { Reconnector } from "../room/reconnector.ts";
-import type { Filters } from "./capture.ts";
-import { capture, Ear } from "./capture.ts";
-import type { Leveller } from "./leveller.ts";
+import type { Sound } from "./capture.ts";
+import type { InputEvents } from "./input.ts";
+import { Input } from "./input.ts";
 import { ended, negotiate, openPeer } from "./peer.ts";
 
 /**
@@ -16,7 +16,7 @@ import { ended, negotiate, openPeer } from "./peer.ts";
 const besideMs = 4_000;
 
 /** What a microphone needs, and what it reports. */
-export interface MicrophoneOptions {
+export interface MicrophoneOptions extends InputEvents {
   api: Api;
   room: string;
   route: Route;
@@ -24,19 +24,6 @@ export interface MicrophoneOptions {
   changed: (line: Line, error: unknown) => void;
   /** Called repeatedly with whether the microphone is unmuted while no node forwards its audio. */
   stalled: (is: boolean) => void;
-  /** Called with each newly captured track. */
-  captured: (track: MediaStreamTrack) => void;
-  /** The device has gone, and with it the track. */
-  unplugged: () => void;
-  /** The system has taken the microphone for something else, a call for example, or has given it back. */
-  interrupted: (is: boolean) => void;
-}
-
-/** Sound is what is taken, and how. */
-export interface Sound {
-  filters: Filters;
-  device: string; // "" is the browser's choice
-  music: boolean;
 }
 
 /**
@@ -44,24 +31,20 @@ export interface Sound {
  * here, so that not even silence with breath in it leaves the machine, whatever the room's log says.
  */
 export class Microphone {
+  readonly input: Input;
+
   readonly #reconnector: Reconnector;
   readonly #options: MicrophoneOptions;
-  #track: MediaStreamTrack | undefined;
-  #stream: MediaStream | undefined;
-  readonly #senders = new Set<RTCRtpSender>(); // two while one connection replaces another
+  readonly #senders = new Map<RTCRtpSender, (music: boolean) => void>(); // two while one connection replaces another
   readonly #delivery = new Delivery();
   #checking: ReturnType<typeof setInterval> | undefined;
-  #muted = true;
+  #muted = true; // neither the microphone nor played audio is sent
   #closed = false;
-  #ear: Ear | undefined;
-  #leveller: Leveller | undefined;
-  #music: boolean;
   #name = ""; // of the latest session; nodes refuse a reconnect from it once the user speaks from another device
-  #capturing: Promise<unknown> = Promise.resolve(); // settles when the latest capture has finished
 
   constructor(options: MicrophoneOptions) {
     this.#options = options;
-    this.#music = options.sound.music;
+    this.input = new Input(options.sound, options, () => this.#send());
     this.#reconnector = new Reconnector({
       attempt: (opened, signal, base) => this.#attempt(opened, signal, base),
       changed: options.changed,
@@ -71,48 +54,18 @@ export class Microphone {
     });
   }
 
-  /** sent is the levelled track if the leveller is active, or else the captured one. */
-  get sent(): MediaStreamTrack | undefined {
-    return this.#leveller?.active ? this.#leveller.output : this.#track;
-  }
-
-  /** take asks the person for the microphone and holds it, muted. It rejects with a DOMException when there is none or it is refused. */
-  async take(): Promise<void> {
-    await this.#capture(this.#options.sound);
-  }
-
-  /** connect begins to send what take has taken. */
+  /** connect begins to send the input. */
   connect(): void {
     if (this.#closed) return;
     this.#reconnector.start();
     this.#checking ??= setInterval(() => void this.#checkDelivery(), deliveryCheckMs);
   }
 
-  /** change takes another device or other filters without hanging up. */
-  async change(sound: Sound): Promise<void> {
-    await this.#capture(sound);
-    await this.#replaceTracks();
-    if (sound.music === this.#music) return;
-    this.#music = sound.music;
-    this.move(); // how it is encoded is agreed on once a connection
-  }
-
-  /** setMuted opens or shuts the track. The room's own gate is another matter: see Api.mute. */
-  setMuted(muted: boolean): void {
-    this.#muted = muted;
-    this.#delivery.setMuted(performance.now(), muted);
-    if (this.#track) this.#track.enabled = !muted;
-    if (this.#leveller) this.#leveller.output.enabled = !muted;
-  }
-
-  /** level is how loud the microphone is now, 0…1, muted or not. */
-  level(): number {
-    return this.#ear?.level() ?? 0;
-  }
-
-  /** silent reports whether the last call to level saw digital silence. */
-  get silent(): boolean {
-    return !!this.#ear?.silent;
+  /** setMuted opens or shuts the track. While audio is played, nodes must confirm its delivery even if the microphone is muted. */
+  setMuted(muted: boolean, playing: boolean): void {
+    this.#muted = muted && !playing;
+    this.#delivery.setMuted(performance.now(), this.#muted);
+    this.input.setMuted(muted);
   }
 
   kick(): void {
@@ -128,69 +81,29 @@ export class Microphone {
     this.#closed = true;
     clearInterval(this.#checking);
     this.#reconnector.stop();
-    this.#release();
+    this.input.close();
   }
 
   async #checkDelivery(): Promise<void> {
     const now = performance.now(); // before the statistics, so that a pause of the page is not taken for a stall
     const observe = async (sender: RTCRtpSender) => this.#delivery.observe(now, sender, await sender.getStats());
-    if (!this.#muted) await Promise.allSettled([...this.#senders].map(observe));
+    if (!this.#muted) await Promise.allSettled([...this.#senders.keys()].map(observe));
     if (!this.#closed) this.#options.stalled(this.#delivery.stalled(now));
   }
 
   /** carries reports whether the newest connection works. A muted one gets no confirmation, but a node closes one that it cannot use. */
   #carries(): boolean {
-    const newest = [...this.#senders].at(-1);
+    const newest = [...this.#senders.keys()].at(-1);
     return !!newest && newest.transport?.state !== "closed" && (this.#muted || this.#delivery.confirmed(newest));
   }
 
-  /** capture replaces the track. Calls run in order, so the device that was selected last is the one that stays. */
-  #capture(sound: Sound): Promise<void> {
-    const done = this.#capturing.then(() => this.#captureNow(sound));
-    this.#capturing = done.catch(() => undefined);
-    return done;
-  }
-
-  async #captureNow({ filters, device, music }: Sound): Promise<void> {
-    if (this.#closed) return;
-    const stream = await capture(filters, device, music);
-    this.#release();
-    const track = stream.getAudioTracks()[0];
-    if (this.#closed || !track) {
-      for (const each of stream.getTracks()) each.stop();
-      return;
+  /** send makes every connection send the input's current track. */
+  #send(): void {
+    const { sent, stereo } = this.input;
+    for (const [sender, setMusic] of this.#senders) {
+      if (sent) sender.replaceTrack(sent).catch(() => undefined); // it fails only on a connection that has closed
+      setMusic(stereo);
     }
-    track.enabled = !this.#muted;
-    track.contentHint = filters.noise && !music ? "speech" : "music";
-    track.addEventListener("ended", () => this.#options.unplugged());
-    track.addEventListener("mute", () => track === this.#track && this.#options.interrupted(true));
-    track.addEventListener("unmute", () => track === this.#track && this.#options.interrupted(false));
-    this.#stream = stream;
-    this.#track = track;
-    this.#ear = new Ear(track); // which hears also what is muted: "you are muted" needs to know
-    if (filters.gain && !music) this.#startLeveller(track, this.#ear).catch(() => undefined); // on failure, the track is sent as it is
-    this.#options.captured(track);
-  }
-
-  async #startLeveller(track: MediaStreamTrack, { context }: Ear): Promise<void> {
-    const loaded = await import("./leveller.ts");
-    // replaceTrack fails only on a connection that has closed.
-    if (track === this.#track) this.#leveller = new loaded.Leveller(context, track, () => void this.#replaceTracks().catch(() => undefined));
-  }
-
-  /** replaceTracks makes every connection send the current track. */
-  async #replaceTracks(): Promise<void> {
-    await Promise.all([...this.#senders].map((sender) => sender.replaceTrack(this.sent ?? null)));
-  }
-
-  #release(): void {
-    this.#leveller?.close();
-    this.#leveller = undefined;
-    for (const track of this.#stream?.getTracks() ?? []) track.stop();
-    this.#stream = undefined;
-    this.#track = undefined;
-    this.#ear?.close();
-    this.#ear = undefined;
   }
 
   async #attempt(opened: () => void, signal: AbortSignal, base: string): Promise<void> {
@@ -198,16 +111,16 @@ export class Microphone {
     const peer = openPeer();
     let session: string | null = null;
     let lost = false;
-    const { sender } = peer.addTransceiver(this.#track ?? "audio", { direction: "sendonly", streams: this.#stream ? [this.#stream] : [] });
+    const { sender } = peer.addTransceiver(this.input.sent ?? "audio", { direction: "sendonly" });
     const accepted = (url: string | null, name: string | null) => {
       session = url;
       this.#name = name ?? this.#name;
       route.answered(base);
     };
     try {
-      await negotiate({ peer, api, base, room, kind: "whip", signal, music: this.#music, replaces: () => this.#name, accepted });
-      this.#senders.add(sender);
-      if (this.#leveller?.active || sender.track !== this.#track) await this.#replaceTracks();
+      const setMusic = await negotiate({ peer, api, base, room, kind: "whip", signal, music: this.input.stereo, replaces: () => this.#name, accepted });
+      this.#senders.set(sender, setMusic);
+      this.#send();
       opened();
       await ended(peer, signal);
       lost = !signal.aborted;

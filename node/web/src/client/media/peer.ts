@@ -33,6 +33,8 @@ export function openPeer(): RTCPeerConnection {
  *
  * If no direct connection comes up and the node has relays, it opens a second session through them and calls accepted
  * again.
+ *
+ * The returned function switches the encoder between speech and music. Nodes accept both, so it needs no request.
  */
 export async function negotiate(options: {
   peer: RTCPeerConnection;
@@ -49,7 +51,7 @@ export async function negotiate(options: {
   language?: string; // receive this interpretation channel
   replaces?: () => string; // returns the name of the session from which a microphone reconnects, or ""
   accepted: (session: string | null, name: string | null) => void;
-}): Promise<void> {
+}): Promise<(music: boolean) => void> {
   const { peer, api, base, room, kind, signal } = options;
   const limit = new AbortController();
   const abort = () => limit.abort(signal.reason);
@@ -59,15 +61,23 @@ export async function negotiate(options: {
     clearTimeout(timer);
     timer = setTimeout(() => limit.abort(new Error("no connection in time")), ms);
   };
+  let { music } = options;
+  let answered = "";
+  let switching = Promise.resolve();
+  const offer = async (iceRestart = false) => inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
+  const apply = async (sdp: string) => {
+    await peer.setLocalDescription({ type: "offer", sdp });
+    await peer.setRemoteDescription({ type: "answer", sdp: music ? asMusic(answered) : answered });
+  };
   // A node's embedded TURN relay reaches only that node, so the relays must come from this answer. Setting the local
   // description starts ICE gathering, so it is delayed until the relays are known (RFC 9725 §4.6).
   const open = async (withRelays: boolean, iceRestart: boolean) => {
-    const sdp = inStereo((await peer.createOffer({ iceRestart })).sdp ?? "");
+    const sdp = await offer(iceRestart);
     const { answer, session, name, relays } = await api.offer(base, room, kind, sdp, limit.signal, options.pass, iceRestart ? "" : options.moved, options.saveData, options.language, options.replaces?.(), options.flags);
     options.accepted(session, name);
     if (withRelays && relays.length > 0) peer.setConfiguration({ ...peer.getConfiguration(), iceServers: relays });
-    await peer.setLocalDescription({ type: "offer", sdp });
-    await peer.setRemoteDescription({ type: "answer", sdp: options.music ? asMusic(answer) : answer });
+    answered = answer;
+    await apply(sdp);
     return { session, hasRelays: relays.length > 0 };
   };
   try {
@@ -83,6 +93,10 @@ export async function negotiate(options: {
     }
     await connected(peer, limit.signal);
     if (withRelays && hasRelays) needsRelay = await relayed(peer);
+    return (wanted) => {
+      if (wanted !== music) switching = switching.then(async () => apply(await offer())).catch(() => undefined); // on failure, the encoder stays as it is
+      music = wanted;
+    };
   } finally {
     clearTimeout(timer);
     signal.removeEventListener("abort", abort);

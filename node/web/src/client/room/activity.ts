@@ -72,14 +72,15 @@ export class Activity {
     const active = new Set(this.#speaking.active(now));
     this.#mix(now, active);
     const muted = !isOpen(voiceOf(this.#session));
+    const graph = this.#publisher.microphone?.input.graph;
     if (active.size > 0) this.#speech = now;
-    if (muted || !this.#publisher.microphone?.silent) this.#signal = now;
+    if (muted || !graph?.silent) this.#signal = now;
     const quiet = now - this.#speech > quietMs;
     this.#session.shown.set({ quiet, noSignal: quiet && now - this.#signal > quietMs });
     const me = this.#session.me;
     const mine = me === undefined ? undefined : view?.participants[me];
-    if (microphone === "on" && this.#publisher.microphone) {
-      const level = this.#publisher.microphone.level();
+    if (microphone === "on" && graph) {
+      const level = graph.level();
       this.#publisher.level.set({ level: Math.round(level * 50) / 50 });
       // Speakers do not receive their own audio, so their indicator uses the local level.
       if (mine && !muted && level > 0.3) active.add(mine.ssrc);

@@ -58,7 +58,7 @@ class Uploader {
 
   check(track: MediaStreamTrack | undefined): void {
     const { shown, me = "" } = this.#session;
-    const { view, gone, stalled, selfMuted, voice, feed } = shown.value;
+    const { view, gone, stalled, selfMuted, playing, voice, feed } = shown.value;
     const now = performance.now();
     const consents = view?.recording?.on && view.recording.agreed.includes(me);
     const allowed = keepsSentAudio() && consents && view.state === "live" && !gone && !assignment(view, me);
@@ -67,12 +67,12 @@ class Uploader {
     if (!allowed || slept || (this.#ask && feed.at === "off")) this.#clear();
     this.#audio.follow(allowed ? track : undefined);
     shown.set({ keeping: this.#audio.active });
-    if (voiceOf(this.#session) === "kept") this.#outage = now;
+    if (voiceOf(this.#session) === "kept" || (playing && stalled && this.#audio.active)) this.#outage = now;
     const recent = ({ at }: SentPacket) => now - at < keptMs;
     this.#approved = this.#approved.filter(recent);
     this.#offer(this.#offered.filter(recent));
     // The node knows what is missing only when the audio or the user's mute has reached it.
-    if (stalled || (track && (voice.at !== "up" || (selfMuted && view?.participants[me]?.muted === false)))) this.#due = now + retryMs;
+    if (stalled || (track && (voice.at !== "up" || (selfMuted && !playing && view?.participants[me]?.muted === false)))) this.#due = now + retryMs;
     if (now >= this.#due && !this.#busy) void this.#attempt();
   }
 

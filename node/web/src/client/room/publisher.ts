@@ -5,7 +5,7 @@ import { Store } from "../core/store.ts";
 import type { View } from "../core/view.ts";
 import { beginsTurn, isNext, onStage, place } from "../core/view.ts";
 import { Absence, isOpen, sleepMs } from "../core/voice.ts";
-import type { Sound } from "../media/microphone.ts";
+import type { Sound } from "../media/capture.ts";
 import { Microphone } from "../media/microphone.ts";
 import { hasWebRTC } from "../media/peer.ts";
 import type { Player } from "../media/player.ts";
@@ -79,18 +79,19 @@ export class Publisher {
     const on = microphone === "on";
     if (this.#absence.observe(now, on || (joined && !waits), on && (stalled || voice.at !== "up")) && !view?.participants[me]?.bot) this.#absent();
     else if (now >= this.#muteDue && selfMuted && voice.at === "up") api.mute(me).catch(() => undefined); // requested schedules the next attempt
-    this.#microphone?.setMuted(!isOpen(voiceOf(this.#session)));
+    this.#microphone?.setMuted(!isOpen(voiceOf(this.#session)), shown.value.playing);
   }
 
   /** absent mutes the user after a sleep or a long outage, and cancels everything that would unmute them. */
   #absent(): void {
-    const open = !this.#session.shown.value.selfMuted || this.#unmuteAfterInterruption || this.#unmuteWhenConnected;
+    const { selfMuted, playing } = this.#session.shown.value;
+    const open = !selfMuted || playing || this.#unmuteAfterInterruption || this.#unmuteWhenConnected;
     this.#mutes++;
     this.#turn = undefined;
     this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
     if (!open) return;
     this.#muteDue = Date.now() + sleepMs; // the connection may only appear to be up, while the user speaks from another device
-    this.#session.shown.set({ selfMuted: true, held: false, wasAway: true });
+    this.#session.shown.set({ selfMuted: true, held: false, playing: false, wasAway: true });
     this.#options.news({ is: "mic-away" });
   }
 
@@ -157,7 +158,7 @@ export class Publisher {
     this.#microphone = this.#acquiring = undefined;
     this.#setSelfMuted(true);
     this.level.set({ level: 0 });
-    this.#session.shown.set({ microphone: "off", track: null, voice: off, stalled: false, held: false, mutedHint: false, interrupted: false });
+    this.#session.shown.set({ microphone: "off", track: null, voice: off, stalled: false, held: false, playing: false, mutedHint: false, interrupted: false });
     this.#unmuteAfterInterruption = this.#unmuteWhenConnected = false;
   }
 
@@ -170,9 +171,10 @@ export class Publisher {
     if (me === undefined) return;
     if (muted) this.#mutes++;
     this.#unmuteAfterInterruption = false;
-    const { microphone, voice } = this.#session.shown.value;
+    const { microphone, voice, playing } = this.#session.shown.value;
     this.#unmuteWhenConnected = !muted && microphone === "on" && voice.at !== "up";
     if (this.#unmuteWhenConnected) return;
+    if (playing) return this.#setSelfMuted(muted); // the room must keep forwarding the played audio
     const wasOnStage = onStage(this.#session.role);
     this.#session.shown.set({ muting: true });
     try {
@@ -184,6 +186,15 @@ export class Publisher {
       this.#session.shown.set({ muting: false });
       this.syncMute();
     }
+  }
+
+  /** beginPlaying unmutes the user in the room without opening the microphone. PlayedAudio ends that state. */
+  async beginPlaying(): Promise<void> {
+    const { api, room } = this.#options;
+    this.#session.shown.set({ playing: true });
+    if (!isMuted(this.#session)) return;
+    this.#setSelfMuted(true);
+    await api.of(room).unmute(this.#session.me ?? ""); // the session's API would report it to requested
   }
 
   /**
@@ -206,7 +217,8 @@ export class Publisher {
     if (push && settings.push) this.syncMute();
     else if (push) await this.setMuted(true); // when push-to-talk is disabled, the microphone must not stay open
     if (settings.speaker !== before.speaker) await this.#player.playOn(settings.speaker);
-    if (settings.device !== before.device || settings.filters !== before.filters || settings.music !== before.music) await this.#microphone?.change(settings);
+    if (settings.device !== before.device || settings.filters !== before.filters || settings.music !== before.music)
+      await this.#microphone?.input.open(settings);
   }
 
   /**
@@ -246,10 +258,12 @@ export class Publisher {
 
   /** startBackfill loads the code that uploads speech from an outage. If that fails, the next change of the room tries again. */
   #startBackfill(): void {
-    if (this.#backfills || !this.#microphone?.sent) return;
+    if (this.#backfills || !this.#microphone?.input.sent) return;
     this.#backfills = true;
     const stopped = () => (this.#backfills = false);
-    import("./backfill.ts").then(({ backfill }) => backfill(this.#session, () => this.#microphone?.sent, this.#options.askBeforeUpload)).then(stopped, stopped);
+    import("./backfill.ts")
+      .then(({ backfill }) => backfill(this.#session, () => this.#microphone?.input.sent, this.#options.askBeforeUpload))
+      .then(stopped, stopped);
   }
 
   /**
@@ -287,12 +301,12 @@ export class Publisher {
     this.#session.shown.set({ microphone: "asking", elsewhere: false });
     try {
       try {
-        await microphone.take();
+        await microphone.input.open();
       } catch (error) {
         if (settings.device === "" || !missing(error) || this.#microphone !== microphone) throw error;
         microphone.close();
         microphone = this.#microphone = create({ ...settings, device: "" });
-        await microphone.take();
+        await microphone.input.open();
         if (this.#microphone === microphone) this.#options.news({ is: "mic-usual" });
       }
       if (this.#microphone === microphone) this.#session.shown.set({ microphone: "ready" });
@@ -357,7 +371,7 @@ export class Publisher {
     if (!microphone) return;
     this.#options.news({ is: "mic-gone" });
     try {
-      await Promise.all([this.setMuted(true), microphone.change({ ...this.#session.shown.value.settings, device: "" })]);
+      await Promise.all([this.setMuted(true), microphone.input.open({ ...this.#session.shown.value.settings, device: "" })]);
     } catch {
       if (this.#microphone === microphone) this.close(); // there is no other microphone
     }

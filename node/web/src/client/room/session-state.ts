@@ -45,6 +45,7 @@ export interface SessionState {
   speaking: readonly number[]; // SSRCs of the active speakers, synchronized with playback
   microphone: "off" | "asking" | "ready" | "on"; // ready: acquired but not yet connected
   track: MediaStreamTrack | null; // the captured microphone track
+  playing: boolean; // a file or a tab is sent with the microphone, so the user's own mute applies only on this device
   stalled: boolean; // the microphone is unmuted, but no node forwards its audio
   keeping: boolean; // this device keeps what the microphone sends, to fill gaps in the recording
   unsent: number; // the seconds of speech from an outage that wait for the user's decision
@@ -137,6 +138,7 @@ export function initialState(settings: Settings): SessionState {
     speaking: [],
     microphone: "off",
     track: null,
+    playing: false,
     stalled: false,
     keeping: false,
     unsent: 0,

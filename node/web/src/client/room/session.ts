@@ -295,6 +295,11 @@ export class Session implements SessionContext {
     return () => reading.abort();
   }
 
+  /** publisher is exposed for the parts that load on demand. */
+  get publisher(): Publisher {
+    return this.#publisher;
+  }
+
   // The microphone methods are documented on Publisher.
 
   ask(note: string): Promise<void> {

@@ -25,6 +25,11 @@ export const usual: Settings = {
 };
 const none: Filters = { echo: false, noise: false, gain: false };
 
+/** withNoise selects what removes the noise. */
+export function withNoise(filters: Filters, by: string | undefined): Filters {
+  return by ? { ...filters, noise: by !== "off", model: by === "model" } : filters;
+}
+
 /** loadSettings answers what was kept; `raw` is a link's wish to have no filter at all, for this visit. */
 export function loadSettings(raw: boolean): Settings {
   const kept = read();
@@ -44,8 +49,9 @@ function read(): Settings {
   try {
     const value = JSON.parse(localStorage.getItem(key) ?? "null") as Partial<Settings> | null;
     const flag = (of: keyof Filters) => value?.filters?.[of] !== false;
+    const model = value?.filters?.model;
     return {
-      filters: { echo: flag("echo"), noise: flag("noise"), gain: flag("gain") },
+      filters: { echo: flag("echo"), noise: flag("noise"), gain: flag("gain"), ...(typeof model === "boolean" && { model }) },
       device: typeof value?.device === "string" ? value.device : "",
       speaker: typeof value?.speaker === "string" ? value.speaker : "",
       push: value?.push === true,

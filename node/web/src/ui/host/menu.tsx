@@ -5,14 +5,14 @@ import { Exits } from "../room/exits.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
-import { Ban, Bars, Book, Globe, History, Link, Megaphone, People, Person, Question, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
+import { Ban, Bars, Book, Globe, History, Link, Megaphone, Music, People, Person, Question, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { QualityField } from "./quality.tsx";
 import { Cancel } from "./schedule.tsx";
 import { lastingRole } from "../shared/ownership.ts";
 
 /**
- * HostMenu is the menu of a host or co-host who has joined. It has four actions for the live moment, three groups and the exit.
+ * HostMenu is the menu of a host or co-host who has joined. It has actions for the live moment, three groups and the exit.
  * A new setting or log belongs in one of the groups.
  */
 export function HostMenu(props: StatusProps): JSX.Element {
@@ -42,6 +42,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
         {(!view.recording || lastingRole(session) !== "speaker") && <MenuItem icon={<Link />} label={text.pins.add} onClick={() => open({ is: "pin" })} />}
       </section>
       <div class="stack">
+        {!session.waits && <MenuItem icon={<Music />} label={text.play.title} onClick={() => open({ is: "play" })} />}
         <MenuItem icon={<Sliders />} label={text.host.settings} onClick={() => open({ is: "room-settings" })} />
         <MenuItem icon={<People />} label={text.host.moderation} onClick={() => open({ is: "moderation" })} />
         <MenuItem icon={<Person />} label={text.host.own} onClick={() => open({ is: "own-settings" })} />

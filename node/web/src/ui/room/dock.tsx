@@ -32,6 +32,7 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
       {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}
       {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
       {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}
+      {joined && onStage(session.role) && <Played session={session} />}
       <Controls session={session} view={view} open={open} />
     </section>
   );
@@ -107,6 +108,12 @@ function Hearing({ session }: { session: Session }): JSX.Element | null {
 function Missed({ session }: { session: Session }): JSX.Element | null {
   const earlier = useLater(false, () => import("./catch-up.tsx"));
   return earlier && <earlier.CatchUpBar session={session} />;
+}
+
+/** Played loads the bar for played audio, and with it a speaker's sheets. */
+function Played({ session }: { session: Session }): JSX.Element | null {
+  const part = useLater(session.shown.value.playing, () => import("./speaker-tools.tsx"));
+  return part && <part.PlayBar session={session} />;
 }
 
 /** Interpreter loads the bar of an interpreter. */

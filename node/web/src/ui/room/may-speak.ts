@@ -13,7 +13,7 @@ export async function ifAbleToSpeak(open: (sheet: Sheet) => void, step: () => Pr
 }
 
 async function allowsMicrophone(): Promise<boolean> {
-  const stream = await capture({ echo: true, noise: true, gain: true }, "").catch(() => null);
-  for (const track of stream?.getTracks() ?? []) track.stop();
-  return stream !== null;
+  const track = await capture({}).catch(() => null);
+  track?.stop();
+  return track !== null;
 }

@@ -14,14 +14,13 @@ import { ConnectionSheet } from "./connection.tsx";
 import { changesOf, DetailsFields, draftOf } from "../host/details.tsx";
 import { Dialog, GoBack } from "../shared/dialog.tsx";
 import { Exits } from "./exits.tsx";
-import { useBusy, useStore } from "../shared/hooks.ts";
+import { useBusy, useLater, useStore } from "../shared/hooks.ts";
 import { Flag, Hand, Pencil } from "../shared/icons.tsx";
 import { InterpretationSheet } from "../host/interpretation-setup.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
 import { LeaveSheet } from "./leave.tsx";
 import { Legal } from "../shared/legal.tsx";
 import { Bars, Book, Globe, Link, People, Person, Question, Signal, Subtitles } from "../shared/menu-icons.tsx";
-import { MicrophoneSettings } from "../settings/microphone-settings.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
 import { PeopleSheet } from "./people.tsx";
@@ -33,7 +32,6 @@ import { ReportSheet } from "./report.tsx";
 import { ShareSheet } from "./share.tsx";
 import { CantHearSheet } from "./cant-hear.tsx";
 import { CatchUpSetting } from "../settings/catch-up-setting.tsx";
-import { SoundCheck } from "../settings/sound-check.tsx";
 import { OtherBrowser } from "./other-browser.tsx";
 import { TurnsSheet } from "../host/turns-sheet.tsx";
 import { HostMenu, Moderation, RoomSettings } from "../host/menu.tsx";
@@ -42,6 +40,7 @@ import { QuestionSheets } from "../questions/entry.tsx";
 import { BotsSheet } from "./bots.tsx";
 import { RecordingSheet } from "./recording.tsx";
 import type { StatusProps } from "./status.tsx";
+import type { SpeakerSheetProps } from "./speaker-tools.tsx";
 
 // These parts load with the sheets, because chunks of their own would split the first load further.
 export { HearingWarning } from "./hearing.tsx";
@@ -54,7 +53,7 @@ export type Sheet = Kind & { from?: Sheet };
 type Kind =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
-  | { is: "sound-check" | "other-browser" | "cant-hear" }
+  | { is: "sound-check" | "play" | "other-browser" | "cant-hear" }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -141,9 +140,9 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "host":
       return <NewHost standsIn={view.standIn !== undefined} close={close} />;
     case "microphone":
-      return <MicrophoneSettings session={session} close={close} />;
     case "sound-check":
-      return titled(text.mic.title, <SoundCheck session={session} start />);
+    case "play":
+      return <SpeakerSheet is={sheet.is} {...props} />;
     case "other-browser":
       return titled(text.browser.title, <OtherBrowser view={view} />);
     case "ask":
@@ -151,6 +150,12 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "share":
       return <ShareSheet session={session} view={view} close={close} />;
   }
+}
+
+/** SpeakerSheet loads a sheet that listeners do not need. */
+function SpeakerSheet(props: SpeakerSheetProps): JSX.Element | null {
+  const part = useLater(true, () => import("./speaker-tools.tsx"));
+  return part && <part.SpeakerSheet {...props} />;
 }
 
 /** Menu holds the less frequent actions. */

@@ -1,9 +1,9 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { interprets } from "../../client/core/interpretation.ts";
-import type { Filters } from "../../client/media/capture.ts";
+import { usesModel } from "../../client/media/capture.ts";
 import type { Session } from "../../client/room/session.ts";
-import { keepSettings } from "../../client/room/settings.ts";
+import { keepSettings, withNoise } from "../../client/room/settings.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
@@ -48,7 +48,7 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
       )
     );
   };
-  const filter = (of: keyof Filters, label: string, lead: string) => (
+  const filter = (of: "echo" | "gain", label: string, lead: string) => (
     <label class="check">
       <input
         type="checkbox"
@@ -78,8 +78,19 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
         </label>
         {!settings.music && (
           <>
+            <label class="field">
+              <span>{text.mic.noise}</span>
+              <select
+                value={usesModel(settings) ? "model" : settings.filters.noise ? "browser" : "off"}
+                onChange={(event) => change({ ...settings, filters: withNoise(settings.filters, event.currentTarget.value) })}
+              >
+                <option value="model">{text.mic.noiseModel}</option>
+                <option value="browser">{text.mic.noiseBrowser}</option>
+                <option value="off">{text.mic.noiseOff}</option>
+              </select>
+              <small class="soft">{text.mic.noiseLead}</small>
+            </label>
             {filter("echo", text.mic.echo, text.mic.echoLead)}
-            {filter("noise", text.mic.noise, text.mic.noiseLead)}
             {filter("gain", text.mic.gain, text.mic.gainLead)}
           </>
         )}

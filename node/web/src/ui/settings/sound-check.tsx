@@ -17,24 +17,24 @@ export function SoundCheck({ session, start = false }: { session: Session; start
   const { microphone, settings, track } = useStore(session.shown);
   const own = useStore(session.level);
   const [progress, setProgress] = useState<{ level: number; seconds: number } | null>(null);
-  const [result, setResult] = useState<{ url: string; verdict: Verdict } | null>(null);
+  const [result, setResult] = useState<{ url: string; unfiltered: string; verdict: Verdict } | null>(null);
   const [running, setRunning] = useState<AbortController | null>(null);
   const audio = useRef<HTMLAudioElement>(null);
   const live = microphone === "on" && !isMuted(session) && !session.pushToTalk;
-  const play = () =>
+  const play = (url: string) =>
     void app.attempt(async () => {
       const element = audio.current;
       if (!element) return;
       if (live) await session.setMuted(true); // the room would hear the loudspeaker
       if (settings.speaker !== "") await element.setSinkId(settings.speaker).catch(() => undefined); // the device may be gone
-      element.currentTime = 0;
+      element.src = url;
       await element.play().catch(() => undefined); // Safari may need a press of the button
     });
   useEffect(() => () => running?.abort(), [running, settings]);
   useEffect(() => {
     if (!result) return undefined;
-    play();
-    return () => URL.revokeObjectURL(result.url);
+    play(result.url);
+    return () => [result.url, result.unfiltered].forEach((url) => URL.revokeObjectURL(url));
   }, [result]);
   useEffect(() => {
     if (live) audio.current?.pause();
@@ -48,8 +48,8 @@ export function SoundCheck({ session, start = false }: { session: Session; start
     try {
       if (live) await session.setMuted(true);
       const report = (level: number, leftMs: number) => setProgress({ level, seconds: Math.ceil(leftMs / 1000) });
-      const { recording, verdict } = await testMicrophone({ sound: settings, captured: track, progress: report, signal });
-      setResult({ url: URL.createObjectURL(recording), verdict });
+      const { recording, unfiltered, verdict } = await testMicrophone({ sound: settings, captured: track, progress: report, signal });
+      setResult({ url: URL.createObjectURL(recording), unfiltered: unfiltered ? URL.createObjectURL(unfiltered) : "", verdict });
     } catch (error) {
       if (!signal.aborted) app.trouble(error);
     }
@@ -76,13 +76,19 @@ export function SoundCheck({ session, start = false }: { session: Session; start
           {live ? text.soundCheck.muteAndTest : text.mic.test}
         </button>
         {result && (
-          <button type="button" class="plain" onClick={play}>
+          <button type="button" class="plain" onClick={() => play(result.url)}>
             <Play />
             {text.soundCheck.play}
           </button>
         )}
+        {result?.unfiltered && (
+          <button type="button" class="plain" onClick={() => play(result.unfiltered)}>
+            <Play />
+            {text.soundCheck.unfiltered}
+          </button>
+        )}
       </div>
-      {result && <audio ref={audio} src={result.url} />}
+      {result && <audio ref={audio} />}
     </div>
   );
 }

@@ -1,0 +1,1 @@
+import"./chunk-Z7LO4WRR.js";

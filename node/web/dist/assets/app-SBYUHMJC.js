@@ -1,1 +1,0 @@
-import"./chunk-YBDBZCE7.js";

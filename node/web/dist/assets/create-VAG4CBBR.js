@@ -1,1 +1,0 @@
-import{a}from"./chunk-UAWS4ULS.js";import"./chunk-N5YMRKKP.js";import"./chunk-JJHQREOC.js";import"./chunk-ZD7Z3AFQ.js";import"./chunk-SSEKP7DF.js";import"./chunk-W5J6FDQZ.js";import"./chunk-KLMGMP6W.js";import"./chunk-PAPOQVMU.js";import"./chunk-YBDBZCE7.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-5JP6BX3C.js";import"./chunk-VZ33OWIU.js";import"./chunk-W5J6FDQZ.js";import"./chunk-KLMGMP6W.js";import"./chunk-D6BAPHEA.js";import"./chunk-ZBPVMSMJ.js";import"./chunk-PAPOQVMU.js";import"./chunk-YBDBZCE7.js";export{a as ProfileSheet};

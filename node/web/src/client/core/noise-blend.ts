@@ -1,0 +1,106 @@
+import type { Filter } from "./biquad.ts";
+import { highPass, lowPass } from "./biquad.ts";
+
+/** The model works only at this sample rate. */
+export const modelRate = 48_000;
+/** The delay of the model's output in samples, which is 32 ms. */
+export const modelDelay = 1530;
+
+/** The model's output ends at this frequency. */
+const crossover = 7_700;
+const halfTaps = 24;
+/** The input passes unchanged if the noise is cleanBelow dB below the speech, and is fully filtered from noisyBelow dB. */
+const [cleanBelow, noisyBelow] = [26, 20];
+/** Time constants in seconds. */
+const [noiseTime, speechTime, trebleTime] = [0.5, 3, 0.006];
+/** Below this power, the input is digital silence. */
+const silence = 1e-12;
+const ringMask = 2047;
+
+/** One half of a linear-phase low-pass filter at the crossover, with a Hann window. */
+const taps = Float64Array.from({ length: halfTaps }, (_, i) => {
+  const width = (2 * crossover) / modelRate;
+  return i === 0 ? width / 2 : (Math.sin(Math.PI * width * i) / (Math.PI * i)) * Math.cos((Math.PI * i) / (2 * halfTaps)) ** 2;
+});
+
+/**
+ * NoiseBlend combines a microphone with the model's output. The model slightly harms clean speech, so the blend uses it only while
+ * it removes audible noise. The model also discards the treble, which the blend restores as far as the model keeps the octave below.
+ * If the model's output is missing, the microphone passes unchanged.
+ */
+export class NoiseBlend {
+  /** missing is the number of input samples with a signal since the model last had a valid output. */
+  missing = 0;
+
+  readonly #ring = new Float32Array(ringMask + 1);
+  readonly #noiseBand: [Filter, Filter] = [highPass(200, Math.SQRT1_2, modelRate), lowPass(4_000, Math.SQRT1_2, modelRate)];
+  readonly #topOctave: [Filter, Filter] = [steepHighPass(), steepHighPass()];
+  readonly #power = { noise: 0, speech: 0, topBefore: 0, topAfter: 0 };
+  readonly #treble: Float32Array;
+  #position = 0;
+  #share = 0; // of the filtered signal in the output
+  #trebleGain = 0;
+
+  constructor(blockSize: number) {
+    this.#treble = new Float32Array(blockSize);
+  }
+
+  /** process writes one block. filtered is the model's output, which lags input by modelDelay. */
+  process(input: Float32Array, filtered: Float32Array, output: Float32Array): void {
+    this.#delay(input, output);
+    const before = meanSquare(output);
+    const after = meanSquare(filtered);
+    if (!(after > 0 && after < 4)) {
+      if (before > silence) this.missing += output.length;
+      return;
+    }
+    this.missing = 0;
+    const share = this.#share;
+    const trebleGain = this.#trebleGain;
+    if (before > silence) this.#adapt(output, filtered, after);
+    for (let i = 0; i < output.length; i++) {
+      const ramp = (i + 1) / output.length;
+      const restored = filtered[i]! + this.#treble[i]! * (trebleGain + ramp * (this.#trebleGain - trebleGain));
+      output[i]! += (restored - output[i]!) * (share + ramp * (this.#share - share));
+    }
+  }
+
+  /** delay aligns the input with the model's output, and extracts its treble. */
+  #delay(input: Float32Array, delayed: Float32Array): void {
+    const ring = this.#ring;
+    for (let i = 0; i < delayed.length; i++) {
+      this.#position = (this.#position + 1) & ringMask;
+      ring[this.#position] = input[i]!;
+      const at = this.#position - modelDelay;
+      let low = 0;
+      for (let j = 0; j < halfTaps; j++) low += taps[j]! * (ring[(at - j) & ringMask]! + ring[(at + j) & ringMask]!);
+      delayed[i] = ring[at & ringMask]!;
+      this.#treble[i] = delayed[i]! - low;
+    }
+  }
+
+  #adapt(delayed: Float32Array, filtered: Float32Array, speech: number): void {
+    const power = this.#power;
+    for (let i = 0; i < delayed.length; i++) {
+      const low = delayed[i]! - this.#treble[i]!;
+      power.noise += (this.#noiseBand[0](this.#noiseBand[1](low - filtered[i]!)) ** 2 - power.noise) / (noiseTime * modelRate);
+      power.topBefore += (this.#topOctave[0](low) ** 2 - power.topBefore) / (trebleTime * modelRate);
+      power.topAfter += (this.#topOctave[1](filtered[i]!) ** 2 - power.topAfter) / (trebleTime * modelRate);
+    }
+    if (speech > power.speech / 30) power.speech += ((speech - power.speech) * delayed.length) / (speechTime * modelRate);
+    const below = 10 * Math.log10((power.speech + silence) / (power.noise + silence));
+    this.#share = Math.max(0, Math.min(1, (cleanBelow - below) / (cleanBelow - noisyBelow)));
+    this.#trebleGain = Math.min(1, power.topAfter / (power.topBefore + silence));
+  }
+}
+
+function steepHighPass(): Filter {
+  const [first, second] = [highPass(4_500, 0.54, modelRate), highPass(4_500, 1.31, modelRate)];
+  return (sample) => second(first(sample));
+}
+
+function meanSquare(samples: Float32Array): number {
+  let sum = 0;
+  for (const sample of samples) sum += sample * sample;
+  return sum / samples.length;
+}

@@ -1,0 +1,211 @@
+// A speaker's audio graph. It loads on demand, and the public client serves it as /client/v1-leveller.js.
+import { meter } from "../core/level.ts";
+import { appendLatest, Tracker } from "../core/loudness.ts";
+import { modelRate } from "../core/noise-blend.ts";
+import { Pace } from "../core/pace.ts";
+import { NoiseFilter } from "./noise-filter.ts";
+import { Tap } from "./tap.ts";
+
+export const pollMs = 50;
+/** The leveller becomes active below the first gain and inactive above the second, in dB. */
+const [activeBelow, inactiveAbove] = [-2, -0.5];
+/** After pauseFrames without speech, a change of tracks is inaudible. After restFrames, the user has probably finished a sentence. */
+const [pauseFrames, restFrames] = [10, 35];
+/** The wait before the model is tried again. It doubles each time. */
+const retryMs = 10_000;
+/** The meter precedes the model. So that a fan does not count as talking, it lowers by 16 dB what is within 8 dB of the recent minimum. */
+const [floorReadings, floorMargin, floorCut] = [40, 0.15, 0.3];
+
+/**
+ * Graph filters, levels and meters a microphone, and mixes it with played audio:
+ *
+ *     track ─ leveller, or noise filter with the leveller's gain ─ voice ─┬─ mono output
+ *     unmuted copy ─ meter                                  played audio ─┴─ stereo output
+ *
+ * The leveller only attenuates, because the browser's gain control already raises a quiet speaker. Web Audio adds delay and can
+ * stop, so the graph has an output only while it is needed and works. Otherwise the caller sends the microphone's own track.
+ */
+export class Graph {
+  readonly context: AudioContext;
+  output: MediaStreamTrack | undefined;
+  /** filtering reports whether the model filters the microphone. It is undefined until the model's first start or failure. */
+  filtering: boolean | undefined;
+  /** running reports whether the audio thread works. */
+  running = false;
+
+  readonly #changed: () => void;
+  readonly #nodes: Record<"input" | "leveller" | "bypass" | "voice", GainNode>;
+  readonly #mono: MediaStreamAudioDestinationNode;
+  readonly #meter: AnalyserNode;
+  readonly #metered = new Float32Array(1024);
+  readonly #levels: number[] = [];
+  readonly #tap: Tap;
+  readonly #tracker: Tracker;
+  readonly #pace = new Pace();
+  readonly #timer: ReturnType<typeof setInterval>;
+  #microphone: { track: MediaStreamTrack; copy: MediaStreamTrack; sources: AudioNode[] } | undefined;
+  #stereo: MediaStreamAudioDestinationNode | undefined;
+  #filter: NoiseFilter | undefined;
+  #loading = false;
+  #wanted = { model: false, level: false };
+  #retry = { at: 0, afterMs: retryMs };
+  #levelling = false;
+  #sinceSpeech = Infinity; // frames
+
+  /** The constructor throws if the browser has no Web Audio. changed is called when output, filtering or mixing changes. */
+  constructor(track: MediaStreamTrack, changed: () => void) {
+    const context = (this.context = openContext(track));
+    const gain = () => context.createGain();
+    const { input, leveller, bypass, voice } = (this.#nodes = { input: gain(), leveller: gain(), bypass: gain(), voice: gain() });
+    this.#changed = changed;
+    this.#mono = context.createMediaStreamDestination();
+    this.#mono.channelCount = 1;
+    input.connect(leveller).connect(bypass).connect(voice).connect(this.#mono);
+    this.#meter = context.createAnalyser();
+    this.#meter.fftSize = this.#metered.length;
+    this.#tap = new Tap(context, input);
+    this.#tracker = new Tracker(context.sampleRate);
+    this.#timer = setInterval(this.#poll, pollMs);
+    context.onstatechange = this.#poll;
+    context.resume().catch(() => undefined); // it rejects if the context is closed first
+  }
+
+  /** attach connects a microphone. The model applies only to a device, and not to a track that an app has synthesized. */
+  attach(track: MediaStreamTrack, wanted: { model: boolean; level: boolean }): void {
+    const copy = track.clone();
+    copy.enabled = true;
+    const sources = [track, copy].map((each) => this.context.createMediaStreamSource(new MediaStream([each])));
+    sources[0]!.connect(this.#nodes.input);
+    sources[1]!.connect(this.#meter);
+    trackOf(this.#mono).contentHint = track.contentHint;
+    this.#microphone = { track, copy, sources };
+    this.#wanted = { ...wanted, model: wanted.model && "echoCancellation" in track.getSettings() };
+    this.#poll();
+  }
+
+  detach(): void {
+    for (const source of this.#microphone?.sources ?? []) source.disconnect();
+    this.#microphone?.copy.stop();
+    this.#microphone = undefined;
+  }
+
+  /** mix adds a node's output to the voice, until the returned function is called. */
+  mix(played: AudioNode): () => void {
+    const stereo = (this.#stereo = this.context.createMediaStreamDestination());
+    const sources = [played, this.#nodes.voice];
+    trackOf(stereo).contentHint = "music";
+    for (const source of sources) source.connect(stereo);
+    this.#poll();
+    return () => {
+      for (const source of sources) source.disconnect(stereo);
+      this.#stereo = undefined;
+      this.#poll();
+      this.#changed();
+      trackOf(stereo).stop();
+    };
+  }
+
+  get mixing(): boolean {
+    return !!this.#stereo;
+  }
+
+  /** speaking reports whether the user is unmuted and in the middle of a sentence. */
+  get speaking(): boolean {
+    return this.#sinceSpeech < restFrames;
+  }
+
+  /** level returns the microphone's level from 0 to 1, even while it is muted. */
+  level(): number {
+    this.#meter.getFloatTimeDomainData(this.#metered);
+    const level = meter(this.#metered);
+    appendLatest(this.#levels, level, floorReadings);
+    return this.filtering && level < Math.min(...this.#levels) + floorMargin ? Math.max(0, level - floorCut) : level;
+  }
+
+  /** silent reports whether the last call to level saw digital silence. A working microphone has noise even in a quiet room. */
+  get silent(): boolean {
+    return this.running && this.#metered.every((sample) => Math.abs(sample) < 1e-5);
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.context.onstatechange = null;
+    this.#wanted.model = false;
+    this.#stopFilter();
+    this.detach();
+    trackOf(this.#mono).stop();
+    void this.context.close();
+  }
+
+  readonly #poll = (): void => {
+    const { context, output, filtering } = this;
+    this.#pace.observe(performance.now(), context.currentTime * 1000);
+    this.running = context.state === "running" && this.#pace.keepsUp;
+    for (const frame of this.#tap.frames()) this.#sinceSpeech = this.#tracker.add(frame) ? 0 : this.#sinceSpeech + 1;
+    const gain = this.#wanted.level ? Math.min(0, this.#tracker.gain) : 0;
+    this.#pollFilter(10 ** (gain / 20));
+    if (this.filtering !== filtering) this.#nodes.bypass.gain.value = this.filtering ? 0 : 1;
+    if (this.running) this.#nodes.leveller.gain.setTargetAtTime(10 ** (gain / 20), context.currentTime, 0.05);
+    if (!this.running || !this.#wanted.level) this.#levelling = false;
+    else if (this.#sinceSpeech >= pauseFrames) this.#levelling = gain < (this.#levelling ? inactiveAbove : activeBelow);
+    this.output = this.#chooseOutput();
+    if (this.output !== output || this.filtering !== filtering) this.#changed();
+  };
+
+  #chooseOutput(): MediaStreamTrack | undefined {
+    if (this.#stereo && this.running) return trackOf(this.#stereo);
+    if (this.filtering) return this.#filter?.thread.track ?? trackOf(this.#mono);
+    return this.#levelling ? trackOf(this.#mono) : undefined;
+  }
+
+  /** pollFilter starts the model in a pause, and stops it at once if it does not work. */
+  #pollFilter(gain: number): void {
+    if (!this.#microphone) return;
+    const { track, sources } = this.#microphone;
+    if (!this.#wanted.model || this.#filter?.accepts(track) === false) return this.#stopFilter();
+    if (!this.#filter) return void this.#loadFilter(track);
+    const awake = this.context.state === "running";
+    // To end the browser's filter, the microphone is captured again, which needs a longer pause.
+    if (!this.filtering && this.running && this.#sinceSpeech >= (track.getSettings().noiseSuppression ? restFrames : pauseFrames)) this.filtering = true;
+    if (this.filtering && !(awake && this.#filter.run(track, sources[0]!, gain))) this.#retryLater();
+  }
+
+  async #loadFilter(track: MediaStreamTrack): Promise<void> {
+    if (this.#loading || performance.now() < this.#retry.at) return;
+    this.#loading = true;
+    try {
+      this.#filter = await NoiseFilter.load(this.context, track);
+      if (this.#wanted.model) this.#filter.thread.output.connect(this.#nodes.voice);
+      else this.#stopFilter();
+    } catch {
+      this.#retryLater();
+      this.#changed();
+    }
+    this.#loading = false;
+  }
+
+  #stopFilter(): void {
+    this.#filter?.close();
+    this.#filter = undefined;
+    this.filtering = false;
+  }
+
+  #retryLater(): void {
+    this.#stopFilter();
+    this.#retry = { at: performance.now() + this.#retry.afterMs, afterMs: 2 * this.#retry.afterMs };
+  }
+}
+
+const trackOf = (destination: MediaStreamAudioDestinationNode): MediaStreamTrack => destination.stream.getAudioTracks()[0]!;
+
+/** openContext returns a context at the model's rate. Older versions of Firefox can connect a microphone only at the device's rate. */
+function openContext(track: MediaStreamTrack): AudioContext {
+  const context = new AudioContext({ sampleRate: modelRate, latencyHint: "balanced" });
+  try {
+    context.createMediaStreamSource(new MediaStream([track]));
+    return context;
+  } catch {
+    void context.close();
+    return new AudioContext();
+  }
+}

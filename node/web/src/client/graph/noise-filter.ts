@@ -1,0 +1,130 @@
+import { modelRate } from "../core/noise-blend.ts";
+import { Pace } from "../core/pace.ts";
+import type { Command } from "./noise-thread.ts";
+
+// build.mjs defines these paths. The files come from where the client itself does, and never from an edge.
+declare const NOISE_THREAD: string;
+declare const NOISE_MODEL: string;
+declare const MediaStreamTrackProcessor: new (init: { track: MediaStreamTrack; maxBufferSize: number }) => { readable: ReadableStream<AudioData> };
+declare const MediaStreamTrackGenerator: new (init: { kind: "audio" }) => MediaStreamTrack & { writable: WritableStream<AudioData> };
+
+/** How long a thread may take to start the model. */
+const startMs = 15_000;
+
+interface Thread {
+  port: Pick<MessagePort, "postMessage"> & EventTarget;
+  output: AudioNode;
+  /** track is the output too, if it does not pass through Web Audio. */
+  track?: MediaStreamTrack;
+  read(microphone: MediaStreamTrack, source: AudioNode): void;
+  close(): void;
+}
+
+/**
+ * NoiseFilter runs the model on another thread. Chromium buffers a microphone for 45 ms or more on its way into Web Audio, and
+ * drops samples there, so a worker reads the track directly where that is possible. Other browsers use a worklet.
+ */
+export class NoiseFilter {
+  readonly thread: Thread;
+
+  #pace = new Pace();
+  #clock = 0;
+  #gain = 1;
+  #microphone: MediaStreamTrack | undefined;
+
+  /** load rejects if the model cannot be fetched or started, or if the page's Content Security Policy forbids it. */
+  static async load(context: AudioContext, microphone: MediaStreamTrack): Promise<NoiseFilter> {
+    const direct = "MediaStreamTrackGenerator" in globalThis && suitsWorker(microphone);
+    await WebAssembly.compile(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)); // an empty module tests the policy without a download
+    const model = await (await fetch(new URL(NOISE_MODEL, import.meta.url))).arrayBuffer();
+    if (!WebAssembly.validate(model)) throw new Error("the response is not the model");
+    const url = new URL(NOISE_THREAD, import.meta.url);
+    const start = async (open: typeof openWorker) => new NoiseFilter(await open(context, url)).#start(model);
+    return direct ? start(openWorker).catch(() => start(openWorklet)) : start(openWorklet);
+  }
+
+  private constructor(thread: Thread) {
+    this.thread = thread;
+  }
+
+  /** accepts reports whether the filter can read a microphone. */
+  accepts(microphone: MediaStreamTrack): boolean {
+    return !this.thread.track || suitsWorker(microphone);
+  }
+
+  /** run must be called at each poll. It filters the microphone, and reports whether the thread keeps up. */
+  run(microphone: MediaStreamTrack, source: AudioNode, gain: number): boolean {
+    if (microphone !== this.#microphone) {
+      this.thread.read((this.#microphone = microphone), source);
+      this.#pace = new Pace();
+    }
+    if (gain !== this.#gain) this.thread.port.postMessage({ gain: (this.#gain = gain) } satisfies Command);
+    this.#pace.observe(performance.now(), this.#clock);
+    return this.#pace.keepsUp;
+  }
+
+  close(): void {
+    this.thread.output.disconnect();
+    this.thread.close();
+  }
+
+  #start(model: ArrayBuffer): Promise<NoiseFilter> {
+    const { port } = this.thread;
+    return new Promise((resolve, reject) => {
+      const fail = () => {
+        this.close();
+        reject(new Error("the model did not start"));
+      };
+      const timer = setTimeout(fail, startMs);
+      port.addEventListener("error", fail);
+      port.addEventListener("message", (event) => {
+        this.#clock = (event as MessageEvent<number>).data;
+        clearTimeout(timer);
+        resolve(this);
+      });
+      port.postMessage({ model } satisfies Command);
+    });
+  }
+}
+
+function suitsWorker(microphone: MediaStreamTrack): boolean {
+  const { sampleRate, channelCount } = microphone.getSettings();
+  return sampleRate === modelRate && channelCount === 1;
+}
+
+let workerURL: string | undefined;
+
+async function openWorker(context: AudioContext, url: URL): Promise<Thread> {
+  type Policy = { createScriptURL(input: string): string };
+  const { trustedTypes } = globalThis as { trustedTypes?: { createPolicy(name: string, rules: Policy): Policy } };
+  // A worker's script must have the page's origin.
+  const createScriptURL = () => (url.origin === origin ? url.href : URL.createObjectURL(new Blob([`import "${url.href}"`], { type: "text/javascript" })));
+  workerURL ??= trustedTypes?.createPolicy("noise-filter", { createScriptURL }).createScriptURL("") ?? createScriptURL();
+  const port = new Worker(workerURL, { type: "module" });
+  const track = new MediaStreamTrackGenerator({ kind: "audio" });
+  const { writable } = track;
+  track.contentHint = "speech";
+  port.postMessage({ writable } satisfies Command, [writable]);
+  return {
+    port,
+    track,
+    output: context.createMediaStreamSource(new MediaStream([track])),
+    read(microphone) {
+      const { readable } = new MediaStreamTrackProcessor({ track: microphone, maxBufferSize: 50 });
+      port.postMessage({ readable } satisfies Command, [readable]);
+    },
+    close() {
+      port.terminate();
+      track.stop();
+    },
+  };
+}
+
+async function openWorklet(context: AudioContext, url: URL): Promise<Thread> {
+  if (context.sampleRate !== modelRate) throw new Error("the model needs 48 kHz");
+  await context.audioWorklet.addModule(url);
+  const output = new AudioWorkletNode(context, "noise-filter", { channelCount: 1, channelCountMode: "explicit", outputChannelCount: [1] });
+  const { port } = output;
+  port.start();
+  return { port, output, read: (_, source) => source.connect(output), close: () => port.postMessage({ close: true } satisfies Command) };
+}

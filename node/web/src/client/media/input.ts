@@ -1,0 +1,144 @@
+import type { Graph } from "../graph/graph.ts";
+import type { Sound } from "./capture.ts";
+import { capture, usesModel } from "./capture.ts";
+
+/** How long an open microphone may be unfiltered while the model loads. */
+const graceMs = 600;
+
+export interface InputEvents {
+  /** Called with each newly captured track. */
+  captured: (track: MediaStreamTrack) => void;
+  /** Called when the device is gone. */
+  unplugged: () => void;
+  /** Called when the system takes the microphone, for example for a call, and when it returns it. */
+  interrupted: (is: boolean) => void;
+}
+
+/** Input is a captured microphone with its audio graph. It works without the graph, and uses the browser's noise filter whenever the model does not run. */
+export class Input {
+  /** track is disabled while the user is muted. Everything that is sent of the microphone derives from it. */
+  track: MediaStreamTrack | undefined;
+  graph: Graph | undefined;
+  /** loaded resolves when the graph has loaded or failed to. */
+  loaded: Promise<unknown> | undefined;
+
+  readonly #events: InputEvents;
+  readonly #changed: () => void;
+  readonly #capture: typeof capture;
+  #sound: Sound;
+  #browserFilter = false; // as last requested
+  #patient = true; // the model may still be loading
+  #grace: ReturnType<typeof setTimeout> | undefined;
+  #muted = true;
+  #closed = false;
+  #queue: Promise<unknown> = Promise.resolve();
+
+  /** changed is called when sent or stereo may have changed. */
+  constructor(sound: Sound, events: InputEvents, changed: () => void, source = capture) {
+    this.#sound = sound;
+    this.#events = events;
+    this.#changed = changed;
+    this.#capture = source;
+  }
+
+  get sent(): MediaStreamTrack | undefined {
+    return this.graph?.output ?? this.track;
+  }
+
+  get stereo(): boolean {
+    return this.#sound.music || !!this.graph?.mixing;
+  }
+
+  /** open captures a device in place of the current one. Calls run in order. It rejects with a DOMException if the device is missing or refused. */
+  open(sound = this.#sound): Promise<void> {
+    return this.#enqueue(() => this.#replace(sound));
+  }
+
+  setMuted(muted: boolean): void {
+    this.#muted = muted;
+    if (this.track) this.track.enabled = !muted;
+    if (!muted) this.#grace ??= setTimeout(this.#stopWaiting, graceMs);
+  }
+
+  close(): void {
+    this.#closed = true;
+    clearTimeout(this.#grace);
+    this.#release();
+    this.graph?.close();
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const done = this.#queue.then(() => (this.#closed ? undefined : work()));
+    this.#queue = done.catch(() => undefined);
+    return done;
+  }
+
+  #processing(sound: Sound): { echoCancellation: boolean; autoGainControl: boolean; noiseSuppression: boolean } {
+    const { filters, music } = sound;
+    const model = usesModel(sound) && (this.graph?.filtering ?? this.#patient);
+    return { echoCancellation: filters.echo && !music, autoGainControl: filters.gain && !music, noiseSuppression: filters.noise && !music && !model };
+  }
+
+  readonly #stopWaiting = (): void => {
+    this.#patient = false;
+    this.#sync();
+  };
+
+  /** sync switches the browser's noise filter after a change in the graph. */
+  readonly #sync = (): void => {
+    this.#changed();
+    this.#enqueue(async () => {
+      const { track } = this;
+      const wanted = this.#processing(this.#sound);
+      if (!track || track.muted || wanted.noiseSuppression === this.#browserFilter) return;
+      this.#browserFilter = wanted.noiseSuppression;
+      await track.applyConstraints({ ...track.getConstraints(), ...wanted }).catch(() => undefined);
+      if (contradicts(track, { noiseSuppression: wanted.noiseSuppression })) await this.#replace(this.#sound);
+    }).catch(() => undefined); // the track stays, or replace has reported its loss
+  };
+
+  async #replace(sound: Sound): Promise<void> {
+    const wanted = this.#processing(sound);
+    const constraints = { ...wanted, channelCount: sound.music ? 2 : 1, ...(sound.device && { deviceId: { exact: sound.device } }) };
+    let track = await this.#capture(constraints);
+    // Chromium keeps a device's filters for as long as any of its tracks is live.
+    const again = this.track && contradicts(track, wanted);
+    this.#release();
+    if (again) {
+      track.stop();
+      track = await this.#capture(constraints).catch((error: unknown) => {
+        if (!this.#closed) this.#events.unplugged();
+        throw error;
+      });
+    }
+    if (this.#closed) return track.stop();
+    track.enabled = !this.#muted;
+    track.contentHint = sound.filters.noise && !sound.music ? "speech" : "music";
+    track.addEventListener("ended", this.#events.unplugged);
+    for (const type of ["mute", "unmute"])
+      track.addEventListener(type, () => track === this.track && (this.#events.interrupted(type === "mute"), this.#sync()));
+    this.track = track;
+    this.#sound = sound;
+    this.#browserFilter = wanted.noiseSuppression;
+    this.#changed();
+    this.#events.captured(track);
+    this.loaded = import("../graph/graph.ts")
+      .then(({ Graph }) => {
+        if (track !== this.track) return;
+        this.graph ??= new Graph(track, this.#sync);
+        this.graph.attach(track, { model: usesModel(sound), level: wanted.autoGainControl });
+      })
+      .catch(this.#stopWaiting);
+  }
+
+  #release(): void {
+    this.graph?.detach();
+    this.track?.stop();
+    this.track = undefined;
+  }
+}
+
+/** contradicts reports whether a track has the opposite of a wanted setting. */
+function contradicts(track: MediaStreamTrack, wanted: Record<string, boolean>): boolean {
+  return Object.entries(track.getSettings()).some(([name, value]) => wanted[name] === !value);
+}

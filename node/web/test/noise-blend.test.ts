@@ -1,0 +1,47 @@
+// The signal processing of the noise filter. `make sound` judges it on speech.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { modelDelay, modelRate, NoiseBlend } from "../src/client/core/noise-blend.ts";
+import { Denoiser } from "../src/client/graph/denoiser.ts";
+import { frameOf } from "./signal.ts";
+
+const block = 128;
+const signal = (sample: (i: number) => number) => new Float32Array(modelRate).map((_, i) => sample(i));
+const tone = (hertz: number, i: number) => (i < 0 ? 0 : 0.05) * Math.sin((2 * Math.PI * hertz * i) / modelRate);
+const decibels = (samples: Float32Array) => 10 * Math.log10(samples.subarray(modelRate / 2).reduce((sum, x) => sum + x * x, 0));
+/** error returns how far an output differs from the delayed signal, in dB. */
+const error = (output: Float32Array, want: (i: number) => number) => decibels(output.map((x, i) => x - want(i - modelDelay))) - decibels(signal(want));
+
+function blend(input: Float32Array, filtered: Float32Array): Float32Array {
+  const [output, blender] = [new Float32Array(input.length), new NoiseBlend(block)];
+  for (let i = 0; i < input.length; i += block) blender.process(input.subarray(i, i + block), filtered.subarray(i, i + block), output.subarray(i, i + block));
+  return output;
+}
+
+const low = (i: number) => tone(300, i) + tone(5_500, i);
+const voice = (i: number) => low(i) + tone(12_000, i);
+const modelled = signal((i) => 0.995 * low(i - modelDelay));
+
+test("clean speech passes unchanged", () => assert.ok(error(blend(signal(voice), modelled), voice) < -100));
+
+test("noisy speech loses the noise and keeps its treble", () => {
+  const noisy = signal((i) => voice(i) + tone(1_000, i));
+  assert.ok(error(blend(noisy, modelled), voice) < -30);
+});
+
+test("a broken model does not silence the speaker", () => {
+  for (const value of [0, NaN, Infinity]) assert.ok(error(blend(signal(voice), new Float32Array(modelRate).fill(value)), voice) < -100);
+});
+
+test("the real model removes hiss, and has the expected delay", async () => {
+  const denoiser = new Denoiser(Uint8Array.from(readFileSync("dist/client/v1-noise.wasm")).buffer, () => undefined);
+  while (!denoiser.started()) await setImmediate();
+  const hiss = frameOf({ noise: -35 }, 0, 50 * modelRate);
+  const filtered = hiss.slice();
+  denoiser.process(filtered);
+  assert.ok(decibels(filtered) < decibels(hiss) - 20);
+  const correlation = (lag: number) => filtered.subarray(lag + block).reduce((sum, x, i) => sum + x * hiss[i]!, 0);
+  for (const off of [-block, -2, 2, block]) assert.ok(correlation(modelDelay) > correlation(modelDelay + off), `the delay is off by ${off}`);
+});
