@@ -39,6 +39,9 @@ type Suite struct {
 
 	// Long lists the tests that run only with ROTUNDA_THOROUGH, or if -run selects them.
 	Long []string
+
+	// Alone lists the tests that need all cores. They run last, one at a time.
+	Alone []string
 }
 
 // Main runs the suite, and is called by TestMain. The tests that share nodes run in one child process, and each other test in
@@ -72,17 +75,19 @@ func (s Suite) runAll() error {
 	if err != nil {
 		return fmt.Errorf("list the tests: %w", err)
 	}
-	var pages, systems []string
+	var pages, systems, alone []string
 	for name := range strings.FieldsSeq(string(list)) {
 		switch {
 		case top == "" && !Thorough && slices.Contains(s.Long, name):
+		case slices.Contains(s.Alone, name):
+			alone = append(alone, name)
 		case IsPageTest(name):
 			pages = append(pages, name)
 		default:
 			systems = append(systems, name)
 		}
 	}
-	if len(pages)+len(systems) == 0 {
+	if len(pages)+len(systems)+len(alone) == 0 {
 		return errors.New("no test matches -run")
 	}
 	slices.Sort(systems) // the order of the files would run similar tests together
@@ -105,6 +110,9 @@ func (s Suite) runAll() error {
 		})
 	}
 	_ = running.Wait() // the errors are in failures
+	for _, name := range alone {
+		failures = append(failures, runChild(ctx, name, []string{name}, subtests))
+	}
 	return errors.Join(failures...)
 }
 

@@ -2,6 +2,8 @@
 //
 // Drives a room's page in Firefox with one command per line from standard input. After each command it prints a line of
 // JSON with the incoming audio level and the page's state.
+import { execFileSync } from "node:child_process";
+import { setPriority } from "node:os";
 import { createInterface } from "node:readline";
 import puppeteer from "puppeteer-core";
 
@@ -26,6 +28,8 @@ const pushPrefs = push && {
 const outputPrefs = process.env.FIREFOX_MOCK_OUTPUT && { "media.cubeb.force_mock_context": true };
 /** FIREFOX_NO_COOKIES blocks all cookies, and with them all storage. */
 const cookiePrefs = process.env.FIREFOX_NO_COOKIES && { "network.cookie.cookieBehavior": 2 };
+/** PULSE_SOURCE selects a real capture. Painting without a GPU would starve the audio threads. */
+const microphonePrefs = process.env.PULSE_SOURCE && { "media.navigator.streams.fake": false, "layout.frame_rate": 3 };
 const browser = await puppeteer.launch({
   browser: "firefox",
   executablePath: process.env.ROTUNDA_FIREFOX ?? "/usr/bin/firefox-esr",
@@ -33,7 +37,7 @@ const browser = await puppeteer.launch({
   acceptInsecureCerts: true,
   timeout: timeoutMs,
   args: push ? ["--remote-allow-system-access"] : [], // notifications are windows of the browser itself
-  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": !process.env.PULSE_SOURCE, "intl.accept_languages": "en", ...proxyPrefs, ...pushPrefs, ...outputPrefs, ...cookiePrefs },
+  extraPrefsFirefox: { "media.autoplay.default": 0, "media.navigator.permission.disabled": true, "media.navigator.streams.fake": true, "intl.accept_languages": "en", ...proxyPrefs, ...pushPrefs, ...outputPrefs, ...cookiePrefs, ...microphonePrefs },
 });
 let page = await browser.newPage();
 page.setDefaultTimeout(timeoutMs);
@@ -103,6 +107,11 @@ const steps = {
   listen: async () => undefined,
   press,
   run: (expression) => page.evaluate(expression),
+  // On a desktop, rtkit gives the audio threads real-time priority. Without it, this lowers the threads that paint and run scripts.
+  prioritize: async () => {
+    const threads = execFileSync("ps", ["-L", "-s", String(browser.process().pid), "-o", "tid=,comm="], { encoding: "utf8" });
+    for (const [, id] of threads.matchAll(/(\d+) (firefox|Web Content|Isolated|Renderer|WR|SwComposite|TaskCon)/g)) setPriority(Number(id), 15);
+  },
   upload: async (file) => (await page.waitForSelector("input[type=file]")).uploadFile(file),
   wait: (selector) => page.waitForSelector(selector),
   holds: async (expression) => {

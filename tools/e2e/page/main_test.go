@@ -44,7 +44,10 @@ var long = []string{
 	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",
 }
 
+// alone lists the tests of the noise filter's model, which a busy machine turns off.
+var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox"}
+
 func TestMain(m *testing.M) {
 	defer closeShared()
-	e2e.Suite{PerCore: 1.5, Long: long}.Main(m)
+	e2e.Suite{PerCore: 1.5, Long: long, Alone: alone}.Main(m)
 }

@@ -112,8 +112,9 @@ func TestNoiseFilterNeverSilencesASpeaker(t *testing.T) {
 
 	ada.menu("Play audio")
 	ada.uploads(musicFile(t))
-	ada.hide()
 	awaitAudio(t, listener, 2, "the music below the voice", duckedMusic)
+	ada.hide()
+	awaitAudio(t, listener, 2, "the music from a hidden tab", duckedMusic)
 	ada.run(`(document.querySelector('[aria-label="Stop audio"]').click(), true)`)
 	k.await(t, listener, "from a hidden tab", modelDepth)
 }
@@ -169,7 +170,7 @@ func (p *page) hide() {
 func TestKitchenShowInFirefox(t *testing.T) {
 	k, node, card := newKitchen(t), e2e.StartMeshOf(t, e2e.BuiltBinary(t), e2e.Regions[:1]).URLs[0], startSoundCard(t)
 	microphone := exec.CommandContext(t.Context(), "sh", "-ec", `pactl load-module module-null-sink sink_name=voice rate=48000 norewinds=1
-		pactl load-module module-remap-source master=voice.monitor source_name=microphone; pactl set-default-source microphone
+		pactl load-module module-remap-source master=voice.monitor source_name=microphone; pactl set-default-source microphone; pactl set-default-sink card
 		exec paplay -d voice "$0"`, generate(t, "loop.wav", "amovie="+k.file+",aloop=60:192000"))
 	microphone.Env = append(os.Environ(), card.env)
 	if err := microphone.Start(); err != nil {
@@ -185,7 +186,7 @@ func TestKitchenShowInFirefox(t *testing.T) {
 			fay.do(step)
 		}
 	}
-	steps("visit; press Go on stage; press Turn on microphone; press Unmute")
+	steps("visit; press Go on stage; press Turn on microphone; press Unmute; prioritize")
 	k.await(t, listener, "with the model", modelDepth)
 	steps("press More; press Play audio; upload " + musicFile(t))
 	awaitAudio(t, listener, 2, "the music below the voice", duckedMusic)

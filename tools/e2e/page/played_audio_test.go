@@ -38,7 +38,7 @@ func musicFile(t *testing.T) string {
 
 // decodeStereo decodes an Ogg Opus file, which may be incomplete.
 func decodeStereo(ogg []byte) (left, right []float32) {
-	c := exec.Command("ffmpeg", "-v", "error", "-c:a", "libopus", "-i", "-", "-f", "f32le", "-ac", "2", "-")
+	c := exec.Command("nice", "ffmpeg", "-v", "error", "-c:a", "libopus", "-i", "-", "-f", "f32le", "-ac", "2", "-")
 	c.Stdin = bytes.NewReader(ogg)
 	raw, _ := c.Output() // a file without audio yields no samples
 	samples := make([]float32, len(raw)/8*2)

@@ -1,7 +1,7 @@
 import type { Filter } from "./biquad.ts";
 import { highPass, lowPass } from "./biquad.ts";
 
-/** The model works only at this sample rate. */
+/** The model's sample rate. It also accepts audio at 44.1 kHz, as a slightly higher voice. */
 export const modelRate = 48_000;
 /** The delay of the model's output in samples, which is 32 ms. */
 export const modelDelay = 1530;

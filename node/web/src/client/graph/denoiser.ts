@@ -16,7 +16,7 @@ export class Denoiser {
   gain = 1;
 
   readonly #model: Processor;
-  readonly #report: (clock: number) => void;
+  readonly #report: (samples: number) => void;
   readonly #blend = new NoiseBlend(blockSize);
   readonly #input = new Float32Array(blockSize);
   readonly #filtered = new Float32Array(blockSize);
@@ -26,8 +26,8 @@ export class Denoiser {
   #silent = 0;
   #gain = 1;
 
-  /** report receives the milliseconds of audio so far: first when the model has started, and then for as long as it works. */
-  constructor(wasmBinary: ArrayBuffer, report: (clock: number) => void) {
+  /** report receives the number of samples so far: first when the model has started, and then for as long as it works. */
+  constructor(wasmBinary: ArrayBuffer, report: (samples: number) => void) {
     this.#model = new Model({ processorOptions: { wasmBinary, maxChannels: 1 } });
     this.#report = report;
   }
@@ -58,6 +58,6 @@ export class Denoiser {
       this.#model.process([[this.#input]], [[this.#filtered]]);
       this.#blend.process(this.#input, this.#filtered, this.#output);
     }
-    if (this.#samples % reportEvery === 0 && this.#blend.missing < flushed) this.#report((1000 * this.#samples) / modelRate);
+    if (this.#samples % reportEvery === 0 && this.#blend.missing < flushed) this.#report(this.#samples);
   }
 }

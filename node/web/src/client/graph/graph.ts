@@ -1,7 +1,6 @@
 // A speaker's audio graph. It loads on demand, and the public client serves it as /client/v1-leveller.js.
 import { meter } from "../core/level.ts";
 import { appendLatest, Tracker } from "../core/loudness.ts";
-import { modelRate } from "../core/noise-blend.ts";
 import { Pace } from "../core/pace.ts";
 import { NoiseFilter } from "./noise-filter.ts";
 import { Tap } from "./tap.ts";
@@ -53,8 +52,9 @@ export class Graph {
   #sinceSpeech = Infinity; // frames
 
   /** The constructor throws if the browser has no Web Audio. changed is called when output, filtering or mixing changes. */
-  constructor(track: MediaStreamTrack, changed: () => void) {
-    const context = (this.context = openContext(track));
+  constructor(changed: () => void) {
+    // At any rate but the device's, Firefox uses a second audio thread, which has dropouts and is hidden from the echo canceller.
+    const context = (this.context = new AudioContext({ latencyHint: "balanced" }));
     const gain = () => context.createGain();
     const { input, leveller, bypass, voice } = (this.#nodes = { input: gain(), leveller: gain(), bypass: gain(), voice: gain() });
     this.#changed = changed;
@@ -197,15 +197,3 @@ export class Graph {
 }
 
 const trackOf = (destination: MediaStreamAudioDestinationNode): MediaStreamTrack => destination.stream.getAudioTracks()[0]!;
-
-/** openContext returns a context at the model's rate. Older versions of Firefox can connect a microphone only at the device's rate. */
-function openContext(track: MediaStreamTrack): AudioContext {
-  const context = new AudioContext({ sampleRate: modelRate, latencyHint: "balanced" });
-  try {
-    context.createMediaStreamSource(new MediaStream([track]));
-    return context;
-  } catch {
-    void context.close();
-    return new AudioContext();
-  }
-}

@@ -12,10 +12,10 @@ const scope = globalThis as {
 };
 
 /** worklet has the browser's own definitions, which a worker lacks. */
-export const worklet = { Base: scope.AudioWorkletProcessor, register: scope.registerProcessor?.bind(scope) };
+export const worklet = { rate: scope.sampleRate, Base: scope.AudioWorkletProcessor, register: scope.registerProcessor?.bind(scope) };
 export let Model: new (options: { processorOptions: { wasmBinary: ArrayBuffer; maxChannels: number } }) => Processor;
 
-scope.sampleRate ??= modelRate;
+Object.defineProperty(scope, "sampleRate", { value: modelRate });
 Object.assign(scope, {
   registerProcessor: (_: string, processor: typeof Model) => (Model = processor),
   AudioWorkletProcessor: class {

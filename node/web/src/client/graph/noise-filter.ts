@@ -121,7 +121,7 @@ async function openWorker(context: AudioContext, url: URL): Promise<Thread> {
 }
 
 async function openWorklet(context: AudioContext, url: URL): Promise<Thread> {
-  if (context.sampleRate !== modelRate) throw new Error("the model needs 48 kHz");
+  if (![44_100, modelRate].includes(context.sampleRate)) throw new Error("the model needs 44.1 or 48 kHz");
   await context.audioWorklet.addModule(url);
   const output = new AudioWorkletNode(context, "noise-filter", { channelCount: 1, channelCountMode: "explicit", outputChannelCount: [1] });
   const { port } = output;

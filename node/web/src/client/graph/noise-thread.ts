@@ -3,7 +3,7 @@ import { modelRate } from "../core/noise-blend.ts";
 import { Denoiser } from "./denoiser.ts";
 import { worklet } from "./model-scope.ts";
 
-/** Command is a message to the thread. Only a worker gets the streams. */
+/** Command is a message to the thread. Only a worker gets the streams. The thread reports the milliseconds that it has filtered. */
 export interface Command {
   model?: ArrayBuffer;
   gain?: number;
@@ -20,7 +20,7 @@ function serveWorklet(Base: NonNullable<typeof worklet.Base>): void {
     constructor() {
       super();
       this.port.onmessage = ({ data: { model, gain, close } }: MessageEvent<Command>) => {
-        if (model) this.#denoiser = new Denoiser(model, (clock) => this.port.postMessage(clock));
+        if (model) this.#denoiser = new Denoiser(model, (samples) => this.port.postMessage((1000 * samples) / worklet.rate!));
         if (gain && this.#denoiser) this.#denoiser.gain = gain;
         if (close) this.#closed = true;
       };
@@ -54,7 +54,7 @@ function serveWorker(): void {
     if (gain) denoiser.gain = gain;
     readable?.pipeTo(new WritableStream({ write })).catch(() => undefined); // as above
     if (!model) return;
-    denoiser = new Denoiser(model, (clock) => postMessage(clock));
+    denoiser = new Denoiser(model, (samples) => postMessage((1000 * samples) / modelRate));
     start();
   };
 }

@@ -125,7 +125,7 @@ export class Input {
     this.loaded = import("../graph/graph.ts")
       .then(({ Graph }) => {
         if (track !== this.track) return;
-        this.graph ??= new Graph(track, this.#sync);
+        this.graph ??= new Graph(this.#sync);
         this.graph.attach(track, { model: usesModel(sound), level: wanted.autoGainControl });
       })
       .catch(this.#stopWaiting);

@@ -1,0 +1,1 @@
+import"./chunk-YIV7BVCE.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-W5YD4II7.js";import"./chunk-6FUUXU4U.js";import"./chunk-PCBJTEXQ.js";import"./chunk-SSEKP7DF.js";import"./chunk-YEWSJQQN.js";import"./chunk-5NL2YQN4.js";import"./chunk-EOVWXE5A.js";import"./chunk-EDV6TOQC.js";import"./chunk-Z7LO4WRR.js";export{a as Create};

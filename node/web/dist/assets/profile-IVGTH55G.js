@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-P6GK5MDS.js";import"./chunk-2IHUBLSB.js";import"./chunk-5NL2YQN4.js";import"./chunk-EOVWXE5A.js";import"./chunk-BXTDNZPU.js";import"./chunk-EGT42AW5.js";import"./chunk-EDV6TOQC.js";import"./chunk-Z7LO4WRR.js";export{a as ProfileSheet};
