@@ -14,7 +14,7 @@ const optional = new Set(
     "Notification permission pushManager requestPermission showNotification", // client/push/support.ts
     "AudioEncoder MediaStreamTrackProcessor copyTo", // client/media/sent-audio.ts
     "AudioData MediaStreamTrackGenerator", // client/graph/noise-filter.ts
-    "getDisplayMedia", // client/graph/sources.ts
+    "getDisplayMedia mozHasAudio", // client/graph/sources.ts
     "disableRemotePlayback", // client/media/frame-sink.ts
     "Segmenter audioSession contentHint setMicrophoneActive setSinkId sinkId share wakeLock",
     // Styles that only refine a layout, or that the build adds a prefix to

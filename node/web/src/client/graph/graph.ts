@@ -53,7 +53,7 @@ export class Graph {
 
   /** The constructor throws if the browser has no Web Audio. changed is called when output, filtering or mixing changes. */
   constructor(changed: () => void) {
-    // At any rate but the device's, Firefox uses a second audio thread, which has dropouts and is hidden from the echo canceller.
+    // At any rate but the device's, Firefox uses a second audio thread, whose output its echo canceller does not see.
     const context = (this.context = new AudioContext({ latencyHint: "balanced" }));
     const gain = () => context.createGain();
     const { input, leveller, bypass, voice } = (this.#nodes = { input: gain(), leveller: gain(), bypass: gain(), voice: gain() });
