@@ -9,8 +9,10 @@ type Capability int
 const (
 	// CapabilityMin is the capability of ReleaseMin. Gossip refuses a peer that has less.
 	CapabilityMin Capability = 13
+	// CapabilityShows adds recovery links, kept replays, cuts, and a series' own title.
+	CapabilityShows Capability = 14
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent Capability = 13
+	CapabilityCurrent = CapabilityShows
 )
 
 // ReleaseMin is the oldest release that can share a mesh with this version.
