@@ -27,6 +27,7 @@ type (
 		External    string     `query:"externalId" maxLength:"512" example:"lesson-42" doc:"Only rooms with this external ID."`
 		Replay      string     `query:"replay" enum:"true,false" example:"true" doc:"Only rooms that have a public replay (true), or only rooms that have none (false). Both values omit cancelled rooms."`
 		Hosts       []string   `query:"host,explode" maxItems:"100" example:"[\"g_7h2k9m4p\"]" doc:"Only rooms of these hosts. Repeat the parameter for each host. A public replay belongs to the user who published it."`
+		OnStage     bool       `query:"onStage" example:"true" doc:"With host, also list the live rooms in which one of those users is on stage."`
 		Mine        bool       `query:"mine" example:"true" doc:"Only the caller's own rooms and recordings, including unlisted and private ones. Requires a token."`
 		Order       listOrder  `query:"order" enum:"suggested,agenda" example:"suggested" doc:"Sort order. suggested requires state=live and ranks rooms by the caller's languages, then by listener count, with some new rooms mixed in. agenda requires host or mine, and lists live, scheduled and ended rooms in that order; without mine, it omits ended rooms that have no public replay. By default, scheduled rooms are sorted soonest first and all others newest first."`
 		Languages   []string   `query:"languages" maxItems:"16" example:"[\"pt-BR\",\"en\"]" doc:"The caller's languages (RFC 5646), for order=suggested."`
@@ -125,7 +126,7 @@ func (a *API) lobbyQuery(x *exchange, in *listCall) (lobby.Query, error) {
 	if in.Order == agenda && !in.Mine && len(in.Hosts) == 0 {
 		return lobby.Query{}, fmt.Errorf("order: %w: agenda requires host or mine", room.ErrInvalid)
 	}
-	f := lobby.Filter{Mine: in.Mine}
+	f := lobby.Filter{Mine: in.Mine, OnStage: in.OnStage}
 	if in.Replay != "" {
 		f.Replay = new(in.Replay == "true")
 	}
@@ -160,6 +161,9 @@ func (in *listCall) nextLink(cursor string) string {
 		if v != "" {
 			q.Set(name, v)
 		}
+	}
+	if in.OnStage {
+		q.Set("onStage", "true")
 	}
 	if in.Mine {
 		q.Set("mine", "true")

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 )
@@ -45,4 +46,26 @@ func TestLobbyFilters(t *testing.T) {
 
 	n.do(replay, "ada", room.WithdrawConsent{}) // the only speaker withdraws
 	lists("replay=true", "", "")
+}
+
+func TestLobbyListsRoomsOfSpeakers(t *testing.T) {
+	n := newNode(t, "us-east-1", new(eventlog.Memory))
+	ada, speakers, path := bearer(t, "ada", nil), []string{"s1", "s2", "s3", "s4", "s5", "s6"}, ""
+	for _, visibility := range []string{"unlisted", "public"} {
+		path = n.want(201, "POST", "/v1/rooms", ada, fmt.Sprintf(`{"title":%q,"visibility":%[1]q}`, visibility)).header.Get("Location")
+		for _, u := range speakers {
+			n.want(200, "POST", path+"/requests", bearer(t, rotunda.UserID(u), nil), "")
+			n.want(200, "POST", path+"/requests/"+u+"/approve", ada, "")
+		}
+	}
+	lists := func(query, want string) {
+		t.Helper()
+		waitFor(t, query+" lists "+want, func() bool { return titles(n.want(200, "GET", "/v1/rooms?order=agenda&"+query, "", "")) == want })
+	}
+	for _, u := range speakers {
+		lists("onStage=true&host="+u, "public")
+		lists("host="+u, "")
+	}
+	n.want(200, "PUT", path+"/participants/s6/role", ada, `{"role":"listener"}`)
+	lists("onStage=true&host=s6", "")
 }

@@ -17,6 +17,8 @@ type Filter struct {
 	Replay *bool            // only rooms that have a public replay, or only rooms that have none
 	Hosts  []rotunda.UserID // only rooms of these hosts; a public replay belongs to its publisher
 	Mine   bool             // only rooms that the caller hosts, or whose recording the caller owns
+
+	OnStage bool // Hosts also selects the live rooms in which those users are on stage
 }
 
 // Where returns the query with the filter f.
@@ -75,7 +77,11 @@ func (q Query) passesFilter(e *Entry) bool {
 	case f.Mine && (!q.caller.owns(e) || e.erased()):
 		return false
 	}
-	return len(f.Hosts) == 0 || slices.Contains(f.Hosts, cmp.Or(e.Publisher, e.Host))
+	return len(f.Hosts) == 0 || slices.Contains(f.Hosts, cmp.Or(e.Publisher, e.Host)) || f.OnStage && slices.ContainsFunc(f.Hosts, e.hasSpeaker)
+}
+
+func (e *Entry) hasSpeaker(u rotunda.UserID) bool {
+	return slices.Contains(e.MoreSpeakers, u) || slices.ContainsFunc(e.Faces, func(f room.Face) bool { return f.User == u })
 }
 
 // erased reports whether the room was erased. Every other room has a title.

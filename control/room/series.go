@@ -198,7 +198,7 @@ func (s *State) summarizeSeries(v *Summary) {
 	if s.Series.Seed == "" {
 		return
 	}
-	b, err := json.Marshal([]any{v.Faces, v.Queue, s.Series.Repeat, `"faces":,"queue":,"repeat":,"series":`, s.Series.ID()})
+	b, err := json.Marshal([]any{v.Faces, v.MoreSpeakers, v.Queue, s.Series.Repeat, `"faces":,"moreSpeakers":,"queue":,"repeat":,"series":`, s.Series.ID()})
 	if err == nil && s.barred("", "")+len(b) <= barsMax {
 		v.Series, v.Repeat = s.Series.ID(), s.Series.Repeat
 	}

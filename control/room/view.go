@@ -340,6 +340,8 @@ type Summary struct {
 	// Faces and Queue are what a list shows of a live room besides. Logs of older versions have neither.
 	Faces []Face `json:"faces,omitempty" nullable:"false" doc:"The first four users who joined the stage, excluding the host."`
 	Queue *Wait  `json:"queue,omitempty" doc:"The length of the speaker queue and the estimated wait. Omitted if the queue is empty."`
+	// MoreSpeakers lets followers find the speakers who are not among Faces.
+	MoreSpeakers []rotunda.UserID `json:"moreSpeakers,omitempty" nullable:"false" doc:"The next 16 users on stage after faces." example:"[\"g_7h2k9m4p\"]"`
 	// Barred are the people whom this room's host has banned from all of their rooms. A node refuses them in every room of
 	// that host (Actor.Barred).
 	Barred []Bar `json:"barred,omitempty" nullable:"false" doc:"The users who are banned from all rooms of a host. Listeners do not see this."`
@@ -358,15 +360,20 @@ type Face struct {
 // facesMax is how many others than the host a summary names.
 const facesMax = 4
 
+// moreSpeakersMax is how many further speakers a summary lists by ID.
+const moreSpeakersMax = 16
+
 // faces lists those who have been on stage longest, without the host and the interpreters.
-func (s *State) faces() []Face {
+func (s *State) faces() (out []Face, more []rotunda.UserID) {
 	others := slices.DeleteFunc(s.Stage(), func(p Participant) bool { return p.User == s.Host || s.Interprets(p.User) != "" })
 	slices.SortStableFunc(others, func(a, b Participant) int { return a.Since.Compare(b.Since) })
-	var out []Face
 	for _, p := range others[:min(len(others), facesMax)] {
 		out = append(out, Face{p.User, p.Name})
 	}
-	return out
+	for _, p := range others[len(out):min(len(others), facesMax+moreSpeakersMax)] {
+		more = append(more, p.User)
+	}
+	return out, more
 }
 
 // summarizeStage adds who is on stage and who waits for it, as far as the room's bars leave space for them: a summary has to fit the log.
@@ -380,8 +387,12 @@ func (s *State) summarizeStage(v *Summary) {
 	if w := s.Wait(); w.Waiting > 0 && fits(w) {
 		v.Queue = &w
 	}
-	if faces := s.faces(); len(faces) > 0 && fits(faces) {
+	faces, more := s.faces()
+	if len(faces) > 0 && fits(faces) {
 		v.Faces = faces
+	}
+	if len(more) > 0 && fits(map[string]any{"moreSpeakers": more}) {
+		v.MoreSpeakers = more
 	}
 }
 
@@ -409,6 +420,7 @@ func (s *State) Summary() Summary {
 // Clone returns a copy that shares nothing with v.
 func (v Summary) Clone() Summary {
 	v.Tags, v.Barred, v.Regions, v.Faces = slices.Clone(v.Tags), slices.Clone(v.Barred), slices.Clone(v.Regions), slices.Clone(v.Faces)
+	v.MoreSpeakers = slices.Clone(v.MoreSpeakers)
 	if v.Queue != nil {
 		w := *v.Queue
 		v.Queue = &w
