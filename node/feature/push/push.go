@@ -21,6 +21,8 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/delivery"
@@ -87,6 +89,7 @@ type Notifier struct {
 	services map[webpush.Service]*service // never changed after New
 	peers    delivery.Peers               // set by Run
 	key      keyCache
+	counts   *lru.Cache[rotunda.UserID, followerCount]
 	refusals refusedOrigins
 	writing  [buckets]wait.Mutex // keeps this node's writes to one bucket from conflicting
 }
@@ -105,6 +108,7 @@ func New(cfg Config) *Notifier {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.StorageMax = cmp.Or(cfg.StorageMax, DefaultStorageMax)
 	n := &Notifier{cfg: cfg, client: delivery.NewClient(cfg.Network, cfg.Networks, parallelMax), services: map[webpush.Service]*service{}}
+	n.counts, _ = lru.New[rotunda.UserID, followerCount](countsCached) // fails only for a size below 1
 	for _, name := range cfg.Services {
 		n.services[name] = &service{name: name, slots: make(chan struct{}, parallelMax), retrying: map[string]int{}}
 	}

@@ -23,6 +23,9 @@ var (
 	followsPerAddress = api.Rate{PerSecond: 2, Burst: 2000}
 )
 
+// countsPerUser limits the requests for the number of followers.
+var countsPerUser = api.Rate{PerSecond: 1, Burst: 200}
+
 type (
 	pushKeyBody struct {
 		Key string `json:"key" example:"BP4z9KsN6nGRTbVYI_c7VJSPQTBtkgcy27mlmlMoZIIgDll6e3vCYLocInmYWAmS6TlzAC8wEqKK6PBru3jl7A8" doc:"The VAPID public key in base64url. Pass it to PushManager.subscribe as applicationServerKey."`
@@ -125,6 +128,15 @@ func (a *routes) register() {
 		Edge:  api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, u rotunda.UserID, in *removeReminderCall) (Following, error) {
 		return a.notifier.RemoveReminder(ctx, u, rotunda.RoomID(in.ID))
+	})
+	api.Register(a, api.Operation{
+		ID: "getFollowers", Method: http.MethodGet, Path: "/v1/followers", Tag: pushTag, Summary: "Count your followers",
+		About:      "The response does not say who they are.",
+		NeedsToken: true, Rate: api.NewLimiter(countsPerUser), Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
+	}, func(ctx context.Context, _ *struct{}) (*api.BodyOf[Followers], error) {
+		f, err := a.notifier.Followers(ctx, api.ClaimsOf(ctx).User)
+		return &api.BodyOf[Followers]{Body: f}, err
 	})
 	a.registerSubscriptions(perUser, perAddress)
 }
