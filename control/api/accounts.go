@@ -7,5 +7,6 @@ func (a accounts) register() {
 	a.registerProfiles()
 	a.registerSignIn()
 	a.registerGuests()
+	a.registerRecovery()
 	a.registerHostToken()
 }

@@ -211,7 +211,7 @@ func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer,
 func (a accounts) touchProfile(ctx context.Context, user rotunda.UserID, name string) {
 	p, ok := a.profileOf(ctx, user)
 	until, renamed := a.profileEnd(user), p.Name != "" && p.Name != name
-	if !ok || !renamed && until.Sub(p.Until) < profileRefresh || a.cfg.People.Banned(user) {
+	if !ok || !renamed && (p.Kept || until.Sub(p.Until) < profileRefresh) || a.cfg.People.Banned(user) {
 		return
 	}
 	if _, err := a.cfg.People.EditProfile(ctx, user, until, func(p *people.Profile) {
@@ -280,19 +280,28 @@ func (a accounts) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGue
 	return &signOutGuestResponse{SetCookie: a.setCookie(ctx, refreshCookie, "")}, nil
 }
 
-// createTransfer requires the cookies as well as the bearer token. Otherwise a leaked bearer token, which expires within
-// hours, could be turned into months of access.
-func (a accounts) createTransfer(ctx context.Context, in *cookieCall) (*BodyOf[transferBody], error) {
+// checkOwnBrowser is like guestKeys, and checks that the cookies belong to the caller. Otherwise a leaked bearer token, which
+// expires within hours, could be turned into months of access.
+func (a accounts) checkOwnBrowser(ctx context.Context, cookies string) (*keys, error) {
 	k, err := a.guestKeys()
 	if err != nil {
 		return nil, err
 	}
-	who, secret := ClaimsOf(ctx), a.browserSecret(ctx, in.Cookies)
-	refresh, ok := a.refreshClaims(ctx, in.Cookies)
+	who, secret := ClaimsOf(ctx), a.browserSecret(ctx, cookies)
+	refresh, ok := a.refreshClaims(ctx, cookies)
 	signedIn := ok && refresh.User == who.User && a.cfg.People.Check(ctx, refresh) == nil
 	if !signedIn && (secret == "" || guestOf(secret) != who.User) {
 		return nil, fmt.Errorf("%w: this browser is not signed in as that guest", room.ErrForbidden)
 	}
+	return k, nil
+}
+
+func (a accounts) createTransfer(ctx context.Context, in *cookieCall) (*BodyOf[transferBody], error) {
+	k, err := a.checkOwnBrowser(ctx, in.Cookies)
+	if err != nil {
+		return nil, err
+	}
+	who := ClaimsOf(ctx)
 	c, err := a.newClaims(who.User, who.Name)
 	if err != nil {
 		return nil, err
@@ -302,16 +311,25 @@ func (a accounts) createTransfer(ctx context.Context, in *cookieCall) (*BodyOf[t
 	return &BodyOf[transferBody]{transferBody{raw, c.Expires}}, err
 }
 
-func (a accounts) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnswer, error) {
+// checkMayRedeem is like guestKeys, and checks that a request may sign its browser in as another guest.
+func (a accounts) checkMayRedeem(ctx context.Context, contentType, cookies string) (*keys, error) {
 	// Another origin cannot send this type together with credentials, so it cannot sign the browser in (login CSRF).
-	if !strings.HasPrefix(strings.ToLower(in.ContentType), "application/json") {
+	if !strings.HasPrefix(strings.ToLower(contentType), "application/json") {
 		return nil, fmt.Errorf("%w: the Content-Type must be application/json", room.ErrInvalid)
 	}
 	k, err := a.guestKeys()
 	if err != nil {
 		return nil, err
 	}
-	if err := a.checkNotBanned(ctx, in.Cookies); err != nil {
+	if secret := a.browserSecret(ctx, cookies); secret != "" && a.cfg.People.Banned(guestOf(secret)) {
+		return nil, people.ErrBanned
+	}
+	return k, a.checkNotBanned(ctx, cookies)
+}
+
+func (a accounts) redeemTransfer(ctx context.Context, in *redeemCall) (*guestAnswer, error) {
+	k, err := a.checkMayRedeem(ctx, in.ContentType, in.Cookies)
+	if err != nil {
 		return nil, err
 	}
 	invalid := fmt.Errorf("%w: the transfer token is invalid, has expired or has already been used", room.ErrForbidden)

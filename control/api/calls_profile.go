@@ -76,7 +76,8 @@ func (a accounts) registerProfiles() {
 	})
 	Register(a, Operation{
 		ID: "editProfile", Method: http.MethodPatch, Path: me, Tag: tag, Summary: "Update your profile",
-		About: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit.", NeedsToken: true, Errors: WriteErrors,
+		About:      "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit, unless they have a recovery key.",
+		NeedsToken: true, Errors: WriteErrors,
 		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, in *BodyOf[profileBody]) (*BodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) {
@@ -88,7 +89,7 @@ func (a accounts) registerProfiles() {
 	})
 	Register(a, Operation{
 		ID: "forgetProfile", Storage: Personal, Method: http.MethodDelete, Path: me, Tag: tag, Summary: "Delete your profile",
-		About:      "Also deletes your audio from all recordings, on all nodes within a minute.",
+		About:      "Also deletes your recovery key, and your audio from all recordings, on all nodes within a minute.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {
@@ -110,7 +111,7 @@ func (a accounts) registerProfiles() {
 	})
 	Register(a, Operation{
 		ID: "signOut", Storage: Personal, Method: http.MethodPost, Path: me + "/sign-out", Tag: tag, Summary: "Sign out everywhere",
-		About:      "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens.",
+		About:      "Revokes every token issued to the caller so far, on all nodes. This includes a guest's refresh and transfer tokens, but not their recovery key.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: WriteErrors,
 		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, _ *struct{}) (*EmptyResponse, error) {

@@ -194,6 +194,7 @@ var rules = []rule{
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},
 	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
 	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider is unavailable", retry: 5 * time.Second},
+	{err: errNoRecovery, status: 503, slug: "upgrading", title: "Recovery keys are available once every core node is upgraded", retry: 5 * time.Second},
 	{err: people.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
 	{err: delivery.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
 	{err: delivery.ErrUnknownOutcome, status: 504, slug: "outcome-unknown", title: "The change may or may not have been saved; check before you retry", retry: 2 * time.Second},

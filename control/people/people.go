@@ -65,6 +65,7 @@ type Profile struct {
 	Until  time.Time      `json:"until,omitzero"`   // a guest's: forgotten then
 
 	PodcastEmail string `json:"podcastEmail,omitempty"` // published only in the user's podcast feed
+	Kept         bool   `json:"kept,omitempty"`         // the guest has a recovery key, so the profile does not expire
 }
 
 func (p Profile) expired(now time.Time) bool { return !p.Until.IsZero() && p.Until.Before(now) }

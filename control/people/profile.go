@@ -24,13 +24,23 @@ const (
 	writesKept, writeIDLen = 4, 12
 )
 
-// EditProfile changes a user's profile. until is when it expires, or zero for never. Errors: ErrInvalid, ErrFull,
-// ErrUnavailable, ErrUnknownOutcome.
+// EditProfile changes a user's profile. until is when it expires, or zero for never. It is ignored for a kept profile.
+// Errors: ErrInvalid, ErrFull, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) EditProfile(ctx context.Context, u rotunda.UserID, until time.Time, edit func(*Profile)) (Profile, error) {
 	id := factID(ctx, FactProfile)
+	var recoverable time.Time
+	if isGuest(u) && !s.Deleted(u).IsZero() { // an operator's deletion removes Kept, but not the recovery key
+		var err error
+		if recoverable, err = s.RecoveryKeyCreated(ctx, u); err != nil {
+			return Profile{}, err
+		}
+	}
 	apply := func(p Profile) (Profile, error) {
 		edit(&p)
 		p.Until = until.UTC()
+		if p.Kept = p.Kept || !recoverable.IsZero(); p.Kept {
+			p.Until = time.Time{}
+		}
 		return p.checked()
 	}
 	var p Profile
@@ -123,8 +133,8 @@ func (s *Store) editInStream(ctx context.Context, id string, row profileRow, app
 	return *f.Profile, nil
 }
 
-// Forget deletes a user's profile. If by is that user, their audio is also deleted from recordings. Errors: ErrUnavailable,
-// ErrUnknownOutcome.
+// Forget deletes a user's profile. If by is that user, their recovery key and their recorded audio are also deleted.
+// Errors: ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Forget(ctx context.Context, by, u rotunda.UserID) error {
 	_, err := s.write(ctx, FactForgotten, func(st *State, now time.Time) (Fact, error) {
 		if last := st.deletedAt(u); !now.After(last) { // otherwise a row that was written since would not be void

@@ -171,11 +171,18 @@ func (s *Store) moveSignOutBatch(ctx context.Context, users []rotunda.UserID, at
 
 // sweepSignOuts deletes the expired sign-outs of guests in one bucket.
 func (s *Store) sweepSignOuts(ctx context.Context, bucket byte) error {
-	return eventlog.ScanAll(ctx, s.table, signOutBucket(bucket), eventlog.RowsMax, func(rows []eventlog.Row) error {
+	return s.deleteRows(ctx, signOutBucket(bucket), func(row eventlog.Row) bool {
+		var at time.Time
+		return at.UnmarshalText(row.Value) == nil && signOutExpired(userOfKey(row.Key), at, s.cfg.Now())
+	})
+}
+
+// deleteRows deletes the obsolete rows that have a prefix.
+func (s *Store) deleteRows(ctx context.Context, prefix string, obsolete func(eventlog.Row) bool) error {
+	return eventlog.ScanAll(ctx, s.table, prefix, eventlog.RowsMax, func(rows []eventlog.Row) error {
 		var update eventlog.Update
 		for _, row := range rows {
-			var at time.Time
-			if at.UnmarshalText(row.Value) == nil && signOutExpired(userOfKey(row.Key), at, s.cfg.Now()) {
+			if obsolete(row) {
 				update.If, update.Delete = append(update.If, row), append(update.Delete, row.Key)
 			}
 		}

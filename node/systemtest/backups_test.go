@@ -29,6 +29,7 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	m := startRealNodes(t, 1, meshtest.AllowRecording, node.Features()...)
 	read := awaitEveryFeature(meshtest.UseEveryFeature(t, m))
 	before := read()
+	guest, key := m.Nth(0).GuestWithRecoveryKey("Gil")
 	status, file := m.Nth(0).AdminRequest("GET", "/v1/log/backup", nil)
 	if status != http.StatusOK {
 		t.Fatalf("backup: %d %s", status, file)
@@ -44,6 +45,7 @@ func TestEveryFeatureSurvivesARestore(t *testing.T) {
 	}
 	m.Await("the lobby lists the room", func() bool { return len(m.Nth(0).Parts().Control.Rooms()) == 1 })
 	wantSameReads(t, before, read())
+	m.Nth(0).WantRecovery(guest, key)
 }
 
 // Both machines of a mesh are destroyed with their keys. The backup of the first has everything, although only the second had the
@@ -54,6 +56,7 @@ func TestEveryFeatureSurvivesTheLossOfAllMachines(t *testing.T) {
 	r := meshtest.UseEveryFeature(t, m)
 	read, cfg := awaitEveryFeature(r), m.Nth(0).Config()
 	before := read()
+	guest, key := m.Nth(0).GuestWithRecoveryKey("Gil")
 	m.Await("the second node has all audio", func() bool {
 		state, _ := os.ReadFile(filepath.Join(m.Nth(1).Data, "recordings", string(r.ID), "state.json"))
 		return bytes.Contains(state, []byte(meshtest.FirstNode))
@@ -83,6 +86,7 @@ func TestEveryFeatureSurvivesTheLossOfAllMachines(t *testing.T) {
 	staged.Discard()
 	m.Restart(m.Nth(0))
 	wantSameReads(t, before, read())
+	m.Nth(0).WantRecovery(guest, key)
 }
 
 // awaitEveryFeature returns a function that reads, at the first node, what each feature has stored about the room.

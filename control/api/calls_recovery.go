@@ -1,0 +1,100 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+	"rotunda/control/people"
+	"rotunda/control/room"
+)
+
+var errNoRecovery = errors.New("a core node does not support recovery keys")
+
+type (
+	recoveryStatusBody struct {
+		Created time.Time `json:"created,omitzero" required:"false" example:"2026-11-24T00:00:00Z" doc:"When the key was created. Omitted if there is none."`
+	}
+	recoveryBody struct {
+		Key     string    `json:"key" example:"recovery.eyJzdWIi…" doc:"The recovery key. Anyone who redeems it becomes this guest."`
+		Created time.Time `json:"created" example:"2026-11-24T00:00:00Z" doc:"When the key was created."`
+	}
+	recoverBody struct {
+		Key string `json:"key" minLength:"1" maxLength:"4096" example:"recovery.eyJzdWIi…" doc:"The recovery key."`
+	}
+	recoverCall struct {
+		ContentType string `header:"Content-Type" hidden:"true"`
+		Cookies     string `header:"Cookie" hidden:"true"`
+		Body        recoverBody
+	}
+)
+
+func (a accounts) registerRecovery() {
+	const tag, path = "People", "/v1/guests/recovery"
+	Register(a, Operation{
+		ID: "getGuestRecovery", Method: http.MethodGet, Path: path, Tag: tag, Summary: "Check whether you have a recovery key",
+		About:      "The key itself cannot be read, because the mesh stores only its hash.",
+		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusServiceUnavailable},
+		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
+	}, func(ctx context.Context, _ *struct{}) (*BodyOf[recoveryStatusBody], error) {
+		created, err := a.cfg.People.RecoveryKeyCreated(ctx, ClaimsOf(ctx).User)
+		return &BodyOf[recoveryStatusBody]{recoveryStatusBody{created}}, err
+	})
+	Register(a, Operation{
+		ID: "createGuestRecovery", Method: http.MethodPost, Path: path, Tag: tag, Summary: "Create or replace your recovery key",
+		About: "Returns a key that works until the guest replaces it or deletes their profile. The request needs both the guest's bearer " +
+			"token and the browser's cookies.", Status: http.StatusCreated, NeedsToken: true, Errors: WriteErrors,
+		Edge: Redirect, Tokens: UserTokens, Audit: NotAudited,
+	}, a.createRecovery)
+	Register(a, Operation{
+		ID: "redeemGuestRecovery", Method: http.MethodPost, Path: path + "/redeem", Tag: tag, Summary: "Sign in with a recovery key",
+		About:      "Signs this browser in as the key's guest. The key remains valid. Ask the user for confirmation first, and never send a key to an edge.",
+		perAddress: true, Rate: a.limits.signIns, Errors: WriteErrors,
+		Edge: Redirect, Tokens: NoTokens, Audit: NotAudited,
+	}, a.redeemRecovery)
+}
+
+// lacksRecovery reports whether m is a running core node that would refuse a recovery key, and let its guest's profile expire.
+func lacksRecovery(m rotunda.Member) bool {
+	return !m.Edge && m.State.Up() && m.Capability != 0 && m.Capability < rotunda.CapabilityShows
+}
+
+func (a accounts) createRecovery(ctx context.Context, in *cookieCall) (*BodyOf[recoveryBody], error) {
+	if _, err := a.checkOwnBrowser(ctx, in.Cookies); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(a.cfg.Mesh.Members(), lacksRecovery) {
+		return nil, errNoRecovery
+	}
+	secret, err := a.newSecret()
+	if err != nil {
+		return nil, err
+	}
+	who := ClaimsOf(ctx)
+	key := token.RecoveryKey(token.RecoveryOwner{User: who.User, Name: who.Name}, secret)
+	created, err := a.cfg.People.SetRecoveryKey(ctx, who, key)
+	if err != nil {
+		return nil, err
+	}
+	return &BodyOf[recoveryBody]{recoveryBody{key, created}}, nil
+}
+
+func (a accounts) redeemRecovery(ctx context.Context, in *recoverCall) (*guestAnswer, error) {
+	k, err := a.checkMayRedeem(ctx, in.ContentType, in.Cookies)
+	if err != nil {
+		return nil, err
+	}
+	c, err := a.cfg.People.Recover(ctx, in.Body.Key)
+	if errors.Is(err, people.ErrRevoked) {
+		return nil, fmt.Errorf("%w: the recovery key is invalid or has been replaced", room.ErrForbidden)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a.resumeGuest(ctx, k, c, a.browserSecret(ctx, in.Cookies))
+}
