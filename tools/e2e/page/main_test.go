@@ -38,6 +38,8 @@ var long = []string{
 	"TestTCPLoadBalancer", "TestOnlyPort443", "TestTURNThroughAProxy", "TestListeningThroughTURN", "TestPlainHTTPSharesTheMediaPort",
 	// TestPageAsksFollowerForName, TestPageRecurringRoom and node/feature/push.
 	"TestAudienceComesBack", "TestPushInFirefox", "TestFollowAndRemind",
+	// TestPageGuestIdentity, TestPageHostProfile, linkify.test.ts and control/api.
+	"TestPageRecoveryLink", "TestPageFollowsASpeaker",
 	// TestPagePublicClient, TestPageReactExample and TestPageInBackground.
 	"TestExamplePages", "TestExampleBackends", "TestSystemMediaControls",
 	// TestPageCaptions, and the stories about recognizers, residency and waiting lines in node/meshtest.

@@ -1,4 +1,4 @@
-import type { Identity } from "./api.ts";
+import type { Api, Identity } from "./api.ts";
 import { readProblem } from "./problem.ts";
 
 /** A token that signs a guest in on another device. */
@@ -20,9 +20,25 @@ export async function createTransfer(token: string): Promise<Transfer> {
   return (await call("POST", "/v1/guests/transfers", token)).json() as Promise<Transfer>;
 }
 
-/** redeemTransfer signs this browser in as the guest who created the transfer. */
+/** recoveryCreated returns when the user's recovery key was created, or undefined if they have none. */
+export async function recoveryCreated(api: Pick<Api, "request">): Promise<string | undefined> {
+  return (await api.request<{ created?: string }>("GET", "/v1/guests/recovery")).created;
+}
+
+/** createRecoveryKey returns a new recovery key. The previous one stops working. */
+export async function createRecoveryKey(token: string): Promise<string> {
+  return ((await (await call("POST", "/v1/guests/recovery", token)).json()) as { key: string }).key;
+}
+
+/** isRecoveryKey distinguishes a recovery key from a transfer token. Both use the same kind of link. */
+export function isRecoveryKey(transfer: string): boolean {
+  return transfer.startsWith("recovery.");
+}
+
+/** redeemTransfer signs this browser in as the guest who created a transfer token or a recovery key. */
 export async function redeemTransfer(transfer: string): Promise<Identity> {
-  const { user, name, token } = (await (await call("POST", "/v1/guests/transfers/redeem", undefined, { transfer })).json()) as Identity;
+  const [kind, body] = isRecoveryKey(transfer) ? ["recovery", { key: transfer }] : ["transfers", { transfer }];
+  const { user, name, token } = (await (await call("POST", `/v1/guests/${kind}/redeem`, undefined, body)).json()) as Identity;
   return { user, name, token };
 }
 

@@ -29,6 +29,12 @@ export class PushApi {
     return this.#following("GET", "/v1/following");
   }
 
+  /** followers returns the user's number of followers. A node counts a large audience over several requests. */
+  async followers(): Promise<number> {
+    const { count, incomplete } = await this.#api.request<{ count: number; incomplete?: boolean }>("GET", "/v1/followers");
+    return incomplete ? this.followers() : count;
+  }
+
   setFollowed(host: string, followed: boolean): Promise<Following> {
     return this.#following(followed ? "PUT" : "DELETE", `/v1/following/hosts/${encodeURIComponent(host)}`);
   }

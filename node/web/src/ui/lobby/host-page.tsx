@@ -7,6 +7,8 @@ import { following } from "../../client/room/following.ts";
 import "../../style/host-page.css";
 import { text } from "../../text/text.ts";
 import { Avatar } from "../shared/avatar.tsx";
+import { Bio } from "../shared/bio.tsx";
+import { FollowerCount } from "./followers.tsx";
 import { Cards } from "./cards.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { FollowButton } from "../shared/follow.tsx";
@@ -118,6 +120,7 @@ function Content({ host, name, open }: { host: Host; name: string; open: (sheet:
   return (
     <>
       <Head profile={host} name={name}>
+        {own && <FollowerCount />}
         <div class="actions start">
           {own && (
             <button type="button" class="plain" onClick={() => open("profile")}>
@@ -155,7 +158,9 @@ function Head({ profile, name, children }: { profile: Profile; name: string; chi
         </h1>
         {profile.bio && (
           <p class="host-bio">
-            <bdi>{profile.bio}</bdi>
+            <bdi>
+              <Bio bio={profile.bio} />
+            </bdi>
           </p>
         )}
         <FollowButton host={profile.user} name={name} />

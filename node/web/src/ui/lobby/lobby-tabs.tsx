@@ -1,9 +1,11 @@
 import { Fragment, type JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
+import { isGuest } from "../../client/core/api.ts";
 import { following } from "../../client/room/following.ts";
 import { lobbyOf } from "../../client/room/lobby.ts";
 import { text } from "../../text/text.ts";
 import { Cards } from "./cards.tsx";
+import { FollowerCount } from "./followers.tsx";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { ListStatus, More, type Rooms, useRooms } from "./room-list.tsx";
 
@@ -11,9 +13,10 @@ import { ListStatus, More, type Rooms, useRooms } from "./room-list.tsx";
 interface EmptyText {
   title: string;
   lead: string;
+  hint?: string;
 }
 
-/** Following lists the live rooms, scheduled rooms and replays of the hosts that the user follows. */
+/** Following lists the rooms and replays of the followed users, and the live rooms where they speak. */
 export function Following(): JSX.Element {
   const { hosts, loaded } = useStore(following);
   if (hosts.length > 0) return <FollowedRooms hosts={hosts} />;
@@ -33,8 +36,10 @@ export function Replays(): JSX.Element {
 
 /** Mine lists the user's own rooms and recordings, including unlisted and private ones. */
 export function Mine(): JSX.Element {
-  const { identity } = useStore(useApp().state);
-  const empty = { title: text.lists.noRooms, lead: text.lists.noRoomsLead };
+  const { identity, door } = useStore(useApp().state);
+  const guest = identity ? isGuest(identity.user) : door?.guests !== false;
+  const hint = [guest && text.recovery.howToReturn, door?.signIn && (guest || !identity) && text.recovery.orSignIn].filter(Boolean).join(" ");
+  const empty = { title: text.lists.noRooms, lead: text.lists.noRoomsLead, hint };
   if (identity) return <OwnRooms user={identity.user} empty={empty} />;
   return (
     <section class="live">
@@ -45,11 +50,11 @@ export function Mine(): JSX.Element {
 
 function OwnRooms({ user, empty }: { user: string; empty: EmptyText }): JSX.Element {
   const rooms = useRooms((lobby) => lobby.mine(user), 1);
-  return <Agenda rooms={rooms} past={text.lists.past} empty={empty} />;
+  return <Agenda rooms={rooms} past={text.lists.past} empty={empty} head={<FollowerCount key={user} min={1} />} />;
 }
 
 /** Agenda shows one list with a heading for each room state. past is the heading of the ended rooms. */
-function Agenda({ rooms: listed, past, empty }: { rooms: Rooms; past: string; empty: EmptyText }): JSX.Element {
+function Agenda({ rooms: listed, past, empty, head }: { rooms: Rooms; past: string; empty: EmptyText; head?: JSX.Element }): JSX.Element {
   const app = useApp();
   const { search } = useStore(lobbyOf(app).wanted);
   const { rooms, total, more, failed, list } = listed;
@@ -64,6 +69,7 @@ function Agenda({ rooms: listed, past, empty }: { rooms: Rooms; past: string; em
     .filter((group) => group.rooms.length > 0);
   return (
     <section class="live agenda" aria-busy={rooms === null && !failed}>
+      {head}
       <ListStatus {...listed} />
       {rooms?.length === 0 && !failed && <Empty {...(search === "" ? empty : { title: text.lobby.nothing, lead: text.lists.noMatch({ search }) })} />}
       {groups.map((group) => (
@@ -77,11 +83,12 @@ function Agenda({ rooms: listed, past, empty }: { rooms: Rooms; past: string; em
   );
 }
 
-function Empty({ title, lead }: EmptyText): JSX.Element {
+function Empty({ title, lead, hint }: EmptyText): JSX.Element {
   return (
     <div class="empty">
       <p class="empty-title">{title}</p>
       <p class="soft">{lead}</p>
+      {hint && <p class="soft">{hint}</p>}
     </div>
   );
 }

@@ -9,7 +9,7 @@ import { hasWebRTC } from "../../client/media/peer.ts";
 import { playsLive } from "../../client/media/player.ts";
 import { loadInvitation } from "../../client/room/invitations.ts";
 import { text } from "../../text/text.ts";
-import { validToken } from "../settings/devices.tsx";
+import { validToken } from "../settings/guest.ts";
 import { useApp, useCopy } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";

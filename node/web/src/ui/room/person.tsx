@@ -4,9 +4,11 @@ import { isGuest } from "../../client/core/api.ts";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
 import { setsVolume } from "../../client/media/abilities.ts";
+import { following } from "../../client/room/following.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
+import { Bio } from "../shared/bio.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { FollowButton } from "../shared/follow.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
@@ -36,6 +38,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const linked = useHostPage(view);
   const connection = view.bots?.[person.user];
   const bot = connection ?? view.participants[person.user]?.bot ?? view.requests[person.user]?.bot;
+  const followed = useStore(following).hosts.includes(person.user);
   const warnings = view.warnings[person.user]?.count ?? 0;
   return (
     <Dialog title={<bdi translate={false}>{person.name}</bdi>} close={close}>
@@ -49,14 +52,14 @@ export function PersonSheet({ session, view, person, report, close }: { session:
           {connection?.separateVoices && <p>{text.bots.voices}</p>}
           {bio !== "" && (
             <p class="bio" dir="auto">
-              {bio}
+              <Bio bio={bio} />
             </p>
           )}
           {warnings > 0 && <p class="soft">{text.person.warned({ n: warnings })}</p>}
           {linked && role === "host" && <HostLink user={person.user}>{text.hostPage.view}</HostLink>}
         </div>
       </div>
-      {role === "host" && <FollowButton host={person.user} name={person.name} />}
+      {(role === "host" || followed || (onStage(role) && !bot)) && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} />}
       {joined && !self && onStage(role) && setsVolume() && <Loudness session={session} user={person.user} />}
       {joined && !self && moderates(session.role) && outranks(session.role, role) && <Commands session={session} view={view} person={person} role={role} close={close} />}
       {!self && session.me !== undefined && (

@@ -1,9 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import type { App } from "../../app.ts";
 import type { Transfer } from "../../client/core/account.ts";
-import { createTransfer, signOut, transferLinkOf } from "../../client/core/account.ts";
-import { Problem, Said } from "../../client/core/problem.ts";
+import { createTransfer, recoveryCreated, signOut, transferLinkOf } from "../../client/core/account.ts";
 import { notificationsOf } from "../../notifications.ts";
 import "../../style/devices.css";
 import { text } from "../../text/text.ts";
@@ -13,12 +11,8 @@ import { useApp, useBusy, useCopy, useNow } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { QR } from "../room/share.tsx";
-
-/** validToken returns the user's token. Any API call renews the token first if it has expired. */
-export async function validToken(app: App): Promise<string> {
-  await app.api.profile();
-  return app.state.value.identity?.token ?? "";
-}
+import { validToken, withCookies } from "./guest.ts";
+import { newRecoveryKey, RecoveryLink } from "./recovery.tsx";
 
 /** TransferSheet shows the link and QR code that sign the guest in on another device. */
 export function TransferSheet({ close }: { close: () => void }): JSX.Element {
@@ -28,14 +22,7 @@ export function TransferSheet({ close }: { close: () => void }): JSX.Element {
   const now = useNow(5_000);
   const [made, setMade] = useState<Transfer | null>(null);
   const [busy, run] = useBusy();
-  const make = () =>
-    void run(async () => {
-      try {
-        setMade(await createTransfer(await validToken(app)));
-      } catch (error) {
-        throw error instanceof Problem && error.slug === "forbidden" ? new Said(text.devices.noCookies) : error;
-      }
-    });
+  const make = () => void run(async () => setMade(await withCookies(app, createTransfer)));
   useEffect(make, []);
   const link = made && Date.parse(made.expires) > now ? transferLinkOf(origin, made.transfer) : "";
   return (
@@ -60,28 +47,46 @@ export function TransferSheet({ close }: { close: () => void }): JSX.Element {
   );
 }
 
-/** SignOutSheet signs the guest out of this device or of all devices. */
+/**
+ * SignOutSheet signs the guest out of this device or of all devices. A recovery link survives a sign-out, and any of those devices may
+ * have created it. The sheet therefore replaces the link first, and waits until the guest has saved the new one.
+ */
 export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
-  const leave = (everywhere: boolean) =>
-    void run(async () => {
-      await signOut(everywhere ? await validToken(app) : undefined);
-      app.background.stop();
-      app.forget();
-      discardDrafts();
-      await notificationsOf(app).forget();
-      close();
-      app.note(text.devices.signedOut);
-    });
+  const [step, setStep] = useState<"choose" | "unsaved" | "saved" | "failed">("choose");
+  const [key, setKey] = useState("");
+  const leave = async (everywhere: boolean) => {
+    await signOut(everywhere ? await validToken(app) : undefined);
+    app.background.stop();
+    app.forget();
+    discardDrafts();
+    await notificationsOf(app).forget();
+    close();
+    app.note(text.devices.signedOut);
+  };
+  const leaveAll = async () => {
+    try {
+      if (step === "choose" && (await recoveryCreated(app.api))) {
+        setKey(await newRecoveryKey(app));
+        return setStep("unsaved");
+      }
+    } catch {
+      return setStep("failed"); // signing out must remain possible during an outage
+    }
+    await leave(true);
+  };
   return (
     <Dialog title={text.devices.signOut} close={close}>
-      <p>{text.devices.signOutLead}</p>
+      <p aria-live="polite">{key ? text.recovery.replaced : step === "failed" ? text.recovery.notReplaced : text.devices.signOutLead}</p>
+      {key && <RecoveryLink secret={key} onSaved={() => setStep("saved")} />}
       <div class="stack">
-        <button type="button" class="plain" disabled={busy} onClick={() => leave(false)}>
-          {text.devices.signOutHere}
-        </button>
-        <button type="button" class="plain danger-words" disabled={busy} onClick={() => leave(true)}>
+        {step === "choose" && (
+          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => leave(false))}>
+            {text.devices.signOutHere}
+          </button>
+        )}
+        <button type="button" class="plain danger-words" disabled={busy || step === "unsaved"} onClick={() => void run(leaveAll)}>
           {text.devices.signOutAll}
         </button>
       </div>

@@ -1,7 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { OwnProfile } from "../../client/core/api.ts";
-import { claimsOf, isGuest } from "../../client/core/api.ts";
 import { isHeic } from "../../client/core/picture.ts";
 import { Said } from "../../client/core/problem.ts";
 import { text } from "../../text/text.ts";
@@ -11,16 +10,20 @@ import { Dialog, GoBack } from "../shared/dialog.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink } from "../shared/host-link.tsx";
 import { nameMax } from "../shared/name.tsx";
+import { isOwnGuest } from "./guest.ts";
+import { RecoverySheet } from "./recovery.tsx";
 
 /** Side of the square that is uploaded, in pixels: as large as the node keeps it. */
 const pictureSide = 256;
+
+const sheets = { transfer: TransferSheet, recovery: RecoverySheet, "sign-out": SignOutSheet };
 
 /** ProfileSheet is what others see of this person. */
 export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [profile, setProfile] = useState<OwnProfile | null>(null);
   const { identity } = useStore(app.state);
-  const [sheet, open] = useState<"transfer" | "sign-out" | null>(null);
+  const [sheet, open] = useState<keyof typeof sheets | null>(null);
   const [busy, run] = useBusy();
   useEffect(() => {
     void app.attempt(async () => setProfile(await app.api.profile()));
@@ -49,9 +52,9 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
       app.note(text.profile.kept);
     });
   };
-  const inner = sheet === "transfer" ? <TransferSheet close={close} /> : <SignOutSheet close={close} />;
-  if (sheet) return <GoBack.Provider value={() => open(null)}>{inner}</GoBack.Provider>;
-  const guest = identity && isGuest(identity.user) && claimsOf(identity.token).room === "";
+  const Inner = sheet && sheets[sheet];
+  if (Inner) return <GoBack.Provider value={() => open(null)}><Inner close={close} /></GoBack.Provider>;
+  const guest = isOwnGuest(identity);
   return (
     <Dialog title={text.profile.title} close={close}>
       {profile && (
@@ -102,6 +105,9 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
             <>
               <button type="button" class="plain" onClick={() => open("transfer")}>
                 {text.devices.add}
+              </button>
+              <button type="button" class="plain" onClick={() => open("recovery")}>
+                {text.recovery.title}
               </button>
               <button type="button" class="plain" onClick={() => open("sign-out")}>
                 {text.devices.signOut}

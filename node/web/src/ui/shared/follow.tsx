@@ -43,8 +43,8 @@ async function change(app: App, send: (api: PushApi) => Promise<Following>): Pro
   }
 }
 
-/** FollowButton follows or unfollows a host. While the user follows the host, it says whether notifications will arrive. */
-export function FollowButton({ host, name }: { host: string; name: string }): JSX.Element | null {
+/** FollowButton follows or unfollows a host or a speaker. While the user follows them, it says whether notifications will arrive. */
+export function FollowButton({ host, name, speaker = false }: { host: string; name: string; speaker?: boolean }): JSX.Element | null {
   const app = useApp();
   const { identity } = useStore(app.state);
   const { hosts, subscribed, loaded } = useStore(following);
@@ -68,7 +68,7 @@ export function FollowButton({ host, name }: { host: string; name: string }): JS
   };
   const status = (): JSX.Element | null => {
     if (asking || (subscribing && !subscribed)) return <p>{text.follow.enabling}</p>;
-    if (reason === null) return subscribed ? <p>{text.follow.on({ name })}</p> : null;
+    if (reason === null) return subscribed ? <p>{speaker ? text.follow.onSpeaker({ name }) : text.follow.on({ name })}</p> : null;
     return (
       <>
         <p>
