@@ -12,6 +12,7 @@ import { Calendar, Share } from "../shared/icons.tsx";
 import { CancelChoices, ScheduleSheet } from "./schedule.tsx";
 import { SpeakerLink } from "../room/share.tsx";
 import type { StatusProps } from "../room/status.tsx";
+import { RecoveryOffer } from "../settings/recovery.tsx";
 import { ReturnLink } from "./return-link.tsx";
 
 /** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers a reminder to those who have not joined. */
@@ -48,6 +49,7 @@ function Prepare({ session, view, open: openSheet }: StatusProps): JSX.Element {
   return (
     <>
       <ReturnLink session={session} view={view} />
+      {!joined && <RecoveryOffer after="scheduling" />}
       <details class="prepare fold" open={!joined}>
         <summary>{text.schedule.prepare}</summary>
         <div class="prepare-steps">

@@ -7,6 +7,7 @@ import { chaptersEdit, chaptersMax, chapterTitleMax, editable } from "../../clie
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { day, span, text } from "../../text/text.ts";
+import { RecoveryOffer } from "../settings/recovery.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { Cross, Plus } from "../shared/icons.tsx";
@@ -134,6 +135,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
           )}
         </p>
       )}
+      {published && <RecoveryOffer after="publishing" />}
       {asking && (
         <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
           {asking === "public" && <p>{unlisted ? text.replay.unlisted : text.replay.publishLead}</p>}
