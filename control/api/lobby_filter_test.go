@@ -49,7 +49,7 @@ func TestLobbyFilters(t *testing.T) {
 }
 
 func TestLobbyListsRoomsOfSpeakers(t *testing.T) {
-	n := newNode(t, "us-east-1", new(eventlog.Memory))
+	n := newNode(t, "us-east-1", new(eventlog.Memory), nil)
 	ada, speakers, path := bearer(t, "ada", nil), []string{"s1", "s2", "s3", "s4", "s5", "s6"}, ""
 	for _, visibility := range []string{"unlisted", "public"} {
 		path = n.want(201, "POST", "/v1/rooms", ada, fmt.Sprintf(`{"title":%q,"visibility":%[1]q}`, visibility)).header.Get("Location")

@@ -2,6 +2,8 @@ package failover_test
 
 import (
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -30,9 +32,12 @@ func TestRecoveryKeySurvivesRotations(t *testing.T) {
 		}
 
 		s.Stop(edge.Node())
-		s.Stop(core.Node())
-		time.Sleep(366 * 24 * time.Hour)
-		noError(t, core.Boot())
+		for range 2 { // the node renews its certificate in between
+			s.Stop(core.Node())
+			time.Sleep(200 * 24 * time.Hour)
+			noError(t, core.Boot())
+			s.Await("the certificate is renewed", func() bool { _, err := os.Stat(filepath.Join(core.Data, "renewed.crt")); return err == nil })
+		}
 		core.Node().WantRecovery(ada, key)
 	})
 }

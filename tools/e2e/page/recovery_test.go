@@ -36,24 +36,29 @@ func (p *page) copiesRecoveryLink() string {
 func TestPageRecoveryLink(t *testing.T) {
 	url := sharedNode(t).URLs[0]
 	ada, empty := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Empty", bobsVoice.record(t))
+	room := ada.opensRoom(url, "Short waves")
+	ada.speaksUp()
+	host, path := ada.storedGuest(url), "/v1/rooms/"+strings.TrimPrefix(room, "/r/")
+	host.Call("POST", path+"/recording", "", http.StatusOK, nil)
+	bob := openBrowser(t, "Bob", bobsVoice.record(t))
+	bob.open(url + room + "?raw")
+	bob.fill("Your name", "Bob")
+	bob.press("Start listening")
+	bob.hears(adasVoice, true) // an empty recording cannot be published from the page
+	host.Call("POST", path+"/end", "", http.StatusOK, nil)
+
 	ada.open(url + "/?raw")
 	ada.press("Start a room")
 	ada.fill("Room title", "Tides")
 	ada.click(`//label[normalize-space(.)="Later"]//input`, "Later")
-	ada.fill("Your name", "Ada")
 	ada.press("Schedule room")
 	ada.sees("Get a recovery link")
 	ada.screen("recovery-offer")
 	ada.press("No thanks")
 	ada.until("no longer sees the offer", `!document.querySelector(".recovery-offer")`, e2e.Patience)
 
-	host := ada.storedGuest(url)
-	var past struct{ ID string }
-	host.Call("POST", "/v1/rooms", `{"title":"Short waves"}`, http.StatusCreated, &past)
-	host.Call("POST", "/v1/rooms/"+past.ID+"/recording", "", http.StatusOK, nil)
-	host.Call("POST", "/v1/rooms/"+past.ID+"/end", "", http.StatusOK, nil)
-	host.Call("PATCH", "/v1/rooms/"+past.ID+"/recording", `{"access":"public"}`, http.StatusOK, nil)
-	ada.open(url + "/r/" + past.ID)
+	host.Call("PATCH", path+"/recording", `{"access":"public"}`, http.StatusOK, nil)
+	ada.open(url + room)
 	ada.sees("Get a recovery link")
 	ada.screen("recovery-published")
 	ada.press("Get a recovery link")
