@@ -41,6 +41,7 @@ export class PageApi extends Api {
     const headers: Record<string, string> = known === "" ? {} : { "If-None-Match": known };
     const response = await withAdded((added) => {
       const query = new URLSearchParams([...(state ? [["state", state]] : []), ["limit", String(limit)], ...filter]);
+      if (!added) query.delete("onStage");
       const more = added ? { q: search, ...(languages ? { order: "suggested", languages: languages.join(",") } : {}) } : {};
       for (const [name, value] of Object.entries({ tag, cursor, ...more })) if (value !== "") query.set(name, value);
       return this.ask(`/v1/rooms?${query}`, { headers, signal: AbortSignal.timeout(timeoutMs), cache: "no-store" });

@@ -2,7 +2,6 @@ import type { Listing, Summary } from "../core/api.ts";
 import type { Page } from "../core/listing.ts";
 import { pagesWith, replaced, roomsOf } from "../core/listing.ts";
 import type { PageApi } from "../core/page-api.ts";
-import { Problem } from "../core/problem.ts";
 import { Store } from "../core/store.ts";
 
 /** The page size of a listing, and the smaller one for previews such as "Just ended". */
@@ -117,20 +116,11 @@ export class Lobby {
     );
   }
 
-  /** rooms requests a page. During a rolling upgrade, an older node refuses the parameter onStage. */
-  #rooms(listing: Listing): ReturnType<PageApi["rooms"]> {
-    return this.#api.rooms(listing).catch((error: unknown) => {
-      const filter = listing.filter?.filter(([name]) => name !== "onStage");
-      if (!(error instanceof Problem && error.status === 422) || !filter || filter.length === listing.filter?.length) throw error;
-      return this.#api.rooms({ ...listing, filter });
-    });
-  }
-
   #cached(selection: Listing, user = ""): RoomList {
     const { tag, search } = this.wanted.value;
     const listing: Listing = { tag, search, limit: pageSize, ...selection };
     const key = JSON.stringify([listing, user]);
-    const list = this.#lists.get(key) ?? new RoomList((cursor, known) => this.#rooms({ ...listing, cursor, known }));
+    const list = this.#lists.get(key) ?? new RoomList((cursor, known) => this.#api.rooms({ ...listing, cursor, known }));
     this.#lists.delete(key);
     this.#lists.set(key, list);
     for (const old of [...this.#lists.keys()].slice(0, -listsMax)) this.#lists.delete(old);
