@@ -98,9 +98,9 @@ export class Lobby {
     return this.ended(true, pageSize);
   }
 
-  /** following returns the live rooms, scheduled rooms and replays of the last hostsMax of the hosts. There must be at least one. */
+  /** following returns the rooms and replays of the last hostsMax of the users, and the live rooms where they speak. There must be at least one. */
   following(hosts: readonly string[]): RoomList {
-    return this.#cached({ filter: [["order", "agenda"], ...hosts.slice(-hostsMax).map((host): [string, string] => ["host", host])] });
+    return this.#cached({ filter: [["order", "agenda"], ["onStage", "true"], ...hosts.slice(-hostsMax).map((host): [string, string] => ["host", host])] });
   }
 
   /** mine returns the rooms of the current user. Each user has a separate cached list. */
