@@ -60,3 +60,15 @@ func TestHealthIsAnnouncedPromptly(t *testing.T) {
 		}
 	}
 }
+
+// The flags have three bits for the capability. Peers would wait forever for one that does not fit.
+func TestStatusHoldsEverySupportedCapability(t *testing.T) {
+	for c := rotunda.CapabilityMin; c <= rotunda.CapabilityCurrent; c++ {
+		var got rotunda.Member
+		coordinate := make([]byte, coordinateLen)
+		embedStatus(coordinate, rotunda.Member{Capability: c})
+		if extractStatus(coordinate, &got); got.Capability != c {
+			t.Errorf("capability %d arrives as %d", c, got.Capability)
+		}
+	}
+}
