@@ -17,6 +17,9 @@ type (
 		Rule     room.RepeatRule `json:"rule" enum:"daily,weekly,biweekly,monthly" example:"weekly" doc:"The interval between occurrences. biweekly means every two weeks."`
 		TimeZone string          `json:"timeZone" minLength:"1" maxLength:"64" example:"Europe/Berlin" doc:"An IANA time zone. Every occurrence starts at the same local time there."`
 	}
+	seriesBody struct {
+		Record bool `json:"record" example:"false" doc:"Whether later occurrences are created with recording on."`
+	}
 	occurrence struct {
 		ID       rotunda.RoomID `json:"id" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		State    room.Phase     `json:"state" enum:"scheduled,live" example:"scheduled" doc:"The room's state."`
@@ -36,6 +39,14 @@ func (b *repeatBody) command() room.SetRepeat {
 	return room.SetRepeat{Rule: b.Rule, TimeZone: b.TimeZone, Seed: rand.Text()}
 }
 
+// titleScope returns the scope to use for a new title. Older nodes would not restore the room's title after a chapter, so it is renamed instead.
+func (a *API) titleScope(scope room.TitleScope) room.TitleScope {
+	if scope == room.TitleOfChapter && a.RequireCapability(rotunda.CapabilityShows) != nil {
+		return room.TitleOfRoom
+	}
+	return scope
+}
+
 // registerSeries adds the routes of recurring rooms.
 func (a *API) registerSeries() {
 	const tag, one = "Rooms", "/v1/rooms/{room}"
@@ -45,6 +56,14 @@ func (a *API) registerSeries() {
 			"new room with the same settings and co-hosts. Requires the host role. Only the owner of an existing series can change it.",
 		Edge: Proxy, Tokens: UserTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[repeatBody]) (string, room.Command) { return in.Room, in.Body.command() })
+	Command(a, Operation{
+		ID: "editSeries", Method: http.MethodPatch, Path: one + "/repeat", Tag: tag, Summary: "Choose whether a series is recorded",
+		About: "Applies to later occurrences, in each of which the host and the speakers must consent. Requires the owner of the series as host.",
+		Check: func() error { return a.RequireCapability(rotunda.CapabilityShows) },
+		Edge:  Proxy, Tokens: UserTokens, Audit: AuditChange,
+	}, func(in *RoomAnd[seriesBody]) (string, room.Command) {
+		return in.Room, room.RecordSeries{On: in.Body.Record}
+	})
 	Command(a, Operation{
 		ID: "stopRepeat", Method: http.MethodDelete, Path: one + "/repeat", Tag: tag, Summary: "Stop a series",
 		About: "This room becomes the last occurrence. Requires the owner of the series as host, or an operator token.", OperatorMay: true,

@@ -57,7 +57,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/polls": "get post", "/v1/rooms/{room}/polls.csv": "get", "/v1/rooms/{room}/polls/{poll}": "delete get",
 		"/v1/rooms/{room}/polls/{poll}/vote": "put", "/v1/rooms/{room}/polls/{poll}/close": "post", "/v1/rooms/{room}/questions/{question}/invite": "post",
 		"/v1/ping": "get", "/v1/openapi.json": "get",
-		"/v1/rooms/{room}/repeat": "delete put", "/v1/rooms/{room}/next": "get",
+		"/v1/rooms/{room}/repeat": "delete patch put", "/v1/rooms/{room}/next": "get",
 		"/v1/rooms/{room}/admission": "patch", "/v1/rooms/{room}/refresh": "post", "/v1/rooms/{room}/lock": "delete put", "/v1/rooms/{room}/invitations": "post",
 		"/v1/rooms/{room}/invitations/{user}/accept": "post", "/v1/rooms/{room}/invitations/{user}/decline": "post",
 		"/v1/rooms/{room}/participants/{user}/warn": "post", "/v1/rooms/{room}/bans/{user}": "delete", "/v1/rooms/{room}/reactions": "post",

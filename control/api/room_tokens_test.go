@@ -132,6 +132,7 @@ func roomTokenChangesNoOtherRoom(t *testing.T) {
 		n.want(403, "DELETE", room+"/participants/cyd", confined, `{"ban":true,"everywhere":true}`)
 		n.want(403, "DELETE", room+"/bans/eve", confined, "")
 		n.want(403, "DELETE", room+"/repeat", confined, "")
+		n.want(403, "PATCH", room+"/repeat", confined, `{"record":false}`)
 		ban := model.Remove{User: "cyd", Ban: true, Everywhere: true}
 		if _, err := n.api.ExecuteAtEdge(t.Context(), rotunda.RoomID(path.Base(room)), confined, ban); !errors.Is(err, errBeyondRoom) {
 			t.Errorf("a ban from all rooms through an edge's uplink: %v, want %v", err, errBeyondRoom)

@@ -85,6 +85,11 @@ func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, 
 			return nil, err
 		}
 	}
+	if cmd == (room.RecordSeries{On: true}) {
+		if err := a.CheckRecording(); err != nil {
+			return nil, err
+		}
+	}
 	actor = commandActor(ClaimsOf(ctx), s, actor, cmd, op.OperatorMay)
 	if actor.Confined = ClaimsOf(ctx).Only != ""; actor.Confined {
 		if err := a.confine(ctx, s, actor, cmd); err != nil {

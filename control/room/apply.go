@@ -20,6 +20,7 @@ func (s *State) Apply(e Event) {
 	}
 	e.Details = s.detailsAfter(e)
 	s.trackOwnerSettings(e)
+	s.trackTitles(e)
 	s.trackCohosts(e)
 	s.trackIssues(e)
 	s.trackStandIn(e)

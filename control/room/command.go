@@ -81,6 +81,7 @@ type End struct {
 // with it, in the same step, before Policy is applied.
 type Edit struct {
 	Title       *string
+	TitleScope  TitleScope
 	Description *string
 	Rules       *string
 	Mode        *Mode

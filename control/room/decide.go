@@ -49,7 +49,7 @@ func (d *draft) emit(e Event) {
 	if !d.actor.System {
 		e.By = d.actor.User
 	}
-	e.Confined = d.confined() && e.inheritable()
+	e.Confined = d.confined() && e.inheritable() || d.Series.Active() && e.TitleScope != ""
 	d.markBot(&e)
 	d.Apply(e)
 	d.events = append(d.events, e)
@@ -235,6 +235,9 @@ func (c End) decide(d *draft) error {
 }
 
 func (c Edit) decide(d *draft) error {
+	if c.TitleScope != "" {
+		return c.decideScoped(d)
+	}
 	next := d.Details
 	set(&next.Title, c.Title)
 	set(&next.Description, c.Description)

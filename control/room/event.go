@@ -16,7 +16,7 @@ const (
 	EventEnded     EventType = "ended"          // Reason, Totals, Count as of EventSpoke
 	EventErased    EventType = "erased"         // Note ("record": the moderation record stays)
 	EventEdited    EventType = "edited"         // Details, without the fields in Unchanged
-	EventSeries    EventType = "series_changed" // Series, whole
+	EventSeries    EventType = "series_changed" // Series, whole, or RecordSeries
 	EventRefreshed EventType = "refreshed"      // Joined
 	EventLocked    EventType = "locked"         // Note (Lock.Key)
 	EventUnlocked  EventType = "unlocked"       //
@@ -180,6 +180,9 @@ type Event struct {
 
 	// Confined marks a change that applies to this occurrence of a recurring room only. See Actor.Confined.
 	Confined bool `json:"confined,omitempty"`
+
+	TitleScope   TitleScope `json:"titleScope,omitempty"`
+	RecordSeries *bool      `json:"recordSeries,omitempty"` // the new value of Setup.Record
 
 	// Unchanged names the long fields that Details omits because the edit leaves them as they are.
 	Unchanged []string `json:"unchanged,omitempty"`

@@ -1,7 +1,6 @@
 package room
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -145,19 +144,5 @@ func (s *State) Chapters() []Chapter {
 	if own := s.Recording.Edit.Chapters; own != nil {
 		return own
 	}
-	all := []Chapter{{s.StartedAt, cmp.Or(s.Recording.Title, s.Details.Title)}}
-	for _, r := range s.history {
-		if slices.Contains(r.Changed, "title") && !r.At.Before(s.StartedAt) {
-			all = append(all, Chapter{r.At, r.Title})
-		}
-	}
-	shown, _ := s.Pins()
-	for _, p := range shown {
-		all = append(all, Chapter{p.At, cmp.Or(p.Note, p.URL)})
-	}
-	for _, q := range s.Questions.Answered {
-		all = append(all, Chapter{q.At, q.Text})
-	}
-	slices.SortStableFunc(all, func(a, b Chapter) int { return a.At.Compare(b.At) })
-	return all[:min(len(all), ChaptersMax)]
+	return s.derivedChapters()
 }

@@ -58,7 +58,7 @@ var eventDocs = []struct {
 		{EventRefreshed, "The room's topic was announced again for the `joined` listeners who arrived since the last time."},
 		{EventLocked, "The room was locked. New users cannot join, but those already in it can reconnect."},
 		{EventUnlocked, "The room was unlocked."},
-		{EventSeries, "The schedule of a recurring room was set or stopped, or its next occurrence was created."},
+		{EventSeries, "The schedule of a recurring room was set or stopped, its choice to record changed, or its next occurrence was created."},
 		{EventAttendanceReady, "The attendance report of an ended room can be read at `GET /v1/rooms/{room}/attendance`."},
 		{EventAdmission, "The rules for who may enter the room changed."},
 	}},

@@ -22,6 +22,8 @@ const (
 	InheritedBansMax = 90
 )
 
+var errNotSeriesOwner = fmt.Errorf("only the owner of the series can change it: %w", ErrForbidden)
+
 // Series links a room to the other occurrences of a recurring room. Each occurrence is a room of its own, and only one
 // of them is scheduled or live at a time. Series is zero for a room that has never been part of a series.
 //
@@ -78,7 +80,7 @@ func (c SetRepeat) decide(d *draft) error {
 	was := d.Series
 	switch {
 	case was.Active() && !d.actor.System && d.actor.User != was.Repeat.Host:
-		return fmt.Errorf("only the owner of the series can change it: %w", ErrForbidden)
+		return errNotSeriesOwner
 	case c.Rule == "":
 		if was.Active() {
 			d.emit(Event{Type: EventSeries, Series: &Series{Seed: was.Seed, Burst: was.Burst}})

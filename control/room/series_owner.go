@@ -31,13 +31,16 @@ func (s *State) ownerSettings() OwnerSettings {
 	if s.Series.Owner != nil {
 		return *s.Series.Owner
 	}
-	return OwnerSettings{s.Details, s.Admission}
+	own := OwnerSettings{s.Details, s.Admission}
+	own.Details.Title = s.ownTitle()
+	return own
 }
 
 // applySeries replaces the series. The owner's settings and the temporary co-hosts remain for as long as the series is active.
 func (s *State) applySeries(e Event) {
 	own, temporary := s.Series.Owner, s.Series.Temporary
 	replace(&s.Series, e.Series)
+	replace(&s.Setup.Record, e.RecordSeries)
 	if s.Series.Owner, s.Series.Temporary = nil, nil; s.Series.Active() {
 		s.Series.Owner, s.Series.Temporary = own, temporary
 	}

@@ -6,12 +6,11 @@ import (
 	"rotunda"
 )
 
-// Setup holds the options that are chosen when a room is created. They never change, and the later occurrences of a
-// recurring room inherit them.
+// Setup holds the options that are chosen when a room is created. The later occurrences of a recurring room inherit them.
 type Setup struct {
 	// AssignedHost is set if a back end named the host, who may arrive much later than the room starts.
 	AssignedHost bool `json:"assignedHost,omitempty"`
-	// Record is set if recording is switched on at creation.
+	// Record is set if recording is switched on at creation. RecordSeries changes it for later occurrences.
 	Record bool `json:"record,omitempty"`
 	// Attendance is set if nodes keep track of which signed-in users listen, and for how long.
 	Attendance bool `json:"attendance,omitempty"`

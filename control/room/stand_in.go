@@ -89,7 +89,7 @@ func (s *State) demotes(cmd Command) rotunda.UserID {
 func (s *State) lastingRole(cmd Command) rotunda.Role {
 	owner, cohost := s.Role(s.demotes(cmd)) == rotunda.Cohost, false // a series keeps its co-hosts
 	switch c := cmd.(type) {
-	case Erase, Record, SetRepeat:
+	case Erase, Record, SetRepeat, RecordSeries:
 		owner = true
 	case SetRole:
 		owner = owner || c.Role == rotunda.Cohost
@@ -125,7 +125,7 @@ func (s *State) lastingRole(cmd Command) rotunda.Role {
 func (c Edit) rewrites(d Details) bool {
 	differs := func(next *string, was string) bool { return next != nil && *next != was }
 	return differs(c.Title, d.Title) || differs(c.Description, d.Description) || differs(c.Rules, d.Rules) || differs(c.Language, d.Language) ||
-		c.Tags != nil && !slices.Equal(*c.Tags, d.Tags)
+		c.TitleScope != "" || c.Tags != nil && !slices.Equal(*c.Tags, d.Tags)
 }
 
 // returnToOwner makes the owner the host just before the room ends, so that the ended room is listed under their name.

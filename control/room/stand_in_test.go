@@ -77,6 +77,7 @@ func TestStandInLeavesNothingBehind(t *testing.T) {
 func TestStandInKeepsTheRightsOfTheEarlierRole(t *testing.T) {
 	forCohosts := []Command{Edit{Title: new("Mine")}, SetAdmission{Visibility: new(Unlisted)}, Unlock{}, Unban{User: "eve"}}
 	forOwners := []Command{
+		RecordSeries{On: true},
 		Erase{}, Record{}, SetRepeat{}, EditRecording{Access: new(AccessPublic)}, Remove{User: "cyd", Everywhere: true}, Remove{User: "ada"},
 		SetRole{User: "ada", Role: rotunda.Listener}, SetRole{User: "cyd", Role: rotunda.Cohost}, SetRole{User: "dan", Role: rotunda.Speaker},
 	}

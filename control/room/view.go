@@ -80,6 +80,8 @@ type View struct {
 	Cancelled bool   `json:"cancelled,omitempty" doc:"Whether the room ended without having started. Its state is ended." example:"true"`
 	Repeat    Repeat `json:"repeat,omitzero" required:"false" doc:"The schedule of a recurring room. Omitted after the series has stopped or the next occurrence has been created."`
 	Series    string `json:"series,omitempty" doc:"An identifier that all occurrences of a recurring room share." example:"q1Zk3v9q7m2x4abC"`
+
+	SeriesRecorded bool `json:"seriesRecorded,omitempty" doc:"Whether later occurrences are created with recording on." example:"true"`
 }
 
 // ViewParticipant is a person with a role on stage.
@@ -242,6 +244,7 @@ func (s *State) ViewAs(r Reader) View {
 func (s *State) viewMore(v *View, u rotunda.UserID) {
 	v.ErasedAt, v.StandIn = unlessZero(s.Erased.At), s.StandIn
 	v.Cancelled, v.Repeat, v.Series = s.Cancelled(), s.Series.Repeat, s.Series.ID()
+	v.SeriesRecorded = s.Series.Active() && s.Setup.Record
 	if s.Phase == Ended && (u == s.Owner() || u == ManagerReader) {
 		v.Audience, v.Totals = slices.Clone(s.audience), s.viewTotals()
 	}
