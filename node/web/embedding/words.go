@@ -36,7 +36,7 @@ var english = words{
 	"The host sees which signed-in users listen, and for how long", "Automatic captions", "No captions yet", "Captions could not be loaded",
 	"Captions", "Caption language", "Volume", "Terms", "Privacy", "Contact", "Audio language", "Original audio", "No interpreter on air",
 	"Current question and poll", "This browser cannot play the audio.",
-	"Go live",
+	"Skip to live",
 }
 
 // translations holds the labels in the web client's other languages, by primary language subtag.

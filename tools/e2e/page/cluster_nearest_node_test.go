@@ -92,7 +92,7 @@ func TestAListenerMovesWithoutAGap(t *testing.T) {
 	bob.hears(voice{440, 440}, false)
 	bob.wantSeamlessSwitch("nearer")
 
-	bob.menu("Connection details")
+	bob.menu("Can’t hear?")
 	bob.until("sees region, round trip and transport", `/Region\s+(us-east|eu-west|ap-south)\s[^]*Round trip\s+\d+ ms\s+Transport\s+UDP/.test(document.body.innerText)`, e2e.Patience)
 	bob.screen("connection")
 

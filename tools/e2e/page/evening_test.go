@@ -104,7 +104,7 @@ func TestPageHostsEvening(t *testing.T) {
 	ada.picture("long-spotlight-host")
 
 	bob.press("Ask to speak")
-	ada.keepsFocus("Approve Bob", ".queue")
+	ada.keepsFocus("Approve Bob", "main h1")
 	bob.menu("Stop speaking")
 	ada.press("Bob")
 	ada.keepsFocus("Invite to speak", ".crowd, .crowd *")

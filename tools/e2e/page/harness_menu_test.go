@@ -12,7 +12,7 @@ var menuGroups = map[string]string{
 	"Reintroduce the room": "Room settings", "Room rules": "Room settings",
 	"Participants": "People and moderation", "Talk time": "People and moderation", "Moderation log": "People and moderation",
 	"Banned users": "People and moderation",
-	"Your profile": "Your settings", "Connection details": "Your settings",
+	"Your profile": "Your settings", "Can’t hear?": "Your settings",
 }
 
 // menu opens the room's menu and presses an entry. In a host's menu, it opens the entry's group first.

@@ -40,7 +40,7 @@ func TestPageCatchesUpOnAnIPhone(t *testing.T) {
 	for range 2 {
 		bob.awayFor(replayableOutage)
 		bob.hearsTone(again)
-		bob.press("Go live")
+		bob.press("Skip to live")
 		bob.hearsTone(live)
 	}
 

@@ -67,9 +67,9 @@ func TestEmbeddedPlayerReportsAndCatchesUp(t *testing.T) {
 		return counted > 0
 	})
 	p.awayFor(replayableOutage)
-	p.untilInFrame("it plays what was missed", `document.body.innerText.includes("Go live")`)
+	p.untilInFrame("it plays what was missed", `document.body.innerText.includes("Skip to live")`)
 	p.picture("embed-behind")
-	p.untilInFrame("it is live again", `!document.body.innerText.includes("Go live") && `+playScript)
+	p.untilInFrame("it is live again", `!document.body.innerText.includes("Skip to live") && `+playScript)
 }
 
 // losesPackets makes the page's WebRTC connections lose a percentage of their packets. See away for when it applies.

@@ -146,7 +146,7 @@ func listenFromStart(t *testing.T, mesh *e2e.Mesh, link string) {
 	cyd.check("catching up")
 	cyd.press("Resume")
 	cyd.until("has resumed", `!`+earlier+`.paused`, e2e.Patience)
-	cyd.press("Go live")
+	cyd.press("Skip to live")
 	cyd.press("REC")
 	cyd.sees("Listen from the start")
 }

@@ -104,8 +104,9 @@ func TestPageModeration(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.press("Ask to speak")
+	ada.sees("Requests to speak")
 	bob.press("Lower hand")
-	ada.sees("No requests to speak.")
+	ada.until("has no card of requests", `!document.querySelector(".queue")`, e2e.Patience)
 	bob.press("Ask to speak")
 	ada.sees("1 waiting to speak.") // nobody has had an answer yet: how long it takes is not known
 	ada.press("Decline Bob")

@@ -21,7 +21,7 @@ var long = []string{
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
 	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
 	"TestPageExplainsWhyAListenerCannotHear", "TestPageCommandsPassWithManyTabs",
-	"TestPageReviewsSpeechFromAnOutage", "TestPageReportsASilentMicrophone",
+	"TestPageReviewsSpeechFromAnOutage", "TestPageReportsASilentMicrophone", "TestPageHostChecksHerAudio",
 	// TestPagePlaysAFile, graph.test.ts and noise-blend.test.ts.
 	"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox", "TestPagePlaysATab",
 	// TestFirefox, and the same stories in Chromium.

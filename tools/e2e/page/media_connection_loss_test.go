@@ -60,7 +60,7 @@ func replaysOnRequest(t *testing.T, script string) {
 	bob.hearsTone(again)
 	bob.press("Pause") // or playback could catch up while the screen is checked
 	bob.look("catching-up")
-	bob.press("Go live")
+	bob.press("Skip to live")
 	bob.hearsTone(live)
 	bob.run(offered + ` === null`)
 

@@ -42,7 +42,7 @@ func TestPageResumesAfterOutage(t *testing.T) {
 	bob.hears(bobsVoice, false)
 	bob.sees("behind live")
 	bob.screen("resuming")
-	bob.press("Go live")
+	bob.press("Skip to live")
 	bob.hearsTone(live)
 
 	bob.awayFor(replayableOutage)

@@ -50,7 +50,7 @@ func TestPageWithoutStorage(t *testing.T) {
 	ada.until("is in her room", phase("live"), e2e.Patience)
 	ada.speaksUp()
 	ada.menu("Start recording")
-	for _, entry := range []string{"Edit room", "Turns", "Set up captions", "Interpretation", "Participants", "Moderation log", "Your profile", "Connection details"} {
+	for _, entry := range []string{"Edit room", "Turns", "Set up captions", "Interpretation", "Participants", "Moderation log", "Your profile", "Can’t hear?"} {
 		ada.menu(entry)
 		ada.closes()
 	}

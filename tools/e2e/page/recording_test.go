@@ -54,7 +54,7 @@ func TestRecordAndReplay(t *testing.T) {
 	cyd.press("Listen from the start")
 	for _, live := range []bool{false, true} {
 		if live {
-			cyd.press("Go live")
+			cyd.press("Skip to live")
 		}
 		cyd.waitFor(fmt.Sprintf("hears Ada (live: %v)", live), adasVoice[:], func(all []heard) bool {
 			return len(all) == 1 && all[0].Live == live && all[0].Level > loud && all[0].Above[0] > clear

@@ -39,6 +39,7 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.press("Create speaker link")
 	ada.sees("#speak=")
 	ada.tick("Record this room")
+	ada.hasRecordSwitches("true,true")
 	ada.until("has turned recording on", `document.querySelector(".prepare [role=switch]").checked && document.querySelector(".rec:not(.on)") !== null`, e2e.Patience)
 	ada.screen("prepare")
 	ada.press("Skip this one")
@@ -54,6 +55,7 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.press("Go to the next room")
 	ada.sees("Prepare your room")
 	ada.roomStarts(node, beforeSummerTime(7, 17))
+	ada.changesSeries()
 
 	ada.press("Change schedule")
 	ada.sees("Date and time")
@@ -76,6 +78,8 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.press("Go to the next room")
 	ada.sees("Prepare your room")
 	ada.roomStarts(node, beforeSummerTime(15, 18))
+	ada.hasHeading("Seas")
+	ada.hasRecordSwitches("false")
 	ada.schedulesAnother(node)
 	ada.noErrors()
 }
@@ -122,6 +126,20 @@ func beforeSummerTime(days, hour int) time.Time {
 	return last.AddDate(0, 0, days-int(last.Weekday())-5)
 }
 
+// changesSeries stops recording the series, and renames it.
+func (p *page) changesSeries() {
+	p.t.Helper()
+	p.tick("Record this room")
+	p.hasRecordSwitches("false,true")
+	p.tick("Record later rooms")
+	p.hasRecordSwitches("false")
+	p.menu("Edit room")
+	p.fill("Room title", "Seas")
+	p.tick("This and all later rooms")
+	p.pressInDialog("Save")
+	p.hasHeading("Seas")
+}
+
 // schedulesAnother cancels the series and schedules a similar room. The lobby then lists only the occurrence that took place.
 func (p *page) schedulesAnother(node string) {
 	p.t.Helper()
@@ -129,7 +147,7 @@ func (p *page) schedulesAnother(node string) {
 	p.press("Cancel room")
 	p.press("Cancel the whole series")
 	p.press("Schedule the next one")
-	p.until("sees the prefilled form", `document.querySelector("input[name=title]")?.value === "Tides"`, e2e.Patience)
+	p.until("sees the prefilled form", `document.querySelector("input[name=title]")?.value === "Seas"`, e2e.Patience)
 	p.look("schedule-next")
 	p.press("Schedule room")
 	p.sees("Prepare your room")

@@ -32,7 +32,7 @@ func TestPageMuteIsAlwaysWithinReach(t *testing.T) {
 		{"More", "Room settings", "Set up captions"}, {"More", "Room settings", "Interpretation"},
 		{"More", "People and moderation"}, {"More", "People and moderation", "Participants"}, {"More", "People and moderation", "Talk time"},
 		{"More", "People and moderation", "Moderation log"}, {"More", "People and moderation", "Banned users"},
-		{"More", "Your settings"}, {"More", "Your settings", "Connection details"}, {"More", "Your settings", "Your profile"},
+		{"More", "Your settings"}, {"More", "Your settings", "Can’t hear?"}, {"More", "Your settings", "Your profile"},
 		{"More", "Your settings", "Your profile", "Sign out"},
 	} {
 		ada.press(presses[0])

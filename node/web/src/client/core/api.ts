@@ -66,6 +66,7 @@ export type OwnProfile = Schema<"MeBody">;
 
 /** What a room is made of, or changed to. */
 export interface RoomDetails {
+  titleScope?: "room" | "chapter"; // only for a change
   title?: string;
   description?: string;
   rules?: string;

@@ -19,7 +19,7 @@ export interface Diagnosis {
    * that no node answers, and unknown that the audio was interrupted without evidence of a cause.
    */
   verdict: "good" | "muted" | "quiet" | "unreachable" | "unknown" | HearingProblem;
-  /** The code by which an operator finds the session, or "" if reports are off or an anonymous listener has no WHEP session. */
+  /** The code by which an operator finds the session, or "" if reports are off, a speaker has sent none, or an anonymous listener has no WHEP session. */
   code: string;
   /** A few lines in English for a support request. */
   details: string;

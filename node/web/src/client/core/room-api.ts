@@ -72,6 +72,8 @@ export class RoomApi {
   edit = (change: RoomDetails): Promise<void> => this.#do("PATCH", "", change);
   /** repeat sets the schedule of a recurring room, or stops the series. */
   repeat = (repeat: RoomDetails["repeat"]): Promise<void> => this.#do(repeat ? "PUT" : "DELETE", "/repeat", repeat);
+  /** recordSeries sets whether later occurrences are recorded. */
+  recordSeries = (record: boolean): Promise<void> => this.#do("PATCH", "/repeat", { record });
   next = (): Promise<NextOccurrence> => this.#json("/next");
   revokeCaptionUrl = (): Promise<void> => this.#do("DELETE", "/captions/url");
   muteAll = (): Promise<void> => this.#do("POST", "/mute-all");

@@ -131,6 +131,7 @@ export interface View {
   cancelled?: boolean; // the room ended without having started
   repeat?: Repeat;
   series?: string; // shared by all occurrences of a recurring room
+  seriesRecorded?: boolean; // later occurrences are created with recording on
   queue?: Waiting;
   place?: number; // the reader's own place in the queue; a node of before says nothing of it, and lists all requests
   rulesVersion?: number;

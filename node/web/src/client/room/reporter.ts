@@ -100,7 +100,7 @@ export class Reporter {
       interrupted: recent >= troubleMs || sound.at !== "up" || silent,
       poorSpeaker: unmuted.some(([, { ssrc }]) => this.#options.presence().poorUplinks.includes(ssrc)),
     });
-    const code = this.#mayReport ? this.#code : "";
+    const code = this.#mayReport && (this.#reported || !onStage(this.#session.role)) ? this.#code : ""; // users on stage send no reports
     const details = [
       ...(code ? [`Code: ${code}`] : []),
       `Time: ${new Date(this.#options.api.clock.now).toISOString()}`,

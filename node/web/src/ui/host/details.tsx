@@ -74,8 +74,16 @@ function tagsOf(typed: string): string[] {
   return [...new Set(tags.filter((tag) => tag !== ""))].slice(0, tagsMax);
 }
 
-/** DetailsFields are the fields of a room, to create it and to change it; children are those that are for one of both only. */
-export function DetailsFields({ draft, change, open, children }: { draft: Draft; change: (draft: Draft) => void; open: boolean; children?: ComponentChildren }): JSX.Element {
+interface FieldsProps {
+  draft: Draft;
+  change: (draft: Draft) => void;
+  open: boolean; // whether the further options are expanded
+  belowTitle?: ComponentChildren;
+  children?: ComponentChildren; // the last of the further options
+}
+
+/** DetailsFields has the fields that the forms for creating and editing a room share. */
+export function DetailsFields({ draft, change, open, belowTitle, children }: FieldsProps): JSX.Element {
   const names = new Intl.DisplayNames(document.documentElement.lang, { type: "language" });
   return (
     <>
@@ -91,6 +99,7 @@ export function DetailsFields({ draft, change, open, children }: { draft: Draft;
           onInput={(event) => change({ ...draft, title: event.currentTarget.value })}
         />
       </label>
+      {belowTitle}
       <details class="fold" open={open}>
         <summary>{text.create.more}</summary>
         <div class="form">

@@ -4,7 +4,7 @@ import { text } from "../../text/text.ts";
 import { Exits } from "../room/exits.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
-import { Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
+import { Hand, Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
 import { Ban, Bars, Book, Globe, History, Link, Megaphone, Music, People, Person, Question, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { QualityField } from "./quality.tsx";
@@ -77,13 +77,17 @@ export function RoomSettings(props: StatusProps): JSX.Element {
 }
 
 /** Moderation is the group of lists about the room's users. */
-export function Moderation({ view, open }: StatusProps): JSX.Element {
+export function Moderation(props: StatusProps): JSX.Element {
+  const { session, view, open } = props;
   return (
     <div class="stack">
       <MenuItem icon={<People />} label={text.people.title} onClick={() => open({ is: "people" })} />
-      <MenuItem icon={<Bars />} label={text.host.talk} onClick={() => open({ is: "talk" })} />
+      {view.state === "live" && <MenuItem icon={<Bars />} label={text.host.talk} onClick={() => open({ is: "talk" })} />}
       <MenuItem icon={<History />} label={text.host.record} onClick={() => open({ is: "record" })} />
       {bans(view).length > 0 && <MenuItem icon={<Ban />} label={text.host.bans} onClick={() => open({ is: "bans" })} />}
+      {view.policy?.requests === "closed" && (
+        <Action {...props} icon={<Hand />} label={text.queue.open} work={() => session.api.edit({ policy: { requests: "everyone" } })} />
+      )}
     </div>
   );
 }

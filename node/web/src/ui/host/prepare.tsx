@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
+import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/schedule.css";
 import { text } from "../../text/text.ts";
@@ -17,6 +18,7 @@ import { ReturnLink } from "./return-link.tsx";
 /** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers a reminder to those who have not joined. */
 export function Upcoming({ session, view, open }: StatusProps): JSX.Element {
   const joined = useStore(session.shown, (state) => state.joined);
+  const waiting = useStore(session.presence, (presence) => presence.waiting);
   return (
     <>
       {view.repeat && (
@@ -25,6 +27,7 @@ export function Upcoming({ session, view, open }: StatusProps): JSX.Element {
           {text.schedule[view.repeat.rule]}
         </p>
       )}
+      {waiting > 0 && moderates(session.role) && <p class="soft">{text.backstage.waitingCount({ n: waiting })}</p>}
       {session.role === "host" ? (
         <Prepare session={session} view={view} open={open} />
       ) : (
@@ -90,18 +93,31 @@ function Prepare({ session, view, open: openSheet }: StatusProps): JSX.Element {
   );
 }
 
-/** RecordSwitch turns recording on in advance. Nodes record only while the room is live. */
+/** RecordSwitch turns recording on in advance. For the owner of a series, that includes later rooms, which then get a switch of their own. */
 function RecordSwitch({ session, view }: { session: Session; view: View }): JSX.Element {
   const [busy, run] = useBusy();
   const on = view.recording?.on === true;
+  const later = view.seriesRecorded === true;
+  const ownsSeries = view.repeat !== undefined && view.repeat.host === session.me;
+  const toggle = async () => {
+    await session.api.setRecorded(!on);
+    if (ownsSeries && !on && !later) await session.api.recordSeries(true);
+  };
   return (
-    <label class="check">
-      <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={() => void run(() => session.api.setRecorded(!on))} />
-      <span>
-        {text.schedule.record}
-        <small class="soft">{text.schedule.recordLead}</small>
-        {view.repeat && <small>{text.schedule.recordAgain}</small>}
-      </span>
-    </label>
+    <>
+      <label class="check">
+        <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={() => void run(toggle)} />
+        <span>
+          {text.schedule.record}
+          <small class="soft">{text.schedule.recordLead}</small>
+        </span>
+      </label>
+      {ownsSeries && (on || later) && (
+        <label class="check">
+          <input type="checkbox" role="switch" checked={later} aria-busy={busy} onChange={() => void run(() => session.api.recordSeries(!later))} />
+          <span>{text.schedule.recordLater}</span>
+        </label>
+      )}
+    </>
   );
 }

@@ -5,31 +5,27 @@ import type { Session } from "../../client/room/session.ts";
 import { ago, count, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { useApp, useBusy, useNow, useStore } from "../shared/hooks.ts";
-import { Check, Cross, Share } from "../shared/icons.tsx";
+import { Check, Cross } from "../shared/icons.tsx";
 import { addressOf } from "../room/pins.tsx";
 import { Waiting } from "../shared/wait.tsx";
 
 /** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
-export function Queue({ session, view, share }: { session: Session; view: View; share: () => void }): JSX.Element {
+export function Queue({ session, view }: { session: Session; view: View }): JSX.Element {
   const now = useNow(20_000);
-  const { listeners, waiting } = useStore(session.presence);
   const requests = queue(view);
   const hidden = asking(view) - requests.length;
   return (
-    <section class="queue" aria-labelledby="asking">
+    <section class="queue" aria-label={text.queue.title}>
       <Proposals session={session} view={view} />
-      <h2 id="asking">
-        {text.queue.title}
-        {requests.length > 0 && <span class="count">{count(asking(view))}</span>}
-      </h2>
-      {requests.length === 0 && <p class="soft">{view.state === "scheduled" ? text.backstage.waitingCount({ n: waiting }) : listeners === 0 ? text.queue.alone : text.queue.none}</p>}
-      {requests.length === 0 && listeners + waiting === 0 && (
-        <button type="button" class="plain" onClick={share}>
-          <Share />
-          {text.share.title}
-        </button>
+      {requests[0] && (
+        <>
+          <h2>
+            {text.queue.title}
+            <span class="count">{count(asking(view))}</span>
+          </h2>
+          <Crowd session={session} view={view} next={requests[0].user} />
+        </>
       )}
-      <Crowd session={session} view={view} next={requests[0]?.user} />
       <ol>
         {requests.map((request) => (
           <li key={request.user}>
@@ -83,7 +79,7 @@ function Proposals({ session, view }: { session: Session; view: View }): JSX.Ele
 }
 
 /** Crowd is what one tap does for all who ask: the first comes on stage, nobody more may ask, everybody is declined. */
-function Crowd({ session, view, next }: { session: Session; view: View; next: string | undefined }): JSX.Element | null {
+function Crowd({ session, view, next }: { session: Session; view: View; next: string }): JSX.Element {
   const [busy, run] = useBusy();
   const who = view.policy?.requests;
   const act = (label: string, work: () => Promise<void>) => (
@@ -91,13 +87,12 @@ function Crowd({ session, view, next }: { session: Session; view: View; next: st
       {label}
     </button>
   );
-  if (next === undefined && who !== "closed") return null;
   return (
     <p class="queue-all">
-      {next !== undefined && act(text.queue.first, () => session.api.approve(next))}
+      {act(text.queue.first, () => session.api.approve(next))}
       {who === "everyone" && act(text.queue.close, () => session.api.edit({ policy: { requests: "closed" } }))}
       {who === "closed" && act(text.queue.open, () => session.api.edit({ policy: { requests: "everyone" } }))}
-      {next !== undefined && act(text.queue.clear, () => session.api.denyAll())}
+      {act(text.queue.clear, () => session.api.denyAll())}
     </p>
   );
 }
@@ -110,7 +105,7 @@ function Invited({ session, view }: { session: Session; view: View }): JSX.Eleme
   if (users.length === 0) return null;
   return (
     <>
-      <h3>{text.queue.waiting}</h3>
+      <h2>{text.queue.waiting}</h2>
       <ul>
         {users.map((user) => {
           const name = app.names.get(user) ?? roster.find((one) => one.user === user)?.name ?? user;

@@ -1,16 +1,65 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Diagnosis } from "../../client/core/hearing.ts";
+import { onStage } from "../../client/core/view.ts";
+import { voiceOf } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp } from "../shared/hooks.ts";
-import { Play } from "../shared/icons.tsx";
+import { useApp, useStore } from "../shared/hooks.ts";
+import { Play, Sliders } from "../shared/icons.tsx";
+import { ConnectionDetails } from "./connection.tsx";
+import type { StatusProps } from "./status.tsx";
+import { voiceWords } from "./voice-words.ts";
 
 const refreshMs = 2_000;
 
-/** CantHearSheet tells a listener why they may not hear the room, and what to do about it. */
-export function CantHearSheet({ session, close }: { session: Session; close: () => void }): JSX.Element {
+/** CantHearSheet says why the user may not hear the room or be heard in it, and shows their connection. */
+export function CantHearSheet(props: StatusProps): JSX.Element {
+  const { session, open } = props;
+  const close = () => open(null);
+  return (
+    <Dialog title={text.help.title} close={close}>
+      <Playback session={session} close={close} />
+      {onStage(session.role) && !session.waits && <OwnVoice {...props} />}
+      <ConnectionDetails session={session} />
+    </Dialog>
+  );
+}
+
+/** OwnVoice tells a speaker whether their audio reaches the room. */
+function OwnVoice({ session, view, open }: StatusProps): JSX.Element {
+  const { elsewhere } = useStore(session.shown);
+  const { poorUplinks } = useStore(session.presence);
+  const voice = voiceOf(session);
+  const { status, warning } = voiceWords(voice, false);
+  const sending = poorUplinks.includes(view.participants[session.me ?? ""]?.ssrc ?? -1) ? text.connection.yoursPoor : text.help.sending;
+  const off = elsewhere ? text.room.elsewhere : text.help.micOff;
+  return (
+    <section class="stack">
+      <h3>{text.help.heard}</h3>
+      <p>{voice === "live" ? sending : voice === "off" ? off : warning || status}</p>
+      <div class="actions start">
+        <button type="button" class="plain" onClick={() => open({ is: "microphone" })}>
+          <Sliders />
+          {text.room.micSettings}
+        </button>
+      </div>
+    </section>
+  );
+}
+
+/** explain returns the heading and the remedy for a verdict. The verdict ignores the user's own microphone. */
+function explain(session: Session, verdict: Diagnosis["verdict"] | undefined): [heading: string, remedy?: string] {
+  const words = text.help;
+  if (session.waits) return [text.phases.scheduled, text.backstage.waiting];
+  if (!verdict) return [words.checking];
+  const alone = onStage(session.role) && (verdict === "muted" || verdict === "quiet");
+  return alone ? [words.nobodyElse, words.goodRemedy] : [words[verdict], words[`${verdict}Remedy`]];
+}
+
+/** Playback diagnoses the received audio, and plays a test sound. */
+function Playback({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const app = useApp();
   const [diagnosis, setDiagnosis] = useState<Diagnosis | null>(null);
   const [copied, setCopied] = useState<boolean | null>(null);
@@ -18,7 +67,9 @@ export function CantHearSheet({ session, close }: { session: Session; close: () 
   const [sound] = useState(() => URL.createObjectURL(testSound()));
   useEffect(() => {
     const offline = { verdict: "unreachable", code: "", details: "" } as const; // the reporter could not load
-    const refresh = () => void session.reports.diagnose().then(setDiagnosis, () => (session.shown.value.joined ? setDiagnosis(offline) : close()));
+    const refresh = () => {
+      if (!session.waits) session.reports.diagnose().then(setDiagnosis, () => (session.shown.value.joined ? setDiagnosis(offline) : close()));
+    };
     refresh();
     const timer = setInterval(refresh, refreshMs);
     return () => {
@@ -38,11 +89,12 @@ export function CantHearSheet({ session, close }: { session: Session; close: () 
     return true;
   };
   const words = text.help;
+  const [heading, remedy] = explain(session, diagnosis?.verdict);
   return (
-    <Dialog title={words.title} close={close}>
+    <>
       <div class="stack" role="status" data-verdict={diagnosis?.verdict}>
-        <h3>{diagnosis ? words[diagnosis.verdict] : words.checking}</h3>
-        {diagnosis && <p>{words[`${diagnosis.verdict}Remedy`]}</p>}
+        <h3>{heading}</h3>
+        {remedy && <p>{remedy}</p>}
       </div>
       <div class="actions start">
         {diagnosis?.verdict === "blocked" && (
@@ -61,7 +113,7 @@ export function CantHearSheet({ session, close }: { session: Session; close: () 
       {diagnosis?.code && <p class="soft fine">{words.code({ code: diagnosis.code })}</p>}
       {copied === false && <textarea readOnly rows={7} dir="ltr" aria-label={words.copy} value={diagnosis?.details} />}
       <audio ref={audio} src={sound} preload="none" />
-    </Dialog>
+    </>
   );
 }
 

@@ -4,13 +4,12 @@ import type { Path } from "../../client/core/path.ts";
 import { pathOf } from "../../client/core/path.ts";
 import type { Session } from "../../client/room/session.ts";
 import { count, text } from "../../text/text.ts";
-import { Dialog } from "../shared/dialog.tsx";
 import { useStore } from "../shared/hooks.ts";
 
 const refreshMs = 1_000;
 
-/** ConnectionSheet shows which node carries the audio, how far away it is and how it is reached. */
-export function ConnectionSheet({ session, close }: { session: Session; close: () => void }): JSX.Element {
+/** ConnectionDetails shows which node carries the audio, how far away it is and how it is reached. */
+export function ConnectionDetails({ session }: { session: Session }): JSX.Element {
   const { node, region, delayed, hearing } = useStore(session.shown);
   const [path, setPath] = useState<Path>({});
   useEffect(() => {
@@ -28,7 +27,8 @@ export function ConnectionSheet({ session, close }: { session: Session; close: (
     ...(hearing ? [[text.hearing.well, text.hearing.of({ count: count(hearing.well), all: count(hearing.listeners) })]] : []),
   ];
   return (
-    <Dialog title={words.title} close={close}>
+    <section>
+      <h3>{words.title}</h3>
       <dl class="connection">
         {rows.map(([name, value]) => (
           <div key={name}>
@@ -40,6 +40,6 @@ export function ConnectionSheet({ session, close }: { session: Session; close: (
         ))}
       </dl>
       {delayed && <p class="soft">{text.room.delayed}</p>}
-    </Dialog>
+    </section>
   );
 }

@@ -1,6 +1,4 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
-import type { View } from "../../client/core/view.ts";
 import { mayAsk, moderates, onStage, place } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { keepSettings, loadSettings } from "../../client/room/settings.ts";
@@ -10,22 +8,21 @@ import { AskSheet } from "./ask.tsx";
 import { LanguageSheet } from "./audio-language.tsx";
 import { BansSheet } from "../host/bans.tsx";
 import { CaptionsSheet } from "../host/captions-setup.tsx";
-import { ConnectionSheet } from "./connection.tsx";
-import { changesOf, DetailsFields, draftOf } from "../host/details.tsx";
+import { EditSheet } from "../host/edit.tsx";
 import { Dialog, GoBack } from "../shared/dialog.tsx";
 import { Exits } from "./exits.tsx";
-import { useBusy, useLater, useStore } from "../shared/hooks.ts";
+import { useLater, useStore } from "../shared/hooks.ts";
 import { Flag, Hand, Pencil } from "../shared/icons.tsx";
 import { InterpretationSheet } from "../host/interpretation-setup.tsx";
 import { LanguageChoice } from "../settings/language.tsx";
 import { LeaveSheet } from "./leave.tsx";
 import { Legal } from "../shared/legal.tsx";
-import { Bars, Book, Globe, Link, People, Person, Question, Signal, Subtitles } from "../shared/menu-icons.tsx";
+import { Bars, Book, Globe, Link, People, Person, Question, Subtitles } from "../shared/menu-icons.tsx";
 import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
 import { PeopleSheet } from "./people.tsx";
 import { PinForm } from "../host/pin-form.tsx";
-import { Cancel, localTime, StartField } from "../host/schedule.tsx";
+import { Cancel } from "../host/schedule.tsx";
 import { ProfileSheet } from "../settings/profile.tsx";
 import { RecordSheet, TalkSheet } from "../host/moderation-log.tsx";
 import { ReportSheet } from "./report.tsx";
@@ -51,7 +48,7 @@ export { Queue } from "../host/queue.tsx";
 export type Sheet = Kind & { from?: Sheet };
 
 type Kind =
-  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "connection" | "leave" | "captions" | "language" | "interpretation" }
+  | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
   | { is: "sound-check" | "play" | "other-browser" | "cant-hear" }
   | { is: "person"; person: Chosen }
@@ -91,7 +88,7 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "poll":
       return <QuestionSheets is={sheet.is} {...props} />;
     case "cant-hear":
-      return <CantHearSheet session={session} close={close} />;
+      return <CantHearSheet {...props} />;
     case "bots":
       return <BotsSheet {...props} />;
     case "recognizer":
@@ -118,7 +115,7 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "pin":
       return <PinForm session={session} close={close} />;
     case "edit":
-      return <Edit session={session} view={view} close={close} />;
+      return <EditSheet session={session} view={view} close={close} />;
     case "turns":
       return <TurnsSheet session={session} view={view} close={close} />;
     case "record":
@@ -133,8 +130,6 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
       return <LanguageSheet session={session} view={view} open={open} />;
     case "interpretation":
       return <InterpretationSheet session={session} view={view} close={close} />;
-    case "connection":
-      return <ConnectionSheet session={session} close={close} />;
     case "leave":
       return <LeaveSheet session={session} view={view} close={close} />;
     case "host":
@@ -186,12 +181,11 @@ function Menu(props: StatusProps): JSX.Element {
       )}
       <Exits session={session} close={close} />
       <OwnSettings {...props}>
-        {joined && view.state === "live" && !onStage(session.role) && item(<Question />, text.help.title, { is: "cant-hear" })}
         {asks && item(<Hand />, text.room.askWithNote, { is: "ask" })}
         {session.me !== undefined && item(<People />, text.people.title, { is: "people" })}
         {view.rules && item(<Book />, text.room.rules, { is: "rules" })}
         {joined && session.role === "speaker" && item(<Link />, text.pins.propose, { is: "pin" })}
-        {onStage(session.role) && item(<Bars />, text.host.talk, { is: "talk" })}
+        {view.state === "live" && onStage(session.role) && item(<Bars />, text.host.talk, { is: "talk" })}
       </OwnSettings>
     </Dialog>
   );
@@ -204,9 +198,9 @@ function OwnSettings({ session, open, children }: StatusProps & { children?: Com
   return (
     <>
       <div class="stack">
+        {joined && <MenuItem icon={<Question />} label={text.help.title} onClick={() => open({ is: "cant-hear" })} />}
         {children}
         {known && <MenuItem icon={<Person />} label={text.profile.title} onClick={() => open({ is: "profile" })} />}
-        {joined && <MenuItem icon={<Signal />} label={text.connection.title} onClick={() => open({ is: "connection" })} />}
         {known && session.role !== "host" && <MenuItem icon={<Flag />} label={text.report.room} onClick={() => open({ is: "report", person: null })} />}
       </div>
       <SaveData session={session} />
@@ -248,36 +242,6 @@ function NewHost({ standsIn, close }: { standsIn: boolean; close: () => void }):
           {text.mic.done}
         </button>
       </div>
-    </Dialog>
-  );
-}
-
-/** Edit changes what the room says of itself, and when it begins as long as it has not. */
-function Edit({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
-  const [draft, setDraft] = useState(draftOf(view));
-  const planned = view.state === "scheduled" && view.startsAt ? localTime(Date.parse(view.startsAt)) : "";
-  const [at, setAt] = useState(planned);
-  const [busy, run] = useBusy();
-  const submit = (event: Event) => {
-    event.preventDefault();
-    const change = { ...changesOf(draft, view), ...(at === planned ? {} : { startsAt: new Date(at).toISOString() }) };
-    if (Object.keys(change).length === 0) return close();
-    void run(() => session.api.edit(change)).then((done) => done && close());
-  };
-  return (
-    <Dialog title={text.host.edit} close={close}>
-      <form class="form" onSubmit={submit}>
-        {planned !== "" && <StartField value={at} change={setAt} />}
-        <DetailsFields draft={draft} change={setDraft} open />
-        <div class="actions">
-          <button type="button" class="plain" onClick={close}>
-            {text.create.cancel}
-          </button>
-          <button type="submit" class="primary" disabled={busy}>
-            {text.create.save}
-          </button>
-        </div>
-      </form>
     </Dialog>
   );
 }

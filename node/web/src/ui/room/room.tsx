@@ -6,7 +6,7 @@ import type { News } from "../../client/core/news.ts";
 import { nobody } from "../../client/core/presence.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
-import { moderates, onStage } from "../../client/core/view.ts";
+import { asking, moderates, onStage, pins } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { attachMediaSession, attachWakeLock } from "../../client/room/system-controls.ts";
 import { tell } from "../../text/tell.ts";
@@ -138,10 +138,11 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     open({ is: "person", person: { user: person.user, name: person.name } });
   };
   const runs = joined && moderates(session.role);
+  const pending = runs && (asking(view) > 0 || Object.keys(view.invitations).length > 0 || pins(view).some((pin) => !pin.approved));
   const later = useLater(runs, () => import("./menu.tsx"));
   return (
     <>
-      <main class={`inside${joined ? " joined" : ""}${runs ? " with-queue" : ""}`}>
+      <main class={`inside${joined ? " joined" : ""}${pending ? " with-queue" : ""}`}>
         <header class="room-head">
           <h1 dir="auto">{view.title}</h1>
           <Status session={session} view={view} open={open} />
@@ -160,7 +161,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           <Pins session={session} view={view} queued={runs} />
         </header>
         <Stage session={session} view={view} choose={choose} />
-        {runs && later && <later.Queue session={session} view={view} share={() => open({ is: "share" })} />}
+        {pending && later && <later.Queue session={session} view={view} />}
         <Crowd session={session} view={view} choose={choose} everybody={() => open({ is: "people" })} />
       </main>
       <Dock session={session} view={view} open={open} />

@@ -7,9 +7,10 @@ import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Mic, Play } from "../shared/icons.tsx";
+import { DeviceChoice } from "./device-choice.tsx";
 
 /**
- * SoundCheck shows the microphone's level. On request, it records five seconds on this device, plays them back and classifies their level.
+ * SoundCheck selects the microphone and shows its level. On request, it records five seconds on this device, plays them back and classifies their level.
  * With start, it begins at once, unless that would mute the user.
  */
 export function SoundCheck({ session, start = false }: { session: Session; start?: boolean }): JSX.Element {
@@ -31,6 +32,7 @@ export function SoundCheck({ session, start = false }: { session: Session; start
       await element.play().catch(() => undefined); // Safari may need a press of the button
     });
   useEffect(() => () => running?.abort(), [running, settings]);
+  useEffect(() => setResult(null), [settings.device]);
   useEffect(() => {
     if (!result) return undefined;
     play(result.url);
@@ -61,6 +63,7 @@ export function SoundCheck({ session, start = false }: { session: Session; start
   }, []);
   return (
     <div class="sound-check">
+      <DeviceChoice session={session} of="device" capturing={progress !== null} />
       {(progress || microphone === "on") && (
         <label class="field">
           <span>{progress ? text.soundCheck.left({ n: progress.seconds }) : text.mic.level}</span>

@@ -11,7 +11,6 @@ export const Megaphone = icon("M4 10v4h3l9 4.5v-13L7 10Z", "M19 10v4", "M8 14.5l
 export const People = icon("M9.5 5a3 3 0 1 1 0 6 3 3 0 0 1 0-6Z", "M3.5 19a6 5 0 0 1 12 0", "M16 5.5a3 3 0 0 1 0 5", "M18 14.5a5 5 0 0 1 2.5 4.5");
 export const Person = icon("M12 4.5a3.5 3.5 0 1 1 0 7 3.5 3.5 0 0 1 0-7Z", "M5 20a7 5.5 0 0 1 14 0");
 export const Record = icon("M12 3.5a8.5 8.5 0 1 1 0 17 8.5 8.5 0 0 1 0-17Z", "M12 9.5a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z");
-export const Signal = icon("M5 19v-3", "M9.7 19v-6", "M14.3 19V9", "M19 19V5");
 export const Timer = icon("M12 6.5a7 7 0 1 1 0 14 7 7 0 0 1 0-14Z", "M12 10v3.5l2 1.5", "M9.5 3.5h5");
 export const Subtitles = icon(
   "M5.5 5.5h13a2 2 0 0 1 2 2v9a2 2 0 0 1-2 2h-13a2 2 0 0 1-2-2v-9a2 2 0 0 1 2-2Z",

@@ -1,0 +1,60 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { TitleScope } from "../../client/core/title-scope.ts";
+import { titleScopes } from "../../client/core/title-scope.ts";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useBusy } from "../shared/hooks.ts";
+import { changesOf, DetailsFields, draftOf } from "./details.tsx";
+import { localTime, StartField } from "./schedule.tsx";
+
+/** EditSheet changes the room's details, and the start time of a scheduled room. */
+export function EditSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+  const [opened] = useState(view); // saving must not undo what another host has changed meanwhile
+  const [draft, setDraft] = useState(draftOf(view));
+  const planned = opened.startsAt ? localTime(Date.parse(opened.startsAt)) : "";
+  const [at, setAt] = useState(planned);
+  const [chosen, choose] = useState<TitleScope>();
+  const [busy, run] = useBusy();
+  const scheduled = view.state === "scheduled";
+  const change = changesOf(draft, opened);
+  const scopes = change.title === undefined ? [] : titleScopes(view, session.me);
+  const scope = scopes.find((each) => each === chosen) ?? scopes[0];
+  if (scope && scope !== "series") change.titleScope = scope;
+  const submit = (event: Event) => {
+    event.preventDefault();
+    if (scheduled && at !== planned) change.startsAt = new Date(at).toISOString();
+    if (Object.keys(change).length === 0) return close();
+    void run(() => session.api.edit(change)).then((done) => done && close());
+  };
+  const labels = { chapter: text.schedule.newChapter, room: view.repeat ? text.schedule.onlyThis : text.schedule.wholeRoom, series: text.schedule.allLater };
+  const scopeField = scope && (
+    <fieldset class="choice">
+      <legend>{text.schedule.titleScope}</legend>
+      {scopes.map((each) => (
+        <label key={each} class="check">
+          <input type="radio" name="title-scope" checked={each === scope} onChange={() => choose(each)} />
+          <span>{labels[each]}</span>
+        </label>
+      ))}
+    </fieldset>
+  );
+  return (
+    <Dialog title={text.host.edit} close={close}>
+      <form class="form" onSubmit={submit}>
+        {scheduled && <StartField value={at} change={setAt} />}
+        <DetailsFields draft={draft} change={setDraft} belowTitle={scopeField} open />
+        <div class="actions">
+          <button type="button" class="plain" onClick={close}>
+            {text.create.cancel}
+          </button>
+          <button type="submit" class="primary" disabled={busy}>
+            {text.create.save}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,12 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { titleScopes } from "../src/client/core/title-scope.ts";
+import type { View } from "../src/client/core/view.ts";
+
+test("a new title has the narrowest scope by default, and only the owner can rename a series", () => {
+  const show = { state: "live", recording: { on: true }, repeat: { host: "ada" } } as View;
+  assert.deepEqual(titleScopes(show, "ada"), ["chapter", "room", "series"]);
+  assert.deepEqual(titleScopes(show, "bob"), ["chapter", "room"]);
+  assert.deepEqual(titleScopes({ ...show, state: "scheduled" }, "ada"), ["room", "series"]);
+  assert.deepEqual(titleScopes({ state: "live" } as View, "ada"), []);
+});
