@@ -36,6 +36,11 @@ func (s *server) admittedCardOf(ctx context.Context, id rotunda.RoomID) (preview
 		return preview.Preview{}, false
 	}
 	c := preview.Preview{Room: id, Title: summary.Title, Host: summary.HostName, State: summary.State, Language: summary.Language, OnStage: summary.Speakers, Locked: summary.Locked, Cancelled: summary.Cancelled}
+	if users := s.API.Config().People; summary.HostName != "" && !users.Banned(summary.Host) { // an erased room names no host
+		_ = users.Load(ctx, summary.Host) // while the log is unavailable, the cached profile applies
+		p, _ := users.Profile(summary.Host)
+		c.Profile = preview.Profile{Bio: p.Bio, Avatar: string(p.Avatar)}
+	}
 	if summary.StartsAt != nil {
 		c.StartsAt = summary.StartsAt.UTC()
 	}

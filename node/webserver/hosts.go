@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"rotunda/control/api"
-	"rotunda/control/people"
 	"rotunda/node/web"
 	"rotunda/node/web/preview"
 )
@@ -27,7 +26,15 @@ func (s *server) addHostPages(cards *preview.Server, pages http.Handler) {
 			http.NotFound(w, r)
 			return
 		}
-		cards.ServeHost(w, r, c, func() ([]byte, error) { return a.Avatar(r.Context(), people.Hash(c.Profile.Avatar)) })
+		cards.ServeHost(w, r, c)
+	})
+	s.addPage(http.MethodGet, "/u/{user}/covers/{name}", api.ProxyOrServe, func(w http.ResponseWriter, r *http.Request) {
+		c, ok := hostCard(r.Context(), a, r.PathValue("user"))
+		if !ok || c.Profile.Avatar == "" {
+			http.NotFound(w, r)
+			return
+		}
+		cards.ServeHostCover(w, r, c)
 	})
 }
 

@@ -22,6 +22,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/people"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
 	"rotunda/node/config"
@@ -108,6 +109,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		Brand: branding, URL: cfg.Public(), Logger: s.Logger,
 		Look:    func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 		Measure: func(id rotunda.RoomID, p preview.Passage) (time.Duration, bool) { return s.Replays.Measure(id, p) },
+		Avatar:  func(ctx context.Context, id string) ([]byte, error) { return s.API.Avatar(ctx, people.Hash(id)) },
 	})
 	embeds := embedding.Server{Config: embedding.Config{
 		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard,

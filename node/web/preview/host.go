@@ -3,6 +3,7 @@ package preview
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"image"
 	"image/draw"
 	_ "image/jpeg" // avatars are JPEG or PNG
@@ -14,7 +15,7 @@ import (
 	"rotunda/node/web/brand"
 )
 
-// Profile holds the details that appear only in the preview of a host's page.
+// Profile holds the details of a host that previews show.
 type Profile struct {
 	User   rotunda.UserID
 	Bio    string
@@ -45,29 +46,43 @@ func (s *Server) HostTags(c Preview) string {
 	return s.branded(p, "&")
 }
 
-// ServeHost serves the image of a host's page. c is a result of HostPreview. It calls avatar only to draw a new image,
-// and omits the avatar if that fails.
-func (s *Server) ServeHost(w http.ResponseWriter, r *http.Request, c Preview, avatar func() ([]byte, error)) {
+// ServeHost serves the image of a host's page. c is a result of HostPreview.
+func (s *Server) ServeHost(w http.ResponseWriter, r *http.Request, c Preview) {
 	guardImage(w.Header())
-	wanted, face := c, image.Image(nil)
-	if known, ok := s.kept.Get(c.Room); c.Profile.Avatar != "" && (!ok || known.of != c) {
-		if face = s.loadAvatar(avatar); face == nil {
-			c.Profile.Avatar = "" // the next request tries again
-		}
-	}
-	shown, fresh := s.pictureOf(c, func(p *painter) ([]byte, error) { return p.paintHost(c, face) }), pictureFresh
-	if shown.of != wanted {
+	s.serveCard(w, r, c, (*painter).paintHost)
+}
+
+// paintFunc draws a preview. avatar may be nil.
+type paintFunc func(p *painter, c Preview, avatar image.Image) ([]byte, error)
+
+// serveCard serves the image of a preview, or a substitute with a short cache lifetime.
+func (s *Server) serveCard(w http.ResponseWriter, r *http.Request, c Preview, paint paintFunc) {
+	shown, fresh := s.pictureWithAvatar(r.Context(), c, paint), pictureFresh
+	if shown.of != c {
 		fresh = stopgapFresh
 	}
 	serve(w, r, shown, fresh)
 }
 
-// loadAvatar returns the decoded result of load. It returns nil if that fails, or if no image may be drawn now.
-func (s *Server) loadAvatar(load func() ([]byte, error)) image.Image {
-	if s.drawn.Tokens() < 1 {
+// pictureWithAvatar is like pictureOf. It loads the avatar only to draw a new image, and omits it if that fails.
+func (s *Server) pictureWithAvatar(ctx context.Context, c Preview, paint paintFunc) picture {
+	known, ok := s.kept.Get(c.cacheKey())
+	if ok && known.of == c {
+		return known
+	}
+	avatar := s.loadAvatar(ctx, c.Profile.Avatar)
+	if avatar == nil {
+		c.Profile.Avatar = "" // the next request tries again
+	}
+	return s.pictureOf(c, func(p *painter) ([]byte, error) { return paint(p, c, avatar) })
+}
+
+// loadAvatar returns a decoded avatar. It returns nil if that fails, or if no image may be drawn now.
+func (s *Server) loadAvatar(ctx context.Context, id string) image.Image {
+	if id == "" || s.drawn.Tokens() < 1 {
 		return nil
 	}
-	file, err := load()
+	file, err := s.cfg.Avatar(ctx, id)
 	if err != nil {
 		return nil
 	}
@@ -95,14 +110,19 @@ func (p *painter) paintHost(c Preview, avatar image.Image) ([]byte, error) {
 	if err := p.column(to, cmp.Or(name, p.name()), live, c.Profile.Bio); err != nil {
 		return nil, err
 	}
-	if avatar != nil {
-		ring, _ := p.accent()
-		p.disc(to, domeX, domeY, avatarSize/2+6, ring)
-		m := brand.Fit(avatar, avatarSize, avatarSize)
-		at := m.Rect.Add(image.Pt(domeX, domeY).Sub(m.Rect.Size().Div(2)))
-		draw.DrawMask(to, at, m, image.Point{}, circle(m.Rect), image.Point{}, draw.Over)
-	}
+	p.portrait(to, avatar, image.Pt(domeX, domeY), avatarSize)
 	return p.encode(to)
+}
+
+// portrait draws an avatar in a ring, unless it is nil.
+func (p *painter) portrait(to *image.RGBA, avatar image.Image, centre image.Point, diameter int) {
+	if avatar == nil {
+		return
+	}
+	ring, _ := p.accent()
+	p.disc(to, float64(centre.X), float64(centre.Y), float64(diameter/2+diameter/32), ring)
+	m := brand.Fit(avatar, diameter, diameter)
+	draw.DrawMask(to, m.Rect.Add(centre.Sub(m.Rect.Size().Div(2))), m, image.Point{}, circle(m.Rect), image.Point{}, draw.Over)
 }
 
 // circle returns an antialiased mask of the circle that fits into a square at the origin.

@@ -2,6 +2,7 @@ package preview
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"image"
 	"image/png"
@@ -33,7 +34,8 @@ func TestHostPreview(t *testing.T) {
 	}
 	get := func(avatar []byte, err error) string {
 		w := httptest.NewRecorder()
-		s.ServeHost(w, httptest.NewRequest("GET", "/", nil), c, func() ([]byte, error) { return avatar, err })
+		s.cfg.Avatar = func(context.Context, string) ([]byte, error) { return avatar, err }
+		s.ServeHost(w, httptest.NewRequest("GET", "/", nil), c)
 		if m, err := png.DecodeConfig(bytes.NewReader(w.Body.Bytes())); err != nil || m.Width != Width {
 			t.Fatalf("status %d: %+v, %v", w.Code, m, err)
 		}
@@ -45,5 +47,15 @@ func TestHostPreview(t *testing.T) {
 	}
 	if get(nil, errors.New("unreachable")) != with {
 		t.Error("the image was not cached")
+	}
+	w := httptest.NewRecorder()
+	if s.ServeHostCover(w, httptest.NewRequest("GET", "/", nil), c); w.Code != 503 {
+		t.Errorf("the cover without its avatar has the status %d, want 503", w.Code)
+	}
+
+	card := tides
+	card.Title, card.Profile = strings.Repeat("Why the quick tide jumps ", 6), c.Profile
+	if b, err := s.draw(func(p *painter) ([]byte, error) { return p.paint(card, noise) }); err != nil || len(b) < avatarSize*avatarSize {
+		t.Errorf("a room's card with the avatar has %d bytes: %v", len(b), err)
 	}
 }

@@ -76,35 +76,43 @@ func legible(logo *image.RGBA) *image.RGBA {
 // coverSize is the smallest size that podcast directories accept, in pixels.
 const coverSize = 1400
 
+// coverMiddle is the vertical centre of the image above a cover's name.
+const coverMiddle = 590
+
 // cover returns the square image of podcast feeds: the logo or the dome, with the name below it.
 func (p *painter) cover() ([]byte, error) {
-	const middle, logoSize = 590, 720
+	const logoSize = 720
 	to := image.NewRGBA(image.Rect(0, 0, coverSize, coverSize))
 	logo := p.brand.Raster()
 	if logo == nil {
-		p.drawDome(to, coverSize/2, middle, 1.75)
+		p.drawDome(to, coverSize/2, coverMiddle, 1.75)
 	} else {
 		draw.Draw(to, to.Rect, image.NewUniform(paper), image.Point{}, draw.Src)
 		m := legible(brand.Fit(logo.Image, logoSize, logoSize))
-		draw.Draw(to, m.Rect.Add(image.Pt(coverSize/2, middle).Sub(m.Rect.Size().Div(2))), m, image.Point{}, draw.Over)
+		draw.Draw(to, m.Rect.Add(image.Pt(coverSize/2, coverMiddle).Sub(m.Rect.Size().Div(2))), m, image.Point{}, draw.Over)
 	}
-	name, f := p.bold.drawable(p.name())
-	size := 130.0
-	in, err := face(f, size)
-	if err != nil {
-		return nil, err
-	}
-	w := wide(in, name)
-	if limit := coverSize - 2*margin; w > limit {
-		size, w = size*float64(limit)/float64(w), limit
-	}
-	if err := p.say(to, f, size, name, (coverSize-w)/2, 1290, ink); err != nil {
+	if err := p.coverName(to, p.name()); err != nil {
 		return nil, err
 	}
 	if logo == nil {
 		return p.encode(to)
 	}
 	var b bytes.Buffer
-	err = png.Encode(&b, to) // a large logo needs all its colours
+	err := png.Encode(&b, to) // a large logo needs all its colours
 	return b.Bytes(), err
+}
+
+// coverName draws a name at the bottom of a cover. The name must be drawable.
+func (p *painter) coverName(to *image.RGBA, name string) error {
+	name, f := p.bold.drawable(name)
+	size := 130.0
+	in, err := face(f, size)
+	if err != nil {
+		return err
+	}
+	w := wide(in, name)
+	if limit := coverSize - 2*margin; w > limit {
+		size, w = size*float64(limit)/float64(w), limit
+	}
+	return p.say(to, f, size, name, (coverSize-w)/2, 1290, ink)
 }

@@ -93,7 +93,7 @@ func (p *painter) blank() ([]byte, error) {
 }
 
 // paint is the picture of a room. What no font here has is left out: the tags say it.
-func (p *painter) paint(c Preview) ([]byte, error) {
+func (p *painter) paint(c Preview, avatar image.Image) ([]byte, error) {
 	to := p.ground()
 	w := wordsOf(c.Language)
 	if said, f := p.bold.drawable(w.live); f == nil || said != w.live {
@@ -112,9 +112,10 @@ func (p *painter) paint(c Preview) ([]byte, error) {
 	if err := p.pill(to, c.state(w), c.State == room.Live); err != nil {
 		return nil, err
 	}
-	if err := p.column(to, title, host, people); err != nil {
+	if err := p.column(to, title, host, cmp.Or(people, c.Profile.Bio)); err != nil {
 		return nil, err
 	}
+	p.portrait(to, avatar, image.Pt(domeX, domeY), avatarSize)
 	return p.encode(to)
 }
 

@@ -18,7 +18,7 @@ import (
 // drawn is a picture of it, kept where `go test -artifacts` says.
 func drawn(t *testing.T, p *painter, name string, c Preview) *image.Paletted {
 	t.Helper()
-	b, err := p.paint(c)
+	b, err := p.paint(c, nil)
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
@@ -168,7 +168,7 @@ func BenchmarkPaint(b *testing.B) {
 		b.Fatal(err)
 	}
 	for b.Loop() {
-		if _, err := p.paint(tides); err != nil {
+		if _, err := p.paint(tides, nil); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -27,7 +27,7 @@ type Preview struct {
 	Locked    bool
 	Cancelled bool    // the room ended without having started
 	Replay    Replay  // zero, except for an ended room with a recording
-	Profile   Profile // zero, except for a host's page
+	Profile   Profile // of the host; may be zero
 
 	passage bool // the link names a passage, and Replay describes that passage
 }

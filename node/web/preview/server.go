@@ -2,6 +2,7 @@ package preview
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
@@ -37,6 +38,7 @@ type Config struct {
 	// Measure returns how long a passage of a playable replay lasts, or 0 if that is not known yet. It reports false if the
 	// passage is outside the replay.
 	Measure func(id rotunda.RoomID, p Passage) (time.Duration, bool)
+	Avatar  func(ctx context.Context, id string) ([]byte, error) // returns the file of a Profile.Avatar
 	Brand   brand.Brand
 	Logger  *slog.Logger
 }
@@ -57,7 +59,7 @@ type Server struct {
 // picture is what was drawn of a card.
 type picture struct {
 	of   Preview
-	png  []byte
+	file []byte // PNG, or JPEG for a host's cover
 	etag string
 }
 
@@ -84,7 +86,7 @@ func (s *Server) once(draw func(*painter) ([]byte, error)) func() picture {
 }
 
 func newPicture(of Preview, b []byte) picture {
-	return picture{of: of, png: b, etag: `"` + digest(b) + `"`}
+	return picture{of: of, file: b, etag: `"` + digest(b) + `"`}
 }
 
 func digest(b []byte) string {
@@ -143,11 +145,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if c.Replay.Playable && r.URL.Query().Has("passage") {
 		c = c.AsPassage(0)
 	}
-	shown, fresh := s.pictureOf(c, func(p *painter) ([]byte, error) { return p.paint(c) }), pictureFresh
-	if shown.of != c {
-		fresh = stopgapFresh
-	}
-	serve(w, r, shown, fresh)
+	s.serveCard(w, r, c, (*painter).paint)
 }
 
 // guardImage sets the security headers of a preview image, which other sites may embed.
@@ -167,15 +165,15 @@ func (s *Server) Cover(w http.ResponseWriter, r *http.Request) {
 
 // serve answers a picture that others may show for that long without asking again.
 func serve(w http.ResponseWriter, r *http.Request, p picture, fresh time.Duration) {
-	if len(p.png) == 0 {
+	if len(p.file) == 0 {
 		http.Error(w, "the preview image could not be rendered", http.StatusInternalServerError)
 		return
 	}
 	h := w.Header()
-	h.Set("Content-Type", "image/png")
+	h.Set("Content-Type", http.DetectContentType(p.file))
 	h.Set("ETag", p.etag)
 	h.Set("Cache-Control", "public, max-age="+strconv.Itoa(int(fresh/time.Second)))
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(p.png))
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(p.file))
 }
 
 // cacheKey returns the key of the preview's image. A room has one image for its own link, and one for all its passages.

@@ -107,7 +107,7 @@ func TestDrawingIsBounded(t *testing.T) {
 	if !bytes.Equal(third, second) || r.Header.Get("Cache-Control") != "public, max-age=10" {
 		t.Errorf("not the older picture for a shorter time: %v", r.Header)
 	}
-	if r, b := get(h, "/r/room1/card.png", nil); !bytes.Equal(b, s.none().png) || r.Header.Get("Cache-Control") != "public, max-age=10" {
+	if r, b := get(h, "/r/room1/card.png", nil); !bytes.Equal(b, s.none().file) || r.Header.Get("Cache-Control") != "public, max-age=10" {
 		t.Errorf("not the picture of no room for a shorter time: %v", r.Header)
 	}
 }

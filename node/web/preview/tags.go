@@ -49,7 +49,11 @@ func (p page) tags() string {
 // pageOf is the page of a room that is shown. The picture's address has what it shows in it, so that a changed one is fetched anew.
 func pageOf(base string, c Preview) page {
 	link := base + "/r/" + string(c.Room)
-	return page{site: product, url: link, title: plain(c.Title), description: c.Describe(), picture: link + "/card.png?v=" + c.version()}
+	description := c.Describe()
+	if bio := plain(c.Profile.Bio); bio != "" {
+		description += " · \u2068" + bio + "\u2069"
+	}
+	return page{site: product, url: link, title: plain(c.Title), description: description, picture: link + "/card.png?v=" + c.version()}
 }
 
 // pageOfNone is a page that says nothing of a room, because there is none or it is not to be spoken of.
