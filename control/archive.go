@@ -42,8 +42,7 @@ func archivedKey(id rotunda.RoomID) string { return archivedPrefix + string(id) 
 
 // listingOver reports whether an ended room is too old to be listed.
 func (c *Control) listingOver(s *Summary, now time.Time) bool {
-	age := now.Sub(*s.EndedAt)
-	return age >= lobby.EndedFor && (!s.Replay && !s.Recorded || age >= c.cfg.Retention.Replays)
+	return now.Sub(*s.EndedAt) >= lobby.EndedFor && (!s.Replay && !s.Recorded || s.RecordingExpired(now, c.cfg.Retention.Replays))
 }
 
 // needsDirectory reports whether nodes still derive bans or work from an ended room's entry in the directory.

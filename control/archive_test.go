@@ -72,7 +72,7 @@ func archiveRows(t *testing.T, log eventlog.Log) (all []byte) {
 // Every list is the same before and after most of its rooms have moved to the archive, and also while they move.
 func TestListsAreTheSameWithTheArchive(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
-		random, kept := rand.New(rand.NewPCG(52, 1)), Retention{Replays: 30 * 24 * time.Hour}
+		random, kept := rand.New(rand.NewPCG(52, 1)), Retention{Replays: room.Retention{Period: 30 * 24 * time.Hour}}
 		n := startWith(t, Config{Log: log, Node: "n1", Retention: kept}, func(m *maintenance) { m.endedListedMax = 1 << 30 })
 		synctest.Wait()
 		ended := n.endRooms(random, listedInTests+200)
@@ -126,7 +126,7 @@ func TestArchivedRoomsChangeAndExpire(t *testing.T) {
 	bubble(t, func(t *testing.T, log *faulty) {
 		var skew atomic.Int64
 		now := func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
-		n := startWith(t, Config{Log: log, Node: "n1", Now: now, Retention: Retention{Replays: 30 * 24 * time.Hour}})
+		n := startWith(t, Config{Log: log, Node: "n1", Now: now, Retention: Retention{Replays: room.Retention{Period: 30 * 24 * time.Hour}}})
 		synctest.Wait()
 		replay, erased, plain := n.create("Replay"), n.create("Secret"), n.create("Plain")
 		n.do(replay, ada, room.Record{})

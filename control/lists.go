@@ -73,6 +73,22 @@ func (c *Control) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (
 	return lobby.NewIndex("", distinct(rooms)), err == nil
 }
 
+// KeptBytes returns the size of a user's kept replays, apart from one room's and those that this node's region cannot read. The
+// error wraps ErrUnavailable.
+func (c *Control) KeptBytes(ctx context.Context, user rotunda.UserID, except rotunda.RoomID) (total int64, err error) {
+	listed, now := c.List(room.Ended), c.cfg.Now()
+	counts := func(e *lobby.Entry) bool {
+		return e.Kept.Active() && cmp.Or(e.Publisher, e.Host) == user && e.ID != except && !e.RecordingExpired(now, c.cfg.Retention.Replays)
+	}
+	found, err := c.search(ctx, archiveSearch{[]string{lobby.RestrictedPrefix, lobby.PublishedPrefix(user)}, "", examinedMax, c.unlisted(&listed, counts)})
+	for _, e := range slices.Concat(listed.Entries(), found.rooms) {
+		if counts(e) {
+			total += e.Kept.Bytes
+		}
+	}
+	return total, err
+}
+
 // Find is like Room, but also finds a room in the archive, provided that the log is available.
 func (c *Control) Find(ctx context.Context, id rotunda.RoomID) (s Summary, ok bool) {
 	if s, ok = c.Room(id); ok || id.Valid() != nil {

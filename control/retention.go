@@ -30,7 +30,7 @@ type Retention struct {
 	Keep   time.Duration // how long descriptions, participants and user-written text are kept
 	Record time.Duration // how long the moderation record and all remaining data are kept
 
-	Replays time.Duration // how long rooms with a recording stay in the directory; 0 means as long as other rooms
+	Replays room.Retention // how long rooms with a recording stay in the directory; zero means as long as other rooms
 }
 
 // retentionState is the state of the retention loop.

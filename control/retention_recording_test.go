@@ -1,6 +1,7 @@
 package control
 
 import (
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,7 +18,7 @@ func TestRecordedRoomsStayInTheDirectory(t *testing.T) {
 		const kept = 30 * 24 * time.Hour
 		var skew atomic.Int64
 		now := func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
-		n := startWith(t, Config{Log: log, Node: "n1", Now: now, Retention: Retention{Replays: kept}})
+		n := startWith(t, Config{Log: log, Node: "n1", Now: now, Retention: Retention{Replays: room.Retention{Period: kept}}})
 		synctest.Wait()
 		public, link, deleted := n.create("Public"), n.create("Link"), n.create("Deleted")
 		for _, id := range []rotunda.RoomID{public, link, deleted} {
@@ -35,6 +36,32 @@ func TestRecordedRoomsStayInTheDirectory(t *testing.T) {
 			if _, listed := n.Room(deleted); listed || len(n.Rooms()) != step.rooms {
 				t.Errorf("after %v the directory has %+v, want %d recorded rooms", step.after, n.Rooms(), step.rooms)
 			}
+		}
+	})
+}
+
+// A kept replay stays in the archive, and counts towards its owner's storage there.
+func TestKeptReplaysStayInTheArchive(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		var skew atomic.Int64
+		now := func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
+		retention := Retention{Record: 1000 * lobby.EndedFor, Replays: room.Retention{Period: lobby.EndedFor}}
+		n := startWith(t, Config{Log: log, Node: "n1", Now: now, Retention: retention})
+		synctest.Wait()
+		id := n.create("Kept")
+		for _, cmd := range []room.Command{room.Record{}, room.End{}, room.EditRecording{Access: new(room.AccessPublic)}, room.KeepRecording{Bytes: 7}} {
+			n.do(id, ada, cmd)
+		}
+		n.do(id, room.Actor{System: true}, room.MarkRecordingReady{})
+		time.Sleep(time.Second)
+		n.endRooms(rand.New(rand.NewPCG(1, 1)), listedInTests)
+		time.Sleep(finalizeAfter + 2*retainEvery)
+		skew.Store(int64(53 * lobby.EndedFor))
+		time.Sleep(2 * retainEvery)
+		_, listed := n.Room(id)
+		_, found := n.Find(t.Context(), id)
+		if used, err := n.KeptBytes(t.Context(), "ada", ""); listed || !found || used != 7 || err != nil {
+			t.Errorf("a year later: in the directory: %v, found: %v, %d bytes, %v; want 7 bytes in the archive", listed, found, used, err)
 		}
 	})
 }

@@ -137,7 +137,7 @@ func (n *Node) controlConfig(s *services) control.Config {
 		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, Upstream: upstream,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision), Disk: n.env.Files,
 		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch, Announce: n.announce}, PeerEntries: s.peerEntries,
-		Retention: control.Retention{Keep: keep, Record: record, Replays: n.cfg.Recording.Retention()},
+		Retention: control.Retention{Keep: keep, Record: record, Replays: room.Retention(n.cfg.RecordingRetention())},
 		Erased:    s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
 		UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{

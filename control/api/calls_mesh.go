@@ -28,6 +28,8 @@ type (
 
 		RecordingKeep int64 `json:"recordingKeepSeconds,omitempty" doc:"How long a recording is kept after its room has ended, in seconds." example:"2592000"`
 
+		KeepsPublished bool `json:"keepsPublished,omitempty" doc:"Whether a published replay can stay until it is unpublished." example:"true"`
+
 		PublicURL string `json:"publicUrl,omitempty" format:"uri" example:"https://rooms.example.org" doc:"The base URL for links that are shared. Omitted if the mesh has no public name."`
 	}
 	edgesCall struct {
@@ -66,7 +68,8 @@ func (a *API) registerMesh() {
 		door := doorBody{Guests: a.cfg.Signer != nil && a.cfg.Guests, SignIn: a.cfg.SignIn != nil, Create: a.cfg.Creator, Record: a.CheckRecording() == nil,
 			Visibility: cmp.Or(a.cfg.Visibility, room.Public), PublicURL: a.cfg.PublicURL}
 		door.Quality, door.QualityMax = a.cfg.Quality.Apply(""), a.cfg.Quality.Ceiling()
-		door.RecordingKeep = int64(a.offers.recordingKeep() / time.Second)
+		door.RecordingKeep = int64(a.offers.recordingKeep().Period / time.Second)
+		door.KeepsPublished = a.offers.recording.KeepsPublished()
 		return &BodyOf[doorBody]{door}, nil
 	})
 	const tag = "Mesh"

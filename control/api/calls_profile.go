@@ -76,7 +76,7 @@ func (a accounts) registerProfiles() {
 	})
 	Register(a, Operation{
 		ID: "editProfile", Method: http.MethodPatch, Path: me, Tag: tag, Summary: "Update your profile",
-		About: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit.", NeedsToken: true, Errors: WriteErrors,
+		About: "Omitted fields are unchanged. A guest's profile is deleted 180 days after their last visit, unless they have a kept replay.", NeedsToken: true, Errors: WriteErrors,
 		Edge: Proxy, Tokens: UserTokens, Audit: NotAudited,
 	}, func(ctx context.Context, in *BodyOf[profileBody]) (*BodyOf[meBody], error) {
 		return a.editProfile(ctx, func(p *people.Profile) {

@@ -30,7 +30,9 @@ var (
 
 // withRecording makes a node offer recording.
 func withRecording(c *Config) {
-	c.Extensions = append(c.Extensions, Extension{Routes: func(r *Router) { r.OfferRecording(RecordingOffer{Allowed: true, Keep: time.Hour}) }})
+	c.Extensions = append(c.Extensions, Extension{Routes: func(r *Router) {
+		r.OfferRecording(RecordingOffer{Allowed: true, Keep: room.Retention{Period: time.Hour}})
+	}})
 }
 
 // do gives a command that only a feature has a route for.

@@ -89,7 +89,7 @@ func TestHostRoomsOmitRegionsAndExpiredReplays(t *testing.T) {
 	}
 	index := lobby.NewIndex("", []*lobby.Entry{replay("kept", 20*oneDay, ""), replay("expired", 40*oneDay, ""), replay("in-regions", oneDay, ""), replay("bobs", oneDay, "bob")})
 	for user, want := range map[rotunda.UserID]rotunda.RoomID{"ada": "kept", "bob": "bobs"} {
-		if h, _ := index.Host(lobby.Query{}.At(now, 30*oneDay), user); len(h.Replays) != 1 || h.Replays[0].ID != want {
+		if h, _ := index.Host(lobby.Query{}.At(now, room.Retention{Period: 30 * oneDay}), user); len(h.Replays) != 1 || h.Replays[0].ID != want {
 			t.Errorf("replays of %s = %v, want only %s", user, h.Replays, want)
 		}
 	}

@@ -3,7 +3,6 @@ package api
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"rotunda/control/room"
 )
@@ -20,8 +19,15 @@ type offers struct {
 
 // RecordingOffer describes the node's recording to the core's routes.
 type RecordingOffer struct {
-	Allowed bool          // hosts may record; earlier recordings may exist even if it is false
-	Keep    time.Duration // how long a recording is retained after its room ends
+	Allowed bool // hosts may record; earlier recordings may exist even if it is false
+	Keep    room.Retention
+	// Upgraded reports whether every core node supports kept replays. nil means that they do not.
+	Upgraded func() bool
+}
+
+// KeepsPublished reports whether owners can keep their published replays beyond the retention period. o may be nil.
+func (o *RecordingOffer) KeepsPublished() bool {
+	return o != nil && o.Keep.Keeps() && o.Upgraded != nil && o.Upgraded()
 }
 
 // OfferRecording declares that rooms can have recordings. Call it from Extension.Routes.
@@ -38,10 +44,10 @@ func (a *Router) CheckRecording() error {
 	return nil
 }
 
-// recordingKeep returns how long recordings are retained, or 0 if there are none.
-func (o offers) recordingKeep() time.Duration {
+// recordingKeep returns how long recordings are retained, or zero if there are none.
+func (o offers) recordingKeep() room.Retention {
 	if o.recording == nil {
-		return 0
+		return room.Retention{}
 	}
 	return o.recording.Keep
 }

@@ -40,6 +40,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 		"/v1/rooms/{room}/recording/transcript": "get", "/v1/rooms/{room}/recording/transcript.vtt": "get", "/v1/rooms/{room}/recording/transcript.txt": "get", "/v1/rooms/{room}/recording/transcript/{id}": "delete patch",
 		"/v1/rooms/{room}/recording/download-token": "post", "/v1/rooms/{room}/recording/files/{name}": "get",
 		"/v1/rooms/{room}/recording/tracks": "get", "/v1/rooms/{room}/recording/tracks/{user}": "get",
+		"/v1/rooms/{room}/recording/keep": "get put", "/v1/rooms/{room}/recording/plays": "get post",
 		"/v1/rooms/{room}/whip": "post", "/v1/rooms/{room}/whip/{session}": "delete patch", "/v1/rooms/{room}/listen.opus": "get",
 		"/v1/rooms/{room}/audio": "get", "/v1/rooms/{room}/whep": "post", "/v1/rooms/{room}/whep/{session}/start": "post", "/v1/rooms/{room}/whep/{session}": "delete patch",
 		"/v1/rooms/{room}/backstage": "delete put", "/v1/rooms/{room}/handoff": "post", "/v1/rooms/{room}/handoff-requests": "post",

@@ -25,18 +25,18 @@ func (q Query) Where(f Filter) Query {
 	return q
 }
 
-// At returns the query as of the time now, for a mesh that keeps recordings for the given duration. Without it, nothing
+// At returns the query as of the time now, for a mesh with the given retention of recordings. Without it, nothing
 // expires.
-func (q Query) At(now time.Time, kept time.Duration) Query {
-	q.listedSince, q.keptSince = now.Add(-EndedFor), now.Add(-kept)
+func (q Query) At(now time.Time, retention room.Retention) Query {
+	q.listedSince, q.now, q.retention = now.Add(-EndedFor), now, retention
 	return q
 }
 
 // Summary returns the room as a list shows it. It does not mention a recording that has expired.
 func (q Query) Summary(e *Entry) room.Summary {
 	s := e.Summary
-	if e.endedBefore(q.keptSince) {
-		s.Replay, s.Recorded = false, false
+	if e.RecordingExpired(q.now, q.retention) {
+		s.Replay, s.Recorded, s.Kept = false, false, room.Keeping{}
 	}
 	if c := q.caller; !c.Operator && c.Room != e.ID && !c.owns(e) { // a ban can name the author of an anonymous question
 		s.Barred = nil
@@ -46,7 +46,7 @@ func (q Query) Summary(e *Entry) room.Summary {
 
 func (e *Entry) endedBefore(t time.Time) bool { return e.EndedAt != nil && e.EndedAt.Before(t) }
 
-func (q Query) hasReplay(e *Entry) bool { return e.Replay && !e.endedBefore(q.keptSince) }
+func (q Query) hasReplay(e *Entry) bool { return e.Replay && !e.RecordingExpired(q.now, q.retention) }
 
 // visible reports whether the caller may see the room in a list.
 func (q Query) visible(e *Entry) bool {

@@ -57,7 +57,7 @@ func TestFilters(t *testing.T) {
 		"a former host's own":  {user: "cyd", filter: lobby.Filter{Mine: true}, agenda: true, want: "handed"},
 		"mine without a token": {filter: lobby.Filter{Mine: true}, agenda: true},
 	} {
-		q := lobby.NewQuery("", c.search, "").Where(c.filter).For(lobby.Caller{User: c.user}).At(noon, 30*day)
+		q := lobby.NewQuery("", c.search, "").Where(c.filter).For(lobby.Caller{User: c.user}).At(noon, room.Retention{Period: 30 * day})
 		index := lobby.NewIndex(room.Ended, entries)
 		if c.agenda {
 			index = lobby.NewIndex("", entries).Agenda(q)
@@ -72,7 +72,7 @@ func TestFilters(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, ids(got), c.want)
 		}
 	}
-	if s := (lobby.Query{}).At(noon, 30*day).Summary(entries[len(entries)-1]); s.Replay || s.Recorded {
+	if s := (lobby.Query{}).At(noon, room.Retention{Period: 30 * day}).Summary(entries[len(entries)-1]); s.Replay || s.Recorded {
 		t.Errorf("an expired recording is still offered: %+v", s)
 	}
 }

@@ -82,7 +82,8 @@ type Query struct {
 	filter   Filter
 
 	listedSince time.Time // rooms that ended earlier are no longer listed
-	keptSince   time.Time // the recordings of rooms that ended earlier have expired
+	now         time.Time // if zero, no recording has expired
+	retention   room.Retention
 }
 
 // Caller identifies the user who requests a list. Unlisted rooms appear only for their host and creator, for tokens

@@ -92,7 +92,7 @@ func (d *draft) admit(cmd Command) error {
 func settled(cmd Command) bool {
 	switch cmd.(type) {
 	case End, Erase, CompleteOccurrence, SetAdmission, Unpublish, Withdraw, Present, Absent, Lost, Tick, Report, Unban, StopRecording, DeleteRecording, EditRecording, AddRecordingCopy, MarkRecordingReady, MarkAttendanceReady, WithdrawConsent, AddWithdrawalKey, Speaking,
-		RemoveQuestion, ClosePoll, RemovePoll:
+		KeepRecording, RemoveQuestion, ClosePoll, RemovePoll:
 		return true
 	}
 	return false
@@ -101,7 +101,7 @@ func settled(cmd Command) bool {
 // survivesBan reports whether a banned user may give the command. A ban does not end their control over their voice or their recording.
 func survivesBan(cmd Command) bool {
 	switch cmd.(type) {
-	case WithdrawConsent, AddWithdrawalKey, EditRecording, DeleteRecording:
+	case WithdrawConsent, AddWithdrawalKey, EditRecording, KeepRecording, DeleteRecording:
 		return true
 	}
 	return false

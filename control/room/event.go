@@ -186,6 +186,8 @@ type Event struct {
 
 	// Duration is the length of the recording; 0 if it is unknown.
 	Duration Seconds `json:"duration,omitempty"`
+	// KeptBytes is the size of a replay that an EventRecordEdited keeps. See KeepRecording.
+	KeptBytes int64 `json:"keptBytes,omitempty"`
 
 	// WithdrawnAt is the original time of a withdrawal of consent that was repeated after a restore.
 	WithdrawnAt time.Time `json:"withdrawnAt,omitzero"`

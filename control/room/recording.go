@@ -10,7 +10,7 @@ import (
 	"rotunda"
 )
 
-// ConsentTextVersion is the version of the consent text that users are shown. Version 2 says who can play the recording,
+// ConsentTextVersion is the default version of the consent text; see also ConsentToKeep. Version 2 says who can play the recording,
 // how long it is kept, and that it may be published. Version 3 adds speech that did not reach the room because of an outage.
 const ConsentTextVersion = 3
 
@@ -31,6 +31,7 @@ type Recording struct {
 
 	Edit  RecordingEdit `json:"edition,omitzero"`
 	Ready bool          `json:"ready,omitempty"` // the log has an EventRecordReady
+	Kept  Keeping       `json:"kept,omitzero"`
 
 	Duration Seconds `json:"duration,omitempty"` // 0 if unknown
 	// Changed is the sequence number of the last trim or withdrawal after the end, until the recording is measured again.
@@ -65,7 +66,9 @@ type Record struct{}
 type StopRecording struct{}
 
 // GiveConsent gives the actor's consent to be recorded whenever the room is recorded.
-type GiveConsent struct{}
+type GiveConsent struct {
+	WhilePublished bool // the user was shown the text of ConsentToKeep; an existing consent is not extended
+}
 
 // WithdrawConsent withdraws consent, including for audio that was already recorded. It is also allowed after the room has ended.
 type WithdrawConsent struct {
@@ -149,15 +152,18 @@ func (c AddRecordingCopy) decide(d *draft) error {
 	return nil
 }
 
-func (GiveConsent) decide(d *draft) error {
-	u := d.actor.User
+func (c GiveConsent) decide(d *draft) error {
+	u, version := d.actor.User, ConsentTextVersion
+	if c.WhilePublished {
+		version = ConsentToKeep
+	}
 	switch {
-	case d.agreed[u].TextVersion == ConsentTextVersion:
+	case d.agreed[u].TextVersion >= ConsentTextVersion:
 		return nil
 	case len(d.agreed) >= voicesMax && !d.HasConsented(u):
 		return fmt.Errorf("%d users have already consented: %w", voicesMax, ErrFull)
 	}
-	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: ConsentTextVersion})
+	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: version})
 	return nil
 }
 
@@ -194,6 +200,7 @@ func (s *State) applyRecording(e Event) {
 		if e.Edit == nil {
 			return
 		}
+		s.Recording.Kept.apply(e)
 		if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
 			s.Recording.PublishedBy = e.By
 		}
@@ -260,6 +267,7 @@ func (s *State) summarizeRecording(v *Summary) {
 	}
 	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private()
 	v.RecordingReady, v.Duration, v.DurationPending = s.Recording.Ready, s.Recording.Duration, s.Recording.Changed != 0
+	v.Kept = s.Recording.Kept
 	if owner, _ := s.RecordingOwner(); owner != s.Host {
 		v.RecordingOwner = owner
 	}

@@ -301,8 +301,12 @@ type Limits struct {
 type Recording struct {
 	// Allowed (recording.allowed) allows hosts to record their rooms. Default: false.
 	Allowed bool `yaml:"allowed" help:"allow hosts to record their rooms" example:"true"`
-	// Keep (recording.keep) is how long a recording is kept after its room ends. Default: 30d.
+	// Keep (recording.keep) is how long a recording is kept after its room ends. If you set it, it also applies to
+	// published replays, unless you set recording.published_mb. Default: 30d.
 	Keep Span `yaml:"keep" help:"retention period of recordings" example:"90d"`
+	// PublishedMB (recording.published_mb) is how many megabytes of published replays each host can keep until they unpublish
+	// them. rooms.keep and rooms.keep_record still apply. Default: 2000, or none if recording.keep is set.
+	PublishedMB int `yaml:"published_mb" help:"storage per host for published replays that do not expire, in megabytes" example:"10000"`
 	// Space (recording.space) is the disk space in gigabytes for recordings and their cached files in the data
 	// directory. One hour of one speaker uses 15 MB on each of two nodes. Cached files are evicted first. When this
 	// space or the disk is full, other nodes or the bucket take the audio. Default: 10.

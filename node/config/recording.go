@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"time"
 
 	"rotunda"
@@ -10,14 +11,30 @@ import (
 const (
 	recordingKeepDefault  = 30 * 24 * time.Hour
 	recordingSpaceDefault = 10
+	publishedMBDefault    = 2000 // more than two years of a weekly hour
 )
 
-// Retention returns the retention period of recordings.
-func (r Recording) Retention() time.Duration {
-	if d, err := r.Keep.Duration(); err == nil && d > 0 {
-		return d
+// Retention has the fields of room.Retention.
+type Retention struct{ Period, Max time.Duration }
+
+// RecordingRetention returns when recordings expire. Every retention period that the operator has set limits kept replays too.
+func (c Config) RecordingRetention() Retention {
+	keep, _ := c.Recording.Keep.Duration() // Load has checked all spans
+	r, limits := Retention{Period: cmp.Or(keep, recordingKeepDefault)}, []Span{c.Rooms.Keep, c.Rooms.KeepRecord}
+	if c.Recording.PublishedMB == 0 {
+		r.Max = keep
 	}
-	return recordingKeepDefault
+	for _, limit := range limits {
+		if d, _ := limit.Duration(); d > 0 {
+			r.Max = min(cmp.Or(r.Max, d), d)
+		}
+	}
+	return r
+}
+
+// PublishedBytes returns each host's storage limit for kept replays.
+func (r Recording) PublishedBytes() int64 {
+	return int64(cmp.Or(r.PublishedMB, publishedMBDefault)) * 1e6
 }
 
 // Bytes returns the disk space that recordings may use.
@@ -34,6 +51,9 @@ func (c *Config) checkRecording(k *checker) {
 	}
 	if c.Recording.Space < 0 || c.Recording.Space > 1<<20 {
 		k.fail("recording.space", "%d is not between 0 and %d gigabytes", c.Recording.Space, 1<<20)
+	}
+	if c.Recording.PublishedMB < 0 || c.Recording.PublishedMB > 1<<30 {
+		k.fail("recording.published_mb", "%d is not between 0 and %d megabytes", c.Recording.PublishedMB, 1<<30)
 	}
 	c.Recording.checkStore(k)
 }

@@ -163,6 +163,9 @@ type Status struct {
 	Problems     []problem.Problem
 }
 
+// Retention returns when recordings expire.
+func (h *Host) Retention() room.Retention { return room.Retention(h.Config.RecordingRetention()) }
+
 // AuditAdmin records an action that came through the admin port.
 func (h *Host) AuditAdmin(r *http.Request, e audit.Entry) { api.RecordAdmin(r, h.Audit, h.Logger, e) }
 

@@ -68,17 +68,20 @@ func open(h *feature.Host) (feature.Feature, error) {
 	a := &routes{
 		files: files, feeds: newFeeds(h, files), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
 		recorders: roomRecorders{store, h.Mesh.Now},
-		offer:     api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Config.Recording.Retention()},
+		offer:     api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Retention(), Upgraded: func() bool { return allKeepReplays(h.Mesh.Cores()) }},
+		keeping:   keepConfig{h.Config.Recording.PublishedBytes(), store.size}, plays: newPlayCounter(h),
 	}
 	return feature.Feature{
 		API:    a.extension(),
 		Admin:  map[string]http.HandlerFunc{"GET /v1/recordings": h.OnceStarted(copies.list)},
 		Calls:  peercall.Table{peercall.Recordings: store.Serve},
 		BackUp: copies.backUp,
+		Prune:  maintain(h, a.plays),
 		Run: func(ctx context.Context) error {
 			g, ctx := errgroup.WithContext(ctx)
 			g.Go(func() error { return store.Run(ctx) })
 			g.Go(func() error { return announcer{h, store}.run(ctx) })
+			g.Go(func() error { return a.plays.run(ctx) })
 			return g.Wait()
 		},
 		Provides: provided{a, store.attachments, copies, newPreviews(h, files)},
@@ -99,7 +102,7 @@ func openStore(h *feature.Host) (store *Store, err error) {
 	if err != nil {
 		return nil, err
 	}
-	log := logView{node: self, control: h.Control, forgotten: h.People.Forgotten, keep: cfg.Retention(), now: h.Mesh.Now, tasks: h.Tasks, logger: h.Logger}
+	log := logView{node: self, control: h.Control, forgotten: h.People.Forgotten, keep: h.Retention(), now: h.Mesh.Now, tasks: h.Tasks, logger: h.Logger}
 	down, dir := downSince{}, filepath.Join(h.Config.Data, "recordings")
 	return New(Config{
 		Node: self, Dir: dir, Max: cfg.Bytes(), Codecs: opus.Codecs(), Jobs: h.Jobs, Logger: h.Logger,

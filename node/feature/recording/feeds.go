@@ -17,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/lobby"
+	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/node/feature"
 	"rotunda/node/feature/recording/podcast"
@@ -51,7 +52,7 @@ func newFeeds(h *feature.Host, files library) *feeds {
 type feed struct {
 	body    []byte
 	rooms   []*lobby.Entry // the rooms in the feed
-	email   string
+	profile people.Profile
 	expires time.Time
 }
 
@@ -90,9 +91,12 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	rooms, listed := f.published(ctx, user)
 	_ = f.host.People.Load(ctx, user) // while the log is unavailable, the cached profile applies
 	profile, _ := f.host.People.Profile(user)
+	if f.host.People.Banned(user) { // as on the host's page
+		profile = people.Profile{}
+	}
 	now := time.Now()
 	known, ok := f.cache.Get(user)
-	if ok && now.Before(known.expires) && known.email == profile.PodcastEmail && slices.EqualFunc(known.rooms, rooms, sameVersion) {
+	if ok && now.Before(known.expires) && known.profile == profile && slices.EqualFunc(known.rooms, rooms, sameVersion) {
 		return known.body, nil
 	}
 	show, complete := f.buildShow(ctx, user, rooms)
@@ -100,12 +104,15 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 		return nil, errFeedPending
 	}
 	show.Email = profile.PodcastEmail
+	if len(show.Episodes) > 0 {
+		show.Name, show.Bio, show.Avatar = cmp.Or(profile.Name, show.Name), profile.Bio, string(profile.Avatar)
+	}
 	var b bytes.Buffer
 	if err := podcast.Write(&b, f.host.Config.HTTP.Public(), show); err != nil {
 		return nil, err
 	}
 	if complete {
-		f.cache.Add(user, feed{b.Bytes(), rooms, show.Email, now.Add(feedTTL)})
+		f.cache.Add(user, feed{b.Bytes(), rooms, profile, now.Add(feedTTL)})
 	}
 	return b.Bytes(), nil
 }

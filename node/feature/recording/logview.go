@@ -20,19 +20,10 @@ type logView struct {
 	node      rotunda.NodeID
 	control   *control.Control
 	forgotten func(rotunda.UserID) (at, latest time.Time) // see people.Store.Forgotten
-	keep      time.Duration                               // how long a recording is retained after its room ends
+	keep      room.Retention
 	now       func() time.Time
 	tasks     *tasks.Tasks
 	logger    *slog.Logger
-}
-
-// room implements Config.Room.
-func (l logView) room(ctx context.Context, id rotunda.RoomID) (Room, error) {
-	r, ended, err := l.read(ctx, id)
-	if err == nil && r.Delete == "" && !ended.IsZero() && l.now().Sub(ended) > l.keep {
-		return Room{Delete: Expired}, nil
-	}
-	return r, err
 }
 
 // version implements Config.Version. The result changes when the room's log grows, when the recording expires and when any
@@ -43,7 +34,7 @@ func (l logView) version(id rotunda.RoomID) string {
 	if !ok {
 		return l.now().Truncate(time.Minute).String() + forgotten.String()
 	}
-	expired := s.EndedAt != nil && l.now().Sub(*s.EndedAt) > l.keep
+	expired := s.RecordingExpired(l.now(), l.keep)
 	return strconv.FormatUint(s.Seq, 10) + strconv.FormatBool(expired) + forgotten.String()
 }
 
@@ -53,22 +44,26 @@ func (l logView) addCopy(ctx context.Context, id rotunda.RoomID) error {
 	return err
 }
 
-// read returns the log's record of a room's recording, and when the room ended. If the log does not contain the
-// room, read marks it as unknown rather than deleted, so that the store keeps its audio. The log may merely be
-// empty, or restored from an older backup.
-func (l logView) read(ctx context.Context, id rotunda.RoomID) (r Room, ended time.Time, err error) {
+// room implements Config.Room. If the log does not contain the room, it is marked as unknown rather than deleted,
+// so that the store keeps its audio. The log may merely be empty, or restored from an older backup.
+func (l logView) room(ctx context.Context, id rotunda.RoomID) (r Room, err error) {
 	s, err := l.control.Get(ctx, id)
+	if err == nil && s.RecordingExpired(l.now(), l.keep) { // this node may have missed that the replay is kept
+		s, err = l.control.Sync(ctx, id)
+	}
 	switch {
 	case errors.Is(err, control.ErrUnknownRoom):
-		return Room{Unknown: true}, ended, nil
+		return Room{Unknown: true}, nil
 	case err != nil:
-		return r, ended, err
+		return r, err
 	case !s.Erased.At.IsZero():
-		return Room{Delete: Erased}, s.EndedAt, nil
+		return Room{Delete: Erased}, nil
 	case !s.Recording.DeletedAt.IsZero():
-		return Room{Delete: Dropped}, s.EndedAt, nil
+		return Room{Delete: Dropped}, nil
+	case s.RecordingExpired(l.now(), l.keep):
+		return Room{Delete: Expired}, nil
 	case s.Recording.Since.IsZero():
-		return Room{Unknown: true}, s.EndedAt, nil
+		return Room{Unknown: true}, nil
 	}
 	r.Speakers, r.ConsentedAt, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
 	maps.Copy(r.Withdrawn, s.Recording.Withdrawn)
@@ -91,7 +86,7 @@ func (l logView) read(ctx context.Context, id rotunda.RoomID) (r Room, ended tim
 	if s.Phase == room.Live && s.Recording.On {
 		r.Recorders = []rotunda.NodeID{s.Home, s.Standby.Node}
 	}
-	return r, s.EndedAt, nil
+	return r, nil
 }
 
 // submitWithdrawal writes a user's withdrawal to the log in the background.

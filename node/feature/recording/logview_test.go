@@ -39,7 +39,7 @@ func startLoggedNode(t *testing.T, events *eventlog.Memory, dir string) *loggedN
 	t.Helper()
 	n, logger := &loggedNode{t: t}, slog.New(slog.DiscardHandler)
 	c, _ := apitest.Start(t, control.Config{Log: people.Rooms(events), Node: "n1"}, events)
-	n.log = logView{node: "n1", control: c, keep: time.Hour, now: time.Now, tasks: tasks.New(), logger: logger}
+	n.log = logView{node: "n1", control: c, keep: room.Retention{Period: time.Hour}, now: time.Now, tasks: tasks.New(), logger: logger}
 	n.log.forgotten = func(u rotunda.UserID) (at, latest time.Time) {
 		n.forgotten.Range(func(user, when any) bool {
 			if latest = when.(time.Time); user == u {

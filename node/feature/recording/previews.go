@@ -39,13 +39,9 @@ func newPreviews(h *feature.Host, files files) *previews {
 	return &previews{host: h, files: files, cache: cache}
 }
 
-func (p *previews) expired(ended time.Time) bool {
-	return time.Since(ended) > p.host.Config.Recording.Retention()
-}
-
 // Describe implements webserver.Replays.
 func (p *previews) Describe(ctx context.Context, s room.Summary) preview.Replay {
-	if !s.Recorded && !s.Replay || s.EndedAt == nil || p.expired(*s.EndedAt) {
+	if !s.Recorded && !s.Replay || s.EndedAt == nil || s.RecordingExpired(time.Now(), p.host.Retention()) {
 		return preview.Replay{}
 	}
 	if known, ok := p.cache.Get(s.ID); ok && known.final && known.seq == s.Seq {
@@ -93,5 +89,6 @@ func (p *previews) load(ctx context.Context, id rotunda.RoomID) cachedReplay {
 
 // Embeddable implements webserver.Replays.
 func (p *previews) Embeddable(s *room.State) bool {
-	return s.Phase == room.Ended && !s.Cancelled() && !s.Recording.Since.IsZero() && s.Recording.Edit.Access != room.AccessPrivate && !p.expired(s.EndedAt)
+	return s.Phase == room.Ended && !s.Cancelled() && !s.Recording.Since.IsZero() && s.Recording.Edit.Access != room.AccessPrivate &&
+		!s.RecordingExpired(time.Now(), p.host.Retention())
 }

@@ -27,6 +27,8 @@ type routes struct {
 	offer  api.RecordingOffer
 
 	recorders roomRecorders
+	keeping   keepConfig
+	plays     *playCounter
 
 	checkSpace func() error // may be nil
 }
@@ -81,6 +83,8 @@ func (a *routes) register() {
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.DeleteRecording{} })
 	a.registerConsent()
+	a.registerKeeping()
+	a.registerPlays()
 	a.registerBackfill()
 	a.registerDownloads()
 	a.registerTracks()
@@ -111,7 +115,7 @@ type (
 		Began    time.Time          `json:"began" doc:"The wall-clock time at the start of the file." example:"2026-11-23T12:01:02Z"`
 		Duration float64            `json:"duration" doc:"The duration in seconds." example:"3605.22"`
 		Size     int64              `json:"size" doc:"The file size in bytes." example:"14420000"`
-		Expires  time.Time          `json:"expires" doc:"When the recording expires." example:"2026-12-23T13:01:02Z"`
+		Expires  time.Time          `json:"expires" doc:"When the recording expires. It advances while the replay is kept." example:"2026-12-23T13:01:02Z"`
 		Access   string             `json:"access" enum:"link,public,private" doc:"Who can play the recording: anyone with the room's link, everyone through the owner's podcast feed, or only the owner." example:"link"`
 		Cut      bool               `json:"cut" doc:"Whether the recording is trimmed." example:"false"`
 		Complete bool               `json:"complete" doc:"False if the recording has gaps, or if a node that stores a part is unreachable. In the second case, the file is rebuilt when the node returns." example:"true"`
@@ -241,7 +245,7 @@ func (a *routes) recordingError(s *room.State, err error) error {
 	switch edition := s.Recording.Edit; {
 	case !errors.Is(err, ErrNone):
 		return fmt.Errorf("recording: %w", err)
-	case a.cfg.Now().Sub(s.EndedAt) > a.offer.Keep:
+	case s.RecordingExpired(a.cfg.Now(), a.offer.Keep):
 		return fmt.Errorf("%w: the recording has expired", api.ErrNothingKept)
 	case edition.Trimmed():
 		return fmt.Errorf("%w: the trimmed recording has no audio", api.ErrNothingKept)
@@ -310,7 +314,7 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 	}
 	return &recordingBody{
 		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps, Uploads: ownUploads(ctx, s, index),
-		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.offer.Keep), Access: accesses[edition.Access],
+		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: a.expiry(s), Access: accesses[edition.Access],
 		Cut: edition.Trimmed(), Complete: index.Complete && len(gaps) == 0, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
 }

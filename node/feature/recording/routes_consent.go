@@ -19,7 +19,9 @@ func (a *routes) registerConsent() {
 		About: "The caller's audio is recorded from now on, whenever the room is recorded, including speech that they upload after an outage. " +
 			"The recording's owner may publish it.",
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
-	}, func(in *api.RoomCall) (string, room.Command) { return in.Room, room.GiveConsent{} })
+	}, func(in *consentCall) (string, room.Command) {
+		return in.Room, room.GiveConsent{WhilePublished: in.WhilePublished}
+	})
 	api.Register(a, api.Operation{
 		ID: "refuseRecording", Storage: api.Unbudgeted, Method: http.MethodDelete, Path: path, Tag: tag, Summary: "Withdraw consent",
 		About: "Deletes all of the caller's audio from the recording within a minute, even if the room has ended or the caller is " +
@@ -35,6 +37,11 @@ func (a *routes) registerConsent() {
 		NeedsToken: true, Status: http.StatusCreated, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,
 	}, a.createWithdrawalToken)
+}
+
+type consentCall struct {
+	Room           string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
+	WhilePublished bool   `query:"whilePublished" example:"true" doc:"The consent text said that the retention period does not start while the replay is published."`
 }
 
 type agreementKey struct {
@@ -55,11 +62,10 @@ func (a *routes) createWithdrawalToken(ctx context.Context, in *api.RoomCall) (*
 	if !s.IsWithdrawalKey(who.User, key) { // the key was not stored: this is a retry of a request that another node answered
 		return nil, fmt.Errorf("the token was issued before and cannot be shown again: %w", room.ErrConflict)
 	}
-	expires := s.EndedAt
-	if expires.IsZero() {
-		expires = a.cfg.Now().UTC().Truncate(time.Second)
+	expires := a.cfg.Now().UTC().Truncate(time.Second).Add(a.offer.Keep.Period)
+	if s.Phase == room.Ended {
+		expires = a.expiry(s)
 	}
-	expires = expires.Add(a.offer.Keep)
 	return &api.BodyOf[agreementKey]{Body: agreementKey{api.WithdrawalPrefix + string(who.User) + "." + key, expires}}, nil
 }
 

@@ -134,6 +134,7 @@ func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State
 	if err != nil {
 		return a.recordingError(s, err)
 	}
+	a.countEpisode(r, s)
 	a.sendFile(w, r, f, format, "inline", name)
 	return nil
 }

@@ -55,7 +55,7 @@ func (s *fakeRecordings) Track(ctx context.Context, state *room.State, _ rotunda
 
 // serve adds the routes of recordings to an API.
 func (s *fakeRecordings) serve(c *api.Config, allowed bool) {
-	a := &routes{files: s, offer: api.RecordingOffer{Allowed: allowed, Keep: time.Hour}}
+	a := &routes{files: s, offer: api.RecordingOffer{Allowed: allowed, Keep: room.Retention{Period: time.Hour}}}
 	c.Extensions = append(c.Extensions, a.extension())
 }
 

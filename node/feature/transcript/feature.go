@@ -17,7 +17,7 @@ func remoteRoutes(r *api.Router) { (&routes{Router: r}).register() }
 
 func open(h *feature.Host) (feature.Feature, error) {
 	s := New(Config{
-		Rooms: h.Control, Table: h.Log.Table, Forgotten: h.People.Forgotten, Keep: h.Config.Recording.Retention(), Space: h.Log.Space,
+		Rooms: h.Control, Table: h.Log.Table, Forgotten: h.People.Forgotten, Keep: h.Retention(), Space: h.Log.Space,
 		Attachments: func() feature.Attachments { a, _ := feature.Find[feature.Attachments](h.Features); return a },
 		Jobs:        h.Jobs, Now: h.Mesh.Now, Logger: h.Logger,
 	})

@@ -236,7 +236,7 @@ func rewrite(ctx context.Context, t roomtable.Table, match func(Line) bool, chan
 
 // kept reports whether the room has a recording that is neither deleted nor expired.
 func (s *Service) kept(state *room.State) bool {
-	return !state.Recording.Since.IsZero() && (state.Phase != room.Ended || s.cfg.Now().Sub(state.EndedAt) <= s.cfg.Keep)
+	return !state.Recording.Since.IsZero() && !state.RecordingExpired(s.cfg.Now(), s.cfg.Keep)
 }
 
 // Correct replaces the text of a line, or deletes the line if text is empty. The caller has sanitized text. The error wraps
@@ -281,7 +281,7 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 	}
 	t := s.table(state.ID)
 	if !s.kept(state) {
-		return t.DeleteAll(ctx, keyPrefix)
+		return s.deleteTranscript(ctx, t, state)
 	}
 	h, err := readHead(ctx, t)
 	if err != nil || h.version == 0 {
@@ -306,6 +306,17 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 		return nil
 	}
 	return err
+}
+
+// deleteTranscript deletes the rows of a recording that no longer exists. It confirms an expiry with the log, because the replay
+// may have been kept since state was read.
+func (s *Service) deleteTranscript(ctx context.Context, t roomtable.Table, state *room.State) error {
+	if h, err := readHead(ctx, t); !state.Recording.Since.IsZero() && (err != nil || h.version != 0) {
+		if state, err = s.cfg.Rooms.Sync(ctx, state.ID); err != nil || s.kept(state) {
+			return err
+		}
+	}
+	return t.DeleteAll(ctx, keyPrefix)
 }
 
 // fingerprint identifies one version of a line.

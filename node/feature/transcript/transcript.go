@@ -58,8 +58,8 @@ type Config struct {
 	Table func(rotunda.RoomID) eventlog.Table
 	// Forgotten returns when the user deleted their profile, and the time of the latest deletion by any user.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
-	// Keep is how long after the end of a room its recording is kept.
-	Keep time.Duration
+	// Keep determines when recordings expire.
+	Keep room.Retention
 
 	// Space returns the figures of the log's store. It may be nil.
 	Space func() eventlog.Space

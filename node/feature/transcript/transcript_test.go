@@ -46,7 +46,7 @@ func start(t *testing.T) *fixture {
 		var s *Service
 		rooms := control.New(control.Config{Log: log, Node: id, PruneRows: func(ctx context.Context, state *room.State) error { return s.Prune(ctx, state) }})
 		s = New(Config{
-			Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return f }, Keep: testKeep,
+			Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return f }, Keep: room.Retention{Period: testKeep},
 			Space: func() eventlog.Space { return eventlog.Space{Used: f.logSize.Load(), Quota: 100} },
 			Forgotten: func(u rotunda.UserID) (at, latest time.Time) {
 				v, _ := f.forgotten.Load(u)

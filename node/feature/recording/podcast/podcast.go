@@ -4,6 +4,7 @@ package podcast
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -21,6 +22,8 @@ type Show struct {
 	Service  string // the name of the operator's service, which replaces an unknown Name; empty: Rotunda
 	Language string // language of the newest episode; empty if unspecified
 	Email    string // where directories send the code that proves ownership; may be empty
+	Bio      string // plain text; may be empty
+	Avatar   string // identifies the host's picture; empty: the service's cover is used
 	Episodes []Episode
 }
 
@@ -41,20 +44,24 @@ type Chapter struct {
 	Title string
 }
 
-// description is constant and contains no user input, because many apps render it as HTML.
+// description describes the show of a host who has no bio.
 const description = "Recordings of live audio rooms"
 
 // Write writes the feed. base is the node's public URL, without a trailing slash.
 func Write(w io.Writer, base string, s Show) error {
 	name := cmp.Or(s.Name, s.Service, "Rotunda")
 	self := base + "/feeds/" + url.PathEscape(string(s.Host)) + ".xml"
-	cover := itunesImage{Href: base + "/cover.png"}
+	page, cover := base+"/u/"+url.PathEscape(string(s.Host)), itunesImage{Href: base + "/cover.png"}
+	if s.Avatar != "" { // directories need a file extension, and load a cover again only if its URL changes
+		cover.Href = fmt.Sprintf("%s/covers/%.8x.jpg", page, sha256.Sum256([]byte(s.Avatar+name)))
+	}
 	out := rss{
 		Version: "2.0", ITunes: "http://www.itunes.com/dtds/podcast-1.0.dtd", Atom: "http://www.w3.org/2005/Atom", Podlove: "http://podlove.org/simple-chapters",
 		Podcast: "https://podcastindex.org/namespace/1.0",
 		Channel: channel{
-			Self: selfLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: base + "/", Description: description, Language: s.Language,
-			Author: name, Image: cover, Explicit: "false", Category: category{"Society & Culture"}, Picture: image{cover.Href, name, base + "/"},
+			Self: selfLink{Href: self, Rel: "self", Type: "application/rss+xml"}, Title: name, Link: page,
+			Description: asHTML(cmp.Or(s.Bio, description)), Language: s.Language,
+			Author: name, Image: cover, Explicit: "false", Category: category{"Society & Culture"}, Picture: image{cover.Href, name, page},
 		},
 	}
 	if s.Email != "" {

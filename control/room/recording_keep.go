@@ -1,0 +1,98 @@
+package room
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"rotunda"
+)
+
+// ConsentToKeep is the first version of the consent text that says that a published recording stays until it is unpublished.
+const ConsentToKeep = 4
+
+// Retention determines when recordings expire.
+type Retention struct {
+	Period time.Duration // counts from the end of the room or, for a kept replay, from when it was unpublished
+	Max    time.Duration // how long after the end of its room even a kept replay expires; 0 means never
+}
+
+// Keeps reports whether a kept replay outlasts other recordings.
+func (r Retention) Keeps() bool { return r.Max == 0 || r.Max > r.Period }
+
+// Keeping records that a replay is or was kept, which suspends its retention period.
+type Keeping struct {
+	Bytes       int64     `json:"bytes,omitempty" doc:"The size that counts towards the owner's limit. Omitted after unpublishing." example:"14420000"`
+	Unpublished time.Time `json:"unpublishedAt,omitzero" required:"false" doc:"When the replay was unpublished." example:"2027-11-23T12:00:00Z"`
+}
+
+// Active reports whether the replay stays until it is unpublished.
+func (k Keeping) Active() bool { return k.Bytes > 0 }
+
+// Expiry returns when the recording of an ended room expires. For a kept replay, it assumes that it is unpublished now.
+func (r Retention) Expiry(now, ended time.Time, k Keeping) time.Time {
+	from := cmp.Or(k.Unpublished, ended)
+	if k.Active() {
+		from = now
+	}
+	extension := max(0, from.Sub(ended))
+	if r.Max > 0 {
+		extension = min(extension, max(0, r.Max-r.Period))
+	}
+	return ended.Add(extension).Add(r.Period)
+}
+
+// RecordingExpired reports whether the room has ended and its recording, if any, has expired.
+func (s *State) RecordingExpired(now time.Time, r Retention) bool {
+	return s.Phase == Ended && now.After(r.Expiry(now, s.EndedAt, s.Recording.Kept))
+}
+
+// RecordingExpired is like [State.RecordingExpired].
+func (s *Summary) RecordingExpired(now time.Time, r Retention) bool {
+	return s.EndedAt != nil && now.After(r.Expiry(now, *s.EndedAt, s.Kept))
+}
+
+// KeepRecording keeps a published replay until it is unpublished. It counts as the actor's consent to that, unless the actor is
+// a manager. The caller checks the expiry and the owner's storage limit.
+type KeepRecording struct{ Bytes int64 }
+
+// Name returns the command name of [EditRecording], because it needs the same permissions.
+func (KeepRecording) Name() string                         { return EditRecording{}.Name() }
+func (KeepRecording) subject(*State, Actor) rotunda.UserID { return "" }
+
+func (c KeepRecording) decide(d *draft) error {
+	switch missing := d.NotConsentingToKeep(d.actor.User); {
+	case d.Recording.Kept.Active():
+		return nil
+	case d.Phase != Ended || d.Recording.Edit.Access != AccessPublic:
+		return fmt.Errorf("only the published recording of an ended room can be kept: %w", ErrConflict)
+	case len(missing) > 0:
+		return fmt.Errorf("the speakers %v consented only to the retention period: %w", missing, ErrConflict)
+	case c.Bytes <= 0:
+		return fmt.Errorf("the recording has no audio: %w", ErrConflict)
+	}
+	d.emit(Event{Type: EventRecordEdited, Edit: new(d.Recording.Edit), KeptBytes: c.Bytes})
+	return nil
+}
+
+// NotConsentingToKeep returns the recorded speakers, apart from caller, whose consent does not cover a kept replay.
+func (s *State) NotConsentingToKeep(caller rotunda.UserID) (users []rotunda.UserID) {
+	for u, consent := range s.agreed {
+		if u != caller && s.SSRC(u) != 0 && consent.TextVersion < ConsentToKeep {
+			users = append(users, u)
+		}
+	}
+	slices.Sort(users)
+	return users
+}
+
+// apply applies an EventRecordEdited.
+func (k *Keeping) apply(e Event) {
+	switch {
+	case e.KeptBytes > 0:
+		*k = Keeping{Bytes: e.KeptBytes}
+	case k.Active() && e.Edit.Access != AccessPublic:
+		*k = Keeping{Unpublished: e.At}
+	}
+}

@@ -1,0 +1,197 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/people"
+	"rotunda/control/room"
+	"rotunda/node/feature"
+)
+
+// profileRefresh is the minimum interval between two extensions of a publisher's profile.
+const profileRefresh = 7 * 24 * time.Hour
+
+// keepConfig holds what the routes need to keep published replays.
+type keepConfig struct {
+	limit int64 // bytes for each owner
+	size  func(context.Context, rotunda.RoomID) (int64, error)
+}
+
+type keepingBody struct {
+	Kept     bool       `json:"kept" doc:"Whether the replay stays until it is unpublished." example:"true"`
+	Until    *time.Time `json:"until,omitempty" doc:"When the operator's settings delete even a kept replay." example:"2031-11-23T13:00:00Z"`
+	Obstacle string     `json:"obstacle,omitempty" enum:"off,consent,limit" doc:"Why the replay cannot be kept." example:"consent"`
+	Speakers []string   `json:"speakers,omitempty" nullable:"false" doc:"The names of those who consented only to the retention period." example:"[\"Bob\"]"`
+	Size     int64      `json:"size" doc:"The bytes of all recorded audio, including trimmed parts." example:"14420000"`
+	Used     int64      `json:"used" doc:"The bytes of the owner's kept replays." example:"144200000"`
+	Limit    int64      `json:"limit" doc:"The owner's storage limit in bytes." example:"2000000000"`
+}
+
+// The values of keepingBody.Obstacle.
+const (
+	obstacleOff     = "off"
+	obstacleConsent = "consent"
+	obstacleLimit   = "limit"
+)
+
+func (a *routes) registerKeeping() {
+	const tag, path = "Recording", "/v1/rooms/{room}/recording/keep"
+	refusals := []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+	api.Register(a, api.Operation{
+		ID: "getRecordingKeep", Method: http.MethodGet, Path: path, Tag: tag, Summary: "Check whether a replay is kept",
+		About:      "Also returns the owner's storage use and limit. Only the recording's owner and the room's back end can read it.",
+		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
+	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[keepingBody], error) {
+		_, status, err := a.keepingOf(ctx, rotunda.RoomID(in.Room))
+		return &api.BodyOf[keepingBody]{Body: status}, err
+	})
+	api.Register(a, api.Operation{
+		ID: "keepRecording", Storage: api.Reserved, Method: http.MethodPut, Path: path, Tag: tag, Summary: "Keep a published replay",
+		About: "Suspends the retention period until the replay is unpublished. Every speaker except the caller must have consented with " +
+			"whilePublished, and the replay must fit into the owner's storage limit. Only the recording's owner and the room's back end can keep it.",
+		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
+	}, func(ctx context.Context, in *api.RoomCall) (*api.RoomResponse, error) {
+		s, status, err := a.keepingOf(ctx, rotunda.RoomID(in.Room))
+		switch {
+		case err != nil:
+			return nil, err
+		case status.Obstacle == obstacleOff:
+			return nil, fmt.Errorf("replays cannot be kept in a private room, during an upgrade, or beyond the operator's retention: %w", room.ErrConflict)
+		case status.Obstacle == obstacleLimit:
+			return nil, fmt.Errorf("the replay has %d bytes, and its owner uses %d of %d: %w", status.Size, status.Used, status.Limit, room.ErrConflict)
+		}
+		if s, err = a.Execute(ctx, s.ID, room.KeepRecording{Bytes: status.Size}); err != nil {
+			return nil, err
+		}
+		return a.RoomResponse(s, room.Reader{User: api.ReaderOf(api.ClaimsOf(ctx), s)}), nil
+	})
+}
+
+// current is like Playable, but also fails if the recording has expired.
+func (a *routes) current(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
+	s, err := a.Playable(ctx, id)
+	if err == nil && s.RecordingExpired(a.cfg.Now(), a.offer.Keep) {
+		return nil, a.recordingError(s, ErrNone)
+	}
+	return s, err
+}
+
+// owned is like current, but also fails unless the caller may edit the recording.
+func (a *routes) owned(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
+	s, err := a.current(ctx, id)
+	if err == nil && !mayEdit(ctx, s) {
+		return nil, fmt.Errorf("only the recording's owner can do this: %w", room.ErrForbidden)
+	}
+	return s, err
+}
+
+// keepingOf reports whether a replay is kept or could be, if the caller may edit it.
+func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.State, b keepingBody, err error) {
+	if s, err = a.owned(ctx, id); err != nil {
+		return nil, b, err
+	}
+	kept, retention := s.Recording.Kept, a.offer.Keep
+	b = keepingBody{Kept: kept.Active() && retention.Keeps(), Size: kept.Bytes, Limit: a.keeping.limit}
+	if !b.Kept && (!a.offer.KeepsPublished() || id.Private()) {
+		return s, keepingBody{Obstacle: obstacleOff}, nil
+	}
+	if retention.Max > 0 {
+		b.Until = new(s.EndedAt.Add(retention.Max))
+	}
+	owner, _ := s.RecordingOwner()
+	others, err := a.cfg.Control.KeptBytes(ctx, owner, id)
+	if b.Used = others + kept.Bytes; err != nil || b.Kept {
+		return s, b, err
+	}
+	if b.Size, err = a.keeping.size(ctx, id); err != nil {
+		return nil, b, a.recordingError(s, err)
+	}
+	for _, u := range s.NotConsentingToKeep(api.ClaimsOf(ctx).User) {
+		b.Speakers = append(b.Speakers, cmp.Or(s.Consents()[u].Name, string(u)))
+	}
+	switch {
+	case len(b.Speakers) > 0:
+		b.Obstacle = obstacleConsent
+	case b.Used+b.Size > b.Limit:
+		b.Obstacle = obstacleLimit
+	}
+	return s, b, nil
+}
+
+// expiry returns the time until which the recording of an ended room exists at least, unless it is deleted.
+func (a *routes) expiry(s *room.State) time.Time {
+	return a.offer.Keep.Expiry(a.cfg.Now().Truncate(time.Hour), s.EndedAt, s.Recording.Kept)
+}
+
+// size returns the bytes of one copy of a room's speech. Holders record overlapping segments, so it takes the largest
+// total that any of them has for each speaker.
+func (s *Store) size(ctx context.Context, id rotunda.RoomID) (total int64, err error) {
+	r, err := s.catalog.room(ctx, id)
+	if err != nil {
+		return 0, err
+	}
+	v, err := s.surveyor.survey(ctx, id, r, fastLimits)
+	if err != nil {
+		return 0, err
+	}
+	copies := [][]segmentInfo{v.valid(v.own)}
+	for _, l := range v.peers {
+		copies = append(copies, v.valid(l))
+	}
+	if v.empty() { // otherwise the listings include the uploaded segments
+		for _, o := range v.bucket.objects {
+			copies[0] = append(copies[0], o.segmentInfo)
+		}
+	}
+	largest := map[rotunda.SSRC]int64{}
+	for _, segments := range copies {
+		sums := map[rotunda.SSRC]int64{}
+		for _, p := range speech(segments) {
+			sums[p.SSRC] += p.Size
+			largest[p.SSRC] = max(largest[p.SSRC], sums[p.SSRC])
+		}
+	}
+	for _, bytes := range largest {
+		total += bytes
+	}
+	if total == 0 && v.incomplete() {
+		return 0, ErrUnavailable
+	}
+	return total, nil
+}
+
+// allKeepReplays reports whether no core node would delete a kept replay. Nodes that are down count too, because they may return.
+func allKeepReplays(cores []rotunda.Member) bool {
+	return !slices.ContainsFunc(cores, func(m rotunda.Member) bool { return m.State != rotunda.Left && m.Capability < rotunda.CapabilityShows })
+}
+
+// extendProfile keeps a guest's profile from expiring while they have a kept replay, because their feed shows it.
+func extendProfile(ctx context.Context, h *feature.Host, s *room.State) error {
+	now, user := h.Mesh.Now(), s.Publisher()
+	if !s.Recording.Kept.Active() || s.RecordingExpired(now, h.Retention()) || h.People.Banned(user) {
+		return nil
+	}
+	err := h.People.Load(ctx, user)
+	until := now.Add(people.GuestTokenLifeMax)
+	if p, ok := h.People.Profile(user); err == nil && ok && !p.Until.IsZero() && until.Sub(p.Until) > profileRefresh {
+		_, err = h.People.EditProfile(ctx, user, until, func(*people.Profile) {})
+	}
+	return err
+}
+
+// maintain returns the feature's Prune hook.
+func maintain(h *feature.Host, plays *playCounter) func(context.Context, *room.State) error {
+	return func(ctx context.Context, s *room.State) error {
+		return errors.Join(plays.prune(ctx, s), extendProfile(ctx, h, s))
+	}
+}

@@ -1,0 +1,188 @@
+package recording
+
+import (
+	"cmp"
+	"context"
+	"hash/maphash"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/eventlog"
+	"rotunda/control/room"
+	"rotunda/control/roomtable"
+	"rotunda/internal/wait"
+	"rotunda/node/feature"
+)
+
+const (
+	// playsKey is the row of a room's table that holds its number of plays.
+	playsKey = "recording/plays"
+	// playsFlushEvery is how often a node adds its plays to the log. playsStopTimeout limits the last attempt when it stops.
+	playsFlushEvery, playsStopTimeout = 30 * time.Second, time.Second
+	// playWindow is the period in which a listener counts once for each replay. A node remembers up to playersMax listeners.
+	playWindow, playersMax = 24 * time.Hour, 50_000
+)
+
+// playCounter counts the plays of replays. It stores only totals: listeners are hashed with a random seed, and stay in memory.
+type playCounter struct {
+	host *feature.Host
+	seed maphash.Seed
+
+	mu      sync.Mutex // guards the rest
+	counted *simplelru.LRU[uint64, time.Time]
+	pending map[rotunda.RoomID]int64 // not yet in the log
+}
+
+func newPlayCounter(h *feature.Host) *playCounter {
+	counted, _ := simplelru.NewLRU[uint64, time.Time](playersMax, nil) // fails only for a size below 1
+	return &playCounter{host: h, seed: maphash.MakeSeed(), counted: counted, pending: map[rotunda.RoomID]int64{}}
+}
+
+// add counts a play by the caller in ctx, unless the caller owns the recording.
+func (p *playCounter) add(ctx context.Context, s *room.State) {
+	if mayEdit(ctx, s) {
+		return
+	}
+	who, _ := api.OptionalClaims(ctx)
+	key, now := maphash.String(p.seed, string(s.ID)+" "+cmp.Or(string(who.User), api.AddressOf(ctx))), time.Now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if last, ok := p.counted.Get(key); !ok || now.Sub(last) >= playWindow {
+		p.counted.Add(key, now)
+		p.pending[s.ID]++
+	}
+}
+
+func (p *playCounter) table(id rotunda.RoomID) roomtable.Table {
+	return roomtable.Table{Room: id, Rooms: p.host.Control, Rows: p.host.Log.Table(id)}
+}
+
+func (p *playCounter) stored(ctx context.Context, id rotunda.RoomID) (row eventlog.Row, plays int64, err error) {
+	t := p.table(id)
+	if row, err = t.Get(ctx, playsKey); err == nil && row.Version != 0 {
+		err = t.Decode(row, &plays)
+	}
+	return row, plays, err
+}
+
+// total returns the stored plays and this node's pending ones.
+func (p *playCounter) total(ctx context.Context, id rotunda.RoomID) (int64, error) {
+	_, plays, err := p.stored(ctx, id)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return plays + p.pending[id], err
+}
+
+// run writes the pending plays until ctx ends.
+func (p *playCounter) run(ctx context.Context) error {
+	for wait.Sleep(ctx, playsFlushEvery) {
+		p.flush(ctx, p.saveIfExists)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), playsStopTimeout)
+	defer cancel()
+	p.flush(ctx, p.save) // rooms can no longer be loaded, so obsolete rows are left to prune
+	return nil
+}
+
+// flush saves the pending plays. After a failure, such as a conflict with another node, they stay pending.
+func (p *playCounter) flush(ctx context.Context, save func(context.Context, rotunda.RoomID, int64) error) {
+	p.mu.Lock()
+	due := maps.Clone(p.pending)
+	p.mu.Unlock()
+	for id, n := range due {
+		if err := save(ctx, id, n); err != nil {
+			p.host.Logger.Debug("cannot store a replay's plays yet", "room", id, "error", err)
+			continue
+		}
+		p.mu.Lock()
+		if p.pending[id] -= n; p.pending[id] == 0 {
+			delete(p.pending, id)
+		}
+		p.mu.Unlock()
+	}
+}
+
+func (p *playCounter) saveIfExists(ctx context.Context, id rotunda.RoomID, n int64) error {
+	s, err := p.host.Control.Get(ctx, id)
+	if err != nil || p.obsolete(s) {
+		return err
+	}
+	return p.save(ctx, id, n)
+}
+
+func (p *playCounter) save(ctx context.Context, id rotunda.RoomID, n int64) error {
+	old, plays, err := p.stored(ctx, id)
+	if err != nil {
+		return err
+	}
+	t := p.table(id)
+	row, err := t.Encode(playsKey, plays+n)
+	if err != nil {
+		return err
+	}
+	return t.Update(ctx, eventlog.Update{If: []eventlog.Row{old}, Put: []eventlog.Row{row}})
+}
+
+// obsolete reports whether a room's recording was erased or deleted, or has expired.
+func (p *playCounter) obsolete(s *room.State) bool {
+	r := s.Recording
+	return !s.Erased.At.IsZero() || !r.DeletedAt.IsZero() || !r.Since.IsZero() && s.RecordingExpired(p.host.Mesh.Now(), p.host.Retention())
+}
+
+// prune deletes the count of a recording that no longer exists.
+func (p *playCounter) prune(ctx context.Context, s *room.State) error {
+	if !p.obsolete(s) {
+		return nil
+	}
+	return p.table(s.ID).DeleteAll(ctx, playsKey)
+}
+
+type playsBody struct {
+	Plays int64 `json:"plays" doc:"The number of plays, including downloads by podcast apps." example:"120"`
+}
+
+func (a *routes) registerPlays() {
+	const tag, path = "Recording", "/v1/rooms/{room}/recording/plays"
+	refusals := []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable}
+	api.Register(a, api.Operation{
+		ID: "countRecordingPlay", Method: http.MethodPost, Path: path, Tag: tag, Summary: "Count a play",
+		About:        "Call it when playback starts. A node counts each user, or each address without a token, once a day. The owner does not count.",
+		AcceptsToken: true, Consistency: api.Strict, Status: http.StatusNoContent, Errors: refusals,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
+	}, func(ctx context.Context, in *api.RoomCall) (*struct{}, error) {
+		s, err := a.current(ctx, rotunda.RoomID(in.Room))
+		if err == nil {
+			a.plays.add(ctx, s)
+		}
+		return nil, err
+	})
+	api.Register(a, api.Operation{
+		ID: "getRecordingPlays", Method: http.MethodGet, Path: path, Tag: tag, Summary: "Get a replay's number of plays",
+		About:      "Plays at other nodes appear after about 30 seconds. Only the recording's owner and the room's back end can read it.",
+		NeedsToken: true, Consistency: api.Strict, Errors: refusals,
+		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
+	}, func(ctx context.Context, in *api.RoomCall) (*api.BodyOf[playsBody], error) {
+		s, err := a.owned(ctx, rotunda.RoomID(in.Room))
+		if err != nil {
+			return nil, err
+		}
+		plays, err := a.plays.total(ctx, s.ID)
+		return &api.BodyOf[playsBody]{Body: playsBody{plays}}, err
+	})
+}
+
+// countEpisode counts a request for the file that a podcast feed links to. It ignores probes, and our players, which report their plays.
+func (a *routes) countEpisode(r *http.Request, s *room.State) {
+	episode := s.Publisher() != "" && strings.Contains(r.PathValue("name"), string(s.ID))
+	probe := r.Method == http.MethodHead || r.Header.Get("Range") == "bytes=0-0" || r.Header.Get("Range") == "bytes=0-1"
+	if episode && !probe && r.Header.Get("Sec-Fetch-Site") != "same-origin" {
+		a.plays.add(r.Context(), s)
+	}
+}

@@ -1,0 +1,151 @@
+package features_test
+
+import (
+	"bytes"
+	"image"
+	"image/jpeg"
+	"image/png"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+	"rotunda/control/auth/token"
+	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
+	"rotunda/node/client/api"
+	"rotunda/node/meshtest"
+)
+
+// A kept replay plays a year later, with its transcript, its plays and its host's profile. A replay expires as usual if one
+// of its speakers consented only to the retention period.
+func TestKeptReplayPlaysAYearLater(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording, CertLife: 1000 * day}, meshtest.Regions[0])
+		ada, bob := m.Nth(0).Guest("Ada"), m.Nth(0).Guest("Bob")
+		skip := func(d time.Duration) { // the node is stopped meanwhile, because its timers would take hours of CPU time
+			m.Stop(m.Nth(0))
+			time.Sleep(d)
+			ada = m.Restart(m.Nth(0)).SignIn(token.Claims{User: ada.User, Name: "Ada"})
+			time.Sleep(65 * time.Second) // two rounds of retention
+		}
+		want := func(path string, texts ...string) {
+			t.Helper()
+			meshtest.WantText(t, path, ada.Expect(http.StatusOK, "GET", path, ""), true, texts...)
+		}
+		setShowProfile(t, ada)
+		want("/v1/door", `"keepsPublished":true`)
+		kept, ordinary := publishEpisode(ada, bob, "?whilePublished=true"), publishEpisode(ada, bob, "")
+		path := api.RoomPath(kept, "/recording")
+		ada.Expect(http.StatusOK, "PUT", path+"/keep", "")
+		ada.Expect(http.StatusConflict, "PUT", api.RoomPath(ordinary, "/recording/keep"), "")
+		want(api.RoomPath(ordinary, "/recording/keep"), `"obstacle":"consent"`, `"speakers":["Bob"]`)
+		var withdrawal struct{ Token string }
+		bob.Do("POST", "/rooms/"+string(kept)+"/recording/agreement", nil, &withdrawal, http.StatusCreated)
+
+		for _, u := range []*meshtest.User{ada, bob, bob} {
+			u.Expect(http.StatusNoContent, "POST", path+"/plays", "")
+		}
+		for _, step := range [][2]string{{"bytes=0-1", `"plays":1`}, {"bytes=0-", `"plays":2`}, {"bytes=100-", `"plays":2`}} {
+			bob.Request("GET", path+"/files/tides-"+string(kept)+".opus", "", "Authorization", "", "Range", step[0])
+			want(path+"/plays", step[1])
+		}
+
+		for range 3 {
+			skip(122 * day)
+		}
+		wantEpisodeTones(t, ada, kept, true)
+		wantExpired(t, ada, ordinary)
+		want(path+"/plays", `"plays":2`)
+		want(path+"/transcript", "Ada speaks.", "Bob speaks.")
+		want("/v1/hosts/"+ada.ID(), string(kept))
+		want("/v1/rooms?state=ended&replay=true", string(kept))
+		want("/r/"+string(kept), "Listen · 1 min", "Sails &amp; talks")
+		want("/embed/"+string(kept), "recording.opus")
+		wantShowFeed(t, ada, kept)
+
+		ada.Request("DELETE", path+"/agreement", "", "Authorization", "Bearer "+withdrawal.Token)
+		wantEpisodeTones(t, ada, kept, false)
+		meshtest.WantText(t, "the transcript", ada.Expect(http.StatusOK, "GET", path+"/transcript", ""), false, "Bob speaks.")
+		recordedPackets(t, kept, m.Nth(0)) // fails if the disk has a second speaker
+
+		ada.Expect(http.StatusOK, "PATCH", path, `{"access":"link"}`)
+		skip(29 * day)
+		wantEpisodeTones(t, ada, kept, false)
+		skip(2 * day)
+		wantExpired(t, ada, kept)
+	})
+}
+
+func setShowProfile(t *testing.T, host *meshtest.User) {
+	var file bytes.Buffer
+	if err := png.Encode(&file, image.NewGray(image.Rect(0, 0, 64, 64))); err != nil {
+		t.Fatal(err)
+	}
+	host.Expect(http.StatusOK, "PATCH", "/v1/profile", `{"bio":"Sails & talks"}`)
+	if r := host.Request("PUT", "/v1/profile/avatar", file.String(), "Content-Type", "image/png"); r.Status != http.StatusOK {
+		t.Fatalf("avatar: %+v", r)
+	}
+}
+
+// publishEpisode records and publishes a room in which Ada speaks at 440 Hz and Bob at 700 Hz. Bob consents with the query.
+func publishEpisode(ada, bob *meshtest.User, query string) rotunda.RoomID {
+	id := ada.CreateRoomWith(`{"title":"Tides","language":"en"}`)
+	ada.Expect(http.StatusOK, "POST", api.RoomPath(id, "/recording"), "")
+	bob.JoinStage(id, ada)
+	bob.Expect(http.StatusOK, "PUT", api.RoomPath(id, "/recording/agreement"+query), "")
+	defer ada.Speak(id, 440).Close(ada.T().Context())
+	defer bob.Speak(id, 700).Close(ada.T().Context())
+	time.Sleep(5 * time.Second)
+	for name, u := range map[string]*meshtest.User{"Ada": ada, "Bob": bob} {
+		line := map[string]any{"lang": "en", "speaker": u.ID(), "text": name + " speaks.", "durationMs": 200, "delayMs": 600}
+		ada.Do("POST", "/rooms/"+string(id)+"/captions", map[string]any{"lines": []any{line}}, nil, http.StatusNoContent)
+	}
+	ada.EndRoom(id)
+	ada.Mesh().Await("the recording is ready", func() bool { return ada.View(id).Recording.Ready })
+	ada.Expect(http.StatusOK, "PATCH", api.RoomPath(id, "/recording"), `{"access":"public"}`)
+	return id
+}
+
+func wantEpisodeTones(t *testing.T, u *meshtest.User, id rotunda.RoomID, withBob bool) {
+	t.Helper()
+	r := u.Request("GET", api.RoomPath(id, "/recording.opus"), "", "Authorization", "")
+	audio, err := opus.DecodeFile(strings.NewReader(r.Body), 60*pcm.Rate)
+	if err != nil || len(audio) < 2*pcm.Rate {
+		t.Fatalf("status %d, %d samples, %v; want at least 2 s", r.Status, len(audio), err)
+	}
+	part := audio[len(audio)/2:][:pcm.Rate/10]
+	if ada, bob := pcm.ToneAmplitude(part, 440), pcm.ToneAmplitude(part, 700); ada < .02 || (bob > .02) != withBob {
+		t.Errorf("Ada's amplitude is %.3f and Bob's %.3f; want Bob: %v", ada, bob, withBob)
+	}
+}
+
+func wantExpired(t *testing.T, owner *meshtest.User, id rotunda.RoomID) {
+	t.Helper()
+	meshtest.WantText(t, "the refusal", owner.Expect(http.StatusNotFound, "GET", api.RoomPath(id, "/recording.opus"), ""), true, "expired")
+	owner.Expect(http.StatusNotFound, "PUT", api.RoomPath(id, "/recording/keep"), "")
+	if left, _ := os.ReadDir(filepath.Join(owner.Mesh().Nth(0).Data, "recordings", string(id))); len(left) > 0 {
+		t.Errorf("the files %v remain after the expiry", left)
+	}
+}
+
+// wantShowFeed checks that a feed has only one episode, and the profile of setShowProfile.
+func wantShowFeed(t *testing.T, host *meshtest.User, episode rotunda.RoomID) {
+	t.Helper()
+	feed := host.Expect(http.StatusOK, "GET", "/feeds/"+host.ID()+".xml", "")
+	meshtest.WantText(t, "the feed", feed, true, string(episode), "<description>Sails &amp;amp; talks</description>")
+	cover := regexp.MustCompile(`/u/\w+/covers/\w+\.jpg`).FindString(feed)
+	if cover == "" || strings.Count(feed, "<item>") != 1 {
+		t.Fatalf("want the host's cover and one episode: %s", feed)
+	}
+	if c, err := jpeg.DecodeConfig(strings.NewReader(host.Expect(http.StatusOK, "GET", cover, ""))); err != nil || c.Width != 1400 || c.Height != 1400 {
+		t.Errorf("the cover is %+v (%v), want a JPEG of 1400 × 1400 pixels", c, err)
+	}
+}
