@@ -1,10 +1,12 @@
 // The replay of the embedded player (see embed.ts).
+import { countPlay } from "./client/core/plays.ts";
 import { placeOfMoment, placeOfPassage } from "./client/core/recorded.ts";
 import type { RoomApi } from "./client/core/room-api.ts";
 import type { EmbedLanguage } from "./embed-language.ts";
 
 /** attachReplay plays the moment or passage that the URL selects, and offers the recording's languages. unplayable is the message for a failure. */
 export function attachReplay(audio: HTMLAudioElement, api: RoomApi, languages: EmbedLanguage, unplayable: string): void {
+  countPlay(audio, api);
   // All sources fail if the room was not recorded, or if the browser plays none of the formats that the node has.
   const fail = () =>
     api.recorded().then(

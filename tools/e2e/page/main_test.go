@@ -17,7 +17,7 @@ var long = []string{
 	"TestPageHostTools", "TestPageHostOnPhone", "TestPageModes", "TestPageHandoff", "TestPageModerationReasons", "TestPageScheduledRoom",
 	"TestPageInterpretation", "TestPageLobby", "TestPageMuteIsAlwaysWithinReach",
 	// TestPageReplay, TestNothingIsRecordedOrPublishedUnnoticed and node/meshtest/features.
-	"TestRecordAndReplay", "TestPageTranscript",
+	"TestRecordAndReplay", "TestPageKeptReplay", "TestPageTranscript",
 	// The web client's unit tests, control/auth/oidc and node/meshtest/access.
 	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
 	"TestPageExplainsWhyAListenerCannotHear", "TestPageCommandsPassWithManyTabs",

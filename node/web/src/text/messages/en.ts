@@ -362,6 +362,7 @@ export default {
     termsPublic: "{owner} will publish it for everyone.",
     termsPrivate: "Only {owner} can play it now, but may share or publish it.",
     termsKept: "It is kept for {time} after the room ends.",
+    termsKeptPublished: "It is kept for {time} after the room ends. If published, it can stay until {time} after it is unpublished.",
     missing: "Not recorded: {names}",
     removeTitle: "Remove your voice from the recording?",
     removeLead: "Everything you said in this recording will be permanently deleted. Copies that were already downloaded remain.",
@@ -666,6 +667,16 @@ export default {
     alone: "No one else is on stage. If you do not return soon, the room ends.",
     confirm: "Leave room",
     stay: "Stay",
+  },
+
+  keeping: {
+    plays: "Plays: {number}",
+    kept: "It stays for as long as it is published.",
+    publish: "Publish it to keep it longer, including your own voice.",
+    keep: "Keep while published",
+    consent: "It cannot stay longer, because these speakers agreed only to this period: {names}",
+    full: "Your storage has no room to keep it longer. Unpublish another replay first.",
+    storage: "Storage for published replays: {used} of {limit}",
   },
 
   replay: {

@@ -6,11 +6,12 @@ import { timeOf } from "../../client/core/recorded.ts";
 import { chaptersEdit, chaptersMax, chapterTitleMax, editable } from "../../client/core/timeline.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
-import { day, span, text } from "../../text/text.ts";
+import { span, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
+import { Keeping } from "./keeping.tsx";
 import { Tracks } from "./tracks.tsx";
 
 /** Editor saves the owner's edits. save resolves after the recording has been reloaded, and reports whether the edit was saved. */
@@ -167,7 +168,7 @@ export function RecordingSettings({ session, view, recorded, deleted }: Settings
   return (
     <section class="replay-panel" aria-labelledby="replay-yours">
       <h2 id="replay-yours">{text.replay.yours}</h2>
-      {recorded?.expires && <p class="soft fine">{text.replay.until({ date: day(recorded.expires) })}</p>}
+      {recorded && <Keeping session={session} recorded={recorded} />}
       {recorded && <Tracks session={session} room={view.id} recorded={recorded} />}
       <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
         {says.drop}

@@ -18,6 +18,7 @@ import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
 import { useApp, useBusy, useCopy, useLater, useStore } from "../shared/hooks.ts";
 import { Back, Copy, icon, Share } from "../shared/icons.tsx";
 import { Legal } from "../shared/legal.tsx";
+import { keepPublished, useCountPlay } from "./keeping.tsx";
 import { type Playback, useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
 import { type Editor, Publishing, RecordingSettings } from "./editor.tsx";
 import { type Index, useIndex } from "./recording-index.ts";
@@ -49,6 +50,7 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
     save: (edit) =>
       run(async () => {
         await session.api.editRecording(edit);
+        if (edit.access === "public") await keepPublished(session);
         if (edit.whole || edit.begins || edit.ends) setCut(!edit.whole);
         await reload();
         app.say(text.replay.saved);
@@ -188,6 +190,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
   const { sources, download } = useFile(session, view.id, recorded, edition, language);
   const playback = usePlayback(recorded, sources, session.shown.value.bookmark);
   usePlaybackKeys(playback);
+  useCountPlay(session, playback.element);
   useLockScreen(playback, view.title, hostName(view), linkOf(location.origin, view.id));
   const share = (query: string) => void copy(linkOf(origin, view.id) + query + (language && `&lang=${language}`));
   const pins = useMemo(

@@ -1,6 +1,8 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import type { Door } from "../../client/core/api.ts";
 import { assignment } from "../../client/core/interpretation.ts";
+import { isPrivate } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
 import { keepsSentAudio } from "../../client/media/abilities.ts";
@@ -36,11 +38,11 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   return (
     <Dialog title={recordingTitle(view)} close={close}>
       {view.recording?.on && <p>{agreed ? says.agreed : speaks ? says.refused : says.lead}</p>}
-      <p class="soft">{terms(view, session.me, door?.recordingKeepSeconds)}</p>
+      <p class="soft">{terms(view, session.me, door)}</p>
       {view.recording?.on && moderates(session.role) && missing.length > 0 && <p>{says.missing({ names: list(missing) })}</p>}
       {(agreed || speaks) && (
         <div class="actions start">
-          {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} />}
+          {agreed ? <Withdraw session={session} room={view.id} removed={() => refusals.set({ [view.id]: true })} /> : <Agree session={session} view={view} />}
         </div>
       )}
       {playable && <Earlier session={session} label={says.fromStart} source="recording" started={close} />}
@@ -48,10 +50,18 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
   );
 }
 
-function Agree({ session }: { session: Session }): JSX.Element {
+/** mayBeKept reports whether the terms include that a published replay stays. A private room cannot be published. */
+function mayBeKept(view: View, door: Door | null): boolean {
+  return door?.keepsPublished === true && !isPrivate(view.id);
+}
+
+/** Agree consents to the terms that are shown beside it. */
+function Agree({ session, view }: Props): JSX.Element {
+  const { door } = useStore(useApp().state);
+  const query = mayBeKept(view, door) ? "?whilePublished=true" : "";
   const [busy, run] = useBusy();
   return (
-    <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.agree(true))}>
+    <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.send<void>("PUT", `/recording/agreement${query}`))}>
       {text.recording.agree}
     </button>
   );
@@ -66,10 +76,10 @@ export function Consent({ session, view }: Props): JSX.Element | null {
     <section class="turn consent" aria-label={says.on}>
       <p tabIndex={0}>
         <strong>{says.ask}</strong>
-        <small class="soft">{terms(view, session.me, door?.recordingKeepSeconds)}</small>
+        <small class="soft">{terms(view, session.me, door)}</small>
       </p>
       <div class="actions start">
-        <Agree session={session} />
+        <Agree session={session} view={view} />
         <button type="button" class="plain" onClick={() => refusals.set({ [view.id]: true })}>
           {says.refuse}
         </button>
@@ -105,8 +115,9 @@ export function Unsent({ session }: { session: Session }): JSX.Element | null {
   );
 }
 
-/** terms says who can play the recording, that it may be published or split by speaker, and how long it is kept. keep is in seconds; older nodes do not report it. */
-function terms(view: View, me: string | undefined, keep = 0): string {
+/** terms says who can play the recording, that it may be published or split by speaker, and how long it is kept. */
+function terms(view: View, me: string | undefined, door: Door | null): string {
+  const keep = door?.recordingKeepSeconds ?? 0;
   const { recording, participants, host } = view;
   const says = text.recording;
   const owner = recording?.ownerName || participants[recording?.owner ?? host]?.name || text.roles.host;
@@ -114,5 +125,6 @@ function terms(view: View, me: string | undefined, keep = 0): string {
   const time = new Intl.NumberFormat(language, { style: "unit", unit, unitDisplay: "long" }).format(Math.ceil(keep / length));
   const who = { link: says.termsLink, public: says.termsPublic, private: says.termsPrivate }[recording?.access ?? ("link" as const)];
   const outage = keepsSentAudio() && !assignment(view, me) ? says.termsOutage : "";
-  return [who({ owner }), says.termsTracks({ owner }), outage, keep > 0 ? says.termsKept({ time }) : ""].join(" ");
+  const kept = mayBeKept(view, door) ? says.termsKeptPublished : says.termsKept;
+  return [who({ owner }), says.termsTracks({ owner }), outage, keep > 0 ? kept({ time }) : ""].join(" ");
 }
