@@ -197,7 +197,7 @@ func (s *State) applyRecording(e Event) {
 		if e.Edit.Access == AccessPublic && s.Recording.Edit.Access != AccessPublic {
 			s.Recording.PublishedBy = e.By
 		}
-		if was := s.Recording.Edit; !was.Begins.Equal(e.Edit.Begins) || !was.Ends.Equal(e.Edit.Ends) || !slices.Equal(was.Dropped, e.Edit.Dropped) {
+		if !s.Recording.Edit.sameAudio(*e.Edit) {
 			s.invalidateDuration(e)
 		}
 		s.Recording.Edit = *e.Edit

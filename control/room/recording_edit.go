@@ -34,6 +34,10 @@ type RecordingEdit struct {
 	Access   Access    `json:"access,omitempty"`
 	Chapters []Chapter `json:"chapters,omitempty"` // nil means derived from the room's titles and pins; never modified in place
 	Dropped  []Upload  `json:"dropped,omitempty"`  // never modified in place
+
+	Cuts        Cuts    `json:"cuts,omitempty"`        // never modified in place
+	Title       string  `json:"title,omitempty"`       // empty: the room's title
+	Description *string `json:"description,omitempty"` // nil: the room's description; never modified in place
 }
 
 // DroppedMax is how many uploaded passages can be dropped from a recording.
@@ -66,6 +70,9 @@ type EditRecording struct {
 	Access        *Access
 	Chapters      *[]Chapter
 	Drop, Restore []Upload
+
+	AddCuts, RemoveCuts []Cut
+	Title, Description  *string // an empty title restores the room's title
 }
 
 func (EditRecording) Name() string                         { return "record_edit" }
@@ -106,6 +113,9 @@ func (c EditRecording) decide(d *draft) error {
 	if next.Dropped, err = c.dropped(next.Dropped); err != nil {
 		return err
 	}
+	if err := c.editReplay(d.State, &next); err != nil {
+		return err
+	}
 	if !next.equal(d.Recording.Edit) {
 		d.emit(Event{Type: EventRecordEdited, Edit: &next})
 	}
@@ -134,8 +144,14 @@ func replace[T any](to, from *T) {
 	}
 }
 
+// sameAudio reports whether two edits select the same audio.
+func (e RecordingEdit) sameAudio(o RecordingEdit) bool {
+	return e.Begins.Equal(o.Begins) && e.Ends.Equal(o.Ends) && slices.Equal(e.Dropped, o.Dropped) && slices.EqualFunc(e.Cuts, o.Cuts, Cut.Equal)
+}
+
 func (e RecordingEdit) equal(o RecordingEdit) bool {
-	return e.Begins.Equal(o.Begins) && e.Ends.Equal(o.Ends) && e.Access == o.Access && slices.Equal(e.Dropped, o.Dropped) &&
+	sameDescription := e.Description == o.Description || e.Description != nil && o.Description != nil && *e.Description == *o.Description
+	return e.sameAudio(o) && e.Access == o.Access && e.Title == o.Title && sameDescription &&
 		slices.EqualFunc(e.Chapters, o.Chapters, func(a, b Chapter) bool { return a.At.Equal(b.At) && a.Title == b.Title })
 }
 

@@ -118,6 +118,10 @@ type ViewRemoval struct {
 
 // ViewRecording is what everybody may know of a room's recording.
 type ViewRecording struct {
+	Title       string  `json:"title,omitempty" doc:"The replay's own title. If omitted, the room's title applies." example:"Spring tides"`
+	Description *string `json:"description,omitempty" doc:"The replay's own description. If omitted, the room's description applies." example:"With Bob."`
+	Cuts        []Cut   `json:"cuts,omitempty" nullable:"false" doc:"The passages that the owner has cut, sorted by start time. They may overlap."`
+
 	On     bool             `json:"on" doc:"Whether the room is being recorded." example:"true"`
 	Since  time.Time        `json:"since" doc:"When recording was last started or stopped." example:"2026-11-23T12:01:00Z"`
 	Access Access           `json:"access,omitempty" doc:"Who can play the recording: everyone (public), only its owner (private) or, if omitted, anyone with the link." example:"public"`
@@ -248,6 +252,7 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 	if r := s.Recording; !r.Since.IsZero() {
 		v.Recording = &ViewRecording{On: r.On, Since: r.Since, Access: r.Edit.Access, Cut: r.Edit.Trimmed(), Ready: r.Ready, Agreed: append([]rotunda.UserID{}, slices.Sorted(maps.Keys(s.agreed))...)}
 		v.Recording.Owner, v.Recording.OwnerName = s.RecordingOwner()
+		s.viewReplay(v.Recording)
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External
 	if r := s.Refreshed; !r.At.IsZero() {
@@ -388,7 +393,7 @@ func (s *State) summarizeStage(v *Summary) {
 // Summary returns the room as lists show it. It shares nothing with the state.
 func (s *State) Summary() Summary {
 	v := Summary{
-		ID: s.ID, Seq: s.Seq, State: s.Phase, Title: s.Details.Title, External: s.External, Mode: s.Details.Mode,
+		ID: s.ID, Seq: s.Seq, State: s.Phase, Title: s.ReplayTitle(), External: s.External, Mode: s.Details.Mode,
 		Tags: append([]string{}, s.Details.Tags...), Language: s.Details.Language, StartsAt: unlessZero(s.Details.StartsAt),
 		CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt), EndedAt: unlessZero(s.EndedAt), Host: s.Host,
 		HostName: s.stage[s.Host].Name, Home: s.Home, Standby: s.Standby.Node, Speakers: s.floorSize(), Locked: s.Locked(), Regions: slices.Clone(s.Fence), Barred: s.bars(),

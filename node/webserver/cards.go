@@ -65,7 +65,7 @@ func (s *server) replayCard(r *http.Request, id rotunda.RoomID) (preview.Preview
 		return preview.Preview{}, false
 	}
 	return preview.Preview{
-		Room: id, Title: state.Details.Title, Host: state.Summary().HostName, State: room.Ended, Language: state.Details.Language,
+		Room: id, Title: state.ReplayTitle(), Host: state.Summary().HostName, State: room.Ended, Language: state.Details.Language,
 		Replay: preview.Replay{Playable: true},
 	}, true
 }

@@ -85,7 +85,7 @@ func mergeUploads(all []room.Upload) (merged []room.Upload) {
 	return merged
 }
 
-// ownUploads returns the uploaded passages between the trim points, if the caller may edit the recording.
+// ownUploads returns the uploaded passages that trims and cuts have left, if the caller may edit the recording.
 func ownUploads(ctx context.Context, s *room.State, index RecordedIndex) (all []recordingUpload) {
 	if !mayEdit(ctx, s) {
 		return nil
@@ -93,7 +93,7 @@ func ownUploads(ctx context.Context, s *room.State, index RecordedIndex) (all []
 	edit, users := s.Recording.Edit, consentingUsers(s)
 	for _, u := range index.Uploads {
 		user, from, until := users[u.SSRC], time.UnixMilli(u.From), time.UnixMilli(u.Until)
-		if user == "" || !until.After(edit.Begins) || !edit.Ends.IsZero() && !from.Before(edit.Ends) {
+		if user == "" || !until.After(edit.Begins) || !edit.Ends.IsZero() && !from.Before(edit.Ends) || edit.Cuts.Cover(from, until) {
 			continue
 		}
 		all = append(all, recordingUpload{

@@ -46,7 +46,7 @@ func (l library) tags(ctx context.Context, s *room.State, language string) (podc
 	if err != nil {
 		return podcast.Tags{}, err
 	}
-	tags := podcast.Tags{Title: s.Details.Title, Date: s.EndedAt.UTC(), Length: index.Length}
+	tags := podcast.Tags{Title: s.ReplayTitle(), Date: s.EndedAt.UTC(), Length: index.Length}
 	_, tags.Author = s.RecordingOwner()
 	for _, c := range index.Chapters(s.Chapters()) {
 		tags.Chapters = append(tags.Chapters, podcast.Chapter{From: c.From, Title: c.Title})
@@ -105,7 +105,7 @@ func mp3Encoder(ctx context.Context) string {
 }
 
 // encodeMP3 transcodes Ogg Opus to mono MP3. The bit rate is constant, so that players can seek without an index. No
-// user-supplied text is passed to ffmpeg.
+// user-supplied text is passed to ffmpeg. mp3Passage depends on the size of the frames.
 func encodeMP3(ctx context.Context, dst io.Writer, src io.Reader) error {
 	cmd := exec.CommandContext(ctx, "ffmpeg", "-v", "error", "-cpuflags", "0", "-f", "ogg", "-i", "pipe:0", "-map_metadata", "-1",
 		"-ac", "1", "-c:a", "libmp3lame", "-b:a", "96k", "-bitexact", "-id3v2_version", "0", "-write_xing", "0", "-f", "mp3", "pipe:1")

@@ -161,7 +161,7 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 	if s.Publisher() != user {
 		return podcast.Episode{}, ErrNone
 	}
-	e := podcast.Episode{Room: id, Description: s.Details.Description, Extension: string(FormatOpus), Type: "audio/ogg"}
+	e := podcast.Episode{Room: id, Description: s.ReplayDescription(), Extension: string(FormatOpus), Type: "audio/ogg"}
 	if mp3Encoder(ctx) != "" {
 		e.Extension, e.Type = string(FormatMP3), "audio/mpeg"
 	}

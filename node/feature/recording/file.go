@@ -69,6 +69,9 @@ const fileVersion = 3
 func (d *disk) cacheStem(id rotunda.RoomID, room Room) string {
 	key := digest(fileVersion, sortedKeys(room.Speakers), timesOf(room.Withdrawn), room.TrimStart.UnixMilli(), room.TrimEnd.UnixMilli(),
 		slices.Sorted(slices.Values(room.Others)), room.Ended, room.Dropped)
+	for _, cut := range room.Cuts {
+		key = digest(key, cut.From.UnixMilli(), cut.Until.UnixMilli())
+	}
 	return filepath.Join(d.dir(id), filePrefix+key)
 }
 
@@ -136,7 +139,7 @@ func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, b
 		if err == nil || ctx.Err() != nil {
 			return f, err
 		}
-		// Try again only if a trim or a withdrawal has changed the recording meanwhile.
+		// Try again only if an edit or a withdrawal has changed the recording meanwhile.
 		if now, late := b.catalog.room(ctx, id); late != nil || b.disk.fileStem(id, now, variant) == stem {
 			return nil, err
 		}
@@ -332,12 +335,13 @@ func (b *builder) buildFile(ctx context.Context, id rotunda.RoomID, room Room, l
 	if err != nil {
 		return "", err
 	}
-	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, last: map[rotunda.SSRC]int{}}
+	p := fileWriter{begins: room.TrimStart, ends: room.TrimEnd, cuts: room.Cuts, last: map[rotunda.SSRC]int{}}
 	sources := b.surveyor.allSources(ctx, id, v, slowLimits)
 	p.Languages = languages(sources, room)
 	uploads := findUploads(room, sources)
 	from := newProgram(room.withoutDropped(sources), language, room.Speakers, b.cfg.Codecs)
 	finder := findGaps(room, from.tracks)
+	from.tracks = withoutCutInterpretation(from.tracks, room.Cuts)
 	path, err := "", ErrNone
 	if len(from.tracks) > 0 {
 		path, err = b.cache(id, func(w io.Writer) error { return b.play(w, id, from, &p) }, func(hash string) (string, error) {
@@ -422,15 +426,16 @@ func (d *disk) writeIndex(path string, p *fileWriter) error {
 	return err
 }
 
-// play writes the trimmed program to out.
+// play writes the edited program to out.
 func (b *builder) play(out io.Writer, id rotunda.RoomID, from *program, p *fileWriter) error {
+	write := newCutter(p.cuts).frames(func(at segment.Ticks, f *rotunda.Frame) error { return p.frame(out, at, f) })
 	unread, err := from.play(p.first(), func(at segment.Ticks, f *rotunda.Frame) error {
 		select {
 		case <-b.stopped:
 			return errStopped
 		default:
 		}
-		return p.frame(out, at, f)
+		return write(at, f)
 	})
 	if err != nil && !errors.Is(err, errEndReached) {
 		return err
@@ -438,7 +443,7 @@ func (b *builder) play(out io.Writer, id rotunda.RoomID, from *program, p *fileW
 	if unread > 0 {
 		b.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
 	}
-	if p.writer == nil || p.Length == 0 {
+	if p.writer == nil || p.Length <= 0 {
 		return ErrNone
 	}
 	return p.writer.Close()

@@ -118,7 +118,7 @@ func (f *gapFinder) gaps() (merged []Gap) {
 		if end := f.room.TrimEnd; !end.IsZero() && g.Until.After(end) {
 			g.Until = end
 		}
-		if lost && g.Until.Sub(g.From) >= gapMin {
+		if lost && g.Until.Sub(g.From) >= gapMin && !f.room.Cuts.Cover(g.From, g.Until) {
 			all = append(all, g)
 		}
 	}

@@ -37,7 +37,7 @@ type Index struct {
 	Languages []string `json:"languages,omitempty"` // the recording's interpretation channels, sorted
 }
 
-// Skip is a period of silence that was removed from the file. The wall-clock time at a position is Index.Began plus the
+// Skip is a silence or a cut that was removed from the file. The wall-clock time at a position is Index.Began plus the
 // position plus the lengths of all skips at or before it.
 type Skip struct {
 	At     time.Duration `json:"at"` // position in the file
@@ -63,6 +63,7 @@ var errEndReached = errors.New("end of the requested range")
 // fileWriter writes the trimmed program as Ogg Opus and builds its index.
 type fileWriter struct {
 	begins, ends time.Time // the trim points; zero: not trimmed
+	cuts         room.Cuts // their frames must have been removed by a cutter
 	writer       *opus.Writer
 	last         map[rotunda.SSRC]int // index in Turns of each speaker's latest turn
 	silentSince  time.Duration        // end of the last frame with a speaker
@@ -95,7 +96,7 @@ func (p *fileWriter) frame(out io.Writer, position segment.Ticks, f *rotunda.Fra
 		}
 		p.Began, p.end = at.Add(early), position
 	}
-	if position >= p.end.Add(segment.BreakMin) {
+	if position >= p.end.Add(segment.BreakMin) || p.cuts.Overlap(p.end.Time(), at) {
 		p.skip(position - p.end)
 	}
 	p.end = max(p.end, position.Add(rotunda.FrameDuration))

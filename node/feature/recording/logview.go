@@ -84,7 +84,7 @@ func (l logView) read(ctx context.Context, id rotunda.RoomID) (r Room, ended tim
 		}
 	}
 	r.Recoveries, r.Dropped = s.Recording.Recoveries, s.Recording.Edit.Dropped
-	r.TrimStart, r.TrimEnd = s.Recording.Edit.Begins, s.Recording.Edit.Ends
+	r.TrimStart, r.TrimEnd, r.Cuts = s.Recording.Edit.Begins, s.Recording.Edit.Ends, s.Recording.Edit.Cuts
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended
 	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == l.node })
 	r.Unlisted = len(r.Others) == len(s.Recording.Nodes)

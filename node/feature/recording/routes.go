@@ -91,12 +91,14 @@ func (a *routes) register() {
 		Errors: []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
 		Edge:   api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditDownload,
 	}, a.recordingIndex)
-	api.Command(a, api.Operation{
+	api.Register(a, api.Operation{
 		ID: "editRecording", Storage: api.Reserved, Method: http.MethodPatch, Path: root, Tag: tag, Summary: "Edit a recording",
-		About: "Trims the recording, sets its chapters, drops uploaded passages or changes its access. Omitted fields are unchanged. Trimming deletes " +
-			"nothing; set whole to undo it. Only the recording's owner and the room's back end can edit it, even after the room has ended.",
+		About: "Trims or cuts the recording, drops uploaded passages, or sets its title, description, chapters or access. Omitted fields are unchanged. " +
+			"No edit deletes audio. Only the recording's owner and the room's back end can edit it. addCuts, title and description return 409 " +
+			"until the room has ended and all core nodes support them.",
+		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
-	}, editOf)
+	}, a.editRecording)
 	api.RegisterStream(a, api.Operation{
 		ID: "getRecordingTrack", Method: http.MethodGet, Path: root + ".vtt", Tag: tag, Summary: "Get a recording's WebVTT track",
 		About: "A WebVTT file.", IgnoresUnknownQuery: true, AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,
@@ -121,12 +123,14 @@ type (
 
 		AllChapters []chapterName `json:"allChapters,omitempty" nullable:"false" doc:"All chapters, including those that trimming has removed. Only the recording's owner receives them."`
 
+		MP3 bool `json:"mp3,omitempty" doc:"Whether this node can make MP3 files." example:"true"`
+
 		Gaps []recordingGap `json:"gaps,omitempty" nullable:"false" doc:"The periods in which a speaker was live, but an outage kept every node from recording them."`
 
 		Uploads []recordingUpload `json:"uploads,omitempty" nullable:"false" doc:"The passages that were not heard live. Only the owner receives them."`
 
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
-		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
+		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened or passages were cut. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
 		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"Speaker turns, sorted by start time. Pauses shorter than three seconds do not end a turn, and speech shorter than a second is omitted."`
 	}
 	recordingGap struct {
@@ -135,7 +139,7 @@ type (
 	}
 	recordingSkip struct {
 		At     float64 `json:"at" doc:"Seconds from the beginning of the file." example:"96.4"`
-		Length float64 `json:"length" doc:"Seconds of silence that were removed there." example:"181.5"`
+		Length float64 `json:"length" doc:"Seconds that were removed there." example:"181.5"`
 	}
 	recordingPause struct {
 		From  float64 `json:"from" doc:"Seconds from the beginning of the file." example:"95.4"`
@@ -151,12 +155,18 @@ type (
 		Body struct {
 			Begins   *time.Time     `json:"begins,omitempty" doc:"The wall-clock time at which the trimmed recording starts. See skips for how to compute it from a position in the file." example:"2026-11-23T12:02:00Z"`
 			Ends     *time.Time     `json:"ends,omitempty" doc:"The wall-clock time at which the trimmed recording ends." example:"2026-11-23T13:00:00Z"`
-			Whole    bool           `json:"whole,omitempty" doc:"Undoes trimming and restores the whole recording." example:"false"`
+			Whole    bool           `json:"whole,omitempty" doc:"Undoes trimming. Cuts remain." example:"false"`
 			Access   *string        `json:"access,omitempty" enum:"link,public,private" doc:"Who can play the recording." example:"public"`
 			Chapters *[]chapterName `json:"chapters,omitempty" maxItems:"100" doc:"The chapters. An empty list restores the default chapters, derived from the room's titles, pinned links and answered questions."`
 
 			DropUploads    []string `json:"dropUploads,omitempty" maxItems:"200" doc:"The IDs of uploaded passages to leave out." example:"[\"7-1000-9000\"]"`
 			RestoreUploads []string `json:"restoreUploads,omitempty" maxItems:"200" doc:"The IDs of dropped passages to restore." example:"[]"`
+
+			AddCuts    []room.Cut `json:"addCuts,omitempty" maxItems:"100" doc:"The passages to leave out of all audio files and the transcript."`
+			RemoveCuts []room.Cut `json:"removeCuts,omitempty" maxItems:"100" doc:"The cuts to undo, as the room lists them in recording.cuts."`
+
+			Title       *string `json:"title,omitempty" doc:"The replay's title, of up to 120 characters. Empty: the room's title." example:"Spring tides"`
+			Description *string `json:"description,omitempty" doc:"The replay's description, of up to 2,000 characters." example:"With Bob."`
 		}
 	}
 	chapterName struct {
@@ -245,6 +255,8 @@ func (a *routes) recordingError(s *room.State, err error) error {
 		return fmt.Errorf("%w: the recording has expired", api.ErrNothingKept)
 	case edition.Trimmed():
 		return fmt.Errorf("%w: the trimmed recording has no audio", api.ErrNothingKept)
+	case len(edition.Cuts) > 0:
+		return fmt.Errorf("%w: the recording has no audio outside its cuts", api.ErrNothingKept)
 	}
 	return fmt.Errorf("%w: no speaker who agreed to be recorded has spoken, or all have withdrawn; speakers agree while the room is live with PUT /v1/rooms/%s/recording/agreement", api.ErrNothingKept, s.ID)
 }
@@ -252,8 +264,9 @@ func (a *routes) recordingError(s *room.State, err error) error {
 // accesses maps a recording's access levels to their names in the API.
 var accesses = map[room.Access]string{room.AccessLink: "link", room.AccessPublic: "public", room.AccessPrivate: "private"}
 
-func editOf(in *recordingEdit) (string, room.Command) {
+func editOf(in *recordingEdit) room.EditRecording {
 	edit := room.EditRecording{Begins: in.Body.Begins, Ends: in.Body.Ends, Drop: parseUploads(in.Body.DropUploads), Restore: parseUploads(in.Body.RestoreUploads)}
+	edit.AddCuts, edit.RemoveCuts, edit.Title, edit.Description = in.Body.AddCuts, in.Body.RemoveCuts, in.Body.Title, in.Body.Description
 	if in.Body.Whole {
 		edit.Begins, edit.Ends = new(time.Time), new(time.Time)
 	}
@@ -269,7 +282,7 @@ func editOf(in *recordingEdit) (string, room.Command) {
 		}
 		edit.Chapters = &chapters
 	}
-	return in.Room, edit
+	return edit
 }
 
 // indexOf returns the index of a recording, if the caller may play it.
@@ -309,6 +322,7 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 		gaps = append(gaps, recordingGap(g))
 	}
 	return &recordingBody{
+		MP3:         mp3Encoder(ctx) != "",
 		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps, Uploads: ownUploads(ctx, s, index),
 		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: s.EndedAt.Add(a.offer.Keep), Access: accesses[edition.Access],
 		Cut: edition.Trimmed(), Complete: index.Complete && len(gaps) == 0, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"mime"
 	"net/http"
 	"path"
@@ -15,6 +16,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
+	"rotunda/node/web/preview"
 )
 
 const (
@@ -70,6 +72,8 @@ type (
 	recordingFileCall struct {
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Name        string `path:"name" maxLength:"255" example:"2026-11-23-tides-k3v9q7m2x4ab.mp3" doc:"Any file name with the extension of the format."`
+		Start       string `query:"t" example:"1795435872" doc:"With end, selects a passage of an MP3 file. Both are Unix seconds, as in a passage's link."`
+		End         string `query:"end" example:"1795435932" doc:"The end of the passage."`
 		Token       string `query:"token" doc:"A download token or a bearer token, for players that send no headers."`
 		Lang        string `query:"lang" example:"es" doc:"Selects an interpretation channel, one of the languages in the recording's index. By default, the original audio is used."`
 		IfNoneMatch string `header:"If-None-Match" doc:"The ETag of a cached copy. The response is 304 if that copy is current."`
@@ -102,12 +106,15 @@ func (a *routes) download(ctx context.Context, id, language string, format Audio
 	}), nil
 }
 
-// untilWithdrawal returns the rule of a download that began in the state s. It lasts while allowed returns nil and no
-// speaker withdraws.
+// untilWithdrawal returns the rule of a download that began in the state s. It lasts while allowed returns nil, no
+// speaker withdraws and nothing is cut.
 func untilWithdrawal(s *room.State, allowed func(*room.State) error) func(*room.State) error {
 	return func(now *room.State) error {
 		if err := allowed(now); err != nil {
 			return err
+		}
+		if cutSince(s, now) {
+			return fmt.Errorf("a passage was cut from the recording; download it again: %w", room.ErrConflict)
 		}
 		if withdrawn(s, now) {
 			return fmt.Errorf("a speaker has withdrawn from the recording; download it again: %w", room.ErrConflict)
@@ -134,6 +141,10 @@ func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State
 	if err != nil {
 		return a.recordingError(s, err)
 	}
+	if passage, ok := preview.PassageOf(r.URL.Query()); ok && format == FormatMP3 {
+		defer f.File.Close()
+		return a.sendPassage(w, r, s, channel, f, name, passage)
+	}
 	a.sendFile(w, r, f, format, "inline", name)
 	return nil
 }
@@ -141,6 +152,11 @@ func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State
 // sendFile responds with a file or a range of it, and closes the file.
 func (a *routes) sendFile(w http.ResponseWriter, r *http.Request, f RecordedFile, format AudioFormat, disposition, name string) {
 	defer f.File.Close()
+	a.sendContent(w, r, f, f.File, format, disposition, name)
+}
+
+// sendContent responds with content from the file f, or with a range of it.
+func (a *routes) sendContent(w http.ResponseWriter, r *http.Request, f RecordedFile, content io.ReadSeeker, format AudioFormat, disposition, name string) {
 	_ = http.NewResponseController(w).SetWriteDeadline(a.cfg.Now().Add(downloadTimeout)) // if unsupported, the server's timeouts apply
 	h := w.Header()
 	h.Set("Content-Type", contentTypes[format])
@@ -149,7 +165,7 @@ func (a *routes) sendFile(w http.ResponseWriter, r *http.Request, f RecordedFile
 	if !f.Complete {
 		h.Set("Cache-Control", "no-store")
 	}
-	http.ServeContent(w, r, "", time.Time{}, f.File) // no Last-Modified: it would differ between nodes
+	http.ServeContent(w, r, "", time.Time{}, content) // no Last-Modified: it would differ between nodes
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Time{})
 }
 

@@ -109,6 +109,7 @@ type Room struct {
 
 	TrimStart, TrimEnd time.Time     // the trim points; zero: not trimmed
 	Dropped            []room.Upload // the uploaded passages that are not played
+	Cuts               room.Cuts
 }
 
 // Stats describes the health of a Store.

@@ -60,10 +60,10 @@ func (t timeline) length() (sum segment.Ticks) {
 
 // writeTrack writes one speaker's packets to out as an Ogg Opus file with this timeline, which must not be empty. It returns
 // the number of unreadable sources. It gives up when stopped is closed.
-func (t timeline) writeTrack(out io.Writer, sources []segment.Source, stopped <-chan struct{}) (unread int, err error) {
+func (t timeline) writeTrack(out io.Writer, sources []segment.Source, cuts room.Cuts, stopped <-chan struct{}) (unread int, err error) {
 	w := opus.NewPaddedWriter(out, int64(t.length()))
 	var played segment.Ticks // length of the periods before t[0]
-	unread, err = segment.Align(sources, func(p segment.Placed) error {
+	unread, err = segment.Align(withoutCutInterpretation(sources, cuts), newCutter(cuts).packets(func(p segment.Placed) error {
 		select {
 		case <-stopped:
 			return errStopped
@@ -79,7 +79,7 @@ func (t timeline) writeTrack(out io.Writer, sources []segment.Source, stopped <-
 			return nil
 		}
 		return w.Write(int64(played+p.At-t[0].from), p.Payload)
-	})
+	}))
 	if err = ignoreError(errEndReached, err); err != nil {
 		return unread, err
 	}
@@ -163,7 +163,7 @@ func (b *builder) buildTrack(ctx context.Context, id rotunda.RoomID, room Room, 
 		return "", errNoTrack
 	}
 	path, err := b.cache(id, func(w io.Writer) error {
-		unread, err := t.writeTrack(tags.NewOggTagger(w), room.withoutDropped(sources), b.stopped)
+		unread, err := t.writeTrack(tags.NewOggTagger(w), room.withoutDropped(sources), room.Cuts, b.stopped)
 		if unread > 0 {
 			b.cfg.Logger.Warn("cannot read some segments of a recording", "room", id, "segments", unread)
 		}
@@ -183,7 +183,7 @@ func (l library) Track(ctx context.Context, s *room.State, user rotunda.UserID) 
 	if !ok || s.SSRC(user) == 0 {
 		return RecordedFile{}, "", errNoTrack
 	}
-	tags := podcast.Tags{Title: s.Details.Title, Author: cmp.Or(consent.Name, string(user)), Date: s.EndedAt.UTC()}
+	tags := podcast.Tags{Title: s.ReplayTitle(), Author: cmp.Or(consent.Name, string(user)), Date: s.EndedAt.UTC()}
 	name := tags.TrackName(s.ID)
 	for other, c := range s.Consents() {
 		namesake := podcast.Tags{Title: tags.Title, Author: cmp.Or(c.Name, string(other)), Date: tags.Date}

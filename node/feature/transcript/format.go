@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/caption"
+	"rotunda/control/room"
 )
 
 const (
@@ -21,6 +22,7 @@ type Timeline struct {
 	Position     func(time.Time) time.Duration // must not decrease with time
 	Length       time.Duration
 	Begins, Ends time.Time // the trim points; zero: not trimmed
+	Cuts         room.Cuts
 }
 
 // Cue is a line with its position in the file.
@@ -30,14 +32,14 @@ type Cue struct {
 	From, Until time.Duration
 }
 
-// Cues places sorted lines on the timeline. It omits a line if most of it was trimmed. Every cue lies within the file and
-// has a positive duration.
+// Cues places sorted lines on the timeline. It omits a line if most of it was trimmed, or if any of it may have been cut.
+// Every cue lies within the file and has a positive duration.
 func (t Timeline) Cues(lines []Line, name func(rotunda.UserID) string) []Cue {
 	var cues []Cue
 	length := max(t.Length, cueMin).Truncate(time.Millisecond)
 	for _, l := range lines {
 		middle := time.UnixMilli(l.Start + (l.End-l.Start)/2)
-		if middle.Before(t.Begins) || !t.Ends.IsZero() && middle.After(t.Ends) {
+		if middle.Before(t.Begins) || !t.Ends.IsZero() && middle.After(t.Ends) || t.Cuts.Overlap(time.UnixMilli(l.earliest()), time.UnixMilli(l.End)) {
 			continue
 		}
 		from := min(t.Position(time.UnixMilli(l.Start)), length-cueMin).Truncate(time.Millisecond)

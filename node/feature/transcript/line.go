@@ -23,8 +23,16 @@ type Line struct {
 	// Consents holds, for each user whose speech the line may contain, the time of the consent under which it was stored,
 	// in Unix milliseconds. A consent that is given again has another time, so it does not restore the line.
 	Consents map[rotunda.UserID]int64 `json:"consents"`
-	// Estimated means that the speech may have begun up to caption.CaptionerLag before Start. Only Add uses it.
-	Estimated bool `json:"-"`
+	// Estimated means that the speech may have begun up to caption.CaptionerLag before Start.
+	Estimated bool `json:"estimated,omitempty"`
+}
+
+// earliest returns the earliest time at which the line's speech may have begun.
+func (l Line) earliest() int64 {
+	if l.Estimated {
+		return l.Start - caption.CaptionerLag.Milliseconds()
+	}
+	return l.Start
 }
 
 // forgottenFunc is the type of Config.Forgotten.
@@ -42,10 +50,7 @@ func admit(s *room.State, l Line, users []rotunda.UserID) (_ Line, ok bool) {
 	if l.Text == "" { // a removal needs no consent
 		return Line{ID: l.ID}, true
 	}
-	earliest := l.Start
-	if l.Estimated {
-		earliest -= caption.CaptionerLag.Milliseconds()
-	}
+	earliest := l.earliest()
 	if l.Speaker != "" {
 		users = append(slices.Clip(users), l.Speaker)
 	}

@@ -146,7 +146,7 @@ func (a *routes) transcriptCues(ctx context.Context, s *room.State) ([]Cue, bool
 	if err != nil {
 		return nil, false, err
 	}
-	timeline := Timeline{Position: position, Length: length, Begins: s.Recording.Edit.Begins, Ends: s.Recording.Edit.Ends}
+	timeline := Timeline{Position: position, Length: length, Begins: s.Recording.Edit.Begins, Ends: s.Recording.Edit.Ends, Cuts: s.Recording.Edit.Cuts}
 	return timeline.Cues(t.Lines, func(u rotunda.UserID) string {
 		name, _ := s.SpeakerName(u)
 		return cmp.Or(s.Consents()[u].Name, name)

@@ -170,6 +170,10 @@ var losses = []loss{
 	{name: "recording deleted", hits: func(credential) bool { return true }, in: []place{replay}, apply: func(s *scene) {
 		s.host.Expect(http.StatusOK, "DELETE", api.RoomPath(s.replay, "/recording.opus"), "")
 	}},
+	{name: "audio cut", hits: func(credential) bool { return true }, in: []place{replay}, apply: func(s *scene) {
+		from, until := time.Now().Add(-time.Hour).Format(time.RFC3339), time.Now().Add(time.Hour).Format(time.RFC3339)
+		s.host.Expect(http.StatusOK, "PATCH", api.RoomPath(s.replay, "/recording"), fmt.Sprintf(`{"addCuts":[{"from":%q,"until":%q}]}`, from, until))
+	}},
 	{name: "consent withdrawn", hits: func(credential) bool { return true }, in: []place{replay}, apply: func(s *scene) {
 		s.host.Expect(http.StatusOK, "DELETE", api.RoomPath(s.replay, "/recording/agreement"), "")
 	}},

@@ -1,0 +1,90 @@
+package recording
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"rotunda/control/api"
+	"rotunda/control/room"
+	"rotunda/node/feature/recording/podcast"
+	"rotunda/node/web/preview"
+)
+
+// The layout of the frames that encodeMP3 writes: MPEG-1 Layer III, mono, 48 kHz, 96 kbit/s, without a checksum.
+const (
+	mp3FrameSize, mp3HeaderSize, mp3SideInfoSize = 288, 4, 17
+	mp3FrameDuration                             = 24 * time.Millisecond
+	// mp3ReservoirFrames is how many earlier frames can hold a frame's data, which starts up to 511 bytes before it.
+	mp3ReservoirFrames = 2
+)
+
+var errNoPassage = fmt.Errorf("%w: the passage is not in the recording", api.ErrNothingKept)
+
+// sendPassage responds with a passage of a recording's MP3 file. It copies the frames, so a passage needs neither an encoder nor
+// space in the cache.
+func (a *routes) sendPassage(w http.ResponseWriter, r *http.Request, s *room.State, channel string, f RecordedFile, name string, p preview.Passage) error {
+	index, err := a.files.Index(r.Context(), s.ID, channel)
+	if err != nil {
+		return a.recordingError(s, err)
+	}
+	size, err := f.Size()
+	if err != nil {
+		return fmt.Errorf("recording: %w", err)
+	}
+	from, tags := index.Position(p.Start), podcast.Tags{Title: s.ReplayTitle(), Date: s.EndedAt.UTC(), Length: passageLength(index.Index, p)}
+	_, tags.Author = s.RecordingOwner()
+	content, err := mp3Passage(f.File, size, from, tags)
+	if err != nil {
+		return err
+	}
+	f.ETag = digest(f.ETag, from, tags.Length)
+	name = fmt.Sprintf("%s-%v%s", strings.TrimSuffix(name, string(FormatMP3)), from.Truncate(time.Second), FormatMP3)
+	a.sendContent(w, r, f, content, FormatMP3, "inline", name)
+	return nil
+}
+
+// mp3Passage returns an MP3 file with the given tags, and with tags.Length of an exported file from the position from.
+func mp3Passage(file io.ReaderAt, size int64, from time.Duration, tags podcast.Tags) (io.ReadSeeker, error) {
+	var id3 [10]byte
+	if _, err := file.ReadAt(id3[:], 0); err != nil {
+		return nil, fmt.Errorf("recording: %w", err)
+	}
+	start := int64(len(id3)) + int64(id3[6])<<21 + int64(id3[7])<<14 + int64(id3[8])<<7 + int64(id3[9])
+	// The end is rounded up, and the codec's delay adds a frame.
+	first, end := int64(from/mp3FrameDuration), min(int64((from+tags.Length)/mp3FrameDuration)+2, (size-start)/mp3FrameSize)
+	if tags.Length <= 0 || first >= end {
+		return nil, errNoPassage
+	}
+	start += first * mp3FrameSize
+	reservoir := make([]byte, min(first, mp3ReservoirFrames)*mp3FrameSize)
+	if _, err := file.ReadAt(reservoir, start-int64(len(reservoir))); err != nil {
+		return nil, fmt.Errorf("recording: %w", err)
+	}
+	// Without side information, these frames are silent. Their main_data_begin makes a decoder keep all of their data.
+	var kept uint16
+	for frame := range slices.Chunk(reservoir, mp3FrameSize) {
+		clear(frame[mp3HeaderSize:][:mp3SideInfoSize])
+		binary.BigEndian.PutUint16(frame[mp3HeaderSize:], kept<<7)
+		kept += mp3FrameSize - mp3HeaderSize - mp3SideInfoSize
+	}
+	head, body := append(tags.ID3(), reservoir...), io.NewSectionReader(file, start, (end-first)*mp3FrameSize)
+	return io.NewSectionReader(prefixedReader{head, body}, 0, int64(len(head))+body.Size()), nil
+}
+
+// prefixedReader reads head followed by body.
+type prefixedReader struct {
+	head []byte
+	body io.ReaderAt
+}
+
+func (p prefixedReader) ReadAt(b []byte, offset int64) (int, error) {
+	inHead := min(offset, int64(len(p.head)))
+	n := copy(b, p.head[inHead:])
+	m, err := p.body.ReadAt(b[n:], offset-inHead)
+	return n + m, err
+}
