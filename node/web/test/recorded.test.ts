@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { placeOf } from "../src/client/core/place.ts";
-import { afterPause, momentOf, passageOf, placeOfMoment, placeOfPassage, type Recorded, timeOf } from "../src/client/core/recorded.ts";
+import { afterPause, lacksPassage, momentOf, passageOf, placeOfMoment, placeOfPassage, type Recorded, timeOf } from "../src/client/core/recorded.ts";
+import { cutOut, outermost } from "../src/client/core/timeline.ts";
 
 const recorded: Recorded = {
   began: "2026-03-04T05:06:07.500Z",
@@ -80,4 +81,20 @@ test("a link keeps its key after a mail filter or a sentence has changed it", ()
     const { room, invitation } = placeOf(`https://audio.example.org/r/k3v9q7m2x4ab${tail}`);
     assert.deepEqual([room, invitation], ["k3v9q7m2x4ab", "abc-DEF_1"], tail);
   }
+});
+
+test("links from before a cut lead to the same audio", () => {
+  const cut = { ...recorded, duration: 50, skips: [{ at: 20, length: 10 }] };
+  assert.equal(placeOfMoment(cut, momentOf(recorded, 40.5)), 30.5);
+  assert.equal(placeOfMoment(cut, momentOf(recorded, 25)), 20);
+  const around = passageOf(recorded, { from: 15.5, until: 35.5 });
+  assert.deepEqual(placeOfPassage(cut, around), { from: 15.5, until: 25.5 });
+  assert.ok(lacksPassage(cut, passageOf(recorded, { from: 22, until: 28 })));
+  for (const search of [around, "", momentOf(recorded, 25), "?end=5"]) assert.ok(!lacksPassage(cut, search), search);
+});
+
+test("a cut around an earlier one includes it", () => {
+  const first = cutOut(recorded, { from: 20, until: 30 }).addCuts ?? [];
+  const second = cutOut({ ...recorded, skips: [{ at: 20, length: 10 }] }, { from: 19, until: 21 }).addCuts ?? [];
+  assert.deepEqual(outermost([...second, ...first]), [{ from: "2026-03-04T05:06:26.500Z", until: "2026-03-04T05:06:38.500Z" }]);
 });

@@ -73,6 +73,7 @@ func TestPageWithoutStorage(t *testing.T) {
 
 	ada.menu("End room")
 	ada.press("End for everyone")
+	ada.press("Manage")
 	ada.sees("Separate tracks")
 	bob.replay(node + "/r/" + room)
 	bob.hears(adasVoice, true)

@@ -33,7 +33,7 @@ type replayIndex struct {
 }
 
 // A stranger finds a published replay in the lobby, plays it and follows its host. The host finds it under "Your rooms",
-// trims it and edits its chapters.
+// trims, cuts and renames it, and edits its chapters.
 func TestPageReplay(t *testing.T) {
 	mesh := sharedNode(t)
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
@@ -83,6 +83,8 @@ func TestPageReplay(t *testing.T) {
 	l.until("remembers the speed", replayAudio+`?.playbackRate === 1.5 && `+replayAudio+`.readyState > 0`, e2e.Patience)
 	l.trimsReplay(ada, path, index)
 	l.editsChapters()
+	l.cutsReplay()
+	l.renamesReplay()
 	l.downloadsTracks()
 
 	l.open(mesh.URLs[0]) // the player must not load the file while its access changes
@@ -92,6 +94,7 @@ func TestPageReplay(t *testing.T) {
 	l.until("plays without the speaker who withdrew", replayFaces+` === "Bob" && `+replayAudio+`.duration > 1`, e2e.Patience)
 	e2e.Until(t, "the preview does not offer a private recording", func() bool { return !bytes.Contains(fetched(t, mesh.URLs[0]+"/r/"+room), []byte("Listen ·")) })
 	l.noErrors()
+	l.restoresEmptyReplay(ada, path) // the browser logs its 404 as an error
 }
 
 // recordTwoSpeakers records a room in which Ada speaks, pins a link, and then Bob speaks. Cyd speaks without consenting.
@@ -162,6 +165,7 @@ func (l *layoutChecker) playsReplay(index replayIndex) {
 func (l *layoutChecker) trimsReplay(ada *e2e.Caller, path string, whole replayIndex) {
 	l.t.Helper()
 	const handle = `document.querySelector(".timeline-handle.%s")`
+	l.press("Manage")
 	l.press("Trim")
 	l.until("has the focus on the first handle", `document.activeElement === `+fmt.Sprintf(handle, "from"), e2e.Patience)
 	for second := 1; second <= 3; second++ {
@@ -174,7 +178,10 @@ func (l *layoutChecker) trimsReplay(ada *e2e.Caller, path string, whole replayIn
 	l.screen("replay-trim")
 	l.checkDialog("trimming")
 	l.press("Save")
+	l.press("Manage")
 	l.sees("Undo trim")
+	l.screen("replay-manage")
+	l.closes()
 	var trimmed replayIndex
 	ada.Call("GET", path+"/recording", "", http.StatusOK, &trimmed)
 	removed := trimmed.Began.Sub(whole.Began).Seconds()
@@ -207,6 +214,54 @@ func (l *layoutChecker) editsChapters() {
 	l.sees("No chapters yet.")
 }
 
+// cutsReplay cuts two seconds and undoes that.
+func (l *layoutChecker) cutsReplay() {
+	l.t.Helper()
+	lasts := func(seconds float64) {
+		l.until(fmt.Sprintf("has a file of %.1f s", seconds), fmt.Sprintf(`Math.abs(%s?.duration - %f) < .1`, replayAudio, seconds), e2e.Patience)
+	}
+	whole := recordingDuration(l.page)
+	l.seekReplay(2)
+	l.press("Manage")
+	l.press("Cut a passage")
+	l.sees("End here")
+	l.seekReplay(4)
+	l.press("End here")
+	l.screen("replay-cut")
+	l.press("Cut it out")
+	lasts(whole - 2)
+	l.replayIsAt(2)
+	l.sees("removed")
+	l.run(`(document.querySelector(".cuts").scrollIntoView({block: "center"}), true)`)
+	l.screen("replay-cuts")
+	l.press("Undo cut")
+	lasts(whole)
+}
+
+// restoresEmptyReplay undoes a cut from another device that has left no audio.
+func (l *layoutChecker) restoresEmptyReplay(ada *e2e.Caller, path string) {
+	l.t.Helper()
+	from, until := time.Now().Add(-time.Hour).Format(time.RFC3339), time.Now().Format(time.RFC3339)
+	ada.Call("PATCH", path+"/recording", fmt.Sprintf(`{"addCuts":[{"from":%q,"until":%q}]}`, from, until), http.StatusOK, nil)
+	l.sees("The recording is empty.")
+	l.screen("replay-all-cut")
+	l.press("Undo cut")
+	l.until("has the audio again", replayAudio+`?.duration > 1`, e2e.Patience)
+}
+
+// renamesReplay changes the title and the description.
+func (l *layoutChecker) renamesReplay() {
+	l.t.Helper()
+	l.press("Manage")
+	l.press("Edit title and description")
+	l.fill("Title", "Spring tides")
+	l.fill("Description", "With Bob.")
+	l.screen("replay-details")
+	l.press("Save")
+	l.until("has the new title", `document.querySelector("h1").textContent === "Spring tides" && document.title.startsWith("Spring tides")`, e2e.Patience)
+	l.sees("With Bob.")
+}
+
 // dragByTouch drags the element that a script returns horizontally with one finger.
 func (p *page) dragByTouch(element string, pixels float64) {
 	p.t.Helper()
@@ -237,10 +292,20 @@ func (l *layoutChecker) sharesPassage(link string) {
 	l.t.Helper()
 	l.run(`(navigator.clipboard.writeText = async (text) => { window.testCopied = text; }, ` + replayAudio + `.pause(), true)`)
 	l.seekReplay(4)
+	l.doesNotSee("Manage")
+	l.press("Share")
+	l.sees("Download MP3")
+	l.screen("replay-share")
 	l.press("Share a passage")
+	l.sees("End here")
 	l.seekReplay(7)
 	l.clickOn(`//div[@class="replay-ends"]/button[2]`)
 	l.screen("replay-choose-passage")
+	seconds := evalNumber(l.page, `fetch(document.querySelector(".replay-trimmer a[download]").href).then((r) => r.arrayBuffer())
+		.then((file) => new AudioContext().decodeAudioData(file)).then((passage) => passage.duration)`)
+	if seconds < 3 || seconds > 4.2 {
+		l.t.Errorf("the passage's MP3 file lasts %.2f s, want 3 s rounded outwards to whole seconds", seconds)
+	}
 	l.clickOn(`//div[@class="replay-trimmer"]//button[@class="primary"]`)
 	l.until("has copied a link", `window.testCopied !== undefined`, e2e.Patience)
 	copied, err := chromedp.Run(l.ctx, chromedp.Evaluate[string](`testCopied`))
@@ -262,6 +327,7 @@ func (l *layoutChecker) sharesPassage(link string) {
 // downloadsTracks checks that the owner gets a file for each speaker who agreed, as long as the trimmed recording.
 func (l *layoutChecker) downloadsTracks() {
 	l.t.Helper()
+	l.press("Manage")
 	l.clickOn(`//summary[contains(., "Separate tracks")]`)
 	l.until("is offered two tracks", `[...document.querySelectorAll(".tracks a")].map((a) => a.textContent).sort().join() === "Ada,Bob"`, e2e.Patience)
 	l.screen("replay-tracks")

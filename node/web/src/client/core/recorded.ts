@@ -35,12 +35,14 @@ export interface Recorded {
   allChapters?: ChapterName[];
   pauses: Span[];
   /**
-   * The silences that were removed, in file order. Each entry means that `length` seconds were removed at position
+   * The silences and cuts that were removed, in file order. Each entry means that `length` seconds were removed at position
    * `at`. Older nodes do not send this field.
    */
   skips?: { at: number; length: number }[];
   /** False if parts are missing because a node is unreachable. */
   complete?: boolean;
+  /** Whether the node can make MP3 files. */
+  mp3?: boolean;
   /** The periods that no node recorded. */
   gaps?: ReadonlyArray<{ from: string; until: string }>;
   /** The interpretation channels that have recorded audio. */
@@ -59,6 +61,16 @@ export interface RecordingEdit {
   chapters?: ChapterName[];
   dropUploads?: string[];
   restoreUploads?: string[];
+  addCuts?: Cut[];
+  removeCuts?: Cut[];
+  title?: string;
+  description?: string;
+}
+
+/** A passage that the owner has cut from a recording, in wall-clock times. */
+export interface Cut {
+  from: string;
+  until: string;
 }
 
 /** Seconds kept at each end of a skipped pause, so that speech does not start abruptly. */
@@ -110,4 +122,10 @@ export function placeOfPassage(recorded: Recorded, search: string): Span | null 
   const place = (name: string) => Math.min(recorded.duration, placeOfTime(recorded, Number.parseFloat(new URLSearchParams(search).get(name) ?? "") * 1000));
   const [from, until] = [place("t"), place("end")];
   return from < until ? { from, until } : null;
+}
+
+/** lacksPassage reports whether a link selects a passage of which nothing is left in the recording. */
+export function lacksPassage(recorded: Recorded, search: string): boolean {
+  const time = (name: string) => Number.parseFloat(new URLSearchParams(search).get(name) ?? "");
+  return time("t") < time("end") && placeOfPassage(recorded, search) === null;
 }

@@ -1,5 +1,5 @@
 // The timeline of a replay: what is shown at a position, and how edits map to wall-clock times. Positions are in seconds.
-import type { Chapter, ChapterName, Recorded, RecordingEdit, Span } from "./recorded.ts";
+import type { Chapter, ChapterName, Cut, Recorded, RecordingEdit, Span } from "./recorded.ts";
 import { placeOfTime, timeOf } from "./recorded.ts";
 
 /** How far the skip buttons and the arrow keys move. */
@@ -70,6 +70,17 @@ export function moved(range: Span, end: keyof Span, position: number, duration: 
 /** trimTo returns the edit that keeps only a range. It omits an end that has not moved. */
 export function trimTo(recorded: Recorded, { from, until }: Span): RecordingEdit {
   return { ...(from > 0 && { begins: timeOf(recorded, from) }), ...(until < recorded.duration && { ends: timeOf(recorded, until) }) };
+}
+
+/** cutOut returns the edit that removes a range. */
+export function cutOut(recorded: Recorded, { from, until }: Span): RecordingEdit {
+  return { addCuts: [{ from: timeOf(recorded, from), until: timeOf(recorded, until) }] };
+}
+
+/** outermost returns the cuts that are not inside another. Undoing one of the others would restore nothing. */
+export function outermost(cuts: readonly Cut[]): Cut[] {
+  const inside = (a: Cut, b: Cut) => a !== b && Date.parse(b.from) <= Date.parse(a.from) && Date.parse(a.until) <= Date.parse(b.until);
+  return cuts.filter((cut) => !cuts.some((other) => inside(cut, other)));
 }
 
 /** editable returns those of the sorted chapters that the file contains, with their positions. An edit must keep the others. */

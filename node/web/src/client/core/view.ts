@@ -159,7 +159,8 @@ export interface View {
   attendance?: { owner: string; ready: boolean }; // set if the room keeps track of which signed-in users listen; tell them so
   totals?: { attended: number; spoke: number; reacted: number }; // distinct users; for the host, after the end
   audience?: Heads[]; // for the host, once the room is over; older nodes have none
-  recording?: { on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string }; // not there: it was never recorded
+  recording?: {
+ on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string; title?: string; description?: string; cuts?: Array<{ from: string; until: string }> }; // not there: it was never recorded
 }
 
 /** Heads is how many listened at a time. */

@@ -4,8 +4,8 @@ import type { Asking, View } from "../../client/core/view.ts";
 import { text } from "../../text/text.ts";
 
 /** Longest texts, as the API has them. */
-const titleMax = 120;
-const descriptionMax = 2_000;
+export const titleMax = 120;
+export const descriptionMax = 2_000;
 const rulesMax = 4_000;
 const tagMax = 32;
 const tagsMax = 8;

@@ -1,12 +1,13 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Recorded, Span } from "../../client/core/recorded.ts";
-import { current, moved, stepSeconds, trimMin, trimTo } from "../../client/core/timeline.ts";
+import { current, cutOut, moved, stepSeconds, trimMin, trimTo } from "../../client/core/timeline.ts";
 import { setsVolume } from "../../client/media/abilities.ts";
 import { count, span, text } from "../../text/text.ts";
-import { icon, Pause, Play, Share } from "../shared/icons.tsx";
+import { icon, Pause, Play } from "../shared/icons.tsx";
 import { type Playback, speeds } from "./playback.ts";
 import type { Editor } from "./editor.tsx";
+import { DownloadLink } from "./share.tsx";
 import { Timeline } from "./timeline.tsx";
 
 const SkipBack = icon("M5.2 6.2A9 9 0 1 1 3 12.5", "M4.5 2.5v4.2h4.2");
@@ -14,12 +15,17 @@ const SkipForward = icon("M18.8 6.2A9 9 0 1 0 21 12.5", "M19.5 2.5v4.2h-4.2");
 const loudspeaker = "M4 9.5v5h3.5l4.5 4v-13l-4.5 4Z";
 const Loud = icon(loudspeaker, "M15.5 9a4.2 4.2 0 0 1 0 6", "M18 6.5a7.8 7.8 0 0 1 0 11");
 const Muted = icon(loudspeaker, "M16 9.5l5 5", "M21 9.5l-5 5");
-const Scissors = icon("M6 4a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z", "M6 15a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z", "M8 8l12 10", "M8 16 20 6");
 
 const adjustable = setsVolume();
 
-/** The length of a passage before the user moves its handles. */
-const passageSeconds = 60;
+/** Tool is the purpose for which the user chooses a range with the timeline's handles. */
+export type Tool = "passage" | "trim" | "cut";
+
+/** initialRange returns a tool's range before the user moves its handles. */
+function initialRange(tool: Tool, position: number, duration: number): Span {
+  const from = tool === "trim" ? 0 : Math.max(0, Math.min(position, duration - trimMin));
+  return { from, until: Math.min(duration, from + { passage: 60, cut: 5, trim: duration }[tool]) };
+}
 
 interface Props {
   recorded: Recorded;
@@ -27,59 +33,33 @@ interface Props {
   pins: ReadonlyArray<{ from: number }>;
   chapters: boolean; // whether to name the current chapter
   editor: Editor | null; // null unless the user owns the recording
+  tool: Tool | null;
+  closeTool: () => void;
   share: (passage: Span) => void;
+  mp3: (passage: Span) => string | null; // returns the URL of a passage's download, if there is one
+  children: ComponentChildren; // the buttons that are shown while no tool is open
 }
 
-/** ReplayPlayer has the timeline and the playback controls. Users choose a passage to share here, and the owner trims the recording. */
-export function ReplayPlayer({ recorded, playback, pins, chapters, editor, share }: Props): JSX.Element {
-  const [sharing, setSharing] = useState(false); // whether the latest range was for a passage
-  const [range, setRange] = useState<Span | null>(null);
-  const card = useRef<HTMLElement>(null);
-  const trimming = range !== null;
-  const wasTrimming = useRef(false);
-  useEffect(() => setRange(null), [recorded.began, recorded.duration]); // the range refers to the previous file
-  useEffect(() => {
-    if (trimming !== wasTrimming.current)
-      card.current?.querySelector<HTMLElement>(trimming ? ".timeline-handle" : sharing ? ".replay-passage" : ".replay-trim")?.focus();
-    wasTrimming.current = trimming;
-  }, [trimming]);
+/** ReplayPlayer has the timeline and the playback controls. Users choose a passage to share here, and the owner trims and cuts the recording. */
+export function ReplayPlayer(props: Props): JSX.Element {
+  const { recorded, playback, pins, chapters, tool, children } = props;
   const { position } = playback;
   const { duration } = recorded;
-  const choose = (passage: boolean) => {
-    const from = passage ? Math.max(0, Math.min(position, duration - trimMin)) : 0;
-    setSharing(passage);
-    setRange({ from, until: passage ? Math.min(duration, from + passageSeconds) : duration });
-  };
-  const labels = sharing ? { from: text.replay.passageStart, until: text.replay.passageEnd } : { from: text.replay.trimStart, until: text.replay.trimEnd };
-  const chosen = range && { recorded, position, range, setRange };
-  const trim = range && trimTo(recorded, range);
+  const [range, setRange] = useState<Span | null>(null);
+  const card = useRef<HTMLElement>(null);
+  useEffect(() => setRange(tool && initialRange(tool, position, duration)), [tool, recorded.began, duration]); // a range refers to one file
+  useEffect(() => card.current?.querySelector<HTMLElement>(".timeline-handle")?.focus(), [range === null]);
+  const labels =
+    tool === "trim" ? { from: text.replay.trimStart, until: text.replay.trimEnd } : { from: text.replay.passageStart, until: text.replay.passageEnd };
   return (
-    <section ref={card} class="replay-player" aria-labelledby="replay">
+    <section ref={card} class="replay-player" aria-labelledby="replay" data-tool={tool}>
       <Timeline recorded={recorded} pins={pins} position={position} seek={playback.seek} range={range} setRange={setRange} labels={labels} />
       <p class="replay-times soft" dir="ltr">
         <span>{span(position)}</span>
         <bdi class="replay-chapter">{chapters && current(recorded.chapters, position)?.title}</bdi>
         <span>{span(duration)}</span>
       </p>
-      {chosen && sharing && (
-        <RangeEditor {...chosen} title={text.replay.passage} lead={text.replay.passageLead}>
-          <button type="button" class="primary" onClick={() => share(chosen.range)}>
-            {text.share.copy}
-          </button>
-        </RangeEditor>
-      )}
-      {chosen && trim && editor && !sharing && (
-        <RangeEditor {...chosen} title={text.replay.trim} lead={text.replay.trimLead}>
-          <button
-            type="button"
-            class="primary"
-            disabled={editor.busy || Object.keys(trim).length === 0}
-            onClick={() => void editor.save(trim).then((saved) => saved && setRange(null))}
-          >
-            {text.create.save}
-          </button>
-        </RangeEditor>
-      )}
+      {tool && range && <RangeEditor {...props} tool={tool} range={range} setRange={setRange} />}
       <Transport playback={playback} />
       <div class="replay-options">
         <label class="check">
@@ -91,25 +71,7 @@ export function ReplayPlayer({ recorded, playback, pins, chapters, editor, share
           />
           {text.recording.skip}
         </label>
-        {!range && (
-          <div class="actions">
-            <button type="button" class="plain replay-passage" disabled={duration <= trimMin} onClick={() => choose(true)}>
-              <Share />
-              {text.replay.passage}
-            </button>
-            {editor && recorded.cut && (
-              <button type="button" class="plain" disabled={editor.busy} onClick={() => void editor.save({ whole: true })}>
-                {text.recording.whole}
-              </button>
-            )}
-            {editor && (
-              <button type="button" class="plain replay-trim" disabled={duration <= trimMin} onClick={() => choose(false)}>
-                <Scissors />
-                {text.replay.trim}
-              </button>
-            )}
-          </div>
-        )}
+        {!tool && children}
       </div>
       <p class="replay-keys soft fine">{text.replay.keys}</p>
     </section>
@@ -173,18 +135,18 @@ function Transport({ playback }: { playback: Playback }): JSX.Element {
   );
 }
 
-interface RangeEditorProps {
-  recorded: Recorded;
-  position: number;
+interface RangeEditorProps extends Props {
+  tool: Tool;
   range: Span;
-  setRange: (range: Span | null) => void;
-  title: string;
-  lead: string;
-  children: ComponentChildren; // the button that confirms the range
+  setRange: (range: Span) => void;
 }
 
 /** RangeEditor has the buttons that accompany the handles. They set an end at the playback position, which is more precise than dragging. */
-function RangeEditor({ recorded, position, range, setRange, title, lead, children }: RangeEditorProps): JSX.Element {
+function RangeEditor({ recorded, playback: { position }, editor, tool, closeTool, share, mp3, range, setRange }: RangeEditorProps): JSX.Element {
+  const says = text.replay;
+  const lead = { passage: says.passageLead, trim: says.trimLead, cut: says.cutLead }[tool];
+  const edit = (tool === "cut" ? cutOut : trimTo)(recorded, range);
+  const save = () => void editor?.save(edit).then((saved) => saved && closeTool());
   const here = (end: keyof Span, label: string) => (
     <button type="button" class="plain" onClick={() => setRange(moved(range, end, position, recorded.duration))}>
       {label}
@@ -192,17 +154,28 @@ function RangeEditor({ recorded, position, range, setRange, title, lead, childre
     </button>
   );
   return (
-    <div class="replay-trimmer" role="group" aria-label={title}>
+    <div class="replay-trimmer" role="group" aria-label={says[tool]}>
       <div class="replay-ends" dir="ltr">
         {here("from", text.recording.begin)}
         {here("until", text.recording.end)}
       </div>
       <p class="soft fine">{lead}</p>
       <div class="actions">
-        <button type="button" class="plain" onClick={() => setRange(null)}>
+        <button type="button" class="plain" onClick={closeTool}>
           {text.replay.cancel}
         </button>
-        {children}
+        {tool === "passage" ? (
+          <>
+            <DownloadLink url={mp3(range)} format="MP3" />
+            <button type="button" class="primary" onClick={() => share(range)}>
+              {text.share.copy}
+            </button>
+          </>
+        ) : (
+          <button type="button" class="primary" disabled={editor?.busy || Object.keys(edit).length === 0} onClick={save}>
+            {tool === "cut" ? says.cutConfirm : text.create.save}
+          </button>
+        )}
       </div>
     </div>
   );

@@ -165,8 +165,7 @@ export function RecordingSettings({ session, view, recorded, deleted }: Settings
   const [busy, run] = useBusy();
   const says = text.recording;
   return (
-    <section class="replay-panel" aria-labelledby="replay-yours">
-      <h2 id="replay-yours">{text.replay.yours}</h2>
+    <section class="replay-manage" aria-label={text.replay.yours}>
       {recorded?.expires && <p class="soft fine">{text.replay.until({ date: day(recorded.expires) })}</p>}
       {recorded && <Tracks session={session} room={view.id} recorded={recorded} />}
       <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>

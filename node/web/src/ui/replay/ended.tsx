@@ -24,6 +24,13 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const replay = useLater(playable === true, () => import("./replay.tsx"));
   const summary = useLater(ownerOf(view) === session.me, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
+  const removal = (speaks || ownerOf(view) === session.me) && (
+    <>
+      {speaks &&
+        (playable && revision > 0 ? <p role="status">{text.recording.out}</p> : <Voice session={session} room={view.id} removed={() => setRevision(1)} />)}
+      {ownerOf(view) === session.me && <Erase session={session} />}
+    </>
+  );
   const actions = (
     <>
       {next && !playable && <next.EndedHost view={view} />}
@@ -32,8 +39,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && <next.AttendanceDownload session={session} view={view} />}
       {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
-      {speaks && <Voice session={session} room={view.id} removed={() => setRevision(1)} />}
-      {ownerOf(view) === session.me && <Erase session={session} />}
+      {!playable && removal}
     </>
   );
   if (view.cancelled)
@@ -49,7 +55,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   if (!playable) return <Farewell title={text.gone.ended} lead={`${view.title}. ${text.gone.endedLead}`} below={actions} />;
   if (!replay) return <main class="room" aria-busy="true" />;
   return (
-    <replay.Replay session={session} view={view} owns={owns} revision={revision} deleted={() => setDeleted(true)}>
+    <replay.Replay session={session} view={view} owns={owns} revision={revision} removal={removal} deleted={() => setDeleted(true)}>
       {actions}
     </replay.Replay>
   );

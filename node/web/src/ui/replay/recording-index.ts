@@ -24,7 +24,7 @@ const empty: Index = { recorded: null, original: null, language: "", failure: nu
  * useIndex loads a recording's index in the user's audio language, and again when revision, the user or the language
  * changes. If a channel fails to load, it selects the original. The function that it returns reloads the index.
  */
-export function useIndex(session: Session, revision: number): [Index, () => Promise<void>] {
+export function useIndex(session: Session, revision: string): [Index, () => Promise<void>] {
   const app = useApp();
   const { language: wanted } = useStore(session.shown);
   const [index, setIndex] = useState(empty);

@@ -3,8 +3,8 @@ import { useMemo, useState } from "preact/hooks";
 import { matchLanguage } from "../../client/core/interpretation.ts";
 import type { RecordingFormat } from "../../client/core/page-api.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
-import { momentOf, passageOf, type Recorded } from "../../client/core/recorded.ts";
-import { hasChapters, placed } from "../../client/core/timeline.ts";
+import { lacksPassage, momentOf, passageOf, type Recorded } from "../../client/core/recorded.ts";
+import { hasChapters, placed, trimMin } from "../../client/core/timeline.ts";
 import type { View } from "../../client/core/view.ts";
 import { pins as pinsOf } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -16,8 +16,9 @@ import { About } from "../shared/about.tsx";
 import { useDownloadToken } from "./download-token.ts";
 import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
 import { useApp, useBusy, useCopy, useLater, useStore } from "../shared/hooks.ts";
-import { Back, Copy, icon, Share } from "../shared/icons.tsx";
+import { Back, Share, Sliders } from "../shared/icons.tsx";
 import { Legal } from "../shared/legal.tsx";
+import { MenuItem } from "../shared/menu-item.tsx";
 import { type Playback, useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
 import { type Editor, Publishing, RecordingSettings } from "./editor.tsx";
 import { type Index, useIndex } from "./recording-index.ts";
@@ -26,8 +27,9 @@ import { ReplayPlayer } from "./controls.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { TranscriptPanel } from "./transcript.tsx";
 import { Uploads } from "./uploads.tsx";
-
-const Download = icon("M12 3.5v11", "M8 11l4 4 4-4", "M5.5 19.5h13");
+import { Dialog } from "../shared/dialog.tsx";
+import { Cuts, detailsOf, DetailsSheet, EditMenu, type Mode } from "./manage.tsx";
+import { DownloadLink, ShareSheet } from "./share.tsx";
 
 interface Props {
   session: Session;
@@ -35,13 +37,15 @@ interface Props {
   owns: boolean;
   revision: number; // changes when the user has removed their voice
   deleted: () => void;
+  removal: JSX.Element | false; // the controls that remove the user's voice or delete the room
   children: ComponentChildren; // what every ended room offers this user
 }
 
 /** Replay is the page of an ended room that has a recording. */
-export function Replay({ session, view, owns, revision, deleted, children }: Props): JSX.Element {
+export function Replay({ session, view, owns, revision, deleted, removal, children }: Props): JSX.Element {
   const app = useApp();
-  const [{ recorded, original, language, failure, edition }, reload] = useIndex(session, revision);
+  const [{ recorded, original, language, failure, edition }, reload] = useIndex(session, JSON.stringify([revision, view.recording?.cuts]));
+  const [mode, open] = useState<Mode>(null);
   const [busy, run] = useBusy();
   const [cut, setCut] = useState(view.recording?.cut === true); // the view may lag behind an edit
   const editor: Editor = {
@@ -55,9 +59,10 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
       }),
   };
   const retry = () => void run(reload);
+  const buttons = <Buttons shares={recorded !== null} manages={owns || removal !== false} open={open} />;
   return (
     <div class="room replay">
-      <Bar view={view} />
+      <Bar />
       <main class="replay-body">
         <Heading view={view} recorded={recorded} />
         <div class="replay-first">
@@ -65,34 +70,44 @@ export function Replay({ session, view, owns, revision, deleted, children }: Pro
           <ScheduleNext view={view} />
         </div>
         {recorded && original ? (
-          <Recording
-            session={session}
-            view={view}
-            recorded={recorded}
-            original={original}
-            language={language}
-            edition={edition}
-            editor={owns ? editor : null}
-            retry={retry}
-          />
+          <Recording {...{ session, view, recorded, original, language, edition, retry, mode, open, buttons }} editor={owns ? editor : null} />
         ) : (
-          <Unavailable failure={failure} editor={owns && cut ? editor : null} retry={retry} />
+          <Unavailable failure={failure} editor={owns && cut ? editor : null} retry={retry}>
+            {owns && failure === "none" && <Cuts view={view} editor={editor} recorded={null} />}
+            {buttons}
+          </Unavailable>
         )}
         <div class="replay-more">
-          {owns && (recorded || failure) && <RecordingSettings session={session} view={view} recorded={recorded} deleted={deleted} />}
           <div class="replay-panel replay-actions">{children}</div>
         </div>
       </main>
+      {mode === "details" && <DetailsSheet view={view} editor={editor} close={() => open(null)} />}
+      {mode === "manage" && (
+        <Dialog title={text.replay.manage} close={() => open(null)}>
+          {owns && recorded && <EditMenu recorded={recorded} editor={editor} open={open} />}
+          <div class="replay-manage">
+            {owns && <RecordingSettings session={session} view={view} recorded={recorded} deleted={deleted} />}
+            {removal}
+          </div>
+        </Dialog>
+      )}
       <Legal />
     </div>
   );
 }
 
-function Bar({ view }: { view: View }): JSX.Element {
+/** Buttons opens the replay's two sheets. */
+function Buttons({ shares, manages, open }: { shares: boolean; manages: boolean; open: (mode: Mode) => void }): JSX.Element {
+  return (
+    <div class="actions">
+      {shares && <MenuItem icon={<Share />} label={text.room.share} onClick={() => open("share")} />}
+      {manages && <MenuItem icon={<Sliders />} label={text.replay.manage} onClick={() => open("manage")} />}
+    </div>
+  );
+}
+
+function Bar(): JSX.Element {
   const app = useApp();
-  const copy = useCopy();
-  const url = linkOf(useShareOrigin(), view.id);
-  const share = () => void ("share" in navigator ? navigator.share({ title: view.title, url }).catch(() => undefined) : copy(url)); // the user may cancel
   return (
     <header class="bar">
       <button type="button" class="round quiet" aria-label={text.room.back} title={text.room.back} onClick={() => app.go("/")}>
@@ -102,30 +117,35 @@ function Bar({ view }: { view: View }): JSX.Element {
         <span class="dot" aria-hidden="true" />
         {text.recording.hear}
       </span>
-      <button type="button" class="round quiet" aria-label={text.room.share} title={text.room.share} onClick={share}>
-        <Share />
-      </button>
     </header>
   );
 }
 
 function Heading({ view, recorded }: { view: View; recorded: Recorded | null }): JSX.Element {
   const date = view.startedAt ?? view.endedAt;
+  const { title, description } = detailsOf(view);
   return (
     <header class="replay-head">
-      <h1 dir="auto">{view.title}</h1>
+      <h1 dir="auto">{title}</h1>
       <p class="soft">
         <time dateTime={date ?? undefined}>{day(date)}</time>
         {recorded && ` · ${length(recorded.duration)}`}
       </p>
       <EndedHost view={view} />
-      {view.description && <About words={view.description} />}
+      {description && <About words={description} />}
     </header>
   );
 }
 
-/** Unavailable takes the player's place while the recording loads, or if it cannot be played. editor is null unless the user can undo a trim. */
-function Unavailable({ failure, editor, retry }: { failure: Index["failure"]; editor: Editor | null; retry: () => void }): JSX.Element {
+interface UnavailableProps {
+  failure: Index["failure"];
+  editor: Editor | null; // null unless the user can undo a trim
+  retry: () => void;
+  children: ComponentChildren;
+}
+
+/** Unavailable takes the player's place while the recording loads, or if it cannot be played. */
+function Unavailable({ failure, editor, retry, children }: UnavailableProps): JSX.Element {
   const app = useApp();
   const { door } = useStore(app.state);
   return (
@@ -147,6 +167,7 @@ function Unavailable({ failure, editor, retry }: { failure: Index["failure"]; ed
           {text.recording.whole}
         </button>
       )}
+      {children}
     </div>
   );
 }
@@ -155,8 +176,14 @@ const types: Record<RecordingFormat, string> = { opus: "audio/ogg; codecs=opus",
 /** The formats that this browser plays, the preferred one first. */
 const formats = (Object.keys(types) as RecordingFormat[]).filter((format) => document.createElement("audio").canPlayType(types[format]) !== "");
 
-/** useFile returns the URLs that the player can load, or null while they wait for a token, and the URL of the download. */
-function useFile(session: Session, room: string, recorded: Recorded, edition: number, language: string): { sources: string[] | null; download: string | null } {
+interface Files {
+  sources: string[] | null; // for the player; null while they wait for a token
+  download: string | null;
+  mp3: (query?: string) => string | null; // query is that of a passage's link
+}
+
+/** useFile returns the URLs of a recording's files. */
+function useFile(session: Session, room: string, recorded: Recorded, edition: number, language: string): Files {
   const app = useApp();
   const { door } = useStore(app.state);
   const restricted = recorded.access === "private" || door?.guests === false;
@@ -167,6 +194,8 @@ function useFile(session: Session, room: string, recorded: Recorded, edition: nu
     // The user's own token is the last resort, for a node that does not accept the download token. Links never contain it.
     sources: token === undefined ? null : formats.flatMap((format) => [url(token || guarded, format), url(guarded, format)]),
     download: token || !restricted ? url(token ?? "") : null,
+    // The URL always has the parameter edition.
+    mp3: (query = "") => (recorded.mp3 && (token || !restricted) ? url(token ?? "", "mp3") + query.replace("?", "&") : null),
   };
 }
 
@@ -179,25 +208,23 @@ interface RecordingProps {
   edition: number;
   editor: Editor | null;
   retry: () => void;
+  mode: Mode;
+  open: (mode: Mode) => void;
+  buttons: JSX.Element;
 }
 
 /** Recording is the part of the page that follows the playback position. */
-function Recording({ session, view, recorded, original, language, edition, editor, retry }: RecordingProps): JSX.Element {
+function Recording({ session, view, recorded, original, language, edition, editor, retry, mode, open, buttons }: RecordingProps): JSX.Element {
   const origin = useShareOrigin();
   const copy = useCopy();
-  const { sources, download } = useFile(session, view.id, recorded, edition, language);
+  const { sources, download, mp3 } = useFile(session, view.id, recorded, edition, language);
   const playback = usePlayback(recorded, sources, session.shown.value.bookmark);
   usePlaybackKeys(playback);
-  useLockScreen(playback, view.title, hostName(view), linkOf(location.origin, view.id));
-  const share = (query: string) => void copy(linkOf(origin, view.id) + query + (language && `&lang=${language}`));
-  const pins = useMemo(
-    () =>
-      placed(
-        recorded,
-        pinsOf(view).filter(({ approved }) => approved),
-      ),
-    [recorded, view],
-  );
+  const { title } = detailsOf(view);
+  useLockScreen(playback, title, hostName(view), linkOf(location.origin, view.id));
+  const link = (query: string) => linkOf(origin, view.id) + query + (query && language && `&lang=${language}`);
+  const approvedPins = () => pinsOf(view).filter(({ approved }) => approved);
+  const pins = useMemo(() => placed(recorded, approvedPins()), [recorded, view]);
   const unplayable = formats.length === 0 || (formats[0] === "mp3" && playback.failed); // the node may be unable to make MP3 files
   const parts = { view, recorded, playback };
   return (
@@ -205,25 +232,13 @@ function Recording({ session, view, recorded, original, language, edition, edito
       <div class="replay-main">
         <audio ref={playback.element} preload="metadata" />
         <ReplayStage {...parts} pins={pins} />
-        {recorded.gaps && <p class="notice">{text.recording.gaps}</p>}
-        {((playback.failed && !unplayable) || (recorded.complete === false && !recorded.gaps)) && (
-          <p class="notice" role="status">
-            {text.recording.incomplete}
-            <button type="button" class="link" onClick={retry}>
-              {text.replay.retry}
-            </button>
-          </p>
-        )}
-        {playback.passage && (
-          <p class="turn passage">
-            {text.replay.passageNotice({ from: span(playback.passage.from), until: span(playback.passage.until) })}
-            <button type="button" class="link" onClick={playback.leavePassage}>
-              {text.replay.continues}
-            </button>
-          </p>
-        )}
+        <Notices recorded={recorded} playback={playback} failed={playback.failed && !unplayable} retry={retry} />
         {unplayable ? (
-          <p class="notice">{text.recording.cannot}</p>
+          <>
+            <p class="notice">{text.recording.cannot}</p>
+            <DownloadLink url={download} format="Opus" />
+            {buttons}
+          </>
         ) : (
           <ReplayPlayer
             recorded={recorded}
@@ -231,23 +246,17 @@ function Recording({ session, view, recorded, original, language, edition, edito
             pins={pins}
             chapters={hasChapters(recorded, view.title)}
             editor={editor}
-            share={(range) => share(passageOf(recorded, range))}
-          />
+            tool={mode === "passage" || mode === "trim" || mode === "cut" ? mode : null}
+            closeTool={() => open(null)}
+            share={(range) => void copy(link(passageOf(recorded, range)))}
+            mp3={(range) => mp3(passageOf(recorded, range))}
+          >
+            {buttons}
+          </ReplayPlayer>
         )}
+        {editor && <Cuts view={view} editor={editor} recorded={recorded} play={playback.playFrom} />}
         {view.polls && <Polls session={session} {...parts} />}
         <ReplayLanguage session={session} languages={original.languages ?? []} playing={language} />
-        <div class="actions centred">
-          <button type="button" class="plain" onClick={() => share(momentOf(recorded, playback.position))}>
-            <Copy />
-            {text.recording.moment}
-          </button>
-          {download && (
-            <a class="plain" href={download} download>
-              <Download />
-              {text.recording.download}
-            </a>
-          )}
-        </div>
         <TranscriptPanel {...parts} original={original} session={session} owns={editor !== null} download={download} />
       </div>
       <div class="replay-side">
@@ -256,6 +265,43 @@ function Recording({ session, view, recorded, original, language, edition, edito
         <Links pins={pins} playback={playback} />
         <Turns {...parts} />
       </div>
+      {mode === "share" && (
+        <ShareSheet
+          title={title}
+          url={link("")}
+          moment={link(momentOf(recorded, playback.position))}
+          opus={download}
+          mp3={mp3()}
+          choosePassage={unplayable || recorded.duration <= trimMin ? null : () => open("passage")}
+          close={() => open(null)}
+        />
+      )}
+    </>
+  );
+}
+
+/** Notices reports missing audio, and names the passage that the page's link selects. */
+function Notices({ recorded, playback, failed, retry }: { recorded: Recorded; playback: Playback; failed: boolean; retry: () => void }): JSX.Element {
+  return (
+    <>
+      {recorded.gaps && <p class="notice">{text.recording.gaps}</p>}
+      {(failed || (recorded.complete === false && !recorded.gaps)) && (
+        <p class="notice" role="status">
+          {text.recording.incomplete}
+          <button type="button" class="link" onClick={retry}>
+            {text.replay.retry}
+          </button>
+        </p>
+      )}
+      {lacksPassage(recorded, location.search) && <p class="notice">{text.replay.passageGone}</p>}
+      {playback.passage && (
+        <p class="turn passage">
+          {text.replay.passageNotice({ from: span(playback.passage.from), until: span(playback.passage.until) })}
+          <button type="button" class="link" onClick={playback.leavePassage}>
+            {text.replay.continues}
+          </button>
+        </p>
+      )}
     </>
   );
 }

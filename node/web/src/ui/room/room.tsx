@@ -61,7 +61,7 @@ export function Room({ room }: { room: string }): JSX.Element {
   useEffect(() => {
     if (app.nobody && session.shown.value.joined) session.leave(); // the field for a name is at the door
   }, [identity]);
-  useTitle(view ? `${view.title} · ${text.product}` : text.product);
+  useTitle(view ? `${view.recording?.title ?? view.title} · ${text.product}` : text.product);
   const settled = session.phase === "live" || gone !== null || (view !== null && view.state !== "live");
   useEffect(() => {
     if (settled) prefetching.set({ on: true });

@@ -1,0 +1,48 @@
+import type { JSX } from "preact";
+import { text } from "../../text/text.ts";
+import { Dialog } from "../shared/dialog.tsx";
+import { useCopy } from "../shared/hooks.ts";
+import { Copy, Share } from "../shared/icons.tsx";
+import { MenuItem } from "../shared/menu-item.tsx";
+import { Brackets, Download } from "./icons.ts";
+
+interface Props {
+  title: string;
+  url: string;
+  moment: string; // the link to the playback position
+  opus: string | null; // the URLs of the downloads; null if unavailable
+  mp3: string | null;
+  choosePassage: (() => void) | null; // null if no passage can be chosen
+  close: () => void;
+}
+
+/** ShareSheet offers a replay's links and downloads. */
+export function ShareSheet({ title, url, moment, opus, mp3, choosePassage, close }: Props): JSX.Element {
+  const copy = useCopy();
+  const send = () => void navigator.share({ title, url }).then(close, () => undefined); // the user may cancel
+  return (
+    <Dialog title={text.room.share} close={close}>
+      <div class="stack">
+        {"share" in navigator && <MenuItem icon={<Share />} label={text.share.send} onClick={send} />}
+        <MenuItem icon={<Copy />} label={text.share.copy} onClick={() => void copy(url).then(close)} />
+        <MenuItem icon={<Copy />} label={text.recording.moment} onClick={() => void copy(moment).then(close)} />
+        {choosePassage && <MenuItem icon={<Brackets />} label={text.replay.passage} onClick={choosePassage} />}
+      </div>
+      <div class="stack">
+        <DownloadLink url={mp3} format="MP3" />
+        <DownloadLink url={opus} format="Opus" />
+      </div>
+    </Dialog>
+  );
+}
+
+/** DownloadLink links to an audio file. It renders nothing without a URL. */
+export function DownloadLink({ url, format }: { url: string | null; format: "MP3" | "Opus" }): JSX.Element | null {
+  if (!url) return null;
+  return (
+    <a class="plain" href={url} download>
+      <Download />
+      {text.replay.download({ format })}
+    </a>
+  );
+}
