@@ -255,11 +255,11 @@ func (l *layoutChecker) renamesReplay() {
 	l.press("Manage")
 	l.press("Edit title and description")
 	l.fill("Title", "Spring tides")
-	l.fill("Description", "With Bob.")
+	l.fill("Description", "Twice a month.")
 	l.screen("replay-details")
 	l.press("Save")
 	l.until("has the new title", `document.querySelector("h1").textContent === "Spring tides" && document.title.startsWith("Spring tides")`, e2e.Patience)
-	l.sees("With Bob.")
+	l.sees("Twice a month.")
 }
 
 // dragByTouch drags the element that a script returns horizontally with one finger.

@@ -160,7 +160,9 @@ export interface View {
   totals?: { attended: number; spoke: number; reacted: number }; // distinct users; for the host, after the end
   audience?: Heads[]; // for the host, once the room is over; older nodes have none
   recording?: {
- on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string; title?: string; description?: string; cuts?: Array<{ from: string; until: string }> }; // not there: it was never recorded
+    on: boolean; since: string; agreed: string[]; cut?: boolean; access?: "public" | "private"; owner?: string; ownerName?: string;
+    title?: string; description?: string; cuts?: Array<{ from: string; until: string }>;
+  }; // not there: it was never recorded
 }
 
 /** Heads is how many listened at a time. */

@@ -147,8 +147,10 @@ function RangeEditor({ recorded, playback: { position }, editor, tool, closeTool
   const lead = { passage: says.passageLead, trim: says.trimLead, cut: says.cutLead }[tool];
   const edit = (tool === "cut" ? cutOut : trimTo)(recorded, range);
   const save = () => void editor?.save(edit).then((saved) => saved && closeTool());
+  // A passage that starts after its current end needs a new end.
+  const base = (end: keyof Span) => (end === "from" && position > range.until - trimMin ? initialRange(tool, position, recorded.duration) : range);
   const here = (end: keyof Span, label: string) => (
-    <button type="button" class="plain" onClick={() => setRange(moved(range, end, position, recorded.duration))}>
+    <button type="button" class="plain" onClick={() => setRange(moved(base(end), end, position, recorded.duration))}>
       {label}
       <span class="soft">{span(range[end])}</span>
     </button>
