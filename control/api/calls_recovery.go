@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"rotunda"
@@ -13,8 +12,6 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 )
-
-var errNoRecovery = errors.New("a core node does not support recovery keys")
 
 type (
 	recoveryStatusBody struct {
@@ -59,17 +56,12 @@ func (a accounts) registerRecovery() {
 	}, a.redeemRecovery)
 }
 
-// lacksRecovery reports whether m is a running core node that would refuse a recovery key, and let its guest's profile expire.
-func lacksRecovery(m rotunda.Member) bool {
-	return !m.Edge && m.State.Up() && m.Capability != 0 && m.Capability < rotunda.CapabilityShows
-}
-
 func (a accounts) createRecovery(ctx context.Context, in *cookieCall) (*BodyOf[recoveryBody], error) {
 	if _, err := a.checkOwnBrowser(ctx, in.Cookies); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(a.cfg.Mesh.Members(), lacksRecovery) {
-		return nil, errNoRecovery
+	if err := a.RequireCapability(rotunda.CapabilityShows); err != nil {
+		return nil, err
 	}
 	secret, err := a.newSecret()
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 
 const showTitle = "Tides and salt"
 
-// TestPageHostOwnsHerShow follows a guest from scheduling a recorded weekly series to next week's room.
+// TestPageHostOwnsHerShow follows a guest from scheduling a recorded weekly series, through editing and publishing an episode and
+// losing her cookies, to next week's room.
 func TestPageHostOwnsHerShow(t *testing.T) {
 	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
@@ -21,6 +22,34 @@ func TestPageHostOwnsHerShow(t *testing.T) {
 	const chapters = `[...document.querySelectorAll(".chapters bdi")].map(e => e.textContent).join()`
 	ada.until("sees both titles as chapters", fmt.Sprintf(`%s === %q`, chapters, showTitle+",The moon"), e2e.Patience)
 
+	episode, whole := ada.location(), recordingDuration(ada)
+	isCut := fmt.Sprintf(`Math.abs(%s?.duration - %v) < 0.1`, replayAudio, whole-1)
+	ada.seekReplay(1)
+	ada.press("Manage")
+	ada.press("Cut a passage")
+	ada.sees("End here")
+	ada.seekReplay(2)
+	ada.press("End here")
+	ada.press("Cut it out")
+	ada.until("has a shorter replay", isCut, e2e.Patience)
+	ada.press("Publish")
+	ada.press("Publish for everyone")
+	ada.sees("It stays for as long as it is published.")
+	ada.screen("show-published")
+	ada.press("Get a recovery link")
+	recovery := ada.copiesRecoveryLink()
+	ada.noErrors()
+
+	ada = openBrowser(t, "Ada with an empty browser", adasVoice.record(t))
+	ada.open(mesh.URLs[0])
+	ada.press("Your rooms")
+	ada.sees("Open your recovery link")
+	ada.open(recovery)
+	ada.press("Sign in")
+	ada.sees("You are signed in as Ada.")
+	ada.open(episode)
+	ada.sees("Manage")
+	ada.until("has the shorter replay", isCut, e2e.Patience)
 	ada.press("Go to the next room")
 	ada.sees("Prepare your room")
 	ada.hasHeading(showTitle)
@@ -61,6 +90,7 @@ func (p *page) hostsEpisode(mesh *e2e.Mesh) {
 	p.hasHeading("The moon")
 	p.doesNotSee("Requests to speak")
 	p.screen("show-live")
+	e2e.StartListener(p.t, p.location()).AwaitPackets(100) // the second chapter
 	e2e.Until(p.t, "a few seconds are recorded", func() bool { return len(recordedSpeakers(p.t, mesh, 24_000, 1)) > 0 })
 	p.menu("End room")
 	p.press("End for everyone")

@@ -136,6 +136,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
           )}
         </p>
       )}
+      <Keeping session={session} recorded={recorded} />
       {published && <RecoveryOffer after="publishing" />}
       {asking && (
         <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
@@ -168,9 +169,7 @@ export function RecordingSettings({ session, view, recorded, deleted }: Settings
   const [busy, run] = useBusy();
   const says = text.recording;
   return (
-    <section class="replay-panel" aria-labelledby="replay-yours">
-      <h2 id="replay-yours">{text.replay.yours}</h2>
-      {recorded && <Keeping session={session} recorded={recorded} />}
+    <section class="replay-manage" aria-label={text.replay.yours}>
       {recorded && <Tracks session={session} room={view.id} recorded={recorded} />}
       <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
         {says.drop}
