@@ -267,6 +267,8 @@ export declare class RoomApi {
     edit: (change: RoomDetails) => Promise<void>;
     /** repeat sets the schedule of a recurring room, or stops the series. */
     repeat: (repeat: RoomDetails["repeat"]) => Promise<void>;
+    /** recordSeries sets whether later occurrences are recorded. */
+    recordSeries: (record: boolean) => Promise<void>;
     next: () => Promise<NextOccurrence>;
     revokeCaptionUrl: () => Promise<void>;
     muteAll: () => Promise<void>;
@@ -438,6 +440,7 @@ export interface View {
     cancelled?: boolean;
     repeat?: Repeat;
     series?: string;
+    seriesRecorded?: boolean;
     queue?: Waiting;
     place?: number;
     rulesVersion?: number;
@@ -519,6 +522,12 @@ export interface View {
         access?: "public" | "private";
         owner?: string;
         ownerName?: string;
+        title?: string;
+        description?: string;
+        cuts?: Array<{
+            from: string;
+            until: string;
+        }>;
     };
 }
 /** A change as the feed sends it. */
@@ -665,7 +674,7 @@ export interface Diagnosis {
      * that no node answers, and unknown that the audio was interrupted without evidence of a cause.
      */
     verdict: "good" | "muted" | "quiet" | "unreachable" | "unknown" | HearingProblem;
-    /** The code by which an operator finds the session, or "" if reports are off or an anonymous listener has no WHEP session. */
+    /** The code by which an operator finds the session, or "" if reports are off, a speaker has sent none, or an anonymous listener has no WHEP session. */
     code: string;
     /** A few lines in English for a support request. */
     details: string;
@@ -893,6 +902,7 @@ export interface Caption {
 }
 /** What a room is made of, or changed to. */
 export interface RoomDetails {
+    titleScope?: "room" | "chapter";
     title?: string;
     description?: string;
     rules?: string;
@@ -924,7 +934,7 @@ export interface Recorded {
     allChapters?: ChapterName[];
     pauses: Span[];
     /**
-     * The silences that were removed, in file order. Each entry means that `length` seconds were removed at position
+     * The silences and cuts that were removed, in file order. Each entry means that `length` seconds were removed at position
      * `at`. Older nodes do not send this field.
      */
     skips?: {
@@ -933,6 +943,8 @@ export interface Recorded {
     }[];
     /** False if parts are missing because a node is unreachable. */
     complete?: boolean;
+    /** Whether the node can make MP3 files. */
+    mp3?: boolean;
     /** The periods that no node recorded. */
     gaps?: ReadonlyArray<{
         from: string;
@@ -960,6 +972,10 @@ export interface RecordingEdit {
     chapters?: ChapterName[];
     dropUploads?: string[];
     restoreUploads?: string[];
+    addCuts?: Cut[];
+    removeCuts?: Cut[];
+    title?: string;
+    description?: string;
 }
 /** A change of who can find and enter a room. An empty key revokes the invitation link. */
 export interface AdmissionEdit {
@@ -1009,6 +1025,11 @@ export interface Span {
 export interface Turn extends Span {
     user: string;
     name?: string;
+}
+/** A passage that the owner has cut from a recording, in wall-clock times. */
+export interface Cut {
+    from: string;
+    until: string;
 }
 /** Who may write questions, vote and ask to speak. "established" excludes new guests. */
 export type Participation = "everyone" | "established" | "accounts";

@@ -1,0 +1,1 @@
+import"./chunk-HEMGIX2I.js";

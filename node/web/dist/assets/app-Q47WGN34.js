@@ -1,1 +1,0 @@
-import"./chunk-YIV7BVCE.js";

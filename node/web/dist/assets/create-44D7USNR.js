@@ -1,1 +1,0 @@
-import{a}from"./chunk-KANBKQV6.js";import"./chunk-CX7JGNWY.js";import"./chunk-Y3WF6HVD.js";import"./chunk-SSEKP7DF.js";import"./chunk-ELYTTDGA.js";import"./chunk-XN6FYODC.js";import"./chunk-K2IFTCO5.js";import"./chunk-HDNQYHVC.js";import"./chunk-YIV7BVCE.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{g as a}from"./chunk-SFMVRS3U.js";import"./chunk-QUYDTPSV.js";import"./chunk-XN6FYODC.js";import"./chunk-K2IFTCO5.js";import"./chunk-2PJZBD6O.js";import"./chunk-KZZE5CKG.js";import"./chunk-HDNQYHVC.js";import"./chunk-YIV7BVCE.js";export{a as ProfileSheet};
