@@ -16,9 +16,11 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/node"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/client/api"
+	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )
 
@@ -28,7 +30,8 @@ func TestKeptReplayPlaysAYearLater(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const day = 24 * time.Hour
-		m := meshtest.StartWith(t, meshtest.Options{Edit: meshtest.AllowRecording, CertLife: 1000 * day}, meshtest.Regions[0])
+		edit := func(c *config.Config, _ *node.Options) { c.Recording.Allowed, c.HTTP.Embed = true, []string{"*"} }
+		m := meshtest.StartWith(t, meshtest.Options{Edit: edit, CertLife: 1000 * day}, meshtest.Regions[0])
 		ada, bob := m.Nth(0).Guest("Ada"), m.Nth(0).Guest("Bob")
 		skip := func(d time.Duration) { // the node is stopped meanwhile, because its timers would take hours of CPU time
 			m.Stop(m.Nth(0))

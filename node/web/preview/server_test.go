@@ -117,8 +117,8 @@ func TestFewPicturesAreKept(t *testing.T) {
 	for i := range 3 * keptMax {
 		c := tides
 		c.Room = rotunda.RoomID(fmt.Sprintf("room%d", i%(2*keptMax)))
-		s.kept.Add(c.Room, picture{of: c, png: []byte{byte(i)}})
-		s.kept.Add(c.Room, picture{of: c, png: []byte{byte(i)}})
+		s.kept.Add(c.Room, picture{of: c, file: []byte{byte(i)}})
+		s.kept.Add(c.Room, picture{of: c, file: []byte{byte(i)}})
 	}
 	if s.kept.Len() != keptMax {
 		t.Errorf("%d pictures are kept, want %d", s.kept.Len(), keptMax)

@@ -25,7 +25,7 @@ func TestPageKeptReplay(t *testing.T) {
 	}
 	speech := e2e.Terminal(t, "speak", link, "--token", ada.Token, "--tone", "440", "--duration", "6s")
 	visit(bob, "Bob")
-	p.press("Start listening")
+	p.press("Go on stage")
 	p.sees("If published, it can stay until 30 days after it is unpublished.")
 	p.screen("keep-consent")
 	p.press("Yes, record me")

@@ -1103,7 +1103,7 @@ export default {
   },
   play: {
     title: "Play audio",
-    lead: "The room hears it with your voice, and it is recorded if you are. It is lowered while you talk.",
+    lead: "The room hears it with your voice, and it is recorded if your voice is. It is lowered while you talk.",
     undecided: "First answer the question about the recording.",
     headphones: "Echo cancellation is off, so use headphones.",
     file: "Choose a file",

@@ -106,7 +106,7 @@ function RecordSwitch({ session, view }: { session: Session; view: View }): JSX.
     if (ownsSeries && !on && !later) await session.api.recordSeries(true);
   };
   return (
-    <>
+    <div>
       <label class="check">
         <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={() => void run(toggle)} />
         <span>
@@ -120,6 +120,6 @@ function RecordSwitch({ session, view }: { session: Session; view: View }): JSX.
           <span>{text.schedule.recordLater}</span>
         </label>
       )}
-    </>
+    </div>
   );
 }

@@ -51,7 +51,7 @@ export function RecordingSheet({ session, view, close }: Props & { close: () => 
 }
 
 /** mayBeKept reports whether the terms include that a published replay stays. A private room cannot be published. */
-function mayBeKept(view: View, door: Door | null): boolean {
+function mayBeKept(view: View, door: Door | undefined): boolean {
   return door?.keepsPublished === true && !isPrivate(view.id);
 }
 
@@ -116,7 +116,7 @@ export function Unsent({ session }: { session: Session }): JSX.Element | null {
 }
 
 /** terms says who can play the recording, that it may be published or split by speaker, and how long it is kept. */
-function terms(view: View, me: string | undefined, door: Door | null): string {
+function terms(view: View, me: string | undefined, door: Door | undefined): string {
   const keep = door?.recordingKeepSeconds ?? 0;
   const { recording, participants, host } = view;
   const says = text.recording;

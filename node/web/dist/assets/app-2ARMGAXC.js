@@ -1,1 +1,0 @@
-import"./chunk-HEMGIX2I.js";

@@ -1,0 +1,1 @@
+import"./chunk-M3DU35MS.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-YSWGTUAN.js";import"./chunk-5PGDCEDJ.js";import"./chunk-QO5JCI6Q.js";import"./chunk-SSEKP7DF.js";import"./chunk-SD4PJGLJ.js";import"./chunk-SJOZSTF2.js";import"./chunk-XEZURZM5.js";import"./chunk-CYUXWKRP.js";import"./chunk-HEMGIX2I.js";export{a as Create};

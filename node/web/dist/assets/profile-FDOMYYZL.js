@@ -1,1 +1,0 @@
-import{a}from"./chunk-IJNQQHST.js";import"./chunk-D6L7Z4RT.js";import"./chunk-MTFZ7OL5.js";import"./chunk-SJOZSTF2.js";import"./chunk-XEZURZM5.js";import"./chunk-FS2GIIKY.js";import"./chunk-EQQ22FD2.js";import"./chunk-H4HIF7UY.js";import"./chunk-CYUXWKRP.js";import"./chunk-HEMGIX2I.js";export{a as ProfileSheet};
