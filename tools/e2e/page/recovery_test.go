@@ -45,6 +45,7 @@ func TestPageRecoveryLink(t *testing.T) {
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	bob.hears(adasVoice, true) // an empty recording cannot be published from the page
+	e2e.StartListener(t, url+room).AwaitPackets(200) // recording begins after a notice of 2 s
 	host.Call("POST", path+"/end", "", http.StatusOK, nil)
 
 	ada.open(url + "/?raw")
@@ -57,8 +58,9 @@ func TestPageRecoveryLink(t *testing.T) {
 	ada.press("No thanks")
 	ada.until("no longer sees the offer", `!document.querySelector(".recovery-offer")`, e2e.Patience)
 
-	host.Call("PATCH", path+"/recording", `{"access":"public"}`, http.StatusOK, nil)
 	ada.open(url + room)
+	ada.press("Publish")
+	ada.press("Publish for everyone")
 	ada.sees("Get a recovery link")
 	ada.screen("recovery-published")
 	ada.press("Get a recovery link")

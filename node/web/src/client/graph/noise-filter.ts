@@ -36,7 +36,7 @@ export class NoiseFilter {
   static async load(context: AudioContext, microphone: MediaStreamTrack): Promise<NoiseFilter> {
     const direct = "MediaStreamTrackGenerator" in globalThis && suitsWorker(microphone);
     await WebAssembly.compile(Uint8Array.of(0, 97, 115, 109, 1, 0, 0, 0)); // an empty module tests the policy without a download
-    const model = await (await fetch(new URL(NOISE_MODEL, import.meta.url))).arrayBuffer();
+    const model = await (await fetch(new URL(NOISE_MODEL, import.meta.url).href)).arrayBuffer();
     if (!WebAssembly.validate(model)) throw new Error("the response is not the model");
     const url = new URL(NOISE_THREAD, import.meta.url);
     const start = async (open: typeof openWorker) => new NoiseFilter(await open(context, url)).#start(model);
@@ -72,6 +72,7 @@ export class NoiseFilter {
     const { port } = this.thread;
     return new Promise((resolve, reject) => {
       const fail = () => {
+        clearTimeout(timer);
         this.close();
         reject(new Error("the model did not start"));
       };

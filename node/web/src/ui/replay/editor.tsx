@@ -108,6 +108,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
     else save(access);
   };
   const published = recorded.access === "public";
+  const [publishedBefore] = useState(published);
   const review = recorded.uploads?.some(({ dropped }) => !dropped) && <p class="fine">{text.replay.uploadsNotice}</p>;
   const unlisted = view.visibility === "unlisted";
   return (
@@ -136,11 +137,11 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
           )}
         </p>
       )}
-      <Keeping session={session} recorded={recorded} />
-      {published && <RecoveryOffer after="publishing" />}
+      {published && !publishedBefore && <RecoveryOffer after="publishing" />}
       {asking && (
         <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
           {asking === "public" && <p>{unlisted ? text.replay.unlisted : text.replay.publishLead}</p>}
+          {asking === "public" && <Keeping session={session} recorded={recorded} />}
           {review}
           <div class="actions">
             <button type="button" class="plain" onClick={() => setAsking(null)}>

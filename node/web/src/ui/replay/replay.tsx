@@ -18,7 +18,7 @@ import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
 import { useApp, useBusy, useCopy, useLater, useStore } from "../shared/hooks.ts";
 import { Back, Share, Sliders } from "../shared/icons.tsx";
 import { Legal } from "../shared/legal.tsx";
-import { keepPublished, useCountPlay } from "./keeping.tsx";
+import { Keeping, keepPublished, useCountPlay } from "./keeping.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { type Playback, useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
 import { type Editor, Publishing, RecordingSettings } from "./editor.tsx";
@@ -80,6 +80,11 @@ export function Replay({ session, view, owns, revision, deleted, removal, childr
           </Unavailable>
         )}
         <div class="replay-more">
+          {owns && recorded && (
+            <div class="replay-panel">
+              <Keeping session={session} recorded={recorded} />
+            </div>
+          )}
           <div class="replay-panel replay-actions">{children}</div>
         </div>
       </main>

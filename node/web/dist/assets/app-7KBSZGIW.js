@@ -1,1 +1,0 @@
-import"./chunk-M3DU35MS.js";

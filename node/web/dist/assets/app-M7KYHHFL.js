@@ -1,0 +1,1 @@
+import"./chunk-YVUOS2GG.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-R7URAWYW.js";import"./chunk-E3NV4EM3.js";import"./chunk-L2A5L7NJ.js";import"./chunk-SSEKP7DF.js";import"./chunk-FWX7OALL.js";import"./chunk-NBHAV6LS.js";import"./chunk-ZPV2FV7L.js";import"./chunk-WGTC5DXO.js";import"./chunk-M3DU35MS.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-ROVRHY52.js";import"./chunk-Z5YBFSEX.js";import"./chunk-MH7UELU6.js";import"./chunk-NBHAV6LS.js";import"./chunk-ZPV2FV7L.js";import"./chunk-2A6DOBZB.js";import"./chunk-5SZLXCA2.js";import"./chunk-H4HIF7UY.js";import"./chunk-WGTC5DXO.js";import"./chunk-M3DU35MS.js";export{a as ProfileSheet};
