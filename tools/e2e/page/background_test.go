@@ -2,6 +2,7 @@ package page
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"rotunda/tools/e2e"
@@ -104,7 +106,15 @@ func TestPageInBackground(t *testing.T) {
 	bob.hearsTone(true)
 
 	bob.run(`(document.addEventListener("resume", () => { window.testResumed = true; }), true)`)
-	bob.hide()
+	for _, state := range []cdppage.SetWebLifecycleStateState{cdppage.SetWebLifecycleStateStateFrozen, cdppage.SetWebLifecycleStateStateActive} {
+		err := chromedp.Do(bob.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+			_, err := chromedp.Call(ctx, cdppage.SetWebLifecycleState, cdppage.SetWebLifecycleStateParams{State: state})
+			return err
+		}))
+		if err != nil {
+			t.Fatalf("set the page to %s: %v", state, err)
+		}
+	}
 	bob.until("has resumed, and is still hidden", `window.testResumed && document.hidden`, e2e.Patience)
 	bob.hearsTone(true)
 

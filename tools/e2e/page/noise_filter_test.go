@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/network"
-	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"rotunda/node/audio/pcm"
@@ -152,17 +152,19 @@ func TestNoiseFilterInAnApp(t *testing.T) {
 	}
 }
 
-// hide hides the page. Freezing a page does that, and it stays hidden when it resumes.
+// hide minimizes the page's window.
 func (p *page) hide() {
 	p.t.Helper()
-	for _, state := range []cdppage.SetWebLifecycleStateState{cdppage.SetWebLifecycleStateStateFrozen, cdppage.SetWebLifecycleStateStateActive} {
-		err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-			_, err := chromedp.Call(ctx, cdppage.SetWebLifecycleState, cdppage.SetWebLifecycleStateParams{State: state})
-			return err
-		}))
-		if err != nil {
-			p.t.Fatalf("set the page to %s: %v", state, err)
+	err := chromedp.Do(p.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		window, err := chromedp.Call(ctx, browser.GetWindowForTarget, browser.GetWindowForTargetParams{})
+		if err == nil {
+			bounds := &browser.Bounds{WindowState: browser.WindowStateMinimized}
+			_, err = chromedp.Call(ctx, browser.SetWindowBounds, browser.SetWindowBoundsParams{WindowID: window.WindowID, Bounds: bounds})
 		}
+		return err
+	}))
+	if err != nil {
+		p.t.Fatalf("%s: minimize the window: %v", p.who, err)
 	}
 	p.until("is hidden", `document.hidden`, e2e.Patience)
 }
@@ -192,8 +194,8 @@ func TestKitchenShowInFirefox(t *testing.T) {
 	awaitAudio(t, listener, 2, "the music below the voice", duckedMusic)
 	steps("press Mute")
 	awaitAudio(t, listener, 2, "the music alone", levelledMusic)
-	if slices.Max(toneLevels(card.take(pcm.Rate), leftTone)) < loud {
-		t.Error("Fay does not hear the music")
+	if level := slices.Max(toneLevels(card.take(pcm.Rate), leftTone)); level < loud {
+		t.Errorf("Fay hears the music with an amplitude of %g, want at least %g", level, loud)
 	}
 	steps("press Stop audio; press Unmute")
 	k.await(t, listener, "after the music", modelDepth)

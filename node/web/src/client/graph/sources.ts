@@ -17,6 +17,8 @@ export interface Source {
   audible: boolean;
   /** connect returns the source's node. ended is called when it has no more audio. */
   connect(context: AudioContext, ended: (error?: PlayError) => void): AudioNode;
+  /** isPaused also reports a pause by the system, for example when headphones are unplugged. */
+  isPaused(): boolean;
   setPaused(paused: boolean): void;
   close(): void;
 }
@@ -56,6 +58,7 @@ export async function openFile(file: File): Promise<Source> {
       audio.onerror = () => ended(new PlayError("damaged"));
       return context.createMediaElementSource(audio);
     },
+    isPaused: () => audio.paused && !audio.ended,
     setPaused: (paused) => (paused ? audio.pause() : void audio.play().catch(refused)),
     close,
   };
@@ -93,6 +96,7 @@ export async function openTab(): Promise<Source | undefined> {
       track.onended = () => ended();
       return context.createMediaStreamSource(new MediaStream([track]));
     },
+    isPaused: () => !track.enabled,
     setPaused: (paused) => void (track.enabled = !paused),
     close: () => track.stop(),
   };

@@ -91,6 +91,7 @@ export class PlayedAudio {
       for (let ran = performance.now(); !signal.aborted; await sleep(pollMs, signal)) {
         if (graph.running) ran = performance.now();
         else if (performance.now() - ran > stalledMs) throw new PlayError("stopped");
+        this.state.set({ paused: this.source.isPaused() });
         branch.update(this.state.value.volume, shown.value.settings.speaker);
       }
     } finally {

@@ -1,1 +1,0 @@
-import"./chunk-YVUOS2GG.js";

@@ -1,0 +1,1 @@
+import"./chunk-AA7COU4R.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-G5LHWSC3.js";import"./chunk-YC2FXVY3.js";import"./chunk-3QX5UTQB.js";import"./chunk-SSEKP7DF.js";import"./chunk-JRVQZZML.js";import"./chunk-NHXMCPAU.js";import"./chunk-BAOVI4AB.js";import"./chunk-ZIENLXON.js";import"./chunk-YVUOS2GG.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-TA4DY6FX.js";import"./chunk-UI7WWQ6M.js";import"./chunk-F7HGD4HU.js";import"./chunk-NHXMCPAU.js";import"./chunk-BAOVI4AB.js";import"./chunk-AGHX2MXN.js";import"./chunk-X2PAI2XN.js";import"./chunk-H4HIF7UY.js";import"./chunk-ZIENLXON.js";import"./chunk-YVUOS2GG.js";export{a as ProfileSheet};
