@@ -44,7 +44,7 @@ func TestPageRecoveryLink(t *testing.T) {
 	bob.open(url + room + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
-	bob.hears(adasVoice, true) // an empty recording cannot be published from the page
+	bob.hears(adasVoice, true)                       // an empty recording cannot be published from the page
 	e2e.StartListener(t, url+room).AwaitPackets(200) // recording begins after a notice of 2 s
 	host.Call("POST", path+"/end", "", http.StatusOK, nil)
 
