@@ -29,7 +29,7 @@ const outputPrefs = process.env.FIREFOX_MOCK_OUTPUT && { "media.cubeb.force_mock
 /** FIREFOX_NO_COOKIES blocks all cookies, and with them all storage. */
 const cookiePrefs = process.env.FIREFOX_NO_COOKIES && { "network.cookie.cookieBehavior": 2 };
 /** PULSE_SOURCE selects a real capture. Painting without a GPU would starve the audio threads. */
-const microphonePrefs = process.env.PULSE_SOURCE && { "media.navigator.streams.fake": false, "media.volume_scale": "1.0", "layout.frame_rate": 3 };
+const microphonePrefs = process.env.PULSE_SOURCE && { "media.navigator.streams.fake": false, "layout.frame_rate": 3 };
 const browser = await puppeteer.launch({
   browser: "firefox",
   executablePath: process.env.ROTUNDA_FIREFOX ?? "/usr/bin/firefox-esr",

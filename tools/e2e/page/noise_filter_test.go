@@ -172,7 +172,8 @@ func (p *page) hide() {
 func TestKitchenShowInFirefox(t *testing.T) {
 	k, node, card := newKitchen(t), e2e.StartMeshOf(t, e2e.BuiltBinary(t), e2e.Regions[:1]).URLs[0], startSoundCard(t)
 	microphone := exec.CommandContext(t.Context(), "sh", "-ec", `pactl load-module module-null-sink sink_name=voice rate=48000 norewinds=1
-		pactl load-module module-remap-source master=voice.monitor source_name=microphone; pactl set-default-source microphone; pactl set-default-sink card
+		pactl load-module module-remap-source master=voice.monitor source_name=microphone; pactl set-default-source microphone
+		pactl move-source-output 0 card.monitor # the recorder has followed the default source
 		exec paplay -d voice "$0"`, generate(t, "loop.wav", "amovie="+k.file+",aloop=60:192000"))
 	microphone.Env = append(os.Environ(), card.env)
 	if err := microphone.Start(); err != nil {
