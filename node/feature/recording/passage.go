@@ -19,7 +19,7 @@ import (
 const (
 	mp3FrameSize, mp3HeaderSize, mp3SideInfoSize = 288, 4, 17
 	mp3FrameDuration                             = 24 * time.Millisecond
-	// mp3ReservoirFrames is how many earlier frames can hold a frame's data, which starts up to 511 bytes before it.
+	// A frame's data can start up to 511 bytes before the frame. mp3ReservoirFrames covers that distance.
 	mp3ReservoirFrames = 2
 )
 
