@@ -133,6 +133,11 @@ func (m Mesh) nodes(ctx context.Context, o settings.Overview) (all []Node, err e
 		}
 		find(all, n.ID).Fingerprint = n.Fingerprint()
 	}
+	for _, removed := range o.Removed {
+		if n := find(all, removed.ID); n != nil && n.Fingerprint == "" {
+			n.State = rotunda.Left // the member list may not know that yet
+		}
+	}
 	cores := slices.DeleteFunc(slices.Clone(all), func(n Node) bool { return !n.permanentCore() })
 	return append(cores, slices.DeleteFunc(all, Node.permanentCore)...), err
 }
@@ -187,10 +192,7 @@ func (m Mesh) Survey(ctx context.Context, o settings.Overview) ([]Node, error) {
 // listed nodes count.
 func (m Mesh) converge(ctx context.Context, o settings.Overview) ([]Node, error) {
 	all, err := m.nodes(ctx, o)
-	all = slices.DeleteFunc(all, func(n Node) bool {
-		removed := slices.ContainsFunc(o.Removed, func(r settings.Node) bool { return r.ID == n.ID })
-		return n.Fingerprint == "" && (o.Rotation.Closed() || removed || !n.State.Up())
-	})
+	all = slices.DeleteFunc(all, func(n Node) bool { return n.Fingerprint == "" && (o.Rotation.Closed() || !n.State.Up()) })
 	return all, errors.Join(err, forRunning(all, func(n *Node) error {
 		return poll(ctx, applyTimeout, func() string {
 			status, err := m.order(ctx, n.ID, settings.Order{Fetch: o.Time})

@@ -260,6 +260,23 @@ func TestRotationReachesEveryKindOfNode(t *testing.T) {
 	})
 }
 
+// After a restart or a new CA, the member list briefly shows a removed control node as suspect.
+func TestCommandsIgnoreARemovedNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := startSite(t, 2, 0), t.Context()
+		m := s.cores[1].Operate()
+		noError(t, m.Remove(ctx, time.Minute, s.cores[0].ID))
+		noError(t, m.Rotate(ctx, []settings.Kind{settings.CA}, false))
+		o, err := m.Newest(ctx)
+		noError(t, err)
+		if nodes, err := m.Survey(ctx, o); err != nil || len(nodes) != 1 {
+			t.Errorf("the status lists %d nodes, want 1: %v", len(nodes), err)
+		}
+		noError(t, m.Restart(ctx))
+	})
+}
+
 // An operator has forgotten --edge, and starts again with the same name.
 func TestRemovedCoreReturnsAsAnEdge(t *testing.T) {
 	t.Parallel()
