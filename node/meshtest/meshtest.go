@@ -71,6 +71,7 @@ type Mesh struct {
 
 	logRegion rotunda.Region
 	seed      uint64
+	output    io.Writer                        // for logs
 	shared    map[rotunda.Region]clientMachine // see sharedMachine
 
 	mu       sync.Mutex // guards what follows
@@ -156,6 +157,7 @@ func newMesh(t *testing.T, opts Options, logRegion rotunda.Region) *Mesh {
 	t.Helper()
 	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: logRegion, regions: map[netip.Addr]rotunda.Region{}}
 	m.received, m.uses, m.shared = map[netip.Addr]int{}, map[string]int{}, map[rotunda.Region]clientMachine{}
+	m.output = logOutput(t)
 	if opts.Seed != nil {
 		m.seed = *opts.Seed
 	} else {
@@ -251,7 +253,7 @@ func (n *Node) options(ctx context.Context) node.Options {
 	logDelay := oneWay(n.Region, m.logRegion)
 	opts := node.Options{
 		Build: node.Build{Version: "test"}, Features: node.Features(), IgnoreAnnouncements: func() bool { return n.connection.Lag.Load() > 0 },
-		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.t.Output(), &n.log), nil)),
+		Logger: slog.New(slog.NewTextHandler(io.MultiWriter(m.output, &n.log), nil)),
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
 			Quota: func() quota.Quota { return quota.Quota{Cores: 2} },
@@ -343,7 +345,7 @@ func place(region rotunda.Region) int {
 }
 
 // logger returns a logger that writes to the test's output.
-func (m *Mesh) logger() *slog.Logger { return slog.New(slog.NewTextHandler(m.t.Output(), nil)) }
+func (m *Mesh) logger() *slog.Logger { return slog.New(slog.NewTextHandler(m.output, nil)) }
 
 // stop stops all nodes and waits for their goroutines, which a bubble requires.
 func (m *Mesh) stop() {

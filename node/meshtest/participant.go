@@ -4,8 +4,6 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"strings"
-	"sync"
 	"time"
 
 	"rotunda"
@@ -30,7 +28,7 @@ func (u *User) participate(run func(context.Context, *slog.Logger) error) *Parti
 	t := u.mesh.t
 	ctx, cancel := context.WithCancel(t.Context())
 	p := &Participant{user: u, cancel: cancel, done: make(chan struct{})}
-	logger := slog.New(slog.NewTextHandler(io.MultiWriter(t.Output(), &p.log), nil)).With("user", u.name)
+	logger := slog.New(slog.NewTextHandler(io.MultiWriter(u.mesh.output, &p.log), nil)).With("user", u.name)
 	go func() {
 		defer close(p.done)
 		p.err = run(ctx, logger)
@@ -123,22 +121,4 @@ func (l *FailoverListener) Stop() sink.Summary {
 	t.Logf("%s had %d sessions, the last at %s; %d of %d packets are missing, and the longest gap is %.0f ms",
 		l.user.name, s.Sessions, s.Node, s.Missing, s.Expected, s.LongestGap)
 	return s
-}
-
-// logBuffer keeps a log for searching. It is safe for concurrent use.
-type logBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *logBuffer) count(text string) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Count(b.text.String(), text)
 }

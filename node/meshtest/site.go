@@ -161,5 +161,5 @@ func (s *Server) Wait() error {
 
 // Operate returns the commands of an operator on this machine.
 func (s *Server) Operate() operate.Mesh {
-	return operate.Mesh{Admin: s.Node().Admin(), Progress: s.mesh.t.Output()}
+	return operate.Mesh{Admin: s.Node().Admin(), Progress: s.mesh.output}
 }
