@@ -165,8 +165,13 @@ test-timing: prepare-all ## Check the bounds on speed; use an idle machine
 	E2EFLAGS='-at-once 1 -run . -timeout 2h' tools/stages prepare-all test-processes test-page
 	$(MAKE) test-compat E2EFLAGS='-at-once 1'
 
-screens: prepare-all ## Save screenshots of every screen in artefacts/e2e
-	export ROTUNDA_PICTURES=1; $(call e2e,page) -run . -timeout 2h
+# Each entry names an image of the manual and the screenshot that it is copied from. SCREENS selects the tests that take them.
+IMAGES := create:create-phone-light host:host-with-queue-desktop-light room:two-speakers-desktop-light lobby:lobby-desktop-light \
+  console:console-mesh-desktop-light embed:framed
+SCREENS ?= ^Test(PageScreens|ConsoleRooms|EmbeddedPlayer)$$
+screens: prepare-all ## Update docs/images; SCREENS=. also saves every other screen in artefacts/e2e
+	export ROTUNDA_PICTURES=1; $(call e2e,page) -run '$(SCREENS)' -timeout 2h
+	@set -e; for image in $(IMAGES); do cp artefacts/e2e/$${image#*:}.png docs/images/$${image%:*}.png; done
 
 # FUZZTIME counts executions, because Go 1.26 sometimes fails when a time limit expires (go.dev/issue/75804).
 FUZZTIME ?= 40000x

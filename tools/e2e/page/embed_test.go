@@ -69,8 +69,12 @@ func TestEmbeddedPlayer(t *testing.T) {
 		p.untilInFrame(way+": it plays", playScript)
 		p.untilInFrame(way+": it marks who talks", `document.querySelector("[role=status] strong")?.textContent === "Ada"`)
 		p.untilInFrame(way+": it is on the lock screen", `navigator.mediaSession.metadata?.title === "In another page"`)
+		if way == "/element" && pictures {
+			p.show(size{"blog", 640, 300}, "light")
+			p.run(`(document.body.insertAdjacentHTML("afterbegin", "<h1>Ada's blog</h1><p>We are live now. Listen here:</p>"), true)`)
+			p.picture("framed")
+		}
 	}
-	p.picture("framed")
 	p.untilInFrame("the pause key leaves it paused", `(document.querySelectorAll("audio").forEach((a) => a.pause()), document.querySelector("button").textContent === "Listen")`)
 	p.untilInFrame("it plays again", playScript+` && document.querySelector("button").textContent === "Pause" && !document.querySelector("audio").paused`)
 	fay := startFirefox(t, site.url)
