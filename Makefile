@@ -3,9 +3,8 @@
 
 GO       ?= go
 NPM      ?= npm
-VERSION  := $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 REVISION := $(shell git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
-LDFLAGS  := -s -w -X main.linkedVersion=$(VERSION) -X main.linkedRevision=$(REVISION)
+LDFLAGS  := -s -w -X main.linkedRevision=$(REVISION)
 export CGO_ENABLED ?= 0
 # The binary, the tests and the linters use the same flags, so they share Go's build cache, even across checkouts.
 export GOFLAGS := -trimpath -buildvcs=false $(GOFLAGS)
@@ -45,14 +44,16 @@ $(WEB_CHECKED): $(WEB_PACKAGES) $(shell find node/web -name node_modules -prune 
 	@mkdir -p bin && touch $@
 
 release: $(WEB_CHECKED) ## Build reproducible archives, packages, SBOMs and checksums in dist/
-	cd tools/deploy && $(GO) run . -version '$(VERSION)' -revision '$(REVISION)' -time $$(git log -1 --format=%ct)
+	cd tools/deploy && $(GO) run . -revision '$(REVISION)' -time $$(git log -1 --format=%ct)
 
 zones: ## Update the built-in time zone database from Debian's newest tzdata, or from TZDATA=/path/to/tzdata.zi
 	@set -e; d=$$(mktemp -d); trap 'rm -r $$d' EXIT; \
 	  test -n '$(TZDATA)' || (cd $$d && apt-get download -qq tzdata && dpkg-deb -x tzdata_*.deb .); \
 	  cd tools && PATH="$$PATH:/usr/sbin" $(GO) run ./zones $(or $(TZDATA),$$d/usr/share/zoneinfo/tzdata.zi) ../internal/zoneinfo/zoneinfo.zip
 
-reference: ## Regenerate the generated pages in docs/reference
+CHART := deploy/helm/rotunda/Chart.yaml
+reference: ## Regenerate the generated pages in docs/reference, and the chart's version
+	sed -E 's/^((version|appVersion): "?)[^"]*/\1$(shell cat VERSION)/' $(CHART) >$(CHART).new && mv $(CHART).new $(CHART)
 	$(GO) test ./node/config ./cmd/rotunda ./metrics ./control/room -count=1 -run '^TestReference$$' -update
 	$(GO) test ./node/meshtest/features -count=1 -run '^TestOpenAPIIsCommitted$$' -update
 

@@ -15,5 +15,5 @@ const (
 	CapabilityCurrent = CapabilityShows
 )
 
-// ReleaseMin is the oldest release that can share a mesh with this version.
-const ReleaseMin = "0.4.0"
+// ReleaseMin is the oldest release from which a rolling upgrade is supported.
+const ReleaseMin = "0.5.0"

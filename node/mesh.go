@@ -64,7 +64,7 @@ func (n *Node) openMesh() error {
 // self returns this node as the others see it.
 func (n *Node) self() rotunda.Member {
 	return rotunda.Member{
-		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.opts.Build.Version, Control: n.cfg.IsControl(), Ephemeral: n.certs.Identity().Autoscaled(),
+		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.opts.Build.ID(), Control: n.cfg.IsControl(), Ephemeral: n.certs.Identity().Autoscaled(),
 		Edge: n.isEdge, Capability: rotunda.CapabilityCurrent, Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
 	}
 }

@@ -48,9 +48,6 @@ import (
 	meshsettings "rotunda/node/settings"
 )
 
-// Build identifies the binary in rotunda_build_info, in the member list and in logs.
-type Build struct{ Version, Revision string }
-
 // Options holds what a node needs besides its configuration.
 type Options struct {
 	Build    Build

@@ -220,7 +220,7 @@ func (n *Node) serveWeb(ctx context.Context) error {
 	s := n.services.Load()
 	replays, _ := feature.Find[webserver.Replays](s.features)
 	return webserver.Serve(ctx, webserver.Config{
-		Node: n.cfg, Version: n.opts.Build.Version, TLS: n.certs.WebTLS(),
+		Node: n.cfg, Version: n.opts.Build.ID(), TLS: n.certs.WebTLS(),
 		Listen: func(secure *tls.Config) net.Listener { return n.reserveDescriptors(n.sockets.web, true, secure) },
 		API:    s.api, Control: s.control, Rooms: s.rooms, Media: n.media, Mesh: n.mesh, Replays: replays,
 		Attach: n.attachWeb, Started: n.Started, Draining: n.drain.Draining, Outcomes: &n.outcomes,

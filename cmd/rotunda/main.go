@@ -121,7 +121,7 @@ const completionHelp = `Generate a shell completion script for commands, flags, 
 Run "rotunda completion SHELL --help" to see how to load it in every new shell.`
 
 func newRoot(t *terminal) *cobra.Command {
-	version, _ := build()
+	version := build().Version
 	root := &cobra.Command{
 		Use:   "rotunda",
 		Short: "Live audio rooms for a global audience, on your own edge nodes",

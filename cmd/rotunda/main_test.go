@@ -242,12 +242,13 @@ func TestTablesCannotMoveTheCursor(t *testing.T) {
 	}
 }
 
-// A binary between two releases has a long version, as git and Go make it. Nodes tell each other a short one, or they would not start.
-func TestLongVersion(t *testing.T) {
-	before := linkedVersion
-	defer func() { linkedVersion = before }()
-	linkedVersion = "v0.0.0-20261221194731-97ac4c29c55b+dirty"
-	if version, _ := build(); version != "v0.0.0-20261221194731-97" {
-		t.Errorf("the version is %q", version)
+// Nodes tell builds of one release apart by the commit, within the 24 bytes that gossip allows.
+func TestAnnouncedVersion(t *testing.T) {
+	for revision, want := range map[string]string{"97ac4c29c55b": "+97ac4c2", "unknown": "", "": ""} {
+		b := build()
+		b.Revision = revision
+		if got := b.ID(); got != rotunda.Version()+want || len(got) > 24 {
+			t.Errorf("with the revision %q, the node announces %q", revision, got)
+		}
 	}
 }

@@ -142,7 +142,6 @@ func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
 
 // runNode runs a node until ctx ends.
 func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.Config, flags joinFlags, process settings.Process) error {
-	version, revision := build()
 	var level slog.LevelVar
 	level.Set(levelOf(cfg.LogLevel))
 	output, flush := t.queueLogs()
@@ -159,7 +158,7 @@ func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.C
 	}
 	var err error
 	r.node, err = node.New(cfg, node.Options{
-		Build: node.Build{Version: version, Revision: revision}, Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
+		Build: build(), Logger: log, DroppedLogLines: output.Dropped, Features: node.Features(),
 		ConfigFile: source.Resolve().File, Process: process,
 	})
 	if err == nil {

@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
+	"rotunda"
 	"rotunda/cascade/link"
 	"rotunda/cascade/wire"
+	"rotunda/node"
 )
 
 // versions is what a binary is and speaks.
@@ -37,8 +40,7 @@ each one's revision is at least the oldest revision that the other supports.
   rotunda version --json`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			v := versions{Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
-			v.Version, v.Revision = build()
+			v := versions{Version: rotunda.Version(), Revision: build().Revision, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
 			v.Links.ALPN, v.Links.Revision, v.Links.Oldest = link.ALPN, wire.Revision, wire.RevisionMin
 			if asJSON {
 				return t.printJSON(v)
@@ -52,34 +54,18 @@ each one's revision is at least the oldest revision that the other supports.
 	return c
 }
 
-// Set by the linker: -X main.linkedVersion=… (Makefile). Without, as with go install, the build's own record is read.
-var linkedVersion, linkedRevision string
+// linkedRevision is set by the Makefile with -X. Other builds have the commit in their build information, if at all.
+var linkedRevision string
 
-// versionMax is the longest version that nodes tell each other, in bytes. What git makes of a commit between two releases may be longer.
-const versionMax = 24
-
-// build says what this binary was built from.
-func build() (version, revision string) {
-	version, revision = recorded()
-	return version[:min(len(version), versionMax)], revision
-}
-
-func recorded() (version, revision string) {
-	if linkedVersion != "" {
-		return linkedVersion, linkedRevision
-	}
-	version, revision = "devel", "unknown"
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return version, revision
-	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		version = v
-	}
-	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && len(s.Value) >= 12 {
-			revision = s.Value[:12]
+// build returns what this binary was built from.
+func build() node.Build {
+	b := node.Build{Version: rotunda.Version(), Revision: cmp.Or(linkedRevision, node.UnknownRevision)}
+	if info, ok := debug.ReadBuildInfo(); ok && linkedRevision == "" {
+		for _, s := range info.Settings {
+			if s.Key == "vcs.revision" {
+				b.Revision = fmt.Sprintf("%.12s", s.Value)
+			}
 		}
 	}
-	return version, revision
+	return b
 }

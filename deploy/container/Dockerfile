@@ -1,6 +1,6 @@
 # An image that contains only the rotunda binary and a small ffmpeg for podcast feeds. Build it from the repository root:
 #
-#   docker build -f deploy/container/Dockerfile --build-arg VERSION=$(git describe --tags --always) -t rotunda .
+#   docker build -f deploy/container/Dockerfile --build-arg REVISION=$(git rev-parse --short=12 HEAD) -t rotunda .
 #
 # Mount the configuration at /etc/rotunda/node.yaml. The node stores its data in the volume /var/lib/rotunda. The node
 # advertises its media port to browsers, so publish that port unchanged for UDP and TCP, or use the host's network.
@@ -14,10 +14,9 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-ARG VERSION=unknown
 ARG REVISION=unknown
 RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false \
-    -ldflags "-s -w -X main.linkedVersion=${VERSION} -X main.linkedRevision=${REVISION}" -o /out/usr/bin/rotunda ./cmd/rotunda
+    -ldflags "-s -w -X main.linkedRevision=${REVISION}" -o /out/usr/bin/rotunda ./cmd/rotunda
 # The node's user must be able to write to these directories. A new volume inherits its mount point's owner and mode.
 RUN mkdir -p /out/etc/rotunda/keys /out/var/lib/rotunda /out/tmp && chmod 0700 /out/etc/rotunda/keys /out/var/lib/rotunda && \
     mkdir -p /out/etc/ssl/certs /out/usr/share/doc/rotunda && cp /etc/ssl/certs/ca-certificates.crt /out/etc/ssl/certs/ && \

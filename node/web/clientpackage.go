@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
+	"rotunda"
 	"rotunda/node/web/npmpack"
 )
 
@@ -13,7 +14,7 @@ func addClientPackage(assets map[string]*asset, bundle fs.FS) error {
 	if err != nil {
 		return err
 	}
-	packed, err := npmpack.Pack(client)
+	packed, err := npmpack.Pack(client, rotunda.Version())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -28,9 +28,12 @@ func TestChartVersionIsTheNewestRelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := heading[1]
+	want := testRelease.version
+	if heading[1] != want {
+		t.Errorf("the newest release in CHANGELOG.md is %s, but VERSION is %s", heading[1], want)
+	}
 	if m := chart.Metadata; m.Version != want || m.AppVersion != want {
-		t.Errorf("Chart.yaml has version %s and appVersion %s, but the newest release in CHANGELOG.md is %s", m.Version, m.AppVersion, want)
+		t.Errorf("Chart.yaml has version %s and appVersion %s, but VERSION is %s; run `make reference`", m.Version, m.AppVersion, want)
 	}
 	if _, c := pod(t, objects(t, installs[0].values)); c.Image != "rotunda:"+want {
 		t.Errorf("the default image is %s, want rotunda:%s", c.Image, want)

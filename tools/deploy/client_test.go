@@ -11,7 +11,7 @@ import (
 // The client package installs in an empty directory, passes the type check, and can be bundled for a page.
 func TestClientPackage(t *testing.T) {
 	folder, _ := released(t)
-	packed, err := filepath.Abs(filepath.Join(folder, "rotunda-client-test.tgz"))
+	packed, err := filepath.Abs(filepath.Join(folder, "rotunda-client-"+testRelease.version+".tgz"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -134,7 +134,7 @@ func buildImage() (root string, err error) {
 	for _, run := range commands[*instructions.RunCommand](stages[len(stages)-2]) {
 		line := strings.ReplaceAll(strings.Join(run.CmdLine, " "), "/out/", imageFolder+"/out/")
 		c := exec.Command("sh", "-euc", line)
-		c.Dir, c.Env = source, append(os.Environ(), "VERSION=test", "REVISION=test")
+		c.Dir, c.Env = source, append(os.Environ(), "REVISION=test")
 		if said, err := c.CombinedOutput(); err != nil {
 			return "", &failure{line, string(said)}
 		}
@@ -269,7 +269,7 @@ func containerCommand(ctx context.Context, root string, environ []string, progra
 func TestImageRuns(t *testing.T) {
 	root := container(t, nil)
 	said, err := inContainer(t.Context(), t, root, nil, "version")
-	if err != nil || !strings.HasPrefix(said, "rotunda test (test, ") {
+	if err != nil || !strings.HasPrefix(said, "rotunda "+testRelease.version+" (test, ") {
 		t.Errorf("%q, %v", said, err)
 	}
 	said, err = inContainer(t.Context(), t, root, nil, "health", "--admin", "127.0.0.1:1")

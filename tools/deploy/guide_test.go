@@ -162,12 +162,13 @@ var codeBlock = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 var (
 	numbers = regexp.MustCompile(`\d+(\.\d+)*`)
 	rooms   = regexp.MustCompile(`/r/([0-9a-z]{12})`)
+	commits = regexp.MustCompile(`(\d)\+\w+`)
 	blanks  = regexp.MustCompile(`[ \t]+`)
 )
 
 // normalize normalizes the parts of the output that vary between runs: numbers, IDs, the version and column widths.
 func normalize(s string) string {
-	s = rooms.ReplaceAllString(strings.ReplaceAll(s, "test", "1.0.0"), "/r/ROOM")
+	s = rooms.ReplaceAllString(commits.ReplaceAllString(s, "$1"), "/r/ROOM")
 	s = blanks.ReplaceAllString(numbers.ReplaceAllString(s, "0"), " ")
 	return strings.TrimSpace(strings.ReplaceAll(s, " \n", "\n")) // an empty last column leaves padding
 }

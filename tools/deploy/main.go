@@ -1,4 +1,4 @@
-// Command deploy makes a release: `make release`, which is `cd tools/deploy && go run . -version V -revision R`. Into dist/ come, for each
+// Command deploy makes a release: `make release`, which is `cd tools/deploy && go run . -revision R`. Into dist/ come, for each
 // platform, an archive of the binary with its licences and pages, and a list of what is in it (SBOM, CycloneDX); for Linux packages (deb, rpm);
 // the client for other people's pages, for npm; and the hashes of them all.
 //
@@ -26,10 +26,10 @@ import (
 var platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64", "windows/amd64", "windows/arm64"}
 
 func main() {
-	r := release{root: filepath.Join("..", ".."), version: "unknown", revision: "unknown"}
+	root := filepath.Join("..", "..")
+	r := release{root: root, version: mustReadVersion(root), revision: "unknown"}
 	var at int64
-	flag.StringVar(&r.version, "version", r.version, "what the binary says of itself")
-	flag.StringVar(&r.revision, "revision", r.revision, "its commit")
+	flag.StringVar(&r.revision, "revision", r.revision, "the commit")
 	flag.Int64Var(&at, "time", 0, "of the files in the archives, in seconds since 1970: the commit's")
 	out := flag.String("out", filepath.Join("..", "..", "dist"), "folder to write to")
 	flag.Parse()
@@ -38,6 +38,16 @@ func main() {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
+}
+
+// mustReadVersion returns the version of the tree at root. It exits if there is no such tree.
+func mustReadVersion(root string) string {
+	text, err := os.ReadFile(filepath.Join(root, "VERSION"))
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "release:", err)
+		os.Exit(1)
+	}
+	return strings.TrimSpace(string(text))
 }
 
 // release is one version of the tree at root.

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
@@ -140,14 +139,5 @@ func gzipPage(page []byte) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-var candidate = regexp.MustCompile(`-(alpha|beta|rc)`)
-
-// packageVersion converts a version for package managers: 1.2.0~rc.1 sorts before 1.2.0, and later commits sort after
-// it.
-func packageVersion(v string) string {
-	v = strings.TrimPrefix(v, "v")
-	if v == "" || v[0] < '0' || v[0] > '9' || !strings.Contains(v, ".") { // no release precedes this commit
-		v = "0.0." + v
-	}
-	return strings.ReplaceAll(candidate.ReplaceAllString(v, "~$1"), "-", ".")
-}
+// packageVersion converts a version for package managers, which sort 1.2.0~rc.1 before 1.2.0.
+func packageVersion(v string) string { return strings.ReplaceAll(v, "-", "~") }

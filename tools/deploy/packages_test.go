@@ -160,15 +160,13 @@ rpm --erase --force-debian rotunda
 test ! -e /usr/bin/rotunda
 getent passwd rotunda
 `, filepath.Join(folder, name+".rpm"))
-	if !strings.Contains(said, "rotunda test (test, ") {
+	if !strings.Contains(said, "rotunda "+testRelease.version+" (test, ") {
 		t.Error(said)
 	}
 }
 
 func TestPackageVersion(t *testing.T) {
-	for version, want := range map[string]string{
-		"v1.2.0": "1.2.0", "v1.2.0-rc.1": "1.2.0~rc.1", "v1.2.0-5-gd2cb9d9": "1.2.0.5.gd2cb9d9", "d2cb9d9": "0.0.d2cb9d9", "4a1": "0.0.4a1", "unknown": "0.0.unknown",
-	} {
+	for version, want := range map[string]string{"1.2.0": "1.2.0", "1.2.0-rc.1": "1.2.0~rc.1"} {
 		if got := packageVersion(version); got != want {
 			t.Errorf("packageVersion(%q) = %q, want %q", version, got, want)
 		}

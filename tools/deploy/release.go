@@ -23,7 +23,7 @@ func (r release) build(platform, to string) error {
 	}
 	system, arch, _ := strings.Cut(platform, "/")
 	c := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags",
-		"-s -w -X main.linkedVersion="+r.version+" -X main.linkedRevision="+r.revision, "-o", to, "./cmd/rotunda")
+		"-s -w -X main.linkedRevision="+r.revision, "-o", to, "./cmd/rotunda")
 	c.Dir, c.Env = r.root, append(os.Environ(), "CGO_ENABLED=0", "GOOS="+system, "GOARCH="+arch)
 	if said, err := c.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build: %w\n%s", err, said)

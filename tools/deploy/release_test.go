@@ -64,9 +64,9 @@ func TestReproducible(t *testing.T) {
 
 // testRelease is what the tests release, for this machine alone.
 var (
-	testRelease = release{root: repository, version: "test", revision: "test", at: time.Unix(1_700_000_000, 0).UTC()}
+	testRelease = release{root: repository, version: mustReadVersion(repository), revision: "test", at: time.Unix(1_700_000_000, 0).UTC()}
 	here        = []string{"linux/" + runtime.GOARCH}
-	name        = "rotunda-test-linux-" + runtime.GOARCH
+	name        = "rotunda-" + testRelease.version + "-linux-" + runtime.GOARCH
 	releaseOnce = sync.OnceValues(func() (folder string, err error) {
 		if releaseFolder, err = os.MkdirTemp("", "rotunda-released-"); err == nil {
 			err = testRelease.write(releaseFolder, here)
@@ -101,13 +101,13 @@ func TestWindowsArchive(t *testing.T) {
 	if err := testRelease.write(folder, []string{"windows/amd64"}); err != nil {
 		t.Fatal(err)
 	}
-	archive, err := zip.OpenReader(filepath.Join(folder, "rotunda-test-windows-amd64.zip"))
+	archive, err := zip.OpenReader(filepath.Join(folder, "rotunda-"+testRelease.version+"-windows-amd64.zip"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer archive.Close()
 	for name, begin := range map[string]string{"rotunda.exe": "MZ", "README.md": "# Rotunda"} {
-		f, err := archive.Open("rotunda-test-windows-amd64/" + name)
+		f, err := archive.Open("rotunda-" + testRelease.version + "-windows-amd64/" + name)
 		if err != nil {
 			t.Error(err)
 			continue

@@ -60,7 +60,7 @@ func TestComposeFromTheArchive(t *testing.T) {
 			t.Fatalf("%v\n%s", err, said)
 		}
 	}
-	if said, err := inContainer(t.Context(), t, out, nil, "version"); err != nil || !strings.HasPrefix(said, "rotunda test (test, ") {
+	if said, err := inContainer(t.Context(), t, out, nil, "version"); err != nil || !strings.HasPrefix(said, "rotunda "+testRelease.version+" (test, ") {
 		t.Errorf("%q, %v", said, err)
 	}
 	// The images differ only in where the binary comes from.

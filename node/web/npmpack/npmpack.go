@@ -1,8 +1,8 @@
 // Package npmpack builds the npm package of the JavaScript client. Nodes serve it at /client/v1.tgz, and releases
 // include the same file.
 //
-// Lock files record a hash of the package, so its bytes depend only on the client's files. They do not depend on the
-// node's version, its configuration, the time or the platform.
+// Lock files record a hash of the package, so its bytes depend only on the client's files and the release. They do not depend on the
+// node's commit, its configuration, the time or the platform.
 package npmpack
 
 import (
@@ -24,10 +24,10 @@ import (
 //go:embed LICENSE
 var license []byte
 
-// manifest is package.json. Its argument is the hash of the other files.
+// manifest is package.json. Its arguments are the release and the hash of the other files, which invalidates bundlers' caches.
 const manifest = `{
   "name": "rotunda-client",
-  "version": "1.0.0-h%x",
+  "version": "%s+h%x",
   "description": "Live audio rooms in your own page",
   "license": "Apache-2.0",
   "type": "module",
@@ -53,7 +53,7 @@ The JavaScript client for Rotunda's live audio rooms. Import the client from "ro
 var modTime = time.Date(1985, time.October, 26, 8, 15, 0, 0, time.UTC)
 
 // Pack returns the package for the built client, which is the directory dist/client of the web bundle.
-func Pack(client fs.FS) ([]byte, error) {
+func Pack(client fs.FS, version string) ([]byte, error) {
 	names, err := fs.Glob(client, "v1*")
 	if err != nil {
 		return nil, err
@@ -71,7 +71,7 @@ func Pack(client fs.FS) ([]byte, error) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		fmt.Fprintf(hash, "%s %d\n%s", name, len(files[name]), files[name])
 	}
-	files["package.json"] = fmt.Appendf(nil, manifest, hash.Sum(nil)[:6])
+	files["package.json"] = fmt.Appendf(nil, manifest, version, hash.Sum(nil)[:6])
 	return archive(files)
 }
 

@@ -19,7 +19,8 @@ import (
 // pack packs a client with the given v1.js. It returns the package and the version in its manifest.
 func pack(t *testing.T, script []byte) (packed []byte, version string) {
 	t.Helper()
-	packed, err := Pack(fstest.MapFS{"v1.js": {Data: script, ModTime: time.Now(), Mode: 0o700}, "v1.d.ts": {}, ".DS_Store": {Data: []byte(time.Now().String())}})
+	client := fstest.MapFS{"v1.js": {Data: script, ModTime: time.Now(), Mode: 0o700}, "v1.d.ts": {}, ".DS_Store": {Data: []byte(time.Now().String())}}
+	packed, err := Pack(client, "0.6.0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +46,7 @@ func pack(t *testing.T, script []byte) (packed []byte, version string) {
 // If this hash changes, so does the package of an unchanged client, and the lock files of apps no longer match it.
 func TestPackIsStable(t *testing.T) {
 	packed, _ := pack(t, bytes.Repeat([]byte("export {};\n"), 20_000)) // several deflate blocks
-	if got, want := fmt.Sprintf("%x", sha256.Sum256(packed)), "8595ae14dfbc910437aed71f044a72c18351b554ed7e1dbcf180b67228adb322"; got != want {
+	if got, want := fmt.Sprintf("%x", sha256.Sum256(packed)), "f66e361b0497ea12323973f9b76d2482c3c64503101e3249446aaaeaf88935b3"; got != want {
 		t.Errorf("SHA-256 = %s, want %s", got, want)
 	}
 }
@@ -59,7 +60,7 @@ func TestVersionFollowsContent(t *testing.T) {
 }
 
 func TestPackWithoutClient(t *testing.T) {
-	if _, err := Pack(fstest.MapFS{}); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := Pack(fstest.MapFS{}, "0.6.0"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("Pack = %v, want fs.ErrNotExist", err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"log"
 	"os"
 
+	"rotunda"
 	"rotunda/node/web/npmpack"
 )
 
@@ -14,7 +15,7 @@ func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: pack DIRECTORY")
 	}
-	packed, err := npmpack.Pack(os.DirFS(os.Args[1]))
+	packed, err := npmpack.Pack(os.DirFS(os.Args[1]), rotunda.Version())
 	if err != nil {
 		log.Fatal(err)
 	}
