@@ -74,7 +74,7 @@ resources:
 # REGION.issuer, and config.log.control must be set. Each pod needs its own machine with a public address.
 edgePool:
   enabled: false
-  # tokenSecret names a Secret with a token from rotunda join-tokens create, under the key "token".
+  # tokenSecret names a Secret with a token from rotunda invite --pool, under the key "token".
   tokenSecret: ""
   # url is the template for the nodes' URLs. {ip} is replaced by the machine's IP address with dashes.
   url: ""
