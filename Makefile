@@ -57,11 +57,24 @@ reference: ## Regenerate the generated pages in docs/reference, and the chart's 
 	$(GO) test ./node/config ./cmd/rotunda ./metrics ./control/room -count=1 -run '^TestReference$$' -update
 	$(GO) test ./node/meshtest/features -count=1 -run '^TestOpenAPIIsCommitted$$' -update
 
+SITE_PACKAGES := tools/site/node_modules/.package-lock.json
+$(SITE_PACKAGES): tools/site/package.json tools/site/package-lock.json
+	cd tools/site && $(NPM) ci --no-audit --no-fund --loglevel=error
+	@touch $@
+
+.PHONY: site test-site
+site: $(SITE_PACKAGES) ## Build the manual as a static site with search in bin/site
+	rm -rf bin/site
+	cd tools/site && $(NPM) run --silent build
+
+test-site: site ## Check the site's links, layout and search in Chromium
+	cd tools/site && $(NPM) run --silent check && $(NPM) test --silent
+
 fmt: ## Format the Go code
 	gofmt -w $$(git ls-files '*.go')
 
 clean: ## Remove build output, npm packages and test artefacts
-	rm -rf bin dist node/web/node_modules tools/interop/node_modules examples/react/node_modules artefacts
+	rm -rf bin dist node/web/node_modules tools/interop/node_modules tools/site/node_modules examples/react/node_modules artefacts
 
 include tools/test.mk
 

@@ -15,7 +15,7 @@ test-system: ## Run what CI adds: lint, the race detector, browsers, processes a
 	@tools/stages prepare-all lint $(SYSTEM_STAGES)
 
 thorough: ## Run the tests of CI with long sweeps, all earlier releases and govulncheck (hours)
-	@ROTUNDA_THOROUGH=1 AGAIN='-count=1 -shuffle=on' tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) test-sim vulnerabilities
+	@ROTUNDA_THOROUGH=1 AGAIN='-count=1 -shuffle=on' tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) test-sim test-site vulnerabilities
 
 # Without this, every process of a -race test sleeps for a second when it exits.
 export GORACE ?= atexit_sleep_ms=0
