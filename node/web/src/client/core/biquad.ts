@@ -6,13 +6,12 @@ function biquad(k: number, q: number, b0: number, b1: number, b2: number): Filte
   const a0 = 1 + k / q + k * k;
   const a1 = 2 * (k * k - 1);
   const a2 = 1 - k / q + k * k;
-  let z1 = 0;
-  let z2 = 0;
+  const state = new Float64Array(2); // a captured variable would be allocated anew for each sample
   return (sample) => {
     const x = sample + 1e-20; // keeps the state out of the denormal range, where arithmetic is slow
-    const y = (b0 * x + z1) / a0;
-    z1 = b1 * x - a1 * y + z2;
-    z2 = b2 * x - a2 * y;
+    const y = (b0 * x + state[0]!) / a0;
+    state[0] = b1 * x - a1 * y + state[1]!;
+    state[1] = b2 * x - a2 * y;
     return y;
   };
 }

@@ -15,12 +15,11 @@ const [cleanBelow, noisyBelow] = [26, 20];
 const [noiseTime, speechTime, trebleTime] = [0.5, 3, 0.006];
 /** Below this power, the input is digital silence. */
 const silence = 1e-12;
-const ringMask = 2047;
 
-/** One half of a linear-phase low-pass filter at the crossover, with a Hann window. */
-const taps = Float64Array.from({ length: halfTaps }, (_, i) => {
-  const width = (2 * crossover) / modelRate;
-  return i === 0 ? width / 2 : (Math.sin(Math.PI * width * i) / (Math.PI * i)) * Math.cos((Math.PI * i) / (2 * halfTaps)) ** 2;
+/** A linear-phase high-pass filter at the crossover, with a Hann window. */
+const trebleTaps = Float64Array.from({ length: 2 * halfTaps }, (_, tap) => {
+  const [i, width] = [tap - halfTaps, (2 * crossover) / modelRate];
+  return i === 0 ? 1 - width : -(Math.sin(Math.PI * width * i) / (Math.PI * i)) * Math.cos((Math.PI * i) / (2 * halfTaps)) ** 2;
 });
 
 /**
@@ -32,16 +31,17 @@ export class NoiseBlend {
   /** missing is the number of input samples with a signal since the model last had a valid output. */
   missing = 0;
 
-  readonly #ring = new Float32Array(ringMask + 1);
+  readonly #history: Float64Array; // the input, up to the end of the current block
   readonly #noiseBand: [Filter, Filter] = [highPass(200, Math.SQRT1_2, modelRate), lowPass(4_000, Math.SQRT1_2, modelRate)];
   readonly #topOctave: [Filter, Filter] = [steepHighPass(), steepHighPass()];
   readonly #power = { noise: 0, speech: 0, topBefore: 0, topAfter: 0 };
   readonly #treble: Float32Array;
-  #position = 0;
   #share = 0; // of the filtered signal in the output
   #trebleGain = 0;
 
+  /** blockSize must be a multiple of four. */
   constructor(blockSize: number) {
+    this.#history = new Float64Array(halfTaps + modelDelay + blockSize);
     this.#treble = new Float32Array(blockSize);
   }
 
@@ -67,16 +67,10 @@ export class NoiseBlend {
 
   /** delay aligns the input with the model's output, and extracts its treble. */
   #delay(input: Float32Array, delayed: Float32Array): void {
-    const ring = this.#ring;
-    for (let i = 0; i < delayed.length; i++) {
-      this.#position = (this.#position + 1) & ringMask;
-      ring[this.#position] = input[i]!;
-      const at = this.#position - modelDelay;
-      let low = 0;
-      for (let j = 0; j < halfTaps; j++) low += taps[j]! * (ring[(at - j) & ringMask]! + ring[(at + j) & ringMask]!);
-      delayed[i] = ring[at & ringMask]!;
-      this.#treble[i] = delayed[i]! - low;
-    }
+    const history = this.#history;
+    history.copyWithin(0, input.length).set(input, halfTaps + modelDelay);
+    delayed.set(history.subarray(halfTaps, halfTaps + delayed.length));
+    convolve(history, trebleTaps, this.#treble);
   }
 
   #adapt(delayed: Float32Array, filtered: Float32Array, speech: number): void {
@@ -94,6 +88,34 @@ export class NoiseBlend {
   }
 }
 
+/** convolve applies a filter. It computes four samples at once, because reading the arrays costs more than the arithmetic. */
+function convolve(input: Float64Array, taps: Float64Array, output: Float32Array): void {
+  for (let i = 0; i < output.length; i += 4) {
+    let x0 = input[i]!,
+      x1 = input[i + 1]!,
+      x2 = input[i + 2]!;
+    let y0 = 0,
+      y1 = 0,
+      y2 = 0,
+      y3 = 0;
+    for (let j = 0; j < taps.length; j++) {
+      const tap = taps[j]!;
+      const x3 = input[i + j + 3]!;
+      y0 += tap * x0;
+      y1 += tap * x1;
+      y2 += tap * x2;
+      y3 += tap * x3;
+      x0 = x1;
+      x1 = x2;
+      x2 = x3;
+    }
+    output[i] = y0;
+    output[i + 1] = y1;
+    output[i + 2] = y2;
+    output[i + 3] = y3;
+  }
+}
+
 function steepHighPass(): Filter {
   const [first, second] = [highPass(4_500, 0.54, modelRate), highPass(4_500, 1.31, modelRate)];
   return (sample) => second(first(sample));
@@ -101,6 +123,6 @@ function steepHighPass(): Filter {
 
 function meanSquare(samples: Float32Array): number {
   let sum = 0;
-  for (const sample of samples) sum += sample * sample;
+  for (let i = 0; i < samples.length; i++) sum += samples[i]! * samples[i]!;
   return sum / samples.length;
 }

@@ -7,6 +7,8 @@ const mutedLevel = 120;
 const drift = 0.0003;
 /** A smaller step in the timestamps of the capture is jitter, and not a gap. */
 const gapMs = 100;
+/** The encoder runs all the time and is rarely heard, so it has the complexity that browsers use on phones. */
+const opus = { complexity: 5 };
 
 /** SentPacket is an Opus packet of 20 ms. at is when its last sample was captured, by performance.now. */
 export interface SentPacket {
@@ -75,7 +77,7 @@ export class SentAudio {
     try {
       for (let { value } = await reader.read(); value; { value } = await reader.read()) {
         const { sampleRate, numberOfChannels, timestamp, duration } = value;
-        if (encoder.state === "unconfigured") encoder.configure({ codec: "opus", sampleRate, numberOfChannels, bitrate: 32_000 * numberOfChannels });
+        if (encoder.state === "unconfigured") encoder.configure({ codec: "opus", sampleRate, numberOfChannels, bitrate: 32_000 * numberOfChannels, opus });
         const end = (timestamp + duration) / 1000;
         clock.offset = Math.min(clock.offset + (duration / 1000) * drift, performance.now() - end);
         const from = read;
