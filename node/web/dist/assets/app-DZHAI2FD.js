@@ -1,0 +1,1 @@
+import"./chunk-UXOB5IOD.js";

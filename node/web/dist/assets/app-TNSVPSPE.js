@@ -1,1 +1,0 @@
-import"./chunk-AA7COU4R.js";

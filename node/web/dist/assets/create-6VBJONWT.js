@@ -1,1 +1,0 @@
-import{a}from"./chunk-AHVPYPXG.js";import"./chunk-GMMZFIFJ.js";import"./chunk-QKTRQOHC.js";import"./chunk-SSEKP7DF.js";import"./chunk-KX6CQQ7U.js";import"./chunk-5EDY7EES.js";import"./chunk-MWEZOTPG.js";import"./chunk-CXLQQUYB.js";import"./chunk-AA7COU4R.js";export{a as Create};

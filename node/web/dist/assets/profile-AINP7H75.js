@@ -1,1 +1,0 @@
-import{a}from"./chunk-S7FMKQSG.js";import"./chunk-6EUAJNIV.js";import"./chunk-464TRBS6.js";import"./chunk-5EDY7EES.js";import"./chunk-MWEZOTPG.js";import"./chunk-DBBVN2Z3.js";import"./chunk-OORJWT3O.js";import"./chunk-H4HIF7UY.js";import"./chunk-CXLQQUYB.js";import"./chunk-AA7COU4R.js";export{a as ProfileSheet};
