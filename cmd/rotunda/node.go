@@ -34,7 +34,7 @@ const nodeHelp = `Run one node of a mesh. The first node needs only a domain nam
 mesh's keys, obtains an HTTPS certificate, and prints links for hosting and for the operator console.
 "rotunda invite" prints the command for each further node.
 
-  rotunda node --domain live.example.org --region eu-central
+  rotunda node --domain fra-1.example.org --region eu-central
   rotunda node --join TOKEN --domain iad.example.org
   rotunda node           # every later start
   rotunda node --check   # validate the configuration and exit
