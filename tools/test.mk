@@ -166,7 +166,7 @@ test-timing: prepare-all ## Check the bounds on speed; use an idle machine
 	$(MAKE) test-compat E2EFLAGS='-at-once 1'
 
 # Each entry names an image of the manual and the screenshot that it is copied from. SCREENS selects the tests that take them.
-IMAGES := create:create-phone-light host:host-with-queue-desktop-light room:two-speakers-desktop-light lobby:lobby-desktop-light \
+IMAGES := create:create-short host:host-with-queue-desktop-light room:two-speakers-desktop-light lobby:lobby-desktop-light \
   console:console-mesh-desktop-light embed:framed
 SCREENS ?= ^Test(PageScreens|ConsoleRooms|EmbeddedPlayer)$$
 screens: prepare-all ## Update docs/images; SCREENS=. also saves every other screen in artefacts/e2e

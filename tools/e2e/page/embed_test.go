@@ -70,8 +70,8 @@ func TestEmbeddedPlayer(t *testing.T) {
 		p.untilInFrame(way+": it marks who talks", `document.querySelector("[role=status] strong")?.textContent === "Ada"`)
 		p.untilInFrame(way+": it is on the lock screen", `navigator.mediaSession.metadata?.title === "In another page"`)
 		if way == "/element" && pictures {
-			p.show(size{"blog", 640, 300}, "light")
-			p.run(`(document.body.insertAdjacentHTML("afterbegin", "<h1>Ada's blog</h1><p>We are live now. Listen here:</p>"), true)`)
+			p.show(size{"blog", 640, 310}, "light")
+			p.run(`(document.body.insertAdjacentHTML("afterbegin", "<h1>My site</h1>"), true)`)
 			p.picture("framed")
 		}
 	}
