@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -32,13 +31,10 @@ type page struct {
 	errors *e2e.Lines // of the console: what the page asked for and did not get, and what it complained of
 }
 
-// A room's end closes the audio connection, which a page may notice before its event feed has the reason. Nodes correctly refuse its reconnect.
-var reconnectAfterEnd = regexp.MustCompile(`(?m)^.*status of 409 .*/whep\?moved=failed$\n?`)
-
 // noErrors checks that the page's console has had none.
 func (p *page) noErrors() {
 	p.t.Helper()
-	if found := reconnectAfterEnd.ReplaceAllString(p.errors.String(), ""); found != "" {
+	if found := p.errors.String(); found != "" {
 		p.t.Errorf("%s's console has errors:\n%s", p.who, found)
 	}
 }

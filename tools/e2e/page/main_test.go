@@ -46,8 +46,8 @@ var long = []string{
 	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",
 }
 
-// alone lists the tests that need spare CPU time. On a busy machine, the page turns the noise filter's model off, and ends audio whose thread stalls.
-var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox", "TestPagePlaysATab"}
+// alone lists the tests of the noise filter's model, which a busy machine turns off.
+var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox"}
 
 func TestMain(m *testing.M) {
 	defer closeShared()
