@@ -6,7 +6,7 @@ function biquad(k: number, q: number, b0: number, b1: number, b2: number): Filte
   const a0 = 1 + k / q + k * k;
   const a1 = 2 * (k * k - 1);
   const a2 = 1 - k / q + k * k;
-  const state = new Float64Array(2); // a captured variable would be allocated anew for each sample
+  const state = new Float64Array(2); // a captured variable would cause an allocation for each sample
   return (sample) => {
     const x = sample + 1e-20; // keeps the state out of the denormal range, where arithmetic is slow
     const y = (b0 * x + state[0]!) / a0;
