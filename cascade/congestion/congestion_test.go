@@ -169,6 +169,20 @@ func TestBurstDoesNotLowerTheCapacity(t *testing.T) {
 	}
 }
 
+// A link that tolerated its own queue would raise the limit until the queue overflows.
+func TestSmallReductionDoesNotExcuseAQueue(t *testing.T) {
+	p := newPath(1)
+	p.capacity = 5e5
+	p.run(3 * time.Second)
+	for p.queued = .7 * p.capacity * p.queue.Seconds(); p.trial == nil; {
+		p.run(tick)
+	}
+	p.unused = -drainMin // traffic beyond the limit hides the reduction
+	if p.run(1500 * time.Millisecond); p.now.Before(p.toleratedUntil) {
+		t.Errorf("a round trip of %v is tolerated", p.tolerated)
+	}
+}
+
 // The controller tries a limit, and removes it because sending less does not help.
 func TestLimitThatDoesNotHelpIsRemoved(t *testing.T) {
 	for name, change := range map[string]func(*path){

@@ -31,6 +31,8 @@ const (
 	// drainTime is the time in which a reduction should empty the queue. Each reduction is from drainMin to drainMax below the delivered rate.
 	drainTime          = 2 * time.Second
 	drainMin, drainMax = .03, .2
+	// drainClear is the reduction that a limited link tries before it tolerates a queue. Bursts can hide the effect of a smaller one.
+	drainClear = 2 * drainMin
 	// headroom is the share of the path's capacity that a settled limit leaves unused.
 	headroom = .02
 	// A settled limit is held before it grows. The time doubles whenever growth causes congestion.
@@ -59,6 +61,11 @@ type Limits struct {
 	Total float64
 	// Essential limits first copies. It is infinite until loss or a long queue shows that saving everything else is not enough.
 	Essential float64
+}
+
+// Minus returns what remains of l after traffic that has priority, in bytes per second.
+func (l Limits) Minus(rate float64) Limits {
+	return Limits{max(l.Total-rate, 1), max(l.Essential-rate, 1)}
 }
 
 // Controller finds the capacity of a path. The zero value has no limit.
@@ -235,6 +242,8 @@ func (c *Controller) evaluate(now time.Time, m measurement, queued, overflows bo
 		c.congestions-- // the next trial continues this one
 		c.reduce(now, m, overflows, max(c.limit, t.capacity*(1-headroom)))
 	case queued && !c.strict && m.slope > slopeMin: // the queue grows, and will become long enough to act on
+	case queued && t.fallback > 0 && c.limit > t.capacity*(1-drainClear):
+		c.limit, t.from = t.capacity*(1-drainClear), now
 	default:
 		if queued {
 			c.tolerated, c.toleratedUntil = m.rtt, now.Add(tolerateFor)

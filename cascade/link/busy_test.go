@@ -89,6 +89,15 @@ func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 	}
 }
 
+// Mutes and their copies take 7 % of this path. They displace the smallest rooms, and must not overflow the queue for all.
+func TestMutesDoNotOverflowAFullLink(t *testing.T) {
+	c := trial{rtt: ocean, streams: 80, seed: 1, settle: 3 * time.Second, capacity: .5, queue: 100 * time.Millisecond, grace: 5 * time.Second, muteRate: 10}
+	r := c.lasting(10 * time.Second).run(t)
+	if worst := slices.Max(r.byStream[50:]); worst > .001 || r.mutes != 100 || r.control > muteGoal {
+		t.Errorf("the largest rooms miss up to %.2f %%, and %d of 100 mutes arrived, up to %v late", 100*worst, r.mutes, r.control)
+	}
+}
+
 // A longer route looks like a queue at first.
 func TestLongerRouteDropsNoRoom(t *testing.T) {
 	c := trial{rtt: 80 * time.Millisecond, streams: 20, seed: 1, settle: 3 * time.Second, detour: 60 * time.Millisecond}

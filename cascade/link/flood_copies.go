@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"rotunda/cascade/congestion"
 	"rotunda/cascade/wire"
 )
 
@@ -15,10 +16,12 @@ import (
 // each short flood in datagrams. The receiver passes on whichever arrives first.
 
 const (
-	// floodCopyRate and floodCopyBurst limit the floods that get copies, because the copies are exempt from the link's limit.
+	// floodCopyRate and floodCopyBurst limit the floods that get copies, because on a full link the copies displace streams.
 	floodCopyRate, floodCopyBurst = 10, 10
 	// floodsRemembered is how many floods the receiver recognizes. The mesh discards any duplicate that comes later.
 	floodsRemembered = 64
+	// floodRateSpan is the time constant of the measured rate of floods.
+	floodRateSpan = 500 * time.Millisecond
 )
 
 // floodCopyDelays separate the copies from the original and from each other, so that one overflow of a queue rarely drops all.
@@ -34,20 +37,34 @@ type floodCopy struct {
 type floodCopies struct {
 	limit   *rate.Limiter
 	waiting []floodCopy // earliest first
+	lossyAt time.Time   // when the path last lost packets, or was about to
+	bytes   int         // of floods and their copies, since the last call of measure
+	rate    float64     // bytes per second
 }
 
 func (c *floodCopies) add(now time.Time, m wire.Flood) {
 	if c.limit == nil {
 		c.limit = rate.NewLimiter(floodCopyRate, floodCopyBurst)
 	}
-	if !c.limit.AllowN(now, 1) {
-		return
+	datagram, delays := wire.AppendFloodCopy(nil, m), floodCopyDelays[:]
+	switch {
+	case !c.limit.AllowN(now, 1):
+		delays = nil
+	case now.Sub(c.lossyAt) >= congestedFor: // the link stays within its limit
+		delays = delays[len(delays)-1:]
 	}
-	datagram := wire.AppendFloodCopy(nil, m)
-	for _, delay := range floodCopyDelays {
+	c.bytes += (1 + len(delays)) * (len(datagram) + congestion.Overhead)
+	for _, delay := range delays {
 		c.waiting = append(c.waiting, floodCopy{now.Add(delay), datagram})
 	}
 	slices.SortStableFunc(c.waiting, func(a, b floodCopy) int { return a.due.Compare(b.due) })
+}
+
+// measure returns the bytes per second that floods and their copies take. elapsed is the time since the previous call.
+func (c *floodCopies) measure(elapsed time.Duration) float64 {
+	c.rate += (float64(c.bytes)/elapsed.Seconds() - c.rate) * min(elapsed.Seconds()/floodRateSpan.Seconds(), 1)
+	c.bytes = 0
+	return c.rate
 }
 
 // before returns the time of the next copy if that is earlier than at, where the zero time means never.

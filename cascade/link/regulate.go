@@ -80,10 +80,11 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 	w.plan = w.plan.next(&r.loss, d.frames, len(w.lanes.all), w.l.modern.Load())
 	w.useParity(w.plan.parity)
 
-	limits := r.controller.Limits()
-	a := w.l.ring.allocate(limits, w.windowLimit(now, elapsed, d), cost, r.cutoff)
-	w.repair.rate, w.pacer.rate = a.Repair, a.Pace
-	w.batchFor = w.batching(d, limits.Total/(1+cost))
+	limits, floods := r.controller.Limits(), w.floods.measure(elapsed)
+	streams := limits.Minus(floods)
+	a := w.l.ring.allocate(streams, w.windowLimit(now, elapsed, d), cost, r.cutoff)
+	w.repair.rate, w.pacer.rate = a.Repair, a.Pace+floods
+	w.batchFor = w.batching(d, streams.Total/(1+cost))
 	condition := r.condition.update(elapsed, conditionSample{
 		full: r.controller.Full(), starved: a.Starved, frames: in.frames, expired: d.expired, unrepaired: w.unrepaired(in, f),
 	})
@@ -93,6 +94,9 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 	}
 	if now.Sub(r.congestedAt) < congestedFor {
 		a.Cutoff = max(a.Cutoff, wire.CutoffCongested)
+	}
+	if w.plan != (repairPlan{}) || f.lost > 0 || r.controller.Congested(now) && !r.controller.Full() {
+		w.floods.lossyAt = now
 	}
 	w.l.impaired.Store(w.plan != repairPlan{} || now.Sub(r.congestedAt) < congestedFor)
 	w.reports.set(condition, a.Cutoff)

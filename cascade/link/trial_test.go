@@ -86,7 +86,7 @@ type trial struct {
 	streams int
 	spare   int  // how many of the streams, those with the lowest aliases, are second paths
 	old     bool // the receiver has the revision of release 0.4.0
-	mutes   bool // two mutes per second are sent while frames are counted, as they are on a path that shrinks
+	mutes   bool // mutes are sent while frames are counted, as they are on a path that shrinks
 	frames  int  // that are counted, of all streams
 	seed    uint64
 	idle    time.Duration // before the streams begin
@@ -95,6 +95,8 @@ type trial struct {
 	// When frames begin to count, the path shrinks to this share of the traffic of the last second, with a queue of this length.
 	capacity float64
 	queue    time.Duration
+	// muteRate is the number of mutes per second. The default is 2.
+	muteRate int
 	// grace is a further time after which frames begin to count.
 	grace time.Duration
 	// relief, if not 0, is the time after which the path's capacity is unlimited again.
@@ -368,7 +370,7 @@ func (g *rig) speak(t *testing.T, n int, r *result) {
 		if g.relief > 0 && seq == change+int(g.relief/frameEvery) {
 			g.path.SetLimits(memnet.Limits{})
 		}
-		if (g.mutes || g.capacity > 0) && seq%25 == 0 && seq >= g.before() {
+		if (g.mutes || g.capacity > 0) && seq%(perSecond/cmp.Or(g.muteRate, 2)) == 0 && seq >= g.before() {
 			g.sender.Flood(wire.Flood{Payload: append(binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixNano())), make([]byte, 800)...)})
 		}
 		for s := range g.streams {
