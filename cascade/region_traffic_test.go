@@ -172,3 +172,25 @@ func (w *world) crossingCopies() (copies int) {
 	}
 	return copies
 }
+
+func TestLostAnnouncementIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.add("eu", 1)
+		w.add("us", 1)
+		defer w.close()
+		w.settle(time.Minute)
+		time.Sleep(2 * gossipSpan)
+		for i := range uint32(5) { // a periodic exchange of state can hide one failure
+			load := rotunda.Load{Speakers: 1 + i}
+			w.lose(1)
+			w.nodes[w.order[0]].SetLoad(load)
+			time.Sleep(2 * time.Second)
+			w.lose(0)
+			if time.Sleep(2 * time.Second); w.seeLoad(w.order[0], load) < 2 {
+				t.Errorf("load %+v has not arrived 2 s after the outage", load)
+			}
+			time.Sleep(3 * time.Second)
+		}
+	})
+}

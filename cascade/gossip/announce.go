@@ -26,21 +26,26 @@ const (
 
 // announceInterval returns the time between a node's last announcement and its next. announced and current are its
 // record then and now. stable is the time since the node started, or changed its state, readiness, isolation or certificate.
-func announceInterval(announced, current rotunda.Member, stable time.Duration) time.Duration {
+// repeat is set if the last announcement was the first with a significant change. Even without packet loss, that one may reach
+// nobody: memberlist's queue reuses IDs, so one broadcast can overwrite another.
+func announceInterval(announced, current rotunda.Member, stable time.Duration, repeat bool) time.Duration {
 	was, is := announced.Load, current.Load
 	interval := min(stable/2, announceMax) // doubles with each announcement
 	switch {
 	case current.State != announced.State, current.Health.NotReady != announced.Health.NotReady:
 		return 0
-	case healthDiffers(announced.Health, current.Health):
-		return announceMin
-	case stable < settleFor, utilizationDiffers(was.Utilization, is.Utilization),
-		countDiffers(was.Listeners, is.Listeners), countDiffers(was.Speakers, is.Speakers):
+	case repeat, stable < settleFor, significant(announced, current):
 		return announceMin
 	case was.Listeners != is.Listeners, was.Speakers != is.Speakers, announced.Health != current.Health:
 		return min(interval, countsEvery)
 	}
 	return interval
+}
+
+// significant reports whether the change in health or load between two records can affect a decision of another node.
+func significant(a, b rotunda.Member) bool {
+	return healthDiffers(a.Health, b.Health) || utilizationDiffers(a.Load.Utilization, b.Load.Utilization) ||
+		countDiffers(a.Load.Listeners, b.Load.Listeners) || countDiffers(a.Load.Speakers, b.Load.Speakers)
 }
 
 // healthDiffers reports whether a flag differs, or the number of silent listeners differs by at least a tenth.

@@ -27,11 +27,11 @@ func TestAnnounceInterval(t *testing.T) {
 		{"audience fluctuates", load{Listeners: 1000}, load{Listeners: 1003}, time.Hour, 15 * time.Second},
 		{"largest count", load{}, load{Listeners: math.MaxUint32}, time.Hour, 2 * time.Second},
 	} {
-		if got := announceInterval(rotunda.Member{Load: c.was}, rotunda.Member{Load: c.is}, c.stable); got != c.want {
+		if got := announceInterval(rotunda.Member{Load: c.was}, rotunda.Member{Load: c.is}, c.stable, false); got != c.want {
 			t.Errorf("%s: interval %v, want %v", c.name, got, c.want)
 		}
 	}
-	if got := announceInterval(rotunda.Member{State: rotunda.Alive}, rotunda.Member{State: rotunda.Draining}, time.Hour); got != 0 {
+	if got := announceInterval(rotunda.Member{State: rotunda.Alive}, rotunda.Member{State: rotunda.Draining}, time.Hour, false); got != 0 {
 		t.Errorf("a drain is announced after %v, want at once", got)
 	}
 }

@@ -116,6 +116,7 @@ type Gossip struct {
 	sealed  []byte    // the own record
 	sealAt  time.Time // when it was made
 	told    rotunda.Member
+	repeat  bool      // told has a significant change that was announced only once
 	stateAt time.Time // when the announced state, readiness, isolation or the certificate last changed
 	entries map[rotunda.NodeID]*entry
 	gauges  map[[2]string]int // last published rotunda_members, by region and state

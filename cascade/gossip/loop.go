@@ -167,7 +167,7 @@ func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
 // refresh signs and announces this node's record if that is due.
 func (g *Gossip) refresh(ml *memberlist.Memberlist, now time.Time) {
 	g.mu.Lock()
-	due := now.Sub(g.sealAt) >= announceInterval(g.told, g.self, now.Sub(g.stateAt))
+	due := now.Sub(g.sealAt) >= announceInterval(g.told, g.self, now.Sub(g.stateAt), g.repeat)
 	isolated := g.self.Health.Isolated
 	g.mu.Unlock()
 	if !due {
@@ -229,6 +229,7 @@ func (g *Gossip) reseal(now time.Time) error {
 	if g.self.State != g.told.State || g.self.Health.NotReady != g.told.Health.NotReady || g.self.Health.Isolated != g.told.Health.Isolated {
 		g.stateAt = now
 	}
+	g.repeat = significant(g.told, g.self)
 	g.sealed, g.sealAt, g.told = sealed, now, g.self
 	return nil
 }

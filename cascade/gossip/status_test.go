@@ -55,7 +55,7 @@ func TestHealthIsAnnouncedPromptly(t *testing.T) {
 		{health{Silent: 1000}, health{Silent: 1001}, countsEvery},
 		{health{NoLog: true}, health{NoLog: true}, announceMax},
 	} {
-		if got := announceInterval(rotunda.Member{Health: c.was}, rotunda.Member{Health: c.is}, time.Hour); got != c.want {
+		if got := announceInterval(rotunda.Member{Health: c.was}, rotunda.Member{Health: c.is}, time.Hour, false); got != c.want {
 			t.Errorf("%+v to %+v: interval %v, want %v", c.was, c.is, got, c.want)
 		}
 	}
