@@ -60,6 +60,8 @@ export class World {
   file = { audible: false };
   online = true;
   switchedOff = false; // the headset's mute switch
+  stalled = false; // the audio thread
+  #stalledMs = 0;
   latency = 0; // of the requests that read the clock
   capturing = true;
   otherSpeaks = false;
@@ -149,6 +151,7 @@ export class World {
       await new Promise(setImmediate);
       this.#now += stepMs;
       this.#uptime += stepMs;
+      if (this.stalled) this.#stalledMs += stepMs;
       if (this.#now - this.#reachable > 8_000) for (const each of this.#connections) each.fail();
       if (this.online) this.#reachable = this.#now;
       mock.timers.tick(stepMs);
@@ -249,7 +252,7 @@ export class World {
     Object.defineProperty(globalThis, "navigator", { configurable: true, value: { mediaDevices: { getUserMedia }, userAgent: "" } });
     Object.assign(globalThis, ...["window", "document", "Audio", "MediaStream", "GainNode", "DynamicsCompressorNode"].map((name) => ({ [name]: inert() })), {
       RTCPeerConnection: classOf(() => this.#peer()),
-      AudioContext: classOf(() => inert(Object.defineProperty({ ...context }, "currentTime", { get: () => this.#uptime / 1000 }))),
+      AudioContext: classOf(() => inert(Object.defineProperty({ ...context }, "currentTime", { get: () => (this.#uptime - this.#stalledMs) / 1000 }))),
       AudioEncoder: Encoder,
       MediaStreamTrackProcessor: classOf(({ track }: { track: Track }) => ({
         readable: new ReadableStream({ start: (reader) => void (track.reader = reader), cancel: () => (track.reader = undefined) }),

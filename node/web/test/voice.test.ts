@@ -194,3 +194,18 @@ test("a file continues through the user's own mute, and ends at a moderator's or
   world.sleep(600_000, true);
   await after(await world.pass(5_000), [false, false, true]);
 });
+
+test("a file continues after a stall of the audio thread, and ends with an error if the stall lasts", async () => {
+  const world = await onAir();
+  world.play();
+  await world.pass(2_000);
+  const stall = async (ms: number) => {
+    world.stalled = true;
+    await world.pass(ms);
+    world.stalled = false;
+    await world.pass(1_000);
+    return [world.file.audible, world.errors.length];
+  };
+  assert.deepEqual(await stall(14_000), [true, 0]);
+  assert.deepEqual(await stall(16_000), [false, 1]);
+});

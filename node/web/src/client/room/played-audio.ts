@@ -10,8 +10,8 @@ import { sleep } from "./sleep.ts";
 
 /** How long a start may wait for the connection or the room. */
 const startMs = 15_000;
-/** How long the audio thread may stand still before playback ends. */
-const stalledMs = 3_000;
+/** How long the browser may suspend the audio thread before playback ends, and how long a busy machine may stall it. */
+const [suspendedMs, stalledMs] = [3_000, 15_000];
 /** The time for the end of a file to reach the node before the user is muted there. */
 const drainMs = 500;
 
@@ -90,7 +90,7 @@ export class PlayedAudio {
       this.setPaused(false);
       for (let ran = performance.now(); !signal.aborted; await sleep(pollMs, signal)) {
         if (graph.running) ran = performance.now();
-        else if (performance.now() - ran > stalledMs) throw new PlayError("stopped");
+        else if (performance.now() - ran > (graph.context.state === "running" ? stalledMs : suspendedMs)) throw new PlayError("stopped");
         this.state.set({ paused: this.source.isPaused() });
         branch.update(this.state.value.volume, shown.value.settings.speaker);
       }
