@@ -30,6 +30,9 @@ const pollMs = 20;
 /** How long a change of language waits for the new channel's audio. The node may have to subscribe to it first. */
 const channelWaitMs = 3_000;
 
+/** How long the player waits for the event feed to report a room's end before it reconnects. */
+const feedWaitMs = 5_000;
+
 /** The dependencies and callbacks of a Player. */
 export interface PlayerOptions {
   api: Api;
@@ -66,6 +69,7 @@ export class Player {
   readonly #output: Output;
   readonly #options: PlayerOptions;
   #over = false; // the room has ended
+  #closedByNode: { session: string; reason?: Promise<string> } | undefined;
   #tracks = listenerTracks;
   #receivers: RTCRtpReceiver[] = [];
   #current: { peer: RTCPeerConnection; over: Promise<void>; language: string } | undefined;
@@ -204,7 +208,7 @@ export class Player {
   disconnect(): void {
     this.#reconnector.stop();
     this.#receivers = [];
-    this.#failing = undefined;
+    this.#failing = this.#closedByNode = undefined;
   }
 
   /** sources returns the recent contributing sources of all tracks. */
@@ -241,6 +245,12 @@ export class Player {
 
   async #connect(opened: () => void, signal: AbortSignal, base: string, reason: MoveReason): Promise<void> {
     const { api, room, route, pass, saveData } = this.#options;
+    const closed = this.#closedByNode;
+    if (closed) {
+      // A room's end can close the audio before the feed reports it. The whole audience would then fail over in vain.
+      if ((await (closed.reason ??= api.endedBecause(closed.session, signal))) === "over") await sleep(feedWaitMs, signal);
+      signal.throwIfAborted();
+    }
     const began = performance.now();
     const language = this.#language;
     const choice = this.#choice.signal;
@@ -275,6 +285,7 @@ export class Player {
       const over = ended(peer, signal);
       this.#current = { peer, over, language };
       this.session = session ?? "";
+      this.#watchClose(peer, receivers[0]?.transport);
       this.#opened(base, false);
       opened();
       await over.finally(() => this.#lost(peer, signal));
@@ -283,6 +294,14 @@ export class Player {
       peer.close();
       if (session !== null && !this.#over) api.hangUp(session);
     }
+  }
+
+  /** watchClose notes when the node closes the current connection. A node that fails cannot do that. */
+  #watchClose(peer: RTCPeerConnection, transport: RTCDtlsTransport | null | undefined): void {
+    this.#closedByNode = undefined;
+    transport?.addEventListener("statechange", () => {
+      if (transport.state === "closed" && this.peer === peer) this.#closedByNode = { session: this.session };
+    });
   }
 
   #flags(hold: boolean): OfferFlag[] {

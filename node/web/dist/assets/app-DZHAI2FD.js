@@ -1,1 +1,0 @@
-import"./chunk-UXOB5IOD.js";

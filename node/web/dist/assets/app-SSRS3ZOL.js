@@ -1,0 +1,1 @@
+import"./chunk-IDNEIR6P.js";

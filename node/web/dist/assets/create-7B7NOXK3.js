@@ -1,1 +1,0 @@
-import{a}from"./chunk-HPZ6N6SM.js";import"./chunk-ZM2G22G6.js";import"./chunk-VXVYXCCT.js";import"./chunk-SSEKP7DF.js";import"./chunk-HXAPRLME.js";import"./chunk-YYKDOF46.js";import"./chunk-WR4V7F45.js";import"./chunk-24ITR4TE.js";import"./chunk-UXOB5IOD.js";export{a as Create};

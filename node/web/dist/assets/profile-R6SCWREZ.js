@@ -1,1 +1,0 @@
-import{a}from"./chunk-TWUQKRWF.js";import"./chunk-YHJQN47E.js";import"./chunk-KBDT5CZZ.js";import"./chunk-YYKDOF46.js";import"./chunk-WR4V7F45.js";import"./chunk-XFIRDKZ4.js";import"./chunk-Q4E6ZS6F.js";import"./chunk-H4HIF7UY.js";import"./chunk-24ITR4TE.js";import"./chunk-UXOB5IOD.js";export{a as ProfileSheet};
