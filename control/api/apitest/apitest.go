@@ -99,7 +99,8 @@ func Start(t testing.TB, cfg control.Config, log eventlog.Log) (*control.Control
 func Access(t testing.TB, c *control.Control, users *people.Store) *access.Registry {
 	registry := access.New(c, users)
 	var running sync.WaitGroup
-	running.Go(func() { _ = registry.Run(t.Context()) }) // it has no errors
+	ctx := t.Context() // a fuzz test forbids this call once its target runs
+	running.Go(func() { _ = registry.Run(ctx) }) // it has no errors
 	t.Cleanup(running.Wait)
 	return registry
 }
