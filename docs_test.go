@@ -35,16 +35,26 @@ func TestDocumentationLinks(t *testing.T) {
 		case ".md":
 			checkMarkdownLinks(t, name)
 		case ".go", ".ts", ".tsx", ".yml", ".yaml":
-			for _, match := range manualPath.FindAllStringSubmatch(readWithoutFences(t, name), -1) {
-				if _, err := os.Stat(match[1]); err != nil {
-					t.Errorf("%s names %s, which does not exist", name, match[1])
-				}
-			}
+			checkManualPaths(t, name)
 		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func checkManualPaths(t *testing.T, name string) {
+	t.Helper()
+	for line := range strings.Lines(readWithoutFences(t, name)) {
+		if !strings.Contains(line, "docs/") { // much faster than the regular expression
+			continue
+		}
+		for _, match := range manualPath.FindAllStringSubmatch(line, -1) {
+			if _, err := os.Stat(match[1]); err != nil {
+				t.Errorf("%s names %s, which does not exist", name, match[1])
+			}
+		}
 	}
 }
 
@@ -84,6 +94,9 @@ func readWithoutFences(t *testing.T, name string) string {
 	text, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if !strings.Contains(string(text), "```") {
+		return string(text)
 	}
 	return markdownFence.ReplaceAllString(string(text), "")
 }

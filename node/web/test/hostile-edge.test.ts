@@ -53,7 +53,8 @@ class Visit {
       return { getAudioTracks: () => [track], getTracks: () => [track] };
     };
     const RTCPeerConnection = function () {
-      return inert({ connectionState: "connected", createOffer: async () => ({ sdp: "" }), getStats: async () => new Map() });
+      const addTransceiver = () => inert({ receiver: inert({ getContributingSources: () => [] }) });
+      return inert({ connectionState: "connected", addTransceiver, createOffer: async () => ({ sdp: "" }), getStats: async () => new Map() });
     };
     Object.defineProperty(globalThis, "navigator", { configurable: true, value: { mediaDevices: { getUserMedia }, userAgent: "" } });
     Object.assign(globalThis, { RTCPeerConnection }, ...["window", "document", "Audio", "MediaStream"].map((name) => ({ [name]: inert() })));
