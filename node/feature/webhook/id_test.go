@@ -105,11 +105,19 @@ func TestIDsAreNotReusedAfterRestore(t *testing.T) {
 
 // A room that ended between the last checkpoint and the backup is still reported.
 func TestEndIsDeliveredAfterRestore(t *testing.T) {
+	t.Run("the sender has released its shard", func(t *testing.T) { checkEndAfterRestore(t, true) })
+	t.Run("the sender keeps its shard", func(t *testing.T) { checkEndAfterRestore(t, false) })
+}
+
+func checkEndAfterRestore(t *testing.T, released bool) {
 	m, r := newMesh(t), receive(t, nil)
 	n := m.start("n1", r.target())
 	n.ready(t, r.target().ID())
-	n.stop()
+	if released {
+		n.stop()
+	}
 	backup := m.backup(webhook.Stream)
+	n.stop()
 	c := control.New(control.Config{Log: people.Rooms(backup), Node: "n0"})
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
