@@ -7,7 +7,8 @@ REVISION := $(shell git rev-parse --short=12 HEAD 2>/dev/null || echo unknown)
 LDFLAGS  := -s -w -X main.linkedRevision=$(REVISION)
 export CGO_ENABLED ?= 0
 # The binary, the tests and the linters use the same flags, so they share Go's build cache, even across checkouts.
-export GOFLAGS := -trimpath -buildvcs=false $(GOFLAGS)
+# The linker discards debugging information, and generating it would take a sixth of the compiler's time.
+export GOFLAGS := -trimpath -buildvcs=false -gcflags=all=-dwarf=false $(GOFLAGS)
 
 .PHONY: help build run dev web release zones reference fmt clean bench soak year mutes loss scale
 .DEFAULT_GOAL := build
