@@ -17,10 +17,10 @@ import (
 
 func newCerts(t *terminal) *cobra.Command {
 	certs := &cobra.Command{
-		Use:    "certs",
-		Hidden: true,
-		Short:  "Create the certificate authority and node certificates",
+		Use:   "certs",
+		Short: "Create an offline CA and node certificates, for Kubernetes or a manual setup",
 		Long: `Create the certificates with which nodes authenticate each other. One certificate authority (CA) signs them all.
+A mesh that grows with "rotunda invite" does not need this command.
 
   rotunda certs init --dir certs
   rotunda certs node fra-1 --region eu-central --host fra-1.example.org --host 192.0.2.7 --dir certs
