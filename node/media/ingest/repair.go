@@ -14,6 +14,8 @@ const (
 	HoldMax = 120 * time.Millisecond
 	// holdRTTMax is the longest round-trip time at which a retransmission is worth waiting for.
 	holdRTTMax = 100 * time.Millisecond
+	// recurWithin is the longest time between holds at which the listeners' jitter buffers stay large enough for them.
+	recurWithin = 5 * time.Second
 	// retrySlack is added to the expected response time before a request is repeated.
 	retrySlack = 10 * time.Millisecond
 	// gapMax is the longest gap, in packets, that is requested. After a longer outage, the audio is too old to play.
@@ -56,7 +58,9 @@ type Repairer struct {
 	due     time.Time // when Tick must be called; zero if nothing is pending
 	newest  Packet    // the packet with the highest sequence number, without its payload
 
+	redundant  bool          // the sender has sent RED blocks
 	responds   bool          // the sender retransmits on request
+	resent     time.Time     // when it last retransmitted audio
 	unanswered int           // consecutive packets that were awaited in vain
 	rtt        time.Duration // smoothed time from the first request to the retransmission
 	second     int64         // the second, in Unix time, that requests counts
@@ -90,6 +94,7 @@ func (r *Repairer) Push(p Packet, earlier []rtp.Block) {
 	if !r.started {
 		r.started, r.newest.Sequence, r.next = true, p.Sequence-1, p.Sequence
 	}
+	r.redundant = r.redundant || len(earlier) > 0
 	ahead := int(int16(p.Sequence - r.newest.Sequence))
 	switch {
 	case ahead == 1 && r.next == p.Sequence:
@@ -112,7 +117,20 @@ func (r *Repairer) Push(p Packet, earlier []rtp.Block) {
 	}
 	if r.slots != nil {
 		r.recoverFrom(p, earlier)
+		r.skipIsolatedLoss(p, ahead)
 		r.release(p.Arrival)
+	}
+}
+
+// skipIsolatedLoss stops waiting for the only packet that RED has not recovered in the gap before p, unless such losses recur.
+// A listener's buffer would be too short for the hold, and would conceal several frames instead of one.
+func (r *Repairer) skipIsolatedLoss(p Packet, ahead int) {
+	if ahead < 2 || !r.redundant || p.Arrival.Sub(r.resent) < recurWithin || needsOrder(p.Payload) {
+		return
+	}
+	first := p.Sequence - uint16(ahead-1)
+	if s := r.missingSlot(first); s != nil && r.missingSlot(first+1) == nil {
+		s.deadline = time.Time{}
 	}
 }
 
@@ -186,6 +204,9 @@ func (r *Repairer) acceptLate(p Packet, back int) {
 			r.rtt += (sample - r.rtt) / 8
 		}
 		r.responds, r.unanswered = true, 0
+		if len(p.Payload) > 2 { // not DTX
+			r.resent = p.Arrival
+		}
 	}
 	r.fill(p)
 }

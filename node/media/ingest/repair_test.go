@@ -118,6 +118,27 @@ func TestRepair(t *testing.T) {
 	}
 }
 
+// At 3 % loss, RED leaves a packet missing about every 20 s. Holding its successors would interrupt the listeners for longer.
+func TestIsolatedLossIsNotAwaited(t *testing.T) {
+	const rtt = 80 * ms
+	for _, c := range []struct {
+		name        string
+		red         bool
+		every, lost time.Duration
+		want        uplinkResult
+	}{
+		{"isolated", true, 20 * time.Second, 40 * ms, uplinkResult{reordered: 5, requests: 5}},
+		{"recurring", true, 4 * time.Second, 40 * ms, uplinkResult{reordered: 1, requests: 25, heldMax: rtt}},
+		{"two packets", true, 20 * time.Second, 60 * ms, uplinkResult{reordered: 2, requests: 10, heldMax: rtt}},
+		{"without RED", false, 20 * time.Second, 20 * ms, uplinkResult{reordered: 1, requests: 5, heldMax: rtt}},
+	} {
+		u := uplink{c.red, true, rtt, func(now time.Duration) bool { return (now+c.every/2)%c.every < c.lost }}
+		if got := u.run(t, 5000); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
+
 func TestRedundantBlocks(t *testing.T) {
 	var got []Packet
 	r := Repairer{Out: PacketWriterFunc(func(p Packet) { got = append(got, p) })}
