@@ -45,7 +45,7 @@ $(WEB_CHECKED): $(WEB_PACKAGES) $(shell find node/web -name node_modules -prune 
 	@mkdir -p bin && touch $@
 
 release: $(WEB_CHECKED) ## Build reproducible archives, packages, SBOMs and checksums in dist/
-	cd tools/deploy && $(GO) run . -revision '$(REVISION)' -time $$(git log -1 --format=%ct)
+	cd tools/deploy && $(GO) run . -revision '$(REVISION)' -time $$(git log -1 --format=%ct) -platforms '$(PLATFORMS)'
 
 zones: ## Update the built-in time zone database from Debian's newest tzdata, or from TZDATA=/path/to/tzdata.zi
 	@set -e; d=$$(mktemp -d); trap 'rm -r $$d' EXIT; \

@@ -1,6 +1,5 @@
-// Command deploy makes a release: `make release`, which is `cd tools/deploy && go run . -revision R`. Into dist/ come, for each
-// platform, an archive of the binary with its licences and pages, and a list of what is in it (SBOM, CycloneDX); for Linux packages (deb, rpm);
-// the client for other people's pages, for npm; and the hashes of them all.
+// Command deploy builds a release in dist/. `make release` runs it. For each platform, it writes an archive with the binary, its licences
+// and the manual, and a CycloneDX SBOM. It also writes deb and RPM packages for Linux, the client's npm package, and the checksums.
 //
 // Its tests are those of deploy/: the container file, the compose file and the Helm chart, by the libraries of the tools that read them, and by
 // running the binary on what they hand it. It is a module of its own: these libraries need hundreds of others, and the versions that they choose
@@ -22,7 +21,7 @@ import (
 	"time"
 )
 
-// platforms are what the command is released for. Nodes for others run on Linux; elsewhere people speak, listen, watch, and try a mesh.
+// platforms are the targets of a full release.
 var platforms = []string{"linux/amd64", "linux/arm64", "darwin/amd64", "darwin/arm64", "windows/amd64", "windows/arm64"}
 
 func main() {
@@ -32,9 +31,20 @@ func main() {
 	flag.StringVar(&r.revision, "revision", r.revision, "the commit")
 	flag.Int64Var(&at, "time", 0, "of the files in the archives, in seconds since 1970: the commit's")
 	out := flag.String("out", filepath.Join("..", "..", "dist"), "folder to write to")
+	only := flag.String("platforms", "", "platforms to build, such as linux/amd64, separated by spaces; the default is all")
 	flag.Parse()
+	targets := strings.Fields(*only)
+	if len(targets) == 0 {
+		targets = platforms
+	}
+	for _, target := range targets {
+		if !slices.Contains(platforms, target) {
+			fmt.Fprintf(os.Stderr, "release: the platform %q is not one of %s\n", target, strings.Join(platforms, ", "))
+			os.Exit(2)
+		}
+	}
 	r.at = time.Unix(at, 0).UTC()
-	if err := r.write(*out, platforms); err != nil {
+	if err := r.write(*out, targets); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}

@@ -37,7 +37,7 @@ func (r release) commandPage(binary string) ([]byte, error) {
 	}
 	about, list, _ := strings.Cut(all, "\nUsage:\n")
 	var b strings.Builder
-	r.writeHeader(&b, "ROTUNDA", "1", "rotunda", "live audio rooms on a mesh of edge nodes")
+	r.writeHeader(&b, "ROTUNDA", "1", "rotunda", "live audio rooms on a mesh of nodes")
 	b.WriteString(".SH SYNOPSIS\n.B rotunda\n.I command\n[argument ...]\n.SH DESCRIPTION\n" + verbatim(about) + ".SH COMMANDS\n")
 	for _, m := range verb.FindAllStringSubmatch(list, -1) {
 		if m[1] == "help" {
