@@ -38,7 +38,7 @@ a copy, the node cancels the drain and accepts sessions again. With --force it s
 directory in that case.
 
   rotunda drain eu-west-1
-  rotunda drain eu-west-1 --deadline 10m --admin 127.0.0.1:9091
+  rotunda drain eu-west-1 --deadline 10m --admin 127.0.0.1:9090
   rotunda drain eu-west-1 --undo       # cancel the drain
   rotunda drain --self --deadline 2m   # drain the node at --admin, for example before its container stops
 

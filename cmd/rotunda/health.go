@@ -31,7 +31,7 @@ clients, which it does not while it starts or drains. Use the first form for liv
 for readiness probes and load balancers. The command needs no shell, so it works in minimal container images.
 
   rotunda health
-  rotunda health --ready --admin 127.0.0.1:9091
+  rotunda health --ready --admin 127.0.0.1:9090
 
 A node whose joins, mutes or audio are failing prints "unhealthy". That fails only the readiness check,
 and only if another node is healthy. A node whose link to another one loses audio prints "degraded", and passes.

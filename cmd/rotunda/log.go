@@ -185,10 +185,9 @@ keep working, so run it on one control node at a time.`,
 func newLogBackup(t *terminal) *cobra.Command {
 	var admin, out string
 	c := &cobra.Command{
-		Use:    "backup --out FILE",
-		Hidden: true,
-		Short:  "Back up the control log and the avatars while the mesh is running",
-		Args:   cobra.NoArgs,
+		Use:   "backup --out FILE",
+		Short: "Back up the control log and the avatars while the mesh is running",
+		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			node := adminOf(admin)
 			res, err := node.Send(c.Context(), http.MethodGet, "/v1/log/backup", nil, "")
@@ -240,9 +239,8 @@ func writeNew(name string, r io.Reader) (n int64, err error) {
 func newLogRestore(t *terminal) *cobra.Command {
 	var admin string
 	c := &cobra.Command{
-		Use:    "restore FILE|-",
-		Hidden: true,
-		Short:  "Restore a backup into an empty log and verify it",
+		Use:   "restore FILE|-",
+		Short: "Restore a backup into an empty log and verify it",
 		Long: `Restore a backup into an empty log and verify it. Every node loads the rooms from the backup and writes
 back any newer events that it still has. The command lists the parts of the backup that it skipped.
 

@@ -36,7 +36,7 @@ unreachable, isolated or not ready, or have listeners who receive no audio. For 
 their problems. Each node's problems follow the table, as "rotunda health" prints them there.
 
   rotunda members
-  rotunda members --admin 127.0.0.1:9091 --json`,
+  rotunda members --admin 127.0.0.1:9090 --json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var members []reportedMember
@@ -102,7 +102,7 @@ func newRooms(t *terminal) *cobra.Command {
 		Long: `List the rooms of a mesh, as seen by the node at --admin.
 
   rotunda rooms
-  rotunda rooms --admin 127.0.0.1:9091 --json
+  rotunda rooms --admin 127.0.0.1:9090 --json
   rotunda rooms end ROOM`,
 	}
 	c.AddCommand(newRoomsEnd(t))

@@ -18,7 +18,7 @@ func newRecordings(t *terminal) *cobra.Command {
 		Long: `Show which nodes hold each recording, and whether it is in the bucket.
 
   rotunda recordings list
-  rotunda recordings list --admin 127.0.0.1:9091 --json`,
+  rotunda recordings list --admin 127.0.0.1:9090 --json`,
 	}
 	list := &cobra.Command{
 		Use:   "list",

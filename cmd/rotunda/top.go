@@ -268,7 +268,7 @@ With the code that a listener has copied from "Can't hear?", show what they hear
 
   rotunda trace k3v9m2
   rotunda trace K7QM-2X9F
-  rotunda trace http://127.0.0.1:8080/r/k3v9m2 --admin 127.0.0.1:9091 --json
+  rotunda trace http://127.0.0.1:8080/r/k3v9m2 --admin 127.0.0.1:9090 --json
 
 Columns:
   AGE          age of the audio when it reaches the node, by the clocks of two nodes
