@@ -57,7 +57,7 @@ type View struct {
 	ErasedAt     *time.Time                        `json:"erasedAt,omitempty" doc:"When the room's names and text were erased."`
 	Audience     []Heads                           `json:"audience,omitempty" doc:"Up to 120 samples of the listener count. Visible to the host after the room has ended."`
 	Totals       *ViewTotals                       `json:"totals,omitempty" doc:"How many users attended, spoke and reacted. Visible to the host after the room has ended. Omitted if they were not counted."`
-	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room has a listener or several users on stage." example:"1520"`
+	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room is recorded, or has a listener or several users on stage." example:"1520"`
 
 	StandIn StandIn `json:"standIn,omitzero" required:"false" doc:"Set if the host has the role only because the owner was away or was removed."`
 
@@ -181,7 +181,7 @@ const viewTalkMax = 100
 // ViewTalk is how much of the room's time a person has had, whether on stage still or not.
 type ViewTalk struct {
 	Name         string  `json:"name,omitempty" doc:"The user's most recent name on stage." example:"Ada"`
-	SpokeSeconds Seconds `json:"spokeSeconds" doc:"The user's talk time, in seconds. Counted only while the room has a listener or several users on stage." example:"310"`
+	SpokeSeconds Seconds `json:"spokeSeconds" doc:"The user's talk time, in seconds. Counted only while the room is recorded, or has a listener or several users on stage." example:"310"`
 	Turns        int     `json:"turns" doc:"The number of turns that the user has had." example:"2"`
 	TurnSeconds  Seconds `json:"turnSeconds" doc:"The total length of the user's completed turns, in seconds." example:"240"`
 	Bot          bool    `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`

@@ -131,11 +131,12 @@ func (h *home) setEncoding(e room.Encoding) {
 const talkCountSpeakersMin = 2
 
 // updateMixing starts or stops mixing. Call it after anything that may change whether the program is needed. The
-// program is needed if it or a channel has subscribers, or if the room has at least talkCountSpeakersMin speakers.
+// program is needed if it or a channel has subscribers, or if the room is recorded or has at least talkCountSpeakersMin speakers.
 // Speakers hear each other without the program, but their talk time is counted from its frames. The caller holds h.mu.
 func (h *home) updateMixing() {
 	channels, changed := h.updateChannels()
-	wanted := !h.closed && (channels || h.pub.Wanted() || h.writes() && len(h.sources) >= talkCountSpeakersMin)
+	countsTalk := len(h.sources) >= talkCountSpeakersMin || len(h.sources) > 0 && h.recordTarget.Load() != nil
+	wanted := !h.closed && (channels || h.pub.Wanted() || h.writes() && countsTalk)
 	if wanted == h.mixing && !changed {
 		return
 	}

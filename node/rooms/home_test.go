@@ -134,6 +134,23 @@ func TestHomeCountsTalk(t *testing.T) {
 	}
 }
 
+// A host who records an episode alone has talk time too.
+func TestRecordedHomeCountsTalk(t *testing.T) {
+	a := startNode(t)
+	r := a.open("Alone")
+	a.speak(r, "ada", 440)
+	var h *home
+	a.eventually("the room has a home", func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if h = r.home; h != nil {
+			h.record(&recordingTarget{sink: func(time.Time, *desired.Pull, *rotunda.Frame, bool) {}})
+		}
+		return h != nil
+	})
+	a.eventually("a second is counted", func() bool { return h.takeTalk()["ada"] > 0 })
+}
+
 // Talk times are reported when the room ends or changes its home, even if no report is due.
 func TestRetiredHomeReportsTalk(t *testing.T) {
 	for name, over := range map[string]func(*testNode, *server){

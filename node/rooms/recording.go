@@ -72,6 +72,7 @@ func (h *home) record(t *recordingTarget) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.updateMixing()
 	h.updateSubscriptions()
 }
 
