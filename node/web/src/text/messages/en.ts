@@ -671,7 +671,7 @@ export default {
   keeping: {
     plays: "Plays: {number}",
     kept: "It stays for as long as it is published.",
-    publish: "Publish it to keep it longer, including your own voice.",
+    publish: "Publish it to keep it longer. Your own voice is then kept longer too.",
     keep: "Keep while published",
     consent: "It cannot stay longer, because these speakers agreed only to this period: {names}",
     full: "Your storage has no room to keep it longer. Unpublish another replay first.",

@@ -4,7 +4,6 @@ import { placeOfTime, type Recorded } from "../../client/core/recorded.ts";
 import { outermost, trimMin } from "../../client/core/timeline.ts";
 import type { View } from "../../client/core/view.ts";
 import "../../style/replay-edit.css";
-import { length } from "../../text/duration.ts";
 import { span, text } from "../../text/text.ts";
 import { descriptionMax, titleMax } from "../host/details.tsx";
 import { Dialog } from "../shared/dialog.tsx";
@@ -102,7 +101,7 @@ export function Cuts({ view, editor, recorded, play }: CutsProps): JSX.Element |
       <ol>
         {cuts.map((cut, i) => {
           const at = recorded ? Math.min(recorded.duration, placeOfTime(recorded, Date.parse(cut.from))) : 0;
-          const time = length((Date.parse(cut.until) - Date.parse(cut.from)) / 1000);
+          const time = span((Date.parse(cut.until) - Date.parse(cut.from)) / 1000);
           return (
             <li key={cut.from}>
               <button type="button" id={`cut-${i}`} class="replay-entry" disabled={!play} onClick={() => play?.(at - reviewSeconds)}>
