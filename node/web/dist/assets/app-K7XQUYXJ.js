@@ -1,0 +1,1 @@
+import"./chunk-GPK3QH3Z.js";

@@ -1,1 +1,0 @@
-import"./chunk-IDNEIR6P.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-DUHTOB4B.js";import"./chunk-AE25FVZ7.js";import"./chunk-AXM3Y67E.js";import"./chunk-SSEKP7DF.js";import"./chunk-TZIYWNHE.js";import"./chunk-T53DVRGG.js";import"./chunk-EKOV7CHT.js";import"./chunk-65BNN3XT.js";import"./chunk-IDNEIR6P.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-EVEUVLKL.js";import"./chunk-CVPHXYGD.js";import"./chunk-IDNEIR6P.js";export{a as notificationsOf};

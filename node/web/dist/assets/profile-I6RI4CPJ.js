@@ -1,1 +1,0 @@
-import{a}from"./chunk-OIQGQ4SY.js";import"./chunk-PCXD2NGD.js";import"./chunk-XGH6NBFY.js";import"./chunk-T53DVRGG.js";import"./chunk-EKOV7CHT.js";import"./chunk-EVEUVLKL.js";import"./chunk-CVPHXYGD.js";import"./chunk-H4HIF7UY.js";import"./chunk-65BNN3XT.js";import"./chunk-IDNEIR6P.js";export{a as ProfileSheet};
