@@ -36,7 +36,7 @@ func TestUplinkRepair(t *testing.T) {
 		send := func(i byte) {
 			h := rtp.Header{PayloadType: 63, Sequence: uint16(i), Timestamp: uint32(i) * rotunda.FrameTicks, SSRC: 77, Sources: new(rotunda.Sources)}
 			var head [rtp.HeaderMax]byte
-			payload := rtp.AppendRedundant(nil, 111, []rtp.Block{{Age: rotunda.FrameTicks, Payload: []byte{9 << 3, i - 1}}}, []byte{9 << 3, i})
+			payload := rtp.AppendRedundant(nil, 111, []rtp.Block{{Age: rotunda.FrameTicks, Payload: []byte{9 << 3, i - 1, 0}}}, []byte{9 << 3, i, 0})
 			b, err := m.own.RTP(make([]byte, 200), head[:h.Put(head[:])], payload, &m.hum)
 			if err != nil {
 				t.Fatal(err)
