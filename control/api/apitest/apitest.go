@@ -99,7 +99,8 @@ func Start(t testing.TB, cfg control.Config, log eventlog.Log) (*control.Control
 func Access(t testing.TB, c *control.Control, users *people.Store) *access.Registry {
 	registry := access.New(c, users)
 	var running sync.WaitGroup
-	ctx := t.Context() // a fuzz test forbids this call once its target runs
+	// A fuzz test forbids calls of Context once its target runs.
+	ctx := t.Context()
 	running.Go(func() { _ = registry.Run(ctx) }) // it has no errors
 	t.Cleanup(running.Wait)
 	return registry
