@@ -54,7 +54,7 @@ func typeCheck(t *testing.T, platform, module string, tests bool, pattern string
 		if strings.HasPrefix(p.PkgPath, "rotunda") && p.Types.Scope().Len() > 0 {
 			ours++
 		}
-		if p.Module != nil && p.Module.Main {
+		if p.Module != nil && p.Module.Dir == dir {
 			for _, e := range p.Errors {
 				t.Errorf("%s: %v", platform, e)
 			}
