@@ -3,6 +3,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { cpus } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const puppeteer = createRequire(new URL("../interop/", import.meta.url))("puppeteer-core");
@@ -19,6 +20,7 @@ function setPath(settings) {
 function launch(executablePath, sink) {
   const args = ["--no-sandbox", "--disable-background-networking", "--autoplay-policy=no-user-gesture-required", "--use-fake-ui-for-media-stream"];
   args.push(`--unsafely-treat-insecure-origin-as-secure=${node}`);
+  if (sink === "speaker" && !captures) args.push("--disable-audio-output"); // nobody listens there, and playback costs CPU time
   return puppeteer.launch({
     executablePath,
     args,
@@ -49,12 +51,28 @@ function replaceMicrophone() {
   };
 }
 
-/** @param {import("puppeteer-core").Browser} browser @param {{token?: string, name?: string}} options a user with a token speaks */
-async function join(browser, options, synthetic = true) {
+/** @param {import("puppeteer-core").Browser} browser */
+async function open(browser, synthetic = true) {
   const page = await (await browser.createBrowserContext()).newPage();
   await page.setBypassCSP(true);
   if (synthetic) await page.evaluateOnNewDocument(replaceMicrophone);
   await page.goto(`${node}/v1/door`);
+  return page;
+}
+
+/** waitUntilIdle returns after a quiet second. Chromium builds its own interface for each new window, which occupies two cores for ten seconds. */
+async function waitUntilIdle() {
+  const busyMs = () => cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys, 0);
+  for (let i = 0; i < 60; i++) {
+    const before = busyMs();
+    await sleep(1000);
+    if (busyMs() - before < 300) return;
+  }
+  throw new Error("the machine is not idle");
+}
+
+/** @param {import("puppeteer-core").Page} page @param {{token?: string, name?: string}} options a user with a token speaks */
+async function join(page, options) {
   const connect = async (url, options) => {
     const room = (await import("/client/v1.js")).connect(url, options);
     await room.listen();
@@ -63,7 +81,6 @@ async function join(browser, options, synthetic = true) {
     await room.speak();
   };
   await page.evaluate(connect, `${node}/r/${id}`, options);
-  return page;
 }
 
 /** @param {string} name */
@@ -81,12 +98,18 @@ async function load(wav) {
 
 setPath("");
 const [far, near] = await Promise.all([launch(`${work}/far-chromium`, "speaker"), launch(chromium, "listener")]);
+const [first, second, listener] = await Promise.all([
+  open(far, !captures),
+  !captures && open(far), // the echo canceller would hear this page
+  open(near),
+]);
+await waitUntilIdle();
 const { token } = await (await request("/v1/guests", "", { name: "Host" })).json();
 const { id } = await (await request("/v1/rooms", token, { title: "Sound", record: true })).json();
-const [first, second] = await Promise.all([
-  join(far, { token }, !captures),
-  !captures && join(far, speaker("guest")), // the echo canceller would hear this page
-  join(near, process.env.STAGE ? speaker("listener") : { name: "Listener" }),
+await Promise.all([
+  join(first, { token }),
+  second && join(second, speaker("guest")),
+  join(listener, process.env.STAGE ? speaker("listener") : { name: "Listener" }),
 ]);
 const tracks = Object.entries(captures ? {} : { first, second });
 const [seconds] = await Promise.all(tracks.map(([name, page]) => page.evaluate(load, readFileSync(`${work}/${name}.wav`, "base64"))));
