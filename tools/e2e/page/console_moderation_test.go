@@ -44,7 +44,8 @@ func (p *page) checkConsole(name string) {
 		p.run(fmt.Sprintf("setFont({font: %q, size: %d})", font.font, font.percent))
 		p.resize(s, small)
 		problems, err := chromedp.Run(p.ctx, chromedp.Evaluate[[]string](fmt.Sprintf(
-			`findProblems(%d, %d).concat(document.documentElement.scrollWidth > innerWidth ? ["the page scrolls sideways"] : [])`, s.width, s.height)))
+			`findProblems(%d, %d).then((found) => found.concat(document.documentElement.scrollWidth > innerWidth ? ["the page scrolls sideways"] : []))`,
+			s.width, s.height), chromedp.EvalAwaitPromise))
 		if err != nil || len(problems) > 0 {
 			p.t.Errorf("%s at %d × %d: %q (%v)", name, s.width, s.height, problems, err)
 		}

@@ -1,9 +1,10 @@
-// Layout checks that page_layout_test.go runs in the page.
+// Layout checks that layout_test.go runs in the page.
 (() => {
   const controls = "button, a[href], input, select, textarea, summary";
   const sheet = new CSSStyleSheet(); // the page's Content Security Policy forbids style elements
   document.adoptedStyleSheets.push(sheet);
   const nextTask = () => new Promise((done) => { const { port1, port2 } = new MessageChannel(); port1.onmessage = done; port2.postMessage(0); });
+  const painted = () => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)));
   const nameOf = (e) => `${e.tagName.toLowerCase()} "${(e.getAttribute("aria-label") || e.labels?.[0]?.textContent || e.textContent).trim().slice(0, 40)}"`;
 
   /** setLanguage switches the page's language, as if the user had changed it in another tab. */
@@ -23,13 +24,16 @@
   }
 
   /** coveredControls lists the controls whose center cannot be clicked. It scrolls them into view, except for those in the bottom bar. */
-  function coveredControls() {
+  async function coveredControls() {
     const found = [];
     const part = [...document.querySelectorAll("dialog[open]")].at(-1) ?? document;
     for (const control of part.querySelectorAll(controls)) {
       if (!control.checkVisibility({ visibilityProperty: true }) || control.getClientRects().length === 0) continue;
       let above = coveringElement(control);
       if (above && !control.closest(".dock, dialog")?.matches(".dock")) {
+        // The page measures its bottom bar in the next frame after a change.
+        const bar = document.querySelector(".dock, .player");
+        if (bar && bar.clientHeight !== parseInt(document.documentElement.style.getPropertyValue("--bottom-bar"))) await painted();
         control.scrollIntoView({ block: "center", inline: "center", behavior: "instant" });
         above = coveringElement(control);
       }
@@ -61,7 +65,7 @@
   };
 
   /** findProblems checks the current layout and returns a list of problems. */
-  window.findProblems = (width, height) => {
+  window.findProblems = async (width, height) => {
     scrollTo(0, 0);
     const problems = innerWidth === width && innerHeight === height ? [] : [`the viewport is ${innerWidth} × ${innerHeight}`];
     if (document.querySelector(".dock-row > .round") && !document.querySelector("dialog[open]")) {
@@ -71,7 +75,7 @@
     }
     const row = font.size === 100 && innerHeight >= 800 && [390, 1280].includes(innerWidth) ? countObscured() : 0;
     if (row > 0) problems.push(`${row} participants in the first row are covered by the bar`);
-    return [...problems, ...coveredControls()];
+    return [...problems, ...(await coveredControls())];
   };
 
   /** resetFont undoes setFont. */

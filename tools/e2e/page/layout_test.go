@@ -165,7 +165,7 @@ func (l *layoutChecker) checkCombinations(name string, nth, kinds int) {
 					continue
 				}
 				l.resize(s, small)
-				wrong, err := chromedp.Run(l.ctx, chromedp.Evaluate[[]string](fmt.Sprintf("findProblems(%d, %d)", s.width, s.height)))
+				wrong, err := chromedp.Run(l.ctx, chromedp.Evaluate[[]string](fmt.Sprintf("findProblems(%d, %d)", s.width, s.height), chromedp.EvalAwaitPromise))
 				if err != nil {
 					l.t.Fatal(err)
 				}

@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
+import { useBottomBar } from "../shared/bottom-bar.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { Cross, Pause, Play } from "../shared/icons.tsx";
 import { useLockScreen } from "../room/room.tsx";
@@ -15,6 +16,7 @@ export function Player(): JSX.Element | null {
 function Playing({ room, session }: { room: string; session: Session }): JSX.Element {
   const app = useApp();
   const { view, gone, joined, blocked } = useStore(session.shown);
+  const bar = useBottomBar();
   useLockScreen(session, room);
   const over = gone !== null || view?.state === "ended";
   useEffect(() => {
@@ -30,7 +32,7 @@ function Playing({ room, session }: { room: string; session: Session }): JSX.Ele
     if (!joined) session.join();
   };
   return (
-    <section class="player" aria-label={text.player.label}>
+    <section ref={bar} class="player" aria-label={text.player.label}>
       <button type="button" class="player-room" title={text.player.back({ title })} onClick={() => app.go(`/r/${room}`)}>
         <bdi class="player-title">{title}</bdi>
         <span class={`pill ${session.phase}`}>

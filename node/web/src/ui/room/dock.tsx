@@ -9,6 +9,7 @@ import { playsLive } from "../../client/media/player.ts";
 import type { Session } from "../../client/room/session.ts";
 import { count, text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
+import { useBottomBar } from "../shared/bottom-bar.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useApp, useBusy, useLater, useStore } from "../shared/hooks.ts";
 import { Check, Cross, Door, Hand, HandDown, Play, Share, Smile, Waveform } from "../shared/icons.tsx";
@@ -24,9 +25,10 @@ import { Wait } from "../shared/wait.tsx";
 export function Dock({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const { joined } = useStore(session.shown);
   const recorded = useLater(view.recording?.on === true, () => import("./chips.tsx"));
+  const bar = useBottomBar();
   const Controls = view.state === "scheduled" ? Scheduled : joined ? Inside : Join;
   return (
-    <section class="dock" aria-label={text.room.dock}>
+    <section ref={bar} class="dock" aria-label={text.room.dock}>
       {recorded && <recorded.Consent session={session} view={view} />}
       {recorded && <recorded.Unsent session={session} />}
       {view.captions && <Captions session={session} view={view} part="CaptionsPanel" />}

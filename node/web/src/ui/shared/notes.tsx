@@ -1,5 +1,4 @@
 import type { JSX } from "preact";
-import { useLayoutEffect, useState } from "preact/hooks";
 import type { SentReport } from "../../client/room/reports.ts";
 import { sentReports } from "../../client/room/reports.ts";
 import { text } from "../../text/text.ts";
@@ -10,15 +9,8 @@ export function Notes({ answers = false }: { answers?: boolean }): JSX.Element {
   const app = useApp();
   const { notes } = useStore(app.state);
   const { reports } = useStore(sentReports);
-  const [above, setAbove] = useState(0); // the height of the dock, which the notes must not cover
-  useLayoutEffect(() => {
-    const dock = document.querySelector(".dock, .player");
-    const observer = new ResizeObserver(() => setAbove(dock?.clientHeight ?? 0));
-    observer.observe(dock ?? document.body);
-    return () => observer.disconnect();
-  }, [notes, reports]);
   return (
-    <aside class="notes" aria-label={text.notes} style={{ "--above": `${above}px` }}>
+    <aside class="notes" aria-label={text.notes}>
       {answers && reports.length > 0 && <Answers reports={reports} />}
       {notes.map((note) => (
         <div key={note.id} class={note.trouble ? "note trouble" : "note"}>

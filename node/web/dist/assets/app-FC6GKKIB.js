@@ -1,0 +1,1 @@
+import"./chunk-AVRB36PD.js";

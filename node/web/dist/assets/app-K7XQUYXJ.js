@@ -1,1 +1,0 @@
-import"./chunk-GPK3QH3Z.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-GUBXAGYN.js";import"./chunk-AWHNH7W2.js";import"./chunk-B4FEHHOP.js";import"./chunk-SSEKP7DF.js";import"./chunk-6WWSYCIO.js";import"./chunk-5QT4O724.js";import"./chunk-F42WSFK4.js";import"./chunk-GRTXDSFY.js";import"./chunk-GPK3QH3Z.js";export{a as Create};

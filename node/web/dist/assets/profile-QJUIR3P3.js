@@ -1,1 +1,0 @@
-import{a}from"./chunk-AC44R7NR.js";import"./chunk-QFCV5Z62.js";import"./chunk-RWDEDU4W.js";import"./chunk-5QT4O724.js";import"./chunk-F42WSFK4.js";import"./chunk-FHJQUIZP.js";import"./chunk-THQNQNQI.js";import"./chunk-H4HIF7UY.js";import"./chunk-GRTXDSFY.js";import"./chunk-GPK3QH3Z.js";export{a as ProfileSheet};
