@@ -39,6 +39,10 @@ func (p *page) noErrors() {
 	}
 }
 
+// logNotes copies the page's notes to its console. They explain many failures, but disappear before a test gives up.
+const logNotes = `new MutationObserver((changes) => changes.flatMap((change) => [...change.addedNodes])
+	.forEach((node) => node.matches?.(".note") && console.info("note:", node.textContent))).observe(document, {childList: true, subtree: true})`
+
 // openBrowser opens a window with a new profile, whose microphone plays the WAV file. It starts a separate browser only
 // if there are options.
 func openBrowser(t *testing.T, who, microphone string, more ...chromedp.ExecAllocatorOption) *page {
@@ -68,6 +72,7 @@ func openBrowser(t *testing.T, who, microphone string, more ...chromedp.ExecAllo
 		<-silent
 	})
 	p.first(translatorScript)
+	p.first(logNotes)
 	p.show(phone, "light")
 	return p
 }
