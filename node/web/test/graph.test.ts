@@ -38,6 +38,7 @@ class Browser {
   download: "works" | "fails" | "hangs" = "works";
   downloads = 0;
   userAgent = "X11";
+  format = {}; // of the microphone
   speed = 1; // of the audio clock
   framesPerPoll = pollMs / 20;
   decibels = 0;
@@ -52,7 +53,7 @@ class Browser {
   readonly mediaDevices = {
     getUserMedia: async ({ audio }: { audio: MediaTrackConstraints }) => {
       const open = this.tracks.find(({ live, settings }) => live && settings.echoCancellation === audio.echoCancellation);
-      return { getAudioTracks: () => [new Track(open?.settings ?? audio)] };
+      return { getAudioTracks: () => [new Track(open?.settings ?? { ...audio, ...this.format })] };
     },
   };
 
@@ -110,6 +111,22 @@ async function start(t: TestContext, sound: Sound, quirks: Partial<Browser> = {}
 }
 
 describe("the noise filter", () => {
+  test("starts a worklet if the worker fails, but not if the machine is too busy to start the worker", async (t) => {
+    const workers: EventTarget[] = [];
+    const Worker = new Proxy(Object, {
+      construct: () => workers[workers.push(Object.assign(new EventTarget(), { postMessage: inert(), terminate: inert() })) - 1]!,
+    });
+    Object.assign(globalThis, { Worker, MediaStreamTrackGenerator: inert(), origin: "null" });
+    t.after(() => Reflect.deleteProperty(globalThis, "MediaStreamTrackGenerator"));
+    const { play, path } = await start(t, usual, { format: { sampleRate: 48000, channelCount: 1 } });
+    await play(20, pause);
+    assert.deepEqual([workers.length, browser.report, path()], [1, undefined, "filtered track"]);
+    await play(6, pause);
+    workers[1]!.dispatchEvent(new Event("error"));
+    await play(2, pause);
+    assert.equal(path(), "raw graph");
+  });
+
   const faults: Record<string, () => unknown> = {
     "Web Audio is suspended": () => (browser.context.state = "suspended"),
     "the audio thread stalls": () => (browser.speed = 0),

@@ -62,6 +62,7 @@ export class World {
   switchedOff = false; // the headset's mute switch
   stalled = false; // the audio thread
   #stalledMs = 0;
+  suspended = false; // the audio context, for example while its output device starts
   latency = 0; // of the requests that read the clock
   capturing = true;
   otherSpeaks = false;
@@ -151,7 +152,7 @@ export class World {
       await new Promise(setImmediate);
       this.#now += stepMs;
       this.#uptime += stepMs;
-      if (this.stalled) this.#stalledMs += stepMs;
+      if (this.stalled || this.suspended) this.#stalledMs += stepMs;
       if (this.#now - this.#reachable > 8_000) for (const each of this.#connections) each.fail();
       if (this.online) this.#reachable = this.#now;
       mock.timers.tick(stepMs);
@@ -248,11 +249,13 @@ export class World {
     const classOf = (create: (options: never) => object) => new Proxy(Object, { construct: (_, [options]) => create(options as never) });
     const getFloatTimeDomainData = (to: Float32Array) => to.fill(this.switchedOff ? 0 : 0.0002, -1024);
     const createMediaStreamDestination = (tracks = [(this.#mixed = new Track())]) => ({ stream: { getAudioTracks: () => tracks } });
-    const context = { state: "running", sampleRate: 4000, createAnalyser: () => ({ getFloatTimeDomainData }), createMediaStreamDestination };
+    const context = { sampleRate: 4000, createAnalyser: () => ({ getFloatTimeDomainData }), createMediaStreamDestination };
+    const state = () => (this.suspended ? "suspended" : "running");
+    const currentTime = () => (this.#uptime - this.#stalledMs) / 1000;
     Object.defineProperty(globalThis, "navigator", { configurable: true, value: { mediaDevices: { getUserMedia }, userAgent: "" } });
     Object.assign(globalThis, ...["window", "document", "Audio", "MediaStream", "GainNode", "DynamicsCompressorNode"].map((name) => ({ [name]: inert() })), {
       RTCPeerConnection: classOf(() => this.#peer()),
-      AudioContext: classOf(() => inert(Object.defineProperty({ ...context }, "currentTime", { get: () => (this.#uptime - this.#stalledMs) / 1000 }))),
+      AudioContext: classOf(() => inert(Object.defineProperties({ ...context }, { state: { get: state }, currentTime: { get: currentTime } }))),
       AudioEncoder: Encoder,
       MediaStreamTrackProcessor: classOf(({ track }: { track: Track }) => ({
         readable: new ReadableStream({ start: (reader) => void (track.reader = reader), cancel: () => (track.reader = undefined) }),

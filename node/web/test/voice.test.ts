@@ -209,3 +209,19 @@ test("a file continues after a stall of the audio thread, and ends with an error
   assert.deepEqual(await stall(14_000), [true, 0]);
   assert.deepEqual(await stall(16_000), [false, 1]);
 });
+
+test("a file waits for an audio device that is slow to start, and fails if the device never starts", async () => {
+  const world = await onAir();
+  const start = async (ms: number) => {
+    world.suspended = true;
+    await world.pass(400);
+    world.play();
+    await world.pass(ms);
+    assert.equal(world.file.audible, false);
+    world.suspended = false;
+    await world.pass(2_000);
+    return [world.file.audible, world.errors.map(String)];
+  };
+  assert.deepEqual(await start(10_000), [true, []]);
+  assert.deepEqual(await start(17_000), [false, ["Error: stopped"]]);
+});

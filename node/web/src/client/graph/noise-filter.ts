@@ -40,7 +40,9 @@ export class NoiseFilter {
     if (!WebAssembly.validate(model)) throw new Error("the response is not the model");
     const url = new URL(NOISE_THREAD, import.meta.url);
     const start = async (open: typeof openWorker) => new NoiseFilter(await open(context, url)).#start(model);
-    return direct ? start(openWorker).catch(() => start(openWorklet)) : start(openWorklet);
+    if (!direct) return start(openWorklet);
+    // A worklet replaces only a worker that failed. If the machine is too busy for a worker, starting a worklet would stall the whole graph.
+    return start(openWorker).catch((error: Error) => (error.name === "TimeoutError" ? Promise.reject(error) : start(openWorklet)));
   }
 
   private constructor(thread: Thread) {
@@ -71,13 +73,13 @@ export class NoiseFilter {
   #start(model: ArrayBuffer): Promise<NoiseFilter> {
     const { port } = this.thread;
     return new Promise((resolve, reject) => {
-      const fail = () => {
+      const fail = (name: "TimeoutError" | "OperationError") => {
         clearTimeout(timer);
         this.close();
-        reject(new Error("the model did not start"));
+        reject(new DOMException("the model did not start", name));
       };
-      const timer = setTimeout(fail, startMs);
-      port.addEventListener("error", fail);
+      const timer = setTimeout(() => fail("TimeoutError"), startMs);
+      port.addEventListener("error", () => fail("OperationError"));
       port.addEventListener("message", (event) => {
         this.#clock = (event as MessageEvent<number>).data;
         clearTimeout(timer);

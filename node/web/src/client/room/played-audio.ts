@@ -8,7 +8,7 @@ import { PlayError } from "../graph/sources.ts";
 import type { Session } from "./session.ts";
 import { sleep } from "./sleep.ts";
 
-/** How long a start may wait for the connection or the room. */
+/** How long a start may wait for the connection, the audio device or the room. */
 const startMs = 15_000;
 /** How long the browser may suspend the audio thread before playback ends, and how long a busy machine may stall it. */
 const [suspendedMs, stalledMs] = [3_000, 15_000];
@@ -80,6 +80,7 @@ export class PlayedAudio {
       void sleep(drainMs, signal).then(() => this.stop());
     };
     graph.context.resume().catch(() => undefined);
+    if (!(await this.#until(() => graph.running, "stopped"))) return;
     const branch = new PlayedBranch(graph, this.source.connect(graph.context, ended), !this.source.audible);
     const allowed = () => shown.value.playing && !this.#mutedInRoom && moderates(this.#session.role);
     const unsubscribe = shown.subscribe(() => this.state.value.started && !allowed() && this.#stopped.abort());
@@ -104,11 +105,11 @@ export class PlayedAudio {
     return this.#session.shown.value.view?.participants[this.#session.me ?? ""]?.muted !== false;
   }
 
-  /** until waits for a condition. It returns false if the user stops the audio or the microphone first. */
-  async #until(holds: () => boolean): Promise<boolean> {
+  /** until waits for a condition. It returns false if the user stops the audio or the microphone first, and throws timeout after startMs. */
+  async #until(holds: () => boolean, timeout: PlayError["reason"] = "offline"): Promise<boolean> {
     const { signal } = this.#stopped;
     for (const deadline = Date.now() + startMs; !signal.aborted && this.#session.shown.value.microphone === "on"; await sleep(pollMs, signal)) {
-      if (Date.now() > deadline) throw new PlayError("offline");
+      if (Date.now() > deadline) throw new PlayError(timeout);
       if (holds()) return true;
     }
     return false;

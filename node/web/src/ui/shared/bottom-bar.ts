@@ -5,7 +5,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
  * useBottomBar returns a ref for the bar at the bottom of the screen, and keeps its height in the CSS property --bottom-bar. The styles
  * use it to keep notes and the focused control above the bar, whose height depends on its contents and on the user's font size.
  */
-export function useBottomBar(): RefObject<HTMLElement> {
+export function useBottomBar(): RefObject<HTMLElement | null> {
   const bar = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
     const { style } = document.documentElement;

@@ -1,1 +1,0 @@
-import"./chunk-AVRB36PD.js";

@@ -1,0 +1,1 @@
+import"./chunk-LKEKGI62.js";

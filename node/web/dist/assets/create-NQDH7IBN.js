@@ -1,1 +1,0 @@
-import{a}from"./chunk-2VFGE3DI.js";import"./chunk-EWCMLEE7.js";import"./chunk-FZKRD3DZ.js";import"./chunk-SSEKP7DF.js";import"./chunk-A4L53AUX.js";import"./chunk-W2D4KL3W.js";import"./chunk-RNYE6OZQ.js";import"./chunk-MX54SOYL.js";import"./chunk-AVRB36PD.js";export{a as Create};

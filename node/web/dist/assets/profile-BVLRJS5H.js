@@ -1,1 +1,0 @@
-import{a}from"./chunk-S5GSTH75.js";import"./chunk-NQZXA5Y5.js";import"./chunk-TZJIGCIM.js";import"./chunk-W2D4KL3W.js";import"./chunk-RNYE6OZQ.js";import"./chunk-SRXFBRZN.js";import"./chunk-5V2OM5ZS.js";import"./chunk-H4HIF7UY.js";import"./chunk-MX54SOYL.js";import"./chunk-AVRB36PD.js";export{a as ProfileSheet};
