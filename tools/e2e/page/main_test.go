@@ -46,8 +46,8 @@ var long = []string{
 	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",
 }
 
-// alone lists the tests of the noise filter's model, which a busy machine turns off.
-var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox"}
+// alone lists the tests of the noise filter's model, which a busy machine turns off, and of tab capture, which drops samples on one.
+var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox", "TestPagePlaysATab"}
 
 func TestMain(m *testing.M) {
 	defer closeShared()
