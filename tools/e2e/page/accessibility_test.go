@@ -90,8 +90,6 @@ func (p *page) key(keys string) {
 func (p *page) tabTo(name string) {
 	p.t.Helper()
 	const focused = `(e => e && e !== document.body ? (e.getAttribute("aria-label") || (e.labels?.[0] ?? e).innerText || "").trim() : "")(document.activeElement)`
-	const seen = `(e => { const r = e.getBoundingClientRect(), s = getComputedStyle(e), at = document.elementFromPoint(r.left + r.width / 2, r.top + Math.min(r.height / 2, 20));
-		return s.outlineStyle !== "none" && parseFloat(s.outlineWidth) >= 2 && (e.contains(at) || at?.contains(e)) })(document.activeElement)`
 	for range 60 {
 		p.key(kb.Tab)
 		label, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](focused))
@@ -101,13 +99,32 @@ func (p *page) tabTo(name string) {
 		if !strings.Contains(label, name) {
 			continue
 		}
-		if ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](seen)); err != nil || !ok {
-			p.t.Errorf("%s: the focus on %q cannot be seen (%v)", p.who, name, err)
-		}
+		p.showsFocus(name)
 		return
 	}
 	p.t.Fatalf("%s: the Tab key does not lead to %q; the page says:\n%s", p.who, name, p.textNow())
 }
+
+// showsFocus checks that the focused control has an outline and that nothing covers it.
+func (p *page) showsFocus(name string) {
+	p.t.Helper()
+	const problem = `(e => {
+		const r = e.getBoundingClientRect(), s = getComputedStyle(e), at = document.elementFromPoint(r.left + r.width / 2, r.top + Math.min(r.height / 2, 20));
+		if (s.outlineStyle === "none" || parseFloat(s.outlineWidth) < 2) return "it has no outline";
+		return e.contains(at) || at?.contains(e) ? "" : "at y = " + r.top + ", it is covered by " + (at?.cloneNode().outerHTML ?? "the edge of the screen");
+	})(document.activeElement)`
+	if found, err := chromedp.Run(p.ctx, chromedp.Evaluate[string](problem)); err != nil || found != "" {
+		p.t.Errorf("%s: the focus on %q cannot be seen: %s (%v)", p.who, name, found, err)
+	}
+}
+
+// slowDeviceList makes enumerateDevices wait until the test calls listDevices.
+const slowDeviceList = `(() => {
+	const devices = navigator.mediaDevices, list = devices.enumerateDevices.bind(devices), { promise, resolve } = Promise.withResolvers();
+	devices.enumerateDevices = () => promise.then(list);
+	window.listDevices = resolve;
+	return true;
+})()`
 
 // holdKey holds the space bar down, or lets it go.
 func (p *page) holdKey(down bool) {
@@ -155,9 +172,14 @@ func TestPageKeyboardOnly(t *testing.T) {
 	bob.key("m")
 	ada.hearsNothing()
 
+	// A late list of devices must not push the focused control out of view.
+	bob.run(slowDeviceList)
 	bob.tabTo("Microphone settings")
 	bob.key(kb.Enter)
 	bob.tabTo("Push to talk")
+	bob.run(`listDevices(), true`)
+	bob.until("lists the devices", `[...document.querySelectorAll("select[name=device], select[name=speaker]")].filter(e => e.length > 1).length === 2`, e2e.Patience)
+	bob.showsFocus("Push to talk")
 	bob.key(" ")
 	bob.key(kb.Escape)
 	bob.sees("Hold to talk")

@@ -12,8 +12,8 @@ interface Props {
   capturing?: boolean;
 }
 
-/** DeviceChoice selects the microphone or the loudspeaker. It shows nothing if the browser lists none. */
-export function DeviceChoice({ session, of, capturing }: Props): JSX.Element | null {
+/** DeviceChoice selects the microphone or the loudspeaker. It appears before the browser lists the devices, so that the controls below it do not move. */
+export function DeviceChoice({ session, of, capturing }: Props): JSX.Element {
   const app = useApp();
   const { settings, microphone } = useStore(session.shown);
   const [devices, setDevices] = useState<MediaDeviceInfo[]>([]);
@@ -33,7 +33,6 @@ export function DeviceChoice({ session, of, capturing }: Props): JSX.Element | n
     keepSettings(next);
     void app.attempt(() => session.configure(next));
   };
-  if (devices.length === 0) return null;
   const label = of === "device" ? text.mic.device : text.mic.speaker;
   return (
     <label class="field">
