@@ -1,0 +1,1 @@
+import"./chunk-YQZJV3KV.js";

@@ -1,1 +1,0 @@
-import"./chunk-LKEKGI62.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-XKYXKZOA.js";import"./chunk-7EOMKR2B.js";import"./chunk-FKWFVVIB.js";import"./chunk-SSEKP7DF.js";import"./chunk-ADOHWAS3.js";import"./chunk-RVVFRRWZ.js";import"./chunk-F6QESVGR.js";import"./chunk-ECQQNL5X.js";import"./chunk-LKEKGI62.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-LJK5S7NK.js";import"./chunk-EUG6WEMS.js";import"./chunk-XWXT4ZGT.js";import"./chunk-RVVFRRWZ.js";import"./chunk-F6QESVGR.js";import"./chunk-MG4GLN4D.js";import"./chunk-SWDQ4BNB.js";import"./chunk-H4HIF7UY.js";import"./chunk-ECQQNL5X.js";import"./chunk-LKEKGI62.js";export{a as ProfileSheet};
