@@ -57,13 +57,14 @@ type speaker struct {
 	placed     bool   // the speaker is one of the loudest
 	lost       int64  // frames that are missing before the newest one that is done
 	spoke      int64  // index of the last frame with a voice
+	spokeSlot  int64  // its slot
 	loud       float64
 
 	track *track // nil unless the speaker was recently decoded
 }
 
 func newSpeaker(ssrc rotunda.SSRC, interpreter bool) *speaker {
-	return &speaker{ssrc: ssrc, interpreter: interpreter, offset: longAgo, spoke: longAgo}
+	return &speaker{ssrc: ssrc, interpreter: interpreter, offset: longAgo, spoke: longAgo, spokeSlot: longAgo}
 }
 
 // enqueue stores a copy of a frame. It reports false if a later one is already done.
@@ -113,7 +114,7 @@ func (s *speaker) pop() {
 		s.loud -= float64(max(1, in.index-s.last().index)) * loudFall
 	}
 	if s.loud, s.lost = max(s.loud, in.loudness()), s.missing(); in.voice {
-		s.spoke = in.index
+		s.spoke, s.spokeSlot = in.index, in.index+s.offset
 	}
 	if len(in.payload) > 2 {
 		s.background = in.level

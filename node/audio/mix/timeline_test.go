@@ -231,3 +231,28 @@ func TestSoftOnsetAfterDTXIsHeard(t *testing.T) {
 		}
 	}
 }
+
+// The pause after a stall absorbs the delay. It keeps 200 ms even if the sender has omitted its packets.
+func TestShortenedPauseSeparatesWords(t *testing.T) {
+	m := tap(mix.Options{}, opus.Codecs())
+	m.Add(1)
+	var seq rotunda.Seq
+	say := func(from, to int, notBefore time.Duration) {
+		for i := from; i < to; i++ {
+			now := start.Add(max(notBefore, rotunda.DurationOf(i*frame)))
+			for seq > 0 && m.Next().Before(now) {
+				m.Tick(m.Next())
+			}
+			seq++
+			m.Push(now, 1, &rotunda.Frame{Seq: seq, Timestamp: uint32(i * frame), Level: 20, Payload: []byte{0xf8, 1, byte(i)}})
+		}
+	}
+	say(0, 10, 0)
+	say(10, 110, 2200*time.Millisecond)
+	before := m.frames[len(m.frames)-1]
+	say(140, 141, 0)
+	after := m.frames[len(m.frames)-1]
+	if pause := rotunda.DurationOf(after.Timestamp-before.Timestamp) - rotunda.FrameDuration; after.Payload[2] != 140 || pause != 200*time.Millisecond {
+		t.Errorf("frame %d follows a pause of %v, want frame 140 after 200ms", after.Payload[2], pause)
+	}
+}
