@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -401,5 +402,19 @@ func TestReorderedPacketsAreWritten(t *testing.T) {
 	}
 	if pages, _ := line.cut(now.Add(lateWait)); !bytes.HasSuffix(pages, []byte("Hp0Hp1Hp2Hp3HHp5")) {
 		t.Errorf("got %q, want the packets in order and an empty frame for the lost one", pages)
+	}
+}
+
+// Overdue speech is concealed for half a second. Digital silence follows then, or at once after a quiet packet.
+func TestOverdueSpeechIsConcealed(t *testing.T) {
+	for level, concealed := range map[uint8]int{20: 25, quietLevel: 0} {
+		now := time.Unix(1, 0)
+		line := timeline{pages: opus.NewPages(1, 0), unpadded: true}
+		line.begin(now)
+		line.add(now, 0, level, []byte("Hp0"))
+		want := "Hp0" + strings.Repeat("H", concealed) + string(silencePacket)
+		if pages, _ := line.cut(now.Add(time.Second)); !bytes.Contains(pages, []byte(want)) {
+			t.Errorf("after a packet at -%d dBov, got %q, want %d empty frames and then silence", level, pages, concealed)
+		}
 	}
 }

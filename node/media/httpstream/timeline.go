@@ -33,6 +33,8 @@ const (
 	reorderMax = 5 * rotunda.ClockRate
 	// concealMax is the longest gap, in ticks, that is left to the player's packet loss concealment.
 	concealMax = 3 * rotunda.FrameTicks
+	// bridgeMax is for how many ticks overdue speech is concealed. After digital silence, the decoder would fade in the late packets.
+	bridgeMax = rotunda.ClockRate / 2
 )
 
 // silencePacket is an Opus packet with 20 ms of digital silence.
@@ -113,7 +115,8 @@ func (t *timeline) conceal(now time.Time, missing int64) {
 func (t *timeline) writeSilence(now time.Time, ticks int64, ahead time.Duration) (written int64) {
 	for ; written <= ticks-rotunda.FrameTicks && t.ahead(now)+rotunda.FrameDuration <= ahead; written += rotunda.FrameTicks {
 		b := silencePacket
-		if info, _ := packet.Parse([]byte{t.toc &^ 3}); t.dtx && info.FrameTicks == rotunda.FrameTicks {
+		bridges := t.known && !t.quiet && t.silence+written < bridgeMax
+		if info, _ := packet.Parse([]byte{t.toc &^ 3}); (t.dtx || bridges) && info.FrameTicks == rotunda.FrameTicks {
 			b = []byte{t.toc &^ 3}
 		}
 		t.put(b, rotunda.FrameTicks)
