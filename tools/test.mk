@@ -181,7 +181,7 @@ fuzz: ## Run every fuzz target for FUZZTIME, starting from the corpus in testdat
 	    echo "$$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1x $$pkg; \
 	  done; done
 
-drill: build packages ## Play four outages against Prometheus and the alert rules (15 minutes); use an idle machine
+drill: build packages ## Check the alert rules against four simulated outages (15 minutes); use an idle machine
 	@cd tools && $(GO) test -tags drill -c -o ../bin/drill.test ./e2e/system
 	cd tools/e2e/system && E2E_INSIDE=1 GOMAXPROCS=1 ../../apart ../../../bin/drill.test \
 	  -test.v -test.run '^TestOutageDrill$$' -test.parallel 4 -test.timeout 25m

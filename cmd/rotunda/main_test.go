@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"crypto/ed25519"
+	"log"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -29,8 +30,11 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Setenv(beRotunda, "1") // for the processes that tests start
-	if replayed, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64); err == nil {
-		testSeed = replayed
+	if text := os.Getenv("ROTUNDA_SEED"); text != "" {
+		var err error
+		if testSeed, err = strconv.ParseUint(text, 10, 64); err != nil {
+			log.Fatalf("ROTUNDA_SEED is %q, want a non-negative integer", text)
+		}
 	}
 	for _, name := range []string{"ROTUNDA_THOROUGH", "ROTUNDA_SEED", "ROTUNDA_BROWSER"} {
 		os.Unsetenv(name) // a node would reject it as an unknown setting

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -34,9 +35,9 @@ func TestSecondDay(t *testing.T) {
 	if !runIsolated(t) {
 		return
 	}
-	seed, err := strconv.ParseUint(os.Getenv("ROTUNDA_SEED"), 10, 64)
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ROTUNDA_SEED"), fmt.Sprint(rand.Uint64())), 10, 64)
 	if err != nil {
-		seed = rand.Uint64()
+		t.Fatalf("ROTUNDA_SEED: %v", err)
 	}
 	t.Logf("ROTUNDA_SEED=%d", seed)
 	t.Setenv("ROTUNDA_SEED", "") // a node refuses unknown variables
