@@ -136,7 +136,7 @@ func (c *heardCase) speak(t *testing.T) {
 	time.Sleep(c.phase)
 	c.guest = s.guest.Say(s.room, meshtest.LowVoice, c.length+tail, c.habits)
 	t.Logf("the guest's voice starts at %s", c.guest.Time(0).Format("15:04:05.000"))
-	time.Sleep(c.length + deliveredWithin)
+	time.Sleep(c.length + min(c.habits.Stall, ingest.LiveMax) + deliveredWithin) // live outputs play the end of a stall late
 	c.late = int(s.home.Metric("rotunda_mix_late_frames_total"))
 	c.outputs = s.finish()
 }
@@ -148,7 +148,7 @@ func (c *heardCase) check(t *testing.T, o output) {
 		guest.Missing = withoutShortened(guest.Missing)
 	}
 	if o.index == nil {
-		guest.Missing = c.withoutLate(t, guest.Missing)
+		guest.Missing, guest.Repeated = c.withoutLate(t, c.withoutSplit(guest.Missing)), c.withoutSplit(guest.Repeated)
 	} else {
 		wantOnTime(t, "guest", guest, c.guest, o.index, c.habits)
 	}
@@ -175,6 +175,16 @@ func withoutShortened(missing meshtest.Numbers) (rest meshtest.Numbers) {
 		}
 	}
 	return rest
+}
+
+// withoutSplit removes the two symbols around the start of a stall, if the node re-encodes the packets. The encoder's delay puts a part of
+// each into the frame after the gap, where the checker finds the first one again or misses the second.
+func (c *heardCase) withoutSplit(symbols meshtest.Numbers) meshtest.Numbers {
+	h, first := c.habits, int(c.habits.At/rotunda.FrameDuration)
+	if h.Stall == 0 || h.Packet == 0 || h.Packet >= rotunda.FrameDuration {
+		return symbols
+	}
+	return slices.DeleteFunc(symbols, func(n int) bool { return n == first-1 || n == first })
 }
 
 // withoutLate removes the missing frames that were delayed on their way to the node, and checks that the home counted them.
