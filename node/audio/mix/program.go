@@ -21,8 +21,8 @@ const (
 
 	// A listener's decoder loses its state where the mix ends and SILK packets resume. So a voice that has been alone for
 	// aloneMin slots is forwarded again at a packet gapDepth dB below its peak, or else after aloneMax slots.
-	// An unvoiced packet needs little of that state, so unvoicedDepth is enough for it.
-	aloneMin, aloneMax, gapDepth, unvoicedDepth = 8, 50, 25, 18
+	// An unvoiced packet needs little of that state, so unvoicedDepth is enough for it, and any depth after unvoicedAfter slots.
+	aloneMin, unvoicedAfter, aloneMax, gapDepth, unvoicedDepth = 8, 25, 50, 25, 18
 	// Crosstalk stays mixed, because each switch is slightly audible. It begins when more slots have overlapped than a remark has.
 	// That count falls by overlapFall in each other slot.
 	crosstalk, overlapMax, overlapFall = 30, 40, .25
@@ -198,6 +198,9 @@ func (m *Mixer) forwards(lead *speaker) bool {
 	}
 	depth := float64(gapDepth)
 	if t := lead.track; !in.celt && t != nil && t.decoder != nil && !t.decoder.Predicted() {
+		if m.alone >= unvoicedAfter {
+			return true
+		}
 		depth = unvoicedDepth
 	}
 	return !in.voice || in.loudness() <= lead.loud-depth || m.alone >= aloneMax

@@ -151,7 +151,8 @@ func (m *Mixer) waits(slot int64, overdue time.Duration) bool {
 // ready returns the speaker's next frame for the program, or nil. It discards the frames that nobody is to hear.
 func (m *Mixer) ready(s *speaker, full bool) *input {
 	for in := s.head(); in != nil; in = s.head() {
-		if s.missing() > 0 && !full && !m.forwardsOnly(s) && m.waitUntil(s.path.latest(in.index-1)+slack) {
+		due := s.speaking(in.index) && in.index+s.offset == m.cursor // the mix has concealed the missing frames, so waiting would shift the voice
+		if s.missing() > 0 && !due && !full && !m.forwardsOnly(s) && m.waitUntil(s.path.latest(in.index-1)+slack) {
 			return nil // the frames may have been reordered
 		}
 		stale := len(in.payload) <= 2 && s.path.arrived > s.path.latest(in.index+s.delay)+slack // it would enlarge the listeners' buffers

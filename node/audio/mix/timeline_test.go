@@ -76,7 +76,7 @@ func TestProgramIsTheSumOfItsSources(t *testing.T) {
 			voice.Fill(remarks[at+i : at+i+frame/4])
 		}
 	}
-	seed.Each(t, 4, 200, func(t *testing.T, seed uint64) {
+	check := func(t *testing.T, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		ms := func(most int) time.Duration { return time.Duration(1+r.IntN(most)) * time.Millisecond }
 		lossEvery := 2200*time.Millisecond + ms(200)
@@ -103,7 +103,10 @@ func TestProgramIsTheSumOfItsSources(t *testing.T) {
 		if t.Logf("the error is %.1f dB below the speech; %+v", ratio, h.mixer.Stats()); ratio < 18 || h.mixer.Stats().Late > 3 {
 			t.Error("want 18 dB, and no late frames after the start")
 		}
-	})
+	}
+	seed.Each(t, 4, 200, check)
+	t.Run("loss while the remark is queued", func(t *testing.T) { check(t, 11) })
+	t.Run("loud packet a second after the remark", func(t *testing.T) { check(t, 57) })
 }
 
 // The encoder's delay differs between its modes. Mixed audio must have the position of forwarded audio in all of them.
