@@ -81,6 +81,9 @@ func (c *comparer) compareRoom(ctx context.Context, id rotunda.RoomID) (settled 
 		return false, err
 	}
 	if len(outdated) > 0 {
+		if room.Unlisted { // other nodes learn of a lost withdrawal only from holders, so this node registers even without audio
+			_ = c.cfg.Copied(ctx, id) // the next comparison retries
+		}
 		c.restoreWithdrawals(ctx, id, room)
 	}
 	own, err := c.recorders.listSegments(id)

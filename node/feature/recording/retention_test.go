@@ -131,6 +131,22 @@ func TestWithdrawalOfAnEarlierVersion(t *testing.T) {
 	c.expectHeld(other)
 }
 
+// Only b has seen a withdrawal, which deleted all its audio. The restored log lists neither the withdrawal nor b, and holder c is gone for good.
+func TestUnlistedNodePassesOnAWithdrawal(t *testing.T) {
+	c := newCluster(t, "a", "b", "c")
+	c.speak(1, "a", "c")
+	other := c.speak(2, "a")
+	backup := c.log.clone()
+	c.speak(1, "b")
+	c.withdraw(1)
+	c.maintain("b")
+	delete(c.stores, "c")
+	c.log = backup
+	c.log.ended = true
+	c.maintain("b", "a")
+	c.expectHeld(other)
+}
+
 // history drives a cluster through random failures and tracks which frames have consent.
 type history struct {
 	*cluster
