@@ -34,10 +34,11 @@ export function DeviceChoice({ session, of, capturing }: Props): JSX.Element {
     void app.attempt(() => session.configure(next));
   };
   const label = of === "device" ? text.mic.device : text.mic.speaker;
+  const selected = devices.some(({ deviceId }) => deviceId === settings[of]) ? settings[of] : "";
   return (
     <label class="field">
       <span>{label}</span>
-      <select name={of} value={settings[of]} onChange={(event) => choose(event.currentTarget.value)}>
+      <select name={of} value={selected} onChange={(event) => choose(event.currentTarget.value)}>
         <option value="">{text.mic.usual}</option>
         {devices.map((device) => (
           <option key={device.deviceId} value={device.deviceId}>
