@@ -21,7 +21,7 @@ const (
 
 	// A listener's decoder loses its state where the mix ends and SILK packets resume. So a voice that has been alone for
 	// aloneMin slots is forwarded again at a packet gapDepth dB below its peak, or else after aloneMax slots.
-	// An unvoiced packet needs little of that state, so unvoicedDepth is enough for it, and any depth after unvoicedAfter slots.
+	// An unvoiced packet needs little of that state, so unvoicedDepth is enough for it. After unvoicedAfter slots, its level is ignored.
 	aloneMin, unvoicedAfter, aloneMax, gapDepth, unvoicedDepth = 8, 25, 50, 25, 18
 	// Crosstalk stays mixed, because each switch is slightly audible. It begins when more slots have overlapped than a remark has.
 	// That count falls by overlapFall in each other slot.

@@ -189,7 +189,7 @@ func (m *Mixer) place(s *speaker) bool {
 	if in.voice || !pauses { // late speech is delayed, never dropped
 		offset = max(offset, m.cursor-in.index)
 	}
-	if in.voice && pauses { // a shortened pause still separates the words, also if DTX has sent nothing in it
+	if in.voice && pauses { // a shortened pause still separates the words, even if the sender omitted its packets (DTX)
 		offset = max(offset, s.spokeSlot+hangover+1-in.index)
 	}
 	if offset != s.offset {

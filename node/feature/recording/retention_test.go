@@ -131,8 +131,8 @@ func TestWithdrawalOfAnEarlierVersion(t *testing.T) {
 	c.expectHeld(other)
 }
 
-// Only b has seen a withdrawal, which deleted all its audio. The restored log lists neither the withdrawal nor b, and holder c is gone for good.
-func TestUnlistedNodePassesOnAWithdrawal(t *testing.T) {
+// Only b has seen a withdrawal, which deleted all its audio. The restored log lists neither the withdrawal nor b, and holder c is permanently lost.
+func TestUnlistedNodePropagatesWithdrawal(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	c.speak(1, "a", "c")
 	other := c.speak(2, "a")

@@ -33,7 +33,8 @@ const (
 	reorderMax = 5 * rotunda.ClockRate
 	// concealMax is the longest gap, in ticks, that is left to the player's packet loss concealment.
 	concealMax = 3 * rotunda.FrameTicks
-	// bridgeMax is for how many ticks overdue speech is concealed. After digital silence, the decoder would fade in the late packets.
+	// bridgeMax is the longest time, in ticks, for which overdue speech is concealed. After digital silence, the decoder would
+	// fade in the late packets.
 	bridgeMax = rotunda.ClockRate / 2
 )
 
