@@ -1,1 +1,0 @@
-import"./chunk-YQZJV3KV.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-L2VX4YFX.js";import"./chunk-Z3CUAT2D.js";import"./chunk-WX3DTRM6.js";import"./chunk-SSEKP7DF.js";import"./chunk-2BAZTTON.js";import"./chunk-T54MFELT.js";import"./chunk-67YT6GXZ.js";import"./chunk-B3HCY3ET.js";import"./chunk-YQZJV3KV.js";export{a as Create};

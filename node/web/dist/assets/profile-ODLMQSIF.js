@@ -1,1 +1,0 @@
-import{a}from"./chunk-RS43ZHIO.js";import"./chunk-OX7DU3H7.js";import"./chunk-KC6D6GS5.js";import"./chunk-T54MFELT.js";import"./chunk-67YT6GXZ.js";import"./chunk-4DE3NPCL.js";import"./chunk-274X5JCE.js";import"./chunk-H4HIF7UY.js";import"./chunk-B3HCY3ET.js";import"./chunk-YQZJV3KV.js";export{a as ProfileSheet};
