@@ -178,3 +178,20 @@ func BenchmarkProgram(b *testing.B) {
 		p.Frame(now, 1, f)
 	}
 }
+
+// Regular bursts, as from an encoder with long packets, cause only one gap. Long or isolated stalls cause one each.
+func TestRegularBurstsAreNotGaps(t *testing.T) {
+	for _, c := range []struct {
+		every, stall time.Duration
+		gaps         uint64
+	}{{120 * ms, 100 * ms, 1}, {200 * ms, 180 * ms, 1}, {400 * ms, 380 * ms, 9}, {2 * time.Second, 100 * ms, 9}} {
+		p := NewProgram(0, 0)
+		for i := range 10 * c.every / rotunda.FrameDuration {
+			at := i * rotunda.FrameDuration
+			p.Frame(start.Add(max(at, at.Truncate(c.every)+c.stall)), 1, fr(int(i+1), uint32(i)*rotunda.FrameTicks))
+		}
+		if got := p.Stats().Gaps; got != c.gaps {
+			t.Errorf("stalls of %v every %v: %d gaps, want %d", c.stall, c.every, got, c.gaps)
+		}
+	}
+}

@@ -46,6 +46,9 @@ const (
 	stallMin    = 2 * rotunda.FrameDuration // a frame that comes this much behind its time leaves a player without audio
 )
 
+// A jitter buffer adapts to stalls of up to burstMax that recur within burstsWithin, as they do with an encoder's long packets.
+const burstMax, burstsWithin = 200 * time.Millisecond, time.Second
+
 // rewriter makes one RTP stream out of the frames of one source after another.
 type rewriter struct {
 	seq    uint16 // RTP sequence number of the newest packet
@@ -60,6 +63,8 @@ type rewriter struct {
 	sent   bool        // anything was ever sent
 	paused bool        // nobody took the source since the newest frame
 	gap    time.Duration
+
+	stalled time.Time // when the last stall ended
 }
 
 // detach ends the source: the next frame begins another one.
@@ -111,7 +116,10 @@ func (r *rewriter) forward(now time.Time, f *rotunda.Frame, ahead int64) (afterS
 		r.gap = missing
 	}
 	if stall := now.Sub(r.at) - audio; stall >= stallMin {
-		r.gap = max(r.gap, stall)
+		if stall > burstMax || now.Sub(r.stalled) > burstsWithin {
+			r.gap = max(r.gap, stall)
+		}
+		r.stalled = now
 	}
 	afterSilence = ahead == 1 && audio > 3*rotunda.FrameDuration // the longest packet of the mesh is 60 ms
 	r.seq += uint16(ahead)
