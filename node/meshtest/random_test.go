@@ -78,6 +78,8 @@ func runRandomFaults(t *testing.T, seed uint64) {
 	start(t.Context(), func(ctx context.Context, r *rand.Rand) { c.speak(ctx, r, c.host) })
 	start(ctx, c.retitle)
 	var speakers []rotunda.SSRC
+	var lastRequests []func()
+	moderating, stopModerating := context.WithCancel(ctx)
 	for i := range 2 {
 		u := c.at(c.host).Guest(fmt.Sprint("speaker", i))
 		u.JoinStage(c.room, c.host)
@@ -86,7 +88,8 @@ func runRandomFaults(t *testing.T, seed uint64) {
 		ssrc := v.Participants[u.User].SSRC
 		speakers = append(speakers, ssrc)
 		start(ctx, func(ctx context.Context, r *rand.Rand) { c.speak(ctx, r, u) })
-		start(ctx, func(ctx context.Context, r *rand.Rand) { c.moderate(ctx, r, u, ssrc) })
+		start(moderating, func(ctx context.Context, r *rand.Rand) { c.moderate(ctx, r, u, ssrc) })
+		lastRequests = append(lastRequests, func() { c.demote(ctx, u, ssrc, c.nodes[0]) })
 	}
 	for _, n := range c.nodes {
 		u := n.Guest("listener-" + string(n.ID))
@@ -95,7 +98,13 @@ func runRandomFaults(t *testing.T, seed uint64) {
 
 	c.runFaults(m, random)
 	healthy := time.Now().Add(healthyWithin)
-	c.observe(m, faultKind{}, recoverWithin+15*time.Second)
+	c.observe(m, faultKind{}, recoverWithin+5*time.Second)
+	stopModerating()
+	c.observe(m, faultKind{}, requestTimeout)
+	for _, demote := range lastRequests { // every history has a restriction to check, also if the random ones were brief
+		demote()
+	}
+	c.observe(m, faultKind{}, 5*time.Second)
 	stop()
 	end := time.Now()
 	time.Sleep(requestTimeout)
@@ -229,12 +238,18 @@ func (c *crowd) moderate(ctx context.Context, r *rand.Rand, u *User, ssrc rotund
 		case unmute:
 			c.call(ctx, q, u, n, http.MethodDelete, path+"/mute", nil)
 		case demote:
-			c.call(ctx, q, c.host, n, http.MethodPut, path+"/role", map[string]rotunda.Role{"role": rotunda.Listener})
+			c.demote(ctx, u, ssrc, n)
 		case promote:
 			c.call(ctx, q, u, n, http.MethodPost, "/requests", struct{}{})
 			c.call(ctx, q, c.host, n, http.MethodPost, "/requests/"+string(u.User)+"/approve", struct{}{})
 		}
 	}
+}
+
+// demote makes the host move a speaker to the audience.
+func (c *crowd) demote(ctx context.Context, u *User, ssrc rotunda.SSRC, n *Node) {
+	role := map[string]rotunda.Role{"role": rotunda.Listener}
+	c.call(ctx, request{action: demote, ssrc: ssrc}, c.host, n, http.MethodPut, "/participants/"+string(u.User)+"/role", role)
 }
 
 // speak sends audio until ctx ends. It connects to a random node, with new habits, whenever its session has ended.
