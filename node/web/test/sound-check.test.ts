@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { destinationOf, transferOf } from "../src/client/core/account.ts";
 import { judge } from "../src/client/core/sound-check.ts";
-import { inWebView } from "../src/client/media/abilities.ts";
+import { inWebView } from "../src/client/media/platform.ts";
 
 const rate = 48_000;
 

@@ -1,5 +1,5 @@
 import { Problem, Said } from "../client/core/problem.ts";
-import { inWebView } from "../client/media/abilities.ts";
+import { inWebView } from "../client/media/platform.ts";
 import { locale, text } from "./text.ts";
 
 /** explain returns a translated message for an error. A node's own messages are meant for programs and logs. */

@@ -1,3 +1,5 @@
+import { isMobile } from "./platform.ts";
+
 /** What browsers do to a voice before it is sent. All three off is right for music, and for measuring. */
 export interface Filters {
   echo: boolean;
@@ -15,9 +17,7 @@ export interface Sound {
 
 /** usesModel reports whether the model should remove the noise. It is untested on phones and tablets, so there the user must choose it. */
 export function usesModel({ filters, music }: Sound): boolean {
-  const { userAgent, maxTouchPoints } = navigator;
-  const mobile = /Android|Mobile/.test(userAgent) || (/Mac/.test(userAgent) && maxTouchPoints > 1);
-  return filters.noise && !music && (filters.model ?? !mobile);
+  return filters.noise && !music && (filters.model ?? !isMobile());
 }
 
 /** capture asks the person for a microphone. It rejects with a DOMException where there is none or it is refused. */

@@ -1,3 +1,5 @@
+import { isApple } from "./platform.ts";
+
 /**
  * The number of audio tracks that a speaker receives. Speakers get the loudest other speakers on separate tracks, which
  * avoids the mixer's delay.
@@ -57,7 +59,7 @@ export class Output {
       this.#open = new AbortController();
       const session = (navigator as { audioSession?: AudioSession }).audioSession;
       session?.addEventListener("statechange", () => this.interrupted(session.state === "interrupted"), { signal: this.#open.signal });
-      if (navigator.vendor.startsWith("Apple") && !session?.state) this.#resumeAfterCalls(this.#open.signal);
+      if (isApple() && !session?.state) this.#resumeAfterCalls(this.#open.signal);
       // A browser may pause the elements of a page that it freezes.
       for (const type of ["freeze", "resume"]) document.addEventListener(type, () => this.interrupted(type === "freeze"), { signal: this.#open.signal });
       for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element(unused.pop()), this.#open));

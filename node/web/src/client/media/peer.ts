@@ -16,11 +16,6 @@ const relayMs = 8_000;
 /** Whether the last connection needed a relay. The next one then uses relays from the start. */
 let needsRelay = false;
 
-/** hasWebRTC reports whether the browser supports WebRTC. Lockdown Mode on iPhones and Tor Browser disable it. */
-export function hasWebRTC(): boolean {
-  return "RTCPeerConnection" in globalThis;
-}
-
 /** openPeer creates a connection that bundles all tracks on one transport. */
 export function openPeer(): RTCPeerConnection {
   return new RTCPeerConnection({ bundlePolicy: "max-bundle" });

@@ -9,7 +9,8 @@ import { Reconnector } from "../room/reconnector.ts";
 import { sleep } from "../room/sleep.ts";
 import type { Aside } from "./output.ts";
 import { Output } from "./output.ts";
-import { hasWebRTC, ended, negotiate, openPeer } from "./peer.ts";
+import { ended, negotiate, openPeer } from "./peer.ts";
+import { hasWebRTC, playsFiles, playsLive } from "./platform.ts";
 
 /** A listener receives the room's mix on one track. */
 export const listenerTracks = 1;
@@ -397,14 +398,4 @@ export class Player {
       if (await this.approach(base, "failed")) return recovered?.(base);
     }
   }
-}
-
-/** playsLive reports whether the browser can play a live room in any way. */
-export function playsLive(): boolean {
-  return hasWebRTC() || playsFiles();
-}
-
-/** playsFiles reports whether the browser plays Ogg Opus. */
-export function playsFiles(): boolean {
-  return document.createElement("audio").canPlayType('audio/ogg; codecs="opus"') !== "";
 }

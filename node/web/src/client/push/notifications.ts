@@ -1,6 +1,7 @@
 import type { Identity } from "../core/api.ts";
 import { Problem } from "../core/problem.ts";
 import { Store } from "../core/store.ts";
+import { inIOSTab } from "../media/platform.ts";
 import { showFollowing } from "../room/following.ts";
 import { hasStorage } from "../room/storage.ts";
 import type { Following, PushApi } from "./api.ts";
@@ -64,8 +65,7 @@ export class Notifications {
       this.#service = undefined;
       throw error;
     });
-    const iosTab = (navigator as { standalone?: boolean }).standalone === false && navigator.maxTouchPoints > 0;
-    return obstacleOf({ ...service, origin: location.origin, secure: isSecureContext, iosTab, permission: permission() });
+    return obstacleOf({ ...service, origin: location.origin, secure: isSecureContext, iosTab: inIOSTab(), permission: permission() });
   }
 
   /** request asks for permission if that is the only obstacle, and returns the obstacle that remains. Call it during a tap. */

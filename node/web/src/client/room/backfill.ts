@@ -2,7 +2,7 @@
 import { assignment } from "../core/interpretation.ts";
 import type { Problem } from "../core/problem.ts";
 import type { Schema } from "../core/schema.ts";
-import { keepsSentAudio } from "../media/abilities.ts";
+import { keepsSentAudio } from "../media/platform.ts";
 import type { SentPacket } from "../media/sent-audio.ts";
 import { keptMs, SentAudio } from "../media/sent-audio.ts";
 import type { SessionContext } from "./session-state.ts";

@@ -7,7 +7,7 @@ import { beginsTurn, isNext, onStage, place } from "../core/view.ts";
 import { Absence, isOpen, sleepMs } from "../core/voice.ts";
 import type { Sound } from "../media/capture.ts";
 import { Microphone } from "../media/microphone.ts";
-import { hasWebRTC } from "../media/peer.ts";
+import { hasWebRTC } from "../media/platform.ts";
 import type { Player } from "../media/player.ts";
 import type { SessionContext, SessionOptions } from "./session-state.ts";
 import { isMuted, voiceOf } from "./session-state.ts";

@@ -11,7 +11,7 @@ import { Store } from "../core/store.ts";
 import type { Change, Role, View } from "../core/view.ts";
 import { named, onStage, roleOf } from "../core/view.ts";
 import { speakerTracks } from "../media/output.ts";
-import { hasWebRTC } from "../media/peer.ts";
+import { hasWebRTC } from "../media/platform.ts";
 import { listenerTracks, Player } from "../media/player.ts";
 import { Activity } from "./activity.ts";
 import { feed } from "./feed.ts";

@@ -2,7 +2,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Recorded, Span } from "../../client/core/recorded.ts";
 import { current, cutOut, moved, stepSeconds, trimMin, trimTo } from "../../client/core/timeline.ts";
-import { setsVolume } from "../../client/media/abilities.ts";
+import { setsVolume } from "../../client/media/platform.ts";
 import { count, span, text } from "../../text/text.ts";
 import { icon, Pause, Play } from "../shared/icons.tsx";
 import { type Playback, speeds } from "./playback.ts";

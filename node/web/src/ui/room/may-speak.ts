@@ -1,6 +1,5 @@
-import { inWebView } from "../../client/media/abilities.ts";
 import { capture } from "../../client/media/capture.ts";
-import { hasWebRTC } from "../../client/media/peer.ts";
+import { hasWebRTC, inWebView } from "../../client/media/platform.ts";
 import type { Sheet } from "./menu.tsx";
 
 /**

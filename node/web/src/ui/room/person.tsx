@@ -3,7 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 import { isGuest } from "../../client/core/api.ts";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
-import { setsVolume } from "../../client/media/abilities.ts";
+import { setsVolume } from "../../client/media/platform.ts";
 import { following } from "../../client/room/following.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";

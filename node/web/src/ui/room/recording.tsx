@@ -5,7 +5,7 @@ import { assignment } from "../../client/core/interpretation.ts";
 import { isPrivate } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import { moderates, onStage } from "../../client/core/view.ts";
-import { keepsSentAudio } from "../../client/media/abilities.ts";
+import { keepsSentAudio } from "../../client/media/platform.ts";
 import { playsFrames } from "../../client/media/frame-sink.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/recorded.css";
