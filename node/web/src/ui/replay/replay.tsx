@@ -1,8 +1,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { matchLanguage } from "../../client/core/interpretation.ts";
-import type { RecordingFormat } from "../../client/core/page-api.ts";
-import { isPrivate, linkOf } from "../../client/core/place.ts";
+import { linkOf } from "../../client/core/place.ts";
 import { lacksPassage, momentOf, passageOf, type Recorded } from "../../client/core/recorded.ts";
 import { hasChapters, placed, trimMin } from "../../client/core/timeline.ts";
 import type { View } from "../../client/core/view.ts";
@@ -13,7 +12,7 @@ import { length } from "../../text/duration.ts";
 import { bothNames } from "../../text/language-name.ts";
 import { day, span, text } from "../../text/text.ts";
 import { About } from "../shared/about.tsx";
-import { useDownloadToken } from "./download-token.ts";
+import { formats, useFile } from "./files.ts";
 import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
 import { useApp, useBusy, useCopy, useLater, useStore } from "../shared/hooks.ts";
 import { Back, Share, Sliders } from "../shared/icons.tsx";
@@ -177,33 +176,6 @@ function Unavailable({ failure, editor, retry, children }: UnavailableProps): JS
       {children}
     </div>
   );
-}
-
-const types: Record<RecordingFormat, string> = { opus: "audio/ogg; codecs=opus", m4a: 'audio/mp4; codecs="opus"', mp3: "audio/mpeg" };
-/** The formats that this browser plays, the preferred one first. */
-const formats = (Object.keys(types) as RecordingFormat[]).filter((format) => document.createElement("audio").canPlayType(types[format]) !== "");
-
-interface Files {
-  sources: string[] | null; // for the player; null while they wait for a token
-  download: string | null;
-  mp3: (query?: string) => string | null; // query is that of a passage's link
-}
-
-/** useFile returns the URLs of a recording's files. */
-function useFile(session: Session, room: string, recorded: Recorded, edition: number, language: string): Files {
-  const app = useApp();
-  const { door } = useStore(app.state);
-  const restricted = recorded.access === "private" || door?.guests === false;
-  const guarded = restricted || isPrivate(room); // a private room's invitation link may be enough
-  const token = useDownloadToken(session, guarded);
-  const url = (credential: string | boolean, as?: RecordingFormat) => app.apiIn(room).recording(room, credential, edition, as, language);
-  return {
-    // The user's own token is the last resort, for a node that does not accept the download token. Links never contain it.
-    sources: token === undefined ? null : formats.flatMap((format) => [url(token || guarded, format), url(guarded, format)]),
-    download: token || !restricted ? url(token ?? "") : null,
-    // The URL always has the parameter edition.
-    mp3: (query = "") => (recorded.mp3 && (token || !restricted) ? url(token ?? "", "mp3") + query.replace("?", "&") : null),
-  };
 }
 
 interface RecordingProps {
