@@ -80,9 +80,20 @@ func (l library) export(ctx context.Context, s *room.State, language string, tag
 	if write == nil || format == FormatMP3 && encoder == "" {
 		return RecordedFile{}, errors.ErrUnsupported
 	}
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", exportVersion, encoder, tags))
-	f, err := l.store.Derived(ctx, s.ID, language, fmt.Sprintf("%x%s", sum[:8], format), write)
+	f, err := l.store.Derived(ctx, s.ID, language, exportName(encoder, tags, format), write)
 	return l.store.builder.download(s.ID, f, err)
+}
+
+// HasMP3 implements files.
+func (l library) HasMP3(ctx context.Context, s *room.State, language string) bool {
+	tags, err := l.tags(ctx, s, language)
+	return err == nil && l.store.builder.hasDerived(ctx, s.ID, language, exportName(mp3Encoder(ctx), tags, FormatMP3))
+}
+
+// exportName returns the name under which an exported file is cached.
+func exportName(encoder string, tags podcast.Tags, format AudioFormat) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", exportVersion, encoder, tags))
+	return fmt.Sprintf("%x%s", sum[:8], format)
 }
 
 // ffmpegProbe caches mp3Encoder's result for the process.

@@ -192,7 +192,7 @@ func (b *builder) derived(ctx context.Context, id rotunda.RoomID, language, name
 		return nil, err
 	}
 	defer base.Close()
-	stem := base.Name() + "+" + digest(name)
+	stem := derivedStem(base, name)
 	if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
 		return f, err
 	}
@@ -205,6 +205,19 @@ func (b *builder) derived(ctx context.Context, id rotunda.RoomID, language, name
 	}, func() { src.Close() })
 	return await(ctx, built)
 }
+
+// hasDerived reports whether the cache has a derived file.
+func (b *builder) hasDerived(ctx context.Context, id rotunda.RoomID, language, name string) bool {
+	base, err := b.file(ctx, id, language)
+	if err != nil {
+		return false
+	}
+	defer base.Close()
+	f, err := openCached(derivedStem(base, name))
+	return err == nil && f.Close() == nil
+}
+
+func derivedStem(base *os.File, name string) string { return base.Name() + "+" + digest(name) }
 
 // built is the outcome of building a cached file.
 type built struct {

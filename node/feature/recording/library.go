@@ -21,6 +21,8 @@ type files interface {
 	// Export returns the recording of an ended room as an audio file with metadata tags, and a name for the file. The
 	// error wraps errors.ErrUnsupported if this node cannot produce the format.
 	Export(ctx context.Context, s *room.State, language string, format AudioFormat) (f RecordedFile, name string, err error)
+	// HasMP3 reports whether Export would return the MP3 file without encoding it.
+	HasMP3(ctx context.Context, s *room.State, language string) bool
 	// Index describes the recording's content.
 	Index(ctx context.Context, id rotunda.RoomID, language string) (RecordedIndex, error)
 	// Speakers returns the speakers who have a separate track. An interpreter maps to a language, and others to "".

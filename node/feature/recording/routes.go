@@ -129,6 +129,8 @@ type (
 
 		MP3 bool `json:"mp3,omitempty" doc:"Whether this node can make MP3 files." example:"true"`
 
+		MP3Ready bool `json:"mp3Ready,omitempty" doc:"Whether this node can send the MP3 file at once, because it has already encoded it." example:"true"`
+
 		Gaps []recordingGap `json:"gaps,omitempty" nullable:"false" doc:"The periods in which a speaker was live, but an outage kept every node from recording them."`
 
 		Uploads []recordingUpload `json:"uploads,omitempty" nullable:"false" doc:"The passages that were not heard live. Only the owner receives them."`
@@ -327,6 +329,7 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 	}
 	return &recordingBody{
 		MP3:         mp3Encoder(ctx) != "",
+		MP3Ready:    a.files.HasMP3(ctx, s, channel),
 		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps, Uploads: ownUploads(ctx, s, index),
 		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: a.expiry(s), Access: accesses[edition.Access],
 		Cut: edition.Trimmed(), Complete: index.Complete && len(gaps) == 0, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),

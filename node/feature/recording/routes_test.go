@@ -39,6 +39,8 @@ func (s *fakeRecordings) Export(_ context.Context, _ *room.State, _ string, form
 	return RecordedFile{File: f, ETag: "abc", Complete: true}, "Ebbe & Flüt" + string(format), err
 }
 
+func (s *fakeRecordings) HasMP3(context.Context, *room.State, string) bool { return false }
+
 func (s *fakeRecordings) Index(context.Context, rotunda.RoomID, string) (RecordedIndex, error) {
 	return RecordedIndex{Index: Index{Began: s.began, Skips: s.skips, Length: time.Minute, Turns: []Turn{
 		{SSRC: s.ada, From: time.Second, Until: 2500 * time.Millisecond}, {SSRC: s.ada + 1, Until: time.Second},

@@ -114,7 +114,9 @@ func TestRecordingSurvivesNodeLoss(t *testing.T) {
 		}
 		wantEveryPacket(t, recordedPackets(t, room, survivors...), recordedPackets(t, room, m.Nodes()...)[0], 500)
 
-		ada.Expect(http.StatusOK, "PATCH", api.RoomPath(room, "/recording"), `{"access":"public"}`)
+		index := api.RoomPath(room, "/recording")
+		meshtest.WantText(t, "the index before any MP3 file is made", ada.Expect(http.StatusOK, "GET", index, ""), false, `"mp3Ready"`)
+		ada.Expect(http.StatusOK, "PATCH", index, `{"access":"public"}`)
 		files := api.RoomPath(room, "/recording/files/")
 		m.Await("Ada's feed lists the room", func() bool {
 			return strings.Contains(ada.Request("GET", "/feeds/"+string(ada.User)+".xml", "").Body, files)
@@ -135,6 +137,7 @@ func TestRecordingSurvivesNodeLoss(t *testing.T) {
 				t.Errorf("%s has %d bytes, want audio with a title and a chapter", name, len(file))
 			}
 		}
+		meshtest.WantText(t, "the index", ada.Expect(http.StatusOK, "GET", index, ""), noFFmpeg == nil, `"mp3Ready":true`)
 	})
 }
 

@@ -167,7 +167,7 @@ volume?.addEventListener("input", () => room?.setVolume(volume.valueAsNumber));
 languages.onChange((language) => room?.setLanguage(language));
 if (shown === "ended") {
   const recorded = document.querySelector("audio");
-  if (recorded) attachReplay(recorded, node.of(id), languages, says.unsupported);
+  if (recorded) void attachReplay(recorded, node.of(id), languages, says.unsupported);
 } else setInterval(() => void poll(), pollMs);
 // The page does not say whether the room has captions or interpretation, and a user who needs them should not wait for the first poll.
 if (shown === "live")

@@ -1,13 +1,13 @@
 import type { RecordingFormat } from "../../client/core/page-api.ts";
 import { isPrivate } from "../../client/core/place.ts";
 import type { Recorded } from "../../client/core/recorded.ts";
+import { replayFormats } from "../../client/media/replay-formats.ts";
 import type { Session } from "../../client/room/session.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { useDownloadToken } from "./download-token.ts";
 
-const types: Record<RecordingFormat, string> = { opus: "audio/ogg; codecs=opus", m4a: 'audio/mp4; codecs="opus"', mp3: "audio/mpeg" };
-/** The formats that this browser plays, the preferred one first. */
-export const formats = (Object.keys(types) as RecordingFormat[]).filter((format) => document.createElement("audio").canPlayType(types[format]) !== "");
+/** The formats that this browser plays. */
+export const formats = replayFormats();
 
 interface Files {
   sources: string[] | null; // for the player; null while they wait for a token
@@ -25,7 +25,7 @@ export function useFile(session: Session, room: string, recorded: Recorded, edit
   const url = (credential: string | boolean, as?: RecordingFormat) => app.apiIn(room).recording(room, credential, edition, as, language);
   return {
     // The user's own token is the last resort, for a node that does not accept the download token. Links never contain it.
-    sources: token === undefined ? null : formats.flatMap((format) => [url(token || guarded, format), url(guarded, format)]),
+    sources: token === undefined ? null : replayFormats(recorded.mp3Ready).flatMap((format) => [url(token || guarded, format), url(guarded, format)]),
     download: token || !restricted ? url(token ?? "") : null,
     // The URL always has the parameter edition.
     mp3: (query = "") => (recorded.mp3 && (token || !restricted) ? url(token ?? "", "mp3") + query.replace("?", "&") : null),
