@@ -24,10 +24,11 @@ export class PlayedBranch {
     this.#graph = graph;
     this.#source = source;
     this.#level = new PlayedLevel(context.sampleRate);
-    this.#tap = new Tap(context, source);
+    const stereo = downmix(context, source);
+    this.#tap = new Tap(context, stereo);
     this.#gain = new GainNode(context, { gain: 10 ** ((this.#level.gain - makeup) / 20) });
     this.#limiter = new DynamicsCompressorNode(context, { threshold: -6, knee: 0, ratio: 20, attack: 0.002 });
-    source.connect(this.#gain).connect(this.#limiter);
+    stereo.connect(this.#gain).connect(this.#limiter);
     if (monitor) this.#limiter.connect(context.destination);
     this.#unmix = graph.mix(this.#limiter);
   }
@@ -47,4 +48,18 @@ export class PlayedBranch {
     this.#source.disconnect();
     this.#limiter.disconnect();
   }
+}
+
+/**
+ * downmix returns a stereo mix of any layout. Web Audio mixes only mono, quad and 5.1, and otherwise keeps the first channels. The
+ * other layouts begin with left, right and centre too, so they are read as 5.1. The last two channels of 7.1 are added separately.
+ */
+function downmix(context: AudioContext, source: AudioNode): AudioNode {
+  const layout = (channelCount: number, gain = 1) => new GainNode(context, { channelCount, channelCountMode: "explicit", gain });
+  const stereo = source.connect(layout(6)).connect(layout(2));
+  const channels = source.connect(context.createChannelSplitter(8));
+  const sides = context.createChannelMerger(2);
+  for (const side of [0, 1]) channels.connect(sides, 6 + side, side);
+  sides.connect(layout(2, Math.SQRT1_2)).connect(stereo);
+  return stereo;
 }
