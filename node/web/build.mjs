@@ -17,7 +17,7 @@ const here = import.meta.dirname;
 const dist = path.resolve(process.argv[2] ?? path.join(here, "dist"));
 
 /** The most that the client for other pages may take, compressed. TestPageBudget limits our own page. */
-const clientMax = 33_000;
+const clientMax = 35_000;
 
 // Only the default directory is emptied, so a mistyped argument cannot delete anything.
 if (process.argv[2] === undefined) await rm(dist, { recursive: true, force: true });

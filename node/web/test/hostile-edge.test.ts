@@ -49,7 +49,7 @@ class Visit {
     };
     const getUserMedia = async () => {
       this.captures++;
-      const track = inert(Object.defineProperty({ stop: () => enable(false) }, "enabled", { set: enable }));
+      const track = inert(Object.defineProperty({ muted: false, stop: () => enable(false) }, "enabled", { set: enable }));
       return { getAudioTracks: () => [track], getTracks: () => [track] };
     };
     const RTCPeerConnection = function () {

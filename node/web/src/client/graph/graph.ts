@@ -2,6 +2,7 @@
 import { meter } from "../core/level.ts";
 import { appendLatest, Tracker } from "../core/loudness.ts";
 import { Pace } from "../core/pace.ts";
+import { isFirefox } from "../media/platform.ts";
 import { NoiseFilter } from "./noise-filter.ts";
 import { Tap } from "./tap.ts";
 
@@ -53,8 +54,8 @@ export class Graph {
 
   /** The constructor throws if the browser has no Web Audio. changed is called when output, filtering or mixing changes. */
   constructor(changed: () => void) {
-    // At any rate but the device's, Firefox uses a second audio thread, whose output its echo canceller does not see.
-    const context = (this.context = new AudioContext({ latencyHint: "balanced" }));
+    // A Bluetooth headset's rate can be 16 kHz. At any rate but the device's, Firefox uses a second audio thread, whose output its echo canceller does not see.
+    const context = (this.context = new AudioContext({ latencyHint: "balanced", ...(!isFirefox() && { sampleRate: 48_000 }) }));
     const gain = () => context.createGain();
     const { input, leveller, bypass, voice } = (this.#nodes = { input: gain(), leveller: gain(), bypass: gain(), voice: gain() });
     this.#changed = changed;
@@ -66,8 +67,12 @@ export class Graph {
     this.#tap = new Tap(context, input);
     this.#tracker = new Tracker(context.sampleRate);
     this.#timer = setInterval(this.#poll, pollMs);
-    context.onstatechange = this.#poll;
-    context.resume().catch(() => undefined); // it rejects if the context is closed first
+    const resume = () => context.resume().catch(() => undefined); // it rejects if the context is closed first
+    context.onstatechange = () => {
+      if (context.state === "suspended") void resume(); // an iPhone may leave it suspended after a call
+      this.#poll();
+    };
+    void resume();
   }
 
   /** attach connects a microphone. The model applies only to a device, and not to a track that an app has synthesized. */

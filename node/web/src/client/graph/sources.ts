@@ -1,4 +1,5 @@
 // What a host can play: a local file or a browser tab.
+import { isFirefox } from "../media/platform.ts";
 
 /** PlayError names why audio cannot be played. */
 export class PlayError extends Error {
@@ -26,11 +27,15 @@ export interface Source {
 /** The non-standard ways in which browsers report that a video has no sound. */
 type Probed = HTMLAudioElement & { mozHasAudio?: boolean; webkitAudioDecodedByteCount?: number };
 
-/** openFile returns a paused source. A media element streams the file from disk, so its length does not matter. */
-export async function openFile(file: File): Promise<Source> {
+/**
+ * openFile returns a paused source. A media element streams the file from disk, so its length does not matter. element should have been
+ * unlocked during a tap. Otherwise Safari leaves the source paused until the user presses Play.
+ */
+export async function openFile(file: File, element = document.createElement("audio")): Promise<Source> {
   if (file.size === 0) throw new PlayError("empty");
   const url = URL.createObjectURL(file);
-  const audio: Probed = document.createElement(file.type.startsWith("video/") ? "video" : "audio");
+  // Phones pause a video element while the page is hidden, but Firefox reports a missing audio track only on one.
+  const audio: Probed = isFirefox() && file.type.startsWith("video/") ? document.createElement("video") : element;
   Object.assign(audio, { preload: "auto", playsInline: true, src: url });
   const close = () => {
     audio.onerror = audio.onended = null;
@@ -48,7 +53,7 @@ export async function openFile(file: File): Promise<Source> {
     throw new PlayError(failure);
   }
   let report: (error?: PlayError) => void;
-  const refused = ({ name }: Error) => name !== "AbortError" && report(new PlayError("stopped")); // a pause aborts a pending play
+  const refused = ({ name }: Error) => name !== "AbortError" && name !== "NotAllowedError" && report(new PlayError("stopped")); // a pause aborts a pending play
   return {
     name: file.name,
     audible: false,

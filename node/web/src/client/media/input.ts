@@ -1,6 +1,8 @@
 import type { Graph } from "../graph/graph.ts";
+import { holdCallMode } from "./call-mode.ts";
 import type { Sound } from "./capture.ts";
 import { capture, usesModel } from "./capture.ts";
+import { isApple } from "./platform.ts";
 
 /** How long an open microphone may be unfiltered while the model loads. */
 const graceMs = 600;
@@ -31,6 +33,8 @@ export class Input {
   #grace: ReturnType<typeof setTimeout> | undefined;
   #muted = true;
   #closed = false;
+  #capturing = false; // a request for a device is pending
+  #releaseCallMode: (() => void) | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
   /** changed is called when sent or stereo may have changed. */
@@ -54,6 +58,20 @@ export class Input {
     return this.#enqueue(() => this.#replace(sound));
   }
 
+  /**
+   * reclaim undoes a mute by Safari, AirPods or another tab's capture. It cannot end a phone call. Safari accepts the request only during a tap,
+   * and otherwise needs a new capture, which it does not grant to a hidden page.
+   */
+  async reclaim(): Promise<void> {
+    if (!isApple() || !this.track?.muted) return;
+    try {
+      await (navigator.mediaSession as MediaSession & { setMicrophoneActive(active: boolean): Promise<void> }).setMicrophoneActive(true);
+    } catch (error) {
+      if ((error as Error).name === "NotAllowedError") throw error;
+      if (!document.hidden) await this.open();
+    }
+  }
+
   setMuted(muted: boolean): void {
     this.#muted = muted;
     if (this.track) this.track.enabled = !muted;
@@ -65,6 +83,8 @@ export class Input {
     clearTimeout(this.#grace);
     this.#release();
     this.graph?.close();
+    void this.#queue.then(this.#releaseCallMode); // a pending capture stops first
+    this.#releaseCallMode = undefined;
   }
 
   #enqueue(work: () => Promise<void>): Promise<void> {
@@ -100,21 +120,19 @@ export class Input {
   async #replace(sound: Sound): Promise<void> {
     const wanted = this.#processing(sound);
     const constraints = { ...wanted, channelCount: sound.music ? 2 : 1, ...(sound.device && { deviceId: { exact: sound.device } }) };
-    let track = await this.#capture(constraints);
+    this.#releaseCallMode ??= holdCallMode();
+    let track = await this.#request(constraints);
     // Chromium keeps a device's filters for as long as any of its tracks is live.
     const again = this.track && contradicts(track, wanted);
     this.#release();
     if (again) {
       track.stop();
-      track = await this.#capture(constraints).catch((error: unknown) => {
-        if (!this.#closed) this.#events.unplugged();
-        throw error;
-      });
+      track = await this.#request(constraints, true);
     }
     if (this.#closed) return track.stop();
     track.enabled = !this.#muted;
     track.contentHint = sound.filters.noise && !sound.music ? "speech" : "music";
-    track.addEventListener("ended", this.#events.unplugged);
+    track.addEventListener("ended", () => track === this.track && !this.#capturing && this.#events.unplugged());
     for (const type of ["mute", "unmute"])
       track.addEventListener(type, () => track === this.track && (this.#events.interrupted(type === "mute"), this.#sync()));
     this.track = track;
@@ -129,6 +147,19 @@ export class Input {
         this.graph.attach(track, { model: usesModel(sound), level: wanted.autoGainControl });
       })
       .catch(this.#stopWaiting);
+  }
+
+  /** request captures a device. Safari ends the current track when another device opens, which is a loss only if the request fails. */
+  async #request(constraints: MediaTrackConstraints, released = false): Promise<MediaStreamTrack> {
+    this.#capturing = true;
+    try {
+      return await this.#capture(constraints);
+    } catch (error) {
+      if (!this.#closed && (released || this.track?.readyState === "ended")) this.#events.unplugged();
+      throw error;
+    } finally {
+      this.#capturing = false;
+    }
   }
 
   #release(): void {

@@ -1,4 +1,4 @@
-import { isApple } from "./platform.ts";
+import { choosesOutput } from "./platform.ts";
 
 /**
  * The number of audio tracks that a speaker receives. Speakers get the loudest other speakers on separate tracks, which
@@ -11,6 +11,9 @@ export const speakerTracks = 4;
  * another user gesture.
  */
 const unused: HTMLAudioElement[] = [];
+
+/** How long a silenced output keeps playing. It covers a long phone call, and then lets the system freeze the page. */
+const silencedMs = 3_600_000;
 
 /** A WebRTC track, or the URL of a stream or file. */
 type Source = MediaStreamTrack | string;
@@ -42,13 +45,15 @@ export class Output {
   #volume = 1;
   #roomMuted = false; // the room is muted while a file plays instead
   #paused = false; // playback was paused by the user or the system
+  #silenced: ReturnType<typeof setTimeout> | undefined; // runs while the paused room's tracks play without sound
+  #waits = false; // playback waits for a user gesture
   #call: { playing: boolean } | undefined; // during a phone call: whether audio played when it began
   #pausedAt = -Infinity;
   #open: AbortController | undefined;
 
   /** The blocked callback is called with whether playback is waiting for a user gesture. */
   constructor(blocked: (blocked: boolean) => void) {
-    this.#blocked = blocked;
+    this.#blocked = (is) => blocked((this.#waits = is));
   }
 
   /**
@@ -59,7 +64,6 @@ export class Output {
       this.#open = new AbortController();
       const session = (navigator as { audioSession?: AudioSession }).audioSession;
       session?.addEventListener("statechange", () => this.interrupted(session.state === "interrupted"), { signal: this.#open.signal });
-      if (isApple() && !session?.state) this.#resumeAfterCalls(this.#open.signal);
       // A browser may pause the elements of a page that it freezes.
       for (const type of ["freeze", "resume"]) document.addEventListener(type, () => this.interrupted(type === "freeze"), { signal: this.#open.signal });
       for (const set of [this.#audible, this.#spare]) while (set.length < speakerTracks) set.push(this.#watched(this.#element(unused.pop()), this.#open));
@@ -77,9 +81,22 @@ export class Output {
     return this.#audible[0]?.currentTime ?? 0;
   }
 
-  /** pause pauses playback as the system does when headphones are unplugged. */
-  pause(): void {
-    this.#audible[0]?.pause(); // the element's listener pauses the others
+  /** waits reports whether playback is paused or refused until the next unlock. */
+  get waits(): boolean {
+    return this.#waits;
+  }
+
+  /** pause pauses playback until the next unlock. If awake is set, tracks play on without sound, so that Android does not freeze the page during a call. */
+  pause(awake = false): void {
+    if (!this.#open || this.#paused) return;
+    this.#paused = true;
+    this.#pausedAt = performance.now();
+    // Pausing an element that the system has paused would cancel its resumption after a call.
+    const stop = (elements: HTMLAudioElement[]) => elements.forEach((element) => element.paused || element.pause());
+    if (awake) this.#silenced = setTimeout(() => stop(this.#all), silencedMs);
+    stop(this.#all.filter((element) => !awake || !element.srcObject));
+    this.#mute();
+    this.#blocked(true);
   }
 
   /** interrupted handles the start or end of a phone call. If the call paused playback, playback resumes afterwards. */
@@ -96,16 +113,15 @@ export class Output {
   /** close removes the elements until the next unlock. */
   close(): void {
     this.#open?.abort();
-    this.#open = this.#call = undefined;
-    this.#paused = false;
-    if (this.#reserve) unused.push(this.#reserve);
-    this.#reserve = undefined;
-    for (const element of [...this.#audible.splice(0), ...this.#spare.splice(0)]) {
+    clearTimeout(this.#silenced);
+    for (const element of [...(this.#reserve ? [this.#reserve] : []), ...this.#audible.splice(0), ...this.#spare.splice(0)]) {
       element.pause();
       load(element);
       element.remove();
       unused.push(element);
     }
+    this.#open = this.#call = this.#silenced = this.#reserve = undefined;
+    this.#paused = this.#waits = false;
   }
 
   /** play makes tracks audible at once, in place of what was playing. */
@@ -136,10 +152,12 @@ export class Output {
     if (element.getAttribute("src") === url) load(element);
   }
 
-  /** setTrackVolume sets the volume of one track, from 0 to 1, relative to the room's volume. */
+  /** setTrackVolume sets the volume of one track, from 0 to 1, relative to the room's volume. An iPhone ignores all values but 0. */
   setTrackVolume(track: number, volume: number): void {
     const element = this.#audible[track];
-    if (element && !this.#roomMuted) element.volume = this.#volume * volume;
+    if (!element || this.#silent) return;
+    enable(element, volume > 0);
+    element.volume = this.#volume * volume;
   }
 
   /** setVolume sets the volume of the room, 0…1. */
@@ -162,8 +180,8 @@ export class Output {
     void element.play().catch(() => undefined); // the element is empty; this only obtains autoplay permission
     const muteRoom = (roomMuted: boolean) => {
       this.#roomMuted = roomMuted;
-      for (const each of this.#audible) each.volume = this.#volume;
-      this.#mute();
+      this.setVolume(this.#volume);
+      if (!roomMuted) this.#play(this.#audible.filter(({ paused }) => paused)); // browsers pause a muted element while the page is hidden
     };
     muteRoom(true);
     signal.addEventListener("abort", () => {
@@ -176,20 +194,8 @@ export class Output {
     return { element, unmuteRoom: () => muteRoom(false) };
   }
 
-  /**
-   * resumeAfterCalls is for Safari, which reports a call only as an interruption of Web Audio. Locking the screen interrupts that too, so
-   * playback resumes only if it was paused at the same moment.
-   */
-  #resumeAfterCalls(signal: AbortSignal): void {
-    if (!("AudioContext" in globalThis)) return; // Lockdown Mode
-    const context = new AudioContext();
-    let began = NaN;
-    context.onstatechange = () => {
-      if (context.state === "interrupted") began = performance.now();
-      else if (this.#paused && Math.abs(this.#pausedAt - began) < 1_000) this.#resume();
-    };
-    context.resume().catch(() => undefined); // it rejects if the context is closed first
-    signal.addEventListener("abort", () => void context.close());
+  get #silent(): boolean {
+    return this.#roomMuted || this.#silenced !== undefined;
   }
 
   get #all(): HTMLAudioElement[] {
@@ -214,18 +220,16 @@ export class Output {
     element.addEventListener(
       "pause",
       () => {
-        if (this.#paused || !element.paused || element.ended || !hasSound(element) || !this.#audible.includes(element)) return;
-        this.#paused = true;
-        this.#pausedAt = performance.now();
-        for (const other of this.#all) other.pause();
-        this.#blocked(true);
+        // Locking an iPhone pauses a stream that is muted or buffering. The player replaces one that does not continue.
+        const idle = element.muted || (element.hasAttribute("src") && document.hidden && element.readyState < element.HAVE_FUTURE_DATA);
+        if (element.paused && !idle && !element.ended && hasSound(element) && this.#audible.includes(element)) this.pause();
       },
       { signal },
     );
     element.addEventListener(
       "playing",
       () => {
-        if (element.paused || !hasSound(element) || !this.#audible.includes(element)) return;
+        if (element.paused || this.#silenced !== undefined || !hasSound(element) || !this.#audible.includes(element)) return;
         if (this.#paused) this.#resume();
         this.#blocked(false);
       },
@@ -244,16 +248,21 @@ export class Output {
   #mute(): void {
     for (const element of this.#audible) {
       // Chromium pauses a muted element while the page is hidden, and plays a disabled track once its volume changes.
-      if (this.#roomMuted) element.volume = 0;
+      if (this.#silent) element.volume = 0;
       element.muted = this.#roomMuted && element.hasAttribute("src");
-      for (const track of (element.srcObject as MediaStream | null)?.getTracks() ?? []) track.enabled = !this.#roomMuted;
+      enable(element, !this.#silent);
     }
     for (const element of this.#spare) element.muted = true;
   }
 
   #resume(): void {
+    const paused = this.#paused;
+    clearTimeout(this.#silenced);
+    this.#silenced = undefined;
     this.#paused = false;
+    if (paused) this.setVolume(this.#volume);
     this.#play(this.#all);
+    if (paused) this.#blocked(false); // before a room starts, no element has sound to report it
   }
 
   #play(elements: readonly HTMLAudioElement[]): void {
@@ -275,8 +284,12 @@ function load(element: HTMLAudioElement, source?: Source): void {
   if (typeof source === "string") element.src = source;
 }
 
+function enable(element: HTMLAudioElement, enabled: boolean): void {
+  for (const track of (element.srcObject as MediaStream | null)?.getTracks() ?? []) track.enabled = enabled;
+}
+
 async function setSink(element: HTMLAudioElement, device: string): Promise<void> {
-  if (!("setSinkId" in element)) return; // Safari
+  if (!choosesOutput()) return;
   if (!hasSound(element)) element.srcObject = null; // Chromium refuses to switch an element that has an empty stream
   await element.setSinkId(device);
 }

@@ -5,10 +5,21 @@ export function isApple(): boolean {
   return navigator.vendor === "Apple Computer, Inc.";
 }
 
+/** isAndroid reports whether the system is Android. Chrome identifies a tablet as a Linux desktop. */
+export function isAndroid(): boolean {
+  const { userAgent, maxTouchPoints } = navigator;
+  return /Android/.test(userAgent) || (/X11; Linux/.test(userAgent) && maxTouchPoints > 1 && "contacts" in navigator);
+}
+
+/** isFirefox reports whether the browser uses Gecko. */
+export function isFirefox(): boolean {
+  return /Gecko\//.test(navigator.userAgent);
+}
+
 /** isMobile reports whether the device is a phone or a tablet. An iPad identifies itself as a Mac. */
 export function isMobile(): boolean {
   const { userAgent, maxTouchPoints } = navigator;
-  return /Android|Mobile/.test(userAgent) || (/Mac/.test(userAgent) && maxTouchPoints > 1);
+  return isAndroid() || /Mobile/.test(userAgent) || (/Mac/.test(userAgent) && maxTouchPoints > 1);
 }
 
 /** standalone is defined only by Apple's engine. It is true for a page on the Home Screen. */
@@ -49,6 +60,11 @@ export function playsLive(): boolean {
 export function setsVolume(): boolean {
   const audio = Object.assign(document.createElement("audio"), { volume: 0.5 });
   return audio.volume === 0.5 && !(CSS.supports("selector(:volume-locked)") && audio.matches(":volume-locked"));
+}
+
+/** choosesOutput reports whether a page can select the output device. On an iPhone, doing so without a tap distorts the audio. */
+export function choosesOutput(): boolean {
+  return "setSinkId" in HTMLMediaElement.prototype && !(isApple() && isMobile());
 }
 
 /** suppressesNoise reports whether the browser has a noise filter that a page can switch. Safari's is part of its echo canceller. */

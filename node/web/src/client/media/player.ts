@@ -20,7 +20,8 @@ const fallbackMs = 8_000;
 /** How long the player waits before it tries WebRTC again. The wait doubles up to retryMaxMs. */
 const retryMinMs = 15_000;
 const retryMaxMs = 240_000;
-const visibilityPollMs = 2_000;
+/** An HTTP stream can stop without an event. It is replaced if it has not advanced for this long. */
+const streamStallMs = 10_000;
 /** After this many nodes in a row have referred the listener to another, the listener waits in line at the next one. */
 const referralsMax = 3;
 
@@ -83,7 +84,6 @@ export class Player {
   #failing: number | undefined; // when WebRTC connections to reachable nodes began to fail
   #referrals = 0; // refusals by nodes that named another, since a node last accepted a session
   #streams = false; // use the HTTP stream, because WebRTC has failed
-  #streamsWhileHidden = false; // WebRTC has failed while the page was hidden, so it is not tried again before the page is visible
 
   constructor(options: PlayerOptions) {
     this.#options = options;
@@ -185,9 +185,9 @@ export class Player {
     this.#reconnector.kick();
   }
 
-  /** pause pauses playback until the next unlock. The connection stays open. */
-  pause(): void {
-    this.#output.pause();
+  /** pause pauses playback until the next unlock. The connection stays open. See Output. */
+  pause(awake = false): void {
+    this.#output.pause(awake);
   }
 
   /** interrupted handles the start or end of a phone call. */
@@ -289,7 +289,7 @@ export class Player {
       this.#watchClose(peer, receivers[0]?.transport);
       this.#opened(base, false);
       opened();
-      await over.finally(() => this.#lost(peer, signal));
+      await over;
     } finally {
       if (this.#current?.peer === peer) this.#current = undefined;
       peer.close();
@@ -331,11 +331,6 @@ export class Player {
     swap();
   }
 
-  /** lost handles the end of a connection. A phone may cut WebRTC off for a hidden page, but lets an HTTP stream play. */
-  #lost(peer: RTCPeerConnection, signal: AbortSignal): void {
-    if (document.hidden && !signal.aborted && this.#current?.peer === peer && this.#tracks === listenerTracks && playsFiles()) this.#streams = this.#streamsWhileHidden = true;
-  }
-
   /** failed records that a node accepted a session whose media never connected. */
   #failed(began: number): void {
     this.#failing ??= began;
@@ -372,6 +367,7 @@ export class Player {
         element.addEventListener("canplay", start, once);
         element.addEventListener("ended", () => resolve(), once);
         element.addEventListener("error", () => reject(element.error), once);
+        element.addEventListener("canplay", () => this.#watchStream(element, listening.signal).catch(reject), once);
       });
     } catch (error) {
       this.#streams = false; // try WebRTC next: unlike an audio element, it reveals why a node refuses
@@ -379,6 +375,16 @@ export class Player {
     } finally {
       listening.abort();
       this.#output.stop(element, url);
+    }
+  }
+
+  /** watchStream rejects if the stream stops while it should play. */
+  async #watchStream(element: HTMLAudioElement, signal: AbortSignal): Promise<void> {
+    let last = { position: NaN, idleMs: 0 };
+    for (const stepMs = 1_000; !signal.aborted; await sleep(stepMs, signal)) {
+      const position = element.currentTime;
+      last = { position, idleMs: position === last.position && !this.#output.waits ? last.idleMs + stepMs : 0 };
+      if (last.idleMs >= streamStallMs) throw new Error("the HTTP stream has stopped");
     }
   }
 
@@ -390,8 +396,6 @@ export class Player {
     const { route, recovered } = this.#options;
     for (let n = 0; ; n++) {
       await sleep(Math.min(retryMinMs * 2 ** n, retryMaxMs), signal);
-      while (this.#streamsWhileHidden && document.hidden && !signal.aborted) await sleep(visibilityPollMs, signal);
-      this.#streamsWhileHidden = false;
       if (signal.aborted) return;
       const bases = [route.base, ...route.others];
       const base = bases[n % bases.length]!;

@@ -4,6 +4,7 @@ import { TalkingWhileMuted } from "../core/level.ts";
 import { sameSet, Speaking } from "../core/speaking.ts";
 import { onStage } from "../core/view.ts";
 import { isOpen } from "../core/voice.ts";
+import { isAndroid, setsVolume } from "../media/platform.ts";
 import type { Player } from "../media/player.ts";
 import { TrackLevels } from "../media/track-levels.ts";
 import type { Publisher } from "./publisher.ts";
@@ -14,6 +15,8 @@ import { voiceOf } from "./session-state.ts";
 const sampleMs = 50;
 /** After this long, silence is more than a pause. */
 const quietMs = 10_000;
+/** Android can silence the microphone of a hidden page without an event. This much digital silence reveals it. */
+const cutOffMs = 3_000;
 
 /** Activity tracks who is speaking. It also updates the microphone level and sets the volume of each track. */
 export class Activity {
@@ -28,6 +31,7 @@ export class Activity {
   readonly #volumes = new Map<string, number>(); // by user; the default is 1
   #speech = 0; // when another speaker was last active
   #signal = 0; // when the microphone was last muted or delivered a signal
+  #setsVolume: boolean | undefined;
   #timer: ReturnType<typeof setInterval> | undefined;
 
   /** channel returns the language that the user hears. */
@@ -76,7 +80,8 @@ export class Activity {
     if (active.size > 0) this.#speech = now;
     if (muted || !graph?.silent) this.#signal = now;
     const quiet = now - this.#speech > quietMs;
-    this.#session.shown.set({ quiet, noSignal: quiet && now - this.#signal > quietMs });
+    const noSignal = now - this.#signal > (document.hidden && isAndroid() ? cutOffMs : quiet ? quietMs : Infinity);
+    this.#session.shown.set({ quiet, noSignal });
     const me = this.#session.me;
     const mine = me === undefined ? undefined : view?.participants[me];
     if (microphone === "on" && graph) {
@@ -106,12 +111,15 @@ export class Activity {
     );
     this.#ducking.observe(now, ssrcs(true), ssrcs(false), unmuted);
     const ducks = this.#channel() !== "" && onStage(view?.participants[this.#session.me ?? ""]?.role ?? "listener");
-    if (!ducks) this.#levels.release();
+    const fades = ducks && (this.#setsVolume ??= setsVolume());
+    if (!fades) this.#levels.release();
     this.#player.mix((sources, track) => {
       const [only, ...others] = sources.filter((ssrc) => active.has(ssrc));
-      if (ducks && only !== undefined && others.length === 0) this.#ducking.measure(only, this.#levels.of(track));
+      if (fades && only !== undefined && others.length === 0) this.#ducking.measure(only, this.#levels.of(track));
       const volumes = speakers.filter(([, { ssrc }]) => sources.includes(ssrc)).map(([user]) => this.userVolume(user));
-      return sources.some((ssrc) => active.has(ssrc)) ? Math.min(1, ...volumes) * this.#ducking.volume(sources) : undefined;
+      const floor = this.#ducking.volume(sources);
+      // An iPhone cannot lower a track, so it turns the floor off.
+      return sources.some((ssrc) => active.has(ssrc)) ? Math.min(1, ...volumes) * (ducks && !fades ? Math.round(floor) : floor) : undefined;
     });
   }
 }

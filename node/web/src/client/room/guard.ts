@@ -67,7 +67,7 @@ export class Guard {
   }
 
   start(): void {
-    // Browsers slow down timers of pages in the background, but not of those that are heard or hold a connection like this one.
+    // Chromium does not throttle the timers of an audible page. WebKit runs those of a hidden page once a second.
     this.#timer ??= setInterval(() => void this.#look(), lookEvery);
   }
 

@@ -11,6 +11,7 @@ import { reuse } from "../core/reuse.ts";
 import { Store } from "../core/store.ts";
 import type { Role, View } from "../core/view.ts";
 import { onStage, outranks } from "../core/view.ts";
+import { choosesOutput } from "../media/platform.ts";
 import type { OpenRoomOptions } from "./open-room.ts";
 import { OpenRoom } from "./open-room.ts";
 import { QuestionClient } from "./questions.ts";
@@ -48,7 +49,7 @@ export class PublicRoom extends OpenRoom implements Room {
 
   /** The constructor opens the room. */
   constructor(session: OpenRoomOptions, { applyRole = true, mediaSession = true, wakeLock = true, language = "" }: Options) {
-    super(session);
+    super({ ...session, mediaSession });
     this.id = session.room;
     this.#auth = session.auth;
     this.#applyRole = applyRole;
@@ -145,7 +146,7 @@ export class PublicRoom extends OpenRoom implements Room {
   }
 
   async outputs(): Promise<Device[]> {
-    return "setSinkId" in HTMLMediaElement.prototype ? devices("audiooutput") : [];
+    return choosesOutput() ? devices("audiooutput") : [];
   }
 
   setMicrophone(id: string): Promise<void> {
@@ -156,7 +157,7 @@ export class PublicRoom extends OpenRoom implements Room {
     return cancellable(this.#lifetime.signal, async () => {
       if (id !== "") {
         const probe = document.createElement("audio"); // checks the ID even if nothing plays yet
-        if (!probe.setSinkId) throw new DOMException("This browser cannot select an audio output.", "NotSupportedError");
+        if (!choosesOutput()) throw new DOMException("This browser cannot select an audio output.", "NotSupportedError");
         await probe.setSinkId(id);
       }
       await this.#switch("speaker", ownID(id));

@@ -171,6 +171,7 @@ export class Publisher {
     if (me === undefined) return;
     if (muted) this.#mutes++;
     this.#unmuteAfterInterruption = false;
+    if (!muted && this.#session.shown.value.interrupted && !(await this.#reclaim())) return;
     const { microphone, voice, playing } = this.#session.shown.value;
     this.#unmuteWhenConnected = !muted && microphone === "on" && voice.at !== "up";
     if (this.#unmuteWhenConnected) return;
@@ -186,6 +187,19 @@ export class Publisher {
       this.#session.shown.set({ muting: false });
       this.syncMute();
     }
+  }
+
+  /** reclaim asks the system for the microphone, and reports whether the user still wants to unmute. */
+  async #reclaim(): Promise<boolean> {
+    const [mutes, closes] = [this.#mutes, this.#closes];
+    await this.#microphone?.input.reclaim();
+    return mutes === this.#mutes && closes === this.#closes;
+  }
+
+  /** suspended handles a pause of playback by the system, which is Android's only sign of a call. Only the system's own resumption unmutes the user. */
+  suspended(is: boolean, bySystem: boolean): void {
+    if (!bySystem) this.#unmuteAfterInterruption = false;
+    if (this.#microphone) void this.#interrupted(is);
   }
 
   /** beginPlaying unmutes the user in the room without opening the microphone. PlayedAudio ends that state. */
@@ -292,7 +306,7 @@ export class Publisher {
         captured: (track) => {
           this.#session.shown.set({ track });
           this.#unmuteAfterInterruption = false;
-          if (this.#session.shown.value.interrupted) void this.#interrupted(track.muted); // the previous track reports no more
+          if (this.#session.shown.value.interrupted || track.muted) void this.#interrupted(track.muted); // the previous track reports no more
         },
         unplugged: () => void this.#unplugged(),
         interrupted: (is) => void this.#interrupted(is),

@@ -9,6 +9,7 @@ import type { Store } from "../core/store.ts";
 import type { Change, Role, View } from "../core/view.ts";
 import type { Voice } from "../core/voice.ts";
 import { deriveVoice } from "../core/voice.ts";
+import type { KeepAliveState } from "../media/keep-alive.ts";
 import type { Kept } from "./kept.ts";
 import type { Settings } from "./settings.ts";
 
@@ -88,6 +89,8 @@ export interface SessionOptions {
   auth: Auth;
   /** Whether speech from an outage is uploaded only after resolveUnsent. */
   askBeforeUpload?: boolean;
+  /** Whether the system may show media controls. The default is true. */
+  mediaSession?: boolean;
   news: (news: News) => void;
   /** Called for each entry of the room's event log. */
   changed: (change: Change) => void;
@@ -113,6 +116,12 @@ export function isMuted({ shown, me }: Pick<SessionContext, "shown" | "me">): bo
 /** voiceOf returns what happens to the user's speech. */
 export function voiceOf(session: Pick<SessionContext, "shown" | "me" | "pushToTalk">): Voice {
   return deriveVoice(session.shown.value, isMuted(session), session.pushToTalk);
+}
+
+/** playbackOf returns the state that the system sees. A room that the user waits for counts as playing. */
+export function playbackOf({ joined, paused, blocked, behind }: SessionState): KeepAliveState {
+  if (joined && !blocked && !behind?.controls?.paused) return "playing";
+  return joined || paused ? "paused" : "off";
 }
 
 export function initialState(settings: Settings): SessionState {

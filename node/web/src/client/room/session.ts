@@ -10,20 +10,22 @@ import type { RoomApi } from "../core/room-api.ts";
 import { Store } from "../core/store.ts";
 import type { Change, Role, View } from "../core/view.ts";
 import { named, onStage, roleOf } from "../core/view.ts";
+import { KeepAlive } from "../media/keep-alive.ts";
 import { speakerTracks } from "../media/output.ts";
-import { hasWebRTC } from "../media/platform.ts";
+import { hasWebRTC, isAndroid } from "../media/platform.ts";
 import { listenerTracks, Player } from "../media/player.ts";
 import { Activity } from "./activity.ts";
 import { feed } from "./feed.ts";
 import { keptOf } from "./kept.ts";
 import { HeadStart } from "./head-start.ts";
 import { MissedAudio } from "./missed-audio.ts";
+import { watchPage } from "./page-life.ts";
 import { PlaybackReports } from "./playback-reports.ts";
 import { Publisher } from "./publisher.ts";
 import { Reconnector } from "./reconnector.ts";
 import { Router } from "./router.ts";
 import type { SessionContext, SessionOptions, SessionState } from "./session-state.ts";
-import { initialState } from "./session-state.ts";
+import { initialState, playbackOf } from "./session-state.ts";
 import type { Settings } from "./settings.ts";
 
 /**
@@ -45,15 +47,13 @@ export class Session implements SessionContext {
   /** reports measures the playback. */
   readonly reports: PlaybackReports;
 
-  /** unlocking holds functions that must run in the user gesture that enables playback. */
-  readonly unlocking = new Set<() => void>();
-
   readonly #options: SessionOptions;
   readonly #feed: Reconnector;
   readonly #player: Player;
   readonly #publisher: Publisher;
   readonly #activity: Activity;
   readonly #router: Router;
+  readonly #keepAlive: KeepAlive;
   readonly #headStart = new HeadStart(() => this.#player.play(listenerTracks));
   #prepared: { joining: Promise<void>; join: () => void } | undefined; // set between prepare and join
   #lastChange: Change | null = null;
@@ -62,6 +62,7 @@ export class Session implements SessionContext {
   #joinedRemoval: string | undefined; // the time of a removal from before this join, which the session ignores
   #renewed = false; // the identity was renewed since the player last connected
   #closed = false;
+  #unwatch: (() => void) | undefined;
   #followsEnded = false;
   #pass = ""; // readmits the user to a locked room at another node
 
@@ -107,6 +108,8 @@ export class Session implements SessionContext {
     this.#router = new Router(this, options, connections);
     this.earlier = new MissedAudio(this, options, this.#player, () => this.#router.silentMs);
     this.reports = new PlaybackReports(this, options, this.#player);
+    this.#keepAlive = new KeepAlive(options.mediaSession ?? true, (is, bySystem) => this.#suspended(is, bySystem));
+    this.shown.subscribe(() => this.#keepAlive.set(playbackOf(this.shown.value)));
     void this.#player.playOn(options.settings.speaker);
   }
 
@@ -158,19 +161,23 @@ export class Session implements SessionContext {
     this.#reader = this.me;
     this.#feed.start();
     this.#router.open();
-    window.addEventListener("online", this.#retry);
-    document.addEventListener("visibilitychange", this.#retry);
-    window.addEventListener("pagehide", this.#pageHide);
-    window.addEventListener("pageshow", this.#pageShow);
+    this.#unwatch ??= watchPage({
+      reachable: () => [this.#feed, this.#player, this.#publisher.microphone].forEach((each) => each?.kick()),
+      stale: () => this.#feed.replace(),
+      // Stopping the feed frees one of the six connections that HTTP/1.1 allows to a node. Safari also caches a page with live media.
+      cached: () => {
+        this.#feed.stop();
+        if (this.peer) this.leave();
+      },
+      restored: () => this.#feed.start(),
+      unloaded: () => this.close(), // so that the user does not remain on stage
+    });
   }
 
   /** close closes all connections. Calls that were waiting for something cannot reopen them. */
   close(): void {
     this.#closed = true;
-    window.removeEventListener("online", this.#retry);
-    document.removeEventListener("visibilitychange", this.#retry);
-    window.removeEventListener("pagehide", this.#pageHide);
-    window.removeEventListener("pageshow", this.#pageShow);
+    this.#unwatch = void this.#unwatch?.();
     this.#feed.stop();
     this.#router.stopFinder();
     this.leave();
@@ -180,7 +187,7 @@ export class Session implements SessionContext {
   unlock(): void {
     if (this.#closed) return;
     this.#player.unlock();
-    for (const each of this.unlocking) each();
+    this.#keepAlive.unlock();
   }
 
   /**
@@ -315,6 +322,7 @@ export class Session implements SessionContext {
   }
 
   setMuted(muted: boolean): Promise<void> {
+    if (!muted && this.shown.value.interrupted && isAndroid()) this.unlock(); // the interruption lasts until playback resumes
     return this.#publisher.setMuted(muted);
   }
 
@@ -326,26 +334,12 @@ export class Session implements SessionContext {
     return this.#publisher.configure(settings);
   }
 
-  readonly #retry = (): void => {
-    if (document.visibilityState === "hidden") return;
-    this.#feed.kick();
-    this.#player.kick();
-    this.#publisher.microphone?.kick();
-  };
-
-  /**
-   * pageHide closes the media sessions when the page unloads, so that the user does not remain on stage. A page that
-   * enters the back/forward cache has no media sessions, so pageHide only stops its event feed. That frees a
-   * connection, which matters because HTTP/1.1 limits a browser to six connections per node across all pages.
-   */
-  readonly #pageHide = (event: PageTransitionEvent): void => {
-    if (event.persisted) this.#feed.stop();
-    else this.close();
-  };
-
-  readonly #pageShow = (event: PageTransitionEvent): void => {
-    if (event.persisted) this.#feed.start();
-  };
+  /** suspended pauses and resumes the room with the system's other media, for example for a call or when headphones are removed. */
+  #suspended(is: boolean, bySystem: boolean): void {
+    if (is) this.#player.pause(isAndroid());
+    else if (bySystem && this.shown.value.joined) this.#player.unlock();
+    if (isAndroid()) this.#publisher.suspended(is, bySystem);
+  }
 
   #tracks(): number {
     return onStage(this.role) ? speakerTracks : listenerTracks;

@@ -4,6 +4,7 @@ import { Store } from "../../client/core/store.ts";
 import { isOpen } from "../../client/core/voice.ts";
 import type { Source } from "../../client/graph/sources.ts";
 import { openFile, openTab, PlayError, sharesTabs } from "../../client/graph/sources.ts";
+import { unlockElement } from "../../client/media/keep-alive.ts";
 import { PlayedAudio } from "../../client/room/played-audio.ts";
 import { voiceOf } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
@@ -28,6 +29,7 @@ export function PlaySheet({ session, view, open }: StatusProps): JSX.Element {
   const { filters, music } = useStore(session.shown, (state) => state.settings);
   const undecided = useUndecided(session, view);
   const picker = useRef<HTMLInputElement>(null);
+  const element = useRef<HTMLAudioElement>(undefined);
   const [problem, setProblem] = useState("");
   const start = async (opening: Promise<Source | undefined>) => {
     setProblem("");
@@ -41,8 +43,13 @@ export function PlaySheet({ session, view, open }: StatusProps): JSX.Element {
     await running.catch((error: unknown) => app.note(describe(error), true));
     if (current.value.played === played) current.set({ played: undefined });
   };
+  const pick = () => {
+    unlockElement((element.current = document.createElement("audio"))); // choosing a file is not a user gesture
+    picker.current?.click();
+  };
   const picked = (input: HTMLInputElement) => {
-    if (input.files?.[0]) void start(openFile(input.files[0]));
+    if (input.files?.[0]) void start(openFile(input.files[0], element.current));
+    element.current = undefined;
     input.value = "";
   };
   return (
@@ -51,7 +58,7 @@ export function PlaySheet({ session, view, open }: StatusProps): JSX.Element {
       {(music || !filters.echo) && <p class="soft">{text.play.headphones}</p>}
       <input ref={picker} type="file" accept="audio/*,video/*,.opus,.m4a,.flac" hidden onChange={(event) => picked(event.currentTarget)} />
       <div class="stack">
-        <MenuItem icon={<Music />} label={text.play.file} disabled={undecided} onClick={() => picker.current?.click()} />
+        <MenuItem icon={<Music />} label={text.play.file} disabled={undecided} onClick={pick} />
         {sharesTabs() && <MenuItem icon={<Globe />} label={text.play.share} disabled={undecided} onClick={() => void start(openTab())} />}
       </div>
       {problem && (

@@ -32,7 +32,7 @@ function chime(hertz: readonly number[]): void {
     gain.gain.setTargetAtTime(0.15, at, 0.01).setTargetAtTime(0, at + toneSeconds - 0.04, 0.01);
   });
   oscillator.connect(gain).connect(context.destination);
-  oscillator.onended = () => void context.close();
+  setTimeout(() => void context.close(), 2_000); // a context that the browser does not start never ends
   oscillator.start();
   oscillator.stop(context.currentTime + (hertz.length + 1) * toneSeconds);
 }
