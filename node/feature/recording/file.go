@@ -442,12 +442,14 @@ func (d *disk) writeIndex(path string, p *fileWriter) error {
 // play writes the edited program to out.
 func (b *builder) play(out io.Writer, id rotunda.RoomID, from *program, p *fileWriter) error {
 	write := newCutter(p.cuts).frames(func(at segment.Ticks, f *rotunda.Frame) error { return p.frame(out, at, f) })
+	var uncut timeline
 	unread, err := from.play(p.first(), func(at segment.Ticks, f *rotunda.Frame) error {
 		select {
 		case <-b.stopped:
 			return errStopped
 		default:
 		}
+		uncut.addFrame(at)
 		return write(at, f)
 	})
 	if err != nil && !errors.Is(err, errEndReached) {
@@ -459,5 +461,6 @@ func (b *builder) play(out io.Writer, id rotunda.RoomID, from *program, p *fileW
 	if p.writer == nil || p.Length <= 0 {
 		return ErrNone
 	}
+	p.Cuts = cutLengths(uncut, p.cuts, p.begins, p.ends)
 	return p.writer.Close()
 }

@@ -32,6 +32,8 @@ type Index struct {
 	Skips  []Skip        `json:"skips,omitempty"` // in order of position
 	Gaps   []Gap         `json:"gaps,omitempty"`
 
+	Cuts []CutLength `json:"cuts,omitempty"`
+
 	Uploads []room.Upload `json:"uploads,omitempty"` // including the dropped ones, and those outside the trim points
 
 	Languages []string `json:"languages,omitempty"` // the recording's interpretation channels, sorted

@@ -135,6 +135,8 @@ type (
 
 		Uploads []recordingUpload `json:"uploads,omitempty" nullable:"false" doc:"The passages that were not heard live. Only the owner receives them."`
 
+		Cuts []recordingCut `json:"cuts,omitempty" nullable:"false" doc:"The cuts, with the audio that each removes. Only the owner receives them."`
+
 		Pauses []recordingPause `json:"pauses" nullable:"false" doc:"Silences of two seconds or more."`
 		Skips  []recordingSkip  `json:"skips" nullable:"false" doc:"The places where long silences were shortened or passages were cut. The wall-clock time of a position is began, plus the position, plus the lengths of all skips up to it."`
 		Turns  []recordingTurn  `json:"turns" nullable:"false" doc:"Speaker turns, sorted by start time. Pauses shorter than three seconds do not end a turn, and speech shorter than a second is omitted."`
@@ -330,7 +332,7 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 	return &recordingBody{
 		MP3:         mp3Encoder(ctx) != "",
 		MP3Ready:    a.files.HasMP3(ctx, s, channel),
-		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps, Uploads: ownUploads(ctx, s, index),
+		AllChapters: ownChapters(ctx, s), Languages: index.Languages, Gaps: gaps, Uploads: ownUploads(ctx, s, index), Cuts: ownCuts(ctx, s, index.Cuts),
 		Began: index.Began, Duration: index.Length.Seconds(), Size: size, Expires: a.expiry(s), Access: accesses[edition.Access],
 		Cut: edition.Trimmed(), Complete: index.Complete && len(gaps) == 0, Chapters: chapters, Pauses: pauses, Skips: skips, Turns: turnsOf(s, index.Turns),
 	}, nil
