@@ -72,6 +72,8 @@ export class App {
   readonly names = new Map<string, string>();
   /** A link asked for a microphone without filters; that holds for the whole visit. */
   raw = false;
+  /** The room that the user has started on this page. There, one tap opens the microphone and unmutes. */
+  started = "";
   readonly #identities = new Identities();
   #notes = 0;
   #renewing = false;

@@ -45,9 +45,9 @@
   /** barPositions returns the positions of the bottom bar's last three buttons, which are always present. */
   const barPositions = () => [...document.querySelectorAll(".dock-row > .round")].slice(-3).map((e) => { const { x, y } = e.getBoundingClientRect(); return `${Math.round(Math.min(x, innerWidth - x - 44))},${Math.round(y)}`; }).join(" ");
 
-  /** countObscured counts the participants in the stage's first row that the bottom bar overlaps. */
+  /** countObscured counts the participants in the stage's first row that the bottom bar overlaps. In a replay, the play button must be in view instead. */
   function countObscured() {
-    const people = [...document.querySelectorAll(".people .person")];
+    const people = [...document.querySelectorAll(document.querySelector(".replay") ? ".replay-play" : ".people .person")];
     const top = Math.min(...people.map((e) => e.getBoundingClientRect().top));
     const edge = document.querySelector(".dock")?.getBoundingClientRect().top ?? innerHeight;
     return people.map((e) => e.getBoundingClientRect()).filter((r) => r.top < top + 4 && r.bottom > edge + 1).length;

@@ -21,16 +21,14 @@ func TestAHostSpeaksOnOneNodeAndIsHeardOnAnother(t *testing.T) {
 	bob.first(oldestBrowser(t))
 	const title = "An evening with old radios"
 
-	// Ada opens a room on the first node. Her microphone is off, then on and muted, then open.
+	// Ada opens a room on the first node. One more tap opens her microphone.
 	ada.open(mesh.URLs[0] + "/?raw")
 	ada.press("Start a room")
 	ada.fill("Room title", title)
 	ada.fill("Your name", "Ada")
 	ada.press("Go live")
 	ada.until("is in her room", phase("live"), e2e.Patience)
-	ada.press("Turn on microphone")
-	ada.sees("ou are muted") // or, as the fake microphone is never silent: "You are talking, but you are muted."
-	ada.press("Unmute")
+	ada.press("Start speaking")
 	ada.sees("You are live")
 
 	// Bob finds it in another node's lobby, looks in without a microphone, and taps once.

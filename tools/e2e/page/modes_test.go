@@ -144,11 +144,16 @@ func (p *page) chosen(label, value string) {
 	p.until(fmt.Sprintf("has %s for %q", value, label), fmt.Sprintf(`[...document.querySelectorAll("label")].find(l => l.textContent.includes(%q))?.querySelector("select").value === %q`, label, value), e2e.Patience)
 }
 
-// speaksUp turns the microphone on and opens it.
+// speaksUp turns the microphone on and unmutes it. That is one tap for a host who has just started the room, and two for others.
 func (p *page) speaksUp() {
 	p.t.Helper()
-	p.press("Turn on microphone")
-	p.press("Unmute")
+	p.until("can turn the microphone on", `/Start speaking|Turn on microphone/.test(document.querySelector(".dock .mic-button")?.textContent)`, e2e.Patience)
+	if strings.Contains(p.textNow(), "Start speaking") {
+		p.press("Start speaking")
+	} else {
+		p.press("Turn on microphone")
+		p.press("Unmute")
+	}
 	p.sees("You are live")
 	p.until("no longer says that the microphone is muted", `!document.querySelector("#app > [role=status]").textContent.includes("is connected and muted")`, e2e.Patience)
 }

@@ -25,6 +25,7 @@ func TestPageWithoutStorage(t *testing.T) {
 	node := sharedNode(t).URLs[0]
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
 	ada.first(blockStorage)
+	e2e.NewCaller(t, node, "Cyd").Room("Radios") // an empty lobby has no tabs
 	ada.open(node + "/?raw")
 	for _, tab := range []string{"Following", "Replays", "Your rooms", "Start a room"} {
 		ada.press(tab)

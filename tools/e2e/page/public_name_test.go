@@ -62,8 +62,7 @@ func TestPublicName(t *testing.T) {
 	ada.fill("Room title", "Engines")
 	ada.press("Go live")
 	ada.until("is in her room", phase("live"), e2e.Patience)
-	ada.press("Turn on microphone")
-	ada.press("Unmute")
+	ada.press("Start speaking")
 	link, err := url.Parse(ada.location())
 	if err != nil {
 		t.Fatal(err)

@@ -109,7 +109,8 @@ func TestRecordAndReplay(t *testing.T) {
 	ada.screen("how-it-was")
 	cyd.run(`(window.testPlayer = document.querySelector(".replay audio"), !testPlayer.paused)`)
 	ada.press("Manage")
-	ada.press("Delete recording")
+	ada.press("Delete…")
+	ada.tick("The recording")
 	ada.press("Delete permanently")
 	ada.sees("Recording deleted.")
 	cyd.sees("This recording was deleted")
@@ -126,6 +127,7 @@ func (p *page) editRecording(other, speaker *page, url string) {
 	p.t.Helper()
 	recordingDuration(p) // waits for the player
 	from := recordingStart(p)
+	p.press("Manage")
 	p.press("Edit chapters")
 	p.seekReplay(2)
 	p.press("Add chapter")

@@ -59,8 +59,7 @@ func TestPageRecoveryLink(t *testing.T) {
 	ada.until("no longer sees the offer", `!document.querySelector(".recovery-offer")`, e2e.Patience)
 
 	ada.open(url + room)
-	ada.press("Publish")
-	ada.press("Publish for everyone")
+	ada.publishes()
 	ada.sees("Get a recovery link")
 	ada.screen("recovery-published")
 	ada.press("Get a recovery link")

@@ -36,13 +36,15 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.sees("Every week")
 	first := ada.location()
 
+	ada.press("Share this room")
 	ada.press("Create speaker link")
 	ada.sees("#speak=")
+	ada.closes()
 	ada.tick("Record this room")
 	ada.hasRecordSwitches("true,true")
 	ada.until("has turned recording on", `document.querySelector(".prepare [role=switch]").checked && document.querySelector(".rec:not(.on)") !== null`, e2e.Patience)
 	ada.screen("prepare")
-	ada.press("Skip this one")
+	ada.menu("Skip or cancel")
 	ada.look("skip")
 	ada.press("Yes, skip this room")
 	ada.sees("Cancelled")
@@ -57,7 +59,7 @@ func TestPageRecurringRoom(t *testing.T) {
 	ada.roomStarts(node, beforeSummerTime(7, 17))
 	ada.changesSeries()
 
-	ada.press("Change schedule")
+	ada.menu("Change schedule")
 	ada.sees("Date and time")
 	ada.beginsAt(beforeSummerTime(8, 20))
 	ada.tick("This and all later rooms")
@@ -143,8 +145,7 @@ func (p *page) changesSeries() {
 // schedulesAnother cancels the series and schedules a similar room. The lobby then lists only the occurrence that took place.
 func (p *page) schedulesAnother(node string) {
 	p.t.Helper()
-	p.press("More")
-	p.press("Cancel room")
+	p.menu("Skip or cancel")
 	p.press("Cancel the whole series")
 	p.press("Schedule the next one")
 	p.until("sees the prefilled form", `document.querySelector("input[name=title]")?.value === "Seas"`, e2e.Patience)

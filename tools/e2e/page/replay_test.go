@@ -40,13 +40,16 @@ func TestPageReplay(t *testing.T) {
 	l := &layoutChecker{page: openBrowser(t, "Eve", adasVoice.record(t))}
 	l.first(`window.testActions = {}; navigator.mediaSession.setActionHandler = (action, handler) => { window.testActions[action] = handler }`)
 	l.open(mesh.URLs[0])
+	l.sees("No room is live right now.")
+	l.until("has neither tabs nor a search", `!document.querySelector(".lobby-tabs, .search")`, e2e.Patience)
+	l.screen("replay-lobby-empty")
+
+	room := recordTwoSpeakers(t, ada)
+	l.open(mesh.URLs[0])
 	for tab, empty := range map[string]string{"Following": "You are not following anyone yet", "Replays": "No replays yet", "Your rooms": "You have no rooms yet"} {
 		l.press(tab)
 		l.sees(empty)
 	}
-	l.screen("replay-lobby-empty")
-
-	room := recordTwoSpeakers(t, ada)
 	path := "/v1/rooms/" + room
 	var index replayIndex
 	ada.Call("GET", path+"/recording", "", http.StatusOK, &index)
@@ -122,6 +125,13 @@ const (
 	replaySpeaking = `[...document.querySelectorAll(".replay [data-speaking=true] .person-name")].map(e => e.textContent).join()`
 )
 
+// publishes publishes the replay on the page.
+func (p *page) publishes() {
+	p.t.Helper()
+	p.selects(`.edition select`, "public")
+	p.press("Publish for everyone")
+}
+
 // seekReplay moves the seek bar.
 func (p *page) seekReplay(position float64) {
 	p.t.Helper()
@@ -196,6 +206,7 @@ func (l *layoutChecker) trimsReplay(ada *e2e.Caller, path string, whole replayIn
 func (l *layoutChecker) editsChapters() {
 	l.t.Helper()
 	const chapters = `[...document.querySelectorAll(".chapters bdi")].map(e => e.textContent).join()`
+	l.press("Manage")
 	l.press("Edit chapters")
 	l.press("Add chapter")
 	l.until("has the focus in the new chapter", `document.activeElement.matches(".chapter-row input") && document.activeElement.value === ""`, e2e.Patience)
@@ -205,16 +216,17 @@ func (l *layoutChecker) editsChapters() {
 	l.press("Save")
 	l.until("has the new chapter", chapters+` === "How tides work,The moon,The tide table"`, e2e.Patience)
 	l.replayIsAt(3)
+	l.press("Manage")
 	l.press("Edit chapters")
 	for left := 2; left >= 0; left-- {
 		l.clickOn(`//div[@class="chapter-row"]/button`)
 		l.until("has deleted a chapter", fmt.Sprintf(`document.querySelectorAll(".chapter-row").length === %d`, left), e2e.Patience)
 	}
 	l.press("Save")
-	l.sees("No chapters yet.")
+	l.until("has no chapters", `!document.querySelector(".chapters")`, e2e.Patience)
 }
 
-// cutsReplay cuts two seconds and undoes that.
+// cutsReplay previews a cut of two seconds, makes it, and undoes it.
 func (l *layoutChecker) cutsReplay() {
 	l.t.Helper()
 	lasts := func(seconds float64) {
@@ -228,10 +240,15 @@ func (l *layoutChecker) cutsReplay() {
 	l.seekReplay(4)
 	l.press("End here")
 	l.screen("replay-cut")
+	l.sees("Length: 0:02")
+	l.run(`(window.testSeeks = [], ` + replayAudio + `.addEventListener("seeking", (e) => testSeeks.push(e.target.currentTime)), true)`)
+	l.press("Preview")
+	l.until("skips the passage, and pauses after it", fmt.Sprintf(`testSeeks.map(Math.round).join() === "0,4" && %[1]s.paused && %[1]s.currentTime >= 7`, replayAudio), e2e.Patience)
+	l.seekReplay(4)
 	l.press("Cut it out")
 	lasts(whole - 2)
 	l.replayIsAt(2)
-	l.sees("removed")
+	l.sees("0:02 removed")
 	l.run(`(document.querySelector(".cuts").scrollIntoView({block: "center"}), true)`)
 	l.screen("replay-cuts")
 	l.press("Undo cut")

@@ -28,8 +28,7 @@ func TestPageScreens(t *testing.T) {
 	ada.press("Go live")
 	ada.until("is in her room", phase("live"), e2e.Patience)
 	ada.screen("host-without-microphone")
-	ada.press("Turn on microphone")
-	ada.press("Unmute")
+	ada.press("Start speaking")
 	ada.sees("You are live")
 
 	bob.open(mesh.URLs[0] + "/?raw")

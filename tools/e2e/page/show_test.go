@@ -32,8 +32,7 @@ func TestPageHostOwnsHerShow(t *testing.T) {
 	ada.press("End here")
 	ada.press("Cut it out")
 	ada.until("has a shorter replay", isCut, e2e.Patience)
-	ada.press("Publish")
-	ada.press("Publish for everyone")
+	ada.publishes()
 	ada.sees("It stays for as long as it is published.")
 	ada.screen("show-published")
 	ada.press("Get a recovery link")
@@ -131,6 +130,7 @@ func TestPageHostChecksHerAudio(t *testing.T) {
 	ada.until("captures that microphone", `testStream.getTracks()[0].getSettings().deviceId === `+selector+`.options[2].value`, e2e.Patience)
 	ada.pressInDialog("Test microphone")
 	ada.sees("Good.")
+	ada.sees("Noise suppression")
 	ada.screen("show-sound-check")
 	ada.closes()
 

@@ -30,8 +30,10 @@ func TestAudienceComesBack(t *testing.T) {
 	ada.selects(`select[name=repeat]`, "weekly")
 	ada.press("Schedule room")
 	ada.sees("Prepare your room")
+	ada.press("More")
 	ada.sees("Remind me")
 	ada.picture("remind-host")
+	ada.closes()
 	ada.click(`//label[contains(., "Record this room")]//input`, "Record this room")
 	ada.sees("This room will be recorded.")
 	link, _, _ := strings.Cut(strings.TrimPrefix(ada.location(), mesh.URLs[0]), "?")
@@ -76,8 +78,7 @@ func TestAudienceComesBack(t *testing.T) {
 	ada.press("More")
 	ada.press("End room")
 	ada.press("End for everyone")
-	ada.press("Publish")
-	ada.press("Publish for everyone")
+	ada.publishes()
 
 	// He goes to her page, which also has next week's room, and plays the replay.
 	sam.do("wait .ended-host-link")

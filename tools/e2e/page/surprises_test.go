@@ -105,5 +105,5 @@ func TestNothingIsRecordedOrPublishedUnnoticed(t *testing.T) {
 	ada.press("Cancel")
 	ada.until("has not published", `document.querySelector(".edition select").value === "link"`, e2e.Patience)
 	ada.selects(`.edition select`, "private")
-	ada.until("is not offered to publish", `document.querySelector(".edition button") === null`, e2e.Patience)
+	ada.sees("Changes saved.") // restricting needs no confirmation
 }

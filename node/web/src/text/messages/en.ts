@@ -164,7 +164,7 @@ export default {
     mutedHint: "You are talking, but you are muted.",
     elsewhere: "You are speaking on another device.",
     speakHere: "Use this device",
-    interrupted: "Your microphone is in use, possibly by a call.",
+    interrupted: "A call or your device has muted your microphone.",
     micSettings: "Microphone settings",
     locked: "Locked",
     lockedLead: "No one else can join.",
@@ -189,6 +189,7 @@ export default {
     bySpeakerLink: "You join as a speaker. You stay muted until you unmute.",
     askWithNote: "Ask to speak with a note",
     roomMissed: { one: "The room missed about a second of your speech.", other: "The room missed about {n} seconds of your speech." },
+    speak: "Start speaking",
   },
 
   admission: {
@@ -227,6 +228,8 @@ export default {
     copied: "Link copied.",
     send: "Send…",
     qr: "QR code for the link",
+    alone: "No one else is here",
+    aloneLead: "Send this link to invite listeners.",
   },
 
   queue: {
@@ -373,7 +376,6 @@ export default {
     hear: "Replay",
     none: "The recording is empty.",
     cannot: "This browser cannot play the recording. Download it instead.",
-    drop: "Delete recording…",
     dropped: "Recording deleted.",
     wasDeleted: "This recording was deleted",
     isPrivate: "This recording is now private",
@@ -388,7 +390,7 @@ export default {
     whole: "Undo trim",
     access: "Who can listen",
     byLink: "Anyone with the link",
-    public: "Everyone",
+    public: "Everyone (published)",
     private: "Only me",
     chapter: "Add chapter",
     feed: "Podcast feed (RSS)",
@@ -499,7 +501,7 @@ export default {
     musicLead: "Original sound in stereo, without filters.",
     gone: "Your microphone was disconnected. You are muted.",
     usualInstead: "Your microphone was not found. The default device is used instead.",
-    taken: "Another app is using your microphone. It will reconnect automatically.",
+    taken: "A call or your device has muted your microphone. You will be live again when that ends.",
     keys: "Keyboard shortcuts: M to mute or unmute, Space for push to talk.",
     done: "Done",
     denied: "Microphone access is blocked. Allow it in your browser's site settings and try again.",
@@ -507,6 +509,8 @@ export default {
     busy: "The microphone is in use by another app.",
     listensOnly: "This browser supports listening only. To speak, open the room in another browser.",
     unsupported: "Microphone access requires a secure connection (HTTPS).",
+    noiseBrowserLead: "Reduces steady noise, such as a fan, but not typing.",
+    noiseBuiltIn: "This browser’s echo cancellation may still reduce some noise.",
   },
 
   gone: {
@@ -714,13 +718,10 @@ export default {
     saved: "Changes saved.",
     editChapters: "Edit chapters",
     deleteChapter: "Delete the chapter at {position}",
-    noChapters: "No chapters yet.",
-    yours: "Your recording",
     listed: "It is listed in the lobby and on your page.",
-    deleteTitle: "Delete this recording?",
+    deleteTitle: "What do you want to delete?",
     deleteLead: "No one will be able to play it. This cannot be undone.",
     unlisted: "The room is unlisted, so only people with the link can find it.",
-    publish: "Publish",
     tracks: "Separate tracks",
     tracksLead: "One file for each speaker, for editing. All have the same start and length.",
     passage: "Share a passage",
@@ -741,6 +742,13 @@ export default {
     undoCut: "Undo cut",
     passageNotice: "Passage from {from} to {until}",
     continues: "Keep playing after it",
+    preview: "Preview",
+    rangeLength: "Length: {time}",
+    cutDone: "Removed",
+    delete: "Delete…",
+    deleteVoice: "Only my voice",
+    deleteRecording: "The recording",
+    deleteRoom: "The room and its recording",
   },
 
   lists: {
@@ -765,7 +773,6 @@ export default {
   },
 
   schedule: {
-    title: "Schedule",
     change: "Change schedule",
     repeat: "Repeat",
     never: "Does not repeat",
@@ -779,13 +786,13 @@ export default {
     onlyThis: "This room only",
     allLater: "This and all later rooms",
     last: "This room will be the last in the series.",
-    skip: "Skip this one",
+    skip: "Skip or cancel",
     skipLead: "If you skip this room, it is cancelled and the next one is scheduled.",
     skipSure: "Yes, skip this room",
     cancelAll: "Cancel the whole series",
     prepare: "Prepare your room",
     record: "Record this room",
-    recordLead: "Recording starts when the room goes live. It includes your voice and the speakers who agree.",
+    recordLead: "From the start: you, and speakers who agree.",
     willRecord: "This room will be recorded.",
     earlyTitle: "Start early?",
     earlyLead: "This room is scheduled for {when}. If you start now, it goes live immediately. This cannot be undone.",
@@ -803,6 +810,7 @@ export default {
     inZone: "Time zone: {zone}, where it is {time} now.",
     returnTitle: "Your host link",
     returnLead: "Save this link before you leave the page. You need it to start or cancel the room. Anyone who has it can act as the host.",
+    shareLead: "Links for listeners and speakers.",
   },
 
   backstage: {
@@ -1100,6 +1108,8 @@ export default {
     noMicrophone: "This app does not allow the microphone. To speak, open the room in a browser.",
     noAudio: "This browser cannot play live rooms. On an iPhone in Lockdown Mode, exclude this site from it.",
     tooOld: "Your browser is out of date, so this page may not work. Update it or use another one.",
+    background: "Audio may stop when you leave this app or lock the screen.",
+    open: "Open in a browser",
   },
   play: {
     title: "Play audio",

@@ -4,6 +4,7 @@ import { linkOf, newKey } from "../../client/core/place.ts";
 import type { View, Visibility } from "../../client/core/view.ts";
 import { keepInvitation, loadInvitation } from "../../client/room/invitations.ts";
 import type { Session } from "../../client/room/session.ts";
+import "../../style/share.css";
 import { text } from "../../text/text.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { RevokedNote } from "./revoked-note.tsx";

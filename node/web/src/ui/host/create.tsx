@@ -72,6 +72,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
       if (!room) return;
       for (const id of [room.id, room.series]) if (id && key !== "") keepInvitation(id, key);
       if (checks) await app.attempt(() => openBackstage(app.api.of(room.id))); // after a failure, the room's page offers it again
+      if (!later && !checks) app.started = room.id;
       discard();
       app.go(`/r/${room.id}`, later ? null : room.id);
     });

@@ -8,7 +8,7 @@ import { Hand, Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
 import { Ban, Bars, Book, Globe, History, Link, Megaphone, Music, People, Person, Question, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { QualityField } from "./quality.tsx";
-import { Cancel } from "./schedule.tsx";
+import { Planning } from "./schedule.tsx";
 import { lastingRole } from "../shared/ownership.ts";
 
 /**
@@ -47,11 +47,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
         <MenuItem icon={<People />} label={text.host.moderation} onClick={() => open({ is: "moderation" })} />
         <MenuItem icon={<Person />} label={text.host.own} onClick={() => open({ is: "own-settings" })} />
       </div>
-      {view.state === "scheduled" && session.role === "host" && (
-        <div class="stack">
-          <Cancel session={session} close={close} />
-        </div>
-      )}
+      {view.state === "scheduled" && session.role === "host" && <Planning {...props} />}
       <Exits session={session} close={close} />
     </>
   );

@@ -1,20 +1,18 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
 import { moderates } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/schedule.css";
 import { text } from "../../text/text.ts";
 import { CalendarLink } from "../shared/calendar.tsx";
-import { Dialog } from "../shared/dialog.tsx";
 import { RemindButton } from "../shared/follow.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
-import { Calendar, Share } from "../shared/icons.tsx";
-import { CancelChoices, ScheduleSheet } from "./schedule.tsx";
-import { SpeakerLink } from "../room/share.tsx";
+import { Back, Calendar, Mic, Share } from "../shared/icons.tsx";
+import { Record } from "../shared/menu-icons.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { RecoveryOffer } from "../settings/recovery.tsx";
 import { ReturnLink } from "./return-link.tsx";
+import { useSoundCheck } from "./start.tsx";
 
 /** Upcoming says how often a scheduled room repeats. It shows its host the panel for preparing it, and offers a reminder to those who have not joined. */
 export function Upcoming({ session, view, open }: StatusProps): JSX.Element {
@@ -43,55 +41,38 @@ export function Upcoming({ session, view, open }: StatusProps): JSX.Element {
   );
 }
 
-/** Prepare is the host's panel of a scheduled room. It collapses when the host joins, so that the stage is in view. */
-function Prepare({ session, view, open: openSheet }: StatusProps): JSX.Element {
+/** Prepare is the host's panel of a scheduled room. Backstage it makes way for the stage. */
+function Prepare({ session, view, open }: StatusProps): JSX.Element {
   const { door } = useStore(useApp().state);
   const { joined } = useStore(session.shown);
-  const [sheet, open] = useState<"schedule" | "skip" | null>(null);
-  const close = () => open(null);
+  const [busy, enter] = useSoundCheck(session, open);
   return (
     <>
       <ReturnLink session={session} view={view} />
-      {!joined && <RecoveryOffer after="scheduling" />}
-      <details class="prepare fold" open={!joined}>
-        <summary>{text.schedule.prepare}</summary>
-        <div class="prepare-steps">
-          <div class="actions start">
-            <button type="button" class="plain" onClick={() => openSheet({ is: "share" })}>
-              <Share />
-              {text.share.title}
-            </button>
-            <button type="button" class="plain" onClick={() => openSheet({ is: "poll" })}>
-              {text.polls.prepare}
-            </button>
-          </div>
-          <SpeakerLink session={session} view={view} />
+      {!(joined && view.backstage) && (
+        <section class="prepare" aria-labelledby="prepare">
+          <h2 id="prepare">{text.schedule.prepare}</h2>
+          <Step icon={<Share />} label={text.share.title} lead={text.schedule.shareLead} onClick={() => open({ is: "share" })} />
           {door?.record && <RecordSwitch session={session} view={view} />}
-          <div class="share-link">
-            <h2>{text.schedule.title}</h2>
-            <div class="actions start">
-              <button type="button" class="plain" onClick={() => open("schedule")}>
-                {text.schedule.change}
-              </button>
-              {view.repeat && (
-                <button type="button" class="plain" onClick={() => open("skip")}>
-                  {text.schedule.skip}
-                </button>
-              )}
-            </div>
-            <RemindButton room={view.id} hosting />
-          </div>
-        </div>
-      </details>
-      {sheet === "schedule" && <ScheduleSheet session={session} view={view} close={close} />}
-      {sheet === "skip" && (
-        <Dialog title={text.schedule.skip} close={close}>
-          <div class="form">
-            <CancelChoices session={session} close={close} />
-          </div>
-        </Dialog>
+          <Step icon={<Mic />} label={text.backstage.enter} lead={text.backstage.lead} disabled={busy} onClick={enter} />
+        </section>
       )}
+      {!joined && <RecoveryOffer after="scheduling" />}
     </>
+  );
+}
+
+/** Step is a line of the panel that leads elsewhere. */
+function Step({ icon, label, lead, ...button }: { icon: JSX.Element; label: string; lead: string; disabled?: boolean; onClick: () => void }): JSX.Element {
+  return (
+    <button type="button" class="check prepare-step" {...button}>
+      {icon}
+      <span>
+        {label}
+        <small class="soft">{lead}</small>
+      </span>
+      <Back />
+    </button>
   );
 }
 
@@ -106,18 +87,19 @@ function RecordSwitch({ session, view }: { session: Session; view: View }): JSX.
     if (ownsSeries && !on && !later) await session.api.recordSeries(true);
   };
   return (
-    <div>
+    <div class="prepare-step">
       <label class="check">
-        <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={() => void run(toggle)} />
+        <Record />
         <span>
           {text.schedule.record}
           <small class="soft">{text.schedule.recordLead}</small>
         </span>
+        <input type="checkbox" role="switch" checked={on} aria-busy={busy} onChange={() => void run(toggle)} />
       </label>
       {ownsSeries && (on || later) && (
-        <label class="check">
-          <input type="checkbox" role="switch" checked={later} aria-busy={busy} onChange={() => void run(() => session.api.recordSeries(!later))} />
+        <label class="check prepare-later">
           <span>{text.schedule.recordLater}</span>
+          <input type="checkbox" role="switch" checked={later} aria-busy={busy} onChange={() => void run(() => session.api.recordSeries(!later))} />
         </label>
       )}
     </div>

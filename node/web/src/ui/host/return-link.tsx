@@ -5,6 +5,7 @@ import { linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { hasStorage } from "../../client/room/storage.ts";
+import "../../style/share.css";
 import { text } from "../../text/text.ts";
 import { useApp, useCopy } from "../shared/hooks.ts";
 import { Copy } from "../shared/icons.tsx";

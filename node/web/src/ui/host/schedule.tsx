@@ -4,8 +4,14 @@ import { repeatRules } from "../../client/core/repeat.ts";
 import type { RepeatRule, View } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { locale, text } from "../../text/text.ts";
+import type { StatusProps } from "../room/status.tsx";
+import { CalendarLink } from "../shared/calendar.tsx";
 import { Dialog } from "../shared/dialog.tsx";
+import { RemindButton } from "../shared/follow.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
+import { Cross } from "../shared/icons.tsx";
+import { Timer } from "../shared/menu-icons.tsx";
+import { MenuItem } from "../shared/menu-item.tsx";
 
 /** How far ahead a room can be scheduled. Nodes allow two years. */
 const leadMaxMs = 729 * 86_400_000;
@@ -111,20 +117,30 @@ export function ScheduleSheet({ session, view, close }: { session: Session; view
   );
 }
 
+/** Planning is the group in the menu with which the host moves, remembers or cancels a scheduled room. */
+export function Planning({ session, view, open }: StatusProps): JSX.Element {
+  return (
+    <div class="stack">
+      <MenuItem icon={<Timer />} label={text.schedule.change} onClick={() => open({ is: "schedule" })} />
+      <CalendarLink room={view} />
+      <RemindButton room={view.id} hosting />
+      <Cancel session={session} close={() => open(null)} />
+    </div>
+  );
+}
+
 /** Cancel cancels a scheduled room after one confirmation. */
-export function Cancel({ session, close }: { session: Session; close: () => void }): JSX.Element {
+function Cancel({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const [sure, setSure] = useState(false);
   return sure ? (
     <CancelChoices session={session} close={close} />
   ) : (
-    <button type="button" class="plain" onClick={() => setSure(true)}>
-      {text.host.cancel}
-    </button>
+    <MenuItem icon={<Cross />} label={session.shown.value.view?.repeat ? text.schedule.skip : text.host.cancel} onClick={() => setSure(true)} />
   );
 }
 
 /** CancelChoices confirms a cancellation. For a recurring room, it offers to skip this occurrence or to end the series too. */
-export function CancelChoices({ session, close }: { session: Session; close: () => void }): JSX.Element {
+function CancelChoices({ session, close }: { session: Session; close: () => void }): JSX.Element {
   const repeat = useStore(session.shown).view?.repeat;
   const [busy, run] = useBusy();
   const cancel = (series: boolean) =>

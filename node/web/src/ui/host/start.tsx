@@ -1,9 +1,13 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { View } from "../../client/core/view.ts";
+import { enterBackstage } from "../../client/room/backstage.ts";
+import type { Session } from "../../client/room/session.ts";
 import { text, when } from "../../text/text.ts";
+import { ifAbleToSpeak } from "../room/may-speak.ts";
+import type { Sheet } from "../room/menu.tsx";
 import { Dialog } from "../shared/dialog.tsx";
-import { useApp } from "../shared/hooks.ts";
+import { useApp, useBusy } from "../shared/hooks.ts";
 
 /** A host who starts a room more than this many milliseconds before its time is asked to confirm. */
 const earlyMs = 10 * 60_000;
@@ -37,4 +41,14 @@ export function useConfirmedStart(view: View, start: () => void): [press: () => 
       </Dialog>
     ) : null,
   ];
+}
+
+/** useSoundCheck returns the click handler that takes a user on the stage of a scheduled room backstage. */
+export function useSoundCheck(session: Session, open: (sheet: Sheet) => void): [busy: boolean, enter: () => void] {
+  const [busy, run] = useBusy();
+  const enter = () => {
+    session.unlock();
+    void run(() => ifAbleToSpeak(open, () => enterBackstage(session)));
+  };
+  return [busy, enter];
 }

@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { following } from "../../client/room/following.ts";
 import type { Tab } from "../../client/room/lobby.ts";
 import { lobbyOf } from "../../client/room/lobby.ts";
 import "../../style/lobby.css";
@@ -35,6 +36,7 @@ export function Lobby(): JSX.Element {
   const long = tab === "discover" && live.total > longList;
   const silent = useRef(false); // no room is live; a search does not change this, so that the search field stays in place
   if (tag === "" && search === "" && live.rooms) silent.current = live.total === 0;
+  const empty = useEmpty(live);
   useTitle(text.lobby.title);
   useLayoutEffect(() => window.scrollTo(0, lobbyOf(app).scrolled), []);
   return (
@@ -71,9 +73,9 @@ export function Lobby(): JSX.Element {
             </button>
           </div>
         </section>
-        <Tabs />
-        <Search live={live} />
-        {tab === "discover" && <Discover live={live} long={long} />}
+        <Tabs empty={empty} />
+        {!(empty && tab === "discover") && <Search live={live} />}
+        {tab === "discover" && <Discover live={live} long={long} empty={empty} />}
         {tab === "following" && <Following />}
         {tab === "replays" && <Replays />}
         {tab === "mine" && <Mine />}
@@ -95,14 +97,30 @@ function Foot(): JSX.Element {
   );
 }
 
-/** Tabs switches between the lobby's views. The search applies to all of them, and the topic only to the first. */
-function Tabs(): JSX.Element {
-  const { wanted } = lobbyOf(useApp());
+/** useEmpty reports whether no public room of any kind is known. It reads the lists that Discover polls. A search does not change the result. */
+function useEmpty(live: Rooms): boolean {
+  const lobby = lobbyOf(useApp());
+  const { tag, search } = lobby.wanted.value;
+  const lists = [live, useStore(lobby.list("scheduled", []).state), useStore(lobby.ended(true).state), useStore(lobby.ended(false).state)];
+  const empty = useRef(false);
+  if (tag === "" && search === "") empty.current = lists.every(({ total, failed }) => total === 0 && !failed);
+  return empty.current;
+}
+
+/** Tabs switches between the lobby's views. The search applies to all of them, and the topic only to the first. An empty lobby has only the user's own. */
+function Tabs({ empty }: { empty: boolean }): JSX.Element | null {
+  const app = useApp();
+  const { wanted } = lobbyOf(app);
   const { tab } = useStore(wanted);
+  const { identity } = useStore(app.state);
+  const { hosts } = useStore(following);
+  const useful = { discover: true, following: hosts.length > 0, replays: false, mine: identity !== undefined };
+  const shown = tabs.filter((each) => !empty || useful[each] || each === tab);
+  if (shown.length === 1) return null;
   return (
     <nav class="lobby-tabs" aria-label={text.lists.label}>
-      {tabs.map((each) => (
-        <button key={each} type="button" aria-current={each === tab} onClick={() => wanted.set({ tab: each, tag: "" })}>
+      {shown.map((each) => (
+        <button key={each} type="button" aria-current={each === tab} onClick={() => wanted.set({ tab: each, tag: "", ...(empty && { search: "" }) })}>
           {text.lists[each]}
         </button>
       ))}
@@ -111,7 +129,7 @@ function Tabs(): JSX.Element {
 }
 
 /** Discover lists the public rooms. If the list of live rooms is long, the others are collapsed and placed before it. */
-function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
+function Discover({ live, long, empty }: { live: Rooms; long: boolean; empty: boolean }): JSX.Element {
   const { wanted } = lobbyOf(useApp());
   const { search } = useStore(wanted);
   const upcoming = useRooms((lobby) => lobby.list("scheduled", []), 4);
@@ -122,6 +140,7 @@ function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
     wanted.set({ tab: "replays", tag: "" });
     window.scrollTo(0, 0);
   };
+  if (empty && live.rooms) return <Start />;
   const others = (
     <div class={long ? "others folded" : "others"}>
       <Part id="upcoming" title={text.lobby.upcoming} rooms={upcoming} folded={long} more={[text.lobby.more, () => void upcoming.list.loadMore()]} />
@@ -136,6 +155,17 @@ function Discover({ live, long }: { live: Rooms; long: boolean }): JSX.Element {
       {!onlyOthers && <Live live={live} />}
       {!long && others}
     </>
+  );
+}
+
+/** Start takes the place of the lists in an empty lobby. A stranger may be a host who has lost their cookies, so it says how to return. */
+function Start(): JSX.Element {
+  const { identity, door } = useStore(useApp().state);
+  return (
+    <section class="lobby-start">
+      <p>{text.lobby.emptyLead}</p>
+      {!identity && door?.guests !== false && <p class="soft fine">{text.recovery.howToReturn}</p>}
+    </section>
   );
 }
 

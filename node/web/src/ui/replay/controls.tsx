@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { previewStep, reviewSeconds } from "../../client/core/cutting.ts";
 import type { Recorded, Span } from "../../client/core/recorded.ts";
 import { current, cutOut, moved, stepSeconds, trimMin, trimTo } from "../../client/core/timeline.ts";
 import { setsVolume } from "../../client/media/platform.ts";
@@ -8,7 +9,7 @@ import { icon, Pause, Play } from "../shared/icons.tsx";
 import { type Playback, speeds } from "./playback.ts";
 import type { Editor } from "./editor.tsx";
 import { DownloadLink } from "./share.tsx";
-import { Timeline } from "./timeline.tsx";
+import { Timeline, Zoom } from "./timeline.tsx";
 
 const SkipBack = icon("M5.2 6.2A9 9 0 1 1 3 12.5", "M4.5 2.5v4.2h4.2");
 const SkipForward = icon("M18.8 6.2A9 9 0 1 0 21 12.5", "M19.5 2.5v4.2h-4.2");
@@ -48,32 +49,38 @@ export function ReplayPlayer(props: Props): JSX.Element {
   const [range, setRange] = useState<Span | null>(null);
   const card = useRef<HTMLElement>(null);
   useEffect(() => setRange(tool && initialRange(tool, position, duration)), [tool, recorded.began, duration]); // a range refers to one file
-  useEffect(() => card.current?.querySelector<HTMLElement>(".timeline-handle")?.focus(), [range === null]);
-  const labels =
-    tool === "trim" ? { from: text.replay.trimStart, until: text.replay.trimEnd } : { from: text.replay.passageStart, until: text.replay.passageEnd };
+  useEffect(() => {
+    if (!range) return;
+    card.current?.querySelector<HTMLElement>(".timeline-handle")?.focus({ preventScroll: true });
+    card.current?.scrollIntoView({ block: "nearest" });
+  }, [range === null]);
   return (
     <section ref={card} class="replay-player" aria-labelledby="replay" data-tool={tool}>
-      <Timeline recorded={recorded} pins={pins} position={position} seek={playback.seek} range={range} setRange={setRange} labels={labels} />
+      <Timeline recorded={recorded} pins={pins} position={position} seek={playback.seek} range={range} />
       <p class="replay-times soft" dir="ltr">
         <span>{span(position)}</span>
         <bdi class="replay-chapter">{chapters && current(recorded.chapters, position)?.title}</bdi>
         <span>{span(duration)}</span>
       </p>
-      {tool && range && <RangeEditor {...props} tool={tool} range={range} setRange={setRange} />}
       <Transport playback={playback} />
-      <div class="replay-options">
-        <label class="check">
-          <input
-            type="checkbox"
-            role="switch"
-            checked={playback.skipPauses}
-            onChange={(event) => playback.prefer({ skipPauses: event.currentTarget.checked })}
-          />
-          {text.recording.skip}
-        </label>
-        {!tool && children}
-      </div>
-      <p class="replay-keys soft fine">{text.replay.keys}</p>
+      {tool && range && <RangeEditor {...props} tool={tool} range={range} setRange={setRange} />}
+      {!tool && (
+        <>
+          <div class="replay-options">
+            <label class="check">
+              <input
+                type="checkbox"
+                role="switch"
+                checked={playback.skipPauses}
+                onChange={(event) => playback.prefer({ skipPauses: event.currentTarget.checked })}
+              />
+              {text.recording.skip}
+            </label>
+            {children}
+          </div>
+          <p class="replay-keys soft fine">{text.replay.keys}</p>
+        </>
+      )}
     </section>
   );
 }
@@ -141,9 +148,35 @@ interface RangeEditorProps extends Props {
   setRange: (range: Span) => void;
 }
 
-/** RangeEditor has the buttons that accompany the handles. They set an end at the playback position, which is more precise than dragging. */
-function RangeEditor({ recorded, playback: { position }, editor, tool, closeTool, share, mp3, range, setRange }: RangeEditorProps): JSX.Element {
+/** How often a preview checks the position. The element's timeupdate event would let it play a quarter of a second of the cut. */
+const previewMs = 15;
+
+/** usePreview returns a function that plays the audio around a range as it would sound without the range. */
+function usePreview(playback: Playback, range: Span): () => void {
+  const [previewed, setPreviewed] = useState<Span | null>(null);
+  useEffect(() => {
+    const audio = playback.element.current;
+    if (previewed !== range || !audio) return undefined;
+    const timer = setInterval(() => {
+      const step = audio.paused ? "end" : previewStep(range, audio.currentTime);
+      if (step === "skip") audio.currentTime = range.until;
+      else if (step === "pause") audio.pause();
+      else if (step === "end") setPreviewed(null);
+    }, previewMs);
+    return () => clearInterval(timer);
+  }, [previewed, range]);
+  return () => {
+    playback.playFrom(range.from > 0 ? range.from - reviewSeconds : range.until);
+    setPreviewed(range);
+  };
+}
+
+/** RangeEditor has the handles of a range, and buttons that set its ends at the playback position. */
+function RangeEditor({ recorded, playback, editor, tool, closeTool, share, mp3, range, setRange }: RangeEditorProps): JSX.Element {
   const says = text.replay;
+  const { position } = playback;
+  const preview = usePreview(playback, range);
+  const labels = tool === "trim" ? { from: says.trimStart, until: says.trimEnd } : { from: says.passageStart, until: says.passageEnd };
   const lead = { passage: says.passageLead, trim: says.trimLead, cut: says.cutLead }[tool];
   const edit = (tool === "cut" ? cutOut : trimTo)(recorded, range);
   const save = () => void editor?.save(edit).then((saved) => saved && closeTool());
@@ -151,21 +184,31 @@ function RangeEditor({ recorded, playback: { position }, editor, tool, closeTool
   const base = (end: keyof Span) => (end === "from" && position > range.until - trimMin ? initialRange(tool, position, recorded.duration) : range);
   const here = (end: keyof Span, label: string) => (
     <button type="button" class="plain" onClick={() => setRange(moved(base(end), end, position, recorded.duration))}>
-      {label}
+      <bdi>{label}</bdi>
       <span class="soft">{span(range[end])}</span>
     </button>
   );
   return (
     <div class="replay-trimmer" role="group" aria-label={says[tool]}>
+      <p class="replay-range">
+        <strong>{says[tool]}</strong>
+        <span>{says.rangeLength({ time: span(range.until - range.from) })}</span>
+      </p>
+      <Zoom recorded={recorded} position={position} seek={playback.seek} range={range} setRange={setRange} labels={labels} />
       <div class="replay-ends" dir="ltr">
         {here("from", text.recording.begin)}
         {here("until", text.recording.end)}
       </div>
       <p class="soft fine">{lead}</p>
       <div class="actions">
-        <button type="button" class="plain" onClick={closeTool}>
+        <button type="button" class="link soft" onClick={closeTool}>
           {text.replay.cancel}
         </button>
+        {tool === "cut" && (
+          <button type="button" class="plain" onClick={preview}>
+            {says.preview}
+          </button>
+        )}
         {tool === "passage" ? (
           <>
             <DownloadLink url={mp3(range)} format="MP3" />

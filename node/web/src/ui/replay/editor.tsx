@@ -9,11 +9,9 @@ import type { Session } from "../../client/room/session.ts";
 import { RecoveryOffer } from "../settings/recovery.tsx";
 import { span, text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
-import { useBusy } from "../shared/hooks.ts";
 import { Cross, Plus } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { Keeping } from "./keeping.tsx";
-import { Tracks } from "./tracks.tsx";
 
 /** Editor saves the owner's edits. save resolves after the recording has been reloaded, and reports whether the edit was saved. */
 export interface Editor {
@@ -90,12 +88,11 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
 /** The levels of access, from the least to the most public. */
 const reach: readonly Access[] = ["private", "link", "public"];
 
-/** Publishing lets the owner set who may play a recording. It comes first on the page, because a new recording is not published. */
+/** Publishing lets the owner set who may play a recording. It also says how long the recording stays. */
 export function Publishing({ session, view, recorded, editor }: { session: Session; view: View; recorded: Recorded; editor: Editor }): JSX.Element {
   const origin = useShareOrigin();
   const says = text.recording;
   const [saving, setSaving] = useState<Access | null>(null);
-  const select = useRef<HTMLSelectElement>(null);
   const [asking, setAsking] = useState<Access | null>(null);
   const save = (access: Access) => {
     setAsking(null);
@@ -103,7 +100,6 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
     void editor.save({ access }).then(() => setSaving(null));
   };
   const setAccess = (access: Access) => {
-    select.current?.focus(); // the dialog returns the focus here, because the button may disappear
     if (reach.indexOf(access) > reach.indexOf(saving ?? recorded.access)) setAsking(access);
     else save(access);
   };
@@ -115,17 +111,12 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
     <section class="replay-panel edition" aria-label={says.access}>
       <label class="field">
         {says.access}
-        <select ref={select} value={saving ?? recorded.access} onChange={(event) => setAccess(event.currentTarget.value as Access)}>
+        <select value={saving ?? recorded.access} onChange={(event) => setAccess(event.currentTarget.value as Access)}>
           <option value="link">{says.byLink}</option>
           {!isPrivate(view.id) && <option value="public">{says.public}</option>}
           <option value="private">{says.private}</option>
         </select>
       </label>
-      {(saving ?? recorded.access) === "link" && !isPrivate(view.id) && (
-        <button type="button" class="primary" disabled={editor.busy} onClick={() => setAccess("public")}>
-          {text.replay.publish}
-        </button>
-      )}
       {review}
       {published && (
         <p class="soft fine">
@@ -137,6 +128,7 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
           )}
         </p>
       )}
+      <Keeping session={session} recorded={recorded} />
       {published && !publishedBefore && <RecoveryOffer after="publishing" />}
       {asking && (
         <Dialog title={asking === "public" ? text.replay.publishTitle : text.replay.linkTitle} close={() => setAsking(null)}>
@@ -149,41 +141,6 @@ export function Publishing({ session, view, recorded, editor }: { session: Sessi
             </button>
             <button type="button" class="primary" onClick={() => save(asking)}>
               {asking === "public" ? text.replay.publishConfirm : text.replay.linkConfirm}
-            </button>
-          </div>
-        </Dialog>
-      )}
-    </section>
-  );
-}
-
-interface SettingsProps {
-  session: Session;
-  view: View;
-  recorded: Recorded | null; // null if there is no audio
-  deleted: () => void;
-}
-
-/** RecordingSettings lets the owner download a recording's tracks, and delete it. */
-export function RecordingSettings({ session, view, recorded, deleted }: SettingsProps): JSX.Element {
-  const [asking, setAsking] = useState(false);
-  const [busy, run] = useBusy();
-  const says = text.recording;
-  return (
-    <section class="replay-manage" aria-label={text.replay.yours}>
-      {recorded && <Tracks session={session} room={view.id} recorded={recorded} />}
-      <button type="button" class="plain danger-words" onClick={() => setAsking(true)}>
-        {says.drop}
-      </button>
-      {asking && (
-        <Dialog title={text.replay.deleteTitle} close={() => setAsking(false)}>
-          <p>{text.replay.deleteLead}</p>
-          <div class="actions">
-            <button type="button" class="plain" onClick={() => setAsking(false)}>
-              {text.replay.cancel}
-            </button>
-            <button type="button" class="danger" disabled={busy} onClick={() => void run(() => session.api.dropRecording()).then((done) => done && deleted())}>
-              {text.gone.eraseConfirm}
             </button>
           </div>
         </Dialog>

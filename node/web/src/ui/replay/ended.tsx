@@ -10,7 +10,6 @@ import { ownerOf } from "../shared/ownership.ts";
 /** Ended is the screen of an ended room. If the user may play its recording, it is the replay page. The host also sees a summary and can erase the room. */
 export function Ended({ session, view }: { session: Session; view: View }): JSX.Element {
   const { recording } = view;
-  const [revision, setRevision] = useState(0);
   const [deletedHere, setDeleted] = useState(false); // the response can arrive before the event
   const last = useRef(recording);
   last.current = recording ?? last.current;
@@ -24,13 +23,6 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   const replay = useLater(playable === true, () => import("./replay.tsx"));
   const summary = useLater(ownerOf(view) === session.me, () => import("./summary.tsx"));
   const next = useLater(false, () => import("./ended-next.tsx"));
-  const removal = (speaks || ownerOf(view) === session.me) && (
-    <>
-      {speaks &&
-        (playable && revision > 0 ? <p role="status">{text.recording.out}</p> : <Voice session={session} room={view.id} removed={() => setRevision(1)} />)}
-      {ownerOf(view) === session.me && <Erase session={session} />}
-    </>
-  );
   const actions = (
     <>
       {next && !playable && <next.EndedHost view={view} />}
@@ -39,7 +31,8 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
       {next && <next.AttendanceDownload session={session} view={view} />}
       {next && <next.EndedQuestions session={session} view={view} />}
       {deleted && (owns || !offered) && <p class="soft">{text.recording.dropped}</p>}
-      {!playable && removal}
+      {!playable && speaks && <Voice session={session} room={view.id} />}
+      {!playable && ownerOf(view) === session.me && <Erase session={session} />}
     </>
   );
   if (view.cancelled)
@@ -55,7 +48,7 @@ export function Ended({ session, view }: { session: Session; view: View }): JSX.
   if (!playable) return <Farewell title={text.gone.ended} lead={`${view.title}. ${text.gone.endedLead}`} below={actions} />;
   if (!replay) return <main class="room" aria-busy="true" />;
   return (
-    <replay.Replay session={session} view={view} owns={owns} revision={revision} removal={removal} deleted={() => setDeleted(true)}>
+    <replay.Replay session={session} view={view} owns={owns} speaks={speaks} deleted={() => setDeleted(true)}>
       {actions}
     </replay.Replay>
   );
@@ -68,7 +61,7 @@ function useEver(condition: boolean): boolean {
 }
 
 /** Voice loads the buttons that remove the user's voice from the recording. */
-export function Voice(props: { session: Session; room: string; removed?: () => void }): JSX.Element | null {
+export function Voice(props: { session: Session; room: string }): JSX.Element | null {
   const part = useLater(true, () => import("../room/withdraw.tsx"));
   return part && <part.WithdrawAfter {...props} />;
 }

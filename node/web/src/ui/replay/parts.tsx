@@ -1,12 +1,11 @@
 import type { JSX } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import type { Recorded } from "../../client/core/recorded.ts";
 import { current, hasChapters, next, speakerChanges, speakersOf, speakingAt } from "../../client/core/timeline.ts";
 import type { Pin, View } from "../../client/core/view.ts";
 import { span, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
-import { Pencil } from "../shared/icons.tsx";
 import { addressOf } from "../room/pins.tsx";
 import type { Playback } from "./playback.ts";
 import { ChapterEditor, type Editor } from "./editor.tsx";
@@ -114,39 +113,21 @@ function Entry({
   );
 }
 
-/** Chapters lists the chapters. The owner can edit them. */
-export function Chapters({ view, recorded, playback, editor }: Props & { editor: Editor | null }): JSX.Element | null {
-  const [editing, setEditing] = useState<boolean | null>(null); // null until the editor is first opened
-  const panel = useRef<HTMLElement>(null);
-  useEffect(() => {
-    if (editing !== null) panel.current?.querySelector<HTMLElement>(":scope > .plain, form > .plain")?.focus();
-  }, [editing]);
-  const listed = hasChapters(recorded, view.title);
+/** Chapters lists the chapters. While editor is set, it shows the owner's form for them instead. */
+export function Chapters({ view, recorded, playback, editor, close }: Props & { editor: Editor | null; close: () => void }): JSX.Element | null {
   const active = current(recorded.chapters, playback.position);
-  if (!listed && !editor) return null;
+  if (!editor && !hasChapters(recorded, view.title)) return null;
   return (
-    <section ref={panel} class="replay-panel chapters" aria-labelledby="replay-chapters">
+    <section class="replay-panel chapters" aria-labelledby="replay-chapters">
       <h2 id="replay-chapters">{text.recording.chapters}</h2>
-      {editor && editing ? (
-        <ChapterEditor recorded={recorded} roomTitle={view.title} position={playback.position} editor={editor} close={() => setEditing(false)} />
+      {editor ? (
+        <ChapterEditor recorded={recorded} roomTitle={view.title} position={playback.position} editor={editor} close={close} />
       ) : (
-        <>
-          {listed ? (
-            <ol>
-              {recorded.chapters.map((chapter) => (
-                <Entry key={chapter.at} from={chapter.from} label={chapter.title} active={chapter === active} play={playback.playFrom} />
-              ))}
-            </ol>
-          ) : (
-            <p class="soft">{text.replay.noChapters}</p>
-          )}
-          {editor && (
-            <button type="button" class="plain" onClick={() => setEditing(true)}>
-              <Pencil />
-              {text.replay.editChapters}
-            </button>
-          )}
-        </>
+        <ol>
+          {recorded.chapters.map((chapter) => (
+            <Entry key={chapter.at} from={chapter.from} label={chapter.title} active={chapter === active} play={playback.playFrom} />
+          ))}
+        </ol>
       )}
     </section>
   );
@@ -185,9 +166,9 @@ export function Turns({ view, recorded, playback }: Props): JSX.Element | null {
   );
   if (rows.length < 2) return null;
   return (
-    <section class="replay-panel" aria-labelledby="replay-turns">
-      <h2 id="replay-turns">{text.replay.turns}</h2>
+    <details class="replay-panel fold">
+      <summary>{text.replay.turns}</summary>
       <ol class="turns">{rows}</ol>
-    </section>
+    </details>
   );
 }

@@ -17,34 +17,36 @@ import { EndedHost, hostName, ScheduleNext } from "./ended-next.tsx";
 import { useApp, useBusy, useCopy, useLater, useStore } from "../shared/hooks.ts";
 import { Back, Share, Sliders } from "../shared/icons.tsx";
 import { Legal } from "../shared/legal.tsx";
-import { Keeping, keepPublished, useCountPlay } from "./keeping.tsx";
+import { keepPublished, useCountPlay } from "./keeping.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { type Playback, useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
-import { type Editor, Publishing, RecordingSettings } from "./editor.tsx";
+import { type Editor, Publishing } from "./editor.tsx";
 import { type Index, useIndex } from "./recording-index.ts";
 import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
 import { ReplayPlayer } from "./controls.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { TranscriptPanel } from "./transcript.tsx";
+import { ownerOf } from "../shared/ownership.ts";
+import { Withdraw } from "../room/withdraw.tsx";
+import { DeleteSheet, type Deletion } from "./delete.tsx";
 import { Uploads } from "./uploads.tsx";
-import { Dialog } from "../shared/dialog.tsx";
-import { Cuts, detailsOf, DetailsSheet, EditMenu, type Mode } from "./manage.tsx";
+import { Cuts, detailsOf, DetailsSheet, ManageSheet, type Mode } from "./manage.tsx";
 import { DownloadLink, ShareSheet } from "./share.tsx";
 
 interface Props {
   session: Session;
   view: View;
   owns: boolean;
-  revision: number; // changes when the user has removed their voice
+  speaks: boolean; // the user has consented to the recording
   deleted: () => void;
-  removal: JSX.Element | false; // the controls that remove the user's voice or delete the room
   children: ComponentChildren; // what every ended room offers this user
 }
 
 /** Replay is the page of an ended room that has a recording. */
-export function Replay({ session, view, owns, revision, deleted, removal, children }: Props): JSX.Element {
+export function Replay({ session, view, owns, speaks, deleted, children }: Props): JSX.Element {
   const app = useApp();
-  const [{ recorded, original, language, failure, edition }, reload] = useIndex(session, JSON.stringify([revision, view.recording?.cuts]));
+  const [withdrawn, setWithdrawn] = useState(false);
+  const [{ recorded, original, language, failure, edition }, reload] = useIndex(session, JSON.stringify([withdrawn, view.recording?.cuts]));
   const [mode, open] = useState<Mode>(null);
   const [busy, run] = useBusy();
   const [cut, setCut] = useState(view.recording?.cut === true); // the view may lag behind an edit
@@ -60,16 +62,21 @@ export function Replay({ session, view, owns, revision, deleted, removal, childr
       }),
   };
   const retry = () => void run(reload);
-  const buttons = <Buttons shares={recorded !== null} manages={owns || removal !== false} open={open} />;
+  const erases = ownerOf(view) === session.me;
+  const choices = (["voice", "recording", "room"] as const).filter((each) => ({ voice: speaks && !withdrawn, recording: owns, room: erases })[each]);
+  const afterDeletion = (what: Deletion) => {
+    open(null);
+    if (what === "room") return session.shown.set({ gone: "erased" });
+    if (what === "recording") return deleted();
+    setWithdrawn(true);
+    app.note(text.recording.out);
+  };
+  const buttons = <Buttons shares={recorded !== null} manages={choices.length > 0} open={open} />;
   return (
     <div class="room replay">
       <Bar />
       <main class="replay-body">
         <Heading view={view} recorded={recorded} />
-        <div class="replay-first">
-          {owns && recorded && <Publishing session={session} view={view} recorded={recorded} editor={editor} />}
-          <ScheduleNext view={view} />
-        </div>
         {recorded && original ? (
           <Recording {...{ session, view, recorded, original, language, edition, retry, mode, open, buttons }} editor={owns ? editor : null} />
         ) : (
@@ -79,24 +86,23 @@ export function Replay({ session, view, owns, revision, deleted, removal, childr
           </Unavailable>
         )}
         <div class="replay-more">
-          {owns && recorded && (
-            <div class="replay-panel">
-              <Keeping session={session} recorded={recorded} />
-            </div>
-          )}
+          <ScheduleNext view={view} />
           <div class="replay-panel replay-actions">{children}</div>
         </div>
       </main>
       {mode === "details" && <DetailsSheet view={view} editor={editor} close={() => open(null)} />}
       {mode === "manage" && (
-        <Dialog title={text.replay.manage} close={() => open(null)}>
-          {owns && recorded && <EditMenu recorded={recorded} editor={editor} open={open} />}
-          <div class="replay-manage">
-            {owns && <RecordingSettings session={session} view={view} recorded={recorded} deleted={deleted} />}
-            {removal}
-          </div>
-        </Dialog>
+        <ManageSheet {...{ session, view, editor, open }} recorded={owns ? recorded : null}>
+          {owns || erases ? (
+            <button type="button" class="plain danger-words" onClick={() => open("delete")}>
+              {text.replay.delete}
+            </button>
+          ) : (
+            <Withdraw session={session} room={view.id} removed={() => afterDeletion("voice")} />
+          )}
+        </ManageSheet>
       )}
+      {mode === "delete" && <DeleteSheet session={session} room={view.id} choices={choices} deleted={afterDeletion} close={() => open(null)} />}
       <Legal />
     </div>
   );
@@ -211,7 +217,6 @@ function Recording({ session, view, recorded, original, language, edition, edito
     <>
       <div class="replay-main">
         <audio ref={playback.element} preload="metadata" />
-        <ReplayStage {...parts} pins={pins} />
         <Notices recorded={recorded} playback={playback} failed={playback.failed && !unplayable} retry={retry} />
         {unplayable ? (
           <>
@@ -235,13 +240,15 @@ function Recording({ session, view, recorded, original, language, edition, edito
           </ReplayPlayer>
         )}
         {editor && <Cuts view={view} editor={editor} recorded={recorded} play={playback.playFrom} />}
+        {editor && <Publishing session={session} view={view} recorded={recorded} editor={editor} />}
+        <ReplayStage {...parts} pins={pins} />
         {view.polls && <Polls session={session} {...parts} />}
         <ReplayLanguage session={session} languages={original.languages ?? []} playing={language} />
         <TranscriptPanel {...parts} original={original} session={session} owns={editor !== null} download={download} />
       </div>
       <div class="replay-side">
         {editor && <Uploads recorded={recorded} playback={playback} editor={editor} />}
-        <Chapters {...parts} editor={editor} />
+        <Chapters {...parts} editor={mode === "chapters" ? editor : null} close={() => open(null)} />
         <Links pins={pins} playback={playback} />
         <Turns {...parts} />
       </div>

@@ -1,7 +1,8 @@
 import type { JSX, TargetedKeyboardEvent, TargetedPointerEvent } from "preact";
-import { useMemo, useRef } from "preact/hooks";
+import { useMemo, useRef, useState } from "preact/hooks";
+import { zoomTo } from "../../client/core/cutting.ts";
 import type { Recorded, Span } from "../../client/core/recorded.ts";
-import { moved, stepSeconds, trimMin } from "../../client/core/timeline.ts";
+import { clamp, moved, stepSeconds, trimMin } from "../../client/core/timeline.ts";
 import { span, text } from "../../text/text.ts";
 
 interface Props {
@@ -9,39 +10,25 @@ interface Props {
   pins: ReadonlyArray<{ from: number }>;
   position: number;
   seek: (position: number) => void;
-  range: Span | null; // the part to keep or to share, while it is being chosen
-  setRange: (range: Span) => void;
-  labels: Record<keyof Span, string>; // of the handles
+  range: Span | null; // the part to keep, cut or share, while it is being chosen
 }
 
-/** Timeline is the seek bar. It marks chapters and pins. While a range is being chosen, it shows the speech and two handles. */
-export function Timeline({ recorded, pins, position, seek, range, setRange, labels }: Props): JSX.Element {
-  const { duration, chapters, turns } = recorded;
+/** Timeline is the seek bar of the whole recording. It marks chapters, pins and the chosen range. */
+export function Timeline({ recorded: { duration, chapters }, pins, position, seek, range }: Props): JSX.Element {
   const percent = (seconds: number) => `${(100 * seconds) / (duration || 1)}%`;
-  const speech = useMemo(() => turns.map(({ from, until }) => `M${from} 1H${until}V3H${from}Z`).join(""), [turns]);
-  const handle = (end: keyof Span, kept: Span) => {
-    const move = (to: number) => {
-      const next = moved(kept, end, to, duration);
-      setRange(next);
-      seek(next[end]);
-    };
-    const limits = end === "from" ? { min: 0, max: kept.until - trimMin } : { min: kept.from + trimMin, max: duration };
-    return <Handle end={end} label={labels[end]} value={kept[end]} left={percent(kept[end])} duration={duration} move={move} {...limits} />;
-  };
   return (
-    <div class={range ? "timeline trimming" : "timeline"} dir="ltr">
+    <div class="timeline" dir="ltr">
       <div class="timeline-track" aria-hidden="true">
         {range ? (
-          <svg viewBox={`0 0 ${duration} 4`} preserveAspectRatio="none">
-            <path d={speech} />
-          </svg>
+          <span class="timeline-range" style={{ left: percent(range.from), width: percent(range.until - range.from) }} />
         ) : (
           <span class="timeline-played" style={{ width: percent(position) }} />
         )}
         {chapters.map(({ from }) => from > 0 && <span key={from} class="timeline-chapter" style={{ left: percent(from) }} />)}
-        {range && <span class="timeline-kept" style={{ left: percent(range.from), width: percent(range.until - range.from) }} />}
       </div>
-      {!range && pins.map(({ from }, i) => <span key={i} class="timeline-pin" style={{ left: percent(from) }} />)}
+      {pins.map(({ from }, i) => (
+        <span key={i} class="timeline-pin" style={{ left: percent(from) }} />
+      ))}
       <input
         class="timeline-seek"
         type="range"
@@ -53,8 +40,47 @@ export function Timeline({ recorded, pins, position, seek, range, setRange, labe
         aria-valuetext={text.replay.positionOf({ position: span(position), length: span(duration) })}
         onInput={(event) => seek(event.currentTarget.valueAsNumber)}
       />
-      {range && handle("from", range)}
-      {range && handle("until", range)}
+    </div>
+  );
+}
+
+interface ZoomProps {
+  recorded: Recorded;
+  position: number;
+  seek: (position: number) => void;
+  range: Span;
+  setRange: (range: Span) => void;
+  labels: Record<keyof Span, string>; // of the handles
+}
+
+/** Zoom shows the speech around a range, and the range's two handles. Its scale follows the range, except while a handle is dragged. */
+export function Zoom({ recorded: { duration, turns }, position, seek, range, setRange, labels }: ZoomProps): JSX.Element {
+  const [frozen, freeze] = useState<Span | null>(null);
+  const shown = frozen ?? zoomTo(range, duration);
+  const width = shown.until - shown.from;
+  const percent = (seconds: number) => `${(100 * seconds) / width}%`;
+  const speech = useMemo(() => turns.map(({ from, until }) => `M${from} 1.5H${until}V2.5H${from}Z`).join(""), [turns]);
+  const handle = (end: keyof Span) => {
+    const move = (to: number) => {
+      const next = moved(range, end, frozen ? clamp(to, frozen.from, frozen.until) : to, duration);
+      setRange(next);
+      seek(next[end]);
+    };
+    const limits = end === "from" ? { min: 0, max: range.until - trimMin } : { min: range.from + trimMin, max: duration };
+    const left = percent(range[end] - shown.from);
+    return <Handle {...{ end, left, width, duration, move }} label={labels[end]} value={range[end]} hold={(held) => freeze(held ? shown : null)} {...limits} />;
+  };
+  return (
+    <div class="timeline trimming" dir="ltr">
+      <div class="timeline-track" aria-hidden="true">
+        <svg viewBox={`${shown.from} 0 ${width} 4`} preserveAspectRatio="none">
+          <path d={speech} />
+        </svg>
+        <span class="timeline-kept" style={{ left: percent(range.from - shown.from), width: percent(range.until - range.from) }} />
+        <span class="timeline-position" style={{ left: percent(position - shown.from) }} />
+      </div>
+      {handle("from")}
+      {handle("until")}
     </div>
   );
 }
@@ -66,20 +92,23 @@ interface HandleProps {
   min: number;
   max: number;
   left: string;
+  width: number; // of the track, in seconds
   duration: number;
   move: (to: number) => void;
+  hold: (held: boolean) => void;
 }
 
 /** Handle is one end of the range. It follows the ARIA slider pattern; Shift makes the arrow keys take large steps. */
-function Handle({ end, label, value, min, max, left, duration, move }: HandleProps): JSX.Element {
+function Handle({ end, label, value, min, max, left, width, duration, move, hold }: HandleProps): JSX.Element {
   const grabbed = useRef({ x: 0, value: 0 });
   const grab = (event: TargetedPointerEvent<HTMLElement>) => {
     event.currentTarget.setPointerCapture(event.pointerId);
     grabbed.current = { x: event.clientX, value };
+    hold(true);
   };
   const drag = ({ currentTarget: handle, pointerId, clientX }: TargetedPointerEvent<HTMLElement>) => {
-    const width = handle.parentElement?.clientWidth;
-    if (width && handle.hasPointerCapture(pointerId)) move(grabbed.current.value + ((clientX - grabbed.current.x) / width) * duration);
+    const pixels = handle.parentElement?.clientWidth;
+    if (pixels && handle.hasPointerCapture(pointerId)) move(grabbed.current.value + ((clientX - grabbed.current.x) / pixels) * width);
   };
   const pressed = (event: TargetedKeyboardEvent<HTMLElement>) => {
     const step = event.shiftKey ? stepSeconds : 1;
@@ -111,6 +140,8 @@ function Handle({ end, label, value, min, max, left, duration, move }: HandlePro
       aria-valuetext={span(value)}
       onPointerDown={grab}
       onPointerMove={drag}
+      onPointerUp={() => hold(false)}
+      onPointerCancel={() => hold(false)}
       onKeyDown={pressed}
     />
   );

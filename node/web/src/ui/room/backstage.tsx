@@ -3,21 +3,18 @@ import { useEffect } from "preact/hooks";
 import { assignment } from "../../client/core/interpretation.ts";
 import type { View } from "../../client/core/view.ts";
 import { onStage } from "../../client/core/view.ts";
-import { enterBackstage } from "../../client/room/backstage.ts";
 import { isOpen } from "../../client/core/voice.ts";
 import { voiceOf } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import "../../style/backstage.css";
 import { text } from "../../text/text.ts";
 import { ActionButton } from "../shared/action-button.tsx";
-import { CalendarLink } from "../shared/calendar.tsx";
 import { Invitation, Join } from "./dock.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Door, Mic, Play } from "../shared/icons.tsx";
-import { ifAbleToSpeak } from "./may-speak.ts";
 import type { Sheet } from "./menu.tsx";
 import { MicrophoneButton } from "./microphone.tsx";
-import { useConfirmedStart } from "../host/start.tsx";
+import { useConfirmedStart, useSoundCheck } from "../host/start.tsx";
 
 interface Props {
   session: Session;
@@ -33,13 +30,7 @@ export function ScheduledDock({ session, view, open }: Props): JSX.Element {
   const inviter = view.invitations[session.me ?? ""]?.by;
   if (speaker && joined && view.backstage) return <Backstage session={session} view={view} open={open} />;
   if (speaker) {
-    return (
-      <div class="dock-row wraps">
-        <Enter session={session} open={open} />
-        {session.role === "host" && <Start session={session} view={view} />}
-        {session.role === "host" && <CalendarLink room={view} />}
-      </div>
-    );
+    return <div class="dock-row wraps">{session.role === "host" ? <Start session={session} view={view} /> : <Enter session={session} open={open} />}</div>;
   }
   if (!joined) return <Join session={session} view={view} open={open} label={place.key === "" ? text.backstage.wait : text.backstage.join} />;
   if (inviter === undefined) {
@@ -122,13 +113,9 @@ function Meter({ session }: { session: Session }): JSX.Element {
 
 /** Enter takes a user who is on the stage of a scheduled room backstage. */
 function Enter({ session, open }: Omit<Props, "view">): JSX.Element {
-  const [busy, run] = useBusy();
-  const enter = () => {
-    session.unlock();
-    void run(() => ifAbleToSpeak(open, () => enterBackstage(session)));
-  };
+  const [busy, enter] = useSoundCheck(session, open);
   return (
-    <button type="button" class={session.role === "host" ? "plain grow" : "primary grow"} disabled={busy} onClick={enter}>
+    <button type="button" class="primary grow" disabled={busy} onClick={enter}>
       <Mic />
       {text.backstage.enter}
     </button>
@@ -136,11 +123,13 @@ function Enter({ session, open }: Omit<Props, "view">): JSX.Element {
 }
 
 function Start({ session, view }: { session: Session; view: View }): JSX.Element {
+  const app = useApp();
   const [busy, run] = useBusy();
   const start = () => {
     session.unlock();
     void run(async () => {
       await session.api.start();
+      app.started = view.id;
       session.join();
     });
   };

@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Diagnosis } from "../../client/core/hearing.ts";
 import { onStage } from "../../client/core/view.ts";
+import { choosesOutput } from "../../client/media/platform.ts";
 import { voiceOf } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
@@ -80,7 +81,7 @@ function Playback({ session, close }: { session: Session; close: () => void }): 
   const play = async () => {
     const element = audio.current!;
     const { speaker } = session.shown.value.settings;
-    if (speaker !== "") await element.setSinkId(speaker).catch(() => undefined); // the device may be gone
+    if (speaker !== "" && choosesOutput()) await element.setSinkId(speaker).catch(() => undefined); // the device may be gone
     element.currentTime = 0;
     await element.play();
   };

@@ -55,7 +55,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     <>
       <div class="dock-words">
         <Missed session={session} />
-        {moderates(session.role) && <Hearing session={session} />}
+        <Notice session={session} open={open} />
         {moderates(session.role) && <ToQueue view={view} />}
         {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
         {inviter !== undefined && view.questions && !assignment(view, session.me) && <p class="soft">{text.questions.reveals}</p>}
@@ -98,11 +98,11 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
   );
 }
 
-/** Hearing loads the host's warning about listeners who hear badly. */
-function Hearing({ session }: { session: Session }): JSX.Element | null {
-  const wanted = useStore(session.shown, (state) => !!state.hearing?.problem);
+/** Notice loads the host's warning about listeners who hear badly, or a listener's offer of a browser. */
+function Notice(props: { session: Session; open: (sheet: Sheet) => void }): JSX.Element | null {
+  const wanted = useStore(props.session.shown, (state) => !!state.hearing?.problem);
   const sheets = useLater(wanted, () => import("./menu.tsx"));
-  return sheets && <sheets.HearingWarning session={session} />;
+  return sheets && (moderates(props.session.role) ? <sheets.HearingWarning {...props} /> : <sheets.BrowserOffer {...props} />);
 }
 
 /** Missed loads the controls for missed audio in advance, because they cannot load during an outage. */

@@ -1,3 +1,4 @@
+import { holdCallMode } from "../../client/media/call-mode.ts";
 import { capture } from "../../client/media/capture.ts";
 import { hasWebRTC, inWebView } from "../../client/media/platform.ts";
 import type { Sheet } from "./menu.tsx";
@@ -12,7 +13,9 @@ export async function ifAbleToSpeak(open: (sheet: Sheet) => void, step: () => Pr
 }
 
 async function allowsMicrophone(): Promise<boolean> {
+  const release = holdCallMode();
   const track = await capture({}).catch(() => null);
   track?.stop();
+  release();
   return track !== null;
 }

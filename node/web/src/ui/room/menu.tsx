@@ -22,7 +22,7 @@ import type { Chosen } from "./person.tsx";
 import { PersonSheet } from "./person.tsx";
 import { PeopleSheet } from "./people.tsx";
 import { PinForm } from "../host/pin-form.tsx";
-import { Cancel } from "../host/schedule.tsx";
+import { Planning, ScheduleSheet } from "../host/schedule.tsx";
 import { ProfileSheet } from "../settings/profile.tsx";
 import { RecordSheet, TalkSheet } from "../host/moderation-log.tsx";
 import { ReportSheet } from "./report.tsx";
@@ -42,6 +42,8 @@ import type { SpeakerSheetProps } from "./speaker-tools.tsx";
 // These parts load with the sheets, because chunks of their own would split the first load further.
 export { HearingWarning } from "./hearing.tsx";
 export { InterpreterBar } from "./interpreter-bar.tsx";
+export { Invite } from "../host/invite.tsx";
+export { BrowserOffer } from "./other-browser.tsx";
 export { Queue } from "../host/queue.tsx";
 
 /** Which sheet lies over the room; one at a time. */
@@ -50,7 +52,8 @@ export type Sheet = Kind & { from?: Sheet };
 type Kind =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
-  | { is: "sound-check" | "play" | "other-browser" | "cant-hear" }
+  | { is: "sound-check" | "play" | "cant-hear" | "schedule" }
+  | { is: "other-browser"; listening?: true }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
 
@@ -116,6 +119,8 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
       return <PinForm session={session} close={close} />;
     case "edit":
       return <EditSheet session={session} view={view} close={close} />;
+    case "schedule":
+      return <ScheduleSheet session={session} view={view} close={close} />;
     case "turns":
       return <TurnsSheet session={session} view={view} close={close} />;
     case "record":
@@ -139,7 +144,7 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "play":
       return <SpeakerSheet is={sheet.is} {...props} />;
     case "other-browser":
-      return titled(text.browser.title, <OtherBrowser view={view} />);
+      return titled(text.browser.title, <OtherBrowser view={view} listening={sheet.listening === true} />);
     case "ask":
       return <AskSheet {...props} />;
     case "share":
@@ -176,9 +181,9 @@ function Menu(props: StatusProps): JSX.Element {
           {item(<Question />, text.questions.setUp, { is: "questions" })}
           {item(<Subtitles />, text.captions.setUp, { is: "captions" })}
           {item(<Globe />, text.interpretation.title, { is: "interpretation" })}
-          {session.role === "host" && <Cancel session={session} close={close} />}
         </section>
       )}
+      {view.state === "scheduled" && session.role === "host" && <Planning {...props} />}
       <Exits session={session} close={close} />
       <OwnSettings {...props}>
         {asks && item(<Hand />, text.room.askWithNote, { is: "ask" })}

@@ -16,7 +16,7 @@ import { voiceOf } from "../../client/room/session-state.ts";
 import { attempts } from "../../client/core/line.ts";
 import { voiceWords } from "./voice-words.ts";
 
-/** MicrophoneButton is the one button that matters on stage: turn on, then unmute and mute. */
+/** MicrophoneButton turns the microphone on, and then unmutes and mutes it. For a host who has just started the room, turning it on also unmutes. */
 export function MicrophoneButton({ session, view, open: openSheet }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const app = useApp();
   const state = useStore(session.shown);
@@ -28,21 +28,24 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   useEffect(() => {
     for (const stale of muted ? [text.backstage.live] : [text.announce.micOn, text.backstage.liveMuted]) app.unsay(stale);
   }, [app, muted]);
-  useUnheard(state.stalled, () => isOpen(voiceOf(session)));
+  // Android can silence the microphone of a hidden page, where only a sound reaches the speaker.
+  useUnheard(state.stalled || (voice === "silent" && document.hidden), () => isOpen(voiceOf(session)));
   const starting = state.microphone !== "on" || (muted && state.voice.at !== "up" && attempts(state.voice) === 0);
+  const direct = app.started === view.id && !push && !state.elsewhere;
 
   const press = () => {
     if (state.microphone === "off") {
       const connect = async () => {
         await session.openMicrophone();
-        app.say(text.announce.micOn);
+        if (!direct) app.say(text.announce.micOn);
+        else if (session.shown.value.microphone === "on") await session.setMuted(false); // otherwise the user left during the permission prompt
       };
       void app.attempt(() => ifAbleToSpeak(openSheet, connect));
     } else if (usable && !push) void app.attempt(() => session.setMuted(!muted));
   };
 
   const label =
-    state.microphone === "off" ? (state.elsewhere ? text.room.speakHere : text.room.micOpen)
+    state.microphone === "off" ? (state.elsewhere ? text.room.speakHere : direct ? text.room.speak : text.room.micOpen)
     : state.microphone === "asking" ? text.room.micAsking
     : starting ? text.room.micConnecting
     : push ? text.room.hold

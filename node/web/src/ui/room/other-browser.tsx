@@ -5,13 +5,17 @@ import { createTransfer, transferLinkOf } from "../../client/core/account.ts";
 import { claimsOf, isGuest } from "../../client/core/api.ts";
 import { linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
-import { hasWebRTC, playsLive } from "../../client/media/platform.ts";
+import { onStage } from "../../client/core/view.ts";
+import { hasWebRTC, inWebView, playsLive } from "../../client/media/platform.ts";
 import { loadInvitation } from "../../client/room/invitations.ts";
+import type { Session } from "../../client/room/session.ts";
+import { readStored, store } from "../../client/room/storage.ts";
 import { text } from "../../text/text.ts";
 import { validToken } from "../settings/guest.ts";
 import { useApp, useCopy } from "../shared/hooks.ts";
-import { Copy } from "../shared/icons.tsx";
+import { Copy, Cross } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
+import type { Sheet } from "./menu.tsx";
 
 /** linkFor returns a link that opens a room in another browser, and whether it also carries the user's identity. */
 async function linkFor(app: App, origin: string, room: string): Promise<{ url: string; personal: boolean }> {
@@ -29,8 +33,8 @@ async function linkFor(app: App, origin: string, room: string): Promise<{ url: s
   }
 }
 
-/** OtherBrowser says what this browser cannot do, and offers a link to continue in another. */
-export function OtherBrowser({ view }: { view: View }): JSX.Element {
+/** OtherBrowser says what this browser cannot do, and offers a link to continue in another. listening is set if the user came from BrowserOffer. */
+export function OtherBrowser({ view, listening }: { view: View; listening: boolean }): JSX.Element {
   const app = useApp();
   const origin = useShareOrigin();
   const copy = useCopy();
@@ -38,7 +42,7 @@ export function OtherBrowser({ view }: { view: View }): JSX.Element {
   useEffect(() => void linkFor(app, origin, view.id).then(setLink), [origin]);
   return (
     <>
-      <p>{!playsLive() ? text.browser.noAudio : hasWebRTC() ? text.browser.noMicrophone : text.mic.listensOnly}</p>
+      <p>{listening ? text.browser.background : !playsLive() ? text.browser.noAudio : hasWebRTC() ? text.browser.noMicrophone : text.mic.listensOnly}</p>
       <p>{text.browser.lead}</p>
       <label class="field">
         <span class="hidden">{text.browser.title}</span>
@@ -52,5 +56,31 @@ export function OtherBrowser({ view }: { view: View }): JSX.Element {
         </button>
       </div>
     </>
+  );
+}
+
+const offeredKey = "rotunda.browserOffered";
+
+/** BrowserOffer tells a listener in another app's web view that the audio may stop in the background. It appears on one visit only. */
+export function BrowserOffer({ session, open }: { session: Session; open: (sheet: Sheet) => void }): JSX.Element | null {
+  const [shown, setShown] = useState(() => inWebView() && !onStage(session.role) && readStored(offeredKey) === null);
+  useEffect(() => void (shown && store(offeredKey, "1")), []);
+  if (!shown || onStage(session.role)) return null;
+  const accept = () => {
+    setShown(false);
+    open({ is: "other-browser", listening: true });
+  };
+  return (
+    <div class="browser-offer">
+      <p class="soft">
+        {text.browser.background}{" "}
+        <button type="button" class="link" onClick={accept}>
+          {text.browser.open}
+        </button>
+      </p>
+      <button type="button" class="round quiet" aria-label={text.recovery.dismiss} title={text.recovery.dismiss} onClick={() => setShown(false)}>
+        <Cross />
+      </button>
+    </div>
   );
 }

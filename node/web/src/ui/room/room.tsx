@@ -160,7 +160,9 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
           {(view.questions?.current ?? view.poll) && <Spotlight session={session} view={view} />}
           <Pins session={session} view={view} queued={runs} />
         </header>
-        <Stage session={session} view={view} choose={choose} />
+        <Stage session={session} view={view} choose={choose}>
+          {runs && later && <later.Invite session={session} view={view} />}
+        </Stage>
         {pending && later && <later.Queue session={session} view={view} />}
         <Crowd session={session} view={view} choose={choose} everybody={() => open({ is: "people" })} />
       </main>

@@ -6,6 +6,7 @@ import { moderates } from "../../client/core/view.ts";
 import type { MadeLink } from "../../client/room/links.ts";
 import { keepLink, loadLink } from "../../client/room/links.ts";
 import type { Session } from "../../client/room/session.ts";
+import "../../style/share.css";
 import { text } from "../../text/text.ts";
 import { Admission, freshKey, useInvitation } from "../host/admission.tsx";
 import { Dialog } from "../shared/dialog.tsx";
@@ -27,14 +28,13 @@ export function ShareSheet({ session, view, close }: { session: Session; view: V
       {view.visibility === "private" && invitation === "" && <p class="soft fine">{text.admission.closed}</p>}
       {moderates(lastingRole(session)) && view.visibility && <Admission session={session} view={view} invitation={invitation} />}
       <QR url={listeners} />
-      {invites && view.state !== "ended" && <SpeakerLink session={session} view={view} inSheet />}
+      {invites && view.state !== "ended" && <SpeakerLink session={session} view={view} />}
     </Dialog>
   );
 }
 
 /** SpeakerLink creates, shows and revokes the link that invites users to the stage. Only the browser that created the link can show it. */
-export function SpeakerLink({ session, view, inSheet = false }: { session: Session; view: View; inSheet?: boolean }): JSX.Element {
-  const Heading = inSheet ? "h3" : "h2";
+function SpeakerLink({ session, view }: { session: Session; view: View }): JSX.Element {
   const origin = useShareOrigin();
   const [made, setMade] = useState<MadeLink | null>(null);
   const [busy, run] = useBusy();
@@ -49,7 +49,7 @@ export function SpeakerLink({ session, view, inSheet = false }: { session: Sessi
     });
   return (
     <div class="share-link">
-      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} heading={Heading} /> : <Heading>{text.share.speakers}</Heading>}
+      {at !== "" && key !== "" ? <Link label={text.share.speakers} url={speakersLinkOf(origin, view.id, key)} title={view.title} /> : <h3>{text.share.speakers}</h3>}
       <RevokedNote view={view} link="speakerLink" />
       <p class="soft fine">{at !== "" && key === "" ? text.share.elsewhere : text.share.speakersLead}</p>
       <div class="actions start">
@@ -68,15 +68,21 @@ export function SpeakerLink({ session, view, inSheet = false }: { session: Sessi
   );
 }
 
-export function Link({ label, url, title, heading: Heading = "h3" }: { label: string; url: string; title: string; heading?: "h2" | "h3" }): JSX.Element {
+/** useSend returns a function that passes a link to the system's share sheet, or copies it if that fails. */
+export function useSend(): (title: string, url: string) => Promise<void> {
   const copy = useCopy();
-  const send = async () => {
+  return async (title, url) => {
     try {
       await navigator.share({ title, url });
     } catch (error) {
       if (!(error instanceof DOMException && error.name === "AbortError")) await copy(url);
     }
   };
+}
+
+export function Link({ label, url, title, heading: Heading = "h3" }: { label: string; url: string; title: string; heading?: "h2" | "h3" }): JSX.Element {
+  const copy = useCopy();
+  const send = useSend();
   return (
     <section class="share-link" aria-label={label}>
       <Heading>{label}</Heading>
@@ -89,7 +95,7 @@ export function Link({ label, url, title, heading: Heading = "h3" }: { label: st
           {text.share.copy}
         </button>
         {"share" in navigator && (
-          <button type="button" class="plain" onClick={() => void send()}>
+          <button type="button" class="plain" onClick={() => void send(title, url)}>
             <Share />
             {text.share.send}
           </button>

@@ -1,4 +1,4 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useLayoutEffect, useReducer, useRef } from "preact/hooks";
 import { assignment } from "../../client/core/interpretation.ts";
 import { arrange, empty, frontMax } from "../../client/core/stage-order.ts";
@@ -17,8 +17,15 @@ import { Floats } from "./reactions.tsx";
 
 type OnStage = Participant & { user: string };
 
+interface Props {
+  session: Session;
+  view: View;
+  choose: (person: Chosen) => void;
+  children: ComponentChildren; // shown below the participants
+}
+
 /** Stage shows who may be heard and, by a ring in step with the sound, who is. */
-export function Stage({ session, view, choose }: { session: Session; view: View; choose: (person: Chosen) => void }): JSX.Element {
+export function Stage({ session, view, choose, children }: Props): JSX.Element {
   const { speaking } = useStore(session.shown);
   const { poorUplinks } = useStore(session.presence);
   const poor = ({ user, ssrc }: OnStage) => poorUplinks.includes(ssrc) && (user === session.me || moderates(session.role));
@@ -45,6 +52,7 @@ export function Stage({ session, view, choose }: { session: Session; view: View;
           </li>
         ))}
       </ul>
+      {children}
       <Floats session={session} />
     </section>
   );

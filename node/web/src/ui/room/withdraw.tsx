@@ -13,19 +13,24 @@ import { useShareOrigin } from "../shared/share-origin.ts";
 /** Withdrawal tokens by user and room. A room keeps only a few for each user, so copying the link again reuses the token. */
 const tokens = new Map<string, string>();
 
-/** Withdraw has the buttons that remove the user's voice from a recording: now, after one confirmation, or later through a link. */
-export function Withdraw({ session, room, removed }: { session: Session; room: string; removed: () => void }): JSX.Element {
+/** useCopyWithdrawal returns a function that copies the link with which the user can remove their voice later. */
+export function useCopyWithdrawal(session: Session, room: string): () => Promise<void> {
   const origin = useShareOrigin();
-  const [busy, run] = useBusy();
-  const [asking, setAsking] = useState(false);
   const copy = useCopy();
-  const says = text.recording;
-  const copyLink = async () => {
+  return async () => {
     const key = `${session.me} ${room}`;
     const token = tokens.get(key) ?? (await session.api.keyToAgreement());
     tokens.set(key, token);
     await copy(`${linkOf(origin, room)}#token=${token}`);
   };
+}
+
+/** Withdraw has the buttons that remove the user's voice from a recording: now, after one confirmation, or later through a link. */
+export function Withdraw({ session, room, removed }: { session: Session; room: string; removed: () => void }): JSX.Element {
+  const [busy, run] = useBusy();
+  const [asking, setAsking] = useState(false);
+  const copyLink = useCopyWithdrawal(session, room);
+  const says = text.recording;
   const remove = async () => {
     if (!(await run(() => session.api.agree(false)))) return;
     setAsking(false);
@@ -57,15 +62,11 @@ export function Withdraw({ session, room, removed }: { session: Session; room: s
 }
 
 /** WithdrawAfter is Withdraw for a room whose events are no longer followed, so it reports the result itself. */
-export function WithdrawAfter({ session, room, removed }: { session: Session; room: string; removed?: () => void }): JSX.Element {
+export function WithdrawAfter({ session, room }: { session: Session; room: string }): JSX.Element {
   const [done, setDone] = useState(false);
-  const finish = () => {
-    setDone(true);
-    removed?.();
-  };
   return (
     <div class="actions centred">
-      {!done && <Withdraw session={session} room={room} removed={finish} />}
+      {!done && <Withdraw session={session} room={room} removed={() => setDone(true)} />}
       <p class={done ? "soft" : "hidden"} role="status">
         {done && text.recording.out}
       </p>

@@ -1,16 +1,18 @@
 import type { JSX } from "preact";
 import { interprets } from "../../client/core/interpretation.ts";
+import { onStage } from "../../client/core/view.ts";
 import { usesModel } from "../../client/media/capture.ts";
+import { choosesOutput, suppressesNoise } from "../../client/media/platform.ts";
 import type { Session } from "../../client/room/session.ts";
-import { keepSettings, withNoise } from "../../client/room/settings.ts";
+import { keepSettings, type Settings, withNoise } from "../../client/room/settings.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useBusy, useStore } from "../shared/hooks.ts";
 import { DeviceChoice } from "./device-choice.tsx";
 import { SoundCheck } from "./sound-check.tsx";
 
-/** MicrophoneSettings lets the user choose audio devices and the browser's audio processing. */
-export function MicrophoneSettings({ session, close }: { session: Session; close: () => void }): JSX.Element {
+/** MicrophoneSettings has the microphone test, the audio devices and their processing. With test, the test begins at once. */
+export function MicrophoneSettings({ session, test, close }: { session: Session; test: boolean; close: () => void }): JSX.Element {
   const { settings } = useStore(session.shown);
   const [, run] = useBusy(); // controls stay enabled while busy, because disabling them would drop the focus
 
@@ -36,8 +38,7 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
   return (
     <Dialog title={text.mic.title} close={close}>
       <div class="form">
-        <SoundCheck session={session} />
-        {"setSinkId" in HTMLMediaElement.prototype && <DeviceChoice session={session} of="speaker" />}
+        <SoundCheck session={session} start={test} />
         <label class="check">
           <input type="checkbox" role="switch" checked={settings.music} onChange={(event) => change({ ...settings, music: event.currentTarget.checked })} />
           <span>
@@ -47,36 +48,13 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
         </label>
         {!settings.music && (
           <>
-            <label class="field">
-              <span>{text.mic.noise}</span>
-              <select
-                value={usesModel(settings) ? "model" : settings.filters.noise ? "browser" : "off"}
-                onChange={(event) => change({ ...settings, filters: withNoise(settings.filters, event.currentTarget.value) })}
-              >
-                <option value="model">{text.mic.noiseModel}</option>
-                <option value="browser">{text.mic.noiseBrowser}</option>
-                <option value="off">{text.mic.noiseOff}</option>
-              </select>
-              <small class="soft">{text.mic.noiseLead}</small>
-            </label>
+            <NoiseField settings={settings} change={change} />
             {filter("echo", text.mic.echo, text.mic.echoLead)}
             {filter("gain", text.mic.gain, text.mic.gainLead)}
           </>
         )}
-        <label class="check">
-          <input
-            type="checkbox"
-            role="switch"
-            checked={session.pushToTalk}
-            disabled={interprets(session.shown.value.view, session.me) !== ""}
-            onChange={(event) => change({ ...settings, push: event.currentTarget.checked })}
-          />
-          <span>
-            {text.mic.push}
-            <small class="soft">{text.mic.pushLead}</small>
-          </span>
-        </label>
-        <p class="soft fine">{text.mic.keys}</p>
+        {choosesOutput() && <DeviceChoice session={session} of="speaker" />}
+        {onStage(session.role) && <PushToTalk session={session} change={(push) => change({ ...settings, push })} />}
         <div class="actions">
           <button type="button" class="primary" onClick={close}>
             {text.mic.done}
@@ -84,5 +62,44 @@ export function MicrophoneSettings({ session, close }: { session: Session; close
         </div>
       </div>
     </Dialog>
+  );
+}
+
+/** NoiseField selects the noise filter, and says what the selected one does. It offers the browser's filter only if a page can switch it. */
+function NoiseField({ settings, change }: { settings: Settings; change: (settings: Settings) => void }): JSX.Element {
+  const basic = suppressesNoise();
+  const value = usesModel(settings) ? "model" : basic && settings.filters.noise ? "browser" : "off";
+  const lead = { model: text.mic.noiseLead, browser: text.mic.noiseBrowserLead, off: !basic && settings.filters.echo && text.mic.noiseBuiltIn }[value];
+  return (
+    <label class="field">
+      <span>{text.mic.noise}</span>
+      <select name="noise" value={value} onChange={(event) => change({ ...settings, filters: withNoise(settings.filters, event.currentTarget.value) })}>
+        <option value="model">{text.mic.noiseModel}</option>
+        {basic && <option value="browser">{text.mic.noiseBrowser}</option>}
+        <option value="off">{text.mic.noiseOff}</option>
+      </select>
+      {lead && <small class="soft">{lead}</small>}
+    </label>
+  );
+}
+
+function PushToTalk({ session, change }: { session: Session; change: (on: boolean) => void }): JSX.Element {
+  return (
+    <>
+      <label class="check">
+        <input
+          type="checkbox"
+          role="switch"
+          checked={session.pushToTalk}
+          disabled={interprets(session.shown.value.view, session.me) !== ""}
+          onChange={(event) => change(event.currentTarget.checked)}
+        />
+        <span>
+          {text.mic.push}
+          <small class="soft">{text.mic.pushLead}</small>
+        </span>
+      </label>
+      <p class="soft fine">{text.mic.keys}</p>
+    </>
   );
 }

@@ -53,12 +53,12 @@ export function RecoveryOffer({ after }: { after: "scheduling" | "publishing" })
   return (
     <>
       <div class="recovery-offer">
-        <p>{text.recovery.offer}</p>
+        <p class="soft">{text.recovery.offer}</p>
         <div class="actions start">
-          <button type="button" class="plain" onClick={() => setOpen(true)}>
+          <button type="button" class="link" onClick={() => setOpen(true)}>
             {text.recovery.get}
           </button>
-          <button type="button" class="link" onClick={() => set(dismissed, "dismissed")}>
+          <button type="button" class="link soft" onClick={() => set(dismissed, "dismissed")}>
             {text.recovery.dismiss}
           </button>
         </div>

@@ -1,7 +1,9 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Verdict } from "../../client/core/sound-check.ts";
+import { unlockElement } from "../../client/media/keep-alive.ts";
 import { testMicrophone } from "../../client/media/microphone-test.ts";
+import { choosesOutput } from "../../client/media/platform.ts";
 import { isMuted } from "../../client/room/session-state.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
@@ -13,7 +15,7 @@ import { DeviceChoice } from "./device-choice.tsx";
  * SoundCheck selects the microphone and shows its level. On request, it records five seconds on this device, plays them back and classifies their level.
  * With start, it begins at once, unless that would mute the user.
  */
-export function SoundCheck({ session, start = false }: { session: Session; start?: boolean }): JSX.Element {
+export function SoundCheck({ session, start }: { session: Session; start: boolean }): JSX.Element {
   const app = useApp();
   const { microphone, settings, track } = useStore(session.shown);
   const own = useStore(session.level);
@@ -27,7 +29,7 @@ export function SoundCheck({ session, start = false }: { session: Session; start
       const element = audio.current;
       if (!element) return;
       if (live) await session.setMuted(true); // the room would hear the loudspeaker
-      if (settings.speaker !== "") await element.setSinkId(settings.speaker).catch(() => undefined); // the device may be gone
+      if (settings.speaker !== "" && choosesOutput()) await element.setSinkId(settings.speaker).catch(() => undefined); // the device may be gone
       element.src = url;
       await element.play().catch(() => undefined); // Safari may need a press of the button
     });
@@ -36,7 +38,12 @@ export function SoundCheck({ session, start = false }: { session: Session; start
   useEffect(() => {
     if (!result) return undefined;
     play(result.url);
-    return () => [result.url, result.unfiltered].forEach((url) => URL.revokeObjectURL(url));
+    const element = audio.current;
+    return () => {
+      element?.removeAttribute("src");
+      element?.load();
+      [result.url, result.unfiltered].forEach((url) => URL.revokeObjectURL(url));
+    };
   }, [result]);
   useEffect(() => {
     if (live) audio.current?.pause();
@@ -45,6 +52,7 @@ export function SoundCheck({ session, start = false }: { session: Session; start
   const record = async () => {
     const controller = new AbortController();
     const { signal } = controller;
+    if (audio.current) unlockElement(audio.current);
     setRunning(controller);
     setResult(null);
     try {
@@ -91,7 +99,7 @@ export function SoundCheck({ session, start = false }: { session: Session; start
           </button>
         )}
       </div>
-      {result && <audio ref={audio} />}
+      <audio ref={audio} />
     </div>
   );
 }

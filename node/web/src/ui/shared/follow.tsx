@@ -137,8 +137,8 @@ export function RemindButton({ room, hosting = false }: { room: string; hosting?
     );
   }
   return (
-    <div class="remind">
-      <button type="button" class="plain" disabled={!loaded} aria-disabled={busy} onClick={() => busy || void run(set ? remove : add)}>
+    <>
+      <button type="button" class="plain remind" disabled={!loaded} aria-disabled={busy} onClick={() => busy || void run(set ? remove : add)}>
         <Bell />
         {set ? text.follow.unremind : text.follow.remind}
       </button>
@@ -151,7 +151,7 @@ export function RemindButton({ room, hosting = false }: { room: string; hosting?
           </div>
         </Dialog>
       )}
-    </div>
+    </>
   );
 }
 
