@@ -95,6 +95,10 @@ export class Router {
   connected(): void {
     this.#clearRestart();
     this.#showNode();
+    if (!this.#session.shown.value.delayed) return;
+    // The HTTP stream has replaced the session that the guard was watching.
+    this.#guard.stop();
+    this.#guard.start();
   }
 
   /**
