@@ -14,9 +14,8 @@ const exposeTrackScript = `(() => {
 	navigator.mediaDevices.getUserMedia = async (asked) => { const stream = await take(asked); window.testTrack = stream.getAudioTracks()[0]; return stream; };
 })()`
 
-// TestPageAudioInterruptions covers a saved microphone that is missing, a phone call that interrupts the current one,
-// and a microphone whose battery runs out. The page explains each event, and other users see a muted microphone instead
-// of a silent one. It also checks that paused playback resumes on a tap if the browser requires one.
+// TestPageAudioInterruptions covers a saved microphone that is missing, and a microphone whose battery runs out. The page explains each event,
+// and other users see a muted microphone instead of a silent one.
 func TestPageAudioInterruptions(t *testing.T) {
 	mesh := sharedNode(t)
 	ada := openBrowser(t, "Ada", adasVoice.record(t))
@@ -35,16 +34,8 @@ func TestPageAudioInterruptions(t *testing.T) {
 			return v.Participants[v.Host].Live && v.Participants[v.Host].Muted == muted
 		})
 	}
-	ada.press("Turn on microphone")
+	ada.press("Start speaking")
 	ada.sees("Your microphone was not found. The default device is used instead.")
-	ada.press("Unmute")
-	othersSee(false)
-
-	ada.run(`window.testTrack.dispatchEvent(new Event("mute"))`)
-	ada.sees("Your microphone is in use, possibly by a call.")
-	othersSee(true)
-	ada.run(`window.testTrack.dispatchEvent(new Event("unmute"))`)
-	ada.sees("You are live")
 	othersSee(false)
 
 	ada.run(`window.testTrack.dispatchEvent(new Event("ended"))`)
@@ -61,14 +52,6 @@ func TestPageAudioInterruptions(t *testing.T) {
 	cyd.fill("Your name", "Cyd")      // the name field appears without another tap
 	cyd.press("Start listening")
 	cyd.hears(adasVoice, true)
-	cyd.run(`(HTMLMediaElement.prototype.testPlay = HTMLMediaElement.prototype.play,
-		HTMLMediaElement.prototype.play = () => Promise.reject(new DOMException("a tap is needed", "NotAllowedError")),
-		document.querySelectorAll("audio").forEach((a) => a.pause()), true)`)
-	cyd.sees("Tap to play audio")
-	cyd.run(`(HTMLMediaElement.prototype.play = HTMLMediaElement.prototype.testPlay, true)`)
-	cyd.press("Tap to play audio")
-	cyd.hears(adasVoice, true)
-	cyd.until("is asked for no more taps", `!document.body.innerText.includes("Tap to play audio")`, e2e.Patience)
 }
 
 // staleToken has the header and the issuer of our tokens, but no valid signature.

@@ -2,16 +2,11 @@ package page
 
 import (
 	"bufio"
-	"context"
-	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
-	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"rotunda/tools/e2e"
@@ -42,11 +37,6 @@ func TestSystemMediaControls(t *testing.T) {
 	ada := e2e.NewCaller(t, node, "Ada")
 	room := ada.Room("Tides")
 	e2e.Terminal(t, "speak", node+"/r/"+room, "--token", ada.Token, "--tone", "440", "--duration", "5m")
-	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `<!doctype html><button></button><script type="module">import { connect } from "%[1]s/client/v1.js";
-			Object.assign(document.querySelector("button"), { textContent: "Listen", onclick: () => connect("%[1]s/r/%[2]s").listen() })</script>`, node, room)
-	}))
-	t.Cleanup(site.Close)
 
 	display := startAndRead(t, "Xvfb", "-displayfd", "1", "-nolisten", "tcp")
 	bus := "DBUS_SESSION_BUS_ADDRESS=" + startAndRead(t, "dbus-daemon", "--session", "--nofork", "--print-address")
@@ -75,7 +65,8 @@ func TestSystemMediaControls(t *testing.T) {
 		bob.waitFor("hears the tone", []float64{440}, func(all []heard) bool { return len(all) == 1 && all[0].Level > loud && all[0].Above[0] > clear })
 	}
 	for url, button := range map[string]string{
-		node + "/r/" + room + "#token=" + e2e.NewCaller(t, node, "Bob").Token: "Start listening", node + "/embed/" + room: "Listen", site.URL: "Listen",
+		node + "/r/" + room + "#token=" + e2e.NewCaller(t, node, "Bob").Token: "Start listening", node + "/embed/" + room: "Listen",
+		serveListeningApp(t, node, room): "Listen",
 	} {
 		bob.open(url)
 		bob.press(button)
@@ -91,33 +82,4 @@ func TestSystemMediaControls(t *testing.T) {
 		bob.open("about:blank")
 		e2e.Until(t, "the system shows no room", func() bool { return playerctl("metadata", "title") == "" })
 	}
-}
-
-// A room plays on after its page was frozen, and over HTTP if WebRTC dies while the page is hidden.
-func TestPageInBackground(t *testing.T) {
-	node := sharedNode(t).URLs[0]
-	ada := e2e.NewCaller(t, node, "Ada")
-	link := node + "/r/" + ada.Room("Tides")
-	e2e.Terminal(t, "speak", link, "--token", ada.Token, "--tone", "440", "--duration", "5m")
-	bob := openBrowser(t, "Bob", bobsVoice.record(t))
-	bob.first(`window.RTCPeerConnection = new Proxy(RTCPeerConnection, { construct: (Peer, args) => (window.testPeer = new Peer(...args)) })`)
-	bob.open(link + "?raw#token=" + e2e.NewCaller(t, node, "Bob").Token)
-	bob.press("Start listening")
-	bob.hearsTone(true)
-
-	bob.run(`(document.addEventListener("resume", () => { window.testResumed = true; }), true)`)
-	for _, state := range []cdppage.SetWebLifecycleStateState{cdppage.SetWebLifecycleStateStateFrozen, cdppage.SetWebLifecycleStateStateActive} {
-		err := chromedp.Do(bob.ctx, chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-			_, err := chromedp.Call(ctx, cdppage.SetWebLifecycleState, cdppage.SetWebLifecycleStateParams{State: state})
-			return err
-		}))
-		if err != nil {
-			t.Fatalf("set the page to %s: %v", state, err)
-		}
-	}
-	bob.until("has resumed, and is still hidden", `window.testResumed && document.hidden`, e2e.Patience)
-	bob.hearsTone(true)
-
-	bob.run(`(Object.defineProperty(testPeer, "connectionState", { value: "failed" }), testPeer.dispatchEvent(new Event("connectionstatechange")), true)`)
-	bob.hearsTone(false)
 }

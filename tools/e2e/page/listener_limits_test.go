@@ -9,29 +9,14 @@ import (
 	"rotunda/tools/e2e"
 )
 
-// managedSourceOnly is a page script for an iPhone's Media Source Extensions, which open only on an element without remote playback.
-const managedSourceOnly = `{
-	window.ManagedMediaSource = class extends MediaSource {
-		addSourceBuffer(type) {
-			if (!document.querySelector("audio[src^=blob]").disableRemotePlayback) throw new Error("remote playback is enabled");
-			return super.addSourceBuffer(type);
-		}
-	};
-	delete window.MediaSource;
-}`
-
-// keepMediaActions is a page script that exposes the handlers of the system's media controls.
-const keepMediaActions = `window.testActions = {}; navigator.mediaSession.setActionHandler = (name, handler) => testActions[name] = handler;`
-
 // An imitated iPhone catches up without a tap. It keeps its position in the recording through a system pause, a stop and the room's end.
 func TestPageCatchesUpOnAnIPhone(t *testing.T) {
 	mesh := sharedNode(t)
 	ada, room := roomWithTone(t, mesh, "A phone in a tunnel")
 	ada.Call("POST", "/v1/rooms/"+room+"/recording", "", http.StatusOK, nil)
-	bob := openBrowser(t, "Bob", bobsVoice.record(t))
-	bob.first(likeAnIPhone + managedSourceOnly + keepMediaActions)
+	bob := openPhone(t, "Bob", iPhone)
+	bob.first(withoutOpus)
 	bob.away(false)
-	bob.hides("tcp")
 	bob.open(mesh.URLs[0] + "/r/" + room)
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
@@ -48,18 +33,18 @@ func TestPageCatchesUpOnAnIPhone(t *testing.T) {
 	bob.press("REC")
 	bob.press("Listen from the start")
 	bob.until("plays the recording", earlier+`?.currentTime > 2`, e2e.Patience)
-	bob.run(`(testActions.pause(), true)`)
+	bob.system(`act("pause")`)
 	bob.until("has paused", earlier+`.paused && navigator.mediaSession.playbackState === "paused"`, e2e.Patience)
-	bob.run(`(testActions.play(), true)`)
+	bob.system(`act("play")`)
 	bob.until("continues", earlier+`.currentTime > 4`, e2e.Patience)
-	played := evalNumber(bob, `(time => (testActions.stop(), time))(`+earlier+`.currentTime)`)
+	played := evalNumber(bob.page, `(time => (testPhone.act("stop"), time))(`+earlier+`.currentTime)`)
 	bob.press("Start listening")
 	bob.sees("Continue where you stopped")
 	bob.screen("bookmark")
 	bob.press("Continue where you stopped")
 	bob.hearsTone(again)
 	bob.press("Pause")
-	played += evalNumber(bob, earlier+`.currentTime`)
+	played += evalNumber(bob.page, earlier+`.currentTime`)
 	ada.Call("POST", "/v1/rooms/"+room+"/end", "", http.StatusOK, nil)
 	bob.until("has the replay at that position", fmt.Sprintf(`Math.abs(document.querySelector(".replay-main audio")?.currentTime - %f) < 1`, played), e2e.Patience)
 }

@@ -40,7 +40,9 @@ var long = []string{
 	"TestAudienceComesBack", "TestPushInFirefox", "TestFollowAndRemind",
 	// TestPageGuestIdentity, TestPageHostProfile, linkify.test.ts and control/api.
 	"TestPageRecoveryLink", "TestPageFollowsASpeaker",
-	// TestPagePublicClient, TestPageReactExample and TestPageInBackground.
+	// TestPagePhoneListens.
+	"TestAndroidListensThroughALongSilence", "TestAndroidWaitsForAScheduledRoom", "TestPagePhoneCatchesUpWhileLocked", "TestPagePhoneStreamsWhileLocked",
+	// TestPagePublicClient, TestPageReactExample and TestPagePhoneListensInOtherPlayers.
 	"TestExamplePages", "TestExampleBackends", "TestSystemMediaControls",
 	// TestPageCaptions, and the stories about recognizers, residency and waiting lines in node/meshtest.
 	"TestMachineCaptionsFromSpeech", "TestResidencyInThePage", "TestWaitingInLine",

@@ -37,8 +37,7 @@ const holdableOffers = `{
 
 // TestOnePersonTwoDevices opens a speaker's personal link on two devices. One tap puts the speaker on stage. When the
 // speaker starts speaking on the second device, the first shows a notice, stops sending and offers to take over. A
-// device that reconnects after a takeover is refused. The test also checks that playback resumes after a phone call, but
-// not after the headphones are unplugged.
+// device that reconnects after a takeover is refused. The test also checks that a pause by the system outlasts a change of nodes.
 func TestOnePersonTwoDevices(t *testing.T) {
 	mesh := e2e.StartMesh(t)
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
@@ -86,21 +85,12 @@ func TestOnePersonTwoDevices(t *testing.T) {
 	phone.until("has not repeated a refused offer", `testOffers.refused > 0 && testOffers.refused <= testOffers.held`, 0)
 
 	cyd := openBrowser(t, "Cyd", adasVoice.record(t))
-	cyd.first(`Object.defineProperty(navigator, "audioSession", {value: Object.assign(new EventTarget(), {
-		report(state) { this.state = state; this.dispatchEvent(new Event("statechange")) }})})`)
 	cyd.open(mesh.URLs[2] + "/r/" + room)
 	cyd.fill("Your name", "Cyd")
 	cyd.press("Start listening")
 	cyd.until("listens", phase("live"), e2e.Patience)
 	cyd.hears(voice{440, 440}, false)
-	const pause = `(document.querySelectorAll("audio").forEach((a) => a.pause()), true)`
-	cyd.run(`(navigator.audioSession.report("interrupted"), true)`) // a phone call
-	cyd.run(pause)
-	cyd.sees("Tap to play audio")
-	cyd.run(`(navigator.audioSession.report("active"), true)`)
-	cyd.hears(voice{440, 440}, false)
-
-	cyd.run(pause) // headphones are unplugged
+	cyd.run(`(document.querySelectorAll("audio").forEach((a) => a.pause()), true)`)
 	cyd.sees("Tap to play audio")
 	cyd.run(`(document.dispatchEvent(new Event("visibilitychange")), window.testPausedAt = performance.now(), true)`)
 	mesh.Drain(t, 2) // a new connection must not resume playback either

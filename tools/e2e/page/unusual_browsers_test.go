@@ -33,7 +33,7 @@ func oldestBrowser(t *testing.T) string {
 }
 
 // withoutOpus is a page script for a browser that plays no Opus files, like Safari 16.
-const withoutOpus = `(can => HTMLMediaElement.prototype.canPlayType = function (type) { return /opus/.test(type) ? "" : can.call(this, type) })
+const withoutOpus = `(can => HTMLMediaElement.prototype.canPlayType = function (type) { return /opus/i.test(type) ? "" : can.call(this, type) })
 	(HTMLMediaElement.prototype.canPlayType);`
 
 // A user whose app refuses the microphone learns so before they queue, and continues as the same user in a browser.
@@ -69,41 +69,17 @@ func TestPageInAWebView(t *testing.T) {
 	}
 }
 
-// likeAnIPhone is a page script with Safari's quirks: the volume is fixed, only Web Audio reports a call, and an element plays only if a tap has
-// started it.
-const likeAnIPhone = withoutOpus + `{
-	Object.defineProperty(navigator, "vendor", {value: "Apple Computer, Inc."});
-	Object.defineProperty(HTMLMediaElement.prototype, "volume", {get: () => 1, set() {}});
-	const Real = AudioContext, play = HTMLMediaElement.prototype.play;
-	window.AudioContext = function () { return (window.testContext ??= []).at(window.testContext.push(new Real()) - 1) };
-	window.testCall = (state) => {
-		Object.defineProperty(testContext[0], "state", {value: state, configurable: true});
-		testContext[0].dispatchEvent(new Event("statechange"));
-		if (state === "interrupted") document.querySelectorAll("audio").forEach((a) => a.pause());
-		return true;
-	};
-	HTMLMediaElement.prototype.play = function () {
-		this.testTapped ||= ["click", "submit"].includes(window.event?.type);
-		if (this.loop) window.testLoop = this;
-		return this.testTapped ? play.call(this) : Promise.reject(new DOMException("", "NotAllowedError"));
-	};
-}`
-
+// An iPhone without Opus files hears the room and an MP3 replay. In Lockdown Mode, it can play only the replay.
 func TestPageOnAnOldIPhone(t *testing.T) {
 	mesh := sharedNode(t)
 	ada, room := roomWithTone(t, mesh, "On a phone")
 	path, link := "/v1/rooms/"+room, mesh.URLs[0]+"/r/"+room
 	ada.Call("POST", path+"/recording", "", http.StatusOK, nil)
-	bob := openBrowser(t, "Bob", bobsVoice.record(t))
-	bob.first(likeAnIPhone)
+	bob := openPhone(t, "Bob", iPhone)
+	bob.first(withoutOpus)
 	bob.open(link)
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
-	bob.hearsTone(true)
-	bob.until("has controls on the lock screen", `window.testLoop?.paused === false`, e2e.Patience)
-	bob.run(`testCall("interrupted")`)
-	bob.sees("Tap to play audio")
-	bob.run(`testCall("running")`)
 	bob.hearsTone(true)
 	bob.press("Ada, Host")
 	bob.sees("Report")
