@@ -33,7 +33,7 @@ type replayIndex struct {
 }
 
 // A stranger finds a published replay in the lobby, plays it and follows its host. The host finds it under "Your rooms",
-// trims, cuts and renames it, and edits its chapters.
+// trims, cuts and renames it, edits its chapters, and finally deletes it.
 func TestPageReplay(t *testing.T) {
 	mesh := sharedNode(t)
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
@@ -98,6 +98,13 @@ func TestPageReplay(t *testing.T) {
 	e2e.Until(t, "the preview does not offer a private recording", func() bool { return !bytes.Contains(fetched(t, mesh.URLs[0]+"/r/"+room), []byte("Listen ·")) })
 	l.noErrors()
 	l.restoresEmptyReplay(ada, path) // the browser logs its 404 as an error
+
+	l.press("Manage")
+	l.press("Delete…")
+	l.tick("The room and its recording")
+	l.screen("replay-delete")
+	l.press("Delete permanently")
+	l.sees("This room was deleted")
 }
 
 // recordTwoSpeakers records a room in which Ada speaks, pins a link, and then Bob speaks. Cyd speaks without consenting.

@@ -50,7 +50,8 @@ export function ChapterEditor({ recorded, roomTitle, position, editor, close }: 
     void editor.save(chaptersEdit(recorded, all, roomTitle)).then((saved) => saved && close());
   };
   return (
-    <form ref={form} class="chapter-editor" onSubmit={save}>
+    <form ref={form} class="replay-panel chapter-editor" aria-labelledby="chapter-editor" onSubmit={save}>
+      <h2 id="chapter-editor">{text.replay.editChapters}</h2>
       {shown.map(({ at, from, title }) => (
         <div key={at} class="chapter-row">
           <label class="field">

@@ -8,7 +8,6 @@ import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
 import { addressOf } from "../room/pins.tsx";
 import type { Playback } from "./playback.ts";
-import { ChapterEditor, type Editor } from "./editor.tsx";
 
 /** A pin and its position in the recording. */
 type PlacedPin = Pin & { from: number };
@@ -113,22 +112,18 @@ function Entry({
   );
 }
 
-/** Chapters lists the chapters. While editor is set, it shows the owner's form for them instead. */
-export function Chapters({ view, recorded, playback, editor, close }: Props & { editor: Editor | null; close: () => void }): JSX.Element | null {
+/** Chapters lists the chapters. */
+export function Chapters({ view, recorded, playback }: Props): JSX.Element | null {
   const active = current(recorded.chapters, playback.position);
-  if (!editor && !hasChapters(recorded, view.title)) return null;
+  if (!hasChapters(recorded, view.title)) return null;
   return (
     <section class="replay-panel chapters" aria-labelledby="replay-chapters">
       <h2 id="replay-chapters">{text.recording.chapters}</h2>
-      {editor ? (
-        <ChapterEditor recorded={recorded} roomTitle={view.title} position={playback.position} editor={editor} close={close} />
-      ) : (
-        <ol>
-          {recorded.chapters.map((chapter) => (
-            <Entry key={chapter.at} from={chapter.from} label={chapter.title} active={chapter === active} play={playback.playFrom} />
-          ))}
-        </ol>
-      )}
+      <ol>
+        {recorded.chapters.map((chapter) => (
+          <Entry key={chapter.at} from={chapter.from} label={chapter.title} active={chapter === active} play={playback.playFrom} />
+        ))}
+      </ol>
     </section>
   );
 }

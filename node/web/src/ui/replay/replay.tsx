@@ -20,7 +20,7 @@ import { Legal } from "../shared/legal.tsx";
 import { keepPublished, useCountPlay } from "./keeping.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
 import { type Playback, useLockScreen, usePlayback, usePlaybackKeys } from "./playback.ts";
-import { type Editor, Publishing } from "./editor.tsx";
+import { ChapterEditor, type Editor, Publishing } from "./editor.tsx";
 import { type Index, useIndex } from "./recording-index.ts";
 import { Chapters, Links, ReplayStage, Turns } from "./parts.tsx";
 import { ReplayPlayer } from "./controls.tsx";
@@ -239,6 +239,9 @@ function Recording({ session, view, recorded, original, language, edition, edito
             {buttons}
           </ReplayPlayer>
         )}
+        {editor && mode === "chapters" && (
+          <ChapterEditor recorded={recorded} roomTitle={view.title} position={playback.position} editor={editor} close={() => open(null)} />
+        )}
         {editor && <Cuts view={view} editor={editor} recorded={recorded} play={playback.playFrom} />}
         {editor && <Publishing session={session} view={view} recorded={recorded} editor={editor} />}
         <ReplayStage {...parts} pins={pins} />
@@ -248,7 +251,7 @@ function Recording({ session, view, recorded, original, language, edition, edito
       </div>
       <div class="replay-side">
         {editor && <Uploads recorded={recorded} playback={playback} editor={editor} />}
-        <Chapters {...parts} editor={mode === "chapters" ? editor : null} close={() => open(null)} />
+        {mode !== "chapters" && <Chapters {...parts} />}
         <Links pins={pins} playback={playback} />
         <Turns {...parts} />
       </div>
