@@ -83,6 +83,8 @@ func TestRecordAndReplay(t *testing.T) {
 	}
 	fay := startFirefox(t, mesh.URLs[1]+link)
 	fay.do("visit")
+	fay.do("wait details.replay-panel")
+	fay.do(`run document.querySelector("details.replay-panel > summary").click()`)
 	fay.until("has read the file, and lists who talks when", func(s firefoxState) bool { return regexp.MustCompile(`\d:\d\d\s+Ada`).MatchString(s.Text) })
 
 	ada.editRecording(cyd, bob, mesh.URLs[2]+link)
