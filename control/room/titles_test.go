@@ -63,6 +63,9 @@ func TestSeriesThatBeginsDuringAChapter(t *testing.T) {
 	st.do(who("ada"), Edit{Title: new("Ebb"), TitleScope: TitleOfChapter})
 	st.do(who("ada"), SetRepeat{Rule: Weekly, TimeZone: "UTC"})
 	st.do(who("ada"), Edit{Title: new("Flood"), TitleScope: TitleOfChapter})
+	if v := st.s.ViewFor(""); v.OwnTitle != "Tides" || v.Title != "Flood" {
+		t.Errorf("the view has the titles %q and %q, want Tides and Flood", v.OwnTitle, v.Title)
+	}
 	st.do(who("ada"), End{})
 	if st.advance("2027-01-12T18:00:00Z"); st.s.Details.Title != "Tides" {
 		t.Errorf("the next occurrence is %q, want Tides", st.s.Details.Title)

@@ -35,6 +35,8 @@ type View struct {
 	Queue        Wait                               `json:"queue" doc:"The length of the speaker queue and the estimated wait."`
 	Place        int                                `json:"place,omitempty" doc:"The caller's position in the queue, starting at 1. Set in the event stream with brief=true." example:"12"`
 
+	OwnTitle string `json:"ownTitle,omitempty" doc:"The room's own title, while title is that of a chapter." example:"Tides and salt"`
+
 	RulesVersion uint64                            `json:"rulesVersion" doc:"Increases each time the rules change." example:"1"`
 	Askers       []rotunda.UserID                  `json:"askers" nullable:"false" doc:"The users who may ask to speak when policy.requests is list."`
 	Locked       bool                              `json:"locked" doc:"Whether the room is closed to new listeners." example:"false"`
@@ -211,7 +213,7 @@ func (s *State) ViewAs(r Reader) View {
 		Rules: s.Details.Rules, Mode: s.Details.Mode, Tags: append([]string{}, s.Details.Tags...), Language: s.Details.Language,
 		StartsAt: unlessZero(s.Details.StartsAt), CreatedAt: s.CreatedAt, StartedAt: unlessZero(s.StartedAt),
 		EndedAt: unlessZero(s.EndedAt), Host: s.Host, Home: s.Home, Epoch: s.Epoch, Policy: s.Details.Policy, Queue: line.Queue,
-		Place: line.Place, Requests: line.Requests,
+		Place: line.Place, Requests: line.Requests, OwnTitle: s.titles.Room,
 		Participants: make(map[rotunda.UserID]ViewParticipant, len(s.stage)),
 		Removed:      make(map[rotunda.UserID]ViewRemoval, len(s.removed)),
 		RulesVersion: s.RulesVersion, Askers: append([]rotunda.UserID{}, s.Details.Askers...), Locked: s.Locked(), Floor: s.Floor(),

@@ -87,6 +87,7 @@ func (p *page) hostsEpisode(mesh *e2e.Mesh) {
 	p.screen("show-retitle")
 	p.pressInDialog("Save")
 	p.hasHeading("The moon")
+	p.sees(showTitle)
 	p.doesNotSee("Requests to speak")
 	p.screen("show-live")
 	e2e.StartListener(p.t, p.location()).AwaitPackets(100) // the second chapter

@@ -110,6 +110,7 @@ export interface View {
   seq: number;
   state: "scheduled" | "live" | "ended";
   title: string;
+  ownTitle?: string; // the room's own title, while title is that of a chapter
   description?: string;
   rules?: string;
   mode?: string;

@@ -144,6 +144,11 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
     <>
       <main class={`inside${joined ? " joined" : ""}${pending ? " with-queue" : ""}`}>
         <header class="room-head">
+          {view.ownTitle && view.ownTitle !== view.title && (
+            <p class="own-title" dir="auto">
+              {view.ownTitle}
+            </p>
+          )}
           <h1 dir="auto">{view.title}</h1>
           <Status session={session} view={view} open={open} />
           <div class="room-details">
