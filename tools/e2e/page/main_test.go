@@ -40,8 +40,9 @@ var long = []string{
 	"TestAudienceComesBack", "TestPushInFirefox", "TestFollowAndRemind",
 	// TestPageGuestIdentity, TestPageHostProfile, linkify.test.ts and control/api.
 	"TestPageRecoveryLink", "TestPageFollowsASpeaker",
-	// TestPagePhoneListens.
+	// TestPagePhoneListens and TestPagePhonePlaysFilesAndSeeks.
 	"TestAndroidListensThroughALongSilence", "TestAndroidWaitsForAScheduledRoom", "TestPagePhoneCatchesUpWhileLocked", "TestPagePhoneStreamsWhileLocked",
+	"TestPageOnAnOldIPhone",
 	// TestPagePublicClient, TestPageReactExample and TestPagePhoneListensInOtherPlayers.
 	"TestExamplePages", "TestExampleBackends", "TestSystemMediaControls",
 	// TestPageCaptions, and the stories about recognizers, residency and waiting lines in node/meshtest.
