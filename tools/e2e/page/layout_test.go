@@ -104,7 +104,7 @@ func TestPageLayout(t *testing.T) {
 	l.run(`(() => { const note = document.createElement("div"); note.className = "note"; note.textContent = "Warning from a host: let others finish. ".repeat(6); document.querySelector(".notes").append(note); return true })()`)
 	l.checkCombinations("host, talking while muted, and a long note", 1, len(layoutFonts))
 	l.run(`window.testTrack.dispatchEvent(new Event("mute"))`)
-	l.sees("Your microphone is in use")
+	l.sees("has muted your microphone")
 	l.check("interrupted")
 	for _, sheet := range []string{"Share", "Microphone settings", "Zoë Ångström-Fernández, Co-host"} {
 		l.press(sheet)
