@@ -119,5 +119,11 @@ MediaDevices.prototype.getUserMedia = async function (constraints) {
   return new MediaStream([register(track.label === headsetLabel ? headsetTrack(track) : track, { device: track.label, enabled: true })]);
 };
 
+// A headset with a microphone is removed: playback pauses, and then the capture ends.
+phone.removeHeadset = () => {
+  phone.unplug();
+  setTimeout(() => liveTracks().forEach((track) => (track.stop(), track.dispatchEvent(new Event("ended")))), 100);
+};
+
 phone.captures = () => liveTracks().length > 0;
 phone.playsNothing = () => playing().length === 0;

@@ -150,6 +150,13 @@ func TestPagePhoneSpeaks(t *testing.T) {
 		bob.closes()
 		bob.doesNotSee("disconnected")
 
+		bob.system(`removeHeadset()`)
+		bob.sees("disconnected")
+		bob.until("has the phone's own microphone", `testPhone.captures()`, e2e.Patience)
+		isMuted()
+		bob.fallsSilent()
+		bob.press("Tap to play audio")
+
 		bob.menu("Stop speaking")
 		bob.sees("Ask to speak")
 		bob.until("has left call mode", `testPhone.onlyPlays()`, e2e.Patience)

@@ -110,6 +110,10 @@ export class Output {
     }
   }
 
+  forgetCall(): void {
+    this.#call = undefined;
+  }
+
   /** close removes the elements until the next unlock. */
   close(): void {
     this.#open?.abort();

@@ -195,6 +195,11 @@ export class Player {
     this.#output.interrupted(is);
   }
 
+  /** forgetCall keeps the end of the current interruption from resuming playback. */
+  forgetCall(): void {
+    this.#output.forgetCall();
+  }
+
   /**
    * close stops the audio until the next unlock and play. If the room is over, no DELETE request is sent, because the
    * node ends all sessions itself.

@@ -118,7 +118,7 @@ export class Activity {
       if (fades && only !== undefined && others.length === 0) this.#ducking.measure(only, this.#levels.of(track));
       const volumes = speakers.filter(([, { ssrc }]) => sources.includes(ssrc)).map(([user]) => this.userVolume(user));
       const floor = this.#ducking.volume(sources);
-      // An iPhone cannot lower a track, so it turns the floor off.
+      // An iPhone cannot lower a track, so it mutes the floor.
       return sources.some((ssrc) => active.has(ssrc)) ? Math.min(1, ...volumes) * (ducks && !fades ? Math.round(floor) : floor) : undefined;
     });
   }

@@ -38,6 +38,7 @@ export class Publisher {
   #turn: { queued: boolean; expires: number } | undefined; // set while a request to speak from this device awaits its turn
   #unmuting: ReturnType<typeof setTimeout> | undefined; // runs while the feed may not show the user's unmute yet
   #prepared = false; // the client has already tried to acquire the microphone for the next turn
+  #suspended = false; // see suspended
   #unmuteAfterInterruption = false;
   #unmuteWhenConnected = false;
   #muteDue = Infinity; // when to send a mute that the room has not received
@@ -153,6 +154,7 @@ export class Publisher {
   /** close releases the microphone. */
   close(): void {
     this.#closes++;
+    this.#suspended = false;
     if (!this.#microphone) return;
     this.#microphone.close();
     this.#microphone = this.#acquiring = undefined;
@@ -198,6 +200,7 @@ export class Publisher {
 
   /** suspended handles a pause of playback by the system, which is Android's only sign of a call. Only the system's own resumption unmutes the user. */
   suspended(is: boolean, bySystem: boolean): void {
+    this.#suspended = is;
     if (!bySystem) this.#unmuteAfterInterruption = false;
     if (this.#microphone) void this.#interrupted(is);
   }
@@ -306,10 +309,15 @@ export class Publisher {
         captured: (track) => {
           this.#session.shown.set({ track });
           this.#unmuteAfterInterruption = false;
-          if (this.#session.shown.value.interrupted || track.muted) void this.#interrupted(track.muted); // the previous track reports no more
+          // The previous track reports no more. Playback stays paused, because the new device may replace removed headphones.
+          if (!track.muted) this.#player.forgetCall();
+          if (this.#session.shown.value.interrupted || track.muted) void this.#interrupted(track.muted || this.#suspended);
         },
         unplugged: () => void this.#unplugged(),
-        interrupted: (is) => void this.#interrupted(is),
+        interrupted: (is) => {
+          void this.#interrupted(is);
+          this.#player.interrupted(is);
+        },
       });
     let microphone = (this.#microphone = create(settings));
     this.#session.shown.set({ microphone: "asking", elsewhere: false });
@@ -398,7 +406,6 @@ export class Publisher {
   async #interrupted(is: boolean): Promise<void> {
     const open = !isMuted(this.#session);
     this.#session.shown.set({ interrupted: is });
-    this.#player.interrupted(is);
     try {
       if (is && open) {
         const muting = this.setMuted(true);
