@@ -945,8 +945,6 @@ export interface Recorded {
     complete?: boolean;
     /** Whether the node can make MP3 files. */
     mp3?: boolean;
-    /** Whether the node has the MP3 file already. */
-    mp3Ready?: boolean;
     /** The periods that no node recorded. */
     gaps?: ReadonlyArray<{
         from: string;

@@ -1,0 +1,1 @@
+import"./chunk-N22HO5NP.js";
