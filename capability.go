@@ -11,6 +11,8 @@ const (
 	CapabilityMin Capability = 13
 	// CapabilityShows adds recovery links, kept replays, cuts, and a series' own title.
 	CapabilityShows Capability = 14
+	// CapabilityFields adds the extensible forms of the gossip record, the presence summary and the frame.
+	CapabilityFields Capability = 15
 	// CapabilityCurrent is the capability of this version.
 	CapabilityCurrent = CapabilityShows
 )
