@@ -66,6 +66,6 @@ export function tell(news: News): string {
     case "mic-usual":
       return text.mic.usualInstead;
     case "mic-taken":
-      return text.mic.taken;
+      return text.room.interrupted;
   }
 }

@@ -501,7 +501,6 @@ export default {
     musicLead: "Original sound in stereo, without filters.",
     gone: "Your microphone was disconnected. You are muted.",
     usualInstead: "Your microphone was not found. The default device is used instead.",
-    taken: "A call or your device has muted your microphone. You will be live again when that ends.",
     keys: "Keyboard shortcuts: M to mute or unmute, Space for push to talk.",
     done: "Done",
     denied: "Microphone access is blocked. Allow it in your browser's site settings and try again.",
