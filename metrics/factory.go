@@ -12,9 +12,18 @@ func (f factory) counter(name, help string) *Counter {
 }
 
 func (f factory) counters(name, help, label string, values []string) *CounterVec {
+	return newVec(values, f.counterFamily(name, help, label))
+}
+
+// sparseCounters is like counters, but exports only the first value from the start.
+func (f factory) sparseCounters(name, help, label string, values []string) *CounterVec {
+	return newSparseVec(values, f.counterFamily(name, help, label))
+}
+
+func (f factory) counterFamily(name, help, label string) func(value string) *Counter {
 	v := prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{label})
 	f.r.MustRegister(v)
-	return newVec(values, func(value string) *Counter { return &Counter{v.WithLabelValues(value)} })
+	return func(value string) *Counter { return &Counter{v.WithLabelValues(value)} }
 }
 
 func (f factory) gauge(name, help string, fixed prometheus.Labels) *Gauge {

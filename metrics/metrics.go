@@ -4,7 +4,8 @@
 // The invariant: no label value ever comes from outside the source code of Rotunda (except for up to regionsMax
 // regions and peersMax failed nodes), so the number of series of a node has a bound that rooms, users and attackers
 // cannot raise.
-// A value outside the declared set counts as "other".
+// A value outside the declared set counts as "other". Large families create most of their series at first use, so that an idle
+// node exports fewer than 500.
 //
 // All methods may be called concurrently. A nil series counts nothing, and Discard makes a set that nobody scrapes, so
 // that tests and clients need no metrics to run.
@@ -59,30 +60,50 @@ func (h *Histogram) Observe(v float64) {
 	}
 }
 
-// vec is the part that labelled series share: the closed set of values.
+// vec is a family with one label, which has a closed set of values. Each function creates its series when it is first called.
 type vec[T any] struct {
-	known map[string]T
-	other T
+	known map[string]func() T
+	other func() T
 }
 
-func newVec[T any](values []string, make func(string) T) *vec[T] {
-	v := &vec[T]{known: map[string]T{}, other: make("other")}
+// newVec exports all declared values from the start. Use it for series that a rule or a dashboard reads, because rate misses
+// the first increment of a new series, and for those that are updated per packet.
+func newVec[T any](values []string, create func(string) T) *vec[T] {
+	v := newLazyVec(values, create)
 	for _, value := range values {
-		v.known[value] = make(value)
+		v.With(value)
 	}
 	return v
 }
 
-// With returns the series of one label value; it allocates nothing. A value that was not declared counts as "other".
+// newSparseVec exports the first value from the start, so that the family exists, and each other value from its first use.
+func newSparseVec[T any](values []string, create func(string) T) *vec[T] {
+	v := newLazyVec(values, create)
+	v.With(values[0])
+	return v
+}
+
+// newLazyVec exports each value from its first use.
+func newLazyVec[T any](values []string, create func(string) T) *vec[T] {
+	once := func(value string) func() T { return sync.OnceValue(func() T { return create(value) }) }
+	v := &vec[T]{known: make(map[string]func() T, len(values)), other: once("other")}
+	for _, value := range values {
+		v.known[value] = once(value)
+	}
+	return v
+}
+
+// With returns the series of one label value. Once the series exists, With neither locks nor allocates. A value that was not
+// declared counts as "other".
 func (v *vec[T]) With(value string) T {
 	if v == nil {
 		var none T
 		return none
 	}
-	if s, ok := v.known[value]; ok {
-		return s
+	if series, ok := v.known[value]; ok {
+		return series()
 	}
-	return v.other
+	return v.other()
 }
 
 // The labelled series, by one label whose values are declared in series.go.

@@ -13,6 +13,7 @@ func newRecognizer(f factory) Recognizer {
 		Rooms:    f.gauges("rotunda_recognizer_rooms", "Rooms with machine captions whose home is this node, by whether they are being transcribed, wait because of captions.rooms, or cannot use this node's recognizer.", "state", []string{"running", "waiting", "unavailable"}),
 		Failures: f.counter("rotunda_recognizer_failures_total", "Times that the speech recognizer failed and was scheduled to restart."),
 		Skipped:  f.counter("rotunda_recognizer_skipped_seconds_total", "Speech that was not transcribed because the speech recognizer had fallen behind."),
-		Lines:    f.counters("rotunda_recognizer_lines_total", "Partial and final lines from the speech recognizer, by whether the room accepted them.", "result", []string{"posted", "dropped"}),
+		Lines: f.sparseCounters("rotunda_recognizer_lines_total",
+			"Partial and final lines from the speech recognizer, by whether the room accepted them.", "result", []string{"posted", "dropped"}),
 	}
 }

@@ -47,6 +47,7 @@ func reference(t *testing.T) (page string, signatures []string) {
 	s.SetPlace("fra-1", "eu-west")
 	s.SetDependencies(sampleDependencies())
 	s.SetView(sampleView)
+	useSparseFamilies(s)
 	families, err := s.registry.Gather()
 	if err != nil {
 		t.Fatal(err)
@@ -112,6 +113,22 @@ func TestReference(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, string(got)); diff != "" {
 		t.Errorf("%s is stale; run make reference (-want +got):\n%s", referenceFile, diff)
+	}
+}
+
+// useSparseFamilies creates the series that appear at first use, so that the reference lists their label values.
+func useSparseFamilies(s *Set) {
+	useAll(s.WebhookTries, s.Push.Tries, s.SocketsClosed, s.CaptionLines, s.Recognizer.Lines)
+	useAll(s.members.with("eu-west"))
+	useAll(s.Turns)
+	useAll(slices.Collect(maps.Values(s.commandTime))...)
+}
+
+func useAll[T any](families ...*vec[T]) {
+	for _, v := range families {
+		for value := range v.known {
+			v.With(value)
+		}
 	}
 }
 

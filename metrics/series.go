@@ -59,6 +59,7 @@ type Set struct {
 	members    *byRegion[*GaugeVec]
 	linkRTT    *byRegion[*Gauge]
 	id, region *prometheus.GaugeVec
+	joinTotals joinTotals
 
 	Health
 	Capacity
@@ -212,19 +213,21 @@ func New(version, revision string) *Set {
 	s.commandTime = map[string]*HistogramVec{}
 	command := f.histogramVec("rotunda_command_seconds", "Time to decide a command and commit it to the control log.", commandBuckets, "command", "result")
 	for _, name := range append([]string{"other"}, commands...) {
-		s.commandTime[name] = newVec(commandResult, func(result string) *Histogram {
+		s.commandTime[name] = newLazyVec(commandResult, func(result string) *Histogram {
 			return &Histogram{command.WithLabelValues(name, result)}
 		})
 	}
+	s.CommandTime("create", "ok") // the family exists from the start
 	members := f.gaugeVec("rotunda_members", "Nodes in this node's view of the mesh.", "region", "state")
 	s.members = &byRegion[*GaugeVec]{seen: map[string]*GaugeVec{}, make: func(region string) *GaugeVec {
-		return newVec(memberStates, func(state string) *Gauge { return &Gauge{members.WithLabelValues(region, state)} })
+		return newSparseVec(memberStates, func(state string) *Gauge { return &Gauge{members.WithLabelValues(region, state)} })
 	}}
 	rtt := f.gaugeVec("rotunda_cascade_link_rtt_seconds", "Smoothed round-trip time of the slowest link to each region.", "peer_region")
 	s.linkRTT = &byRegion[*Gauge]{seen: map[string]*Gauge{}, make: func(region string) *Gauge {
 		return &Gauge{rtt.WithLabelValues(region)}
 	}}
 	s.ofCertificates(f)
+	s.joinTotals.follow(s)
 	return s
 }
 
@@ -307,7 +310,8 @@ func (s *Set) ofRecordings(f factory) {
 
 // ofWebhooks adds what a node says of the endpoints that it sends to.
 func (s *Set) ofWebhooks(f factory) {
-	s.WebhookTries = f.counters("rotunda_webhook_tries_total", "Webhook delivery attempts, by result.", "result", webhookTries)
+	s.WebhookTries = f.sparseCounters("rotunda_webhook_tries_total",
+		"Webhook delivery attempts, by result.", "result", webhookTries)
 	s.WebhookDelay = f.histogram("rotunda_webhook_delay_seconds", "Time from an event to its acceptance by a webhook endpoint.", webhookBuckets)
 	s.WebhookWaiting = f.gauge("rotunda_webhook_waiting_rooms", "Rooms with events that this node has yet to deliver to webhook endpoints.", nil)
 	s.WebhookFailing = f.gauge("rotunda_webhook_failing_seconds", "Longest time for which a webhook endpoint has been failing deliveries from this node; 0 if none is failing.", nil)
@@ -316,7 +320,7 @@ func (s *Set) ofWebhooks(f factory) {
 // ofTurns adds how long people have spoken in rotation.
 func (s *Set) ofTurns(f factory) {
 	turns := f.histogramVec("rotunda_turn_ratio", "Length of a speaking turn divided by its allotted time, by how the turn ended. Counted once, at the room's home.", turnBuckets, "end")
-	s.Turns = newVec(turnEnds, func(end string) *Histogram { return &Histogram{turns.WithLabelValues(end)} })
+	s.Turns = newSparseVec(turnEnds, func(end string) *Histogram { return &Histogram{turns.WithLabelValues(end)} })
 }
 
 // ofLog adds what a node says of the control log that it has.
