@@ -92,20 +92,12 @@ func (m *Mesh) RecheckEdges() {
 	}
 }
 
-// carries reports whether a link may carry floods of a kind, in either direction.
-func (m *Mesh) carries(l *link.Link, kind uint8) bool {
-	return !l.Edge && !m.cfg.Self.Edge || slices.Contains(m.cfg.EdgeFloods, kind)
-}
-
-// floodMembers returns the members that receive floods of a kind. The caller holds m.mu.
-func (m *Mesh) floodMembers(kind uint8) []rotunda.Member {
-	switch {
-	case slices.Contains(m.cfg.EdgeFloods, kind):
-		return m.members
-	case m.cfg.Self.Edge:
-		return nil
+// carries reports whether floods of a kind may pass from one node to another, given which of them are edges.
+func (m *Mesh) carries(fromEdge, toEdge bool, kind uint8) bool {
+	if toEdge {
+		return slices.Contains(m.cfg.EdgeFloods, kind)
 	}
-	return rotunda.Cores(m.members)
+	return !fromEdge || slices.Contains(m.cfg.FloodsFromEdges, kind)
 }
 
 // SetRevoked excludes nodes from the mesh, whatever certificates they have. It closes their links.

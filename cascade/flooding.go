@@ -1,12 +1,11 @@
 package cascade
 
 import (
-	"strconv"
+	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/cascade/flood"
-	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
 )
@@ -26,11 +25,10 @@ func (m *Mesh) Flood(kind uint8, payload []byte) error {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	msg, ok := m.floods.Start(now, kind, payload)
-	if !ok {
+	if !m.floodsOf(kind).Start(now, wire.Flood{Kind: kind, Payload: payload}) {
 		return ErrTooMany
 	}
-	m.handOn(msg, 0, "", now)
+	m.spreadKind(kind, now)
 	return nil
 }
 
@@ -44,22 +42,46 @@ func (m *Mesh) OnFlood(kind uint8, f func(from rotunda.NodeID, payload []byte)) 
 	m.heard[kind] = f
 }
 
-// flooded takes a message that came through a port.
+// overlays holds the graphs along which floods travel. All kinds use cores, so that edges cannot keep a message from a core node.
+// The kinds that edges receive also use all.
+type overlays struct{ cores, all flood.Overlay }
+
+// overlay returns the overlays of the current members. The caller holds m.mu.
+func (m *Mesh) overlay() *overlays {
+	if m.overlays == nil {
+		m.overlays = &overlays{all: flood.NewOverlay(m.cfg.Self, m.members)}
+		if !m.cfg.Self.Edge {
+			m.overlays.cores = flood.NewOverlay(m.cfg.Self, rotunda.Cores(m.members))
+		}
+	}
+	return m.overlays
+}
+
+// floodsOf returns the state of a kind. Kinds share no limits, so one cannot displace another. The caller holds m.mu.
+func (m *Mesh) floodsOf(kind uint8) *flood.Core {
+	if m.floods[kind] == nil {
+		m.floods[kind] = flood.New()
+	}
+	return m.floods[kind]
+}
+
+// flooded handles a message that arrived through a port.
 func (m *Mesh) flooded(port relay.Port, msg wire.Flood, now time.Time) {
 	m.mu.Lock()
 	l := m.ports[port]
-	if l == nil || !m.carries(l, msg.Kind) { // nil if the link has just ended
+	if l == nil || !m.carries(l.Edge, m.cfg.Self.Edge, msg.Kind) { // nil if the link has just ended
 		m.mu.Unlock()
 		return
 	}
-	next, further, drop := m.floods.Arrive(now, port, msg)
-	if drop == "" && further {
-		m.handOn(next, port, l.Peer.Region, now)
+	drop := m.floodsOf(msg.Kind).Arrive(now, port, l.Peer.ID, msg)
+	if drop == "" {
+		m.spreadKind(msg.Kind, now)
 	}
+	m.peer(l.Peer.ID).busyAt = now
 	f := m.heard[msg.Kind]
 	m.mu.Unlock()
 	switch {
-	case drop == flood.DropDuplicate: // the rule, not the exception: all neighbours bring it
+	case drop == flood.DropDuplicate: // expected, because several neighbors send it
 	case drop != "":
 		m.dropped(string(drop))
 	case f != nil:
@@ -67,39 +89,88 @@ func (m *Mesh) flooded(port relay.Port, msg wire.Flood, now time.Time) {
 	}
 }
 
-// handOn sends a message to all neighbours but the one it came from, and has links brought up to others. Called with m.mu
-// held.
-func (m *Mesh) handOn(msg wire.Flood, from relay.Port, region rotunda.Region, now time.Time) {
-	for port, l := range m.ports {
-		if port != from && m.carries(l, msg.Kind) {
-			l.Flood(msg) // who is too slow, or has not said hello yet, is told later or not at all
-		}
-	}
-	for _, id := range plan.Reach(plan.Request{
-		Self: m.cfg.Self.ID, Members: m.floodMembers(msg.Kind),
-		Avoid: func(n rotunda.NodeID) bool { return m.peers[n] != nil && now.Before(m.peers[n].avoid) },
-	}, strconv.Itoa(int(msg.Kind)), region) {
-		p := m.peer(id)
-		p.busyAt = now // the next message is to find the link there
-		if p.link == nil {
-			p.wanted = true
-			token(m.wake)
+// spread sends the recent messages to the neighbors that lack them. It runs when a link starts or fails, and every second, which
+// repairs the overlay after failures and changes of membership. The caller holds m.mu.
+func (m *Mesh) spread(now time.Time) {
+	for kind, c := range m.floods {
+		if c.Active(now) {
+			m.spreadKind(kind, now)
 		}
 	}
 }
 
-// greet tells a neighbour that has just come what the mesh has heard lately, and asks it for what it could not be asked before.
+// spreadKind is spread for one kind. To save hops, the origin of a message also sends it to every node of a small mesh, and on the links
+// that carry streams, which lead to the nodes that a mute concerns.
+func (m *Mesh) spreadKind(kind uint8, now time.Time) {
+	graphs := []flood.Overlay{m.overlay().cores}
+	if slices.Contains(m.cfg.EdgeFloods, kind) {
+		graphs = append(graphs, m.overlay().all)
+	}
+	for _, o := range graphs {
+		for _, n := range o.Neighbors(m.failed) {
+			m.offer(kind, n, false, now)
+		}
+		for _, n := range o.Direct() {
+			m.offer(kind, n, true, now)
+		}
+	}
+	for port, l := range m.ports {
+		if m.core.Busy(port) {
+			m.offer(kind, flood.Node{ID: l.Peer.ID, Edge: l.Edge}, true, now)
+		}
+	}
+}
+
+// offer sends a node the recent messages that it lacks, or requests a link to it.
+func (m *Mesh) offer(kind uint8, to flood.Node, ownOnly bool, now time.Time) {
+	if !m.carries(m.cfg.Self.Edge, to.Edge, kind) {
+		return
+	}
+	m.floods[kind].Offer(to.ID, ownOnly, func(msg wire.Flood) bool {
+		p := m.peer(to.ID)
+		if p.link == nil {
+			m.requestLink(p, now)
+			return false
+		}
+		p.busyAt = now // keep the link for the next message
+		return m.carries(m.cfg.Self.Edge, p.link.Edge, kind) && p.link.Flood(msg)
+	})
+}
+
+// failed reports whether a peer is unreachable, or its latest link or dial has failed. The caller holds m.mu.
+func (m *Mesh) failed(id rotunda.NodeID) bool {
+	p := m.peers[id]
+	if p != nil && p.link != nil {
+		return p.suspect
+	}
+	return p != nil && p.failed() || !m.partition.Load().Reaches(id)
+}
+
+// keepOverlay keeps a core node's links to its neighbors open if messages need several hops, so that a ban does not wait for a
+// handshake at each. The caller holds m.mu.
+func (m *Mesh) keepOverlay(now time.Time) {
+	if m.cfg.Self.Edge || m.overlay().cores.Direct() != nil {
+		return
+	}
+	for _, n := range m.overlay().cores.Neighbors(m.failed) {
+		m.keepLink(n.ID, now)
+	}
+}
+
+// resendFloods makes spread send the recent messages to a peer again. The caller holds m.mu.
+func (m *Mesh) resendFloods(id rotunda.NodeID, now time.Time) {
+	for _, c := range m.floods {
+		c.Reset(id)
+	}
+	m.spread(now)
+}
+
+// greet handles a peer's hello.
 func (m *Mesh) greet(port relay.Port, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	l := m.ports[port]
-	if l == nil {
-		return
+	if l := m.ports[port]; l != nil {
+		m.resendFloods(l.Peer.ID, now)
+		m.do(m.core.Greeted(port))
 	}
-	for _, msg := range m.floods.Recent(now) {
-		if m.carries(l, msg.Kind) {
-			l.Flood(msg)
-		}
-	}
-	m.do(m.core.Greeted(port))
 }

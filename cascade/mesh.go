@@ -10,6 +10,7 @@
 package cascade
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -29,6 +30,7 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/link"
 	"rotunda/cascade/nodecert"
+	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
 	"rotunda/internal/network"
@@ -49,7 +51,9 @@ type Mesh struct {
 	onUplink atomic.Pointer[func(*link.UplinkStream)]
 	revoked  atomic.Pointer[[]rotunda.NodeID] // sorted
 
-	rankStale atomic.Bool // the streams need a new ranking
+	disturbed chan struct{}                  // capacity 1; signals the Monitor that a link has failed or a member has changed. Never closed
+	partition atomic.Pointer[plan.Partition] // set by the Monitor
+	rankStale atomic.Bool                    // the streams need a new ranking
 
 	mu       sync.Mutex // guards what follows
 	core     *relay.Core
@@ -59,10 +63,11 @@ type Mesh struct {
 	port     relay.Port // last one given out
 	pubs     map[relay.Key]*Publication
 	wants    map[relay.Key]*want
-	takers   map[*relay.Stream]*want // the same, as the path of a frame finds them
-	due      map[*want]struct{}      // wants that have a plan to make
-	judged   map[*want]struct{}      // wants of whose ways there is something to tell
-	floods   *flood.Core
+	takers   map[*relay.Stream]*want                             // the same, as the path of a frame finds them
+	due      map[*want]struct{}                                  // wants that have a plan to make
+	judged   map[*want]struct{}                                  // wants of whose ways there is something to tell
+	floods   map[uint8]*flood.Core                               // by kind
+	overlays *overlays                                           // nil after the members have changed
 	heard    map[uint8]func(from rotunda.NodeID, payload []byte) // by kind of flood
 	counted  relay.Counts                                        // what of the table's has been added to the metrics
 	trees    map[relay.Key]*tree                                 // streams on which notes go up or down
@@ -83,8 +88,9 @@ func New(cfg Config) (*Mesh, error) {
 		cfg: cfg, log: cfg.Logger, metrics: cfg.Metrics, wake: make(chan struct{}, 1), core: relay.New(cfg.Self.ID),
 		peers: map[rotunda.NodeID]*peer{}, ports: map[relay.Port]*link.Link{}, pubs: map[relay.Key]*Publication{},
 		wants: map[relay.Key]*want{}, takers: map[*relay.Stream]*want{}, due: map[*want]struct{}{},
-		judged: map[*want]struct{}{},
-		floods: flood.New(), heard: map[uint8]func(rotunda.NodeID, []byte){}, trees: map[relay.Key]*tree{}, planted: make(chan struct{}, 1),
+		judged:    map[*want]struct{}{},
+		disturbed: make(chan struct{}, 1),
+		floods:    map[uint8]*flood.Core{}, heard: map[uint8]func(rotunda.NodeID, []byte){}, trees: map[relay.Key]*tree{}, planted: make(chan struct{}, 1),
 		asking: newAsking(cfg.Self.ID), confided: map[relay.Port]map[wire.Alias]rotunda.RoomID{},
 	}
 	if m.log == nil {
@@ -94,10 +100,11 @@ func New(cfg Config) (*Mesh, error) {
 		m.metrics = metrics.Discard()
 	}
 	m.regions.Store(&map[netip.AddrPort]rotunda.Region{})
+	m.partition.Store(&plan.Partition{})
 	if err := m.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("cascade: %w", err), cfg.Conn.Close())
 	}
-	m.members = m.gossip.Members()
+	m.look()
 	return m, nil
 }
 
@@ -203,21 +210,24 @@ func (m *Mesh) known(a netip.AddrPort) bool {
 	return ok
 }
 
-// look takes a new snapshot of the members.
-func (m *Mesh) look() {
+// look takes a new snapshot of the members, and returns their number. Only the scheduler calls it once the mesh runs.
+func (m *Mesh) look() int {
 	members := m.gossip.Members()
-	regions := map[netip.AddrPort]rotunda.Region{}
-	for _, n := range members {
-		for _, s := range []string{n.Addresses.Cascade, n.Addresses.Gossip} {
-			if a, err := netip.ParseAddrPort(s); err == nil { // host names are not followed: this is for tests of one machine, and a saved round trip
-				regions[netip.AddrPortFrom(a.Addr().Unmap(), a.Port())] = n.Region
-			}
-		}
+	changed := !slices.EqualFunc(m.members, members, func(a, b rotunda.Member) bool {
+		return a.ID == b.ID && a.State == b.State && a.Region == b.Region && a.Addresses == b.Addresses && a.Edge == b.Edge && a.Capability == b.Capability
+	})
+	if changed {
+		m.regions.Store(new(regionsByAddress(members)))
 	}
-	m.regions.Store(&regions)
 	m.mu.Lock()
-	drained := drains(m.members, members)
+	defer m.mu.Unlock()
+	drained := changed && drains(m.members, members)
 	m.members = members
+	if changed {
+		m.overlays = nil
+		m.spread(time.Now())
+		token(m.disturbed)
+	}
 	if drained { // it waits for those who pull from it
 		m.replan(time.Now(), true)
 	}
@@ -226,7 +236,30 @@ func (m *Mesh) look() {
 			m.plan(w, time.Now())
 		}
 	}
-	m.mu.Unlock()
+	return len(members)
+}
+
+// regionsByAddress maps the members' IP addresses to their regions. It does not resolve host names, because the result only saves a
+// round trip and selects emulated delays.
+func regionsByAddress(members []rotunda.Member) map[netip.AddrPort]rotunda.Region {
+	regions := make(map[netip.AddrPort]rotunda.Region, 2*len(members))
+	for _, n := range members {
+		for _, s := range [...]string{n.Addresses.Cascade, n.Addresses.Gossip} {
+			if a, err := netip.ParseAddrPort(s); err == nil {
+				regions[netip.AddrPortFrom(a.Addr().Unmap(), a.Port())] = n.Region
+			}
+		}
+	}
+	return regions
+}
+
+// findMember searches members, which are sorted by ID.
+func findMember(members []rotunda.Member, id rotunda.NodeID) (rotunda.Member, bool) {
+	i, ok := slices.BinarySearchFunc(members, id, func(n rotunda.Member, id rotunda.NodeID) int { return cmp.Compare(n.ID, id) })
+	if !ok {
+		return rotunda.Member{}, false
+	}
+	return members[i], true
 }
 
 // drains reports whether a member is being drained now that was not before. A busy one may have been suspected until then.

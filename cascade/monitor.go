@@ -3,9 +3,7 @@ package cascade
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -16,8 +14,10 @@ import (
 )
 
 const (
-	// monitorEvery is how often the monitor checks for suspect members and failed links.
-	monitorEvery = 200 * time.Millisecond
+	// monitorDelay lets related events accumulate before a survey, such as the end of a link and its peer's goodbye.
+	monitorDelay = 100 * time.Millisecond
+	// A survey is void if this node's own timers were late by stallMax in total, measured every stallCheckEvery.
+	stallMax, stallCheckEvery = probeMax / 4, 50 * time.Millisecond
 	// probeMax is the timeout of one probe. It allows five of the longest round trips on earth.
 	probeMax = 2 * time.Second
 	// tcpProbeAfter is how long a probe waits for the cascade port before it tries TCP too.
@@ -31,18 +31,15 @@ type Monitor struct {
 	m      *Mesh
 	log    func() bool
 	urgent chan struct{} // capacity 1; signaled by Check; never closed
-	view   atomic.Pointer[plan.Partition]
 }
 
 // NewMonitor returns a monitor of m. log reports whether the control log is available.
 func NewMonitor(m *Mesh, log func() bool) *Monitor {
-	o := &Monitor{m: m, log: log, urgent: make(chan struct{}, 1)}
-	o.view.Store(&plan.Partition{})
-	return o
+	return &Monitor{m: m, log: log, urgent: make(chan struct{}, 1)}
 }
 
 // Partition returns the result of the last round of probes.
-func (o *Monitor) Partition() plan.Partition { return *o.view.Load() }
+func (o *Monitor) Partition() plan.Partition { return *o.m.partition.Load() }
 
 // Check requests a new round of probes that begins after the call. It does not block.
 func (o *Monitor) Check() { token(o.urgent) }
@@ -50,29 +47,54 @@ func (o *Monitor) Check() { token(o.urgent) }
 // Run probes the members whenever a round is due, until ctx ends.
 func (o *Monitor) Run(ctx context.Context) error {
 	survey := plan.NewSurvey(o.m.cfg.Self.ID)
-	tick := time.NewTicker(monitorEvery)
-	defer tick.Stop()
 	var began time.Time
-	for {
-		urgent := false
+	for urgent := false; ctx.Err() == nil; {
+		e := o.m.evidence(began)
+		e.Log, e.Urgent = o.log(), urgent
+		var due <-chan time.Time
+		if at, needed := survey.Next(e); needed && !at.After(time.Now()) {
+			now := time.Now()
+			r := plan.Round{Began: now}
+			r.Stalled = stalls(func() { r.Probes = o.probeAll(ctx, now, survey.Targets(e)) })
+			r.Ended, r.Members, r.Log = time.Now(), o.m.Members(), o.log()
+			if p, valid := survey.Record(r); valid && ctx.Err() == nil {
+				began, urgent = now, false
+				o.m.partition.Store(&p)
+			}
+			continue
+		} else if needed {
+			due = time.After(time.Until(at))
+		}
 		select {
 		case <-ctx.Done():
-			return nil
 		case <-o.urgent:
 			urgent = true
-		case <-tick.C:
+		case <-o.m.disturbed:
+			select {
+			case <-o.urgent:
+				urgent = true
+			case <-ctx.Done():
+			case <-time.After(monitorDelay):
+			}
+		case <-due:
 		}
-		suspects := o.m.suspects(began)
-		if !urgent && !survey.Due(time.Now(), suspects) {
-			continue
+	}
+	return nil
+}
+
+// stalls calls f, and reports whether this process was stopped or starved meanwhile.
+func stalls(f func()) bool {
+	done := make(chan struct{})
+	go func() { defer close(done); f() }()
+	var late time.Duration
+	for {
+		due := time.Now().Add(stallCheckEvery)
+		select {
+		case <-done:
+			return late+max(time.Since(due), 0) >= stallMax
+		case <-time.After(stallCheckEvery):
+			late += time.Since(due)
 		}
-		began = time.Now()
-		probes := o.probeAll(ctx, began, survey.Targets(o.m.Members(), suspects))
-		if ctx.Err() != nil {
-			return nil
-		}
-		p := survey.Record(plan.Round{Began: began, Ended: time.Now(), Members: o.m.Members(), Probes: probes, Log: o.log()})
-		o.view.Store(&p)
 	}
 }
 
@@ -85,7 +107,7 @@ func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotun
 		if reached++; 2*reached > cores {
 			p := o.Partition()
 			p.Majority = began
-			o.view.Store(&p)
+			o.m.partition.Store(&p)
 		}
 	}
 	if !o.m.cfg.Self.Edge {
@@ -164,17 +186,15 @@ func (m *Mesh) linked(id rotunda.NodeID) bool {
 	return p != nil && p.link != nil && !p.suspect
 }
 
-// suspects returns the members that gossip suspects, and the members whose link failed after since.
-func (m *Mesh) suspects(since time.Time) []rotunda.NodeID {
+// evidence returns the members, and those whose link failed after since.
+func (m *Mesh) evidence(since time.Time) plan.Evidence {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var ids []rotunda.NodeID
-	for _, n := range m.members {
-		p := m.peers[n.ID]
-		failed := p != nil && p.link == nil && p.downAt.After(since) && p.avoid.After(p.downAt)
-		if n.State != rotunda.Left && (failed || slices.Contains([]rotunda.MemberState{rotunda.Suspect, rotunda.Dead}, n.State)) {
-			ids = append(ids, n.ID)
+	e := plan.Evidence{Members: m.members, Failed: map[rotunda.NodeID]bool{}}
+	for id, p := range m.peers {
+		if p.failed() && p.downAt.After(since) {
+			e.Failed[id] = true
 		}
 	}
-	return ids
+	return e
 }

@@ -53,6 +53,24 @@ func (m *Mesh) peer(id rotunda.NodeID) *peer {
 	return p
 }
 
+// failed reports whether the latest link or dial has failed.
+func (p *peer) failed() bool { return p.link == nil && p.avoid.After(p.downAt) }
+
+// requestLink makes the scheduler dial p, unless p has failed recently. The caller holds m.mu.
+func (m *Mesh) requestLink(p *peer, now time.Time) {
+	if p.link == nil && !p.dialling && !now.Before(p.avoid) {
+		p.wanted = true
+		token(m.wake)
+	}
+}
+
+// keepLink opens a link to a node, and keeps it until the next replan has had time to renew it. The caller holds m.mu.
+func (m *Mesh) keepLink(id rotunda.NodeID, now time.Time) {
+	p := m.peer(id)
+	p.warm = now.Add(2 * replanEvery)
+	m.requestLink(p, now)
+}
+
 // dial connects to p and carries the link until it ends.
 func (m *Mesh) dial(ctx, dctx context.Context, p *peer) {
 	l, err := m.connect(dctx, p.id)
@@ -68,6 +86,7 @@ func (m *Mesh) dial(ctx, dctx context.Context, p *peer) {
 		p.downAt = time.Now() // remembered for a while, as one that was up is
 		m.hold(p, p.downAt)
 		m.do(m.core.Unreachable(p.id))
+		m.spread(p.downAt)
 		news = !p.unheard && ctx.Err() == nil && m.lives(p.id)
 		p.unheard = p.unheard || news
 	case !m.endpoint.Believes(p.link): // and it could not be replaced
@@ -96,17 +115,16 @@ func (m *Mesh) Unheard() (ids []rotunda.NodeID) {
 // lives reports whether gossip hears of a node; of one that has just died it does not for some seconds before it says so. Called with
 // m.mu held.
 func (m *Mesh) lives(id rotunda.NodeID) bool {
-	return slices.ContainsFunc(m.members, func(n rotunda.Member) bool { return n.ID == id && n.State.Up() && n.State != rotunda.Suspect })
+	n, _ := findMember(m.members, id)
+	return n.State.Up() && n.State != rotunda.Suspect
 }
 
 func (m *Mesh) connect(ctx context.Context, id rotunda.NodeID) (*link.Link, error) {
 	m.mu.Lock()
 	members := m.members
 	m.mu.Unlock()
-	for _, n := range members {
-		if n.ID == id {
-			return m.endpoint.Dial(ctx, n.Addresses.Cascade, nodecert.Identity{Region: n.Region, ID: n.ID})
-		}
+	if n, ok := findMember(members, id); ok {
+		return m.endpoint.Dial(ctx, n.Addresses.Cascade, nodecert.Identity{Region: n.Region, ID: n.ID})
 	}
 	return nil, errors.New("not a member")
 }
@@ -188,7 +206,9 @@ func (m *Mesh) unlink(p *peer, now time.Time) {
 	delete(m.ports, p.port)
 	delete(m.confided, p.port)
 	port := p.port
-	m.floods.Gone(port)
+	for _, c := range m.floods {
+		c.Gone(port)
+	}
 	m.doAsks(now, m.asking.core.Gone(now, port))
 	p.link, p.port, p.downAt, p.suspect = nil, 0, now, false
 	actions := m.core.LinkDown(port)
@@ -207,7 +227,9 @@ func (m *Mesh) ended(l *link.Link, port relay.Port, err error, now time.Time) {
 		if !errors.Is(err, link.ErrIdle) && !errors.Is(err, link.ErrDuplicate) {
 			m.hold(p, now)
 		}
-		m.unlink(p, now)
+		if m.unlink(p, now); p.failed() {
+			m.resendFloods(p.id, now)
+		}
 	}
 	m.mu.Unlock()
 	if current {
@@ -223,6 +245,7 @@ func (m *Mesh) hold(p *peer, now time.Time) {
 	}
 	p.hold = retry.Hold(f)
 	p.avoid = now.Add(p.hold)
+	token(m.disturbed)
 }
 
 // portHandler takes what one link brings.

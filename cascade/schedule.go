@@ -23,6 +23,8 @@ const (
 	probationFor = 8 * time.Second
 	// idleMax is how long a link that carries nothing stays.
 	idleMax = 30 * time.Second
+	// lookPausePerMember spaces the snapshots of the members, so that their cost per second does not grow with the mesh.
+	lookPausePerMember = time.Millisecond
 )
 
 // planAt has w's path planned at the time at. Called with m.mu held.
@@ -78,14 +80,8 @@ func (m *Mesh) warm(q plan.Request, primary, backup []rotunda.NodeID, now time.T
 		ways = append(ways, next)
 	}
 	for _, way := range ways {
-		if len(way) == 0 {
-			continue
-		}
-		p := m.peer(way[0])
-		p.warm = now.Add(2 * replanEvery)
-		if p.link == nil && !now.Before(p.avoid) {
-			p.wanted = true
-			token(m.wake)
+		if len(way) > 0 {
+			m.keepLink(way[0], now)
 		}
 	}
 }
@@ -111,18 +107,23 @@ func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	m.look()
+	changed := m.gossip.Changed()
+	var rested <-chan time.Time // while it is set, changes of the members accumulate
 	for seconds := 1; ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-m.gossip.Changed():
-			m.look()
+		case <-changed:
+			changed, rested = nil, time.After(time.Duration(m.look())*lookPausePerMember)
+		case <-rested:
+			changed, rested = m.gossip.Changed(), nil
 		case <-tick.C:
 			m.tidy(time.Now())
 			m.rankStale.Store(true)
 			if seconds++; seconds%int(replanEvery/time.Second) == 0 {
 				m.mu.Lock()
 				m.replan(time.Now(), false)
+				m.keepOverlay(time.Now())
 				m.mu.Unlock()
 			}
 		case <-m.wake:
@@ -176,6 +177,7 @@ func (m *Mesh) tidy(now time.Time) {
 	rtt := map[rotunda.Region]time.Duration{}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.spread(now)
 	for id, p := range m.peers {
 		if p.link == nil {
 			if !p.dialling && !p.wanted && now.After(p.avoid) && now.Sub(p.downAt) > retry.HoldMax {

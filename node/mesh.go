@@ -40,7 +40,8 @@ func (n *Node) openMesh() error {
 			Hold: n.unique.Cleared(),
 		},
 		Delay: delay, Sum: rooms.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
-		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
+		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), FloodsFromEdges: []uint8{floods.Announcement},
+		Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})
 	if err != nil {
 		return errors.Join(err, links.Close())

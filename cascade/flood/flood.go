@@ -1,15 +1,16 @@
-// Package flood decides what becomes of small messages that are for every node of the mesh: each node hands a message on
-// to all its neighbours the first time it sees it. It is a table and nothing else: links and clocks belong to the caller.
+// Package flood decides how small messages reach every node of the mesh. An Overlay chooses a node's neighbors, and a Core
+// records which messages the node has seen, and which neighbors have them. Links and clocks belong to the caller.
 //
-// The invariants: a message is news to a node at most once while it is remembered, crosses at most rotunda.HopsMax+1 links,
-// and no neighbour makes a node take more than the rate of its kind allows; all that is remembered is bounded in number,
-// octets and time.
+// A message is new to a node at most once while it is remembered, and crosses a link at most once. No neighbor can exceed
+// Rate, and all state is bounded in number, bytes and time. There is no hop limit, because an untrusted node could use it to
+// stop a message.
 //
 // A Core is not safe for concurrent use.
 package flood
 
 import (
 	"crypto/sha256"
+	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -47,7 +48,7 @@ const (
 
 type hash [sha256.Size]byte
 
-// Core is what one node remembers of floods.
+// Core holds one node's state for one kind of message.
 type Core struct {
 	seen   map[hash]struct{}
 	order  []hash // of seen, a ring once it is full
@@ -61,8 +62,11 @@ type Core struct {
 }
 
 type kept struct {
-	at time.Time
-	m  wire.Flood
+	at      time.Time
+	hash    hash
+	m       wire.Flood
+	own     bool             // this node is the origin
+	holders []rotunda.NodeID // the peers that it was sent to or received from
 }
 
 // New makes an empty table.
@@ -70,54 +74,66 @@ func New() *Core {
 	return &Core{seen: map[hash]struct{}{}, rates: map[relay.Port]*rate.Limiter{}, own: rate.NewLimiter(OwnRate, OwnBurst)}
 }
 
-// Start makes a message of this node's own and reports whether it may be sent: not if it was before, or if there have been
-// too many.
-func (c *Core) Start(now time.Time, kind uint8, payload []byte) (m wire.Flood, ok bool) {
-	m = wire.Flood{Kind: kind, Payload: payload}
-	if !c.own.AllowN(now, 1) || !c.note(now, m) {
-		return m, false
-	}
-	return m, true
+// Start adds a message of this node. It returns false if the message is a duplicate or exceeds OwnRate.
+func (c *Core) Start(now time.Time, m wire.Flood) bool {
+	return c.own.AllowN(now, 1) && c.note(now, m, "")
 }
 
-// Arrive takes a message from a neighbour. If there is no reason to drop it, it is news; next is what to hand on to the
-// other neighbours, unless it has come too far.
-func (c *Core) Arrive(now time.Time, from relay.Port, m wire.Flood) (next wire.Flood, further bool, d Drop) {
+// Arrive adds a message that peer sent through the port from. It returns "" if the message is new.
+func (c *Core) Arrive(now time.Time, from relay.Port, peer rotunda.NodeID, m wire.Flood) Drop {
 	b := c.rates[from]
 	if b == nil {
 		b = rate.NewLimiter(Rate, Burst)
 		c.rates[from] = b
 	}
 	if !b.AllowN(now, 1) {
-		return m, false, DropRate
+		return DropRate
 	}
-	next = m
-	next.Hops++
-	if !c.note(now, next) {
-		return m, false, DropDuplicate
+	if !c.note(now, m, peer) {
+		return DropDuplicate
 	}
-	return next, next.Hops <= rotunda.HopsMax, ""
+	return ""
 }
 
-// Gone forgets a neighbour.
+// Gone forgets a port.
 func (c *Core) Gone(p relay.Port) { delete(c.rates, p) }
 
-// Recent lists the messages to tell a neighbour that has just come, the oldest first.
-func (c *Core) Recent(now time.Time) []wire.Flood {
-	c.expire(now)
-	var ms []wire.Flood
-	for _, k := range c.recent {
-		if k.m.Hops <= rotunda.HopsMax {
-			ms = append(ms, k.m)
-		}
+// Reset records that a peer may have lost the recent messages, because its link has failed or is new.
+func (c *Core) Reset(peer rotunda.NodeID) {
+	for i := range c.recent {
+		c.recent[i].holders = slices.DeleteFunc(c.recent[i].holders, func(id rotunda.NodeID) bool { return id == peer })
 	}
-	return ms
 }
 
-// note remembers m and reports whether it is new.
-func (c *Core) note(now time.Time, m wire.Flood) bool {
-	h := hash(sha256.Sum256(append([]byte{m.Kind}, m.Payload...)))
+// Active reports whether there are recent messages.
+func (c *Core) Active(now time.Time) bool {
+	c.expire(now)
+	return len(c.recent) > 0
+}
+
+// Offer calls send with each recent message that peer lacks, oldest first, until send returns false. If ownOnly is set, it skips the
+// messages of other nodes.
+func (c *Core) Offer(peer rotunda.NodeID, ownOnly bool, send func(wire.Flood) bool) {
+	for i := range c.recent {
+		k := &c.recent[i]
+		if ownOnly && !k.own || slices.Contains(k.holders, peer) {
+			continue
+		}
+		if !send(k.m) {
+			return
+		}
+		k.holders = append(k.holders, peer)
+	}
+}
+
+// note remembers m and reports whether it is new. from is empty for this node's own messages.
+func (c *Core) note(now time.Time, m wire.Flood, from rotunda.NodeID) bool {
+	h := hash(sha256.Sum256(m.Payload))
 	if _, ok := c.seen[h]; ok {
+		i := slices.IndexFunc(c.recent, func(k kept) bool { return k.hash == h })
+		if i >= 0 && !slices.Contains(c.recent[i].holders, from) {
+			c.recent[i].holders = append(c.recent[i].holders, from)
+		}
 		return false
 	}
 	c.seen[h] = struct{}{}
@@ -128,7 +144,7 @@ func (c *Core) note(now time.Time, m wire.Flood) bool {
 		c.order[c.oldest] = h
 		c.oldest = (c.oldest + 1) % SeenMax
 	}
-	c.recent = append(c.recent, kept{now, m})
+	c.recent = append(c.recent, kept{now, h, wire.Flood{Kind: m.Kind, Payload: m.Payload}, from == "", []rotunda.NodeID{from}})
 	c.bytes += len(m.Payload)
 	c.expire(now)
 	return true

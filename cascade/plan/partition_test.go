@@ -1,6 +1,7 @@
 package plan_test
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,6 +21,9 @@ type surveyed struct {
 	log     bool
 	view    plan.Partition
 	probes  int
+	widest  int // the most probes in one survey
+	failed  map[rotunda.NodeID]bool
+	stalled bool
 }
 
 // survey returns a test driver for node self. The first letter of each node ID is its region.
@@ -31,8 +35,11 @@ func survey(self rotunda.NodeID, ids string) *surveyed {
 	return s
 }
 
-// set sets the probe result and the gossip state of the given members.
+// set sets the probe result and the gossip state of the given members. The link to the first one fails.
 func (s *surveyed) set(ids string, probe plan.Probe, state rotunda.MemberState) {
+	if all := strings.Fields(ids); len(all) > 0 && probe != plan.Reachable {
+		s.failed = map[rotunda.NodeID]bool{rotunda.NodeID(all[0]): true}
+	}
 	for i, m := range s.members {
 		if slices.Contains(strings.Fields(ids), string(m.ID)) {
 			s.faults[m.ID], s.members[i].State = probe, state
@@ -42,23 +49,21 @@ func (s *surveyed) set(ids string, probe plan.Probe, state rotunda.MemberState) 
 
 func (s *surveyed) run(d time.Duration) plan.Partition {
 	for end := s.now.Add(d); s.now.Before(end); s.now = s.now.Add(200 * time.Millisecond) {
-		var suspects []rotunda.NodeID
-		for id, probe := range s.faults {
-			if probe != plan.Reachable {
-				suspects = append(suspects, id)
-			}
-		}
-		if !s.Due(s.now, suspects) {
+		e := plan.Evidence{Members: s.members, Failed: s.failed, Log: s.log}
+		if at, needed := s.Next(e); !needed || at.After(s.now) {
 			continue
 		}
-		r := plan.Round{Began: s.now, Ended: s.now, Members: s.members, Probes: map[rotunda.NodeID]plan.Probe{}, Log: s.log}
-		for _, m := range s.Targets(s.members, suspects) {
+		r := plan.Round{Began: s.now, Ended: s.now, Members: s.members, Probes: map[rotunda.NodeID]plan.Probe{}, Log: s.log, Stalled: s.stalled}
+		for _, m := range s.Targets(e) {
 			s.probes++
-			if r.Probes[m.ID] = plan.Reachable; slices.Contains(suspects, m.ID) {
-				r.Probes[m.ID], r.Ended = s.faults[m.ID], s.now.Add(2*time.Second)
+			if r.Probes[m.ID] = cmp.Or(s.faults[m.ID], plan.Reachable); r.Probes[m.ID] != plan.Reachable {
+				r.Ended = s.now.Add(2 * time.Second)
 			}
 		}
-		s.now, s.view = r.Ended, s.Record(r)
+		s.now, s.widest = r.Ended, max(s.widest, len(r.Probes))
+		if view, valid := s.Record(r); valid {
+			s.view, s.failed = view, nil
+		}
 	}
 	return s.view
 }
@@ -129,9 +134,14 @@ func TestALargeMeshIsSampled(t *testing.T) {
 	if p := s.run(time.Second); p.Isolated || p.Reaches("b10") || s.probes > 25 {
 		t.Errorf("one dead node: %d probes, %+v", s.probes, p)
 	}
-	s.set(strings.Join(ids[10:], " "), plan.Silent, rotunda.Alive)
-	if p := s.run(5 * time.Second); !p.Isolated || len(p.Lost) != 250 || !p.Reaches("a9") {
-		t.Errorf("the region is cut off: isolated %v, %d lost", p.Isolated, len(p.Lost))
+	s.run(3 * time.Second)
+	s.set(strings.Join(ids[11:], " "), plan.Silent, rotunda.Alive)
+	if p := s.run(5 * time.Second); !p.Isolated || len(p.Lost) != 250 || !p.Reaches("a9") || s.widest > plan.SurveyMax {
+		t.Errorf("the region is cut off: isolated %v, %d lost, %d probes at once", p.Isolated, len(p.Lost), s.widest)
+	}
+	s.set(strings.Join(ids, " "), plan.Reachable, rotunda.Alive)
+	if p := s.run(5 * time.Second); p.Isolated || len(p.Unreachable) > 0 {
+		t.Errorf("after healing: isolated %v, %d unreachable", p.Isolated, len(p.Unreachable))
 	}
 }
 

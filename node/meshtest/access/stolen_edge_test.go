@@ -283,8 +283,8 @@ func (th *thief) tryFloods(p *meshtest.EdgePool) {
 		noError(th.t, sender.Send(kind+1, order))
 	}
 	time.Sleep(10 * time.Second)
-	if rejected := p.Permanent.Logged("may not send this message"); rejected != len(floods.ToEdges())-1 {
-		th.t.Errorf("%d floods were rejected, want all that edges relay except the announcement", rejected)
+	if rejected := p.Permanent.Logged("may not send this message"); rejected != 0 {
+		th.t.Errorf("%d floods of the edge reached the core node's signature check, want none", rejected)
 	}
 	if !p.Permanent.Running() || p.Permanent.Logged("drain order received")+p.Permanent.Logged("more than one control log") > 0 {
 		th.t.Error("the core node obeyed a flood of the edge")
