@@ -19,6 +19,10 @@ const (
 	LevelUnknown = 30
 	// HopsMax is how many links a frame may cross before it is dropped as lost in a loop.
 	HopsMax = 8
+	// StampUnit is the resolution of a Stamp's time, which wraps after StampPeriod.
+	StampUnit, StampPeriod = 5 * time.Millisecond, time.Second
+	// UnknownMax is how many bytes of a frame's unknown fields a relay forwards.
+	UnknownMax = 15
 )
 
 // Frame is one Opus packet on its way through the mesh.
@@ -31,16 +35,50 @@ type Frame struct {
 	Origin    int64  // microseconds since 1970: for a microphone, when it was spoken, on the room's timeline; else when the origin sent it
 	Level     uint8  // audio level, 0 (loudest) to 127 (silence), in -dBov (RFC 6464 §3)
 	Hops      uint8  // links crossed so far
+	TooLate   bool   // a microphone's frame that arrived too late to be played live, and is only recorded
+	Stamp     Stamp  // of a program's frame that has sources
+	Unknown   Unknown
 	Sources   Sources
 	Payload   []byte
 }
 
-// MarkTooLate marks a microphone's frame that arrived too late to be played live, and is only recorded. The mark is the source 0,
-// which no speaker has, so nodes of earlier releases forward it.
-func (f *Frame) MarkTooLate() { f.Sources = SourcesOf(0) }
+// Stamp says when one of a program frame's sources spoke its audio. That time is the same at every home, so a listener's node can
+// align two homes' programs. The zero value is no stamp.
+type Stamp struct {
+	Valid  bool
+	Source uint8 // an index into the frame's Sources
+	Units  uint8 // the time in StampUnit, less than StampPeriod
+}
 
-// TooLate reports whether a microphone's frame has the mark of MarkTooLate.
-func (f *Frame) TooLate() bool { return f.Sources.n == 1 && f.Sources.ids[0] == 0 }
+// StampOf returns the stamp of a source that spoke at a time in microseconds since 1970.
+func StampOf(source int, spoken int64) Stamp {
+	return Stamp{Valid: true, Source: uint8(source), Units: uint8(uint64(spoken/StampUnit.Microseconds()) % uint64(StampPeriod/StampUnit))}
+}
+
+// Spoken returns the speaker and the time in the frame's stamp, or speaker 0 if it has none.
+func (f *Frame) Spoken() (speaker SSRC, at time.Duration) {
+	if !f.Stamp.Valid || int(f.Stamp.Source) >= f.Sources.Len() {
+		return 0, 0
+	}
+	return f.Sources.At(int(f.Stamp.Source)), time.Duration(f.Stamp.Units) * StampUnit
+}
+
+// Unknown holds the encoded fields of a frame that only a newer release knows, so that a relay can forward them. Like Sources, it
+// has a fixed size.
+type Unknown struct {
+	n uint8
+	b [UnknownMax]byte
+}
+
+// Add appends an encoded field, unless it does not fit.
+func (u *Unknown) Add(field []byte) {
+	if int(u.n)+len(field) <= UnknownMax {
+		u.n += uint8(copy(u.b[u.n:], field))
+	}
+}
+
+// Bytes returns the encoded fields.
+func (u *Unknown) Bytes() []byte { return u.b[:u.n] }
 
 // IsKeepalive reports whether a program's frame only shows that its home is alive. Such a frame is empty, and has the timestamp
 // of the previous frame, so it takes no time.

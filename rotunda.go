@@ -34,11 +34,19 @@ type Seq uint64
 // heard epoch n takes nothing older.
 type Epoch uint32
 
-// Track names one stream of a room: Program, an interpretation channel (ProgramIn), or the microphone of one person (Mic).
+// Track names one stream of a room: Program, an interpretation channel (ProgramIn), the microphone of one person (Mic), Presence or Captions.
 type Track string
 
 // Program is the mixed stream of a room that listeners hear.
 const Program Track = "program"
+
+// The tracks that carry no audio.
+const (
+	// Presence has no frames and only the epoch 0. The nodes of a room sum their presence along its tree.
+	Presence Track = "presence"
+	// Captions carries updates of the live captions. Its epoch is the program's.
+	Captions Track = "captions"
+)
 
 // channelPrefix starts the track name of an interpretation channel.
 const channelPrefix = "program/"
@@ -74,7 +82,7 @@ func MicIn(u UserID, language string) Track {
 	return Mic(u) + Track("/"+language)
 }
 
-// Speaker returns whose microphone the track is; ok is false for the program.
+// Speaker returns whose microphone the track is; ok is false for any other track.
 func (t Track) Speaker() (u UserID, ok bool) {
 	s, ok := strings.CutPrefix(string(t), micPrefix)
 	s, _, _ = strings.Cut(s, "/")
@@ -123,9 +131,9 @@ func RoomOf(path string) (r RoomID, ok bool) {
 	return RoomID(strings.ToLower(strings.TrimRight(id, "-_"))), true
 }
 
-// Valid reports whether the track is the program, or a well-formed channel or microphone; a non-nil error wraps ErrBadID.
+// Valid reports whether the track is a named one, or a well-formed channel or microphone; a non-nil error wraps ErrBadID.
 func (t Track) Valid() error {
-	if t == Program {
+	if t == Program || t == Presence || t == Captions {
 		return nil
 	}
 	if tag, ok := t.Language(); ok {

@@ -129,12 +129,3 @@ func TestMutesNeedNoRetransmission(t *testing.T) {
 		t.Errorf("%d of 60 mutes arrived, %d of them late", r.mutes, r.lateMutes)
 	}
 }
-
-// A peer of an older release gets copies instead of parity, also on a busy link.
-func TestOlderPeerGetsCopies(t *testing.T) {
-	c := trial{share: .01, rtt: 80 * time.Millisecond, streams: 64, seed: 1, settle: 10 * time.Second, old: true}
-	// A packet and its copy are sometimes both lost, with up to ten frames. The sample must be large enough that this cannot decide the result.
-	if r := c.lasting(20 * time.Second).run(t); r.missing > .001 || r.p99 > lateGoal || r.repeated < .5 {
-		t.Errorf("%.3f %% missing, p99 %v late, %.2f copies a frame", 100*r.missing, r.p99, r.repeated)
-	}
-}

@@ -6,6 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/wire"
+	"rotunda/internal/compat060"
 )
 
 const (
@@ -123,6 +124,9 @@ func (l *Link) hearFrames(b []byte, f *rotunda.Frame, h Handler) (n int, err err
 		var a wire.Alias
 		if a, b, err = wire.ParseFrame(b, f); err == nil {
 			n++
+			if !l.translator.current.Load() { // also before the peer's hello, which a datagram can overtake
+				compat060.UpgradeFrame(f)
+			}
 			l.gaps.frame(a, f.Seq)
 			h.Frame(a, f)
 		}

@@ -16,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/nodecert"
 	"rotunda/cascade/wire"
+	"rotunda/internal/compat060"
 	"rotunda/internal/watchdog"
 )
 
@@ -78,11 +79,12 @@ type Link struct {
 	signals  signals
 	beats    chan beat   // capacity 1; from watch to the writer. Never closed
 	greeted  atomic.Bool // the peer's hello has arrived
-	modern   atomic.Bool // the peer has wire.RevisionParity
+	modern   atomic.Bool // like greeted
 	closing  chan error  // capacity 1; why this node wants the end. Never closed
 	control  outbox
 	receipts receipts
 
+	translator translator
 	protection *protection
 	arrivals   arrivals
 	status     status
@@ -143,12 +145,18 @@ func (l *Link) usage() nodecert.Usage {
 // Send queues a frame for the peer. It never blocks, and allocates only when the link's load grows. A full link drops the frames of the
 // lowest ranks. The alias must be Valid and the frame Encodable.
 func (l *Link) Send(a wire.Alias, rank wire.Rank, f *rotunda.Frame) {
+	if !l.translator.current.Load() {
+		old := compat060.OldFrame(f)
+		f = &old
+	}
 	l.ring.push(time.Now(), a, rank, f)
 }
 
 // Control queues a message for the peer; it never blocks. Control messages are never dropped: a peer
 // that does not take them loses the link.
-func (l *Link) Control(m wire.Message) {
+func (l *Link) Control(m wire.Message) { l.translator.send(m, l.put) }
+
+func (l *Link) put(m wire.Message) {
 	l.receipts.sent()
 	if !l.control.put(m, controlMax) {
 		l.Close(ErrOverflow)
@@ -195,7 +203,7 @@ func (l *Link) note(k noteKey, m wire.Message) bool {
 		return false
 	}
 	l.receipts.sent()
-	if !l.control.note(k, m) {
+	if !l.control.note(k, l.translator.outgoing(m)) {
 		l.e.dropped(dropQueueFull)
 		return false
 	}
@@ -322,11 +330,12 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		case newer, receipt:
 			continue
 		case is:
-			l.receipts.supported.Store(hello.Revision >= wire.RevisionReceipts)
-			l.modern.Store(min(hello.Revision, l.e.revision) >= wire.RevisionParity)
+			l.translator.greet(min(hello.Revision, l.e.revision), l.put)
+			l.receipts.supported.Store(true)
+			l.modern.Store(true)
 			l.greeted.Store(true)
 		}
-		if err := l.floods.deliver(h, m, false); err != nil {
+		if err := l.floods.deliver(h, l.translator.incoming(m), false); err != nil {
 			return l.violation(err)
 		}
 		if _, is := m.(wire.Unsubscribe); is {

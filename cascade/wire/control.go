@@ -13,7 +13,7 @@ import (
 const FloodMax = 12 << 10
 
 // NoteMax is the longest payload of an up or a down, in octets.
-const NoteMax = 1024
+const NoteMax = 1152
 
 // AskMax and AnswerMax are the longest question about a stream and the longest answer, in octets: an answer is a page of 60
 // people with the longest ids and names.
@@ -30,16 +30,13 @@ const MessageMax = 3 + FloodMax
 const LengthSize = 2
 
 // Revision is what this package speaks; hello carries it. ALPN changes when an older node could not follow.
-const Revision uint8 = 7
+const Revision uint8 = 8
 
-// RevisionParity is the first revision in which a peer accepts parity and reports, and ranks its subscriptions.
-const RevisionParity uint8 = 7
-
-// RevisionReceipts is the first revision in which a peer sends receipts.
-const RevisionReceipts uint8 = 6
+// RevisionFields is the first revision with a frame's fields, the tracks of presence and captions, and summaries that consist of fields.
+const RevisionFields uint8 = 8
 
 // RevisionMin is the oldest revision that a peer may speak.
-const RevisionMin uint8 = 5
+const RevisionMin uint8 = 7
 
 // Message is one control message: Hello, Subscribe, Unsubscribe, Gone, Flood, Up, Down, Ask, Answer, Resume, Receipt,
 // Priority, Shed, or an Unknown one.

@@ -10,8 +10,8 @@ import (
 // Sizes of datagrams, in octets.
 const (
 	// FrameMax is the longest encoded frame: alias 4, sequence number 8, timestamp 4, origin 8, level 1, hops and count 1,
-	// sources, payload length 2, payload.
-	FrameMax = 4 + 8 + 4 + 8 + 1 + 1 + 4*rotunda.SourcesMax + 2 + rotunda.PayloadMax
+	// sources, fields, payload length 2, payload.
+	FrameMax = 4 + 8 + 4 + 8 + 1 + 1 + 4*rotunda.SourcesMax + fieldsMax + 2 + rotunda.PayloadMax
 	// DatagramMax is the longest datagram. It fits the smallest packet that QUIC allows, 1200 octets (RFC 9000 §14),
 	// less short header (1), connection id (≤ 20), packet number (≤ 4), AEAD tag (16), and DATAGRAM frame header (3):
 	// no path that QUIC works on refuses it, before or after path MTU discovery.
@@ -110,9 +110,14 @@ func AppendFrame(b []byte, alias Alias, f *rotunda.Frame) []byte {
 	b = appendVarint(b, uint64(f.Seq))
 	b = binary.BigEndian.AppendUint32(b, f.Timestamp)
 	b = binary.BigEndian.AppendUint64(b, uint64(f.Origin))
+	level := len(b)
 	b = append(b, f.Level, f.Hops<<4|byte(f.Sources.Len()))
 	for i := range f.Sources.Len() {
 		b = binary.BigEndian.AppendUint32(b, uint32(f.Sources.At(i)))
+	}
+	if hasFields(f) {
+		b[level] |= fieldsFlag
+		b = appendFields(b, f)
 	}
 	b = appendVarint(b, uint64(len(f.Payload)))
 	return append(b, f.Payload...)
@@ -120,7 +125,12 @@ func AppendFrame(b []byte, alias Alias, f *rotunda.Frame) []byte {
 
 // FrameSize returns the number of bytes that AppendFrame appends.
 func FrameSize(alias Alias, f *rotunda.Frame) int {
-	return varintSize(uint64(alias)) + varintSize(uint64(f.Seq)) + 14 + 4*f.Sources.Len() + varintSize(uint64(len(f.Payload))) + len(f.Payload)
+	n := varintSize(uint64(alias)) + varintSize(uint64(f.Seq)) + 14 + 4*f.Sources.Len() + varintSize(uint64(len(f.Payload))) + len(f.Payload)
+	if hasFields(f) {
+		var b [fieldsMax]byte
+		n += len(appendFields(b[:0], f))
+	}
+	return n
 }
 
 func varintSize(v uint64) int {
@@ -167,13 +177,11 @@ func ParseFrame(b []byte, f *rotunda.Frame) (alias Alias, rest []byte, err error
 	f.Seq = rotunda.Seq(seq)
 	f.Timestamp = binary.BigEndian.Uint32(b)
 	f.Origin = int64(binary.BigEndian.Uint64(b[4:]))
-	f.Level = b[12]
+	f.Level = b[12] &^ fieldsFlag
+	withFields := b[12]&fieldsFlag != 0
 	f.Hops = b[13] >> 4
 	sources := int(b[13] & 15)
 	b = b[14:]
-	if f.Level > 127 {
-		return 0, nil, errLevel
-	}
 	if len(b) < 4*sources {
 		return 0, nil, errShort
 	}
@@ -181,6 +189,12 @@ func ParseFrame(b []byte, f *rotunda.Frame) (alias Alias, rest []byte, err error
 	for range sources {
 		f.Sources.Add(rotunda.SSRC(binary.BigEndian.Uint32(b)))
 		b = b[4:]
+	}
+	f.TooLate, f.Stamp, f.Unknown = false, rotunda.Stamp{}, rotunda.Unknown{}
+	if withFields {
+		if b, err = parseFields(b, f); err != nil {
+			return 0, nil, err
+		}
 	}
 	n, b, err := varint(b)
 	switch {

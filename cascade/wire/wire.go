@@ -1,7 +1,7 @@
 // Package wire is the bytes that two nodes exchange over one QUIC connection (ALPN "rotunda/1"): datagrams with frames,
 // and one bidirectional stream with control messages.
 //
-// The invariant: encoding is canonical. Whatever parses encodes back to the same bytes, and everything that parses is
+// The invariant: encoding is canonical. Whatever parses encodes back to the same bytes, apart from a frame's fields, and is
 // within the bounds of the vocabulary (package rotunda). All functions are pure and may be called concurrently.
 //
 // # Datagrams (RFC 9221)
@@ -19,11 +19,19 @@
 //	varint  sequence number
 //	4       timestamp, 48 kHz
 //	8       origin wall clock, µs since 1970, two's complement
-//	1       level: 0 (loudest) to 127
+//	1       whether the frame has fields (high bit); level: 0 (loudest) to 127
 //	1       hops crossed (high four bits), number of sources n (low four bits)
 //	4 n     sources, loudest first
+//	1       only if it has fields: their length, followed by the fields
 //	varint  payload length, 1 to rotunda.PayloadMax
 //	        payload: one Opus packet (RFC 6716 §3)
+//
+// The fields are those of package fields. A relay forwards unknown ones, as far as they fit in rotunda.UnknownMax bytes.
+//
+//	number  field
+//	1       too late: 1
+//	2       the stamp's time in rotunda.StampUnit, plus 1
+//	3       the stamp's index into the sources
 //
 // Type 2 lists pairs of an alias and a sequence number (varints). Type 3 is a Report: the condition (1), the cutoff (2), and the
 // five totals (varints). Type 4 is a flood message as on the control stream, without its length.
@@ -85,7 +93,7 @@ var (
 	errShort    = malformed("ends early")
 	errVarint   = malformed("varint not in its shortest form")
 	errAlias    = malformed("alias out of range")
-	errLevel    = malformed("level above 127")
+	errFields   = malformed("fields of a frame")
 	errPayload  = malformed("payload length")
 	errTrailing = malformed("trailing octets")
 	errType     = malformed("unknown type")

@@ -54,7 +54,7 @@ func TestDatagramGolden(t *testing.T) {
 		if err != nil || alias != want {
 			t.Fatalf("ParseFrame = alias %d, %v; want %d", alias, err, want)
 		}
-		if d := cmp.Diff(goldenFrame, f, cmp.AllowUnexported(rotunda.Sources{})); d != "" {
+		if d := cmp.Diff(goldenFrame, f, cmp.AllowUnexported(rotunda.Sources{}, rotunda.Unknown{})); d != "" {
 			t.Errorf("alias %d: %s", alias, d)
 		}
 	}
@@ -112,7 +112,7 @@ var goldenMessages = []struct {
 	name, hex string
 	m         wire.Message
 }{
-	{"hello", "0002 01 07", wire.Hello{Revision: wire.Revision}},
+	{"hello", "0002 01 08", wire.Hello{Revision: wire.Revision}},
 	{"receipt", "0001 0b", wire.Receipt{}},
 	{"priority", "0004 0c 07 8c05", wire.Priority{Alias: 7, Rank: wire.RankOf(2, 5)}},
 	{"shed", "0003 0d 07 01", wire.Shed{Alias: 7, Dropped: true}},
@@ -283,6 +283,7 @@ func FuzzDatagram(f *testing.F) {
 	f.Add(unhex(f, goldenDatagram))
 	f.Add([]byte{0})
 	f.Add([]byte{0, 9})
+	f.Add(unhex(f, "01"+frameWith("07 2007 10c801 1801")))
 	f.Add(unhex(f, goldenReport))
 	f.Add(unhex(f, "04 05 07 01 2a"))
 	f.Add(wire.AppendMissing(wire.AppendMissing(wire.AppendMissingHeader(nil), 1, 2), 300, 70000))
@@ -293,6 +294,12 @@ func FuzzDatagram(f *testing.F) {
 				t.Fatalf("error %v is not ErrMalformed", err)
 			}
 			return
+		}
+		if wire.DatagramType(b[0]) == wire.Frames { // a frame's fields are canonical only after they were encoded once
+			b, again = again, nil
+			if err := parseAll(b, &again); err != nil {
+				t.Fatalf("cannot parse the encoded %x: %v", b, err)
+			}
 		}
 		if !bytes.Equal(b, again) {
 			t.Fatalf("parsed\n %x, encodes back to\n %x", b, again)
@@ -341,7 +348,7 @@ func TestFrameRoundTrip(t *testing.T) {
 		if err != nil || gotAlias != alias || len(rest) != 0 {
 			t.Fatalf("ParseFrame = %d, %d left, %v", gotAlias, len(rest), err)
 		}
-		if d := cmp.Diff(f, got, cmp.AllowUnexported(rotunda.Sources{})); d != "" {
+		if d := cmp.Diff(f, got, cmp.AllowUnexported(rotunda.Sources{}, rotunda.Unknown{})); d != "" {
 			t.Fatal(d)
 		}
 	})
@@ -349,6 +356,8 @@ func TestFrameRoundTrip(t *testing.T) {
 
 func TestLongestFrameFitsADatagram(t *testing.T) {
 	f := rotunda.Frame{Seq: 1<<62 - 1, Hops: 15, Payload: make([]byte, rotunda.PayloadMax)}
+	f.TooLate, f.Stamp = true, rotunda.Stamp{Valid: true, Source: 255, Units: 199}
+	f.Unknown.Add(make([]byte, rotunda.UnknownMax))
 	for f.Sources.Add(0xffffffff) {
 	}
 	b := wire.AppendFrame(wire.AppendFramesHeader(nil), wire.AliasMax, &f)

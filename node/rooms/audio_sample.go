@@ -47,7 +47,7 @@ func (rs *Rooms) SampleAudio(now time.Time) (samples map[rotunda.RoomID]AudioSam
 	for _, r := range servers {
 		if a, ok := r.sampleAudio(now); ok {
 			sum, _, _ := r.present.newest()
-			a.PoorUplink, a.Counts = len(poorUplinks(sum.Reactions)) > 0, countsOf(sum.Reactions)
+			a.PoorUplink, a.Counts = len(sum.PoorUplinks) > 0, sum.Counts
 			samples[r.id] = a
 		} else {
 			r.setCounts(nil)
@@ -99,7 +99,7 @@ type uplinkMeter struct {
 func (u *uplinkMeter) frame(f *rotunda.Frame) {
 	switch missing := time.Duration(int64(f.Seq-u.seq)-1) * rotunda.FrameDuration; {
 	case missing < 0 && missing > -stallInSpeech:
-		if !f.TooLate() {
+		if !f.TooLate {
 			u.lost = max(0, u.lost-rotunda.FrameDuration)
 		}
 		return

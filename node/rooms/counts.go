@@ -2,14 +2,9 @@ package rooms
 
 import (
 	"maps"
-	"strings"
 
 	"rotunda"
 )
-
-// countPrefix marks the reaction kinds under which the presence aggregate carries the counts of SetCounts. Older nodes forward them,
-// and no client receives them.
-const countPrefix = poorPrefix + "#"
 
 // SetCounts sets this node's part of named counts that a room's nodes sum up. It has no effect unless this node serves the room. The
 // caller must not modify counts afterwards.
@@ -28,24 +23,12 @@ func (r *server) setCounts(counts map[string]int) {
 	}
 }
 
-// Counts returns the sums of SetCounts over all nodes of a room. It is nil unless this node serves the room.
+// Counts returns the sums of SetCounts over all nodes of a room. It is nil unless this node serves the room. The caller must not modify it.
 func (rs *Rooms) Counts(id rotunda.RoomID) map[string]int {
 	r := rs.peek(id)
 	if r == nil {
 		return nil
 	}
 	sum, _, _ := r.present.newest()
-	return countsOf(sum.Reactions)
-}
-
-func countsOf(kinds map[string]int) (counts map[string]int) {
-	for kind, n := range kinds {
-		if name, ok := strings.CutPrefix(kind, countPrefix); ok {
-			if counts == nil {
-				counts = map[string]int{}
-			}
-			counts[name] = n
-		}
-	}
-	return counts
+	return sum.Counts
 }

@@ -256,28 +256,19 @@ func (r *server) report(now time.Time) {
 	}
 	guests := slices.DeleteFunc(connected, func(u rotunda.UserID) bool { return u == r.state.Host })
 	unlisted := func(u rotunda.UserID) bool { return onStage(u) || r.listedAsBot(u) }
-	if part, changed := r.present.update(now, guests, unlisted, r.inside(players), r.state.Refreshed.At, r.extraKinds(unlisted)); changed && r.present.sub != nil {
+	if part, changed := r.present.update(now, guests, unlisted, r.inside(players), r.state.Refreshed.At, r.roomCounts(unlisted)); changed && r.present.sub != nil {
 		r.present.sub.Report(part)
 	}
 	r.present.setNames(r.renamed())
 }
 
-// extraKinds returns the counts that this node adds to the aggregate as reaction kinds. The caller holds r.mu.
-func (r *server) extraKinds(unlisted func(rotunda.UserID) bool) (kinds map[string]int) {
-	kinds = map[string]int{}
-	for _, kind := range r.poorKinds() {
-		kinds[kind] = 1
-	}
-	for name, n := range r.counts {
-		kinds[countPrefix+name] = n
-	}
-	if n := r.present.questions.Load(); n > 0 {
-		kinds[questionsKind] = int(n)
-	}
+// roomCounts returns the fields of this node's summary that roomPresence.update does not set. The caller holds r.mu.
+func (r *server) roomCounts(unlisted func(rotunda.UserID) bool) presence.Summary {
+	s := presence.Summary{Questions: int(r.present.questions.Load()), Counts: r.counts, PoorUplinks: r.poorUplinks()}
 	if r.state.Phase == room.Scheduled {
-		kinds[waitingKind] = r.present.countFollowers(unlisted)
+		s.Waiting = r.present.countFollowers(unlisted)
 	}
-	return kinds
+	return s
 }
 
 // renamed returns the current names of the speakers and queued users who have changed their name since the log recorded

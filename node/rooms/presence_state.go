@@ -35,9 +35,8 @@ type stay struct {
 }
 
 // roomPresence tracks a room's users on this node, and the aggregate of all nodes' users. Nodes exchange the aggregate
-// along the distribution tree of a dedicated stream: the room's program track with epoch 0. Subscribing to that stream
-// builds the same tree as subscribing to the real program, but it carries no frames and does not make the home start
-// mixing.
+// along the distribution tree of the track rotunda.Presence. That is the same tree as the program's, but it carries no frames and
+// does not make the home start mixing.
 type roomPresence struct {
 	room  *server     // the room's server
 	dirty atomic.Bool // a user has joined, left or reacted since the last report
@@ -52,8 +51,8 @@ type roomPresence struct {
 	stays      map[rotunda.UserID]stay
 	left       map[rotunda.UserID]time.Time // when absent users left
 	refreshed  time.Time
-	reactions  map[int64]map[string]int // counts by time bucket and emoji
-	lastReport []byte                   // the last summary sent to the mesh
+	reactions  map[int64]presence.Summary // reactions and reactors by time bucket
+	lastReport []byte                     // the last summary sent to the mesh
 	sum        presence.Summary
 	peak       int                       // the highest listener count so far
 	profiles   uint32                    // changes when a user's avatar or bio changes
@@ -71,7 +70,7 @@ type roomPresence struct {
 func newRoomPresence(room *server) *roomPresence {
 	return &roomPresence{
 		room: room, followers: map[*api.Attendee]struct{}{}, stays: map[rotunda.UserID]stay{},
-		left: map[rotunda.UserID]time.Time{}, reactions: map[int64]map[string]int{}, changed: make(chan struct{}),
+		left: map[rotunda.UserID]time.Time{}, reactions: map[int64]presence.Summary{}, changed: make(chan struct{}),
 	}
 }
 
@@ -92,7 +91,7 @@ func (c *roomPresence) setHome(origin rotunda.NodeID) {
 	if origin == "" {
 		return
 	}
-	stream := rotunda.StreamID{Room: c.room.id, Track: rotunda.Program}
+	stream := rotunda.StreamID{Room: c.room.id, Track: rotunda.Presence}
 	var err error
 	if origin == c.room.cfg.Node {
 		if c.pub, err = c.room.cfg.Mesh.Publish(stream); err != nil {
@@ -116,9 +115,6 @@ func (c *roomPresence) receive(aggregate []byte) {
 	sum, err := presence.Decode(aggregate)
 	if err != nil {
 		return
-	}
-	if sum.Reactions == nil {
-		sum.Reactions = map[string]int{}
 	}
 	if sum.Roster == nil {
 		sum.Roster = []presence.Person{}
@@ -195,23 +191,19 @@ func (c *roomPresence) attend(who api.Attendee) (leave func()) {
 
 func (c *roomPresence) react(now time.Time, u rotunda.UserID, emoji string) {
 	step := now.UnixNano() / int64(reactionStep)
-	named := reactorKind(u, emoji)
-	if named != "" {
-		if profile, _ := c.room.cfg.Profile(u); profile.Hidden {
-			named = ""
-		}
-	}
+	profile, _ := c.room.cfg.Profile(u)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.reactions[step] == nil {
-		c.reactions[step] = map[string]int{}
+	bucket := c.reactions[step]
+	if bucket.Reactions == nil {
+		bucket.Reactions = map[string]int{}
 	}
-	c.reactions[step][emoji]++
+	bucket.Reactions[emoji]++
+	if u != "" && !profile.Hidden {
+		bucket.Reactors = presence.BoundReactors(append(bucket.Reactors, presence.Reactor{User: u, Emoji: emoji}))
+	}
+	c.reactions[step] = bucket
 	c.dirty.Store(true)
-	// Skip the per-user key once the bucket has presence.KindsMax keys. With that many, no user would be named anyway.
-	if named != "" && len(c.reactions[step]) < presence.KindsMax {
-		c.reactions[step][named]++
-	}
 }
 
 // beginStay records when u joined. It runs immediately, not at the next presence report, so that u counts as inside if
@@ -273,8 +265,8 @@ func (c *roomPresence) presentUsers(sessions []rotunda.UserID) map[rotunda.UserI
 
 // update records the users on this node and whether each counts as in the room. It returns this node's part of the
 // aggregate, and whether that part changed. connected lists the users who receive audio, except the host and bots.
-// The listener count and the roster omit unlisted users. extra is the result of server.extraKinds.
-func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, unlisted func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, extra map[string]int) (part []byte, changed bool) {
+// The listener count and the roster omit unlisted users. s is the result of server.roomCounts.
+func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, unlisted func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, s presence.Summary) (part []byte, changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !refreshed.Equal(c.refreshed) {
@@ -308,14 +300,10 @@ func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, unliste
 		}
 	}
 	listeners := slices.DeleteFunc(slices.Clone(connected), unlisted)
-	s := presence.Summary{Listeners: distinct(listeners), Joined: c.newcomers(connected), Reactions: c.recent(now), Roster: c.roster(unlisted)}
+	recent := c.recent(now)
+	s.Listeners, s.Joined, s.Roster = distinct(listeners), c.newcomers(connected), c.roster(unlisted)
+	s.Reactions, s.Reactors = recent.Reactions, recent.Reactors
 	c.peak = max(c.peak, s.Listeners) // the room may end before the next aggregate arrives
-	for kind, n := range extra {
-		if s.Reactions == nil {
-			s.Reactions = map[string]int{}
-		}
-		s.Reactions[kind] = n
-	}
 	part = s.Encode()
 	if len(c.reactions) > 0 { // report again until the reactions expire
 		c.dirty.Store(true)
@@ -346,22 +334,12 @@ func distinct(users []rotunda.UserID) int {
 	return n
 }
 
-// recent counts the reactions of the last reactionWindow. The caller holds c.mu.
-func (c *roomPresence) recent(now time.Time) map[string]int {
-	var counts map[string]int
-	for step, some := range c.reactions {
-		if now.UnixNano()/int64(reactionStep)-step > int64(reactionWindow/reactionStep) {
-			delete(c.reactions, step)
-			continue
-		}
-		for emoji, n := range some {
-			if counts == nil {
-				counts = map[string]int{}
-			}
-			counts[emoji] += n
-		}
-	}
-	return counts
+// recent sums the reactions of the last reactionWindow. The caller holds c.mu.
+func (c *roomPresence) recent(now time.Time) presence.Summary {
+	maps.DeleteFunc(c.reactions, func(step int64, _ presence.Summary) bool {
+		return now.UnixNano()/int64(reactionStep)-step > int64(reactionWindow/reactionStep)
+	})
+	return presence.Merge(slices.Collect(maps.Values(c.reactions))...)
 }
 
 // roster returns a sample of the users who may be listed. The caller holds c.mu.

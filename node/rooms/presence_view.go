@@ -28,9 +28,11 @@ func newPresenceView(sum presence.Summary, names map[rotunda.UserID]string, prof
 	if names == nil {
 		names = map[rotunda.UserID]string{}
 	}
-	reactions, by := reactors(sum.Reactions)
-	waiting, questions := sum.Reactions[waitingKind], sum.Reactions[questionsKind]
-	for i, field := range []any{sum.Listeners, sum.Joined, waiting, questions, reactions, sum.Roster, names, profiles, by, poorUplinks(sum.Reactions)} {
+	poor := append([]rotunda.SSRC{}, sum.PoorUplinks...)
+	if sum.Reactions == nil {
+		sum.Reactions = map[string]int{}
+	}
+	for i, field := range []any{sum.Listeners, sum.Joined, sum.Waiting, sum.Questions, sum.Reactions, sum.Roster, names, profiles, sum.ReactedBy(), poor} {
 		b, err := json.Marshal(field)
 		if err != nil {
 			panic(err) // strings and numbers always encode

@@ -4,16 +4,48 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"rotunda"
+	"rotunda/control/api"
 	"rotunda/node/rooms/presence"
 )
 
+// A busy room with bad audio and all reactions still reports its questions.
+func TestBusyRoomReportsEverything(t *testing.T) {
+	parts := [][]byte{presence.Summary{Questions: 5}.Encode()}
+	for i, emoji := range api.Reactions {
+		part := presence.Summary{
+			Listeners: 1000, Reactions: map[string]int{emoji: 50}, Counts: map[string]int{fmt.Sprint("cause ", i): 3},
+			PoorUplinks: []rotunda.SSRC{rotunda.SSRC(4e9 + i), rotunda.SSRC(3e9 + i)}, Reactors: []presence.Reactor{{User: "eve", Emoji: emoji}},
+		}
+		for j := range presence.RosterMax {
+			part.Roster = append(part.Roster, presence.Person{User: rotunda.UserID(fmt.Sprintf("g_%020d", i*100+j)), Name: "A listener"})
+		}
+		parts = append(parts, part.Encode())
+	}
+	sum, err := presence.Decode(MergeAggregates(parts))
+	if err != nil || sum.Questions != 5 || len(sum.Reactions) != 8 || len(sum.Counts) != 8 || len(sum.PoorUplinks) != 16 || len(sum.ReactedBy()) != 8 {
+		t.Errorf("got %+v, %v; want 5 questions, 8 reactions with their user, 8 counts and 16 poor uplinks", sum, err)
+	}
+	if view := string(newPresenceView(sum, nil, 0).full()); !strings.Contains(view, `"questions":5,`) {
+		t.Errorf("clients receive %s, want 5 questions", view)
+	}
+}
+
 func TestPresenceView(t *testing.T) {
 	ada := []presence.Person{{User: "ada", Name: "Ada"}}
+	applause := func(users ...rotunda.UserID) presence.Summary {
+		s := presence.Summary{Reactions: map[string]int{"👏": len(users)}}
+		for _, u := range users {
+			s.Reactors = append(s.Reactors, presence.Reactor{User: u, Emoji: "👏"})
+		}
+		return s
+	}
 	for _, c := range []struct {
 		before, after presence.Summary
 		names         map[rotunda.UserID]string
@@ -23,10 +55,10 @@ func TestPresenceView(t *testing.T) {
 		{after: presence.Summary{Listeners: 3, Roster: ada}, want: `{"listeners":3,"roster":[{"user":"ada","name":"Ada"}]}`},
 		{before: presence.Summary{Listeners: 3, Roster: ada}, after: presence.Summary{Listeners: 4, Joined: 1, Roster: ada}, want: `{"listeners":4,"joined":1}`, counts: true},
 		{before: presence.Summary{Roster: ada}, after: presence.Summary{Roster: ada}, names: map[rotunda.UserID]string{"ada": "</Ada>"}, want: `{"names":{"ada":"\u003c/Ada\u003e"}}`},
-		{after: presence.Summary{Reactions: map[string]int{"👏": 2, reactorKind("eve", "👏"): 1, reactorKind("bob", "👏"): 1}}, want: `{"reactions":{"👏":2},"reactedBy":{"👏":["bob","eve"]}}`},
-		{after: presence.Summary{Reactions: map[string]int{"👏": 4, reactorKind("a", "👏"): 1, reactorKind("b", "👏"): 1, reactorKind("c", "👏"): 1, reactorKind("d", "👏"): 1}}, want: `{"reactions":{"👏":4}}`},
-		{after: presence.Summary{Reactions: map[string]int{"👏": 1, poorKind(4000000000): 1, poorKind(7): 2, poorPrefix + "x": 1}}, want: `{"reactions":{"👏":1},"poorUplinks":[7,4000000000]}`},
-		{before: presence.Summary{Reactions: map[string]int{poorKind(7): 1}}, want: `{"poorUplinks":[]}`},
+		{after: applause("eve", "bob"), want: `{"reactions":{"👏":2},"reactedBy":{"👏":["bob","eve"]}}`},
+		{after: applause("a", "b", "c", "d"), want: `{"reactions":{"👏":4}}`},
+		{after: presence.Summary{PoorUplinks: []rotunda.SSRC{7, 4000000000}, Counts: map[string]int{"x": 1}}, want: `{"poorUplinks":[7,4000000000]}`},
+		{before: presence.Summary{PoorUplinks: []rotunda.SSRC{7}}, want: `{"poorUplinks":[]}`},
 		{},
 	} {
 		got, counts := newPresenceView(c.after, c.names, 0).diff(newPresenceView(c.before, nil, 0))

@@ -187,7 +187,7 @@ func (ps *pulls) pull(w desired.Pull) *pulled {
 	sink, voice, epoch := ps.sink, p.voice, w.Stream.Epoch // the closure stays within a cache line
 	sub, err := ps.mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) {
 		now := time.Now()
-		if sink.recordFrame(now, p, f); !f.TooLate() {
+		if sink.recordFrame(now, p, f); !f.TooLate {
 			voice.take(now, epoch, f)
 		}
 	}, ps.options...)

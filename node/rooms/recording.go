@@ -80,7 +80,7 @@ func (h *home) record(t *recordingTarget) {
 // against the frame's origin timestamp makes the home and the standby record the same frames. The check against this node's
 // timeline prevents a wrong timestamp from starting the recording before it was announced.
 func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
-	if f.TooLate() && h.writes() {
+	if f.TooLate && h.writes() {
 		h.metrics.MixLate.Inc()
 	}
 	t := h.recordTarget.Load()

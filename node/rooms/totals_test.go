@@ -19,7 +19,7 @@ func TestNewcomers(t *testing.T) {
 		for _, u := range listening {
 			here[u] = true
 		}
-		part, _ := c.update(now, listening, func(rotunda.UserID) bool { return false }, here, refreshed, nil)
+		part, _ := c.update(now, listening, func(rotunda.UserID) bool { return false }, here, refreshed, presence.Summary{})
 		if sum, err := presence.Decode(part); err != nil || sum.Joined != want {
 			t.Errorf("%s: Joined = %d, %v; want %d", what, sum.Joined, err, want)
 		}

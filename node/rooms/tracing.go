@@ -109,12 +109,11 @@ func (r *server) channelListeners(players []*player) map[string]int {
 	return counts
 }
 
-// streamsOf converts the mesh's streams to their trace form. It omits the presence stream (the program with epoch 0)
-// and the caption stream, which carry no audio.
+// streamsOf converts the mesh's streams to their trace form. It omits those that carry no audio.
 func streamsOf(all []cascade.Carried) []trace.Stream {
 	streams := []trace.Stream{}
 	for _, c := range all {
-		if c.Stream.Track == rotunda.Program && (c.Stream.Epoch == 0 || c.Stream.Epoch&trace.CaptionEpochBit != 0) {
+		if c.Stream.Track == rotunda.Presence || c.Stream.Track == rotunda.Captions {
 			continue
 		}
 		s := trace.Stream{
@@ -170,8 +169,6 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 		}
 	}
 	for _, p := range all {
-		// Older nodes list the caption stream if they relay it.
-		p.Streams = slices.DeleteFunc(p.Streams, func(s trace.Stream) bool { return s.Epoch&trace.CaptionEpochBit != 0 })
 		out.Nodes = append(out.Nodes, p)
 		for i, c := range out.Channels {
 			out.Channels[i].Listeners += p.Channels[c.Language]

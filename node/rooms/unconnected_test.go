@@ -7,6 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/node/rooms/presence"
 )
 
 // connecting is a media session that connects when its channel is closed.
@@ -26,7 +27,7 @@ func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
 	want := func(when string, counted, listed int) {
 		t.Helper()
 		users, _ := r.present.unconnected.update(now, players)
-		r.present.update(now, users, func(rotunda.UserID) bool { return false }, map[rotunda.UserID]bool{"bob": true}, time.Time{}, nil)
+		r.present.update(now, users, func(rotunda.UserID) bool { return false }, map[rotunda.UserID]bool{"bob": true}, time.Time{}, presence.Summary{})
 		sample := r.present.roster(func(rotunda.UserID) bool { return false })
 		list := slices.Collect(r.candidates(nil, r.listening()))
 		if len(users) != counted || len(sample) != listed || len(list) != listed {

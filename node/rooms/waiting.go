@@ -9,11 +9,6 @@ import (
 	"rotunda/internal/rendezvous"
 )
 
-// waitingKind is the reaction kind under which the presence aggregate counts the users who wait for a scheduled room.
-// Like poorPrefix, it needs no new format. It is separate from the listener count, so that a sum which is in flight
-// when the room starts cannot become the room's peak.
-const waitingKind = "\U0010fd00"
-
 // rootCheckEvery is how often a node checks that the root of a scheduled room's presence tree is still the right one.
 const rootCheckEvery = 2 * time.Second
 

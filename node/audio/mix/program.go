@@ -228,7 +228,7 @@ func (m *Mixer) forwardLate(s *speaker, in *input) bool {
 	f := rotunda.Frame{Seq: in.seq + r.seq, Timestamp: uint32((in.index + r.offset) * window), Level: in.level, Payload: in.payload}
 	if in.index-s.spoke < listedFor && !in.paused {
 		f.Sources.Add(s.ssrc)
-		f.Origin = newStamp(0, in.origin)
+		f.Stamp = rotunda.StampOf(0, in.origin)
 	}
 	m.stats.Forwarded++
 	m.emit(&f)
@@ -248,7 +248,7 @@ func (m *Mixer) listSpeakers() {
 	for _, s := range listed {
 		m.held.Sources.Add(s.ssrc)
 	}
-	m.held.Origin = m.stampHeld(listed)
+	m.held.Stamp = m.stampHeld(listed)
 }
 
 // flush emits the held frame. If it is mixed, it must have been encoded.
@@ -286,13 +286,10 @@ func (m *Mixer) withdraw(s *speaker) {
 	}
 }
 
-// emit sends a frame. If it has sources, its Origin must be its stamp.
+// emit sends a frame.
 func (m *Mixer) emit(f *rotunda.Frame) {
 	m.made, m.sent, m.listed = *f, m.now, f.Sources.Len() > 0
 	m.made.Origin = rotunda.Micros(m.zero) + m.now.Microseconds()
-	if m.listed {
-		m.made.Origin -= (m.made.Origin - f.Origin) % stampValues
-	}
 	m.out.WriteFrame(&m.made)
 }
 

@@ -18,7 +18,6 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/feature"
 	"rotunda/node/rooms"
-	"rotunda/node/rooms/trace"
 )
 
 const (
@@ -164,7 +163,7 @@ func (c *roomCaptions) source() captionSource {
 	if s.Phase != room.Live || !s.Captions.InUse() || s.Home != self && s.Standby.Node != self && len(c.readers) == 0 {
 		return captionSource{}
 	}
-	return captionSource{rotunda.StreamID{Room: s.ID, Track: rotunda.Program, Epoch: s.Epoch | trace.CaptionEpochBit}, s.Home}
+	return captionSource{rotunda.StreamID{Room: s.ID, Track: rotunda.Captions, Epoch: s.Epoch}, s.Home}
 }
 
 // run publishes or replicates the current source, until ctx ends.

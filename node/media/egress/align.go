@@ -6,15 +6,10 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/audio/mix"
 )
 
-const (
-	// alignMax is the longest outage across which a voice keeps its position.
-	alignMax = 2 * time.Second
-	// unconfirmedMax is the largest change of delay that a single stamp may imply. It may be noise from an earlier release.
-	unconfirmedMax = 250 * time.Millisecond
-)
+// alignMax is the longest outage across which a voice keeps its position.
+const alignMax = 2 * time.Second
 
 // castagnoli selects the polynomial that processors compute in hardware, without lookup tables.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -22,7 +17,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // A fingerprint identifies the audio of a program's frame.
 type fingerprint struct {
 	arrived        int64         // microseconds since 1970
-	spoken         time.Duration // spoken and speaker are the result of mix.ReadStamp
+	spoken         time.Duration // spoken and speaker are the result of Frame.Spoken
 	speaker        rotunda.SSRC
 	timestamp      uint32
 	checksum       uint32 // 0 if the payload is too short to be distinctive
@@ -31,7 +26,7 @@ type fingerprint struct {
 
 func fingerprintOf(now time.Time, f *rotunda.Frame) fingerprint {
 	p := fingerprint{arrived: now.UnixMicro(), timestamp: f.Timestamp, level: f.Level, sources: uint8(f.Sources.Len())}
-	if p.speaker, p.spoken = mix.ReadStamp(f); len(f.Payload) >= speakingMin {
+	if p.speaker, p.spoken = f.Spoken(); len(f.Payload) >= speakingMin {
 		p.checksum = crc32.Checksum(f.Payload, castagnoli)
 	}
 	return p
@@ -53,7 +48,7 @@ func (p *fingerprint) arrivedAfter(o *fingerprint) time.Duration {
 // spokenAfter returns how long after o the frame was spoken. Stamps wrap, so it chooses the result nearest to an estimate.
 func (p *fingerprint) spokenAfter(o *fingerprint, estimate time.Duration) time.Duration {
 	d := p.spoken - o.spoken
-	return d + (estimate - d).Round(mix.StampPeriod)
+	return d + (estimate - d).Round(rotunda.StampPeriod)
 }
 
 // align returns the timestamp that the last frame of old has in the program of next. It reports false if the two
@@ -70,15 +65,11 @@ func align(old, next []fingerprint) (end uint32, ok bool) {
 			}
 		}
 	}
-	if len(old) == 1 || !stamped(old) || !stamped(next) {
-		return 0, false
-	}
 	for _, o := range slices.Backward(old) {
 		nearest := alignMax // a voice's offset may change, so the closest pair of frames counts
 		for _, n := range next {
-			elapsed := n.arrivedAfter(&o)
-			apart := n.spokenAfter(&o, elapsed).Round(rotunda.FrameDuration)
-			if o.speaker != 0 && n.speaker == o.speaker && apart.Abs() < nearest && (len(next) > 1 || (apart-elapsed).Abs() <= unconfirmedMax) {
+			apart := n.spokenAfter(&o, n.arrivedAfter(&o)).Round(rotunda.FrameDuration)
+			if o.speaker != 0 && n.speaker == o.speaker && apart.Abs() < nearest {
 				nearest, ok = apart.Abs(), true
 				end = n.timestamp - uint32(rotunda.TicksIn(apart)) + old[len(old)-1].timestamp - o.timestamp
 			}
@@ -88,23 +79,4 @@ func align(old, next []fingerprint) (end uint32, ok bool) {
 		}
 	}
 	return end, ok
-}
-
-// stamped reports whether the frames' stamps mostly advance with their timestamps.
-func stamped(frames []fingerprint) bool {
-	votes := 0
-	for i := 1; i < len(frames); i++ {
-		a, b := &frames[i-1], &frames[i]
-		switch step := b.after(a.timestamp); {
-		case a.sources == 0 || b.sources == 0:
-		case a.speaker == 0 || b.speaker == 0:
-			return false
-		case a.speaker != b.speaker:
-		case (b.spokenAfter(a, step) - step).Abs() <= mix.StampUnit:
-			votes++
-		default:
-			votes--
-		}
-	}
-	return votes > 0 || len(frames) == 1
 }

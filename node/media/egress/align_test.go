@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/compat060"
 	"rotunda/node/audio/mix"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
@@ -63,7 +64,7 @@ type testHome struct {
 	from, until int
 	up          []int // the delay from each speaker
 	down        int   // the delay to the listener
-	unstamped   bool  // it runs an earlier release
+	old         bool  // it runs release 0.6.0
 }
 
 type homeFrame struct {
@@ -75,8 +76,9 @@ type homeFrame struct {
 func (h testHome) run(epoch rotunda.Epoch, voices []*noiseVoice, interpreted bool) (out []homeFrame) {
 	at, r := h.from, rand.New(rand.NewPCG(uint64(epoch), 0))
 	m := mix.New(mix.Options{}, opus.Codecs(), rotunda.FrameWriterFunc(func(f *rotunda.Frame) {
-		if f.Payload = bytes.Clone(f.Payload); h.unstamped {
-			f.Origin += r.Int64N(1000)
+		if f.Payload = bytes.Clone(f.Payload); h.old {
+			*f = compat060.OldFrame(f)
+			compat060.UpgradeFrame(f)
 		}
 		if f.Sources.Len() > 0 { // a new home suppresses silence
 			out = append(out, homeFrame{at + h.down + r.IntN(10), epoch, *f})
@@ -109,15 +111,14 @@ func TestHandoverKeepsTimeline(t *testing.T) {
 		old, next          testHome
 		interpreted, fails bool
 	}{
-		"alone, longer path":      {old: testHome{up: []int{3}}, next: testHome{up: []int{20}, down: 10}},
-		"alone, shorter path":     {old: testHome{up: []int{90}, down: 110}, next: testHome{up: []int{3}}},
-		"from an earlier release": {old: testHome{up: []int{3}, down: 110, unstamped: true}, next: testHome{up: []int{90}, down: 45}},
-		"to an earlier release":   {old: testHome{up: []int{90}, down: 45}, next: testHome{up: []int{3}, unstamped: true}},
-		"overlap, longer path":    {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}},
-		"overlap, shorter path":   {old: testHome{up: []int{95, 7}, down: 70}, next: testHome{up: []int{3, 48}}},
-		"interpretation":          {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}, interpreted: true},
-		"failure, alone":          {old: testHome{up: []int{90}, down: 45}, next: testHome{up: []int{3}}, fails: true},
-		"failure in an overlap":   {old: testHome{up: []int{3, 48}}, next: testHome{up: []int{85, 7}, down: 70}, fails: true},
+		"alone, longer path":    {old: testHome{up: []int{3}}, next: testHome{up: []int{20}, down: 10}},
+		"alone, shorter path":   {old: testHome{up: []int{90}, down: 110}, next: testHome{up: []int{3}}},
+		"overlap, from 0.6.0":   {old: testHome{up: []int{3, 48}, down: 140, old: true}, next: testHome{up: []int{95, 7}, down: 70}},
+		"overlap, longer path":  {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}},
+		"overlap, shorter path": {old: testHome{up: []int{95, 7}, down: 70}, next: testHome{up: []int{3, 48}}},
+		"interpretation":        {old: testHome{up: []int{3, 48}, down: 140}, next: testHome{up: []int{95, 7}, down: 70}, interpreted: true},
+		"failure, alone":        {old: testHome{up: []int{90}, down: 45}, next: testHome{up: []int{3}}, fails: true},
+		"failure in an overlap": {old: testHome{up: []int{3, 48}}, next: testHome{up: []int{85, 7}, down: 70}, fails: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			voices := []*noiseVoice{first, quieter}

@@ -227,10 +227,7 @@ func (g *Gate) emit(position int64, payload []byte, level uint8, tooLate bool) {
 		return
 	}
 	g.seq += 1 + rotunda.Seq(missing)
-	g.frame = rotunda.Frame{Seq: g.seq, Timestamp: g.base + uint32(position+g.timeline.shift), Level: level, Payload: payload}
-	if tooLate {
-		g.frame.MarkTooLate()
-	}
+	g.frame = rotunda.Frame{Seq: g.seq, Timestamp: g.base + uint32(position+g.timeline.shift), Level: level, TooLate: tooLate, Payload: payload}
 	g.out.Frame(&g.frame, g.zero.Add(g.timeline.spoken(position)))
 }
 

@@ -191,7 +191,7 @@ func TestDriftIsRemovedInPauses(t *testing.T) {
 func TestBurstIsPacedAndMarked(t *testing.T) {
 	g := open().send(talk(700, stall(10*time.Second, 0))...)
 	for i, f := range g.frames {
-		if want := i >= 100 && i < 500; f.TooLate() != want {
+		if want := i >= 100 && i < 500; f.TooLate != want {
 			t.Fatalf("frame %d: TooLate = %t, want %t", i, !want, want)
 		}
 		if i >= 60 && f.left == g.frames[i-60].left {

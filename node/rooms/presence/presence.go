@@ -5,16 +5,16 @@
 // the sum does not depend on the shape of the tree. A sample of people is those with the smallest hash of their id, so
 // merging samples samples the union.
 //
-// A summary travels as these octets; integers are varints (encoding/binary), a text is one octet of length and its octets:
+// A summary is encoded with package fields. A node skips unknown fields, because it cannot know how to merge them.
 //
-//	octets  field
-//	1       format: 1
-//	varint  listeners
-//	varint  joined
-//	1       number of reactions, at most KindsMax, in the order of their texts
-//	        each: text (1 to kindMax), count (varint, not 0)
-//	1       number of people, at most RosterMax, in the order of their hashes
-//	        each: id (text), name (text), avatar (text)
+//	number  field
+//	1       always 1, so that the summary of an empty room is not empty
+//	2 to 5  listeners, joined, waiting, questions
+//	6       each reaction: emoji (1), count (2)
+//	7       each named count: name (1), count (2)
+//	8       each poor uplink: SSRC
+//	9       each reactor: user (1), emoji (2)
+//	10      each user of the roster, in the order of their hashes: ID (1), name (2), avatar (3)
 //
 // All functions are pure and may be called concurrently.
 package presence
@@ -23,7 +23,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"unicode/utf8"
@@ -34,21 +33,66 @@ import (
 
 // Limits.
 const (
-	SizeMax   = 1024    // octets of an encoded summary; what does not fit of the roster is left out
-	RosterMax = 24      // people in a sample
-	KindsMax  = 16      // different reactions
-	CountMax  = 1 << 30 // anything counted
-	kindMax   = 32      // octets of a reaction
-	textMax   = 128     // octets of a name or an avatar
-	format    = 1
+	SizeMax        = 1152    // bytes of an encoded summary; the last entries are omitted if they do not fit
+	RosterMax      = 24      // users in a sample
+	KindsMax       = 16      // different reactions, and different named counts
+	PoorUplinksMax = 32      // speakers with a poor connection
+	ReactorsMax    = 3       // users who are named for their reactions
+	CountMax       = 1 << 30 // anything counted
+	kindMax        = 32      // bytes of an emoji or of a count's name
+	textMax        = 128     // bytes of a name or an avatar
 )
 
-// Summary is a room, or a part of it, at one moment.
+// Summary is a room, or a part of it, at one moment. Each list has its own limit, so none can displace another.
 type Summary struct {
-	Listeners int            `json:"listeners"` // people who listen
-	Joined    int            `json:"joined"`    // current listeners and speakers who arrived after the last refresh
-	Reactions map[string]int `json:"reactions"` // of the last seconds, by emoji; nil: none
-	Roster    []Person       `json:"roster"`    // a sample of those who are there, in no order that means anything
+	Listeners   int            `json:"listeners"` // people who listen
+	Joined      int            `json:"joined"`    // current listeners and speakers who arrived after the last refresh
+	Waiting     int            `json:"waiting"`   // users who wait for a scheduled room; they do not count towards its peak
+	Questions   int            `json:"questions"` // unanswered questions
+	Reactions   map[string]int `json:"reactions"` // of the last seconds, by emoji; nil: none
+	Counts      map[string]int `json:"-"`         // the features' named counts, which no client receives
+	PoorUplinks []rotunda.SSRC `json:"poorUplinks"`
+	Reactors    []Reactor      `json:"-"`      // see ReactedBy
+	Roster      []Person       `json:"roster"` // a sample of those who are there, in no order that means anything
+}
+
+// Reactor is a user's recent reaction.
+type Reactor struct {
+	User  rotunda.UserID
+	Emoji string
+}
+
+// ReactedBy returns the sorted users who have sent each emoji. It is empty if more than ReactorsMax users have reacted.
+func (s Summary) ReactedBy() map[string][]rotunda.UserID {
+	by, users := map[string][]rotunda.UserID{}, map[rotunda.UserID]bool{}
+	for _, r := range BoundReactors(s.Reactors) {
+		by[r.Emoji], users[r.User] = append(by[r.Emoji], r.User), true
+	}
+	if len(users) > ReactorsMax {
+		clear(by)
+	}
+	return by
+}
+
+// BoundReactors returns the distinct reactions of the first ReactorsMax users by ID, and one of the next user to show that there are more.
+func BoundReactors(all []Reactor) (kept []Reactor) {
+	users, kinds := 0, 0
+	for _, r := range slices.Compact(slices.SortedFunc(slices.Values(all), compareReactors)) {
+		if users > ReactorsMax {
+			break
+		}
+		if len(kept) == 0 || kept[len(kept)-1].User != r.User {
+			users, kinds = users+1, 0
+		}
+		if kinds++; kinds <= KindsMax {
+			kept = append(kept, r)
+		}
+	}
+	return kept
+}
+
+func compareReactors(a, b Reactor) int {
+	return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Emoji, b.Emoji))
 }
 
 // Person is somebody in the room.
@@ -65,26 +109,47 @@ func Merge(parts ...Summary) Summary {
 	for _, p := range parts {
 		sum.Listeners = add(sum.Listeners, p.Listeners)
 		sum.Joined = add(sum.Joined, p.Joined)
+		sum.Waiting = add(sum.Waiting, p.Waiting)
+		sum.Questions = add(sum.Questions, p.Questions)
 		for kind, n := range p.Reactions {
-			if sum.Reactions == nil {
-				sum.Reactions = map[string]int{}
-			}
-			sum.Reactions[kind] = add(sum.Reactions[kind], n)
+			sum.Reactions = addTo(sum.Reactions, kind, n)
 		}
+		for name, n := range p.Counts {
+			sum.Counts = addTo(sum.Counts, name, n)
+		}
+		sum.PoorUplinks = append(sum.PoorUplinks, p.PoorUplinks...)
+		sum.Reactors = append(sum.Reactors, p.Reactors...)
 		for _, one := range p.Roster {
 			if known, ok := people[one.User]; !ok || compare(one, known) < 0 {
 				people[one.User] = one
 			}
 		}
 	}
-	sum.Reactions = bounded(sum.Reactions)
+	sum.Reactions, sum.Counts, sum.Reactors = bounded(sum.Reactions), bounded(sum.Counts), BoundReactors(sum.Reactors)
+	slices.Sort(sum.PoorUplinks)
+	sum.PoorUplinks = slices.Compact(sum.PoorUplinks)
+	sum.PoorUplinks = sum.PoorUplinks[:min(len(sum.PoorUplinks), PoorUplinksMax)]
 	sum.Roster = Sample(slices.Collect(maps.Values(people)))
 	return sum
 }
 
 func add(a, b int) int { return min(max(a, 0)+max(b, 0), CountMax) }
 
-// bounded keeps the reactions that come first by text.
+// addTo adds n to a count, and returns the map. It ignores an invalid name.
+func addTo(counts map[string]int, name string, n int) map[string]int {
+	if n <= 0 || !validKind(name) {
+		return counts
+	}
+	if counts == nil {
+		counts = map[string]int{}
+	}
+	counts[name] = add(counts[name], n)
+	return counts
+}
+
+func validKind(s string) bool { return s != "" && len(s) <= kindMax && utf8.ValidString(s) }
+
+// bounded keeps the counts that come first by text.
 func bounded(reactions map[string]int) map[string]int {
 	for len(reactions) > KindsMax {
 		delete(reactions, slices.Max(slices.Collect(maps.Keys(reactions))))
@@ -126,43 +191,6 @@ func compare(a, b Person) int {
 // hash defines the order of the roster in the wire format.
 func hash(u rotunda.UserID) uint64 { return rendezvous.Hash(string(u)) }
 
-// Encode is the summary in at most SizeMax octets: texts are cut, reactions that are none left out, and so are people for
-// whom there is no room.
-func (s Summary) Encode() []byte {
-	b := []byte{format}
-	b = binary.AppendUvarint(b, uint64(add(s.Listeners, 0)))
-	b = binary.AppendUvarint(b, uint64(add(s.Joined, 0)))
-	reactions := map[string]int{}
-	for kind, n := range s.Reactions {
-		if kind != "" && len(kind) <= kindMax && utf8.ValidString(kind) && n > 0 {
-			reactions[kind] = add(n, 0)
-		}
-	}
-	reactions = bounded(reactions)
-	b = append(b, byte(len(reactions)))
-	for _, kind := range slices.Sorted(maps.Keys(reactions)) {
-		b = binary.AppendUvarint(appendText(b, kind), uint64(reactions[kind]))
-	}
-	count := len(b)
-	b = append(b, 0)
-	for _, p := range Sample(s.Roster) {
-		if p.User.Valid() != nil {
-			continue
-		}
-		avatar := p.Avatar
-		if len(avatar) > textMax || !utf8.ValidString(avatar) {
-			avatar = "" // half a path leads nowhere
-		}
-		one := appendText(appendText(appendText(nil, string(p.User)), cut(p.Name)), avatar)
-		if len(b)+len(one) > SizeMax {
-			break
-		}
-		b = append(b, one...)
-		b[count]++
-	}
-	return b
-}
-
 // cut shortens a name to textMax octets, at a character.
 func cut(s string) string { return cutTo(s, textMax) }
 
@@ -181,39 +209,6 @@ func appendText(b []byte, s string) []byte { return append(append(b, byte(len(s)
 
 // ErrMalformed is wrapped by Decode's errors.
 var ErrMalformed = errors.New("malformed summary")
-
-// Decode reads what Encode wrote, and nothing else: it encodes back to the same octets.
-func Decode(b []byte) (Summary, error) {
-	var s Summary
-	if len(b) == 0 || len(b) > SizeMax || b[0] != format {
-		return s, fmt.Errorf("%w: invalid length or format", ErrMalformed)
-	}
-	p := parser{b: b[1:]}
-	s.Listeners, s.Joined = p.count(0), p.count(0)
-	last := ""
-	for i := range p.number(KindsMax) {
-		kind := p.text(kindMax)
-		if kind == "" || i > 0 && kind <= last {
-			p.bad = true
-		}
-		last = kind
-		if s.Reactions == nil {
-			s.Reactions = map[string]int{}
-		}
-		s.Reactions[kind] = p.count(1)
-	}
-	for i := range p.number(RosterMax) {
-		one := Person{User: rotunda.UserID(p.text(textMax)), Name: p.text(textMax), Avatar: p.text(textMax)}
-		if one.User.Valid() != nil || i > 0 && (compare(s.Roster[i-1], one) >= 0 || s.Roster[i-1].User == one.User) {
-			p.bad = true
-		}
-		s.Roster = append(s.Roster, one)
-	}
-	if p.bad || len(p.b) > 0 {
-		return Summary{}, fmt.Errorf("%w: invalid fields", ErrMalformed)
-	}
-	return s, nil
-}
 
 // parser takes one field after the other; after the first error it returns zero values.
 type parser struct {

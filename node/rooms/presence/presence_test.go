@@ -1,7 +1,6 @@
 package presence_test
 
 import (
-	"bytes"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -13,24 +12,61 @@ import (
 	"pgregory.net/rapid"
 
 	"rotunda"
+	"rotunda/internal/compat060"
+	"rotunda/internal/fields"
 	"rotunda/node/rooms/presence"
 )
 
-// A change of these octets is a change of the protocol.
-func TestGolden(t *testing.T) {
-	s := presence.Summary{
-		Listeners: 300, Joined: 7, Reactions: map[string]int{"👏": 12, "❤️": 1},
-		Roster: []presence.Person{{User: "g_ada", Name: "Ada", Avatar: "/p/1"}, {User: "g_bob", Name: "Bob"}},
+var golden = presence.Summary{
+	Listeners: 300, Joined: 7, Waiting: 2, Questions: 3, Reactions: map[string]int{"👏": 12, "❤️": 1}, Counts: map[string]int{"n": 4},
+	PoorUplinks: []rotunda.SSRC{70}, Reactors: []presence.Reactor{{User: "eve", Emoji: "❤️"}},
+	Roster: []presence.Person{{User: "g_ada", Name: "Ada", Avatar: "/p/1"}, {User: "g_bob", Name: "Bob"}},
+}
+
+func checkEncoding(t *testing.T, got []byte, want string) {
+	t.Helper()
+	if want = strings.Join(strings.Fields(want), ""); hex.EncodeToString(got) != want {
+		t.Errorf("encodes to\n %x, want\n %s", got, want)
 	}
-	want := strings.Join(strings.Fields(`01 ac02 07 02 06 e29da4efb88f 01 04 f09f918f 0c
-		02 05 675f616461 03 416461 04 2f702f31 05 675f626f62 03 426f62 00`), "")
-	if got := hex.EncodeToString(s.Encode()); got != want {
-		t.Errorf("encodes to\n %s, want\n %s", got, want)
-	}
-	got, err := presence.Decode(s.Encode())
-	s.Roster = presence.Sample(s.Roster)
-	if d := cmp.Diff(s, got); err != nil || d != "" {
+}
+
+func checkDecoding(t *testing.T, b []byte, want presence.Summary) {
+	t.Helper()
+	got, err := presence.Decode(b)
+	if d := cmp.Diff(want, got); err != nil || d != "" {
 		t.Errorf("%v %s", err, d)
+	}
+}
+
+// A change of these bytes is a change of the protocol.
+func TestGolden(t *testing.T) {
+	checkEncoding(t, golden.Encode(), `0801 10ac02 1807 2002 2803 320a 0a06e29da4efb88f 1001 3208 0a04f09f918f 100c 3a05 0a016e 1004 4046
+		4a0d 0a03657665 1206e29da4efb88f 5212 0a05675f616461 1203416461 1a042f702f31 520c 0a05675f626f62 1203426f62`)
+	checkDecoding(t, golden.Encode(), golden)
+	checkDecoding(t, fields.AppendBytes(golden.Encode(), 99, "of a newer release"), golden)
+}
+
+func TestRelease060(t *testing.T) {
+	old := compat060.OldSummary(golden.Encode())
+	checkEncoding(t, old, `01 ac02 07 07 06e29da4efb88f 01 04f09f918f 0c 04f48fb480 02 06f48fb880236e 04 06f48fb8803730 01 05f48fb88071 03
+		07f48fbc81657665 01 02 05675f616461 03416461 042f702f31 05675f626f62 03426f62 00`)
+	checkDecoding(t, compat060.NewSummary(old, presence.SizeMax), golden)
+	checkDecoding(t, compat060.NewSummary(compat060.OldSummary(presence.Summary{}.Encode()), presence.SizeMax), presence.Summary{})
+	for n := range len(old) {
+		if b := compat060.NewSummary(old[:n], presence.SizeMax); b != nil {
+			t.Errorf("the first %d bytes convert to %x, want nil", n, b)
+		}
+	}
+
+	busy := presence.Summary{Questions: 3}
+	for i := range presence.PoorUplinksMax {
+		busy.PoorUplinks = append(busy.PoorUplinks, rotunda.SSRC(i+1))
+		busy.Roster = append(busy.Roster, presence.Person{User: rotunda.UserID(fmt.Sprint("u", i)), Name: strings.Repeat("x", 40)})
+	}
+	old = compat060.OldSummary(busy.Encode())
+	got, err := presence.Decode(compat060.NewSummary(old, presence.SizeMax))
+	if err != nil || len(old) > 1024 || got.Questions != 3 || len(got.PoorUplinks) != 15 || len(got.Roster) == 0 {
+		t.Errorf("got %+v in %d bytes, %v; want the questions, 15 poor uplinks and users in 1024 bytes", got, len(old), err)
 	}
 }
 
@@ -41,6 +77,13 @@ func summaries(t *rapid.T, label string) presence.Summary {
 			s.Reactions = map[string]int{}
 		}
 		s.Reactions[rapid.SampledFrom([]string{"👏", "🎉", "x"}).Draw(t, label+" kind")] = rapid.IntRange(1, 99).Draw(t, label+" count")
+	}
+	for range rapid.IntRange(0, 4).Draw(t, label+" reactors") {
+		u := rapid.SampledFrom([]rotunda.UserID{"a", "b", "c", "d", "e"}).Draw(t, label+" reactor")
+		s.Reactors = append(s.Reactors, presence.Reactor{User: u, Emoji: rapid.SampledFrom([]string{"👏", "🎉"}).Draw(t, label+" emoji")})
+	}
+	for _, n := range rapid.SliceOfN(rapid.IntRange(1, 99), 0, 30).Draw(t, label+" poor uplinks") {
+		s.PoorUplinks = append(s.PoorUplinks, rotunda.SSRC(n))
 	}
 	seen := map[rotunda.UserID]bool{}
 	for range rapid.IntRange(0, 40).Draw(t, label+" people") {
@@ -126,8 +169,12 @@ func TestEncodeCuts(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	f.Add(presence.Summary{Listeners: 300, Reactions: map[string]int{"👏": 12}, Roster: []presence.Person{{User: "g_ada", Name: "Ada"}}}.Encode())
-	f.Add([]byte{1, 0, 0, 0, 0})
+	f.Add(golden.Encode())
+	f.Add(compat060.OldSummary(golden.Encode()))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		if old, upgraded := compat060.OldSummary(b), compat060.NewSummary(b, presence.SizeMax); len(old) > 1024 || len(upgraded) > presence.SizeMax {
+			t.Fatalf("converts to %d and %d bytes", len(old), len(upgraded))
+		}
 		s, err := presence.Decode(b)
 		if err != nil {
 			if !errors.Is(err, presence.ErrMalformed) {
@@ -135,9 +182,6 @@ func FuzzDecode(f *testing.F) {
 			}
 			return
 		}
-		if again := s.Encode(); !bytes.Equal(b, again) {
-			t.Fatalf("decoded\n %x, encodes back to\n %x", b, again)
-		}
-		presence.Merge(s, s)
+		checkDecoding(t, s.Encode(), s)
 	})
 }

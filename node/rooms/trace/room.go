@@ -6,10 +6,6 @@ import (
 	"rotunda"
 )
 
-// CaptionEpochBit marks a room's caption stream, which is the program track with this bit set in the epoch. Older nodes
-// relay such a stream and list it in their traces, whereas they would reject a new track name.
-const CaptionEpochBit rotunda.Epoch = 1 << 31
-
 // Room is the whole of a room at one moment, as far as the nodes that have a part in it have said.
 type Room struct {
 	Room    rotunda.RoomID `json:"room"`
@@ -63,7 +59,7 @@ type Voice struct {
 // Program returns an interpretation channel.
 func (r Room) Program(p Part) (s Stream, ok bool) {
 	for _, x := range p.Streams {
-		if !x.isProgram() || x.Epoch&CaptionEpochBit != 0 || len(x.Ways) > 0 && !x.heard() || len(x.Ways) == 0 && p.Node != r.Home {
+		if !x.isProgram() || len(x.Ways) > 0 && !x.heard() || len(x.Ways) == 0 && p.Node != r.Home {
 			continue
 		}
 		if !ok || x.Epoch > s.Epoch || x.Epoch == s.Epoch && x.Track == rotunda.Program {
