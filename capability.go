@@ -8,14 +8,14 @@ type Capability int
 
 const (
 	// CapabilityMin is the capability of ReleaseMin. Gossip refuses a peer that has less.
-	CapabilityMin Capability = 13
+	CapabilityMin Capability = 14
 	// CapabilityShows adds recovery links, kept replays, cuts, and a series' own title.
 	CapabilityShows Capability = 14
 	// CapabilityFields adds the extensible forms of the gossip record, the presence summary and the frame.
 	CapabilityFields Capability = 15
 	// CapabilityCurrent is the capability of this version.
-	CapabilityCurrent = CapabilityShows
+	CapabilityCurrent = CapabilityFields
 )
 
 // ReleaseMin is the oldest release from which a rolling upgrade is supported.
-const ReleaseMin = "0.5.0"
+const ReleaseMin = "0.6.0"

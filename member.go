@@ -22,8 +22,9 @@ type Member struct {
 	Control bool `json:"control,omitempty"`
 	// Edge is set if the node's certificate makes it an edge, which is not trusted. All other nodes are core nodes.
 	Edge bool `json:"edge,omitempty"`
-	// Capability is a lower bound of the node's capability. It is 0 for releases up to 0.3.0, which only announce theirs later.
+	// Capability is a lower bound of the node's capability.
 	Capability Capability `json:"-"`
+	Info       NodeInfo   `json:"-"`
 
 	// The remaining fields are the observing node's own findings. Gossip does not carry them.
 
@@ -35,13 +36,23 @@ type Member struct {
 	RoundTrip time.Duration `json:"-"`
 }
 
+// NodeInfo describes a node's control log and services. It rarely changes.
+type NodeInfo struct {
+	Known      bool   // false while the node's record has the form of release 0.6.0, which lacks the other fields
+	StoresLog  bool   // the node stores the control log, and knows whether it has data
+	EmptyLog   bool   // the node has no log data yet, and could join any log
+	Recognizer uint8  // which rooms its speech recognizer accepts; 0 until that is known
+	Rooms      uint32 // rooms in its log when it last counted them
+	Log        uint64 // a hash of the log's ID; 0 until the log is open
+	Metrics    string // IP address and port of its metrics listener, as bound
+}
+
 // Cores returns the members that are not edges, in a new slice.
 func Cores(members []Member) []Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.Edge })
 }
 
-// Health holds the problems that a node reports about itself. The zero value is healthy. It is also the value for nodes
-// of versions that report no health.
+// Health holds the problems that a node reports about itself. The zero value is healthy.
 type Health struct {
 	NotReady bool   `json:"not_ready,omitempty"` // it accepts no new clients, for a reason other than draining
 	Isolated bool   `json:"isolated,omitempty"`  // it cannot reach most of the mesh

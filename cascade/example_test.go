@@ -29,7 +29,7 @@ func Example() {
 			log.Fatal(err)
 		}
 		mesh, err := cascade.New(cascade.Config{
-			Self:        rotunda.Member{ID: id, Region: region},
+			Self:        rotunda.Member{ID: id, Region: region, Capability: rotunda.CapabilityCurrent},
 			Certificate: ca.Node(region, id),
 			Roots:       ca.Roots(),
 			Conn:        conn,

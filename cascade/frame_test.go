@@ -23,7 +23,7 @@ func relaying(t testing.TB, take func(*rotunda.Frame)) (*Mesh, portHandler) {
 		t.Fatal(err)
 	}
 	m, err := New(Config{
-		Self: rotunda.Member{ID: "a", Region: "eu"}, Certificate: ca.Node("eu", "a"), Roots: ca.Roots(), Conn: conn,
+		Self: rotunda.Member{ID: "a", Region: "eu", Capability: rotunda.CapabilityCurrent}, Certificate: ca.Node("eu", "a"), Roots: ca.Roots(), Conn: conn,
 		Gossip: gossip.Config{Listen: "127.0.0.1:0"}, Metrics: metrics.New("", ""), Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

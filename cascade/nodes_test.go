@@ -196,7 +196,7 @@ func loopback(t testing.TB, ca *certtest.CA, region rotunda.Region, id rotunda.N
 		t.Fatal(err)
 	}
 	m, err := cascade.New(cascade.Config{
-		Self: rotunda.Member{ID: id, Region: region}, Certificate: ca.Node(region, id), Roots: ca.Roots(), Conn: conn,
+		Self: rotunda.Member{ID: id, Region: region, Capability: rotunda.CapabilityCurrent}, Certificate: ca.Node(region, id), Roots: ca.Roots(), Conn: conn,
 		Gossip:  gossip.Config{Listen: "127.0.0.1:0", Label: "test", Keys: [][]byte{make([]byte, 16)}, Seeds: seeds},
 		Metrics: metrics.New("", ""), Logger: slog.New(slog.DiscardHandler),
 	})
@@ -338,7 +338,7 @@ func TestNewRefuses(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := cascade.Config{
-			Self: rotunda.Member{ID: "a", Region: "eu"}, Certificate: ca.Node("eu", "a"), Roots: ca.Roots(), Conn: conn,
+			Self: rotunda.Member{ID: "a", Region: "eu", Capability: rotunda.CapabilityCurrent}, Certificate: ca.Node("eu", "a"), Roots: ca.Roots(), Conn: conn,
 			Gossip: gossip.Config{Listen: "127.0.0.1:0"},
 		}
 		change(&cfg)

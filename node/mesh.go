@@ -57,7 +57,7 @@ func (n *Node) openMesh() error {
 	})
 	n.peers = membership.NewPeers(membership.PeersConfig{
 		Config: n.cfg, Self: n.self(), Mesh: n.mesh, Members: n.members, Floods: n.floods, Log: n.logState,
-		MetricsAddress: n.sockets.metricsAddress(), Metrics: n.metrics, Logger: n.logger,
+		Metrics: n.metrics, Logger: n.logger,
 	})
 	return nil
 }
@@ -67,6 +67,7 @@ func (n *Node) self() rotunda.Member {
 	return rotunda.Member{
 		ID: n.cfg.ID, Region: n.cfg.Region, Version: n.opts.Build.ID(), Control: n.cfg.IsControl(), Ephemeral: n.certs.Identity().Autoscaled(),
 		Edge: n.isEdge, Capability: rotunda.CapabilityCurrent, Addresses: rotunda.Addresses{HTTP: n.cfg.HTTP.URL, Cascade: n.cfg.Cascade.Advertise},
+		Info: rotunda.NodeInfo{Metrics: n.sockets.metricsAddress().String()},
 	}
 }
 

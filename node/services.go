@@ -205,6 +205,7 @@ func (n *Node) publish(s *services) error {
 	calls[peercall.RoomState], calls[peercall.Forward] = s.control.ServeState, s.control.ServeForward
 	calls[peercall.RoomEntries], calls[peercall.Settings] = s.control.ServeEntries, n.shared.ServeOrder
 	calls[peercall.WebCertificate], calls[peercall.WebAsset] = n.certs.ServeACME, webserver.ServeAsset
+	calls[peercall.LogSection] = n.peers.ServeSection
 	n.mesh.OnFetch(func(ctx context.Context, from nodecert.Peer, request []byte) []byte {
 		return calls.Serve(ctx, n.callerOf(ctx, s, from), request)
 	})

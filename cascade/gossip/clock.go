@@ -41,7 +41,7 @@ func (g *Gossip) peerClocks() clock.Peers {
 func (g *Gossip) publishClocks() {
 	var samples []clock.Sample
 	for _, e := range g.entries {
-		if e.clock != (clock.Sample{}) && e.view().State.Up() && !e.edge {
+		if !e.edge && e.clock != (clock.Sample{}) && e.state().Up() {
 			samples = append(samples, e.clock)
 		}
 	}

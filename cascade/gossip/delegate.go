@@ -2,11 +2,12 @@ package gossip
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -29,6 +30,7 @@ func (g *Gossip) dropped(reason string) { g.metrics.GossipDropped.With(reason).I
 
 // entry is what is known of another node.
 type entry struct {
+	id       rotunda.NodeID
 	member   rotunda.Member // newest record that was believed
 	believed bool           // a record was believed
 	raw      []byte         // the same, encoded; before the first is believed, the one that waits for a key
@@ -51,37 +53,71 @@ type entry struct {
 	moved    bool          // its newest record has a new address, and memberlist still has the old one
 	movedAt  time.Time     // when memberlist last changed its state while moved was set
 	dialled  time.Time     // when rejoin was last called for it
+
+	pending      record    // raw, parsed
+	waitingSince time.Time // when its first record arrived
+	requested    time.Time // when its certificate was last requested from a member
+	settling     bool      // as its newest record says
+	old          bool      // it runs release 0.6.0 and has not left, as its newest record says
 }
+
+// waiting reports whether the member's record cannot be verified without its certificate.
+func (e *entry) waiting() bool { return e.raw != nil && e.key == nil }
 
 // view is the member as others shall see it.
 func (e *entry) view() rotunda.Member {
 	m := e.member
-	m.RoundTrip, m.Edge, m.Control = e.rtt, e.edge, m.Control && !e.edge
-	switch {
-	case m.State == rotunda.Left: // it said so itself
-	case e.moved: // what memberlist reports is about the old address
-	case e.gone:
-		m.State = rotunda.Dead
-	case e.suspect:
-		m.State = rotunda.Suspect
-	}
+	m.State, m.RoundTrip, m.Edge, m.Control = e.state(), e.rtt, e.edge, m.Control && !e.edge
 	return m
 }
 
-// believe takes raw as the node's newest word if its signature is good.
-func (e *entry) believe(r record, raw []byte) error {
-	if r.member.Region != e.region || !proven(raw, recordContext, r.member.ID, e.key) {
-		return errForged
+func (e *entry) state() rotunda.MemberState {
+	switch {
+	case e.member.State == rotunda.Left: // it said so itself
+	case e.moved: // what memberlist reports is about the old address
+	case e.gone:
+		return rotunda.Dead
+	case e.suspect:
+		return rotunda.Suspect
 	}
+	return e.member.State
+}
+
+// believe accepts raw, which parses as r, as the member's newest record if its signature is valid.
+func (e *entry) believe(r record, raw []byte) error {
 	if r.signed < e.signed {
 		return errOld
 	}
+	if cmp.Or(r.member.Region, e.region) != e.region || !proven(raw, recordContext, e.id, e.key) {
+		return errForged
+	}
 	coordinate := e.member.Coordinate
-	e.member, e.believed, e.raw, e.signed = r.member, true, raw, r.signed
-	if e.pinged > r.signed { // the answer to a ping was fresher
+	e.store(r, raw)
+	e.member, e.believed, e.signed = r.member, true, r.signed
+	if e.member.Region = e.region; e.pinged > r.signed { // the answer to a ping was fresher
 		e.member.Coordinate = coordinate
 	}
 	return nil
+}
+
+func (e *entry) store(r record, raw []byte) {
+	e.pending, e.raw, e.settling = r, raw, r.settling
+	e.old = r.member.Capability < rotunda.CapabilityFields && r.member.State != rotunda.Left
+}
+
+// entryOf returns a node's entry, which it adds if necessary. It returns nil if there are too many. The caller holds g.mu.
+func (g *Gossip) entryOf(id rotunda.NodeID) *entry {
+	if g.entries[id] == nil && len(g.entries) < membersMax {
+		g.entries[id] = &entry{id: id}
+		g.sorted = slices.Insert(g.sorted, g.position(id), g.entries[id])
+	}
+	return g.entries[id]
+}
+
+// position returns the index in g.sorted at which id is or belongs.
+func (g *Gossip) position(id rotunda.NodeID) int {
+	i, _ := slices.BinarySearchFunc(g.sorted, id, func(e *entry, id rotunda.NodeID) int { return cmp.Compare(e.id, id) })
+	return i
 }
 
 // delegate is what memberlist calls, from its own goroutines, partly under its own locks: nothing in it blocks or calls
@@ -105,13 +141,34 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	return err
 }
 
+// repeated handles a copy of a member's newest record, which is the usual case. It returns false for any other record.
+func (g *Gossip) repeated(id rotunda.NodeID, address netip.AddrPort, raw []byte) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	e := g.entries[id]
+	if e == nil || e.raw == nil || e.address != address || !bytes.Equal(e.raw, raw) {
+		return false
+	}
+	if e.suspect { // it objects
+		e.suspect = false
+		token(g.changed)
+	}
+	return true
+}
+
 func (g *Gossip) alive(n *memberlist.Node) error {
+	ip, _ := netip.AddrFromSlice(n.Addr)
+	address := netip.AddrPortFrom(ip.Unmap(), n.Port)
+	if g.repeated(rotunda.NodeID(n.Name), address, n.Meta) {
+		return nil
+	}
 	r, err := parseRecord(n.Meta, rotunda.NodeID(n.Name))
 	if err != nil {
 		return err
 	}
-	ip, _ := netip.AddrFromSlice(n.Addr)
-	address := netip.AddrPortFrom(ip.Unmap(), n.Port)
+	if r.member.Info.Known && g.self.Capability < rotunda.CapabilityFields { // behave as the release that this node claims to be
+		return errMalformed
+	}
 	if address.String() != r.member.Addresses.Gossip {
 		return errForged
 	}
@@ -122,38 +179,48 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 		})
 		return errTooOld
 	}
+	if n.DMax >= delegateFields { // the old form cannot state more than 0.6.0's capability
+		r.member.Capability = max(r.member.Capability, rotunda.CapabilityFields)
+	}
+	return g.update(r, bytes.Clone(n.Meta), address)
+}
+
+// update stores a record that differs from the member's newest one.
+func (g *Gossip) update(r record, raw []byte, address netip.AddrPort) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	e := g.entries[r.member.ID]
+	e := g.entryOf(r.member.ID)
 	if e == nil {
-		if len(g.entries) >= membersMax {
-			return fmt.Errorf("more than %d members", membersMax)
-		}
-		e = &entry{}
-		g.entries[r.member.ID] = e
+		return fmt.Errorf("more than %d members", membersMax)
 	}
-	if !e.believed {
-		g.setAddress(e, address, r.member)
-	}
-	if bytes.Equal(e.raw, n.Meta) {
-		if e.suspect { // it objects
-			e.suspect = false
-			token(g.changed)
+	listed, before := e.believed, e.member
+	switch {
+	case e.key != nil:
+		if err := e.believe(r, raw); err != nil {
+			e.recheck = e.recheck || errors.Is(err, errForged)
+			return err
 		}
+		e.moved = e.moved || listed && e.joined && e.address != address
+	case e.raw != nil && r.signed < e.pending.signed:
 		return nil
+	default: // memberlist may know the node, but Members does not until it is verified
+		if e.raw == nil {
+			e.waitingSince = time.Now()
+		}
+		e.store(r, raw)
+		e.signed = 0
 	}
-	if e.key == nil {
-		e.raw, e.signed = bytes.Clone(n.Meta), 0
-		token(g.wake)
-		return nil // memberlist may know it; Members does not until it is proven
-	}
-	if err := e.believe(r, bytes.Clone(n.Meta)); err != nil {
-		e.recheck = e.recheck || errors.Is(err, errForged)
-		return err
-	}
-	e.moved = e.moved || e.joined && e.address != address
 	g.setAddress(e, address, r.member)
-	token(g.changed)
+	g.received++
+	if e.waiting() || e.moved || e.old && g.schedule.announced.member.Info.Known {
+		token(g.wake)
+	}
+	routine := listed && before.State == e.member.State && before.Addresses == e.member.Addresses && before.Capability == e.member.Capability
+	if routine && g.large() {
+		g.unreported = true
+	} else if e.believed {
+		token(g.changed)
+	}
 	return nil
 }
 
@@ -176,28 +243,50 @@ func (d delegate) NotifyLeave(n *memberlist.Node) { d.g.state(n, true) }
 
 func (g *Gossip) state(n *memberlist.Node, gone bool) {
 	g.mu.Lock()
-	if e := g.entries[rotunda.NodeID(n.Name)]; e != nil {
-		e.joined, e.gone, e.goneAt, e.suspect = true, gone, time.Now(), false
-		ip, _ := netip.AddrFromSlice(n.Addr)
-		if e.moved {
-			e.movedAt = time.Now()
-		}
-		e.moved = e.moved && netip.AddrPortFrom(ip.Unmap(), n.Port) != e.address
+	defer g.mu.Unlock()
+	e := g.entries[rotunda.NodeID(n.Name)]
+	if e == nil {
+		return
+	}
+	before, wasRunning := e.state(), e.joined && !e.gone
+	e.joined, e.gone, e.goneAt, e.suspect = true, gone, time.Now(), false
+	ip, _ := netip.AddrFromSlice(n.Addr)
+	if e.moved {
+		e.movedAt = time.Now()
+	}
+	e.moved = e.moved && netip.AddrPortFrom(ip.Unmap(), n.Port) != e.address
+	switch {
+	case wasRunning && gone:
+		g.running--
+	case !wasRunning && !gone:
+		g.running++
+	}
+	if e.clock != (clock.Sample{}) && !e.edge {
 		g.publishClocks()
 	}
-	g.mu.Unlock()
-	token(g.changed)
-	token(g.wake)
+	if e.believed && e.state() != before {
+		token(g.changed)
+	}
+	if e.moved || e.owed || e.waiting() {
+		token(g.wake)
+	}
 }
 
-// suspected notes that a node does not answer this node's probes.
+// suspected notes that a member does not answer this node's probes, unless this node is the likely cause. That is so if it is
+// slow, or if Lifeguard's local health shows that the members it asked to probe did not answer either. In a small mesh, one
+// failed region lowers the local health as well.
 func (g *Gossip) suspected(id rotunda.NodeID) {
+	ml := g.memberlist.Load()
+	unhealthy := ml != nil && ml.GetHealthScore() >= unhealthyScore
 	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.slow(time.Now()) || unhealthy && g.large() {
+		return
+	}
 	if e := g.entries[id]; e != nil && !e.gone && time.Since(e.movedAt) > probeMax { // an earlier probe went to the old address
 		e.suspect = true
+		token(g.changed)
 	}
-	g.mu.Unlock()
-	token(g.changed)
 }
 
 // NotifyConflict reports one name with two addresses: a node has returned at a new address, or two nodes share a certificate.
@@ -219,18 +308,26 @@ func (d delegate) LocalState(bool) []byte {
 	return d.g.hello
 }
 
-func (d delegate) MergeRemoteState(b []byte, _ bool) { d.NotifyMsg(b) }
+// MergeRemoteState receives the hello of the other node in a state exchange.
+func (d delegate) MergeRemoteState(b []byte, _ bool) {
+	if h, err := parseHello(b); err == nil {
+		d.g.mu.Lock()
+		d.g.partner = h.from
+		d.g.mu.Unlock()
+	}
+	d.NotifyMsg(b)
+}
 
-// NotifyMsg takes a hello.
+// NotifyMsg receives a hello, a request or a bundle.
 func (d delegate) NotifyMsg(b []byte) {
-	h, err := parseHello(b)
+	m, err := parseMessage(b)
 	if err != nil {
 		d.g.dropped(dropMalformed)
 		return
 	}
 	select {
-	case d.g.hellos <- h:
-	default: // it is asked for again
+	case d.g.messages <- m:
+	default: // the sender or this node asks again
 	}
 }
 
@@ -260,10 +357,12 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 	}
 	at, c, err := parsePing(payload, id, e.key)
 	if err == nil && at >= e.pinged {
+		if e.suspect || !g.large() {
+			token(g.changed)
+		}
 		e.pinged, e.member.Coordinate, e.suspect, e.rtt = at, c, false, smoothRTT(e.rtt, rtt)
-		token(g.changed)
 	}
-	if err == nil { // even if it is older than the last one: the peer's clock may have been stepped back
+	if err == nil && !e.edge { // even if it is older than the last one: the peer's clock may have been stepped back
 		e.clock = clock.Measure(time.UnixMilli(at), elapsed, rtt)
 		g.publishClocks()
 	}
@@ -287,63 +386,4 @@ func smoothRTT(previous, sample time.Duration) time.Duration {
 		return sample
 	}
 	return min(sample, previous+(sample-previous)/8)
-}
-
-// hello carries a node's certificates. Octets: 1 format (1), 1 flags (bit 0: please answer with yours), node id (text),
-// 1 count (1 to chainMax), and for each certificate, leaf first, 2 of length and the DER.
-type hello struct {
-	from   rotunda.NodeID
-	answer bool
-	chain  [][]byte
-}
-
-const (
-	helloFormat = 1
-	chainMax    = 4
-	derMax      = 4096
-)
-
-func encodeHello(id rotunda.NodeID, chain [][]byte) ([]byte, error) {
-	if len(chain) == 0 || len(chain) > chainMax {
-		return nil, fmt.Errorf("node certificate has a chain of %d, want 1 to %d", len(chain), chainMax)
-	}
-	b := append([]byte{helloFormat, 0, byte(len(id))}, id...)
-	b = append(b, byte(len(chain)))
-	for _, der := range chain {
-		if len(der) > derMax {
-			return nil, fmt.Errorf("node certificate has %d bytes, more than %d", len(der), derMax)
-		}
-		b = binary.BigEndian.AppendUint16(b, uint16(len(der)))
-		b = append(b, der...)
-	}
-	return b, nil
-}
-
-// parseHello copies what it keeps: memberlist uses the buffer again.
-func parseHello(b []byte) (h hello, err error) {
-	if len(b) < 3 || b[0] != helloFormat || b[1] > 1 || len(b) < 3+int(b[2])+1 {
-		return h, errMalformed
-	}
-	h.answer = b[1] == 1
-	h.from = rotunda.NodeID(b[3 : 3+b[2]])
-	n := int(b[3+b[2]])
-	b = b[4+int(b[2]):]
-	if h.from.Valid() != nil || n < 1 || n > chainMax {
-		return h, errMalformed
-	}
-	for range n {
-		if len(b) < 2 {
-			return h, errMalformed
-		}
-		size := int(binary.BigEndian.Uint16(b))
-		if size > derMax || len(b) < 2+size {
-			return h, errMalformed
-		}
-		h.chain = append(h.chain, bytes.Clone(b[2:2+size]))
-		b = b[2+size:]
-	}
-	if len(b) != 0 {
-		return h, errMalformed
-	}
-	return h, nil
 }

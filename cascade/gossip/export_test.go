@@ -22,3 +22,11 @@ func (g *Gossip) Settled(id rotunda.NodeID) bool {
 	e := g.entries[id]
 	return e != nil && e.joined && !e.gone && !e.moved
 }
+
+// Stall makes the node's loop appear to have missed its ticks, and then fails a probe of a member.
+func (g *Gossip) Stall(probed rotunda.NodeID) {
+	g.mu.Lock()
+	g.tickedAt = time.Now().Add(-time.Minute)
+	g.mu.Unlock()
+	g.suspected(probed)
+}

@@ -6,7 +6,7 @@
 //
 // The invariant: nobody is shown as a member on anybody else's word. memberlist trusts whoever holds its key with
 // everything, so each record carries a signature by the key of the node's certificate. A certificate is too long
-// for metadata, so it travels once, apart: in the state that two nodes exchange when one joins, and in a message (hello)
+// for metadata, so it travels once, apart: in the state that two nodes exchange when one joins, and in a message
 // that a node asks for when it meets a name whose key it does not have. The certificate is checked against the roots
 // like that of a link, and must name the node and region of the record. Until then the node is not listed; after, a
 // record with another signature, another gossip address than the packet's, or an older date is dropped and counted. The
@@ -42,7 +42,6 @@ import (
 	"rotunda/cascade/clock"
 	"rotunda/cascade/nodecert"
 	"rotunda/internal/network"
-	"rotunda/internal/wait"
 	"rotunda/metrics"
 )
 
@@ -63,6 +62,14 @@ const (
 	keepGone = 10 * time.Minute
 	// membersMax bounds the nodes remembered, proven or not; memberlist is not told of more.
 	membersMax = 2048
+	// fanout is how many members receive a packet in each round of gossip, five times a second. It sets gossip's capacity,
+	// and does not affect the number of copies of an announcement.
+	fanout = 6
+	// unhealthyScore is the value of memberlist's local health from which a node distrusts its own probes.
+	unhealthyScore = 2
+	// delegateFields is the highest version of memberlist's delegate protocol that a node with rotunda.CapabilityFields states.
+	// Release 0.6.0 states 1, and ignores the value of others.
+	delegateFields = 2
 )
 
 // Node is what gossip says and proves about this node.
@@ -94,17 +101,19 @@ type Gossip struct {
 	streams net.Listener
 	vivaldi *coordinate.Client
 
+	memberlist atomic.Pointer[memberlist.Memberlist] // nil before Run
+
 	started time.Time                   // zero of the monotonic clock
 	clocks  atomic.Pointer[clock.Peers] // nil before the first sample
 	skewed  atomic.Bool                 // a skew was logged
 
-	changed chan struct{} // capacity 1; a token when Members has changed. Never closed
-	revoked func(rotunda.NodeID) bool
-	wake    chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
-	rejoins chan rotunda.NodeID // from Rejoin to loop; never closed
-	hellos  chan hello          // from memberlist's goroutines to loop; never closed
-	leaving atomic.Bool         // the node is announcing its departure
-	jobs    chan func()         // from loop to the couriers; never closed
+	changed  chan struct{} // capacity 1; a token when Members has changed. Never closed
+	revoked  func(rotunda.NodeID) bool
+	wake     chan struct{}       // capacity 1; a token when the own record has to be looked at. Never closed
+	rejoins  chan rotunda.NodeID // from Rejoin to loop; never closed
+	messages chan message        // from memberlist's goroutines to loop; never closed
+	leaving  atomic.Bool         // the node is announcing its departure
+	jobs     chan func()         // from loop to the couriers; never closed
 
 	mu      sync.Mutex // guards what follows
 	roots   *x509.CertPool
@@ -112,14 +121,20 @@ type Gossip struct {
 	hello   []byte // this node's certificates, encoded
 	renewed bool   // they are others, and have to be told
 	self    rotunda.Member
-	signed  int64     // of the own record, ms since 1970
-	sealed  []byte    // the own record
-	sealAt  time.Time // when it was made
-	told    rotunda.Member
-	repeat  bool      // told has a significant change that was announced only once
-	stateAt time.Time // when the announced state, readiness, isolation or the certificate last changed
+	sealed  []byte // the own record
 	entries map[rotunda.NodeID]*entry
 	gauges  map[[2]string]int // last published rotunda_members, by region and state
+
+	schedule   schedule
+	sorted     []*entry       // the entries by ID
+	running    int            // entries that memberlist lists as alive or suspect
+	unreported bool           // a member has changed, and the next tick signals it
+	partner    rotunda.NodeID // of the latest state exchange, until certificates have been requested from it
+	requested  time.Time      // when certificates were last requested
+	received   int            // new records in this exchangeEvery
+	exchanges  int            // state exchanges that are due after a burst
+	tickedAt   time.Time      // of the loop's last tick
+	lateAt     time.Time      // of its last late tick
 }
 
 // New checks the configuration and opens the sockets. It starts nothing.
@@ -136,7 +151,8 @@ func New(cfg Config, node Node) (*Gossip, error) {
 	g := &Gossip{
 		capabilityMin: min(node.Self.Capability, rotunda.CapabilityMin), oldPeers: rate.Sometimes{Interval: time.Minute},
 		cfg: cfg, log: node.Logger, metrics: node.Metrics, roots: node.Roots, key: key, self: node.Self, vivaldi: vivaldi, started: time.Now(),
-		revoked: node.Revoked, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1), hellos: make(chan hello, 64), jobs: make(chan func(), 64),
+		revoked: node.Revoked, changed: make(chan struct{}, 1), wake: make(chan struct{}, 1),
+		messages: make(chan message, 512), jobs: make(chan func(), 512),
 		routes: routes{network: cfg.Network, members: map[netip.AddrPort]*route{}}, otherLabels: rate.Sometimes{Interval: time.Minute},
 		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
 	}
@@ -219,20 +235,31 @@ func (g *Gossip) Address() string { return g.address.String() }
 // Changed has a token after Members has changed, one for one change or several.
 func (g *Gossip) Changed() <-chan struct{} { return g.changed }
 
-// SetLoad sets this node's load. A large change reaches the other nodes within seconds, and a small one within a minute.
+// SetLoad sets this node's load. The other nodes learn within seconds that it is full. announce.go has the other delays.
 func (g *Gossip) SetLoad(l rotunda.Load) {
 	g.mu.Lock()
 	g.self.Load = l
 	g.mu.Unlock()
 }
 
-// SetHealth sets this node's health. A change reaches the other nodes within seconds.
+// SetHealth sets this node's health.
 func (g *Gossip) SetHealth(h rotunda.Health) {
 	g.mu.Lock()
 	urgent := h.NotReady != g.self.Health.NotReady
 	g.self.Health = h
 	g.mu.Unlock()
 	if urgent {
+		token(g.wake)
+	}
+}
+
+// SetInfo sets the description of this node's control log and services. A change of its log is announced at once.
+func (g *Gossip) SetInfo(info rotunda.NodeInfo) {
+	g.mu.Lock()
+	changed := info != g.self.Info
+	g.self.Info = info
+	g.mu.Unlock()
+	if changed {
 		token(g.wake)
 	}
 }
@@ -264,20 +291,25 @@ func token(c chan struct{}) {
 	}
 }
 
-// Members is what is known of the mesh now, this node included, sorted by id.
+// Members returns a new slice of the known members, including this node, sorted by ID.
 func (g *Gossip) Members() []rotunda.Member {
+	place := ours(g.vivaldi.GetCoordinate())
 	g.mu.Lock()
+	defer g.mu.Unlock()
 	self := g.self
-	members := make([]rotunda.Member, 0, 1+len(g.entries))
-	for _, e := range g.entries {
-		if e.believed {
-			members = append(members, e.view())
+	self.Coordinate, self.Info.Known = place, g.schedule.announced.member.Info.Known
+	members := make([]rotunda.Member, 0, 1+len(g.sorted))
+	add := func(entries []*entry) {
+		for _, e := range entries {
+			if e.believed {
+				members = append(members, e.view())
+			}
 		}
 	}
-	g.mu.Unlock()
-	self.Coordinate = ours(g.vivaldi.GetCoordinate())
+	i := g.position(self.ID)
+	add(g.sorted[:i])
 	members = append(members, self)
-	slices.SortFunc(members, func(a, b rotunda.Member) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	add(g.sorted[i:])
 	return members
 }
 
@@ -295,6 +327,7 @@ func (g *Gossip) Run(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(fmt.Errorf("gossip: %w", err), t.Shutdown())
 	}
+	g.memberlist.Store(ml)
 	grp, gctx := errgroup.WithContext(ctx)
 	grp.Go(func() error { return g.loop(gctx, ml) })
 	grp.Go(func() error { return g.join(gctx, ml) })
@@ -327,112 +360,12 @@ func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
 	d := delegate{g}
 	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict = d, d, d, d, d
 	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = 1, 1, 1
+	if g.self.Capability >= rotunda.CapabilityFields {
+		c.DelegateProtocolMax = delegateFields
+	}
+	c.GossipNodes = fanout
 	c.Keyring = g.ring
 	return c
-}
-
-const (
-	joinFirst = 250 * time.Millisecond // pause after the first failed try to find the mesh, doubling
-	joinMax   = 10 * time.Second
-	joinAgain = 30 * time.Second // pause between looks for seeds that are not members: mends a split mesh
-	// A node that has just joined compares views with its seeds a few times more: news of nodes that start together can
-	// miss each other, and the regular comparison is half a minute away.
-	compareEvery = 2 * time.Second
-	compareTimes = 3
-)
-
-// join finds the mesh through the seeds, and goes on looking for seeds that are not members.
-func (g *Gossip) join(ctx context.Context, ml *memberlist.Memberlist) error {
-	retry, compared := wait.Backoff{Min: joinFirst, Max: joinMax}, 0
-	for {
-		pause := joinAgain
-		seeds := g.others()
-		if compared >= compareTimes {
-			seeds = g.missing()
-		}
-		if len(seeds) > 0 {
-			n, err := g.joinSeeds(ctx, ml, seeds)
-			rejection := ""
-			if ml.NumMembers() == 1 && ctx.Err() == nil {
-				rejection = g.explainRejection(err)
-			}
-			g.report(&g.diagnosis.rejected, rejection)
-			switch {
-			case n > 0 && compared < compareTimes:
-				compared++
-				pause = compareEvery
-			case n == 0 && (compared == 0 || ml.NumMembers() == 1):
-				g.log.Debug("cannot reach any seed", "seeds", seeds, "err", err)
-				pause = retry.Next()
-			}
-		}
-		if !g.awaitNextJoin(ctx, pause) {
-			return nil
-		}
-	}
-}
-
-// awaitNextJoin waits for pause, and returns false if ctx ends first. An edge without a core node waits only for rejoinEvery,
-// because restarted core nodes do not look for their edges.
-func (g *Gossip) awaitNextJoin(ctx context.Context, pause time.Duration) bool {
-	if !g.self.Edge {
-		return wait.Sleep(ctx, pause)
-	}
-	for ; pause > 0 && wait.Sleep(ctx, min(pause, rejoinEvery)); pause -= rejoinEvery {
-		if !slices.ContainsFunc(g.Members(), func(m rotunda.Member) bool { return !m.Edge && m.State.Up() }) {
-			break
-		}
-	}
-	return ctx.Err() == nil
-}
-
-// joinSeeds exchanges state with each address of each seed, and returns how many answered. It tries the addresses of one seed
-// concurrently, because those of one family may all time out.
-func (g *Gossip) joinSeeds(ctx context.Context, ml *memberlist.Memberlist, seeds []string) (joined int, failures error) {
-	for _, seed := range seeds {
-		addrs, err := network.Resolve(ctx, g.cfg.Network, seed)
-		failures = errors.Join(failures, err)
-		results := make(chan error)
-		for _, a := range addrs {
-			go func() {
-				_, err := ml.Join([]string{a.String()})
-				results <- err
-			}()
-		}
-		for range addrs {
-			if err := <-results; err != nil {
-				failures = errors.Join(failures, err)
-			} else {
-				joined++
-			}
-		}
-	}
-	return joined, failures
-}
-
-// others lists the seeds that are not this node.
-func (g *Gossip) others() []string {
-	seeds := slices.Clone(g.cfg.Seeds)
-	if g.cfg.MoreSeeds != nil { // first, because the original ones may be gone
-		seeds = append(slices.DeleteFunc(slices.Clone(g.cfg.MoreSeeds()), func(s string) bool { return slices.Contains(seeds, s) }), seeds...)
-	}
-	return slices.DeleteFunc(seeds, func(s string) bool {
-		return s == g.cfg.Listen || s == g.cfg.Advertise || s == g.address.String()
-	})
-}
-
-// missing lists the seeds that are not the address or name of this node or of a member.
-func (g *Gossip) missing() []string {
-	known := map[string]bool{}
-	g.mu.Lock()
-	for _, e := range g.entries {
-		if e.joined && !e.gone {
-			host, _, _ := net.SplitHostPort(e.member.Addresses.Cascade)
-			known[e.address.String()], known[net.JoinHostPort(host, fmt.Sprint(e.address.Port()))] = true, true
-		}
-	}
-	g.mu.Unlock()
-	return slices.DeleteFunc(g.others(), func(s string) bool { return known[s] })
 }
 
 // ours turns serf's coordinate into the vocabulary's.

@@ -58,7 +58,8 @@ func start(t *testing.T, n gossip.Node, seeds ...string) *node {
 
 func member(ca *certtest.CA, region rotunda.Region, id rotunda.NodeID) gossip.Node {
 	return gossip.Node{
-		Self: rotunda.Member{ID: id, Region: region, Version: "v1", Addresses: rotunda.Addresses{Cascade: "127.0.0.1:7443"}}, Certificate: ca.Node(region, id), Roots: ca.Roots(),
+		Self:        rotunda.Member{ID: id, Region: region, Version: "v1", Capability: rotunda.CapabilityCurrent, Addresses: rotunda.Addresses{Cascade: "127.0.0.1:7443"}},
+		Certificate: ca.Node(region, id), Roots: ca.Roots(),
 	}
 }
 
@@ -286,7 +287,7 @@ func TestOlderNodeIsRefused(t *testing.T) {
 	}
 	a := start(t, with("a", rotunda.CapabilityCurrent))
 	old := start(t, with("old", rotunda.CapabilityMin-1), a.Address())
-	until(t, "the older node has exchanged records with a", old.sees("a", rotunda.Alive))
+	until(t, "the older node has received a's record", func() bool { return old.count(t, "malformed") > 0 })
 	start(t, with("b", rotunda.CapabilityMin), a.Address())
 	until(t, "b at a", a.sees("b", rotunda.Alive))
 	if members := a.Members(); len(members) != 2 {

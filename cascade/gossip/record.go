@@ -2,57 +2,56 @@ package gossip
 
 import (
 	"crypto"
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/asn1"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
-	"math/big"
 	"net/netip"
-	"time"
+
+	"github.com/hashicorp/memberlist"
 
 	"rotunda"
+	"rotunda/internal/compat060"
+	"rotunda/internal/fields"
 )
 
-// A node record is what memberlist carries as a node's metadata. Integers are big-endian, a text is one octet of length
-// and its octets.
-//
-//	octets   field
-//	1        format: 1
-//	1        state: 0 alive, 1 draining, 2 leaving
-//	8        when it was signed, ms since 1970
-//	16 + 2   gossip address (IPv4 as IPv4-mapped) and port
-//	text     region
-//	text     address of HTTP, at most httpMax octets
-//	text     address of the cascade, at most cascadeMax octets
-//	text     version, at most versionMax octets
-//	4 + 4    listeners, speakers
-//	2        utilization, in 1/65535; for 0.4.0, that of the CPU
-//	11 · 4   coordinate: 8 dimensions, error, adjustment, height, as float32
-//	64       signature over "rotunda gossip record 1", node id (text) and all of the above
-//
-// The record's status (status.go) is embedded in the coordinate.
-//
-// The answer to a ping carries a coordinate of its own, since the one in the record is seconds old: 8 octets of time, 44 of
-// coordinate, 64 of signature over "rotunda gossip ping 1", node id (text) and these.
+// A record is a node's metadata in memberlist: the byte recordFormat, the fields below, and a signature. The node's ID is
+// memberlist's name for it, and its region comes from its certificate.
 const (
-	recordFormat  = 1
-	httpMax       = 144
-	cascadeMax    = 110
-	versionMax    = 24
-	coordinateLen = 11 * 4
-	signatureLen  = 64
-	// recordMax is the longest record: it must not be longer than what memberlist takes, which panics on more.
-	recordMax = 1 + 1 + 8 + 18 + (1 + 63) + (1 + httpMax) + (1 + cascadeMax) + (1 + versionMax) + 10 + coordinateLen + signatureLen
-	pingLen   = 8 + coordinateLen + signatureLen
+	fieldSigned      = 1  // Unix milliseconds
+	fieldGossip      = 2  // 4 or 16 bytes of IP address, and the port in little-endian order
+	fieldHTTP        = 3  // at most httpMax bytes
+	fieldCascade     = 4  // at most cascadeMax bytes
+	fieldVersion     = 5  // at most versionMax bytes
+	fieldCapability  = 6  // a plain number
+	fieldCoordinate  = 7  // 8 dimensions, error, adjustment and height, as big-endian int16 in coordinateUnit
+	fieldListeners   = 8  // a count
+	fieldSpeakers    = 9  // a count
+	fieldUtilization = 10 // in 1/shareUnits
+	fieldCPU         = 11 // in 1/shareUnits
+	fieldMetrics     = 12 // like fieldGossip
+	fieldLog         = 13 // this and the next two are those of rotunda.NodeInfo
+	fieldRooms       = 14
+	fieldRecognizer  = 15
+	fieldSilent      = 16 // a count
+	fieldState       = 17 // an index of states; an unknown one counts as draining
+	fieldNotReady    = 18 // this and the following are booleans
+	fieldIsolated    = 19
+	fieldNoLog       = 20
+	fieldEphemeral   = 21
+	fieldControl     = 22
+	fieldStoresLog   = 23
+	fieldEmptyLog    = 24
+	fieldSettling    = 25
+)
 
-	recordContext = "rotunda gossip record 1"
-	pingContext   = "rotunda gossip ping 1"
+const (
+	recordFormat   = 2
+	httpMax        = 144
+	cascadeMax     = 110
+	versionMax     = 24
+	shareUnits     = 10000
+	coordinateUnit = 50e-6 // seconds
 )
 
 var (
@@ -62,10 +61,19 @@ var (
 	errOld       = errors.New("record is older than the one known")
 )
 
-// record is one node's own word about itself.
+var states = [...]rotunda.MemberState{rotunda.Alive, rotunda.Draining, rotunda.Left}
+
+// record is a node's description of itself. It has the form of release 0.6.0 unless member.Info.Known is set.
 type record struct {
-	member rotunda.Member // Addresses.Gossip is an IP and port
-	signed int64          // ms since 1970
+	member   rotunda.Member // Addresses.Gossip is an IP and port
+	signed   int64          // Unix milliseconds
+	settling bool           // the node has just started or changed its state, and will announce itself again
+}
+
+// booleans returns the fields from fieldNotReady to fieldSettling.
+func (r *record) booleans() [fieldSettling - fieldNotReady + 1]*bool {
+	m := &r.member
+	return [...]*bool{&m.Health.NotReady, &m.Health.Isolated, &m.Health.NoLog, &m.Ephemeral, &m.Control, &m.Info.StoresLog, &m.Info.EmptyLog, &r.settling}
 }
 
 // checkRecord reports whether a member's fields fit into a record.
@@ -87,188 +95,168 @@ func checkRecord(m rotunda.Member) error {
 	return errors.Join(append(errs, m.ID.Valid(), m.Region.Valid())...)
 }
 
-// seal encodes and signs r; the member must have passed checkRecord.
+// seal encodes and signs r. The member must have passed checkRecord.
 func (r record) seal(key crypto.Signer) ([]byte, error) {
-	m := r.member
-	addr, err := netip.ParseAddrPort(m.Addresses.Gossip)
+	address, err := netip.ParseAddrPort(r.member.Addresses.Gossip)
 	if err != nil {
 		return nil, err
 	}
-	b := make([]byte, 0, recordMax)
-	b = append(b, recordFormat, flags(m.State))
-	b = binary.BigEndian.AppendUint64(b, uint64(r.signed))
-	ip := addr.Addr().As16()
-	b = append(b, ip[:]...)
-	b = binary.BigEndian.AppendUint16(b, addr.Port())
-	for _, s := range []string{string(m.Region), m.Addresses.HTTP, m.Addresses.Cascade, m.Version} {
-		b = append(append(b, byte(len(s))), s...)
+	if !r.member.Info.Known {
+		return sign(compat060.EncodeRecord(r.member, address, r.signed), recordContext, r.member.ID, key)
 	}
-	b = binary.BigEndian.AppendUint32(b, m.Load.Listeners)
-	b = binary.BigEndian.AppendUint32(b, m.Load.Speakers)
-	b = binary.BigEndian.AppendUint16(b, uint16(math.Round(65535*float64(min(max(m.Load.Utilization, 0), 1)))))
-	b = appendCoordinate(b, m.Coordinate)
-	embedStatus(b[len(b)-coordinateLen:], m)
-	embedCPU(b[len(b)-coordinateLen:], m.Load)
-	return sign(b, recordContext, m.ID, key)
+	return sign(r.encode(), recordContext, r.member.ID, key)
 }
 
-func flags(s rotunda.MemberState) byte {
-	switch s {
-	case rotunda.Draining:
-		return 1
-	case rotunda.Left:
-		return 2
+func (r record) encode() []byte {
+	m := r.member
+	b := fields.AppendUint([]byte{recordFormat}, fieldSigned, uint64(r.signed))
+	b = fields.AppendBytes(b, fieldGossip, packAddress(m.Addresses.Gossip))
+	b = fields.AppendBytes(b, fieldHTTP, m.Addresses.HTTP)
+	b = fields.AppendBytes(b, fieldCascade, m.Addresses.Cascade)
+	b = fields.AppendBytes(b, fieldVersion, m.Version)
+	b = fields.AppendUint(b, fieldCapability, uint64(m.Capability))
+	b = fields.AppendBytes(b, fieldCoordinate, packCoordinate(m.Coordinate))
+	b = fields.AppendUint(b, fieldListeners, uint64(m.Load.Listeners))
+	b = fields.AppendUint(b, fieldSpeakers, uint64(m.Load.Speakers))
+	b = fields.AppendUint(b, fieldUtilization, packShare(m.Load.Utilization))
+	b = fields.AppendUint(b, fieldCPU, packShare(m.Load.CPU))
+	b = fields.AppendBytes(b, fieldMetrics, packAddress(m.Info.Metrics))
+	b = fields.AppendUint(b, fieldLog, m.Info.Log)
+	b = fields.AppendUint(b, fieldRooms, uint64(m.Info.Rooms))
+	b = fields.AppendUint(b, fieldRecognizer, uint64(m.Info.Recognizer))
+	b = fields.AppendUint(b, fieldSilent, uint64(m.Health.Silent))
+	for i, s := range states {
+		if s == m.State {
+			b = fields.AppendUint(b, fieldState, uint64(i))
+		}
 	}
-	return 0
+	for i, set := range r.booleans() {
+		b = fields.AppendBool(b, fieldNotReady+i, *set)
+	}
+	return b
 }
 
-// parseRecord parses what node id is said to have said. It checks everything but the signature.
-func parseRecord(b []byte, id rotunda.NodeID) (record, error) {
-	if len(b) > recordMax {
-		return record{}, errOversized
+// parseRecord parses the record of the node id, in either form. It checks everything but the signature.
+func parseRecord(b []byte, id rotunda.NodeID) (r record, err error) {
+	if len(b) > memberlist.MetaMaxSize {
+		return r, errOversized
 	}
-	if len(b) < 2+8+18+4+10+coordinateLen+signatureLen || b[0] != recordFormat || b[1] > 2 {
-		return record{}, errMalformed
-	}
-	r := record{member: rotunda.Member{ID: id, State: rotunda.Alive}, signed: int64(binary.BigEndian.Uint64(b[2:]))}
-	switch b[1] {
-	case 1:
-		r.member.State = rotunda.Draining
-	case 2:
-		r.member.State = rotunda.Left
-	}
-	ip := netip.AddrFrom16([16]byte(b[10:26])).Unmap()
-	r.member.Addresses.Gossip = netip.AddrPortFrom(ip, binary.BigEndian.Uint16(b[26:])).String()
-	b = b[28 : len(b)-signatureLen]
-	var region string
-	for _, f := range []struct {
-		to  *string
-		max int
-	}{{&region, 63}, {&r.member.Addresses.HTTP, httpMax}, {&r.member.Addresses.Cascade, cascadeMax}, {&r.member.Version, versionMax}} {
-		if len(b) == 0 || int(b[0]) > f.max || len(b) < 1+int(b[0]) {
-			return record{}, errMalformed
+	ok := false
+	if len(b) > signatureLen {
+		if b = b[:len(b)-signatureLen]; b[0] == recordFormat {
+			ok = r.decode(b[1:])
+		} else {
+			r.member, r.signed, ok = compat060.ParseRecord(b)
 		}
-		if *f.to = string(b[1 : 1+b[0]]); !printable(*f.to) {
-			return record{}, errMalformed
-		}
-		b = b[1+b[0]:]
 	}
-	if len(b) != 10+coordinateLen {
-		return record{}, errMalformed
-	}
-	r.member.Region = rotunda.Region(region)
-	r.member.Load.Listeners = binary.BigEndian.Uint32(b)
-	r.member.Load.Speakers = binary.BigEndian.Uint32(b[4:])
-	r.member.Load.Utilization = float32(binary.BigEndian.Uint16(b[8:])) / 65535
-	var ok bool
-	coordinate := [coordinateLen]byte(b[10:])
-	extractStatus(coordinate[:], &r.member)
-	extractCPU(coordinate[:], &r.member.Load)
-	r.member.Coordinate, ok = parseCoordinate(coordinate[:])
-	if !ok || errors.Join(id.Valid(), r.member.Region.Valid()) != nil {
+	r.member.ID = id
+	a := r.member.Addresses
+	if !ok || id.Valid() != nil || a.Gossip == "" || !printable(a.HTTP, httpMax) || !printable(a.Cascade, cascadeMax) || !printable(r.member.Version, versionMax) {
 		return record{}, errMalformed
 	}
 	return r, nil
 }
 
-// printable keeps control characters and anything that is not ASCII out of logs and tables.
-func printable(s string) bool {
+func (r *record) decode(b []byte) bool {
+	r.member.State, r.member.Info.Known = rotunda.Alive, true
+	for len(b) > 0 {
+		f, rest, err := fields.Next(b)
+		if err != nil {
+			return false
+		}
+		r.set(f)
+		b = rest
+	}
+	return true
+}
+
+func (r *record) set(f fields.Field) {
+	m, count := &r.member, uint32(min(f.Uint, math.MaxUint32))
+	switch f.Number {
+	case fieldSigned:
+		r.signed = int64(f.Uint)
+	case fieldGossip:
+		m.Addresses.Gossip = unpackAddress(f.Bytes)
+	case fieldHTTP:
+		m.Addresses.HTTP = string(f.Bytes)
+	case fieldCascade:
+		m.Addresses.Cascade = string(f.Bytes)
+	case fieldVersion:
+		m.Version = string(f.Bytes)
+	case fieldCapability:
+		m.Capability = rotunda.Capability(min(f.Uint, math.MaxInt32))
+	case fieldCoordinate:
+		m.Coordinate = unpackCoordinate(f.Bytes)
+	case fieldListeners:
+		m.Load.Listeners = count
+	case fieldSpeakers:
+		m.Load.Speakers = count
+	case fieldUtilization:
+		m.Load.Utilization = float32(min(f.Uint, shareUnits)) / shareUnits
+	case fieldCPU:
+		m.Load.CPU = float32(min(f.Uint, shareUnits)) / shareUnits
+	case fieldMetrics:
+		m.Info.Metrics = unpackAddress(f.Bytes)
+	case fieldLog:
+		m.Info.Log = f.Uint
+	case fieldRooms:
+		m.Info.Rooms = count
+	case fieldRecognizer:
+		m.Info.Recognizer = uint8(min(f.Uint, math.MaxUint8))
+	case fieldSilent:
+		m.Health.Silent = count
+	case fieldState:
+		if m.State = rotunda.Draining; f.Uint < uint64(len(states)) {
+			m.State = states[f.Uint]
+		}
+	default:
+		if f.Number >= fieldNotReady && f.Number <= fieldSettling {
+			*r.booleans()[f.Number-fieldNotReady] = f.Uint != 0
+		}
+	}
+}
+
+func packShare(v float32) uint64 { return uint64(math.Round(shareUnits * float64(min(max(v, 0), 1)))) }
+
+// packAddress returns nil unless s is an IP address and a port.
+func packAddress(s string) []byte {
+	a, err := netip.ParseAddrPort(s)
+	if err != nil {
+		return nil
+	}
+	return binary.LittleEndian.AppendUint16(a.Addr().Unmap().AsSlice(), a.Port())
+}
+
+// unpackAddress returns "" for invalid input.
+func unpackAddress(b []byte) string {
+	ip, ok := netip.AddrFromSlice(b[:max(len(b)-2, 0)])
+	if !ok {
+		return ""
+	}
+	return netip.AddrPortFrom(ip.Unmap(), binary.LittleEndian.Uint16(b[len(b)-2:])).String()
+}
+
+func packCoordinate(c rotunda.Coordinate) (b []byte) {
+	for _, v := range append(c.Vec[:], c.Error, c.Adjustment, c.Height) {
+		b = binary.BigEndian.AppendUint16(b, uint16(int16(min(max(math.Round(v/coordinateUnit), math.MinInt16), math.MaxInt16))))
+	}
+	return b
+}
+
+func unpackCoordinate(b []byte) rotunda.Coordinate {
+	var v [11]float64
+	for i := range min(len(v), len(b)/2) {
+		v[i] = float64(int16(binary.BigEndian.Uint16(b[2*i:]))) * coordinateUnit
+	}
+	return rotunda.Coordinate{Vec: [8]float64(v[:8]), Error: v[8], Adjustment: v[9], Height: v[10]}
+}
+
+// printable reports whether s has at most limit characters, all of them visible ASCII, which is safe in logs and tables.
+func printable(s string, limit int) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] > '~' {
 			return false
 		}
 	}
-	return true
-}
-
-// sealPing encodes and signs the answer to a ping.
-func sealPing(id rotunda.NodeID, at time.Time, c rotunda.Coordinate, key crypto.Signer) ([]byte, error) {
-	b := binary.BigEndian.AppendUint64(make([]byte, 0, pingLen), uint64(at.UnixMilli()))
-	return sign(appendCoordinate(b, c), pingContext, id, key)
-}
-
-// parsePing checks the answer to a ping of node id and returns its time, ms since 1970, and coordinate.
-func parsePing(b []byte, id rotunda.NodeID, key crypto.PublicKey) (at int64, c rotunda.Coordinate, err error) {
-	if len(b) != pingLen {
-		return 0, c, errMalformed
-	}
-	if !proven(b, pingContext, id, key) {
-		return 0, c, errForged
-	}
-	c, ok := parseCoordinate(b[8:])
-	if !ok {
-		return 0, c, errMalformed
-	}
-	return int64(binary.BigEndian.Uint64(b)), c, nil
-}
-
-func appendCoordinate(b []byte, c rotunda.Coordinate) []byte {
-	for _, v := range append(c.Vec[:len(c.Vec):len(c.Vec)], c.Error, c.Adjustment, c.Height) {
-		b = binary.BigEndian.AppendUint32(b, math.Float32bits(float32(v)))
-	}
-	return b
-}
-
-// parseCoordinate refuses what is no place: infinities and numbers that are none would spread to all who measure
-// against them.
-func parseCoordinate(b []byte) (c rotunda.Coordinate, ok bool) {
-	var v [11]float64
-	for i := range v {
-		v[i] = float64(math.Float32frombits(binary.BigEndian.Uint32(b[4*i:])))
-		if math.IsNaN(v[i]) || math.IsInf(v[i], 0) {
-			return c, false
-		}
-	}
-	copy(c.Vec[:], v[:8])
-	c.Error, c.Adjustment, c.Height = v[8], v[9], v[10]
-	return c, true
-}
-
-// sign appends the signature over context, id and b.
-func sign(b []byte, context string, id rotunda.NodeID, key crypto.Signer) ([]byte, error) {
-	m := signedBytes(b, context, id)
-	switch key.Public().(type) {
-	case ed25519.PublicKey:
-		sig, err := key.Sign(rand.Reader, m, crypto.Hash(0))
-		return append(b, sig...), err
-	case *ecdsa.PublicKey:
-		h := sha256.Sum256(m)
-		der, err := key.Sign(rand.Reader, h[:], crypto.SHA256)
-		if err != nil {
-			return nil, err
-		}
-		var rs struct{ R, S *big.Int } // ASN.1 is up to 72 octets: the two numbers alone are 64
-		if _, err := asn1.Unmarshal(der, &rs); err != nil {
-			return nil, err
-		}
-		var raw [signatureLen]byte
-		rs.R.FillBytes(raw[:32])
-		rs.S.FillBytes(raw[32:])
-		return append(b, raw[:]...), nil
-	}
-	return nil, fmt.Errorf("a %T cannot sign records: want Ed25519 or ECDSA P-256", key.Public())
-}
-
-// proven reports whether b ends with a signature of key over context, id and what is before it.
-func proven(b []byte, context string, id rotunda.NodeID, key crypto.PublicKey) bool {
-	if len(b) < signatureLen {
-		return false
-	}
-	body, sig := b[:len(b)-signatureLen], b[len(b)-signatureLen:]
-	m := signedBytes(body, context, id)
-	switch k := key.(type) {
-	case ed25519.PublicKey:
-		return ed25519.Verify(k, m, sig)
-	case *ecdsa.PublicKey:
-		h := sha256.Sum256(m)
-		return k.Curve == elliptic.P256() && ecdsa.Verify(k, h[:], new(big.Int).SetBytes(sig[:32]), new(big.Int).SetBytes(sig[32:]))
-	}
-	return false
-}
-
-func signedBytes(b []byte, context string, id rotunda.NodeID) []byte {
-	m := make([]byte, 0, len(context)+1+len(id)+len(b))
-	m = append(m, context...)
-	m = append(append(m, byte(len(id))), id...)
-	return append(m, b...)
+	return len(s) <= limit
 }

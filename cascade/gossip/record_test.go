@@ -4,18 +4,22 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/ed25519"
+	"encoding/hex"
 	"errors"
+	"math"
 	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/hashicorp/memberlist"
 	"pgregory.net/rapid"
 
 	"rotunda"
 	"rotunda/cascade/nodecert/certtest"
+	"rotunda/internal/fields"
 )
 
 func long(n int) string { return strings.Repeat("x", n) }
@@ -28,13 +32,54 @@ func longest() rotunda.Member {
 			HTTP: "https://" + long(httpMax-8), Cascade: long(cascadeMax-5) + ":7443",
 			Gossip: "[2001:db8:ffff:ffff:ffff:ffff:ffff:ffff]:65535",
 		},
-		Load: rotunda.Load{Listeners: 1<<32 - 1, Speakers: 1<<32 - 1, CPU: 1, Utilization: 1},
+		Load:   rotunda.Load{Listeners: 1<<32 - 1, Speakers: 1<<32 - 1, CPU: 1, Utilization: 1},
+		Health: rotunda.Health{NotReady: true, Isolated: true, NoLog: true, Silent: math.MaxUint32}, Ephemeral: true, Control: true, Capability: 1000,
+		Info: rotunda.NodeInfo{
+			Known: true, StoresLog: true, EmptyLog: true, Recognizer: 3, Rooms: math.MaxUint32, Log: math.MaxUint64, Metrics: "[2001:db8::1]:9090",
+		},
 	}
 	for i := range m.Coordinate.Vec {
 		m.Coordinate.Vec[i] = -1.5
 	}
 	m.Coordinate.Error, m.Coordinate.Adjustment, m.Coordinate.Height = 1.5, -0.25, 0.5
 	return m
+}
+
+// diff compares two members, apart from the region, which comes from the certificate, and from rounding.
+func diff(a, b rotunda.Member) string {
+	return cmp.Diff(a, b, cmpopts.IgnoreFields(a, "Region"), cmpopts.EquateApprox(0, 1e-4))
+}
+
+// These bytes are the two formats.
+func TestGoldenRecords(t *testing.T) {
+	m := rotunda.Member{
+		ID: "a", Region: "eu", State: rotunda.Draining, Version: "v1", Capability: rotunda.CapabilityMin, Control: true,
+		Addresses: rotunda.Addresses{HTTP: "http://a", Cascade: "a:1", Gossip: "10.0.0.1:7946"}, Health: rotunda.Health{NoLog: true, Silent: 2},
+		Load: rotunda.Load{Listeners: 300, Speakers: 1, CPU: .2, Utilization: .6}, Coordinate: rotunda.Coordinate{Vec: [8]float64{.125, -.25}, Error: 1.5},
+	}
+	_, key, _ := ed25519.GenerateKey(nil)
+	for _, c := range []struct {
+		info   rotunda.NodeInfo
+		golden string
+	}{
+		{rotunda.NodeInfo{}, "010100000000000003e800000000000000000000ffff0a0000011f0a02657508687474703a2f2f6103613a310276310000012c000000019999" +
+			"3e0000a7be8000520000004800000001000000f40000000000000000000000023fc000a70000004300000033"},
+		{rotunda.NodeInfo{Known: true, StoresLog: true, Recognizer: 3, Rooms: 4, Log: 5, Metrics: "0.0.0.0:9090"}, "0208e80712060a0000010a1f1a08687474703a2f2f612203613a312a027631300e" +
+			"3a1609c4ec7800000000000000000000000075300000000040ac02480150f02e58d00f6206000000008223680570047803800102880101a00101b00101b80101"},
+	} {
+		m.Info = c.info
+		b, err := record{member: m, signed: 1000}.seal(key)
+		body := b[:len(b)-signatureLen]
+		if got := hex.EncodeToString(body); err != nil || got != c.golden {
+			t.Errorf("got %s, %v; want %s", got, err, c.golden)
+		}
+		if c.info.Known { // a later release adds fields
+			b = append(fields.AppendBytes(fields.AppendUint(bytes.Clone(body), 90, 1), 91, "later"), make([]byte, signatureLen)...)
+		}
+		if r, err := parseRecord(b, "a"); err != nil || diff(m, r.member) != "" || r.signed != 1000 {
+			t.Errorf("parsed with %v: %s", err, diff(m, r.member))
+		}
+	}
 }
 
 func TestLongestRecordFits(t *testing.T) {
@@ -47,19 +92,19 @@ func TestLongestRecordFits(t *testing.T) {
 		"Ed25519": ca.Node("eu", "x").PrivateKey, "P-256": ca.NodeP256("eu", "x").PrivateKey,
 	} {
 		key := cert.(crypto.Signer)
-		b, err := record{member: m, signed: 1 << 50}.seal(key)
+		b, err := record{member: m, signed: 1 << 50, settling: true}.seal(key)
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("%s: the longest record has %d octets", name, len(b))
-		if len(b) != recordMax || len(b) > memberlist.MetaMaxSize {
-			t.Errorf("%s: %d octets, want recordMax %d, at most memberlist's %d", name, len(b), recordMax, memberlist.MetaMaxSize)
+		if len(b) > memberlist.MetaMaxSize {
+			t.Errorf("%s: %d octets, want at most memberlist's %d", name, len(b), memberlist.MetaMaxSize)
 		}
 		r, err := parseRecord(b, m.ID)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(m, r.member); d != "" || r.signed != 1<<50 {
+		if d := diff(m, r.member); d != "" || r.signed != 1<<50 {
 			t.Errorf("%s: %s", name, d)
 		}
 		if !proven(b, recordContext, m.ID, key.Public()) {
@@ -159,6 +204,14 @@ func TestRecordRoundTrip(t *testing.T) {
 				Gossip: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, 2, 3}), rapid.Uint16().Draw(t, "port")).String(),
 			},
 		}
+		m.Info.Known = rapid.Bool().Draw(t, "extensible")
+		m.Capability, m.Health.Silent = rotunda.CapabilityMin, rapid.Uint32Max(1<<24-1).Draw(t, "silent")
+		for _, flag := range []*bool{&m.Health.NotReady, &m.Health.Isolated, &m.Health.NoLog, &m.Ephemeral, &m.Control} {
+			*flag = rapid.Bool().Draw(t, "flag")
+		}
+		for i := range m.Coordinate.Vec {
+			m.Coordinate.Vec[i] = rapid.Float64Range(-1, 1).Draw(t, "dimension")
+		}
 		if err := checkRecord(m); err != nil {
 			t.Fatal(err)
 		}
@@ -170,19 +223,19 @@ func TestRecordRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(m, r.member); d != "" {
+		if d := diff(m, r.member); d != "" {
 			t.Fatal(d)
 		}
 	})
 }
 
-// Whatever parses is within bounds and, signed again, is the same but for the signature.
+// Whatever parses is within bounds, and survives a round trip.
 func FuzzRecord(f *testing.F) {
 	_, key, _ := ed25519.GenerateKey(nil)
 	m := longest()
 	b, _ := record{member: m, signed: 7}.seal(key)
 	f.Add(b)
-	m.Addresses = rotunda.Addresses{Gossip: "10.0.0.1:7946"}
+	m.Addresses, m.Info = rotunda.Addresses{Gossip: "10.0.0.1:7946"}, rotunda.NodeInfo{}
 	b, _ = record{member: m}.seal(key)
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -193,6 +246,7 @@ func FuzzRecord(f *testing.F) {
 			}
 			return
 		}
+		r.member.Region = "eu"
 		if err := checkRecord(r.member); err != nil {
 			t.Fatalf("parsed, but %v", err)
 		}
@@ -200,8 +254,8 @@ func FuzzRecord(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if n := len(b) - signatureLen; !bytes.Equal(b[:n], again[:n]) {
-			t.Fatalf("parsed\n %x, encodes back to\n %x", b[:n], again[:n])
+		if back, err := parseRecord(again, "eu-1"); err != nil || r.member.Info.Known && diff(r.member, back.member) != "" {
+			t.Fatalf("parsed %+v, and after a round trip %+v, %v", r, back, err)
 		}
 	})
 }
@@ -209,9 +263,12 @@ func FuzzRecord(f *testing.F) {
 func FuzzHello(f *testing.F) {
 	b, _ := encodeHello("eu-1", [][]byte{{1, 2, 3}, {4}})
 	f.Add(b)
+	f.Add(fields.AppendBytes([]byte{bundleFormat}, fieldHello, b))
+	f.Add(fields.AppendBytes([]byte{requestFormat}, fieldWanted, "eu-1"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		h, err := parseHello(b)
-		if err != nil {
+		m, err := parseMessage(b)
+		h := m.hello
+		if err != nil || b[0] != helloFormat {
 			return
 		}
 		again, err := encodeHello(h.from, h.chain)

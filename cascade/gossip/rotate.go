@@ -113,16 +113,13 @@ func (g *Gossip) SetKeys(keys [][]byte) error {
 // introduce gives everybody this node's new certificates, where there are such; its record is signed anew then.
 func (g *Gossip) introduce(ml *memberlist.Memberlist) {
 	g.mu.Lock()
-	var to []rotunda.NodeID
-	if g.renewed {
-		for id := range g.entries {
-			to = append(to, id)
-		}
-		g.sealAt, g.stateAt = time.Time{}, time.Now() // repeat the record soon: a node rejects it until it has the certificate
+	defer g.mu.Unlock()
+	if !g.renewed {
+		return
 	}
 	g.renewed = false
-	g.mu.Unlock()
-	for _, id := range to {
-		g.send(ml, id, false) // who is not reached asks, when it does not believe the next record
+	g.schedule.at, g.schedule.stateAt = time.Time{}, time.Now() // repeat the record soon: a node rejects it until it has the certificate
+	for _, e := range g.entries {
+		e.owed = !e.gone && !g.sendHello(ml, e, false)
 	}
 }

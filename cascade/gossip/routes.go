@@ -99,6 +99,9 @@ func (rs *routes) refresh(ctx context.Context, member netip.AddrPort) {
 func (rs *routes) received(from netip.AddrPort) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
+	if r := rs.members[from]; r != nil && (r.addrs == nil || r.confirmed && r.addrs[0] == from) {
+		return // the usual case needs no search
+	}
 	for _, r := range rs.members {
 		if i := slices.Index(r.addrs, from); i > 0 || i == 0 && !r.confirmed {
 			r.addrs, r.confirmed = network.Prefer(r.addrs, from), true

@@ -42,6 +42,8 @@ var (
 	Playback = Protocol{Version: 9}
 	// Settings reports a node's use of the mesh's settings, and makes it fetch them or restart.
 	Settings = Protocol{Version: 11}
+	// LogSection returns the `log` section of a node's configuration, when the mesh has more than one control log.
+	LogSection = Protocol{Version: 12}
 )
 
 // Callers says which nodes may use a protocol. A request names its room in the field "room".
@@ -62,6 +64,7 @@ const (
 var callers = map[Protocol]Callers{
 	RoomState: CoresAndServingEdges, Forward: CoresInRegions, Recordings: CoresInRegions, Captions: CoresInRegions,
 	WebCertificate: Cores, WebAsset: Cores, Report: Cores, RoomEntries: CoresInRegions, Playback: Cores, Settings: Cores,
+	LogSection: Cores,
 }
 
 // Protocols returns every protocol that a node serves, in any order.

@@ -43,6 +43,7 @@ func TestServeChecksTheCaller(t *testing.T) {
 		Report:         "yyy yyy --- ---",
 		Playback:       "yyy yyy --- ---",
 		Settings:       "yyy yyy --- ---",
+		LogSection:     "yyy yyy --- ---",
 		{Version: 99}:  "--- --- --- ---",
 	}
 	yes, no := func(rotunda.RoomID) bool { return true }, func(rotunda.RoomID) bool { return false }

@@ -2,19 +2,45 @@ package membership
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"math/rand/v2"
-	"net/netip"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/nodecert"
+	"rotunda/internal/compat060"
+	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
 	"rotunda/node/config"
 	"rotunda/node/internal/floods"
+)
+
+const (
+	// logCheckEvery is how often a node checks whether it has a change to announce or a split to report. Until its log
+	// is open, a core node checks every logCheckStarting instead.
+	logCheckEvery, logCheckStarting = time.Second, 100 * time.Millisecond
+	// splitChecks is how many consecutive checks must find a different log before a node reports a split. This avoids
+	// false reports while a log is being replaced, because nodes learn of the new log at slightly different times, and
+	// its room counts arrive later still.
+	splitChecks = 3
+	// sectionMax limits the length of another node's `log` section.
+	sectionMax = 4096
+)
+
+// RecognizerScope says which rooms a node's speech recognizer accepts.
+type RecognizerScope uint8
+
+// The scopes of a recognizer. The values are on the wire.
+const (
+	RecognizeNone         RecognizerScope = 1
+	RecognizeUnrestricted RecognizerScope = 2 // rooms that are not restricted to regions
+	RecognizeAll          RecognizerScope = 3
 )
 
 // PeersConfig configures Peers. Every field is required.
@@ -25,11 +51,9 @@ type PeersConfig struct {
 	Members *Members
 	Floods  floods.Floods
 	// Log returns the state of this node's control log.
-	Log func() LogState
-	// MetricsAddress is the bound address of the listener that Prometheus should scrape.
-	MetricsAddress netip.AddrPort
-	Metrics        *metrics.Set
-	Logger         *slog.Logger
+	Log     func() LogState
+	Metrics *metrics.Set
+	Logger  *slog.Logger
 }
 
 // LogState describes a node's own control log.
@@ -40,32 +64,40 @@ type LogState struct {
 	Rooms  func() int // counts the rooms; set if ID is
 }
 
-// Peers exchanges announcements with the other nodes.
+// Peers publishes this node's rotunda.NodeInfo, and evaluates that of the other nodes.
 type Peers struct {
 	cfg        PeersConfig
 	began      time.Time
-	announced  logAnnouncements
-	split      atomic.Pointer[LogSplit]        // set once splitChecks checks have agreed
-	recognizer atomic.Pointer[RecognizerScope] // this node's
+	section    string // this node's `log` section
+	old        compat060.Announcements
+	split      atomic.Pointer[LogSplit]         // set once splitChecks checks have agreed
+	members    atomic.Pointer[[]rotunda.Member] // at the last check
+	recognizer atomic.Uint32                    // this node's RecognizerScope
+
+	mu      sync.Mutex                // guards scrapes
+	scrapes map[rotunda.NodeID]string // each node's Info.Metrics, which outlasts gossip's memory of a missing node
 }
 
 // NewPeers returns a Peers that knows no other node. Call Run to start it.
 func NewPeers(cfg PeersConfig) *Peers {
-	p := &Peers{cfg: cfg, began: time.Now()}
+	p := &Peers{cfg: cfg, began: time.Now(), section: cfg.Config.LogSection(), scrapes: map[rotunda.NodeID]string{}}
 	p.split.Store(new(LogSplit))
+	p.members.Store(new([]rotunda.Member))
 	p.SetRecognizer(RecognizeNone)
 	return p
 }
 
 // SetRecognizer sets the scope that this node announces. Call it before PeersConfig.Log returns an ID.
-func (p *Peers) SetRecognizer(scope RecognizerScope) { p.recognizer.Store(&scope) }
+func (p *Peers) SetRecognizer(scope RecognizerScope) { p.recognizer.Store(uint32(scope)) }
 
-// Recognizer returns the scope of a node's recognizer. If the node has announced nothing, it returns this node's.
+// Recognizer returns the scope of a node's recognizer. If the node has announced none, it returns this node's.
 func (p *Peers) Recognizer(node rotunda.NodeID) RecognizerScope {
-	if scope, ok := p.announced.recognizer(node); ok && node != p.cfg.Self.ID {
-		return scope
+	for _, m := range *p.members.Load() {
+		if m.ID == node && node != p.cfg.Self.ID && m.State.Up() && m.Info.Recognizer != 0 {
+			return RecognizerScope(m.Info.Recognizer)
+		}
 	}
-	return *p.recognizer.Load()
+	return RecognizerScope(p.recognizer.Load())
 }
 
 // Split returns which nodes have used a different control log for several seconds.
@@ -73,36 +105,46 @@ func (p *Peers) Split() LogSplit { return *p.split.Load() }
 
 // BootstrapBlocker returns why this node may not bootstrap a control log yet, or "" if it may.
 func (p *Peers) BootstrapBlocker() string {
-	return p.announced.bootstrapBlocker(p.cfg.Self.ID, p.cfg.Config.Log.Control, time.Now())
+	return bootstrapBlocker(p.cfg.Self.ID, p.cfg.Config.Log.Control, p.withInfo(p.cfg.Mesh.Members()))
 }
 
-// Run announces this node and reports nodes with a different log, until ctx ends.
+// ServeSection serves peercall.LogSection.
+func (p *Peers) ServeSection(context.Context, []byte) []byte { return []byte(p.section) }
+
+// withInfo completes the other members' Info in place. An edge has no say about the control log or the recognizer.
+func (p *Peers) withInfo(members []rotunda.Member) []rotunda.Member {
+	for i := range members {
+		m := &members[i]
+		if m.ID == p.cfg.Self.ID {
+			continue
+		}
+		if !m.Info.Known {
+			m.Info = p.infoFromOld(m.ID)
+		}
+		if m.Edge {
+			m.Info = rotunda.NodeInfo{Known: m.Info.Known, Metrics: m.Info.Metrics, Recognizer: uint8(RecognizeNone)}
+		}
+	}
+	return members
+}
+
+// Run publishes this node's state and reports nodes with a different log, until ctx ends.
 func (p *Peers) Run(ctx context.Context) error {
-	floods.Receive(p.cfg.Floods, floods.Announcement, func(by nodecert.Peer, a logAnnouncement) {
-		if by.Edge { // an edge has no say about the control log or the recognizer
-			a = logAnnouncement{At: a.At, Started: a.Started, Capability: a.Capability, Metrics: a.Metrics, Recognizer: RecognizeNone}
+	floods.Receive(p.cfg.Floods, floods.Announcement, func(by nodecert.Peer, a compat060.Announcement) { p.old.Record(by.ID, a, time.Now()) })
+	var info rotunda.NodeInfo
+	for splits := 0; ; { // consecutive checks that found another log
+		log := p.cfg.Log()
+		info = p.own(log, info.Rooms, splits == 1)
+		if !p.cfg.Self.Edge {
+			p.cfg.Mesh.SetInfo(info)
 		}
-		p.announced.record(by.ID, a)
-	})
-	previous, due := logAnnouncement{Started: time.Now().UnixMilli()}, time.Time{}
-	splits := 0 // consecutive checks that found another log
-	for {
-		members, log, now := p.cfg.Mesh.Members(), p.cfg.Log(), time.Now()
-		p.announced.updateMembers(members, now)
-		p.announced.scrape.prune(p.cfg.Members.List(), now)
-		if soon := now.Add(rand.N(time.Duration(len(members)+1) * announcePerNode)); p.announced.newcomers() && soon.Before(due) {
-			due = soon
-		}
-		if a := p.own(log, previous, !now.Before(due), now); a != previous {
-			p.announce(a)
-			previous, due = a, now.Add(announceEvery)
-			if a.Log == "" {
-				due = now.Add(announceStarting)
-			}
-		}
-		splits = p.checkSplit(members, splits)
+		members := p.withInfo(p.cfg.Mesh.Members())
+		p.members.Store(&members)
+		p.rememberScrapes(members, p.cfg.Members.List)
+		p.announceToOld(log.ID, info, members)
+		splits = p.checkSplit(ctx, compareLogs(info.Log, members), splits)
 		interval := logCheckEvery
-		if log.ID == "" {
+		if log.ID == "" && !p.cfg.Self.Edge {
 			interval = logCheckStarting
 		}
 		if !wait.Sleep(ctx, interval) {
@@ -111,58 +153,62 @@ func (p *Peers) Run(ctx context.Context) error {
 	}
 }
 
-// checkSplit compares the nodes' logs. It takes and returns the number of consecutive checks that have found another log.
-func (p *Peers) checkSplit(members []rotunda.Member, splits int) int {
-	s := p.announced.split(p.cfg.Self.ID, members)
-	p.cfg.Metrics.LogOthers.Set(float64(len(s.Others)))
-	switch {
-	case len(s.Others) > 0:
-		if splits++; splits == splitChecks {
-			p.cfg.Logger.Error("the mesh has more than one control log: " + s.String())
-		}
-	case splits >= splitChecks:
-		p.cfg.Logger.Info("the mesh has one control log again")
-		fallthrough
-	default:
-		splits = 0
+// own describes this node. rooms is the previous count. The exact number matters only in a split, and each change
+// costs an announcement, so the rooms are counted again only if there were none or recount is set.
+func (p *Peers) own(log LogState, rooms uint32, recount bool) rotunda.NodeInfo {
+	info := rotunda.NodeInfo{StoresLog: log.Stored, Log: hashLogID(log.ID), Metrics: p.cfg.Self.Info.Metrics}
+	if log.ID == "" {
+		// A standalone node is about to create its own log, so a peer must not conclude that it may create another.
+		info.EmptyLog = log.Stored && log.Empty && len(p.cfg.Config.Log.Control) > 1
+		return info
 	}
-	if splits < splitChecks {
-		s = LogSplit{}
+	if info.Rooms, info.Recognizer = rooms, uint8(p.recognizer.Load()); rooms == 0 || recount {
+		info.Rooms = uint32(log.Rooms())
+	}
+	return info
+}
+
+// checkSplit reports a lasting split. It takes and returns the number of consecutive checks that have found another log.
+func (p *Peers) checkSplit(ctx context.Context, s LogSplit, splits int) int {
+	p.cfg.Metrics.LogOthers.Set(float64(len(s.Others)))
+	if len(s.Others) == 0 {
+		if splits >= splitChecks {
+			p.cfg.Logger.Info("the mesh has one control log again")
+		}
+		p.split.Store(&s)
+		return 0
+	}
+	if splits++; splits < splitChecks {
+		return splits
+	}
+	if before := p.Split(); slices.Equal(before.Keepers, s.Keepers) {
+		s.Section = before.Section
+	}
+	if s.Section == "" {
+		s.Section = p.fetchSection(ctx, s.Keepers)
+	}
+	if splits == splitChecks {
+		p.cfg.Logger.Error("the mesh has more than one control log: " + s.String())
 	}
 	p.split.Store(&s)
 	return splits
 }
 
-// own returns this node's announcement. It returns previous if nothing has changed and no repeat is due.
-func (p *Peers) own(log LogState, previous logAnnouncement, due bool, now time.Time) logAnnouncement {
-	a := logAnnouncement{
-		Capability: rotunda.CapabilityCurrent, IsControl: log.Stored, At: now.UnixMilli(), Started: previous.Started,
-		Metrics: p.cfg.MetricsAddress.String(), Recognizer: *p.recognizer.Load(),
+// fetchSection returns the `log` section of one of the nodes, or "". It is too long for a gossip record.
+func (p *Peers) fetchSection(ctx context.Context, nodes []rotunda.NodeID) string {
+	if slices.Contains(nodes, p.cfg.Self.ID) {
+		return p.section
 	}
-	switch {
-	case log.ID != "":
-		a.Log, a.Section = log.ID, p.cfg.Config.LogSection()
-	case log.Stored:
-		// A standalone node is about to create its own log. A peer that connects later still receives this announcement,
-		// and must not conclude that it may create another.
-		a.Empty = log.Empty && len(p.cfg.Config.Log.Control) > 1
-	default:
-		return previous
+	node := nodes[rand.N(len(nodes))]
+	if section := p.old.Of(node).Section; section != "" {
+		return section
 	}
-	// Count the rooms only if the announcement may be sent: when a repeat is due, or the log had no rooms before.
-	if a.Log != "" && (due || previous.Rooms == 0) {
-		a.Rooms = log.Rooms()
+	ctx, cancel := context.WithTimeout(ctx, 2*logCheckEvery)
+	defer cancel()
+	request, _ := json.Marshal(peercall.LogSection) // two integers
+	section, err := p.cfg.Mesh.Fetch(ctx, node, request)
+	if err != nil || len(section) > sectionMax {
+		return ""
 	}
-	if due || a.Log != previous.Log || a.Empty != previous.Empty || a.Rooms > 0 && previous.Rooms == 0 {
-		return a
-	}
-	return previous
-}
-
-// announce floods an announcement. Nodes that miss it receive the next repeat.
-func (p *Peers) announce(a logAnnouncement) {
-	p.announced.record(p.cfg.Self.ID, a)
-	if err := p.cfg.Floods.Send(floods.Announcement, a); err != nil {
-		p.cfg.Logger.Warn("cannot announce this node's control log to the other nodes", "error", err)
-	}
+	return string(section)
 }

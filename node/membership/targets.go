@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"rotunda"
@@ -16,59 +15,25 @@ import (
 )
 
 // GET /v1/targets lists the mesh's nodes for Prometheus's HTTP service discovery. Each node includes the address of its
-// metrics listener in its announcement, so discovery adds no messages.
+// metrics listener in its gossip record, so discovery adds no messages.
 
-// scrapeAddresses holds the announced address of each node's metrics listener. It keeps the address of a missing node.
-type scrapeAddresses struct {
-	mu        sync.Mutex // guards announced
-	announced map[rotunda.NodeID]scrapeAddress
-}
+// joiningMax is how long after its start a node may refuse to list targets because it does not know them all.
+const joiningMax = 10 * time.Second
 
-type scrapeAddress struct {
-	bound    netip.AddrPort // as the node bound it; the host may be unspecified or loopback
-	sent     int64          // the announcement's At
-	received time.Time
-}
-
-// strangerTimeout limits the time to keep the address of a node that gossip does not list. An announcement may
-// arrive before gossip reports its sender.
-const strangerTimeout = time.Minute
-
-// record stores the address in an announcement, unless a newer one is known. Older releases announce no address.
-func (s *scrapeAddresses) record(node rotunda.NodeID, w logAnnouncement, now time.Time) {
-	bound, err := netip.ParseAddrPort(w.Metrics)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err != nil || w.At < s.announced[node].sent {
-		return
-	}
-	if s.announced == nil {
-		s.announced = map[rotunda.NodeID]scrapeAddress{}
-	}
-	s.announced[node] = scrapeAddress{bound, w.At, now}
-}
-
-// prune forgets the addresses of nodes that are no longer members.
-func (s *scrapeAddresses) prune(members []rotunda.Member, now time.Time) {
-	listed := make(map[rotunda.NodeID]bool, len(members))
+// rememberScrapes stores the members' metrics addresses, and forgets those of the nodes that are not even listed as missing.
+func (p *Peers) rememberScrapes(members []rotunda.Member, list func() []rotunda.Member) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for _, m := range members {
-		listed[m.ID] = true
+		p.scrapes[m.ID] = cmp.Or(m.Info.Metrics, p.scrapes[m.ID])
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.announced, func(id rotunda.NodeID, a scrapeAddress) bool {
-		return !listed[id] && now.Sub(a.received) > strangerTimeout
-	})
-}
-
-func (s *scrapeAddresses) snapshot() map[rotunda.NodeID]netip.AddrPort {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := make(map[rotunda.NodeID]netip.AddrPort, len(s.announced))
-	for id, a := range s.announced {
-		all[id] = a.bound
+	if len(p.scrapes) > len(members) {
+		listed := map[rotunda.NodeID]bool{}
+		for _, m := range list() {
+			listed[m.ID] = true
+		}
+		maps.DeleteFunc(p.scrapes, func(id rotunda.NodeID, _ string) bool { return !listed[id] })
 	}
-	return all
 }
 
 // targetGroup is an entry of the response, in the format of Prometheus's http_sd_configs.
@@ -77,23 +42,24 @@ type targetGroup struct {
 	Labels  map[string]string `json:"labels"`
 }
 
-// scrapeTargets returns one group for each member that has not left, sorted by node. bound must include self. A member
+// scrapeTargets returns one group for each member that has not left, sorted by node. A member
 // that has not announced an address is assumed to use the same port as self.
 //
 // A loopback address is useful only to a scraper on the same machine, so it is listed only if local is set and the
 // member shares this node's host. Otherwise the member is listed under its own host, where the scrape fails visibly
 // instead of reaching some other process on the scraper's machine.
-func scrapeTargets(self rotunda.Member, members []rotunda.Member, bound map[rotunda.NodeID]netip.AddrPort, local bool) []targetGroup {
+func scrapeTargets(self rotunda.Member, members []rotunda.Member, local bool) []targetGroup {
 	groups := []targetGroup{}
 	for _, m := range members {
 		host, source := memberHost(m), "announced"
 		if m.State == rotunda.Left || host == "" {
 			continue
 		}
-		at, known := bound[m.ID]
+		at, err := netip.ParseAddrPort(m.Info.Metrics)
 		switch ip := at.Addr().Unmap(); {
-		case !known:
-			at, source = bound[self.ID], "assumed"
+		case err != nil:
+			at, _ = netip.ParseAddrPort(self.Info.Metrics)
+			source = "assumed"
 		case ip.IsLoopback() && !(local && (host == memberHost(self) || isLoopback(host))):
 			source = "loopback"
 		case !ip.IsUnspecified():
@@ -121,16 +87,20 @@ func isLoopback(host string) bool {
 
 // ServeTargets serves GET /v1/targets.
 func (p *Peers) ServeTargets(w http.ResponseWriter, r *http.Request) {
-	members, bound := p.cfg.Members.List(), p.announced.scrape.snapshot()
-	bound[p.cfg.Self.ID] = p.cfg.MetricsAddress
+	members := p.withInfo(slices.Clone(p.cfg.Members.List()))
+	p.mu.Lock()
+	for i, m := range members {
+		members[i].Info.Metrics = cmp.Or(m.Info.Metrics, p.scrapes[m.ID])
+	}
+	p.mu.Unlock()
 	// Prometheus keeps its previous list after an error, which is better than the partial list of a node that is joining.
 	joining := len(members) == 1 && len(p.cfg.Config.Gossip.Seeds) > 0 || slices.ContainsFunc(members, func(m rotunda.Member) bool {
-		return m.State.Up() && !bound[m.ID].IsValid()
+		return m.State.Up() && m.Info.Metrics == ""
 	})
-	if joining && time.Since(p.began) < silenceTimeout {
+	if joining && time.Since(p.began) < joiningMax {
 		httpserver.JSON(w, http.StatusServiceUnavailable, map[string]string{"error": "the node is still joining the mesh"})
 		return
 	}
 	client, _, _ := net.SplitHostPort(r.RemoteAddr)
-	httpserver.JSON(w, http.StatusOK, scrapeTargets(p.cfg.Self, members, bound, isLoopback(client)))
+	httpserver.JSON(w, http.StatusOK, scrapeTargets(p.cfg.Self, members, isLoopback(client)))
 }

@@ -1,9 +1,7 @@
 package membership
 
 import (
-	"net/netip"
 	"testing"
-	"time"
 
 	"rotunda"
 )
@@ -25,16 +23,14 @@ func TestScrapeTargets(t *testing.T) {
 		{"one interface", "192.0.2.2:7000", "198.51.100.2:9200", rotunda.Alive, false, "198.51.100.2:9200 announced"},
 		{"missing", "192.0.2.2:7000", "[::]:9200", rotunda.Dead, false, "192.0.2.2:9200 announced"},
 		{"left", "192.0.2.2:7000", "[::]:9200", rotunda.Left, false, ""},
-		{"older release", "192.0.2.2:7000", "", rotunda.Alive, false, "192.0.2.2:9091 assumed"},
+		{"not announced", "192.0.2.2:7000", "", rotunda.Alive, false, "192.0.2.2:9091 assumed"},
 		{"loopback on another machine", "192.0.2.2:7000", "127.0.0.1:9090", rotunda.Alive, true, "192.0.2.2:9090 loopback"},
 		{"loopback, remote scraper", "192.0.2.1:7001", "127.0.0.1:9090", rotunda.Alive, false, "192.0.2.1:9090 loopback"},
 		{"loopback, local scraper", "192.0.2.1:7001", "127.0.0.1:9090", rotunda.Alive, true, "127.0.0.1:9090 announced"},
 	} {
-		var s scrapeAddresses
-		s.record("self", logAnnouncement{Metrics: "[::]:9091"}, time.Time{})
-		s.record("b", logAnnouncement{Metrics: c.announced}, time.Time{})
-		got := ""
-		for _, g := range scrapeTargets(self, []rotunda.Member{member("b", c.cascade, c.state)}, s.snapshot(), c.local) {
+		b, got := member("b", c.cascade, c.state), ""
+		self.Info.Metrics, b.Info.Metrics = "[::]:9091", c.announced
+		for _, g := range scrapeTargets(self, []rotunda.Member{b}, c.local) {
 			got = g.Targets[0] + " " + g.Labels["__meta_rotunda_address"]
 			if g.Labels["node"] != "b" || g.Labels["region"] != "eu" {
 				t.Errorf("%s: labels = %v", c.name, g.Labels)
@@ -47,17 +43,11 @@ func TestScrapeTargets(t *testing.T) {
 }
 
 func TestScrapeAddressesLastAsLongAsMembers(t *testing.T) {
-	var s scrapeAddresses
-	now := time.Unix(1000, 0)
-	s.record("missing", logAnnouncement{Metrics: "[::]:2", At: 2}, now)
-	s.record("missing", logAnnouncement{Metrics: "[::]:1", At: 1}, now)
-	s.record("stranger", logAnnouncement{Metrics: "[::]:3"}, now)
-	members := []rotunda.Member{{ID: "missing", State: rotunda.Dead}}
-	if s.prune(members, now.Add(time.Second)); len(s.snapshot()) != 2 {
-		t.Errorf("addresses = %v, want the one that arrived before gossip too", s.snapshot())
-	}
-	s.prune(members, now.Add(24*time.Hour))
-	if got := s.snapshot(); len(got) != 1 || got["missing"] != netip.MustParseAddrPort("[::]:2") {
-		t.Errorf("addresses after a day = %v, want the missing node's newest one", got)
+	p := NewPeers(PeersConfig{})
+	listed := []rotunda.Member{{ID: "missing"}}
+	list := func() []rotunda.Member { return listed }
+	p.rememberScrapes([]rotunda.Member{{ID: "missing", Info: rotunda.NodeInfo{Metrics: "[::]:2"}}, {ID: "left"}}, list)
+	if p.rememberScrapes(nil, list); len(p.scrapes) != 1 || p.scrapes["missing"] != "[::]:2" {
+		t.Errorf("addresses = %v, want only that of the missing node", p.scrapes)
 	}
 }

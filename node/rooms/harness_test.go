@@ -75,7 +75,7 @@ func startNodeOn(t *testing.T, host network.Network, newTimer func() *timer.Alar
 	must(t, err)
 	id := certificate(t)
 	mesh, err := cascade.New(cascade.Config{
-		Self: rotunda.Member{ID: id.ID, Region: id.Region}, Certificate: id.Certificate, Roots: id.Roots, Conn: links,
+		Self: rotunda.Member{ID: id.ID, Region: id.Region, Capability: rotunda.CapabilityCurrent}, Certificate: id.Certificate, Roots: id.Roots, Conn: links,
 		Gossip: gossip.Config{Listen: "127.0.0.1:0", Network: host}, Sum: MergeAggregates, Join: JoinAnswers, Metrics: set,
 	})
 	must(t, err)

@@ -21,7 +21,7 @@ const (
 	Drain           uint8 = 2 // an order to drain a node
 	Refusal         uint8 = 3 // a mesh-wide ban of a user, or a revocation of a token
 	ListenerCounts  uint8 = 4 // listener counts (package rooms)
-	Announcement    uint8 = 5 // a node's control log and capability
+	Announcement    uint8 = 5 // a node's control log and services, only while a node of release 0.6.0 is present
 	Missing         uint8 = 6 // missing and departed nodes
 	Audit           uint8 = 7 // an audit entry that is not in the control log yet
 	Entries         uint8 = 8 // committed log entries, for nodes whose access to the log has stalled

@@ -1,0 +1,291 @@
+package gossip
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"rotunda"
+	"rotunda/internal/fields"
+)
+
+// A node needs each member's certificate before it can verify the member's record. In a small mesh, it sends the member a hello
+// over TCP, and receives one in return. In a large mesh, that would take a connection for each pair of nodes. A node there sends
+// one request for all the certificates that it lacks, which any member can answer with a bundle.
+const (
+	// askEvery is the interval between hellos to one member. In a large mesh, the first one is delayed by as much.
+	askEvery = 5 * time.Second
+	// asksMax limits the hellos of one round in a large mesh.
+	asksMax = 8
+	// A certificate is requested every requestEvery for requestFor. requestGap is the minimum interval between any two requests.
+	requestEvery, requestFor, requestGap = time.Second, 20 * time.Second, 200 * time.Millisecond
+	// datagramMax is the longest request or bundle, including the label, that is sent over UDP.
+	datagramMax = 1100
+
+	// A request is the byte requestFormat and fields: the sender's ID, and each wanted ID. A bundle is the byte bundleFormat and
+	// a field for each hello.
+	requestFormat, bundleFormat        = 2, 3
+	fieldFrom, fieldWanted, fieldHello = 1, 2, 3
+)
+
+// message is a parsed hello, request or bundle.
+type message struct {
+	hello   hello
+	from    rotunda.NodeID // of a request
+	wanted  []rotunda.NodeID
+	relayed []hello
+}
+
+// parseMessage copies what it keeps.
+func parseMessage(b []byte) (m message, err error) {
+	if len(b) == 0 || b[0] != requestFormat && b[0] != bundleFormat {
+		m.hello, err = parseHello(b)
+		return m, err
+	}
+	for b = b[1:]; len(b) > 0; {
+		var f fields.Field
+		if f, b, err = fields.Next(b); err != nil || len(m.wanted)+len(m.relayed) > membersMax {
+			return message{}, errMalformed
+		}
+		switch f.Number {
+		case fieldFrom:
+			m.from = rotunda.NodeID(f.Bytes)
+		case fieldWanted:
+			m.wanted = append(m.wanted, rotunda.NodeID(f.Bytes))
+		case fieldHello:
+			h, err := parseHello(f.Bytes)
+			if err != nil {
+				return message{}, err
+			}
+			m.relayed = append(m.relayed, h)
+		}
+	}
+	return m, nil
+}
+
+// receive handles a message.
+func (g *Gossip) receive(ml *memberlist.Memberlist, m message) {
+	changed := false
+	for _, h := range m.relayed {
+		changed = g.acceptRelayed(h) || changed
+	}
+	if changed {
+		token(g.changed)
+	}
+	if len(m.wanted) > 0 {
+		g.answer(ml, m.from, m.wanted)
+	}
+	if h := m.hello; h.from != "" && g.accept(h) && h.answer {
+		g.mu.Lock()
+		if e := g.entries[h.from]; e != nil {
+			e.owed = !g.sendHello(ml, e, false) // its own record may still be on the way
+		}
+		g.mu.Unlock()
+	}
+}
+
+// accept verifies and stores the certificates that a node has sent, and then its record if that was waiting for them.
+func (g *Gossip) accept(h hello) bool {
+	g.mu.Lock()
+	e := g.entries[h.from]
+	known := e != nil && e.key != nil && sameChain(e.chain, h.chain)
+	if known {
+		e.recheck = false
+	}
+	g.mu.Unlock()
+	if known {
+		return true
+	}
+	id, key, err := g.verifyChain(h.chain)
+	if err != nil || id.ID != h.from || id.ID == g.self.ID {
+		g.dropped(dropForged)
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if e = g.entryOf(id.ID); e == nil {
+		return false
+	}
+	e.chain, e.key, e.region, e.edge, e.recheck = h.chain, key, id.Region, id.Edge, false
+	if !e.believed && e.raw != nil && e.believe(e.pending, e.raw) != nil {
+		e.raw = nil
+		g.dropped(dropForged)
+	}
+	token(g.changed)
+	return true
+}
+
+// acceptRelayed is like accept for certificates from a third node. They may be outdated, so they count only if they verify a waiting record.
+func (g *Gossip) acceptRelayed(h hello) bool {
+	g.mu.Lock()
+	e := g.entries[h.from]
+	waiting := e != nil && e.waiting()
+	g.mu.Unlock()
+	if !waiting {
+		return false
+	}
+	id, key, err := g.verifyChain(h.chain)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err != nil || id.ID != h.from || !e.waiting() {
+		return false
+	}
+	e.chain, e.key, e.region, e.edge = h.chain, key, id.Region, id.Edge
+	if e.believe(e.pending, e.raw) != nil {
+		e.key = nil
+	}
+	return e.believed
+}
+
+// answer sends a member those of the wanted certificates that this node has.
+func (g *Gossip) answer(ml *memberlist.Memberlist, to rotunda.NodeID, wanted []rotunda.NodeID) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	b := []byte{bundleFormat}
+	for _, id := range wanted {
+		if id == g.self.ID {
+			b = fields.AppendBytes(b, fieldHello, g.hello)
+		} else if e := g.entries[id]; e != nil && e.key != nil {
+			h, _ := encodeHello(id, e.chain) // the chain came in a hello
+			b = fields.AppendBytes(b, fieldHello, h)
+		}
+	}
+	if e := g.entries[to]; e != nil && len(b) > 1 {
+		g.send(ml, e, b)
+	}
+}
+
+// sendHello sends this node's certificates to a member. The caller holds g.mu.
+func (g *Gossip) sendHello(ml *memberlist.Memberlist, to *entry, answer bool) bool {
+	b := bytes.Clone(g.hello)
+	if answer {
+		b[1] = 1
+	}
+	return g.send(ml, to, b)
+}
+
+// send queues a message for a running member, and reports whether it did. The caller holds g.mu.
+func (g *Gossip) send(ml *memberlist.Memberlist, to *entry, b []byte) bool {
+	if !to.joined || to.gone {
+		return false
+	}
+	n := &memberlist.Node{Name: string(to.id), Addr: to.address.Addr().AsSlice(), Port: to.address.Port()}
+	send := ml.SendReliable
+	if b[0] != helloFormat && len(b)+len(g.cfg.Label) <= datagramMax {
+		send = ml.SendBestEffort
+	}
+	return g.later(func() {
+		if err := send(n, b); err != nil {
+			g.log.Debug("cannot exchange certificates", "with", n.Name, "err", err)
+		}
+	})
+}
+
+// ask sends the hellos that are due: to members whose certificates are missing or may have changed, and to those that asked too early.
+func (g *Gossip) ask(ml *memberlist.Memberlist, now time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	large, asks := g.large(), 0
+	for _, e := range g.entries {
+		if e.owed {
+			e.owed = !g.sendHello(ml, e, false)
+		}
+		if !e.waiting() && !e.recheck || now.Sub(e.asked) < askEvery {
+			continue
+		}
+		if large && (asks >= asksMax || !e.old && !e.recheck && now.Sub(e.waitingSince) < askEvery) {
+			continue
+		}
+		if g.sendHello(ml, e, true) {
+			e.asked = now
+			asks++
+		}
+	}
+	if large && now.Sub(g.requested) >= requestGap {
+		g.request(ml, now)
+	}
+}
+
+// request asks one member for the missing certificates. That is the partner of the latest state exchange, which is where many
+// records come from at once, or else one of the members in question. The caller holds g.mu.
+func (g *Gossip) request(ml *memberlist.Memberlist, now time.Time) {
+	b := fields.AppendBytes([]byte{requestFormat}, fieldFrom, g.self.ID)
+	var missing []*entry
+	for id, e := range g.entries {
+		if e.waiting() && e.joined && !e.gone && !e.old && now.Sub(e.waitingSince) < requestFor && now.Sub(e.requested) >= requestEvery {
+			b, missing, e.requested = fields.AppendBytes(b, fieldWanted, id), append(missing, e), now
+		}
+	}
+	if len(missing) == 0 {
+		return
+	}
+	to := g.entries[g.partner]
+	if to == nil || to.old || len(missing) == 1 {
+		to = missing[rand.N(len(missing))]
+	}
+	g.partner, g.requested = "", now
+	g.send(ml, to, b)
+}
+
+// hello carries a node's certificates. Octets: 1 format (1), 1 flags (bit 0: please answer with yours), node id (text),
+// 1 count (1 to chainMax), and for each certificate, leaf first, 2 of length and the DER.
+type hello struct {
+	from   rotunda.NodeID
+	answer bool
+	chain  [][]byte
+}
+
+const (
+	helloFormat = 1
+	chainMax    = 4
+	derMax      = 4096
+)
+
+func encodeHello(id rotunda.NodeID, chain [][]byte) ([]byte, error) {
+	if len(chain) == 0 || len(chain) > chainMax {
+		return nil, fmt.Errorf("node certificate has a chain of %d, want 1 to %d", len(chain), chainMax)
+	}
+	b := append([]byte{helloFormat, 0, byte(len(id))}, id...)
+	b = append(b, byte(len(chain)))
+	for _, der := range chain {
+		if len(der) > derMax {
+			return nil, fmt.Errorf("node certificate has %d bytes, more than %d", len(der), derMax)
+		}
+		b = binary.BigEndian.AppendUint16(b, uint16(len(der)))
+		b = append(b, der...)
+	}
+	return b, nil
+}
+
+// parseHello copies what it keeps: memberlist uses the buffer again.
+func parseHello(b []byte) (h hello, err error) {
+	if len(b) < 3 || b[0] != helloFormat || b[1] > 1 || len(b) < 3+int(b[2])+1 {
+		return h, errMalformed
+	}
+	h.answer = b[1] == 1
+	h.from = rotunda.NodeID(b[3 : 3+int(b[2])])
+	n := int(b[3+int(b[2])])
+	b = b[4+int(b[2]):]
+	if h.from.Valid() != nil || n < 1 || n > chainMax {
+		return h, errMalformed
+	}
+	for range n {
+		if len(b) < 2 {
+			return h, errMalformed
+		}
+		size := int(binary.BigEndian.Uint16(b))
+		if size > derMax || len(b) < 2+size {
+			return h, errMalformed
+		}
+		h.chain = append(h.chain, bytes.Clone(b[2:2+size]))
+		b = b[2+size:]
+	}
+	if len(b) != 0 {
+		return h, errMalformed
+	}
+	return h, nil
+}
