@@ -28,7 +28,7 @@ Each node serves Prometheus metrics at /metrics on its admin address, together w
 Released metrics keep their names and labels. Values use base units, such as seconds and bytes.
 
 No label identifies a room, a user or an address, and other nodes are named only while they have failed, so the number of series is bounded. A value outside a label's fixed set
-is counted as "other".
+is counted as "other". Some series [appear at first use](../operate/monitoring.md#number-of-series).
 
 | Metric | Type | Description | Label values |
 |---|---|---|---|
