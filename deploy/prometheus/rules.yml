@@ -271,6 +271,14 @@ groups:
         annotations:
           summary: "{{ or $labels.node $labels.instance }} in {{ $labels.region }} has no recent backup"
           runbook: docs/runbooks/RotundaBackupOld.md
+      # One ticket for each kind, because many problems affect all nodes at once.
+      - alert: RotundaProblem
+        expr: count by (kind) (max by (instance, kind) (max_over_time(rotunda_problems[1m])) > 0)
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} node(s) have a problem of the kind {{ $labels.kind }}; run rotunda members for the details"
+          runbook: docs/runbooks/RotundaProblem.md#{{ $labels.kind }}
       - alert: RotundaReloadFailed
         expr: (rotunda_config_reload_successful == 0) * on (instance) group_left (node, region) rotunda:place
         for: 5m

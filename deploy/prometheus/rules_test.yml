@@ -630,3 +630,26 @@ tests:
       - expr: count by (alertname) (ALERTS{severity="page", alertname!="RotundaNoMetrics"})
         eval_time: 7m
         exp_samples: [{labels: '{alertname="RotundaCoreDown"}', value: 1}]
+  # Two nodes refuse a setting, a link is down except in one scrape, and a clock is wrong for only five minutes.
+  - name: nodes list problems
+    interval: 30s
+    input_series:
+      - {series: 'rotunda_problems{instance="a",kind="settings"}', values: '0x1 2x30 0x10'}
+      - {series: 'rotunda_problems{instance="b",kind="settings"}', values: '0x1 1x30 0x10'}
+      - {series: 'rotunda_problems{instance="c",kind="settings"}', values: '0x43'}
+      - {series: 'rotunda_problems{instance="c",kind="link_down"}', values: '0x1 1x9 0 1x19 0x10'}
+      - {series: 'rotunda_problems{instance="c",kind="clock"}', values: '0x1 1x10 0x30'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: RotundaProblem}
+      - eval_time: 12m
+        alertname: RotundaProblem
+        exp_alerts:
+          - exp_labels: {severity: ticket, kind: settings}
+            exp_annotations:
+              summary: "2 node(s) have a problem of the kind settings; run rotunda members for the details"
+              runbook: docs/runbooks/RotundaProblem.md#settings
+          - exp_labels: {severity: ticket, kind: link_down}
+            exp_annotations:
+              summary: "1 node(s) have a problem of the kind link_down; run rotunda members for the details"
+              runbook: docs/runbooks/RotundaProblem.md#link_down
+      - {eval_time: 18m, alertname: RotundaProblem}

@@ -27,13 +27,13 @@ func TestStalledNodeCallsNoOtherSource(t *testing.T) {
 }
 
 func TestKindsAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/operate/monitoring.md")
+	page, err := os.ReadFile("../../docs/runbooks/RotundaProblem.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, kind := range Kinds {
-		if !strings.Contains(string(page), "`"+string(kind)+"`") {
-			t.Errorf("monitoring.md does not describe %s", kind)
+		if !strings.Contains(string(page), "\n## "+string(kind)+"\n") {
+			t.Errorf("RotundaProblem.md has no section for %s", kind)
 		}
 	}
 }

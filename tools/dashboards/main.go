@@ -16,6 +16,7 @@ import (
 type panel struct {
 	title, about, unit string
 	wide               bool // across the whole page
+	third              bool // a third of the page, instead of half
 	series             []series
 	row                string // if set, the panel begins a new row with this title
 }
@@ -82,6 +83,8 @@ func (d dashboard) json() ([]byte, error) {
 		w := width
 		if p.wide {
 			w = 2 * width
+		} else if p.third {
+			w = 2 * width / 3
 		}
 		if x+w > 2*width {
 			x, y = 0, y+height

@@ -25,6 +25,11 @@ func byNodeRegion(expr, labels string) string {
 	return fmt.Sprintf(`sum by (region%s) (%s * on (job, instance) group_left (region) rotunda_node_info{job=~"$job"})`, labels, expr)
 }
 
+// inRegion is like byNodeRegion, for the regions that the reader has chosen.
+func inRegion(expr, labels string) string {
+	return fmt.Sprintf(`sum by (region%s) (%s * on (job, instance) group_left (region) rotunda_node_info{job=~"$job"%s})`, labels, expr, region)
+}
+
 // perSecond is the rate of a counter on each node.
 func perSecond(name string) string { return fmt.Sprintf(`rate(%s{job=~"$job"}%s)`, name, rate) }
 
@@ -41,6 +46,8 @@ const (
 	node = `, instance=~"$instance"`
 	// region is of the nodes that a node sees, not its own: members and links say it.
 	region = `, region=~"$region"`
+
+	seeTrace = " rotunda trace ROOM shows the delay and loss of each hop."
 )
 
 var dashboards = []dashboard{
@@ -90,13 +97,32 @@ var dashboards = []dashboard{
 		},
 	},
 	{
-		file: "region.json", title: "Region", about: "The nodes in a region and the links to that region.", by: "region", from: "rotunda_members",
+		file: "region.json", title: "Region", about: "The listeners and nodes in a region, and the links to that region.", by: "region", from: "rotunda_members",
 		panels: []panel{
-			{title: "Nodes by state", about: "Number of the region's nodes in each state, as the maximum reported by any node.", unit: "short", series: []series{{`max by (region, state) (rotunda_members{job=~"$job"` + region + `}) > 0`, "{{region}} {{state}}"}}},
 			{
-				title: "Impaired links", about: "Links to the region that are full, lose audio in spite of repair, or drop their smallest rooms. Empty is good.",
-				unit: "short", series: []series{{`rotunda_cascade_link_impaired{job=~"$job", peer_region=~"$region"}`, "{{instance}} to {{peer}}: {{condition}}"}},
+				row: "Listeners: to find the hop at fault, run rotunda trace ROOM", third: true,
+				title: "Listeners", about: "Listeners in the region, and those who receive no audio or report bad audio because of the mesh." + seeTrace,
+				unit: "short", series: []series{
+					{inRegion(`rotunda_listeners{job=~"$job"}`, ""), "{{region}} listeners"},
+					{inRegion(`rotunda_listeners_silent{job=~"$job"}`, ""), "{{region}} without audio"},
+					{`sum by (region) (rotunda:listening:listeners_5m{verdict=~"cascade|node"` + region + `})`, "{{region}} with bad audio"},
+				},
 			},
+			{
+				third: true, title: "Problems", about: "Nodes in the region that report a problem of each kind. Empty is good. rotunda members prints the details." + seeTrace,
+				unit: "short", series: []series{{inRegion(`(rotunda_problems{job=~"$job"} > bool 0)`, ", kind") + " > 0", "{{region}} {{kind}}"}},
+			},
+			{
+				third: true, title: "Impaired links", unit: "short",
+				about: "Links to or from the region that are full, lose audio in spite of repair, or drop their smallest rooms. Empty is good." + seeTrace,
+				series: []series{{
+					`rotunda_cascade_link_impaired{job=~"$job", peer_region=~"$region"}` +
+						` or (rotunda_cascade_link_impaired{job=~"$job"} and on (job, instance) rotunda_node_info{job=~"$job"` + region + `})`,
+					"{{instance}} to {{peer}}: {{condition}}",
+				}},
+			},
+
+			{row: "Nodes and links", title: "Nodes by state", about: "Number of the region's nodes in each state, as the maximum reported by any node.", unit: "short", series: []series{{`max by (region, state) (rotunda_members{job=~"$job"` + region + `}) > 0`, "{{region}} {{state}}"}}},
 			{title: "Round-trip time to the region", about: "Round-trip time of each node's slowest link to the region.", unit: "s", series: []series{{`max by (instance, peer_region) (rotunda_cascade_link_rtt_seconds{job=~"$job", peer_region=~"$region"})`, "{{instance}} to {{peer_region}}"}}},
 			{title: "Frames between nodes", about: "Audio frames sent and received per second, summed over all nodes in the job.", unit: "pps", series: []series{{sum("direction", "rotunda_cascade_frames_total", ""), "{{direction}}"}}},
 			{title: "Frames per datagram", about: "Average number of frames in a datagram between nodes. Higher values mean better batching.", unit: "short", series: []series{{sum("direction", "rotunda_cascade_frames_total", "") + " / " + sum("direction", "rotunda_cascade_datagrams_total", ""), "{{direction}}"}}},
