@@ -50,12 +50,13 @@ type service struct {
 	off      atomic.Bool
 	scratch  []openSession // owned by run
 
-	mu       sync.Mutex // guards what follows; no other lock is taken while it is held
-	live     map[rotunda.RoomID]*liveRoom
-	totals   map[rotunda.RoomID]*roomTotal
-	sessions quality.Store
-	quota    quality.Quota
-	hour     quality.Hour
+	mu           sync.Mutex // guards what follows; no other lock is taken while it is held
+	live         map[rotunda.RoomID]*liveRoom
+	totals       map[rotunda.RoomID]*roomTotal
+	sessions     quality.Store
+	quota        quality.Quota
+	hour         quality.Hour
+	overloadedAt time.Time // of the last sample in which the node was overloaded or stopped
 }
 
 func newService(h *feature.Host, a audience) *service {

@@ -36,6 +36,8 @@ type (
 		Mesh      int `json:"mesh" example:"0" doc:"Those who hear badly because of the service."`
 		Network   int `json:"network" example:"2" doc:"Those who hear badly because of their own network."`
 		Blocked   int `json:"blocked" example:"1" doc:"Those whose playback waits for a tap."`
+
+		Overloaded bool `json:"overloaded,omitempty" doc:"Whether this node was overloaded in the last 30 s, which makes its speakers' connections look poor."`
 	}
 	sessionCall struct {
 		Code string `path:"code" maxLength:"32" example:"K7QM-2X9F" doc:"The code that the listener has copied."`
@@ -152,7 +154,8 @@ func (a *routes) hearing(ctx context.Context, in *api.RoomCall) (*api.BodyOf[hea
 		return nil, fmt.Errorf("%w: only users on stage see how the room is heard", room.ErrForbidden)
 	}
 	c := a.host.Rooms.Counts(id)
-	return &api.BodyOf[hearingBody]{Body: hearingBody{c[countListeners], c[countSpeaker], c[countMesh], c[countNetwork], c[countBlocked]}}, nil
+	body := hearingBody{c[countListeners], c[countSpeaker], c[countMesh], c[countNetwork], c[countBlocked], a.wasOverloaded(time.Now())}
+	return &api.BodyOf[hearingBody]{Body: body}, nil
 }
 
 func (a *routes) summary(ctx context.Context, in *api.RoomCall) (*api.BodyOf[quality.ListeningMinutes], error) {

@@ -134,3 +134,14 @@ func BenchmarkReports(b *testing.B) {
 	each := b.Elapsed() / time.Duration(b.N)
 	b.ReportMetric(100*listeners*quality.Share(10, listeners)*float64(each)/float64(quality.EveryInTrouble), "%core")
 }
+
+func TestOverloadIsRememberedBriefly(t *testing.T) {
+	s, now := newService(&feature.Host{}, crowd(1)), time.Now()
+	if s.wasOverloaded(now) {
+		t.Error("a new node was overloaded")
+	}
+	s.overloadedAt = now
+	if !s.wasOverloaded(now.Add(20*time.Second)) || s.wasOverloaded(now.Add(time.Minute)) {
+		t.Error("an overload must explain a poor uplink until it has recovered, and not a minute later")
+	}
+}

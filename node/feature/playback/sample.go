@@ -20,6 +20,8 @@ const (
 	reporterLife = quality.Every + 10*time.Second
 	// liveLife is how long a room's timeline outlasts its last sample, for the final reports of its listeners.
 	liveLife = 30 * time.Second
+	// An overload is reported for overloadLife, which exceeds the time that a poor uplink needs to count as good again.
+	overloadLife = 30 * time.Second
 )
 
 // The counts that the nodes of a room sum up. They are sent between nodes, so their names must not change.
@@ -75,6 +77,9 @@ func (s *service) sample(last, now time.Time, stopped bool) int {
 		s.scratch = s.observeListeners(now, id, nil, s.scratch)
 	}
 	s.mu.Lock()
+	if overloaded || stopped {
+		s.overloadedAt = now
+	}
 	for id, a := range samples {
 		live, second := s.liveRoom(now, id), secondOf(a)
 		live.roster.Expire(now)
@@ -97,6 +102,13 @@ func (s *service) sample(last, now time.Time, stopped bool) int {
 		s.host.Rooms.SetCounts(id, c)
 	}
 	return len(samples)
+}
+
+// wasOverloaded reports whether the node has recently delayed or dropped packets itself, or has had no CPU time.
+func (s *service) wasOverloaded(now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now.Sub(s.overloadedAt) < overloadLife
 }
 
 func secondOf(a rooms.AudioSample) quality.Second {

@@ -58,6 +58,8 @@ func TestPlaybackVerdictNamesTheCause(t *testing.T) {
 			time.Sleep(reportPeriod)
 			if got := ada.Expect(http.StatusOK, "GET", api.RoomPath(id, "/playback"), ""); !strings.Contains(got, counts) || !strings.Contains(got, `"listeners":1`) {
 				t.Errorf("after the verdict %s, the host sees %s, want %s", want, got, counts)
+			} else if strings.Contains(got, "overloaded") {
+				t.Errorf("after the verdict %s, the host's node claims to be overloaded", want)
 			}
 			time.Sleep(reportPeriod)
 		}

@@ -52,6 +52,12 @@ export class PlaybackReports {
     return reporter.diagnose();
   }
 
+  /** nodeOverloaded fetches whether the node of a user on stage has recently been overloaded. */
+  async nodeOverloaded(): Promise<boolean> {
+    const { api, room } = this.#options;
+    return (await api.playback<{ overloaded?: boolean }>(this.#player.base, room)).overloaded === true;
+  }
+
   async #load(): Promise<Reporter | undefined> {
     const [visit, session] = [this.#visit, this.#session];
     const loaded = visit && (await import("./reporter.ts"));

@@ -50,6 +50,7 @@ export default {
     saveData: "Save data",
     saveDataLead: "Uses about a third of the data, with lower audio quality.",
     poor: "Poor connection",
+    nodeOverloaded: "The server is overloaded, so others may hear gaps. This is not caused by your device. If it continues, contact support.",
     yoursPoor: "Your connection is poor, so others may hear gaps. Try moving closer to your router or using another network.",
   },
 

@@ -11,6 +11,7 @@ import { useApp, useStore } from "../shared/hooks.ts";
 import { Play, Sliders } from "../shared/icons.tsx";
 import { ConnectionDetails } from "./connection.tsx";
 import type { StatusProps } from "./status.tsx";
+import { useUplinkAdvice } from "./uplink-advice.ts";
 import { voiceWords } from "./voice-words.ts";
 
 const refreshMs = 2_000;
@@ -31,10 +32,9 @@ export function CantHearSheet(props: StatusProps): JSX.Element {
 /** OwnVoice tells a speaker whether their audio reaches the room. */
 function OwnVoice({ session, view, open }: StatusProps): JSX.Element {
   const { elsewhere } = useStore(session.shown);
-  const { poorUplinks } = useStore(session.presence);
   const voice = voiceOf(session);
   const { status, warning } = voiceWords(voice, false);
-  const sending = poorUplinks.includes(view.participants[session.me ?? ""]?.ssrc ?? -1) ? text.connection.yoursPoor : text.help.sending;
+  const sending = useUplinkAdvice(session, view) || text.help.sending;
   const off = elsewhere ? text.room.elsewhere : text.help.micOff;
   return (
     <section class="stack">

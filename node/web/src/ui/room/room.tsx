@@ -24,6 +24,7 @@ import type { Chosen } from "./person.tsx";
 import { Pins } from "./pins.tsx";
 import { Stage } from "./stage.tsx";
 import { Turn } from "./turns.tsx";
+import { useUplinkAdvice } from "./uplink-advice.ts";
 import { Waiting } from "../shared/wait.tsx";
 import type { StatusProps } from "./status.tsx";
 import { Status } from "./status.tsx";
@@ -194,15 +195,14 @@ function Held({ view }: { view: View }): JSX.Element | null {
   return view.heldUntil ? <p class="held">{text.room.held({ when: when(view.heldUntil, now) })}</p> : null;
 }
 
-/** PoorUplink warns a speaker while their own connection is poor. */
+/** PoorUplink warns a speaker while their audio arrives badly at their node. */
 function PoorUplink({ session, view }: { session: Session; view: View }): JSX.Element | null {
   const app = useApp();
-  const { poorUplinks } = useStore(session.presence);
-  const poor = poorUplinks.includes(view.participants[session.me ?? ""]?.ssrc ?? -1);
+  const advice = useUplinkAdvice(session, view);
   useEffect(() => {
-    if (poor) app.say(text.connection.yoursPoor);
-  }, [poor]);
-  return poor ? <p class="held">{text.connection.yoursPoor}</p> : null;
+    if (advice) app.say(advice);
+  }, [advice]);
+  return advice ? <p class="held">{advice}</p> : null;
 }
 
 /** Facts are the small print under the title: host, who waits where the queue itself is not shown, when it begins or ends, topics. */
