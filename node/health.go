@@ -94,10 +94,11 @@ func (n *Node) registerLogProblems() {
 	l.RegisterOne(problem.LogAtRisk, n.logRisk)
 }
 
-// exportProblems updates rotunda_problems until ctx ends. It has its own goroutine, because etcd's size can wait for the disk.
+// exportProblems updates rotunda_problems and the history of problems until ctx ends. It has its own goroutine,
+// because etcd's size can wait for the disk.
 func (n *Node) exportProblems(ctx context.Context) error {
 	for wait.Sleep(ctx, exportProblemsEvery) {
-		n.metrics.SetProblems(n.problems.All())
+		n.metrics.SetProblems(n.problems.Observe(time.Now()))
 	}
 	return nil
 }
@@ -180,7 +181,9 @@ func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
 
 // Status implements feature.Node.
 func (n *Node) Status() feature.Status {
-	return feature.Status{Began: n.began, Certificates: n.certs.Leaves(), Dependencies: n.dependencies.All(), Problems: n.problems.All()}
+	s := feature.Status{Began: n.began, Certificates: n.certs.Leaves(), Dependencies: n.dependencies.All(), Problems: n.problems.All()}
+	s.Ended = n.problems.Ended(time.Now(), s.Problems)
+	return s
 }
 
 // publishHealth passes this node's health to gossip, and its view of the mesh to the metrics.

@@ -12,7 +12,7 @@ import (
 // Kind classifies a problem. The values appear in JSON and in a metric's label, so they must not change.
 type Kind string
 
-// The kinds of problems. docs/operate/monitoring.md describes them.
+// The kinds of problems. docs/runbooks/RotundaProblem.md describes them.
 const (
 	Stalled        Kind = "stalled"
 	Unhealthy      Kind = "unhealthy"
@@ -62,8 +62,9 @@ func Texts(problems []Problem) (texts []string) {
 
 // List collects problems from their sources. The zero value is ready to use.
 type List struct {
-	mu      sync.Mutex // guards sources
-	sources []source   // only appended to
+	mu      sync.Mutex    // guards the rest
+	sources []source      // only appended to
+	last    map[Kind]Past // set by Observe
 }
 
 type source struct {

@@ -161,6 +161,7 @@ type Status struct {
 	Certificates []certs.Leaf
 	Dependencies []dependency.Status
 	Problems     []problem.Problem
+	Ended        []problem.Past // in the last hour
 }
 
 // Retention returns when recordings expire.

@@ -55,7 +55,8 @@ type collected struct {
 // collector gathers the reports of all nodes. It caches the latest collection, and the samples from which link loss is
 // computed.
 type collector struct {
-	host *feature.Host
+	host  *feature.Host
+	joins *joinHistory
 
 	mu     sync.Mutex // guards the rest
 	latest *collected
@@ -144,7 +145,9 @@ func (c *collector) askReport(ctx context.Context, id rotunda.NodeID) (peerRepor
 	if len(response) > reportBytesMax || json.Unmarshal(response, &r) != nil {
 		return peerReport{}, overview.Unsupported
 	}
-	r.Problems = peerProblems(r.NodeReport)
+	r.Problems, r.Ended = peerProblems(r.NodeReport), peerEnded(r.Ended)
+	r.Joins.Attempted = max(0, r.Joins.Attempted)
+	r.Joins.Failed = min(max(0, r.Joins.Failed), r.Joins.Attempted)
 	return r, overview.Answered
 }
 
@@ -158,6 +161,7 @@ func (c *collector) ownReport() peerReport {
 	status := c.host.Node.Status()
 	r := peerReport{NodeReport: overview.NodeReport{Started: status.Began.UTC(), Links: c.measure(time.Now(), c.host.Mesh.Links())}}
 	r.Dependencies, r.Problems, r.Warnings = status.Dependencies, status.Problems, problem.Texts(status.Problems)
+	r.Joins, r.Ended = c.joins.lastHour(time.Now()), status.Ended
 	if listening, ok := feature.Find[feature.Listening](c.host.Features); ok {
 		for _, minutes := range listening.LastHour() {
 			r.Listening = append(r.Listening, overview.NodeListening(minutes))

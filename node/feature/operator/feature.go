@@ -37,7 +37,8 @@ type routes struct {
 }
 
 func open(h *feature.Host) (feature.Feature, error) {
-	a := &routes{host: h, collector: &collector{host: h}}
+	joins := newJoinHistory(h.Metrics.JoinTotals)
+	a := &routes{host: h, collector: &collector{host: h, joins: joins}}
 	a.listen = func(ctx context.Context, id rotunda.RoomID, q access.Request) (http.HandlerFunc, error) {
 		if h.Drain.Draining() {
 			return nil, drain.ErrDraining
@@ -47,9 +48,9 @@ func open(h *feature.Host) (feature.Feature, error) {
 	}
 	calls := peercall.Table{peercall.Report: a.collector.serveReport}
 	if h.Edge { // it only reports to the consoles of core nodes
-		return feature.Feature{API: api.Extension{Routes: a.extension().Routes, Remote: true}, Calls: calls}, nil
+		return feature.Feature{API: api.Extension{Routes: a.extension().Routes, Remote: true}, Calls: calls, Run: joins.run}, nil
 	}
-	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: calls}, nil
+	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: calls, Run: joins.run}, nil
 }
 
 func (a *routes) extension() api.Extension {
@@ -63,7 +64,10 @@ func (a *routes) extension() api.Extension {
 			a.Router, a.cfg = r, r.Config()
 			a.register()
 		},
-		SchemaNames: map[reflect.Type]string{reflect.TypeFor[dependency.Status](): "DependencyStatus", reflect.TypeFor[problem.Problem](): "NodeProblem"},
+		SchemaNames: map[reflect.Type]string{
+			reflect.TypeFor[dependency.Status](): "DependencyStatus", reflect.TypeFor[problem.Problem](): "NodeProblem",
+			reflect.TypeFor[problem.Past](): "EndedProblem",
+		},
 		Problems: []api.ProblemType{
 			api.Unknown(membership.ErrUnknownNode), conflict(membership.ErrNotMissing), conflict(membership.ErrNotRevocable), conflict(drain.ErrRefused),
 			{Status: http.StatusServiceUnavailable, Type: "operations-off", Title: "This node does not provide mesh operations", Before: "elsewhere"},

@@ -22,9 +22,22 @@ func peerProblems(r overview.NodeReport) []problem.Problem {
 	}
 	all = all[:min(len(all), problemsMax)]
 	for i, p := range all {
-		all[i] = problem.Problem{Kind: problem.Kind(fmt.Sprintf("%.32s", p.Kind)), Text: fmt.Sprintf("%.*s", problemTextMax, p.Text)}
+		all[i].Kind, all[i].Text = truncate(p.Kind, p.Text)
 	}
 	return all
+}
+
+// peerEnded limits the ended problems in a peer's report.
+func peerEnded(all []problem.Past) []problem.Past {
+	all = all[:min(len(all), problemsMax)]
+	for i, p := range all {
+		all[i].Kind, all[i].Text = truncate(p.Kind, p.Text)
+	}
+	return all
+}
+
+func truncate(kind problem.Kind, text string) (problem.Kind, string) {
+	return problem.Kind(fmt.Sprintf("%.32s", kind)), fmt.Sprintf("%.*s", problemTextMax, text)
 }
 
 // problems returns the problems of each node that has sent a report. It does not wait for the control log.

@@ -14,7 +14,7 @@ import (
 	"rotunda/node/meshtest"
 )
 
-// An edge's problem appears in its health checks and metrics, and in a core node's list and console.
+// An edge's problem appears in its health checks and metrics, and in a core node's list and console, which keeps it after it ends.
 func TestProblemIsShownEverywhere(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -48,6 +48,15 @@ func TestProblemIsShownEverywhere(t *testing.T) {
 		time.Sleep(time.Minute)
 		if listed := core.AdminGet("/v1/problems").Body; edge.Metric(series) != 0 || strings.Contains(listed, "kind") {
 			t.Errorf("after the repair: got %s and the metric %v, want no problem", listed, edge.Metric(series))
+		}
+		core.Operator("olga").Do("GET", "/operator/mesh", nil, &console, http.StatusOK)
+		if len(console.Problems) != 0 || len(console.Recent) != 1 || !strings.Contains(console.Recent[0].Text, text) {
+			t.Errorf("after the repair, the console shows %+v, and %+v for the last hour; want %q only there", console.Problems, console.Recent, text)
+		}
+		for _, n := range []*meshtest.Node{core, edge} {
+			if page := n.AdminGet("/metrics").Body; strings.Count(page, "\n")-strings.Count(page, "\n#")-1 >= 500 {
+				t.Errorf("%s is idle and exports 500 series or more", n.ID)
+			}
 		}
 	})
 }

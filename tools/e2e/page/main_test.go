@@ -22,6 +22,8 @@ var long = []string{
 	"TestPeopleSignIn", "TestOnePersonTwoDevices", "TestBrowsersUseAnEdge", "TestPageWithoutStorage", "TestPageMicrophoneCheck",
 	"TestPageExplainsWhyAListenerCannotHear", "TestPageCommandsPassWithManyTabs",
 	"TestPageReviewsSpeechFromAnOutage", "TestPageReportsASilentMicrophone", "TestPageHostChecksHerAudio",
+	// node/feature/operator, node/feature/playback and node/meshtest/features.
+	"TestOverloadedNodeIsNamed",
 	// TestPagePlaysAFile, graph.test.ts and noise-blend.test.ts.
 	"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox", "TestPagePlaysATab",
 	// TestFirefox, and the same stories in Chromium.

@@ -14,12 +14,13 @@ import (
 
 // MeshOverview is the state of the whole mesh as one node sees it.
 type MeshOverview struct {
-	At       time.Time      `json:"at" example:"2026-11-23T12:00:00Z" doc:"When the response was made. Links, certificates and log members can be a few seconds older."`
-	Node     rotunda.NodeID `json:"node" example:"fra-1" doc:"The node that collected the data."`
-	Nodes    []NodeOverview `json:"nodes" nullable:"false" doc:"Every known node, sorted by region and ID."`
-	Log      LogOverview    `json:"log" doc:"The state of the control log."`
-	Problems []MeshProblem  `json:"problems" nullable:"false" doc:"What is wrong, most severe first. Empty if the mesh is healthy."`
-	Reports  int            `json:"openReports" example:"2" doc:"The number of unanswered reports."`
+	At       time.Time       `json:"at" example:"2026-11-23T12:00:00Z" doc:"When the response was made. Links, certificates and log members can be a few seconds older."`
+	Node     rotunda.NodeID  `json:"node" example:"fra-1" doc:"The node that collected the data."`
+	Nodes    []NodeOverview  `json:"nodes" nullable:"false" doc:"Every known node, sorted by region and ID."`
+	Log      LogOverview     `json:"log" doc:"The state of the control log."`
+	Problems []MeshProblem   `json:"problems" nullable:"false" doc:"What is wrong, most severe first. Empty if the mesh is healthy."`
+	Recent   []RecentProblem `json:"recentProblems,omitempty" nullable:"false" doc:"The last hour's failed joins and ended problems, newest first."`
+	Reports  int             `json:"openReports" example:"2" doc:"The number of unanswered reports."`
 }
 
 // Answer is the result of asking a node for its report.
@@ -80,6 +81,15 @@ type NodeReport struct {
 	Problems     []problem.Problem   `json:"problems,omitempty" nullable:"false" doc:"The problems that the node has detected itself."`
 
 	Listening []NodeListening `json:"listening,omitempty" nullable:"false" doc:"What the node's listeners have heard in the last hour, by transport."`
+	Joins     NodeJoins       `json:"joins,omitzero" doc:"The node's joins in the last hour. Omitted if there were none."`
+	Ended     []problem.Past  `json:"endedProblems,omitempty" nullable:"false" doc:"The node's last problem of each kind that ended in the last hour."`
+}
+
+// NodeJoins counts the attempts to listen or speak at a node.
+type NodeJoins struct {
+	Attempted   int64     `json:"attempted" example:"204" doc:"The requests for a media session, except for invalid and unauthorized ones."`
+	Failed      int64     `json:"failed" example:"1" doc:"Those that found the node full, failed, or received no audio."`
+	LastFailure time.Time `json:"lastFailure,omitzero" doc:"When the last one failed, to within 30 s."`
 }
 
 // NodeListening holds the listener-minutes of one transport at a node.

@@ -31,10 +31,11 @@ type Backlog struct {
 	Features     []MeshProblem // the problems that the node's features report
 }
 
-// Diagnose sets m.Problems and the health of each node. Nodes of one region with the same problem share an entry.
+// Diagnose sets m.Problems, m.Recent and the health of each node. Nodes of one region with the same problem share an entry.
 func (m *MeshOverview) Diagnose(b Backlog) {
 	mesh := slices.Concat(m.logProblems(), m.availabilityProblems(), m.linkProblems())
 	m.Problems = slices.Concat(mesh, m.nodeProblems(slices.Concat(mesh, b.Features)), m.backlogProblems(b))
+	m.Recent = m.recentProblems()
 	if m.Problems == nil {
 		m.Problems = []MeshProblem{}
 	}

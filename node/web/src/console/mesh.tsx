@@ -1,22 +1,23 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { Mesh, MeshProblem } from "../client/core/operator.ts";
+import type { Mesh, MeshProblem, RecentProblem } from "../client/core/operator.ts";
 import { Check } from "../ui/shared/icons.tsx";
 import { Diagram } from "./diagram.tsx";
-import { count, percent, plural } from "./format.ts";
+import { count, percent, plural, relative } from "./format.ts";
 import type { NodeView } from "./health.ts";
 import { loadTone, regionLinks, viewOf } from "./health.ts";
 import type { Polled } from "./hooks.ts";
 import { byName } from "./layout.ts";
 import { exactPercent, goodShare, grouped, totalOf } from "./minutes.ts";
 import { NodeDialog } from "./node.tsx";
+import type { Stat } from "./parts.tsx";
 import { Badge, Empty, Loaded, matches, Meter, Panel, Screen, Search, Stats } from "./parts.tsx";
 
 /** The list of problems is collapsed to this length, and each problem links to at most this many nodes. */
 const problemsShown = 6;
 const nodesLinked = 4;
 const regionsRanked = 6;
-/** The share of bad listener-minutes that the mesh may cause. It is the threshold of RotundaListeningPoor. */
+/** The share of bad listener-minutes or failed joins that the mesh may cause. It is the threshold of RotundaListeningPoor and RotundaJoinsFail. */
 const meshBadMax = 0.0144;
 
 /** MeshScreen shows the regions, nodes and links of the mesh, and its problems. */
@@ -32,6 +33,27 @@ export function MeshScreen({ polled }: { polled: Polled<Mesh> }): JSX.Element {
 
 const sum = (nodes: readonly NodeView[], field: "listeners" | "speakers" | "rooms") => nodes.reduce((total, node) => total + node[field], 0);
 
+/** objectives returns the last hour's shares of good listening and of successful joins. */
+function objectives({ nodes }: Mesh): Stat[] {
+  const [heard] = grouped(nodes, "all");
+  const joins = (field: "attempted" | "failed") => nodes.reduce((total, node) => total + (node.joins?.[field] ?? 0), 0);
+  const [attempted, failed] = [joins("attempted"), joins("failed")];
+  return [
+    {
+      label: "Good listening",
+      value: exactPercent(heard ? goodShare(heard) : NaN),
+      note: heard ? `of ${plural(Math.ceil(totalOf(heard)), "listener-minute")}, last hour` : "no reports in the last hour",
+      tone: heard && heard.cascade + heard.node > meshBadMax * totalOf(heard) ? "bad" : undefined,
+    },
+    {
+      label: "Successful joins",
+      value: exactPercent(1 - failed / attempted),
+      note: attempted > 0 ? `${count(failed)} of ${count(attempted)} failed, last hour` : "no joins in the last hour",
+      tone: failed > meshBadMax * attempted ? "bad" : undefined,
+    },
+  ];
+}
+
 function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
   const [chosen, setRegion] = useState("");
   const [query, setQuery] = useState("");
@@ -44,7 +66,6 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
   const silent = nodes.reduce((total, node) => total + (node.running ? (node.silent ?? 0) : 0), 0);
   const listed = nodes.filter((node) => (region === "" || node.region === region) && matches(query, node.id, node.region, node.status));
   const node = nodes.find(({ id }) => id === opened);
-  const [heard] = grouped(mesh.nodes, "all");
   const regionPicker = (
     <select class="search" aria-label="Region" value={region} onChange={(event) => setRegion(event.currentTarget.value)}>
       <option value="">All regions</option>
@@ -59,12 +80,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
     <>
       <Stats
         items={[
-          {
-            label: "Good listening",
-            value: exactPercent(heard ? goodShare(heard) : NaN),
-            note: heard ? `of ${plural(Math.ceil(totalOf(heard)), "listener-minute")}, last hour` : "no reports in the last hour",
-            tone: heard && heard.cascade + heard.node > meshBadMax * totalOf(heard) ? "bad" : undefined,
-          },
+          ...objectives(mesh),
           {
             label: "Nodes up",
             value: `${up} of ${expected.length}`,
@@ -77,7 +93,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
         ]}
       />
       <div class="overview">
-        <Problems problems={mesh.problems} open={open} />
+        <Problems problems={mesh.problems} recent={mesh.recentProblems ?? []} open={open} />
         <Panel title="Regions and links" tools={regionPicker}>
           <Diagram nodes={nodes} links={regionLinks(nodes)} selected={region} select={setRegion} openNode={open} />
         </Panel>
@@ -108,7 +124,7 @@ function Overview({ mesh }: { mesh: Mesh }): JSX.Element {
   );
 }
 
-function Problems({ problems, open }: { problems: MeshProblem[]; open: (node: string) => void }): JSX.Element {
+function Problems({ problems, recent, open }: { problems: MeshProblem[]; recent: RecentProblem[]; open: (node: string) => void }): JSX.Element {
   const [all, setAll] = useState(false);
   const critical = problems.filter((problem) => problem.severity === "critical").length;
   const warnings = problems.length - critical;
@@ -123,7 +139,7 @@ function Problems({ problems, open }: { problems: MeshProblem[]; open: (node: st
         <div class="all-clear">
           <Check />
           <p>
-            <strong>No problems</strong>
+            <strong>{recent.length > 0 ? "No problems now" : "No problems"}</strong>
             <span class="sub">The nodes, their links and the control log are healthy.</span>
           </p>
         </div>
@@ -147,12 +163,31 @@ function Problems({ problems, open }: { problems: MeshProblem[]; open: (node: st
           ))}
         </ul>
       )}
-      {problems.length > problemsShown && (
+      {recent.length > 0 && <RecentProblems recent={recent.slice(0, all ? undefined : problemsShown)} />}
+      {Math.max(problems.length, recent.length) > problemsShown && (
         <button type="button" class="plain slim more" onClick={() => setAll(!all)}>
-          {all ? "Show fewer" : `Show all ${problems.length}`}
+          {all ? "Show fewer" : `Show all ${problems.length + recent.length}`}
         </button>
       )}
     </Panel>
+  );
+}
+
+/** RecentProblems lists the last hour's failed joins, and the problems that have ended. */
+function RecentProblems({ recent }: { recent: RecentProblem[] }): JSX.Element {
+  return (
+    <>
+      <h3>In the last hour</h3>
+      <ul class="problems">
+        {recent.map(({ text, until }) => (
+          <li key={text} class="idle">
+            <p>
+              {text} <span class="sub">Last seen {relative(until, Date.now())}</span>
+            </p>
+          </li>
+        ))}
+      </ul>
+    </>
   );
 }
 

@@ -116,8 +116,15 @@ export function Badge({ tone, children }: { tone: Tone; children: ComponentChild
   return <span class={`pill ${tone}`}>{children}</span>;
 }
 
+export interface Stat {
+  label: string;
+  value: string;
+  note?: string;
+  tone?: Tone | undefined;
+}
+
 /** Stats is a row of headline figures. */
-export function Stats({ items }: { items: Array<{ label: string; value: string; note?: string; tone?: Tone | undefined }> }): JSX.Element {
+export function Stats({ items }: { items: Stat[] }): JSX.Element {
   return (
     <dl class="stats">
       {items.map(({ label, value, note, tone }) => (

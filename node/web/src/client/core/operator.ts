@@ -9,6 +9,7 @@ export interface Mesh {
   nodes: MeshNode[];
   log: ControlLog;
   problems: MeshProblem[];
+  recentProblems?: RecentProblem[];
   openReports: number;
 }
 
@@ -40,6 +41,7 @@ export interface MeshNode {
   notReady?: boolean;
   dependencies?: Dependency[];
   listening?: Array<Schema<"NodeListening">>;
+  joins?: Schema<"NodeJoins">;
   silent?: number;
   isolated?: boolean;
   control?: boolean;
@@ -55,6 +57,8 @@ export interface MeshNode {
 export type MeshLink = Schema<"MeshLink">;
 
 export type MeshProblem = Schema<"MeshProblem">;
+
+export type RecentProblem = Schema<"RecentProblem">;
 
 export interface ControlLog {
   available: boolean;
