@@ -210,14 +210,7 @@ func New(version, revision string) *Set {
 	s.ofRecordings(f)
 	s.ofWebhooks(f)
 	s.ofTurns(f)
-	s.commandTime = map[string]*HistogramVec{}
-	command := f.histogramVec("rotunda_command_seconds", "Time to decide a command and commit it to the control log.", commandBuckets, "command", "result")
-	for _, name := range append([]string{"other"}, commands...) {
-		s.commandTime[name] = newLazyVec(commandResult, func(result string) *Histogram {
-			return &Histogram{command.WithLabelValues(name, result)}
-		})
-	}
-	s.CommandTime("create", "ok") // the family exists from the start
+	s.ofCommands(f)
 	members := f.gaugeVec("rotunda_members", "Nodes in this node's view of the mesh.", "region", "state")
 	s.members = &byRegion[*GaugeVec]{seen: map[string]*GaugeVec{}, make: func(region string) *GaugeVec {
 		return newSparseVec(memberStates, func(state string) *Gauge { return &Gauge{members.WithLabelValues(region, state)} })
@@ -229,6 +222,18 @@ func New(version, revision string) *Set {
 	s.ofCertificates(f)
 	s.joinTotals.follow(s)
 	return s
+}
+
+// ofCommands adds the histogram of commands. Only one of its several hundred label sets exists from the start.
+func (s *Set) ofCommands(f factory) {
+	s.commandTime = map[string]*HistogramVec{}
+	command := f.histogramVec("rotunda_command_seconds", "Time to decide a command and commit it to the control log.", commandBuckets, "command", "result")
+	for _, name := range append([]string{"other"}, commands...) {
+		s.commandTime[name] = newLazyVec(commandResult, func(result string) *Histogram {
+			return &Histogram{command.WithLabelValues(name, result)}
+		})
+	}
+	s.CommandTime("create", "ok")
 }
 
 // CertKinds lists the values of the label cert.
