@@ -17,7 +17,9 @@ import (
 // An edge pulls them only through its own core node, which knows the rooms that it serves.
 
 // Cores is like Members, without the edges.
-func (m *Mesh) Cores() []rotunda.Member { return rotunda.Cores(m.Members()) }
+func (m *Mesh) Cores() []rotunda.Member {
+	return slices.DeleteFunc(m.Members(), func(n rotunda.Member) bool { return n.Edge })
+}
 
 // DialUplink connects this node, an edge, to a core node.
 func (m *Mesh) DialUplink(ctx context.Context, core rotunda.Member) (*link.Uplink, error) {

@@ -87,7 +87,7 @@ func (w *writer) sendFloodCopies(now time.Time) error {
 
 // queueFloodCopies passes m to the writer if it needs copies. It does not block.
 func (l *Link) queueFloodCopies(m wire.Flood) {
-	if !l.impaired.Load() || !l.modern.Load() || len(m.Payload) > wire.FloodCopyMax {
+	if !l.impaired.Load() || !l.Greeted() || len(m.Payload) > wire.FloodCopyMax {
 		return
 	}
 	select {

@@ -35,7 +35,7 @@ const (
 // edgeState holds an edge's feed and subscriptions. It outlives the edge's feed, so that an edge which restarts learns which
 // rooms it had. Its fields are guarded by Gateway.mu.
 type edgeState struct {
-	feed  chan update // nil while the edge is not connected; closed to disconnect it
+	feed  *backlog // nil while the edge is not connected
 	rooms map[rotunda.RoomID]*subscription
 }
 
@@ -53,18 +53,28 @@ type roomWatch struct {
 	stop  context.CancelFunc
 }
 
+// backlog holds the updates that wait for one edge. It is not a channel, because that would allocate backlogMax updates for each edge.
+type backlog struct {
+	updates []update      // guarded by Gateway.mu
+	ready   chan struct{} // capacity 1; signals new updates. Closed to disconnect the edge
+}
+
 // send queues an update. The caller holds Gateway.mu.
 func (e *edgeState) send(u update) {
-	select {
-	case e.feed <- u:
-	default:
+	if e.feed == nil || len(e.feed.updates) >= backlogMax {
 		e.disconnect()
+		return
+	}
+	e.feed.updates = append(e.feed.updates, u)
+	select {
+	case e.feed.ready <- struct{}{}:
+	default: // a signal is already pending
 	}
 }
 
 func (e *edgeState) disconnect() {
 	if e.feed != nil {
-		close(e.feed)
+		close(e.feed.ready)
 		e.feed = nil
 	}
 }
@@ -164,14 +174,14 @@ func (g *Gateway) unsubscribe(e *edgeState, id rotunda.RoomID) {
 }
 
 // connect replaces an edge's feed, and returns the new one with its first update.
-func (g *Gateway) connect(id rotunda.NodeID) (*edgeState, chan update, update) {
+func (g *Gateway) connect(id rotunda.NodeID) (*edgeState, *backlog, update) {
 	live := g.cfg.Control.List(room.Live)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.publishMesh()
 	e := g.edge(id)
 	e.disconnect()
-	e.feed = make(chan update, backlogMax)
+	e.feed = &backlog{ready: make(chan struct{}, 1)}
 	first := update{Status: new(g.status), Policy: g.policy, Refusals: &people.RefusalChange{Reset: true, Added: g.refusals}}
 	addHead := func(room rotunda.RoomID, view *control.EdgeView) {
 		if head, ok := g.cfg.Control.HeadForEdge(room, view); ok {
@@ -198,7 +208,7 @@ func (g *Gateway) serveFeed(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node is starting", http.StatusServiceUnavailable)
 		return
 	}
-	e, feed, next := g.connect(peerOf(r.Context()).ID)
+	e, feed, first := g.connect(peerOf(r.Context()).ID)
 	defer func() {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -207,9 +217,20 @@ func (g *Gateway) serveFeed(w http.ResponseWriter, r *http.Request) {
 		}
 	}()
 	out, flusher := json.NewEncoder(w), http.NewResponseController(w)
-	for open := true; open && out.Encode(next) == nil && (len(feed) > 0 || flusher.Flush() == nil); {
+	for updates, open := []update{first}, true; open; {
+		for _, u := range updates {
+			if out.Encode(u) != nil {
+				return
+			}
+		}
+		if flusher.Flush() != nil {
+			return
+		}
 		select {
-		case next, open = <-feed:
+		case _, open = <-feed.ready:
+			g.mu.Lock()
+			updates, feed.updates = feed.updates, nil
+			g.mu.Unlock()
 		case <-r.Context().Done():
 			return
 		case <-g.ctx.Done():

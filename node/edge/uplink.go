@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -29,6 +30,9 @@ const (
 	connectTimeout = 3 * time.Second
 	// connectRetry is the pause between two attempts, and a core node that failed is the last choice for avoidFor.
 	connectRetry, avoidFor = 100 * time.Millisecond, 30 * time.Second
+	// While attempts keep failing, the pause doubles up to retryPerMember for each member and at most retryMax, so that the edges of a
+	// large mesh do not overload the core nodes with handshakes.
+	retryPerMember, retryMax = 30 * time.Millisecond, 4 * time.Second
 	// switchWait is how long a request waits for the edge to connect to another core node.
 	switchWait = time.Second
 	// reconsiderEvery is how often an edge looks for a better core node.
@@ -98,14 +102,22 @@ func (u *Uplink) Run(ctx context.Context, to Receivers) error {
 	u.visits.setConnected(to.Connected)
 	defer u.tasks.Wait()
 	u.tasks.Go(func() { u.renewTickets(ctx) })
-	for {
-		if core, ok := u.best(); ok {
-			for c := u.connect(ctx, core); c != nil; {
+	for pause := connectRetry; ; {
+		members := u.mesh.Members()
+		if core, ok := u.best(members); ok {
+			c := u.connect(ctx, core)
+			connected := time.Now()
+			for c != nil {
 				c = u.use(ctx, c, to)
 			}
 			u.current.Store(nil)
+			pause = min(2*pause, time.Duration(len(members))*retryPerMember, retryMax)
+			if time.Since(connected) > retryMax {
+				pause = 0
+			}
 		}
-		if !wait.Sleep(ctx, connectRetry) {
+		pause = max(pause, connectRetry)
+		if !wait.Sleep(ctx, max(pause-rand.N(pause/2), connectRetry)) {
 			return nil
 		}
 	}
@@ -133,8 +145,13 @@ func (u *Uplink) tier(m rotunda.Member) (tier int) {
 }
 
 // best returns the core node to use. The edges of a region spread over its core nodes by hash.
-func (u *Uplink) best() (rotunda.Member, bool) {
-	cores := slices.DeleteFunc(u.mesh.Cores(), func(m rotunda.Member) bool { return !m.State.Up() })
+func (u *Uplink) best(members []rotunda.Member) (rotunda.Member, bool) {
+	var cores []rotunda.Member
+	for i := range members {
+		if m := &members[i]; !m.Edge && m.State.Up() {
+			cores = append(cores, *m)
+		}
+	}
 	if len(cores) == 0 {
 		return rotunda.Member{}, false
 	}
@@ -218,7 +235,7 @@ func (u *Uplink) await(ctx context.Context, c *connection) *connection {
 func (u *Uplink) better(id rotunda.NodeID) (_ *rotunda.Member, member bool) {
 	members := u.mesh.Members()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id })
-	if best, ok := u.best(); i >= 0 && ok && u.tier(best) < u.tier(members[i]) && members[i].State != rotunda.Suspect {
+	if best, ok := u.best(members); i >= 0 && ok && u.tier(best) < u.tier(members[i]) && members[i].State != rotunda.Suspect {
 		return &best, true
 	}
 	return nil, i >= 0

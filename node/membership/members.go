@@ -40,6 +40,12 @@ const (
 	// reportMissingEvery is the minimum interval between reports of missing nodes. Each node adds a random delay of up
 	// to the same length, and skips its report if another node has sent an equivalent one.
 	reportMissingEvery = 10 * time.Second
+	// reportersMax is the number of core nodes up to which each reports as soon as it is due. In a larger mesh, one of them
+	// reports each second on average, so that the first report can suppress the others.
+	reportersMax = 3
+	// listAgePerMember limits the age of the view that List returns, in a mesh of at least listCacheMin members, so that
+	// frequent calls stay cheap.
+	listAgePerMember, listCacheMin = 4 * time.Millisecond, 16
 	// saveMembersRetry is the delay before a failed write of membersFile is retried.
 	saveMembersRetry = time.Minute
 )
@@ -71,6 +77,8 @@ type Members struct {
 	mu        sync.Mutex // guards what follows
 	tracker   *health.Tracker
 	reportDue time.Time
+	listed    []rotunda.Member // of the latest view
+	listedAt  time.Time        // zero if listed is out of date
 }
 
 // NewMembers reads the nodes that this node knew before its restart. A damaged file does not prevent the start.
@@ -95,19 +103,29 @@ func (m *Members) save(s health.State) error {
 	return m.timeout.Do(2*healthEvery, func() error { return m.cfg.Files.Replace(filepath.Join(m.cfg.Dir, membersFile), data) })
 }
 
-// View returns this node's current view of the mesh.
+// View returns this node's current view of the mesh, which the caller must not modify.
 func (m *Members) View() health.View {
 	log := m.cfg.LogAvailable()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.tracker.Update(time.Now(), health.Observation{
+	v := m.tracker.Update(time.Now(), health.Observation{
 		Members: m.cfg.Mesh.Members(), Partition: m.cfg.Monitor.Partition(), Log: log, Revoked: m.cfg.Mesh.Revoked,
 	})
+	m.listed, m.listedAt = v.Members, time.Now()
+	return v
 }
 
 // List returns the nodes of the mesh for operators, sorted by ID. A node that stopped without leaving the mesh is
 // listed as Dead until it returns or is forgotten, or for ten minutes if it is ephemeral.
-func (m *Members) List() []rotunda.Member { return m.View().Members }
+func (m *Members) List() []rotunda.Member {
+	m.mu.Lock()
+	listed, age := m.listed, time.Since(m.listedAt)
+	m.mu.Unlock()
+	if age >= time.Duration(len(listed))*listAgePerMember || len(listed) < listCacheMin {
+		listed = m.View().Members
+	}
+	return slices.Clone(listed)
+}
 
 // Forget removes a missing node from the list of every node in the mesh. It does not need the control log, and nodes
 // that are unreachable now catch up later. It returns ErrUnknownNode or ErrNotMissing if the node is not missing.
@@ -115,11 +133,13 @@ func (m *Members) Forget(id rotunda.NodeID) error {
 	m.View()
 	m.mu.Lock()
 	err := m.tracker.Forget(time.Now(), id)
+	m.listedAt = time.Time{}
 	m.mu.Unlock()
 	if err != nil {
 		return fmt.Errorf("forget %q: %w", id, err)
 	}
 	m.cfg.Logger.Info("missing node forgotten", "peer", id)
+	m.reportMissing(time.Now())
 	return nil
 }
 
@@ -174,8 +194,11 @@ func (m *Members) Run(ctx context.Context, ready <-chan struct{}, publish func(h
 		}
 		now := time.Now()
 		if ctx.Err() == nil {
-			publish(m.View())
-			m.reportMissing(now)
+			v := m.View()
+			publish(v)
+			if cores := reachableCores(v); cores <= reportersMax || rand.N(cores) == 0 {
+				m.reportMissing(now)
+			}
 		}
 		m.mu.Lock()
 		if s, changed := m.tracker.Save(); changed {
@@ -195,6 +218,15 @@ func (m *Members) Run(ctx context.Context, ready <-chan struct{}, publish func(h
 	return nil
 }
 
+func reachableCores(v health.View) (n int) {
+	for i := range v.Members {
+		if m := &v.Members[i]; !m.Edge && health.Reachable(*m) {
+			n++
+		}
+	}
+	return n
+}
+
 // MetricsView converts a view for the metrics. silence counts the listeners without audio in each region.
 func MetricsView(v health.View, silence map[rotunda.Region]int) (out metrics.View) {
 	for _, m := range v.Members {
@@ -204,11 +236,9 @@ func MetricsView(v health.View, silence map[rotunda.Region]int) (out metrics.Vie
 		}
 		if health.Reachable(m) {
 			out.Regions[i].Reachable++
-			if !m.Edge {
-				out.Cores++
-			}
 		}
 	}
+	out.Cores = reachableCores(v)
 	for _, m := range v.Failed {
 		out.Failed = append(out.Failed, metrics.FailedPeer{ID: string(m.ID), Region: string(m.Region), Control: m.Control, Missing: m.State == rotunda.Dead})
 	}

@@ -72,8 +72,8 @@ func (t *Tracker) Report() (r State, ok bool) {
 	return r, len(r.Nodes)+len(r.Departures) > 0
 }
 
-// Merge applies another node's report. It reports whether that listed all nodes that are missing here, in which case
-// this node's next periodic report is redundant. A report never changes a node that is up in this node's own view.
+// Merge applies another node's report. It reports whether this node's next periodic report is redundant, because r listed all
+// nodes that are missing here, or as many as fit. A report never changes a node that is up in this node's own view.
 func (t *Tracker) Merge(r State) (redundant bool) {
 	for _, d := range r.Departures {
 		delete(t.answers, d.ID)
@@ -91,6 +91,10 @@ func (t *Tracker) Merge(r State) (redundant bool) {
 			delete(t.departed, n.ID)
 			t.put(n)
 		}
+	}
+	if len(r.Nodes) >= reportMax {
+		t.cursor = r.Nodes[len(r.Nodes)-1].ID // whichever node reports next continues the list
+		return true
 	}
 	return !slices.ContainsFunc(t.missing(), func(id rotunda.NodeID) bool {
 		return !slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.ID == id })

@@ -106,7 +106,7 @@ func New(now time.Time, self rotunda.NodeID, saved State) *Tracker {
 // put adds or replaces a node. It ignores invalid nodes, and new nodes if the table is full.
 func (t *Tracker) put(n Node) {
 	old, known := t.nodes[n.ID]
-	if !known && (n.ID == t.self || len(t.nodes) >= nodesMax || n.ID.Valid() != nil) || n.Region.Valid() != nil {
+	if !known && (n.ID == t.self || len(t.nodes) >= nodesMax || n.ID.Valid() != nil) || (!known || old.Region != n.Region) && n.Region.Valid() != nil {
 		return
 	}
 	old.Seen = n.Seen // changes constantly, and is saved only along with other changes
@@ -148,13 +148,31 @@ type Observation struct {
 
 // Update applies an observation and returns the resulting view.
 func (t *Tracker) Update(now time.Time, o Observation) View {
-	var v View
-	listed := map[rotunda.NodeID]bool{}
+	v, known := View{Members: make([]rotunda.Member, 0, len(o.Members))}, 0
 	for _, m := range o.Members {
-		listed[m.ID] = true
 		if m.ID == t.self || t.observe(now, &m, o.Partition) {
 			v.Members = append(v.Members, m)
 		}
+		if _, ok := t.nodes[m.ID]; ok {
+			known++
+		}
+	}
+	if known < len(t.nodes) {
+		v.Members = append(v.Members, t.unlisted(now, o)...)
+	}
+	slices.SortFunc(v.Members, func(a, b rotunda.Member) int { return cmp.Compare(a.ID, b.ID) })
+	maps.DeleteFunc(t.departed, func(_ rotunda.NodeID, d Departure) bool {
+		return now.Sub(d.At) > keepDeparture || d.Ephemeral && now.Sub(d.At) > keepEphemeralDeparture
+	})
+	t.judge(now, &v, o)
+	return v
+}
+
+// unlisted returns the known nodes that gossip does not list, and forgets those that are ephemeral or revoked.
+func (t *Tracker) unlisted(now time.Time, o Observation) (members []rotunda.Member) {
+	listed := make(map[rotunda.NodeID]bool, len(o.Members))
+	for i := range o.Members {
+		listed[o.Members[i].ID] = true
 	}
 	for id, n := range t.nodes {
 		switch {
@@ -164,15 +182,10 @@ func (t *Tracker) Update(now time.Time, o Observation) View {
 		case o.Revoked != nil && o.Revoked(id):
 			t.depart(Departure{ID: id, At: now})
 		default:
-			v.Members = append(v.Members, t.absent(now, n))
+			members = append(members, t.absent(now, n))
 		}
 	}
-	slices.SortFunc(v.Members, func(a, b rotunda.Member) int { return cmp.Compare(a.ID, b.ID) })
-	maps.DeleteFunc(t.departed, func(_ rotunda.NodeID, d Departure) bool {
-		return now.Sub(d.At) > keepDeparture || d.Ephemeral && now.Sub(d.At) > keepEphemeralDeparture
-	})
-	t.judge(now, &v, o)
-	return v
+	return members
 }
 
 // observe records a member that gossip lists, and adds the observer's findings to it. It reports whether the member

@@ -300,3 +300,20 @@ func TestControlNodeWithoutTheLogIsARisk(t *testing.T) {
 		t.Errorf("LogRisk = %q, want %q", got, want)
 	}
 }
+
+// If more nodes are missing than fit in a report, the nodes take turns with one list instead of each sending its own.
+func TestFullReportSuppressesTheOthers(t *testing.T) {
+	now := time.Unix(2e9, 0)
+	var saved State
+	for i := range 30 {
+		saved.Nodes = append(saved.Nodes, Node{ID: rotunda.NodeID(fmt.Sprintf("n%02d", i)), Region: "eu", MissingSince: now})
+	}
+	a, b := New(now, "a", saved), New(now, "b", saved)
+	first, _ := a.Report()
+	if !b.Merge(first) {
+		t.Error("a full report is not redundant")
+	}
+	if next, _ := b.Report(); next.Nodes[0].ID != saved.Nodes[len(first.Nodes)].ID {
+		t.Errorf("the next report begins with %s after %d nodes", next.Nodes[0].ID, len(first.Nodes))
+	}
+}

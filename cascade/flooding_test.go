@@ -1,0 +1,51 @@
+package cascade_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda"
+)
+
+// In a mesh that needs several hops, a flood uses few links, waits for no handshake, and passes nodes that have just crashed.
+func TestFloodInALargerMesh(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 5)
+		defer w.close()
+		in := map[rotunda.NodeID]*inbox{}
+		for i := range 18 {
+			cfg := w.config([]rotunda.Region{"us", "eu", "ap"}[i%3], rotunda.NodeID(fmt.Sprint("n", i)))
+			cfg.Self.Capability = rotunda.CapabilityFields
+			w.start(cfg)
+			in[cfg.Self.ID] = w.inbox(cfg.Self.ID)
+		}
+		w.settle(time.Minute)
+		time.Sleep(50 * time.Second) // links to earlier neighbors close
+		origin := w.order[0]
+		delete(in, origin)
+		send := func(payload string, within time.Duration) {
+			if err := w.nodes[origin].Flood(1, []byte(payload)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(within)
+			for id, box := range in {
+				if n, _ := box.of(payload); n != 1 {
+					t.Errorf("%s received %q %d times within %v, want once", id, payload, n, within)
+				}
+			}
+		}
+		send("first", 4*far)
+		for id, n := range w.nodes {
+			if links := len(n.Links()); links > 4 {
+				t.Errorf("%s has %d links, want at most 4", id, links)
+			}
+		}
+		for _, l := range w.nodes[origin].Links() {
+			w.crash(l.Peer)
+			delete(in, l.Peer)
+		}
+		send("without any neighbor", 5*time.Second)
+	})
+}
