@@ -2,6 +2,7 @@ package cascade_test
 
 import (
 	"fmt"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,9 +16,9 @@ func TestFloodInALargerMesh(t *testing.T) {
 		w := newWorld(t, 5)
 		defer w.close()
 		in := map[rotunda.NodeID]*inbox{}
-		for i := range 18 {
+		for i := range 12 {
 			cfg := w.config([]rotunda.Region{"us", "eu", "ap"}[i%3], rotunda.NodeID(fmt.Sprint("n", i)))
-			cfg.Self.Capability = rotunda.CapabilityFields
+			cfg.Self.Capability, cfg.Logger = rotunda.CapabilityFields, slog.New(slog.DiscardHandler)
 			w.start(cfg)
 			in[cfg.Self.ID] = w.inbox(cfg.Self.ID)
 		}

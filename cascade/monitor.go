@@ -55,7 +55,7 @@ func (o *Monitor) Run(ctx context.Context) error {
 		if at, needed := survey.Next(e); needed && !at.After(time.Now()) {
 			now := time.Now()
 			r := plan.Round{Began: now}
-			r.Stalled = stalls(func() { r.Probes = o.probeAll(ctx, now, survey.Targets(e)) })
+			r.Stalled = stalls(func() { r.Probes = o.probeAll(ctx, now, survey.Targets(e), survey.Counts) })
 			r.Ended, r.Members, r.Log = time.Now(), o.m.Members(), o.log()
 			if p, valid := survey.Record(r); valid && ctx.Err() == nil {
 				began, urgent = now, false
@@ -100,9 +100,14 @@ func stalls(f func()) bool {
 
 // probeAll probes members concurrently and returns the results. As soon as a majority of the core nodes has responded, it updates
 // Partition.Majority, so that a room takeover need not wait for the remaining probes to time out.
-func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotunda.Member) map[rotunda.NodeID]plan.Probe {
+func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotunda.Member, counts func(rotunda.Member) bool) map[rotunda.NodeID]plan.Probe {
 	var mu sync.Mutex // guards probes and reached
-	probes, reached, cores := map[rotunda.NodeID]plan.Probe{}, 0, len(rotunda.Cores(members))
+	probes, reached, cores := map[rotunda.NodeID]plan.Probe{}, 0, 0
+	for _, n := range members {
+		if counts(n) {
+			cores++
+		}
+	}
 	count := func() {
 		if reached++; 2*reached > cores {
 			p := o.Partition()
@@ -110,7 +115,7 @@ func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotun
 			o.m.partition.Store(&p)
 		}
 	}
-	if !o.m.cfg.Self.Edge {
+	if counts(o.m.cfg.Self) {
 		cores++
 		count()
 	}
@@ -121,7 +126,7 @@ func (o *Monitor) probeAll(ctx context.Context, began time.Time, members []rotun
 			mu.Lock()
 			defer mu.Unlock()
 			probes[n.ID] = probe
-			if probe == plan.Reachable && n.State.Up() && !n.Edge {
+			if probe == plan.Reachable && n.State.Up() && counts(n) {
 				count()
 			}
 		})

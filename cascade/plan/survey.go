@@ -39,6 +39,7 @@ type Survey struct {
 	backoff   time.Duration // the pause after the last survey if that was void; otherwise 0
 	minority  time.Time     // start of the current run of surveys that reached only a minority; zero: none
 	missing   map[rotunda.NodeID]absence
+	deciding  []rotunda.NodeID // the core nodes that count in the current survey; nil: all that it probes
 }
 
 // absence describes an unreachable member.
@@ -106,10 +107,10 @@ func (s *Survey) Next(e Evidence) (at time.Time, needed bool) {
 	return s.ended.Add(pause), news || open || listed < len(s.missing)
 }
 
-// Targets returns the members to probe, at most SurveyMax.
+// Targets begins a survey, and returns the members to probe, at most SurveyMax.
 func (s *Survey) Targets(e Evidence) []rotunda.Member {
 	others := slices.DeleteFunc(slices.Clone(e.Members), func(m rotunda.Member) bool { return m.ID == s.self || m.State == rotunda.Left })
-	if !large(e.Members) {
+	if s.deciding = nil; !large(e.Members) {
 		return others
 	}
 	var targets []rotunda.Member
@@ -129,7 +130,8 @@ func (s *Survey) Targets(e Evidence) []rotunda.Member {
 	self, _ := find(e.Members, s.self)
 	random := string(s.self) + strconv.Itoa(s.rounds)
 	if e.Urgent || !s.minority.IsZero() || 3*len(rotunda.Cores(s.partition.Lost)) >= len(rotunda.Cores(e.Members)) {
-		add(surveyAll, "survey", func(m *rotunda.Member) bool { return !m.Edge && !s.missing[m.ID].writtenOff })
+		s.deciding = s.decidingCores(e.Members)
+		add(surveyAll, random, func(m *rotunda.Member) bool { return slices.Contains(s.deciding, m.ID) })
 		add(regionSample, random, func(m *rotunda.Member) bool { return m.Region == self.Region && m.State.Up() })
 	} else {
 		add(coreSample, random, func(m *rotunda.Member) bool { return !m.Edge && m.Region != self.Region && answers(*m) })
@@ -139,6 +141,21 @@ func (s *Survey) Targets(e Evidence) []rotunda.Member {
 	add(suspectSample, random, func(m *rotunda.Member) bool { return e.Failed[m.ID] && m.State.Up() })
 	add(limit-len(targets), random, func(m *rotunda.Member) bool { return m.State.Up() && (s.missing[m.ID].probed || e.suspects(m, true)) })
 	return targets
+}
+
+func (s *Survey) decidingCores(members []rotunda.Member) (ids []rotunda.NodeID) {
+	for i := range members {
+		if m := &members[i]; !m.Edge && m.State != rotunda.Left && !s.missing[m.ID].writtenOff {
+			ids = append(ids, m.ID)
+		}
+	}
+	rendezvous.Sort("survey", ids)
+	return ids[:min(len(ids), surveyAll)]
+}
+
+// Counts reports whether m counts towards the majority in the current survey, if it is probed or is this node.
+func (s *Survey) Counts(m rotunda.Member) bool {
+	return !m.Edge && (s.deciding == nil || slices.Contains(s.deciding, m.ID))
 }
 
 // Round holds the results of one finished survey.
@@ -179,7 +196,7 @@ func (s *Survey) Record(r Round) (_ Partition, valid bool) {
 	for _, m := range r.Members {
 		switch probe := r.Probes[m.ID]; {
 		case m.ID == s.self, probe == Reachable && m.State.Up():
-			if answered[m.Region] = answered[m.Region] || m.ID != s.self; !m.Edge {
+			if answered[m.Region] = answered[m.Region] || m.ID != s.self; s.Counts(m) {
 				side = append(side, m.ID)
 			}
 		case m.State == rotunda.Left:
@@ -191,7 +208,7 @@ func (s *Survey) Record(r Round) (_ Partition, valid bool) {
 			miss(m, probe, true)
 		}
 	}
-	smaller := p.smaller(side, r.Log)
+	smaller := p.smaller(side, slices.DeleteFunc(slices.Clone(p.Lost), func(m rotunda.Member) bool { return !s.Counts(m) }), r.Log)
 	isolated := smaller && !s.minority.IsZero()
 	for _, m := range unprobed {
 		switch cutOff := isolated && !answered[m.Region]; {
@@ -216,11 +233,11 @@ func (s *Survey) Record(r Round) (_ Partition, valid bool) {
 	return p, true
 }
 
-// smaller reports whether this node's side of the partition is the minority, compared with the core nodes in p.Lost. If
+// smaller reports whether this node's side of the partition is the minority, compared with the lost core nodes. If
 // both sides are the same size, the side with the control log wins. If TCP still works, both sides may have the log,
 // and the side with the lowest node ID wins.
-func (p Partition) smaller(side []rotunda.NodeID, log bool) bool {
-	switch lost := rotunda.Cores(p.Lost); {
+func (p Partition) smaller(side []rotunda.NodeID, lost []rotunda.Member, log bool) bool {
+	switch {
 	case len(side) != len(lost) || len(lost) == 0:
 		return len(side) < len(lost)
 	case slices.ContainsFunc(lost, func(m rotunda.Member) bool { return p.Running(m.ID) }):

@@ -70,3 +70,22 @@ func TestStalledNodeBacksOffAndAccusesNone(t *testing.T) {
 		t.Error("the partition is not detected after the stall")
 	}
 }
+
+// The suspects that a node probes must not tip the vote, or both sides of a partition could be isolated.
+func TestExactlyOneSideOfALargeMeshIsIsolated(t *testing.T) {
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 2))
+		_, ids := wide(60, 1)
+		r.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+		cut := 20 + r.IntN(20)
+		var isolated [2]bool
+		for side, others := range [][]string{ids[cut:], ids[:cut]} {
+			s := survey(rotunda.NodeID(ids[side*cut]), strings.Join(ids, " "))
+			s.set(strings.Join(others, " "), plan.Silent, rotunda.Suspect)
+			isolated[side] = s.run(20 * time.Second).Isolated
+		}
+		if isolated[0] == isolated[1] {
+			t.Errorf("seed %d, %d against %d nodes: isolated = %v", seed, cut, len(ids)-cut, isolated)
+		}
+	}
+}
