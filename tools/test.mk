@@ -60,7 +60,7 @@ RACE_SHORT = -test.short $(SKIP_LONG)
 RACED_MESHES := ./node/meshtest/failover -run '^Test(Drain|HomeRestarts|DrainOfHomeWhileItMixes|BansReachEdges)$$'
 
 # Earlier releases, oldest first. Add every release here and to `releases` in tools/e2e/compat.
-RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5)
+RELEASES := $(addprefix bin/rotunda-,97ac4c2 c6622a6 7d6eae5d 67318824 e121b5f5 ebadb863)
 TESTED_RELEASES := $(if $(ROTUNDA_THOROUGH),$(RELEASES),$(lastword $(RELEASES)))
 # $(call e2e,FOLDER) runs tests with browsers or real processes. E2EFLAGS=-v shows each test's output.
 e2e = cd tools/e2e/$(1) && $(GO) test -vet=off -count=1 $(TIMEOUT) $(E2EFLAGS)
@@ -145,7 +145,7 @@ DEPLOY_LONG := ^Test(WindowsArchive|Reproducible|Readme|AMeshGrows|SecondDay|Inv
 # Checks the systemd unit, the container file, the compose file and the Helm chart.
 # systemd-analyze only warns about unknown keys, so any output fails the check, except for two keys that are newer than
 # Debian's systemd. /bin/true stands in for the binary, which need not be installed.
-test-deploy: $(WEB_CHECKED) $(if $(ROTUNDA_THOROUGH),bin/rotunda-e121b5f5) packages bin/image/usr/bin/ffmpeg
+test-deploy: $(WEB_CHECKED) $(if $(ROTUNDA_THOROUGH),bin/rotunda-e121b5f5 bin/rotunda-ebadb863) packages bin/image/usr/bin/ffmpeg
 	@d=$$(mktemp -d); sed 's|/usr/local/bin/rotunda|/bin/true|' deploy/systemd/rotunda.service >$$d/rotunda.service; \
 	  said=$$(systemd-analyze verify --man=no $$d/rotunda.service 2>&1 | grep -vE "Unknown key( name)? 'Restart(Steps|MaxDelaySec)'"); rm -r $$d; test -z "$$said" || { echo "$$said"; exit 1; }
 	@systemd-analyze security --offline=true --threshold=20 deploy/systemd/rotunda.service 2>&1 | tail -1

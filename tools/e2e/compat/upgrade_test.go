@@ -14,7 +14,7 @@ import (
 )
 
 // releases lists the earlier releases, oldest first. It must match RELEASES in tools/test.mk.
-var releases = []string{"97ac4c2", "c6622a6", "7d6eae5d", "67318824", "e121b5f5"}
+var releases = []string{"97ac4c2", "c6622a6", "7d6eae5d", "67318824", "e121b5f5", "ebadb863"}
 
 // testedReleases returns the last release, or all releases with ROTUNDA_THOROUGH.
 func testedReleases() []string {
@@ -35,8 +35,8 @@ func releaseBinary(t *testing.T, release string) string {
 }
 
 // TestRollingUpgrade upgrades a mesh from the last release, one node at a time, while a speaker is heard on old and new
-// nodes. It drains and restarts upgraded nodes five times, or ten times with ROTUNDA_THOROUGH. The data that the release
-// wrote must stay intact.
+// nodes. It drains and restarts upgraded nodes five times, or ten times with ROTUNDA_THOROUGH. Presence and captions must
+// pass between old and new nodes, and the data that the release wrote must stay intact.
 func TestRollingUpgrade(t *testing.T) {
 	data := startRelease(t, releases[len(releases)-1])
 	rollingUpgrade(t, data.mesh)
@@ -112,7 +112,8 @@ func TestRestoreOfEarlierReleases(t *testing.T) {
 
 func rollingUpgrade(t *testing.T, mesh *e2e.Mesh) {
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
-	room := ada.Room("Under load")
+	watched := newWatchedRoom(ada, "Under load")
+	room := watched.id
 	e2e.Terminal(t, "speak", mesh.URLs[0]+"/r/"+room, "--token", ada.Token, "--tone", "440")
 	// listen receives a second of audio at a node, calls action, and receives another second.
 	listen := func(node int, room string, action func()) e2e.Listened {
@@ -126,19 +127,22 @@ func rollingUpgrade(t *testing.T, mesh *e2e.Mesh) {
 	upgrade := func(node int) func() {
 		return func() { mesh.Terminate(t, node); mesh.Restart(t, node) }
 	}
+	upgradeAndCheck := func(node int) func() {
+		return func() { upgrade(node)(); watched.check(t, mesh.URLs) }
+	}
 
-	listen(1, room, upgrade(2)).WantComplete(t, "at an old node, while another is upgraded", 100)
-	listen(2, room, upgrade(1)).WantComplete(t, "at a new node with an old home, while another is upgraded", 100)
+	listen(1, room, upgradeAndCheck(2)).WantComplete(t, "at an old node, while another is upgraded", 100)
+	listen(2, room, upgradeAndCheck(1)).WantComplete(t, "at a new node with an old home, while another is upgraded", 100)
 
 	// The old node offers its newest features beside new nodes.
 	poll := `{"text":"Which?","options":["a","b"]}`
 	ada.Call("POST", "/v1/rooms/"+room+"/polls", poll, http.StatusOK, nil)
 
 	bob := e2e.NewCaller(t, mesh.URLs[1], "Bob")
-	other := bob.Room("The other way round")
-	speak := e2e.Terminal(t, "speak", mesh.URLs[1]+"/r/"+other, "--token", bob.Token, "--tone", "660")
+	other := newWatchedRoom(bob, "The other way round")
+	speak := e2e.Terminal(t, "speak", mesh.URLs[1]+"/r/"+other.id, "--token", bob.Token, "--tone", "660")
 	e2e.Until(t, "Bob speaks", func() bool { return speak.Said(`"speaking"`) })
-	listen(0, other, func() {}).WantComplete(t, "at an old node with a new home", 100)
+	listen(0, other.id, func() { other.check(t, mesh.URLs) }).WantComplete(t, "at an old node with a new home", 100)
 	_ = speak.Cmd.Process.Signal(syscall.SIGINT)
 	speak.Wait(e2e.Patience)
 
@@ -163,6 +167,8 @@ func rollingUpgrade(t *testing.T, mesh *e2e.Mesh) {
 	if h := listen(2, room, upgrade(0)); h.LongestGapMS > 3000 {
 		timing.Errorf(t, "the audio paused for %.0f ms when the old home stopped, want at most 3 s", h.LongestGapMS)
 	}
+
+	listen(1, room, func() { watched.check(t, mesh.URLs) }).WantComplete(t, "after the upgrade", 100)
 
 	// All nodes are new now, so SIGTERM drains them.
 	for i := range e2e.Regions {
