@@ -49,7 +49,7 @@ type roomCaptions struct {
 
 	mu       sync.Mutex // guards what follows; taken after the room's lock
 	state    *room.State
-	previous rotunda.NodeID // the home before state.Home
+	previous [2]rotunda.NodeID // the standby and the home before the last change of home
 	history  caption.History
 	readers  map[chan struct{}]struct{}
 	pub      *cascade.Publication // nil unless this node accepts lines as the home
@@ -118,7 +118,7 @@ func (c *roomCaptions) update(s *room.State) {
 			return
 		}
 		if s.Home != c.state.Home {
-			c.previous = c.state.Home
+			c.previous = [2]rotunda.NodeID{c.state.Standby.Node, c.state.Home}
 		}
 	}
 	if c.state = s; !s.Erased.At.IsZero() {
@@ -197,14 +197,16 @@ func (c *roomCaptions) run(ctx context.Context) {
 }
 
 // publish makes this node accept lines and send heartbeats, until ctx ends. If the node has not replicated the history,
-// it first tries to load it from the previous home.
+// it first tries to load it from the previous standby and home. The standby has it if the home has failed.
 func (c *roomCaptions) publish(ctx context.Context, stream rotunda.StreamID, replicated bool) {
 	c.mu.Lock()
 	previous := c.previous
 	c.mu.Unlock()
-	if !replicated && previous != "" {
-		entries := c.fetchHistory(ctx, previous)
-		c.edit(func(h *caption.History) { new(caption.Replica).Repair(h, entries) })
+	for _, node := range previous {
+		if !replicated && node != "" {
+			entries := c.fetchHistory(ctx, node)
+			c.edit(func(h *caption.History) { new(caption.Replica).Repair(h, entries) })
+		}
 	}
 	pub, err := c.host.Mesh.Publish(stream)
 	if err != nil {
