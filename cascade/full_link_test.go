@@ -79,6 +79,59 @@ func TestFullLinkDropsTheSmallestRooms(t *testing.T) {
 	})
 }
 
+// A room sends its program and its speaker's stream to the standby's region. If the path shrinks, the speakers' streams make room for the programs.
+func TestNearlyLargeEnoughLinkDropsNoRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		defer w.close()
+		w.far, w.payload = 100*time.Millisecond, opusFrame
+		w.add("us", 1)
+		w.add("eu", 1)
+		w.settle(time.Minute)
+		var programs, speakers []*heard
+		for i := range 60 {
+			s := rotunda.StreamID{Room: rotunda.RoomID(fmt.Sprint("room", i)), Track: rotunda.Program, Epoch: 1}
+			speaker := rotunda.StreamID{Room: s.Room, Track: rotunda.Mic("ann"), Epoch: 1}
+			defer w.speak("us-1", s).end()
+			defer w.speak("us-1", speaker).end()
+			programs, speakers = append(programs, w.listen("eu-1", s, "us-1")), append(speakers, w.listen("eu-1", speaker, "us-1"))
+			speakers[i].sub.SetSpare(true)
+			time.Sleep(rotunda.FrameDuration / 60)
+		}
+		missing := func(streams []*heard, d time.Duration) float64 {
+			for _, h := range streams {
+				h.reset()
+			}
+			time.Sleep(d)
+			got := 0
+			for _, h := range streams {
+				got += len(h.now().count)
+			}
+			return 1 - float64(got)/float64(len(streams)*int(d/rotunda.FrameDuration))
+		}
+		time.Sleep(3 * time.Second)
+		const rate = 5_100_000 * 9 / 10
+		w.hosts[w.nodes["us-1"].ip].LinkTo(w.hosts[w.nodes["eu-1"].ip]).SetLimits(memnet.Limits{Rate: rate, Queue: rate / 8 / 20})
+		if share := missing(programs, 12*time.Second); share > .005 {
+			t.Errorf("%.2f %% of the programs' frames are missing, want at most 0.5", 100*share)
+		}
+		if share := missing(speakers, time.Second); share < .1 || share > .4 {
+			t.Errorf("%.0f %% of the spare frames are missing, want about 20", 100*share)
+		}
+
+		// The standby takes over a room whose speaker the link drops.
+		i := slices.IndexFunc(speakers, func(h *heard) bool { return len(h.now().count) == 0 })
+		if i < 0 {
+			t.Fatal("the link drops no speaker completely")
+		}
+		speakers[i].sub.SetSpare(false)
+		time.Sleep(2*w.far + 100*time.Millisecond)
+		if share := missing(speakers[i:i+1], time.Second); share > .05 {
+			t.Errorf("%.0f %% of a stream that is no longer spare are missing", 100*share)
+		}
+	})
+}
+
 // With a third region, the rooms that the link drops take the detour, whether they had a second path before or not.
 func TestStreamsRouteAroundAFullLink(t *testing.T) {
 	for _, options := range [][]cascade.Option{nil, {cascade.Hitless}} {

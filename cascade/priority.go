@@ -1,9 +1,11 @@
 package cascade
 
 import (
+	"slices"
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
 	"rotunda/internal/rendezvous"
 )
@@ -26,6 +28,13 @@ func (m *Mesh) SetAudiences(listeners map[rotunda.RoomID]int) {
 // Congested reports whether a full link may be dropping the subscription's frames. Their absence then does not mean that the origin has stopped.
 func (s *Subscription) Congested() bool { return s.congested.Load() }
 
+// SetSpare sets whether the subscriber discards the frames for now, as a standby does. A full link drops spare streams before any room.
+func (s *Subscription) SetSpare(spare bool) {
+	if s.spare.Swap(spare) != spare {
+		s.m.rerank()
+	}
+}
+
 // rerank requests a new ranking of the streams. It does not block.
 func (m *Mesh) rerank() {
 	if !m.rankStale.Swap(true) {
@@ -47,8 +56,10 @@ func (m *Mesh) rank(now time.Time) (again time.Time) {
 	for port, l := range m.ports {
 		m.core.SetCutoff(port, l.Status().Cutoff)
 	}
-	m.do(m.core.Prioritize(func(room rotunda.RoomID) wire.Rank {
-		return wire.RankOf(m.audiences[room], rendezvous.Weight(room, ""))
+	m.do(m.core.Prioritize(func(s *relay.Stream) wire.Rank {
+		room, w := s.Key.Stream.Room, m.takers[s]
+		needed := w == nil || slices.ContainsFunc(w.subs, func(sub *Subscription) bool { return !sub.spare.Load() })
+		return wire.RankOf(m.audiences[room], rendezvous.Weight(room, "")).AsSpare(!needed)
 	}))
 	for _, w := range m.wants {
 		for _, s := range w.subs {

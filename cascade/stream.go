@@ -131,6 +131,7 @@ type Subscription struct {
 	sink      func(*rotunda.Frame)
 	hitless   bool
 	congested atomic.Bool
+	spare     atomic.Bool
 
 	mu      sync.Mutex // held while the sink runs; guards what follows
 	closed  bool
@@ -202,6 +203,7 @@ func (m *Mesh) Subscribe(s rotunda.StreamID, origin rotunda.NodeID, sink func(*r
 // setSubs replaces the subscriptions of a stream. The caller holds m.mu.
 func (m *Mesh) setSubs(w *want, subs []*Subscription) {
 	w.subs = subs
+	m.rerank() // a spare stream may be needed now
 	if p := m.pubs[w.key]; p != nil {
 		p.subs = subs
 	}

@@ -3,7 +3,6 @@ package relay
 import (
 	"slices"
 
-	"rotunda"
 	"rotunda/cascade/wire"
 )
 
@@ -44,21 +43,23 @@ func (c *Core) Congested(s *Stream) bool {
 	return c.Starved(s) || slices.ContainsFunc(s.ups, func(u *upstream) bool { return c.healthy(u) && c.cutoffs[u.in.Port] > 0 && !u.rank.Spare() })
 }
 
-// Prioritize sends the ranks that have changed, and notifies the subscribers whose frames are dropped further up. rankOf returns a
-// room's rank as far as this node knows its audience. Call it regularly, and soon after a path or a cutoff has changed.
-func (c *Core) Prioritize(rankOf func(rotunda.RoomID) wire.Rank) []Action {
+// Prioritize sends the ranks that have changed, and notifies the subscribers whose frames are dropped further up. rankOf returns the
+// rank of a stream's room as far as this node knows its audience, as a spare one if this node can do without the stream. Call
+// Prioritize regularly, and soon after a path or a cutoff has changed.
+func (c *Core) Prioritize(rankOf func(*Stream) wire.Rank) []Action {
 	for _, s := range c.streams {
 		if len(s.ups) == 0 {
 			continue
 		}
-		rank := rankOf(s.Key.Stream.Room)
+		own := rankOf(s)
+		rank := own.AsSpare(false)
 		for _, b := range s.subs {
 			if b.rank != wire.RankMax {
 				rank = max(rank, b.rank.AsSpare(false))
 			}
 		}
 		for _, u := range s.ups {
-			r := rank.AsSpare(!c.needed(s, u))
+			r := rank.AsSpare(!c.needed(s, u, own.Spare()))
 			c.setRank(u, r)
 			c.setRank(u.old, r)
 		}
@@ -73,11 +74,12 @@ func (c *Core) Prioritize(rankOf func(rotunda.RoomID) wire.Rank) []Action {
 }
 
 // needed reports whether a pull is the first path of this node or of a subscriber, or replaces one that does not work.
-func (c *Core) needed(s *Stream, u *upstream) bool {
+// If spare is set, only subscribers count.
+func (c *Core) needed(s *Stream, u *upstream, spare bool) bool {
 	if slices.ContainsFunc(s.subs, func(b sub) bool { return b.by == u && !b.rank.Spare() }) {
 		return true
 	}
-	if !s.local {
+	if !s.local || spare {
 		return false
 	}
 	if len(s.own) == 0 || s.own[0] == u {

@@ -17,6 +17,7 @@ func TestRanksFollowThePaths(t *testing.T) {
 	}
 	s, _ := c.Want(relay.Key{Stream: id, Origin: "origin"}, []rotunda.NodeID{"origin"}, []rotunda.NodeID{"detour", "origin"})
 	small, large := wire.RankOf(1, 0), wire.RankOf(1000, 0)
+	spare := false
 	receive := func(m wire.Message) {
 		if _, err := c.Receive(3, m); err != nil {
 			t.Fatal(err)
@@ -40,10 +41,15 @@ func TestRanksFollowThePaths(t *testing.T) {
 		{"the first path is dropped", func() { c.SetCutoff(1, large+1) }, []wire.Message{second(large), wire.Shed{Alias: 9, Dropped: true}}, true},
 		{"it returns", func() { c.SetCutoff(1, 0) }, []wire.Message{second(large.AsSpare(true)), wire.Shed{Alias: 9}}, false},
 		{"it is suspect", func() { receive(wire.Unsubscribe{Alias: 9}); c.Suspect(1, true) }, []wire.Message{first(small), second(small)}, false},
+		{"this node can do without the stream", func() { spare = true }, []wire.Message{first(small.AsSpare(true)), second(small.AsSpare(true))}, false},
+		{"a subscriber cannot", func() {
+			c.Suspect(1, false)
+			receive(wire.Subscribe{Alias: 10, Stream: id, Path: []rotunda.NodeID{"origin"}})
+		}, []wire.Message{first(small)}, false},
 	} {
 		step.do()
 		var got []wire.Message
-		for _, a := range c.Prioritize(func(rotunda.RoomID) wire.Rank { return small }) {
+		for _, a := range c.Prioritize(func(*relay.Stream) wire.Rank { return small.AsSpare(spare) }) {
 			got = append(got, a.Message)
 		}
 		if !reflect.DeepEqual(got, step.want) || c.Starved(s) != step.starved {

@@ -5,7 +5,7 @@ import "math"
 // Rank orders the subscriptions of a link. A full link drops the lowest ranks first.
 //
 //	bits  field
-//	1     set unless the subscription is a second path whose first path works
+//	1     set unless the subscription is spare
 //	6     the room's audience, in steps of a third of an octave, from 1
 //	9     a hash of the room, so that all streams of a room are dropped together
 type Rank uint16
@@ -24,7 +24,7 @@ func RankOf(listeners int, roomHash uint64) Rank {
 	return rankNeeded | Rank(audience)<<9 | Rank(roomHash%(1<<9))
 }
 
-// Spare reports whether the subscriber receives the stream on another path too.
+// Spare reports whether the subscriber can do without the frames, because it receives them on another path too or discards them.
 func (r Rank) Spare() bool { return r&rankNeeded == 0 }
 
 // AsSpare returns the same room's rank for a spare subscription, or for a needed one.

@@ -177,6 +177,7 @@ func (h *home) updateSubscriptions() {
 	default:
 		h.pulls.set(nil)
 	}
+	h.pulls.setSpare(!h.writes() && h.recordTarget.Load() == nil) // a standby discards the frames unless it records them
 	h.watchOther()
 }
 

@@ -31,6 +31,13 @@ type pulls struct {
 	old     []*pulled // being replaced by another session
 }
 
+// setSpare sets whether a full link may drop the current speakers' streams before any room.
+func (ps *pulls) setSpare(spare bool) {
+	for _, p := range ps.have {
+		p.sub.SetSpare(spare)
+	}
+}
+
 // speakerSink receives the speakers that a pulls subscribes to.
 type speakerSink interface {
 	// add is called for each speaker who is new or unmuted, before the first frame.

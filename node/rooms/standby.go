@@ -80,7 +80,7 @@ func (h *home) promote() {
 	if changed {
 		h.mu.Lock()
 		h.updateMixing()
-		h.watchOther()
+		h.updateSubscriptions()
 		h.mu.Unlock()
 		h.timer.schedule(time.Now())
 	}
@@ -120,7 +120,7 @@ func (h *home) step(now time.Time) (next time.Time) {
 	h.mixMu.Unlock()
 	if s.Rewatch() {
 		h.mu.Lock()
-		h.watchOther()
+		h.updateSubscriptions()
 		h.mu.Unlock()
 	}
 	if s.Claim {
