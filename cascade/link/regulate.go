@@ -70,14 +70,14 @@ func (w *writer) regulate(now time.Time, quicLost uint64) {
 		Bytes: float64(in.bytes), Packets: f.packets, Lost: f.lost, RTT: in.rtt, Delivered: f.delivered, DeliveredIn: f.deliveredIn,
 		Demand: unlimited * (1 + cost), Essential: d.essential,
 	}
-	if w.l.modern.Load() && r.controller.Update(now, sample) { // an older peer neither reports nor ranks
+	if w.l.Greeted() && r.controller.Update(now, sample) {
 		r.loss.restart(r.controller.RandomLoss())
 	}
 	if !r.controller.Congested(now) {
 		r.packets, r.lost = r.packets+f.packets, r.lost+f.lost
 		r.loss.sample(now, uint64(r.packets), uint64(int64(r.lost)))
 	}
-	w.plan = w.plan.next(&r.loss, d.frames, len(w.lanes.all), w.l.modern.Load())
+	w.plan = w.plan.next(&r.loss, d.frames, len(w.lanes.all), w.l.Greeted())
 	w.useParity(w.plan.parity)
 
 	limits, floods := r.controller.Limits(), w.floods.measure(elapsed)

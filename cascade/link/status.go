@@ -119,7 +119,7 @@ func (r *reports) set(c wire.Condition, cutoff wire.Rank) {
 func (w *writer) report(now time.Time) error {
 	r, a := &w.reports, &w.l.arrivals
 	news := a.withFrames.Load()-r.withFrames >= reportAfter || r.condition != wire.Clear || r.cutoff != 0
-	if !w.l.modern.Load() || r.repeats == 0 && (!news || now.Sub(r.sent) < measureEvery/2) {
+	if !w.l.Greeted() || r.repeats == 0 && (!news || now.Sub(r.sent) < measureEvery/2) {
 		return nil
 	}
 	r.sent, r.withFrames, r.repeats = now, a.withFrames.Load(), max(r.repeats-1, 0)
