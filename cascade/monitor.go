@@ -56,7 +56,7 @@ func (o *Monitor) Run(ctx context.Context) error {
 			now := time.Now()
 			r := plan.Round{Began: now}
 			r.Stalled = stalls(func() { r.Probes = o.probeAll(ctx, now, survey.Targets(e), survey.Counts) })
-			r.Ended, r.Members, r.Log = time.Now(), o.m.Members(), o.log()
+			r.Ended, r.Members, r.Linked, r.Log = time.Now(), o.m.Members(), o.m.linked(), o.log()
 			if p, valid := survey.Record(r); valid && ctx.Err() == nil {
 				began, urgent = now, false
 				o.m.partition.Store(&p)
@@ -145,7 +145,7 @@ func (m *Mesh) probe(ctx context.Context, n rotunda.Member) plan.Probe {
 	go func() { tcp <- m.probeTCP(ctx, n, cancel) }()
 	_, err := m.Fetch(ctx, n.ID, []byte{0})
 	if err != nil && !errors.Is(err, link.ErrFetch) { // ErrFetch means that the handshake succeeded
-		if probe := <-tcp; probe == plan.Down || !m.linked(n.ID) { // an overloaded node can miss a handshake, so a working link counts as reachable
+		if probe := <-tcp; probe == plan.Down || !m.linked()[n.ID] { // an overloaded node can miss a handshake, so a working link counts as reachable
 			return probe
 		}
 		return plan.Reachable
@@ -183,12 +183,15 @@ func (m *Mesh) probeLink(id rotunda.NodeID) {
 	}
 }
 
-// linked reports whether a working link to a member exists.
-func (m *Mesh) linked(id rotunda.NodeID) bool {
+// linked returns the members to which a working link exists.
+func (m *Mesh) linked() map[rotunda.NodeID]bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	p := m.peers[id]
-	return p != nil && p.link != nil && !p.suspect
+	linked := map[rotunda.NodeID]bool{}
+	for id, p := range m.peers {
+		linked[id] = p.link != nil && !p.suspect
+	}
+	return linked
 }
 
 // evidence returns the members, and those whose link failed after since.

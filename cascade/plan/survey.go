@@ -15,10 +15,10 @@ const (
 	// that decide whether a node is isolated. All nodes choose the same ones, so that the sides of a partition agree.
 	surveyAll = 15
 	// In a large mesh, a survey probes at most suspectSample suspects. It adds coreSample core nodes as a quick check, or the deciding
-	// core nodes and regionSample members of this node's region if there is doubt.
-	suspectSample, coreSample, regionSample = 6, 3, 2
+	// core nodes, regionSample members of this node's region and edgeSample edges of other regions if there is doubt.
+	suspectSample, coreSample, regionSample, edgeSample = 6, 3, 2, 3
 	// SurveyMax is the largest number of probes in a survey.
-	SurveyMax = surveyAll + suspectSample + regionSample
+	SurveyMax = surveyAll + suspectSample + regionSample + edgeSample
 
 	// surveyPause is the minimum time between two surveys. surveyEvery is the interval while members are unreachable. In a large mesh,
 	// both are largeSlowdown times as long.
@@ -133,6 +133,7 @@ func (s *Survey) Targets(e Evidence) []rotunda.Member {
 		s.deciding = s.decidingCores(e.Members)
 		add(surveyAll, random, func(m *rotunda.Member) bool { return slices.Contains(s.deciding, m.ID) })
 		add(regionSample, random, func(m *rotunda.Member) bool { return m.Region == self.Region && m.State.Up() })
+		add(edgeSample, random, func(m *rotunda.Member) bool { return m.Edge && m.Region != self.Region && answers(*m) })
 	} else {
 		add(coreSample, random, func(m *rotunda.Member) bool { return !m.Edge && m.Region != self.Region && answers(*m) })
 		add(coreSample-len(targets), random, func(m *rotunda.Member) bool { return !m.Edge && !s.missing[m.ID].writtenOff })
@@ -163,8 +164,22 @@ type Round struct {
 	Began, Ended time.Time
 	Members      []rotunda.Member // the gossip member list at the end of the survey
 	Probes       map[rotunda.NodeID]Probe
-	Log          bool // the control log is available on this node
-	Stalled      bool // this node was stopped or starved during the survey
+	Linked       map[rotunda.NodeID]bool // the members with a working link at the end of the survey
+	Log          bool                    // the control log is available on this node
+	Stalled      bool                    // this node was stopped or starved during the survey
+}
+
+// beyond returns a function that guesses whether an unprobed member is on the other side of a partition. That is assumed for regions
+// that gave no sign of life, but not for their edges if an edge of any other region did: then perhaps only the core nodes have failed.
+func (r Round) beyond(self rotunda.NodeID) func(rotunda.Member) bool {
+	own, _ := find(r.Members, self)
+	regions, edges := map[rotunda.Region]bool{}, false
+	for i := range r.Members {
+		if m := &r.Members[i]; r.Probes[m.ID] == Reachable || r.Linked[m.ID] {
+			regions[m.Region], edges = true, edges || m.Edge && m.Region != own.Region
+		}
+	}
+	return func(m rotunda.Member) bool { return !regions[m.Region] && !(m.Edge && edges) }
 }
 
 // Record takes the results of a survey and returns the new Partition. A node becomes isolated after two consecutive
@@ -192,14 +207,13 @@ func (s *Survey) Record(r Round) (_ Partition, valid bool) {
 	}
 	var side []rotunda.NodeID // the core nodes that this node reaches, including itself
 	var unprobed []rotunda.Member
-	answered := map[rotunda.Region]bool{}
 	for _, m := range r.Members {
 		switch probe := r.Probes[m.ID]; {
 		case m.ID == s.self, probe == Reachable && m.State.Up():
-			if answered[m.Region] = answered[m.Region] || m.ID != s.self; s.Counts(m) {
+			if s.Counts(m) {
 				side = append(side, m.ID)
 			}
-		case m.State == rotunda.Left:
+		case m.State == rotunda.Left, probe == "" && r.Linked[m.ID] && m.State.Up():
 		case probe == "":
 			unprobed = append(unprobed, m)
 		case probe == Reachable: // gossip does not list the member as up, so no stream can be routed through it
@@ -210,8 +224,9 @@ func (s *Survey) Record(r Round) (_ Partition, valid bool) {
 	}
 	smaller := p.smaller(side, slices.DeleteFunc(slices.Clone(p.Lost), func(m rotunda.Member) bool { return !s.Counts(m) }), r.Log)
 	isolated := smaller && !s.minority.IsZero()
+	beyond := r.beyond(s.self)
 	for _, m := range unprobed {
-		switch cutOff := isolated && !answered[m.Region]; {
+		switch cutOff := isolated && beyond(m); {
 		case cutOff && p.Confirmed && answers(m):
 			miss(m, Blocked, false)
 		case s.missing[m.ID].probed && (isolated || s.minority.IsZero() || !answers(m)):

@@ -89,3 +89,13 @@ func TestExactlyOneSideOfALargeMeshIsIsolated(t *testing.T) {
 		}
 	}
 }
+
+// An edge that took the room's home for unreachable would send its listeners away.
+func TestLosingTheCoreNodesAccusesNoEdge(t *testing.T) {
+	s, ids := wide(300, 60)
+	s.Survey, s.log = plan.NewSurvey(rotunda.NodeID(ids[1])), false
+	s.set(strings.Join([]string{ids[0], ids[60], ids[120], ids[180], ids[240]}, " "), plan.Blocked, rotunda.Alive)
+	if p := s.run(10 * time.Second); !p.Isolated || len(p.Unreachable) != 5 {
+		t.Errorf("isolated %t with %d unreachable members, want true with 5", p.Isolated, len(p.Unreachable))
+	}
+}
