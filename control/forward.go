@@ -68,7 +68,7 @@ type forwardResponse struct {
 	Version   int     `json:"v"`
 	Seq       uint64  `json:"seq"`
 	Committed []bool  `json:"kept"`
-	Stored    []int64 `json:"stored,omitempty"` // bytes for each command; release 0.4.0 omits it
+	Stored    []int64 `json:"stored,omitempty"` // bytes for each command
 }
 
 // forward sends the crowd commands to the room's home, if the home is another node and there are at least
@@ -132,7 +132,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCo
 	defer cancel()
 	answer, err := wr.cfg.Neighbours.Ask(ctx, home, question)
 	var d forwardResponse
-	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != peercall.Forward.Version || len(d.Committed) != len(cmds) {
+	if err != nil || json.Unmarshal(answer, &d) != nil || d.Version != peercall.Forward.Version || len(d.Committed) != len(cmds) || len(d.Stored) != len(cmds) {
 		for _, p := range cmds { // the home may have committed the commands despite the failure
 			p.outcomeUnknown = true
 		}
@@ -141,9 +141,7 @@ func (wr *writer) sendToHome(f *follower, home rotunda.NodeID, cmds []*pendingCo
 	s := f.waitForSeq(ctx, d.Seq)
 	var refused []*pendingCommand
 	for i, p := range cmds {
-		if i < len(d.Stored) {
-			budget.Stored(p.ctx, d.Stored[i])
-		}
+		budget.Stored(p.ctx, d.Stored[i])
 		if d.Committed[i] {
 			p.result <- commandResult{state: s}
 		} else {

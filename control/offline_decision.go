@@ -20,9 +20,6 @@ type OfflineDecision struct {
 	Node   rotunda.NodeID    // the node that made the decision
 	After  eventlog.Position // the last position of the room's log that the deciding node knew
 	Events []room.Event      // 1 to decisionEventsMax
-	// Logged, if not 0, is a sequence number at which the room's log already contains the decision. Such a decision is
-	// never appended. Only nodes of release 0.4.0 send one.
-	Logged uint64
 	// Proof is the command with its author's token, if an edge made the decision. It is never broadcast.
 	Proof *UpstreamCommand
 }
@@ -51,7 +48,6 @@ type decisionBody struct {
 	Hash    []byte           `json:"hash"`
 	Events  []room.Event     `json:"events,omitempty"`
 	Sealed  []byte           `json:"sealed,omitempty"` // the encrypted Events, if the room is restricted to regions
-	Logged  uint64           `json:"logged,omitempty"`
 	Proof   *UpstreamCommand `json:"proof,omitempty"`
 	Sent    int64            `json:"sent"` // ms since 1970
 }
@@ -67,7 +63,7 @@ func plaintext(_ rotunda.RoomID, _ residency.Kind, _ uint64, data []byte) ([]byt
 func (f OfflineDecision) encode(sent int64, seal sealing) ([]byte, error) {
 	body := decisionBody{
 		Version: decisionVersion, ID: f.ID, Room: f.Room, Node: f.Node, Seq: f.After.Seq, Hash: f.After.Hash[:], Events: f.Events,
-		Logged: f.Logged, Proof: f.Proof, Sent: sent,
+		Proof: f.Proof, Sent: sent,
 	}
 	if f.Room.Fenced() {
 		events, err := json.Marshal(f.Events)
@@ -106,7 +102,7 @@ func parseDecision(b []byte, unseal sealing) (OfflineDecision, error) {
 			return OfflineDecision{}, fmt.Errorf("%w: %v", errMalformedDecision, err)
 		}
 	}
-	f := OfflineDecision{ID: body.ID, Room: body.Room, Node: body.Node, After: eventlog.Position{Seq: body.Seq}, Events: body.Events, Logged: body.Logged, Proof: body.Proof}
+	f := OfflineDecision{ID: body.ID, Room: body.Room, Node: body.Node, After: eventlog.Position{Seq: body.Seq}, Events: body.Events, Proof: body.Proof}
 	if body.Version != decisionVersion || len(body.Hash) != len(f.After.Hash) || f.ID == "" || len(f.ID) > decisionIDMax {
 		return OfflineDecision{}, fmt.Errorf("%w: invalid version, hash or ID", errMalformedDecision)
 	}
@@ -129,9 +125,6 @@ func (f OfflineDecision) eventID(i int) string { return fmt.Sprintf("%s-%d", f.I
 
 // adopted reports whether the log contained all events of f when it produced the state s.
 func (f OfflineDecision) adopted(s *room.State) bool {
-	if f.Logged > 0 {
-		return s.Seq >= f.Logged
-	}
 	for _, e := range f.Events {
 		if !s.Adopted(e.ID) || e.Type == room.EventEnded && s.Phase != room.Ended { // an older node settles an end without applying it
 			return false

@@ -111,7 +111,7 @@ func (o *overlays) pending(id rotunda.RoomID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := o.rooms[id]
-	return r != nil && slices.ContainsFunc(r.decisions, func(h *held) bool { return h.Logged == 0 })
+	return r != nil && len(r.decisions) > 0
 }
 
 // of returns the room's pending decisions.
@@ -129,13 +129,11 @@ func (o *overlays) of(id rotunda.RoomID) []OfflineDecision {
 	return decisions
 }
 
-// eventsOf returns the events of the decisions that may not be in the log yet.
+// eventsOf returns the events of the decisions.
 func eventsOf(decisions []OfflineDecision) []room.Event {
 	var events []room.Event
 	for _, f := range decisions {
-		if f.Logged == 0 {
-			events = append(events, f.Events...)
-		}
+		events = append(events, f.Events...)
 	}
 	return events
 }
@@ -193,11 +191,7 @@ func (o *overlays) overlay(id rotunda.RoomID) *overlay {
 
 // lies returns the decisions that apply on top of s. The caller holds o.mu.
 func (r *overlay) lies(s *room.State) (over []*held) {
-	for _, h := range r.decisions {
-		if h.Logged == 0 || h.Logged > s.Seq {
-			over = append(over, h)
-		}
-	}
+	over = slices.Clone(r.decisions)
 	for _, h := range r.gone {
 		if s.Seq < h.settled {
 			over = append(over, h)
@@ -315,7 +309,7 @@ func (o *overlays) review(now time.Time, here, late bool) []rotunda.RoomID {
 				case s != nil && (h.adopted(s) || s.Phase == room.Ended), s == nil && here && !h.own && now.Sub(h.heard) > peerDecisionTTL:
 					gone = append(gone, h.OfflineDecision)
 				default:
-					own, open = own || h.own, open || h.Logged == 0
+					own, open = own || h.own, true
 				}
 			}
 			open = open && !now.Before(r.retryAt)

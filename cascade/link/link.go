@@ -331,7 +331,7 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 			continue
 		case is:
 			l.translator.greet(min(hello.Revision, l.e.revision), l.put)
-			l.receipts.supported.Store(true)
+			l.receipts.active.Store(true)
 			l.modern.Store(true)
 			l.greeted.Store(true)
 		}

@@ -15,7 +15,7 @@ const (
 // receipts detects a control stream that is stuck while heartbeats pass, as on a path that drops only large packets. Like liveness,
 // it counts ticks, so that a stalled process does not blame its peer.
 type receipts struct {
-	supported     atomic.Bool // the peer sends receipts
+	active        atomic.Bool // the peer has sent its hello
 	owed, awaited stopwatch
 }
 
@@ -34,7 +34,7 @@ func (r *receipts) received(needsReceipt bool) {
 
 // tick reports whether a receipt must be sent now, and whether the stream is stuck.
 func (r *receipts) tick(elapsed time.Duration) (send, stalled bool) {
-	if !r.supported.Load() {
+	if !r.active.Load() {
 		return false, false
 	}
 	if send = r.owed.advance(elapsed) >= receiptAfter; send {

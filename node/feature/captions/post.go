@@ -152,7 +152,7 @@ func (c *roomCaptions) callHome(ctx context.Context, q captionRequest) (captionR
 			return response, nil
 		}
 		if !backoff.Sleep(ctx) {
-			return captionResponse{}, fmt.Errorf("%w: the room's home is unreachable or runs an older version", caption.ErrUnavailable)
+			return captionResponse{}, fmt.Errorf("%w: the room's home is unreachable", caption.ErrUnavailable)
 		}
 		for i := range q.Posts {
 			q.Posts[i].DelayMs += int(time.Since(began).Milliseconds())

@@ -94,7 +94,7 @@ func (sv *service) recognizerProblem(ctx context.Context, s *room.State) string 
 	if !s.Captions.Recognizer || s.Phase != room.Live {
 		return ""
 	}
-	// The request reads the history after its end, so a home of an earlier version returns nothing.
+	// The request reads the history after its end, so the response has no lines.
 	q := captionRequest{Protocol: peercall.Captions, Room: s.ID, After: math.MaxUint64}
 	request, _ := json.Marshal(q) // strings and numbers always encode
 	var b []byte

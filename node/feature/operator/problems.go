@@ -12,15 +12,9 @@ import (
 // problemsMax and problemTextMax limit the problems of a peer, which may be an untrusted edge.
 const problemsMax, problemTextMax = 64, 1000
 
-// peerProblems returns the problems in a peer's report. Earlier releases send only their texts.
+// peerProblems returns the problems in a peer's report.
 func peerProblems(r overview.NodeReport) []problem.Problem {
-	all := r.Problems
-	if len(all) == 0 {
-		for _, text := range r.Warnings {
-			all = append(all, problem.Problem{Kind: problem.Other, Text: text})
-		}
-	}
-	all = all[:min(len(all), problemsMax)]
+	all := r.Problems[:min(len(r.Problems), problemsMax)]
 	for i, p := range all {
 		all[i].Kind, all[i].Text = truncate(p.Kind, p.Text)
 	}

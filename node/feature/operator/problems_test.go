@@ -10,11 +10,7 @@ import (
 )
 
 func TestPeerProblems(t *testing.T) {
-	got := peerProblems(overview.NodeReport{Warnings: []string{"the disk is full"}})
-	if want := []problem.Problem{{Kind: problem.Other, Text: "the disk is full"}}; !slices.Equal(got, want) {
-		t.Errorf("from an earlier release: got %v, want %v", got, want)
-	}
-	got = peerProblems(overview.NodeReport{Problems: slices.Repeat([]problem.Problem{{Kind: problem.Clock, Text: strings.Repeat("x", 2000)}}, 100)})
+	got := peerProblems(overview.NodeReport{Problems: slices.Repeat([]problem.Problem{{Kind: problem.Clock, Text: strings.Repeat("x", 2000)}}, 100)})
 	if len(got) != problemsMax || len(got[0].Text) != problemTextMax || got[0].Kind != problem.Clock {
 		t.Errorf("from an oversized report: got %d problems, beginning with %v", len(got), got[0])
 	}
