@@ -79,7 +79,6 @@ type Link struct {
 	signals  signals
 	beats    chan beat   // capacity 1; from watch to the writer. Never closed
 	greeted  atomic.Bool // the peer's hello has arrived
-	modern   atomic.Bool // like greeted
 	closing  chan error  // capacity 1; why this node wants the end. Never closed
 	control  outbox
 	receipts receipts
@@ -332,7 +331,6 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		case is:
 			l.translator.greet(min(hello.Revision, l.e.revision), l.put)
 			l.receipts.active.Store(true)
-			l.modern.Store(true)
 			l.greeted.Store(true)
 		}
 		if err := l.floods.deliver(h, l.translator.incoming(m), false); err != nil {

@@ -99,6 +99,23 @@ func TestLiveCaptions(t *testing.T) {
 	})
 }
 
+// The home fails, and follows the host's microphone to a node that was not the standby.
+func TestCaptionHistoryFollowsTheHost(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := meshtest.StartNodes(t, 3, captions.Feature())
+		ada := m.Nth(1).Guest("Ada")
+		room := ada.CreateRoomWithStandby(m.Nth(0))
+		ada.PostLines(string(room), http.StatusNoContent, caption.Post{Language: "en", Text: "Welcome"})
+		ada.AtNth(0).OpenCaptionStream(string(room), "").Expect("Welcome")
+		m.Kill(m.Nth(1))
+		ada = ada.AtNth(2)
+		ada.Speak(room, 440)
+		ada.PostLines(string(room), http.StatusNoContent, caption.Post{Language: "en", Text: "Again"})
+		ada.OpenCaptionStream(string(room), "").Expect("Welcome", "Again")
+	})
+}
+
 // The caption URL of a private room works at every node, and after the room's home has stopped.
 func TestCaptionURLAcrossHomes(t *testing.T) {
 	t.Parallel()
