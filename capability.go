@@ -9,8 +9,6 @@ type Capability int
 const (
 	// CapabilityMin is the capability of ReleaseMin. Gossip refuses a peer that has less.
 	CapabilityMin Capability = 14
-	// CapabilityShows adds recovery links, kept replays, cuts, and a series' own title.
-	CapabilityShows Capability = 14
 	// CapabilityFields adds the extensible forms of the gossip record, the presence summary and the frame.
 	CapabilityFields Capability = 15
 	// CapabilityCurrent is the capability of this version.

@@ -72,7 +72,7 @@ func TestOverlayReachesAllSurvivors(t *testing.T) {
 		for i := 1; i < len(all); i++ {
 			lost[all[i].ID] = r.Float64() < loss
 			if r.Float64() < old {
-				all[i].Capability = rotunda.CapabilityShows
+				all[i].Capability = rotunda.CapabilityMin
 			}
 		}
 		copies, _ := broadcast(all, func(int) []rotunda.Member { return all }, lost)

@@ -25,8 +25,8 @@ const (
 	countsEvery = 15 * time.Second
 
 	// These are the mean intervals between two announcements of a kind anywhere in a large mesh: of significant changes if all
-	// nodes have some, which takes half of gossip's capacity; of nodes that have settled; and of all other nodes.
-	changeSpacing, settleSpacing, idleSpacing = 200 * time.Millisecond, 4 * time.Second, 8 * time.Second
+	// nodes have some, which takes half of gossip's capacity; of nodes that have settled; of small changes in counts; and of all others.
+	changeSpacing, settleSpacing, countsSpacing, idleSpacing = 200 * time.Millisecond, 4 * time.Second, 4 * time.Second, time.Minute
 
 	// Clients avoid nodes whose load is above highLoad. Below it, the load only breaks ties, so the smallest change
 	// that is announced promptly is larger there.
@@ -76,6 +76,8 @@ func (s *schedule) due(now time.Time, current rotunda.Member, c census, draw flo
 	mean := time.Duration(c.members) * idleSpacing
 	if s.announced.settling && now.Sub(s.stateAt) >= settleFor {
 		mean = time.Duration(max(c.settling, 1)) * settleSpacing
+	} else if countsChanged(was, current) {
+		mean = time.Duration(c.members) * countsSpacing
 	}
 	elapsed := min(now.Sub(s.drawnAt), time.Second)
 	s.drawnAt = now
@@ -97,15 +99,18 @@ func (s *schedule) next(now time.Time, current rotunda.Member, c census) record 
 // announceInterval returns the time between a node's last announcement and its next in a small mesh. announced and current are its
 // record then and now. stable is the time since schedule.stateAt.
 func announceInterval(announced, current rotunda.Member, stable time.Duration, repeat bool) time.Duration {
-	was, is := announced.Load, current.Load
 	interval := min(stable/2, announceMax) // doubles with each announcement
 	switch {
 	case repeat, stable < settleFor, significant(announced, current):
 		return announceMin
-	case was.Listeners != is.Listeners, was.Speakers != is.Speakers, announced.Health != current.Health:
+	case countsChanged(announced, current):
 		return min(interval, countsEvery)
 	}
 	return interval
+}
+
+func countsChanged(was, is rotunda.Member) bool {
+	return was.Load.Listeners != is.Load.Listeners || was.Load.Speakers != is.Load.Speakers || was.Health != is.Health
 }
 
 // immediate reports whether a change must be announced at once. Each of these is rare in a node's life.

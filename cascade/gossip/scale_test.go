@@ -78,7 +78,8 @@ func TestLargeMesh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMesh(t)
 		for range *meshSize {
-			m.add(rotunda.CapabilityCurrent)
+			_, crash := m.add(rotunda.CapabilityCurrent)
+			defer crash() // all at once, or the remaining nodes would gossip about each failure
 		}
 		m.await("all are ready", 20*time.Second, m.nodes, ready)
 		time.Sleep(40 * time.Second)

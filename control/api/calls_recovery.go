@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"time"
 
-	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -58,9 +57,6 @@ func (a accounts) registerRecovery() {
 
 func (a accounts) createRecovery(ctx context.Context, in *cookieCall) (*BodyOf[recoveryBody], error) {
 	if _, err := a.checkOwnBrowser(ctx, in.Cookies); err != nil {
-		return nil, err
-	}
-	if err := a.RequireCapability(rotunda.CapabilityShows); err != nil {
 		return nil, err
 	}
 	secret, err := a.newSecret()

@@ -184,7 +184,7 @@ func (a *API) registerRooms() {
 		b := in.Body
 		return in.Room, room.Edit{
 			Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
-			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(), TitleScope: a.titleScope(b.TitleScope),
+			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(), TitleScope: b.TitleScope,
 		}
 	})
 	Command(a, Operation{

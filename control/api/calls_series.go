@@ -39,14 +39,6 @@ func (b *repeatBody) command() room.SetRepeat {
 	return room.SetRepeat{Rule: b.Rule, TimeZone: b.TimeZone, Seed: rand.Text()}
 }
 
-// titleScope returns the scope to use for a new title. Older nodes would not restore the room's title after a chapter, so it is renamed instead.
-func (a *API) titleScope(scope room.TitleScope) room.TitleScope {
-	if scope == room.TitleOfChapter && a.RequireCapability(rotunda.CapabilityShows) != nil {
-		return room.TitleOfRoom
-	}
-	return scope
-}
-
 // registerSeries adds the routes of recurring rooms.
 func (a *API) registerSeries() {
 	const tag, one = "Rooms", "/v1/rooms/{room}"
@@ -59,7 +51,6 @@ func (a *API) registerSeries() {
 	Command(a, Operation{
 		ID: "editSeries", Method: http.MethodPatch, Path: one + "/repeat", Tag: tag, Summary: "Choose whether a series is recorded",
 		About: "Applies to later occurrences, in each of which the host and the speakers must consent. Requires the owner of the series as host.",
-		Check: func() error { return a.RequireCapability(rotunda.CapabilityShows) },
 		Edge:  Proxy, Tokens: UserTokens, Audit: AuditChange,
 	}, func(in *RoomAnd[seriesBody]) (string, room.Command) {
 		return in.Room, room.RecordSeries{On: in.Body.Record}

@@ -21,13 +21,11 @@ type offers struct {
 type RecordingOffer struct {
 	Allowed bool // hosts may record; earlier recordings may exist even if it is false
 	Keep    room.Retention
-	// Upgraded reports whether every core node supports kept replays. nil means that they do not.
-	Upgraded func() bool
 }
 
 // KeepsPublished reports whether owners can keep their published replays beyond the retention period. o may be nil.
 func (o *RecordingOffer) KeepsPublished() bool {
-	return o != nil && o.Keep.Keeps() && o.Upgraded != nil && o.Upgraded()
+	return o != nil && o.Keep.Keeps()
 }
 
 // OfferRecording declares that rooms can have recordings. Call it from Extension.Routes.

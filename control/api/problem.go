@@ -154,7 +154,6 @@ var rules = []rule{
 	{err: oidc.ErrRefused, status: 403, slug: "sign-in-refused", title: "Sign-in failed; start again"},
 	{err: errRecording, status: 403, slug: "recording-off", title: "Recording is disabled"},
 	{err: errNoAttendance, status: 503, slug: "upgrading", title: "Attendance is available once every node of the mesh is upgraded", retry: 5 * time.Second},
-	{err: errOlderCore, status: 503, slug: "upgrading", title: "This is available once every core node is upgraded", retry: 5 * time.Second},
 	{err: errPictures, status: 403, slug: "pictures-off", title: "Avatars are disabled"},
 	{err: token.ErrWrongRoom, status: 403, slug: "wrong-room", title: "The token is for another room"},
 	{err: errCreator, status: 403, slug: "may-not-create", title: "You are not allowed to create rooms"},

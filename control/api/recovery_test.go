@@ -8,7 +8,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
-	"rotunda/control/eventlog"
 )
 
 const recoveryPath = "/v1/guests/recovery"
@@ -95,12 +94,4 @@ func TestRecoveryRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	newGuestBrowser(n).redeemKey(200, evesKey)
-}
-
-func TestRecoveryWaitsForOlderCoreNodes(t *testing.T) {
-	for edge, status := range map[bool]int{false: 503, true: 201} {
-		older := members{{ID: "n2", State: rotunda.Alive, Edge: edge, Capability: rotunda.CapabilityShows - 1}}
-		ada := newGuestBrowser(newNode(t, "n1", new(eventlog.Memory), func(c *Config) { c.Mesh = older })).join("Ada")
-		ada.want(status, "POST", recoveryPath, ada.token, "")
-	}
 }

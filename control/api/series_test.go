@@ -5,7 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"rotunda"
 	"rotunda/control/eventlog"
 )
 
@@ -59,28 +58,21 @@ func TestRecurringRoom(t *testing.T) {
 	})
 }
 
-func TestSeriesKeepsItsTitleDuringAndAfterAnUpgrade(t *testing.T) {
-	for _, c := range []struct {
-		peer    rotunda.Capability
-		off, on int // the statuses of the choice to record, which this node's operator does not allow
-		episode string
-	}{{rotunda.CapabilityShows, 200, 403, "Tides"}, {rotunda.CapabilityShows - 1, 503, 503, "Ebb"}} {
-		synctest.Test(t, func(t *testing.T) {
-			n := newNode(t, "n1", new(eventlog.Memory), func(cfg *Config) { cfg.Mesh = members{{ID: "n2", State: rotunda.Alive, Capability: c.peer}} })
-			ada := bearer(t, "ada", nil)
-			synctest.Wait()
-			first := n.want(201, "POST", "/v1/rooms", ada, `{`+weeklyRoom+`}`).header.Get("Location")
-			n.want(c.off, "PATCH", first+"/repeat", ada, `{"record":false}`)
-			n.want(c.on, "PATCH", first+"/repeat", ada, `{"record":true}`)
-			n.want(200, "POST", first+"/start", ada, "")
-			n.want(200, "PATCH", first, ada, `{"title":"Ebb","titleScope":"chapter"}`)
-			episode := n.want(200, "POST", first+"/end", ada, "").body["title"]
-			synctest.Wait()
-			if next := at(n.want(200, "GET", first+"/next", "", "").body, "next", "title"); episode != c.episode || next != "Tides" {
-				t.Errorf("capability %d: the titles are %v and %v, want %s and Tides", c.peer, episode, next, c.episode)
-			}
-		})
-	}
+func TestSeriesKeepsItsTitle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, ada := newNode(t, "n1", new(eventlog.Memory), nil), bearer(t, "ada", nil)
+		synctest.Wait()
+		first := n.want(201, "POST", "/v1/rooms", ada, `{`+weeklyRoom+`}`).header.Get("Location")
+		n.want(200, "PATCH", first+"/repeat", ada, `{"record":false}`)
+		n.want(403, "PATCH", first+"/repeat", ada, `{"record":true}`) // this node's operator does not allow recording
+		n.want(200, "POST", first+"/start", ada, "")
+		n.want(200, "PATCH", first, ada, `{"title":"Ebb","titleScope":"chapter"}`)
+		episode := n.want(200, "POST", first+"/end", ada, "").body["title"]
+		synctest.Wait()
+		if next := at(n.want(200, "GET", first+"/next", "", "").body, "next", "title"); episode != "Tides" || next != "Tides" {
+			t.Errorf("the titles are %v and %v, want Tides", episode, next)
+		}
+	})
 }
 
 func TestInvalidRepeat(t *testing.T) {

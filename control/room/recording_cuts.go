@@ -45,8 +45,7 @@ func (all Cuts) Cover(from, until time.Time) bool {
 	return !from.Before(until)
 }
 
-// EditsReplay reports whether the command adds cuts or sets the title or the description. Such a command needs an ended room
-// and rotunda.CapabilityShows.
+// EditsReplay reports whether the command adds cuts or sets the title or the description. Such a command needs an ended room.
 func (c EditRecording) EditsReplay() bool {
 	return len(c.AddCuts) > 0 || c.Title != nil || c.Description != nil
 }

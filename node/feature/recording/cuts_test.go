@@ -129,13 +129,3 @@ func TestMP3Passage(t *testing.T) {
 		}
 	}
 }
-
-func TestCutsWaitForTheUpgrade(t *testing.T) {
-	cut, old := room.EditRecording{AddCuts: []room.Cut{cutAt(0, 1)}}, []rotunda.Member{{State: rotunda.Alive, Capability: rotunda.CapabilityShows - 1}}
-	if err := checkEditable(cut, old); !errors.Is(err, room.ErrConflict) {
-		t.Errorf("with an old core node: got %v, want a conflict", err)
-	}
-	must(t, checkEditable(room.EditRecording{Access: new(room.AccessPrivate)}, old))
-	old[0].Edge = true
-	must(t, checkEditable(cut, old))
-}

@@ -68,7 +68,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	a := &routes{
 		files: files, feeds: newFeeds(h, files), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
 		recorders: roomRecorders{store, h.Mesh.Now},
-		offer:     api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Retention(), Upgraded: func() bool { return allKeepReplays(h.Mesh.Cores()) }},
+		offer:     api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Retention()},
 		keeping:   keepConfig{h.Config.Recording.PublishedBytes(), store.size}, plays: newPlayCounter(h),
 	}
 	return feature.Feature{

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	"rotunda"
@@ -168,11 +167,6 @@ func (s *Store) size(ctx context.Context, id rotunda.RoomID) (total int64, err e
 		return 0, ErrUnavailable
 	}
 	return total, nil
-}
-
-// allKeepReplays reports whether no core node would delete a kept replay. Nodes that are down count too, because they may return.
-func allKeepReplays(cores []rotunda.Member) bool {
-	return !slices.ContainsFunc(cores, func(m rotunda.Member) bool { return m.State != rotunda.Left && m.Capability < rotunda.CapabilityShows })
 }
 
 // extendProfile keeps a guest's profile from expiring while they have a kept replay, because their feed shows it.

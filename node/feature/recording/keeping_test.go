@@ -41,12 +41,11 @@ func TestOperatorLimitsKeptReplays(t *testing.T) {
 	}
 }
 
-// Keeping needs the owner, a published replay, upgraded nodes and free storage.
+// Keeping needs the owner, a published replay and free storage.
 func TestKeepingRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cores := []rotunda.Member{{State: rotunda.Dead, Capability: rotunda.CapabilityShows - 1}}
 		a := &routes{
-			offer:   api.RecordingOffer{Allowed: true, Keep: room.Retention{Period: time.Hour}, Upgraded: func() bool { return allKeepReplays(cores) }},
+			offer:   api.RecordingOffer{Allowed: true, Keep: room.Retention{Period: time.Hour}},
 			keeping: keepConfig{100, func(context.Context, rotunda.RoomID) (int64, error) { return 60, nil }},
 		}
 		n := featuretest.NewNode(t, "n1", new(eventlog.Memory), func(c *api.Config) { c.Extensions = append(c.Extensions, a.extension()) })
@@ -65,8 +64,6 @@ func TestKeepingRefusals(t *testing.T) {
 			n.Want(status, "PUT", path+"/keep", caller, "")
 		}
 		first, second := publish(ada), publish(ada)
-		keep(409, first, ada)
-		cores[0].Capability = rotunda.CapabilityShows
 		keep(403, first, bob)
 		keep(200, first, ada)
 		keep(200, first, ada)
