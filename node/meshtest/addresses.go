@@ -7,6 +7,17 @@ import (
 	"rotunda/internal/network/memnet"
 )
 
+// subnets are the /24 networks of the hosts. The third one for documentation is reserved for Renumber.
+var subnets = [...][3]byte{{192, 0, 2}, {203, 0, 113}}
+
+const subnetHosts = 254
+
+// hostAddress returns the address of the host with an index.
+func hostAddress(i int) netip.Addr {
+	s := subnets[i/subnetHosts]
+	return netip.AddrFrom4([4]byte{s[0], s[1], s[2], byte(i%subnetHosts + 1)})
+}
+
 // withIPv6 gives h an IPv6 address if Options.DualStack is set.
 func (m *Mesh) withIPv6(h *memnet.Host) *memnet.Host {
 	if m.opts.DualStack {

@@ -76,8 +76,8 @@ type Mesh struct {
 
 	mu       sync.Mutex // guards what follows
 	losses   []*loss
-	uses     map[string]int // see nextUse
-	regions  map[netip.Addr]rotunda.Region
+	uses     map[string]int     // see nextUse
+	places   map[netip.Addr]int // indexes in sim.Places
 	received map[netip.Addr]int // bytes of UDP payload
 }
 
@@ -155,7 +155,7 @@ func StartWith(t *testing.T, opts Options, regions ...rotunda.Region) *Mesh {
 
 func newMesh(t *testing.T, opts Options, logRegion rotunda.Region) *Mesh {
 	t.Helper()
-	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: logRegion, regions: map[netip.Addr]rotunda.Region{}}
+	m := &Mesh{t: t, opts: opts, dir: t.TempDir(), log: &memlog.Log{}, logRegion: logRegion, places: map[netip.Addr]int{}}
 	m.received, m.uses, m.shared = map[netip.Addr]int{}, map[string]int{}, map[rotunda.Region]clientMachine{}
 	m.output = logOutput(t)
 	if opts.Seed != nil {
@@ -312,7 +312,7 @@ func (m *Mesh) config(n *Node) config.Config {
 	return cfg.WithDefaults()
 }
 
-// AddHost adds a machine in a region. Its address is in the range for documentation, which counts as public.
+// AddHost adds a machine in a region. Its address is in a range for documentation, which counts as public.
 // The name resolves on all hosts and must be unique. Tests run mock servers on such a host.
 func (m *Mesh) AddHost(name string, region rotunda.Region) *memnet.Host {
 	m.t.Helper()
@@ -321,18 +321,18 @@ func (m *Mesh) AddHost(name string, region rotunda.Region) *memnet.Host {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.regions) == 254 {
+	if len(m.places) == len(subnets)*subnetHosts {
 		m.t.Fatal("meshtest: too many hosts")
 	}
-	ip := netip.AddrFrom4([4]byte{192, 0, 2, byte(len(m.regions) + 1)})
-	m.regions[ip] = region
+	ip := hostAddress(len(m.places))
+	m.places[ip] = place(region)
 	return m.withIPv6(m.net.AddHost(name, ip))
 }
 
 func (m *Mesh) delay(from, to netip.Addr) time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delay := m.opts.Stalls.remaining(from, time.Now()) + oneWay(m.regions[from], m.regions[to])
+	delay := m.opts.Stalls.remaining(from, time.Now()) + sim.OneWay(m.places[from], m.places[to])
 	return delay + m.opts.Stalls.remaining(to, time.Now().Add(delay))
 }
 

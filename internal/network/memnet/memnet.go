@@ -61,6 +61,7 @@ type Host struct {
 	cuts      map[*Host]int // calls of Cut that are in effect, by the other host
 	sockets   map[uint16]*packetConn
 	listeners map[uint16]*listener
+	traffic   map[Port]Bytes
 	lastPort  uint16
 	window    int // see SetWindow; 0: the default
 }
@@ -80,7 +81,7 @@ func (n *Net) AddHost(name string, ip netip.Addr) *Host {
 		panic(fmt.Sprintf("memnet: host %s or address %s is in use", name, ip))
 	}
 	h := &Host{net: n, ip: ip, cuts: map[*Host]int{}, sockets: map[uint16]*packetConn{}, listeners: map[uint16]*listener{}}
-	h.addrs, h.blocks = []netip.Addr{ip}, map[block]int{}
+	h.addrs, h.blocks, h.traffic = []netip.Addr{ip}, map[block]int{}, map[Port]Bytes{}
 	n.byName[name], n.byIP[ip] = h, h
 	return h
 }

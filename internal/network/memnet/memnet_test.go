@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -175,6 +176,21 @@ func TestAckTimeoutStartsWithUndeliverableData(t *testing.T) {
 		time.AfterFunc(5*time.Second, func() { must(server.Write([]byte("x"))) })
 		if _, err := server.Read(make([]byte, 1)); !errors.Is(err, syscall.ETIMEDOUT) || time.Since(killed) != 6*time.Second {
 			t.Errorf("Read returned %v after %v, want a timeout after 6 s", err, time.Since(killed))
+		}
+	})
+}
+
+func TestTraffic(t *testing.T) {
+	inBubble(t, func(t *testing.T, a, b *memnet.Host) {
+		sender, receiver := must(a.ListenPacket(":52")), must(b.ListenPacket("b:53"))
+		must(sender.WriteTo(make([]byte, 100), receiver.LocalAddr()))
+		must(sender.WriteTo([]byte("drop"), receiver.LocalAddr()))
+		client, server := connect(t, a, b)
+		must(client.Write(make([]byte, 2000)))
+		must(server.Write(make([]byte, 10)))
+		want := map[memnet.Port]memnet.Bytes{{Number: 53}: {Received: 128}, {TCP: true, Number: 80}: {Sent: 50, Received: 2080}}
+		if got := b.Traffic(); !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
 		}
 	})
 }

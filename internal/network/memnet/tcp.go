@@ -151,6 +151,7 @@ func (h *Host) connect(source netip.Addr, peer *Host, to netip.AddrPort) (*conn,
 	}
 	client, server := &conn{socket: socket{host: h, local: from}}, &conn{socket: socket{host: peer, local: to}}
 	client.peer, server.peer = server, client
+	client.port, server.port = Port{true, to.Port()}, Port{true, to.Port()}
 	h.net.conns[client], h.net.conns[server] = struct{}{}, struct{}{}
 	l.backlog = append(l.backlog, server)
 	l.notify()
@@ -169,6 +170,7 @@ type segment struct {
 type conn struct {
 	socket
 	peer *conn
+	port Port
 
 	// The remaining fields are guarded by host.net.mu.
 	queue   []segment // sent by peer and not yet read
@@ -279,6 +281,7 @@ func (c *conn) resume() {
 	}
 	for ; i < len(c.queue); i++ {
 		s := &c.queue[i]
+		c.peer.host.count(c.port, c.host, c.port, len(s.data)+(1+len(s.data)/segmentMax)*tcpOverhead)
 		departure, _ := c.peer.host.transmit(c.host, len(s.data)+tcpOverhead, true)
 		if s.arrival = departure.Add(s.delay); s.data == nil {
 			c.resetAt = s.arrival

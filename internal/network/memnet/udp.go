@@ -84,12 +84,14 @@ func (h *Host) send(peer *Host, to netip.AddrPort, p packet) {
 	delay := h.delayTo(peer)
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	departure, ok := h.transmit(peer, len(p.data)+udpOverhead+extraHeader(to.Addr()), false)
+	size := len(p.data) + udpOverhead + extraHeader(to.Addr())
+	departure, ok := h.transmit(peer, size, false)
 	p.arrival = departure.Add(delay)
 	c := peer.sockets[to.Port()]
 	if !ok || c == nil || !accepts(c.local, to) || len(c.queue) >= packetsMax {
 		return
 	}
+	h.count(Port{Number: p.from.Port()}, peer, Port{Number: to.Port()}, size)
 	i := len(c.queue)
 	for i > 0 && c.queue[i-1].arrival.After(p.arrival) {
 		i--
