@@ -180,6 +180,9 @@ func (m *Mesh) tidy(now time.Time) {
 	m.spread(now)
 	for id, p := range m.peers {
 		if p.link == nil {
+			if p.unheard && p.hold < retry.HoldMax && m.lives(id) { // a few more dials end the warning soon after its cause
+				m.requestLink(p, now)
+			}
 			if !p.dialling && !p.wanted && now.After(p.avoid) && now.Sub(p.downAt) > retry.HoldMax {
 				delete(m.peers, id)
 			}

@@ -48,10 +48,9 @@ type GatewayConfig struct {
 
 // Gateway serves the edges that use this core node.
 type Gateway struct {
-	cfg     GatewayConfig
-	wake    chan struct{} // capacity 1; signals that edges is no longer empty
-	started time.Time
-	tasks   sync.WaitGroup
+	cfg   GatewayConfig
+	wake  chan struct{} // capacity 1; signals that edges is no longer empty
+	tasks sync.WaitGroup
 
 	mu       sync.Mutex      // guards the rest; never held while the Mesh is called
 	ctx      context.Context // passed to Serve
@@ -66,7 +65,7 @@ type Gateway struct {
 // NewGateway returns a Gateway. Call Serve to start it.
 func NewGateway(cfg GatewayConfig) *Gateway {
 	return &Gateway{
-		cfg: cfg, started: time.Now(), wake: make(chan struct{}, 1), edges: map[rotunda.NodeID]*edgeState{}, watches: map[rotunda.RoomID]*roomWatch{},
+		cfg: cfg, wake: make(chan struct{}, 1), edges: map[rotunda.NodeID]*edgeState{}, watches: map[rotunda.RoomID]*roomWatch{},
 	}
 }
 

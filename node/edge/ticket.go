@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,7 +32,7 @@ type ticket struct {
 	Edge   rotunda.NodeID `json:"edge"`
 	Room   rotunda.RoomID `json:"room"`
 	Holder access.Holder  `json:"holder"`
-	Issued time.Time      `json:"issued,omitzero"` // zero from release 0.4.0; such a ticket counts as issued when this node started
+	Issued time.Time      `json:"issued"`
 }
 
 // admit checks a client's credentials, and returns a ticket for the edge.
@@ -65,7 +64,7 @@ func (g *Gateway) validHolder(ctx context.Context, edge nodecert.Peer, id rotund
 		if err != nil || signer.Edge || g.cfg.Mesh.Revoked(signer.ID) || json.Unmarshal(message, &t) != nil || t.Edge != edge.ID || t.Room != id {
 			continue
 		}
-		if time.Since(cmp.Or(t.Issued, g.started)) < ticketLife && g.cfg.API.TargetsIn(id) == api.AllNodes && g.admits(ctx, id, t.Holder) {
+		if time.Since(t.Issued) < ticketLife && g.cfg.API.TargetsIn(id) == api.AllNodes && g.admits(ctx, id, t.Holder) {
 			return t.Holder, nil
 		}
 	}

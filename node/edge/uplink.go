@@ -37,6 +37,9 @@ const (
 	switchWait = time.Second
 	// reconsiderEvery is how often an edge looks for a better core node.
 	reconsiderEvery = 2 * time.Second
+	// nearerBy is the gain in round-trip time for which an edge moves within a tier. Otherwise all edges that start with the mesh
+	// would stay at its first core node.
+	nearerBy = 40 * time.Millisecond
 )
 
 var errNoCore = fmt.Errorf("%w: this edge cannot reach a core node", eventlog.ErrUnavailable)
@@ -231,14 +234,19 @@ func (u *Uplink) await(ctx context.Context, c *connection) *connection {
 	return c
 }
 
-// better returns a core node in a better tier than the node id, or nil. It also reports whether id is still a member.
+// better returns a core node that is in a better tier than the node id or much nearer, or nil. It also reports whether id is still a member.
 func (u *Uplink) better(id rotunda.NodeID) (_ *rotunda.Member, member bool) {
 	members := u.mesh.Members()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id })
-	if best, ok := u.best(members); i >= 0 && ok && u.tier(best) < u.tier(members[i]) && members[i].State != rotunda.Suspect {
+	best, ok := u.best(members)
+	if i < 0 || !ok || members[i].State == rotunda.Suspect {
+		return nil, i >= 0
+	}
+	nearer := best.RoundTrip > 0 && best.RoundTrip+nearerBy < members[i].RoundTrip && best.Region != members[i].Region
+	if gain := u.tier(members[i]) - u.tier(best); gain > 0 || gain == 0 && nearer {
 		return &best, true
 	}
-	return nil, i >= 0
+	return nil, true
 }
 
 func (u *Uplink) apply(next update, first bool, to Receivers) {
