@@ -31,7 +31,6 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/nodecert"
-	"rotunda/cascade/wire"
 	"rotunda/internal/network"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
@@ -96,7 +95,6 @@ type Endpoint struct {
 	limiter   *rate.Limiter
 	links     links
 	proof     atomic.Pointer[proof]
-	revision  uint8 // of the wire protocol; tests lower it
 }
 
 // New makes an endpoint. It starts nothing.
@@ -111,7 +109,7 @@ func New(cfg Config) (*Endpoint, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Endpoint{cfg: cfg, limiter: rate.NewLimiter(unverifiedRate, unverifiedRate), links: links{byName: map[string]*Link{}}, revision: wire.Revision}
+	e := &Endpoint{cfg: cfg, limiter: rate.NewLimiter(unverifiedRate, unverifiedRate), links: links{byName: map[string]*Link{}}}
 	e.worked, _ = lru.New[string, netip.AddrPort](namesMax) // fails only for a size below 1
 	if err := e.SetIdentity(cfg.Certificate, cfg.Roots); err != nil {
 		return nil, err

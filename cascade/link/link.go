@@ -129,7 +129,7 @@ func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 	l.arrivals.began = time.Now()
 	l.questions.wake = make(chan struct{}, 1)
 	l.control.wake, l.control.notes = make(chan struct{}, 1), map[noteKey]wire.Message{}
-	l.control.put(wire.Hello{Revision: e.revision}, controlMax) // before anybody else's first message
+	l.control.put(wire.Hello{Revision: wire.Revision}, controlMax) // before anybody else's first message
 	return l, nil
 }
 
@@ -329,7 +329,7 @@ func (l *Link) readControl(s *quic.Stream, h Handler) error {
 		case newer, receipt:
 			continue
 		case is:
-			l.translator.greet(min(hello.Revision, l.e.revision), l.put)
+			l.translator.greet(hello.Revision, l.put)
 			l.receipts.active.Store(true)
 			l.greeted.Store(true)
 		}

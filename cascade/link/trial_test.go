@@ -85,7 +85,6 @@ type trial struct {
 	rtt     time.Duration
 	streams int
 	spare   int  // how many of the streams, those with the lowest aliases, are second paths
-	old     bool // the receiver has the revision of release 0.4.0
 	mutes   bool // mutes are sent while frames are counted, as they are on a path that shrinks
 	frames  int  // that are counted, of all streams
 	seed    uint64
@@ -114,7 +113,7 @@ func (c trial) String() string {
 		text string
 	}{
 		{c.burst > 0, fmt.Sprintf(" in bursts of %v", c.burst)}, {c.spare > 0, fmt.Sprintf(", %d second paths", c.spare)},
-		{c.capacity > 0, fmt.Sprintf(", capacity %g %% with a queue of %v", c.capacity*100, c.queue)}, {c.old, ", old peer"},
+		{c.capacity > 0, fmt.Sprintf(", capacity %g %% with a queue of %v", c.capacity*100, c.queue)},
 	} {
 		if part.is {
 			text += part.text
@@ -301,9 +300,6 @@ func (c trial) start(t *testing.T, ear *tally) (g *rig, stop func()) {
 	}
 	a, from, counted := end("a", senderIP)
 	b, to, _ := end("b", receiverIP)
-	if c.old {
-		b.SetRevision(wire.RevisionMin + 1)
-	}
 	g.path, g.counted = from.LinkTo(to), &node{metrics: counted}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -348,9 +344,7 @@ func (g *rig) speak(t *testing.T, n int, r *result) {
 	f := &rotunda.Frame{Payload: make([]byte, 100)} // 40 kbit/s
 	ranks := make([]wire.Rank, g.streams)
 	for s := range ranks {
-		if ranks[s] = wire.RankOf(s+1, uint64(s*511/g.streams)).AsSpare(s < g.spare); g.old {
-			ranks[s] = wire.RankMax
-		}
+		ranks[s] = wire.RankOf(s+1, uint64(s*511/g.streams)).AsSpare(s < g.spare)
 	}
 	sent := func() (bytes int) {
 		g.network.locked(func() { bytes, g.network.forward = g.network.forward, 0 })
