@@ -410,6 +410,7 @@ export interface View {
     seq: number;
     state: "scheduled" | "live" | "ended";
     title: string;
+    ownTitle?: string;
     description?: string;
     rules?: string;
     mode?: string;
@@ -945,6 +946,8 @@ export interface Recorded {
     complete?: boolean;
     /** Whether the node can make MP3 files. */
     mp3?: boolean;
+    /** Whether the node has the MP3 file already. */
+    mp3Ready?: boolean;
     /** The periods that no node recorded. */
     gaps?: ReadonlyArray<{
         from: string;

@@ -1,1 +1,0 @@
-import"./chunk-N22HO5NP.js";

@@ -1,0 +1,1 @@
+import"./chunk-2HEQOGC3.js";

@@ -1,1 +1,0 @@
-import{a}from"./chunk-B7426N77.js";import"./chunk-QV6T2MEL.js";import"./chunk-MNKVLYKU.js";import"./chunk-SSEKP7DF.js";import"./chunk-QSTNJAOQ.js";import"./chunk-QBUDKHYY.js";import"./chunk-KFCTVTKH.js";import"./chunk-MBOY2LKJ.js";import"./chunk-N22HO5NP.js";export{a as Create};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-WB6SZY4B.js";import"./chunk-KMICVPS3.js";import"./chunk-QGLUL6DA.js";import"./chunk-QBUDKHYY.js";import"./chunk-KFCTVTKH.js";import"./chunk-ONB77KR7.js";import"./chunk-BT67LQHZ.js";import"./chunk-H4HIF7UY.js";import"./chunk-MBOY2LKJ.js";import"./chunk-N22HO5NP.js";export{a as ProfileSheet};
