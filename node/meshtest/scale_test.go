@@ -44,11 +44,7 @@ func TestWideMesh(t *testing.T) {
 	if *meshNodes > referenceSize {
 		defer debug.SetGCPercent(debug.SetGCPercent(100)) // the nodes keep gigabytes
 		t.Run("reference", func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				w := startAtOnce(t, referenceSize)
-				reference = w.measureCosts()
-				w.idle()
-			})
+			synctest.Test(t, func(t *testing.T) { reference = startAtOnce(t, referenceSize).measureCosts() })
 		})
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -57,7 +53,6 @@ func TestWideMesh(t *testing.T) {
 			wantNumber(t, "growth of the traffic for a join", c.join/reference.join, growthMax)
 			wantNumber(t, "growth of the traffic for a ban", c.ban/reference.ban, growthMax)
 		}
-		w.idle()
 		w.edgesJoinLiveRoom()
 		w.loadChanges()
 		w.regionDies()
@@ -88,21 +83,25 @@ func (w *wideMesh) measureCosts() costs {
 	const banEvery, joinEvery = time.Second, 5 * time.Second
 	events, operator := min(6, w.size/4), w.NamedOperator(0)
 	time.Sleep(20 * time.Second) // until the announcements of the start have ended
-	idle, _ := w.measure(func() { time.Sleep(time.Duration(events) * joinEvery) })
-	costOf := func(every time.Duration, event func(i int)) traffic {
+	before, _ := w.measure(func() { time.Sleep(time.Duration(events) * joinEvery) })
+	rateOf := func(every time.Duration, event func(i int)) traffic {
 		mean, _ := w.measure(func() {
 			for i := range events {
 				time.Sleep(every - Took(func() { event(i) }))
 			}
 		})
-		return mean.plus(-1, idle).times(every.Seconds())
+		return mean
 	}
-	ban := costOf(banEvery, func(i int) {
+	ban := rateOf(banEvery, func(i int) {
 		operator.Do("PUT", fmt.Sprint("/operator/bans/spammer", i), map[string]string{"reason": "Spam"}, nil, http.StatusNoContent)
 	})
 	w.wantFewLinks("an edge after bans")
 	w.wantBanned(rotunda.UserID(fmt.Sprint("spammer", events-1)))
-	join := costOf(joinEvery, func(int) { w.addEdges(1) })
+	join := rateOf(joinEvery, func(int) { w.addEdges(1) })
+	// The first period includes late announcements of the start, and the second an exchange of lists. Either would hide a part of the costs.
+	after := w.idle()
+	idle := traffic{min(before.gossipUDP, after.gossipUDP), min(before.gossipTCP, after.gossipTCP), before.links}
+	ban, join = ban.plus(-1, idle).times(banEvery.Seconds()), join.plus(-1, idle).times(joinEvery.Seconds())
 	w.t.Logf("one ban costs a node %v", ban)
 	w.t.Logf("one join costs a node %v", join)
 	wantNumber(w.t, "a node's traffic for one join in kB", join.total(), joinMax)
@@ -124,11 +123,12 @@ func (w *wideMesh) wantBanned(user rotunda.UserID) {
 
 // idle checks the traffic and the links of an idle mesh. Nodes exchange their lists of members less often in a larger mesh, and
 // at about the same time if they have started together. The measurement lasts long enough to include that exchange.
-func (w *wideMesh) idle() {
+func (w *wideMesh) idle() traffic {
 	mean, busiest := w.measure(func() { time.Sleep(max(30*time.Second, time.Duration(w.size)*time.Second/3)) })
 	w.t.Logf("an idle node receives %v a second, and the busiest %v", mean, busiest)
 	wantNumber(w.t, "an idle node's traffic in kB/s", mean.total(), idleMax)
 	w.wantFewLinks("an idle edge")
+	return mean
 }
 
 func (w *wideMesh) wantFewLinks(of string) {
