@@ -14,8 +14,8 @@ const (
 	arrivalWithin   = 10 * time.Second
 	arrivalWatched  = 2 * time.Minute
 	arrivalTick     = 10 * time.Millisecond
-	// crowdJoinCost is the measured CPU time of a join in a crowd. refusalCost is an estimate.
-	crowdJoinCost, refusalCost = 2 * time.Millisecond, 200 * time.Microsecond
+	// joinCost is the CPU time of a listener's join, as `make bench` measures it. refusalCost is an estimate.
+	joinCost, refusalCost = 4400 * time.Microsecond, 200 * time.Microsecond
 	// headStartSpread is the time over which the page spreads the connections of arrivalCapacity listeners during a sound check.
 	headStartSpread = 32 * time.Second
 )
@@ -63,15 +63,17 @@ func (c crowd) arrive(d *dice) ArrivalReport {
 		due[at] = append(due[at], joinRequest{at, strconv.Itoa(i)})
 	}
 	r, queues, admitted := ArrivalReport{Case: c.name}, make([][]joinRequest, c.nodes), make([]int, c.nodes)
+	overrun := make([]time.Duration, c.nodes) // of the last request, into the next tick
 	var waits []time.Duration
 	var line waitlist.List // at the last node
 	for now := time.Duration(0); now < arrivalWatched; now += arrivalTick {
 		queues[0] = append(queues[0], due[now]...)
 		for n := range queues {
-			for spent := time.Duration(0); spent < arrivalTick && len(queues[n]) > 0; queues[n] = queues[n][1:] {
+			spent := overrun[n]
+			for ; spent < arrivalTick && len(queues[n]) > 0; queues[n] = queues[n][1:] {
 				switch q := queues[n][0]; {
 				case admitted[n] < arrivalCapacity:
-					admitted[n], waits, spent = admitted[n]+1, append(waits, now-q.first), spent+crowdJoinCost
+					admitted[n], waits, spent = admitted[n]+1, append(waits, now-q.first), spent+joinCost
 				case n+1 < c.nodes:
 					queues[n+1], spent = append(queues[n+1], q), spent+refusalCost
 				default:
@@ -83,6 +85,7 @@ func (c crowd) arrive(d *dice) ArrivalReport {
 					}
 				}
 			}
+			overrun[n] = max(0, spent-arrivalTick)
 		}
 	}
 	slices.Sort(waits)
@@ -95,7 +98,7 @@ func arrivalsPage(all []ArrivalReport, p func(string, ...any)) {
 	p("## Arrivals")
 	p("")
 	p("This section is a queueing model with the nodes' waiting line. A node has one core for joins and room for %s listeners. A join takes %v, and a refusal %v.",
-		thousands(arrivalCapacity), crowdJoinCost, refusalCost)
+		thousands(arrivalCapacity), joinCost, refusalCost)
 	p("")
 	p("| crowd | admitted | wait for a connection, p95 | retries a second after two minutes |")
 	p("|---|---|---|---|")

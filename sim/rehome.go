@@ -18,8 +18,8 @@ const (
 	clientSilence  = 300 * time.Millisecond
 	clientAsk      = 300 * time.Millisecond
 	joinTrips      = 6.5
-	// joinEach is 500 joins a second on each of two cores.
-	joinEach = time.Millisecond
+	// joinEach is the time between two joins at a node with two cores.
+	joinEach = joinCost / 2
 	// lastMile is a client's own way to its region, in one direction: 5 to 30 ms.
 	lastMileMin, lastMileMax = 5 * time.Millisecond, 30 * time.Millisecond
 )
