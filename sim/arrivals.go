@@ -17,7 +17,7 @@ const (
 	// joinCost is the CPU time of a listener's join, as `make bench` measures it. refusalCost is an estimate.
 	joinCost, refusalCost = 4400 * time.Microsecond, 200 * time.Microsecond
 	// headStartSpread is the time over which the page spreads the connections of arrivalCapacity listeners during a sound check.
-	headStartSpread = 32 * time.Second
+	headStartSpread = 52 * time.Second
 )
 
 // ArrivalReport is the result of one crowd.

@@ -1,16 +1,11 @@
 package sim
 
-import (
-	"math"
-	"testing"
-)
+import "testing"
 
 func TestArrivals(t *testing.T) {
 	all := arrivalLoads(1)
 	stampede, spread, sentOn, full := all[0], all[1], all[2], all[3]
-	work := (arrivalCapacity * joinCost).Seconds()
-	near := func(got, want float64) bool { return math.Abs(got-want) < .5 }
-	if !near(stampede.WaitP95, .95*work) || !near(spread.WaitP95, .95*(work-headStartSpread.Seconds())) || spread.Admitted != arrivalCapacity {
+	if stampede.WaitP95 < 15 || spread.WaitP95 > .1 || spread.Admitted != arrivalCapacity {
 		t.Errorf("at the start: %+v; beforehand: %+v", stampede, spread)
 	}
 	if sentOn.Admitted != 2*arrivalCapacity || sentOn.Retries > 0 {

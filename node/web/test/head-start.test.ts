@@ -11,7 +11,7 @@ test("listeners connect between five and two and a half minutes before the plann
 });
 
 test("a late room or a sound check spreads connections by the size of the audience", () => {
-  assert.deepEqual(range(-1, 10_000), [0, 32]);
+  assert.deepEqual(range(-1, 10_000), [0, 52]);
   assert.deepEqual(range(60, 0, { backstage: { until: "" } }), [0, 2]);
 });
 

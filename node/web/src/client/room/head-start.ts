@@ -4,7 +4,7 @@ import type { View } from "../core/view.ts";
 const leadMs = 300_000;
 /** Connections are spread over at least spreadMs, plus perListenerMs for each listener who waits. */
 const spreadMs = 2_000;
-const perListenerMs = 3;
+const perListenerMs = 5; // a join takes a core 4.4 ms
 /** The wait after a failed connection is between one and two times retryMs. */
 const retryMs = 20_000;
 /** setTimeout fires at once for longer delays. */
