@@ -1,6 +1,7 @@
 package cascade
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -92,15 +93,16 @@ func (m *Mesh) flooded(port relay.Port, msg wire.Flood, now time.Time) {
 // spread sends the recent messages to the neighbors that lack them. It runs when a link starts or fails, and every second, which
 // repairs the overlay after failures and changes of membership. The caller holds m.mu.
 func (m *Mesh) spread(now time.Time) {
-	for kind, c := range m.floods {
-		if c.Active(now) {
+	for _, kind := range slices.Sorted(maps.Keys(m.floods)) { // decisions first, because a node of 0.6.0 has one rate limit for all kinds
+		if m.floods[kind].Active(now) {
 			m.spreadKind(kind, now)
 		}
 	}
 }
 
 // spreadKind is spread for one kind. To save hops, the origin of a message also sends it to every node of a small mesh, and on the links
-// that carry streams, which lead to the nodes that a mute concerns.
+// that carry streams, which lead to the nodes that a mute concerns. In a small mesh, two broken links can cut a node off from its neighbors, so
+// all nodes also forward on the links that are open.
 func (m *Mesh) spreadKind(kind uint8, now time.Time) {
 	graphs := []flood.Overlay{m.overlay().cores}
 	if slices.Contains(m.cfg.EdgeFloods, kind) {
@@ -111,7 +113,8 @@ func (m *Mesh) spreadKind(kind uint8, now time.Time) {
 			m.offer(kind, n, false, now)
 		}
 		for _, n := range o.Direct() {
-			m.offer(kind, n, true, now)
+			p := m.peers[n.ID]
+			m.offer(kind, n, p == nil || p.link == nil, now)
 		}
 	}
 	for port, l := range m.ports {

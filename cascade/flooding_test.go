@@ -50,3 +50,36 @@ func TestFloodInALargerMesh(t *testing.T) {
 		send("without any neighbor", 5*time.Second)
 	})
 }
+
+// A node of a small mesh that keeps only one link receives floods through it, whether or not that peer is its neighbor in a ring.
+func TestFloodOverTheLastLink(t *testing.T) {
+	for shift := range 6 {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, 5)
+			defer w.close()
+			for i := range 6 {
+				w.start(w.config("us", rotunda.NodeID(fmt.Sprint("n", i))))
+			}
+			w.settle(time.Minute)
+			last, relay := w.order[shift], w.order[(shift+1)%6]
+			origin, in := w.order[(shift+2)%6], w.inbox(last)
+			if err := w.nodes[last].Flood(1, []byte("opens the links")); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+			for _, id := range w.order {
+				if id != last && id != relay {
+					w.cutOff(id, last)
+					w.cutOff(last, id)
+				}
+			}
+			if err := w.nodes[origin].Flood(1, []byte("mute")); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(100 * time.Millisecond)
+			if n, _ := in.of("mute"); n != 1 {
+				t.Errorf("%s received the message %d times through %s, want once", last, n, relay)
+			}
+		})
+	}
+}

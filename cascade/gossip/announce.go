@@ -90,7 +90,8 @@ func (s *schedule) next(now time.Time, current rotunda.Member, c census) record 
 	if current.State != was.State || current.Health.NotReady != was.Health.NotReady || current.Health.Isolated != was.Health.Isolated {
 		s.stateAt = now
 	}
-	s.repeat = fills(was.Load, current.Load) || c.members <= smallMesh && significant(was, current)
+	s.repeat = fills(was.Load, current.Load) || c.members <= smallMesh && significant(was, current) ||
+		current.Info.StoresLog && immediate(was, current) // a stale claim to have no log could let other nodes create one
 	s.announced = record{member: current, signed: max(now.UnixMilli(), s.announced.signed+1), settling: now.Sub(s.stateAt) < settleFor}
 	s.at, s.changeAt = now, time.Time{}
 	return s.announced
@@ -160,7 +161,7 @@ func countDiffers(a, b uint32) bool {
 func (g *Gossip) takeCensus() census {
 	c := census{members: 1}
 	for _, e := range g.entries {
-		c.old = c.old || e.old
+		c.old = c.old || e.old && (e.believed || !e.gone)
 		if e.joined && !e.gone {
 			if c.members++; e.settling {
 				c.settling++

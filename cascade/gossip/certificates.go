@@ -2,9 +2,11 @@ package gossip
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -64,6 +66,10 @@ func parseMessage(b []byte) (m message, err error) {
 			m.relayed = append(m.relayed, h)
 		}
 	}
+	// Each entry costs a certificate's bytes or its verification, so an ID counts once.
+	slices.Sort(m.wanted)
+	slices.SortStableFunc(m.relayed, func(a, b hello) int { return cmp.Compare(a.from, b.from) })
+	m.wanted, m.relayed = slices.Compact(m.wanted), slices.CompactFunc(m.relayed, func(a, b hello) bool { return a.from == b.from })
 	return m, nil
 }
 

@@ -201,7 +201,7 @@ func (g *Gossip) update(r record, raw []byte, address netip.AddrPort) error {
 			return err
 		}
 		e.moved = e.moved || listed && e.joined && e.address != address
-	case e.raw != nil && r.signed < e.pending.signed:
+	case e.raw != nil && e.address == address && r.signed < e.pending.signed: // at another address, a forged record could hide the node
 		return nil
 	default: // memberlist may know the node, but Members does not until it is verified
 		if e.raw == nil {

@@ -52,8 +52,12 @@ func (g *Gossip) dial(ctx context.Context, address string, timeout time.Duration
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := g.routes.dial(ctx, address)
-	if err == nil && leaving {
+	if err != nil {
+		return nil, err
+	}
+	if leaving {
 		time.AfterFunc(time.Until(deadline), func() { conn.Close() })
 	}
-	return conn, err
+	_ = conn.SetWriteDeadline(time.Now().Add(probeMax)) // memberlist sets none for a user message, whose receiver may never read
+	return conn, nil
 }
