@@ -18,8 +18,8 @@ const (
 	joinFirst = 250 * time.Millisecond // pause after the first failed try to find the mesh, doubling
 	joinMax   = 10 * time.Second
 	joinAgain = 30 * time.Second // pause between looks for seeds that are not members: mends a split mesh
-	// A node that has just joined compares views with its seeds a few times more: news of nodes that start together can
-	// miss each other, and the regular comparison is half a minute away.
+	// A new node repeats the state exchange with its seeds, because nodes that start together can miss each other's
+	// announcements, and the regular exchange is half a minute away.
 	compareEvery = 2 * time.Second
 	compareTimes = 3
 )

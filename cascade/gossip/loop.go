@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// couriers is how many messages are sent at once. One that leads nowhere takes streamTimeout.
+	// couriers is how many messages are sent at once. A send to an unreachable member blocks for streamTimeout.
 	couriers = 16
 
 	// UDP gossip carries about ten records a second through the whole mesh. When many nodes start or change together, it misses

@@ -55,8 +55,7 @@ func appendCoordinate(b []byte, c rotunda.Coordinate) []byte {
 	return b
 }
 
-// parseCoordinate refuses what is no place: infinities and numbers that are none would spread to all who measure
-// against them.
+// parseCoordinate rejects infinities and NaNs, which would corrupt other nodes' coordinates.
 func parseCoordinate(b []byte) (c rotunda.Coordinate, ok bool) {
 	var v [11]float64
 	for i := range v {

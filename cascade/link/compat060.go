@@ -19,7 +19,7 @@ type translator struct {
 	held    []wire.Message // until the peer's hello: subscriptions whose form depends on it, and their later messages
 }
 
-// send calls put with m in the peer's form. If that form is not known yet, greet does. Subscriptions to audio never wait.
+// send calls put with m in the peer's form. If the peer's revision is unknown, it holds m until greet is called. Subscriptions to audio never wait.
 func (t *translator) send(m wire.Message, put func(wire.Message)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -169,8 +169,8 @@ type Round struct {
 	Stalled      bool                    // this node was stopped or starved during the survey
 }
 
-// beyond returns a function that guesses whether an unprobed member is on the other side of a partition. That is assumed for regions
-// that gave no sign of life, but not for their edges if an edge of any other region did: then perhaps only the core nodes have failed.
+// beyond returns a function that guesses whether an unprobed member is on the other side of a partition. It assumes so for regions
+// in which no member answered. Their edges are exempt if an edge in another region answered, because perhaps only the core nodes have failed.
 func (r Round) beyond(self rotunda.NodeID) func(rotunda.Member) bool {
 	own, _ := find(r.Members, self)
 	regions, edges := map[rotunda.Region]bool{}, false
