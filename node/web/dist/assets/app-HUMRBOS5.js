@@ -1,0 +1,1 @@
+import"./chunk-R3TUWWBN.js";

@@ -1,1 +1,0 @@
-import"./chunk-2HEQOGC3.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-O73OLJLV.js";import"./chunk-CLZDFZTA.js";import"./chunk-5HGOJA63.js";import"./chunk-LFE2VMLY.js";import"./chunk-BWUPH2LU.js";import"./chunk-FDA2YJKG.js";import"./chunk-7IZFCKN5.js";import"./chunk-QBTEM75Z.js";import"./chunk-H4HIF7UY.js";import"./chunk-2HEQOGC3.js";export{a as ProfileSheet};
