@@ -113,7 +113,8 @@ func (w *world) config(region rotunda.Region, id rotunda.NodeID) cascade.Config 
 		w.t.Fatal(err)
 	}
 	return cascade.Config{
-		Self:        rotunda.Member{ID: id, Region: region, Capability: rotunda.CapabilityCurrent, Version: "test", Addresses: rotunda.Addresses{HTTP: "http://" + host}},
+		Self: rotunda.Member{ID: id, Region: region, Capability: rotunda.CapabilityCurrent, Version: "test",
+			Addresses: rotunda.Addresses{HTTP: "http://" + host}},
 		Certificate: w.ca.Node(region, id), Roots: w.ca.Roots(), Conn: conn,
 		Gossip: gossip.Config{
 			Listen: host + ":7946", Keys: [][]byte{make([]byte, 32)}, Label: "test", Seeds: []string{"10.0.0.1:7946"}, Network: meteredHost{machine, w},

@@ -72,7 +72,9 @@ func membershipPage(p func(string, ...any)) {
 		p("| %s | %.1f kB/s | %.0f kB/s | %.0f s |", thousands(n), idleTraffic(n), uplinkAtCore*float64(n-cores)/cores, loadDelay(n).Seconds())
 	}
 	p("")
-	p("**The design scales to about 1,000 nodes.** Every node keeps and verifies a record of every other, and gossip has a fixed capacity. A full node sends its announcement")
-	p("within 2 s at any size, but clients are otherwise placed by loads that are minutes old. The hard limit is %s members, including those that have just left.", thousands(gossipMembers))
+	p("**The design scales to about 1,000 nodes.** Every node keeps and verifies a record of every other, " +
+		"and gossip has a fixed capacity. A full node sends its announcement")
+	p("within 2 s at any size, but clients are otherwise placed by loads that are minutes old. "+
+		"The hard limit is %s members, including those that have just left.", thousands(gossipMembers))
 	p("The next step would be a gossip pool for each region and one for the core nodes, which would exchange a summary of each region.")
 }

@@ -58,7 +58,8 @@ func start(t *testing.T, n gossip.Node, seeds ...string) *node {
 
 func member(ca *certtest.CA, region rotunda.Region, id rotunda.NodeID) gossip.Node {
 	return gossip.Node{
-		Self:        rotunda.Member{ID: id, Region: region, Version: "v1", Capability: rotunda.CapabilityCurrent, Addresses: rotunda.Addresses{Cascade: "127.0.0.1:7443"}},
+		Self: rotunda.Member{ID: id, Region: region, Version: "v1", Capability: rotunda.CapabilityCurrent,
+			Addresses: rotunda.Addresses{Cascade: "127.0.0.1:7443"}},
 		Certificate: ca.Node(region, id), Roots: ca.Roots(),
 	}
 }

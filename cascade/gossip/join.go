@@ -17,7 +17,7 @@ import (
 const (
 	joinFirst = 250 * time.Millisecond // pause after the first failed try to find the mesh, doubling
 	joinMax   = 10 * time.Second
-	joinAgain = 30 * time.Second // pause between looks for seeds that are not members: mends a split mesh
+	joinAgain = 30 * time.Second // interval between attempts to reach seeds that are not members, which repairs a split mesh
 	// A new node repeats the state exchange with its seeds, because nodes that start together can miss each other's
 	// announcements, and the regular exchange is half a minute away.
 	compareEvery = 2 * time.Second

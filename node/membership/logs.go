@@ -93,6 +93,7 @@ func (s LogSplit) String() string {
 	if s.Section == "" && len(s.Keepers) > 0 {
 		advice = fmt.Sprintf("copy the `log` section of %s to", s.Keepers[0])
 	}
-	return fmt.Sprintf("%s %s another control log than this node, so they do not share rooms: %s the configuration of every node, and restart the nodes that you changed",
+	return fmt.Sprintf("%s %s another control log than this node, so they do not share rooms: "+
+		"%s the configuration of every node, and restart the nodes that you changed",
 		strings.Join(names, ", "), verb, advice)
 }

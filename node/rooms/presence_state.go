@@ -266,7 +266,8 @@ func (c *roomPresence) presentUsers(sessions []rotunda.UserID) map[rotunda.UserI
 // update records the users on this node and whether each counts as in the room. It returns this node's part of the
 // aggregate, and whether that part changed. connected lists the users who receive audio, except the host and bots.
 // The listener count and the roster omit unlisted users. s is the result of server.roomCounts.
-func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, unlisted func(rotunda.UserID) bool, here map[rotunda.UserID]bool, refreshed time.Time, s presence.Summary) (part []byte, changed bool) {
+func (c *roomPresence) update(now time.Time, connected []rotunda.UserID, unlisted func(rotunda.UserID) bool, here map[rotunda.UserID]bool,
+	refreshed time.Time, s presence.Summary) (part []byte, changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !refreshed.Equal(c.refreshed) {

@@ -109,8 +109,9 @@ var dashboards = []dashboard{
 				},
 			},
 			{
-				third: true, title: "Problems", about: "Nodes in the region that report a problem of each kind. Empty is good. rotunda members prints the details." + seeTrace,
-				unit: "short", series: []series{{inRegion(`(rotunda_problems{job=~"$job"} > bool 0)`, ", kind") + " > 0", "{{region}} {{kind}}"}},
+				third: true, title: "Problems",
+				about: "Nodes in the region that report a problem of each kind. Empty is good. rotunda members prints the details." + seeTrace,
+				unit:  "short", series: []series{{inRegion(`(rotunda_problems{job=~"$job"} > bool 0)`, ", kind") + " > 0", "{{region}} {{kind}}"}},
 			},
 			{
 				third: true, title: "Impaired links", unit: "short",
@@ -122,7 +123,8 @@ var dashboards = []dashboard{
 				}},
 			},
 
-			{row: "Nodes and links", title: "Nodes by state", about: "Number of the region's nodes in each state, as the maximum reported by any node.", unit: "short", series: []series{{`max by (region, state) (rotunda_members{job=~"$job"` + region + `}) > 0`, "{{region}} {{state}}"}}},
+			{row: "Nodes and links", title: "Nodes by state", about: "Number of the region's nodes in each state, as the maximum reported by any node.",
+				unit: "short", series: []series{{`max by (region, state) (rotunda_members{job=~"$job"` + region + `}) > 0`, "{{region}} {{state}}"}}},
 			{title: "Round-trip time to the region", about: "Round-trip time of each node's slowest link to the region.", unit: "s", series: []series{{`max by (instance, peer_region) (rotunda_cascade_link_rtt_seconds{job=~"$job", peer_region=~"$region"})`, "{{instance}} to {{peer_region}}"}}},
 			{title: "Frames between nodes", about: "Audio frames sent and received per second, summed over all nodes in the job.", unit: "pps", series: []series{{sum("direction", "rotunda_cascade_frames_total", ""), "{{direction}}"}}},
 			{title: "Frames per datagram", about: "Average number of frames in a datagram between nodes. Higher values mean better batching.", unit: "short", series: []series{{sum("direction", "rotunda_cascade_frames_total", "") + " / " + sum("direction", "rotunda_cascade_datagrams_total", ""), "{{direction}}"}}},

@@ -61,7 +61,8 @@ func TestPageNewHostIsHeardAfterFiveTaps(t *testing.T) {
 	// Safari has no noise filter that a page can switch.
 	ada.run(`(navigator.mediaDevices.getSupportedConstraints = () => ({echoCancellation: true}), true)`)
 	ada.press("Microphone settings")
-	ada.until("is not offered Basic", `[...document.querySelector("select[name=noise]")?.options ?? []].map((o) => o.text).join() === "Enhanced,Off"`, e2e.Patience)
+	ada.until("is not offered Basic",
+		`[...document.querySelector("select[name=noise]")?.options ?? []].map((o) => o.text).join() === "Enhanced,Off"`, e2e.Patience)
 	ada.noErrors()
 	bob.noErrors()
 }

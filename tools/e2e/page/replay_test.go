@@ -250,7 +250,8 @@ func (l *layoutChecker) cutsReplay() {
 	l.sees("Length: 0:02")
 	l.run(`(window.testSeeks = [], ` + replayAudio + `.addEventListener("seeking", (e) => testSeeks.push(e.target.currentTime)), true)`)
 	l.press("Preview")
-	l.until("skips the passage, and pauses after it", fmt.Sprintf(`testSeeks.map(Math.round).join() === "0,4" && %[1]s.paused && %[1]s.currentTime >= 7`, replayAudio), e2e.Patience)
+	l.until("skips the passage, and pauses after it",
+		fmt.Sprintf(`testSeeks.map(Math.round).join() === "0,4" && %[1]s.paused && %[1]s.currentTime >= 7`, replayAudio), e2e.Patience)
 	l.seekReplay(4)
 	l.press("Cut it out")
 	lasts(whole - 2)

@@ -278,7 +278,8 @@ func (p *page) isAskedWhy(asks *page) {
 	asks.until("is offered loudspeakers", `[...document.querySelectorAll("label")].find(l => l.textContent.includes("Output device"))?.querySelectorAll("option").length > 1`, e2e.Patience)
 	asks.run(`(s => { s.selectedIndex = s.options.length - 1; s.dispatchEvent(new Event("change", {bubbles: true})); window.testSpeaker = s.value; return s.value !== "" })(
 		[...document.querySelectorAll("label")].find(l => l.textContent.includes("Output device")).querySelector("select"))`)
-	asks.until("plays through that one", `(e => e.length > 0 && e.every(a => a.sinkId === window.testSpeaker))([...document.querySelectorAll("audio:not(.sound-check audio)")])`, e2e.Patience)
+	asks.until("plays through that one",
+		`(e => e.length > 0 && e.every(a => a.sinkId === window.testSpeaker))([...document.querySelectorAll("audio:not(.sound-check audio)")])`, e2e.Patience)
 	asks.press("Done")
 	asks.hears(adasVoice, true)
 }
