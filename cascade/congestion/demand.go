@@ -91,8 +91,11 @@ func (d *Demand) Unbatched() float64 {
 
 // Batched returns the bytes per second of all streams, and of the first copies, in shared datagrams.
 func (d *Demand) Batched() (all, essential float64) {
-	return d.total * batchedCost, d.essential * batchedCost
+	return d.total * batchedCost, d.essential*batchedCost + d.partial()
 }
+
+// partial returns the bytes per second that the headers of partly filled datagrams add. A datagram leaves every BatchFor, full or not.
+func (d *Demand) partial() float64 { return Overhead * min(d.frameRate, 1/BatchFor.Seconds()) }
 
 // Allocation divides a limit.
 type Allocation struct {
@@ -114,7 +117,7 @@ func (d *Demand) Allocate(l Limits, repair float64, previous wire.Rank) Allocati
 		slices.SortFunc(d.ranked, func(a, b *class) int { return cmp.Compare(b.rank, a.rank) })
 		d.sorted = true
 	}
-	partial := Overhead * min(d.frameRate, 1/BatchFor.Seconds()) // a datagram leaves every BatchFor, full or not
+	partial := d.partial()
 	used := 0.
 	for _, c := range d.ranked {
 		limit := l.Essential - partial
