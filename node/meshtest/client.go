@@ -270,13 +270,26 @@ func (l *Listener) receive(r rtc.Received) {
 	l.pending = append(l.pending, r)
 }
 
-// decode turns the pending packets into frames. The caller holds mu.
+// decode turns the pending packets into frames, in the order of their arrival. Like a player, it decodes them in the order of their
+// sequence numbers, because a tone cancels itself when packets are swapped. The caller holds mu.
 func (l *Listener) decode() {
-	for _, r := range l.pending {
-		f := frame{arrival: r.Arrival, sequence: r.Sequence, timestamp: r.Timestamp}
-		if n, err := l.decoder.Decode(r.Payload, l.samples[:]); err == nil {
-			f.ticks, f.audible = uint32(n), pcm.Level(l.samples[:n]) <= audibleLevel
+	const overtakenMax = 50
+	order, frames := make([]int, len(l.pending)), make([]frame, len(l.pending))
+	for i, r := range l.pending {
+		at := i
+		for ; at > 0 && l.pending[order[at-1]].Sequence-r.Sequence-1 < overtakenMax; at-- {
+			order[at] = order[at-1]
 		}
+		order[at] = i
+	}
+	for _, i := range order {
+		r := l.pending[i]
+		frames[i] = frame{arrival: r.Arrival, sequence: r.Sequence, timestamp: r.Timestamp}
+		if n, err := l.decoder.Decode(r.Payload, l.samples[:]); err == nil {
+			frames[i].ticks, frames[i].audible = uint32(n), pcm.Level(l.samples[:n]) <= audibleLevel
+		}
+	}
+	for _, f := range frames {
 		if f.audible || len(l.frames) > 0 {
 			l.frames = append(l.frames, f)
 		}
