@@ -48,7 +48,7 @@
   window.addEventListener = (type, listener, options) => {
     if (type === "pagehide") {
       rooms.add(listener);
-      record("room", () => rooms.has(listener));
+      record("room", () => rooms.has(listener) && !options?.signal?.aborted);
     }
     addEventListener.call(window, type, listener, options);
   };
