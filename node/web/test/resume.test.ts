@@ -189,6 +189,12 @@ class World {
     this.online = true;
   }
 
+  /** unplug does what a phone does when its headphones are removed. */
+  unplug(): void {
+    this.#element?.pause();
+    this.shown.set({ blocked: true });
+  }
+
   #player(): ResumeOptions["player"] {
     const peer = {
       getReceivers: () => [{ getSynchronizationSources: () => [{ rtpTimestamp: 960 * this.#arrived }] }],
@@ -413,6 +419,24 @@ test("a recording keeps its position through a system pause, leaving and a long 
   world.resume.goLive();
   assert.equal(world.shown.value.bookmark, 0);
 });
+
+// A hidden page's timers run at most once a second, so a pause can begin and end between two ticks.
+for (const [name, begin] of Object.entries({
+  "a gap plays": (world: World) => world.outage(6).then(() => world.pass(1)),
+  "a recording plays": (world: World) => (void world.resume.play("recording"), world.pass(1)),
+  "a recording loads": async (world: World) => void world.resume.play("recording"),
+})) {
+  test(`audio continues after a brief pause by the system while ${name}`, async () => {
+    const world = new World({ start: 3_500 });
+    await world.pass(5);
+    await begin(world);
+    world.unplug();
+    world.shown.set({ blocked: false });
+    world.heard.length = 0;
+    await world.pass(2);
+    assert.ok(world.heard.length > 50, `heard ${world.heard.length} packets`);
+  });
+}
 
 test("Go live ends playback at once", async () => {
   const world = new World({ start: 3_500 });

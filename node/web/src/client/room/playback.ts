@@ -101,10 +101,10 @@ export class Playback {
     this.#end("stopped");
   }
 
-  /** setPaused pauses or resumes playback. It does nothing while audio is loading. */
+  /** setPaused pauses or resumes playback. Audio that is still loading cannot be paused. */
   setPaused(paused: boolean): void {
     const { element } = this.#aside;
-    if (!this.started || element.ended) return;
+    if (element.ended || (paused && !this.started)) return;
     if (paused) element.pause();
     else element.play().catch(() => undefined); // playback was stopped meanwhile
     this.advance();

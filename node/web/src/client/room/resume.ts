@@ -68,7 +68,7 @@ export class Resume {
   #reportedAt = -Infinity;
   #online = true;
   #invited = false;
-  #pausedBySystem = false;
+  #unsubscribe: (() => void) | undefined;
   #audio: { peer: object; packets: number; at: number } | undefined; // when audio last arrived
   #lostUntil = 0;
   #gate: OutageGate | undefined;
@@ -95,11 +95,13 @@ export class Resume {
 
   start(): void {
     this.#timer ??= setInterval(() => this.#tick(), tickMs);
+    this.#unsubscribe ??= this.#followSystem();
   }
 
   stop(): void {
     clearInterval(this.#timer);
-    this.#timer = undefined;
+    this.#unsubscribe?.();
+    this.#timer = this.#unsubscribe = undefined;
     this.#live = new LivePosition();
     this.#audio = undefined;
     this.#holdRequests(false);
@@ -171,7 +173,6 @@ export class Resume {
     else if (this.#playing) {
       if (this.#online && !wasOnline) this.#playing.playback.reconnected();
       if (starved) this.#playing.playback.starved(silentMs);
-      this.#followSystem(blocked);
       this.#playing.playback.advance();
     } else if (wasOnline && !this.#online && !delayed) {
       const since = silentMs + pauseMarginMs;
@@ -203,10 +204,19 @@ export class Resume {
     return Math.max(silentMs(), now - (this.#audio?.at ?? now));
   }
 
-  /** followSystem pauses and resumes earlier audio with the room's output, for example when headphones are unplugged. */
-  #followSystem(blocked: boolean): void {
-    if (blocked !== this.#pausedBySystem) this.setPaused(blocked);
-    this.#pausedBySystem = blocked;
+  /**
+   * followSystem pauses and resumes earlier audio with the room's output, for example when headphones are unplugged, until the returned function is
+   * called. A pause ends automatic playback. Ticks cannot do this, because a hidden page's timers can miss a whole pause.
+   */
+  #followSystem(): () => void {
+    const { shown } = this.#session;
+    let { blocked } = shown.value;
+    return shown.subscribe(() => {
+      if (blocked === shown.value.blocked) return;
+      ({ blocked } = shown.value);
+      if (blocked && this.#playing?.requested === false) this.#interrupt();
+      else this.setPaused(blocked);
+    });
   }
 
   /** lose tells the listener of audio that cannot be played. */
