@@ -1,6 +1,7 @@
 package cascade
 
 import (
+	"encoding/binary"
 	"maps"
 	"slices"
 	"time"
@@ -14,9 +15,15 @@ import (
 // FloodMax is the longest payload of a flood, in octets.
 const FloodMax = wire.FloodMax
 
+// A flood of graftKind is not forwarded. It asks the receiver to treat the sender as a neighbor for graftFor, as in Plumtree.
+const (
+	graftKind = 0
+	graftFor  = 5 * time.Second
+)
+
 // Flood sends payload to every node of the mesh that has a link to another or can be dialled; each of them hands it to its
 // OnFlood of that kind, once. This node does not hear it. It never blocks. Payloads that are the same are one message: who
-// wants to say something again says it differently. The payload must not be changed after the call.
+// wants to say something again says it differently. The payload must not be changed after the call. Kinds count from 1.
 //
 // Nodes that cannot be reached now hear it if they are back within a minute.
 func (m *Mesh) Flood(kind uint8, payload []byte) error {
@@ -74,6 +81,11 @@ func (m *Mesh) flooded(port relay.Port, msg wire.Flood, now time.Time) {
 		m.mu.Unlock()
 		return
 	}
+	if msg.Kind == graftKind {
+		m.peer(l.Peer.ID).graftedUntil = now.Add(graftFor)
+		m.mu.Unlock()
+		return
+	}
 	drop := m.floodsOf(msg.Kind).Arrive(now, port, l.Peer.ID, msg)
 	if drop == "" {
 		m.spreadKind(msg.Kind, now)
@@ -118,8 +130,8 @@ func (m *Mesh) spreadKind(kind uint8, now time.Time) {
 		}
 	}
 	for port, l := range m.ports {
-		if m.core.Busy(port) {
-			m.offer(kind, flood.Node{ID: l.Peer.ID, Edge: l.Edge}, true, now)
+		if grafted := now.Before(m.peer(l.Peer.ID).graftedUntil); grafted || m.core.Busy(port) {
+			m.offer(kind, flood.Node{ID: l.Peer.ID, Edge: l.Edge}, !grafted, now)
 		}
 	}
 }
@@ -157,6 +169,19 @@ func (m *Mesh) keepOverlay(now time.Time) {
 	}
 	for _, n := range m.overlay().cores.Neighbors(m.failed) {
 		m.keepLink(n.ID, now)
+	}
+}
+
+// graft asks the core nodes that replace failed neighbors to forward messages to this node. It runs every second. The caller holds m.mu.
+func (m *Mesh) graft(now time.Time) {
+	if m.overlay().cores.Direct() != nil {
+		return
+	}
+	for _, n := range m.overlay().cores.Substitutes(m.failed) {
+		m.keepLink(n.ID, now)
+		if l := m.peers[n.ID].link; l != nil {
+			l.Flood(wire.Flood{Kind: graftKind, Payload: binary.AppendVarint(nil, now.Unix())}) // a link discards repeated payloads
+		}
 	}
 }
 

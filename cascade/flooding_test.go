@@ -10,7 +10,8 @@ import (
 	"rotunda"
 )
 
-// In a mesh that needs several hops, a flood uses few links, waits for no handshake, and passes nodes that have just crashed.
+// In a mesh that needs several hops, a flood uses few links, waits for no handshake, reaches a node that is cut off from its
+// neighbors, and passes nodes that have just crashed.
 func TestFloodInALargerMesh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, 5)
@@ -43,6 +44,13 @@ func TestFloodInALargerMesh(t *testing.T) {
 				t.Errorf("%s has %d links, want at most 4", id, links)
 			}
 		}
+		last := w.order[7]
+		for _, l := range w.nodes[last].Links() {
+			w.cutOff(l.Peer, last)
+			w.cutOff(last, l.Peer)
+		}
+		send("during the cut", 10*time.Second)
+		delete(in, last)
 		for _, l := range w.nodes[origin].Links() {
 			w.crash(l.Peer)
 			delete(in, l.Peer)

@@ -41,6 +41,8 @@ type peer struct {
 	avoid    time.Time // no relay until then
 	suspect  bool      // nothing comes through the link, or nothing arrives
 	unheard  bool      // gossip says that it lives, and it did not answer when a link was wanted
+
+	graftedUntil time.Time // until then it receives all floods, at its own request
 }
 
 // peer finds or makes the entry of a node. Called with m.mu held.

@@ -178,6 +178,7 @@ func (m *Mesh) tidy(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.spread(now)
+	m.graft(now)
 	for id, p := range m.peers {
 		if p.link == nil {
 			if p.unheard && p.hold < retry.HoldMax && m.lives(id) { // a few more dials end the warning soon after its cause

@@ -91,3 +91,10 @@ func (o Overlay) Neighbors(failed func(rotunda.NodeID) bool) (nodes []Node) {
 	}
 	return nodes
 }
+
+// Substitutes returns the neighbors that replace failed ones. A link can fail between two running nodes, so a substitute may not know
+// that it has become a neighbor.
+func (o Overlay) Substitutes(failed func(rotunda.NodeID) bool) []Node {
+	usual := o.Neighbors(func(rotunda.NodeID) bool { return false })
+	return slices.DeleteFunc(o.Neighbors(failed), func(n Node) bool { return n.leaf || slices.Contains(usual, n) })
+}

@@ -55,7 +55,7 @@
 //	2     subscribe    alias (varint), epoch (4), room (name), track (name), hops n (1, at most rotunda.HopsMax), n node ids (name)
 //	3     unsubscribe  alias (varint)
 //	4     gone         alias (varint), reason (1), node id (name)
-//	5     flood        kind (1), hops crossed (1, at most rotunda.HopsMax), payload (1 to FloodMax)
+//	5     flood        kind (1), hops crossed (1, at most rotunda.HopsMax), payload (1 to FloodMax); kind 0 requests the other floods
 //	6     up           alias (varint), payload (at most NoteMax)
 //	7     down         alias (varint), payload (at most NoteMax)
 //	8     ask          direction (1: 0 up, 1 down), alias (varint), id (4), round (4), wait (2, ms), payload (1 to AskMax)
