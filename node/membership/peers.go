@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -31,6 +32,8 @@ const (
 	splitChecks = 3
 	// sectionMax limits the length of another node's `log` section.
 	sectionMax = 4096
+	// callMax is the timeout of a call to another node.
+	callMax = 2 * time.Second
 )
 
 // RecognizerScope says which rooms a node's speech recognizer accepts.
@@ -103,9 +106,25 @@ func (p *Peers) Recognizer(node rotunda.NodeID) RecognizerScope {
 // Split returns which nodes have used a different control log for several seconds.
 func (p *Peers) Split() LogSplit { return *p.split.Load() }
 
-// BootstrapBlocker returns why this node may not bootstrap a control log yet, or "" if it may.
+// BootstrapBlocker returns why this node may not bootstrap a control log yet, or "" if it may. It can block for callMax per control node.
+//
+// A record that reports an empty log may be stale or replayed, so each control node must also complete a handshake. A running
+// node that has a log announces a newer record, and its etcd answers.
 func (p *Peers) BootstrapBlocker() string {
-	return bootstrapBlocker(p.cfg.Self.ID, p.cfg.Config.Log.Control, p.withInfo(p.cfg.Mesh.Members()))
+	control := p.cfg.Config.Log.Control
+	blocker := func() string { return bootstrapBlocker(p.cfg.Self.ID, control, p.withInfo(p.cfg.Mesh.Members())) }
+	if why := blocker(); why != "" {
+		return why
+	}
+	for _, c := range control {
+		if c.ID == p.cfg.Self.ID {
+			continue
+		}
+		if _, err := p.callLogSection(context.Background(), c.ID); err != nil {
+			return fmt.Sprintf("%s does not answer on its cascade port: start it, open that port to UDP, or remove it from log.control", c.ID)
+		}
+	}
+	return blocker() // a newer record may have arrived
 }
 
 // ServeSection serves peercall.LogSection.
@@ -203,12 +222,17 @@ func (p *Peers) fetchSection(ctx context.Context, nodes []rotunda.NodeID) string
 	if section := p.old.Of(node).Section; section != "" {
 		return section
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*logCheckEvery)
-	defer cancel()
-	request, _ := json.Marshal(peercall.LogSection) // two integers
-	section, err := p.cfg.Mesh.Fetch(ctx, node, request)
+	section, err := p.callLogSection(ctx, node)
 	if err != nil || len(section) > sectionMax {
 		return ""
 	}
 	return string(section)
+}
+
+// callLogSection requests a node's `log` section. The response is empty until that node's log is open.
+func (p *Peers) callLogSection(ctx context.Context, node rotunda.NodeID) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callMax)
+	defer cancel()
+	request, _ := json.Marshal(peercall.LogSection) // two integers
+	return p.cfg.Mesh.Fetch(ctx, node, request)
 }
