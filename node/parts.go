@@ -3,6 +3,7 @@ package node
 import (
 	"net/http"
 
+	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control"
 	"rotunda/control/api"
@@ -27,6 +28,7 @@ type Parts struct {
 	Control    *control.Control
 	Rooms      *rooms.Rooms
 	API        *api.API
+	Core       rotunda.NodeID // the core node that an edge uses
 }
 
 // Parts returns the node's components, for package meshtest. The node must be ready.
@@ -34,6 +36,6 @@ func (n *Node) Parts() Parts {
 	s := n.services.Load()
 	return Parts{
 		Env: n.env, Mesh: n.mesh, Members: n.members, Drain: n.drain, Watchdog: &n.watchdog, Monitoring: n.monitoringRoutes,
-		Log: s.log, Ledger: s.ledger, Control: s.control, Rooms: s.rooms, API: s.api,
+		Log: s.log, Ledger: s.ledger, Control: s.control, Rooms: s.rooms, API: s.api, Core: n.coreOfEdge(),
 	}
 }

@@ -53,7 +53,7 @@ const (
 	// handshakeMax is how long the peer may be silent during a handshake: several round trips to the far side of the
 	// world, since the first packet may be lost.
 	handshakeMax = 2 * time.Second
-	// idleMax is QUIC's own limit. It matters only where our heartbeats do not run, that is never.
+	// idleMax is QUIC's own limit. It matters only where no heartbeats run, which is on the uplink of an idle edge.
 	idleMax = 5 * time.Second
 	// unverifiedRate is how many handshakes a second may come from a member's address before their sources have to be
 	// verified: nobody gets more than this sent to a member by forging its address (RFC 9000 §8.1).

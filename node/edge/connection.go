@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cascade/link"
 )
 
 // connection is an uplink to one core node.
@@ -21,14 +22,18 @@ type connection struct {
 	established chan struct{}   // closed after the first update, or when the connection fails before it
 	first       update          // valid once established is closed
 	transport   *http.Transport // likewise; nil if the connection failed before the first update
+	link        *link.Uplink    // likewise
 	updates     chan update     // the updates after the first; closed when the connection ends
 	err         error           // why it ended; valid once updates is closed, or established with a nil transport
+
+	activity activity
 }
 
 // dial starts a connection to a core node.
 func (u *Uplink) dial(ctx context.Context, core rotunda.Member) *connection {
 	ctx, stop := context.WithCancelCause(ctx)
 	c := &connection{core: core, stop: stop, established: make(chan struct{}), updates: make(chan update)}
+	c.activity.wake = make(chan struct{}, 1)
 	u.tasks.Go(func() {
 		defer stop(nil)
 		err := u.carry(ctx, c)
@@ -44,13 +49,13 @@ func (u *Uplink) dial(ctx context.Context, core rotunda.Member) *connection {
 func (u *Uplink) carry(ctx context.Context, c *connection) error {
 	timeout := time.AfterFunc(connectTimeout, func() { c.stop(context.DeadlineExceeded) })
 	defer timeout.Stop()
-	link, err := u.mesh.DialUplink(ctx, c.core)
+	uplink, err := u.mesh.DialUplink(ctx, c.core)
 	if err != nil {
 		return err
 	}
-	defer link.Close()
+	defer uplink.Close()
 	transport := &http.Transport{
-		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return link.Open(ctx) },
+		DialContext:        func(ctx context.Context, _, _ string) (net.Conn, error) { return uplink.Open(ctx) },
 		DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: streamIdleMax / 2,
 	}
 	defer transport.CloseIdleConnections()
@@ -71,9 +76,9 @@ func (u *Uplink) carry(ctx context.Context, c *connection) error {
 		return err
 	}
 	timeout.Stop()
-	c.transport = transport
+	c.transport, c.link = transport, uplink
 	close(c.established)
-	u.tasks.Go(func() { c.stop(c.probe(ctx)) })
+	u.tasks.Go(func() { u.monitor(ctx, c) })
 	for {
 		var next update
 		if err := feed.Decode(&next); err != nil {

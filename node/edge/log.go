@@ -71,6 +71,13 @@ func (l *Log) apply(u update, first bool) {
 	}
 }
 
+// hasRooms reports whether the edge follows a room. While the log is unavailable, a new core node cannot confirm the rooms.
+func (l *Log) hasRooms() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.heads) > len(l.outdated) || len(l.heads) > 0 && l.status.Error != ""
+}
+
 // Listen implements eventlog.Log. Only one caller may listen to all rooms at a time.
 func (l *Log) Listen(ctx context.Context, id rotunda.RoomID, fn func(rotunda.RoomID, []eventlog.Entry) error) error {
 	if id != "" {

@@ -12,7 +12,9 @@ var notPassed = []string{"Connection", "Keep-Alive", "Proxy-Authorization", "Pro
 // Proxy serves a request through the core node. It does not use httputil.ReverseProxy, which holds a mutex while it writes to a
 // slow client, and so stops the clock of tests in virtual time.
 func (f *front) Proxy(w http.ResponseWriter, r *http.Request) {
-	c := f.uplink.current.Load()
+	f.uplink.proxying.Add(1)
+	defer f.uplink.proxying.Add(-1)
+	c := f.uplink.acquire(r.Context())
 	if c == nil {
 		f.router.RefuseWithoutCore(w, r)
 		return

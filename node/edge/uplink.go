@@ -2,7 +2,6 @@ package edge
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,7 +9,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +19,6 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/internal/rendezvous"
 	"rotunda/internal/wait"
 )
 
@@ -37,9 +34,6 @@ const (
 	switchWait = time.Second
 	// reconsiderEvery is how often an edge looks for a better core node.
 	reconsiderEvery = 2 * time.Second
-	// nearerBy is the gain in round-trip time for which an edge moves within a tier. Otherwise all edges that start with the mesh
-	// would stay at its first core node.
-	nearerBy = 40 * time.Millisecond
 )
 
 var errNoCore = fmt.Errorf("%w: this edge cannot reach a core node", eventlog.ErrUnavailable)
@@ -56,6 +50,10 @@ type Uplink struct {
 	log     *Log
 	failed  map[rotunda.NodeID]time.Time // owned by Run
 	tasks   sync.WaitGroup               // the goroutines of Run
+
+	usedAt        atomic.Pointer[time.Time] // when a request last needed the core node
+	proxying      atomic.Int64              // clients' requests in progress
+	checkFailedAt atomic.Pointer[time.Time] // when the check of an idle uplink failed; nil once there is a new connection
 }
 
 // Receivers take what the feed delivers besides the rooms' logs.
@@ -90,6 +88,7 @@ func (u *Uplink) Core() rotunda.NodeID {
 
 // AwaitCore waits briefly for an uplink, in case the edge is changing its core node. The error wraps control.ErrUnavailable.
 func (u *Uplink) AwaitCore(ctx context.Context) error {
+	u.acquire(ctx)
 	ctx, cancel := context.WithTimeout(ctx, switchWait)
 	defer cancel()
 	for u.Core() == "" {
@@ -137,45 +136,6 @@ func (u *Uplink) recordFailure(ctx context.Context, core rotunda.NodeID, err err
 	u.failed[core] = time.Now()
 }
 
-// tier ranks a core node by its state and its region. Lower is better.
-func (u *Uplink) tier(m rotunda.Member) (tier int) {
-	for i, bad := range []bool{m.Region != u.self.Region, m.Health.NoLog, m.State != rotunda.Alive || m.Health.NotReady} {
-		if bad {
-			tier |= 1 << i
-		}
-	}
-	return tier
-}
-
-// best returns the core node to use. The edges of a region spread over its core nodes by hash.
-func (u *Uplink) best(members []rotunda.Member) (rotunda.Member, bool) {
-	var cores []rotunda.Member
-	for i := range members {
-		if m := &members[i]; !m.Edge && m.State.Up() {
-			cores = append(cores, *m)
-		}
-	}
-	if len(cores) == 0 {
-		return rotunda.Member{}, false
-	}
-	failedAt := func(m rotunda.Member) time.Time {
-		if time.Since(u.failed[m.ID]) > avoidFor {
-			delete(u.failed, m.ID)
-		}
-		return u.failed[m.ID]
-	}
-	distance := func(m rotunda.Member) time.Duration {
-		if m.Region == u.self.Region {
-			return 0
-		}
-		return cmp.Or(m.RoundTrip, rotunda.DistanceMax).Truncate(20 * time.Millisecond)
-	}
-	return slices.MinFunc(cores, func(a, b rotunda.Member) int {
-		return cmp.Or(failedAt(a).Compare(failedAt(b)), cmp.Compare(u.tier(a), u.tier(b)), cmp.Compare(distance(a), distance(b)),
-			cmp.Compare(rendezvous.Weight(u.self.ID, b.ID), rendezvous.Weight(u.self.ID, a.ID)))
-	}), true
-}
-
 // use makes c the current connection and applies its feed. It returns nil if the connection fails. If another core node is better,
 // it returns a working connection to that node, so that requests do not fail during the move.
 func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connection {
@@ -183,6 +143,10 @@ func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connecti
 	var established <-chan struct{}
 	u.current.Store(c)
 	u.apply(c.first, true, to)
+	u.checkFailedAt.Store(nil) // the waiting requests now see the current bans
+	if u.busy() {
+		c.activity.start(false)
+	}
 	u.logger.Info("connected to a core node", "peer", c.core.ID, "region", c.core.Region)
 	reconsider := time.NewTicker(reconsiderEvery)
 	defer reconsider.Stop()
@@ -198,7 +162,7 @@ func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connecti
 			return u.await(ctx, candidate)
 		case <-reconsider.C:
 			u.visits.prune()
-			better, member := u.better(c.core.ID)
+			better, member := u.better(u.mesh.Members(), c.core.ID, c.link.RoundTrip(), !u.busy())
 			if !member {
 				c.stop(errNotMember)
 			} else if better != nil && candidate == nil {
@@ -234,21 +198,6 @@ func (u *Uplink) await(ctx context.Context, c *connection) *connection {
 	return c
 }
 
-// better returns a core node that is in a better tier than the node id or much nearer, or nil. It also reports whether id is still a member.
-func (u *Uplink) better(id rotunda.NodeID) (_ *rotunda.Member, member bool) {
-	members := u.mesh.Members()
-	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id })
-	best, ok := u.best(members)
-	if i < 0 || !ok || members[i].State == rotunda.Suspect {
-		return nil, i >= 0
-	}
-	nearer := best.RoundTrip > 0 && best.RoundTrip+nearerBy < members[i].RoundTrip && best.Region != members[i].Region
-	if gain := u.tier(members[i]) - u.tier(best); gain > 0 || gain == 0 && nearer {
-		return &best, true
-	}
-	return nil, true
-}
-
 func (u *Uplink) apply(next update, first bool, to Receivers) {
 	if next.Policy != nil {
 		if err := to.Policy(next.Policy); err != nil {
@@ -276,7 +225,7 @@ var errCallFailed = errors.New("the core node did not answer")
 
 // call sends a call to the core node. If that fails, the error wraps eventlog.ErrUnavailable.
 func call[R any](ctx context.Context, u *Uplink, name string, request any) (result R, err error) {
-	c := u.current.Load()
+	c := u.acquire(ctx)
 	if c == nil {
 		return result, errNoCore
 	}

@@ -92,15 +92,15 @@ func (w *wideMesh) measureCosts() costs {
 		})
 		return mean
 	}
+	join := rateOf(joinEvery, func(int) { w.addEdges(1) })
+	// The first period includes late announcements of the start, and the second an exchange of lists. Either would hide a part of the costs.
+	after := w.idle()
 	ban := rateOf(banEvery, func(i int) {
 		operator.Do("PUT", fmt.Sprint("/operator/bans/spammer", i), map[string]string{"reason": "Spam"}, nil, http.StatusNoContent)
 	})
 	w.wantFewLinks("an edge after bans")
-	w.wantBanned(rotunda.UserID(fmt.Sprint("spammer", events-1)))
-	join := rateOf(joinEvery, func(int) { w.addEdges(1) })
-	// The first period includes late announcements of the start, and the second an exchange of lists. Either would hide a part of the costs.
-	after := w.idle()
-	idle := traffic{min(before.gossipUDP, after.gossipUDP), min(before.gossipTCP, after.gossipTCP), before.links}
+	w.wantBanned(rotunda.UserID(fmt.Sprint("spammer", events-1))) // last, because its requests make the edges busy
+	idle := traffic{min(before.gossipUDP, after.gossipUDP), min(before.gossipTCP, after.gossipTCP), min(before.links, after.links)}
 	ban, join = ban.plus(-1, idle).times(banEvery.Seconds()), join.plus(-1, idle).times(joinEvery.Seconds())
 	w.t.Logf("one ban costs a node %v", ban)
 	w.t.Logf("one join costs a node %v", join)
@@ -126,7 +126,12 @@ func (w *wideMesh) wantBanned(user rotunda.UserID) {
 func (w *wideMesh) idle() traffic {
 	mean, busiest := w.measure(func() { time.Sleep(max(30*time.Second, time.Duration(w.size)*time.Second/3)) })
 	w.t.Logf("an idle node receives %v a second, and the busiest %v", mean, busiest)
-	wantNumber(w.t, "an idle node's traffic in kB/s", mean.total(), idleMax)
+	edges := map[rotunda.NodeID]int{}
+	for _, n := range w.nodes[w.cores:] {
+		edges[n.Parts().Core]++
+	}
+	w.t.Logf("edges of each core node: %v", edges)
+	wantNumber(w.t, "the busiest idle node's traffic in kB/s", busiest.total(), idleMax)
 	w.wantFewLinks("an idle edge")
 	return mean
 }

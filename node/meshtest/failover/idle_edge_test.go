@@ -1,0 +1,42 @@
+package failover_test
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"rotunda/internal/network/memnet"
+	"rotunda/node/client/api"
+	"rotunda/node/meshtest"
+)
+
+// An idle edge does not monitor its uplink closely. Its first requests must nevertheless succeed, and respect a ban that it has missed.
+func TestIdleEdgeChecksItsUplink(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(edgeMesh){
+		"the core node dies":     func(m edgeMesh) { m.Kill(m.eu) },
+		"large packets are lost": func(m edgeMesh) { m.eu.LinkTo(m.near).SetLimits(memnet.Limits{MTU: 100}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := startEdgeMesh(t)
+				ada, bob, olga := m.near.Guest("ada"), m.near.Guest("bob"), m.us.Operator("olga")
+				room := m.us.Guest("cyd").CreateRoom()
+				time.Sleep(40 * time.Second)
+				if core := m.near.Parts().Core; core != m.eu.ID {
+					t.Fatalf("the edge uses %q, want %s", core, m.eu.ID)
+				}
+				fault(m)
+				olga.Expect(http.StatusNoContent, "PUT", "/v1/operator/bans/"+string(bob.User), `{"reason":"Spam"}`)
+				meshtest.WantAtMost(t, "the first requests", meshtest.Took(func() {
+					listed := meshtest.WhenDone(func() { ada.Expect(http.StatusOK, "GET", "/v1/rooms", "") })
+					if r := bob.Request("POST", api.RoomPath(room, "/whep"), "v=0", "Content-Type", "application/sdp"); r.Status != http.StatusForbidden {
+						t.Errorf("a banned user gets %d %s", r.Status, r.Body)
+					}
+					<-listed
+				}), 1500*time.Millisecond)
+			})
+		})
+	}
+}
