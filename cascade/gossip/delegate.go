@@ -179,9 +179,6 @@ func (g *Gossip) alive(n *memberlist.Node) error {
 		})
 		return errTooOld
 	}
-	if n.DMax >= delegateFields { // the old form cannot state more than 0.6.0's capability
-		r.member.Capability = max(r.member.Capability, rotunda.CapabilityFields)
-	}
 	return g.update(r, bytes.Clone(n.Meta), address)
 }
 

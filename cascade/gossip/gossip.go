@@ -67,9 +67,6 @@ const (
 	fanout = 6
 	// unhealthyScore is the value of memberlist's local health from which a node distrusts its own probes.
 	unhealthyScore = 2
-	// delegateFields is the highest version of memberlist's delegate protocol that a node with rotunda.CapabilityFields states.
-	// Release 0.6.0 states 1, and ignores the value of others.
-	delegateFields = 2
 )
 
 // Node is what gossip says and proves about this node.
@@ -360,9 +357,6 @@ func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
 	d := delegate{g}
 	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict = d, d, d, d, d
 	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = 1, 1, 1
-	if g.self.Capability >= rotunda.CapabilityFields {
-		c.DelegateProtocolMax = delegateFields
-	}
 	c.GossipNodes = fanout
 	c.Keyring = g.ring
 	return c

@@ -83,6 +83,23 @@ func TestGoldenRecords(t *testing.T) {
 	}
 }
 
+// The signed bytes of the old form show whether a node runs 0.6.0, so no other node can change that claim.
+func TestOldRecordStatesCapability(t *testing.T) {
+	_, key, _ := ed25519.GenerateKey(nil)
+	for _, capability := range []rotunda.Capability{rotunda.CapabilityMin, rotunda.CapabilityFields} {
+		m := longest()
+		m.Capability, m.Info, m.Health.Silent = capability, rotunda.NodeInfo{}, 0
+		b, err := record{member: m}.seal(key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := parseRecord(b, m.ID)
+		if d := cmp.Diff(m, r.member, cmpopts.EquateApprox(.01, 0)); err != nil || d != "" {
+			t.Errorf("capability %d: parsed with %v: %s", capability, err, d)
+		}
+	}
+}
+
 func TestLongestRecordFits(t *testing.T) {
 	ca := certtest.NewCA()
 	m := longest()

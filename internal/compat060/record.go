@@ -26,10 +26,14 @@ import (
 //	1        flags; bit 0: not ready, 1: isolated, 2: no log, 3: ephemeral, 4: control. Bits 5 to 7: the capability minus 7, at most 7
 //	3        silent listeners
 //	2 + 1    cpuMagic and the CPU's share in 1/255, unless the CPU is the most used resource
+//
+// The flags cannot state more than 0.6.0's capability. A node with rotunda.CapabilityFields therefore writes fieldsMagic into the second
+// least significant bytes of the last three numbers, where the signature covers it. That changes them by less than 1 %.
 const (
 	RecordFormat = 1
 
 	statusMagic, cpuMagic = "\xa7RH\x01", "\xa7C"
+	fieldsMagic           = "\xa7RF"
 	capabilityBase        = 7
 	headLen, tailLen      = 28, 10 + 11*4
 )
@@ -62,6 +66,9 @@ func EncodeRecord(m rotunda.Member, address netip.AddrPort, signed int64) []byte
 		if b = binary.BigEndian.AppendUint32(b, math.Float32bits(float32(v))); i < len(low) {
 			b[len(b)-1] = low[i]
 		}
+	}
+	if m.Capability >= rotunda.CapabilityFields {
+		b[len(b)-10], b[len(b)-6], b[len(b)-2] = fieldsMagic[0], fieldsMagic[1], fieldsMagic[2]
 	}
 	return b
 }
@@ -110,6 +117,9 @@ func ParseRecord(b []byte) (m rotunda.Member, signed int64, ok bool) {
 	}
 	m.Coordinate = rotunda.Coordinate{Vec: [8]float64(v[:8]), Error: v[8], Adjustment: v[9], Height: v[10]}
 	parseLowBytes(low, &m)
+	if string([]byte{b[tailLen-10], b[tailLen-6], b[tailLen-2]}) == fieldsMagic {
+		m.Capability = rotunda.CapabilityFields
+	}
 	return m, signed, true
 }
 
