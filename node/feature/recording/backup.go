@@ -82,11 +82,11 @@ func (b *roomBackup) write(ctx context.Context) (inBucket bool, err error) {
 	held := state{Withdrawn: v.known.Withdrawn, Renewed: v.known.Renewed, Attachment: v.known.Attachment, Covers: map[rotunda.NodeID]string{}}
 	sources := b.sv.ownSources(ctx, b.id, v)
 	for _, node := range sortedKeys(listings) {
-		maps.Copy(held.Covers, listings[node].held().Covers)
+		maps.Copy(held.Covers, listings[node].State.Covers)
 	}
 	for _, node := range sortedKeys(v.peers) {
 		l := v.peers[node]
-		if held.Covers[node] = digest(speech(l.Segments)); v.own.held().Covers[node] != held.Covers[node] {
+		if held.Covers[node] = digest(speech(l.Segments)); v.own.State.Covers[node] != held.Covers[node] {
 			sources = append(sources, b.sv.peerSources(ctx, b.id, v, node, speech(v.valid(l)), slowLimits)...)
 		}
 	}

@@ -137,9 +137,9 @@ func TestOneUserOnTheFloorAndInTwoChannels(t *testing.T) {
 		t.Error("the channels changed the floor's file")
 	}
 	var old struct{ Pieces []segmentInfo }
-	must(t, c.stores["b"].surveyor.callJSON(t.Context(), "a", request{Room: testRoom}, &old))
+	must(t, c.stores["b"].surveyor.callJSON(t.Context(), "a", request{Room: testRoom, After: &segmentInfo{}}, &old))
 	if len(old.Pieces) != 2 {
-		t.Errorf("an earlier version receives %v, want only the floor's two segments", old.Pieces)
+		t.Errorf("the field \"pieces\" has %v, want only the floor's two segments", old.Pieces)
 	}
 }
 

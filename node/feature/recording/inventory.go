@@ -128,13 +128,8 @@ func (sv *surveyor) locate(ctx context.Context, l *Location) string {
 		return "unchecked"
 	}
 	for _, node := range room.withoutBucket().Others {
-		peer, ok := v.peers[node]
-		if !ok {
+		if _, ok := v.peers[node]; !ok {
 			l.Unreachable = append(l.Unreachable, node)
-			// A peer without State runs an earlier Rotunda version, which does not answer inventory requests. Its listing
-			// shows whether it has audio.
-		} else if peer.State == nil && len(peer.Segments) > 0 {
-			l.Nodes = append(l.Nodes, node)
 		}
 	}
 	uploaded := map[rotunda.NodeID]int64{}

@@ -17,7 +17,7 @@ import (
 // A month of two speakers has more segments than one response can list.
 func TestListingOfAMonth(t *testing.T) {
 	t.Parallel()
-	want := listing{State: &state{}, Open: true}
+	want := listing{Open: true}
 	for i := range int64(2 * 30 * 24 * 60) {
 		want.Segments = append(want.Segments, segmentInfo{Track: segment.Track{SSRC: math.MaxUint32, Epoch: math.MaxUint32}, Begun: math.MinInt64 + i, Size: 1 << 40})
 	}

@@ -23,14 +23,14 @@ const (
 	batchLabelsMax = 32 << 10
 )
 
-// request is a query to another node about a room. If only Room is set, the response is a listing. If Segments is set,
+// request is a query to another node about a room. If After is set, the response is one page of a listing. If Segments is set,
 // the response contains the key, the length (4 bytes, big-endian) and the data of each segment. A length of zero means
 // that the segment cannot be read.
 type request struct {
 	Recording int            `json:"recording"` // see peercall.Recordings; added fields do not change it
 	Room      rotunda.RoomID `json:"room"`
 	Segments  []segmentInfo  `json:"pieces,omitempty"`
-	After     *segmentInfo   `json:"after,omitempty"`     // list one page (see listing.page); earlier versions list everything
+	After     *segmentInfo   `json:"after,omitempty"`     // where the page begins (see listing.page)
 	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
 	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
 	Full      rotunda.NodeID `json:"full,omitempty"`      // the caller, which has no space for recordings; the response is empty
@@ -42,19 +42,18 @@ type request struct {
 // listing describes the segments and the state that one node stores for a room.
 type listing struct {
 	Segments []segmentInfo
-	State    *state // nil if the node runs an earlier Rotunda version
-	Open     bool   // the holder is still recording
-	More     bool   // another page follows
+	State    state
+	Open     bool // the holder is still recording
+	More     bool // another page follows
 
 	Attachment int64 // the committed version of the attachment if the holder has its file, and otherwise 0
 }
 
-// wireListing is the encoding of a listing. Labeled segments have a separate field, because earlier Rotunda versions
-// would treat them as part of the floor.
+// wireListing is the encoding of a listing. Labeled segments have a separate field.
 type wireListing struct {
 	Floor    []segmentInfo `json:"pieces"`
 	Channels []segmentInfo `json:"channels,omitempty"`
-	State    *state        `json:"state,omitempty"`
+	State    state         `json:"state"`
 	Open     bool          `json:"open,omitempty"`
 	More     bool          `json:"more,omitempty"`
 
@@ -73,14 +72,6 @@ func (l *listing) UnmarshalJSON(b []byte) error {
 	err := json.Unmarshal(b, &w)
 	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open, w.More, w.Attachment}
 	return err
-}
-
-// held returns the holder's state.
-func (l listing) held() state {
-	if l.State == nil {
-		return state{Legacy: true}
-	}
-	return *l.State
 }
 
 var errResponse = errors.New("invalid response about a recording")
@@ -103,14 +94,10 @@ func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
 		response, _ = json.Marshal(s.recorders.backfill(q.Room, *q.Backfill))
 	case q.Copy:
 		s.replicator.queueCopy(q.Room)
-	case len(q.Segments) == 0:
-		l, err := s.surveyor.listing(q.Room)
-		ok := err == nil
-		if ok && q.After != nil {
-			l, ok = l.page(*q.After)
-		}
-		if ok {
-			response, _ = json.Marshal(l)
+	case q.After != nil:
+		all, err := s.surveyor.listing(q.Room)
+		if page, ok := all.page(*q.After); ok && err == nil {
+			response, _ = json.Marshal(page)
 		}
 	default:
 		for _, p := range q.Segments[:min(len(q.Segments), batchMax)] {
@@ -139,7 +126,7 @@ func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
 	t, open := sv.recorders.get(id)
 	open = open || t != nil && t.uploading()
 	segments, err := sv.recorders.listSegments(id)
-	return listing{Segments: segments, State: &held, Open: open, Attachment: sv.disk.heldAttachment(id, held)}, err
+	return listing{Segments: segments, State: held, Open: open, Attachment: sv.disk.heldAttachment(id, held)}, err
 }
 
 func (sv *surveyor) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {

@@ -118,12 +118,10 @@ func (r *replicator) register(ctx context.Context, id rotunda.RoomID, room Room,
 
 // noteReplicas records which peers have all of this node's audio, and its attachment.
 func (r *replicator) noteReplicas(now time.Time, id rotunda.RoomID, v *view) replication {
-	own := speech(v.own.Segments)
-	sum := digest(own)
+	sum := digest(speech(v.own.Segments))
 	var replicas []rotunda.NodeID
 	for node, l := range v.peers {
-		hasAudio := l.held().Covers[r.cfg.Node] == sum || l.State == nil && hasNames(l.Segments, own)
-		if hasAudio && l.Attachment >= v.own.Attachment {
+		if l.State.Covers[r.cfg.Node] == sum && l.Attachment >= v.own.Attachment {
 			replicas = append(replicas, node)
 		}
 	}
@@ -138,8 +136,7 @@ func (r *replicator) contentDigest(id rotunda.RoomID, own []segmentInfo) string 
 	return digest(digest(speech(own)), r.disk.heldAttachment(id, held))
 }
 
-// hasNames reports whether have contains all wanted segments, ignoring sizes. This is the only way to confirm a copy on
-// a node that runs an earlier Rotunda version.
+// hasNames reports whether have contains all wanted segments, ignoring sizes.
 func hasNames(have, wanted []segmentInfo) bool {
 	found := map[segmentInfo]bool{}
 	for _, p := range have {
@@ -200,13 +197,13 @@ func (r *replicator) copyRoom(ctx context.Context, id rotunda.RoomID) error {
 	for _, node := range sortedKeys(v.peers) {
 		l := v.peers[node]
 		theirs := speech(v.valid(l))
-		if sum := digest(speech(l.Segments)); v.own.held().Covers[node] != sum {
+		if sum := digest(speech(l.Segments)); v.own.State.Covers[node] != sum {
 			if err := r.copyFrom(ctx, id, v, node, theirs); err != nil {
 				return fmt.Errorf("from %s: %w", node, err)
 			}
 			err := r.disk.editState(id, func(st *state) {
 				covers := map[rotunda.NodeID]string{}
-				maps.Copy(covers, l.held().Covers)
+				maps.Copy(covers, l.State.Covers)
 				maps.Copy(covers, st.Covers)
 				covers[node] = sum
 				delete(covers, r.cfg.Node)

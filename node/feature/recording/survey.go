@@ -57,7 +57,7 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 	for i, node := range room.Others {
 		if errs[i] == nil && node != bucketHolder {
 			v.peers[node] = listings[i]
-			states = append(states, listings[i].held())
+			states = append(states, listings[i].State)
 		}
 	}
 	for _, st := range states {
@@ -72,7 +72,7 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 	if v.own, err = sv.listing(id); err != nil {
 		return nil, err
 	}
-	v.known, states = v.known.merge(v.own.held()), append(states, v.own.held())
+	v.known, states = v.known.merge(v.own.State), append(states, v.own.State)
 	for i, node := range room.Others {
 		covered := slices.ContainsFunc(states, func(st state) bool { return st.Covers[node] != "" })
 		if errs[i] != nil && !covered && node != bucketHolder {
@@ -123,7 +123,7 @@ func (v *view) keep(wanted func(segmentInfo) bool) {
 
 // valid returns the segments in l that no known withdrawal excludes.
 func (v *view) valid(l listing) []segmentInfo {
-	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.held()) })
+	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.State) })
 }
 
 // source returns a segment that is fetched when it is read.

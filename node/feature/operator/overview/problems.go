@@ -14,9 +14,6 @@ import (
 )
 
 const (
-	// expiryWarning is how long before its expiry the certificate of a 0.4.0 node is reported. A short-lived certificate is reported only
-	// in the last sixth of its lifetime, when its automatic renewal is overdue.
-	expiryWarning = 14 * 24 * time.Hour
 	// lossWarning is the packet loss from which a link is reported. Links repair lower loss inaudibly.
 	lossWarning = 0.05
 	// loadWarning is the load from which a node is reported.
@@ -231,10 +228,10 @@ func (m *MeshOverview) nodeProblems(known []MeshProblem) (problems []MeshProblem
 	for _, n := range m.Nodes {
 		for _, c := range n.Certificates {
 			date := c.Expires.UTC().Format(time.DateOnly)
-			switch left := c.Expires.Sub(m.At); {
-			case left <= 0:
+			switch {
+			case !m.At.Before(c.Expires):
 				add(n, Critical, "certificate-expired", fmt.Sprintf("the %s certificate expired on %s", c.Kind, date))
-			case c.WarnFrom.IsZero() && left < min(expiryWarning, c.Expires.Sub(c.Issued)/6), !c.WarnFrom.IsZero() && m.At.After(c.WarnFrom):
+			case m.At.After(c.WarnFrom):
 				add(n, Warning, "certificate-expiring", fmt.Sprintf("the %s certificate expires on %s", c.Kind, date))
 			}
 		}

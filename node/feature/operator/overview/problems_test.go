@@ -17,7 +17,7 @@ func healthy() *MeshOverview {
 	m := &MeshOverview{At: now, Node: "a-1", Log: LogOverview{Available: true}}
 	for _, id := range []string{"a-1", "a-2", "b-1", "c-1"} {
 		n := NodeOverview{ID: rotunda.NodeID(id), Region: rotunda.Region(id[:1]), State: rotunda.Alive, Answer: Answered}
-		n.Certificates = []NodeCertificate{{Kind: "node", Issued: now.AddDate(0, -1, 0), Expires: now.AddDate(1, 0, 0)}}
+		n.Certificates = []NodeCertificate{{Kind: "node", Issued: now.AddDate(0, -1, 0), Expires: now.AddDate(1, 0, 0), WarnFrom: now.AddDate(0, 11, 0)}}
 		if m.Nodes = append(m.Nodes, n); id != "a-2" {
 			m.Log.Members = append(m.Log.Members, LogMember{Name: id, Answers: true})
 		}
@@ -33,7 +33,7 @@ func TestDiagnose(t *testing.T) {
 	}{
 		"older, departed and short-lived": {change: func(m *MeshOverview, _ *Backlog) {
 			m.Nodes[1].State, m.Nodes[2].Answer = rotunda.Left, Unsupported
-			m.Nodes[3].Certificates[0] = NodeCertificate{Kind: "node", Issued: now.Add(-time.Hour), Expires: now.Add(23 * time.Hour)}
+			m.Nodes[3].Certificates[0] = NodeCertificate{Kind: "node", Issued: now.Add(-time.Hour), Expires: now.Add(23 * time.Hour), WarnFrom: now.Add(19 * time.Hour)}
 		}},
 		"dead node": {
 			func(m *MeshOverview, _ *Backlog) { m.Nodes[1].State = rotunda.Dead },
@@ -77,7 +77,7 @@ func TestDiagnose(t *testing.T) {
 		"certificates and backlog": {
 			func(m *MeshOverview, b *Backlog) {
 				for i, days := range []int{3, 3, -1} {
-					m.Nodes[i].Certificates[0].Expires = now.AddDate(0, 0, days)
+					m.Nodes[i].Certificates[0] = NodeCertificate{Kind: "node", Expires: now.AddDate(0, 0, days), WarnFrom: now.AddDate(0, 0, days-14)}
 				}
 				*b = Backlog{OldestReport: now.Add(-150 * time.Minute), Features: []MeshProblem{{Severity: Warning, Text: "Deliveries to webhook h1 are failing."}}}
 			},
