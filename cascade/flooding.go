@@ -162,7 +162,7 @@ func (m *Mesh) failed(id rotunda.NodeID) bool {
 }
 
 // keepOverlay keeps a core node's links to its neighbors open if messages need several hops, so that a ban does not wait for a
-// handshake at each. The caller holds m.mu.
+// handshake at each. It asks those that replace failed neighbors to forward to this node. It runs every second. The caller holds m.mu.
 func (m *Mesh) keepOverlay(now time.Time) {
 	if m.cfg.Self.Edge || m.overlay().cores.Direct() != nil {
 		return
@@ -170,16 +170,8 @@ func (m *Mesh) keepOverlay(now time.Time) {
 	for _, n := range m.overlay().cores.Neighbors(m.failed) {
 		m.keepLink(n.ID, now)
 	}
-}
-
-// graft asks the core nodes that replace failed neighbors to forward messages to this node. It runs every second. The caller holds m.mu.
-func (m *Mesh) graft(now time.Time) {
-	if m.overlay().cores.Direct() != nil {
-		return
-	}
 	for _, n := range m.overlay().cores.Substitutes(m.failed) {
-		m.keepLink(n.ID, now)
-		if l := m.peers[n.ID].link; l != nil {
+		if l := m.peer(n.ID).link; l != nil {
 			l.Flood(wire.Flood{Kind: graftKind, Payload: binary.AppendVarint(nil, now.Unix())}) // a link discards repeated payloads
 		}
 	}

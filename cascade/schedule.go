@@ -123,7 +123,6 @@ func (m *Mesh) schedule(ctx context.Context, g *errgroup.Group) error {
 			if seconds++; seconds%int(replanEvery/time.Second) == 0 {
 				m.mu.Lock()
 				m.replan(time.Now(), false)
-				m.keepOverlay(time.Now())
 				m.mu.Unlock()
 			}
 		case <-m.wake:
@@ -178,7 +177,7 @@ func (m *Mesh) tidy(now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.spread(now)
-	m.graft(now)
+	m.keepOverlay(now)
 	for id, p := range m.peers {
 		if p.link == nil {
 			if p.unheard && p.hold < retry.HoldMax && m.lives(id) { // a few more dials end the warning soon after its cause

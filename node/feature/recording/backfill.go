@@ -17,7 +17,7 @@ type backfillRequest struct {
 }
 
 type backfillResponse struct {
-	Recording bool     `json:"isRecording"` // false if the node does not record the room, or runs an earlier version
+	Recording bool     `json:"isRecording"` // false if the node does not record the room
 	Stored    int      `json:"stored"`
 	Missing   []period `json:"missing"`
 }
