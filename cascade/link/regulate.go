@@ -154,12 +154,21 @@ func (w *writer) batching(d demand, limit float64) (wait time.Duration) {
 type pacer struct {
 	rate float64   // bytes per second; may be infinite
 	free time.Time // earliest time of the next send
+	held bool      // a full datagram has been waiting since the last send
 }
 
-// paceBurst is the pacer's burst allowance. It matches the timer resolution.
-const paceBurst = 2 * time.Millisecond
+const (
+	// paceBurst is the pacer's burst allowance. It matches the timer resolution.
+	paceBurst = 2 * time.Millisecond
+	// catchUpMax is the delay that a writer may make up for if it wakes late while frames wait. Otherwise the late timers of a busy
+	// machine would keep the link below its limit, and frames would expire in the queue.
+	catchUpMax = 20 * time.Millisecond
+)
 
 func (p *pacer) spend(now time.Time, bytes int) {
+	if p.held {
+		now = now.Add(-catchUpMax)
+	}
 	p.free = latest(p.free, now).Add(time.Duration(float64(bytes) / p.rate * float64(time.Second)))
 }
 

@@ -155,7 +155,7 @@ func (w *writer) flush(alone bool) error {
 		if err := w.send(now, b); err != nil {
 			return err // DatagramMax fits any path, so it is never the size
 		}
-		w.framesAt = w.last
+		w.framesAt, w.pacer.held = w.last, w.l.ring.fills(wire.DatagramMax-1)
 		if w.repair.spend(len(b) - fresh); n > 0 {
 			w.l.signals.sentFrames()
 		} else {
