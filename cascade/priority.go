@@ -28,6 +28,9 @@ func (m *Mesh) SetAudiences(listeners map[rotunda.RoomID]int) {
 // Congested reports whether a full link may be dropping the subscription's frames. Their absence then does not mean that the origin has stopped.
 func (s *Subscription) Congested() bool { return s.congested.Load() }
 
+// Direct reports whether the frames arrive over a working link to their origin, which shows that the origin is alive.
+func (s *Subscription) Direct() bool { return s.direct.Load() }
+
 // SetSpare sets whether the subscriber discards the frames for now, as a standby does. A full link drops spare streams before any room.
 func (s *Subscription) SetSpare(spare bool) {
 	if s.spare.Swap(spare) != spare {
@@ -64,6 +67,7 @@ func (m *Mesh) rank(now time.Time) (again time.Time) {
 	for _, w := range m.wants {
 		for _, s := range w.subs {
 			s.congested.Store(m.core.Congested(w.stream))
+			s.direct.Store(m.core.Direct(w.stream))
 		}
 		if !m.core.Starved(w.stream) {
 			continue

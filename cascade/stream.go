@@ -131,6 +131,7 @@ type Subscription struct {
 	sink      func(*rotunda.Frame)
 	hitless   bool
 	congested atomic.Bool
+	direct    atomic.Bool
 	spare     atomic.Bool
 
 	mu      sync.Mutex // held while the sink runs; guards what follows

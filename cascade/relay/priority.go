@@ -43,6 +43,11 @@ func (c *Core) Congested(s *Stream) bool {
 	return c.Starved(s) || slices.ContainsFunc(s.ups, func(u *upstream) bool { return c.healthy(u) && c.cutoffs[u.in.Port] > 0 && !u.rank.Spare() })
 }
 
+// Direct reports whether the stream has arrived over a link to its origin, and that link is not suspect.
+func (c *Core) Direct(s *Stream) bool {
+	return slices.ContainsFunc(s.ups, func(u *upstream) bool { return len(u.path) == 1 && u.heard && u.in.Port != 0 && !c.suspect[u.in.Port] })
+}
+
 // Prioritize sends the ranks that have changed, and notifies the subscribers whose frames are dropped further up. rankOf returns the
 // rank of a stream's room as far as this node knows its audience, as a spare one if this node can do without the stream. Call
 // Prioritize regularly, and soon after a path or a cutoff has changed.

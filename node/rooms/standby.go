@@ -91,8 +91,10 @@ func (h *home) step(now time.Time) (next time.Time) {
 	h.mu.Lock()
 	h.updateMixing()
 	congested := h.watching != nil && h.watching.sub.Congested()
+	direct := h.watching != nil && h.watching.sub.Direct()
 	h.mu.Unlock()
 	h.mixMu.Lock()
+	h.role.Direct(direct)
 	if congested {
 		h.role.Congested(now)
 	}

@@ -22,7 +22,7 @@ func TestFullLink(t *testing.T) {
 		us, eu := m.Node("us-east"), m.Node("eu-west")
 		var hosts []*meshtest.User
 		var rooms []rotunda.RoomID
-		for i := range 8 {
+		for i := range 16 {
 			host := us.Guest(fmt.Sprint("host", i))
 			hosts, rooms = append(hosts, host), append(rooms, host.CreateRoom())
 			host.Speak(rooms[i], 440)

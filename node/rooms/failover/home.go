@@ -85,6 +85,9 @@ func (h *Home) Listen(now time.Time) { h.watch.Begin(now) }
 // Path records whether a working path to the other node exists.
 func (h *Home) Path(works bool) { h.watch.Path(works) }
 
+// Direct records whether the other node's program arrives over a working link to that node.
+func (h *Home) Direct(direct bool) { h.watch.Direct(direct) }
+
 // Receive records a frame of the other node's program. speech is whether the frame contains any speaker. On a standby,
 // the frame shows that the home is alive. A home stops writing if the frame's epoch is higher than its own, and
 // otherwise ignores the frame.

@@ -6,7 +6,8 @@ const (
 	// speechMax is how long a standby waits for the home's next frame during speech before it takes over. During
 	// speech, a frame normally arrives every 20 ms.
 	speechMax = 240 * time.Millisecond
-	// silenceMax replaces speechMax during silence, when a frame normally arrives every 400 ms.
+	// silenceMax replaces speechMax during silence, when a frame normally arrives every 400 ms. It also applies while a
+	// link to the home works: the home is then alive, and the path may have become full, which the home needs a round trip to notice.
 	silenceMax = 400*time.Millisecond + speechMax
 	// brokenMax is how long a standby waits for the next frame before it takes over, if the cascade reports that no
 	// path to the home works. A short stall of the home also causes that report. A home notices only stalls longer than
@@ -31,6 +32,7 @@ type Watch struct {
 	received bool      // a frame has arrived
 	speech   bool      // the last frame contained speech
 	broken   bool      // no path works
+	direct   bool      // a link to the home works
 }
 
 // Begin resets the watch.
@@ -41,6 +43,9 @@ func (w *Watch) Frame(now time.Time, speech bool) { w.last, w.received, w.speech
 
 // Path records whether a working path exists.
 func (w *Watch) Path(working bool) { w.broken = !working }
+
+// Direct records whether the program arrives over a working link to the home.
+func (w *Watch) Direct(direct bool) { w.direct = direct }
 
 // Stopped reports whether the program has stopped, that is, whether no frame has arrived within the timeout. Call it at
 // least every checkGapMax. If two calls are further apart, only checkGapMax of the gap counts toward the timeout,
@@ -59,7 +64,7 @@ func (w *Watch) Stopped(now time.Time) bool {
 		limit = firstFrameMax
 	case w.broken:
 		limit = brokenMax
-	case w.speech:
+	case w.speech && !w.direct:
 		limit = speechMax
 	}
 	return now.Sub(w.last) > limit

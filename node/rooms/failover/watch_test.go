@@ -8,7 +8,7 @@ import (
 func TestWatch(t *testing.T) {
 	type step struct {
 		at time.Duration // time of the step
-		do string        // "frame" (speech), "silence", "broken" or "works" (the path), "stall" or "wake" (this process)
+		do string        // "frame" (speech), "silence", "broken" or "works" (any path), "direct" or "relayed", "stall" or "wake" (this process)
 	}
 	const ms = time.Millisecond
 	for _, c := range []struct {
@@ -22,6 +22,9 @@ func TestWatch(t *testing.T) {
 		{"paths look broken while the home stalls", []step{{0, "frame"}, {80 * ms, "broken"}, {160 * ms, "works"}, {160 * ms, "frame"}, {180 * ms, "silence"}}, 840 * ms},
 		{"paths break in silence", []step{{0, "silence"}, {200 * ms, "broken"}}, 200 * ms},
 		{"repaired in time", []step{{0, "frame"}, {20 * ms, "broken"}, {80 * ms, "works"}}, 260 * ms},
+		{"the link to the home works", []step{{0, "direct"}, {20 * ms, "frame"}}, 680 * ms},
+		{"the link to the home fails", []step{{0, "direct"}, {20 * ms, "frame"}, {160 * ms, "relayed"}}, 280 * ms},
+		{"the only link fails", []step{{0, "direct"}, {0, "frame"}, {80 * ms, "broken"}}, 180 * ms},
 		{"no frame ever arrives", []step{{0, "broken"}}, 3020 * ms},
 		{"this process stalled", []step{{0, "frame"}, {120 * ms, "stall"}, {900 * ms, "wake"}}, 1160 * ms},
 	} {
@@ -40,6 +43,8 @@ func TestWatch(t *testing.T) {
 					w.Frame(start.Add(at), s.do == "frame")
 				case "broken", "works":
 					w.Path(s.do == "works")
+				case "direct", "relayed":
+					w.Direct(s.do == "direct")
 				case "stall", "wake":
 					stalled = s.do == "stall"
 				}
