@@ -37,8 +37,9 @@ type ring struct {
 	copied [copiesMax]uint64       // the first frame whose so-manieth copy has not gone yet; at most first
 
 	demand  congestion.Demand
-	cutoff  wire.Rank // frames of a lower rank are dropped
-	expired int       // frames that were dropped from the queue since the last call of measure
+	late    time.Duration // the previous interval, if it ended late and has not been counted
+	cutoff  wire.Rank     // frames of a lower rank are dropped
+	expired int           // frames that were dropped from the queue since the last call of measure
 }
 
 type slot struct {
@@ -118,11 +119,17 @@ type demand struct {
 	expired                       int
 }
 
-// measure updates the demand. elapsed is the time since the previous call.
+// measure updates the demand. elapsed is the time since the previous call. A late interval is counted together with the next one,
+// because the frames of a stalled process arrive after the stall. Alone, it would readmit dropped streams just before that backlog.
 func (r *ring) measure(elapsed time.Duration) demand {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.demand.Tick(elapsed)
+	if r.late == 0 && elapsed > measureEvery*3/2 {
+		r.late = elapsed
+	} else {
+		r.demand.Tick(r.late + elapsed)
+		r.late = 0
+	}
 	d := demand{frames: r.demand.Frames(), unbatched: r.demand.Unbatched(), expired: r.expired}
 	d.batched, d.essential = r.demand.Batched()
 	r.expired = 0
