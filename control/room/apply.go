@@ -244,7 +244,7 @@ func (s *State) applyRemoved(e Event) {
 	put(&s.removed, e.User, Removal{
 		By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name,
 		Confined:  e.Confined || before.Confined && !e.Ban,
-		Temporary: s.temporary(e.By) && e.Ban && !before.Ban,
+		Temporary: s.Temporary(e.By) && e.Ban && !before.Ban,
 	})
 	if !s.Banned(e.User) { // else there is not one more of them
 		s.forgetRemovals()

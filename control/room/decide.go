@@ -39,6 +39,7 @@ type draft struct {
 // emit adds an event and applies it to the draft's own copy of the state.
 func (d *draft) emit(e Event) {
 	if e.Type == EventEnded {
+		d.removeTemporaryPolls()
 		d.returnToOwner()
 		d.restrictLockedRecording()
 	}

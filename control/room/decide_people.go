@@ -239,7 +239,7 @@ func (c Remove) decide(d *draft) error {
 	if c.Everywhere && e.Bar == "" {
 		e.Bar = d.Owner()
 	}
-	extends := e.Ban && (before.Confined && !d.actor.Confined || before.Temporary) && !d.temporary(d.actor.User) // beyond this room
+	extends := e.Ban && (before.Confined && !d.actor.Confined || before.Temporary) && !d.Temporary(d.actor.User) // beyond this room
 	switch {
 	case c.User == "":
 		return fmt.Errorf("user: %w: must not be empty", ErrInvalid)

@@ -51,10 +51,11 @@ func (p Poll) Clone() Poll {
 
 // Polls is the part of a room's state that concerns polls. At most one is open, and that is the current one.
 type Polls struct {
-	All       []Poll    `json:"all,omitempty"`      // oldest first; never changed in place
-	Shown     PollID    `json:"shown,omitempty"`    // the current poll; 0: none
-	Last      PollID    `json:"last,omitempty"`     // the highest ID so far
-	CountedAt time.Time `json:"countedAt,omitzero"` // of the last EventPollCounted
+	All       []Poll    `json:"all,omitempty"`       // oldest first; never changed in place
+	Shown     PollID    `json:"shown,omitempty"`     // the current poll; 0: none
+	Last      PollID    `json:"last,omitempty"`      // the highest ID so far
+	CountedAt time.Time `json:"countedAt,omitzero"`  // of the last EventPollCounted
+	Temporary []PollID  `json:"temporary,omitempty"` // opened by a stand-in, and removed when the room ends; never changed in place
 }
 
 func (p Polls) index(id PollID) int {

@@ -44,6 +44,7 @@ type WrittenQuestions struct {
 	Current      Question   `json:"current,omitzero"`
 	Answered     []Question `json:"answered,omitempty"` // the first ChaptersMax, with their texts cut to ChapterTitleMax
 	LastAnswered QuestionID `json:"lastAnswered,omitempty"`
+	Temporary    bool       `json:"temporary,omitempty"` // a stand-in showed the last question, so it gets no chapter
 }
 
 // IDs returns the questions whose text is in the room's state.
@@ -160,8 +161,15 @@ func (d *draft) answerCurrent() {
 	}
 }
 
+// answer emits the event that adds a question's chapter. If a stand-in chose the question, the event has no text, and so adds none.
 func (d *draft) answer(q Question) {
-	if title := []rune(q.Text); len(title) > ChapterTitleMax {
+	temporary := !d.actor.System && d.Temporary(d.actor.User)
+	if q.ID == d.Questions.Current.ID {
+		temporary = d.Questions.Temporary
+	}
+	if title := []rune(q.Text); temporary {
+		q.Text = ""
+	} else if len(title) > ChapterTitleMax {
 		q.Text = sanitize.Clean(string(title[:ChapterTitleMax-1]), false) + "…"
 	}
 	q.Name = ""
@@ -186,7 +194,7 @@ func (s *State) applyQuestion(e Event) {
 	case EventQuestionShown:
 		w.Current = q
 	case EventQuestionAnswered:
-		if w.LastAnswered = q.ID; len(w.Answered) < ChaptersMax && !w.answered(q.ID) {
+		if w.LastAnswered = q.ID; q.Text != "" && len(w.Answered) < ChaptersMax && !w.answered(q.ID) {
 			w.Answered = append(slices.Clip(w.Answered), q)
 		}
 	case EventQuestionRemoved:

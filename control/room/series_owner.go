@@ -18,7 +18,7 @@ type OwnerSettings struct {
 
 // confined reports whether the actor's changes must stay in this occurrence.
 func (d *draft) confined() bool {
-	return d.Series.Active() && (d.actor.Confined || d.temporary(d.actor.User))
+	return d.Series.Active() && (d.actor.Confined || d.Temporary(d.actor.User))
 }
 
 // inheritable reports whether the next occurrence can inherit the effect of e.

@@ -27,13 +27,29 @@ func (s *State) awaitsOwner(u rotunda.UserID) bool {
 	return u != "" && u == s.StandIn.For && (!removed || r.By != "" && !r.Ban || s.Role(u).OnStage())
 }
 
-// temporary reports whether u moderates only as a stand-in, so that their bans end with the room.
-func (s *State) temporary(u rotunda.UserID) bool {
+// Temporary reports whether u moderates only as a stand-in, so that their bans, polls and questions end with the room.
+func (s *State) Temporary(u rotunda.UserID) bool {
 	return s.standsIn(u) && s.StandIn.Role != rotunda.Cohost
 }
 
-// trackStandIn updates StandIn. It must be called before e is applied.
+// CheckCaptioner returns an error if u has the right to post captions only as a stand-in, and the lines would enter a transcript.
+func (s *State) CheckCaptioner(u rotunda.UserID) error {
+	if s.Temporary(u) && !s.Recording.Since.IsZero() {
+		return fmt.Errorf("a stand-in for the host cannot caption a recorded room: %w", ErrForbidden)
+	}
+	return nil
+}
+
+// trackStandIn updates StandIn, and marks what a temporary host shows. It must be called before e is applied.
 func (s *State) trackStandIn(e Event) {
+	switch {
+	case e.Type == EventQuestionShown:
+		s.Questions.Temporary = s.Temporary(e.By)
+	case e.Type == EventPollOpened && e.Poll != nil && s.Temporary(e.By):
+		s.Polls.Temporary = append(slices.Clip(s.Polls.Temporary), e.Poll.ID)
+	case e.Type == EventPollRemoved && e.PollTotals != nil && slices.Contains(s.Polls.Temporary, e.PollTotals.ID):
+		s.Polls.Temporary = append([]PollID(nil), slices.DeleteFunc(slices.Clone(s.Polls.Temporary), func(id PollID) bool { return id == e.PollTotals.ID })...)
+	}
 	appoints := (e.Type == EventRole || e.Type == EventClaimed) && e.Role == rotunda.Host
 	switch {
 	case !appoints && (e.Type != EventSucceeded || e.User == s.Host || !s.Role(e.User).OnStage()):
@@ -95,14 +111,18 @@ func (s *State) lastingRole(cmd Command) rotunda.Role {
 		owner = owner || c.Role == rotunda.Cohost
 	case Remove:
 		owner = owner || c.Everywhere
-	case SetAdmission, RemovePoll:
+	case SetAdmission:
 		cohost = true
+	case RemovePoll:
+		cohost = !slices.Contains(s.Polls.Temporary, c.ID)
 	case Edit:
 		cohost = c.rewrites(s.Details)
 	case Unban:
 		cohost = s.removed[c.User].By != s.Host
 	case ProposePin, ApprovePin: // pins become chapters
 		cohost = !s.Recording.Since.IsZero()
+	case SetCaptionKey:
+		cohost = c.Key != "" && s.CheckCaptioner(s.Host) != nil
 	case Unpin:
 		cohost = s.pins[c.Pin].User == s.StandIn.For
 	case Unlock: // an earlier lock keeps the recording private
@@ -134,5 +154,12 @@ func (d *draft) returnToOwner() {
 		d.emitAsNode(Event{Type: EventSucceeded, User: owner, Role: rotunda.Host, Former: d.demoted(owner), Reason: SuccessionEnded})
 	} else if d.awaitsOwner(owner) && d.place() == nil {
 		d.emitAsNode(Event{Type: EventRole, User: owner, Name: d.called(owner, ""), SSRC: d.ssrc(owner), Role: rotunda.Host, Former: d.demoted(owner)})
+	}
+}
+
+// removeTemporaryPolls deletes the polls that a temporary host opened, just before the room ends.
+func (d *draft) removeTemporaryPolls() {
+	for _, id := range d.Polls.Temporary {
+		d.emitAsNode(Event{Type: EventPollRemoved, PollTotals: &PollTotals{ID: id}})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,7 +47,7 @@ func (st *seriesTest) legacy() string {
 	_, next, _, _ := s.NextOccurrence(st.now, nil)
 	d, in := s.Details, next.inherited
 	return fmt.Sprint(s.Host, s.Erased, s.Recording.Owner, s.Recording.Edit, s.Recording.DeletedAt, s.Admission, s.bars(), s.bans(), s.Chapters(), s.Series.Repeat,
-		d.Title, d.Description, d.Rules, d.Tags, d.Language, next.Mode, in.policy, in.bans, in.cohosts)
+		len(s.Polls.All), d.Title, d.Description, d.Rules, d.Tags, d.Language, next.Mode, in.policy, in.bans, in.cohosts)
 }
 
 func TestStandInLeavesNothingBehind(t *testing.T) {
@@ -74,8 +75,30 @@ func TestStandInLeavesNothingBehind(t *testing.T) {
 	}
 }
 
+func TestStandInTextEndsWithTheRoom(t *testing.T) {
+	for role, lasts := range map[rotunda.Role]bool{rotunda.Speaker: false, rotunda.Cohost: true} {
+		st := withStandIn(t, role)
+		if err := st.s.CheckCaptioner("bob"); (err == nil) != lasts || st.s.CheckCaptioner("dan") != nil {
+			t.Errorf("captions by a former %s: %v", role, err)
+		}
+		st.do(who("dan"), ShowQuestion{Question{ID: "a", Text: "Chosen by a co-host"}})
+		st.do(who("bob"), AnswerQuestion{Question{ID: "b", Text: "Answered by Bob"}})
+		st.do(who("bob"), ShowQuestion{Question{ID: "c", Text: "Shown by Bob"}})
+		st.do(who("bob"), OpenPoll{Text: "Opened by Bob", Options: []string{"Yes", "No"}})
+		st.do(Actor{System: true}, Present{User: "ada", Node: "n1"})
+		checkSnapshot(t, st.s)
+		st.do(who("ada"), ShowQuestion{Question{ID: "d", Text: "Chosen by the owner"}})
+		st.do(who("ada"), AnswerQuestion{Question{ID: "d", Text: "Chosen by the owner"}})
+		st.do(who("ada"), End{})
+		left := fmt.Sprint(st.s.Chapters(), st.s.Polls.All)
+		if n := strings.Count(left, "by Bob"); lasts && n != 3 || !lasts && n != 0 || strings.Count(left, "Chosen") != 2 {
+			t.Errorf("a former %s leaves %s", role, left)
+		}
+	}
+}
+
 func TestStandInKeepsTheRightsOfTheEarlierRole(t *testing.T) {
-	forCohosts := []Command{Edit{Title: new("Mine")}, SetAdmission{Visibility: new(Unlisted)}, Unlock{}, Unban{User: "eve"}}
+	forCohosts := []Command{Edit{Title: new("Mine")}, SetAdmission{Visibility: new(Unlisted)}, Unlock{}, Unban{User: "eve"}, SetCaptionKey{linkKey}}
 	forOwners := []Command{
 		RecordSeries{On: true},
 		Erase{}, Record{}, SetRepeat{}, EditRecording{Access: new(AccessPublic)}, Remove{User: "cyd", Everywhere: true}, Remove{User: "ada"},

@@ -110,7 +110,11 @@ func (a *routes) postCaptions(ctx context.Context, in *api.RoomAnd[captionsBody]
 	if err != nil {
 		return nil, err
 	}
-	return nil, a.metered(ctx, api.ClaimsOf(ctx), s, in.Body.Lines, func() error { return a.service.post(ctx, s.ID, in.Body.Lines) })
+	c := api.ClaimsOf(ctx)
+	if err := s.CheckCaptioner(c.User); err != nil && !c.Manages(s.ID) && !c.Caption {
+		return nil, err
+	}
+	return nil, a.metered(ctx, c, s, in.Body.Lines, func() error { return a.service.post(ctx, s.ID, in.Body.Lines) })
 }
 
 // metered calls post, and charges the holder of c for the lines that the room's transcript will store. The room's home writes them

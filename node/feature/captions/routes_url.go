@@ -145,6 +145,9 @@ func (a *routes) postCaptionText(r *http.Request, in *captionTextCall) error {
 	if err != nil {
 		return err
 	}
+	if err := s.CheckCaptioner(s.Issuer(room.CaptionURL)); err != nil { // the URL may be older than the recording
+		return err
+	}
 	text, err := decodeCaptionText(body, r.Header.Get("Content-Type"))
 	if err != nil || rotunda.Blank(text) { // captioning software sends empty posts to test the connection
 		return err

@@ -211,6 +211,7 @@ func (a *routes) ask(ctx context.Context, in *askCall) (*api.BodyOf[questionBody
 	q := board.Question{
 		Status: board.Pending, At: now, User: c.claims.User, Name: sanitize.Name(c.claims.Name),
 		Anonymous: in.Body.Anonymous, NewGuest: !c.host && c.state.IsNewGuest(now, c.actor), Text: text,
+		Temporary: c.state.Temporary(c.claims.User),
 	}
 	if c.host || c.state.QuestionPolicy() == room.QuestionsAutomatic {
 		q.Status, q.Published = board.Approved, now

@@ -101,9 +101,10 @@ func (sv *service) load(ctx context.Context, id rotunda.RoomID) (*replica, error
 	return nil, fmt.Errorf("read the questions and votes of room %s: %w", id, control.ErrUnavailable)
 }
 
-// withdrawn reports whether a question must go because its author is banned or their profile was deleted.
+// withdrawn reports whether a question must go because its author is banned, has deleted their profile, or stood in for the host
+// of a room that has ended.
 func (sv *service) withdrawn(s *room.State, q board.Question) bool {
-	return sv.access.Banned(s, q.User) || !sv.host.People.Deleted(q.User).Before(q.At)
+	return sv.access.Banned(s, q.User) || !sv.host.People.Deleted(q.User).Before(q.At) || q.Temporary && s.Phase == room.Ended
 }
 
 // damaged logs a row that cannot be decoded.

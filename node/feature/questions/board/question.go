@@ -52,6 +52,7 @@ type Question struct {
 	Name      string          `json:"name,omitempty"`
 	Anonymous bool            `json:"anonymous,omitempty"` // only hosts and operators may learn User and Name
 	NewGuest  bool            `json:"newGuest,omitempty"`
+	Temporary bool            `json:"temporary,omitempty"` // a stand-in wrote it, so it ends with the room
 	Text      string          `json:"text,omitempty"`
 	Published time.Time       `json:"published,omitzero"` // when it was approved
 	Logged    bool            `json:"logged,omitempty"`   // the room's log may contain the text
