@@ -202,7 +202,7 @@ func installBackup(ctx context.Context, r backup.Restore, in io.Reader) (backup.
 	if err != nil {
 		return backup.Report{}, err
 	}
-	if err := staged.Install(); err != nil {
+	if err := staged.Install(ctx); err != nil {
 		return backup.Report{}, fmt.Errorf("the restore is unfinished, so repeat it before you start the node: %w", err)
 	}
 	return staged.Report, adopt(staged.About.Data, r.StopsNode, staged.Written...)

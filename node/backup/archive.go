@@ -64,12 +64,21 @@ type Writer struct {
 	Summary    Summary
 }
 
+// trimLines removes the white space around each line, which a copied key often has and age refuses.
+func trimLines(text string) io.Reader {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(strings.TrimSpace(line) + "\n")
+	}
+	return strings.NewReader(b.String())
+}
+
 // parseRecipients parses age public keys.
 func parseRecipients(keys []string) (all []age.Recipient, err error) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
-	if all, err = age.ParseRecipients(strings.NewReader(strings.Join(keys, "\n"))); err != nil {
+	if all, err = age.ParseRecipients(trimLines(strings.Join(keys, "\n"))); err != nil {
 		return nil, errors.New("not an age public key; copy the whole line that `rotunda keygen backup` printed")
 	}
 	return all, nil
@@ -195,7 +204,7 @@ func decrypt(in io.Reader, keys string) (*bufio.Reader, error) {
 	if keys == "" {
 		return nil, errors.New("the backup is encrypted: name its key file with --key")
 	}
-	identities, err := age.ParseIdentities(strings.NewReader(strings.ReplaceAll(keys, "\r", "")))
+	identities, err := age.ParseIdentities(trimLines(keys))
 	if err != nil {
 		return nil, errors.New("--key: not a key from `rotunda keygen backup`")
 	}

@@ -17,7 +17,11 @@ import (
 	"testing"
 	"time"
 
+	"rotunda"
+	"rotunda/control"
+	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
+	"rotunda/control/eventlog/eventlogtest"
 	"rotunda/internal/network/memnet"
 	"rotunda/node/config"
 	"rotunda/node/identity"
@@ -45,7 +49,7 @@ func sample(t *testing.T, control ...config.ControlNode) (archive []byte, about 
 	key, public, err := NewKey()
 	must(0, err)
 	var b bytes.Buffer
-	w := must(NewWriter(&b, about, []string{public}))
+	w := must(NewWriter(&b, about, []string{public + "  "}))
 	log, stream := must(etcd.Open(t.Context(), etcd.Config{Name: "a", DataDir: t.TempDir()})), w.Stream(LogEntry)
 	must(0, errors.Join(w.addFiles(about), log.Backup(t.Context(), stream), stream.Flush(), log.Close()))
 	w.Omit("a recording")
@@ -60,7 +64,7 @@ func TestRestoreMovesAsideWhatIsInTheWay(t *testing.T) {
 	write(t, filepath.Join(elsewhere, "room", "file"), "on another disk")
 	write(t, about.Files[0], "newer")
 	must(0, os.Symlink(elsewhere, filepath.Join(about.Data, "recordings")))
-	report := must(restore(t, Restore{Keys: key + "\r\n", Confirmed: true}, archive))
+	report := must(restore(t, Restore{Keys: " # a comment\n\t" + key + " \u00a0\r\n \n", Confirmed: true}, archive))
 	if !strings.Contains(strings.Join(report.Notes, " "), "repeat erasures") {
 		t.Errorf("the notes do not say what is undone: %q", report.Notes)
 	}
@@ -75,6 +79,46 @@ func TestRestoreMovesAsideWhatIsInTheWay(t *testing.T) {
 	}
 	if must(os.Readlink(filepath.Join(about.Data, "recordings"))) != elsewhere || !slices.Equal(report.Missing, []string{"a recording"}) {
 		t.Errorf("the link has moved, or the report is wrong: %+v", report)
+	}
+}
+
+// The log on the disk continues one room of the backup, and has another history for a second.
+func TestRestoreCarriesOverNewerEvents(t *testing.T) {
+	data, ctx := t.TempDir(), t.Context()
+	open := func(dir string) *etcd.Log {
+		return must(etcd.Open(ctx, etcd.Config{Name: "a", DataDir: filepath.Join(dir, "log")}))
+	}
+	var b bytes.Buffer
+	w := must(NewWriter(&b, About{Format: format, Node: "a", Data: data}, nil))
+	old, disk, stream := open(t.TempDir()), open(data), w.Stream(LogEntry)
+	want := map[rotunda.RoomID]eventlog.Position{"later": {}}
+	for _, id := range []rotunda.RoomID{"cut", "other", "_stream"} {
+		want[id] = eventlogtest.MustAppend(t, old, id, eventlog.Position{}, "created")
+	}
+	want["cut"] = eventlogtest.MustAppend(t, disk, "cut", eventlog.Position{}, "created", "cut")
+	eventlogtest.MustAppend(t, disk, "_stream", eventlog.Position{}, "created", "changed")
+	eventlogtest.MustAppend(t, disk, "other", eventlog.Position{}, "another", "history")
+	eventlogtest.MustAppend(t, disk, "later", eventlog.Position{}, "created")
+	put := func(l *etcd.Log, key string) {
+		must(0, l.Table(control.ArchiveStream).Update(ctx, eventlog.Update{Put: []eventlog.Row{{Key: key, Value: []byte("summary")}}}))
+	}
+	put(old, "published/ada/1/cut")
+	put(old, "room/other/")
+	put(disk, "room/cut/")
+	must(0, errors.Join(old.Backup(ctx, stream), stream.Flush(), w.Close(), old.Close(), disk.Close()))
+
+	notes := strings.Join(must(restore(t, Restore{Data: data}, b.Bytes())).Notes, " ")
+	wantError(t, errors.New(notes), "1 room were carried over", "1 room on this disk were not", "cut passages, withdrawn voices and replays that were made private")
+	restored := open(data)
+	defer restored.Close()
+	rows := must(restored.Table(control.ArchiveStream).Get(ctx, "published/ada/1/cut", "room/cut/", "room/other/"))
+	if rows[0].Version != 0 || rows[1].Version == 0 || rows[2].Version == 0 {
+		t.Errorf("the archive has %+v, want only the last two rows", rows)
+	}
+	for id, at := range want {
+		if got := must(restored.Head(ctx, id)); got != at {
+			t.Errorf("%s ends at %v, want %v", id, got, at)
+		}
 	}
 }
 
@@ -123,7 +167,7 @@ func restore(t *testing.T, r Restore, archive []byte) (Report, error) {
 		return Report{}, err
 	}
 	defer s.Discard()
-	err = s.Install()
+	err = s.Install(t.Context())
 	return s.Report, err
 }
 

@@ -150,10 +150,6 @@ func (s *Staged) checkConflicts(ctx context.Context, local bool) error {
 	return cmp.Or(checkOriginal(ctx, s.r.Network, s.About), ctx.Err())
 }
 
-// undone is the warning that follows the restore of a log.
-const undone = "Restoring the log undoes what happened after the backup. Repeat any later revocations of nodes, invitations and links, and " +
-	"key rotations. Unless another core node kept running, also repeat erasures, deletions, withdrawals from recordings, bans and sign-outs."
-
 // plan decides whether the log is loaded from the backup, and returns a note about that.
 func (r Restore) plan(ctx context.Context, a About) (loadLog bool, note string, err error) {
 	var others, running []string
@@ -199,7 +195,10 @@ func survivesRestore(name string) bool {
 
 // Install moves the staged files into place. It deletes nothing: what is in the way is moved aside. A backup of the log alone replaces
 // nothing else.
-func (s *Staged) Install() error {
+func (s *Staged) Install(ctx context.Context) error {
+	if err := s.carryOver(ctx); err != nil {
+		return err
+	}
 	a, staging, whole := s.About, s.dir, s.archive != nil
 	aside := filepath.Join(a.Data, asidePrefix+time.Now().UTC().Format("20060102T150405.000Z"))
 	entries, err := os.ReadDir(a.Data)

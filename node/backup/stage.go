@@ -219,12 +219,17 @@ func (s *Staged) stageLog(ctx context.Context, load bool) error {
 			return err
 		}
 	}
-	log, err := etcd.Open(ctx, etcd.Config{Name: cmp.Or(string(a.Node), "check"), DataDir: s.path(DataPrefix, "log")})
+	return s.loadLog(ctx, file, s.path(DataPrefix, "log"))
+}
+
+// loadLog creates a log with the content of a backup in dir.
+func (s *Staged) loadLog(ctx context.Context, backup io.ReadSeeker, dir string) error {
+	log, err := etcd.Open(ctx, etcd.Config{Name: cmp.Or(string(s.About.Node), "check"), DataDir: dir})
 	if err != nil {
 		return err
 	}
-	if _, err = file.Seek(0, io.SeekStart); err == nil {
-		_, err = log.Restore(ctx, file)
+	if _, err = backup.Seek(0, io.SeekStart); err == nil {
+		_, err = log.Restore(ctx, backup)
 	}
 	return errors.Join(err, log.Close())
 }

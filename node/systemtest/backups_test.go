@@ -80,7 +80,7 @@ func TestEveryFeatureSurvivesTheLossOfAllMachines(t *testing.T) {
 	noError(t, os.RemoveAll(filepath.Dir(cfg.Data)))
 	staged, err := backup.Restore{Confirmed: true}.Stage(t.Context(), &file)
 	noError(t, err)
-	if err := staged.Install(); err != nil || len(staged.Missing) > 0 || staged.Recordings != 1 {
+	if err := staged.Install(t.Context()); err != nil || len(staged.Missing) > 0 || staged.Recordings != 1 {
 		t.Fatalf("restore: %v, %+v", err, staged.Report)
 	}
 	staged.Discard()

@@ -80,7 +80,7 @@ func (l *Log) Backup(ctx context.Context, w io.Writer, files ...Files) error {
 	write := func(page []*mvccpb.KeyValue) error {
 		for _, kv := range page {
 			for _, b := range [][]byte{kv.Key, kv.Value} {
-				if _, err := out.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...)); err != nil {
+				if _, err := out.Write(appendField(nil, b)); err != nil {
 					return err
 				}
 			}

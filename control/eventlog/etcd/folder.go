@@ -18,28 +18,37 @@ import (
 // modifying the data. It skips entries that are only in the write-ahead log, which after a crash are the last fraction
 // of a second of appends. etcd checks those at startup.
 func VerifyDir(ctx context.Context, dir string, fn func(eventlog.Report) error) error {
-	if _, err := os.Stat(dir); err != nil {
+	f, err := readDir(dir)
+	if err != nil {
 		return err
+	}
+	return eventlog.VerifyAll(ctx, reader{f}, fn)
+}
+
+// readDir reads the store in the data directory of a stopped control node.
+func readDir(dir string) (folder, error) {
+	if _, err := os.Stat(dir); err != nil {
+		return nil, err
 	}
 	unlock, err := lock(filepath.Join(dir, "lock"))
 	if err != nil {
-		return fmt.Errorf("%s is in use: %w", dir, err)
+		return nil, fmt.Errorf("%s is in use: %w", dir, err)
 	}
 	defer unlock()
 	file, err := os.Open(filepath.Join(dir, "etcd", "member", "snap", "db"))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer file.Close()
 	info, err := file.Stat()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	f, err := readFolder(file, info.Size())
 	if err != nil {
-		return fmt.Errorf("%s: %w", dir, err)
+		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	return eventlog.VerifyAll(ctx, reader{f}, fn)
+	return f, nil
 }
 
 // folder holds the latest value of each of the log's keys in an etcd store file, sorted by key.
