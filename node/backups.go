@@ -103,3 +103,6 @@ func (n *Node) backupProblems() []string {
 	}
 	return nil
 }
+
+// Removed implements feature.Node.
+func (n *Node) Removed(id rotunda.NodeID) bool { return n.shared.Removed(id) || n.mesh.Revoked(id) }

@@ -11,6 +11,7 @@ import (
 	"rotunda/internal/watchdog"
 	"rotunda/node/drain"
 	"rotunda/node/env"
+	"rotunda/node/feature"
 	"rotunda/node/membership"
 	"rotunda/node/rooms"
 )
@@ -28,6 +29,7 @@ type Parts struct {
 	Control    *control.Control
 	Rooms      *rooms.Rooms
 	API        *api.API
+	Features   feature.Set
 	Core       rotunda.NodeID // the core node that an edge uses
 }
 
@@ -36,6 +38,6 @@ func (n *Node) Parts() Parts {
 	s := n.services.Load()
 	return Parts{
 		Env: n.env, Mesh: n.mesh, Members: n.members, Drain: n.drain, Watchdog: &n.watchdog, Monitoring: n.monitoringRoutes,
-		Log: s.log, Ledger: s.ledger, Control: s.control, Rooms: s.rooms, API: s.api, Core: n.coreOfEdge(),
+		Log: s.log, Ledger: s.ledger, Control: s.control, Rooms: s.rooms, API: s.api, Features: s.features, Core: n.coreOfEdge(),
 	}
 }

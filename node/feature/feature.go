@@ -144,6 +144,8 @@ type Node interface {
 	LogMembers(ctx context.Context) []LogMember
 	// RevokeNode excludes a node from the mesh permanently.
 	RevokeNode(ctx context.Context, by rotunda.UserID, id rotunda.NodeID) error
+	// Removed reports whether a node has been removed from the mesh or revoked.
+	Removed(id rotunda.NodeID) bool
 	// LogSpace reads the whole control log, and reports what fills it.
 	LogSpace(ctx context.Context) (logadmin.Space, error)
 }

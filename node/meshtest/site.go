@@ -1,19 +1,25 @@
 package meshtest
 
 import (
+	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"net/http"
 	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"rotunda"
+	"rotunda/control/auth/token"
 	"rotunda/internal/network/memnet"
 	"rotunda/node"
+	"rotunda/node/backup"
 	"rotunda/node/client/operate"
 	"rotunda/node/drain"
+	"rotunda/node/identity"
 	"rotunda/node/join"
 	"rotunda/node/settings"
 )
@@ -157,6 +163,31 @@ func (s *Server) Wait() error {
 	s.mesh.t.Helper()
 	s.Node().await("stopped", s.done)
 	return s.err
+}
+
+// SignIn returns a user whose token is signed with this core node's key, as by `rotunda token`. The token lasts a day.
+func (s *Server) SignIn(user rotunda.UserID) *User {
+	m := s.mesh
+	m.t.Helper()
+	id, key, err := identity.LoadSigningKey(s.Node().cfg.Tokens.SigningKey)
+	m.check(err)
+	signer, err := token.NewSigner(id, key)
+	m.check(err)
+	now := time.Now().Truncate(time.Second)
+	raw, err := signer.Mint(token.Claims{ID: rand.Text(), User: user, Issued: now, Expires: now.Add(24 * time.Hour)})
+	m.check(err)
+	return s.Node().signIn(m.addClientMachine(string(user), s.region), string(user), raw)
+}
+
+// BackUp writes the features' part of a backup, and returns its summary and its size.
+func (n *Node) BackUp() (backup.Summary, int) {
+	m := n.mesh
+	m.t.Helper()
+	var out bytes.Buffer
+	w, err := backup.NewWriter(&out, backup.About{}, nil)
+	m.check(err)
+	m.check(errors.Join(n.Parts().Features.BackUp(m.t.Context(), w), w.Close()))
+	return w.Summary, out.Len()
 }
 
 // Operate returns the commands of an operator on this machine.

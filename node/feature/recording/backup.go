@@ -17,7 +17,7 @@ import (
 
 // backUp implements feature.Feature.BackUp. It collects each recording from all holders, and writes it as the directory of one holder that has everything.
 func (c copies) backUp(ctx context.Context, to feature.Archive) error {
-	uploaded := 0
+	uploaded, shortened := 0, 0
 	for _, l := range c.locate(ctx) {
 		switch l.State {
 		case "deleting":
@@ -43,6 +43,12 @@ func (c copies) backUp(ctx context.Context, to feature.Archive) error {
 		} else if inBucket {
 			uploaded++
 		}
+		if b.lostHolder {
+			shortened++
+		}
+	}
+	if shortened > 0 {
+		to.Note(fmt.Sprintf("%s may lack audio that only a removed node had. The backup has all that remains.", english.Count(shortened, "recording")))
 	}
 	if uploaded > 0 {
 		to.Note(fmt.Sprintf("The bucket in recording.store has %s that the backup does not repeat.", english.Count(uploaded, "recording")))
@@ -56,6 +62,8 @@ type roomBackup struct {
 	id     rotunda.RoomID
 	to     feature.Archive
 	failed error // of the archive
+
+	lostHolder bool // a holder was removed before its audio was copied
 }
 
 func (b *roomBackup) add(data []byte, name ...string) {
@@ -74,6 +82,7 @@ func (b *roomBackup) write(ctx context.Context) (inBucket bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	b.lostHolder = len(v.lost) > 0
 	listings := maps.Clone(v.peers)
 	listings[b.sv.cfg.Node] = v.own
 	if room.Ended && len(v.missing) == 0 && bucketHasAll(v, listings) {

@@ -107,7 +107,7 @@ func openStore(h *feature.Host) (store *Store, err error) {
 	return New(Config{
 		Node: self, Dir: dir, Max: cfg.Bytes(), Codecs: opus.Codecs(), Jobs: h.Jobs, Logger: h.Logger,
 		Dependencies: h.Dependencies, Bucket: b, BucketRegion: rotunda.Region(cfg.StoreResidency),
-		Version: log.version, Room: log.room, RestoreWithdrawal: log.restoreWithdrawal, Copied: log.addCopy,
+		Version: log.version, Room: log.room, RestoreWithdrawal: log.restoreWithdrawal, Copied: log.addCopy, Removed: h.Node.Removed,
 		Call: func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error) {
 			return callHolder(ctx, h.Mesh, node, request)
 		},

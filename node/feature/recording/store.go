@@ -76,6 +76,8 @@ type Config struct {
 	Call func(ctx context.Context, node rotunda.NodeID, request []byte) ([]byte, error)
 	// Peers returns the other nodes that are alive, not draining and allowed to hold the room, in order of preference.
 	Peers func(rotunda.RoomID, Room) []rotunda.NodeID
+	// Removed reports whether a node has been removed from the mesh, so that its audio cannot return. It may be nil.
+	Removed func(rotunda.NodeID) bool
 	// Replacement returns the node that should replace a lost holder, or "". Copied records in the log that this node
 	// now holds the recording.
 	Replacement func(rotunda.RoomID, Room) rotunda.NodeID

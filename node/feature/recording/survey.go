@@ -31,6 +31,7 @@ type view struct {
 	bucket  bucketListing
 	known   state            // the withdrawals of the log and of all reachable holders
 	missing []rotunda.NodeID // unreachable holders whose audio has no complete reachable copy
+	lost    []rotunda.NodeID // like missing, for holders that were removed from the mesh; waiting for them cannot help
 	failed  atomic.Bool      // a listed segment could not be fetched, or a holder is still recording
 	unread  atomic.Bool      // a listed segment could not be fetched
 }
@@ -75,7 +76,11 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 	v.known, states = v.known.merge(v.own.State), append(states, v.own.State)
 	for i, node := range room.Others {
 		covered := slices.ContainsFunc(states, func(st state) bool { return st.Covers[node] != "" })
-		if errs[i] != nil && !covered && node != bucketHolder {
+		switch {
+		case errs[i] == nil || covered || node == bucketHolder:
+		case sv.cfg.Removed != nil && sv.cfg.Removed(node):
+			v.lost = append(v.lost, node)
+		default:
 			v.missing = append(v.missing, node)
 		}
 	}
@@ -83,7 +88,7 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 	// segment, or if segments have overflowed. Otherwise the holders' listings already cover all audio, including the segments that they have evicted
 	// to the bucket.
 	overflowed := slices.ContainsFunc(states, func(st state) bool { return st.Overflow })
-	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing) > 0 || v.empty() || overflowed) {
+	if i := slices.Index(room.Others, bucketHolder); i >= 0 && errs[i] != nil && (len(v.missing)+len(v.lost) > 0 || v.empty() || overflowed) {
 		v.missing = append(v.missing, bucketHolder)
 	}
 	return v, nil

@@ -1,6 +1,7 @@
 package failover_test
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/backup"
+	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
@@ -55,5 +57,31 @@ func TestAnotherNodeTakesOverTheBackups(t *testing.T) {
 		settings = config.Backup{}
 		noError(t, second.Reload())
 		m.Await("the schedule has ended", func() bool { return second.Metric("rotunda_backup_interval_seconds") == 0 })
+	})
+}
+
+// The home of a recorded room dies, and nobody has copied its audio. Backups lack it only until the node is removed.
+func TestBackupIsCompleteAfterALoss(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := startSite(t, 2, 0)
+		ada, lost, other := s.cores[0].SignIn("ada"), s.cores[0], s.cores[1]
+		id := ada.CreateRoom()
+		ada.Expect(http.StatusOK, "POST", api.RoomPath(id, "/recording"), "")
+		ada = ada.At(other.Node())
+		ada.Speak(id, 440)
+		time.Sleep(3 * time.Second)
+		s.Kill(lost.Node())
+		s.Await("the node is dead", func() bool { return other.Node().CountAlive() == 1 })
+		ada.EndRoom(id)
+		time.Sleep(10 * time.Second)
+		if summary, _ := other.Node().BackUp(); len(summary.Missing) != 1 {
+			t.Errorf("while the node may return, the backup has %+v", summary)
+		}
+		noError(t, other.Operate().Remove(t.Context(), time.Minute, lost.ID))
+		if summary, size := other.Node().BackUp(); len(summary.Missing) > 0 || len(summary.Notes) != 1 || size < 10_000 {
+			t.Errorf("after the removal, the backup has %d bytes and %+v", size, summary)
+		}
+		ada.Expect(http.StatusOK, "GET", api.RoomPath(id, "/recording.opus"), "")
 	})
 }
