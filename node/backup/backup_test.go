@@ -108,7 +108,8 @@ func TestRestoreCarriesOverNewerEvents(t *testing.T) {
 	must(0, errors.Join(old.Backup(ctx, stream), stream.Flush(), w.Close(), old.Close(), disk.Close()))
 
 	notes := strings.Join(must(restore(t, Restore{Data: data}, b.Bytes())).Notes, " ")
-	wantError(t, errors.New(notes), "1 room were carried over", "1 room on this disk were not", "cut passages, withdrawn voices and replays that were made private")
+	wantError(t, errors.New(notes), "1 room were carried over", "1 room on this disk were not",
+		"cut passages, withdrawn voices and replays that were made private")
 	restored := open(data)
 	defer restored.Close()
 	rows := must(restored.Table(control.ArchiveStream).Get(ctx, "published/ada/1/cut", "room/cut/", "room/other/"))
