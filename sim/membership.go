@@ -8,11 +8,12 @@ import (
 // What a node receives, in kB/s, as TestWideMesh in node/meshtest measures it with measuredNodes real nodes.
 const (
 	measuredNodes   = 300
-	idleGossip      = 1.3  // over UDP: probes and announcements
-	idleExchange    = 1.5  // over TCP: exchanges of the list of members
-	uplinkAtCore    = 0.45 // at a core node, for each of its idle edges
-	gossipMembers   = 2048 // the most members that package gossip keeps
-	gossipSmallMesh = 24   // beyond it, each node delays the announcement of a changed load by another changeSpacing
+	idleGossip      = 0.9   // over UDP: probes and announcements
+	idleExchange    = 1.5   // over TCP: exchanges of the list of members
+	idleUplink      = 0.023 // at a core node, for each idle edge (TestIdleEdgeSendsLittle)
+	busyUplink      = 0.36  // the same for a busy edge, without its rooms and requests
+	gossipMembers   = 2048  // the most members that package gossip keeps
+	gossipSmallMesh = 24    // beyond it, each node delays the announcement of a changed load by another changeSpacing
 	changeSpacing   = 200 * time.Millisecond
 )
 
@@ -39,21 +40,24 @@ func measuredPage(p func(string, ...any)) {
 	p("")
 	p("| | 30 nodes | %d nodes |", measuredNodes)
 	p("|---|---|---|")
-	p("| an idle node receives, mean | 2.2 kB/s | 3.6 kB/s |")
-	p("| the busiest idle core node receives | 7 kB/s | 86 kB/s |")
+	p("| an idle node receives, mean | 0.9 kB/s | 2.5 kB/s |")
+	p("| the busiest idle node receives | 1.7 kB/s | 7.1 kB/s |")
+	p("| edges of a core node | 3 to 8 | 45 to 72 |")
 	p("| links of an idle edge, besides its uplink | 0 | 0 |")
-	p("| a node receives when an edge joins, mean | 10 kB | 8 kB |")
-	p("| a node receives for a ban, mean | 2.1 kB | 0.4 kB |")
+	p("| a node receives when an edge joins, mean | 12 kB | 14 kB |")
+	p("| a node receives for a ban, mean | 1.8 kB | 0.3 kB |")
 	p("")
-	p("A core node's traffic is proportional to its edges, and edges that start together spread slowly over the core nodes. A ban costs a core node more")
-	p("than an edge, so its mean is lower in the larger mesh.")
+	p("The busiest idle node is one that many others have chosen at random for an exchange of the list of members. A core node's traffic also grows in")
+	p("proportion to its edges: failure detection costs it %.3f kB/s for each idle edge, and %.2f kB/s for each [busy one](mesh-traffic.md#uplinks).",
+		idleUplink, busyUplink)
+	p("It sends each ban to each of its edges. A ban thus costs a core node more than an edge, so its mean is lower in the larger mesh.")
 	p("")
 	p("| scenario with %d nodes | all are healthy after | frames missed, with a listener at each node |", measuredNodes)
 	p("|---|---|---|")
 	p("| all start at once | 7 s | |")
-	p("| 100 edges join a live room | 8 s | 0 |")
-	p("| the load changes on every node; a full node is known everywhere after 3 s | 0 s | 0 |")
-	p("| a region dies | 17 s | 0 outside that region |")
+	p("| 100 edges join a live room | 7 s | 0 |")
+	p("| the load changes on every node; a full node is known everywhere after 2.5 s | 0 s | 0 |")
+	p("| a region dies | 14 s | 0 outside that region |")
 	p("| all core nodes stall for 10 s | 13 s | 0 at the edges |")
 	p("")
 	p("As processes on one machine with two cores, 63 nodes that start together are ready within 30 s.")
@@ -65,11 +69,12 @@ func membershipPage(p func(string, ...any)) {
 	p("")
 	p("This section extrapolates the gossip of %d real nodes, with %d core nodes that share the edges equally.", measuredNodes, coresPerRegion*RegionsMax)
 	p("")
-	p("| nodes | gossip into an idle node | idle uplinks into a core node | longest delay of an ordinary change of load |")
+	p("| nodes | gossip into an idle node | uplinks into a core node, idle and busy | longest delay of an ordinary change of load |")
 	p("|---|---|---|---|")
 	for _, n := range []int{measuredNodes, 1000, 2000} {
 		const cores = coresPerRegion * RegionsMax
-		p("| %s | %.1f kB/s | %.0f kB/s | %.0f s |", thousands(n), idleTraffic(n), uplinkAtCore*float64(n-cores)/cores, loadDelay(n).Seconds())
+		edges := float64(n-cores) / cores
+		p("| %s | %.1f kB/s | %.1f and %.1f kB/s | %.0f s |", thousands(n), idleTraffic(n), idleUplink*edges, busyUplink*edges, loadDelay(n).Seconds())
 	}
 	p("")
 	p("**The design scales to about 1,000 nodes.** Every node keeps and verifies a record of every other, " +

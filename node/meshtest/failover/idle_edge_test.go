@@ -11,6 +11,27 @@ import (
 	"rotunda/node/meshtest"
 )
 
+func TestIdleEdgeSendsLittle(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const seconds, idleMax = 20, 30 // bytes a second
+		m := startEdgeMesh(t)
+		rate := func() int {
+			links := memnet.Port{Number: 7443}
+			before := m.near.Host().Traffic()[links].Sent
+			time.Sleep(seconds * time.Second)
+			return (m.near.Host().Traffic()[links].Sent - before) / seconds
+		}
+		m.near.Guest("ada")
+		busy := rate()
+		time.Sleep(20 * time.Second)
+		idle := rate()
+		if t.Logf("bytes a second: %d while busy, %d while idle", busy, idle); idle > idleMax {
+			t.Errorf("an idle edge sends %d bytes a second, want at most %d", idle, idleMax)
+		}
+	})
+}
+
 // An idle edge does not monitor its uplink closely. Its first requests must nevertheless succeed, and respect a ban that it has missed.
 func TestIdleEdgeChecksItsUplink(t *testing.T) {
 	t.Parallel()
