@@ -100,7 +100,7 @@ func (g *Gossip) SetKeys(keys [][]byte) error {
 	if err := g.ring.UseKey(keys[0]); err != nil {
 		return err
 	}
-	for _, k := range g.ring.GetKeys() {
+	for _, k := range slices.Clone(g.ring.GetKeys()) { // RemoveKey shifts the ring's own slice
 		if !slices.ContainsFunc(keys, func(wanted []byte) bool { return bytes.Equal(wanted, k) }) {
 			if err := g.ring.RemoveKey(k); err != nil {
 				return err

@@ -1,5 +1,5 @@
 // Package access authorizes access to rooms, and tracks a node's open connections in a registry. Every session,
-// stream, feed, socket and download holds a Lease. The registry checks the leases again whenever a room, a ban or a token
+// stream, feed, socket and download holds a Lease. The registry checks the leases again whenever a room, a ban, a token or a key
 // changes, and ends those that have lost access.
 //
 // Invariant: a lease is checked against every state of its room from the one that admitted it onwards.
@@ -77,6 +77,18 @@ type tokenError struct{ error }
 
 func (e tokenError) Unwrap() error { return e.error }
 
+// ErrKeyRemoved means that the key which signed a token is no longer trusted.
+var ErrKeyRemoved = fmt.Errorf("%w: its key is no longer trusted", token.ErrInvalid)
+
+// Refused returns an error if a token that was accepted earlier must no longer be honoured, because it was revoked, its user was banned,
+// or its key was removed.
+func (r *Registry) Refused(c token.Claims) error {
+	if trusts := r.trusts.Load(); trusts != nil && !(*trusts)(c) {
+		return ErrKeyRemoved
+	}
+	return r.people.Refused(c)
+}
+
 // Admits returns nil if h may enter a private room. A client that the room does not admit gets control.ErrUnknownRoom,
 // so that it cannot tell whether the room exists. Admits does not check the token.
 func (r *Registry) Admits(s *room.State, h Holder) error {
@@ -113,7 +125,7 @@ func (r *Registry) banError(s *room.State, h Holder) error {
 func (l *Lease) check(s *room.State) error {
 	r, h := l.registry, l.request.Holder
 	if h.Claims.User != "" {
-		if err := r.people.Refused(h.Claims); err != nil {
+		if err := r.Refused(h.Claims); err != nil {
 			return tokenError{err}
 		}
 	}

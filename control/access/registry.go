@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -25,6 +26,9 @@ type Registry struct {
 	running context.Context // ends when Run returns
 	stop    context.CancelFunc
 	bans    banHistory
+
+	trusts      atomic.Pointer[func(token.Claims) bool] // nil until SetTrust
+	trustChange chan struct{}                           // capacity 1; never closed
 
 	mu    sync.Mutex // guards rooms and its values; never held while a lease is checked or ended
 	rooms map[rotunda.RoomID]*watch
@@ -56,7 +60,16 @@ type Lease struct {
 // New returns an empty Registry.
 func New(c *control.Control, p *people.Store) *Registry {
 	running, stop := context.WithCancel(context.Background())
-	return &Registry{control: c, people: p, running: running, stop: stop, rooms: map[rotunda.RoomID]*watch{}}
+	return &Registry{control: c, people: p, running: running, stop: stop, rooms: map[rotunda.RoomID]*watch{}, trustChange: make(chan struct{}, 1)}
+}
+
+// SetTrust sets the function that reports whether a token's key is still trusted. Run then ends the leases of other tokens.
+func (r *Registry) SetTrust(trusts func(token.Claims) bool) {
+	r.trusts.Store(&trusts)
+	select {
+	case r.trustChange <- struct{}{}:
+	default:
+	}
 }
 
 // Open registers access to a room, or returns why it is not allowed. s is the state on which the caller has admitted the
@@ -134,7 +147,7 @@ func (r *Registry) advance(w *watch, c control.Change) []*Lease {
 	return slices.Collect(maps.Keys(w.leases))
 }
 
-// Run checks all leases after each ban and revocation that is not part of their room's log, until ctx ends.
+// Run checks all leases after each change of keys, and each ban and revocation that is not part of their room's log, until ctx ends.
 func (r *Registry) Run(ctx context.Context) error {
 	defer r.stop()
 	for {
@@ -144,6 +157,7 @@ func (r *Registry) Run(ctx context.Context) error {
 			return nil
 		case <-r.people.Changed():
 		case <-r.control.BarredChanged():
+		case <-r.trustChange:
 		}
 		for l, s := range r.all() {
 			if err := l.check(s); err != nil {

@@ -105,22 +105,6 @@ const (
 	CreatorScope    Creator = "scope"    // whose token has the scope room:create; only the holder of a signing key gives it
 )
 
-// keys is whose tokens are believed, and what signs new ones.
-type keys struct {
-	keyring *token.Keyring
-	signer  *token.Signer // nil: nothing
-}
-
-// SetKeys replaces Keyring and Signer. Sessions go on; a token whose key is not in the ring any more opens no other. Where guests
-// come or people sign in there has to be a signer. It may be called concurrently.
-func (a *Router) SetKeys(keyring *token.Keyring, signer *token.Signer) error {
-	if keyring == nil || signer == nil && (a.cfg.Guests || a.cfg.SignIn != nil) {
-		return errors.New("guest access and sign-in require a signing key")
-	}
-	a.keys.Store(&keys{keyring, signer})
-	return nil
-}
-
 // New checks the configuration, reporting every problem at once, and makes an API.
 func New(cfg Config) (*API, error) {
 	var errs []error

@@ -114,13 +114,14 @@ func (a accounts) registerGuests() {
 	}, a.redeemTransfer)
 }
 
-// guestKeys returns the current keys, or errGuests if guest access is disabled.
-func (a accounts) guestKeys() (*keys, error) {
-	k := a.keys.Load()
-	if k.signer == nil || !a.cfg.Guests {
+// guestKeys is like keysFor the request's token, if it has one. It returns errGuests if guest access is disabled.
+func (a accounts) guestKeys(ctx context.Context) (*keys, error) {
+	caller, _ := OptionalClaims(ctx)
+	k, err := a.keysFor(caller)
+	if err == nil && (k.signer == nil || !a.cfg.Guests) {
 		return nil, errGuests
 	}
-	return k, nil
+	return k, err
 }
 
 // guestName returns a guest's sanitized name.
@@ -160,7 +161,7 @@ func (a accounts) issueGuest(ctx context.Context, k *keys, user rotunda.UserID, 
 }
 
 func (a accounts) createGuest(ctx context.Context, in *guestCall) (*guestAnswer, error) {
-	k, err := a.guestKeys()
+	k, err := a.guestKeys(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +233,7 @@ func (a accounts) resumeGuest(ctx context.Context, k *keys, c token.Claims, secr
 }
 
 func (a accounts) renewGuest(ctx context.Context, in *renewGuestCall) (*renewGuestResponse, error) {
-	k, err := a.guestKeys()
+	k, err := a.guestKeys(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -283,7 +284,7 @@ func (a accounts) signOutGuest(ctx context.Context, in *cookieCall) (*signOutGue
 // checkOwnBrowser is like guestKeys, and checks that the cookies belong to the caller. Otherwise a leaked bearer token, which
 // expires within hours, could be turned into months of access.
 func (a accounts) checkOwnBrowser(ctx context.Context, cookies string) (*keys, error) {
-	k, err := a.guestKeys()
+	k, err := a.guestKeys(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -317,7 +318,7 @@ func (a accounts) checkMayRedeem(ctx context.Context, contentType, cookies strin
 	if !strings.HasPrefix(strings.ToLower(contentType), "application/json") {
 		return nil, fmt.Errorf("%w: the Content-Type must be application/json", room.ErrInvalid)
 	}
-	k, err := a.guestKeys()
+	k, err := a.guestKeys(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ func (a accounts) registerHostToken() {
 }
 
 func (a accounts) createHostToken(ctx context.Context, in *RoomCall) (*BodyOf[hostTokenBody], error) {
-	k, err := a.guestKeys()
+	k, err := a.guestKeys(ctx)
 	if err != nil {
 		return nil, err
 	}

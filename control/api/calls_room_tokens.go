@@ -46,7 +46,11 @@ func (a *API) registerRoomTokens() {
 
 func (a *API) createRoomToken(ctx context.Context, in *roomTokenCall) (out *BodyOf[roomTokenBody], err error) {
 	out = &BodyOf[roomTokenBody]{roomTokenBody{Cores: a.coresNear(in.Body.Node)}}
-	signer, id := a.keys.Load().signer, in.Body.Room
+	k, err := a.keysFor(ClaimsOf(ctx))
+	if err != nil {
+		return nil, err
+	}
+	signer, id := k.signer, in.Body.Room
 	if id == "" || signer == nil {
 		return out, nil
 	}
@@ -54,11 +58,10 @@ func (a *API) createRoomToken(ctx context.Context, in *roomTokenCall) (out *Body
 		return nil, fmt.Errorf("room: %w: %v", room.ErrInvalid, err)
 	}
 	c, now := ClaimsOf(ctx), a.cfg.Now()
-	if fresh, ok := renewed(c, now); ok && c.Expires.Sub(now) < roomTokenLife { // an edge's event feed cannot renew it
-		if out.Body.Renewed, err = signer.Mint(fresh); err != nil {
+	if c.Expires.Sub(now) < roomTokenLife { // an edge's event feed cannot renew it
+		if out.Body.Renewed, c, err = a.renewToken(ctx, c, id); err != nil {
 			return nil, err
 		}
-		c = fresh
 	}
 	life := min(roomTokenLife, c.Expires.Sub(now))
 	c.Expires, out.Body.ExpiresIn = now.Add(life), max(1, int(life/time.Second))

@@ -3,8 +3,6 @@ package api
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"strings"
@@ -79,28 +77,12 @@ func (a *Router) derivedExpiry(caller token.Claims, lifetime time.Duration) time
 func (a *Router) checkDownload(ctx context.Context, raw string) (token.Claims, error) {
 	c, err := a.keys.Load().keyring.CheckDownload(a.cfg.Now(), raw)
 	if errors.Is(err, token.ErrInvalid) {
-		c, err = a.localKeys.keyring.CheckDownload(a.cfg.Now(), raw)
+		c, err = a.keys.Load().local.keyring.CheckDownload(a.cfg.Now(), raw)
 	}
 	if err != nil {
 		return token.Claims{}, err
 	}
 	return c, a.cfg.People.Check(ctx, c)
-}
-
-// newLocalKeys generates a key pair for signing download tokens on a node that has no configured signing key.
-func newLocalKeys() (keys, error) {
-	public, private, err := ed25519.GenerateKey(rand.Reader)
-	if err != nil {
-		return keys{}, err
-	}
-	signer, err1 := token.NewSigner("local", private)
-	ring, err2 := token.NewKeyring(map[string]ed25519.PublicKey{"local": public})
-	return keys{ring, signer}, errors.Join(err1, err2)
-}
-
-// derivedSigner returns the signer of download tokens and listening tickets.
-func (a *Router) derivedSigner() *token.Signer {
-	return cmp.Or(a.keys.Load().signer, a.localKeys.signer)
 }
 
 // MintDownloadToken returns a token that gives the caller access to the files of a room's recording. It reuses the caller's
@@ -114,7 +96,11 @@ func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifet
 	if id.Private() && !v.Ticket {
 		c.Via = cmp.Or(v.Proof, token.ViaUser)
 	}
-	raw, err = a.derivedSigner().MintDownload(c)
+	k, err := a.keysFor(caller)
+	if err != nil {
+		return "", time.Time{}, err
+	}
+	raw, err = k.derivedSigner().MintDownload(c)
 	return raw, c.Expires, err
 }
 
@@ -122,7 +108,11 @@ func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifet
 // the operator's token also revokes it.
 func (a *Router) MintListenTicket(operator token.Claims, id rotunda.RoomID, lifetime time.Duration) (raw string, expires time.Time, err error) {
 	c := token.Claims{User: operator.User, Room: id, ID: operator.ID, Issued: operator.Issued, Expires: a.derivedExpiry(operator, lifetime)}
-	raw, err = a.derivedSigner().MintListen(c, operator.Expires)
+	k, err := a.keysFor(operator)
+	if err != nil {
+		return "", time.Time{}, err
+	}
+	raw, err = k.derivedSigner().MintListen(c, operator.Expires)
 	return raw, c.Expires, err
 }
 
@@ -130,7 +120,7 @@ func (a *Router) MintListenTicket(operator token.Claims, id rotunda.RoomID, life
 func (a *Router) CheckListenTicket(raw string) (c token.Claims, until time.Time, err error) {
 	c, until, err = a.keys.Load().keyring.CheckListen(a.cfg.Now(), raw)
 	if errors.Is(err, token.ErrInvalid) {
-		return a.localKeys.keyring.CheckListen(a.cfg.Now(), raw)
+		return a.keys.Load().local.keyring.CheckListen(a.cfg.Now(), raw)
 	}
 	return c, until, err
 }

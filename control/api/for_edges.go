@@ -96,7 +96,7 @@ func (a *Router) AdmitAtEdge(ctx context.Context, v EdgeVisit) (h access.Holder,
 
 // StillAdmits reports whether a client whom AdmitAtEdge has admitted may still receive a room.
 func (a *Router) StillAdmits(s *room.State, h access.Holder) bool {
-	if u := h.Claims.User; u != "" && (a.cfg.People.Refused(h.Claims) != nil || !h.Claims.Administers(s.ID) && a.cfg.Access.Banned(s, u)) {
+	if u := h.Claims.User; u != "" && (a.cfg.Access.Refused(h.Claims) != nil || !h.Claims.Administers(s.ID) && a.cfg.Access.Banned(s, u)) {
 		return false
 	}
 	return a.cfg.Access.Admits(s, h) == nil

@@ -2,12 +2,16 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
+	"rotunda/control/room"
 )
 
 const (
@@ -16,7 +20,11 @@ const (
 	renewBefore = 10 * time.Minute
 	// renewedMax is the maximum total lifetime of a token, including all renewals.
 	renewedMax = 24 * time.Hour
-	// renewRetry is how long an edge waits after it has failed to get a token renewed.
+	// overtime is how long a host can continue a room after a token that cannot be renewed has expired.
+	overtime = 24 * time.Hour
+	// renewTimeout limits the wait for the room's state.
+	renewTimeout = 5 * time.Second
+	// renewRetry is the delay after a renewal has failed, or after a room did not allow overtime.
 	renewRetry = 5 * time.Second
 )
 
@@ -25,8 +33,9 @@ const (
 // renewal. The operator scope is never renewed: an operator who signed in continues as an ordinary user, and other
 // operator tokens expire.
 type renewal struct {
-	api *API
-	to  writer
+	api  *API
+	to   writer
+	room rotunda.RoomID
 
 	mu      sync.Mutex // guards the rest
 	claims  token.Claims
@@ -35,8 +44,8 @@ type renewal struct {
 }
 
 // renew starts renewing a reader's token. The caller must stop the returned renewal.
-func (a *API) renew(to writer, who token.Claims) *renewal {
-	r := &renewal{api: a, to: to, claims: who}
+func (a *API) renew(to writer, id rotunda.RoomID, who token.Claims) *renewal {
+	r := &renewal{api: a, to: to, room: id, claims: who}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.schedule()
@@ -46,10 +55,14 @@ func (a *API) renew(to writer, who token.Claims) *renewal {
 // schedule schedules the next renewal, if the token is renewable. The caller holds r.mu.
 func (r *renewal) schedule() {
 	c, now := r.claims, r.api.cfg.Now()
-	if _, ok := renewed(c, now); !ok || r.stopped || r.api.keys.Load().signer == nil && r.api.cfg.RenewAtCore == nil {
+	_, renewable := renewed(c, now)
+	if !renewable && !mayGetOvertime(c) || r.stopped || r.api.keys.Load().signer == nil && r.api.cfg.RenewAtCore == nil {
 		return
 	}
-	early := min(renewBefore, c.Expires.Sub(c.Issued)/4)
+	early := renewBefore
+	if renewable {
+		early = min(early, c.Expires.Sub(c.Issued)/4)
+	}
 	r.timer = time.AfterFunc(max(0, c.Expires.Add(-early).Sub(now)), r.send)
 }
 
@@ -65,28 +78,55 @@ func renewed(c token.Claims, now time.Time) (fresh token.Claims, ok bool) {
 	return fresh, ok
 }
 
+// mayGetOvertime reports whether c is a host's token, such as that of a link for hosting.
+func mayGetOvertime(c token.Claims) bool {
+	return c.Create && !c.Operator && !c.AssignHost && c.Room == "" && c.Only == ""
+}
+
+// renewToken returns the token that replaces c in a room, which may be empty, and its claims. It returns "" and c if there is none.
+//
+// If a host's token cannot be renewed while they are needed in the room, it is replaced once by a token for that room only.
+func (a *Router) renewToken(ctx context.Context, c token.Claims, id rotunda.RoomID) (string, token.Claims, error) {
+	fresh, ok := renewed(c, a.cfg.Now())
+	if !ok && id != "" && mayGetOvertime(c) && a.cfg.Now().Before(c.Expires) {
+		s, err := a.cfg.Control.Get(ctx, id)
+		ok = err == nil && s.Phase != room.Ended && (s.Owner() == c.User || s.Role(c.User).OnStage())
+		fresh = c
+		fresh.Room, fresh.Create, fresh.Expires = id, false, c.Expires.Add(overtime)
+	}
+	k, err := a.keysFor(c)
+	if err != nil || !ok || k.signer == nil {
+		return "", c, err
+	}
+	fresh.KeyID = k.signer.KeyID()
+	raw, err := k.signer.Mint(fresh)
+	return raw, fresh, err
+}
+
 // RenewForEdge renews the token of a client at an edge. It returns "" if the token cannot be renewed.
 func (a *Router) RenewForEdge(ctx context.Context, raw string) (string, error) {
 	c, err := a.authenticate(ctx, &Operation{Tokens: UserTokens}, "", raw)
-	if fresh, ok := renewed(c, a.cfg.Now()); err == nil && ok && a.keys.Load().signer != nil {
-		return a.keys.Load().signer.Mint(fresh)
+	if err != nil {
+		return "", err
 	}
-	return "", err
+	raw, _, err = a.renewToken(ctx, c, "")
+	return raw, err
 }
 
 func (r *renewal) send() {
 	r.mu.Lock()
 	c, stopped := r.claims, r.stopped
 	r.mu.Unlock()
-	if stopped || r.api.cfg.People.Refused(c) != nil {
+	if stopped || r.api.cfg.Access.Refused(c) != nil {
 		return
 	}
 	raw, fresh, err := r.mint(c)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	atEdge := r.api.cfg.RenewAtCore != nil
 	switch {
-	case r.stopped:
-	case err != nil && r.api.cfg.RenewAtCore != nil && r.api.cfg.Now().Before(c.Expires):
+	case r.stopped, errors.Is(err, access.ErrKeyRemoved):
+	case (atEdge && err != nil || !atEdge && err == nil && raw == "") && r.api.cfg.Now().Before(c.Expires):
 		r.timer = time.AfterFunc(renewRetry, r.send)
 	case err != nil:
 		r.api.cfg.Logger.Error("failed to renew a token", "user", c.User, "error", err)
@@ -98,14 +138,13 @@ func (r *renewal) send() {
 
 // mint returns the token that replaces c, or "" if the mesh does not renew it.
 func (r *renewal) mint(c token.Claims) (raw string, fresh token.Claims, err error) {
-	keys := r.api.keys.Load()
 	if r.api.cfg.RenewAtCore == nil {
-		fresh, _ = renewed(c, r.api.cfg.Now())
-		raw, err = keys.signer.Mint(fresh)
-		return raw, fresh, err
+		ctx, cancel := context.WithTimeout(context.Background(), renewTimeout)
+		defer cancel()
+		return r.api.renewToken(ctx, c, r.room)
 	}
 	if raw, err = r.api.cfg.RenewAtCore(c.User, c.Raw); err == nil && raw != "" {
-		fresh, err = keys.keyring.Check(r.api.cfg.Now(), raw)
+		fresh, err = r.api.keys.Load().keyring.Check(r.api.cfg.Now(), raw)
 		fresh.Raw = raw
 	}
 	return raw, fresh, err

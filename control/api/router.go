@@ -19,7 +19,6 @@ import (
 type Router struct {
 	cfg          Config
 	keys         atomic.Pointer[keys]
-	localKeys    keys // sign and check download tokens if there is no signing key
 	limits       limiters
 	budgets      atomic.Pointer[Budgets]
 	answers      *answers
@@ -54,11 +53,8 @@ func newRouter(cfg Config) (*Router, error) {
 		},
 		mux: http.NewServeMux(), table: map[string]*route{},
 	}
-	a.keys.Store(&keys{cfg.Keyring, cfg.Signer})
 	a.setBudgets(cfg.Limits.Budgets)
-	var err error
-	a.localKeys, err = newLocalKeys()
-	return a, err
+	return a, a.SetKeys(cfg.Keyring, cfg.Signer)
 }
 
 // Config returns the configuration of the API, with its defaults filled in. Keyring and Signer do not reflect SetKeys.

@@ -244,7 +244,7 @@ func (a *Router) MayListen(s *room.State, who token.Claims, pass string) error {
 // follow writes the room's events until the reader leaves, is cut, removed or banned. How it ends is nobody's error: who may
 // resumes where they like.
 func (a *API) follow(ctx context.Context, o *outlet, f *feed, id rotunda.RoomID, after uint64, place *seat) {
-	defer a.renew(o, place.claims).stop()
+	defer a.renew(o, id, place.claims).stop()
 	stay := ""
 	_ = a.cfg.Control.Follow(ctx, id, after, func(c control.Change) error {
 		b, last, err := a.news(f, c, place, &stay)

@@ -54,7 +54,7 @@ func (a *API) startReader(g *group, r *reader, slot *seat) (cleanup func()) {
 	if p := a.cfg.Presence; p != nil && r.claims.User != "" && !slot.hidden { // mark the user present before the first event is sent
 		gone = p.Attend(g.id, a.attendee(r.claims))
 	}
-	renewal := a.renew(r, r.claims)
+	renewal := a.renew(r, g.id, r.claims)
 	return func() {
 		renewal.stop()
 		g.remove(r)

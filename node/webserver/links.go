@@ -3,6 +3,7 @@ package webserver
 import (
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"rotunda"
@@ -25,10 +26,32 @@ func repairLinks(next http.Handler) http.Handler {
 	})
 }
 
+var (
+	// encodedTransfer matches a recovery or transfer link whose '#' is percent-encoded, with any query before it.
+	encodedTransfer = regexp.MustCompile(`^(?i:/transfer)/?(?:\?[^%]*)?%(?:25)*23([^?]*)`)
+	// transferText matches the token at the start of such a link's fragment, and its destination.
+	transferText = regexp.MustCompile(`^[\w-]+\.[\w-]+\.[\w-]+(?:&[\w=&-]+)?`)
+	// encodedByte matches a byte that is percent-encoded once or several times.
+	encodedByte = regexp.MustCompile(`%(?:25)*([[:xdigit:]]{2})`)
+)
+
+// transferFragment returns the fragment of a damaged recovery or transfer link. It is empty if the token is incomplete, and the page then says so.
+func transferFragment(target string) (string, bool) {
+	m := encodedTransfer.FindStringSubmatch(target)
+	if m == nil {
+		return "", false
+	}
+	plain, _ := url.PathUnescape(encodedByte.ReplaceAllString(m[1], "%$1")) // it is empty after an error
+	return transferText.FindString(plain), true
+}
+
 // repairedLink returns the link that a request was meant to open. It reports false if the request needs no repair.
 func repairedLink(r *http.Request) (string, bool) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead || strings.HasPrefix(r.URL.Path, "/v1/") {
 		return "", false
+	}
+	if fragment, ok := transferFragment(r.URL.RequestURI()); ok {
+		return "/transfer#" + fragment, true
 	}
 	rest, params := rotunda.CutFragment(r.URL.RequestURI())
 	if len(params) == 0 {
@@ -45,6 +68,8 @@ func repairedLink(r *http.Request) (string, bool) {
 	switch id, isRoom := rotunda.RoomOf(to.Path); {
 	case to.Path == "/" || isRoom && id == "":
 		to.Path = "/"
+	case strings.EqualFold(strings.TrimSuffix(to.Path, "/"), "/console"):
+		to.Path = "/console"
 	case !isRoom:
 		return "", false
 	case isEmbed:

@@ -20,7 +20,15 @@ func TestRepairLinks(t *testing.T) {
 		"/embed/pv-k3v9%23key=K":               "/embed/pv-k3v9?key=K",
 		"/embed/pv-k3v9?lang=es%23token=a.b.c": "/embed/pv-k3v9?lang=es&token=a.b.c",
 		"/embed/k3v9%23token=a.b.c":            "/embed/k3v9#token=a.b.c",
+		"/console%23token=a.b.c":               "/console#token=a.b.c",
 
+		"/transfer%23recovery.eyJ-_.0f":             "/transfer#recovery.eyJ-_.0f",
+		"/Transfer/%2523recovery.eyJ.0f).?utm=x":    "/transfer#recovery.eyJ.0f",
+		"/transfer?utm=x%23a.b.c":                   "/transfer#a.b.c",
+		"/transfer%23a.b.c%26room%3Dk3v9%2526key=K": "/transfer#a.b.c&room=k3v9&key=K",
+		"/transfer%23recovery.eyJ":                  "/transfer#",
+
+		"/transfer":                     "",
 		"/r/pv-k3v9":                    "",
 		"/r/pv-k3v9?key=K":              "",
 		"/r/k3v9%23other=K":             "",

@@ -54,6 +54,22 @@ func NewKeyring(keys map[string]ed25519.PublicKey) (*Keyring, error) {
 	return &Keyring{keys: maps.Clone(keys), cache: cache}, nil
 }
 
+// Has reports whether k has the key with the given kid.
+func (k *Keyring) Has(kid string) bool { return k.keys[kid] != nil }
+
+// IDs returns the kids of k's keys.
+func (k *Keyring) IDs() []string { return slices.Sorted(maps.Keys(k.keys)) }
+
+// Covers reports whether k has every key of other.
+func (k *Keyring) Covers(other *Keyring) bool {
+	for kid, key := range other.keys {
+		if !key.Equal(k.keys[kid]) {
+			return false
+		}
+	}
+	return true
+}
+
 // validKeyID checks that kid has the same format as a user ID.
 func validKeyID(kid string) error {
 	if err := rotunda.UserID(kid).Valid(); err != nil {
@@ -102,6 +118,7 @@ func (k *Keyring) Mint(now time.Time, s *Signer, c Claims) (string, error) {
 	if !c.Issued.IsZero() {
 		c.Issued = c.Issued.UTC().Truncate(time.Second)
 	}
+	c.KeyID = s.kid
 	k.cache.Add(raw, cacheEntry{now, c})
 	return raw, nil
 }
@@ -113,7 +130,7 @@ func (k *Keyring) check(now time.Time, raw string, audiences ...string) (Claims,
 	decoded := payload{}
 	// The call to guard has checked the token's structure. The JWT library checks the signature and the claims iss,
 	// aud, exp, nbf and iat.
-	_, err := jwt.NewParser(
+	parsed, err := jwt.NewParser(
 		jwt.WithValidMethods([]string{jwt.SigningMethodEdDSA.Alg()}), jwt.WithStrictDecoding(),
 		jwt.WithIssuer(Issuer), jwt.WithAudience(audiences...), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithLeeway(Leeway), jwt.WithTimeFunc(func() time.Time { return now }),
@@ -130,6 +147,7 @@ func (k *Keyring) check(now time.Time, raw string, audiences ...string) (Claims,
 	if err != nil {
 		return Claims{}, claimError(now, c, err)
 	}
+	c.KeyID, _ = parsed.Header["kid"].(string)
 	if audiences[0] == AudienceDownload {
 		c.Via, _ = decoded.MapClaims["via"].(string)
 		c.FromOperator, _ = decoded.MapClaims["operator"].(bool)

@@ -102,6 +102,8 @@ type Claims struct {
 	Only rotunda.RoomID `json:",omitempty"`
 	// MediaOnly is set only in a room token. It limits the token to media, feeds and urgent moderation.
 	MediaOnly bool `json:",omitempty"`
+	// KeyID is the kid of the key that verified the token. It is not a claim, and Mint ignores it.
+	KeyID string `json:",omitempty"`
 	// Raw is the token itself. It is not a claim, and is set only at an edge, which passes it on with the holder's commands.
 	Raw string `json:"-"`
 }

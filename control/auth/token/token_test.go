@@ -24,7 +24,7 @@ var (
 	other = ed25519.NewKeyFromSeed(bytes.Repeat([]byte{2}, ed25519.SeedSize))
 	pub   = key.Public().(ed25519.PublicKey)
 	ada   = token.Claims{
-		User: "g_ada", Name: "Ada Lovelace", Room: "k3v9", Role: rotunda.Speaker, ID: "t1",
+		User: "g_ada", Name: "Ada Lovelace", Room: "k3v9", Role: rotunda.Speaker, ID: "t1", KeyID: "k1",
 		Issued: now.Add(-time.Minute), Expires: now.Add(time.Hour),
 	}
 )

@@ -2,6 +2,7 @@ package failover_test
 
 import (
 	"errors"
+	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/client/api"
 	"rotunda/node/identity"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
@@ -46,8 +48,16 @@ func TestCompromisedCoreIsShutOut(t *testing.T) {
 				}
 			}
 		}
+		var output string
 		exclude := func(answer error) error {
-			return first.Operate().Exclude(ctx, []rotunda.NodeID{stolen.ID}, func(trusted []settings.Node) error {
+			m := first.Operate()
+			m.Progress = writerFunc(func(line string) {
+				if output += line; strings.HasPrefix(line, "Tokens and links") { // the old CA is still in use
+					wantNothing()
+					s.cores[1].Node().Bearer(ada.Token()).Expect(http.StatusUnauthorized, "GET", "/v1/profile", "")
+				}
+			})
+			return m.Exclude(ctx, []rotunda.NodeID{stolen.ID}, func(trusted []settings.Node) error {
 				if len(trusted) != 3 {
 					t.Errorf("the operator is to confirm %+v", trusted)
 				}
@@ -58,11 +68,10 @@ func TestCompromisedCoreIsShutOut(t *testing.T) {
 		s.awaitAlive(1)
 
 		s.Stop(s.edges[0].Node())
-		wantErrorText(t, exclude(nil), "edge-0 is not running")
-		wantNothing() // the old CA is still in use
+		noError(t, exclude(nil))
+		meshtest.WantText(t, "the output", output, true, "Tokens and links of the old key no longer work", "edge-0 is not running")
 		noError(t, s.edges[0].Boot())
 		s.awaitAlive(0)
-		noError(t, exclude(nil))
 		wantNothing()
 
 		if stolen.Wait() == nil {
@@ -94,6 +103,48 @@ func TestCompromisedCoreIsShutOut(t *testing.T) {
 		}
 		s.awaitAlive(0)
 		s.wantAgreement()
+	})
+}
+
+type writerFunc func(string)
+
+func (f writerFunc) Write(b []byte) (int, error) {
+	f(string(b))
+	return len(b), nil
+}
+
+// While a core node is down, the token key is replaced in one version, and the feeds of old tokens end. That node refuses them when it returns.
+func TestCompromisedTokenKey(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s, ctx := startSite(t, 3, 1), t.Context()
+		first, down := s.cores[0], s.cores[2]
+		ada := first.Node().Guest("ada")
+		room := ada.CreateRoom()
+		var feeds []io.ReadCloser
+		for _, n := range []*meshtest.Server{s.cores[1], s.edges[0]} {
+			feed, err := n.Node().Bearer(ada.Token()).Send(ctx, "GET", api.RoomPath(room, "/events"), nil, "text/event-stream")
+			noError(t, err)
+			defer feed.Body.Close()
+			feeds = append(feeds, feed.Body)
+		}
+		s.Stop(down.Node())
+		var output string
+		m := first.Operate()
+		m.Progress = writerFunc(func(line string) { output += line })
+		noError(t, m.Rotate(ctx, []settings.Kind{settings.Token}, true))
+		meshtest.WantText(t, "the output", output, true, "no longer work", "core-2 is not running")
+		meshtest.WantText(t, "the output", output, false, "accept the new")
+		for _, feed := range feeds {
+			late := time.AfterFunc(time.Second, func() { _ = feed.Close() })
+			if _, _ = io.Copy(io.Discard, feed); !late.Stop() {
+				t.Error("a feed of the old key is still open")
+			}
+		}
+		noError(t, down.Boot())
+		for _, n := range s.all() {
+			n.Node().Bearer(ada.Token()).Expect(http.StatusUnauthorized, "POST", api.RoomPath(room, "/requests"), "")
+		}
 	})
 }
 
