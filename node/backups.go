@@ -81,7 +81,7 @@ func (n *Node) runBackups(ctx context.Context) error {
 	schedule := backup.Schedule{
 		Removed: func(id rotunda.NodeID) bool { return n.shared.Removed(id) && n.shared.Settled() },
 		Config:  func() config.Config { return n.settings.Load().cfg }, Network: n.env.Network, Disks: n.env.Disks,
-		Describe: n.describeBackup, Data: n.writeData, Metrics: n.metrics, Logger: n.logger,
+		Describe: n.describeBackup, Data: n.writeData, KeysChanged: n.shared.KeysChanged, Metrics: n.metrics, Logger: n.logger,
 		Report: func(problems []string) { n.backupWarnings.Store(&problems) },
 	}
 	if backup.Generated(n.cfg.Data) {

@@ -20,6 +20,9 @@ type (
 		Key     string    `json:"key" example:"recovery.eyJzdWIi…" doc:"The recovery key. Anyone who redeems it becomes this guest."`
 		Created time.Time `json:"created" example:"2026-11-24T00:00:00Z" doc:"When the key was created."`
 	}
+	signedOutBody struct {
+		Key string `json:"key,omitempty" example:"recovery.eyJzdWIi…" doc:"The new recovery key. Omitted if the guest had none."`
+	}
 	recoverBody struct {
 		Key string `json:"key" minLength:"1" maxLength:"4096" example:"recovery.eyJzdWIi…" doc:"The recovery key."`
 	}
@@ -53,19 +56,43 @@ func (a accounts) registerRecovery() {
 		perAddress: true, Rate: a.limits.signIns, Errors: WriteErrors,
 		Edge: Redirect, Tokens: NoTokens, Audit: NotAudited,
 	}, a.redeemRecovery)
+	Register(a, Operation{
+		ID: "signOutGuestEverywhere", Storage: Personal, Method: http.MethodPost, Path: "/v1/guests/sign-out", Tag: tag,
+		Summary: "Sign a guest out everywhere, and replace their recovery key",
+		About: "Revokes all of the guest's tokens and replaces their recovery key in one step, so that no other device can keep access. The " +
+			"request needs both the guest's bearer token and the browser's cookies.", NeedsToken: true, Errors: WriteErrors,
+		Edge: Redirect, Tokens: UserTokens, Audit: NotAudited,
+	}, a.signOutEverywhere)
 }
 
-func (a accounts) createRecovery(ctx context.Context, in *cookieCall) (*BodyOf[recoveryBody], error) {
-	if _, err := a.checkOwnBrowser(ctx, in.Cookies); err != nil {
-		return nil, err
+// newRecoveryKey generates a key for the caller, who must be the browser's guest.
+func (a accounts) newRecoveryKey(ctx context.Context, cookies string) (string, error) {
+	if _, err := a.checkOwnBrowser(ctx, cookies); err != nil {
+		return "", err
 	}
 	secret, err := a.newSecret()
+	who := ClaimsOf(ctx)
+	return token.RecoveryKey(token.RecoveryOwner{User: who.User, Name: who.Name}, secret), err
+}
+
+func (a accounts) signOutEverywhere(ctx context.Context, in *cookieCall) (*BodyOf[signedOutBody], error) {
+	key, err := a.newRecoveryKey(ctx, in.Cookies)
 	if err != nil {
 		return nil, err
 	}
-	who := ClaimsOf(ctx)
-	key := token.RecoveryKey(token.RecoveryOwner{User: who.User, Name: who.Name}, secret)
-	created, err := a.cfg.People.SetRecoveryKey(ctx, who, key)
+	replaced, err := a.cfg.People.SignOutGuest(ctx, ClaimsOf(ctx), key)
+	if !replaced {
+		key = ""
+	}
+	return &BodyOf[signedOutBody]{signedOutBody{key}}, err
+}
+
+func (a accounts) createRecovery(ctx context.Context, in *cookieCall) (*BodyOf[recoveryBody], error) {
+	key, err := a.newRecoveryKey(ctx, in.Cookies)
+	if err != nil {
+		return nil, err
+	}
+	created, err := a.cfg.People.SetRecoveryKey(ctx, ClaimsOf(ctx), key)
 	if err != nil {
 		return nil, err
 	}
@@ -77,12 +104,21 @@ func (a accounts) redeemRecovery(ctx context.Context, in *recoverCall) (*guestAn
 	if err != nil {
 		return nil, err
 	}
-	c, err := a.cfg.People.Recover(ctx, in.Body.Key)
-	if errors.Is(err, people.ErrRevoked) {
-		return nil, fmt.Errorf("%w: the recovery key is invalid or has been replaced", room.ErrForbidden)
-	}
+	c, err := a.recoverGuest(ctx, in.Body.Key)
 	if err != nil {
 		return nil, err
 	}
-	return a.resumeGuest(ctx, k, c, a.browserSecret(ctx, in.Cookies))
+	out, err := a.resumeGuest(ctx, k, c, a.browserSecret(ctx, in.Cookies))
+	if err == nil { // a sign-out that has replaced the key meanwhile may be older than the new tokens
+		_, err = a.recoverGuest(ctx, in.Body.Key)
+	}
+	return out, err
+}
+
+func (a accounts) recoverGuest(ctx context.Context, key string) (token.Claims, error) {
+	c, err := a.cfg.People.Recover(ctx, key)
+	if errors.Is(err, people.ErrRevoked) {
+		err = fmt.Errorf("%w: the recovery key is invalid or has been replaced", room.ErrForbidden)
+	}
+	return c, err
 }

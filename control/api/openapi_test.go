@@ -28,7 +28,7 @@ func TestOpenAPIListsEveryCall(t *testing.T) {
 	doc := openAPI(t)
 	want := map[string]string{
 		"/v1/hosts/{user}": "get", "/v1/hosts/{user}/calendar.ics": "get",
-		"/v1/guests/recovery": "get post", "/v1/guests/recovery/redeem": "post", "/v1/followers": "get",
+		"/v1/guests/recovery": "get post", "/v1/guests/recovery/redeem": "post", "/v1/guests/sign-out": "post", "/v1/followers": "get",
 		"/v1/guests/token": "delete post", "/v1/guests/transfers": "post", "/v1/guests/transfers/redeem": "post",
 		"/v1/guests": "post", "/v1/rooms": "get post", "/v1/rooms/{room}": "delete get patch", "/v1/rooms/{room}/start": "post", "/v1/rooms/{room}/end": "post",
 		"/v1/rooms/{room}/mute-all": "post", "/v1/rooms/{room}/requests": "delete post", "/v1/rooms/{room}/requests/{user}/approve": "post",

@@ -95,3 +95,21 @@ func TestRecoveryRefusals(t *testing.T) {
 	}
 	newGuestBrowser(n).redeemKey(200, evesKey)
 }
+
+func TestSignOutReplacesTheRecoveryKey(t *testing.T) {
+	const path = "/v1/guests/sign-out"
+	n, clock := newGuestNode(t)
+	ada, bob := newGuestBrowser(n).join("Ada"), newGuestBrowser(n).join("Bob")
+	other := newGuestBrowser(n).redeemKey(200, ada.recoveryKey())
+	leaked := other.recoveryKey()
+	bob.want(403, "POST", path, ada.token, "") // a bearer token alone is not enough
+	key := ada.want(200, "POST", path, ada.token, "").body["key"].(string)
+	other.want(401, "POST", recoveryPath, other.token, "")
+	clock.advance(time.Second)
+	newGuestBrowser(n).redeemKey(403, leaked).redeemKey(200, key).recoveryKey()
+
+	if got := bob.want(200, "POST", path, bob.token, "").body["key"]; got != nil {
+		t.Errorf("a guest without a recovery key got %v", got)
+	}
+	n.want(401, "GET", "/v1/profile", bob.token, "")
+}

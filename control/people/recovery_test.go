@@ -1,6 +1,7 @@
 package people_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -32,6 +33,44 @@ func TestRecoveryRowsAreSweptAndHiddenFromEdges(t *testing.T) {
 		}
 		if _, err := s.RowsForEdge(ctx, []string{rows[0].Key}); !errors.Is(err, people.ErrInvalid) {
 			t.Errorf("RowsForEdge = %v, want ErrInvalid", err)
+		}
+	})
+}
+
+// hookedLog calls a function before each append.
+type hookedLog struct {
+	*eventlog.Memory
+	before func()
+}
+
+func (l *hookedLog) Append(ctx context.Context, id rotunda.RoomID, b eventlog.Batch) (eventlog.Position, error) {
+	l.before()
+	return l.Memory.Append(ctx, id, b)
+}
+
+// Another device cannot replace the recovery key between the two writes of a sign-out, or after them.
+func TestSignOutLocksTheRecoveryKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, ctx := &hookedLog{new(eventlog.Memory), func() {}}, t.Context()
+		here, there := open(t, log), open(t, log.Memory)
+		ada, thief := claims("g_ada", "own", time.Now()), claims("g_ada", "other", time.Now())
+		key := func(secret string) string { return token.RecoveryKey(token.RecoveryOwner{User: ada.User}, secret) }
+		if _, err := there.SetRecoveryKey(ctx, thief, key("leaked")); err != nil {
+			t.Fatal(err)
+		}
+		attempts := 0
+		log.before = func() {
+			attempts++
+			if _, err := there.SetRecoveryKey(ctx, thief, key("stolen")); !errors.Is(err, people.ErrRevoked) {
+				t.Errorf("attempt %d: got %v, want ErrRevoked", attempts, err)
+			}
+		}
+		if replaced, err := here.SignOutGuest(ctx, ada, key("new")); !replaced || err != nil || attempts == 0 {
+			t.Fatalf("SignOutGuest = %t, %v after %d attempts", replaced, err, attempts)
+		}
+		log.before()
+		if _, err := there.Recover(ctx, key("new")); err != nil {
+			t.Errorf("the new key: %v", err)
 		}
 	})
 }

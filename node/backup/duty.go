@@ -63,6 +63,8 @@ type duty struct {
 	cfg   config.Config
 	nodes atomic.Pointer[[]rotunda.NodeID] // lease.Nodes; nil without Schedule.Duty
 
+	keysChanged time.Time // see Schedule.KeysChanged
+
 	// The rest is owned by run.
 	status  status
 	version int64     // of the lease

@@ -23,13 +23,15 @@ import (
 const (
 	// settingsCheckEvery is how often a Schedule looks for new settings.
 	settingsCheckEvery = time.Second
+	// afterRotation is the delay of the backup that follows a change of keys.
+	afterRotation = 10 * time.Second
 	// futureMax is how far in the future a backup may be dated. A later one comes from a wrong clock, and is ignored.
 	futureMax = 5 * time.Minute
 	// abandonedAfter is the age at which another node's unfinished backup is deleted. That node may still be writing a younger one.
 	abandonedAfter = 24 * time.Hour
 )
 
-// Schedule writes backups to backup.to. Every field is required, except Duty, Members and Removed.
+// Schedule writes backups to backup.to. Every field is required, except Duty, Members, Removed and KeysChanged.
 type Schedule struct {
 	Config func() config.Config // returns the configuration of the last reload
 	// Duty is the table of Stream, in which nodes with the same destination elect a writer. Without it, the node writes its own backups.
@@ -43,21 +45,26 @@ type Schedule struct {
 	Report   func(problems []string)
 	Metrics  *metrics.Set
 	Logger   *slog.Logger
+	// KeysChanged returns when one of the mesh's keys was last replaced. Earlier backups have the old key, so a new one is due.
+	KeysChanged func() time.Time
 }
 
 // Run writes a backup whenever one is due and this node is on duty, until ctx ends.
 func (s Schedule) Run(ctx context.Context) {
+	if s.KeysChanged == nil {
+		s.KeysChanged = func() time.Time { return time.Time{} }
+	}
 	for ctx.Err() == nil {
-		cfg, stop := s.Config(), func() {}
+		cfg, keys, stop := s.Config(), s.KeysChanged(), func() {}
 		if cfg.Backup.To != "" {
-			stop = start(ctx, (&duty{Schedule: s, cfg: cfg}).run)
+			stop = start(ctx, (&duty{Schedule: s, cfg: cfg, keysChanged: keys}).run)
 		} else {
 			s.Metrics.BackupInterval.Set(0)
 			s.Metrics.BackupSucceeded.Set(0)
 			s.Report(nil)
 		}
 		for wait.Sleep(ctx, settingsCheckEvery) {
-			if next := s.Config(); !reflect.DeepEqual(next.Backup, cfg.Backup) || destination(next) != destination(cfg) {
+			if next := s.Config(); !reflect.DeepEqual(next.Backup, cfg.Backup) || destination(next) != destination(cfg) || !s.KeysChanged().Equal(keys) {
 				break
 			}
 		}
@@ -121,7 +128,11 @@ func (d *duty) step(ctx context.Context, s *status, starting func()) (due time.T
 	if last := h.lastComplete().at; last.After(s.Last) {
 		s.Last = last
 	}
-	if due = h.due(every, keep); time.Now().Before(due) {
+	due = h.due(every, keep)
+	if soon := d.keysChanged.Add(afterRotation); len(h) > 0 && h[0].at.Before(d.keysChanged) && soon.Before(due) {
+		due = soon
+	}
+	if time.Now().Before(due) {
 		if s.Problem = ""; h[0].incomplete {
 			s.Problem = "the last backup is incomplete: `rotunda restore --check` lists what it lacks"
 		}

@@ -115,6 +115,22 @@ func TestSchedule(t *testing.T) {
 	})
 }
 
+func TestBackupFollowsARotation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newTestNode(t, "a", t.TempDir(), new(eventlog.MemoryTable))
+		rotated := time.Now().Add(20 * time.Minute)
+		a.KeysChanged = func() (at time.Time) {
+			if time.Now().After(rotated) {
+				return rotated
+			}
+			return at
+		}
+		defer start(t.Context(), a.Run)()
+		time.Sleep(time.Hour)
+		a.want("", "a_0000", "a_0020")
+	})
+}
+
 func TestNodesShareTheDuty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, table := t.TempDir(), new(eventlog.MemoryTable)

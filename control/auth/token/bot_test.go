@@ -19,7 +19,7 @@ func TestBotClaim(t *testing.T) {
 		}
 	}
 	// Renewal mints the claims that Check returned.
-	bot := token.Claims{User: "scribe", ID: "t5", Issued: now, Expires: now.Add(time.Hour), Bot: true}
+	bot := token.Claims{User: "scribe", ID: "t5", KeyID: "k1", Issued: now, Expires: now.Add(time.Hour), Bot: true}
 	if got, err := k.Check(now, mint(t, bot)); err != nil || got != bot {
 		t.Errorf("Check(Mint(%+v)) = %+v, %v", bot, got, err)
 	}

@@ -32,7 +32,7 @@ func TestOperatorScope(t *testing.T) {
 			t.Errorf("%s: %v, want ErrInvalid", what, err)
 		}
 	}
-	op := token.Claims{User: "olga", ID: "t2", Issued: now, Expires: now.Add(time.Hour), Operator: true}
+	op := token.Claims{User: "olga", ID: "t2", KeyID: "k1", Issued: now, Expires: now.Add(time.Hour), Operator: true}
 	if got, err := k.Check(now, mint(t, op)); err != nil || got != op {
 		t.Errorf("Check(Mint(operator)) = %+v, %v", got, err)
 	}
@@ -65,11 +65,11 @@ func TestCreateScope(t *testing.T) {
 	if _, err := k.Check(now, signed(goodHeader, payload(map[string]string{"room": "", "scope": `"room:manage"`}))); !errors.Is(err, token.ErrInvalid) {
 		t.Errorf("room:manage of no room: %v, want ErrInvalid", err)
 	}
-	m := token.Claims{User: "backend", ID: "t4", Room: "k3v9", Issued: now, Expires: now.Add(time.Hour), Manage: true}
+	m := token.Claims{User: "backend", ID: "t4", KeyID: "k1", Room: "k3v9", Issued: now, Expires: now.Add(time.Hour), Manage: true}
 	if got, err := k.Check(now, mint(t, m)); err != nil || got != m || !got.Administers("k3v9") || got.Administers("k3v8") {
 		t.Errorf("Check(Mint(%+v)) = %+v, %v", m, got, err)
 	}
-	c := token.Claims{User: "ada", ID: "t3", Role: rotunda.Host, Issued: now, Expires: now.Add(time.Hour), Create: true}
+	c := token.Claims{User: "ada", ID: "t3", KeyID: "k1", Role: rotunda.Host, Issued: now, Expires: now.Add(time.Hour), Create: true}
 	if got, err := k.Check(now, mint(t, c)); err != nil || got != c {
 		t.Errorf("Check(Mint(%+v)) = %+v, %v", c, got, err)
 	}

@@ -22,6 +22,7 @@ import type { Session } from "./client/room/session.ts";
 import { loadSettings } from "./client/room/settings.ts";
 import type { Language } from "./text/catalogue.ts";
 import { explain } from "./text/explain.ts";
+import { hostLinkPrefix, linkExpiry } from "./text/link-expiry.ts";
 import { tell } from "./text/tell.ts";
 import { chosenElsewhere, language, remember, speak, text } from "./text/text.ts";
 
@@ -55,6 +56,7 @@ export interface AppState {
   visit: number; // changes when the user becomes known after a screen has loaded, which then loads again
   handoff: { from: string; to: string; listeners: number } | null; // an ended room whose host sends its listeners to another
   created: string | null; // a room this person opened just now, to be entered without another tap
+  recoveryKey: string; // the replacement of a signed-out guest's key, while it is shown
 }
 
 /** App holds what every screen needs: who, where, which node, and a way to say something. */
@@ -83,7 +85,9 @@ export class App {
 
   constructor() {
     const place = placeOf(location.href);
-    this.state = new Store<AppState>({ place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, handoff: null, created: null });
+    this.state = new Store<AppState>({
+      place, identity: undefined, door: undefined, notes: [], announcement: "", language, visit: 0, handoff: null, created: null, recoveryKey: "",
+    });
     this.api = this.#apiFor(() => this.state.value.identity);
     this.profiles = new Profiles(this.api);
     this.#arrive();
@@ -290,7 +294,11 @@ export class App {
     const identity = this.identityIn(room);
     if (!identity || claimsOf(token).user !== identity.user) return;
     const fresh = { ...identity, token };
-    this.#identities.rename(room, fresh);
+    const { expires, room: before } = claimsOf(identity.token);
+    if (before === "" && claimsOf(token).room !== "") { // the link for hosting is about to expire, and this token is for the room only
+      this.#identities.keepIn(room, fresh);
+      if (identity.user.startsWith(hostLinkPrefix)) this.note(linkExpiry(expires), true);
+    } else this.#identities.rename(room, fresh);
     if (this.state.value.identity?.token === identity.token) this.state.set({ identity: fresh });
   }
 

@@ -42,6 +42,11 @@ export async function redeemTransfer(transfer: string): Promise<Identity> {
   return { user, name, token };
 }
 
+/** signOutEverywhere revokes the guest's tokens on all devices and replaces their recovery key, in one step. It returns the new key, or "" if they had none. */
+export async function signOutEverywhere(token: string): Promise<string> {
+  return ((await (await call("POST", "/v1/guests/sign-out", token)).json()) as { key?: string }).key ?? "";
+}
+
 /** signOut deletes this browser's refresh token. If a bearer token is given, it first revokes the user's tokens on all devices. */
 export async function signOut(everywhere?: string): Promise<void> {
   if (everywhere) await call("POST", "/v1/profile/sign-out", everywhere);

@@ -35,6 +35,11 @@ export class Identities {
     store(nameKey, identity.name);
   }
 
+  /** keepIn stores an identity for one room. */
+  keepIn(room: string, identity: Identity): void {
+    store(`${key}.${room}`, JSON.stringify(identity));
+  }
+
   /** rename keeps another name for an identity that there is, where it is kept already. */
   rename(room: string | null, identity: Identity): void {
     const at = room !== null && readStored(`${key}.${room}`) !== null ? `${key}.${room}` : key;

@@ -58,6 +58,7 @@ export default {
 
   create: {
     title: "Start a room",
+    linkExpires: "Your link for hosting expires on {time}. You can finish a room that you are in, but ask for a new link for later ones.",
     lead: "You will be its host. Your microphone stays off until you turn it on.",
     name: "Room title",
     namePlaceholder: "An evening with old radios",
@@ -884,7 +885,7 @@ export default {
     download: "Download as a file",
     exists: "Your link was created on {time} and cannot be shown again. If you replace it, it stops working.",
     replace: "Replace link",
-    replaced: "Your old recovery link no longer works. Save this new one, then sign out.",
+    replaced: "You are signed out of all devices. Your old recovery link no longer works. Save this new one.",
     notReplaced: "Your recovery link could not be checked or replaced. If you have one, it may still work after you sign out.",
     invalidLead: "It has been replaced or is incomplete. Use your newest recovery link, or create one on a device that is still signed in.",
     howToReturn: "Hosted here before? Open your recovery link, or choose “Use on another device” in your profile on a device that is still signed in.",

@@ -19,6 +19,7 @@ import { useDraft } from "../shared/draft.ts";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Legal } from "../shared/legal.tsx";
 import { NameField } from "../shared/name.tsx";
+import { LinkExpiry } from "./link-expiry.tsx";
 import { localTime, ownTimeZone, RepeatField, StartField } from "./schedule.tsx";
 import { RegionsField, useRegions } from "./regions.tsx";
 
@@ -98,6 +99,7 @@ export function Create({ close, previous }: { close: () => void; previous?: View
     <Dialog title={previous ? text.schedule.scheduleNext : text.create.title} close={close} footer={buttons}>
       <form id="create" class="form" onSubmit={submit}>
         <p class="soft">{text.create.lead}</p>
+        <LinkExpiry startsAt={later ? at : undefined} />
         <DetailsFields draft={draft} change={(draft) => change({ draft })} open={false}>
           {regions && <RegionsField regions={regions} chosen={within} choose={(within) => change({ within })} />}
         </DetailsFields>

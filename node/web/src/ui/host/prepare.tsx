@@ -11,6 +11,7 @@ import { Back, Calendar, Mic, Share } from "../shared/icons.tsx";
 import { Record } from "../shared/menu-icons.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { RecoveryOffer } from "../settings/recovery.tsx";
+import { LinkExpiry } from "./link-expiry.tsx";
 import { ReturnLink } from "./return-link.tsx";
 import { useSoundCheck } from "./start.tsx";
 
@@ -48,6 +49,7 @@ function Prepare({ session, view, open }: StatusProps): JSX.Element {
   const [busy, enter] = useSoundCheck(session, open);
   return (
     <>
+      <LinkExpiry startsAt={view.startsAt} />
       <ReturnLink session={session} view={view} />
       {!(joined && view.backstage) && (
         <section class="prepare" aria-labelledby="prepare">

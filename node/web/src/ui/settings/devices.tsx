@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Transfer } from "../../client/core/account.ts";
-import { createTransfer, recoveryCreated, signOut, transferLinkOf } from "../../client/core/account.ts";
+import { createTransfer, signOut, signOutEverywhere, transferLinkOf } from "../../client/core/account.ts";
 import { notificationsOf } from "../../notifications.ts";
 import "../../style/devices.css";
 import { text } from "../../text/text.ts";
@@ -12,7 +12,7 @@ import { Copy } from "../shared/icons.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { QR } from "../room/share.tsx";
 import { validToken, withCookies } from "./guest.ts";
-import { newRecoveryKey, RecoveryLink } from "./recovery.tsx";
+import { markUnsaved } from "./recovery.tsx";
 
 /** TransferSheet shows the link and QR code that sign the guest in on another device. */
 export function TransferSheet({ close }: { close: () => void }): JSX.Element {
@@ -48,16 +48,14 @@ export function TransferSheet({ close }: { close: () => void }): JSX.Element {
 }
 
 /**
- * SignOutSheet signs the guest out of this device or of all devices. A recovery link survives a sign-out, and any of those devices may
- * have created it. The sheet therefore replaces the link first, and waits until the guest has saved the new one.
+ * SignOutSheet signs the guest out of this device or of all devices. Any of those devices may know the recovery link, so the latter also
+ * replaces it. The page then shows the new link, because this sheet can close as soon as the token is refused.
  */
 export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
   const app = useApp();
   const [busy, run] = useBusy();
-  const [step, setStep] = useState<"choose" | "unsaved" | "saved" | "failed">("choose");
-  const [key, setKey] = useState("");
-  const leave = async (everywhere: boolean) => {
-    await signOut(everywhere ? await validToken(app) : undefined);
+  const [failed, setFailed] = useState(false);
+  const forget = async () => {
     app.background.stop();
     app.forget();
     discardDrafts();
@@ -65,28 +63,32 @@ export function SignOutSheet({ close }: { close: () => void }): JSX.Element {
     close();
     app.note(text.devices.signedOut);
   };
+  const leave = async (everywhere?: string) => {
+    await signOut(everywhere);
+    await forget();
+  };
   const leaveAll = async () => {
-    try {
-      if (step === "choose" && (await recoveryCreated(app.api))) {
-        setKey(await newRecoveryKey(app));
-        return setStep("unsaved");
-      }
-    } catch {
-      return setStep("failed"); // signing out must remain possible during an outage
+    const user = app.state.value.identity?.user ?? "";
+    const token = await validToken(app).catch(() => app.state.value.identity?.token ?? "");
+    const key = await signOutEverywhere(token).catch(() => undefined);
+    if (key === undefined) return failed ? leave(token) : setFailed(true); // signing out must remain possible during an outage
+    if (key !== "") {
+      markUnsaved(user);
+      app.state.set({ recoveryKey: key });
     }
-    await leave(true);
+    await signOut().catch(() => undefined); // the cookie's token is already revoked
+    await forget();
   };
   return (
     <Dialog title={text.devices.signOut} close={close}>
-      <p aria-live="polite">{key ? text.recovery.replaced : step === "failed" ? text.recovery.notReplaced : text.devices.signOutLead}</p>
-      {key && <RecoveryLink secret={key} onSaved={() => setStep("saved")} />}
+      <p aria-live="polite">{failed ? text.recovery.notReplaced : text.devices.signOutLead}</p>
       <div class="stack">
-        {step === "choose" && (
-          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => leave(false))}>
+        {!failed && (
+          <button type="button" class="plain" disabled={busy} onClick={() => void run(() => leave())}>
             {text.devices.signOutHere}
           </button>
         )}
-        <button type="button" class="plain danger-words" disabled={busy || step === "unsaved"} onClick={() => void run(leaveAll)}>
+        <button type="button" class="plain danger-words" disabled={busy} onClick={() => void run(leaveAll)}>
           {text.devices.signOutAll}
         </button>
       </div>

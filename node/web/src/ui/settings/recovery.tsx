@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { App } from "../../app.ts";
 import { createRecoveryKey, recoveryCreated, transferLinkOf } from "../../client/core/account.ts";
+import { claimsOf } from "../../client/core/api.ts";
 import { Problem, Said } from "../../client/core/problem.ts";
 import { hasStorage, readStored, store } from "../../client/room/storage.ts";
 import "../../style/devices.css";
@@ -15,11 +16,16 @@ import { useShareOrigin } from "../shared/share-origin.ts";
 import { isOwnGuest, withCookies } from "./guest.ts";
 
 /** statusKey names the stored status of the user's link: "saved", "unsaved", or none. The browser never stores the link itself. */
-const statusKey = (app: App): string => `rotunda.recovery.${app.state.value.identity?.user}`;
+const statusKey = (user: string | undefined): string => `rotunda.recovery.${user}`;
+
+/** markUnsaved records that a guest has not saved their current link. */
+export function markUnsaved(user: string | undefined): void {
+  store(statusKey(user), "unsaved");
+}
 
 /** newRecoveryKey creates the guest's recovery key, or replaces it. */
-export async function newRecoveryKey(app: App): Promise<string> {
-  store(statusKey(app), "unsaved"); // even a request that times out may have replaced the key
+async function newRecoveryKey(app: App): Promise<string> {
+  markUnsaved(app.state.value.identity?.user); // even a request that times out may have replaced the key
   try {
     return await withCookies(app, createRecoveryKey);
   } catch (error) {
@@ -34,7 +40,7 @@ export function RecoveryOffer({ after }: { after: "scheduling" | "publishing" })
   const [open, setOpen] = useState(false);
   const [, render] = useState({});
   const [persistent] = useState(hasStorage);
-  const status = statusKey(app);
+  const status = statusKey(identity?.user);
   const dismissed = `${status}.${after}`;
   const applies = persistent && isOwnGuest(identity) && door?.guests !== false && readStored(dismissed) === null;
   const set = (key: string, value: string | null) => {
@@ -99,16 +105,25 @@ export function RecoverySheet({ close }: { close: () => void }): JSX.Element {
   );
 }
 
-/** RecoveryLink shows a new link and the ways to save it. */
-export function RecoveryLink({ secret, onSaved }: { secret: string; onSaved?: () => void }): JSX.Element {
+/** ReplacedLink shows the link that has replaced the guest's recovery link when they signed out of all devices. */
+export function ReplacedLink({ secret }: { secret: string }): JSX.Element {
   const app = useApp();
+  return (
+    <Dialog title={text.recovery.title} close={() => app.state.set({ recoveryKey: "" })}>
+      <div class="transfer-code">
+        <p>{text.recovery.replaced}</p>
+        <RecoveryLink secret={secret} />
+      </div>
+    </Dialog>
+  );
+}
+
+/** RecoveryLink shows a new link and the ways to save it. */
+function RecoveryLink({ secret }: { secret: string }): JSX.Element {
   const origin = useShareOrigin();
   const copy = useCopy();
   const link = transferLinkOf(origin, secret);
-  const saved = () => {
-    store(statusKey(app), "saved");
-    onSaved?.();
-  };
+  const saved = () => store(statusKey(claimsOf(secret).user), "saved");
   const download = () => {
     const content = withoutMarks(`${text.recovery.lead}\n\n${link}\n`);
     saveFile(`${new URL(origin).hostname}-recovery.txt`, new Blob([content], { type: "text/plain;charset=utf-8" }));
