@@ -194,5 +194,11 @@ func (s *Server) files(r *http.Request) (joinResponse, error) {
 	}
 	cfg, _ := s.current()
 	files, err := s.filesFor(cfg, node)
-	return joinResponse{Files: files}, err
+	if err != nil {
+		return joinResponse{}, err
+	}
+	if _, _, err := s.recognize(r); err != nil { // the version that excludes a node also has a new token key
+		return joinResponse{}, err
+	}
+	return joinResponse{Files: files}, nil
 }

@@ -194,6 +194,9 @@ func (s *Server) join(r *http.Request) (joinResponse, error) {
 	if err == nil {
 		files, err = s.filesFor(cfg, node)
 	}
+	if err == nil && s.Settings != nil { // again, because the version that stops all pools also has a new token key
+		_, err = s.Settings.ForPool(info.Region)
+	}
 	if err != nil {
 		s.logger.Warn("cannot admit an autoscaled node", "token", info.ID, "error", err)
 		return joinResponse{}, err
