@@ -127,7 +127,7 @@ func TestBackupFollowsARotation(t *testing.T) {
 		}
 		defer start(t.Context(), a.Run)()
 		time.Sleep(time.Hour)
-		a.want("", "a_0000", "a_0020")
+		a.want("", "a_0000", "a_002010Z")
 	})
 }
 

@@ -7,7 +7,7 @@ import { useApp, useStore } from "../shared/hooks.ts";
 const warningMs = 3 * 24 * 3_600_000;
 
 /** LinkExpiry warns a host whose link expires before a room starts, or soon after. Without startsAt, the room starts now. */
-export function LinkExpiry({ startsAt }: { startsAt: string | undefined }): JSX.Element | null {
+export function LinkExpiry({ startsAt }: { startsAt: string | null | undefined }): JSX.Element | null {
   const app = useApp();
   const { user, expires, room } = claimsOf(useStore(app.state).identity?.token ?? "");
   const start = Math.max(app.clock.now, Date.parse(startsAt ?? "") || 0);
