@@ -116,8 +116,11 @@ func TestCutsShortenTheFile(t *testing.T) {
 // Apart from the first frame, which fades in, a passage decodes to the same samples as the whole file.
 func TestMP3Passage(t *testing.T) {
 	const frame = 1152
-	file := bytes.NewBuffer(podcast.Tags{Title: strings.Repeat("é", 100)}.ID3())
+	file := new(bytes.Buffer)
 	must(t, encodeMP3(t.Context(), file, runFFmpeg(t, nil, "-f lavfi -i sine=217:b=3:r=48000:d=3 -c:a libopus -f ogg -")))
+	if want := mp3Size(3 * time.Second); int64(file.Len()) != want {
+		t.Errorf("3 s have %d bytes, but a feed says %d", file.Len(), want)
+	}
 	whole := decodeWithFFmpeg(t, bytes.NewReader(file.Bytes()))
 	for _, first := range []int{0, 50, 110} {
 		passage, err := mp3Passage(bytes.NewReader(file.Bytes()), int64(file.Len()), time.Duration(first)*mp3FrameDuration, podcast.Tags{Length: time.Second})

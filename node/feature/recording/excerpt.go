@@ -38,7 +38,7 @@ func (s *Store) Since(ctx context.Context, id rotunda.RoomID, language string, s
 // excerpt implements Store.Since.
 func (b *builder) excerpt(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
 	// Concurrent requests share one build, because listeners who join together request the same excerpt.
-	e, err, _ := b.builds.Do(fmt.Sprintf("%s %s since %d", id, language, since.UnixMicro()), func() (any, error) {
+	e, err, _ := b.excerpts.Do(fmt.Sprintf("%s %s since %d", id, language, since.UnixMicro()), func() (any, error) {
 		return b.since(context.WithoutCancel(ctx), id, language, since)
 	})
 	if err != nil {

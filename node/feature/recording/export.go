@@ -3,7 +3,6 @@ package recording
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/audio/mp4"
 	"rotunda/node/feature/recording/podcast"
@@ -46,54 +46,80 @@ func (l library) tags(ctx context.Context, s *room.State, language string) (podc
 	if err != nil {
 		return podcast.Tags{}, err
 	}
-	tags := podcast.Tags{Title: s.ReplayTitle(), Date: s.EndedAt.UTC(), Length: index.Length}
-	_, tags.Author = s.RecordingOwner()
-	for _, c := range index.Chapters(s.Chapters()) {
-		tags.Chapters = append(tags.Chapters, podcast.Chapter{From: c.From, Title: c.Title})
-	}
-	return tags, nil
+	return tagsOf(s, index), nil
 }
 
+func tagsOf(s *room.State, index RecordedIndex) podcast.Tags {
+	tags := podcast.Tags{Title: s.ReplayTitle(), Date: s.EndedAt.UTC(), Length: index.Length}
+	_, tags.Author = s.RecordingOwner()
+	for _, c := range index.Chapters(publicChapters(s)) {
+		tags.Chapters = append(tags.Chapters, podcast.Chapter{From: c.From, Title: c.Title})
+	}
+	return tags
+}
+
+// export returns a file with tags. Ogg and MP3 files are cached without their tags, so that a rename builds nothing. An MP4 file is
+// remuxed instead, because its tags are in a header that is too large to hold in memory for each download.
 func (l library) export(ctx context.Context, s *room.State, language string, tags podcast.Tags, format AudioFormat) (RecordedFile, error) {
-	var encoder string
-	var write func(dst io.Writer, src *os.File) error
-	switch format {
-	case FormatOpus:
-		write = func(dst io.Writer, src *os.File) error { return tags.WriteOgg(dst, src) }
-	case FormatM4A:
-		write = func(dst io.Writer, src *os.File) error {
+	b := l.store.builder
+	switch {
+	case format == FormatOpus:
+		opened, err := b.file(ctx, s.ID, language)
+		f, err := b.download(s.ID, opened, err)
+		if err != nil {
+			return f, err
+		}
+		head, replaces, err := tags.OggHead(f.File)
+		if err != nil {
+			return RecordedFile{}, errors.Join(err, f.File.Close())
+		}
+		return f.withHead(head, replaces), nil
+	case format == FormatM4A:
+		remux := func(dst io.Writer, src *os.File) error {
 			tagged := podcast.NewMP4Tagger(dst, tags)
 			return errors.Join(mp4.Write(tagged, src), tagged.Close())
 		}
-	case FormatMP3:
-		encoder = mp3Encoder(ctx)
-		write = func(dst io.Writer, src *os.File) error {
-			if _, err := dst.Write(tags.ID3()); err != nil {
-				return err
-			}
-			// Keep encoding if the request is canceled, so that the store can cache the file for the next request.
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeTimeout)
-			defer cancel()
-			return encodeMP3(ctx, dst, src)
-		}
+		opened, err := b.derived(ctx, s.ID, language, derivation{fmt.Sprintf("%d m4a %q", exportVersion, tags), b.queueOf(language), remux})
+		return b.download(s.ID, opened, err)
+	case format == FormatMP3 && mp3Encoder(ctx) != "":
+		opened, err := b.derived(ctx, s.ID, language, l.mp3(ctx))
+		f, err := b.download(s.ID, opened, err)
+		return f.withHead(tags.ID3(), 0), err
 	}
-	if write == nil || format == FormatMP3 && encoder == "" {
-		return RecordedFile{}, errors.ErrUnsupported
-	}
-	f, err := l.store.Derived(ctx, s.ID, language, exportName(encoder, tags, format), write)
-	return l.store.builder.download(s.ID, f, err)
+	return RecordedFile{}, errors.ErrUnsupported
+}
+
+// mp3 describes a recording's MP3 frames.
+func (l library) mp3(ctx context.Context) derivation {
+	b := l.store.builder
+	return derivation{fmt.Sprintf("%d mp3 %q", exportVersion, mp3Encoder(ctx)), &b.encodings, func(dst io.Writer, src *os.File) error {
+		// Keep encoding if the request is canceled, so that the store can cache the file for the next request.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeTimeout)
+		defer cancel()
+		return encodeMP3(ctx, dst, src)
+	}}
 }
 
 // HasMP3 implements files.
 func (l library) HasMP3(ctx context.Context, s *room.State, language string) bool {
-	tags, err := l.tags(ctx, s, language)
-	return err == nil && l.store.builder.hasDerived(ctx, s.ID, language, exportName(mp3Encoder(ctx), tags, FormatMP3))
+	return l.store.builder.hasDerived(ctx, s.ID, language, l.mp3(ctx))
 }
 
-// exportName returns the name under which an exported file is cached.
-func exportName(encoder string, tags podcast.Tags, format AudioFormat) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%d %q %q", exportVersion, encoder, tags))
-	return fmt.Sprintf("%x%s", sum[:8], format)
+// prepareMP3 queues the encoding of a room's MP3 file, if this node can make one and has not cached it.
+func (l library) prepareMP3(ctx context.Context, id rotunda.RoomID) error {
+	if mp3Encoder(ctx) == "" {
+		return nil
+	}
+	f, _, err := l.store.builder.startDerived(ctx, id, "", l.mp3(ctx))
+	if f != nil {
+		return f.Close()
+	}
+	return err
+}
+
+// mp3Size returns the size of the frames that encodeMP3 writes for audio of the given length.
+func mp3Size(length time.Duration) int64 {
+	return int64((length+mp3FrameDuration-1)/mp3FrameDuration+1) * mp3FrameSize // the codec's delay adds a frame
 }
 
 // ffmpegProbe caches mp3Encoder's result for the process.

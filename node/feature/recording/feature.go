@@ -66,7 +66,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	h.Rooms.SetRecorder(liveRecorder{store, h.Mesh.Now})
 	files, copies := library{store: store}, copies{h, store}
 	a := &routes{
-		files: files, feeds: newFeeds(h, files), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
+		files: files, feeds: newFeeds(h, store), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
 		recorders: roomRecorders{store, h.Mesh.Now},
 		offer:     api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Retention()},
 		keeping:   keepConfig{h.Config.Recording.PublishedBytes(), store.size}, plays: newPlayCounter(h),

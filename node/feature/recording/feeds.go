@@ -11,11 +11,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+	"golang.org/x/sync/singleflight"
 
 	"rotunda"
+	"rotunda/control"
 	"rotunda/control/lobby"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -29,24 +32,25 @@ const (
 	// feedTTL is how long a feed is cached. feedsMax is the maximum number of cached feeds.
 	feedTTL  = time.Minute
 	feedsMax = 256
-	// feedTimeout is how long a request waits for files that are being built.
-	feedTimeout = 10 * time.Second
+	// feedTimeout is how long a feed waits for the log. feedReadsMax is how many of its episodes are read at a time.
+	feedTimeout, feedReadsMax = 10 * time.Second, 50
 
 	// incompleteNotice starts the description of an episode that has an unreachable holder, which may never return.
 	incompleteNotice = "Parts of this recording may be missing."
 )
 
-// feeds serves the podcast feeds of users' public recordings. A request builds any missing audio files, and an episode
-// is listed once its file exists.
+// feeds serves the podcast feeds of users' public recordings. It reads them from the log, and builds no audio file. A feed lists either
+// all of its episodes or none, because directories delete an episode that is missing.
 type feeds struct {
-	host  *feature.Host
-	files library
-	cache *lru.Cache[rotunda.UserID, feed]
+	host     *feature.Host
+	outlines outlines
+	cache    *lru.Cache[rotunda.UserID, feed]
+	loads    singleflight.Group // keyed by user
 }
 
-func newFeeds(h *feature.Host, files library) *feeds {
+func newFeeds(h *feature.Host, store *Store) *feeds {
 	cache, _ := lru.New[rotunda.UserID, feed](feedsMax) // fails only for a size below 1
-	return &feeds{host: h, files: files, cache: cache}
+	return &feeds{host: h, outlines: outlines{h, store}, cache: cache}
 }
 
 type feed struct {
@@ -56,8 +60,8 @@ type feed struct {
 	expires time.Time
 }
 
-// errFeedPending means that a feed has episodes, but none of them is available yet.
-var errFeedPending = errors.New("no episode is available yet")
+// errFeedPending means that some episodes of a feed cannot be read from the log.
+var errFeedPending = errors.New("some episodes are not available")
 
 func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name, ok := strings.CutSuffix(r.PathValue("file"), ".xml")
@@ -65,7 +69,12 @@ func (f *feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	body, err := f.get(r.Context(), rotunda.UserID(name))
+	loaded, err, _ := f.loads.Do(name, func() (any, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), feedTimeout)
+		defer cancel()
+		return f.get(ctx, rotunda.UserID(name))
+	})
+	body, _ := loaded.([]byte)
 	switch {
 	case errors.Is(err, errFeedPending):
 		w.Header().Set("Retry-After", "60")
@@ -96,11 +105,18 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	}
 	now := time.Now()
 	known, ok := f.cache.Get(user)
-	if ok && now.Before(known.expires) && known.profile == profile && slices.EqualFunc(known.rooms, rooms, sameVersion) {
+	current := ok && known.profile == profile && slices.EqualFunc(known.rooms, rooms, sameVersion)
+	if current && now.Before(known.expires) {
 		return known.body, nil
 	}
-	show, complete := f.buildShow(ctx, user, rooms)
-	if complete = complete && listed; len(show.Episodes) == 0 && !complete {
+	show, complete := podcast.Show{}, false
+	if listed {
+		show, complete = f.buildShow(ctx, user, rooms)
+	}
+	switch {
+	case !complete && current:
+		return known.body, nil
+	case !complete:
 		return nil, errFeedPending
 	}
 	show.Email = profile.PodcastEmail
@@ -111,9 +127,7 @@ func (f *feeds) get(ctx context.Context, user rotunda.UserID) ([]byte, error) {
 	if err := podcast.Write(&b, f.host.Config.HTTP.Public(), show); err != nil {
 		return nil, err
 	}
-	if complete {
-		f.cache.Add(user, feed{b.Bytes(), rooms, profile, now.Add(feedTTL)})
-	}
+	f.cache.Add(user, feed{b.Bytes(), rooms, profile, now.Add(feedTTL)})
 	return b.Bytes(), nil
 }
 
@@ -131,61 +145,82 @@ func (f *feeds) published(ctx context.Context, user rotunda.UserID) (rooms []*lo
 
 func sameVersion(a, b *lobby.Entry) bool { return a.ID == b.ID && a.Seq == b.Seq }
 
-// buildShow returns the podcast of a user's published recordings. complete is false if an episode was omitted because
-// it is temporarily unavailable.
+// buildShow returns the podcast of a user's published recordings. complete is false if an episode could not be read.
 func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lobby.Entry) (show podcast.Show, complete bool) {
-	ctx, cancel := context.WithTimeout(ctx, feedTimeout)
-	defer cancel()
-	show.Host, show.Service, complete = user, f.host.Config.Branding.Name, true
-	for _, e := range rooms {
-		if len(show.Episodes) == episodesMax {
-			break
+	show.Host, show.Service = user, f.host.Config.Branding.Name
+	for batch := range slices.Chunk(rooms, feedReadsMax) {
+		episodes, errs := make([]podcast.Episode, len(batch)), make([]error, len(batch))
+		var reads sync.WaitGroup
+		for i, e := range batch {
+			reads.Go(func() { episodes[i], errs[i] = f.episode(ctx, e.ID, user) })
 		}
-		episode, err := f.episode(ctx, e.ID, user)
-		if err != nil {
-			gone := errors.Is(err, ErrNone)
-			if !gone && ctx.Err() == nil {
-				f.host.Logger.Warn("episode omitted from a podcast feed", "room", e.ID, "error", err)
+		reads.Wait()
+		for i, err := range errs {
+			if errors.Is(err, ErrNone) || errors.Is(err, control.ErrUnknownRoom) {
+				continue
 			}
-			complete = complete && gone
-			continue
+			if err != nil {
+				f.host.Logger.Warn("cannot read an episode of a podcast feed", "room", batch[i].ID, "error", err)
+				return show, false
+			}
+			if len(show.Episodes) == 0 {
+				show.Name, show.Language = episodes[i].Author, batch[i].Language
+			}
+			if show.Episodes = append(show.Episodes, episodes[i]); len(show.Episodes) == episodesMax {
+				return show, true
+			}
 		}
-		if len(show.Episodes) == 0 {
-			show.Name, show.Language = episode.Author, e.Language
-		}
-		show.Episodes = append(show.Episodes, episode)
 	}
-	return show, complete
+	return show, true
 }
 
 // episode describes a recording that user has published. The error wraps ErrNone if there is no such recording.
-func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.UserID) (podcast.Episode, error) {
+func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.UserID) (e podcast.Episode, err error) {
 	s, err := f.host.Control.Get(ctx, id)
 	if err != nil {
-		return podcast.Episode{}, err
-	}
-	// Check the publisher in the room's state, because the room summaries that older versions wrote do not name one.
-	if s.Publisher() != user {
-		return podcast.Episode{}, ErrNone
-	}
-	e := podcast.Episode{Room: id, Description: s.ReplayDescription(), Extension: string(FormatOpus), Type: "audio/ogg"}
-	if mp3Encoder(ctx) != "" {
-		e.Extension, e.Type = string(FormatMP3), "audio/mpeg"
-	}
-	if e.Tags, err = f.files.tags(ctx, s, ""); err != nil {
 		return e, err
 	}
-	e.Transcripts = f.transcriptLanguages(ctx, s)
-	file, err := f.files.export(ctx, s, "", e.Tags, AudioFormat(e.Extension))
+	// Check the publisher in the room's state, because the room summaries that older versions wrote do not name one.
+	if s.Publisher() != user || s.Phase != room.Ended {
+		return e, ErrNone
+	}
+	r, err := f.outlines.store.builder.playable(ctx, id)
 	if err != nil {
 		return e, err
 	}
-	defer file.File.Close()
-	if !file.Complete {
-		e.Description = strings.TrimSpace(incompleteNotice + "\n\n" + e.Description)
+	o, known, err := f.outlines.get(ctx, id, r)
+	switch {
+	case err != nil:
+		return e, err
+	case known && o.Length == 0:
+		return e, ErrNone
+	case !known && !s.Recording.Ready && o.Length == 0 && time.Since(s.EndedAt) < readyWindow:
+		return e, ErrNone // it has never been listed, and may have no audio
 	}
-	e.Size, err = file.Size()
-	return e, err
+	if known {
+		e.Tags = tagsOf(s, o.index())
+	} else {
+		o, e.Tags = estimate(s, o), tagsOf(s, RecordedIndex{})
+	}
+	e.Room, e.Length, e.Description, e.Transcripts = id, o.Length, s.ReplayDescription(), f.transcriptLanguages(ctx, s)
+	// The name has the room's own title, which a rename of the replay does not change.
+	e.File = strings.TrimSuffix(podcast.Tags{Title: s.Details.Title, Date: e.Date}.URLName(id)+"-"+r.audioVersion(), "-")
+	if !o.Complete {
+		e.File, e.Description = e.File+"-partial", strings.TrimSpace(incompleteNotice+"\n\n"+e.Description)
+	}
+	if mp3Encoder(ctx) != "" {
+		e.File, e.Type, e.Size = e.File+string(FormatMP3), "audio/mpeg", int64(len(e.ID3()))+mp3Size(o.Length)
+	} else {
+		e.File, e.Type, e.Size = e.File+string(FormatOpus), "audio/ogg", int64(e.OggSize())+o.Bytes
+	}
+	return e, nil
+}
+
+// estimate returns an outline for audio that has none, because it was just edited or an older version measured it. earlier is the
+// outline of an earlier edit, or zero.
+func estimate(s *room.State, earlier outline) outline {
+	length := cmp.Or(time.Duration(s.Recording.Duration)*time.Second, earlier.Length, max(time.Second, s.EndedAt.Sub(s.StartedAt)))
+	return outline{Length: length, Bytes: minuteBytes[FormatOpus] * length.Milliseconds() / time.Minute.Milliseconds(), Complete: true}
 }
 
 // transcriptLanguages returns the languages of an episode's transcript. It returns none while the log is unavailable, so

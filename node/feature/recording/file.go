@@ -21,7 +21,6 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"rotunda"
-	"rotunda/node/audio/mp4"
 	"rotunda/node/feature/recording/segment"
 )
 
@@ -54,10 +53,13 @@ type builder struct {
 	surveyor *surveyor
 	comparer *comparer
 
-	builds      singleflight.Group // keyed by the file's path
-	buildSlot   chan struct{}      // semaphore: one file is built at a time, which leaves CPU time for live rooms
-	channelSlot chan struct{}      // like buildSlot, for channels and tracks: a channel without premixes takes minutes, and must not delay other replays
-	stopped     chan struct{}      // closed when Store.Run ends
+	// Each kind of file has its own queue, because a channel without premixes or an MP3 file takes minutes.
+	replays   buildQueue // the floor, as Ogg and MP4
+	channels  buildQueue // channels and tracks
+	encodings buildQueue // MP3
+
+	excerpts singleflight.Group
+	stopped  chan struct{} // closed when Store.Run ends
 
 	incomplete perRoom[map[string]incompleteFile] // by variant; the maps are never modified in place
 }
@@ -83,7 +85,7 @@ func (d *disk) fileStem(id rotunda.RoomID, room Room, variant string) string {
 	return d.cacheStem(id, room) + "-" + variant
 }
 
-// Describe returns the unquoted entity tag of a file from File, MP4 or Derived, and whether the file has the audio of
+// Describe returns the unquoted entity tag of a file from File or MP4, and whether the file has the audio of
 // all holders. The tag depends only on the content.
 func Describe(f *os.File) (etag string, complete bool) {
 	name := filepath.Base(f.Name())
@@ -118,12 +120,9 @@ func (b *builder) file(ctx context.Context, id rotunda.RoomID, language string) 
 // open opens the current file of a variant. If there is none, it calls build, which returns the file's path.
 func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, build func(context.Context, Room) (string, error)) (*os.File, error) {
 	for {
-		room, err := b.catalog.room(ctx, id)
+		room, err := b.playable(ctx, id)
 		if err != nil {
 			return nil, err
-		}
-		if len(room.Speakers) == 0 || room.Delete != "" {
-			return nil, ErrNone
 		}
 		stem := b.disk.fileStem(id, room, variant)
 		if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
@@ -135,7 +134,17 @@ func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, b
 			}
 			f.Close()
 		}
-		f, err := b.buildAndOpen(ctx, stem, variant, func() (string, error) { return build(context.WithoutCancel(ctx), room) })
+		j, _, err := b.queueOf(variant).submit(room.Owner, stem, func() (string, error) {
+			ctx := context.WithoutCancel(ctx)
+			if err := b.stillWanted(ctx, id, stem); err != nil {
+				return "", err
+			}
+			return build(ctx, room)
+		})
+		if err != nil {
+			return nil, err
+		}
+		f, err := j.open(ctx)
 		if err == nil || ctx.Err() != nil {
 			return f, err
 		}
@@ -144,6 +153,37 @@ func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, b
 			return nil, err
 		}
 	}
+}
+
+// playable returns the log's record of a room, or ErrNone if none of its audio may be played.
+func (b *builder) playable(ctx context.Context, id rotunda.RoomID) (Room, error) {
+	room, err := b.catalog.room(ctx, id)
+	if err == nil && (len(room.Speakers) == 0 || room.Delete != "") {
+		err = ErrNone
+	}
+	return room, err
+}
+
+// queueOf returns the queue that builds a variant.
+func (b *builder) queueOf(variant string) *buildQueue {
+	if variant == "" {
+		return &b.replays
+	}
+	return &b.channels
+}
+
+// stillWanted returns an error if the node has stopped or the recording has changed while the job for a path was queued.
+func (b *builder) stillWanted(ctx context.Context, id rotunda.RoomID, path string) error {
+	select {
+	case <-b.stopped:
+		return errStopped
+	default:
+	}
+	room, err := b.playable(ctx, id)
+	if err == nil && !strings.HasPrefix(path, b.disk.cacheStem(id, room)) {
+		return errChanged
+	}
+	return err
 }
 
 // incompleteFile says when an incomplete file should be rebuilt.
@@ -171,98 +211,6 @@ func (b *builder) improvable(ctx context.Context, id rotunda.RoomID, room Room, 
 	}
 	v, err := b.surveyor.survey(ctx, id, room, fastLimits)
 	return err == nil && slices.ContainsFunc(st.missing, func(n rotunda.NodeID) bool { return !slices.Contains(v.missing, n) })
-}
-
-// MP4 returns the floor as an MP4 file for players that do not support Ogg.
-func (s *Store) MP4(ctx context.Context, id rotunda.RoomID) (*os.File, error) {
-	return s.Derived(ctx, id, "", "m4a", func(dst io.Writer, src *os.File) error { return mp4.Write(dst, src) })
-}
-
-// Derived returns a file that the write function derives from the result of File. The file is cached under name, which
-// must identify all other inputs of write. It is evicted like the recording's file and deleted with it. If write fails,
-// nothing is cached. write may outlive ctx, and must not call the Store.
-func (s *Store) Derived(ctx context.Context, id rotunda.RoomID, language, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
-	return s.builder.derived(ctx, id, language, name, write)
-}
-
-// derived implements Store.Derived.
-func (b *builder) derived(ctx context.Context, id rotunda.RoomID, language, name string, write func(dst io.Writer, src *os.File) error) (*os.File, error) {
-	base, err := b.file(ctx, id, language)
-	if err != nil {
-		return nil, err
-	}
-	defer base.Close()
-	stem := derivedStem(base, name)
-	if f, err := openCached(stem); !errors.Is(err, fs.ErrNotExist) {
-		return f, err
-	}
-	src, err := os.Open(base.Name()) // open it now, because it may be evicted before the build starts
-	if err != nil {
-		return nil, err
-	}
-	built := b.start(stem, language, func() (string, error) {
-		return b.cache(id, func(w io.Writer) error { return write(w, src) }, func(hash string) (string, error) { return stem + "=" + hash, nil })
-	}, func() { src.Close() })
-	return await(ctx, built)
-}
-
-// hasDerived reports whether the cache has a derived file.
-func (b *builder) hasDerived(ctx context.Context, id rotunda.RoomID, language, name string) bool {
-	base, err := b.file(ctx, id, language)
-	if err != nil {
-		return false
-	}
-	defer base.Close()
-	f, err := openCached(derivedStem(base, name))
-	return err == nil && f.Close() == nil
-}
-
-func derivedStem(base *os.File, name string) string { return base.Name() + "+" + digest(name) }
-
-// built is the outcome of building a cached file.
-type built struct {
-	path string
-	err  error
-}
-
-// start builds a file, or joins the build in progress for the same stem. The build continues if the caller stops
-// waiting. done is called when the build has ended.
-func (b *builder) start(stem, variant string, build func() (path string, err error), done func()) <-chan built {
-	result, slot := make(chan built, 1), b.buildSlot
-	if variant != "" {
-		slot = b.channelSlot
-	}
-	go func() {
-		defer done()
-		path, err, _ := b.builds.Do(stem, func() (any, error) {
-			select {
-			case slot <- struct{}{}:
-			case <-b.stopped:
-				return "", errStopped
-			}
-			defer func() { <-slot }()
-			return build()
-		})
-		result <- built{path.(string), err}
-	}()
-	return result
-}
-
-func await(ctx context.Context, result <-chan built) (*os.File, error) {
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case r := <-result:
-		if r.err != nil {
-			return nil, r.err
-		}
-		return os.Open(r.path)
-	}
-}
-
-// buildAndOpen builds a file and opens it.
-func (b *builder) buildAndOpen(ctx context.Context, stem, variant string, build func() (path string, err error)) (*os.File, error) {
-	return await(ctx, b.start(stem, variant, build, func() {}))
 }
 
 // openCached opens the file whose path is stem followed by a hash, and marks it as recently used.

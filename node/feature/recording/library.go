@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"rotunda"
@@ -51,15 +53,58 @@ type RecordedFile struct {
 	ETag string
 	// Complete is false if segments may be missing because a node or the object store was unreachable.
 	Complete bool
+
+	head     []byte // the tags, which are sent instead of the first bytes of File
+	replaces int64  // the number of those bytes
 }
 
-// Size returns the file's length in bytes.
-func (f RecordedFile) Size() (int64, error) {
+// withHead returns the file with head in place of its first bytes.
+func (f RecordedFile) withHead(head []byte, replaces int64) RecordedFile {
+	f.head, f.replaces, f.ETag = head, replaces, digest(f.ETag)+digest(f.ETag, string(head))
+	return f
+}
+
+// content returns the bytes that a client receives.
+func (f RecordedFile) content() (*io.SectionReader, error) {
 	info, err := f.File.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return prefixed(f.head, io.NewSectionReader(f.File, f.replaces, info.Size()-f.replaces)), nil
+}
+
+// Size returns the length of the content in bytes.
+func (f RecordedFile) Size() (int64, error) {
+	content, err := f.content()
 	if err != nil {
 		return 0, err
 	}
-	return info.Size(), nil
+	return content.Size(), nil
+}
+
+// quoteLead is how long a host may take to start talking about a question or a link after showing it.
+const quoteLead = 5 * time.Second
+
+// publicChapters returns a room's chapters, except those that quote a question or a pinned link whose start was cut or trimmed.
+func publicChapters(s *room.State) []room.Chapter {
+	quotes := map[int64]bool{} // by time, because an owner who edits the chapters keeps their times
+	for _, q := range s.Questions.Answered {
+		quotes[q.At.UnixMilli()] = true
+	}
+	pins, _ := s.Pins()
+	for _, p := range pins {
+		quotes[p.At.UnixMilli()] = true
+	}
+	edit, all := s.Recording.Edit, slices.Clone(s.Chapters())
+	first := 0
+	if edit.Chapters == nil {
+		first = min(1, len(all)) // the room's title
+	}
+	rest := slices.DeleteFunc(all[first:], func(c room.Chapter) bool {
+		cut := edit.Cuts.Cover(c.At, c.At.Add(time.Millisecond)) || edit.Cuts.Cover(c.At.Add(quoteLead), c.At.Add(2*quoteLead))
+		return quotes[c.At.UnixMilli()] && (cut || c.At.Add(quoteLead).Before(edit.Begins))
+	})
+	return all[:first+len(rest)]
 }
 
 // RecordedChapter is a chapter and its position in the file.

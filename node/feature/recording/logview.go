@@ -78,6 +78,7 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r Room, err error
 			l.submitWithdrawal(id, room.WithdrawConsent{User: u})
 		}
 	}
+	r.Owner, _ = s.RecordingOwner()
 	r.Recoveries, r.Dropped = s.Recording.Recoveries, s.Recording.Edit.Dropped
 	r.TrimStart, r.TrimEnd, r.Cuts = s.Recording.Edit.Begins, s.Recording.Edit.Ends, s.Recording.Edit.Cuts
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended

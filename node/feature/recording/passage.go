@@ -32,13 +32,13 @@ func (a *routes) sendPassage(w http.ResponseWriter, r *http.Request, s *room.Sta
 	if err != nil {
 		return a.recordingError(s, err)
 	}
-	size, err := f.Size()
+	frames, err := f.File.Stat()
 	if err != nil {
 		return fmt.Errorf("recording: %w", err)
 	}
 	from, tags := index.Position(p.Start), podcast.Tags{Title: s.ReplayTitle(), Date: s.EndedAt.UTC(), Length: passageLength(index.Index, p)}
 	_, tags.Author = s.RecordingOwner()
-	content, err := mp3Passage(f.File, size, from, tags)
+	content, err := mp3Passage(f.File, frames.Size(), from, tags)
 	if err != nil {
 		return err
 	}
@@ -48,19 +48,14 @@ func (a *routes) sendPassage(w http.ResponseWriter, r *http.Request, s *room.Sta
 	return nil
 }
 
-// mp3Passage returns an MP3 file with the given tags, and with tags.Length of an exported file from the position from.
+// mp3Passage returns an MP3 file with the given tags, and with tags.Length of the frames in file from the position from.
 func mp3Passage(file io.ReaderAt, size int64, from time.Duration, tags podcast.Tags) (io.ReadSeeker, error) {
-	var id3 [10]byte
-	if _, err := file.ReadAt(id3[:], 0); err != nil {
-		return nil, fmt.Errorf("recording: %w", err)
-	}
-	start := int64(len(id3)) + int64(id3[6])<<21 + int64(id3[7])<<14 + int64(id3[8])<<7 + int64(id3[9])
 	// The end is rounded up, and the codec's delay adds a frame.
-	first, end := int64(from/mp3FrameDuration), min(int64((from+tags.Length)/mp3FrameDuration)+2, (size-start)/mp3FrameSize)
+	first, end := int64(from/mp3FrameDuration), min(int64((from+tags.Length)/mp3FrameDuration)+2, size/mp3FrameSize)
 	if tags.Length <= 0 || first >= end {
 		return nil, errNoPassage
 	}
-	start += first * mp3FrameSize
+	start := first * mp3FrameSize
 	reservoir := make([]byte, min(first, mp3ReservoirFrames)*mp3FrameSize)
 	if _, err := file.ReadAt(reservoir, start-int64(len(reservoir))); err != nil {
 		return nil, fmt.Errorf("recording: %w", err)
@@ -72,8 +67,12 @@ func mp3Passage(file io.ReaderAt, size int64, from time.Duration, tags podcast.T
 		binary.BigEndian.PutUint16(frame[mp3HeaderSize:], kept<<7)
 		kept += mp3FrameSize - mp3HeaderSize - mp3SideInfoSize
 	}
-	head, body := append(tags.ID3(), reservoir...), io.NewSectionReader(file, start, (end-first)*mp3FrameSize)
-	return io.NewSectionReader(prefixedReader{head, body}, 0, int64(len(head))+body.Size()), nil
+	return prefixed(append(tags.ID3(), reservoir...), io.NewSectionReader(file, start, (end-first)*mp3FrameSize)), nil
+}
+
+// prefixed returns a reader of head followed by body.
+func prefixed(head []byte, body *io.SectionReader) *io.SectionReader {
+	return io.NewSectionReader(prefixedReader{head, body}, 0, int64(len(head))+body.Size())
 }
 
 // prefixedReader reads head followed by body.
@@ -85,6 +84,9 @@ type prefixedReader struct {
 func (p prefixedReader) ReadAt(b []byte, offset int64) (int, error) {
 	inHead := min(offset, int64(len(p.head)))
 	n := copy(b, p.head[inHead:])
+	if n == len(b) {
+		return n, nil
+	}
 	m, err := p.body.ReadAt(b[n:], offset-inHead)
 	return n + m, err
 }

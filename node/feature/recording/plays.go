@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"hash/maphash"
+	"io"
 	"maps"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -22,8 +24,10 @@ import (
 )
 
 const (
+	// rowPrefix starts the keys of the feature's rows in a room's table.
+	rowPrefix = "recording/"
 	// playsKey is the row of a room's table that holds its number of plays.
-	playsKey = "recording/plays"
+	playsKey = rowPrefix + "plays"
 	// playsFlushEvery is how often a node adds its plays to the log. playsStopTimeout limits the last attempt when it stops.
 	playsFlushEvery, playsStopTimeout = 30 * time.Second, time.Second
 	// playWindow is the period in which a listener counts once for each replay. A node remembers up to playersMax listeners.
@@ -36,33 +40,47 @@ type playCounter struct {
 	seed maphash.Seed
 
 	mu      sync.Mutex // guards the rest
-	counted *simplelru.LRU[uint64, time.Time]
+	counted *simplelru.LRU[uint64, progress]
 	pending map[rotunda.RoomID]int64 // not yet in the log
 }
 
 func newPlayCounter(h *feature.Host) *playCounter {
-	counted, _ := simplelru.NewLRU[uint64, time.Time](playersMax, nil) // fails only for a size below 1
+	counted, _ := simplelru.NewLRU[uint64, progress](playersMax, nil) // fails only for a size below 1
 	return &playCounter{host: h, seed: maphash.MakeSeed(), counted: counted, pending: map[rotunda.RoomID]int64{}}
 }
 
-// add counts a play by the caller in ctx, unless the caller owns the recording.
-func (p *playCounter) add(ctx context.Context, s *room.State) {
+// progress is how much of a replay a listener has received since a time. It stops growing when their play is counted.
+type progress struct {
+	since   time.Time
+	bytes   int64
+	counted bool
+}
+
+// add notes that the caller in ctx has received bytes with an app, and counts a play once they add up to needed. The recording's
+// owner does not count.
+func (p *playCounter) add(ctx context.Context, s *room.State, app string, bytes, needed int64) {
 	if mayEdit(ctx, s) {
 		return
 	}
 	who, _ := api.OptionalClaims(ctx)
-	key, now := maphash.String(p.seed, string(s.ID)+" "+cmp.Or(string(who.User), api.AddressOf(ctx))), time.Now()
+	key, now := maphash.String(p.seed, string(s.ID)+" "+cmp.Or(string(who.User), api.AddressOf(ctx)+" "+app)), time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if last, ok := p.counted.Get(key); !ok || now.Sub(last) >= playWindow {
-		p.counted.Add(key, now)
+	st, ok := p.counted.Get(key)
+	if !ok || now.Sub(st.since) >= playWindow {
+		st = progress{since: now}
+	}
+	if st.counted {
+		return
+	}
+	if st.bytes += bytes; st.bytes >= needed {
+		st.counted = true
 		p.pending[s.ID]++
 	}
+	p.counted.Add(key, st)
 }
 
-func (p *playCounter) table(id rotunda.RoomID) roomtable.Table {
-	return roomtable.Table{Room: id, Rooms: p.host.Control, Rows: p.host.Log.Table(id)}
-}
+func (p *playCounter) table(id rotunda.RoomID) roomtable.Table { return roomTable(p.host, id) }
 
 func (p *playCounter) stored(ctx context.Context, id rotunda.RoomID) (row eventlog.Row, plays int64, err error) {
 	t := p.table(id)
@@ -136,12 +154,12 @@ func (p *playCounter) obsolete(s *room.State) bool {
 	return !s.Erased.At.IsZero() || !r.DeletedAt.IsZero() || !r.Since.IsZero() && s.RecordingExpired(p.host.Mesh.Now(), p.host.Retention())
 }
 
-// prune deletes the count of a recording that no longer exists.
+// prune deletes the count and the outline of a recording that no longer exists.
 func (p *playCounter) prune(ctx context.Context, s *room.State) error {
 	if !p.obsolete(s) {
 		return nil
 	}
-	return p.table(s.ID).DeleteAll(ctx, playsKey)
+	return p.table(s.ID).DeleteAll(ctx, rowPrefix)
 }
 
 type playsBody struct {
@@ -159,7 +177,7 @@ func (a *routes) registerPlays() {
 	}, func(ctx context.Context, in *api.RoomCall) (*struct{}, error) {
 		s, err := a.current(ctx, rotunda.RoomID(in.Room))
 		if err == nil {
-			a.plays.add(ctx, s)
+			a.plays.add(ctx, s, "", 0, 0)
 		}
 		return nil, err
 	})
@@ -178,11 +196,41 @@ func (a *routes) registerPlays() {
 	})
 }
 
-// countEpisode counts a request for the file that a podcast feed links to. It ignores probes, and our players, which report their plays.
-func (a *routes) countEpisode(r *http.Request, s *room.State) {
+// minuteBytes is the usual size of a minute of audio.
+var minuteBytes = map[AudioFormat]int64{FormatMP3: 720_000, FormatOpus: 240_000, FormatM4A: 240_000}
+
+// notListener matches the user agents of crawlers, of podcast directories, and of watches that copy a phone's downloads.
+var notListener = regexp.MustCompile(`(?i)bot([/;)-]|$)|crawler|spider|facebookexternalhit|feedfetcher|^itms|^atc/|watchos`)
+
+// playMeter receives the number of bytes that a download has just read from a file of the given size.
+type playMeter func(n, size int64)
+
+// episodeMeter returns the meter of a request for the file that a podcast feed links to. As at podcast hosts, a play is a minute of
+// audio for one address and user agent. Half of a shorter file is enough. It returns nil for crawlers, and for our players, which
+// report their plays.
+func (a *routes) episodeMeter(r *http.Request, s *room.State, format AudioFormat) playMeter {
 	episode := s.Publisher() != "" && strings.Contains(r.PathValue("name"), string(s.ID))
-	probe := r.Method == http.MethodHead || r.Header.Get("Range") == "bytes=0-0" || r.Header.Get("Range") == "bytes=0-1"
-	if episode && !probe && r.Header.Get("Sec-Fetch-Site") != "same-origin" {
-		a.plays.add(r.Context(), s)
+	if !episode || r.Header.Get("Sec-Fetch-Site") == "same-origin" || notListener.MatchString(r.UserAgent()) {
+		return nil
 	}
+	return func(n, size int64) { a.plays.add(r.Context(), s, r.UserAgent(), n, min(minuteBytes[format], size/2)) }
+}
+
+// watch returns a reader of content that reports to the meter, which may be nil.
+func (m playMeter) watch(content *io.SectionReader) io.ReadSeeker {
+	if m == nil {
+		return content
+	}
+	return meteredReader{content, m}
+}
+
+type meteredReader struct {
+	*io.SectionReader
+	meter playMeter
+}
+
+func (r meteredReader) Read(b []byte) (int, error) {
+	n, err := r.SectionReader.Read(b)
+	r.meter(int64(n), r.Size())
+	return n, err
 }

@@ -1,14 +1,15 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"rotunda"
-	"rotunda/control"
 	"rotunda/control/room"
 	"rotunda/node/feature"
 )
@@ -25,6 +26,10 @@ const (
 	readyStagger  = time.Minute
 	// readyIncompleteAfter is how long after the end of a room an unreachable holder delays the event.
 	readyIncompleteAfter = 30 * time.Second
+	// readyHostsMax is how many hosts' recordings a node prepares at a time. Each host has one in progress.
+	readyHostsMax = 64
+	// Replays that the directory lists within readyStartup of a start count as unchanged, so that a restart encodes nothing.
+	readyStartup = 10 * time.Second
 )
 
 // readyAttempt is the outcome of this node's latest attempt to build a room's recording.
@@ -35,63 +40,103 @@ type readyAttempt struct {
 }
 
 // announcer appends the event recording_ready to the logs of recorded rooms. It also measures a recording again
-// after a trim or a withdrawal.
+// after a trim or a withdrawal, and has the MP3 file of a published replay encoded before podcast apps request it.
 type announcer struct {
 	host  *feature.Host
 	store *Store
 }
 
+// readyWork is the announcer's progress. Only the goroutine of run uses it.
+type readyWork struct {
+	started  time.Time
+	attempts map[rotunda.RoomID]readyAttempt
+	busy     map[rotunda.UserID]bool   // the hosts that have an attempt in progress
+	prepared map[rotunda.RoomID]uint64 // for each published replay, the sequence number at which it last needed no work
+}
+
+// readyResult is a finished attempt.
+type readyResult struct {
+	room room.Summary
+	err  error
+}
+
 // run builds the recordings of ended rooms and appends their recording_ready events, until ctx ends. The
 // work is derived from the room directory, so another node continues it if this one dies.
 func (a announcer) run(ctx context.Context) error {
-	attempts := map[rotunda.RoomID]readyAttempt{}
+	w := readyWork{time.Now(), map[rotunda.RoomID]readyAttempt{}, map[rotunda.UserID]bool{}, map[rotunda.RoomID]uint64{}}
+	results := make(chan readyResult, readyHostsMax)
+	var running sync.WaitGroup
+	defer running.Wait()
 	tick := time.NewTicker(readyScanEvery)
 	defer tick.Stop()
-	for ctx.Err() == nil {
-		s, ok := a.next(attempts)
-		if !ok {
-			select {
-			case <-ctx.Done():
-			case <-tick.C:
+	for {
+		for _, s := range a.due(w) {
+			if host := cmp.Or(s.Publisher, s.Host); !w.busy[host] && len(w.busy) < readyHostsMax {
+				w.busy[host] = true
+				running.Go(func() { results <- readyResult{s, a.prepare(ctx, s)} })
 			}
-			continue
 		}
-		age := a.host.Mesh.Now().Sub(*s.EndedAt)
-		err := announceRecording(ctx, a.host.Control, a.store, s.ID, age >= readyIncompleteAfter && !s.RecordingReady)
-		attempt := readyAttempt{retry: a.host.Mesh.Now().Add(max(readyScanEvery, age/4)), seq: s.Seq}
-		switch {
-		case errors.Is(err, ErrNone):
-			attempt.emptyAt = s.Seq
-		case err != nil && ctx.Err() == nil:
-			a.host.Logger.Info("a recording is not ready; will retry", "room", s.ID, "error", err)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		case r := <-results:
+			if ctx.Err() != nil {
+				return nil
+			}
+			a.finish(w, r.room, r.err)
 		}
-		attempts[s.ID] = attempt
 	}
-	return nil
 }
 
-// next returns the most recently ended room whose recording this node should build now. It removes the
+// finish records the outcome of an attempt.
+func (a announcer) finish(w readyWork, s room.Summary, err error) {
+	now := a.host.Mesh.Now()
+	attempt := readyAttempt{retry: now.Add(max(readyScanEvery, now.Sub(*s.EndedAt)/4)), seq: s.Seq}
+	switch {
+	case errors.Is(err, ErrNone):
+		attempt.emptyAt = s.Seq
+	case err != nil:
+		a.host.Logger.Info("a recording is not ready; will retry", "room", s.ID, "error", err)
+	}
+	// A failure is not repeated for the MP3 file alone, because its first download also encodes it.
+	w.attempts[s.ID], w.prepared[s.ID] = attempt, s.Seq
+	delete(w.busy, cmp.Or(s.Publisher, s.Host))
+}
+
+// due returns the rooms whose recordings this node should build now, the most recently ended first. It removes the
 // attempts of rooms that need no further one.
-func (a announcer) next(attempts map[rotunda.RoomID]readyAttempt) (next room.Summary, ok bool) {
-	now, ended, pending := a.host.Mesh.Now(), a.host.Control.List(room.Ended), map[rotunda.RoomID]bool{}
+func (a announcer) due(w readyWork) (due []room.Summary) {
+	now, ended := a.host.Mesh.Now(), a.host.Control.List(room.Ended)
+	pending, listed := map[rotunda.RoomID]bool{}, map[rotunda.RoomID]bool{}
 	for _, e := range ended.Entries() {
-		if !e.Recorded || e.EndedAt == nil || e.RecordingReady && !e.DurationPending || !e.RecordingReady && now.Sub(*e.EndedAt) > readyWindow {
+		if !e.Recorded || e.EndedAt == nil {
+			continue
+		}
+		listed[e.ID] = true
+		if _, seen := w.prepared[e.ID]; !seen && time.Since(w.started) < readyStartup {
+			w.prepared[e.ID] = e.Seq
+		}
+		edited := e.Replay && w.prepared[e.ID] < e.Seq
+		if e.RecordingReady && !e.DurationPending && !edited || !e.RecordingReady && now.Sub(*e.EndedAt) > readyWindow {
 			continue
 		}
 		pending[e.ID] = true
-		if e.RecordingReady && attempts[e.ID].seq < e.Seq {
-			delete(attempts, e.ID) // it may have changed again
+		if e.RecordingReady && w.attempts[e.ID].seq < e.Seq {
+			delete(w.attempts, e.ID) // it may have changed again
 		}
-		if last := attempts[e.ID]; now.Before(last.retry) || last.emptyAt == e.Seq || ok && e.EndedAt.Before(*next.EndedAt) {
+		if last := w.attempts[e.ID]; now.Before(last.retry) || last.emptyAt == e.Seq || w.busy[cmp.Or(e.Publisher, e.Host)] {
 			continue
 		}
 		residency, known := a.host.Control.Fence(e.ID)
 		if known && shouldAnnounce(a.host.Config.ID, e.Summary, a.builders(residency), now) {
-			next, ok = e.Summary, true
+			due = append(due, e.Summary)
 		}
 	}
-	maps.DeleteFunc(attempts, func(id rotunda.RoomID, _ readyAttempt) bool { return !pending[id] })
-	return next, ok
+	maps.DeleteFunc(w.attempts, func(id rotunda.RoomID, _ readyAttempt) bool { return !pending[id] })
+	maps.DeleteFunc(w.prepared, func(id rotunda.RoomID, _ uint64) bool { return !listed[id] })
+	slices.SortFunc(due, func(a, b room.Summary) int { return b.EndedAt.Compare(*a.EndedAt) })
+	return due
 }
 
 // builders returns the nodes that may build a recording. It omits those that have no space, unless that applies to all.
@@ -120,19 +165,34 @@ func shouldAnnounce(self rotunda.NodeID, s room.Summary, members []rotunda.Membe
 	return rank >= 0 && now.Sub(*s.EndedAt) >= time.Duration(rank)*readyStagger
 }
 
-// announceRecording builds a room's recording and appends the event. It fails if the file is incomplete, unless
-// allowIncomplete is set.
-func announceRecording(ctx context.Context, log *control.Control, store *Store, id rotunda.RoomID, allowIncomplete bool) error {
-	state, err := log.Sync(ctx, id) // the directory can be ahead of the state that the store reads
+// prepare builds a room's recording, stores its outline and appends the event. Soon after the end of the room, it fails if the
+// file is incomplete.
+func (a announcer) prepare(ctx context.Context, s room.Summary) error {
+	allowIncomplete := a.host.Mesh.Now().Sub(*s.EndedAt) >= readyIncompleteAfter && !s.RecordingReady
+	state, err := a.host.Control.Sync(ctx, s.ID) // the directory can be ahead of the state that the store reads
 	if err != nil {
 		return err
 	}
-	f, err := store.File(ctx, id, "")
+	r, err := a.store.builder.playable(ctx, s.ID)
+	if err != nil {
+		return err
+	}
+	outlines := outlines{a.host, a.store}
+	f, err := a.store.File(ctx, s.ID, "")
+	if errors.Is(err, ErrNone) && a.store.builder.stillWanted(ctx, s.ID, a.store.disk.cacheStem(s.ID, r)) == nil {
+		return cmp.Or(outlines.put(ctx, s.ID, outline{Audio: r.audioVersion()}), err)
+	}
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 	_, complete := Describe(f)
+	// The outline is stored before the event, which makes nodes write the feed again.
+	if complete || allowIncomplete || s.RecordingReady {
+		if _, _, err := outlines.get(ctx, s.ID, r); err != nil {
+			return err
+		}
+	}
 	if !complete && !allowIncomplete {
 		return errors.New("a node that stores part of it is unreachable or still recording")
 	}
@@ -141,6 +201,9 @@ func announceRecording(ctx context.Context, log *control.Control, store *Store, 
 		return err
 	}
 	duration := room.Seconds(max(1, index.Length.Round(time.Second)/time.Second))
-	_, err = log.Do(ctx, id, room.Actor{System: true}, room.MarkRecordingReady{Incomplete: !complete || len(index.Gaps) > 0, Duration: duration, Seq: state.Seq})
-	return err
+	ready := room.MarkRecordingReady{Incomplete: !complete || len(index.Gaps) > 0, Duration: duration, Seq: state.Seq}
+	if _, err := a.host.Control.Do(ctx, s.ID, room.Actor{System: true}, ready); err != nil || !s.Replay {
+		return err
+	}
+	return library{a.store}.prepareMP3(ctx, s.ID)
 }

@@ -319,7 +319,7 @@ func (a *routes) indexOf(ctx context.Context, in *recordingCall) (*recordingBody
 	for _, skip := range index.Skips {
 		skips = append(skips, recordingSkip{skip.At.Seconds(), skip.Length.Seconds()})
 	}
-	for _, c := range index.Chapters(s.Chapters()) {
+	for _, c := range index.Chapters(publicChapters(s)) {
 		chapters = append(chapters, recordingChapter{c.From.Seconds(), c.At, c.Title})
 	}
 	for _, p := range index.Pauses {

@@ -145,15 +145,18 @@ func (a *routes) serveFile(w http.ResponseWriter, r *http.Request, s *room.State
 		defer f.File.Close()
 		return a.sendPassage(w, r, s, channel, f, name, passage)
 	}
-	a.countEpisode(r, s)
-	a.sendFile(w, r, f, format, "inline", name)
-	return nil
+	return a.sendFile(w, r, f, format, "inline", name, a.episodeMeter(r, s, format))
 }
 
-// sendFile responds with a file or a range of it, and closes the file.
-func (a *routes) sendFile(w http.ResponseWriter, r *http.Request, f RecordedFile, format AudioFormat, disposition, name string) {
+// sendFile responds with a file or a range of it, and closes the file. meter may be nil.
+func (a *routes) sendFile(w http.ResponseWriter, r *http.Request, f RecordedFile, format AudioFormat, disposition, name string, meter playMeter) error {
 	defer f.File.Close()
-	a.sendContent(w, r, f, f.File, format, disposition, name)
+	content, err := f.content()
+	if err != nil {
+		return fmt.Errorf("recording: %w", err)
+	}
+	a.sendContent(w, r, f, meter.watch(content), format, disposition, name)
+	return nil
 }
 
 // sendContent responds with content from the file f, or with a range of it.

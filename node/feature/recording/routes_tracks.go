@@ -109,7 +109,6 @@ func (a *routes) downloadTrack(ctx context.Context, in *speakerTrackCall) (api.S
 		if err != nil {
 			return a.recordingError(s, err)
 		}
-		a.sendFile(w, r, f, FormatOpus, "attachment", name)
-		return nil
+		return a.sendFile(w, r, f, FormatOpus, "attachment", name, nil)
 	}), nil
 }

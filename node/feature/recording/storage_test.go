@@ -80,11 +80,11 @@ func TestFailedDerivedFileIsNotCached(t *testing.T) {
 	c.log.ended = true
 	broken, writes := errors.New("write failed"), 0
 	for _, want := range []error{broken, nil, nil} {
-		f, err := c.stores["a"].Derived(t.Context(), testRoom, "", "x", func(dst io.Writer, _ *os.File) error {
+		f, err := c.stores["a"].builder.derived(t.Context(), testRoom, "", derivation{"x", new(buildQueue), func(dst io.Writer, _ *os.File) error {
 			writes++
 			_, err := dst.Write(make([]byte, 100_000*writes))
 			return errors.Join(err, want)
-		})
+		}})
 		if !errors.Is(err, want) {
 			t.Fatalf("Derived: %v, want %v", err, want)
 		}

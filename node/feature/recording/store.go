@@ -107,6 +107,8 @@ type Room struct {
 	Residency rotunda.Fence // the regions in which the recording may be stored
 	Premix    bool          // the room is live and this node, its home, premixes it
 
+	Owner rotunda.UserID // the host whose share of the build queues the room uses
+
 	Recoveries []room.Recovery // where audio may be missing
 
 	TrimStart, TrimEnd time.Time     // the trim points; zero: not trimmed
@@ -162,7 +164,7 @@ func New(config Config) (*Store, error) {
 	s.premixer = &premixer{cfg: cfg, disk: d, catalog: s.catalog, recorders: s.recorders, eraser: s.eraser, surveyor: s.surveyor}
 	s.builder = &builder{
 		cfg: cfg, disk: d, catalog: s.catalog, surveyor: s.surveyor, comparer: s.comparer,
-		buildSlot: make(chan struct{}, 1), channelSlot: make(chan struct{}, 1), stopped: make(chan struct{}),
+		stopped: make(chan struct{}),
 	}
 	return s, nil
 }

@@ -89,12 +89,9 @@ func (t timeline) writeTrack(out io.Writer, sources []segment.Source, cuts room.
 // Speakers returns the consenting speakers who have recorded audio. Each maps to the language that they interpreted last, or
 // to "". Like Index.Languages, it ignores segments that must lie outside the trim points. Its errors are those of File.
 func (s *Store) Speakers(ctx context.Context, id rotunda.RoomID) (map[rotunda.SSRC]string, error) {
-	room, err := s.builder.catalog.room(ctx, id)
+	room, err := s.builder.playable(ctx, id)
 	if err != nil {
 		return nil, err
-	}
-	if len(room.Speakers) == 0 || room.Delete != "" {
-		return nil, ErrNone
 	}
 	v, err := s.builder.settledView(ctx, id, room)
 	if err != nil {

@@ -148,6 +148,11 @@ func wantShowFeed(t *testing.T, host *meshtest.User, episode rotunda.RoomID) {
 	if cover == "" || strings.Count(feed, "<item>") != 1 {
 		t.Fatalf("want the host's cover and one episode: %s", feed)
 	}
+	for _, path := range []string{cover, "/cover.png"} {
+		if host.Request("HEAD", path, "").Header.Get("Last-Modified") == "" {
+			t.Errorf("%s has no Last-Modified", path)
+		}
+	}
 	if c, err := jpeg.DecodeConfig(strings.NewReader(host.Expect(http.StatusOK, "GET", cover, ""))); err != nil || c.Width != 1400 || c.Height != 1400 {
 		t.Errorf("the cover is %+v (%v), want a JPEG of 1400 × 1400 pixels", c, err)
 	}

@@ -61,6 +61,7 @@ type picture struct {
 	of   Preview
 	file []byte // PNG, or JPEG for a host's cover
 	etag string
+	made time.Time // sent as Last-Modified, which Apple Podcasts requires of a cover
 }
 
 // New makes a Server. It draws nothing yet, so that a node starts quickly.
@@ -86,7 +87,7 @@ func (s *Server) once(draw func(*painter) ([]byte, error)) func() picture {
 }
 
 func newPicture(of Preview, b []byte) picture {
-	return picture{of: of, file: b, etag: `"` + digest(b) + `"`}
+	return picture{of: of, file: b, etag: `"` + digest(b) + `"`, made: time.Now()}
 }
 
 func digest(b []byte) string {
@@ -173,7 +174,7 @@ func serve(w http.ResponseWriter, r *http.Request, p picture, fresh time.Duratio
 	h.Set("Content-Type", http.DetectContentType(p.file))
 	h.Set("ETag", p.etag)
 	h.Set("Cache-Control", "public, max-age="+strconv.Itoa(int(fresh/time.Second)))
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(p.file))
+	http.ServeContent(w, r, "", p.made, bytes.NewReader(p.file))
 }
 
 // cacheKey returns the key of the preview's image. A room has one image for its own link, and one for all its passages.

@@ -32,7 +32,7 @@ type Episode struct {
 	Tags
 	Room        rotunda.RoomID
 	Description string   // plain text; empty: the title is used
-	Extension   string   // file name extension, including the dot
+	File        string   // the last element of the audio's URL
 	Type        string   // the file's media type
 	Size        int64    // bytes
 	Transcripts []string // the languages of the transcript, as BCP 47 tags
@@ -75,7 +75,7 @@ func Write(w io.Writer, base string, s Show) error {
 		i := item{
 			Title: e.Title, Link: link, GUID: guid{"false", string(e.Room)}, Date: e.Date.UTC().Format(time.RFC1123Z), Duration: int(e.Length.Seconds()),
 			Description: asHTML(cmp.Or(e.Description, e.Title)),
-			Sound:       enclosure{base + "/v1/rooms/" + string(e.Room) + "/recording/files/" + e.URLName(e.Room) + e.Extension, e.Size, e.Type},
+			Sound:       enclosure{base + "/v1/rooms/" + string(e.Room) + "/recording/files/" + e.File, e.Size, e.Type},
 		}
 		if len(e.Chapters) > 0 {
 			i.Chapters = &chapters{Version: "1.2"}

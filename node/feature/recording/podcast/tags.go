@@ -77,21 +77,37 @@ func slug(text string, limit int, keep func(rune) bool) string {
 
 var errNotOpus = errors.New("not an Ogg Opus file with a one-page comment header")
 
-// WriteOgg copies an Ogg Opus file and replaces its comment header (RFC 7845 §5.2). Chapters follow the Vorbis comment
-// chapter extension.
+// WriteOgg copies an Ogg Opus file and replaces its comment header (RFC 7845 §5.2).
 func (t Tags) WriteOgg(dst io.Writer, src io.Reader) error {
-	head, err := readPage(src)
+	head, _, err := t.OggHead(src)
 	if err != nil {
 		return err
+	}
+	_, err = io.Copy(dst, io.MultiReader(bytes.NewReader(head), src))
+	return err
+}
+
+// OggHead reads the two header pages of an Ogg Opus file. It returns them with a new comment header, and the number of bytes read.
+func (t Tags) OggHead(src io.Reader) (head []byte, read int64, err error) {
+	if head, err = readPage(src); err != nil {
+		return nil, 0, err
 	}
 	old, err := readPage(src)
 	if err != nil {
-		return err
+		return nil, 0, err
 	}
 	segments := int(old[26])
 	if !bytes.HasPrefix(old[27+segments:], []byte("OpusTags")) || old[26+segments] == 255 {
-		return errNotOpus
+		return nil, 0, errNotOpus
 	}
+	return t.appendComments(head, binary.LittleEndian.Uint32(old[14:])), int64(len(head) + len(old)), nil
+}
+
+// OggSize returns the size of the comment header's page.
+func (t Tags) OggSize() int { return len(t.appendComments(nil, 0)) }
+
+// appendComments appends the page of the comment header. Chapters follow the Vorbis comment chapter extension.
+func (t Tags) appendComments(b []byte, serial uint32) []byte {
 	t = t.bounded()
 	comments := []string{"TITLE=" + t.Title, "ARTIST=" + t.Author, "DATE=" + t.Date.Format(time.DateOnly)}
 	for i, c := range t.Chapters {
@@ -104,12 +120,8 @@ func (t Tags) WriteOgg(dst io.Writer, src io.Reader) error {
 	for _, c := range comments {
 		packet = text(packet, c)
 	}
-	page := ogg.Page{Serial: binary.LittleEndian.Uint32(old[14:]), Number: 1}
-	if _, err := dst.Write(page.Append(head, packet)); err != nil {
-		return err
-	}
-	_, err = io.Copy(dst, src)
-	return err
+	page := ogg.Page{Serial: serial, Number: 1}
+	return page.Append(b, packet)
 }
 
 // NewOggTagger returns a writer that does the work of WriteOgg. The first write must contain both header pages.
