@@ -53,7 +53,10 @@ func newStation(t *testing.T) *station {
 	must(t, err)
 	st.routes = &routes{files: library{st.store}, feeds: newFeeds(h, st.store), plays: newPlayCounter(h)}
 	st.routes.offer = api.RecordingOffer{Allowed: true, Keep: room.Retention{Period: time.Hour}}
-	st.node = featuretest.NewNode(t, "a", log, func(c *api.Config) { c.Extensions = append(c.Extensions, st.routes.extension()) })
+	st.node = featuretest.NewNode(t, "a", log, func(c *api.Config) {
+		c.Limits.Rooms, c.Limits.UserCommands = api.Rate{PerSecond: 1000, Burst: 1000}, api.Rate{PerSecond: 1000, Burst: 1000}
+		c.Extensions = append(c.Extensions, st.routes.extension())
+	})
 	h.Control, h.People = st.node.Control, st.node.People
 	return st
 }
