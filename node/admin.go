@@ -62,6 +62,7 @@ func (n *Node) serviceAdminRoutes(s *services) *http.ServeMux {
 	if s.logAdmin != nil {
 		s.logAdmin.Routes(mux)
 	}
+	mux.HandleFunc("GET /v1/holdings", httpserver.When(n.Started, n.serveHoldings))
 	n.hostLinks(s).AdminRoutes(mux, n.Started)
 	for pattern, h := range s.features.Admin() {
 		mux.HandleFunc(pattern, h)

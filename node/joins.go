@@ -23,7 +23,7 @@ func (n *Node) openJoins(cfg config.Config) {
 	n.shared = meshsettings.New(meshsettings.Config{
 		Process: n.opts.Process, Config: cfg, Latest: latest, Identity: n.certs.Identity, Mesh: n.mesh, Joins: n.joins, Network: n.env.Network,
 		Started: n.ready, Restart: n.drain.Restart, Audit: n.auditAdmin, Logger: n.logger,
-		LogTrustStale: n.logTrustStale, ReloadLogTrust: n.reloadLogTrust, ReleaseVote: n.releaseVote,
+		LogTrustStale: n.logTrustStale, ReloadLogTrust: n.reloadLogTrust, ReleaseVote: n.releaseVote, LockTable: n.lockTable,
 		Ready: func() bool {
 			cause, _ := n.unready(time.Now())
 			return (cause == "" || cause == causeNoHTTPS) && n.logAvailable() // the operator may be correcting the ACME settings
@@ -44,7 +44,7 @@ func (n *Node) followSettings(ctx context.Context) error {
 // runDrain carries out drains until ctx ends or the node is to stop.
 func (n *Node) runDrain(ctx context.Context) error {
 	err := n.drain.Run(ctx)
-	if errors.Is(err, drain.ErrDrained) && n.drain.HandedOver() {
+	if errors.Is(err, drain.ErrDrained) && n.drain.Removing() {
 		n.shared.Drained(ctx)
 	}
 	return err

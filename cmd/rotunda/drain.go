@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -35,7 +37,7 @@ NODE is a node ID. --admin can be the admin address of any node.
 
 The node first copies its recordings to the bucket or to another node. If a recording would be left without
 a copy, the node cancels the drain and accepts sessions again. With --force it stops anyway; keep its data
-directory in that case.
+directory in that case. Ctrl-C cancels the drain.
 
   rotunda drain eu-west-1
   rotunda drain eu-west-1 --deadline 10m --admin 127.0.0.1:9090
@@ -117,6 +119,8 @@ func drain(ctx context.Context, t *terminal, o drainOptions) error {
 	method := http.MethodPost
 	if o.undo {
 		method = http.MethodDelete
+	} else {
+		warnOfLogOutage(ctx, t, o)
 	}
 	began := time.Now()
 	body, err := askAdmin(ctx, o.admin, method, "/v1/drain", bytes.NewReader(order))
@@ -131,6 +135,9 @@ func drain(ctx context.Context, t *terminal, o drainOptions) error {
 		return nil
 	}
 	last, err := watchDrain(ctx, t, o, began.Add(o.deadline))
+	if ctx.Err() != nil {
+		return interruptDrain(ctx, t, o)
+	}
 	if err != nil {
 		return err
 	}
@@ -145,6 +152,30 @@ func drain(ctx context.Context, t *terminal, o drainOptions) error {
 		return fmt.Errorf("deadline exceeded: %s has stopped with about %d listeners and %d speakers", d.Node, last.Listeners, last.Speakers)
 	}
 	return err
+}
+
+// interruptDrain cancels the drain after Ctrl-C. After another signal it continues, because the node's machine may be shutting down.
+func interruptDrain(ctx context.Context, t *terminal, o drainOptions) error {
+	if !errors.Is(context.Cause(ctx), signalError{os.Interrupt}) {
+		return fmt.Errorf("interrupted: %[1]s continues to drain, unless you run `rotunda drain %[1]s --undo`", o.node)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainSlack)
+	defer cancel()
+	o.undo = true
+	return errors.Join(errors.New("interrupted"), drain(ctx, t, o))
+}
+
+// warnOfLogOutage prints a warning if the control log would lose its majority with the node.
+func warnOfLogOutage(ctx context.Context, t *terminal, o drainOptions) {
+	var members []rotunda.Member
+	if fromAdmin(ctx, o.admin, "/v1/members", &members) != nil {
+		return // the order reports the error
+	}
+	voters := slices.DeleteFunc(members, func(m rotunda.Member) bool { return !m.Control })
+	stay := slices.DeleteFunc(slices.Clone(voters), func(m rotunda.Member) bool { return m.ID == o.node || m.State != rotunda.Alive })
+	if len(voters) > 1 && len(stay) <= len(voters)/2 && slices.ContainsFunc(voters, func(m rotunda.Member) bool { return m.ID == o.node }) {
+		fmt.Fprintf(t.err, "warning: the control log stops with %s, because only %d of its %d nodes remain. Ctrl-C cancels the drain.\n", o.node, len(stay), len(voters))
+	}
 }
 
 // watchDrain shows how far the node is until it is gone, and returns what it had when it was heard of last.

@@ -20,6 +20,7 @@ import (
 	"rotunda/node/client/api"
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
+	"rotunda/node/settings"
 )
 
 // Exit statuses.
@@ -29,6 +30,8 @@ const (
 	exitUsage  = 2
 	// exitRestart (EX_TEMPFAIL) asks the service manager for a restart, where the process cannot replace itself.
 	exitRestart = 75
+	// exitRemoved (EX_CONFIG) tells the service manager not to restart a node that an operator has removed.
+	exitRemoved = 78
 )
 
 // signalError is the cause of a context that a signal has canceled.
@@ -58,10 +61,9 @@ func main() {
 		signal.Stop(received) // a second signal ends the process at once
 		stop(signalError{first})
 	}()
-	binary, _ := os.Executable() // before an upgrade renames the file; Exec reports an empty path
 	status := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	if status == exitRestart {
-		fmt.Fprintf(os.Stderr, "rotunda: cannot restart: %v\n", syscall.Exec(binary, os.Args, os.Environ()))
+		execInstalled()
 	}
 	os.Exit(status)
 }
@@ -94,6 +96,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 		return exitUsage
 	}
 	fmt.Fprintf(t.err, "rotunda: %v\n", err)
+	if errors.Is(err, settings.ErrRemoved) {
+		return exitRemoved
+	}
 	return exitFailed
 }
 

@@ -8,7 +8,6 @@ import (
 	stdlog "log"
 	"log/slog"
 	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"syscall"
 	"time"
@@ -59,7 +58,8 @@ log level, the limits, the web and node certificates, the CAs, and the gossip an
 file changes nothing.
 
 SIGTERM moves the node's clients and rooms to other nodes for up to --drain-timeout, and then stops it.
-A second signal ends it at once. Ctrl-C stops a permanent node without a drain.`
+A second signal ends it at once. Ctrl-C stops a permanent node without a drain.
+A node that has been removed from its mesh exits with status 78.`
 
 // nodeOptions are the flags of `rotunda node`, apart from the configuration keys.
 type nodeOptions struct {
@@ -150,8 +150,8 @@ func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.C
 	env.LimitHeap()
 	r := &reloader{load: func() (config.Config, error) { return source.Load(checkIdentity) }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
 	process.Reload, process.Check = r.reload, func() error {
-		if runtime.GOOS == "windows" {
-			return errors.New("a node cannot restart itself on Windows")
+		if err := checkBinary(ctx, installedBinary); err != nil {
+			return err
 		}
 		_, err := source.Load(node.CheckFiles, checkIdentity)
 		return err

@@ -49,8 +49,8 @@ func newRestart(t *terminal) *cobra.Command {
 		Use:   "restart --all|NODE...",
 		Short: "Drain and restart nodes, one at a time",
 		Long: `Restart nodes, one at a time. Each moves its clients to other nodes for up to 20 s, and then executes the
-installed binary again. The command stops at the first node that does not become ready, or that has to return to
-its last working settings.
+installed binary again. The command stops at the first node whose installed binary does not run, that does not become
+ready, or that has to return to its last working settings. It waits for another restart, removal or rotation to end.
 
   rotunda restart --all
   rotunda restart fra-1`,
@@ -77,7 +77,7 @@ command is interrupted, repeat it on any core node. See docs/operate/key-rotatio
 
   rotunda rotate token
   rotunda rotate gossip ca
-  rotunda rotate token --compromised   # all tokens of the old key stop working`,
+  rotunda rotate token --compromised   # all tokens stop working, and their sessions end`,
 		ValidArgs: []string{"token", "gossip", "ca"},
 		Args: func(_ *cobra.Command, args []string) error {
 			kinds := lowerAll[settings.Kind](args)
@@ -102,14 +102,15 @@ func newRemove(t *terminal) *cobra.Command {
 	c := t.meshCommand(&cobra.Command{
 		Use:   "remove NODE... [--compromised]",
 		Short: "Retire a node, running or dead",
-		Long: `Retire a node. It hands over its vote in the control log, its clients and its recordings, and stops. If the
-command is interrupted, repeat it on any core node. See docs/operate/resize.md.
+		Long: `Retire a node. It hands over its vote in the control log, its clients and its recordings, and stops.
+The command first lists the recordings and backups that only this node has, and needs --yes to lose a recording.
+If it is refused or interrupted, the node stays in the mesh. See docs/operate/resize.md.
 
   rotunda remove sin-1
   rotunda remove sin-1 --compromised
 
 With --compromised, the node is shut out without a drain, and the mesh replaces the keys that it held. For a core
-node, that signs all users out and revokes all join tokens. See docs/operate/key-rotation.md.`,
+node, all tokens and join tokens stop working, and their sessions end. See docs/operate/key-rotation.md.`,
 		Args: cobra.MinimumNArgs(1),
 	}, func(ctx context.Context, m operate.Mesh, args []string) error {
 		ids := lowerAll[rotunda.NodeID](args)
@@ -119,10 +120,11 @@ node, that signs all users out and revokes all join tokens. See docs/operate/key
 		if deadline < 0 || deadline > 24*time.Hour {
 			return usagef("--deadline must be between 0s and 24h")
 		}
+		m.AcceptLoss = yes
 		return m.Remove(ctx, deadline, ids...)
 	})
 	c.Flags().BoolVar(&compromised, "compromised", false, "shut the node out, and replace the keys that it held")
-	c.Flags().BoolVar(&yes, "yes", false, "trust the remaining nodes without asking")
+	c.Flags().BoolVar(&yes, "yes", false, "accept the loss of recordings; with --compromised, trust the remaining nodes without asking")
 	c.Flags().DurationVar(&deadline, "deadline", 2*time.Minute, "maximum time to wait for the node to empty")
 	return c
 }
@@ -137,7 +139,7 @@ func (t *terminal) confirmNodes(ctx context.Context, nodes []settings.Node, yes 
 	if err := t.printTable(rows); err != nil || yes {
 		return err
 	}
-	fmt.Fprint(t.err, "Removing a compromised core node signs all users out and stops all pools. Are all of these nodes yours? [y/N] ")
+	fmt.Fprint(t.err, "Removing a compromised core node signs all users out, ends their sessions and stops all pools. Are all of these nodes yours? [y/N] ")
 	answers := make(chan string, 1)
 	go func() {
 		answer, _ := bufio.NewReader(t.in).ReadString('\n') // the end of the input means no

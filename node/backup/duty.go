@@ -52,6 +52,10 @@ type lease struct {
 	status
 }
 
+func leaseKey(cfg config.Config) string {
+	return fmt.Sprintf("lease/%x", sha256.Sum256([]byte(destination(cfg))))
+}
+
 // free reports whether a node may take the lease, given how long it has seen it unchanged and the time since its own last failure.
 func (l lease) free(unchanged, sinceFailure time.Duration) bool {
 	return l.Holder == "" || unchanged >= leaseTime || l.Failed && sinceFailure >= retryAfter
@@ -121,7 +125,7 @@ func (d *duty) publish() {
 func (d *duty) renew(ctx context.Context, held bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, leaseTimeout)
 	defer cancel()
-	key, self := fmt.Sprintf("lease/%x", sha256.Sum256([]byte(destination(d.cfg)))), d.cfg.ID
+	key, self := leaseKey(d.cfg), d.cfg.ID
 	rows, err := d.Duty.Get(ctx, key)
 	if err != nil {
 		d.changed = time.Now() // the holder may be unable to renew it

@@ -29,11 +29,12 @@ func (d *Drainer) serveOrder(w http.ResponseWriter, r *http.Request, record func
 		Node     rotunda.NodeID `json:"node"`
 		Deadline string         `json:"deadline"`
 		Force    bool           `json:"force"`
+		Remove   bool           `json:"remove"`
 	}
 	if !httpserver.Decode(w, r, &in) {
 		return
 	}
-	request := Request{Node: in.Node, Cancel: r.Method == http.MethodDelete, Deadline: DefaultDeadline, Force: in.Force}
+	request := Request{Node: in.Node, Cancel: r.Method == http.MethodDelete, Deadline: DefaultDeadline, Force: in.Force, Remove: in.Remove}
 	if !request.Cancel && in.Deadline != "" {
 		var err error
 		if request.Deadline, err = time.ParseDuration(in.Deadline); err != nil || request.Deadline < 0 || request.Deadline > deadlineMax {

@@ -110,8 +110,8 @@ func (d *Drainer) Draining() bool {
 	return ok
 }
 
-// HandedOver reports whether a finished drain has included the recordings.
-func (d *Drainer) HandedOver() bool { return !d.active().keepDisk }
+// Removing reports whether "rotunda remove" has ordered the drain.
+func (d *Drainer) Removing() bool { return d.active().Remove }
 
 func (d *Drainer) active() order {
 	d.mu.Lock()

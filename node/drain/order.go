@@ -33,6 +33,7 @@ type Request struct {
 	Cancel   bool
 	Deadline time.Duration
 	Force    bool // stop even if recordings would have no other copy
+	Remove   bool // the drain is the last step of the node's removal
 }
 
 // Entry returns the audit entry for the request.
@@ -49,10 +50,11 @@ func (r Request) Entry() audit.Entry {
 
 // order is an accepted Request, as it is sent to its node.
 type order struct {
-	Node  rotunda.NodeID `json:"node"`
-	Until time.Time      `json:"until"` // zero cancels the drain
-	Given time.Time      `json:"given"`
-	Force bool           `json:"force,omitempty"`
+	Node   rotunda.NodeID `json:"node"`
+	Until  time.Time      `json:"until"` // zero cancels the drain
+	Given  time.Time      `json:"given"`
+	Force  bool           `json:"force,omitempty"`
+	Remove bool           `json:"remove,omitempty"`
 
 	signal   bool // the process is terminating, so the drain does not wait for what cannot move
 	keepDisk bool // the node will return with its recordings
@@ -88,7 +90,7 @@ func (d *Drainer) order(ctx context.Context, r Request, accepted func()) (order,
 		}
 	}
 	accepted()
-	o := order{Node: r.Node, Given: time.Now(), Force: r.Force}
+	o := order{Node: r.Node, Given: time.Now(), Force: r.Force, Remove: r.Remove}
 	if !r.Cancel {
 		o.Until = o.Given.Add(r.Deadline)
 	}

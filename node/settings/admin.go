@@ -40,6 +40,7 @@ type Command struct {
 	Advance *Rotation `json:"advance,omitempty"` // takes the step after this one
 
 	Leave  rotunda.NodeID `json:"leave,omitempty"` // keeps a node from getting a vote
+	Stay   rotunda.NodeID `json:"stay,omitempty"`  // undoes Leave
 	Remove rotunda.NodeID `json:"remove,omitempty"`
 	// Exclude lists compromised nodes. Trust lists all remaining ones, as the operator has confirmed them.
 	Exclude []Node `json:"exclude,omitempty"`
@@ -59,6 +60,8 @@ func (s *Service) AdminRoutes(mux *http.ServeMux) {
 		}
 		return s.order(r.Context(), rotunda.NodeID(r.PathValue("node")), o)
 	})
+	handle(mux, "POST /v1/lock", func(r *http.Request, l Lock) (any, error) { return struct{}{}, s.lock(r.Context(), l, false) })
+	handle(mux, "DELETE /v1/lock", func(r *http.Request, l Lock) (any, error) { return struct{}{}, s.lock(r.Context(), l, true) })
 	handle(mux, "DELETE /v1/members/{node}/vote", func(r *http.Request, _ struct{}) (any, error) {
 		if !s.started() {
 			return nil, httpserver.ErrStarting
@@ -162,12 +165,10 @@ func (s *Service) decide(next *State, c Command) (Change, error) {
 			return Change{}, refusef("the list of nodes has changed since it was confirmed: repeat the command")
 		}
 		return change, nil
+	case c.Stay != "":
+		return next.setLeaving(c.Stay, false), nil
 	}
-	if n := find(next.Nodes, withID(c.Leave)); n != nil && !n.Leaving {
-		n.Leaving = true
-		return Change{What: "begin to remove node " + string(n.ID)}, nil
-	}
-	return Change{}, nil
+	return next.setLeaving(c.Leave, true), nil
 }
 
 func (s *Service) decideSet(next *State, c Command) (Change, error) {

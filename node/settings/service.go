@@ -56,6 +56,7 @@ type Config struct {
 	Audit    func(*http.Request, audit.Entry)
 	Logger   *slog.Logger
 
+	LockTable      func() eventlog.Table // returns nil while the log is not open
 	LogTrustStale  func() bool
 	ReloadLogTrust func(context.Context) error
 	ReleaseVote    func(context.Context, rotunda.NodeID) error
@@ -80,8 +81,9 @@ type Service struct {
 	failure  atomic.Pointer[failure]   // nil if the last sync succeeded
 	wanted   atomic.Pointer[time.Time] // the version that a command last waited for
 	orphaned atomic.Pointer[time.Time] // see migrate
-	trusting atomic.Bool               // ReloadLogTrust is running
-	ignored  atomic.Bool               // the mesh has versioned settings, but this node is configured by hand
+	lockSeen atomic.Pointer[sighting]
+	trusting atomic.Bool // ReloadLogTrust is running
+	ignored  atomic.Bool // the mesh has versioned settings, but this node is configured by hand
 }
 
 // progress is the result of applying a version.
@@ -132,11 +134,12 @@ func (s *Service) Reloaded(cfg config.Config) {
 
 // Run keeps the node's files current until ctx ends. It returns ErrRemoved if the node must stop.
 func (s *Service) Run(ctx context.Context) error {
-	var trusting sync.WaitGroup
-	defer trusting.Wait()
+	var background sync.WaitGroup
+	defer background.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	trusting.Go(func() { s.keepLogTrust(ctx) })
+	background.Go(func() { s.keepLogTrust(ctx) })
+	background.Go(func() { s.cancelAbandonedRemovals(ctx) })
 	backoff, starting := wait.Backoff{Min: retryFirst, Max: syncEvery}, s.cfg.Started
 	for pause := syncEvery; ; {
 		select {
@@ -412,7 +415,7 @@ func (s *Service) Removed(id rotunda.NodeID) bool {
 // Settled reports whether the last version is old enough that no rotation or removal is likely to interrupt the log or a node.
 func (s *Service) Settled() bool { return time.Since(s.applied().Time) > settleTime }
 
-// Drained completes this node's removal, if one has begun. The command cannot do so if it runs on this node.
+// Drained completes this node's removal after its drain. The command cannot do so if it runs on this node.
 func (s *Service) Drained(ctx context.Context) {
 	if s.table.Load() == nil || !s.Leaving(s.id) {
 		return

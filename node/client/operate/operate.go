@@ -1,7 +1,7 @@
 // Package operate runs the commands that change a whole mesh: settings, restarts, rotations and removals. It uses the admin port of one core node.
 //
 // A command keeps no state of its own. Each step is stored in the mesh's settings or is idempotent, so an interrupted command can be repeated on
-// any core node.
+// any core node. Commands that take nodes out of service run one at a time (lock.go).
 package operate
 
 import (
@@ -40,6 +40,8 @@ const (
 type Mesh struct {
 	Admin    *api.Client
 	Progress io.Writer
+	// AcceptLoss lets Remove retire a node that has the only copy of a recording.
+	AcceptLoss bool
 }
 
 func (m Mesh) printf(format string, a ...any) { fmt.Fprintf(m.Progress, format+"\n", a...) }

@@ -18,54 +18,102 @@ import (
 
 const twoVoters = "Two core nodes remain, and the control log needs both. Invite a third, or remove one more."
 
-// Remove retires nodes, running or not. deadline limits each drain.
+// lossCheckTimeout limits how long the search for lost data delays the exclusion of a compromised node.
+const lossCheckTimeout = 5 * time.Second
+
+// Remove retires nodes, running or not. It checks all of them before it changes anything. deadline limits each drain.
 func (m Mesh) Remove(ctx context.Context, deadline time.Duration, ids ...rotunda.NodeID) error {
-	o, err := m.Stored(ctx)
-	if i := slices.Index(ids, o.Self.ID); i >= 0 { // this node is last, because its removal closes the admin port
-		ids = slices.Concat(ids[:i], ids[i+1:], ids[i:i+1])
-	}
-	for _, id := range ids {
-		if err == nil {
-			err = m.remove(ctx, id, deadline)
+	return m.Exclusive(ctx, "remove "+strings.Trim(fmt.Sprint(ids), "[]"), false, func(ctx context.Context) error {
+		o, nodes, err := m.current(ctx)
+		if err != nil {
+			return err
 		}
-	}
-	return err
+		targets, err := removable(nodes, o, ids)
+		if err != nil {
+			return err
+		}
+		losses, err := m.announceLosses(ctx, o, nodes, targets, true)
+		switch {
+		case m.AcceptLoss && err != nil:
+			m.printf("warning: %v", err)
+		case err != nil:
+			return fmt.Errorf("%w; nothing has changed, and --yes skips the check", err)
+		case !m.AcceptLoss && slices.ContainsFunc(targets, func(n Node) bool { return losses[n.ID].recordings }):
+			return errors.New("nothing has changed: run the node together with another core node that may store its recordings, or add --yes to lose them")
+		}
+		for _, n := range targets {
+			if err := m.remove(ctx, n.ID, deadline, losses[n.ID]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
-func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Duration) error {
+// current returns the newest settings and the nodes.
+func (m Mesh) current(ctx context.Context) (settings.Overview, []Node, error) {
 	o, err := m.Newest(ctx)
 	if api.HasStatus(err, http.StatusConflict) { // the mesh has no versioned settings
 		o, err = m.Stored(ctx)
 	}
 	if err != nil {
-		return err
+		return o, nil, err
 	}
 	nodes, err := m.nodes(ctx, o)
+	return o, nodes, err
+}
+
+// removable returns the nodes with the IDs in the order of their removal, or why they must stay.
+func removable(nodes []Node, o settings.Overview, ids []rotunda.NodeID) (targets []Node, err error) {
+	if slices.Contains(ids, o.Self.ID) { // this node is last, because its removal closes the admin port
+		ids = append(slices.DeleteFunc(slices.Clone(ids), func(id rotunda.NodeID) bool { return id == o.Self.ID }), o.Self.ID)
+	}
+	stays := slices.ContainsFunc(nodes, func(n Node) bool { return !slices.Contains(ids, n.ID) && n.permanentCore() && n.State == rotunda.Alive })
+	for _, id := range slices.Backward(ids) {
+		n, err := target(nodes, o, id)
+		if err != nil {
+			return nil, err
+		}
+		if n.permanentCore() && !stays {
+			return nil, fmt.Errorf("%s is the last running core node: invite another one first", id)
+		}
+		targets = slices.Insert(targets, 0, n)
+	}
+	return targets, nil
+}
+
+// removed reports whether an earlier command has removed the node.
+func (n Node) removed(o settings.Overview) bool {
+	return n.Fingerprint == "" && slices.ContainsFunc(o.Removed, func(r settings.Node) bool { return r.ID == n.ID })
+}
+
+func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Duration, lost loss) error {
+	o, nodes, err := m.current(ctx)
 	if err != nil {
 		return err
 	}
-	n, err := target(nodes, o, id)
+	targets, err := removable(nodes, o, []rotunda.NodeID{id}) // a node may have failed since the first check
 	if err != nil {
 		return err
 	}
-	if n.permanentCore() && !slices.ContainsFunc(nodes, func(o Node) bool { return o.ID != id && o.permanentCore() && o.State == rotunda.Alive }) {
-		return fmt.Errorf("%s is the last running core node: invite another one first", id)
-	}
-	if err := m.release(ctx, n, false); err != nil {
-		return err
-	}
-	if n.State.Up() {
+	n := targets[0]
+	if err = m.release(ctx, n, false); err == nil && n.State.Up() {
 		err = m.drain(ctx, id, id == o.Self.ID, deadline)
-	} else if !n.Edge {
+	} else if err == nil && !n.Edge && !lost.recordings {
 		m.printf("%s is not running. The other nodes replace its copies of recordings; `rotunda recordings list` shows them.", id)
 	}
 	if err == nil && id != o.Self.ID {
 		err = m.forget(ctx, n)
 	}
 	if err != nil {
+		m.cancelRemoval(ctx, n)
 		return err
 	}
-	m.printf("Removed %s. Disable its service, and erase its disk, which still has keys of the mesh.", id)
+	if len(lost.lines) > 0 {
+		m.printf("Removed %s. Disable its service. Its disk still has keys of the mesh, so erase it, but first copy what is listed above.", id)
+	} else {
+		m.printf("Removed %s. Disable its service, and erase its disk, which still has keys of the mesh.", id)
+	}
 	if left := slices.DeleteFunc(nodes, func(o Node) bool { return o.ID == id || !o.permanentCore() || !o.State.Up() }); n.Control && len(left) == 2 {
 		m.printf(twoVoters)
 	}
@@ -73,6 +121,25 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 		m.printf("Delete it from log.control and gossip.seeds wherever you have listed it.")
 	}
 	return nil
+}
+
+// cancelRemoval ends a node's drain, and lets it vote again. If that fails, the core nodes do the latter themselves.
+func (m Mesh) cancelRemoval(ctx context.Context, n Node) {
+	if errors.Is(context.Cause(ctx), errLockLost) { // the other command may be removing the same node
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	if n.State == rotunda.Alive { // otherwise the drain is not this command's
+		_ = m.send(ctx, http.MethodDelete, "/v1/drain", map[string]any{"node": n.ID}, nil) // it may have stopped
+	}
+	if n.permanentCore() && n.Fingerprint != "" {
+		if _, err := m.do(ctx, settings.Command{Stay: n.ID}); err != nil {
+			m.printf("warning: cannot cancel the removal of %s yet: %v", n.ID, err)
+		}
+	} else if n.Control {
+		m.printf("warning: %s may have lost its vote; see `rotunda log members`.", n.ID)
+	}
 }
 
 // target finds a node, which may already have been removed.
@@ -114,22 +181,29 @@ func (m Mesh) release(ctx context.Context, n Node, urgent bool) error {
 // drain moves a node's clients and recordings away, and waits until it has stopped.
 func (m Mesh) drain(ctx context.Context, id rotunda.NodeID, self bool, deadline time.Duration) error {
 	m.printf("Moving the clients and recordings of %s to other nodes.", id)
-	request := map[string]any{"node": id, "deadline": deadline.String()}
+	request := map[string]any{"node": id, "deadline": deadline.String(), "force": m.AcceptLoss, "remove": true}
 	if err := m.call(ctx, http.MethodPost, "/v1/drain", request, nil); err != nil {
 		if member, failure := m.member(ctx, id); failure != nil || member.State.Up() {
 			return err
 		}
 	}
 	var member rotunda.Member
+	var began, canceled bool
 	err := poll(ctx, deadline+applyTimeout, func() string {
 		var err error
 		if member, err = m.member(ctx, id); err != nil && (!self || ctx.Err() != nil) {
 			return err.Error()
-		} else if member.State.Up() {
-			return fmt.Sprintf("%s has not stopped, because it has recordings without another copy: see `rotunda recordings list`, and try a longer --deadline", id)
+		}
+		began = began || member.State == rotunda.Draining
+		if canceled = began && member.State == rotunda.Alive; member.State.Up() && !canceled {
+			return fmt.Sprintf("%s has not stopped; see its log", id)
 		}
 		return ""
 	})
+	if canceled {
+		return fmt.Errorf("%s stays in the mesh, because its drain was undone or it has recordings without another copy: "+
+			"see `rotunda recordings list`, and try a longer --deadline", id)
+	}
 	if err == nil && member.State == rotunda.Dead {
 		m.printf("warning: %s failed before its drain ended. Keep its disk until `rotunda recordings list` shows all recordings.", id)
 	}
@@ -165,9 +239,22 @@ func (m Mesh) Exclude(ctx context.Context, ids []rotunda.NodeID, confirm func([]
 		n, unknown := target(nodes, o, id)
 		targets, c.Exclude, err = append(targets, n), append(c.Exclude, settings.Node{ID: id, Region: n.Region, Edge: n.Edge}), errors.Join(err, unknown)
 	}
-	if err == nil {
-		err = confirm(c.Trust)
+	if err != nil {
+		return err
 	}
+	check, cancel := context.WithTimeout(ctx, lossCheckTimeout)
+	defer cancel()
+	if _, err := m.announceLosses(check, o, nodes, targets, false); err != nil {
+		m.printf("warning: %v", err)
+	}
+	if err := confirm(c.Trust); err != nil {
+		return err
+	}
+	return m.Exclusive(ctx, "remove --compromised", true, func(ctx context.Context) error { return m.exclude(ctx, ids, targets, c) })
+}
+
+func (m Mesh) exclude(ctx context.Context, ids []rotunda.NodeID, targets []Node, c settings.Command) (err error) {
+	var o settings.Overview
 	for _, n := range targets {
 		if err == nil { // first, because the log may need its vote for this change
 			err = m.release(ctx, n, true)

@@ -12,6 +12,10 @@ import (
 
 // Restart drains and restarts nodes, one at a time, and stops at the first failure. Without IDs, it restarts all running nodes.
 func (m Mesh) Restart(ctx context.Context, ids ...rotunda.NodeID) error {
+	return m.Exclusive(ctx, "restart", false, func(ctx context.Context) error { return m.restartAll(ctx, ids) })
+}
+
+func (m Mesh) restartAll(ctx context.Context, ids []rotunda.NodeID) error {
 	o, err := m.Stored(ctx)
 	if err != nil {
 		return err
@@ -36,7 +40,11 @@ func (m Mesh) Restart(ctx context.Context, ids ...rotunda.NodeID) error {
 		}
 	}
 	nodes = slices.Concat(running, stopped)
+	absent := map[rotunda.NodeID]bool{}
 	for i, n := range nodes {
+		if err := m.awaitVoters(ctx, o, n, absent); err != nil {
+			return fmt.Errorf("%w; no further node was restarted", err)
+		}
 		if member, err := m.member(ctx, n.ID); i >= len(running) && err == nil && !member.State.Up() {
 			m.printf("Skipping %s, which is not running.", n.ID)
 			continue
@@ -48,6 +56,41 @@ func (m Mesh) Restart(ctx context.Context, ids ...rotunda.NodeID) error {
 	}
 	m.printf("The restarted nodes are ready.")
 	return nil
+}
+
+// returnTimeout is how long a voter that has stopped or has lost the log may take to return.
+const returnTimeout = 30 * time.Second
+
+// awaitVoters waits for the end of n's drain, if it has one. If n is a voter, it also waits for the other voters, which a service manager or an
+// interrupted command may be restarting. It adds those that do not return to absent, and does not wait for them again.
+func (m Mesh) awaitVoters(ctx context.Context, o settings.Overview, n Node, absent map[rotunda.NodeID]bool) error {
+	since := map[rotunda.NodeID]time.Time{}
+	return poll(ctx, stepTimeout, func() (pending string) {
+		nodes, err := m.nodes(ctx, o)
+		if err != nil {
+			return err.Error()
+		}
+		for _, v := range nodes {
+			other := n.Control && v.Control && v.ID != n.ID && !v.removed(o) && !absent[v.ID]
+			draining := v.State == rotunda.Draining && (other || v.ID == n.ID && !n.Ephemeral)
+			if !draining && (!other || v.State == rotunda.Alive && (!v.Health.NoLog || n.Health.NoLog)) {
+				continue
+			}
+			first := since[v.ID].IsZero()
+			if first || draining {
+				since[v.ID] = time.Now()
+			}
+			if v.State == rotunda.Dead || time.Since(since[v.ID]) > returnTimeout {
+				absent[v.ID] = true
+				m.printf("warning: the control node %s is unavailable, so the control log may stop while %s restarts.", v.ID, n.ID)
+				continue
+			}
+			if pending = fmt.Sprintf("%s is still draining", v.ID); first {
+				m.printf("Waiting for %s, which is draining or restarting.", v.ID)
+			}
+		}
+		return pending
+	})
 }
 
 func (m Mesh) restart(ctx context.Context, n Node) error {

@@ -39,7 +39,11 @@ func (c copies) locate(ctx context.Context) []Location {
 			ended = append(ended, s.ID)
 		}
 	})
-	return c.store.Locate(ctx, nodes, ended)
+	all := c.store.Locate(ctx, nodes, ended)
+	for i := range all {
+		all[i].Regions, _ = c.host.Control.Fence(all[i].Room)
+	}
+	return all
 }
 
 // list serves the command "rotunda recordings list".

@@ -21,7 +21,8 @@ type Location struct {
 	Nodes       []rotunda.NodeID `json:"nodes"`                 // reachable nodes with audio on their disks
 	Unreachable []rotunda.NodeID `json:"unreachable,omitempty"` // holders that did not respond
 	Bucket      bool             `json:"bucket"`
-	Bytes       int64            `json:"bytes"` // size of the largest copy
+	Bytes       int64            `json:"bytes"`             // size of the largest copy
+	Regions     rotunda.Fence    `json:"regions,omitempty"` // set if the room is restricted to them
 }
 
 func (d *disk) inventory() Inventory {

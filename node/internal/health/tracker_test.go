@@ -293,6 +293,15 @@ func TestControlNodeThatLeftIsMissingUntilForgotten(t *testing.T) {
 	}
 }
 
+func TestTwoVotersAreARisk(t *testing.T) {
+	voters := []rotunda.NodeID{"a", "b", "c"}
+	for n, want := range []bool{false, false, true, false} {
+		if got := SizeRisk(voters[:n]); (got != "") != want {
+			t.Errorf("SizeRisk of %d voters = %q", n, got)
+		}
+	}
+}
+
 func TestControlNodeWithoutTheLogIsARisk(t *testing.T) {
 	members := newObserver("a", "b", "c").o.Members
 	members[2].Health.NoLog = true

@@ -86,6 +86,14 @@ func LogRisk(voters []rotunda.NodeID, members []rotunda.Member) string {
 	return fmt.Sprintf("one more failure stops the control log (missing: %s)", strings.Join(missing, ", "))
 }
 
+// SizeRisk describes a log of two voters, which stops if either fails. It returns "" for any other number.
+func SizeRisk(voters []rotunda.NodeID) string {
+	if len(voters) != 2 {
+		return ""
+	}
+	return fmt.Sprintf("the control log has two voters, and stops if %s or %s fails: add a third core node, or remove one", slices.Min(voters), slices.Max(voters))
+}
+
 // ControlNodes returns the members that store the control log.
 func ControlNodes(members []rotunda.Member) (ids []rotunda.NodeID) {
 	for _, m := range members {
