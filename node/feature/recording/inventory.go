@@ -19,7 +19,7 @@ type Location struct {
 	// log cannot be read on this node).
 	State       string           `json:"state"`
 	Nodes       []rotunda.NodeID `json:"nodes"`                 // reachable nodes with audio on their disks
-	Unreachable []rotunda.NodeID `json:"unreachable,omitempty"` // holders that did not respond
+	Unreachable []rotunda.NodeID `json:"unreachable,omitempty"` // holders that did not respond, and have not been removed
 	Bucket      bool             `json:"bucket"`
 	Bytes       int64            `json:"bytes"`             // size of the largest copy
 	Regions     rotunda.Fence    `json:"regions,omitempty"` // set if the room is restricted to them
@@ -129,7 +129,7 @@ func (sv *surveyor) locate(ctx context.Context, l *Location) string {
 		return "unchecked"
 	}
 	for _, node := range room.withoutBucket().Others {
-		if _, ok := v.peers[node]; !ok {
+		if _, ok := v.peers[node]; !ok && (sv.cfg.Removed == nil || !sv.cfg.Removed(node)) {
 			l.Unreachable = append(l.Unreachable, node)
 		}
 	}
@@ -140,7 +140,7 @@ func (sv *surveyor) locate(ctx context.Context, l *Location) string {
 	}
 	l.Bucket = len(uploaded) > 0
 	switch none := len(l.Nodes) == 0 && !l.Bucket; {
-	case none && len(v.missing) == 0 && v.empty():
+	case none && len(v.missing)+len(v.lost) == 0 && v.empty():
 		return ""
 	case none:
 		return "unavailable"
