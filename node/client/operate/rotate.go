@@ -22,6 +22,10 @@ var stepNames = map[settings.Step]string{
 
 // Rotate replaces keys, or finishes an interrupted rotation. With compromised, it first replaces the token key, whatever the other nodes' state.
 func (m Mesh) Rotate(ctx context.Context, kinds []settings.Kind, compromised bool) error {
+	return m.Exclusive(ctx, "rotate", compromised, func(ctx context.Context) error { return m.rotate(ctx, kinds, compromised) })
+}
+
+func (m Mesh) rotate(ctx context.Context, kinds []settings.Kind, compromised bool) error {
 	o, err := m.Newest(ctx)
 	if err != nil {
 		return err
