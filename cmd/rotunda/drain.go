@@ -174,7 +174,8 @@ func warnOfLogOutage(ctx context.Context, t *terminal, o drainOptions) {
 	voters := slices.DeleteFunc(members, func(m rotunda.Member) bool { return !m.Control })
 	stay := slices.DeleteFunc(slices.Clone(voters), func(m rotunda.Member) bool { return m.ID == o.node || m.State != rotunda.Alive })
 	if len(voters) > 1 && len(stay) <= len(voters)/2 && slices.ContainsFunc(voters, func(m rotunda.Member) bool { return m.ID == o.node }) {
-		fmt.Fprintf(t.err, "warning: the control log stops with %s, because only %d of its %d nodes remain. Ctrl-C cancels the drain.\n", o.node, len(stay), len(voters))
+		fmt.Fprintf(t.err, "warning: the control log stops with %s, because only %d of its %d nodes remain. Ctrl-C cancels the drain.\n",
+			o.node, len(stay), len(voters))
 	}
 }
 
