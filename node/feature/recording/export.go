@@ -94,9 +94,16 @@ func (l library) export(ctx context.Context, s *room.State, language string, tag
 func (l library) mp3(ctx context.Context) derivation {
 	b := l.store.builder
 	return derivation{fmt.Sprintf("%d mp3 %q", exportVersion, mp3Encoder(ctx)), &b.encodings, func(dst io.Writer, src *os.File) error {
-		// Keep encoding if the request is canceled, so that the store can cache the file for the next request.
+		// Keep encoding if the request is canceled, so that the store can cache the file for the next request. Stop with the node.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeTimeout)
 		defer cancel()
+		go func() {
+			select {
+			case <-b.stopped:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
 		return encodeMP3(ctx, dst, src)
 	}}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
@@ -66,6 +67,7 @@ func (s *Service) Languages(ctx context.Context, state *room.State) ([]string, e
 // cache holds recently read transcripts, so that the readers of a popular replay do not each scan its pages.
 type cache struct {
 	loading chan struct{} // a semaphore that admits loadsMax reads at a time
+	rooms   sync.Map      // for each room that holds or awaits a slot, a channel that is closed when it is done
 	entries *lru.Cache[rotunda.RoomID, cached]
 }
 
@@ -85,6 +87,30 @@ func (c *cache) get(id rotunda.RoomID, version int64) ([]Line, bool) {
 	return e.lines, e.version == version
 }
 
+// acquire waits for a slot to read a room's transcript. A room uses one slot at most, so that its readers cannot delay other rooms.
+func (c *cache) acquire(ctx context.Context, id rotunda.RoomID) (release func(), err error) {
+	done := make(chan struct{})
+	for {
+		other, busy := c.rooms.LoadOrStore(id, done)
+		if !busy {
+			break
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	leave := func() { c.rooms.Delete(id); close(done) }
+	select {
+	case c.loading <- struct{}{}:
+		return func() { <-c.loading; leave() }, nil
+	case <-ctx.Done():
+		leave()
+		return nil, ctx.Err()
+	}
+}
+
 // linesAt returns the lines of a table with the head h. The caller must not modify them. The error wraps eventlog.ErrConflict if
 // the transcript has moved meanwhile.
 func (s *Service) linesAt(ctx context.Context, t roomtable.Table, h head) (lines []Line, err error) {
@@ -92,12 +118,11 @@ func (s *Service) linesAt(ctx context.Context, t roomtable.Table, h head) (lines
 	if lines, ok := c.get(t.Room, h.version); ok {
 		return lines, nil
 	}
-	select {
-	case c.loading <- struct{}{}:
-		defer func() { <-c.loading }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	release, err := c.acquire(ctx, t.Room)
+	if err != nil {
+		return nil, err
 	}
+	defer release()
 	if lines, ok := c.get(t.Room, h.version); ok {
 		return lines, nil
 	}
