@@ -127,7 +127,7 @@ func (l library) prepareMP3(ctx context.Context, id rotunda.RoomID) error {
 
 // mp3Size returns the size of the frames that encodeMP3 writes for audio of the given length.
 func mp3Size(length time.Duration) int64 {
-	length -= opus.Lookahead * time.Second / 48000 // the Opus decoder discards these samples
+	length -= rotunda.DurationOf(opus.Lookahead)                                // the Opus decoder discards these samples
 	return int64((length+mp3FrameDuration-1)/mp3FrameDuration+1) * mp3FrameSize // the codec's delay adds a frame
 }
 
