@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
 	"rotunda/internal/jobstatus"
@@ -42,7 +43,12 @@ func archivedKey(id rotunda.RoomID) string { return archivedPrefix + string(id) 
 
 // listingOver reports whether an ended room is too old to be listed.
 func (c *Control) listingOver(s *Summary, now time.Time) bool {
-	return now.Sub(*s.EndedAt) >= lobby.EndedFor && (!s.Replay && !s.Recorded || s.RecordingExpired(now, c.cfg.Retention.Replays))
+	return unlistedAt(s, expiry.Horizon{Time: now, Retention: c.cfg.Retention})
+}
+
+// unlistedAt is like listingOver, by the time and the settings of h.
+func unlistedAt(s *Summary, h expiry.Horizon) bool {
+	return h.Time.Sub(*s.EndedAt) >= lobby.EndedFor && (!s.Replay && !s.Recorded || s.RecordingExpired(h.Time, h.Replays))
 }
 
 // needsDirectory reports whether nodes still derive bans or work from an ended room's entry in the directory.

@@ -176,7 +176,7 @@ func (wr *writer) decideBatch(f *follower, cmds []*pendingCommand) (results []co
 				continue
 			}
 		}
-		more, err := next.Decide(wr.cfg.Now(), p.actor, p.cmd)
+		more, err := wr.decideCommand(next, p.actor, p.cmd)
 		if len(events) > 0 && len(events)+len(more) > eventlog.BatchMax {
 			break
 		}
@@ -196,4 +196,10 @@ func (wr *writer) decideBatch(f *follower, cmds []*pendingCommand) (results []co
 		results, events = append(results, commandResult{}), append(events, more...)
 	}
 	return results, events, next, at
+}
+
+// decideCommand decides a command by this node's clock and settings.
+func (wr *writer) decideCommand(s *room.State, a room.Actor, cmd room.Command) ([]room.Event, error) {
+	a.RecordingKeep = wr.cfg.Retention.Replays.Period
+	return s.Decide(wr.cfg.Now(), a, cmd)
 }

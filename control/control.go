@@ -25,6 +25,7 @@ import (
 	"rotunda"
 	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/outbox"
 	"rotunda/control/residency"
 	"rotunda/control/room"
@@ -82,6 +83,7 @@ type Config struct {
 	Logger     *slog.Logger                  // nil: discards
 	Jobs       *jobstatus.Board              // receives the results of maintenance; may be nil
 	Retention  Retention
+	Expiry     *expiry.Clock // delays the deletion of expired rooms; nil: there is no grace
 	// Erased reports whether a room was erased recently, even if a backup has brought it back since. It may be nil.
 	Erased func(rotunda.RoomID) bool
 	// DeliveryPending reports whether any event of a room up to upTo still awaits delivery. That delays compaction, within

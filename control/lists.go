@@ -73,17 +73,21 @@ func (c *Control) RoomsOf(ctx context.Context, user rotunda.UserID, limit int) (
 	return lobby.NewIndex("", distinct(rooms)), err == nil
 }
 
-// KeptBytes returns the size of a user's kept replays, apart from one room's and those that this node's region cannot read. The
-// error wraps ErrUnavailable.
-func (c *Control) KeptBytes(ctx context.Context, user rotunda.UserID, except rotunda.RoomID) (total int64, err error) {
-	listed, now := c.List(room.Ended), c.cfg.Now()
-	counts := func(e *lobby.Entry) bool {
-		return e.Kept.Active() && cmp.Or(e.Publisher, e.Host) == user && e.ID != except && !e.RecordingExpired(now, c.cfg.Retention.Replays)
+// KeptBytes returns the size of a user's kept replays, apart from one room's and those that this node's region cannot read.
+// withReleased adds the replays that were kept, were unpublished, and have not expired yet. The error wraps ErrUnavailable.
+func (c *Control) KeptBytes(ctx context.Context, user rotunda.UserID, except rotunda.RoomID, withReleased bool) (total int64, err error) {
+	listed, now, prefix := c.List(room.Ended), c.cfg.Now(), lobby.PublishedPrefix(user)
+	if withReleased {
+		prefix = lobby.UserPrefix(user)
 	}
-	found, err := c.search(ctx, archiveSearch{[]string{lobby.RestrictedPrefix, lobby.PublishedPrefix(user)}, "", examinedMax, c.unlisted(&listed, counts)})
+	counts := func(e *lobby.Entry) bool {
+		owned := e.Kept.Active() && cmp.Or(e.Publisher, e.Host) == user || withReleased && e.Kept.Released > 0 && cmp.Or(e.RecordingOwner, e.Host) == user
+		return owned && e.ID != except && !e.RecordingExpired(now, c.cfg.Retention.Replays)
+	}
+	found, err := c.search(ctx, archiveSearch{[]string{lobby.RestrictedPrefix, prefix}, "", examinedMax, c.unlisted(&listed, counts)})
 	for _, e := range slices.Concat(listed.Entries(), found.rooms) {
 		if counts(e) {
-			total += e.Kept.Bytes
+			total += e.Kept.Bytes + e.Kept.Released
 		}
 	}
 	return total, err

@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/lobby"
 	"rotunda/control/room"
 	"rotunda/internal/jobstatus"
@@ -25,12 +26,15 @@ const (
 	expiryEvery = 6 * time.Hour
 )
 
-// Retention says how long ended rooms are kept. Zero means forever.
-type Retention struct {
-	Keep   time.Duration // how long descriptions, participants and user-written text are kept
-	Record time.Duration // how long the moderation record and all remaining data are kept
+// Retention says how long ended rooms and their recordings are kept.
+type Retention = expiry.Retention
 
-	Replays room.Retention // how long rooms with a recording stay in the directory; zero means as long as other rooms
+// horizon returns the time and the settings by which expired rooms are erased and unlisted.
+func (c *Control) horizon() expiry.Horizon {
+	if c.cfg.Expiry == nil {
+		return expiry.Horizon{Time: c.cfg.Now(), Retention: c.cfg.Retention}
+	}
+	return c.cfg.Expiry.Horizon()
 }
 
 // retentionState is the state of the retention loop.
@@ -215,22 +219,31 @@ func (m *maintenance) unarchiveExpired(ctx context.Context, s *room.State) error
 	ctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
 	defer cancel()
 	return m.c.replaceArchived(ctx, s.ID, nil, func(e *lobby.Entry) bool {
-		return !s.Erased.At.IsZero() || m.c.listingOver(&e.Summary, m.cfg.Now())
+		return !s.Erased.At.IsZero() || unlistedAt(&e.Summary, m.c.horizon())
 	})
+}
+
+// compactedEnd returns the latest snapshot of an ended room. It returns nil if the room is still open or has not been compacted yet.
+func (c *Control) compactedEnd(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout(commandMax))
+	defer cancel()
+	snapshots, err := c.cfg.Log.Snapshots(ctx, id)
+	if err != nil || len(snapshots) == 0 {
+		return nil, err
+	}
+	s, err := c.unpack(id, snapshots[0])
+	if err != nil || s.Phase != room.Ended {
+		return nil, err
+	}
+	return s, nil
 }
 
 func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) error {
 	if s, listed := m.c.Room(id); listed && s.State != room.Ended {
 		return nil
 	}
-	rctx, cancel := context.WithTimeout(ctx, m.c.Timeout(commandMax))
-	snapshots, err := m.cfg.Log.Snapshots(rctx, id)
-	cancel()
-	if err != nil || len(snapshots) == 0 {
-		return err // without a snapshot, the room is still open or has not been compacted yet
-	}
-	s, err := m.c.unpack(id, snapshots[0])
-	if err != nil || s.Phase != room.Ended {
+	s, err := m.c.compactedEnd(ctx, id)
+	if s == nil {
 		return err
 	}
 	if m.wasErased(id) && !s.FullyErased() {
@@ -239,12 +252,8 @@ func (m *maintenance) eraseIfExpired(ctx context.Context, id rotunda.RoomID) err
 	if err := errors.Join(m.unarchiveExpired(ctx, s), m.pruneRows(ctx, s)); err != nil {
 		return err
 	}
-	over := func(keep time.Duration) bool { return keep > 0 && m.cfg.Now().Sub(s.EndedAt) > keep }
-	erase := room.Erase{Record: !over(m.cfg.Retention.Record)}
-	switch {
-	case !over(m.cfg.Retention.Keep) && erase.Record:
-		return nil
-	case !s.Erased.At.IsZero() && (erase.Record || !s.Erased.Record):
+	erase, due := m.c.horizon().Erasure(s)
+	if !due {
 		return nil
 	}
 	if _, err := m.c.Do(ctx, id, room.Actor{System: true}, erase); err != nil {

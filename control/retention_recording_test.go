@@ -60,7 +60,7 @@ func TestKeptReplaysStayInTheArchive(t *testing.T) {
 		time.Sleep(2 * retainEvery)
 		_, listed := n.Room(id)
 		_, found := n.Find(t.Context(), id)
-		if used, err := n.KeptBytes(t.Context(), "ada", ""); listed || !found || used != 7 || err != nil {
+		if used, err := n.KeptBytes(t.Context(), "ada", "", false); listed || !found || used != 7 || err != nil {
 			t.Errorf("a year later: in the directory: %v, found: %v, %d bytes, %v; want 7 bytes in the archive", listed, found, used, err)
 		}
 	})

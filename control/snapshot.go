@@ -160,9 +160,11 @@ func (c *Control) snapshotOf(o opened) (eventlog.Snapshot, error) {
 // retireEnded removes long-ended rooms from the directory.
 func (m *maintenance) retireEnded(ctx context.Context) {
 	m.c.locks.tidy(m.c.needsLock)
-	now, n := m.cfg.Now(), 0
+	horizon, n := m.c.horizon(), 0
 	for _, s := range m.c.Rooms() {
-		if s.State != room.Ended || s.EndedAt == nil || !m.c.listingOver(&s, now.Add(-m.c.share(s.ID, retireSpread))) {
+		spread := horizon
+		spread.Time = horizon.Time.Add(-m.c.share(s.ID, retireSpread))
+		if s.State != room.Ended || s.EndedAt == nil || !unlistedAt(&s, spread) {
 			continue
 		}
 		if len(s.Barred) > 0 { // nodes read the bans for the host's other rooms from the directory

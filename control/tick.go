@@ -73,7 +73,10 @@ func (fs *followers) follows() bool {
 
 // due returns the followed rooms that this node should tick now, and records the attempt.
 func (fs *followers) due() []rotunda.RoomID {
-	now := fs.cfg.Now()
+	now, leap := fs.cfg.Now(), time.Duration(0)
+	if fs.cfg.Expiry != nil {
+		leap = fs.cfg.Expiry.Leap()
+	}
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if !fs.available {
@@ -83,6 +86,9 @@ func (fs *followers) due() []rotunda.RoomID {
 	for id, f := range fs.rooms {
 		at := f.deadline()
 		if at.IsZero() || f.ticked.After(now.Add(-dueAgain)) {
+			continue
+		}
+		if f.dueIn.Missed(now) && !f.dueIn.Missed(now.Add(-leap)) { // a leap of the clock must not cancel scheduled rooms
 			continue
 		}
 		if f.home() != fs.cfg.Node {

@@ -133,7 +133,7 @@ func (wr *writer) create(ctx context.Context, a room.Actor, cmd room.Create) (*r
 				return nil, translate(s.ID, err)
 			}
 		}
-		events, err := s.Decide(wr.cfg.Now(), a, cmd)
+		events, err := wr.decideCommand(s, a, cmd)
 		if err != nil {
 			return nil, err
 		}

@@ -64,6 +64,7 @@ func (n *Node) serviceAdminRoutes(s *services) *http.ServeMux {
 	}
 	mux.HandleFunc("GET /v1/holdings", httpserver.When(n.Started, n.serveHoldings))
 	n.hostLinks(s).AdminRoutes(mux, n.Started)
+	mux.HandleFunc("POST /v1/expiry/preview", httpserver.When(n.Started, s.previewExpiry))
 	for pattern, h := range s.features.Admin() {
 		mux.HandleFunc(pattern, h)
 	}

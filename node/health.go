@@ -43,6 +43,7 @@ func (n *Node) registerProblems() {
 	l.Register(problem.Capacity, func() []string {
 		return []string{n.media.Uplink().Problem(), n.memoryProblem(), n.sockets.refusals.Problem()}
 	})
+	l.RegisterOne(problem.Clock, n.leapProblem)
 	l.Register(problem.HTTPS, n.certs.Missing)
 	l.Register(problem.Certificate, func() []string { return n.expiryWarnings(certs.KindCA, certs.KindIssuer, certs.KindJoinToken) })
 	l.Register(problem.Expiry, func() []string { return n.expiryWarnings(certs.KindNode, certs.KindWeb) })

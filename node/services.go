@@ -19,6 +19,7 @@ import (
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/budget"
+	"rotunda/control/expiry"
 	"rotunda/control/outbox"
 	"rotunda/control/people"
 	"rotunda/control/residency"
@@ -38,6 +39,7 @@ import (
 
 // services are the parts of a node that need the control log.
 type services struct {
+	expiry       *expiry.Clock
 	log          env.Log
 	logAdmin     *logadmin.Admin // nil unless the log is etcd
 	logClosed    atomic.Bool
@@ -84,7 +86,7 @@ func (n *Node) runServices(ctx context.Context) error {
 		return err
 	}
 	return runAll(ctx, append(n.roleTasks(s),
-		s.control.Run, s.people.Run, s.features.Run, s.access.Run,
+		s.expiry.Run, s.control.Run, s.people.Run, s.features.Run, s.access.Run,
 		n.publishRegionKey, n.reportLoad, n.serveWeb, n.certs.RunACME, n.serveRooms, n.applyRevocations,
 		func(ctx context.Context) error { defer stop(); return n.runDrain(ctx) },
 		func(ctx context.Context) error { return n.drain.Evacuate(ctx, n.monitor) },
@@ -93,6 +95,7 @@ func (n *Node) runServices(ctx context.Context) error {
 
 // openCore creates the services that every node has.
 func (n *Node) openCore(s *services) (err error) {
+	s.expiry = n.openExpiry()
 	if err := n.openPeople(s); err != nil {
 		return err
 	}
@@ -127,8 +130,6 @@ func (n *Node) quality() room.QualityLimits {
 
 // controlConfig configures the control plane. Its hooks read s.features, which is set before the control plane runs.
 func (n *Node) controlConfig(s *services) control.Config {
-	keep, _ := n.cfg.Rooms.Keep.Duration() // config.Load has checked both
-	record, _ := n.cfg.Rooms.KeepRecord.Duration()
 	var upstream func(context.Context, control.UpstreamCommand) (uint64, error)
 	if n.isEdge {
 		upstream = n.uplink.Command
@@ -137,8 +138,8 @@ func (n *Node) controlConfig(s *services) control.Config {
 		Log: people.Rooms(s.log), Node: n.cfg.ID, Region: n.cfg.Region, Fence: s.residency, Now: n.mesh.Now, Upstream: upstream,
 		CheckpointFile: filepath.Join(n.cfg.Data, "witness"), Outage: n.outbox("outbox", floods.OfflineDecision), Disk: n.env.Files,
 		Neighbours: &control.Neighbours{Members: n.mesh.Cores, Ask: n.mesh.Fetch, Announce: n.announce}, PeerEntries: s.peerEntries,
-		Retention: control.Retention{Keep: keep, Record: record, Replays: room.Retention(n.cfg.RecordingRetention())},
-		Erased:    s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
+		Retention: n.cfg.Retention(), Expiry: s.expiry,
+		Erased: s.people.WasErased, ListenByRoom: !n.isEdge && len(n.logConfig().Endpoints) > 0,
 		UserGone: s.userGone, RecordingAllowed: n.cfg.Recording.Allowed,
 		Streams: map[rotunda.RoomID]control.RepairFunc{
 			people.Chain: s.people.Repair, residency.Chain: s.residency.Repair, audit.Stream: s.audit.Repair, join.Stream: n.joins.Repair,
@@ -156,7 +157,7 @@ func (n *Node) openFeatures(s *services) error {
 	host := &feature.Host{
 		Config: n.cfg, Env: n.env, Node: n, Edge: n.isEdge, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
 		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Jobs: n.jobs, Metrics: n.metrics, Logger: n.logger,
-		Dependencies: n.dependencies, RegionSecrets: n.regionKeys.secrets,
+		Dependencies: n.dependencies, RegionSecrets: n.regionKeys.secrets, Expiry: s.expiry,
 	}
 	if err := host.Open(n.opts.Features); err != nil {
 		return err

@@ -59,6 +59,14 @@ func (s *Store) maintain(ctx context.Context) error {
 	return nil
 }
 
+// horizon returns the time by which expired data is deleted.
+func (s *Store) horizon() time.Time {
+	if s.cfg.Horizon == nil {
+		return s.cfg.Now()
+	}
+	return s.cfg.Horizon()
+}
+
 // streamUsers returns up to limit users whose profiles are in the stream.
 func (s *Store) streamUsers(limit int) (users []rotunda.UserID) {
 	s.stream.View(func(st *State) {
@@ -139,7 +147,8 @@ func (s *Store) scrub(ctx context.Context) error {
 	if s.stream.Tail().At.Seq == 0 {
 		return nil // a new log stays empty, because a backup may still be restored into it
 	}
-	if _, err := s.append(ctx, factID(ctx, FactSwept), FactSwept, func(_ *State, now time.Time) (Fact, error) { return Fact{At: now}, nil }); err != nil {
+	swept := Fact{At: s.horizon().UTC().Truncate(time.Millisecond)}
+	if _, err := s.append(ctx, factID(ctx, FactSwept), FactSwept, func(*State, time.Time) (Fact, error) { return swept, nil }); err != nil {
 		return err
 	}
 	return s.stream.Finalize(ctx)

@@ -204,8 +204,9 @@ func (s *Store) sweepReports(ctx context.Context) error {
 	}
 	slices.SortFunc(rows, func(a, b reportRow) int { return b.Closed.Compare(a.Closed) })
 	var dead []reportChange
+	horizon := s.horizon()
 	for i, row := range rows {
-		if row.expired(s.cfg.Now()) || i >= reportsMax && !row.Open() {
+		if row.expired(horizon) || i >= reportsMax && !row.Open() {
 			dead = append(dead, reportChange{before: row})
 		}
 	}

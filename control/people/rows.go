@@ -117,9 +117,10 @@ func (s *Store) readRows(ctx context.Context, users ...rotunda.UserID) ([]profil
 // changed since it was read.
 func (s *Store) deleteDead(ctx context.Context, rows []profileRow) error {
 	var u eventlog.Update
+	horizon := s.horizon()
 	for i, r := range rows {
 		live := false
-		s.stream.View(func(st *State) { live = r.live(st, s.cfg.Now()) })
+		s.stream.View(func(st *State) { live = r.live(st, horizon) })
 		if r.version != 0 && !live {
 			if err := r.replace(&u, nil); err != nil {
 				return err

@@ -171,9 +171,10 @@ func (s *Store) moveSignOutBatch(ctx context.Context, users []rotunda.UserID, at
 
 // sweepSignOuts deletes the expired sign-outs of guests in one bucket.
 func (s *Store) sweepSignOuts(ctx context.Context, bucket byte) error {
+	horizon := s.horizon()
 	return s.deleteRows(ctx, signOutBucket(bucket), func(row eventlog.Row) bool {
 		var at time.Time
-		return at.UnmarshalText(row.Value) == nil && signOutExpired(userOfKey(row.Key), at, s.cfg.Now())
+		return at.UnmarshalText(row.Value) == nil && signOutExpired(userOfKey(row.Key), at, horizon)
 	})
 }
 

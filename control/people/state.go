@@ -94,8 +94,6 @@ func NewState() *State {
 }
 
 const (
-	// sweepEvery is after how many facts what is over is thrown out; looking at everything each time would cost more.
-	sweepEvery = 256
 	// answeredLife is how long an answered report is kept for its reporter to look up.
 	answeredLife = 90 * 24 * time.Hour
 	// forgottenLife is how long it is known that somebody deleted their profile: nodes that were away for so long still take their voice out of recordings.
@@ -153,7 +151,7 @@ func (s *State) Apply(f Fact) {
 	case FactHostBans:
 		s.HostBans = append(s.recentHostBans(f.At), HostBanChange{f.Room, f.Seq, f.At})
 	}
-	if s.Facts%sweepEvery == 0 || f.Type == FactSwept {
+	if f.Type == FactSwept {
 		s.sweep(f.At)
 	}
 }

@@ -42,6 +42,8 @@ type Config struct {
 	Outage *outbox.Config   // nil: without the log nobody new is refused
 	Disk   *atomicfile.Disk // where Outage.Dir is; nil: the machine's
 
+	// Horizon returns the time by which expired data is deleted; see package expiry. If it is nil, there is no grace.
+	Horizon func() time.Time
 	// Available reports whether the log responds.
 	// Responsible reports whether this node does the maintenance. Each is assumed to be true if it is nil.
 	Available, Responsible func() bool

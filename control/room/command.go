@@ -28,6 +28,8 @@ type Actor struct {
 	Manager bool `json:",omitempty"`
 	// Confined is set if the actor uses a room token. Later occurrences of a recurring room do not inherit their changes.
 	Confined bool `json:",omitempty"`
+	// RecordingKeep is the retention period that the consent text states. The node that decides the command sets it.
+	RecordingKeep time.Duration `json:"-"`
 	// Token is set only at an edge, which must show it to a core node. Decisions do not depend on it.
 	Token string `json:"-"`
 }

@@ -191,6 +191,8 @@ type Event struct {
 	Duration Seconds `json:"duration,omitempty"`
 	// KeptBytes is the size of a replay that an EventRecordEdited keeps. See KeepRecording.
 	KeptBytes int64 `json:"keptBytes,omitempty"`
+	// Keep is the retention period that the user of an EventRecordAgreed has consented to; 0 if it is unknown.
+	Keep Seconds `json:"keep,omitempty"`
 
 	// WithdrawnAt is the original time of a withdrawal of consent that was repeated after a restore.
 	WithdrawnAt time.Time `json:"withdrawnAt,omitzero"`

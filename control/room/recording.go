@@ -57,6 +57,7 @@ type Consent struct {
 	TextVersion int       `json:"words"` // version of the consent text; see [ConsentTextVersion]
 	At          time.Time `json:"at"`
 	Name        string    `json:"name,omitempty"` // the user's display name when they consented
+	Keep        Seconds   `json:"keep,omitempty"` // the retention period that the text stated; 0 if it is unknown
 }
 
 // Record starts recording all users who consent. It also counts as the actor's consent, unless the actor is a manager.
@@ -163,7 +164,7 @@ func (c GiveConsent) decide(d *draft) error {
 	case len(d.agreed) >= voicesMax && !d.HasConsented(u):
 		return fmt.Errorf("%d users have already consented: %w", voicesMax, ErrFull)
 	}
-	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: version})
+	d.emit(Event{Type: EventRecordAgreed, User: u, Name: d.actor.Name, Count: version, Keep: Seconds((d.actor.RecordingKeep + time.Second - 1) / time.Second)})
 	return nil
 }
 
@@ -211,7 +212,7 @@ func (s *State) applyRecording(e Event) {
 	case EventRecordKey:
 		s.Recording.addWithdrawalKey(e.User, e.Note)
 	case EventRecordAgreed:
-		put(&s.agreed, e.User, Consent{TextVersion: e.Count, At: e.At, Name: e.Name})
+		put(&s.agreed, e.User, Consent{TextVersion: e.Count, At: e.At, Name: e.Name, Keep: e.Keep})
 	case EventRecordRefused:
 		delete(s.agreed, e.User)
 		s.Recording.withdraw(s.SSRC(e.User), cmp.Or(e.WithdrawnAt, e.At))
@@ -267,7 +268,7 @@ func (s *State) summarizeRecording(v *Summary) {
 	}
 	v.Recorded, v.Replay = true, s.Recording.Edit.Access == AccessPublic && !s.ID.Private()
 	v.RecordingReady, v.Duration, v.DurationPending = s.Recording.Ready, s.Recording.Duration, s.Recording.Changed != 0
-	v.Kept = s.Recording.Kept
+	v.Kept, v.ConsentedKeep = s.Recording.Kept, s.consentedKeep()
 	if owner, _ := s.RecordingOwner(); owner != s.Host {
 		v.RecordingOwner = owner
 	}

@@ -14,17 +14,22 @@ const ConsentToKeep = 4
 
 // Retention determines when recordings expire.
 type Retention struct {
-	Period time.Duration // counts from the end of the room or, for a kept replay, from when it was unpublished
-	Max    time.Duration // how long after the end of its room even a kept replay expires; 0 means never
+	Period    time.Duration `json:"period"`              // counts from the end of the room or, for a kept replay, from when it was unpublished
+	Max       time.Duration `json:"max,omitempty"`       // how long after the end of its room even a kept replay expires; 0 means never
+	NoKeeping bool          `json:"noKeeping,omitempty"` // no further replays may be kept; those that are kept stay
 }
 
-// Keeps reports whether a kept replay outlasts other recordings.
-func (r Retention) Keeps() bool { return r.Max == 0 || r.Max > r.Period }
+// Outlasts reports whether a kept replay outlasts other recordings.
+func (r Retention) Outlasts() bool { return r.Max == 0 || r.Max > r.Period }
+
+// Keeps reports whether owners can keep their replays.
+func (r Retention) Keeps() bool { return r.Outlasts() && !r.NoKeeping }
 
 // Keeping records that a replay is or was kept, which suspends its retention period.
 type Keeping struct {
 	Bytes       int64     `json:"bytes,omitempty" doc:"The size that counts towards the owner's limit. Omitted after unpublishing." example:"14420000"`
 	Unpublished time.Time `json:"unpublishedAt,omitzero" required:"false" doc:"When the replay was unpublished." example:"2027-11-23T12:00:00Z"`
+	Released    int64     `json:"releasedBytes,omitempty" doc:"The size that counted until the replay was unpublished." example:"14420000"`
 }
 
 // Active reports whether the replay stays until it is unpublished.
@@ -36,21 +41,53 @@ func (r Retention) Expiry(now, ended time.Time, k Keeping) time.Time {
 	if k.Active() {
 		from = now
 	}
-	extension := max(0, from.Sub(ended))
-	if r.Max > 0 {
-		extension = min(extension, max(0, r.Max-r.Period))
+	expires := ended.Add(max(0, from.Sub(ended))).Add(r.Period)
+	if limit := ended.Add(r.Max); r.Max > 0 && expires.After(limit) {
+		return limit
 	}
-	return ended.Add(extension).Add(r.Period)
+	return expires
 }
 
-// RecordingExpired reports whether the room has ended and its recording, if any, has expired.
+// within returns r with a period no longer than the one that speakers have consented to, unless that is unknown.
+func (r Retention) within(consented Seconds) Retention {
+	if consented > 0 {
+		r.Period = min(r.Period, time.Duration(consented)*time.Second)
+	}
+	return r
+}
+
+// consentedKeep returns the shortest retention period that a speaker has consented to, or 0 if none is known.
+func (s *State) consentedKeep() (shortest Seconds) {
+	for u, consent := range s.agreed {
+		if consent.Keep > 0 && s.SSRC(u) != 0 {
+			shortest = min(cmp.Or(shortest, consent.Keep), consent.Keep)
+		}
+	}
+	return shortest
+}
+
+// retainedFrom returns when a room's retention period starts. A room seems to end before its creation if the clock leapt back.
+func retainedFrom(created, ended time.Time) time.Time {
+	if ended.Before(created) {
+		return created
+	}
+	return ended
+}
+
+// RecordingExpiry returns when the room's recording expires, assuming that the room ends now if it is still open.
+func (s *State) RecordingExpiry(now time.Time, r Retention) time.Time {
+	return r.within(s.consentedKeep()).Expiry(now, retainedFrom(s.CreatedAt, cmp.Or(s.EndedAt, now)), s.Recording.Kept)
+}
+
+// RecordingExpired reports whether the room has ended and its recording, if any, has expired. An expired recording is hidden.
+// Package expiry decides when it is deleted.
 func (s *State) RecordingExpired(now time.Time, r Retention) bool {
-	return s.Phase == Ended && now.After(r.Expiry(now, s.EndedAt, s.Recording.Kept))
+	return s.Phase == Ended && now.After(s.RecordingExpiry(now, r))
 }
 
 // RecordingExpired is like [State.RecordingExpired].
 func (s *Summary) RecordingExpired(now time.Time, r Retention) bool {
-	return s.EndedAt != nil && now.After(r.Expiry(now, *s.EndedAt, s.Kept))
+	return s.EndedAt != nil && now.After(r.within(s.ConsentedKeep).Expiry(now, retainedFrom(s.CreatedAt, *s.EndedAt), s.Kept))
 }
 
 // KeepRecording keeps a published replay until it is unpublished. It counts as the actor's consent to that, unless the actor is
@@ -93,6 +130,6 @@ func (k *Keeping) apply(e Event) {
 	case e.KeptBytes > 0:
 		*k = Keeping{Bytes: e.KeptBytes}
 	case k.Active() && e.Edit.Access != AccessPublic:
-		*k = Keeping{Unpublished: e.At}
+		*k = Keeping{Unpublished: e.At, Released: k.Bytes}
 	}
 }

@@ -27,6 +27,9 @@ func (s *State) missedAt() time.Time {
 	return s.Details.StartsAt.Add(UnstartedMax)
 }
 
+// Missed reports whether the room is scheduled, and a Tick at the given time would cancel it.
+func (s *State) Missed(now time.Time) bool { return s.Phase == Scheduled && !now.Before(s.missedAt()) }
+
 // leadYearsMax is how far ahead a room may be scheduled. Every node keeps its summary until it has ended.
 const leadYearsMax = 2
 

@@ -301,8 +301,8 @@ type Limits struct {
 type Recording struct {
 	// Allowed (recording.allowed) allows hosts to record their rooms. Default: false.
 	Allowed bool `yaml:"allowed" help:"allow hosts to record their rooms" example:"true"`
-	// Keep (recording.keep) is how long a recording is kept after its room ends. If you set it, it also applies to
-	// published replays, unless you set recording.published_mb. Default: 30d.
+	// Keep (recording.keep) is how long a recording is kept after its room ends. Raising it does not extend what
+	// speakers have already consented to. It does not apply to replays that are kept. Default: 30d.
 	Keep Span `yaml:"keep" help:"retention period of recordings" example:"90d"`
 	// PublishedMB (recording.published_mb) is how many megabytes of published replays each host can keep until they unpublish
 	// them. rooms.keep and rooms.keep_record still apply. Default: 2000, or none if recording.keep is set.

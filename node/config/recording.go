@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/expiry"
+	"rotunda/control/room"
 	"rotunda/node/bucket"
 )
 
@@ -14,20 +16,15 @@ const (
 	publishedMBDefault    = 2000 // more than two years of a weekly hour
 )
 
-// Retention has the fields of room.Retention.
-type Retention struct{ Period, Max time.Duration }
-
-// RecordingRetention returns when recordings expire. Every retention period that the operator has set limits kept replays too.
-func (c Config) RecordingRetention() Retention {
+// Retention returns when rooms and recordings expire. Raising a period never expires anything, so recording.keep does not apply to
+// replays that are already kept.
+func (c Config) Retention() (r expiry.Retention) {
 	keep, _ := c.Recording.Keep.Duration() // Load has checked all spans
-	r, limits := Retention{Period: cmp.Or(keep, recordingKeepDefault)}, []Span{c.Rooms.Keep, c.Rooms.KeepRecord}
-	if c.Recording.PublishedMB == 0 {
-		r.Max = keep
-	}
-	for _, limit := range limits {
-		if d, _ := limit.Duration(); d > 0 {
-			r.Max = min(cmp.Or(r.Max, d), d)
-		}
+	r.Keep, _ = c.Rooms.Keep.Duration()
+	r.Record, _ = c.Rooms.KeepRecord.Duration()
+	r.Replays = room.Retention{
+		Period: cmp.Or(keep, recordingKeepDefault), Max: min(cmp.Or(r.Keep, r.Record), cmp.Or(r.Record, r.Keep)),
+		NoKeeping: keep > 0 && c.Recording.PublishedMB == 0,
 	}
 	return r
 }

@@ -25,6 +25,8 @@ type Env struct {
 	Network network.Network
 	// NewTimer returns a timer that paces audio frames. The caller closes it.
 	NewTimer func() *timer.Alarm
+	// Wall returns the date and time by which data expires.
+	Wall func() time.Time
 	// CPU returns the processor time that the node has used. The result never decreases.
 	CPU func() time.Duration
 	// Quota returns the limits of the process. A node calls it once.
@@ -57,7 +59,7 @@ type Log interface {
 // System returns the environment of the real machine.
 func System() Env {
 	return Env{
-		Network: network.System(), NewTimer: timer.New, CPU: cputime.CPU, Quota: quota.System, Memory: quota.MemoryUsed,
+		Network: network.System(), NewTimer: timer.New, Wall: time.Now, CPU: cputime.CPU, Quota: quota.System, Memory: quota.MemoryUsed,
 		Disks: disk.System{}, Files: new(atomicfile.Disk),
 	}
 }
@@ -70,6 +72,9 @@ func (e Env) WithDefaults() Env {
 	}
 	if e.NewTimer == nil {
 		e.NewTimer = system.NewTimer
+	}
+	if e.Wall == nil {
+		e.Wall = system.Wall
 	}
 	if e.CPU == nil {
 		e.CPU = system.CPU

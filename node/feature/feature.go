@@ -16,6 +16,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/control/expiry"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/dependency"
@@ -71,7 +72,7 @@ type Feature struct {
 	// Pending reports whether the feature still needs a room's events up to a sequence number. Compaction waits meanwhile.
 	Pending func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool
 	// Prune deletes the feature's expired or withdrawn data of an ended room. It is called after every change to such a room,
-	// including its erasure, and in every pass that looks for expired rooms.
+	// including its erasure, and in every pass that looks for expired rooms. Expired data is deleted by Host.Expiry.
 	Prune func(ctx context.Context, s *room.State) error
 
 	// BackUp adds the feature's data that is not in the control log to a backup. It returns only errors that end the backup.
@@ -116,7 +117,8 @@ type Host struct {
 	Control *control.Control // reads rooms and executes their commands
 	People  *people.Store
 	Audit   *audit.Log
-	Rooms   *rooms.Rooms // this node's sessions and audio
+	Expiry  *expiry.Clock // says when expired data may be deleted
+	Rooms   *rooms.Rooms  // this node's sessions and audio
 	Mesh    *cascade.Mesh
 	Members *membership.Members // the nodes of the mesh and their state
 	Peers   *membership.Peers   // the capabilities of other nodes
@@ -167,7 +169,7 @@ type Status struct {
 }
 
 // Retention returns when recordings expire.
-func (h *Host) Retention() room.Retention { return room.Retention(h.Config.RecordingRetention()) }
+func (h *Host) Retention() room.Retention { return h.Config.Retention().Replays }
 
 // AuditAdmin records an action that came through the admin port.
 func (h *Host) AuditAdmin(r *http.Request, e audit.Entry) { api.RecordAdmin(r, h.Audit, h.Logger, e) }

@@ -33,6 +33,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -104,9 +105,13 @@ type machine struct {
 	host      *memnet.Host
 	edge      bool
 	disk      simulatedDisk
-	logAccess gate // closed while the control log is unreachable
-	timers    gate // closed while the node is frozen
+	logAccess gate         // closed while the control log is unreachable
+	timers    gate         // closed while the node is frozen
+	leap      atomic.Int64 // the error of the wall clock, in nanoseconds
 }
+
+// LeapClock adds d to the wall clock by which the node's data expires. The change outlasts a restart.
+func (n *Node) LeapClock(d time.Duration) { n.leap.Add(int64(d)) }
 
 // Options configure a mesh.
 type Options struct {
@@ -257,7 +262,7 @@ func (n *Node) options(ctx context.Context) node.Options {
 		Env: env.Env{
 			Network: n.host, NewTimer: func() *timer.Alarm { return n.newTimer(ctx) }, CPU: func() time.Duration { return 0 },
 			Quota: func() quota.Quota { return quota.Quota{Cores: 2} },
-			Disks: &n.disk, Files: n.disk.files(),
+			Disks: &n.disk, Files: n.disk.files(), Wall: func() time.Time { return time.Now().Add(time.Duration(n.leap.Load())) },
 			OpenLog: func(context.Context) (env.Log, error) {
 				return m.log.OpenGated(logDelay, n.killed, n.logAccess.wait, &n.connection), nil
 			},

@@ -23,6 +23,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/room"
 	"rotunda/control/roomtable"
 )
@@ -62,6 +63,8 @@ type Config struct {
 	Connected func() map[rotunda.RoomID]map[rotunda.UserID]string
 	// Forgotten returns when the user deleted their profile, and the time of the latest deletion by any user.
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
+	// Horizon says when an expired report is deleted.
+	Horizon func() expiry.Horizon
 
 	Now    func() time.Time // nil: time.Now
 	Logger *slog.Logger     // nil disables logging

@@ -14,6 +14,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/room"
 )
 
@@ -66,7 +67,8 @@ func start(t *testing.T, ids ...rotunda.NodeID) (*mesh, []*node) {
 		n.serve()
 		rooms := control.New(control.Config{Log: &m.log, Node: id, PruneRows: func(ctx context.Context, s *room.State) error { return n.Prune(ctx, s) }})
 		n.Service = New(Config{
-			Node: id, Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return n },
+			Horizon: func() expiry.Horizon { return expiry.Horizon{Time: time.Now()} },
+			Node:    id, Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return n },
 			Connected: func() map[rotunda.RoomID]map[rotunda.UserID]string {
 				m.mu.Lock()
 				defer m.mu.Unlock()

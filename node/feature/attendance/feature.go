@@ -17,7 +17,7 @@ func remoteRoutes(r *api.Router) { new(Service).extension().Routes(r) }
 func open(h *feature.Host) (feature.Feature, error) {
 	s := New(Config{
 		Node: h.Config.ID, Rooms: h.Control, Table: h.Log.Table, Connected: h.Rooms.Attendees, Forgotten: h.People.Forgotten,
-		Now: h.Mesh.Now, Logger: h.Logger,
+		Now: h.Mesh.Now, Horizon: h.Expiry.Horizon, Logger: h.Logger,
 	})
 	return feature.Feature{API: s.extension(), Prune: s.Prune, Run: s.Run}, nil
 }

@@ -102,7 +102,10 @@ func openStore(h *feature.Host) (store *Store, err error) {
 	if err != nil {
 		return nil, err
 	}
-	log := logView{node: self, control: h.Control, forgotten: h.People.Forgotten, keep: h.Retention(), now: h.Mesh.Now, tasks: h.Tasks, logger: h.Logger}
+	log := logView{
+		node: self, control: h.Control, forgotten: h.People.Forgotten, tasks: h.Tasks, logger: h.Logger,
+		keep: h.Retention(), now: h.Expiry.Now, horizon: h.Expiry.Horizon,
+	}
 	down, dir := downSince{}, filepath.Join(h.Config.Data, "recordings")
 	return New(Config{
 		Node: self, Dir: dir, Max: cfg.Bytes(), Codecs: opus.Codecs(), Jobs: h.Jobs, Logger: h.Logger,

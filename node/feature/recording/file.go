@@ -158,7 +158,7 @@ func (b *builder) open(ctx context.Context, id rotunda.RoomID, variant string, b
 // playable returns the log's record of a room, or ErrNone if none of its audio may be played.
 func (b *builder) playable(ctx context.Context, id rotunda.RoomID) (Room, error) {
 	room, err := b.catalog.room(ctx, id)
-	if err == nil && (len(room.Speakers) == 0 || room.Delete != "") {
+	if err == nil && (len(room.Speakers) == 0 || room.Delete != "" || room.Expired) {
 		err = ErrNone
 	}
 	return room, err

@@ -65,7 +65,7 @@ func (a *routes) registerKeeping() {
 		case err != nil:
 			return nil, err
 		case status.Obstacle == obstacleOff:
-			return nil, fmt.Errorf("replays cannot be kept in a private room, during an upgrade, or beyond the operator's retention: %w", room.ErrConflict)
+			return nil, fmt.Errorf("replays cannot be kept in a private room, or with the operator's settings: %w", room.ErrConflict)
 		case status.Obstacle == obstacleLimit:
 			return nil, fmt.Errorf("the replay has %d bytes, and its owner uses %d of %d: %w", status.Size, status.Used, status.Limit, room.ErrConflict)
 		}
@@ -76,18 +76,9 @@ func (a *routes) registerKeeping() {
 	})
 }
 
-// current is like Playable, but also fails if the recording has expired.
-func (a *routes) current(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
-	s, err := a.Playable(ctx, id)
-	if err == nil && s.RecordingExpired(a.cfg.Now(), a.offer.Keep) {
-		return nil, a.recordingError(s, ErrNone)
-	}
-	return s, err
-}
-
-// owned is like current, but also fails unless the caller may edit the recording.
+// owned is like Playable, but also fails unless the caller may edit the recording.
 func (a *routes) owned(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
-	s, err := a.current(ctx, id)
+	s, err := a.Playable(ctx, id)
 	if err == nil && !mayEdit(ctx, s) {
 		return nil, fmt.Errorf("only the recording's owner can do this: %w", room.ErrForbidden)
 	}
@@ -100,7 +91,7 @@ func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.Stat
 		return nil, b, err
 	}
 	kept, retention := s.Recording.Kept, a.offer.Keep
-	b = keepingBody{Kept: kept.Active() && retention.Keeps(), Size: kept.Bytes, Limit: a.keeping.limit}
+	b = keepingBody{Kept: kept.Active() && retention.Outlasts(), Size: kept.Bytes, Limit: a.keeping.limit}
 	if !b.Kept && (!a.offer.KeepsPublished() || id.Private()) {
 		return s, keepingBody{Obstacle: obstacleOff}, nil
 	}
@@ -108,7 +99,8 @@ func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.Stat
 		b.Until = new(s.EndedAt.Add(retention.Max))
 	}
 	owner, _ := s.RecordingOwner()
-	others, err := a.cfg.Control.KeptBytes(ctx, owner, id)
+	// Unpublishing starts a new retention period. If those replays did not count here, keeping them in turn would evade the limit.
+	others, err := a.cfg.Control.KeptBytes(ctx, owner, id, !kept.Unpublished.IsZero())
 	if b.Used = others + kept.Bytes; err != nil || b.Kept {
 		return s, b, err
 	}
@@ -129,7 +121,7 @@ func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.Stat
 
 // expiry returns the time until which the recording of an ended room exists at least, unless it is deleted.
 func (a *routes) expiry(s *room.State) time.Time {
-	return a.offer.Keep.Expiry(a.cfg.Now().Truncate(time.Hour), s.EndedAt, s.Recording.Kept)
+	return s.RecordingExpiry(a.cfg.Now().Truncate(time.Hour), a.offer.Keep)
 }
 
 // size returns the bytes of one copy of a room's speech. Holders record overlapping segments, so it takes the largest

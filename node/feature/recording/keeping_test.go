@@ -29,12 +29,13 @@ func TestOperatorLimitsKeptReplays(t *testing.T) {
 		"not kept":          {days: 30, offered: true},
 		"kept":              {keeping: kept, days: 1030, offered: true},
 		"unpublished":       {keeping: room.Keeping{Unpublished: ended.Add(400 * day)}, days: 430, offered: true},
-		"recording.keep":    {recording: config.Recording{Keep: "30d"}, keeping: kept, days: 30},
+		"recording.keep":    {recording: config.Recording{Keep: "30d"}, keeping: kept, days: 1030},
 		"both keys":         {recording: config.Recording{Keep: "7d", PublishedMB: 1}, keeping: kept, days: 1007, offered: true},
 		"rooms.keep":        {rooms: config.Rooms{Keep: "30d", KeepRecord: "100d"}, keeping: kept, days: 30},
+		"short rooms.keep":  {rooms: config.Rooms{Keep: "7d"}, days: 7},
 		"rooms.keep_record": {rooms: config.Rooms{KeepRecord: "100d"}, keeping: kept, days: 100, offered: true},
 	} {
-		r := room.Retention(config.Config{Recording: c.recording, Rooms: c.rooms}.RecordingRetention())
+		r := config.Config{Recording: c.recording, Rooms: c.rooms}.Retention().Replays
 		if got := r.Expiry(now, ended, c.keeping).Sub(ended); got != c.days*day || r.Keeps() != c.offered {
 			t.Errorf("%s: expires after %d days, offered: %v; want %d, %v", name, got/day, r.Keeps(), c.days, c.offered)
 		}
@@ -75,5 +76,12 @@ func TestKeepingRefusals(t *testing.T) {
 		n.Want(200, "PATCH", first, ada, `{"access":"link"}`)
 		keep(409, first, ada)
 		keep(200, second, ada)
+
+		// Keeping two replays in turn would extend both for ever.
+		n.Want(200, "PATCH", second, ada, `{"access":"link"}`)
+		n.Want(200, "PATCH", first, ada, `{"access":"public"}`)
+		keep(409, first, ada)
+		n.Want(200, "DELETE", second+".opus", ada, "")
+		keep(200, first, ada)
 	})
 }

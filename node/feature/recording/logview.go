@@ -3,14 +3,15 @@ package recording
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/expiry"
 	"rotunda/control/room"
 	"rotunda/node/internal/tasks"
 )
@@ -22,20 +23,21 @@ type logView struct {
 	forgotten func(rotunda.UserID) (at, latest time.Time) // see people.Store.Forgotten
 	keep      room.Retention
 	now       func() time.Time
+	horizon   func() expiry.Horizon
 	tasks     *tasks.Tasks
 	logger    *slog.Logger
 }
 
-// version implements Config.Version. The result changes when the room's log grows, when the recording expires and when any
-// user deletes their profile. For a room that is no longer listed, it changes every minute.
+// version implements Config.Version. The result changes when the room's log grows, when the recording expires or its grace
+// ends, and when any user deletes their profile. For a room that is no longer listed, it changes every minute.
 func (l logView) version(id rotunda.RoomID) string {
 	_, forgotten := l.forgotten("")
 	s, ok := l.control.Room(id)
 	if !ok {
 		return l.now().Truncate(time.Minute).String() + forgotten.String()
 	}
-	expired := s.RecordingExpired(l.now(), l.keep)
-	return strconv.FormatUint(s.Seq, 10) + strconv.FormatBool(expired) + forgotten.String()
+	h := l.horizon()
+	return fmt.Sprint(s.Seq, s.RecordingExpired(l.now(), l.keep), s.RecordingExpired(h.Time, h.Replays), forgotten)
 }
 
 // addCopy implements Config.Copied.
@@ -60,7 +62,7 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r Room, err error
 		return Room{Delete: Erased}, nil
 	case !s.Recording.DeletedAt.IsZero():
 		return Room{Delete: Dropped}, nil
-	case s.RecordingExpired(l.now(), l.keep):
+	case l.horizon().RecordingExpired(s):
 		return Room{Delete: Expired}, nil
 	case s.Recording.Since.IsZero():
 		return Room{Unknown: true}, nil
@@ -79,6 +81,7 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r Room, err error
 		}
 	}
 	r.Owner, _ = s.RecordingOwner()
+	r.Expired = s.RecordingExpired(l.now(), l.keep)
 	r.Recoveries, r.Dropped = s.Recording.Recoveries, s.Recording.Edit.Dropped
 	r.TrimStart, r.TrimEnd, r.Cuts = s.Recording.Edit.Begins, s.Recording.Edit.Ends, s.Recording.Edit.Cuts
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended

@@ -19,6 +19,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api/apitest"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/node/audio/opus"
@@ -40,6 +41,9 @@ func startLoggedNode(t *testing.T, events *eventlog.Memory, dir string) *loggedN
 	n, logger := &loggedNode{t: t}, slog.New(slog.DiscardHandler)
 	c, _ := apitest.Start(t, control.Config{Log: people.Rooms(events), Node: "n1"}, events)
 	n.log = logView{node: "n1", control: c, keep: room.Retention{Period: time.Hour}, now: time.Now, tasks: tasks.New(), logger: logger}
+	n.log.horizon = func() expiry.Horizon {
+		return expiry.Horizon{Time: time.Now().Add(-time.Minute), Retention: expiry.Retention{Replays: n.log.keep}}
+	}
 	n.log.forgotten = func(u rotunda.UserID) (at, latest time.Time) {
 		n.forgotten.Range(func(user, when any) bool {
 			if latest = when.(time.Time); user == u {

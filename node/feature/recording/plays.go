@@ -151,7 +151,7 @@ func (p *playCounter) save(ctx context.Context, id rotunda.RoomID, n int64) erro
 // obsolete reports whether a room's recording was erased or deleted, or has expired.
 func (p *playCounter) obsolete(s *room.State) bool {
 	r := s.Recording
-	return !s.Erased.At.IsZero() || !r.DeletedAt.IsZero() || !r.Since.IsZero() && s.RecordingExpired(p.host.Mesh.Now(), p.host.Retention())
+	return !s.Erased.At.IsZero() || !r.DeletedAt.IsZero() || !r.Since.IsZero() && p.host.Expiry.Horizon().RecordingExpired(s)
 }
 
 // prune deletes the count and the outline of a recording that no longer exists.
@@ -175,7 +175,7 @@ func (a *routes) registerPlays() {
 		AcceptsToken: true, Consistency: api.Strict, Status: http.StatusNoContent, Errors: refusals,
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.NotAudited,
 	}, func(ctx context.Context, in *api.RoomCall) (*struct{}, error) {
-		s, err := a.current(ctx, rotunda.RoomID(in.Room))
+		s, err := a.Playable(ctx, rotunda.RoomID(in.Room))
 		if err == nil {
 			a.plays.add(ctx, s, "", 0, 0)
 		}

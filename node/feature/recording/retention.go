@@ -19,7 +19,7 @@ type Reason string
 const (
 	Erased    Reason = "erased"    // the room was erased
 	Dropped   Reason = "dropped"   // the owner deleted the recording
-	Expired   Reason = "expired"   // the retention period (recording.keep) has passed; see room.Retention
+	Expired   Reason = "expired"   // the retention period (recording.keep) and the grace have passed; see package expiry
 	Withdrawn Reason = "withdrawn" // a speaker withdrew consent or deleted their profile
 )
 

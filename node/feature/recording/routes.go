@@ -99,7 +99,7 @@ func (a *routes) register() {
 		ID: "editRecording", Storage: api.Reserved, Method: http.MethodPatch, Path: root, Tag: tag, Summary: "Edit a recording",
 		About: "Trims or cuts the recording, drops uploaded passages, or sets its title, description, chapters or access. Omitted fields are unchanged. " +
 			"No edit deletes audio. Only the recording's owner and the room's back end can edit it. addCuts, title and description return 409 " +
-			"until the room has ended and all core nodes support them.",
+			"until the room has ended.",
 		NeedsToken: true, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout},
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditChange,
 	}, a.editRecording)
@@ -210,6 +210,8 @@ func (a *routes) Playable(ctx context.Context, id rotunda.RoomID) (*room.State, 
 	return s, nil
 }
 
+var errExpired = fmt.Errorf("%w: the recording has expired", api.ErrNothingKept)
+
 // mayPlay returns nil if the holder of a token may play a room's recording. The claims are zero without a token.
 func (a *routes) mayPlay(s *room.State, who token.Claims) error {
 	known := who.User != ""
@@ -227,6 +229,8 @@ func (a *routes) mayPlay(s *room.State, who token.Claims) error {
 		return fmt.Errorf("%w: the recording was deleted", api.ErrNothingKept)
 	case s.Recording.Since.IsZero():
 		return fmt.Errorf("%w: the room was not recorded", api.ErrNothingKept)
+	case s.RecordingExpired(a.cfg.Now(), a.offer.Keep):
+		return errExpired
 	case s.Recording.Edit.Access == room.AccessPrivate && !privileged:
 		return fmt.Errorf("%w: the recording is private", api.ErrNothingKept)
 	}
@@ -260,7 +264,7 @@ func (a *routes) recordingError(s *room.State, err error) error {
 	case !errors.Is(err, ErrNone):
 		return fmt.Errorf("recording: %w", err)
 	case s.RecordingExpired(a.cfg.Now(), a.offer.Keep):
-		return fmt.Errorf("%w: the recording has expired", api.ErrNothingKept)
+		return errExpired
 	case edition.Trimmed():
 		return fmt.Errorf("%w: the trimmed recording has no audio", api.ErrNothingKept)
 	case len(edition.Cuts) > 0:

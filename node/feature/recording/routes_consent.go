@@ -62,7 +62,7 @@ func (a *routes) createWithdrawalToken(ctx context.Context, in *api.RoomCall) (*
 	if !s.IsWithdrawalKey(who.User, key) { // the key was not stored: this is a retry of a request that another node answered
 		return nil, fmt.Errorf("the token was issued before and cannot be shown again: %w", room.ErrConflict)
 	}
-	expires := a.cfg.Now().UTC().Truncate(time.Second).Add(a.offer.Keep.Period)
+	expires := s.RecordingExpiry(a.cfg.Now().UTC().Truncate(time.Second), a.offer.Keep)
 	if s.Phase == room.Ended {
 		expires = a.expiry(s)
 	}

@@ -97,6 +97,7 @@ type Room struct {
 	ConsentedAt map[rotunda.SSRC]time.Time // when each speaker consented
 	Withdrawn   map[rotunda.SSRC]time.Time // each speaker's latest withdrawal, even if they consented again
 	Delete      Reason                     // why the whole recording must be deleted; empty: it is kept
+	Expired     bool                       // the recording is not played, but is stored and replicated until Delete is set
 	Unknown     bool                       // the log does not know the room, or does not know that it was recorded
 
 	Others    []rotunda.NodeID // the holders other than this node

@@ -239,6 +239,11 @@ func (s *Service) kept(state *room.State) bool {
 	return !state.Recording.Since.IsZero() && !state.RecordingExpired(s.cfg.Now(), s.cfg.Keep)
 }
 
+// obsolete reports whether the room has no recording, or one whose grace after its expiry has ended.
+func (s *Service) obsolete(state *room.State) bool {
+	return state.Recording.Since.IsZero() || s.cfg.Horizon().RecordingExpired(state)
+}
+
 // Correct replaces the text of a line, or deletes the line if text is empty. The caller has sanitized text. The error wraps
 // ErrUnknownLine or control.ErrUnavailable, unless a row is damaged.
 func (s *Service) Correct(ctx context.Context, state *room.State, id, text string) error {
@@ -280,7 +285,7 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 		return nil
 	}
 	t := s.table(state.ID)
-	if !s.kept(state) {
+	if s.obsolete(state) {
 		return s.deleteTranscript(ctx, t, state)
 	}
 	h, err := readHead(ctx, t)
@@ -312,7 +317,7 @@ func (s *Service) Prune(ctx context.Context, state *room.State) error {
 // may have been kept since state was read.
 func (s *Service) deleteTranscript(ctx context.Context, t roomtable.Table, state *room.State) error {
 	if h, err := readHead(ctx, t); !state.Recording.Since.IsZero() && (err != nil || h.version != 0) {
-		if state, err = s.cfg.Rooms.Sync(ctx, state.ID); err != nil || s.kept(state) {
+		if state, err = s.cfg.Rooms.Sync(ctx, state.ID); err != nil || !s.obsolete(state) {
 			return err
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/caption"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/room"
 	"rotunda/control/roomtable"
 	"rotunda/internal/jobstatus"
@@ -60,6 +61,8 @@ type Config struct {
 	Forgotten func(rotunda.UserID) (at, latest time.Time)
 	// Keep determines when recordings expire.
 	Keep room.Retention
+	// Horizon says when an expired transcript is deleted.
+	Horizon func() expiry.Horizon
 
 	// Space returns the figures of the log's store. It may be nil.
 	Space func() eventlog.Space

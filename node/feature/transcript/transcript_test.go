@@ -15,6 +15,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
 	"rotunda/control/room"
 )
 
@@ -46,6 +47,9 @@ func start(t *testing.T) *fixture {
 		var s *Service
 		rooms := control.New(control.Config{Log: log, Node: id, PruneRows: func(ctx context.Context, state *room.State) error { return s.Prune(ctx, state) }})
 		s = New(Config{
+			Horizon: func() expiry.Horizon {
+				return expiry.Horizon{Time: time.Now().Add(-time.Hour), Retention: expiry.Retention{Replays: room.Retention{Period: testKeep}}}
+			},
 			Rooms: rooms, Table: func(rotunda.RoomID) eventlog.Table { return f }, Keep: room.Retention{Period: testKeep},
 			Space: func() eventlog.Space { return eventlog.Space{Used: f.logSize.Load(), Quota: 100} },
 			Forgotten: func(u rotunda.UserID) (at, latest time.Time) {
@@ -299,7 +303,7 @@ func TestTranscriptIsDeletedWithTheRecording(t *testing.T) {
 	for name, remove := range map[string]func(*fixture){
 		"deleted": func(f *fixture) { f.do("ada", room.DeleteRecording{}) },
 		"erased":  func(f *fixture) { f.do("", room.Erase{}) },
-		"expired": func(*fixture) { time.Sleep(testKeep + 6*time.Hour) },
+		"expired": func(*fixture) { time.Sleep(testKeep + 7*time.Hour) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

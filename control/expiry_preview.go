@@ -1,0 +1,84 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"rotunda"
+	"rotunda/control/eventlog"
+	"rotunda/control/expiry"
+	"rotunda/control/room"
+)
+
+// previewFor limits the duration of WouldExpire.
+const previewFor = 5 * time.Second
+
+// WouldExpire counts what has not expired under this node's settings, but would under next. The result is marked as partial if
+// the log is unavailable or too large, or has rooms of other regions.
+func (c *Control) WouldExpire(ctx context.Context, next Retention) (loss expiry.Loss) {
+	ctx, cancel := context.WithTimeout(ctx, previewFor)
+	defer cancel()
+	before := expiry.Horizon{Time: c.cfg.Now(), Retention: c.cfg.Retention}
+	after, longest := expiry.Horizon{Time: before.Time, Retention: next}, next.Longest(before.Retention)
+	var err error
+	if longest.Replays != next.Replays {
+		err = c.eachEnded(ctx, func(s *Summary) {
+			if (s.Recorded || s.Replay) && !s.RecordingExpired(before.Time, before.Replays) && s.RecordingExpired(after.Time, after.Replays) {
+				if loss.Recordings++; s.Kept.Active() {
+					loss.Kept++
+				}
+			}
+		})
+	}
+	if longest.Keep != next.Keep || longest.Record != next.Record {
+		err = errors.Join(err, c.eachCompacted(ctx, func(s *room.State) {
+			old, due := before.Erasure(s)
+			if erase, ok := after.Erasure(s); ok && (!due || old.Record && !erase.Record) {
+				loss.Rooms++
+			}
+		}))
+	}
+	loss.Partial = err != nil
+	return loss
+}
+
+// eachEnded visits the ended rooms in the directory and the archive. It continues after a room that it cannot read.
+func (c *Control) eachEnded(ctx context.Context, visit func(*Summary)) (failure error) {
+	listed := c.List(room.Ended)
+	for _, e := range listed.Entries() {
+		visit(&e.Summary)
+	}
+	err := eventlog.ScanAll(ctx, c.cfg.Log.Table(ArchiveStream), archivedPrefix, eventlog.ScanMax, func(rows []eventlog.Row) error {
+		for _, row := range rows {
+			id := rotunda.RoomID(strings.TrimSuffix(strings.TrimPrefix(row.Key, archivedPrefix), "/"))
+			if e, err := c.readArchived(id, row.Value); err != nil {
+				failure = err
+			} else if !listed.Has(e) {
+				visit(&e.Summary)
+			}
+		}
+		return nil
+	})
+	return errors.Join(failure, err)
+}
+
+// eachCompacted visits the rooms whose latest snapshot says that they have ended. It continues after a room that it cannot read.
+func (c *Control) eachCompacted(ctx context.Context, visit func(*room.State)) (failure error) {
+	for after := rotunda.RoomID(""); ; {
+		ids, err := c.cfg.Log.Rooms(ctx, after)
+		if err != nil || len(ids) == 0 {
+			return errors.Join(failure, err)
+		}
+		for _, after = range ids {
+			if s, err := c.compactedEnd(ctx, after); ctx.Err() != nil {
+				return ctx.Err()
+			} else if err != nil {
+				failure = err
+			} else if s != nil {
+				visit(s)
+			}
+		}
+	}
+}
