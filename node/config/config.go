@@ -305,8 +305,8 @@ type Recording struct {
 	// speakers have already consented to. It does not apply to replays that are kept. Default: 30d.
 	Keep Span `yaml:"keep" help:"retention period of recordings" example:"90d"`
 	// PublishedMB (recording.published_mb) is how many megabytes of published replays each host can keep until they unpublish
-	// them. rooms.keep and rooms.keep_record still apply. Default: 2000, or none if recording.keep is set.
-	PublishedMB int `yaml:"published_mb" help:"storage per host for published replays that do not expire, in megabytes" example:"10000"`
+	// them. With 0, no further replays can be kept. rooms.keep and rooms.keep_record still apply. Default: 2000, or 0 if recording.keep is set.
+	PublishedMB Megabytes `yaml:"published_mb" help:"storage per host for published replays that do not expire, in megabytes" example:"10000"`
 	// Space (recording.space) is the disk space in gigabytes for recordings and their cached files in the data
 	// directory. One hour of one speaker uses 15 MB on each of two nodes. Cached files are evicted first. When this
 	// space or the disk is full, other nodes or the bucket take the audio. Default: 10.

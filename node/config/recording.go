@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"reflect"
 	"time"
 
 	"rotunda"
@@ -16,6 +17,14 @@ const (
 	publishedMBDefault    = 2000 // more than two years of a weekly hour
 )
 
+// Megabytes is a whole number for which 0 differs from the default, which is empty.
+type Megabytes string
+
+func (m Megabytes) number() (n int, err error) {
+	err = setScalar(reflect.ValueOf(&n).Elem(), string(cmp.Or(m, "0")))
+	return n, err
+}
+
 // Retention returns when rooms and recordings expire. Raising a period never expires anything, so recording.keep does not apply to
 // replays that are already kept.
 func (c Config) Retention() (r expiry.Retention) {
@@ -24,14 +33,18 @@ func (c Config) Retention() (r expiry.Retention) {
 	r.Record, _ = c.Rooms.KeepRecord.Duration()
 	r.Replays = room.Retention{
 		Period: cmp.Or(keep, recordingKeepDefault), Max: min(cmp.Or(r.Keep, r.Record), cmp.Or(r.Record, r.Keep)),
-		NoKeeping: keep > 0 && c.Recording.PublishedMB == 0,
+		NoKeeping: c.Recording.PublishedBytes() == 0,
 	}
 	return r
 }
 
 // PublishedBytes returns each host's storage limit for kept replays.
 func (r Recording) PublishedBytes() int64 {
-	return int64(cmp.Or(r.PublishedMB, publishedMBDefault)) * 1e6
+	if r.PublishedMB == "" && r.Keep == "" {
+		return publishedMBDefault * 1e6
+	}
+	n, _ := r.PublishedMB.number() // Load has checked it
+	return int64(n) * 1e6
 }
 
 // Bytes returns the disk space that recordings may use.
@@ -49,8 +62,10 @@ func (c *Config) checkRecording(k *checker) {
 	if c.Recording.Space < 0 || c.Recording.Space > 1<<20 {
 		k.fail("recording.space", "%d is not between 0 and %d gigabytes", c.Recording.Space, 1<<20)
 	}
-	if c.Recording.PublishedMB < 0 || c.Recording.PublishedMB > 1<<30 {
-		k.fail("recording.published_mb", "%d is not between 0 and %d megabytes", c.Recording.PublishedMB, 1<<30)
+	if n, err := c.Recording.PublishedMB.number(); err != nil {
+		k.fail("recording.published_mb", "%v", err)
+	} else if n < 0 || n > 1<<30 {
+		k.fail("recording.published_mb", "%d is not between 0 and %d megabytes", n, 1<<30)
 	}
 	c.Recording.checkStore(k)
 }

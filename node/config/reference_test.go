@@ -95,7 +95,7 @@ func kind(key string, tag reflect.StructTag, v reflect.Value) string {
 	switch v.Interface().(type) {
 	case bool:
 		return "boolean"
-	case int:
+	case int, Megabytes:
 		return "integer"
 	case Rate:
 		return "rate limit, such as `5/s burst 200`"

@@ -110,9 +110,6 @@ type machine struct {
 	leap      atomic.Int64 // the error of the wall clock, in nanoseconds
 }
 
-// LeapClock adds d to the wall clock by which the node's data expires. The change outlasts a restart.
-func (n *Node) LeapClock(d time.Duration) { n.leap.Add(int64(d)) }
-
 // Options configure a mesh.
 type Options struct {
 	// Env, if set, changes the environment of each node.

@@ -22,7 +22,8 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Log: h.Log, Table: h.Log.Table(KeyStream), Rooms: h.Control, People: h.People, Node: h.Config.ID, RegionSecrets: h.RegionSecrets,
 		Contact: h.Config.PushContact(), Services: cfg.AllowedServices(), Networks: cfg.Prefixes(), StorageMax: int64(cfg.StorageMiB) << 20,
 		Network: h.Env.Network, Members: h.Mesh.Cores, Jobs: h.Jobs,
-		Now: h.Mesh.Now, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
+		Horizon: func() time.Time { return h.Expiry.Horizon().Time },
+		Now:     h.Mesh.Now, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{API: n.extension(), AutoStreams: []rotunda.RoomID{KeyStream, JobStream}, Run: n.Run}, nil
 }

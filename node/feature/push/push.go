@@ -76,6 +76,7 @@ type Config struct {
 	Jobs         *jobstatus.Board        // receives the results of compactions; may be nil
 	Dependencies *dependency.Board       // receives the results of deliveries; may be nil
 	Now          func() time.Time        // nil: time.Now
+	Horizon      func() time.Time        // by which idle users and old reminders expire; nil: Now
 	Metrics      *metrics.Set            // nil disables metrics
 	Logger       *slog.Logger            // nil disables logging
 }
@@ -101,6 +102,9 @@ func New(cfg Config) *Notifier {
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Horizon == nil {
+		cfg.Horizon = cfg.Now
 	}
 	if cfg.Metrics == nil {
 		cfg.Metrics = metrics.Discard()

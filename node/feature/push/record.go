@@ -159,7 +159,7 @@ func (r *record) unsubscribe(endpoint string) {
 // current decodes a user's record and removes what is no longer valid. Every reader uses it, so a deletion, a ban or a
 // sign-out takes effect before the rows are deleted.
 func (n *Notifier) current(row eventlog.Row) record {
-	u, r, now := userOf(row.Key), decodeRecord(row), n.cfg.Now().UnixMilli()
+	u, r, now := userOf(row.Key), decodeRecord(row), n.cfg.Horizon().UnixMilli()
 	if n.deletedSince(u, r.Since) || n.banned(u) || now-r.Seen > idleMax.Milliseconds() {
 		return decodeRecord(eventlog.Row{})
 	}

@@ -67,9 +67,9 @@ func open(h *feature.Host) (feature.Feature, error) {
 	files, copies := library{store: store}, copies{h, store}
 	a := &routes{
 		files: files, feeds: newFeeds(h, store), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
-		recorders: roomRecorders{store, h.Mesh.Now},
-		offer:     api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Retention()},
-		keeping:   keepConfig{h.Config.Recording.PublishedBytes(), store.size}, plays: newPlayCounter(h),
+		recorders: roomRecorders{store, h.Mesh.Now}, now: h.Expiry.Now,
+		offer:   api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Retention()},
+		keeping: keepConfig{h.Config.Recording.PublishedBytes(), store.size}, plays: newPlayCounter(h),
 	}
 	return feature.Feature{
 		API:    a.extension(),

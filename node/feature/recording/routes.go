@@ -30,13 +30,17 @@ type routes struct {
 	keeping   keepConfig
 	plays     *playCounter
 
-	checkSpace func() error // may be nil
+	checkSpace func() error     // may be nil
+	now        func() time.Time // by which recordings expire; nil: the API's clock
 }
 
 func (a *routes) extension() api.Extension {
 	return api.Extension{
 		Routes: func(r *api.Router) {
 			a.Router, a.cfg = r, r.Config()
+			if a.now == nil {
+				a.now = a.cfg.Now
+			}
 			r.OfferRecording(a.offer)
 			a.register()
 			r.Handle(api.Operation{
@@ -229,7 +233,7 @@ func (a *routes) mayPlay(s *room.State, who token.Claims) error {
 		return fmt.Errorf("%w: the recording was deleted", api.ErrNothingKept)
 	case s.Recording.Since.IsZero():
 		return fmt.Errorf("%w: the room was not recorded", api.ErrNothingKept)
-	case s.RecordingExpired(a.cfg.Now(), a.offer.Keep):
+	case s.RecordingExpired(a.now(), a.offer.Keep):
 		return errExpired
 	case s.Recording.Edit.Access == room.AccessPrivate && !privileged:
 		return fmt.Errorf("%w: the recording is private", api.ErrNothingKept)
@@ -263,7 +267,7 @@ func (a *routes) recordingError(s *room.State, err error) error {
 	switch edition := s.Recording.Edit; {
 	case !errors.Is(err, ErrNone):
 		return fmt.Errorf("recording: %w", err)
-	case s.RecordingExpired(a.cfg.Now(), a.offer.Keep):
+	case s.RecordingExpired(a.now(), a.offer.Keep):
 		return errExpired
 	case edition.Trimmed():
 		return fmt.Errorf("%w: the trimmed recording has no audio", api.ErrNothingKept)

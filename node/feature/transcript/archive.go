@@ -146,7 +146,7 @@ func (s *Service) move(ctx context.Context, store feature.Attachments, id rotund
 	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
 	defer cancel()
 	state, err := s.cfg.Rooms.Sync(ctx, id)
-	if err != nil || !s.kept(state) {
+	if err != nil || s.obsolete(state) {
 		return err
 	}
 	t := s.table(id)

@@ -2,6 +2,7 @@ package features_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"image"
 	"image/jpeg"
 	"image/png"
@@ -16,6 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/expiry"
 	"rotunda/node"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
@@ -36,7 +38,7 @@ func TestKeptReplayPlaysAYearLater(t *testing.T) {
 		skip := func(d time.Duration) { // the node is stopped meanwhile, because its timers would take hours of CPU time
 			m.Stop(m.Nth(0))
 			time.Sleep(d)
-			ada = m.Restart(m.Nth(0)).SignIn(token.Claims{User: ada.User, Name: "Ada"})
+			ada = m.SkipGrace(m.Restart(m.Nth(0))).SignIn(token.Claims{User: ada.User, Name: "Ada"})
 			time.Sleep(65 * time.Second) // two rounds of retention
 		}
 		want := func(path string, texts ...string) {
@@ -85,6 +87,70 @@ func TestKeptReplayPlaysAYearLater(t *testing.T) {
 		skip(2 * day)
 		wantExpired(t, ada, kept)
 	})
+}
+
+// An expired recording is hidden, and returns when the setting is undone or the clock is corrected. A withdrawal does not wait for
+// the grace, and a longer period does not extend a consent.
+func TestExpiryCanBeUndone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		var keep config.Span
+		edit := func(c *config.Config, _ *node.Options) { c.Recording.Allowed, c.Recording.Keep = true, keep }
+		m := meshtest.StartWith(t, meshtest.Options{Edit: edit, CertLife: 1000 * day}, meshtest.Regions[0])
+		ada, bob := m.Nth(0).Guest("Ada"), m.Nth(0).Guest("Bob")
+		restart := func(downtime time.Duration, period config.Span) {
+			m.Stop(m.Nth(0))
+			time.Sleep(downtime)
+			keep = period
+			n := m.Restart(m.Nth(0))
+			ada, bob = n.SignIn(token.Claims{User: ada.User, Name: "Ada"}), n.SignIn(token.Claims{User: bob.User, Name: "Bob"})
+		}
+		id := publishEpisode(ada, bob, "")
+		path := api.RoomPath(id, "/recording")
+		wantHidden := func() {
+			t.Helper()
+			time.Sleep(35 * time.Second) // a round of retention
+			meshtest.WantText(t, "the refusal", ada.Expect(http.StatusNotFound, "GET", path+".opus", ""), true, "expired")
+		}
+		m.SkipGrace(m.Nth(0))
+		restart(2*day, "")
+		for period, want := range map[config.Span]expiry.Loss{"1d": {Recordings: 1}, "90d": {}} {
+			next, _ := json.Marshal(config.Config{Recording: config.Recording{Keep: period}}.Retention())
+			if got := previewExpiry(t, m.Nth(0), next); got != want {
+				t.Errorf("recording.keep=%s would expire %v, want %v", period, got, want)
+			}
+		}
+
+		m.Nth(0).LeapClock(60 * day)
+		wantHidden()
+		m.Nth(0).LeapClock(-60 * day)
+		wantEpisodeTones(t, ada, id, true)
+
+		restart(0, "1d")
+		bob.Expect(http.StatusOK, "DELETE", path+"/agreement", "")
+		wantHidden()
+		recordedPackets(t, id, m.Nth(0)) // fails if the disk has a second speaker
+		restart(0, "10y")
+		wantEpisodeTones(t, ada, id, false)
+		meshtest.WantText(t, "the transcript", ada.Expect(http.StatusOK, "GET", path+"/transcript", ""), true, "Ada speaks.")
+
+		restart(29*day, "10y")
+		wantHidden()
+		m.SkipGrace(m.Nth(0))
+		restart(0, "10y")
+		wantHidden()
+		wantExpired(t, ada, id)
+	})
+}
+
+func previewExpiry(t *testing.T, n *meshtest.Node, next []byte) (loss expiry.Loss) {
+	t.Helper()
+	status, body := n.AdminRequest("POST", "/v1/expiry/preview", bytes.NewReader(next), "Content-Type", "application/json")
+	if err := json.Unmarshal(body, &loss); err != nil || status != http.StatusOK {
+		t.Fatalf("the preview returned %d %s: %v", status, body, err)
+	}
+	return loss
 }
 
 func setShowProfile(t *testing.T, host *meshtest.User) {

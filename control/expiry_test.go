@@ -1,0 +1,45 @@
+package control
+
+import (
+	"log/slog"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"rotunda/control/atomicfile"
+	"rotunda/control/expiry"
+	"rotunda/control/room"
+)
+
+// A leap of the clock neither erases an ended room, nor unlists it, nor cancels a scheduled one.
+func TestLeapDestroysNoRoom(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		var leap atomic.Int64
+		now, keep := func() time.Time { return time.Now().Add(time.Duration(leap.Load())) }, Retention{Keep: 30 * expiry.Grace}
+		clock := expiry.Open(expiry.Config{
+			Wall: now, Retention: keep, File: filepath.Join(t.TempDir(), "clock.json"), Disk: new(atomicfile.Disk), Logger: slog.New(slog.DiscardHandler),
+		})
+		time.Sleep(expiry.Grace)
+		n := startWith(t, Config{Log: log, Node: "n1", Now: now, Retention: keep, Expiry: clock})
+		ended := n.create("Ended")
+		n.do(ended, ada, room.End{})
+		scheduled, _, err := n.Create(t.Context(), ada, room.Create{Title: "Scheduled", Node: "n1", StartsAt: new(time.Now().Add(expiry.Grace))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * finalizeAfter)
+		if got := n.WouldExpire(t.Context(), Retention{Keep: time.Minute}); got != (expiry.Loss{Rooms: 1}) {
+			t.Errorf("a shorter period would expire %+v, want one room", got)
+		}
+		if got := n.WouldExpire(t.Context(), Retention{}); !got.None() {
+			t.Errorf("an unlimited period would expire %v", got)
+		}
+		leap.Store(int64(60 * expiry.Grace))
+		time.Sleep(2*visitEvery + tidyEvery)
+		leap.Store(0)
+		if _, listed := n.Room(ended); !listed || !n.get(ended).Erased.At.IsZero() || n.get(scheduled).Phase != room.Scheduled {
+			t.Errorf("the ended room is listed: %v, and erased at %v; the scheduled room is %v", listed, n.get(ended).Erased.At, n.get(scheduled).Phase)
+		}
+	})
+}
