@@ -2,6 +2,7 @@ package push
 
 import (
 	"net/http"
+	"time"
 
 	"rotunda"
 	"rotunda/control/api"
