@@ -242,7 +242,7 @@ func (n *Node) watchLogRisk(ctx context.Context) error {
 		voters := n.logVoters()
 		risk := health.LogRisk(voters, n.members.List())
 		n.metrics.LogAtRisk.Set(metrics.Bool(risk != "")) // the alert is about missing nodes
-		if risk == "" {
+		if cfg := n.withControl(n.cfg); risk == "" && cfg.IsControl() { // other nodes may count a voter too few or too many
 			risk = health.SizeRisk(voters)
 		}
 		n.logAtRisk.Store(&risk)

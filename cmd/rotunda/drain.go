@@ -167,13 +167,16 @@ func interruptDrain(ctx context.Context, t *terminal, o drainOptions) error {
 
 // warnOfLogOutage prints a warning if the control log would lose its majority with the node.
 func warnOfLogOutage(ctx context.Context, t *terminal, o drainOptions) {
-	var members []rotunda.Member
-	if fromAdmin(ctx, o.admin, "/v1/members", &members) != nil {
-		return // the order reports the error
+	ctx, cancel := context.WithTimeout(ctx, healthWithin)
+	defer cancel()
+	var members []logMember
+	if fromAdmin(ctx, o.admin, "/v1/log/members", &members) != nil {
+		return // a drain does not need the control log
 	}
-	voters := slices.DeleteFunc(members, func(m rotunda.Member) bool { return !m.Control })
-	stay := slices.DeleteFunc(slices.Clone(voters), func(m rotunda.Member) bool { return m.ID == o.node || m.State != rotunda.Alive })
-	if len(voters) > 1 && len(stay) <= len(voters)/2 && slices.ContainsFunc(voters, func(m rotunda.Member) bool { return m.ID == o.node }) {
+	drained := func(m logMember) bool { return m.Name == string(o.node) }
+	voters := slices.DeleteFunc(members, func(m logMember) bool { return m.Learner })
+	stay := slices.DeleteFunc(slices.Clone(voters), func(m logMember) bool { return drained(m) || m.Answers != nil && !*m.Answers })
+	if len(voters) > 1 && len(stay) <= len(voters)/2 && slices.ContainsFunc(voters, drained) {
 		fmt.Fprintf(t.err, "warning: the control log stops with %s, because only %d of its %d nodes remain. Ctrl-C cancels the drain.\n",
 			o.node, len(stay), len(voters))
 	}

@@ -78,7 +78,9 @@ func TestBackupIsCompleteAfterALoss(t *testing.T) {
 		if summary, _ := other.Node().BackUp(); len(summary.Missing) != 1 {
 			t.Errorf("while the node may return, the backup has %+v", summary)
 		}
+		meshtest.WantText(t, "the recordings", other.Node().AdminGet("/v1/recordings").Body, true, string(lost.ID))
 		noError(t, other.Operate().Remove(t.Context(), time.Minute, lost.ID))
+		meshtest.WantText(t, "the recordings", other.Node().AdminGet("/v1/recordings").Body, false, string(lost.ID))
 		if summary, size := other.Node().BackUp(); len(summary.Missing) > 0 || len(summary.Notes) != 1 || size < 10_000 {
 			t.Errorf("after the removal, the backup has %d bytes and %+v", size, summary)
 		}
