@@ -23,8 +23,8 @@ import (
 	"rotunda/node/webserver"
 )
 
-// CheckFiles reads the certificate, key, secret and GeoIP files that the configuration names, and returns the problems
-// that would prevent the node from starting.
+// CheckFiles reads the files that the configuration names, and returns the problems that would prevent the node from starting.
+// It is the one check of `rotunda config`, a reload and a start.
 func CheckFiles(cfg config.Config) (problems config.Problems) {
 	fail := func(key string, err error) { problems = append(problems, config.ProblemOf(key, err)...) }
 	if cfg.HTTP.Cert != "" && cfg.HTTP.Key != "" {
@@ -35,7 +35,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 	fail("geoip.file", err)
 	fail("backup.recipients", backup.CheckRecipients(cfg.Backup.Recipients))
 	_, brandingProblems := cfg.Branding.Open()
-	problems = slices.Concat(problems, feature.Check(Features(), cfg), brandingProblems)
+	problems = slices.Concat(problems, checkKeys(cfg), feature.Check(Features(), cfg), brandingProblems)
 	if cfg.Log.PasswordFile != "" {
 		_, err := textfile.Line(cfg.Log.PasswordFile)
 		fail("log.password_file", err)
@@ -73,6 +73,39 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		fail("tls.region", err)
 	}
 	return append(problems, join.CheckIssuers(cfg)...)
+}
+
+// checkKeys reads the node's certificate, and the keys for gossip and tokens.
+func checkKeys(cfg config.Config) (problems config.Problems) {
+	fail := func(key string, err error) { problems = append(problems, config.ProblemOf(key, err)...) }
+	if cfg.TLS.CA != "" && cfg.TLS.Cert != "" && cfg.TLS.Key != "" {
+		load := identity.FilesOf(cfg).Load
+		if cfg.Renews() { // the node renews an expired certificate when it starts
+			load = identity.FilesOf(cfg).LoadExpired
+		}
+		id, err := load(time.Now())
+		if err == nil && (id.ID != cfg.ID || id.Region != cfg.Region) {
+			err = fmt.Errorf("is the certificate of node %q in region %q", id.ID, id.Region)
+		}
+		fail("tls.cert", err)
+	}
+	if cfg.Gossip.KeyFile != "" {
+		_, err := identity.LoadGossipKeys(cfg.Gossip.KeyFile)
+		fail("gossip.key_file", err)
+	}
+	if cfg.Tokens.SigningKey != "" {
+		_, err := loadKeys(config.Tokens{SigningKey: cfg.Tokens.SigningKey})
+		fail("tokens.signing_key", err)
+	}
+	for i, file := range cfg.Tokens.Verify {
+		_, err := loadKeys(config.Tokens{Verify: []string{file}})
+		fail(fmt.Sprintf("tokens.verify[%d]", i), err)
+	}
+	if len(problems) == 0 && len(cfg.Tokens.Verify) > 0 {
+		_, err := loadKeys(cfg.Tokens) // their number is limited
+		fail("tokens.verify", err)
+	}
+	return problems
 }
 
 // Warnings returns warnings about settings that are valid but probably unintended.

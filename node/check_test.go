@@ -24,6 +24,7 @@ func TestCheckFiles(t *testing.T) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	must(t, os.WriteFile(in("empty"), nil, 0o600))
 	good := config.Config{
+		ID: "a", Region: "eu",
 		TLS:  config.TLS{CA: in("ca.crt"), Cert: in("a.crt"), Key: in("a.key"), Region: in("a.region")},
 		HTTP: config.HTTP{Cert: in("a.crt"), Key: in("a.key")}, ACME: config.ACME{Roots: in("ca.crt")},
 	}
@@ -39,6 +40,7 @@ func TestCheckFiles(t *testing.T) {
 		"acme.roots":         func(c *config.Config) { c.ACME.Roots = in("empty") },
 		"turn.secret_file":   func(c *config.Config) { c.TURN.SecretFile = in("empty") },
 		"turn.password_file": func(c *config.Config) { c.TURN.PasswordFile = in("empty") },
+		"tokens.verify[0]":   func(c *config.Config) { c.Tokens.Verify = []string{in("a.key")} },
 		"tls.region":         func(c *config.Config) { c.TLS.Region = in("b.region") },
 	} {
 		bad := good

@@ -42,6 +42,10 @@ func newConfig(t *terminal) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			o.Values = o.Values.Redacted()
+			for i, c := range o.History {
+				o.History[i].Before, o.History[i].After = c.Before.Redacted(), c.After.Redacted()
+			}
 			return run(ctx, m, o, args, asJSON)
 		})
 		sub.Flags().BoolVar(&asJSON, "json", false, "print JSON")
@@ -154,6 +158,7 @@ func (t *terminal) configStatus(ctx context.Context, m operate.Mesh, o settings.
 }
 
 // configEdit sends only the settings that the operator has changed, so it keeps a colleague's concurrent change of others.
+// It fails if both have changed the same one.
 func (t *terminal) configEdit(ctx context.Context, m operate.Mesh, _ []string) error {
 	o, err := m.Newest(ctx)
 	if err != nil {
@@ -174,14 +179,14 @@ func (t *terminal) configEdit(ctx context.Context, m operate.Mesh, _ []string) e
 	editor.Stdin, editor.Stdout, editor.Stderr = t.in, t.out, t.err
 	if err = editor.Run(); err != nil {
 		err = fmt.Errorf("the editor failed (choose one with $EDITOR): %w", err)
-	} else if err = t.applyEdit(ctx, m, cfg.Values(), file.Name()); err == nil {
+	} else if err = t.applyEdit(ctx, m, o.Values.With(nil), cfg.Values(), file.Name()); err == nil {
 		return os.Remove(file.Name())
 	}
 	fmt.Fprintf(t.err, "Your text is in %s.\n", file.Name())
 	return err
 }
 
-func (t *terminal) applyEdit(ctx context.Context, m operate.Mesh, before config.Values, file string) error {
+func (t *terminal) applyEdit(ctx context.Context, m operate.Mesh, seen, before config.Values, file string) error {
 	text, err := textfile.Read(file)
 	if err != nil {
 		return err
@@ -191,7 +196,7 @@ func (t *terminal) applyEdit(ctx context.Context, m operate.Mesh, before config.
 		return err
 	}
 	if changes := before.ChangesTo(after); len(changes) > 0 && len(after) > 0 { // an emptied file cancels the edit
-		return m.Set(ctx, changes)
+		return m.Edit(ctx, seen, changes)
 	}
 	_, err = fmt.Fprintln(t.out, "Nothing has changed.")
 	return err

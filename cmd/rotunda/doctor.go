@@ -39,7 +39,7 @@ soon. The exit status is 1 if any service fails. See docs/operate/dependencies.m
 			if file == "" && os.Getenv("ROTUNDA_ID") == "" {
 				source = source.WithDefaultFile()
 			}
-			cfg, err := source.Load(node.CheckFiles, checkIdentity)
+			cfg, err := source.Load(node.CheckFiles)
 			if err != nil && source.File == "" && os.Getenv("ROTUNDA_ID") == "" && !source.Generated() {
 				return usagef("--config is required, unless the data directory has a node that you may read")
 			} else if err != nil {

@@ -21,7 +21,6 @@ import (
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
 	"rotunda/node/env"
-	"rotunda/node/identity"
 	"rotunda/node/join"
 	"rotunda/node/settings"
 )
@@ -117,7 +116,7 @@ func (t *terminal) node(c *cobra.Command, o nodeOptions) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := source.Load(node.CheckFiles, checkIdentity)
+	cfg, err := source.Load(node.CheckFiles)
 	if err == nil && first {
 		err = t.printLinks(cfg)
 	}
@@ -148,12 +147,12 @@ func (t *terminal) runNode(ctx context.Context, source join.Source, cfg config.C
 	defer flush()
 	log := t.loggerFrom(output, &level, cfg.LogFormat)
 	env.LimitHeap()
-	r := &reloader{load: func() (config.Config, error) { return source.Load(checkIdentity) }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
+	r := &reloader{load: func() (config.Config, error) { return source.Load(node.CheckFiles) }, began: cfg, level: &level, log: log.With("node", cfg.ID)}
 	process.Reload, process.Check = r.reload, func() error {
 		if err := checkBinary(ctx, installedBinary); err != nil {
 			return err
 		}
-		_, err := source.Load(node.CheckFiles, checkIdentity)
+		_, err := source.Load(node.CheckFiles)
 		return err
 	}
 	var err error
@@ -248,38 +247,4 @@ func freeStartMemory(ready, stop <-chan struct{}) {
 		debug.FreeOSMemory()
 	case <-stop:
 	}
-}
-
-// checkIdentity looks into the files that prove who the node is, so that --check finds what would keep it from starting.
-func checkIdentity(cfg config.Config) config.Problems {
-	var problems config.Problems
-	fail := func(key string, err error) {
-		if err != nil {
-			problems = append(problems, config.Problem{Key: key, Text: err.Error()})
-		}
-	}
-	if cfg.TLS.CA != "" && cfg.TLS.Cert != "" && cfg.TLS.Key != "" {
-		load := identity.FilesOf(cfg).Load
-		if cfg.Renews() { // the node renews an expired certificate when it starts
-			load = identity.FilesOf(cfg).LoadExpired
-		}
-		id, err := load(time.Now())
-		if err == nil && (id.ID != cfg.ID || id.Region != cfg.Region) {
-			err = fmt.Errorf("is the certificate of node %q in region %q", id.ID, id.Region)
-		}
-		fail("tls.cert", err)
-	}
-	if cfg.Gossip.KeyFile != "" {
-		_, err := identity.LoadGossipKeys(cfg.Gossip.KeyFile)
-		fail("gossip.key_file", err)
-	}
-	if cfg.Tokens.SigningKey != "" {
-		_, _, err := identity.LoadSigningKey(cfg.Tokens.SigningKey)
-		fail("tokens.signing_key", err)
-	}
-	for i, file := range cfg.Tokens.Verify {
-		_, _, err := identity.LoadVerifyKey(file)
-		fail(fmt.Sprintf("tokens.verify[%d]", i), err)
-	}
-	return problems
 }

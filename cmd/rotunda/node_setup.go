@@ -115,7 +115,8 @@ func (o *setupOptions) checkSameNode(s join.Source, domain string, invitation *j
 	s.Flags = config.Values(flags).Where(func(key, _ string) bool { return !slices.Contains(storedKeys, key) })
 	cfg, _ := s.Load() // the caller reports its problems
 	var differs string
-	if domain != "" && !slices.Contains(cfg.ACME.Hosts, domain) && cfg.HTTP.URL != "https://"+domain {
+	generated, _ := config.Load(filepath.Join(s.Dir(), config.AutoscaledConfig), nil, nil) // the operator's own http.url may have another name
+	if domain != "" && !cfg.HasName(domain) && !generated.HasName(domain) {
 		differs = "is at " + cfg.HTTP.URL
 	}
 	for _, key := range storedKeys {

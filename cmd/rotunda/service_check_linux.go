@@ -21,7 +21,7 @@ func checkAsService(source join.Source) error {
 		return nil
 	}
 	var checked error
-	if err := asUser(u, func() { _, checked = source.Load(node.CheckFiles, checkIdentity) }); err != nil {
+	if err := asUser(u, func() { _, checked = source.Load(node.CheckFiles) }); err != nil {
 		return fmt.Errorf("check the configuration as the user %s: %w", serviceName, err)
 	}
 	const remedy = "; the service runs as the user rotunda: give the file the owner root:rotunda and mode 0640, in a directory that this user can enter"

@@ -158,6 +158,12 @@ func (c Config) ForAutoscaled(n AutoscaledNode) (map[string][]byte, error) {
 			return nil, err
 		}
 	}
+	if n.Edge {
+		var withheld Problems
+		if files, withheld = c.edgeFiles(files, from.coreSecrets(os.ReadFile)); len(withheld) > 0 {
+			return nil, withheld
+		}
+	}
 	files[AutoscaledConfig], err = c.sparse().YAML()
 	return files, err
 }

@@ -268,7 +268,7 @@ func TestRefused(t *testing.T) {
 	}
 	for name, tc := range map[string]struct{ env, key, want string }{
 		"unknown variable":  {"ROTUNDA_HTTP_LISTN=:1", "", `ROTUNDA_HTTP_LISTN: unknown variable (did you mean "ROTUNDA_HTTP_LISTEN"?)`},
-		"bad variable":      {"ROTUNDA_TOKENS_GUESTS=yes", "", `ROTUNDA_TOKENS_GUESTS: tokens.guests: "yes", want true or false`},
+		"bad variable":      {"ROTUNDA_TOKENS_GUESTS=maybe", "", `ROTUNDA_TOKENS_GUESTS: tokens.guests: "maybe", want true or false`},
 		"bad map":           {"ROTUNDA_WAN={a: b}", "", `ROTUNDA_WAN: wan.a: "b" is not a duration`},
 		"bad value in flag": {"X=1", "nowhere", `--http-listen: http.listen: "nowhere" is not host:port or :port`},
 	} {

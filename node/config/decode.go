@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -175,7 +174,7 @@ func (l *loader) value(key string, into reflect.Value, node ast.Node) bool {
 			at := key + "." + region
 			l.mark(at, entry.Value.GetToken())
 			text, _ := scalar(entry.Value)
-			d, err := time.ParseDuration(strings.ToLower(text))
+			d, err := parseDuration(text)
 			if err != nil {
 				l.add(at, entry.Value.GetToken(), "%s", notDuration(text))
 			}
@@ -295,7 +294,7 @@ func (l *loader) setText(key, text string, at place) {
 func setScalar(into reflect.Value, text string) error {
 	if d, ok := into.Addr().Interface().(*time.Duration); ok {
 		var err error
-		if *d, err = time.ParseDuration(strings.ToLower(text)); err != nil {
+		if *d, err = parseDuration(text); err != nil {
 			return errors.New(notDuration(text))
 		}
 		return nil
@@ -304,13 +303,13 @@ func setScalar(into reflect.Value, text string) error {
 	case reflect.String:
 		into.SetString(text)
 	case reflect.Bool:
-		isTrue := strings.EqualFold(text, "true")
-		if !isTrue && !strings.EqualFold(text, "false") {
+		isTrue, ok := booleans[strings.ToLower(text)]
+		if !ok {
 			return fmt.Errorf("%.40q, want true or false", text)
 		}
 		into.SetBool(isTrue)
 	case reflect.Int:
-		n, err := strconv.ParseInt(text, 10, 32)
+		n, err := parseInt(text)
 		if err != nil {
 			return fmt.Errorf("%.40q, want a whole number", text)
 		}

@@ -1,15 +1,28 @@
 package config
 
-import "strings"
+import (
+	"reflect"
+	"strings"
+)
 
-// normalize rewrites values whose letter case or trailing slash has no meaning into their canonical form. It does not
+// normalize rewrites values that have several spellings into the one that earlier releases read too. It does not
 // change oidc.issuer, oidc.redirect_url or the URLs of webhooks, which other systems compare byte by byte.
 func (c *Config) normalize() {
 	for _, s := range []*string{
-		&c.Host, &c.LogLevel, &c.LogFormat, &c.Cascade.Hitless, &c.Tokens.CreateRooms,
+		&c.Host, &c.LogLevel, &c.LogFormat, &c.Tokens.CreateRooms,
 		&c.Rooms.Visibility, &c.Rooms.PrivateAt, &c.Rooms.Quality, &c.Rooms.QualityMax,
 	} {
 		*s = strings.ToLower(*s)
+	}
+	for _, s := range []*string{&c.Cascade.Hitless, &c.Push.Notifications, &c.Playback.Reports} {
+		*s = onOrOff(*s)
+	}
+	for _, f := range leaves(reflect.ValueOf(c).Elem(), "") {
+		if span, ok := f.value.Addr().Interface().(*Span); ok {
+			if _, err := span.Duration(); err == nil { // an error quotes what the operator wrote
+				*span = Span(compactDuration(string(*span)))
+			}
+		}
 	}
 	c.HTTP.URL = lowerURL(c.HTTP.URL) // keeps a default port, which may be part of a registered redirect URL
 	replaceEach(c.HTTP.Embed, canonicalOrigin)

@@ -145,7 +145,7 @@ func reference(t *testing.T) string {
 
 A node reads one YAML file, given with ` + "`rotunda node --config FILE`" + `. Every key also has an environment variable and a
 flag. Flags override variables, and variables override the file. An empty variable counts as unset. Booleans, keywords
-such as log levels, and origins may be written in any letter case.
+such as log levels, and origins may be written in any letter case. Spellings such as ` + "`yes`, `off`, `1,000` and `30 days`" + ` work too.
 
 Keys and secrets are always given as file paths. Relative paths are resolved against the directory of the configuration
 file. To list all errors with their line numbers without starting the node, add ` + "`--check`" + `.

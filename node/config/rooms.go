@@ -3,7 +3,6 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -11,23 +10,12 @@ import (
 // Span is a duration of at least an hour, such as 36h, 30d, 8w or 1y.
 type Span string
 
-// spans holds the units that time.ParseDuration does not support.
-var spans = map[byte]time.Duration{'d': 24 * time.Hour, 'w': 7 * 24 * time.Hour, 'y': 365 * 24 * time.Hour}
-
 // Duration parses s. It returns 0 if s is empty.
 func (s Span) Duration() (time.Duration, error) {
-	text := strings.ToLower(strings.ReplaceAll(string(s), " ", ""))
-	if text == "" {
+	if strings.TrimSpace(string(s)) == "" {
 		return 0, nil
 	}
-	d, err := time.ParseDuration(text)
-	if unit, long := spans[text[len(text)-1]]; long {
-		var n int
-		n, err = strconv.Atoi(text[:len(text)-1])
-		if n > 0 && n <= int(1<<62/unit) {
-			d = time.Duration(n) * unit
-		}
-	}
+	d, err := parseDuration(string(s))
 	if err != nil || d < time.Hour {
 		return 0, fmt.Errorf("%.40q is not a duration of at least an hour, such as 36h, 30d, 8w or 1y", string(s))
 	}

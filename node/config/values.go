@@ -192,6 +192,11 @@ func (v Values) ForEdge(wildcard bool) Values {
 	return edge.Values()
 }
 
+// HasName reports whether a domain name is the host of http.url, or is in acme.hosts.
+func (c Config) HasName(name string) bool {
+	return hostname(c.HTTP.URL) == name || slices.Contains(c.ACME.Hosts, name)
+}
+
 // OwnHosts returns the node's own name if it is in acme.hosts.
 func (c Config) OwnHosts() []string {
 	return slices.DeleteFunc(slices.Clone(c.ACME.Hosts), func(host string) bool { return host != hostname(c.HTTP.URL) })

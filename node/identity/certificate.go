@@ -36,7 +36,19 @@ const (
 	NodeLife = 365 * 24 * time.Hour
 	// clockSkew is how far behind the issuer's clock a node's may be.
 	clockSkew = 5 * time.Minute
+	// zoneSkew replaces clockSkew for a certificate that lasts at least longLife. It covers a hardware clock in any local time.
+	zoneSkew, longLife = 26 * time.Hour, 30 * 24 * time.Hour
+	// lastingSkew replaces it for the certificates of CAs, issuers and regions, which no node renews.
+	lastingSkew = 20 * 365 * 24 * time.Hour
 )
+
+// backdating returns how long before its issue a permanent node's certificate becomes valid.
+func backdating(life time.Duration) time.Duration {
+	if life >= longLife {
+		return zoneSkew
+	}
+	return clockSkew
+}
 
 // Authority issues node certificates: the mesh believes what it has signed and nothing else.
 type Authority struct {
@@ -69,7 +81,7 @@ func newAuthority(mesh string, now, end time.Time) (private, cert []byte, err er
 	}
 	template := &x509.Certificate{
 		Subject:               pkix.Name{Organization: []string{"rotunda"}, CommonName: mesh + " authority"},
-		NotBefore:             now.Add(-clockSkew),
+		NotBefore:             now.Add(-lastingSkew),
 		NotAfter:              end,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		BasicConstraintsValid: true,
@@ -175,7 +187,7 @@ func (a *Authority) issue(r NodeRequest, key crypto.PublicKey, now time.Time) (*
 	}
 	template := &x509.Certificate{
 		Subject:         pkix.Name{Organization: []string{"rotunda"}, CommonName: string(r.ID)},
-		NotBefore:       now.Add(-clockSkew),
+		NotBefore:       now.Add(-backdating(end.Sub(now))),
 		NotAfter:        end,
 		KeyUsage:        x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:     []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},

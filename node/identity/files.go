@@ -49,7 +49,7 @@ func (f Files) load(now time.Time, mayBeExpired bool) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s with %s: %v", f.Cert, f.Key, err)
 	}
-	n := &Node{Certificate: f.Newest(pair), Roots: x509.NewCertPool()}
+	n := &Node{Certificate: f.newest(pair, now), Roots: x509.NewCertPool()}
 	certs, err := nodecert.Parse(n.Certificate.Certificate)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Cert, err)
@@ -75,12 +75,15 @@ func (f Files) load(now time.Time, mayBeExpired bool) (*Node, error) {
 	return n, nil
 }
 
-// Newest returns pair with the certificate in f.Renewed if that renews it, and otherwise pair.
-func (f Files) Newest(pair tls.Certificate) tls.Certificate {
+// Newest returns pair with the certificate in f.Renewed if that renews it, and otherwise pair. It ignores a renewal that is not valid yet,
+// because it was made while a clock was ahead.
+func (f Files) Newest(pair tls.Certificate) tls.Certificate { return f.newest(pair, time.Now()) }
+
+func (f Files) newest(pair tls.Certificate, now time.Time) tls.Certificate {
 	if f.Renewed == "" {
 		return pair
 	}
-	if renewed, err := ReadCertificate(f.Renewed); err == nil && Renews(renewed, pair.Leaf) {
+	if renewed, err := ReadCertificate(f.Renewed); err == nil && Renews(renewed, pair.Leaf) && !now.Before(renewed.NotBefore) {
 		pair.Leaf, pair.Certificate = renewed, [][]byte{renewed.Raw}
 	}
 	return pair
@@ -96,7 +99,8 @@ func Renews(renewed, old *x509.Certificate) bool {
 
 // Lifetime returns the time from the issue of the node's certificate until its expiry.
 func (n *Node) Lifetime() time.Duration {
-	return n.NotAfter().Sub(n.Certificate.Leaf.NotBefore) - clockSkew
+	validity := n.NotAfter().Sub(n.Certificate.Leaf.NotBefore)
+	return validity - backdating(validity-zoneSkew)
 }
 
 // readCerts returns the certificates in a PEM file.

@@ -64,7 +64,7 @@ func TestNodeCertificate(t *testing.T) {
 		{"ECDSA P-256", cert.SignatureAlgorithm == x509.ECDSAWithSHA256},
 		{"a long random serial", cert.SerialNumber.BitLen() > 64},
 		{"good for a year", cert.NotAfter.Equal(now.Add(NodeLife)) && n.NotAfter().Equal(cert.NotAfter)},
-		{"good for clocks behind", cert.NotBefore.Equal(now.Add(-clockSkew))},
+		{"good for clocks behind", cert.NotBefore.Equal(now.Add(-zoneSkew))},
 	} {
 		if !p.good {
 			t.Errorf("not %s: %+v", p.what, cert)

@@ -65,7 +65,7 @@ func (a *Authority) NewIssuer(region rotunda.Region, life time.Duration, now tim
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"rotunda"}, CommonName: "issuer " + string(region)},
-		NotBefore: now.Add(-clockSkew), NotAfter: end, URIs: []*url.URL{uri},
+		NotBefore: now.Add(-lastingSkew), NotAfter: end, URIs: []*url.URL{uri},
 		KeyUsage: x509.KeyUsageCertSign, BasicConstraintsValid: true, IsCA: true, MaxPathLenZero: true,
 	}, a.cert, key.Public(), a.key)
 	if err != nil {

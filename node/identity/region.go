@@ -72,7 +72,7 @@ func (a *Authority) regionFile(folder string, id rotunda.NodeID, r rotunda.Regio
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"rotunda"}, CommonName: "region " + string(r)},
-		NotBefore: now.Add(-clockSkew),
+		NotBefore: now.Add(-lastingSkew),
 		NotAfter:  a.cert.NotAfter, // the key is the authority's as long as it is one
 		KeyUsage:  x509.KeyUsageKeyAgreement,
 		URIs:      []*url.URL{{Scheme: "spiffe", Host: "rotunda", Path: "/region/" + string(r)}},

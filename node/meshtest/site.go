@@ -148,7 +148,7 @@ func (s *Server) run(ctx context.Context) error {
 
 // Reload has the effect of SIGHUP.
 func (s *Server) Reload() error {
-	cfg, err := s.Source().Load()
+	cfg, err := s.Source().Load(node.CheckFiles)
 	if err != nil {
 		return err
 	}

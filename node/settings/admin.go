@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -35,6 +34,8 @@ type Command struct {
 	Set   config.Values     `json:"set,omitempty"`
 	Files map[string][]byte `json:"files,omitempty"` // those that Set names
 	Undo  uint64            `json:"undo,omitempty"`  // a version
+	// Seen, if not nil, holds the settings on which Set is based. Set is refused if one of its keys has changed since.
+	Seen config.Values `json:"seen,omitzero"`
 
 	Rotate  *Rotation `json:"rotate,omitempty"`  // begins or resumes a rotation
 	Advance *Rotation `json:"advance,omitempty"` // takes the step after this one
@@ -150,7 +151,7 @@ func (s *Service) decide(next *State, c Command) (Change, error) {
 	case c.Set != nil:
 		return s.decideSet(next, c)
 	case c.Undo != 0:
-		return next.undo(c.Undo)
+		return s.decideUndo(next, c)
 	case c.Rotate != nil:
 		return next.rotate(c.Rotate.Kinds, c.Rotate.Compromised)
 	case c.Advance != nil:
@@ -169,44 +170,4 @@ func (s *Service) decide(next *State, c Command) (Change, error) {
 		return next.setLeaving(c.Stay, false), nil
 	}
 	return next.setLeaving(c.Leave, true), nil
-}
-
-func (s *Service) decideSet(next *State, c Command) (Change, error) {
-	if err := CheckShared(c.Set); err != nil {
-		return Change{}, err
-	}
-	changes, err := next.pack(c.Set, func(name string) ([]byte, error) {
-		if content, ok := c.Files[name]; ok {
-			return content, nil
-		}
-		return nil, fmt.Errorf("%.200s: no such file", name)
-	})
-	if err != nil {
-		return Change{}, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	err = s.cfg.Dir.validate(next, changes)
-	problems, _ := errors.AsType[config.Problems](err)
-	for i := range problems {
-		for k, stored := range changes.Files() { // show the operator's own names
-			problems[i].Text = strings.ReplaceAll(problems[i].Text, s.cfg.Dir.file(stored.Name), c.Set.Files()[k].Name)
-		}
-	}
-	return next.setByOperator("set", changes), err
-}
-
-// CheckShared returns config.Problems unless all of v are well-formed settings that can apply to a whole mesh.
-func CheckShared(v config.Values) error {
-	if _, err := v.Config(); err != nil {
-		return err
-	}
-	var problems config.Problems
-	for _, key := range v.Keys() {
-		problems = append(problems, config.ProblemOf(key, config.CheckShared(key, v[key]))...)
-	}
-	if len(problems) > 0 {
-		return problems
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -31,8 +32,9 @@ func (d *Dir) render(now time.Time) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if v := d.state.Values; generated["http.cert"] == config.AutoscaledWebCert && v["autoscale.cert"] != "" {
-		files[config.AutoscaledWebCert], files[config.AutoscaledWebKey] = d.state.Files[v["autoscale.cert"]], d.state.Files[v["autoscale.key"]]
+	cert, key := files[d.state.Values["autoscale.cert"]], files[d.state.Values["autoscale.key"]]
+	if generated["http.cert"] == config.AutoscaledWebCert && len(key) > 0 { // an edge's copy lacks a key that it must not have
+		files[config.AutoscaledWebCert], files[config.AutoscaledWebKey] = cert, key
 	}
 	if changed, err = identity.Replace(d.path, files); err != nil {
 		return changed, err
@@ -58,36 +60,66 @@ func (s *State) filesOf(v config.Values) map[string][]byte {
 
 // choose sets d.chosen to the mesh's settings. A section that does not work on this machine keeps its last working values.
 func (d *Dir) choose(generated config.Values) {
-	want, working := d.state.Values.With(nil), d.local.Working
+	want := d.state.Values.With(nil)
 	if d.chosen != nil && maps.Equal(d.chosen, want) && len(d.local.Failed) == 0 {
 		d.refusal = ""
 		return
 	}
-	chosen := want
-	revert := func(match func(key string) bool) {
-		chosen = chosen.With(chosen.ChangesTo(working).Where(func(key, _ string) bool { return match(key) }))
-	}
 	var reasons []string
-	if revert(func(key string) bool { failed, ok := d.local.Failed[key]; return ok && failed == want[key] }); !maps.Equal(chosen, want) {
+	chosen := revert(want, d.local.Working, func(key string) bool { failed, ok := d.local.Failed[key]; return ok && failed == want[key] })
+	if !maps.Equal(chosen, want) {
 		reasons = append(reasons, d.local.Failure)
 	}
 	own := d.source.WithDefaultFile()
-	try := func() error { return d.try(generated, chosen, own.File, own.Environ, own.Flags) }
-	if err := try(); err != nil {
-		reasons = append(reasons, oneLine(err))
-		problems, _ := errors.AsType[config.Problems](err)
-		revert(func(key string) bool {
-			// Without working values, the defaults apply, and those of these sections could open the node to more users.
-			return (working != nil || !slices.Contains([]string{"tokens", "rooms"}, config.Section(key))) &&
-				slices.ContainsFunc(problems, func(p config.Problem) bool { return config.Section(p.Key) == config.Section(key) })
-		})
-		if working != nil && try() != nil {
-			chosen = working
-		}
+	try := func(v config.Values) error { return d.try(generated, v, own.File, own.Environ, own.Flags) }
+	if err := try(chosen); err != nil {
+		reasons, chosen = append(reasons, oneLine(err)), substitute(chosen, d.local.Working, err, try)
 	}
 	if d.chosen, d.refusal = chosen, ""; !maps.Equal(chosen, want) {
 		d.refusal = fmt.Sprintf("refused %s (%s)", strings.Join(chosen.ChangesTo(want).Keys(), ", "), strings.Join(reasons, "; "))
 	}
+}
+
+// substitute returns the settings to use in place of v, for which try has returned err. It prefers the last working values of the sections
+// at fault, then all working values, and then the defaults of those sections. working is nil before a node's first start.
+func substitute(v, working config.Values, err error, try func(config.Values) error) config.Values {
+	if working != nil {
+		for _, candidate := range []config.Values{revert(v, working, atFault(err)), working} {
+			if try(candidate) == nil {
+				return candidate
+			}
+		}
+	}
+	for err != nil {
+		faulty := atFault(err)
+		fewer := revert(v, nil, func(key string) bool { return faulty(key) && !needsItsValue(key) })
+		if maps.Equal(fewer, v) {
+			break
+		}
+		v, err = fewer, try(fewer)
+	}
+	if err != nil && working != nil { // the mesh's settings are not the cause
+		return working
+	}
+	return v
+}
+
+// needsItsValue reports whether a key's default could open the node to more users, or expire recordings.
+func needsItsValue(key string) bool {
+	return config.Section(key) == "rooms" || slices.Contains([]string{"tokens.guests", "tokens.create_rooms", "recording.keep", "recording.published_mb"}, key)
+}
+
+// atFault returns a function that reports whether err has a problem in a key's section.
+func atFault(err error) func(key string) bool {
+	problems, _ := errors.AsType[config.Problems](err)
+	return func(key string) bool {
+		return slices.ContainsFunc(problems, func(p config.Problem) bool { return config.Section(p.Key) == config.Section(key) })
+	}
+}
+
+// revert returns v with the values of old for the keys that match.
+func revert(v, old config.Values, match func(key string) bool) config.Values {
+	return v.With(v.ChangesTo(old).Where(func(key, _ string) bool { return match(key) }))
 }
 
 // try loads the configuration that some shared settings would give.
@@ -114,7 +146,7 @@ func (d *Dir) try(generated, shared config.Values, file string, environ []string
 	return err
 }
 
-// validate returns the problems that changes would cause on this node if its own file did not override them. next has their files.
+// validate returns the problems that changes would cause on an edge, or on this node if its own file did not override them. next has their files.
 func (d *Dir) validate(next *State, changes config.Values) error {
 	generated, err1 := d.generated()
 	own, err2 := d.own()
@@ -122,7 +154,16 @@ func (d *Dir) validate(next *State, changes config.Values) error {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	return d.try(generated, d.chosen.With(changes), "", nil, own.Where(func(key, _ string) bool { _, changed := changes[key]; return !changed }))
+	shared := d.chosen.With(changes)
+	if err := d.try(generated, shared, "", nil, own.Where(func(key, _ string) bool { _, changed := changes[key]; return !changed })); err != nil {
+		return err
+	}
+	_, withheld := shared.EdgeFiles(true, next.Files)
+	_, earlier := d.chosen.EdgeFiles(true, next.Files)
+	if withheld = slices.DeleteFunc(withheld, func(p config.Problem) bool { return slices.Contains(earlier, p) }); len(withheld) > 0 {
+		return withheld
+	}
+	return nil
 }
 
 // configuration returns a node's generated configuration with other shared settings.
@@ -185,6 +226,12 @@ func (d *Dir) keyFiles(now time.Time) (map[string][]byte, error) {
 		if files[config.AutoscaledCert], err = s.certify(identity.RequestOf(leaf), leaf, now); err != nil {
 			return nil, err
 		}
+	} else if now.Before(leaf.NotBefore) { // the clock was ahead when it was issued
+		r := identity.RequestOf(leaf)
+		r.Life = leaf.NotAfter.Sub(now) // it stays valid if the clock is wrong now
+		if files[config.AutoscaledCert], err = s.certify(r, leaf, now); err != nil {
+			return nil, err
+		}
 	}
 	id, err := nodecert.Named(leaf)
 	if err != nil {
@@ -204,7 +251,7 @@ func (s *State) certify(r identity.NodeRequest, leaf *x509.Certificate, now time
 		return nil, err
 	}
 	c, _ := s.Values.Config() // only tls.cert_life matters
-	r.Life = c.TLS.Life()
+	r.Life = cmp.Or(r.Life, c.TLS.Life())
 	return ca.Certify(r, leaf.PublicKey, now)
 }
 

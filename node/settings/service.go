@@ -80,6 +80,7 @@ type Service struct {
 	progress atomic.Pointer[progress]
 	failure  atomic.Pointer[failure]   // nil if the last sync succeeded
 	wanted   atomic.Pointer[time.Time] // the version that a command last waited for
+	received atomic.Pointer[time.Time] // when the node started or last received a version
 	orphaned atomic.Pointer[time.Time] // see migrate
 	lockSeen atomic.Pointer[sighting]
 	trusting atomic.Bool // ReloadLogTrust is running
@@ -102,6 +103,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, id: cfg.Config.ID, began: time.Now(), wake: make(chan struct{}, 1), trust: make(chan struct{}, 1)}
 	s.progress.Store(&progress{})
 	s.wanted.Store(new(time.Time))
+	s.received.Store(&s.began)
 	s.own.Store(&config.Values{})
 	if d := cfg.Dir; d != nil && d.state != nil {
 		s.state.Store(d.state)
@@ -364,6 +366,7 @@ func (s *Service) accept(newer *State) error {
 		if err := d.store(newer); err != nil {
 			return err
 		}
+		s.received.Store(new(time.Now()))
 		s.state.Store(newer)
 		s.cfg.Logger.Info("received the mesh's settings", "version", newer.Version)
 	}
@@ -413,7 +416,12 @@ func (s *Service) Removed(id rotunda.NodeID) bool {
 }
 
 // Settled reports whether the last version is old enough that no rotation or removal is likely to interrupt the log or a node.
-func (s *Service) Settled() bool { return time.Since(s.applied().Time) > settleTime }
+func (s *Service) Settled() bool { return s.age() > settleTime }
+
+// age returns the age of the node's version. Its time is in the future if a clock has ever been ahead.
+func (s *Service) age() time.Duration {
+	return max(time.Since(s.applied().Time), time.Since(*s.received.Load()))
+}
 
 // Drained completes this node's removal after its drain. The command cannot do so if it runs on this node.
 func (s *Service) Drained(ctx context.Context) {

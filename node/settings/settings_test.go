@@ -212,6 +212,77 @@ func TestRefusalKeepsOtherSettings(t *testing.T) {
 	}
 }
 
+// An earlier release may have accepted a setting with which no node starts.
+func TestStoredBadSetting(t *testing.T) {
+	for name, working := range map[string]config.Values{"a new node": nil, "it was overridden": {"captions.command": `["whisper"]`}} {
+		d := newDir(t)
+		d.local.Working = working
+		d.edit(setting(config.Values{"captions.command": "whisper", "limits.speakers": "7"}, nil))
+		if cfg, err := d.source.Load(d.check); err != nil || cfg.Limits.Speakers != 7 || cfg.Tokens.CreateRooms != "scope" || d.refusal == "" {
+			t.Errorf("%s: got %v and the refusal %q with %v", name, err, d.refusal, d.chosen)
+		}
+	}
+}
+
+// Every setting that names a file gets the keys of a core node, alone and after a valid public part, without any check.
+func TestEdgeGetsNoPrivateKey(t *testing.T) {
+	d := newDir(t)
+	ca, token := d.state.Keys[CA][0], d.state.Keys[Token][0]
+	own := Key{Public: must(d.read(config.AutoscaledCert)), Private: must(d.read(config.AutoscaledKey))}
+	for _, k := range []Key{ca, token, own} {
+		for _, content := range [][]byte{k.Private, slices.Concat(k.Public, k.Public, k.Private)} {
+			all := config.Values{}
+			for _, key := range config.Keys() {
+				if len(config.Values{key.Name: "a"}.Files()) > 0 && config.Shared(key.Name, "a") {
+					all[key.Name] = "a"
+				}
+			}
+			files := must(d.state.next("fra", time.Now(), setting(all, content))).forEdge(Node{ID: "edge", Edge: true}, true).Files
+			for _, sent := range files {
+				if bytes.Contains(sent, []byte("PRIVATE")) || bytes.Contains(sent, k.Public) != bytes.Contains(content, k.Public) {
+					t.Errorf("an edge gets %q", sent)
+				}
+			}
+			if len(files) != 1 {
+				t.Errorf("an edge gets %d files, want 1", len(files))
+			}
+		}
+	}
+}
+
+func TestUndoKeepsALaterChange(t *testing.T) {
+	d := newDir(t)
+	d.edit(setting(config.Values{"limits.listeners": "1000"}, nil))
+	d.edit(setting(config.Values{"limits.listeners": "2000"}, nil))
+	if _, err := d.state.undo(2); err == nil || !strings.Contains(err.Error(), "version 3, from node fra, has changed limits.listeners") {
+		t.Errorf("got %v, want a refusal that names version 3", err)
+	}
+	for _, version := range []uint64{3, 2} {
+		d.edit(func(s *State) (Change, error) { return s.undo(version) })
+	}
+	if got := d.state.Values["limits.listeners"]; got != "" {
+		t.Errorf("after undoing both: got %q, want the default", got)
+	}
+}
+
+func TestFirstStartWithAClockThatIsAhead(t *testing.T) {
+	d := newDir(t)
+	cfg := must(d.source.Load())
+	for _, ahead := range []time.Duration{14 * time.Hour, 400 * 24 * time.Hour} {
+		corrected := time.Now().Add(-ahead)
+		if ahead > 24*time.Hour { // the node needs a new certificate
+			must(d.render(corrected))
+		}
+		id, err := identity.FilesOf(cfg).Load(corrected)
+		if err == nil {
+			_, err = id.LoadRegionKeys(cfg.TLS.Region, corrected)
+		}
+		if err != nil {
+			t.Errorf("%v ahead: %v", ahead, err)
+		}
+	}
+}
+
 func TestNodeWithoutADomainIgnoresACME(t *testing.T) {
 	text := must(newDir(t).state.configuration(config.Values{"id": "plain"}, config.Values{"acme.email": "ops@example.org", "acme.hosts": "live.example.org"}))
 	if bytes.Contains(text, []byte("acme")) {

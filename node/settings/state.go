@@ -219,11 +219,30 @@ func (s *State) undo(version uint64) (Change, error) {
 		if c.Undone {
 			return Change{}, nil
 		}
+		if err := s.checkUnchanged(c.After, c.Before); err != nil {
+			return Change{}, refusef("cannot undo version %d: %w; undo that first, or use `rotunda config set`", version, err)
+		}
 		s.History[i].Undone = true
 		what := fmt.Sprintf("undo version %d", c.Version)
 		return Change{What: what, After: s.setByOperator(what, c.Before).After}, nil
 	}
 	return Change{}, refusef("version %d has no change to undo; see `rotunda config history`", version)
+}
+
+// checkUnchanged returns an error if changes would overwrite a value other than the one in seen.
+func (s *State) checkUnchanged(seen, changes config.Values) error {
+	for _, key := range changes.Keys() {
+		if s.Values[key] == seen[key] || s.Values[key] == changes[key] {
+			continue
+		}
+		for _, c := range slices.Backward(s.History) {
+			if value, ok := c.After[key]; ok && value == s.Values[key] {
+				return fmt.Errorf("version %d, from node %s, has changed %s in the meantime", c.Version, c.By, key)
+			}
+		}
+		return fmt.Errorf("a later version has changed %s", key)
+	}
+	return nil
 }
 
 func find(nodes []Node, match func(Node) bool) *Node {
@@ -283,14 +302,14 @@ func (s *State) cores(except rotunda.NodeID) []Node {
 // forEdge returns an edge's copy of s. It starts from an empty State, so that a new field does not reach edges by default.
 func (s *State) forEdge(edge Node, wildcard bool) *State {
 	out := &State{
-		Version: s.Version, Time: s.Time, Values: s.Values.ForEdge(wildcard), Files: maps.Clone(s.Files),
+		Version: s.Version, Time: s.Time, Values: s.Values.ForEdge(wildcard),
 		Nodes: append(s.cores(""), edge), Keys: map[Kind][]Key{Gossip: s.Keys[Gossip]},
 	}
 	for _, kind := range []Kind{Token, CA} {
 		for _, k := range s.Keys[kind] {
-			out.Keys[kind] = append(out.Keys[kind], Key{Public: k.Public})
+			out.Keys[kind] = append(out.Keys[kind], Key{Public: config.PublicPEM(k.Public)})
 		}
 	}
-	out.dropUnusedFiles()
+	out.Files, _ = s.Values.EdgeFiles(wildcard, s.Files) // the edge refuses the setting of a file that was withheld
 	return out
 }

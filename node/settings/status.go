@@ -115,7 +115,7 @@ func (s *Service) Problems() (all []string) {
 	}
 	own := s.ownKeys()
 	add(len(own) > 0 && state.Import == nil, "its own file replaces the mesh's %s: delete that setting, and use `rotunda rotate`", strings.Join(own, ", "))
-	if time.Since(state.Time) > gracePeriod {
+	if s.age() > gracePeriod {
 		add(state.Rotation != nil, "a rotation was interrupted: run `rotunda rotate %s`", state.Rotation)
 		for _, n := range state.Nodes {
 			add(n.Leaving, "a removal is not finished: run `rotunda remove %s`", n.ID)

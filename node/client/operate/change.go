@@ -15,7 +15,10 @@ import (
 )
 
 // Set changes settings on all nodes. It uploads the files that they name. An empty value selects the default.
-func (m Mesh) Set(ctx context.Context, changes config.Values) error {
+func (m Mesh) Set(ctx context.Context, changes config.Values) error { return m.Edit(ctx, nil, changes) }
+
+// Edit is like Set, but fails if one of the keys no longer has its value in seen. If seen is nil, any value is replaced.
+func (m Mesh) Edit(ctx context.Context, seen, changes config.Values) error {
 	if err := settings.CheckShared(changes); err != nil {
 		return err
 	}
@@ -23,9 +26,9 @@ func (m Mesh) Set(ctx context.Context, changes config.Values) error {
 	if err != nil {
 		return err
 	}
-	c, size := settings.Command{Files: map[string][]byte{}}, 0
+	c, size := settings.Command{Seen: seen, Files: map[string][]byte{}}, 0
 	c.Set, err = changes.MapFiles(func(f config.File) (string, error) {
-		if slices.ContainsFunc(before.Values.Files(), func(stored config.File) bool { return stored.Name == f.Name }) {
+		if slices.ContainsFunc(append(before.Values.Files(), seen.Files()...), func(stored config.File) bool { return stored.Name == f.Name }) {
 			return f.Name, nil
 		}
 		file, err := os.Open(f.Name)
