@@ -28,11 +28,12 @@ const configHelp = `Show and change the settings of all nodes. Run this on any c
   rotunda config undo
 
 A node that cannot use a setting keeps its last working value. A node's own file overrides the mesh's settings.
+A change that would expire recordings or rooms says how many, and needs --yes.
 See docs/operate/settings.md, and docs/reference/config.md for the keys.`
 
 func newConfig(t *terminal) *cobra.Command {
 	c := &cobra.Command{Use: "config", Short: "Show and change the settings of all nodes", Long: configHelp}
-	var asJSON bool
+	var asJSON, yes bool
 	show := func(use, short string, args cobra.PositionalArgs, run func(context.Context, operate.Mesh, settings.Overview, []string, bool) error) *cobra.Command {
 		sub := t.meshCommand(&cobra.Command{Use: use, Short: short, Args: args}, func(ctx context.Context, m operate.Mesh, args []string) error {
 			o, err := m.Stored(ctx)
@@ -51,13 +52,21 @@ func newConfig(t *terminal) *cobra.Command {
 		sub.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 		return sub
 	}
+	change := func(use, short string, args cobra.PositionalArgs, run func(context.Context, operate.Mesh, []string) error) *cobra.Command {
+		sub := t.meshCommand(&cobra.Command{Use: use, Short: short, Args: args}, func(ctx context.Context, m operate.Mesh, args []string) error {
+			m.AcceptLoss = yes
+			return run(ctx, m, args)
+		})
+		sub.Flags().BoolVar(&yes, "yes", false, "accept that the change expires recordings or rooms")
+		return sub
+	}
 	c.AddCommand(
 		show("get [KEY|SECTION]", "Print the mesh's settings", cobra.MaximumNArgs(1), t.configGet),
 		show("history", "List the last 100 versions", cobra.NoArgs, t.configHistory),
 		show("status", "List each node's version, key and overrides", cobra.NoArgs, t.configStatus),
-		t.meshCommand(&cobra.Command{Use: "set KEY=VALUE...", Short: "Change settings", Args: cobra.MinimumNArgs(1)}, configSet),
-		t.meshCommand(&cobra.Command{Use: "edit", Short: "Change the settings as YAML in $VISUAL or $EDITOR", Args: cobra.NoArgs}, t.configEdit),
-		t.meshCommand(&cobra.Command{Use: "undo [VERSION]", Short: "Revert the latest change, or the given version", Args: cobra.MaximumNArgs(1)}, configUndo),
+		change("set KEY=VALUE...", "Change settings", cobra.MinimumNArgs(1), configSet),
+		change("edit", "Change the settings as YAML in $VISUAL or $EDITOR", cobra.NoArgs, t.configEdit),
+		change("undo [VERSION]", "Revert the latest change, or the given version", cobra.MaximumNArgs(1), configUndo),
 	)
 	return c
 }

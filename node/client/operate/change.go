@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
 
+	"rotunda/control/expiry"
+	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/settings"
 )
@@ -45,7 +48,7 @@ func (m Mesh) Edit(ctx context.Context, seen, changes config.Values) error {
 	if err != nil {
 		return err
 	}
-	return m.change(ctx, c, changes)
+	return m.change(ctx, c, before.Values, changes)
 }
 
 // Undo reverts the settings that a version changed. Version 0 selects the newest change that has not been undone.
@@ -57,13 +60,44 @@ func (m Mesh) Undo(ctx context.Context, version uint64) error {
 	for _, c := range slices.Backward(o.History) {
 		if len(c.Before) > 0 && (c.Version == version || version == 0 && !c.Undone) {
 			m.printf("Undoing version %d, which changed %s.", c.Version, strings.Join(c.Before.Keys(), ", "))
-			return m.change(ctx, settings.Command{Undo: c.Version}, c.Before)
+			return m.change(ctx, settings.Command{Undo: c.Version}, o.Values, c.Before)
 		}
 	}
 	return errors.New("there is no such change of a setting to undo; see `rotunda config history`")
 }
 
-func (m Mesh) change(ctx context.Context, c settings.Command, changes config.Values) error {
+// checkExpiry says what changes would expire. It then returns an error unless m.AcceptLoss is set.
+func (m Mesh) checkExpiry(ctx context.Context, before, changes config.Values) error {
+	old, _ := before.Config() // only the retention periods matter
+	next, _ := before.With(changes).Config()
+	for _, span := range []config.Span{next.Recording.Keep, next.Rooms.Keep, next.Rooms.KeepRecord} {
+		if _, err := span.Duration(); err != nil {
+			return nil // the node refuses it, and names the key
+		}
+	}
+	if old.Retention() == next.Retention() {
+		return nil
+	}
+	var loss expiry.Loss
+	switch err := m.call(ctx, http.MethodPost, "/v1/expiry/preview", next.Retention(), &loss); {
+	case api.HasStatus(err, http.StatusNotFound):
+		m.printf("This node runs an earlier release. It cannot say what this change expires, and deletes that without a grace period.")
+	case err != nil || loss.None():
+		return err
+	default:
+		m.printf("This change expires %s. Recordings are hidden at the next restart, and everything is deleted a day later. "+
+			"Until then, `rotunda config undo` and a restart bring it back.", loss)
+	}
+	if !m.AcceptLoss {
+		return errors.New("nothing has changed: repeat the command with --yes to accept that")
+	}
+	return nil
+}
+
+func (m Mesh) change(ctx context.Context, c settings.Command, before, changes config.Values) error {
+	if err := m.checkExpiry(ctx, before, changes); err != nil {
+		return err
+	}
 	o, err := m.do(ctx, c)
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ const (
 type Mesh struct {
 	Admin    *api.Client
 	Progress io.Writer
-	// AcceptLoss lets Remove retire a node that has the only copy of a recording.
+	// AcceptLoss lets Remove retire a node that has the only copy of a recording, and lets a setting expire recordings or rooms.
 	AcceptLoss bool
 }
 
