@@ -343,7 +343,7 @@ type Summary struct {
 	Duration        Seconds        `json:"duration,omitempty" doc:"The length of the recording in seconds, after trimming. Omitted until it has been measured." example:"602"`
 	DurationPending bool           `json:"durationPending,omitempty" doc:"Whether the recording has changed and has yet to be measured again." example:"true"`
 	Kept            Keeping        `json:"kept,omitzero" required:"false" doc:"Present if the replay is or was kept beyond the retention period."`
-	ConsentedKeep   Seconds        `json:"consentedKeep,omitempty" doc:"The shortest retention period that a recorded speaker accepted, in seconds." example:"2592000"`
+	ConsentedKeep   Seconds        `json:"consentedKeep,omitempty" doc:"The shortest retention that a speaker accepted, in seconds." example:"2592000"`
 	Backstage       bool           `json:"backstage,omitempty" doc:"Whether the room is scheduled and its backstage is open." example:"true"`
 	// AttendancePending lets every node find the reports that are still to be announced.
 	AttendancePending bool `json:"attendancePending,omitempty" doc:"Whether the room has ended and the event attendance_ready has yet to occur." example:"true"`
