@@ -10,6 +10,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/internal/wait"
 )
 
 type (
@@ -107,6 +108,11 @@ func (a accounts) redeemRecovery(ctx context.Context, in *recoverCall) (*guestAn
 	c, err := a.recoverGuest(ctx, in.Body.Key)
 	if err != nil {
 		return nil, err
+	}
+	// A token's issue time has whole seconds, so a sign-out also revokes the tokens from the rest of its second.
+	now := a.cfg.Now()
+	if second := now.Truncate(time.Second); errors.Is(a.cfg.People.Refused(token.Claims{User: c.User, Issued: second}), people.ErrRevoked) {
+		wait.Sleep(ctx, second.Add(time.Second).Sub(now))
 	}
 	out, err := a.resumeGuest(ctx, k, c, a.browserSecret(ctx, in.Cookies))
 	if err == nil { // a sign-out that has replaced the key meanwhile may be older than the new tokens
