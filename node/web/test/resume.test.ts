@@ -421,10 +421,10 @@ test("a recording keeps its position through a system pause, leaving and a long 
 });
 
 // A hidden page's timers run at most once a second, so a pause can begin and end between two ticks.
-for (const [name, begin] of Object.entries({
-  "a gap plays": (world: World) => world.outage(6).then(() => world.pass(1)),
-  "a recording plays": (world: World) => (void world.resume.play("recording"), world.pass(1)),
-  "a recording loads": async (world: World) => void world.resume.play("recording"),
+for (const [name, begin] of Object.entries<(world: World) => Promise<void>>({
+  "a gap plays": (world) => world.outage(6).then(() => world.pass(1)),
+  "a recording plays": (world) => (void world.resume.play("recording"), world.pass(1)),
+  "a recording loads": async (world) => void world.resume.play("recording"),
 })) {
   test(`audio continues after a brief pause by the system while ${name}`, async () => {
     const world = new World({ start: 3_500 });
