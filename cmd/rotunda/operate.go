@@ -72,8 +72,8 @@ func newRotate(t *terminal) *cobra.Command {
 	c := t.meshCommand(&cobra.Command{
 		Use:   "rotate token|gossip|ca...",
 		Short: "Replace a key on all nodes",
-		Long: `Replace the key that signs tokens, the gossip key or the CA. Audio continues, and users stay signed in. If the
-command is interrupted, repeat it on any core node. See docs/operate/key-rotation.md.
+		Long: `Replace the key that signs tokens, the gossip key or the CA. Without --compromised, audio continues and users stay
+signed in. If the command is interrupted, repeat it on any core node. See docs/operate/key-rotation.md.
 
   rotunda rotate token
   rotunda rotate gossip ca
