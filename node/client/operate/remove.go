@@ -96,8 +96,9 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 	if err != nil {
 		return err
 	}
-	n := targets[0]
+	n, drained := targets[0], false
 	if err = m.release(ctx, n, false); err == nil && n.State.Up() {
+		drained = n.State == rotunda.Alive // otherwise the drain is not this command's
 		err = m.drain(ctx, id, id == o.Self.ID, deadline)
 	} else if err == nil && !n.Edge && !lost.recordings {
 		m.printf("%s is not running. The other nodes replace its copies of recordings; `rotunda recordings list` shows them.", id)
@@ -106,7 +107,7 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 		err = m.forget(ctx, n)
 	}
 	if err != nil {
-		m.cancelRemoval(ctx, n)
+		m.cancelRemoval(ctx, n, drained)
 		return err
 	}
 	if len(lost.lines) > 0 {
@@ -123,14 +124,15 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 	return nil
 }
 
-// cancelRemoval ends a node's drain, and lets it vote again. If that fails, the core nodes do the latter themselves.
-func (m Mesh) cancelRemoval(ctx context.Context, n Node) {
+// cancelRemoval ends a node's drain if this command has ordered it, and lets the node vote again.
+// If that fails, the core nodes do the latter themselves.
+func (m Mesh) cancelRemoval(ctx context.Context, n Node, drained bool) {
 	if errors.Is(context.Cause(ctx), errLockLost) { // the other command may be removing the same node
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
-	if n.State == rotunda.Alive { // otherwise the drain is not this command's
+	if drained {
 		_ = m.send(ctx, http.MethodDelete, "/v1/drain", map[string]any{"node": n.ID}, nil) // it may have stopped
 	}
 	if n.permanentCore() && n.Fingerprint != "" {
