@@ -64,4 +64,8 @@ func (c copies) CheckDrain(ctx context.Context, node rotunda.NodeID, members []r
 }
 
 // HandOver implements drain.Holder.
-func (c copies) HandOver(now time.Time) drain.Step { return c.store.HandOver(now).Step }
+func (c copies) HandOver(now time.Time) drain.Step {
+	h := c.store.HandOver(now)
+	h.removal = c.host.Drain.Removing()
+	return h.Step
+}

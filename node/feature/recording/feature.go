@@ -128,6 +128,7 @@ func openStore(h *feature.Host) (store *Store, err error) {
 		},
 		Replacement: func(id rotunda.RoomID, r Room) rotunda.NodeID {
 			holders := slices.DeleteFunc(append(r.Others, self), store.Full) // a full holder cannot complete its copy
+			holders = slices.DeleteFunc(holders, h.Node.Removed)             // it cannot return, so its replacement does not wait
 			return down.replacement(time.Now(), id, holders, store.withSpace(r.Residency.Within(h.Mesh.Cores())))
 		},
 		Used: func(bytes int64) { exportStats(h.Metrics, bytes, store.Stats()) },

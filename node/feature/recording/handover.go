@@ -15,6 +15,7 @@ const handOverTimeout = 10 * time.Second
 type HandOver struct {
 	replicator *replicator
 	began      time.Time
+	removal    bool                           // the node will not return, so its copies are replaced
 	safe       map[rotunda.RoomID]replication // confirmed copies
 }
 
@@ -61,7 +62,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	if r.cfg.usesBucket(room) && now.Sub(h.began) < handOverTimeout {
 		return false
 	}
-	if st, ok := h.safe[id]; ok && st.digest == r.contentDigest(id, own) && overlap(st.replicas, peers) {
+	if st, ok := h.safe[id]; ok && st.digest == r.contentDigest(id, own) && h.enough(now, st.replicas, peers) {
 		return true
 	}
 	if len(peers) == 0 || r.register(ctx, id, room, own) != nil {
@@ -71,7 +72,7 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 	if err != nil {
 		return false
 	}
-	if h.safe[id] = r.noteReplicas(now, id, v); overlap(h.safe[id].replicas, peers) {
+	if h.safe[id] = r.noteReplicas(now, id, v); h.enough(now, h.safe[id].replicas, peers) {
 		return true
 	}
 	var holders, others []rotunda.NodeID // holders come first, because they have little to copy
@@ -83,8 +84,22 @@ func (h *HandOver) step(ctx context.Context, now time.Time, id rotunda.RoomID, r
 		}
 	}
 	targets := append(holders, others...)
-	for _, node := range targets[:min(len(targets), 2, 1+int(now.Sub(h.began)/handOverTimeout))] {
+	for _, node := range targets[:min(len(targets), 2, h.wanted(now)+int(now.Sub(h.began)/handOverTimeout))] {
 		r.requestCopy(ctx, id, node)
 	}
 	return false
+}
+
+// wanted returns how many peers should have a copy. A removal leaves two, unless the second takes longer than handOverTimeout.
+func (h *HandOver) wanted(now time.Time) int {
+	if h.removal && now.Sub(h.began) < handOverTimeout {
+		return 2
+	}
+	return 1
+}
+
+// enough reports whether the wanted number of peers, or each of fewer, has a copy.
+func (h *HandOver) enough(now time.Time, replicas, peers []rotunda.NodeID) bool {
+	n := len(slices.DeleteFunc(slices.Clone(replicas), func(node rotunda.NodeID) bool { return !slices.Contains(peers, node) }))
+	return n > 0 && n >= min(h.wanted(now), len(peers))
 }
