@@ -23,6 +23,9 @@ func (n *Node) Reload() error {
 	return err
 }
 
+// Ready reports whether n has started, and has not stopped.
+func (n *Node) Ready() bool { return n.Running() && n.node.Started() }
+
 // Logged returns how often text occurs in the log that n has written since it started.
 func (n *Node) Logged(text string) int { return n.log.count(text) }
 

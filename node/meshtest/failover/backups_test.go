@@ -13,6 +13,7 @@ import (
 	"rotunda/node/backup"
 	"rotunda/node/client/api"
 	"rotunda/node/config"
+	"rotunda/node/feature/recording"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
 )
@@ -85,5 +86,27 @@ func TestBackupIsCompleteAfterALoss(t *testing.T) {
 			t.Errorf("after the removal, the backup has %d bytes and %+v", size, summary)
 		}
 		ada.Expect(http.StatusOK, "GET", api.RoomPath(id, "/recording.opus"), "")
+	})
+}
+
+// The next failure after a removal must not lose a recording.
+func TestRemovalLeavesTwoCopies(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &story{site: startSite(t, 3, 0)}
+		s.record(s.cores[0].SignIn("ada"))
+		holders := func() []rotunda.NodeID {
+			var all []recording.Location
+			noError(t, s.cores[1].Node().Admin().Call(t.Context(), "GET", "/v1/recordings", nil, &all))
+			if len(all) != 1 {
+				return nil
+			}
+			return all[0].Nodes
+		}
+		s.Await("there are two copies", func() bool { return len(holders()) == 2 })
+		noError(t, s.cores[1].Operate().Remove(t.Context(), time.Minute, s.cores[0].ID))
+		if got := holders(); len(got) != 2 {
+			t.Errorf("the recording is on %v, want both remaining nodes", got)
+		}
 	})
 }

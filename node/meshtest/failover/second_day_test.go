@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +14,6 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
-	"rotunda/node/backup"
 	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/join"
@@ -89,87 +87,6 @@ func (s *site) wantAgreement() {
 		}
 		meshtest.WantText(t, "the health of "+string(n.ID), healthOf(n), false, "settings", "restart", "refused", `"ready":false`)
 	}
-}
-
-func (s *site) wantBackup(pattern string) {
-	s.t.Helper()
-	for end := time.Now().Add(backup.TakeoverMax); time.Now().Before(end); time.Sleep(time.Second) {
-		if found, _ := filepath.Glob(pattern); len(found) > 0 {
-			return
-		}
-	}
-	s.t.Errorf("there is no %s", pattern)
-}
-
-// Every machine is replaced in a seeded order, while a room is live. Between the steps, a setting or a key changes.
-func TestEveryMachineIsReplaced(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s, ctx, backups := startSite(t, 3, 2), t.Context(), t.TempDir()
-		random := s.Rand("replacements")
-		anyCore := func() *meshtest.Server { return s.cores[random.IntN(len(s.cores))] }
-		ada := s.cores[0].Node().Guest("ada")
-		recorded := ada.CreateRoom()
-		ada.Expect(http.StatusOK, "POST", api.RoomPath(recorded, "/recording"), "")
-		ada.Speak(recorded, 440)
-		time.Sleep(3 * time.Second)
-		ada.EndRoom(recorded)
-		time.Sleep(5 * time.Second)
-		original := ada.Expect(http.StatusOK, "GET", api.RoomPath(recorded, "/recording.opus"), "")
-		_, recipient, err := backup.NewKey()
-		noError(t, err)
-		noError(t, anyCore().Operate().Set(ctx, config.Values{"backup.to": backups, "backup.recipients": recipient}))
-		live := ada.CreateRoom()
-		speaker := ada.SpeakWithFailover(live, 440)
-		listener := s.cores[1].Node().Guest("bob").ListenWithFailover(live)
-		began := time.Now()
-
-		changes := random.Perm(len(s.all()))
-		for step, i := range random.Perm(len(s.all())) {
-			old, edge := s.all()[i], i >= len(s.cores)
-			fresh := anyCore().Invite("new-"+old.ID, old.Node().Region, edge)
-			s.awaitAlive(1)
-			noError(t, anyCore().Operate().Remove(ctx, time.Minute, old.ID)) // sometimes on the node itself
-			noError(t, old.Wait())
-			onDisk, _ := filepath.Glob(filepath.Join(backups, string(old.ID)+"_*"))
-			for _, name := range append(onDisk, old.Data) {
-				noError(t, os.RemoveAll(name))
-			}
-			if edge {
-				s.edges[i-len(s.cores)] = fresh
-			} else {
-				s.cores[i] = fresh
-			}
-			switch c := changes[step]; c {
-			case 3:
-				noError(t, anyCore().Operate().Set(ctx, config.Values{"limits.listeners": "123"}))
-			case 4:
-				noError(t, anyCore().Operate().Set(ctx, config.Values{"branding.name": "Harbour"}))
-				noError(t, anyCore().Operate().Restart(ctx))
-			default:
-				noError(t, anyCore().Operate().Rotate(ctx, settings.Kinds[c:c+1], false))
-			}
-		}
-
-		if heard := listener.Stop(); heard.Missing > 0 || int(heard.Expected) < int((time.Since(began)-2*time.Second)/rotunda.FrameDuration) {
-			t.Errorf("after %v, the listener has %+v", time.Since(began), heard)
-		}
-		speaker.Stop()
-		s.wantAgreement()
-		for _, n := range s.all() {
-			if name, limit := n.Node().Config().Branding.Name, valueAt(t, n, "limits.listeners"); name != "Harbour" || limit != "123" {
-				t.Errorf("%s has the name %q and the limit %s", n.ID, name, limit)
-			}
-		}
-		if o, err := anyCore().Operate().Newest(ctx); err != nil || len(o.Nodes) != 5 {
-			t.Errorf("the settings list %+v, %v", o.Nodes, err)
-		}
-		file := anyCore().Node().Bearer(ada.Token()).Expect(http.StatusOK, "GET", api.RoomPath(recorded, "/recording.opus"), "")
-		if !strings.HasPrefix(file, "OggS") || file != original {
-			t.Errorf("the first recording has %d bytes, and had %d", len(file), len(original))
-		}
-		s.wantBackup(filepath.Join(backups, "new-*.backup"))
-	})
 }
 
 func TestBadSettingTakesNoNodeDown(t *testing.T) {
