@@ -65,23 +65,24 @@ type Set struct {
 	Capacity
 
 	// control
-	Rooms        *GaugeVec // state
-	LogAvailable *Gauge
-	LogOthers    *Gauge
-	LogDiskFull  *Gauge
-	BudgetsSpent *Gauge
-	LogSize      *Gauge
-	JobsFailing  *GaugeVec
-	LogSizeMax   *Gauge
-	Recorded     *Gauge
-	Unrecorded   *Counter
-	LogMended    *Counter
-	LogDamaged   *Counter
-	commandTime  map[string]*HistogramVec // command → result
-	Enforcement  *Histogram
-	Reports      *Gauge
-	ReportAge    *Gauge
-	Turns        *HistogramVec // end
+	Rooms         *GaugeVec // state
+	LogAvailable  *Gauge
+	LogOthers     *Gauge
+	LogDiskFull   *Gauge
+	BudgetsSpent  *Gauge
+	LogSize       *Gauge
+	JobsFailing   *GaugeVec
+	LogSizeMax    *Gauge
+	Recorded      *Gauge
+	Unrecorded    *Counter
+	LogMended     *Counter
+	LogDamaged    *Counter
+	commandTime   map[string]*HistogramVec // command → result
+	Enforcement   *Histogram
+	Reports       *Gauge
+	ReportAge     *Gauge
+	ReportsDanger *Gauge
+	Turns         *HistogramVec // end
 
 	WebhookTries   *CounterVec // result
 	WebhookDelay   *Histogram
@@ -170,6 +171,7 @@ func New(version, revision string) *Set {
 		LogDamaged:     f.counter("rotunda_log_damaged_total", "Damaged or diverged room logs that this node found and could not repair."),
 		Enforcement:    f.histogram("rotunda_enforcement_seconds", "Time from a mute or removal to the last packet of that speaker that this node forwarded; 0 if none followed.", enforceBuckets),
 		Reports:        f.gauge("rotunda_reports", "Open reports about users and rooms in the whole mesh.", nil),
+		ReportsDanger:  f.gauge("rotunda_reports_danger", "Open reports in the whole mesh that say that someone is in danger.", nil),
 		ReportAge:      f.gauge("rotunda_report_age_seconds", "Age of the oldest open report; 0 if there is none.", nil),
 		ConfigGood:     f.gauge("rotunda_config_reload_successful", "1 if the last configuration load succeeded, 0 if it failed and changed nothing.", nil),
 		ConfigLoaded:   f.gauge("rotunda_config_reload_success_timestamp_seconds", "Time of the last successful configuration load, as Unix time.", nil),

@@ -34,6 +34,7 @@ func (n *Node) reportLoad(ctx context.Context) error {
 		n.metrics.ClockSkew.Set(n.mesh.ClockSkew().Seconds())
 		waiting, since := s.people.Waiting()
 		n.metrics.Reports.Set(float64(waiting))
+		n.metrics.ReportsDanger.Set(float64(s.people.UrgentReports()))
 		n.metrics.ReportAge.Set(age(now, since))
 		space := n.logSpace()
 		n.metrics.LogSize.Set(float64(space.Size))

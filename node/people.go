@@ -29,6 +29,7 @@ const banSweepEvery = 2 * time.Second
 // openPeople opens the users' profiles, bans and avatars, and the operator's identity provider.
 func (n *Node) openPeople(s *services) (err error) {
 	s.people = people.New(people.Config{
+		Contact: n.cfg.Branding.ContactURL(),
 		Log: s.log, Logger: n.logger, Outage: n.outbox("refusals", floods.Refusal), Disk: n.env.Files, Jobs: n.jobs,
 		Horizon:        func() time.Time { return s.expiry.Horizon().Time },
 		Announce:       func(t eventlog.Tail) { s.control.Announce(t) },

@@ -322,8 +322,10 @@ func (a accounts) checkMayRedeem(ctx context.Context, contentType, cookies strin
 	if err != nil {
 		return nil, err
 	}
-	if secret := a.browserSecret(ctx, cookies); secret != "" && a.cfg.People.Banned(guestOf(secret)) {
-		return nil, people.ErrBanned
+	if secret := a.browserSecret(ctx, cookies); secret != "" {
+		if err := a.cfg.People.CheckBan(guestOf(secret)); err != nil {
+			return nil, err
+		}
 	}
 	return k, a.checkNotBanned(ctx, cookies)
 }

@@ -30,6 +30,9 @@ type (
 
 		KeepsPublished bool `json:"keepsPublished,omitempty" doc:"Whether a published replay can stay until it is unpublished." example:"true"`
 
+		ReportAudio bool   `json:"reportAudio,omitempty" doc:"Whether a report keeps the reported speaker's last minute. Notify speakers before they unmute."`
+		Contact     string `json:"contact,omitempty" format:"uri" example:"mailto:help@example.org" doc:"The operator's contact page or email address."`
+
 		PublicURL string `json:"publicUrl,omitempty" format:"uri" example:"https://rooms.example.org" doc:"The base URL for links that are shared. Omitted if the mesh has no public name."`
 	}
 	edgesCall struct {
@@ -70,6 +73,7 @@ func (a *API) registerMesh() {
 		door.Quality, door.QualityMax = a.cfg.Quality.Apply(""), a.cfg.Quality.Ceiling()
 		door.RecordingKeep = int64(a.offers.recordingKeep().Period / time.Second)
 		door.KeepsPublished = a.offers.recording.KeepsPublished()
+		door.ReportAudio, door.Contact = a.offers.evidence.Audio, a.cfg.People.Contact()
 		return &BodyOf[doorBody]{door}, nil
 	})
 	const tag = "Mesh"

@@ -15,6 +15,7 @@ var errNoAttendance = errors.New("this node does not support attendance")
 type offers struct {
 	recording  *RecordingOffer
 	attendance bool
+	evidence   EvidenceOffer
 }
 
 // RecordingOffer describes the node's recording to the core's routes.

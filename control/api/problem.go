@@ -37,10 +37,16 @@ type problem struct {
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"For the types elsewhere and regions-away: the regions that the room is restricted to."`
 	Reason  string           `json:"reason,omitempty" example:"Third time." doc:"For the type banned: the host's reason, if one was given."`
 	RetryAt *time.Time       `json:"retryAt,omitempty" doc:"For the type full: when a spent storage budget allows the request again."`
+	Ban     *meshBan         `json:"ban,omitempty" doc:"For the type banned-everywhere: why the user is banned, and how to appeal."`
 
 	Request string `json:"request,omitempty" example:"9f86d081884c7d65" doc:"The request ID, as in the X-Request-Id header."`
 
 	retryAfter time.Duration // 0: no header
+}
+
+type meshBan struct {
+	Reason  string `json:"reason,omitempty" example:"Spam." doc:"The operator's reason, if one was given."`
+	Contact string `json:"contact,omitempty" format:"uri" example:"mailto:help@example.org" doc:"The operator's contact page or email address."`
 }
 
 // fieldProblem is what is wrong with one part of a request.
@@ -237,6 +243,9 @@ func problemOf(rules []rule, err error) (p *problem, known bool) {
 		}
 		if ban, ok := errors.AsType[*room.BanError](err); ok {
 			p.Reason = ban.Reason
+		}
+		if ban, ok := errors.AsType[*people.BanError](err); ok {
+			p.Ban = &meshBan{Reason: ban.Reason, Contact: ban.Contact}
 		}
 		return p, true
 	}

@@ -110,12 +110,33 @@ type Report struct {
 	HostName   string         `json:"hostName,omitempty"`  // of Host at the time; likewise
 	Anonymous  bool           `json:"anonymous,omitempty"` // By must not learn who User is
 	Merged     bool           `json:"merged,omitempty"`    // other users have sent the same report
+	Subject    Subject        `json:"subject,omitempty"`
+	Danger     bool           `json:"danger,omitempty"` // read it with Urgent
 	Reason     string         `json:"reason"`
 	Note       string         `json:"note,omitempty"`
 	Answer     string         `json:"answer,omitempty"` // what became of it
 	AnsweredBy rotunda.UserID `json:"answeredBy,omitempty"`
 	Closed     time.Time      `json:"closedAt,omitzero"` // zero: open
 }
+
+// Subject is the published content that a report is about. It is empty for a room or a participant.
+type Subject string
+
+// The subjects.
+const (
+	Replay   Subject = "replay"
+	HostPage Subject = "host" // the report has no room
+)
+
+// TokenlessPrefix starts Report.By if the reporter had no token. Such reporters count as guests.
+const TokenlessPrefix = token.GuestPrefix + "anonymous."
+
+// dangerMark starts the ID of a report of danger, and is not in the alphabet of other IDs. Every node knows the IDs of the open reports,
+// and release 0.6.0 keeps an ID when it rewrites a report without the fields that it does not know.
+const dangerMark = "9"
+
+// Urgent reports whether the reporter said that someone is in danger.
+func (r Report) Urgent() bool { return r.Danger || strings.HasPrefix(r.ID, dangerMark) }
 
 // Open reports whether nobody has answered the report.
 func (r Report) Open() bool { return r.Closed.IsZero() }
@@ -137,6 +158,15 @@ type Ban struct {
 	By     rotunda.UserID `json:"by"`
 	Reason string         `json:"reason,omitempty"`
 }
+
+// BanError is ErrBanned with what the banned user may know.
+type BanError struct {
+	Reason  string
+	Contact string // the operator's URL; may be empty
+}
+
+func (e *BanError) Error() string { return ErrBanned.Error() + ": " + e.Reason }
+func (*BanError) Unwrap() error   { return ErrBanned }
 
 // clean cleans what somebody wrote in a field and checks its length; lines says whether it may have several.
 func clean(field string, s *string, lenMax int, lines bool) (err error) {

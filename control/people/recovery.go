@@ -125,8 +125,9 @@ func (s *Store) Recover(ctx context.Context, key string) (token.Claims, error) {
 		return token.Claims{}, err
 	case subtle.ConstantTimeCompare(hash[:], r.Hash) != 1:
 		return token.Claims{}, ErrRevoked
-	case s.Banned(owner.User):
-		return token.Claims{}, ErrBanned
+	}
+	if err := s.CheckBan(owner.User); err != nil {
+		return token.Claims{}, err
 	}
 	return token.Claims{User: owner.User, Name: owner.Name, GuestSince: r.GuestSince}, nil
 }

@@ -45,9 +45,18 @@ func (s *Store) Redeem(ctx context.Context, c token.Claims) error {
 }
 
 // Banned reports whether u is banned from the mesh.
-func (s *Store) Banned(u rotunda.UserID) bool {
-	return errors.Is(s.Refused(token.Claims{User: u}), ErrBanned)
+func (s *Store) Banned(u rotunda.UserID) bool { return s.CheckBan(u) != nil }
+
+// CheckBan returns a *BanError if u is banned from the mesh, and nil otherwise.
+func (s *Store) CheckBan(u rotunda.UserID) error {
+	if err := s.Refused(token.Claims{User: u}); errors.Is(err, ErrBanned) {
+		return err
+	}
+	return nil
 }
+
+// Contact returns Config.Contact.
+func (s *Store) Contact() string { return s.cfg.Contact }
 
 // Ban keeps u out of the mesh, whatever token they have. Errors: ErrInvalid, ErrFull, ErrUnavailable, ErrUnknownOutcome.
 func (s *Store) Ban(ctx context.Context, by, u rotunda.UserID, reason string) error {

@@ -92,6 +92,12 @@ func (s *Store) Waiting() (n int, since time.Time) {
 	return n, since
 }
 
+// UrgentReports returns the number of open reports of danger. It does not block.
+func (s *Store) UrgentReports() (n int) {
+	s.stream.View(func(st *State) { n = s.reports.count(st).urgent })
+	return n
+}
+
 // OpenReports returns the number of open reports about each room. It does not block.
 func (s *Store) OpenReports() map[rotunda.RoomID]int {
 	rooms := map[rotunda.RoomID]int{}
@@ -142,10 +148,18 @@ func combineReports(inStream []Report, rows []reportRow) []Report {
 	return inStream
 }
 
-// expired reports whether a report's retention period is over.
-func (r Report) expired(now time.Time) bool {
-	return r.Open() && r.At.Add(openLife).Before(now) || !r.Open() && r.Closed.Add(answeredLife).Before(now)
+// ReportLifeMax is the longest time for which a report with one answer is kept.
+const ReportLifeMax = openLife + answeredLife
+
+// Expires returns the end of a report's retention period.
+func (r Report) Expires() time.Time {
+	if r.Open() {
+		return r.At.Add(openLife)
+	}
+	return r.Closed.Add(answeredLife)
 }
+
+func (r Report) expired(now time.Time) bool { return r.Expires().Before(now) }
 
 // moveReports moves the reports in the stream to rows.
 func (s *Store) moveReports(ctx context.Context) error {

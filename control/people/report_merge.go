@@ -40,7 +40,11 @@ func mergedKeys(first string, u rotunda.UserID) []string {
 
 // content is equal for reports that are merged.
 func (r Report) content() string {
-	return fmt.Sprintf("%q %q %t %q %q", r.Room, r.User, r.Anonymous, r.Reason, r.Note)
+	content := fmt.Sprintf("%q %q %t %q %q", r.Room, r.User, r.Anonymous, r.Reason, r.Note)
+	if r.Subject != "" || r.Urgent() { // other reports keep the IDs that release 0.6.0 gives them
+		content += fmt.Sprintf(" %q %t", r.Subject, r.Urgent())
+	}
+	return content
 }
 
 // idPrefix lets a node find an equal report among the open ones, of which it knows only the keys.
@@ -49,7 +53,11 @@ func (r Report) idPrefix() string {
 		r.User = "" // the reporter could otherwise test guesses against the ID
 	}
 	sum := sha256.Sum256([]byte(r.content()))
-	return base32.StdEncoding.EncodeToString(sum[:])[:idPrefixLen]
+	prefix := base32.StdEncoding.EncodeToString(sum[:])
+	if r.Urgent() {
+		prefix = dangerMark + prefix
+	}
+	return prefix[:idPrefixLen]
 }
 
 // storeOrMerge merges r into an equal open report, or stores it as the first of its kind.
@@ -83,10 +91,28 @@ func (s *Store) storeOrMerge(ctx context.Context, r Report) error {
 
 // firstReport returns the open report that equals r, and marks it as merged. If there is none, it stores and returns r.
 func (s *Store) firstReport(ctx context.Context, r Report) (Report, error) {
-	var keys []string
 	var full error
+	s.stream.View(func(st *State) { full = s.admitReport(st, r.By) })
+	row, found, err := s.findEqual(ctx, r)
+	switch {
+	case err != nil:
+		return r, err
+	case found:
+		first := row.Report
+		if first.Merged = true; !row.Merged {
+			err = s.writeReports(ctx, reportChange{row, &first})
+		}
+		return first, err
+	case full != nil:
+		return r, full
+	}
+	return r, s.writeReports(ctx, reportChange{next: &r})
+}
+
+// findEqual returns the open report with the content of r. If r itself is one, it returns that.
+func (s *Store) findEqual(ctx context.Context, r Report) (equal reportRow, found bool, err error) {
+	var keys []string
 	s.stream.View(func(st *State) {
-		full = s.admitReport(st, r.By)
 		s.reports.eachOpen(st, func(o openReport) {
 			if o.room == r.Room && strings.HasPrefix(o.id, r.ID[:idPrefixLen]) && len(keys) < eventlog.RowsMax {
 				keys = append(keys, Report{By: o.by, ID: o.id}.key())
@@ -94,21 +120,20 @@ func (s *Store) firstReport(ctx context.Context, r Report) (Report, error) {
 		})
 	})
 	rows, err := s.getReports(ctx, keys)
-	if err != nil {
-		return r, err
-	}
 	for _, row := range rows {
-		if first := row.Report; first.Open() && first.content() == r.content() {
-			if first.Merged = true; !row.Merged {
-				err = s.writeReports(ctx, reportChange{row, &first})
-			}
-			return first, err
+		if row.Open() && row.content() == r.content() && (!found || row.ID == r.ID) {
+			equal, found = row, true
 		}
 	}
-	if full != nil {
-		return r, full
+	return equal, found, err
+}
+
+// QueuedID returns the ID under which the operator sees a report that was just stored. It differs from r.ID if r was merged.
+func (s *Store) QueuedID(ctx context.Context, r Report) string {
+	if row, found, _ := s.findEqual(ctx, r); found { // after an error, the report is most likely the first of its kind
+		return row.ID
 	}
-	return r, s.writeReports(ctx, reportChange{next: &r})
+	return r.ID
 }
 
 // getReports returns one row for each key. The row of a missing or damaged report has the version 0.

@@ -2,7 +2,6 @@ package people
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -234,7 +233,7 @@ func (s *State) sweep(now time.Time) {
 // that does not say when it was issued counts as issued before any sign-out.
 func (s *State) Refused(c token.Claims) error {
 	if b, ok := s.Banned[c.User]; ok {
-		return fmt.Errorf("%w: %s", ErrBanned, b.Reason)
+		return &BanError{Reason: b.Reason}
 	}
 	if _, ok := s.Revoked[c.ID]; ok {
 		return ErrRevoked

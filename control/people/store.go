@@ -36,6 +36,9 @@ const (
 
 // Config is what a Store needs. Log is required.
 type Config struct {
+	// Contact is the URL at which a banned user can reach the operator. It may be empty.
+	Contact string
+
 	Log    eventlog.Log
 	Now    func() time.Time // nil: time.Now
 	Logger *slog.Logger     // nil: discards
@@ -212,7 +215,11 @@ func (s *Store) Refused(c token.Claims) (err error) {
 
 // refused implements Refused. The stream's lock is held.
 func (s *Store) refused(st *State, c token.Claims) error {
-	return cmp.Or(s.over.Refused(c), st.Refused(c))
+	err := cmp.Or(s.over.Refused(c), st.Refused(c))
+	if ban, ok := errors.AsType[*BanError](err); ok {
+		ban.Contact = s.cfg.Contact
+	}
+	return err
 }
 
 // apply applies the stream's next entry. The stream's lock is held.

@@ -26,7 +26,7 @@ type Branding struct {
 	Terms string `yaml:"terms" help:"URL of your terms of service" example:"https://example.org/terms"`
 	// Privacy (branding.privacy) is the URL of your privacy notice. Default: no link.
 	Privacy string `yaml:"privacy" help:"URL of your privacy notice" example:"https://example.org/privacy"`
-	// Contact (branding.contact) is the URL of your contact page, or an email address. Default: no link.
+	// Contact (branding.contact) is the URL of your contact page, or an email address. Banned users see it too. Default: no link.
 	Contact string `yaml:"contact" help:"URL of your contact page, or an email address" example:"help@example.org"`
 }
 
@@ -42,6 +42,9 @@ func (b Branding) Open() (brand.Brand, Problems) {
 	}
 	return out, k.problems
 }
+
+// ContactURL returns branding.contact as a URL, or "" if it is not set.
+func (b Branding) ContactURL() string { return b.parse(&checker{}).Contact }
 
 // parse validates and returns the settings that need no file.
 func (b Branding) parse(k *checker) brand.Brand {

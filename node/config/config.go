@@ -56,6 +56,7 @@ type Config struct {
 	Push      Push      `yaml:"push"`
 	Captions  Captions  `yaml:"captions"`
 	Playback  Playback  `yaml:"playback"`
+	Reports   Reports   `yaml:"reports"`
 
 	// Webhooks (webhooks) are the endpoints that receive room events in the Standard Webhooks format. Each has a url and
 	// secret_files, with one secret per file. Messages carry one signature per secret, so that you can rotate secrets.

@@ -93,6 +93,7 @@ func (a *routes) register() {
 	a.registerDownloads()
 	a.registerTracks()
 	a.registerOperator()
+	a.registerReports()
 	api.Register(a, api.Operation{
 		ID: "getRecordingIndex", Method: http.MethodGet, Path: root, Tag: tag, Summary: "Get a recording's index",
 		About: "Returns the recording's chapters, speaker turns, duration and expiry time. Available to everyone who can play the recording.", AcceptsToken: true, TokenInQuery: true, Consistency: api.Strict,

@@ -113,6 +113,7 @@ var accessBodies = map[string]string{
 	"POST ~/invitations": `{"user":"newcomer"}`, "PUT ~/participants/{user}/role": `{"role":"listener"}`, "POST ~/participants/{user}/warn": `{"reason":"Loud"}`,
 	"POST ~/pins": `{"url":"https://example.org/"}`, "PUT ~/pins/{pin}/place": `{"place":1}`, "POST ~/reactions": `{"emoji":"👏"}`,
 	"PATCH ~/repeat": `{"record":true}`, "PUT ~/repeat": `{"rule":"weekly","timeZone":"UTC"}`,
+	"POST ~/replay/reports": `{"reason":"Spam"}`, "POST /v1/hosts/{user}/reports": `{"reason":"Spam"}`,
 	"POST ~/reports": `{"reason":"Spam"}`, "POST ~/rotation/extend": `{"by":10}`,
 	"POST ~/handoff": `{"to":"nosuchroom00"}`, "POST ~/handoff-requests": `{"from":"nosuchroom00"}`,
 	"PUT /v1/push/subscription": `{"subscription":{"endpoint":"not a URL","keys":{"p256dh":"","auth":""}}}`, "POST /v1/push/unsubscribe": `{"endpoint":"none"}`,
