@@ -37,13 +37,11 @@ type speaker struct {
 	interpreter bool
 
 	// These fields describe the frames that have arrived.
-	afterEmpty bool
-	level      uint8 // of the last packet that was not empty
-	noise      noiseFloor
-	rate       rateMeter
-	path       path
-	frames     []input // in order; those before next are done, and are kept to prime the decoder
-	next       int
+	Detector
+	rate   rateMeter
+	path   path
+	frames []input // in order; those before next are done, and are kept to prime the decoder
+	next   int
 
 	offset  int64 // a frame's slot is its index plus offset
 	delay   int64 // the slots by which offset exceeded the least possible one when it was set

@@ -5,7 +5,6 @@ import (
 
 	"rotunda"
 	"rotunda/node/audio/opus/packet"
-	"rotunda/node/audio/pcm"
 )
 
 // Levels in -dBov.
@@ -35,16 +34,11 @@ func (m *Mixer) classify(ssrc rotunda.SSRC, f *rotunda.Frame) (*speaker, input) 
 		m.stats.Refused++
 		return nil, input{}
 	}
-	s, level := m.speakers[i], min(f.Level, pcm.Silence)
-	in := input{seq: f.Seq, origin: f.Origin, level: level, stereo: info.Stereo, celt: info.Mode == packet.CELT, payload: f.Payload}
-	// DTX updates its comfort noise with single packets. One that is much louder than the previous one is the start of a word.
-	in.paused = info.Empty || s.afterEmpty && level > noiseLevel && (level > voiceLevel || level+belowNoise > s.level)
-	if s.afterEmpty = info.Empty; !info.Empty {
-		s.level = level
-	}
+	s := m.speakers[i]
+	in := s.classify(f, info)
 	in.oversized = s.rate.exceeds(&in, m.opt.ForwardMax)
-	if in.voice = s.noise.above(&in) && !in.paused; in.voice && !s.interpreter {
-		onset := float64(level) <= s.noise.mean-belowNoise
+	if in.voice && !s.interpreter {
+		onset := float64(in.level) <= s.noise.mean-belowNoise
 		masked := s.noise.steady() && !onset && m.loudest.by != s && m.loudest.at(m.cursor) >= in.loudness()+farBelow
 		if in.voice = !masked; in.loudness() > m.loudest.at(m.cursor) {
 			m.loudest = peak{s, in.loudness(), m.cursor}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/audio/mix"
 )
 
 // SlotsMax is how many of the other speakers a speaker hears at once, each on a track of their own.
@@ -22,8 +23,8 @@ const (
 )
 
 // Slots chooses which of the other speakers' streams one speaker's session gets, at most one to a track, and keeps
-// each track a continuous RTP stream while its speakers change. The packet's only source is the speaker, so that the
-// client knows who is on the track. Make it with NewSlots.
+// each track a continuous RTP stream while its speakers change. A packet names its speaker as a source only during speech, as the
+// program does, so that the client knows who is talking. Make it with NewSlots.
 type Slots struct {
 	slots    [SlotsMax]slot
 	n        int
@@ -43,6 +44,8 @@ type speaker struct {
 	loud  float64 // remembered loudness in dB above silence (127 - level), as of at
 	at    time.Time
 	voice time.Time // last frame above voiceLevel
+
+	detector mix.Detector
 }
 
 // NewSlots makes slots for a session with the given number of tracks (1 to SlotsMax; more are not used). Every track's
@@ -75,6 +78,7 @@ func (s *Slots) Frame(now time.Time, ssrc rotunda.SSRC, epoch rotunda.Epoch, f *
 		}
 	}
 	sp.hear(now, f.Level)
+	speaking := sp.detector.Speaking(f)
 	if sp.slot < 0 && !s.seat(now, ssrc, sp) {
 		return 0, Packet{}, Unheard
 	}
@@ -82,7 +86,9 @@ func (s *Slots) Frame(now time.Time, ssrc rotunda.SSRC, epoch rotunda.Epoch, f *
 	if drop != None {
 		return 0, Packet{}, drop
 	}
-	p.Sources = rotunda.SourcesOf(ssrc)
+	if speaking {
+		p.Sources = rotunda.SourcesOf(ssrc)
+	}
 	return sp.slot, p, None
 }
 

@@ -34,13 +34,13 @@ func (s *stage) say(t *testing.T, length time.Duration, levels map[rotunda.SSRC]
 			if !ok {
 				continue
 			}
-			f := &rotunda.Frame{Seq: s.seq, Timestamp: uint32(s.now/ms) * 48, Level: level, Payload: []byte{0x78, 1}}
+			f := &rotunda.Frame{Seq: s.seq, Timestamp: uint32(s.now/ms) * 48, Level: level, Payload: []byte{0x78, 1, 2, 3}}
 			track, p, drop := s.Frame(start.Add(s.now), id, 1, f)
 			if drop != None {
 				continue
 			}
 			heard[id] = track
-			if p.Sources.Len() != 1 || p.Sources.At(0) != id {
+			if level == loud && p.Sources != rotunda.SourcesOf(id) {
 				t.Fatalf("packet of %d lists %d sources", id, p.Sources.Len())
 			}
 			if on, ok := s.On(track); !ok || on != id {
@@ -176,5 +176,41 @@ func TestSlotsAllocateNothing(t *testing.T) {
 		}
 	}); n > 0 {
 		t.Errorf("%v allocations for four frames", n)
+	}
+}
+
+func TestSlotsNameSpeakersOnlyDuringSpeech(t *testing.T) {
+	audio, empty := []byte{0x78, 1, 2, 3}, []byte{0x78}
+	s, seq := NewSlots(1, 0, 0), rotunda.Seq(0)
+	for _, step := range []struct {
+		what          string
+		payload       []byte
+		level         uint8
+		frames, named int
+	}{
+		{"a silent open microphone", audio, silent, 50, 0},
+		{"a quiet room", audio, 58, 50, 0},
+		{"a word", audio, loud, 10, 10},
+		{"the pause after it", audio, silent, 50, 19},
+		{"another word", audio, loud, 10, 10},
+		{"DTX", empty, silent, 1, 0},
+		{"comfort noise", audio, 56, 1, 0},
+		{"a fan that starts", audio, soft, 200, 118},
+		{"the steady fan", audio, soft, 200, 0},
+		{"loud noise", audio, 0, 200, 200},
+	} {
+		named := 0
+		for range step.frames {
+			seq++
+			f := &rotunda.Frame{Seq: seq, Timestamp: uint32(seq) * rotunda.FrameTicks, Level: step.level, Payload: step.payload}
+			_, p, drop := s.Frame(start.Add(time.Duration(seq)*rotunda.FrameDuration), 7, 1, f)
+			if drop != None {
+				t.Fatalf("%s: dropped a frame: %s", step.what, drop)
+			}
+			named += p.Sources.Len()
+		}
+		if named != step.named {
+			t.Errorf("%s: %d of %d packets name the speaker, want %d", step.what, named, step.frames, step.named)
+		}
 	}
 }

@@ -208,6 +208,24 @@ describe("who speaks", () => {
     assert.deepEqual(speaking.active(201 + holdMs), [3]);
   });
 
+  test("loudness follows the level at once, and falls slowly", () => {
+    const speaking = new Speaking();
+    const at = (now: number, decibels: number) => {
+      speaking.observe(now, [{ source: 7, timestamp: now, audioLevel: 10 ** (decibels / 20) }]);
+      return Math.round(100 * speaking.loudness(now, 7));
+    };
+    assert.deepEqual([at(0, -50), at(50, -27), at(100, -14), at(150, 0), at(450, -60), at(750, -60)], [0, 50, 100, 100, 50, 0]);
+    speaking.observe(800, [{ source: 3, timestamp: 800 }]); // a browser that reports no level
+    assert.deepEqual([speaking.active(800).includes(3), speaking.loudness(800, 3)], [true, 0]);
+  });
+
+  test("a speaker who talks over a loud one in a mix does not look loud", () => {
+    const speaking = new Speaking();
+    speaking.observe(0, [{ source: 7, timestamp: 0, audioLevel: 0.5 }]);
+    speaking.observe(1000, [7, 3].map((source) => ({ source, timestamp: 1000, audioLevel: 0.5 })));
+    assert.deepEqual([speaking.active(1000), speaking.loudness(1000, 7), speaking.loudness(1000, 3)], [[3, 7], 1, 0]);
+  });
+
   test("the same source on two tracks is one person", () => {
     const speaking = new Speaking();
     speaking.observe(0, [{ source: 7, timestamp: 100 }, { source: 7, timestamp: 90 }]);

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"testing"
@@ -51,6 +52,28 @@ func (v voice) record(t *testing.T) string {
 	shared.voices[v] = file
 	return file
 }
+
+// sendNoise starts a terminal client that sends three minutes of white noise with this peak amplitude as c.
+func sendNoise(t *testing.T, c *e2e.Caller, room string, amplitude float32) *e2e.Command {
+	t.Helper()
+	const rate = 16000
+	samples := make([]float32, 180*rate)
+	for i := range samples {
+		samples[i] = amplitude * (2*rand.Float32() - 1)
+	}
+	var b bytes.Buffer
+	if err := pcm.WriteWAV(&b, rate, samples); err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "noise.wav")
+	if err := os.WriteFile(file, b.Bytes(), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return e2e.Terminal(t, "speak", c.URL+"/r/"+room, "--token", c.Token, "--file", file)
+}
+
+// roomNoise is the amplitude of an open microphone in a quiet room: -61 dBFS.
+const roomNoise = 0.0015
 
 // ear is page script. It puts an analyser behind every audio element that plays, and answers what each one gives now: the
 // level (root mean square, 1 is full scale) and how far each asked frequency stands above the middle of the spectrum. An

@@ -52,17 +52,25 @@ func TestPageMicrophoneCheck(t *testing.T) {
 	bob.hearsNothing()
 }
 
-// A headset's mute switch makes the microphone deliver digital silence.
+// A headset's mute switch makes the microphone deliver digital silence. Another open microphone in a quiet room does not hide that.
 func TestPageReportsASilentMicrophone(t *testing.T) {
 	node := sharedNode(t).URLs[0]
 	ada, bob := openBrowser(t, "Ada", adasVoice.record(t)), openBrowser(t, "Bob", bobsVoice.record(t))
 	ada.first("window.testGain = 0;" + adjustableMicrophone)
-	bob.open(node + ada.opensRoom(node, "A mute switch"))
+	link := strings.TrimSuffix(ada.opensRoom(node, "A mute switch"), "?raw")
+	room := strings.TrimPrefix(link, "/r/")
+	host, cyd := (&layoutChecker{page: ada}).identity(), e2e.NewCaller(t, node, "Cyd")
+	host.T, host.URL = t, node
+	stage(cyd, &host, room)
+	sendNoise(t, cyd, room, roomNoise)
+	ada.until("sees Cyd's open microphone", tile("Cyd", "live", "true")+" && "+tile("Cyd", "muted", "false"), e2e.Patience)
+	bob.open(node + link + "?raw")
 	bob.fill("Your name", "Bob")
 	bob.press("Start listening")
 	ada.speaksUp()
 	bob.menu("Can’t hear?")
 	ada.sees("Your microphone is silent")
+	ada.run(tile("Cyd", "speaking", "false"))
 	ada.screen("microphone-silent")
 	bob.sees("Nobody is speaking")
 }

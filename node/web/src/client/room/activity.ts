@@ -1,7 +1,8 @@
 import { Ducking } from "../core/ducking.ts";
 import { assignment } from "../core/interpretation.ts";
 import { TalkingWhileMuted } from "../core/level.ts";
-import { sameSet, Speaking } from "../core/speaking.ts";
+import { loudnessOf, sameSet, Speaking } from "../core/speaking.ts";
+import { Store } from "../core/store.ts";
 import { onStage } from "../core/view.ts";
 import { isOpen } from "../core/voice.ts";
 import { isAndroid, setsVolume } from "../media/platform.ts";
@@ -20,6 +21,8 @@ const cutOffMs = 3_000;
 
 /** Activity tracks who is speaking. It also updates the microphone level and sets the volume of each track. */
 export class Activity {
+  /** loudness holds each active speaker's loudness, from 0 to 1. It has its own store because it changes 20 times a second. */
+  readonly loudness = new Store<{ bySsrc: ReadonlyMap<number, number> }>({ bySsrc: new Map() });
   readonly #session: SessionContext;
   readonly #player: Player;
   readonly #publisher: Publisher;
@@ -75,6 +78,7 @@ export class Activity {
     this.#speaking.observe(now, this.#player.sources());
     const active = new Set(this.#speaking.active(now));
     this.#mix(now, active);
+    const bySsrc = new Map([...active].map((ssrc) => [ssrc, this.#speaking.loudness(now, ssrc)]));
     const muted = !isOpen(voiceOf(this.#session));
     const graph = this.#publisher.microphone?.input.graph;
     if (active.size > 0) this.#speech = now;
@@ -88,12 +92,13 @@ export class Activity {
       const level = graph.level();
       this.#publisher.level.set({ level: Math.round(level * 50) / 50 });
       // Speakers do not receive their own audio, so their indicator uses the local level.
-      if (mine && !muted && level > 0.3) active.add(mine.ssrc);
+      if (mine && !muted && level > 0.3) bySsrc.set(mine.ssrc, loudnessOf(level * 54 - 60)); // the meter spans -60 to -6 dBFS
       const hint = this.#mutedHint.observe(now, level, muted);
       if (hint !== mutedHint) this.#session.shown.set({ mutedHint: hint });
     } else if (mutedHint) this.#session.shown.set({ mutedHint: false });
-    if (this.#session.shown.value.behind) active.clear(); // the live speakers are not the ones that the user hears
-    const next = [...active].sort((a, b) => a - b);
+    if (this.#session.shown.value.behind) bySsrc.clear(); // the live speakers are not the ones that the user hears
+    if (bySsrc.size > 0 || speaking.length > 0) this.loudness.set({ bySsrc });
+    const next = [...bySsrc.keys()].sort((a, b) => a - b);
     if (!sameSet(next, speaking)) this.#session.shown.set({ speaking: next });
   }
 
