@@ -38,6 +38,8 @@ export class Session implements SessionContext {
   readonly shown: Store<SessionState>;
   /** level is the microphone level, from 0 to 1. It has its own store because it changes 20 times a second. */
   readonly level: Store<{ level: number }>;
+  /** loudness holds each active speaker's loudness; see Activity. */
+  readonly loudness: Activity["loudness"];
   /** presence holds the listeners and their reactions. It has its own store because it changes several times a second. */
   readonly presence = new Store<Presence>(nobody);
   /** api provides the remaining room operations, such as inviting, approving, muting and ending the room. */
@@ -104,6 +106,7 @@ export class Session implements SessionContext {
     this.#publisher = new Publisher(this, options, this.#player);
     this.level = this.#publisher.level;
     this.#activity = new Activity(this, this.#player, this.#publisher, () => this.channel);
+    this.loudness = this.#activity.loudness;
     const connections = { feed: this.#feed, player: this.#player, publisher: this.#publisher };
     this.#router = new Router(this, options, connections);
     this.earlier = new MissedAudio(this, options, this.#player, () => this.#router.silentMs);

@@ -14,6 +14,7 @@ import { inUse } from "../shared/still.ts";
 import { isRecorded } from "./consent.ts";
 import type { Chosen } from "./person.tsx";
 import { Floats } from "./reactions.tsx";
+import { useRings } from "./rings.ts";
 
 type OnStage = Participant & { user: string };
 
@@ -31,6 +32,7 @@ export function Stage({ session, view, choose, children }: Props): JSX.Element {
   const poor = ({ user, ssrc }: OnStage) => poorUplinks.includes(ssrc) && (user === session.me || moderates(session.role));
   const unrecorded = ({ user }: OnStage) => view.recording?.on === true && !isRecorded(view, user) && (user === session.me || moderates(session.role));
   const list = useRef<HTMLUListElement>(null);
+  useRings(session.loudness, view, list);
   const people = useArranged(stage(view).filter(({ user }) => !assignment(view, user)), speaking, list);
   return (
     <section class="stage" aria-labelledby="on-stage">
