@@ -156,6 +156,11 @@ export class App {
       .finally(() => (this.#resuming = undefined)));
   }
 
+  /** refreshDoor fetches the mesh's options again, because the operator may have changed them since the page loaded. It does not reject. */
+  async refreshDoor(): Promise<void> {
+    this.state.set({ door: await this.api.door().catch(() => this.state.value.door) });
+  }
+
   /** become signs the page in as another user. */
   become(identity: Identity): void {
     this.#identities.keep(identity);

@@ -9,7 +9,7 @@ import { Problem } from "../src/client/core/problem.ts";
 import { Route } from "../src/client/core/route.ts";
 import type { Change, View } from "../src/client/core/view.ts";
 import type { Presence } from "../src/client/core/presence.ts";
-import { asView, bans, beginsTurn, expectedWait, isNext, named } from "../src/client/core/view.ts";
+import { asView, bans, beginsTurn, expectedWait, isNext } from "../src/client/core/view.ts";
 import { feed } from "../src/client/room/feed.ts";
 import { Identities } from "../src/client/room/identity.ts";
 import { Reconnector } from "../src/client/room/reconnector.ts";
@@ -668,15 +668,6 @@ describe("news", () => {
 });
 
 // The numbers are those of control/room/testdata/waiting.txt and waiting_turns.txt.
-test("people are shown by the names that they have now", () => {
-  const one = (name: string) => ({ name, role: "speaker" as const, muted: true, ssrc: 1, live: false });
-  const view = asView({ id: "k3", seq: 1, state: "live", title: "t", host: "ada", participants: { ada: one("Ada"), constructor: one("Eve") }, requests: { bob: { name: "Bob", at: "", order: 1 } } });
-  const now = named(view, { ada: "Ada L.", bob: "Robert", cyd: "nobody here" });
-  assert.deepEqual([now.participants["ada"]?.name, now.participants["constructor"]?.name, now.requests["bob"]?.name], ["Ada L.", "Eve", "Robert"]);
-  assert.equal(view.participants["ada"]?.name, "Ada"); // the next change is told against it
-  assert.equal(named(view, {}), view);
-});
-
 describe("expected wait", () => {
   const now = Date.parse("2026-11-23T20:01:00Z");
   const ago = (seconds: number) => new Date(now - seconds * 1000).toISOString();

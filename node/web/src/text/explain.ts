@@ -1,3 +1,4 @@
+import type { Ban } from "../client/core/problem.ts";
 import { Problem, Said } from "../client/core/problem.ts";
 import { inWebView } from "../client/media/platform.ts";
 import { locale, text } from "./text.ts";
@@ -27,9 +28,18 @@ export function explain(error: unknown): string {
   return text.trouble.unknown;
 }
 
+/** contactOf returns the address for an appeal as the user reads it. */
+export function contactOf({ contact }: Ban): string {
+  return contact.replace(/^(mailto:|https:\/\/)/, "");
+}
+
 /** refusal returns the message for a node's problem type. */
-function refusal({ slug, code, retryAt }: Problem): string {
+function refusal({ slug, code, retryAt, ban }: Problem): string {
   const say = text.refused;
+  if (ban) {
+    const parts = [text.gone.bannedService, ban.reason && text.gone.reason({ reason: ban.reason }), ban.contact && `${text.gone.appeal} ${contactOf(ban)}`];
+    return parts.filter(Boolean).join(" · ");
+  }
   switch (slug) {
     case "invalid":
       return code === "too-long" ? say.long : code === "blank" ? say.blank : text.trouble.unknown;

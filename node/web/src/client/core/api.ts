@@ -76,7 +76,7 @@ export interface RoomDetails {
   startsAt?: string;
   repeat?: Pick<Repeat, "rule" | "timeZone">; // only for a new room
   askers?: string[];
-  policy?: { requests?: Asking; turnSeconds?: number; quality?: AudioQuality } & AudiencePolicy;
+  policy?: { requests?: Asking; turnSeconds?: number; quality?: AudioQuality; loudnessCeiling?: "on" | "off" } & AudiencePolicy;
   regions?: string[];
   visibility?: Visibility; // only for a new room
   admission?: Omit<AdmissionEdit, "visibility">; // only for a new private room

@@ -19,9 +19,9 @@ export interface Presence {
   reactions: Partial<Record<Emoji, number>>; // of the last two seconds
   reactedBy: Partial<Record<Emoji, readonly string[]>>; // users, where they are few
   roster: readonly Listener[]; // a sample
-  names: Readonly<Record<string, string>>; // of those who call themselves otherwise than when they came on stage, by user
   profiles: number; // another one when somebody on stage or in the queue shows another picture or says something else of themselves
   poorUplinks: readonly number[]; // SSRCs of the speakers whose connection is poor
+  limited: readonly number[]; // SSRCs of the speakers whom the loudness ceiling is turning down
 }
 
 export const nobody: Presence = presenceOf({});
@@ -41,10 +41,9 @@ export function presenceOf(raw: unknown): Presence {
     if (Array.isArray(users) && users.every((user) => typeof user === "string")) reactedBy[emoji] = users;
   }
   const roster = Array.isArray(value.roster) ? (value.roster as Listener[]).filter((one) => typeof one?.user === "string" && typeof one.name === "string") : [];
-  const names = Object.fromEntries(Object.entries(value.names ?? {}).filter((each): each is [string, string] => typeof each[1] === "string" && each[1] !== ""));
-  const poorUplinks = Array.isArray(value.poorUplinks) ? value.poorUplinks.map(count) : [];
+  const ssrcs = (list: unknown) => (Array.isArray(list) ? list.map(count) : []);
   const counts = { listeners: count(value.listeners), waiting: count(value.waiting), questions: count(value.questions), joined: count(value.joined) };
-  return { ...counts, reactions, reactedBy, roster, names, profiles: count(value.profiles), poorUplinks };
+  return { ...counts, reactions, reactedBy, roster, profiles: count(value.profiles), poorUplinks: ssrcs(value.poorUplinks), limited: ssrcs(value.limited) };
 }
 
 /** Most signs that float at once for one change: what a crowd does is seen, and does not cover the room. */

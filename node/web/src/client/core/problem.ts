@@ -8,6 +8,13 @@ interface ProblemBody {
   reason?: unknown;
   errors?: unknown;
   retryAt?: unknown;
+  ban?: { reason?: unknown; contact?: unknown } | null;
+}
+
+/** Ban is the operator's reason for a ban from the mesh, and an https: or mailto: URL for an appeal. Either may be "". */
+export interface Ban {
+  reason: string;
+  contact: string;
 }
 
 /** Problem is a refusal of the node, in its own words. */
@@ -31,6 +38,8 @@ export class Problem extends Error {
   cores: readonly string[] = [];
   /** When a spent storage budget allows the request again, in ms since 1970. It is 0 for other problems. */
   retryAt = 0;
+  /** It is set if the user is banned from the mesh. */
+  ban: Ban | undefined;
 
   constructor(status: number, message: string, slug = "", bases: readonly string[] = [], regions: readonly string[] = [], after = 0, reason = "", code = "") {
     super(message);
@@ -106,6 +115,8 @@ export async function readProblem(response: Response): Promise<Problem> {
     problem.position = Number(response.headers.get("Rotunda-Position")) || 0;
     problem.cores = basesOf(body?.edges, true);
     problem.retryAt = Date.parse(String(body?.retryAt)) || 0;
+    const contact = String(body?.ban?.contact);
+    if (body?.ban) problem.ban = { reason: String(body.ban.reason ?? ""), contact: /^(https|mailto):/.test(contact) ? contact : "" };
     return problem;
   } catch {
     return new Problem(response.status, fallback, "", [], [], after);

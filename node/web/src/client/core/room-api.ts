@@ -23,7 +23,9 @@ export interface Decision {
   type: string;
   user?: string;
   users?: string[];
-  name?: string;
+  name?: string; // the names are those at the time of the event
+  byName?: string;
+  hold?: boolean; // of a mute: the user cannot undo it
   role?: Role;
   ban?: boolean;
   title?: string;
@@ -149,10 +151,6 @@ export class RoomApi {
   stopRotation = (): Promise<void> => this.#do("DELETE", "/rotation");
 
   react = (emoji: string): Promise<void> => this.#do("POST", "/reactions", { emoji });
-
-  /** report tells the operator about a person, or about the room where user is null. */
-  report = (user: string | null, reason: string, note: string): Promise<{ id: string; room: string }> =>
-    this.#json("/reports", "POST", { reason, ...(user === null ? {} : { user }), ...(note === "" ? {} : { note }) });
 
   /** participants answers one page of who is in the room and whose name or bio holds the search. */
   async participants(search: string, cursor: string): Promise<{ people: Present[]; next: string; complete: boolean }> {

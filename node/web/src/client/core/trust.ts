@@ -24,7 +24,8 @@ const originOf = (url: string): string => new URL(url).origin;
 const mediaRoutes = [
   /^\w+ \/wh[ie]p(\/|$)/,
   /^(GET|HEAD) (\/(events|participants|captions|catch-up|playback|listen\.opus|rewind\.opus))?$/,
-  /^(POST \/(reactions|playback|mute-all|requests\/[^/]+\/deny|participants\/[^/]+\/mute)|PUT \/lock|DELETE \/participants\/[^/]+(\/mute)?)$/,
+  /^(POST \/(reactions|playback|mute-all|requests\/[^/]+\/deny|participants\/[^/]+\/mute)|DELETE \/participants\/[^/]+(\/mute)?)$/,
+  /^PUT \/(lock|raid|participants\/[^/]+\/silence)$/,
 ];
 
 /** roomOf returns the room of a request that an edge may serve, or "" for any other request. */

@@ -19,6 +19,10 @@ export interface Participant {
   lost?: string; // when the microphone's connection timed out
   away?: string | null; // nowhere connected since
   bot?: boolean;
+  avatar?: string; // the picture's path when the user came on stage, or "" for none; if it is missing, the profile's applies
+  silenced?: boolean; // the user cannot unmute until a moderator allows it
+  exempt?: boolean; // from the loudness ceiling
+  lookalike?: boolean; // the name resembles that of a host or co-host
 }
 
 /** Somebody who asks to speak. */
@@ -29,6 +33,10 @@ export interface SpeakRequest {
   note?: string;
   bot?: boolean;
   newGuest?: boolean;
+  avatar?: string; // as in Participant
+  lookalike?: boolean;
+  bannedName?: boolean; // a banned user had this name; only for the host and co-hosts
+  bannedNetwork?: boolean; // a banned user came from this network; only for the host and co-hosts
 }
 
 /** How many ask to speak, and what is known of how long that takes. */
@@ -126,7 +134,10 @@ export interface View {
   participants: Record<string, Participant>;
   requests: Record<string, SpeakRequest>;
   removed: Record<string, Removal>;
-  policy?: { speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number; quality?: AudioQuality } & AudiencePolicy;
+  policy?: {
+    speakersMax?: number; requests?: Asking; reactions?: "everyone" | "stage" | "nobody"; turnSeconds?: number; quality?: AudioQuality;
+    loudnessCeiling?: "on" | "off"; // the default is on
+  } & AudiencePolicy;
   askers?: string[];
   startsAt?: string | null;
   cancelled?: boolean; // the room ended without having started
@@ -137,6 +148,7 @@ export interface View {
   place?: number; // the reader's own place in the queue; a node of before says nothing of it, and lists all requests
   rulesVersion?: number;
   locked?: boolean;
+  raid?: { since: string }; // set while raid protection is on; requests are then closed, whatever the policy says
   heldUntil?: string | null;
   rotation?: Rotation;
   refreshed?: { at: string; joined: number };
@@ -203,14 +215,6 @@ export function follow(view: View, change: Change): View {
   if (change.seq <= view.seq) return view;
   const next = asView(mergePatch(view as unknown as Json, change.patch ?? {}));
   return { ...next, seq: change.seq };
-}
-
-/** named is the view with what people call themselves now, where that is another name than when they came on stage or asked. */
-export function named(view: View, names: Readonly<Record<string, string>>): View {
-  const called = <T extends { name: string }>(people: Record<string, T>): Record<string, T> =>
-    Object.fromEntries(Object.entries(people).map(([user, one]) => [user, { ...one, name: Object.hasOwn(names, user) ? names[user]! : one.name }]));
-  if (Object.keys(names).length === 0) return view;
-  return { ...view, participants: called(view.participants), requests: called(view.requests) };
 }
 
 const rank: Record<Role, number> = { listener: 1, speaker: 2, cohost: 3, host: 4 };
@@ -299,7 +303,7 @@ export function pins(view: View): Array<Pin & { id: string }> {
 
 /** mayAsk reports whether the room's policy lets this person ask to speak. */
 export function mayAsk(view: View, user: string | undefined): boolean {
-  switch (view.policy?.requests) {
+  switch (view.raid ? "closed" : view.policy?.requests) {
     case "closed":
     case "invited":
       return false;

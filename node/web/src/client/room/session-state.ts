@@ -3,6 +3,7 @@ import type { Hearing } from "../core/hearing.ts";
 import type { Line } from "../core/line.ts";
 import { off } from "../core/line.ts";
 import type { News } from "../core/news.ts";
+import type { Ban } from "../core/problem.ts";
 import type { RoomApi } from "../core/room-api.ts";
 import type { Route } from "../core/route.ts";
 import type { Store } from "../core/store.ts";
@@ -29,6 +30,7 @@ export interface SessionState {
   gone: Gone | null;
   kept: Kept | null;
   goneReason: string; // the host's reason for a removal or ban, or ""
+  meshBan?: Ban | undefined; // set if gone is "banned" by the operator
   feed: Line; // the event stream's connection
   sound: Line; // the player's connection
   voice: Line; // the microphone's connection

@@ -9,7 +9,7 @@ import { Problem } from "../core/problem.ts";
 import type { RoomApi } from "../core/room-api.ts";
 import { Store } from "../core/store.ts";
 import type { Change, Role, View } from "../core/view.ts";
-import { named, onStage, roleOf } from "../core/view.ts";
+import { onStage, roleOf } from "../core/view.ts";
 import { KeepAlive } from "../media/keep-alive.ts";
 import { speakerTracks } from "../media/output.ts";
 import { hasWebRTC, isAndroid } from "../media/platform.ts";
@@ -59,7 +59,6 @@ export class Session implements SessionContext {
   readonly #headStart = new HeadStart(() => this.#player.play(listenerTracks));
   #prepared: { joining: Promise<void>; join: () => void } | undefined; // set between prepare and join
   #lastChange: Change | null = null;
-  #received: View | null = null; // the view as received, before name changes are applied
   #reader: string | undefined; // the user that the feed was opened for
   #joinedRemoval: string | undefined; // the time of a removal from before this join, which the session ignores
   #renewed = false; // the identity was renewed since the player last connected
@@ -83,7 +82,7 @@ export class Session implements SessionContext {
         leaving: () => this.#router.leaving(),
         renewed: (token) => options.auth.renewed(token),
         stay: (pass) => (this.#pass = pass),
-        presence: (presence) => this.#presenceChanged(presence),
+        presence: (presence) => this.presence.set(presence),
         unknown: (error) => this.#identityRejected(error),
       }),
       changed: (line, error) => this.#feedChanged(line, error),
@@ -348,18 +347,9 @@ export class Session implements SessionContext {
     return onStage(this.role) ? speakerTracks : listenerTracks;
   }
 
-  /** presenceChanged stores presence, which is not in the log, and applies its name changes to the view. */
-  #presenceChanged(presence: Presence): void {
-    const before = JSON.stringify(this.presence.value.names);
-    this.presence.set(presence);
-    if (this.#received && JSON.stringify(presence.names) !== before) this.shown.set({ view: named(this.#received, presence.names) });
-  }
-
-  #viewChanged(received: View, change: Change | null): void {
+  #viewChanged(view: View, change: Change | null): void {
     if (this.#closed) return;
-    if (received.state === "ended" && this.earlier.defer(() => this.#viewChanged(received, change))) return this.#feed.stop();
-    this.#received = received;
-    const view = named(received, this.presence.value.names);
+    if (view.state === "ended" && this.earlier.defer(() => this.#viewChanged(view, change))) return this.#feed.stop();
     const before = this.shown.value.view;
     const me = this.me;
     this.shown.set({ view });
@@ -440,7 +430,8 @@ export class Session implements SessionContext {
     if (line.at === "waiting") this.#router.follow();
     if (line.at !== "refused") return;
     if (error instanceof Problem && error.status === 404) this.shown.set({ gone: error.slug === "erased" ? "erased" : "unknown" });
-    else if (error instanceof Problem && ["banned", "banned-everywhere"].includes(error.slug)) this.shown.set({ gone: "banned", goneReason: error.reason });
+    else if (error instanceof Problem && ["banned", "banned-everywhere"].includes(error.slug))
+      this.shown.set({ gone: "banned", goneReason: error.reason, meshBan: error.ban });
     else this.#options.failed(error);
   }
 

@@ -113,6 +113,7 @@ export default {
     kept: "Profile saved.",
     heic: "This photo is HEIC, which the browser cannot read. Save it as a JPEG first: on an iPhone with Settings › Camera › Formats › Most Compatible, or take a screenshot of the photo.",
     notAPicture: "This file is not a supported image.",
+    fixed: "On stage and in the queue, others see the name and photo that you arrived with.",
   },
 
   room: {
@@ -234,6 +235,34 @@ export default {
     aloneLead: "Send this link to invite listeners.",
   },
 
+  moderation: {
+    silence: "Silence",
+    silenceLead: "They stay muted until a host or co-host allows them to unmute.",
+    release: "Allow to unmute",
+    silenced: "silenced",
+    youSilenced: "A host has silenced you.",
+    youReleased: "You can unmute again.",
+    loud: "Too loud",
+    isLoud: "{name} is too loud",
+    exempt: "Allow loud audio",
+    exemptLead: "Their volume is not limited. Use this for a musician whom you trust.",
+    ceiling: "Limit loud speakers",
+    ceilingLead: "Protects the audience from sudden noise. Hosts and co-hosts are not limited.",
+    ban: "Ban",
+    banSure: "Yes, ban {name}",
+    cohostSure: "Yes, make {name} a co-host",
+    raid: "Stop a raid",
+    raidLead: "Silences all speakers, turns off requests and keeps new guests out.",
+    raidOn: "Raid protection is on.",
+    raidOff: "Turn off",
+    raidEnd: "Turn off raid protection",
+    lookalike: "Similar name",
+    lookalikeLead: "This name looks like that of a host or co-host, but this is a different user.",
+    bannedName: "Same name as a banned user",
+    bannedNetwork: "Same network as a banned user",
+    hintLead: "This is only a hint. Many people can share a name or a network.",
+    raidChip: "Raid protection",
+  },
   queue: {
     title: "Requests to speak",
     approve: "Approve {name}",
@@ -300,6 +329,10 @@ export default {
     send: "Send report",
     sent: "Thank you. Your report was sent.",
     answered: "Your report has been reviewed.",
+    replay: "Report this replay",
+    page: "Report this page",
+    pageLead: "Your report goes to the administrators of this service. The host is not notified.",
+    evidence: "If someone reports you, the last minute of what you said is kept for the administrators of this service.",
   },
 
   host: {
@@ -479,6 +512,12 @@ export default {
     recorded: "started recording",
     unrecorded: "stopped recording",
     linkUsed: "joined with the speaker link",
+    silenced: "silenced {name}",
+    released: "allowed {name} to unmute",
+    exempted: "allowed loud audio from {name}",
+    limited: "limited the volume of {name}",
+    raid: "turned on raid protection",
+    raidEnd: "turned off raid protection",
   },
 
   mic: {
@@ -538,6 +577,9 @@ export default {
     erased: "This room was deleted",
     erasedLead: "Its title, participant names and moderation log were deleted.",
     lobby: "Browse live rooms",
+    bannedService: "You are banned from this service",
+    bannedServiceLead: "The administrators made this decision.",
+    appeal: "To appeal, contact",
   },
 
   roles: { host: "Host", cohost: "Co-host", speaker: "Speaker", listener: "Listener" },

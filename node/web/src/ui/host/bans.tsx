@@ -4,12 +4,21 @@ import type { View } from "../../client/core/view.ts";
 import { bans } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { ago, text } from "../../text/text.ts";
+import type { Chosen } from "../room/person.tsx";
 import { Avatar } from "../shared/avatar.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { useApp, useBusy, useNow } from "../shared/hooks.ts";
+import { Flag } from "../shared/icons.tsx";
 
-/** BansSheet lists the banned users. Hosts and co-hosts can lift bans here. */
-export function BansSheet({ session, view, close }: { session: Session; view: View; close: () => void }): JSX.Element {
+interface Props {
+  session: Session;
+  view: View;
+  report: (person: Chosen) => void;
+  close: () => void;
+}
+
+/** BansSheet lists the banned users. Hosts and co-hosts can report them and lift their bans here. */
+export function BansSheet({ session, view, report, close }: Props): JSX.Element {
   const app = useApp();
   const now = useNow(20_000);
   const [busy, run] = useBusy();
@@ -29,6 +38,9 @@ export function BansSheet({ session, view, close }: { session: Session; view: Vi
               </bdi>
               <bdi class="soft">{reason || ago(at, now)}</bdi>
             </span>
+            <button type="button" class="round quiet" aria-label={text.report.title({ name })} title={text.person.report} onClick={() => report({ user, name })}>
+              <Flag />
+            </button>
             <button type="button" class="plain" disabled={busy} aria-label={text.host.lift({ name })} onClick={() => void run(() => session.api.unban(user))}>
               {text.host.unban}
             </button>

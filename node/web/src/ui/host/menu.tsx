@@ -1,12 +1,14 @@
 import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
 import { bans } from "../../client/core/view.ts";
 import { text } from "../../text/text.ts";
 import { Exits } from "../room/exits.tsx";
 import type { StatusProps } from "../room/status.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { Hand, Lock, MicOff, Pencil, Sliders, Stop } from "../shared/icons.tsx";
-import { Ban, Bars, Book, Globe, History, Link, Megaphone, Music, People, Person, Question, Record, Subtitles, Timer } from "../shared/menu-icons.tsx";
+import { Ban, Bars, Book, Globe, History, Link, Megaphone, Music, People, Person, Question, Record, Shield, Subtitles, Timer } from "../shared/menu-icons.tsx";
 import { MenuItem } from "../shared/menu-item.tsx";
+import { SavedSwitch } from "../shared/saved-switch.tsx";
 import { QualityField } from "./quality.tsx";
 import { Planning } from "./schedule.tsx";
 import { lastingRole } from "../shared/ownership.ts";
@@ -23,6 +25,7 @@ export function HostMenu(props: StatusProps): JSX.Element {
   return (
     <>
       <section class="host-actions" aria-label={text.host.title}>
+        {view.state === "live" && <Raid {...props} />}
         <Action {...props} icon={<MicOff />} label={text.host.muteAll} work={() => session.api.muteAll()} done={text.host.mutedAll} />
         {view.recording?.on ? (
           <Action {...props} icon={<Stop />} label={text.recording.stop} work={() => session.api.setRecorded(false)} />
@@ -53,6 +56,18 @@ export function HostMenu(props: StatusProps): JSX.Element {
   );
 }
 
+/** Raid turns raid protection on or off. The button does not change while it is shown, in case another moderator is faster. */
+function Raid(props: StatusProps): JSX.Element {
+  const [on] = useState(props.view.raid !== undefined);
+  const work = () => props.session.api.send<void>(on ? "DELETE" : "PUT", "/raid");
+  return (
+    <div class="raid-action">
+      <Action {...props} icon={<Shield />} label={on ? text.moderation.raidEnd : text.moderation.raid} work={work} />
+      {!on && <p class="soft fine">{text.moderation.raidLead}</p>}
+    </div>
+  );
+}
+
 /** RoomSettings is the group with the settings of the room. */
 export function RoomSettings(props: StatusProps): JSX.Element {
   const { session, view, open } = props;
@@ -68,6 +83,12 @@ export function RoomSettings(props: StatusProps): JSX.Element {
       <Action {...props} icon={<Megaphone />} label={text.host.refresh} work={() => session.api.refresh()} />
       {newcomers > 0 && <p class="soft fine">{text.host.joined({ n: newcomers })}</p>}
       <QualityField {...props} />
+      <SavedSwitch
+        label={text.moderation.ceiling}
+        lead={text.moderation.ceilingLead}
+        checked={view.policy?.loudnessCeiling !== "off"}
+        save={(on) => session.api.edit({ policy: { loudnessCeiling: on ? "on" : "off" } })}
+      />
     </div>
   );
 }

@@ -24,26 +24,22 @@ export function RecordSheet({ session, view, close }: { session: Session; view: 
         all.push(...page.events);
         next = page.next;
       }
-      setEvents(all.reverse());
+      setEvents(all);
     });
   }, []);
-  const names = new Map(app.names);
-  for (const event of [...(events ?? [])].reverse()) if (event.user && event.name) names.set(event.user, event.name);
-  for (const one of session.presence.value.roster) names.set(one.user, one.name);
-  for (const [user, person] of Object.entries(view.participants)) names.set(user, person.name);
-  const nameOf = (user: string) => names.get(user) ?? user;
-  const told = events?.filter((event) => words(event, nameOf) !== null);
+  const listener = (user: string) => session.presence.value.roster.find((one) => one.user === user)?.name;
+  const told = events && describe(events, (user) => view.participants[user]?.name ?? listener(user) ?? app.names.get(user) ?? user);
   return (
     <Dialog title={text.record.title} close={close}>
       {told?.length === 0 && <p class="soft">{text.record.none}</p>}
       <ol class="record">
-        {told?.map((event) => (
+        {told?.map(({ event, who, what }) => (
           <li key={event.seq}>
             <time class="soft fine" dateTime={event.at}>
               {clock(event.at)}
             </time>
             <span>
-              <bdi class="row-name" translate={false}>{who(event, nameOf)}</bdi> <bdi>{words(event, nameOf)}</bdi>
+              <bdi class="row-name" translate={false}>{who}</bdi> <bdi>{what}</bdi>
               {event.reason && (
                 <bdi class="soft record-reason">{event.reason}</bdi>
               )}
@@ -55,8 +51,24 @@ export function RecordSheet({ session, view, close }: { session: Session; view: 
   );
 }
 
-/** who is the name of whoever decided. By the link for speakers somebody comes of their own accord, though its maker invites them. */
-function who(event: Decision, nameOf: (user: string) => string): string {
+/**
+ * describe returns the entries of the log, newest first, with the names that users had at the time. An event without names, as older
+ * nodes write them, gets the last ones that the log has recorded. currentName is the last resort.
+ */
+function describe(events: readonly Decision[], currentName: (user: string) => string): Array<{ event: Decision; who: string; what: string }> {
+  const names = new Map<string, string>();
+  const nameOf = (user: string) => names.get(user) ?? currentName(user);
+  const entries = events.flatMap((event) => {
+    if (event.by && event.byName) names.set(event.by, event.byName);
+    if (event.user && event.name) names.set(event.user, event.name);
+    const what = words(event, nameOf);
+    return what === null ? [] : [{ event, who: actor(event, nameOf), what }];
+  });
+  return entries.reverse();
+}
+
+/** actor is the name of whoever decided. By the link for speakers somebody comes of their own accord, though its maker invites them. */
+function actor(event: Decision, nameOf: (user: string) => string): string {
   const user = byLink(event) ? event.user : event.by;
   return user ? nameOf(user) : text.record.nobody;
 }
@@ -106,7 +118,7 @@ function words(event: Decision, nameOf: (user: string) => string): string | null
     case "succeeded":
       return say.succeeded({ name });
     case "muted":
-      return event.by === event.user ? null : say.muted({ name });
+      return event.by === event.user ? null : event.hold ? say.silenced({ name }) : say.muted({ name });
     case "muted_all":
       return say.muted({ name: say.everybody });
     case "warned":
@@ -132,12 +144,22 @@ function words(event: Decision, nameOf: (user: string) => string): string | null
     case "link_closed":
       return say.linkTaken;
     default:
-      return interpreterWords(event, name);
+      return moreWords(event, name);
   }
 }
 
-function interpreterWords(event: Decision, name: string): string | null {
+function moreWords(event: Decision, name: string): string | null {
   switch (event.type) {
+    case "unsilenced":
+      return text.record.released({ name });
+    case "exempted":
+      return text.record.exempted({ name });
+    case "unexempted":
+      return text.record.limited({ name });
+    case "raid_started":
+      return text.record.raid;
+    case "raid_ended":
+      return text.record.raidEnd;
     case "interpreter_assigned":
       return text.interpretation.logAssigned({ name, language: localName(event.language ?? "") });
     case "interpreter_removed":

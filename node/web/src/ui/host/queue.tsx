@@ -1,22 +1,23 @@
 import type { JSX } from "preact";
-import type { View } from "../../client/core/view.ts";
+import type { SpeakRequest, View } from "../../client/core/view.ts";
 import { asking, pins, queue } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { ago, count, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { useApp, useBusy, useNow, useStore } from "../shared/hooks.ts";
 import { Check, Cross } from "../shared/icons.tsx";
+import type { Chosen } from "../room/person.tsx";
 import { addressOf } from "../room/pins.tsx";
 import { Waiting } from "../shared/wait.tsx";
+import { Marks } from "./marks.tsx";
 
 /** Queue is what hosts and co-hosts see of those who ask to speak, in the order in which they asked. */
-export function Queue({ session, view }: { session: Session; view: View }): JSX.Element {
+export function Queue({ session, view, choose }: { session: Session; view: View; choose: (person: Chosen) => void }): JSX.Element {
   const now = useNow(20_000);
   const requests = queue(view);
   const hidden = asking(view) - requests.length;
   return (
     <section class="queue" aria-label={text.queue.title}>
-      <Proposals session={session} view={view} />
       {requests[0] && (
         <>
           <h2>
@@ -29,12 +30,13 @@ export function Queue({ session, view }: { session: Session; view: View }): JSX.
       <ol>
         {requests.map((request) => (
           <li key={request.user}>
-            <Request session={session} user={request.user} name={request.name} bot={request.bot === true} newGuest={request.newGuest === true} note={request.note ?? ""} since={ago(request.at, now)} />
+            <Request session={session} request={request} since={ago(request.at, now)} choose={() => choose(request)} />
           </li>
         ))}
       </ol>
       {hidden > 0 && <p class="soft">{text.room.crowdMore({ n: hidden })}</p>}
       <Waiting view={view} />
+      <Proposals session={session} view={view} />
       <Invited session={session} view={view} />
     </section>
   );
@@ -81,9 +83,9 @@ function Proposals({ session, view }: { session: Session; view: View }): JSX.Ele
 /** Crowd is what one tap does for all who ask: the first comes on stage, nobody more may ask, everybody is declined. */
 function Crowd({ session, view, next }: { session: Session; view: View; next: string }): JSX.Element {
   const [busy, run] = useBusy();
-  const who = view.policy?.requests;
+  const who = view.raid ? undefined : view.policy?.requests;
   const act = (label: string, work: () => Promise<void>) => (
-    <button type="button" class="link" disabled={busy} onClick={() => void run(work)}>
+    <button type="button" class="plain" disabled={busy} onClick={() => void run(work)}>
       {label}
     </button>
   );
@@ -127,18 +129,21 @@ function Invited({ session, view }: { session: Session; view: View }): JSX.Eleme
   );
 }
 
-function Request(props: { session: Session; user: string; name: string; bot: boolean; newGuest: boolean; note: string; since: string }): JSX.Element {
-  const { session, user, name, bot, newGuest, note, since } = props;
+function Request(props: { session: Session; request: SpeakRequest & Chosen; since: string; choose: () => void }): JSX.Element {
+  const { session, request, since, choose } = props;
+  const { user, name, bot, newGuest, note } = request;
   const [busy, run] = useBusy();
   return (
     <div class="request">
-      <Avatar user={user} name={name} />
-      <span class="request-words">
-        <bdi class="request-name" translate={false}>{name}</bdi>
-        <span class="soft">
-          <BotTag bot={bot} /> {newGuest && <span class="tag">{text.queue.newGuest}</span>} <bdi>{note || since}</bdi>
+      <button type="button" class="row-button" onClick={choose}>
+        <Avatar user={user} name={name} picture={request.avatar} />
+        <span class="request-words">
+          <bdi class="request-name" translate={false}>{name}</bdi>
+          <span class="soft">
+            <BotTag bot={bot} /> {newGuest && <span class="tag">{text.queue.newGuest}</span>} <bdi>{note || since}</bdi>
+          </span>
         </span>
-      </span>
+      </button>
       <button type="button" class="round quiet" disabled={busy} aria-label={text.queue.deny({ name })} title={text.queue.denyShort} onClick={() => void run(() => session.api.deny(user))}>
         <Cross />
       </button>
@@ -152,6 +157,7 @@ function Request(props: { session: Session; user: string; name: string; bot: boo
       >
         <Check />
       </button>
+      <Marks of={request} />
     </div>
   );
 }

@@ -43,6 +43,7 @@ export function LiveCard({ room }: { room: Summary }): JSX.Element {
           {since && ` · ${text.lobby.since({ ago: since })}`}
           {room.visibility && ` · ${text.admission[room.visibility]}`}
         </span>
+        <Lookalike room={room} />
         {(faces.length > 0 || listeners > 0 || room.queue || room.locked) && (
           <span class="card-people">
             {faces.map(({ user, name }) => (
@@ -79,6 +80,7 @@ export function ComingCard({ room }: { room: Summary }): JSX.Element {
             {text.lobby.by({ host })}
             {room.visibility && ` · ${text.admission[room.visibility]}`}
           </span>
+          <Lookalike room={room} />
           <Tags tags={room.tags} />
         </span>
       </RoomLink>
@@ -121,6 +123,7 @@ function EndedCard({ room, status, children }: { room: Summary; status: string; 
           <bdi translate={false}>{host}</bdi> · {status}
           {room.visibility && ` · ${text.admission[room.visibility]}`}
         </span>
+        <Lookalike room={room} />
         {children}
       </span>
     </RoomLink>
@@ -138,6 +141,11 @@ export function Cards({ rooms }: { rooms: readonly Summary[] }): JSX.Element {
       ))}
     </ul>
   );
+}
+
+/** Lookalike marks a room whose host's name resembles that of another host. */
+function Lookalike({ room }: { room: Summary }): JSX.Element | null {
+  return room.lookalike ? <span class="mark">{text.moderation.lookalike}</span> : null;
 }
 
 function Tags({ tags }: { tags: string[] | undefined }): JSX.Element | null {

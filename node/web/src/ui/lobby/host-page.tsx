@@ -19,6 +19,7 @@ import { Legal } from "../shared/legal.tsx";
 import { Player } from "./mini-player.tsx";
 import { ProfileSheet } from "../settings/profile.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
+import { ReportButton } from "../room/report.tsx";
 import { Link, QR } from "../room/share.tsx";
 import { PodcastEmail } from "./podcast-email.tsx";
 
@@ -92,6 +93,9 @@ export function HostPage({ segment }: { segment: string }): JSX.Element {
         {host && <Content host={host} name={name} open={open} />}
       </main>
       <footer class="foot">
+        {host && app.state.value.identity?.user !== host.user && (
+          <ReportButton title={text.report.page} subject={host.user} report={(body) => app.api.request("POST", `/v1/hosts/${segment}/reports`, body)} />
+        )}
         <LanguageChoice />
         <Legal />
       </footer>

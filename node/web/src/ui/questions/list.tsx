@@ -36,7 +36,7 @@ export function QuestionList({ questions, ...props }: Props & { questions: reado
         <ReportForm
           title={text.questions.report}
           subject={reported}
-          report={(reason, note) => questionsOf(props.session).report(reported, reason, note)}
+          report={(body) => props.session.api.send("POST", `/questions/${encodeURIComponent(reported)}/reports`, body)}
           close={() => report(null)}
         />
       )}

@@ -58,7 +58,7 @@ export function ReplayStage({ view, recorded, playback, pins }: Props & { pins: 
                   <bdi translate={false}>{name}</bdi>
                 </span>
                 <span class="hidden">, </span>
-                <span class="person-role">{user === view.host ? text.roles.host : text.roles.speaker}</span>
+                <span class={user === view.host ? "role-badge" : "person-role"}>{user === view.host ? text.roles.host : text.roles.speaker}</span>
                 <BotTag bot={view.talk[user]?.bot ?? view.participants[user]?.bot} />
               </button>
             </li>

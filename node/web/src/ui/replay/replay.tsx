@@ -27,6 +27,7 @@ import { ReplayPlayer } from "./controls.tsx";
 import { useShareOrigin } from "../shared/share-origin.ts";
 import { TranscriptPanel } from "./transcript.tsx";
 import { ownerOf } from "../shared/ownership.ts";
+import { ReportButton } from "../room/report.tsx";
 import { Withdraw } from "../room/withdraw.tsx";
 import { DeleteSheet, type Deletion } from "./delete.tsx";
 import { Uploads } from "./uploads.tsx";
@@ -103,7 +104,10 @@ export function Replay({ session, view, owns, speaks, deleted, children }: Props
         </ManageSheet>
       )}
       {mode === "delete" && <DeleteSheet session={session} room={view.id} choices={choices} deleted={afterDeletion} close={() => open(null)} />}
-      <Legal />
+      <footer class="foot">
+        {!owns && <ReportButton title={text.report.replay} subject={view.id} report={(body) => session.api.send("POST", "/replay/reports", body)} />}
+        <Legal />
+      </footer>
     </div>
   );
 }

@@ -6,7 +6,7 @@ import { onStage } from "../../client/core/view.ts";
 import { count, list, text } from "../../text/text.ts";
 import { useApp, useStore } from "../shared/hooks.ts";
 import { icon } from "../shared/icons.tsx";
-import { Globe, Subtitles } from "../shared/menu-icons.tsx";
+import { Globe, Shield, Subtitles } from "../shared/menu-icons.tsx";
 import { QuestionsChip } from "../questions/entry.tsx";
 import { voiceReceivers } from "./bots.tsx";
 import { isRecorded } from "./consent.ts";
@@ -27,6 +27,7 @@ export function Chips(props: StatusProps): JSX.Element {
   return (
     <>
       <RecordingChip {...props} />
+      {props.view.raid && <Chip kind="raid" icon={<Shield />} label={text.moderation.raidChip} onClick={() => props.open({ is: "raid" })} />}
       <QuestionsChip {...props} />
       {props.view.interpretation && <LanguageChip {...props} />}
       <RecognizerChip {...props} />

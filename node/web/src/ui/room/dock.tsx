@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { grantOf } from "../../client/core/api.ts";
 import { assignment } from "../../client/core/interpretation.ts";
 import type { View } from "../../client/core/view.ts";
@@ -34,6 +34,7 @@ export function Dock({ session, view, open }: { session: Session; view: View; op
       {view.handoffRequests && session.role === "host" && <HandoffRequests session={session} view={view} />}
       {joined && assignment(view, session.me) && <Interpreter session={session} view={view} />}
       {joined && onStage(session.role) && <Played session={session} />}
+      {joined && (onStage(session.role) || view.rotation) && <EvidenceNotice session={session} />}
       <Controls session={session} view={view} open={open} />
     </section>
   );
@@ -56,6 +57,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
       <div class="dock-words">
         <Missed session={session} />
         <Notice session={session} open={open} />
+        {moderates(session.role) && <Alerts session={session} view={view} open={open} />}
         {moderates(session.role) && <ToQueue view={view} />}
         {inviter !== undefined && !assignment(view, session.me) && <p>{text.room.invited({ name: view.participants[inviter]?.name ?? inviter })}</p>}
         {inviter !== undefined && view.questions && !assignment(view, session.me) && <p class="soft">{text.questions.reveals}</p>}
@@ -103,6 +105,30 @@ function Notice(props: { session: Session; open: (sheet: Sheet) => void }): JSX.
   const wanted = useStore(props.session.shown, (state) => !!state.hearing?.problem);
   const sheets = useLater(wanted, () => import("./menu.tsx"));
   return sheets && (moderates(props.session.role) ? <sheets.HearingWarning {...props} /> : <sheets.BrowserOffer {...props} />);
+}
+
+/** Alerts loads what a moderator must see at once. */
+function Alerts(props: Parameters<typeof Dock>[0]): JSX.Element | null {
+  const part = useLater(true, () => import("./menu.tsx"));
+  return part && <part.Alerts {...props} />;
+}
+
+/**
+ * EvidenceNotice tells the user that a report keeps their audio, until they have unmuted once. In a room with turns, listeners see it
+ * too, because a turn unmutes them without another tap.
+ */
+function EvidenceNotice({ session }: { session: Session }): JSX.Element | null {
+  const app = useApp();
+  const keeps = useStore(app.state, ({ door }) => door?.reportAudio === true);
+  const muted = useStore(session.shown, (state) => state.selfMuted);
+  const speaks = onStage(session.role);
+  const [read, setRead] = useState(false);
+  useEffect(() => void (speaks && app.refreshDoor()), [speaks]);
+  useEffect(() => {
+    if (keeps && muted && !read) app.say(text.report.evidence);
+    return () => setRead((before) => before || (keeps && muted && !session.shown.value.selfMuted));
+  }, [keeps, muted]);
+  return keeps && !read ? <p class="soft fine evidence">{text.report.evidence}</p> : null;
 }
 
 /** Missed loads the controls for missed audio in advance, because they cannot load during an outage. */
@@ -268,7 +294,8 @@ function HandUp({ session, open }: { session: Session; open: (sheet: Sheet) => v
 /** Ask raises the hand. */
 function Ask({ session, view, open }: Parameters<typeof Dock>[0]): JSX.Element {
   const [busy, run] = useBusy();
-  if (!mayAsk(view, session.me)) return <p class="dock-closed">{view.policy?.requests === "closed" ? text.room.closed : text.room.invitedOnly}</p>;
+  const closed = view.raid ?? view.policy?.requests === "closed";
+  if (!mayAsk(view, session.me)) return <p class="dock-closed">{closed ? text.room.closed : text.room.invitedOnly}</p>;
   return <ActionButton icon={<Hand />} label={text.room.ask} disabled={busy} onClick={() => void run(() => ifAbleToSpeak(open, () => session.ask("")))} />;
 }
 

@@ -40,6 +40,7 @@ import type { StatusProps } from "./status.tsx";
 import type { SpeakerSheetProps } from "./speaker-tools.tsx";
 
 // These parts load with the sheets, because chunks of their own would split the first load further.
+export { Alerts } from "../host/alerts.tsx";
 export { HearingWarning } from "./hearing.tsx";
 export { InterpreterBar } from "./interpreter-bar.tsx";
 export { Invite } from "../host/invite.tsx";
@@ -52,7 +53,7 @@ export type Sheet = Kind & { from?: Sheet };
 type Kind =
   | { is: "menu" | "people" | "rules" | "profile" | "pin" | "edit" | "turns" | "record" | "talk" | "share" | "microphone" | "ask" | "bans" | "host" | "leave" | "captions" | "language" | "interpretation" }
   | { is: "recording" | "recognizer" | "bots" | "locked" | "mode" | "room-settings" | "moderation" | "own-settings" | "questions" | "poll" }
-  | { is: "sound-check" | "play" | "cant-hear" | "schedule" }
+  | { is: "sound-check" | "play" | "cant-hear" | "schedule" | "raid" }
   | { is: "other-browser"; listening?: true }
   | { is: "person"; person: Chosen }
   | { is: "report"; person: Chosen | null };
@@ -98,6 +99,8 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
       return titled(text.captions.automatic, <p>{`${text.captions.automaticLead} ${text.captions.machineLead}`}</p>);
     case "locked":
       return titled(text.room.locked, <p>{text.room.lockedLead}</p>);
+    case "raid":
+      return titled(text.moderation.raidChip, <p>{text.moderation.raidLead}</p>);
     case "mode":
       return titled(text.modes[view.mode as keyof typeof text.modes], <p>{`${text.create.requests}: ${text.requests[view.policy?.requests ?? "everyone"]}`}</p>);
     case "people":
@@ -114,7 +117,7 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
         </p>,
       );
     case "profile":
-      return <ProfileSheet close={close} />;
+      return <ProfileSheet fixed={onStage(session.role) || place(view, session.me) > 0} close={close} />;
     case "pin":
       return <PinForm session={session} close={close} />;
     case "edit":
@@ -128,7 +131,7 @@ function Content({ session, view, sheet, open }: StatusProps & { sheet: Sheet })
     case "talk":
       return <TalkSheet view={view} close={close} />;
     case "bans":
-      return <BansSheet session={session} view={view} close={close} />;
+      return <BansSheet session={session} view={view} report={(person) => open({ is: "report", person })} close={close} />;
     case "captions":
       return <CaptionsSheet session={session} view={view} close={close} />;
     case "language":

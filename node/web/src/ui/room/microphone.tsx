@@ -24,14 +24,15 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   const voice = voiceOf(session);
   const muted = !isOpen(voice);
   const connected = state.microphone === "on" && state.voice.at === "up" && !state.silent && !state.restarts;
-  const usable = connected || !muted; // a speaker can mute during an outage
+  const silenced = useSilenced(session, view);
+  const usable = (connected && !silenced) || !muted; // a speaker can mute during an outage
   useEffect(() => {
     for (const stale of muted ? [text.backstage.live] : [text.announce.micOn, text.backstage.liveMuted]) app.unsay(stale);
   }, [app, muted]);
   // Android can silence the microphone of a hidden page, where only a sound reaches the speaker.
   useUnheard(state.stalled || (voice === "silent" && document.hidden), () => isOpen(voiceOf(session)));
   const starting = state.microphone !== "on" || (muted && state.voice.at !== "up" && attempts(state.voice) === 0);
-  const direct = app.started === view.id && !push && !state.elsewhere;
+  const direct = app.started === view.id && !push && !state.elsewhere && !silenced;
 
   const press = () => {
     if (state.microphone === "off") {
@@ -69,7 +70,8 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
   const configure = () => openSheet({ is: "microphone" });
   const undecided = useUndecided(session, view);
   const hint =
-    state.elsewhere ? text.room.elsewhere
+    silenced ? text.moderation.youSilenced
+    : state.elsewhere ? text.room.elsewhere
     : state.interrupted ? text.room.interrupted
     : state.wasAway ? text.room.wasAway
     : connected && muted && state.mutedHint ? text.room.mutedHint
@@ -101,6 +103,20 @@ export function MicrophoneButton({ session, view, open: openSheet }: { session: 
       {hint !== "" && <p class="mic-hint">{hint}</p>}
     </>
   );
+}
+
+/** useSilenced reports whether a moderator keeps the user muted, and announces when that begins and ends. */
+function useSilenced(session: Session, view: View): boolean {
+  const app = useApp();
+  const silenced = view.participants[session.me ?? ""]?.silenced === true;
+  const before = useRef(false);
+  useEffect(() => {
+    app.unsay(silenced ? text.moderation.youReleased : text.moderation.youSilenced);
+    if (silenced) app.say(text.moderation.youSilenced);
+    else if (before.current) app.note(text.moderation.youReleased);
+    before.current = silenced;
+  }, [silenced]);
+  return silenced;
 }
 
 const usesSpace = "input, textarea, select, dialog, a, button:not(.mic-button)";

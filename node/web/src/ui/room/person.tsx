@@ -1,12 +1,13 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { isGuest } from "../../client/core/api.ts";
 import type { Role, View } from "../../client/core/view.ts";
 import { moderates, onStage, outranks, roleOf } from "../../client/core/view.ts";
 import { setsVolume } from "../../client/media/platform.ts";
 import { following } from "../../client/room/following.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
+import { Marks } from "../host/marks.tsx";
+import { reasonMax, Sanctions } from "../host/sanctions.tsx";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Bio } from "../shared/bio.tsx";
 import { Dialog } from "../shared/dialog.tsx";
@@ -14,11 +15,9 @@ import { FollowButton } from "../shared/follow.tsx";
 import { useApp, useBusy, useStore } from "../shared/hooks.ts";
 import { HostLink, useHostPage } from "../shared/host-link.tsx";
 import { Flag, MicOff } from "../shared/icons.tsx";
+import { SavedSwitch } from "../shared/saved-switch.tsx";
 import { interpreterLabel } from "./people.tsx";
 import { lastingRole } from "../shared/ownership.ts";
-
-/** Longest reason, as the API has it. */
-const reasonMax = 280;
 
 /** Who the sheet is about. */
 export interface Chosen {
@@ -40,14 +39,24 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const bot = connection ?? view.participants[person.user]?.bot ?? view.requests[person.user]?.bot;
   const followed = useStore(following).hosts.includes(person.user);
   const warnings = view.warnings[person.user]?.count ?? 0;
+  const request = view.requests[person.user];
+  const listed = view.participants[person.user] ?? request;
+  const commands = joined && !self && moderates(session.role) && outranks(session.role, role);
+  const sanctions = commands && <Sanctions session={session} view={view} person={person} removable={mayDemote(session, view, person.user)} close={close} />;
+  const follow = role === "host" || followed || (onStage(role) && !bot);
   return (
     <Dialog title={<bdi translate={false}>{person.name}</bdi>} close={close}>
+      {onStage(role) && sanctions}
       <div class="sheet-person">
-        <Avatar user={person.user} name={person.name} size="large" />
+        <Avatar user={person.user} name={person.name} size="large" picture={listed?.avatar} />
         <div>
           <p class="soft">
-            {[interpreterLabel(view, person.user) || text.roles[role], view.invitations[person.user] && text.person.invited].filter(Boolean).join(" · ")} <BotTag bot={bot} />
+            <span class={moderates(role) ? "role-badge" : undefined}>{interpreterLabel(view, person.user) || text.roles[role]}</span>
+            {view.invitations[person.user] && ` · ${text.person.invited}`} <BotTag bot={bot} />
           </p>
+          <Marks of={listed} />
+          {listed?.lookalike && <p class="fine">{text.moderation.lookalikeLead}</p>}
+          {(request?.bannedName || request?.bannedNetwork) && <p class="fine">{text.moderation.hintLead}</p>}
           {bot && <p>{text.bots.about}</p>}
           {connection?.separateVoices && <p>{text.bots.voices}</p>}
           {bio !== "" && (
@@ -59,9 +68,18 @@ export function PersonSheet({ session, view, person, report, close }: { session:
           {linked && role === "host" && <HostLink user={person.user}>{text.hostPage.view}</HostLink>}
         </div>
       </div>
-      {(role === "host" || followed || (onStage(role) && !bot)) && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} />}
+      {commands && <Commands session={session} view={view} person={person} role={role} close={close} />}
+      {!onStage(role) && sanctions}
+      {commands && role === "speaker" && view.policy?.loudnessCeiling !== "off" && (
+        <SavedSwitch
+          label={text.moderation.exempt}
+          lead={text.moderation.exemptLead}
+          checked={view.participants[person.user]?.exempt === true}
+          save={(exempt) => session.api.send(exempt ? "PUT" : "DELETE", `/participants/${encodeURIComponent(person.user)}/exemption`)}
+        />
+      )}
+      {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} />}
       {joined && !self && onStage(role) && setsVolume() && <Loudness session={session} user={person.user} />}
-      {joined && !self && moderates(session.role) && outranks(session.role, role) && <Commands session={session} view={view} person={person} role={role} close={close} />}
       {!self && session.me !== undefined && (
         <div class="stack">
           <button type="button" class="plain" onClick={report}>
@@ -72,6 +90,11 @@ export function PersonSheet({ session, view, person, report, close }: { session:
       )}
     </Dialog>
   );
+}
+
+/** mayDemote reports whether a moderator may demote, warn and remove a user. A stand-in may not do so to the room's owner or co-hosts. */
+function mayDemote(session: Session, view: View, user: string): boolean {
+  return user !== view.standIn?.for && (lastingRole(session) === "host" || roleOf(view, user) !== "cohost");
 }
 
 function Loudness({ session, user }: { session: Session; user: string }): JSX.Element {
@@ -106,7 +129,7 @@ function Commands({ session, view, person, role, close }: { session: Session; vi
     </button>
   );
   const host = lastingRole(session) === "host";
-  const demotes = user !== view.standIn?.for && (host || role !== "cohost");
+  const demotes = mayDemote(session, view, user);
   return (
     <div class="stack">
       {onStage(role) && (
@@ -117,31 +140,31 @@ function Commands({ session, view, person, role, close }: { session: Session; vi
           </button>
           {view.participants[user]?.muted === false && <Because label={text.person.muteWhy} act={(reason) => session.api.mute(user, reason)} close={close} />}
           {demotes && button(text.person.toListeners, () => session.api.setRole(user, "listener"))}
-          {host && role === "speaker" && button(text.person.toCohost, () => session.api.setRole(user, "cohost"))}
+          {host && role === "speaker" && <Promote session={session} person={person} role="cohost" close={close} />}
           {host && role === "cohost" && button(text.person.toSpeaker, () => session.api.setRole(user, "speaker"))}
-          {session.role === "host" && <HandOver session={session} person={person} close={close} />}
+          {session.role === "host" && <Promote session={session} person={person} role="host" close={close} />}
         </>
       )}
       {!onStage(role) && view.requests[user] && button(text.queue.approve({ name: person.name }), () => session.api.approve(user))}
       {!onStage(role) && view.requests[user] && <Because label={text.person.denyWhy} act={(reason) => session.api.deny(user, reason)} close={close} />}
       {!onStage(role) && !view.requests[user] && button(text.person.invite, () => session.api.invite(user), view.invitations[user] !== undefined)}
       {demotes && <Warn session={session} person={person} close={close} />}
-      {demotes && <Remove session={session} person={person} close={close} />}
     </div>
   );
 }
 
-/** HandOver asks once more: nobody but the other person can undo it. */
-function HandOver({ session, person, close }: { session: Session; person: Chosen; close: () => void }): JSX.Element {
-  const [sure, setSure] = useState(false);
+/** Promote asks before it gives a user a moderator's powers. The second click of a double click does not confirm. */
+function Promote({ session, person, role, close }: { session: Session; person: Chosen; role: "cohost" | "host"; close: () => void }): JSX.Element {
+  const [asking, setAsking] = useState(false);
   const [busy, run] = useBusy();
-  return sure ? (
-    <button type="button" class="danger" disabled={busy} onClick={() => void run(() => session.api.setRole(person.user, "host")).then((done) => done && close())}>
-      {text.person.handOverSure({ name: person.name })}
-    </button>
-  ) : (
-    <button type="button" class="plain" onClick={() => setSure(true)}>
-      {text.person.handOver}
+  const [label, confirmation] = role === "host" ? [text.person.handOver, text.person.handOverSure] : [text.person.toCohost, text.moderation.cohostSure];
+  const press = (event: MouseEvent) => {
+    if (!asking) setAsking(true);
+    else if (event.detail < 2) void run(() => session.api.setRole(person.user, role)).then((done) => done && close());
+  };
+  return (
+    <button type="button" class={asking ? "danger" : "plain"} disabled={busy} onClick={press}>
+      {asking ? confirmation({ name: person.name }) : label}
     </button>
   );
 }
@@ -195,44 +218,5 @@ function Warn({ session, person, close }: { session: Session; person: Chosen; cl
         </button>
       </form>
     </details>
-  );
-}
-
-/** Remove asks once more, and says what a ban is worth against guests. */
-function Remove({ session, person, close }: { session: Session; person: Chosen; close: () => void }): JSX.Element {
-  const [sure, setSure] = useState(false);
-  const [ban, setBan] = useState(false);
-  const [everywhere, setEverywhere] = useState(false);
-  const [reason, setReason] = useState("");
-  const [busy, run] = useBusy();
-  const remove = () => void run(() => session.api.remove(person, { ban, everywhere: ban && everywhere, reason: reason.trim() })).then((done) => done && close());
-  if (!sure) {
-    return (
-      <button type="button" class="plain" onClick={() => setSure(true)}>
-        {text.person.remove}
-      </button>
-    );
-  }
-  return (
-    <div class="danger-zone">
-      <label class="field">
-        <span>{text.person.reason}</span>
-        <input maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
-      </label>
-      <label class="check">
-        <input type="checkbox" checked={ban} onChange={(event) => setBan(event.currentTarget.checked)} />
-        <span>{text.person.ban}</span>
-      </label>
-      {ban && isGuest(person.user) && <p class="soft fine">{text.person.banGuests}</p>}
-      {ban && lastingRole(session) === "host" && (
-        <label class="check">
-          <input type="checkbox" checked={everywhere} onChange={(event) => setEverywhere(event.currentTarget.checked)} />
-          <span>{text.person.everywhere}</span>
-        </label>
-      )}
-      <button type="button" class="danger" disabled={busy} onClick={remove}>
-        {text.person.removeSure({ name: person.name })}
-      </button>
-    </div>
   );
 }

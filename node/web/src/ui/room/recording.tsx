@@ -1,5 +1,5 @@
 import type { JSX } from "preact";
-import { useEffect } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { Door } from "../../client/core/api.ts";
 import { assignment } from "../../client/core/interpretation.ts";
 import { isPrivate } from "../../client/core/place.ts";
@@ -55,13 +55,17 @@ function mayBeKept(view: View, door: Door | undefined): boolean {
   return door?.keepsPublished === true && !isPrivate(view.id);
 }
 
-/** Agree consents to the terms that are shown beside it. */
+/** Agree consents to the terms that are shown beside it. It first refreshes them, because the node stores its current retention period. */
 function Agree({ session, view }: Props): JSX.Element {
-  const { door } = useStore(useApp().state);
+  const app = useApp();
+  const { door } = useStore(app.state);
+  const [fresh, setFresh] = useState(false);
+  useEffect(() => void app.refreshDoor().then(() => setFresh(true)), []);
   const query = mayBeKept(view, door) ? "?whilePublished=true" : "";
   const [busy, run] = useBusy();
+  const agree = () => void run(() => session.api.send<void>("PUT", `/recording/agreement${query}`));
   return (
-    <button type="button" class="plain" disabled={busy} onClick={() => void run(() => session.api.send<void>("PUT", `/recording/agreement${query}`))}>
+    <button type="button" class="plain" disabled={busy || !fresh} onClick={agree}>
       {text.recording.agree}
     </button>
   );

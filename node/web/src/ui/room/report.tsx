@@ -1,10 +1,13 @@
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { withAdded } from "../../client/core/problem.ts";
 import { updateSentReports } from "../../client/room/reports.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { Dialog } from "../shared/dialog.tsx";
 import { useDraft } from "../shared/draft.ts";
 import { useApp, useBusy } from "../shared/hooks.ts";
+import { Flag } from "../shared/icons.tsx";
 
 /** What is sent as the reason: the same word in every language, for the operator who sorts them. */
 const reasons = { harassment: "Harassment", hate: "Hate", spam: "Spam or fraud", danger: "Danger", else: "Other" } as const;
@@ -15,18 +18,40 @@ type Reason = keyof typeof reasons;
 export function ReportSheet({ session, person, close }: { session: Session; person: { user: string; name: string } | null; close: () => void }): JSX.Element {
   const title = person ? text.report.title({ name: person.name }) : text.report.room;
   const subject = `${session.shown.value.view?.id} ${person?.user}`;
-  return <ReportForm title={title} subject={subject} report={(reason, note) => session.api.report(person?.user ?? null, reason, note)} close={close} />;
+  return <ReportForm title={title} subject={subject} report={(body) => session.api.send("POST", "/reports", { ...body, user: person?.user })} close={close} />;
+}
+
+/** ReportButton opens the form for a replay or a host's page. It needs no identity. */
+export function ReportButton(props: Omit<FormProps, "lead" | "close">): JSX.Element {
+  const [open, setOpen] = useState(false);
+  return (
+    <>
+      <button type="button" class="link soft" onClick={() => setOpen(true)}>
+        <Flag />
+        {props.title}
+      </button>
+      {open && <ReportForm {...props} lead={text.report.pageLead} close={() => setOpen(false)} />}
+    </>
+  );
+}
+
+/** The fields that all reports have. */
+interface ReportBody {
+  reason: string;
+  note?: string;
+  danger?: true; // alerts the operator at once
 }
 
 interface FormProps {
   title: string;
   subject: string; // identifies what is reported
-  report: (reason: string, note: string) => Promise<{ id: string; room: string }>;
+  lead?: string;
+  report: (body: ReportBody) => Promise<{ id: string; room: string }>;
   close: () => void;
 }
 
 /** ReportForm asks for a reason and a note, and passes them to report. */
-export function ReportForm({ title, subject, report, close }: FormProps): JSX.Element {
+export function ReportForm({ title, subject, lead = text.report.lead, report, close }: FormProps): JSX.Element {
   const app = useApp();
   const [{ reason, note }, change, discard] = useDraft(`report ${subject}`, () => ({ reason: null as Reason | null, note: "" }));
   const [busy, run] = useBusy();
@@ -34,8 +59,9 @@ export function ReportForm({ title, subject, report, close }: FormProps): JSX.El
     event.preventDefault();
     if (!reason) return;
     const send = async (): Promise<void> => {
-      const { id, room } = await report(reasons[reason], note.trim());
-      updateSentReports((all) => [...all, { id, room, at: Date.now() }]);
+      const body = { reason: reasons[reason], ...(note.trim() && { note: note.trim() }) };
+      const { id, room } = await withAdded((added) => report(added && reason === "danger" ? { ...body, danger: true } : body));
+      if (app.identityIn(room)) updateSentReports((all) => [...all, { id, room, at: Date.now() }]); // an anonymous report gets no answer
     };
     void run(send).then((done) => {
       if (!done) return;
@@ -47,7 +73,7 @@ export function ReportForm({ title, subject, report, close }: FormProps): JSX.El
   return (
     <Dialog title={title} close={close}>
       <form class="form" onSubmit={submit}>
-        <p class="soft">{text.report.lead}</p>
+        <p class="soft">{lead}</p>
         <fieldset class="choice">
           <legend>{text.report.reason}</legend>
           {(Object.keys(reasons) as Reason[]).map((each) => (

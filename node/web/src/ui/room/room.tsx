@@ -1,14 +1,16 @@
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Phase } from "../../client/core/line.ts";
 import { crowded, positionOf } from "../../client/core/line.ts";
 import type { News } from "../../client/core/news.ts";
 import { nobody } from "../../client/core/presence.ts";
 import { isPrivate, linkOf } from "../../client/core/place.ts";
+import type { Ban } from "../../client/core/problem.ts";
 import type { View } from "../../client/core/view.ts";
 import { asking, moderates, onStage, pins } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { attachMediaSession, attachWakeLock } from "../../client/room/system-controls.ts";
+import { contactOf } from "../../text/explain.ts";
 import { tell } from "../../text/tell.ts";
 import { list, text, when } from "../../text/text.ts";
 import { About } from "../shared/about.tsx";
@@ -58,7 +60,7 @@ export function Room({ room }: { room: string }): JSX.Element {
     [session],
   );
 
-  const { view, gone, goneReason, kept, feed } = useStore(session.shown);
+  const { view, gone, goneReason, meshBan, kept, feed } = useStore(session.shown);
   useEffect(() => {
     if (app.nobody && session.shown.value.joined) session.leave(); // the field for a name is at the door
   }, [identity]);
@@ -78,6 +80,7 @@ export function Room({ room }: { room: string }): JSX.Element {
   if (gone === "erased") return <Farewell title={text.gone.erased} lead={text.gone.erasedLead} />;
   // A banned user may be unable to read the room, and so to learn whether they are in its recording.
   const voice = identity && (view ? view.recording?.agreed.includes(identity.user) : door?.record) && <Voice session={session} room={room} />;
+  if (gone === "banned" && meshBan) return <MeshBan ban={meshBan} voice={voice} />;
   if (gone === "banned") return <Farewell title={text.gone.banned} lead={text.gone.bannedLead} reason={goneReason} below={voice} />;
   if (gone === "removed") {
     const again = () => {
@@ -102,6 +105,19 @@ export function Room({ room }: { room: string }): JSX.Element {
       {view && <Later session={session} view={view} sheet={sheet} open={open} />}
     </div>
   );
+}
+
+/** MeshBan tells a user whom the operator has banned why, and where to appeal. */
+function MeshBan({ ban, voice }: { ban: Ban; voice: ComponentChildren }): JSX.Element {
+  const appeal = ban.contact && (
+    <p class="about">
+      {text.gone.appeal}{" "}
+      <a class="link" href={ban.contact} target="_blank" rel="noreferrer" dir="ltr">
+        {contactOf(ban)}
+      </a>
+    </p>
+  );
+  return <Farewell title={text.gone.bannedService} lead={text.gone.bannedServiceLead} reason={ban.reason} below={[appeal, voice]} />;
 }
 
 /** NoAccess is shown for a private room that does not admit the user, or does not exist. The node does not say which. */
@@ -169,7 +185,7 @@ function Inside({ session, view, open }: { session: Session; view: View; open: (
         <Stage session={session} view={view} choose={choose}>
           {runs && later && <later.Invite session={session} view={view} />}
         </Stage>
-        {pending && later && <later.Queue session={session} view={view} />}
+        {pending && later && <later.Queue session={session} view={view} choose={choose} />}
         <Crowd session={session} view={view} choose={choose} everybody={() => open({ is: "people" })} />
       </main>
       <Dock session={session} view={view} open={open} />

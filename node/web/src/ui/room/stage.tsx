@@ -9,9 +9,10 @@ import { text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
 import { useApp, useNow, useStore } from "../shared/hooks.ts";
-import { Away, MicOff, WeakSignal } from "../shared/icons.tsx";
+import { Away, Lock, MicOff, WeakSignal } from "../shared/icons.tsx";
 import { inUse } from "../shared/still.ts";
 import { isRecorded } from "./consent.ts";
+import { useLimited } from "./limited.ts";
 import type { Chosen } from "./person.tsx";
 import { Floats } from "./reactions.tsx";
 import { useRings } from "./rings.ts";
@@ -29,8 +30,10 @@ interface Props {
 export function Stage({ session, view, choose, children }: Props): JSX.Element {
   const { speaking } = useStore(session.shown);
   const { poorUplinks } = useStore(session.presence);
-  const poor = ({ user, ssrc }: OnStage) => poorUplinks.includes(ssrc) && (user === session.me || moderates(session.role));
-  const unrecorded = ({ user }: OnStage) => view.recording?.on === true && !isRecorded(view, user) && (user === session.me || moderates(session.role));
+  const isLimited = useLimited(session);
+  const concerns = ({ user }: OnStage) => user === session.me || moderates(session.role);
+  const poor = (person: OnStage) => poorUplinks.includes(person.ssrc) && concerns(person);
+  const unrecorded = (person: OnStage) => view.recording?.on === true && !isRecorded(view, person.user) && concerns(person);
   const list = useRef<HTMLUListElement>(null);
   useRings(session.loudness, view, list);
   const people = useArranged(stage(view).filter(({ user }) => !assignment(view, user)), speaking, list);
@@ -48,6 +51,7 @@ export function Stage({ session, view, choose, children }: Props): JSX.Element {
               self={each.user === session.me}
               speaking={speaking.includes(each.ssrc)}
               poor={poor(each)}
+              limited={isLimited(each) && concerns(each)}
               unrecorded={unrecorded(each)}
               choose={() => choose(each)}
             />
@@ -110,17 +114,25 @@ interface TileProps {
   self: boolean;
   speaking: boolean;
   poor: boolean;
+  limited: boolean;
   unrecorded: boolean;
   choose: () => void;
 }
 
 /** Tile is one person. Who is away, whose microphone is off and who is muted look different from each other. */
-function Tile({ person, self, speaking, poor, unrecorded, choose }: TileProps): JSX.Element {
+function Tile({ person, self, speaking, poor, limited, unrecorded, choose }: TileProps): JSX.Element {
   const role = self ? text.room.self({ role: text.roles[person.role] }) : text.roles[person.role];
   const { clock } = useApp();
   useNow(person.lost ? 5_000 : reconnectMs);
   const absent = clock.now - Date.parse(person.lost ?? "") < reconnectMs ? "reconnecting" : person.away && "away";
   const state = absent ? absent : !person.live ? "off" : person.muted ? "muted" : null;
+  const { silenced, lookalike } = person;
+  const label = (words: string, look: string) => (
+    <>
+      <span class="hidden">, </span>
+      <span class={look}>{words}</span>
+    </>
+  );
   return (
     // What changes with every word is on the element, for the eye and for tests; a screen reader hears the words themselves.
     <button
@@ -131,11 +143,14 @@ function Tile({ person, self, speaking, poor, unrecorded, choose }: TileProps): 
       data-muted={person.muted}
       data-live={person.live}
       data-away={Boolean(person.away)}
+      data-limited={limited}
+      data-silenced={Boolean(silenced)}
+      data-lookalike={Boolean(lookalike)}
       onClick={choose}
     >
       <span class="ring">
-        <Avatar user={person.user} name={person.name} size="large" />
-        {state && <span class={`badge ${absent ? "away" : state}`}>{absent ? <Away /> : <MicOff />}</span>}
+        <Avatar user={person.user} name={person.name} size="large" picture={person.avatar} />
+        {state && <span class={`badge ${absent ? "away" : state}`}>{absent ? <Away /> : silenced ? <Lock /> : <MicOff />}</span>}
         {poor && (
           <span class="badge poor" title={text.connection.poor}>
             <WeakSignal />
@@ -145,15 +160,15 @@ function Tile({ person, self, speaking, poor, unrecorded, choose }: TileProps): 
       <span class="person-name">
         <bdi translate={false}>{person.name}</bdi>
       </span>
-      <span class="hidden">, </span>
-      <span class={absent || poor ? "hidden" : "person-role"}>{role}</span>
+      {/* A moderator's badge is outside the picture, so that no picture can imitate it. */}
+      {label(role, moderates(person.role) ? "role-badge" : absent || poor ? "hidden" : self ? "person-role" : "person-role ordinary")}
       <BotTag bot={person.bot} />
-      {poor && <span class="hidden">, </span>}
-      {poor && <span class="person-role">{text.connection.poor}</span>}
-      {unrecorded && <span class="hidden">, </span>}
-      {unrecorded && <span class="person-role danger-words">{text.recording.not}</span>}
-      {state && <span class="hidden">, </span>}
-      {state && <span class={absent ? "person-role" : "hidden"}>{text.person[state]}</span>}
+      {lookalike && label(text.moderation.lookalike, "mark")}
+      {limited && label(text.moderation.loud, "mark")}
+      {poor && label(text.connection.poor, "person-role")}
+      {unrecorded && label(text.recording.not, "person-role danger-words")}
+      {silenced && label(text.moderation.silenced, "person-role")}
+      {state && label(text.person[state], absent ? "person-role" : "hidden")}
     </button>
   );
 }

@@ -22,7 +22,8 @@ export interface StatusProps {
 export function Status(props: StatusProps): JSX.Element {
   const { view, open } = props;
   const { mode } = view;
-  const more = useLater(!!(view.recording ?? view.bots ?? view.questions ?? view.interpretation ?? view.captions?.recognizer), () => import("./chips.tsx"));
+  const wanted = view.recording ?? view.raid ?? view.bots ?? view.questions ?? view.interpretation ?? view.captions?.recognizer;
+  const more = useLater(!!wanted, () => import("./chips.tsx"));
   return (
     <div class="chips" role="group" aria-label={text.room.status}>
       {more && <more.Chips {...props} />}

@@ -18,8 +18,8 @@ const pictureSide = 256;
 
 const sheets = { transfer: TransferSheet, recovery: RecoverySheet, "sign-out": SignOutSheet };
 
-/** ProfileSheet is what others see of this person. */
-export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
+/** ProfileSheet is what others see of this person. fixed is set while a room keeps showing the earlier name and picture. */
+export function ProfileSheet({ fixed = false, close }: { fixed?: boolean; close: () => void }): JSX.Element {
   const app = useApp();
   const [profile, setProfile] = useState<OwnProfile | null>(null);
   const { identity } = useStore(app.state);
@@ -59,6 +59,7 @@ export function ProfileSheet({ close }: { close: () => void }): JSX.Element {
     <Dialog title={text.profile.title} close={close}>
       {profile && (
         <form class="form" onSubmit={submit}>
+          {fixed && <p class="soft fine">{text.profile.fixed}</p>}
           <div class="sheet-person">
             <Avatar user={profile.user} name={profile.name ?? ""} size="large" picture={profile.avatar ?? ""} />
             <label class="field">

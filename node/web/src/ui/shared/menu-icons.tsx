@@ -11,6 +11,7 @@ export const Megaphone = icon("M4 10v4h3l9 4.5v-13L7 10Z", "M19 10v4", "M8 14.5l
 export const People = icon("M9.5 5a3 3 0 1 1 0 6 3 3 0 0 1 0-6Z", "M3.5 19a6 5 0 0 1 12 0", "M16 5.5a3 3 0 0 1 0 5", "M18 14.5a5 5 0 0 1 2.5 4.5");
 export const Person = icon("M12 4.5a3.5 3.5 0 1 1 0 7 3.5 3.5 0 0 1 0-7Z", "M5 20a7 5.5 0 0 1 14 0");
 export const Record = icon("M12 3.5a8.5 8.5 0 1 1 0 17 8.5 8.5 0 0 1 0-17Z", "M12 9.5a2.5 2.5 0 1 1 0 5 2.5 2.5 0 0 1 0-5Z");
+export const Shield = icon("M12 3.5l7 2.5v5.5c0 4.2-2.8 7.5-7 9-4.2-1.5-7-4.8-7-9V6Z");
 export const Timer = icon("M12 6.5a7 7 0 1 1 0 14 7 7 0 0 1 0-14Z", "M12 10v3.5l2 1.5", "M9.5 3.5h5");
 export const Subtitles = icon(
   "M5.5 5.5h13a2 2 0 0 1 2 2v9a2 2 0 0 1-2 2h-13a2 2 0 0 1-2-2v-9a2 2 0 0 1 2-2Z",

@@ -1,0 +1,90 @@
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { isGuest } from "../../client/core/api.ts";
+import type { View } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
+import { text } from "../../text/text.ts";
+import type { Chosen } from "../room/person.tsx";
+import { useBusy } from "../shared/hooks.ts";
+import { Door, Lock, Mic } from "../shared/icons.tsx";
+import { Ban } from "../shared/menu-icons.tsx";
+import { lastingRole } from "../shared/ownership.ts";
+
+/** The longest reason that the API accepts. */
+export const reasonMax = 280;
+
+interface Props {
+  session: Session;
+  person: Chosen;
+  close: () => void;
+}
+
+/** Sanctions are a moderator's urgent actions: silencing a speaker, removal and a ban. */
+export function Sanctions({ view, removable, ...props }: Props & { view: View; removable: boolean }): JSX.Element {
+  const [removal, setRemoval] = useState<"remove" | "ban" | null>(null);
+  const speaker = view.participants[props.person.user];
+  const opener = (kind: "remove" | "ban", icon: JSX.Element, label: string) => (
+    <button type="button" class="plain danger-words" aria-expanded={removal === kind} onClick={() => setRemoval(kind)}>
+      {icon}
+      {label}
+    </button>
+  );
+  return (
+    <div class="sanctions">
+      {speaker && <Silence {...props} silenced={speaker.silenced === true} />}
+      {removable && opener("remove", <Door />, text.person.remove)}
+      {removable && opener("ban", <Ban />, text.moderation.ban)}
+      {removable && removal && <Removal {...props} bans={removal === "ban"} />}
+    </div>
+  );
+}
+
+/** Silence mutes a speaker until a moderator lifts it. The button does not change while it is shown, in case another moderator is faster. */
+function Silence({ session, person, close, silenced }: Props & { silenced: boolean }): JSX.Element {
+  const [lifts] = useState(silenced);
+  const [busy, run] = useBusy();
+  const send = () => session.api.send(lifts ? "DELETE" : "PUT", `/participants/${encodeURIComponent(person.user)}/silence`);
+  return (
+    <div class="silence">
+      <button type="button" class={lifts ? "plain" : "danger"} disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
+        {lifts ? <Mic /> : <Lock />}
+        {lifts ? text.moderation.release : text.moderation.silence}
+      </button>
+      <p class="soft fine">{text.moderation.silenceLead}</p>
+    </div>
+  );
+}
+
+/** Removal confirms a removal or a ban. Unless bans is set, the ban is optional. */
+function Removal({ session, person, close, bans }: Props & { bans: boolean }): JSX.Element {
+  const [checked, check] = useState(false);
+  const [everywhere, setEverywhere] = useState(false);
+  const [reason, setReason] = useState("");
+  const [busy, run] = useBusy();
+  const ban = bans || checked;
+  const send = () => session.api.remove(person, { ban, everywhere: ban && everywhere, reason: reason.trim() });
+  return (
+    <div class="danger-zone">
+      <label class="field">
+        <span>{text.person.reason}</span>
+        <input maxLength={reasonMax} value={reason} onInput={(event) => setReason(event.currentTarget.value)} />
+      </label>
+      {!bans && (
+        <label class="check">
+          <input type="checkbox" checked={checked} onChange={(event) => check(event.currentTarget.checked)} />
+          <span>{text.person.ban}</span>
+        </label>
+      )}
+      {ban && isGuest(person.user) && <p class="soft fine">{text.person.banGuests}</p>}
+      {ban && lastingRole(session) === "host" && (
+        <label class="check">
+          <input type="checkbox" checked={everywhere} onChange={(event) => setEverywhere(event.currentTarget.checked)} />
+          <span>{text.person.everywhere}</span>
+        </label>
+      )}
+      <button type="button" class="danger" disabled={busy} onClick={() => void run(send).then((done) => done && close())}>
+        {bans ? text.moderation.banSure({ name: person.name }) : text.person.removeSure({ name: person.name })}
+      </button>
+    </div>
+  );
+}
