@@ -568,14 +568,14 @@ describe("feed", () => {
     const event = (name: string, data: object) => `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
     const roster = [{ user: "bob", name: "Bob" }];
     const sent = [
-      event("presence_change", { listeners: 3, joined: 0, reactions: {}, roster, names: { eve: "Eva" } }),
+      event("presence_change", { listeners: 3, joined: 0, reactions: {}, roster, limited: [7] }),
       event("presence_change", { listeners: 4 }),
       event("presence", { listeners: 5, joined: 1, reactions: {}, roster: [] }),
     ];
     const fetch = async () => new Response(snapshot(7, "followed") + sent.join(""));
     const attempt = feed({ api: new Api({ base: () => "http://a", token: () => undefined, fetch }), room: "k3", show: () => {}, move: () => {}, presence: (people) => told.push(people) });
     await attempt(() => {}, new AbortController().signal, "http://a");
-    assert.deepEqual(told.map(({ listeners, roster, names }) => [listeners, roster, names]), [[3, roster, { eve: "Eva" }], [4, roster, { eve: "Eva" }], [5, [], {}]]);
+    assert.deepEqual(told.map(({ listeners, roster, limited }) => [listeners, roster, limited]), [[3, roster, [7]], [4, roster, [7]], [5, [], []]]);
   });
 
   test("a room that is full at the feed is heard all the same", () => {

@@ -1,13 +1,15 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
+import type { View } from "../../client/core/view.ts";
 import { stage } from "../../client/core/view.ts";
+import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { useLimited } from "../room/limited.ts";
-import type { StatusProps } from "../room/status.tsx";
+import type { Sheet } from "../room/menu.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 
 /** Alerts are a moderator's urgent lines in the dock: who is too loud, and raid protection with its undo. */
-export function Alerts({ session, view, open }: StatusProps): JSX.Element {
+export function Alerts({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const [busy, run] = useBusy();
   const loud = stage(view).filter(useLimited(session));
   return (

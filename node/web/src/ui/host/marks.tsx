@@ -8,9 +8,9 @@ export function Marks({ of }: { of: Pick<SpeakRequest, "lookalike" | "bannedName
   const labels = { lookalike: text.moderation.lookalike, bannedName: text.moderation.bannedName, bannedNetwork: text.moderation.bannedNetwork };
   if (marks.length === 0) return null;
   return (
-    <span class="marks">
+    <span class="cautions">
       {marks.map((mark) => (
-        <span key={mark} class="mark">
+        <span key={mark} class="caution">
           {labels[mark]}
         </span>
       ))}

@@ -153,14 +153,14 @@ function Commands({ session, view, person, role, close }: { session: Session; vi
   );
 }
 
-/** Promote asks before it gives a user a moderator's powers. The second click of a double click does not confirm. */
+/** Promote asks before it gives a user a moderator's powers. */
 function Promote({ session, person, role, close }: { session: Session; person: Chosen; role: "cohost" | "host"; close: () => void }): JSX.Element {
   const [asking, setAsking] = useState(false);
   const [busy, run] = useBusy();
   const [label, confirmation] = role === "host" ? [text.person.handOver, text.person.handOverSure] : [text.person.toCohost, text.moderation.cohostSure];
-  const press = (event: MouseEvent) => {
+  const press = () => {
     if (!asking) setAsking(true);
-    else if (event.detail < 2) void run(() => session.api.setRole(person.user, role)).then((done) => done && close());
+    else void run(() => session.api.setRole(person.user, role)).then((done) => done && close());
   };
   return (
     <button type="button" class={asking ? "danger" : "plain"} disabled={busy} onClick={press}>

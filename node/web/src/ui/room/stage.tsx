@@ -163,8 +163,8 @@ function Tile({ person, self, speaking, poor, limited, unrecorded, choose }: Til
       {/* A moderator's badge is outside the picture, so that no picture can imitate it. */}
       {label(role, moderates(person.role) ? "role-badge" : absent || poor ? "hidden" : self ? "person-role" : "person-role ordinary")}
       <BotTag bot={person.bot} />
-      {lookalike && label(text.moderation.lookalike, "mark")}
-      {limited && label(text.moderation.loud, "mark")}
+      {lookalike && label(text.moderation.lookalike, "caution")}
+      {limited && label(text.moderation.loud, "caution")}
       {poor && label(text.connection.poor, "person-role")}
       {unrecorded && label(text.recording.not, "person-role danger-words")}
       {silenced && label(text.moderation.silenced, "person-role")}
