@@ -38,7 +38,13 @@ export function BansSheet({ session, view, report, close }: Props): JSX.Element 
               </bdi>
               <bdi class="soft">{reason || ago(at, now)}</bdi>
             </span>
-            <button type="button" class="round quiet" aria-label={text.report.title({ name })} title={text.person.report} onClick={() => report({ user, name })}>
+            <button
+              type="button"
+              class="round quiet"
+              aria-label={text.report.title({ name })}
+              title={text.person.report}
+              onClick={() => report({ user, name })}
+            >
               <Flag />
             </button>
             <button type="button" class="plain" disabled={busy} aria-label={text.host.lift({ name })} onClick={() => void run(() => session.api.unban(user))}>
