@@ -56,6 +56,7 @@ var homes = map[string][]string{
 	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/web"},
 	"golang.org/x/sys/unix":                   {"cascade/link", "internal/hugepage", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
+	"github.com/mtibben/confusables":          {"control/sanitize"},
 	"golang.org/x/text/unicode/norm":          {"control/sanitize"},
 	"golang.org/x/time/rate":                  {"*"},
 	"google.golang.org/protobuf":              {"internal/fields"},

@@ -35,6 +35,7 @@ var urgentEvents = []room.EventType{
 	room.EventEnded, room.EventErased, room.EventLocked, room.EventUnlocked, room.EventAdmission, room.EventLinkClosed,
 	room.EventRole, room.EventClaimed, room.EventSucceeded, room.EventTurnEnded, room.EventInterpreterRemoved, room.EventBackstageClosed,
 	room.EventMuted, room.EventMutedAll, room.EventUnmuted, room.EventRemoved, room.EventPublished,
+	room.EventRaidStarted, room.EventRaidEnded, room.EventUnsilenced, room.EventUnexempted,
 	room.EventRecordingStopped, room.EventRecordRefused, room.EventRecordDropped, room.EventRecordEdited,
 }
 

@@ -26,11 +26,12 @@ func (c *Control) keeps(id rotunda.RoomID) func(eventlog.Entry) bool {
 func recorded(e room.Event) bool {
 	switch e.Type {
 	case room.EventCreated, room.EventStarted, room.EventEnded, room.EventEdited, room.EventLocked, room.EventUnlocked,
+		room.EventRaidStarted, room.EventRaidEnded,
 		room.EventSucceeded, room.EventReported, room.EventRefreshed, room.EventRotationStarted, room.EventRotationStopped,
 		room.EventLinkOpened, room.EventLinkClosed, room.EventRecording, room.EventRecordingStopped, room.EventRecordDropped, room.EventRecordEdited, room.EventDeniedAll, room.EventErased:
 		return true
 	}
-	return e.Ban || len(e.Users) > 0 || e.User != "" && e.By != "" && e.User != e.By
+	return e.Ban || e.Hold || len(e.Users) > 0 || e.User != "" && e.By != "" && e.User != e.By
 }
 
 // Record returns events of a room's moderation record after a sequence number, in their order: some, and none after the

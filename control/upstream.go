@@ -43,7 +43,7 @@ func init() {
 		allowUpstream[room.Mute], allowUpstream[room.MuteAll], allowUpstream[room.Lock], allowUpstream[room.Deny], allowUpstream[room.Remove],
 		allowUpstream[room.Present], allowUpstream[room.Absent], allowUpstream[room.SetBot], allowUpstream[room.Restart],
 		allowUpstream[room.StandBy], allowUpstream[room.HandOver], allowUpstream[room.Speaking], allowUpstream[room.Lost],
-		allowUpstream[room.Withdraw], allowUpstream[room.Decline], allowUpstream[room.Tick],
+		allowUpstream[room.Withdraw], allowUpstream[room.Decline], allowUpstream[room.Tick], allowUpstream[room.StartRaid],
 	} {
 		allow()
 	}

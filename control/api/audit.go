@@ -84,6 +84,10 @@ func CommandEntry(action string, id rotunda.RoomID, cmd room.Command) audit.Entr
 		e.Detail = c.Reason
 	case room.Mute:
 		e.User = c.User
+	case room.Unsilence:
+		e.User = c.User
+	case room.Exempt:
+		e.User = c.User
 	case room.Unban:
 		e.User = c.User
 	case room.Warn:

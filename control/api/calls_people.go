@@ -48,6 +48,7 @@ type (
 
 func (a *API) registerPeople() {
 	a.registerRequests()
+	a.registerSafety()
 	const tag, one = "People", "/v1/rooms/{room}/participants/{user}"
 	a.registerRoster(tag)
 	a.registerRewind("Rooms")
@@ -70,7 +71,7 @@ func (a *API) registerPeople() {
 	Command(a, Operation{
 		ID: "unmute", Method: http.MethodDelete, Path: one + "/mute", Tag: tag, Summary: "Unmute yourself",
 		Storage: Reserved,
-		About:   "Users can unmute only themselves.",
+		About:   "Users can unmute only themselves, and not while they are silenced.",
 		Edge:    Proxy, Tokens: MediaTokens, Audit: NotAudited,
 	}, func(in *personCall) (string, room.Command) { return in.Room, room.Unmute{User: in.User} })
 	Command(a, Operation{

@@ -49,6 +49,8 @@ type (
 		Participation   *room.Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" example:"established" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. Defaults to everyone."`
 		NewGuestMinutes *int                 `json:"newGuestMinutes,omitempty" minimum:"1" maximum:"10080" example:"10" doc:"For how many minutes a guest's identity counts as new. Defaults to 10."`
 		Quality         *room.Quality        `json:"quality,omitempty" enum:"economy,standard,studio,default" example:"economy" doc:"The audio quality. Set it to default to use the operator's setting. GET /v1/door has that setting and the highest allowed value."`
+
+		Ceiling *room.Ceiling `json:"loudnessCeiling,omitempty" enum:"on,off" example:"off" doc:"Whether speakers below co-host are limited to -14 LUFS."`
 	}
 	createBody struct {
 		Title       string            `json:"title" minLength:"1" maxLength:"480" example:"What the tide leaves behind" doc:"1 to 120 characters."`
@@ -116,7 +118,7 @@ func (p *policyBody) edit() room.PolicyEdit {
 		SpeakersMax: p.SpeakersMax, CohostsMax: p.CohostsMax, Requests: p.Requests, FloorLock: p.FloorLock, MuteOnEntry: p.MuteOnEntry,
 		Reactions: p.Reactions, WarningsMax: p.WarningsMax, Sanction: p.Sanction, Turn: p.Turn, HostHold: p.HostHold, HoldMax: p.HoldMax,
 		ReturnMax: p.ReturnMax, ArriveMax: p.ArriveMax, Questions: p.Questions, Participation: p.Participation, NewGuestMinutes: p.NewGuestMinutes,
-		Quality: qualityEdit(p.Quality),
+		Quality: qualityEdit(p.Quality), Ceiling: p.Ceiling,
 	}
 }
 
@@ -246,6 +248,7 @@ func (a *API) createRoom(ctx context.Context, in *BodyOf[createBody]) (*createAn
 	if a.cfg.Creator != CreatorEveryone && !c.Create && !c.AssignHost {
 		return nil, errCreator
 	}
+	actor.Avatar = a.avatarOf(ctx, c.User)
 	visibility := cmp.Or(b.Visibility, a.cfg.Visibility, room.Public)
 	host, err := a.assignedHost(ctx, c, b.Host)
 	if err != nil {

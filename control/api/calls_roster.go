@@ -130,7 +130,7 @@ func (a *API) onStage(s *room.State, in *rosterCall) []rosterEntry {
 		}
 		people = append(people, rosterEntry{
 			User: p.User, Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since,
-			Bio: said.Bio, Avatar: personOf(p.User, said).Avatar, Bot: s.IsBot(p.User),
+			Bio: said.Bio, Avatar: *cmp.Or(p.Avatar, new(PicturePath(said.Avatar))), Bot: s.IsBot(p.User),
 		})
 	}
 	return people
@@ -152,7 +152,7 @@ func (a *API) listeners(ctx context.Context, s *room.State, q RosterQuery) (Rost
 	if a.cfg.Control.Barred(s.Owner(), c.User) {
 		return RosterPage{}, room.ErrBanned
 	}
-	if err := s.Admitted(c.User, a.cfg.Presence.Since(s.ID, c.User)); err != nil {
+	if err := a.admitted(s, c); err != nil {
 		return RosterPage{}, err
 	}
 	if err := allow(a.limits.rosters, a.cfg.Now(), "user "+string(c.User)); err != nil {

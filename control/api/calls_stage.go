@@ -59,7 +59,7 @@ type (
 		Type   room.EventType   `json:"type" example:"removed" doc:"The event type, as in the event stream."`
 		User   rotunda.UserID   `json:"user,omitempty" example:"g_7h2k9m4p" doc:"To whom."`
 		Users  []rotunda.UserID `json:"users,omitempty" nullable:"false" example:"[\"g_7h2k9m4p\"]" doc:"The affected users, if there are several."`
-		Name   string           `json:"name,omitempty" example:"Eve" doc:"The affected user's display name."`
+		Name   string           `json:"name,omitempty" example:"Eve" doc:"The affected user's display name at the time."`
 		Role   rotunda.Role     `json:"role,omitempty" example:"cohost" doc:"The affected user's new role."`
 		Ban    bool             `json:"ban,omitempty" example:"true" doc:"Whether the user was banned."`
 		Count  int              `json:"count,omitempty" example:"2" doc:"The number of the warning, or the number of denied requests."`
@@ -69,6 +69,9 @@ type (
 		URL    string           `json:"url,omitempty" example:"https://example.org/tides" doc:"The link."`
 		Reason string           `json:"reason,omitempty" example:"Shouting." doc:"The reason."`
 		Note   string           `json:"note,omitempty" doc:"Additional details."`
+
+		ByName string `json:"byName,omitempty" example:"Ada" doc:"The name that the acting host or co-host had at the time."`
+		Hold   bool   `json:"hold,omitempty" example:"true" doc:"Whether a mute also silenced the user."`
 
 		Language string `json:"language,omitempty" example:"es" doc:"The interpreter's language."`
 		Request  string `json:"request,omitempty" example:"4bf92f3577b34da6" doc:"The ID of the request that caused the event, as in the X-Request-Id header and the node's logs."`
@@ -208,7 +211,7 @@ func (a *API) react(ctx context.Context, in *RoomAnd[reactionBody]) (*EmptyRespo
 		return nil, fmt.Errorf("react: policy.reactions is %s: %w", s.Details.Policy.Reactions, room.ErrForbidden)
 	}
 	if a.cfg.Presence != nil {
-		if err := s.Admitted(c.User, a.cfg.Presence.Since(id, c.User)); err != nil {
+		if err := a.admitted(s, c); err != nil {
 			return nil, err
 		}
 		a.cfg.Presence.React(id, c.User, in.Body.Emoji)
@@ -263,6 +266,7 @@ func decisionOf(e room.Event) decision {
 	d := decision{
 		Seq: e.Seq, At: e.At, By: e.By, Type: e.Type, User: e.User, Users: e.Users, Name: e.Name, Role: e.Role, Ban: e.Ban, Count: e.Count,
 		Public: e.Public, Fact: e.Fact, URL: e.URL, Reason: e.Reason, Note: e.Note, Language: e.Language, Request: e.Request,
+		ByName: e.ByName, Hold: e.Hold,
 	}
 	if e.Details != nil {
 		d.Title = e.Details.Title

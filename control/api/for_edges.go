@@ -126,8 +126,15 @@ func (a *Router) ExecuteAtEdge(ctx context.Context, id rotunda.RoomID, raw strin
 }
 
 func operationOf(cmd room.Command) string {
-	if _, all := cmd.(room.MuteAll); all {
+	switch c := cmd.(type) {
+	case room.MuteAll:
 		return "muteAll"
+	case room.StartRaid:
+		return "startRaid"
+	case room.Mute:
+		if c.Hold {
+			return "silence"
+		}
 	}
 	return cmd.Name()
 }

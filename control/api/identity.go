@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"net/http"
 	"slices"
@@ -76,6 +77,38 @@ func (a *Router) withProfileName(ctx context.Context, c token.Claims) token.Clai
 	p, _ := a.profileOf(ctx, c.User)
 	c.Name = cmp.Or(p.Name, c.Name)
 	return c
+}
+
+// avatarOf returns the value of room.Actor.Avatar for a user.
+func (a *Router) avatarOf(ctx context.Context, u rotunda.UserID) *string {
+	if a.cfg.People.Load(ctx, u) != nil {
+		return nil
+	}
+	p, _ := a.cfg.People.Profile(u)
+	return new(PicturePath(p.Avatar))
+}
+
+// networkOf returns the value of room.Actor.Network for a request. Its key is derived from the token key, which is not in the control log.
+// The hash therefore reveals no address to a reader of the log, and cannot be compared between unrelated rooms.
+func (a *Router) networkOf(ctx context.Context, s *room.State) string {
+	address := AddressOf(ctx)
+	if address == "" {
+		return ""
+	}
+	sum := a.keys.Load().derivedSigner().Digest("network", cmp.Or(s.Series.ID(), string(s.ID))+" "+address)
+	return base64.RawURLEncoding.EncodeToString(sum[:6])
+}
+
+// describeActor adds the picture and the network that the room keeps of a user whom cmd may put in the queue or on stage.
+func (a *Router) describeActor(ctx context.Context, s *room.State, actor *room.Actor, cmd room.Command) {
+	switch cmd.(type) {
+	case room.Request, room.Accept:
+	default:
+		if !actor.Grant || s.Role(actor.User).OnStage() || room.Restricts(cmd) {
+			return
+		}
+	}
+	actor.Avatar, actor.Network = a.avatarOf(ctx, actor.User), a.networkOf(ctx, s)
 }
 
 // credentials holds the unverified credentials of a request.

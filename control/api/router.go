@@ -86,6 +86,7 @@ func (a *Router) execute(ctx context.Context, op *Operation, id rotunda.RoomID, 
 			return nil, err
 		}
 	}
+	a.describeActor(ctx, s, &actor, cmd)
 	actor = commandActor(ClaimsOf(ctx), s, actor, cmd, op.OperatorMay)
 	if actor.Confined = ClaimsOf(ctx).Only != ""; actor.Confined {
 		if err := a.confine(ctx, s, actor, cmd); err != nil {

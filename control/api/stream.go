@@ -226,19 +226,27 @@ func (a *Router) MayFollow(s *room.State, who token.Claims) error {
 	return nil
 }
 
-// MayListen is like MayFollow, but also refuses the users whom a lock keeps out. pass is from the event "stay", and may be empty.
+// MayListen is like MayFollow, but also refuses the users whom a lock or a raid keeps out. pass is from the event "stay", and may be empty.
 func (a *Router) MayListen(s *room.State, who token.Claims, pass string) error {
 	if err := a.MayFollow(s, who); err != nil {
 		return err
 	}
-	if !s.Locked() || who.Administers(s.ID) || who.Caption || s.Passes(who.User, pass) {
+	if !s.Locked() && !s.Raided() || who.Administers(s.ID) || who.Caption || s.Passes(who.User, pass) {
 		return nil
 	}
+	return a.admitted(s, who)
+}
+
+// admitted returns an error if a ban, the room's end, a lock or a raid keeps a user out.
+func (a *Router) admitted(s *room.State, who token.Claims) error {
 	var since time.Time
 	if a.cfg.Presence != nil {
 		since = a.cfg.Presence.Since(s.ID, who.User)
 	}
-	return s.Admitted(who.User, since)
+	if err := s.Admitted(who.User, since); err != nil {
+		return err
+	}
+	return s.CheckRaid(who.User, who.GuestCreated(), since)
 }
 
 // follow writes the room's events until the reader leaves, is cut, removed or banned. How it ends is nobody's error: who may

@@ -50,6 +50,8 @@ func (s *State) applyRoom(e Event) {
 		s.LockedAt, s.lockKey = e.At, e.Note
 	case EventUnlocked:
 		s.LockedAt, s.lockKey = time.Time{}, ""
+	case EventRaidStarted, EventRaidEnded:
+		s.applyRaid(e)
 	case EventAdmission:
 		replace(&s.Admission, e.Admission)
 	case EventLinkOpened:
@@ -114,12 +116,8 @@ func (s *State) applyPeople(e Event) {
 		s.applyRole(e)
 	case EventSucceeded:
 		s.applySucceeded(e)
-	case EventMuted, EventUnmuted:
-		s.change(e.User, func(p *Participant) { p.Muted = e.Type == EventMuted })
-	case EventMutedAll:
-		for _, u := range e.Users {
-			s.change(u, func(p *Participant) { p.Muted = true })
-		}
+	case EventMuted, EventUnmuted, EventMutedAll, EventUnsilenced, EventExempted, EventUnexempted:
+		s.applyMicrophones(e)
 	case EventWarned:
 		s.applyWarned(e)
 	case EventRemoved:
@@ -157,6 +155,25 @@ func (s *State) applyPeople(e Event) {
 	}
 }
 
+// applyMicrophones applies an event that changes whether users are audible, or how loud they may be.
+func (s *State) applyMicrophones(e Event) {
+	switch e.Type {
+	case EventMutedAll:
+		for _, u := range e.Users {
+			s.change(u, func(p *Participant) { p.Muted = true })
+		}
+	case EventUnsilenced:
+		s.applyUnsilenced(e)
+	case EventExempted, EventUnexempted:
+		s.change(e.User, func(p *Participant) { p.Exempt = e.Type == EventExempted })
+	default:
+		s.change(e.User, func(p *Participant) { p.Muted = e.Type == EventMuted })
+		if e.Hold && e.User != s.Host {
+			s.setSilenced(e.User, true)
+		}
+	}
+}
+
 func (s *State) applyCreated(e Event) {
 	if e.Details != nil {
 		s.Details = *e.Details
@@ -183,7 +200,8 @@ func (s *State) applyEnded(e Event) {
 	s.Phase, s.EndedAt, s.Standby, s.Recording.On = Ended, e.At, Standby{}, false
 	s.queue, s.invited, s.formers, s.HeldSince = speakerQueue{}, nil, nil, time.Time{}
 	s.endTurn(s.Rotation.User, e.At)
-	s.Rotation, s.pace, s.bots = Rotation{}, pace{}, nil
+	s.Rotation, s.pace, s.bots, s.RaidSince = Rotation{}, pace{}, nil, time.Time{}
+	s.forgetNetworks()
 	maps.DeleteFunc(s.removed, func(_ rotunda.UserID, r Removal) bool { return r.Temporary && r.Bar == "" })
 	for u := range s.stage {
 		s.change(u, func(p *Participant) { p.Live = false })
@@ -235,6 +253,7 @@ func (s *State) applyRemoved(e Event) {
 	if e.User == s.Host {
 		return // no log of ours says so; whatever another one says, the room has a host
 	}
+	network := cmp.Or(e.Network, s.networkOf(e.User))
 	s.assign(e.User, "")
 	s.leave(e)
 	s.queue.drop(e.User)
@@ -242,7 +261,7 @@ func (s *State) applyRemoved(e Event) {
 	s.spend(e.User, rotunda.Host)
 	before := s.removed[e.User]
 	put(&s.removed, e.User, Removal{
-		By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name,
+		By: e.By, At: e.At, Ban: e.Ban || before.Ban, Bar: cmp.Or(e.Bar, before.Bar), Reason: e.Reason, Name: e.Name, Network: network,
 		Confined:  e.Confined || before.Confined && !e.Ban,
 		Temporary: s.Temporary(e.By) && e.Ban && !before.Ban,
 	})
@@ -289,10 +308,11 @@ func (s *State) enter(e Event, role rotunda.Role) {
 		v = voice{epoch: s.epochFloor}
 	}
 	v.ssrc, v.bot = cmp.Or(v.ssrc, e.SSRC), v.bot || e.Bot || request.Bot
+	v.network = cmp.Or(e.Network, request.Network, v.network)
 	put(&s.voices, e.User, v)
 	p, ok := s.stage[e.User]
 	if !ok {
-		p = Participant{User: e.User, Name: e.Name, Muted: true, SSRC: v.ssrc, Epoch: v.epoch, Since: e.At}
+		p = Participant{User: e.User, Name: e.Name, Muted: true, SSRC: v.ssrc, Epoch: v.epoch, Since: e.At, Avatar: cmp.Or(e.Avatar, request.Avatar)}
 	}
 	if role != rotunda.Host {
 		p.Role, p.Appointed = role, 0

@@ -22,6 +22,10 @@ type Actor struct {
 	Bot bool `json:",omitempty"`
 	// GuestSince is when the actor's guest identity was created. It is zero if the actor is not a guest.
 	GuestSince time.Time `json:",omitzero"`
+	// Avatar is the path of the actor's picture. It is empty if they have none, and nil if that is unknown.
+	Avatar *string `json:",omitempty"`
+	// Network is a keyed hash of the actor's address that is comparable only within this room or its series. It is empty if unknown.
+	Network string `json:",omitempty"`
 	// System is the node itself, on nobody's behalf; User is empty then.
 	System bool
 	// Manager is set, together with System, for the room's back end. See [Manager].
@@ -125,6 +129,7 @@ type SetRole struct {
 type Mute struct {
 	User   rotunda.UserID
 	Reason string
+	Hold   bool `json:",omitempty"` // also silence the user: they cannot unmute until Unsilence
 }
 
 // Unmute opens User's microphone: nobody's but the actor's own.

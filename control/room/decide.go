@@ -52,6 +52,7 @@ func (d *draft) emit(e Event) {
 	}
 	e.Confined = d.confined() && e.inheritable() || d.Series.Active() && e.TitleScope != ""
 	d.markBot(&e)
+	d.stamp(&e)
 	d.Apply(e)
 	d.events = append(d.events, e)
 }

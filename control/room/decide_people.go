@@ -45,6 +45,9 @@ func (c Request) decide(d *draft) error {
 
 // mayAsk says why u may not ask to speak.
 func (s *State) mayAsk(u rotunda.UserID) error {
+	if s.Raided() {
+		return fmt.Errorf("requests are closed during a raid: %w", ErrForbidden)
+	}
 	_, invited := s.invited[u]
 	switch _, listed := slices.BinarySearch(s.Details.Askers, u); s.Details.Policy.Requests {
 	case Everyone:
@@ -181,6 +184,9 @@ func (c Mute) decide(d *draft) error {
 	if err != nil {
 		return err
 	}
+	if c.Hold {
+		return d.silence(c.User, reason)
+	}
 	p, ok := d.stage[c.User]
 	if !ok {
 		return fmt.Errorf("%s is not on stage: %w", c.User, ErrConflict)
@@ -198,6 +204,8 @@ func (c Unmute) decide(d *draft) error {
 		return fmt.Errorf("%s is not on stage: %w", c.User, ErrConflict)
 	case !d.effective(d.actor).OnStage():
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
+	case d.Silenced(c.User):
+		return ErrSilenced
 	case !p.Muted:
 		return nil
 	case c.IfSeq != 0 && c.IfSeq != d.Seq:

@@ -46,7 +46,7 @@ const (
 	EventClaimed   EventType = "claimed"   // User, Name, SSRC, Role, Former
 	EventSucceeded EventType = "succeeded" // User = the new host, Former, Reason = SuccessionAway, …
 
-	EventMuted    EventType = "muted"     // User, Reason
+	EventMuted    EventType = "muted"     // User, Reason, Hold
 	EventUnmuted  EventType = "unmuted"   // User
 	EventMutedAll EventType = "muted_all" // Users
 	EventWarned   EventType = "warned"    // User, Name, Reason, Public, Count
@@ -54,6 +54,12 @@ const (
 	EventSettled  EventType = "settled"   // nothing: a fact of this id changed nothing by the time it came to the log
 	EventUnbanned EventType = "unbanned"  // User
 	EventReported EventType = "reported"  // User (may be empty), Reason, Note
+
+	EventUnsilenced  EventType = "unsilenced"   // User
+	EventExempted    EventType = "exempted"     // User
+	EventUnexempted  EventType = "unexempted"   // User
+	EventRaidStarted EventType = "raid_started" //
+	EventRaidEnded   EventType = "raid_ended"   //
 
 	EventPublished   EventType = "published"   // User, Node, Epoch of the mic, Device
 	EventUnpublished EventType = "unpublished" // User, Epoch of the mic
@@ -119,6 +125,7 @@ func EventTypes() []EventType {
 		EventRequested, EventWithdrawn,
 		EventApproved, EventDenied, EventDeniedAll, EventInvited, EventAccepted, EventDeclined, EventAdmission, EventLinkOpened, EventLinkClosed, EventRole, EventClaimed,
 		EventSucceeded, EventMuted, EventUnmuted, EventMutedAll, EventWarned, EventRemoved, EventSettled, EventUnbanned, EventReported,
+		EventUnsilenced, EventExempted, EventUnexempted, EventRaidStarted, EventRaidEnded,
 		EventPublished, EventUnpublished, EventHomed, EventStandby, EventPresent, EventAbsent, EventGone, EventHeld, EventSpoke,
 		EventBotConnected, EventBotDisconnected,
 		EventPinProposed, EventPinned, EventPinMoved, EventUnpinned, EventRecording, EventRecordingStopped, EventRecordDropped, EventRecordEdited, EventRecordKept, EventRecordReady, EventRecordMeasured, EventRecordAgreed, EventRecordRefused, EventRecordKey, EventAttendanceReady, EventCaptions,
@@ -177,6 +184,14 @@ type Event struct {
 
 	Language string `json:"language,omitempty"` // of an interpretation channel
 	Device   string `json:"device,omitempty"`   // Device.ID of a microphone session
+
+	Hold   bool   `json:"hold,omitempty"`   // an EventMuted also silences User
+	ByName string `json:"byName,omitempty"` // the name that By had, if By is a moderator
+
+	// The following fields are those of the Actor who asks to speak or joins the stage. An inherited ban also has Network.
+	Avatar     *string   `json:"avatar,omitempty"`
+	Network    string    `json:"network,omitempty"`
+	GuestSince time.Time `json:"guestSince,omitzero"`
 
 	// Confined marks a change that applies to this occurrence of a recurring room only. See Actor.Confined.
 	Confined bool `json:"confined,omitempty"`
@@ -240,6 +255,7 @@ const EventWithheld EventType = "withheld"
 // that something happened (EventWithheld, with Seq and At). An empty u is somebody of whom nothing is known.
 func (e Event) For(s *State, u rotunda.UserID) Event {
 	e.Series = nil // its seed is secret
+	e.Network, e.GuestSince = "", time.Time{}
 	if e.Captions != nil {
 		public := *e.Captions
 		public.KeyHash, e.Captions = "", &public
@@ -256,7 +272,7 @@ func (e Event) For(s *State, u rotunda.UserID) Event {
 	switch e.Type {
 	case EventDenied, EventMuted:
 		e.Reason = ""
-	case EventRemoved:
+	case EventRemoved, EventUnbanned:
 		e.Name, e.Reason = "", ""
 	}
 	return e

@@ -75,6 +75,8 @@ func (c TakeLink) decide(d *draft) error {
 		return fmt.Errorf("the token is limited to the role listener: %w", ErrForbidden)
 	case !sameHash(KeyProof(c.Key), d.Link.Proof):
 		return fmt.Errorf("the speaker link is wrong or was revoked; ask a host for a new one: %w", ErrForbidden)
+	case d.Raided():
+		return fmt.Errorf("the speaker link is suspended during a raid: %w", ErrForbidden)
 	case d.lapsed(maker):
 		return fmt.Errorf("the link's creator is no longer allowed to invite speakers: %w", ErrForbidden)
 	}

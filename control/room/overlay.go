@@ -69,7 +69,7 @@ func (s *State) Adopt(facts []Event) []Event {
 		if e.ID == "" || slices.Contains(d.adopted, e.ID) || d.Phase == Ended || d.Seq == 0 {
 			continue
 		}
-		fact := Event{ID: e.ID, At: e.At, By: e.By, Type: e.Type, User: e.User, Reason: e.Reason, Fact: true}
+		fact := Event{ID: e.ID, At: e.At, By: e.By, Type: e.Type, User: e.User, Name: e.Name, ByName: e.ByName, Reason: e.Reason, Fact: true}
 		if !d.restricts(e, &fact) {
 			continue
 		}
@@ -106,7 +106,10 @@ func (d *draft) adoptEnd(e Event) {
 func (s *State) restricts(e Event, fact *Event) bool {
 	switch e.Type {
 	case EventMuted:
-		return !s.Muted(e.User)
+		fact.Hold = e.Hold && e.User != s.Host && s.SSRC(e.User) != 0 && !s.voices[e.User].silenced
+		return fact.Hold || !s.Muted(e.User)
+	case EventRaidStarted:
+		return !s.Raided()
 	case EventMutedAll:
 		for _, u := range e.Users {
 			if !s.Muted(u) && !slices.Contains(fact.Users, u) {
@@ -126,7 +129,6 @@ func (s *State) restricts(e Event, fact *Event) bool {
 			return false
 		}
 		r, removed := s.removed[e.User]
-		fact.Name = e.Name
 		fact.Ban = e.Ban && (r.Ban || s.bans() < BansMax)
 		fact.Confined = fact.Ban && e.Confined
 		if fact.Ban && (r.Bar != "" || s.barred(e.User, e.Bar) <= barsMax) {
@@ -165,7 +167,7 @@ func (s *State) Adopted(id string) bool { return slices.Contains(s.adopted, id) 
 // Restricts reports whether cmd only takes away, so that Restrict decides it while the log is away.
 func Restricts(cmd Command) bool {
 	switch cmd.(type) {
-	case Mute, MuteAll, Lock, Deny, Remove:
+	case Mute, MuteAll, Lock, Deny, Remove, StartRaid:
 		return true
 	}
 	return false

@@ -46,6 +46,8 @@ func (s *State) CheckParticipation(now time.Time, a Actor) error {
 		return nil
 	case policy == ParticipationAccounts:
 		return ErrAccountRequired
+	case s.raidExcludes(a.GuestSince):
+		return fmt.Errorf("%w during a raid", ErrNewGuest)
 	case policy == ParticipationEstablished && wait > 0:
 		return fmt.Errorf("%w for another %d min", ErrNewGuest, (wait+time.Minute-1)/time.Minute)
 	}

@@ -107,6 +107,7 @@ func commandOn(t *testing.T, name string, u rotunda.UserID) Command {
 		OpenBackstage{}, CloseBackstage{}, RequestHandoff{Source: "other"}, AcceptHandoff{u}, DeclineHandoff{User: u}, HandOff{To: "other"},
 		SetAdmission{Visibility: new(Unlisted)}, OpenLink{linkKey}, CloseLink{}, TakeLink{linkKey},
 		Accept{u}, Decline{u}, SetRole{u, rotunda.Listener}, Mute{User: u}, Unmute{User: u}, MuteAll{}, Warn{User: u, Reason: "Hush"}, Remove{User: u},
+		Unsilence{u}, Exempt{u, true}, StartRaid{}, EndRaid{},
 		Unban{u}, Report{User: u, Reason: "Spam"}, ProposePin{URL: "https://example.org"}, ApprovePin{"p1"}, MovePin{"p1", 1},
 		Record{}, StopRecording{}, DeleteRecording{}, EditRecording{}, AddRecordingCopy{Node: "n1"}, GiveConsent{}, WithdrawConsent{User: u}, MarkAttendanceReady{},
 		SetCaptions{Recognizer: new(true)}, SetCaptionKey{linkKey}, AddCaptionLanguage{"en"},

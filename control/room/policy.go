@@ -42,6 +42,8 @@ type Policy struct {
 	Participation   Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. If omitted, everyone may." example:"established"`
 	NewGuestMinutes int            `json:"newGuestMinutes,omitempty" doc:"For how many minutes a guest's identity counts as new. If omitted, it is 10." example:"10"`
 	Quality         Quality        `json:"quality,omitempty" enum:"economy,standard,studio" doc:"The audio quality. If omitted, it is the operator's default. The operator's ceiling can lower it." example:"economy"`
+
+	Ceiling Ceiling `json:"loudnessCeiling,omitempty" enum:"on,off" doc:"Whether speakers below co-host are limited to -14 LUFS. If omitted, it is on." example:"off"`
 }
 
 // Asking says who may ask to speak.
@@ -101,6 +103,7 @@ type PolicyEdit struct {
 	Participation   *Participation
 	NewGuestMinutes *int
 	Quality         *Quality
+	Ceiling         *Ceiling
 }
 
 func (p Policy) with(e PolicyEdit) Policy {
@@ -121,6 +124,7 @@ func (p Policy) with(e PolicyEdit) Policy {
 	set(&p.Participation, e.Participation)
 	set(&p.NewGuestMinutes, e.NewGuestMinutes)
 	set(&p.Quality, e.Quality)
+	set(&p.Ceiling, e.Ceiling)
 	return p
 }
 
@@ -200,5 +204,5 @@ func (p Policy) check() error {
 	default:
 		return fmt.Errorf("policy.sanction: %w: must be mute, remove or ban", ErrInvalid)
 	}
-	return cmp.Or(p.checkAudience(), p.Quality.check())
+	return cmp.Or(p.checkAudience(), p.Quality.check(), p.Ceiling.check())
 }

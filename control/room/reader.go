@@ -1,6 +1,9 @@
 package room
 
-import "rotunda"
+import (
+	"rotunda"
+	"rotunda/control/sanitize"
+)
 
 // Reader identifies the client for which a view is built.
 type Reader struct {
@@ -66,8 +69,20 @@ func (s *State) listed(r Reader) int {
 // queueFor returns r's view of the queue.
 func (s *State) queueFor(r Reader) ViewQueue {
 	line := ViewQueue{Seq: s.Seq, Requests: map[rotunda.UserID]ViewRequest{}, Queue: s.Wait()}
+	if s.queue.n == 0 {
+		return line
+	}
+	similar, bans := s.lookalikes(), banIndex{}
+	if s.Moderates(r.User) {
+		bans = s.indexBans()
+	}
 	list := func(a Ask) {
-		line.Requests[a.User] = ViewRequest{Name: a.Name, At: a.At, Order: a.Order, Note: a.Note, Bot: s.IsBot(a.User), NewGuest: a.NewGuest}
+		skeleton := sanitize.Skeleton(a.Name)
+		line.Requests[a.User] = ViewRequest{
+			Name: a.Name, At: a.At, Order: a.Order, Note: a.Note, Bot: s.IsBot(a.User), NewGuest: a.NewGuest, Avatar: clonePointer(a.Avatar),
+			Lookalike:  similar.has(a.User, rotunda.Listener, skeleton),
+			BannedName: a.follows(bans.names[skeleton]), BannedNetwork: a.follows(bans.networks[a.Network]),
+		}
 	}
 	for _, a := range s.queue.first(s.listed(r)) {
 		list(a)

@@ -48,6 +48,10 @@ var exampleScenarios = [][]any{
 		step{"ada", OpenPoll{"Which coast?", []string{"East", "West"}, true}}, step{"node", CountPoll{1, []int{60, 41}}},
 		step{"ada", ClosePoll{1, []int{70, 50}}}, step{"ada", HidePoll{}}, step{"ada", RemovePoll{1}},
 	},
+	{
+		"ada create Tides", "bob request", "ada approve bob", step{"ada", Exempt{"bob", true}}, step{"ada", Exempt{"bob", false}},
+		step{"ada", StartRaid{}}, step{"ada", Unsilence{"bob"}}, step{"ada", EndRaid{}},
+	},
 	{"ada create Tides", step{"ada", AddLanguage{"es"}}, step{"ada", AssignInterpreter{"bob", "es"}}, step{"ada", RemoveLanguage{"es"}}},
 }
 

@@ -95,6 +95,7 @@ type State struct {
 	LockedAt     time.Time // no new listeners since; zero: open
 	HostSince    time.Time // the present host's time in office
 	HeldSince    time.Time // the host is away and nobody on stage could follow; zero: not so
+	RaidSince    time.Time // when raid protection was turned on; zero if it is off
 	Rotation     Rotation  // zero: none
 	Refreshed    Refreshed // zero: never
 	Link         SpeakerLink
@@ -154,7 +155,9 @@ type voice struct {
 	talk  Talk
 	bot   bool // came on stage as a bot, or opened their latest microphone as one
 
-	device string // Device.ID of the latest publication; empty: unknown
+	device   string // Device.ID of the latest publication; empty: unknown
+	network  string // see Actor.Network
+	silenced bool   // by a Mute with Hold
 }
 
 // Participant is a person with a role on stage.
@@ -173,6 +176,10 @@ type Participant struct {
 	Appointed uint64           // the event that made a co-host; 0: is none
 	Nodes     []rotunda.NodeID // where they are connected, sorted; never changed in place
 	Away      time.Time        // nowhere connected since; zero: connected, or not heard of yet
+
+	Avatar  *string `json:",omitempty"` // the Actor.Avatar with which the user asked or joined
+	Exempt  bool    `json:",omitempty"` // from the loudness ceiling
+	Trusted bool    `json:",omitempty"` // may unmute during the current raid
 }
 
 // Ask is a request to speak.
@@ -185,6 +192,11 @@ type Ask struct {
 	Bot   bool `json:",omitempty"` // the token that made the request has the claim "bot"
 
 	NewGuest bool `json:",omitempty"` // see State.IsNewGuest
+
+	// The following fields are those of the Actor.
+	GuestSince time.Time `json:",omitzero"`
+	Avatar     *string   `json:",omitempty"`
+	Network    string    `json:",omitempty"`
 }
 
 // Removal says that a person was taken out of the room.
@@ -194,8 +206,9 @@ type Removal struct {
 	Ban bool           // refused everything in this room from then on
 	Bar rotunda.UserID // the host who banned them from all of their rooms; empty: this room only
 
-	Reason string `json:",omitempty"` // as the host gave it
-	Name   string `json:",omitempty"` // what the person was called
+	Reason  string `json:",omitempty"` // as the host gave it
+	Name    string `json:",omitempty"` // what the person was called
+	Network string `json:",omitempty"` // see Actor.Network
 
 	Confined  bool `json:",omitempty"` // the next occurrence does not inherit the ban
 	Temporary bool `json:",omitempty"` // a stand-in made the ban, so it ends with the room

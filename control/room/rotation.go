@@ -113,7 +113,7 @@ func (d *draft) rotate(before Mode) {
 
 // nextTurn gives the first in the queue a turn where nobody has one and there is a place on stage.
 func (d *draft) nextTurn() {
-	if d.Phase != Live || d.Rotation.Turn == 0 || d.Rotation.User != "" || d.queue.n == 0 || d.place() != nil {
+	if d.Phase != Live || d.Rotation.Turn == 0 || d.Rotation.User != "" || d.queue.n == 0 || d.Raided() || d.place() != nil {
 		return
 	}
 	next := d.queue.first(1)[0]

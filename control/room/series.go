@@ -175,7 +175,7 @@ func (s *State) inheritedBans(limit int) []Event {
 	var bans []Event
 	for _, u := range users {
 		if r := s.removed[u]; r.Ban && !r.Confined && r.Bar != host && u != host && len(bans) < limit {
-			bans = append(bans, Event{Type: EventRemoved, User: u, Name: r.Name, Ban: true, Reason: r.Reason})
+			bans = append(bans, Event{Type: EventRemoved, User: u, Name: r.Name, Ban: true, Reason: r.Reason, Network: r.Network})
 		}
 	}
 	return bans

@@ -30,6 +30,7 @@ type snapshot struct {
 	LockKey      string         `json:"lockKey,omitempty"`
 	HostSince    time.Time      `json:"hostSince,omitzero"`
 	HeldSince    time.Time      `json:"heldSince,omitzero"`
+	RaidSince    time.Time      `json:"raidSince,omitzero"`
 	Rotation     Rotation       `json:"rotation,omitzero"`
 	Refreshed    Refreshed      `json:"refreshed,omitzero"`
 	Link         SpeakerLink    `json:"link,omitzero"`
@@ -90,15 +91,17 @@ type snapshot struct {
 }
 
 type snapshotVoice struct {
-	SSRC   rotunda.SSRC  `json:"ssrc"`
-	Epoch  rotunda.Epoch `json:"epoch,omitempty"`
-	Left   uint64        `json:"left,omitempty"`
-	Spoke  time.Duration `json:"spoke,omitempty"`
-	Turns  int           `json:"turns,omitempty"`
-	Held   time.Duration `json:"held,omitempty"`
-	Name   string        `json:"name,omitempty"`
-	Bot    bool          `json:"bot,omitempty"`
-	Device string        `json:"device,omitempty"`
+	SSRC     rotunda.SSRC  `json:"ssrc"`
+	Epoch    rotunda.Epoch `json:"epoch,omitempty"`
+	Left     uint64        `json:"left,omitempty"`
+	Spoke    time.Duration `json:"spoke,omitempty"`
+	Turns    int           `json:"turns,omitempty"`
+	Held     time.Duration `json:"held,omitempty"`
+	Name     string        `json:"name,omitempty"`
+	Bot      bool          `json:"bot,omitempty"`
+	Device   string        `json:"device,omitempty"`
+	Network  string        `json:"network,omitempty"`
+	Silenced bool          `json:"silenced,omitempty"`
 }
 
 type snapshotFormer struct {
@@ -119,9 +122,10 @@ func (s *State) Encode() ([]byte, error) {
 		Setup: s.Setup, Attendance: s.Attendance, Captions: s.Captions, Interpretation: s.Interpretation,
 		Series: s.Series, Admission: s.Admission, Recording: s.Recording, Agreed: s.agreed, BackstageUntil: s.backstageUntil, Handoffs: s.handoffs, Bots: s.bots,
 		Issues: s.issues, Edges: s.Edges, Questions: s.Questions, Polls: s.Polls, StandIn: s.StandIn, Opened: s.opened, Titles: s.titles,
+		RaidSince: s.RaidSince,
 	}
 	for u, v := range s.voices {
-		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device}
+		out.Voices[u] = snapshotVoice{v.ssrc, v.epoch, v.left, v.talk.Spoke, v.talk.Turns, v.talk.Held, v.name, v.bot, v.device, v.network, v.silenced}
 	}
 	for _, f := range s.formers {
 		out.Formers = append(out.Formers, snapshotFormer{f.user, f.until})
@@ -153,9 +157,13 @@ func Decode(b []byte) (*State, error) {
 		Setup: in.Setup, Attendance: in.Attendance, Captions: in.Captions, Interpretation: in.Interpretation,
 		Series: in.Series, Admission: in.Admission, Recording: in.Recording, agreed: in.Agreed, backstageUntil: in.BackstageUntil, handoffs: in.Handoffs, bots: in.Bots,
 		issues: in.Issues, Edges: in.Edges, Questions: in.Questions, Polls: in.Polls, StandIn: in.StandIn, opened: in.Opened, titles: in.Titles,
+		RaidSince: in.RaidSince,
 	}
 	for u, v := range in.Voices {
-		put(&s.voices, u, voice{ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, device: v.Device, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held}})
+		put(&s.voices, u, voice{
+			ssrc: v.SSRC, epoch: v.Epoch, left: v.Left, name: v.Name, bot: v.Bot, device: v.Device, talk: Talk{Spoke: v.Spoke, Turns: v.Turns, Held: v.Held},
+			network: v.Network, silenced: v.Silenced,
+		})
 	}
 	for _, f := range in.Formers {
 		s.formers = append(s.formers, former{f.User, f.Until})

@@ -84,13 +84,17 @@ func (s *State) checkStandIn(a Actor, cmd Command) error {
 	return nil
 }
 
-// demotes returns the user who can lose their role by cmd, or "".
+// demotes returns the user who can lose their role or their right to speak by cmd, or "".
 func (s *State) demotes(cmd Command) rotunda.UserID {
 	switch c := cmd.(type) {
 	case Remove:
 		return c.User
 	case Warn:
 		return c.User
+	case Mute:
+		if c.Hold {
+			return c.User
+		}
 	case AssignInterpreter:
 		return c.User
 	case SetRole:
@@ -111,6 +115,8 @@ func (s *State) lastingRole(cmd Command) rotunda.Role {
 		owner = owner || c.Role == rotunda.Cohost
 	case Remove:
 		owner = owner || c.Everywhere
+	case Mute:
+		owner = false // silence ends with the room
 	case SetAdmission:
 		cohost = true
 	case RemovePoll:

@@ -137,7 +137,7 @@ func command(verb string, args []string) (Command, error) {
 	case "role":
 		return SetRole{user, rotunda.Role(arg(1))}, nil
 	case "mute":
-		return Mute{user, reason}, nil
+		return Mute{User: user, Reason: reason}, nil
 	case "unmute":
 		return Unmute{User: user}, nil
 	case "mute_all":

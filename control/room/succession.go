@@ -44,9 +44,9 @@ func (s *State) line() []Participant {
 }
 
 // successors returns the users who may become host automatically, in order. Bots and interpreters are excluded, because
-// they cannot be expected to moderate or end the room.
+// they cannot be expected to moderate or end the room, and so are silenced users.
 func (s *State) successors() []Participant {
-	return slices.DeleteFunc(s.line(), func(p Participant) bool { return s.IsBot(p.User) || s.Interprets(p.User) != "" })
+	return slices.DeleteFunc(s.line(), func(p Participant) bool { return s.IsBot(p.User) || s.Interprets(p.User) != "" || s.Silenced(p.User) })
 }
 
 // heir returns the first successor who is connected.
@@ -122,6 +122,7 @@ func (s *State) promote(e Event) {
 		}
 	})
 	s.Host, s.HostSince, s.HeldSince = e.User, e.At, time.Time{}
+	s.setSilenced(e.User, false)
 	s.change(e.User, func(p *Participant) {
 		p.Role, p.Appointed = rotunda.Host, 0
 		if !p.Away.IsZero() {

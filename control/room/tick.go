@@ -58,9 +58,9 @@ func (Tick) subject(*State, Actor) rotunda.UserID { return "" }
 func (s *State) Deadline() time.Time {
 	switch s.Phase {
 	case Scheduled:
-		return earlier(s.revocationDue(), earlier(s.missedAt(), s.backstageDue()))
+		return earlier(s.silenceDue(), earlier(s.revocationDue(), earlier(s.missedAt(), s.backstageDue())))
 	case Live:
-		return earlier(s.revocationDue(), earlier(s.hostDue(), s.turnDue()))
+		return earlier(s.silenceDue(), earlier(s.revocationDue(), earlier(s.hostDue(), s.turnDue())))
 	}
 	return time.Time{}
 }
@@ -80,6 +80,7 @@ func (Tick) decide(d *draft) error {
 			return nil
 		}
 		switch {
+		case due.Equal(d.silenceDue()): // settle mutes the users
 		case due.Equal(d.revocationDue()):
 			d.revokeLapsed()
 			return nil // the events may fill an append, so the next Tick does the rest
@@ -97,10 +98,11 @@ func (Tick) decide(d *draft) error {
 	return nil
 }
 
-// settle adds what follows from the events so far whatever the time: a former host who is back has the room again, the
-// next in the queue has a turn, and credentials end with their issuer's role. In a settled state it does nothing.
+// settle adds what follows from the events so far whatever the time: a former host who is back has the room again, silenced
+// users are muted, the next in the queue has a turn, and credentials end with their issuer's role.
 func (d *draft) settle() {
 	d.restore()
+	d.muteSilenced()
 	d.nextTurn()
 	d.revokeLapsed()
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/sanitize"
 )
 
 // View is a room as everybody sees it: the answer of GET /v1/rooms/{room} and the snapshot of the event feed. People are
@@ -61,6 +62,8 @@ type View struct {
 	Totals       *ViewTotals                       `json:"totals,omitempty" doc:"How many users attended, spoke and reacted. Visible to the host after the room has ended. Omitted if they were not counted."`
 	SpokeSeconds Seconds                           `json:"spokeSeconds" doc:"The total talk time of all speakers, in seconds. Counted only while the room is recorded, or has a listener or several users on stage." example:"1520"`
 
+	Raid *ViewRaid `json:"raid,omitempty" doc:"Set while raid protection is on. Requests to speak are then closed, whatever the policy says."`
+
 	StandIn StandIn `json:"standIn,omitzero" required:"false" doc:"Set if the host has the role only because the owner was away or was removed."`
 
 	Bots map[rotunda.UserID]ViewBot `json:"bots,omitempty" doc:"The connected bots, by user ID, including those that only listen."`
@@ -99,6 +102,12 @@ type ViewParticipant struct {
 	Lost *time.Time `json:"lost,omitempty" doc:"When the connection of the user's microphone timed out. Omitted once it has reconnected." example:"2026-11-23T12:11:12Z"`
 	Away *time.Time `json:"away" doc:"When the user lost their last connection."`
 	Bot  bool       `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
+
+	Avatar *string `json:"avatar,omitempty" example:"" doc:"The path of the picture that the user joined with. Empty if none. If omitted, use the profile's."`
+
+	Silenced  bool `json:"silenced,omitempty" example:"true" doc:"Whether the user cannot unmute until a moderator allows it."`
+	Exempt    bool `json:"exempt,omitempty" example:"true" doc:"Whether a moderator has exempted the user from the loudness ceiling."`
+	Lookalike bool `json:"lookalike,omitempty" example:"true" doc:"Whether the name looks like that of a host or co-host who outranks the user."`
 }
 
 // ViewRequest is a request to speak; the queue's order is that of Order.
@@ -110,6 +119,12 @@ type ViewRequest struct {
 	Bot   bool      `json:"bot,omitempty" doc:"Whether the user is a bot." example:"true"`
 
 	NewGuest bool `json:"newGuest,omitempty" doc:"Whether the user was a new guest at the time of the request. See policy.newGuestMinutes." example:"true"`
+
+	Avatar *string `json:"avatar,omitempty" example:"" doc:"The path of the picture that the user asked with. Empty if none. If omitted, use the profile's."`
+
+	Lookalike     bool `json:"lookalike,omitempty" example:"true" doc:"Whether the name looks like that of the host or a co-host."`
+	BannedName    bool `json:"bannedName,omitempty" example:"true" doc:"Whether this new guest's name looks like a banned user's. Only moderators see this."`
+	BannedNetwork bool `json:"bannedNetwork,omitempty" example:"true" doc:"Whether this new guest has a banned user's network. Only moderators see this."`
 }
 
 // ViewRemoval is a person who was taken out of the room.
@@ -220,10 +235,12 @@ func (s *State) ViewAs(r Reader) View {
 		HeldUntil: unlessZero(s.HeldUntil()), Invitations: map[rotunda.UserID]ViewInvitation{},
 		Pins: map[PinID]ViewPin{}, Warnings: map[rotunda.UserID]ViewWarning{}, Talk: map[rotunda.UserID]ViewTalk{}, History: append([]Revision{}, s.history...),
 	}
+	similar := s.lookalikes()
 	for u, p := range s.stage {
 		v.Participants[u] = ViewParticipant{
 			Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since, Away: unlessZero(p.Away), Bot: s.IsBot(u),
-			Lost: unlessZero(p.Lost),
+			Lost: unlessZero(p.Lost), Avatar: clonePointer(p.Avatar), Silenced: s.Silenced(u), Exempt: p.Exempt,
+			Lookalike: similar.has(u, p.Role, sanitize.Skeleton(p.Name)),
 		}
 	}
 	for i, t := range s.Talk() {
@@ -260,6 +277,9 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 		s.viewReplay(v.Recording)
 	}
 	v.Regions, v.Hitless, v.External = append([]rotunda.Region(nil), s.Fence...), s.Hitless, s.External
+	if s.Raided() {
+		v.Raid = &ViewRaid{Since: s.RaidSince}
+	}
 	if r := s.Refreshed; !r.At.IsZero() {
 		v.Refreshed = &ViewRefresh{At: r.At, By: s.orHost(r.By), Joined: r.Joined}
 	}
@@ -303,6 +323,13 @@ func (s *State) viewMore(v *View, u rotunda.UserID) {
 }
 
 func seconds(d time.Duration) Seconds { return Seconds(d / time.Second) }
+
+func clonePointer[T any](p *T) *T {
+	if p == nil {
+		return nil
+	}
+	return new(*p)
+}
 
 func unlessZero(t time.Time) *time.Time {
 	if t.IsZero() {

@@ -86,7 +86,10 @@ func (s *State) applyAsked(e Event) {
 		s.pace.Since = e.At
 	}
 	s.asked++
-	s.queue.put(Ask{User: e.User, Name: e.Name, At: e.At, Order: s.asked, Note: e.Note, Bot: e.Bot, NewGuest: e.NewGuest})
+	s.queue.put(Ask{
+		User: e.User, Name: e.Name, At: e.At, Order: s.asked, Note: e.Note, Bot: e.Bot, NewGuest: e.NewGuest,
+		GuestSince: e.GuestSince, Avatar: e.Avatar, Network: e.Network,
+	})
 }
 
 // answer takes e.User out of the queue because their request has an answer: a place on stage, or none. Where turns are taken,

@@ -1,6 +1,7 @@
 package rooms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +47,8 @@ func (rs *Rooms) Sessions() Sessions {
 
 // openIn opens a session in r. The session releases r when it ends.
 func (rs *Rooms) openIn(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, admission{listens: q.Kind == whip.Play, waits: q.Wait, held: q.Hold}); err != nil {
+	a := admission{listens: q.Kind == whip.Play, waits: q.Wait, held: q.Hold, guestSince: q.Claims.GuestCreated()}
+	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, a); err != nil {
 		return nil, "", err
 	}
 	if q.Kind == whip.Publish {
@@ -60,6 +62,8 @@ type admission struct {
 	listens bool // it receives audio
 	waits   bool // it may be open before the room starts, and receives nothing until then
 	held    bool // its user does not arrive in the room yet
+
+	guestSince time.Time // see room.Actor
 }
 
 // allows reports whether the room's phase allows u to have the session.
@@ -79,7 +83,8 @@ func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass st
 		if u != "" && state.Passes(u, pass) {
 			r.present.backdateStay(u, state.LockedAt)
 		}
-		return state.Admitted(u, r.present.presentSince(u))
+		since := r.present.presentSince(u)
+		return cmp.Or(state.Admitted(u, since), state.CheckRaid(u, a.guestSince, since))
 	})
 	if err != nil {
 		return err

@@ -131,7 +131,7 @@ func (rs *Rooms) admitTap(ctx context.Context, r *server, q TapRequest) (disconn
 	if q.Claims.User == "" {
 		return func() {}, r.checkListenable(ctx)
 	}
-	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, admission{listens: true}); err != nil {
+	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, admission{listens: true, guestSince: q.Claims.GuestCreated()}); err != nil {
 		return nil, err
 	}
 	return r.connectSocket(ctx, q.Claims.User, q.Claims.Name, q.Receive == audiosocket.ReceiveSpeakers)

@@ -1,0 +1,108 @@
+package room
+
+import (
+	"cmp"
+	"time"
+
+	"rotunda"
+	"rotunda/control/sanitize"
+)
+
+// The marks that warn of an impostor or of a banned user's return are computed for each view, so that they follow later promotions and bans.
+// They are hints: no decision depends on them.
+
+// stamp adds what is known of the users that e names at this moment: the picture and network of a user who asks or joins, and the names for
+// the moderation log.
+func (d *draft) stamp(e *Event) {
+	a := d.actor
+	switch e.Type {
+	case EventCreated:
+		if e.User == a.User && e.Details.StartsAt.IsZero() { // the host of a scheduled room may choose a picture until it starts
+			e.Avatar = a.Avatar
+		}
+	case EventRequested:
+		e.Avatar, e.Network, e.GuestSince = a.Avatar, a.Network, a.GuestSince
+	case EventAccepted, EventClaimed:
+		e.Avatar, e.Network = a.Avatar, a.Network
+	case EventMuted, EventDenied, EventRole, EventUnbanned, EventSucceeded, EventUnsilenced, EventExempted, EventUnexempted, EventTurnEnded:
+		if e.User != e.By {
+			e.Name = cmp.Or(e.Name, d.called(e.User, ""))
+		}
+	}
+	if e.By != e.User && e.Type != EventReported && d.Moderates(e.By) {
+		e.ByName = d.stage[e.By].Name
+	}
+}
+
+// lookalikes finds the names that imitate a moderator's.
+type lookalikes struct {
+	owner rotunda.UserID
+	ranks map[string]int // the highest rank that has each skeleton
+}
+
+// lookalikes indexes the moderators' names. The owner outranks a stand-in, who may be the impostor.
+func (s *State) lookalikes() lookalikes {
+	l := lookalikes{owner: s.Owner(), ranks: map[string]int{}}
+	add := func(name string, rank int) {
+		if key := sanitize.Skeleton(name); key != "" {
+			l.ranks[key] = max(l.ranks[key], rank)
+		}
+	}
+	for u, p := range s.stage {
+		if u != l.owner && s.Moderates(u) {
+			add(p.Name, p.Role.Rank())
+		}
+	}
+	add(s.called(l.owner, ""), rotunda.Host.Rank()+1)
+	return l
+}
+
+// has reports whether a name with the given skeleton looks like that of a moderator who outranks u.
+func (l lookalikes) has(u rotunda.UserID, role rotunda.Role, skeleton string) bool {
+	return u != l.owner && l.ranks[skeleton] > role.Rank()
+}
+
+// banIndex holds the time of the earliest ban for each name's skeleton and for each network.
+type banIndex struct{ names, networks map[string]time.Time }
+
+func (s *State) indexBans() banIndex {
+	var b banIndex
+	for _, r := range s.removed {
+		if !r.Ban {
+			continue
+		}
+		if key := sanitize.Skeleton(r.Name); key != "" {
+			put(&b.names, key, earlier(b.names[key], r.At))
+		}
+		if r.Network != "" {
+			put(&b.networks, r.Network, earlier(b.networks[r.Network], r.At))
+		}
+	}
+	return b
+}
+
+// follows reports whether there was a ban, and the request came from a new guest. An identity that was created after the ban stays
+// new for this purpose, so that waiting does not remove the mark.
+func (a Ask) follows(ban time.Time) bool {
+	return !ban.IsZero() && (a.NewGuest || !a.GuestSince.IsZero() && !a.GuestSince.Before(ban.Truncate(time.Second)))
+}
+
+// networkOf returns the network from which u last asked to speak or joined the stage, or "" if it is unknown.
+func (s *State) networkOf(u rotunda.UserID) string {
+	request, _ := s.queue.get(u)
+	return cmp.Or(request.Network, s.voices[u].network, s.removed[u].Network)
+}
+
+// forgetNetworks deletes the networks when the room ends, except those of the bans that a next occurrence may inherit.
+func (s *State) forgetNetworks() {
+	for u, v := range s.voices {
+		v.network = ""
+		s.voices[u] = v
+	}
+	for u, r := range s.removed {
+		if !r.Ban || !s.Series.Active() {
+			r.Network = ""
+			s.removed[u] = r
+		}
+	}
+}
