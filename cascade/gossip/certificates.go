@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -29,17 +30,18 @@ const (
 	datagramMax = 1100
 
 	// A request is the byte requestFormat and fields: the sender's ID, and each wanted ID. A bundle is the byte bundleFormat and
-	// a field for each hello.
-	requestFormat, bundleFormat        = 2, 3
-	fieldFrom, fieldWanted, fieldHello = 1, 2, 3
+	// a field for each hello, and may return a record to its node (order.go).
+	requestFormat, bundleFormat                       = 2, 3
+	fieldFrom, fieldWanted, fieldHello, fieldReturned = 1, 2, 3, 4
 )
 
 // message is a parsed hello, request or bundle.
 type message struct {
-	hello   hello
-	from    rotunda.NodeID // of a request
-	wanted  []rotunda.NodeID
-	relayed []hello
+	hello    hello
+	from     rotunda.NodeID // of a request
+	wanted   []rotunda.NodeID
+	relayed  []hello
+	returned []byte // a record of this node
 }
 
 // parseMessage copies what it keeps.
@@ -58,6 +60,8 @@ func parseMessage(b []byte) (m message, err error) {
 			m.from = rotunda.NodeID(f.Bytes)
 		case fieldWanted:
 			m.wanted = append(m.wanted, rotunda.NodeID(f.Bytes))
+		case fieldReturned:
+			m.returned = bytes.Clone(f.Bytes)
 		case fieldHello:
 			h, err := parseHello(f.Bytes)
 			if err != nil {
@@ -81,6 +85,9 @@ func (g *Gossip) receive(ml *memberlist.Memberlist, m message) {
 	}
 	if changed {
 		token(g.changed)
+	}
+	if m.returned != nil {
+		g.overtake(m.returned, m.relayed)
 	}
 	if len(m.wanted) > 0 {
 		g.answer(ml, m.from, m.wanted)
@@ -176,10 +183,12 @@ func (g *Gossip) sendHello(ml *memberlist.Memberlist, to *entry, answer bool) bo
 
 // send queues a message for a running member, and reports whether it did. The caller holds g.mu.
 func (g *Gossip) send(ml *memberlist.Memberlist, to *entry, b []byte) bool {
-	if !to.joined || to.gone {
-		return false
-	}
-	n := &memberlist.Node{Name: string(to.id), Addr: to.address.Addr().AsSlice(), Port: to.address.Port()}
+	return to.joined && !to.gone && g.sendTo(ml, to.id, to.address, b)
+}
+
+// sendTo queues a message, and reports whether it did.
+func (g *Gossip) sendTo(ml *memberlist.Memberlist, id rotunda.NodeID, address netip.AddrPort, b []byte) bool {
+	n := &memberlist.Node{Name: string(id), Addr: address.Addr().AsSlice(), Port: address.Port()}
 	send := ml.SendReliable
 	if b[0] != helloFormat && len(b)+len(g.cfg.Label) <= datagramMax {
 		send = ml.SendBestEffort

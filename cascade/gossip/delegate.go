@@ -35,6 +35,7 @@ type entry struct {
 	believed bool           // a record was believed
 	raw      []byte         // the same, encoded; before the first is believed, the one that waits for a key
 	signed   int64
+	newest   signedRecord     // the record whose timestamp is signed
 	chain    [][]byte         // its certificate and those between it and the roots, as they came
 	key      crypto.PublicKey // of its certificate; nil: not seen yet, or not believed any more
 	region   rotunda.Region   // of its certificate
@@ -93,7 +94,7 @@ func (e *entry) believe(r record, raw []byte) error {
 	}
 	coordinate := e.member.Coordinate
 	e.store(r, raw)
-	e.member, e.believed, e.signed = r.member, true, r.signed
+	e.member, e.believed, e.signed, e.newest = r.member, true, r.signed, signedRecord{raw, e.chain}
 	if e.member.Region = e.region; e.pinged > r.signed { // the answer to a ping was fresher
 		e.member.Coordinate = coordinate
 	}
@@ -195,6 +196,9 @@ func (g *Gossip) update(r record, raw []byte, address netip.AddrPort) error {
 	case e.key != nil:
 		if err := e.believe(r, raw); err != nil {
 			e.recheck = e.recheck || errors.Is(err, errForged)
+			if errors.Is(err, errOld) {
+				g.returnNewest(e, r, address)
+			}
 			return err
 		}
 		e.moved = e.moved || listed && e.joined && e.address != address
@@ -353,6 +357,7 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 		return
 	}
 	at, c, err := parsePing(payload, id, e.key)
+	e.pinged = min(e.pinged, time.Now().UnixMilli()) // a clock that was ahead must not outdate the answers after its correction
 	if err == nil && at >= e.pinged {
 		if e.suspect || !g.large() {
 			token(g.changed)

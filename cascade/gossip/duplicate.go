@@ -89,8 +89,10 @@ func (g *Gossip) isDuplicate(v remoteView) bool {
 	if v.from != g.self.ID || v.record.member.ID != g.self.ID || v.record.member.State == rotunda.Left {
 		return false
 	}
-	// This process has only one address, and has signed no record before it started.
-	return v.record.member.Addresses.Gossip != g.address.String() || v.record.signed < g.started.UnixMilli()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	// This process has only one address, and has signed no record before it started or after its latest one.
+	return v.record.member.Addresses.Gossip != g.address.String() || v.record.signed < g.started.UnixMilli() || v.record.signed > g.schedule.announced.signed
 }
 
 // listensAt reports whether ip is an address of this machine on which gossip listens.

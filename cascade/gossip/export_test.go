@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"errors"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -29,4 +31,37 @@ func (g *Gossip) Stall(probed rotunda.NodeID) {
 	g.tickedAt = time.Now().Add(-time.Minute)
 	g.mu.Unlock()
 	g.suspected(probed)
+}
+
+// AnnounceAhead signs a record as if the clock were ahead by d, and returns it.
+func (g *Gossip) AnnounceAhead(d time.Duration) ([]byte, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	c := g.takeCensus()
+	g.schedule.next(time.Now().Add(d), g.current(c), c)
+	g.schedule.at = time.Time{}
+	return g.schedule.announced.seal(g.key)
+}
+
+// Timestamp returns the timestamp of the newest record that g has of a node, which may be g itself.
+func (g *Gossip) Timestamp(id rotunda.NodeID) time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if id == g.self.ID {
+		return time.UnixMilli(g.schedule.announced.signed)
+	}
+	return time.UnixMilli(g.entries[id].signed)
+}
+
+// ReceiveRecord delivers a record of a node to g, and reports whether g refused it as outdated.
+func (g *Gossip) ReceiveRecord(id rotunda.NodeID, raw []byte) (outdated bool) {
+	r, _ := parseRecord(raw, id)
+	address := netip.MustParseAddrPort(r.member.Addresses.Gossip)
+	return errors.Is(g.alive(&memberlist.Node{Name: string(id), Addr: address.Addr().AsSlice(), Port: address.Port(), Meta: raw}), errOld)
+}
+
+// ReceiveReturned delivers to g a record that signer has signed, with signer's certificate.
+func (g *Gossip) ReceiveReturned(raw []byte, signer *Gossip) {
+	h, _ := parseHello(signer.hello)
+	g.overtake(raw, []hello{h})
 }

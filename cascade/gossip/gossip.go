@@ -90,6 +90,7 @@ type Gossip struct {
 	ring    *memberlist.Keyring // nil: nothing is encrypted
 	address netip.AddrPort
 
+	returns     *rate.Limiter // of returnNewest
 	routes      routes
 	diagnosis   diagnosis
 	otherLabels rate.Sometimes // limits the log messages about them
@@ -152,6 +153,7 @@ func New(cfg Config, node Node) (*Gossip, error) {
 		messages: make(chan message, 512), jobs: make(chan func(), 512),
 		routes: routes{network: cfg.Network, members: map[netip.AddrPort]*route{}}, otherLabels: rate.Sometimes{Interval: time.Minute},
 		rejoins: make(chan rotunda.NodeID, couriers), entries: map[rotunda.NodeID]*entry{}, gauges: map[[2]string]int{},
+		returns: rate.NewLimiter(rate.Every(returnEvery), returnBurst),
 	}
 	g.log = cmp.Or(g.log, slog.Default())
 	if g.metrics == nil {
@@ -355,7 +357,7 @@ func (g *Gossip) memberlistConfig(t *transport) *memberlist.Config {
 	c.DeadNodeReclaimTime = time.Nanosecond // at once, because records are signed; 0 would mean never
 	c.Logger = logger(g)
 	d := delegate{g}
-	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict = d, d, d, d, d
+	c.Delegate, c.Events, c.Alive, c.Ping, c.Conflict, c.Merge = d, d, d, d, d, d
 	c.DelegateProtocolMin, c.DelegateProtocolMax, c.DelegateProtocolVersion = 1, 1, 1
 	c.GossipNodes = fanout
 	c.Keyring = g.ring

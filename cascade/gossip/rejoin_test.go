@@ -55,11 +55,7 @@ func TestANodeReturnsAtAnotherAddress(t *testing.T) {
 }
 
 func returnAtAnotherAddress(t *testing.T, downtime time.Duration) {
-	world := memnet.New(memnet.Config{Delay: func(_, _ netip.Addr) time.Duration { return 40 * time.Millisecond }})
-	t.Cleanup(func() {
-		world.Close()
-		time.Sleep(time.Minute) // memberlist's Shutdown does not wait for its probes
-	})
+	world := newWorld(t)
 	ca := certtest.NewCA()
 	a, _ := startOn(t, world, "10.0.0.1", member(ca, "eu", "a"))
 	identity := member(ca, "us", "b")
