@@ -96,6 +96,7 @@ func TestPageHostTools(t *testing.T) {
 	ada.press("Bob, Speaker")
 	ada.screen("person-on-stage")
 	ada.press("Make co-host")
+	ada.press("Yes, make Bob a co-host")
 	bob.sees("Your role is now Co-host.")
 	ada.clickOn(`//section[contains(@class, "crowd")]//button[contains(., "Cyd")]`)
 	ada.clickOn(`//summary[contains(., "Warn")]`)
