@@ -42,10 +42,16 @@ func TestPageAvatars(t *testing.T) {
 	ada.look("profile-with-picture")
 	ada.press("Save")
 	ada.sees("Profile saved.")
-	for _, p := range []*page{ada, bob} {
-		p.until("sees her new name on stage", tile("Ada L.", "live", "false"), e2e.Patience)
-	}
-	bob.until("sees her picture while both are in the room", `document.querySelector(".person .avatar img")?.naturalWidth === 256`, e2e.Patience)
+
+	// The stage keeps the name and picture that she arrived with. Her next room has the new ones.
+	bob.press("Ada, Host")
+	bob.sees("Engines, and what they may weave")
+	bob.run(tile("Ada", "live", "false") + ` && !document.querySelector(".person .avatar img, dialog .avatar img")`)
+	host := (&layoutChecker{page: ada}).identity()
+	host.T, host.URL = t, mesh.URLs[0]
+	bob.open(mesh.URLs[0] + "/r/" + host.Room("New faces"))
+	bob.until("sees her new name on stage", tile("Ada L.", "live", "false"), e2e.Patience)
+	bob.until("sees her picture", `document.querySelector(".person .avatar img")?.naturalWidth === 256`, e2e.Patience)
 	bob.press("Ada L., Host")
 	bob.sees("Engines, and what they may weave")
 	bob.look("person-with-picture")
