@@ -5,6 +5,7 @@ import (
 	"rotunda/node/feature/attendance"
 	"rotunda/node/feature/bots"
 	"rotunda/node/feature/captions"
+	"rotunda/node/feature/evidence"
 	"rotunda/node/feature/operator"
 	"rotunda/node/feature/playback"
 	"rotunda/node/feature/push"
@@ -29,5 +30,6 @@ func Features() []feature.Definition {
 		bots.Feature(),
 		questions.Feature(),
 		playback.Feature(),
+		evidence.Feature(),
 	}
 }

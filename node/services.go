@@ -157,7 +157,7 @@ func (n *Node) openFeatures(s *services) error {
 	host := &feature.Host{
 		Config: n.cfg, Env: n.env, Node: n, Edge: n.isEdge, Log: s.log, Control: s.control, People: s.people, Audit: s.audit, Rooms: s.rooms,
 		Mesh: n.mesh, Members: n.members, Peers: n.peers, Drain: n.drain, Tasks: n.tasks, Jobs: n.jobs, Metrics: n.metrics, Logger: n.logger,
-		Dependencies: n.dependencies, RegionSecrets: n.regionKeys.secrets, Expiry: s.expiry,
+		Dependencies: n.dependencies, RegionSecrets: n.regionKeys.secrets, Expiry: s.expiry, Avatars: s.avatars,
 	}
 	if err := host.Open(n.opts.Features); err != nil {
 		return err

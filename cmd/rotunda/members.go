@@ -105,7 +105,7 @@ func newRooms(t *terminal) *cobra.Command {
   rotunda rooms --admin 127.0.0.1:9090 --json
   rotunda rooms end ROOM`,
 	}
-	c.AddCommand(newRoomsEnd(t))
+	c.AddCommand(newRoomsEnd(t), newRoomsTakedown(t))
 	return listing(t, c, "/v1/rooms", []string{"ROOM", "STATE", "HOME", "HOST", "ON STAGE", "TITLE"}, func(r room.Summary) []string {
 		return []string{string(r.ID), string(r.State), string(r.Home), cmp.Or(r.HostName, string(r.Host)), fmt.Sprint(r.Speakers), r.Title}
 	})

@@ -97,6 +97,8 @@ func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 type abuseReport struct {
 	Merged                                        int
+	Danger                                        bool
+	Subject                                       string
 	ID, Reason, Note, Answer                      string
 	At                                            time.Time
 	Room                                          rotunda.RoomID
@@ -106,7 +108,12 @@ type abuseReport struct {
 
 // subject describes whom or what the report is about.
 func (r abuseReport) subject() string {
-	if r.User == "" {
+	switch {
+	case r.Subject == "host":
+		return "page of " + named(r.Name, r.User)
+	case r.Subject == "replay":
+		return "replay of " + named(r.HostName, r.Host)
+	case r.User == "":
 		return "room of " + named(r.HostName, r.Host)
 	}
 	return named(r.Name, r.User)
@@ -134,6 +141,9 @@ func newReportsList(t *terminal) *cobra.Command {
 			from := named(r.ByName, r.By)
 			if r.Merged > 0 {
 				from += fmt.Sprintf(" and %d more", r.Merged)
+			}
+			if r.Danger {
+				r.Reason = "DANGER: " + r.Reason
 			}
 			return []string{r.ID, timestamp(r.At), from, r.subject(), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}
 		}
@@ -187,7 +197,7 @@ the rooms that they host pass to a successor. A ban also works while the control
   rotunda bans add USER --reason Spam
   rotunda bans lift USER`
 	add := newBanChange(t, &cobra.Command{Use: "add USER", Short: "Ban a user from the mesh"}, http.MethodPut, "banned %s\n")
-	add.Flags().String("reason", "", "reason for the ban, at most 280 characters")
+	add.Flags().String("reason", "", "reason for the ban, which the user sees; at most 280 characters")
 	lift := newBanChange(t, &cobra.Command{Use: "lift USER", Short: "Lift a user's ban"}, http.MethodDelete, "lifted the ban of %s\n")
 	c.AddCommand(newBansList(t), add, lift)
 	return c
@@ -216,6 +226,30 @@ func newBanChange(t *terminal, c *cobra.Command, method, done string) *cobra.Com
 			if method == http.MethodPut && b.Name == "" {
 				fmt.Fprintf(t.err, "warning: no name is known for %[1]s. If the ID is mistyped, run `rotunda bans lift %[1]s`.\n", b.User)
 			}
+			return err
+		})
+	}
+	return c
+}
+
+func newRoomsTakedown(t *terminal) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "takedown ROOM",
+		Short: "Take a replay down",
+		Long: `Permanently delete the recording of an ended room on every node. ROOM is the room's ID or link.
+
+  rotunda rooms takedown k3v9q7m2x4ab --reason "This replay breaks our terms."`,
+		Args: oneArgument,
+	}
+	m := newModerator(t, c)
+	reason := c.Flags().String("reason", "", "reason, stored in the audit log")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		id, err := roomArgument(args[0])
+		if err != nil {
+			return err
+		}
+		return moderate(c.Context(), m, http.MethodPost, "rooms/"+string(id)+"/takedown", map[string]string{"reason": *reason}, func(struct{}) error {
+			_, err := fmt.Fprintf(t.out, "deleted the replay of %s\n", id)
 			return err
 		})
 	}

@@ -148,9 +148,6 @@ func combineReports(inStream []Report, rows []reportRow) []Report {
 	return inStream
 }
 
-// ReportLifeMax is the longest time for which a report with one answer is kept.
-const ReportLifeMax = openLife + answeredLife
-
 // Expires returns the end of a report's retention period.
 func (r Report) Expires() time.Time {
 	if r.Open() {

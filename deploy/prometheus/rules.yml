@@ -234,6 +234,12 @@ groups:
         annotations:
           summary: "The oldest abuse report has waited {{ $value | humanizeDuration }} for an answer"
           runbook: docs/runbooks/RotundaReportsWaiting.md
+      - alert: RotundaReportOfDanger
+        expr: max(rotunda_reports_danger) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "An open report says that someone is in danger"
+          runbook: docs/runbooks/RotundaReportOfDanger.md
       - alert: RotundaLogDamaged
         expr: (increase(rotunda_log_damaged_total[10m]) > 0) * on (instance) group_left (node, region) rotunda:place
         labels: {severity: page}

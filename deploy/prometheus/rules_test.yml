@@ -534,6 +534,18 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations: {summary: "The oldest abuse report has waited 1h 5m 0s for an answer", runbook: docs/runbooks/RotundaReportsWaiting.md}
       - {eval_time: 72m, alertname: RotundaReportsWaiting}
+  - name: a report of danger
+    interval: 1m
+    input_series:
+      - {series: 'rotunda_reports_danger{instance="a"}', values: '0 0 1 1 0'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RotundaReportOfDanger}
+      - eval_time: 2m
+        alertname: RotundaReportOfDanger
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations: {summary: "An open report says that someone is in danger", runbook: docs/runbooks/RotundaReportOfDanger.md}
+      - {eval_time: 4m, alertname: RotundaReportOfDanger}
   - name: silent joins
     interval: 1m
     input_series:

@@ -44,6 +44,8 @@ var (
 	Settings = Protocol{Version: 11}
 	// LogSection returns the `log` section of a node's configuration, when the mesh has more than one control log.
 	LogSection = Protocol{Version: 12}
+	// Evidence stores or returns the evidence of an abuse report.
+	Evidence = Protocol{Version: 13}
 )
 
 // Callers says which nodes may use a protocol. A request names its room in the field "room".
@@ -64,7 +66,7 @@ const (
 var callers = map[Protocol]Callers{
 	RoomState: CoresAndServingEdges, Forward: CoresInRegions, Recordings: CoresInRegions, Captions: CoresInRegions,
 	WebCertificate: Cores, WebAsset: Cores, Report: Cores, RoomEntries: CoresInRegions, Playback: Cores, Settings: Cores,
-	LogSection: Cores,
+	LogSection: Cores, Evidence: CoresInRegions,
 }
 
 // Protocols returns every protocol that a node serves, in any order.

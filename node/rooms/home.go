@@ -33,6 +33,7 @@ type home struct {
 	metrics      *metrics.Set
 	recordTarget atomic.Pointer[recordingTarget] // nil while the room is not recorded
 	onSpeech     *atomic.Pointer[SpeechFunc]     // the server's
+	lastWords    *lastWords                      // nil unless reports keep audio
 
 	mixMu      sync.Mutex // guards the fields up to talk; taken for each frame
 	idle       bool       // the program is not needed
@@ -81,7 +82,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 		stream: stream, pub: pub, mesh: r.cfg.Mesh, metrics: r.cfg.Metrics, logger: r.cfg.Logger, timeline: &r.timeline, onSpeech: &r.onSpeech,
 		onTakeover: func() { r.claim(stream.Epoch) }, onStall: r.verifyHome, report: r.reportTalk, role: failover.New(now, stream.Epoch, active, r.backoff.MinTenure(now)), ignoreOverload: r.cfg.IgnoreOverload, idle: true, reported: now.Add(-rand.N(talkEvery)), // rooms that open together do not report together
 
-		users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
+		lastWords: r.cfg.lastWords, users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
 	}
 	h.timer = r.clocks.newTimer(h.step)
 	h.mixer = mix.New(mix.Options{}, opus.Codecs(), h)
@@ -169,15 +170,16 @@ func (h *home) retainSources(v desired.Room) {
 // updateSubscriptions subscribes to the streams that mixing, recording and failover need, and unsubscribes from the
 // others. The caller holds h.mu.
 func (h *home) updateSubscriptions() {
+	stores := h.recordTarget.Load() != nil || h.lastWords != nil
 	switch {
-	case h.recordTarget.Load() != nil && !h.closed:
+	case stores && !h.closed:
 		h.pulls.set(h.sources)
 	case h.mixing:
 		h.pulls.set(h.mixedSources())
 	default:
 		h.pulls.set(nil)
 	}
-	h.pulls.setSpare(!h.writes() && h.recordTarget.Load() == nil) // a standby discards the frames unless it records them
+	h.pulls.setSpare(!h.writes() && !stores) // a standby discards the frames unless it stores them
 	h.watchOther()
 }
 

@@ -83,6 +83,9 @@ func (h *home) recordFrame(now time.Time, p *pulled, f *rotunda.Frame) {
 	if f.TooLate && h.writes() {
 		h.metrics.MixLate.Inc()
 	}
+	if h.lastWords != nil && !f.TooLate && p.voice.audible() {
+		h.lastWords.push(now, p, f)
+	}
 	t := h.recordTarget.Load()
 	if t == nil {
 		return

@@ -93,6 +93,7 @@ type Config struct {
 
 	observers []func(*Room, *room.State) // see Rooms.Observe
 	recorder  Recorder                   // see Rooms.SetRecorder; nil: no room is recorded here
+	lastWords *lastWords                 // see Rooms.BufferLastWords; nil: nothing is buffered
 }
 
 // Rooms holds the rooms that this node serves: those in which it has a session, and those whose home or standby it is.

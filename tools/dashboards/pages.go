@@ -220,7 +220,9 @@ var dashboards = []dashboard{
 			{title: "Decision latency", about: "Time until a decision is committed to the log, p50 and p99.", unit: "s", series: []series{{quantile("0.5", "", "rotunda_command_seconds", node+`, result="ok"`), "p50"}, {quantile("0.99", "", "rotunda_command_seconds", node+`, result="ok"`), "p99"}}},
 			{title: "Mute enforcement latency", about: "Time from the decision to the last forwarded packet, p50 and p99. The target is 100 ms on the deciding node and 250 ms on other nodes.", unit: "s", series: []series{{quantile("0.5", "", "rotunda_enforcement_seconds", node), "p50"}, {quantile("0.99", "", "rotunda_enforcement_seconds", node), "p99"}}},
 			{title: "Rooms", about: "Number of rooms known to the node, by state.", unit: "short", series: []series{{`max by (state) (rotunda_rooms{job=~"$job"` + node + `})`, "{{state}}"}}},
-			{title: "Open reports", about: "Reports about users and rooms that are waiting for review.", unit: "short", series: []series{{`max(rotunda_reports{job=~"$job"})`, "reports"}}},
+			{title: "Open reports", about: "Reports about users and rooms that are waiting for review.", unit: "short", series: []series{
+				{`max(rotunda_reports{job=~"$job"})`, "reports"}, {`max(rotunda_reports_danger{job=~"$job"})`, "danger"},
+			}},
 			{title: "Oldest report", about: "Age of the oldest open report.", unit: "s", series: []series{{`max(rotunda_report_age_seconds{job=~"$job"})`, "age"}}},
 			{title: "Participant queries", about: "Queries to all nodes for a room's participants, by whether every node responded.", unit: "reqps", series: []series{{sum("result", "rotunda_cascade_asked_total", node), "{{result}}"}}},
 			{title: "Time since reload", about: "Time since the configuration was last loaded successfully.", unit: "s", series: []series{{`time() - rotunda_config_reload_success_timestamp_seconds{job=~"$job"` + node + `}`, "{{instance}}"}}},

@@ -78,6 +78,10 @@ func (a *routes) adminRoutes() map[string]http.HandlerFunc {
 		err := a.endRoom(ctx, id, b.Reason)
 		return map[string]any{"room": id, "state": room.Ended, "pending": a.cfg.Control.EndPending(id), "alreadyEnded": already}, err
 	})
+	handle("POST /v1/moderation/rooms/{room}/takedown", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
+		id := rotunda.RoomID(r.PathValue("room"))
+		return map[string]any{"room": id}, a.takeDown(ctx, id, b.Reason)
+	})
 	handle("GET /v1/moderation/budgets", func(context.Context, *http.Request, adminBody) (any, error) { return a.cfg.Ledger.Spent(), nil })
 	handle("DELETE /v1/moderation/budgets/{budget}", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
 		name := budget.Name(r.PathValue("budget"))

@@ -236,7 +236,7 @@ func (c *collector) overview(ctx context.Context) (overview.MeshOverview, error)
 	slices.SortFunc(m.Nodes, func(a, b overview.NodeOverview) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.ID, b.ID))
 	})
-	var backlog overview.Backlog
+	backlog := overview.Backlog{Danger: c.host.People.UrgentReports()}
 	m.Reports, backlog.OldestReport = c.host.People.Waiting()
 	for _, p := range c.host.Features.Health() {
 		backlog.Features = append(backlog.Features, overview.MeshProblem{Severity: overview.Warning, Kind: p.Kind, Text: p.Text})

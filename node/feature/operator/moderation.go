@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"rotunda"
@@ -25,7 +27,7 @@ type (
 	}
 	queuedReport struct {
 		api.Report
-		By         rotunda.UserID `json:"by" example:"g_2m4p7h9k" doc:"The reporting user."`
+		By         rotunda.UserID `json:"by" example:"g_2m4p7h9k" doc:"The reporting user, or anonymous if they had no token."`
 		Name       string         `json:"name,omitempty" example:"Eve" doc:"The reported user's name at the time of the report."`
 		Title      string         `json:"title" example:"What the tide leaves behind" doc:"The room's title at the time of the report."`
 		Host       rotunda.UserID `json:"host" example:"g_9k2m4p7h" doc:"The room's host at the time of the report."`
@@ -43,7 +45,7 @@ type (
 		Merged         int              `json:"merged,omitempty" example:"40" doc:"How many other users sent the same report, up to 10,000. They receive its answer too."`
 	}
 	queueBody struct {
-		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest."`
+		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest. Open reports of danger precede all others."`
 		Total      int            `json:"total" example:"3" doc:"The number of reports on all pages."`
 		Oldest     float64        `json:"oldestSeconds" example:"93.5" doc:"The age of the oldest open report, or 0 if none is open."`
 		NextCursor string         `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
@@ -100,7 +102,8 @@ func (a *routes) register() {
 	}, a.listBans)
 	api.Register(a, api.Operation{
 		ID: "banEverywhere", Method: http.MethodPut, Path: root + "/bans/{user}", Tag: tag, Summary: "Ban a user from the mesh",
-		About:      "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, and rooms that they host pass to a successor.",
+		About: "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, and rooms that they host pass to a successor. " +
+			"The user can read the reason.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *banCall) (*api.EmptyResponse, error) {
@@ -171,7 +174,10 @@ func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedRe
 		}
 		nameOf := func(u rotunda.UserID, stored string) string { return cmp.Or(stored, nameInSummary(s, u), names.of(u)) }
 		fence, _ := a.cfg.Control.Fence(r.Room)
-		r.Anonymous = false // operators see every author
+		r.Anonymous = false                                          // operators see every author
+		if strings.HasPrefix(string(r.By), people.TokenlessPrefix) { // the rest is derived from their address
+			r.By = "anonymous"
+		}
 		out = append(out, queuedReport{
 			Report: api.ReportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
 			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names.of(r.AnsweredBy),
@@ -203,7 +209,14 @@ func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[qu
 		slices.Reverse(list)
 		sign, query["order"] = -1, in.Order
 	}
-	some, next, err := api.Page(list, func(r people.Report) api.Place { return api.Place{Rank: sign * int64(r.Order), ID: r.ID} }, in.Cursor, in.Limit)
+	place := func(r people.Report) api.Place {
+		if r.Open() && r.Urgent() {
+			return api.Place{Rank: sign*int64(r.Order) + math.MinInt64/2, ID: r.ID}
+		}
+		return api.Place{Rank: sign * int64(r.Order), ID: r.ID}
+	}
+	slices.SortStableFunc(list, func(x, y people.Report) int { return cmp.Compare(place(x).Rank, place(y).Rank) })
+	some, next, err := api.Page(list, place, in.Cursor, in.Limit)
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
 )
@@ -102,6 +103,29 @@ func (a *routes) registerOperatorRooms() {
 	}, func(ctx context.Context, in *api.RoomAnd[*api.ReasonBody]) (*api.EmptyResponse, error) {
 		return &api.EmptyResponse{}, a.endRoom(ctx, rotunda.RoomID(in.Room), in.Body.Text())
 	})
+	registerConsole(a, api.Operation{
+		ID: "takeDownReplay", Method: http.MethodPost, Path: "/rooms/{room}/takedown", Summary: "Take a replay down", Status: http.StatusNoContent,
+		About:  "Permanently deletes the recording of an ended room, and records the reason in the audit log." + outside,
+		Errors: []int{http.StatusConflict, http.StatusGatewayTimeout},
+		Edge:   api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
+	}, func(ctx context.Context, in *api.RoomAnd[*api.ReasonBody]) (*api.EmptyResponse, error) {
+		return &api.EmptyResponse{}, a.takeDown(ctx, rotunda.RoomID(in.Room), in.Body.Text())
+	})
+}
+
+func (a *routes) takeDown(ctx context.Context, id rotunda.RoomID, reason string) error {
+	s, err := a.Enter(ctx, id)
+	if err != nil {
+		return err
+	}
+	if reason, err = sanitize.Line(reason, people.ReasonMax); err != nil {
+		return fmt.Errorf("reason: %w: %w", room.ErrInvalid, err)
+	}
+	if s.Recording.Since.IsZero() {
+		return fmt.Errorf("%w: the room has no recording", api.ErrNothingKept)
+	}
+	_, err = a.cfg.Control.Do(ctx, id, api.OperatorActor(), room.DeleteRecording{})
+	return a.Audited(ctx, audit.Entry{Action: "takeDownReplay", Room: id, Detail: reason}, err)
 }
 
 func (a *routes) listLiveRooms(ctx context.Context, in *liveRoomsCall) (*api.PageOf[liveRoomsBody], error) {

@@ -40,6 +40,7 @@ func outlets(t *testing.T) []outlet {
 	// A new route is tested unless it has one of these types, or is listed here.
 	otherTypes := regexp.MustCompile(`json|^image/|^text/(csv|calendar)$|sdpfrag$`)
 	otherRoutes := []string{"followRoom", "followAllRooms", "postCaptionText", "getCaptionSeq", "startPublishing"}
+	otherRoutes = append(otherRoutes, "playEvidence") // see TestPrivacyStoriesOfEvidence
 	all := []outlet{{"rewindRecorded", "/v1/rooms/{room}/rewind.opus?recorded=true"}, {"getTranscript", "/v1/rooms/{room}/recording/transcript"}}
 	for path, methods := range document.Paths {
 		for _, op := range methods {

@@ -25,6 +25,7 @@ const (
 // Backlog is the work that waits for an operator or for the control log.
 type Backlog struct {
 	OldestReport time.Time     // zero if no report is open
+	Danger       int           // the open reports of danger
 	Features     []MeshProblem // the problems that the node's features report
 }
 
@@ -249,6 +250,10 @@ func (m *MeshOverview) nodeProblems(known []MeshProblem) (problems []MeshProblem
 }
 
 func (m *MeshOverview) backlogProblems(b Backlog) (problems []MeshProblem) {
+	if b.Danger > 0 {
+		text := fmt.Sprintf("Someone may be in danger, according to %s.", english.Count(b.Danger, "open report"))
+		problems = append(problems, MeshProblem{Severity: Critical, Kind: "reports-danger", Text: text})
+	}
 	if waited := m.At.Sub(b.OldestReport); !b.OldestReport.IsZero() && waited >= reportWarning {
 		text := fmt.Sprintf("The oldest open report has waited for %s.", english.Count(int(waited.Hours()), "hour"))
 		problems = append(problems, MeshProblem{Severity: Warning, Kind: "reports-waiting", Text: text})

@@ -3,6 +3,7 @@ import { useId, useState } from "preact/hooks";
 import type { Report } from "../client/core/operator.ts";
 import { marked } from "../text/marks.ts";
 import { Problem } from "../client/core/problem.ts";
+import { EvidencePanel } from "./evidence.tsx";
 import { plural } from "./format.ts";
 import { useSession } from "./hooks.ts";
 import { usePages } from "./pages.tsx";
@@ -12,11 +13,13 @@ import { explain } from "./session.ts";
 /** A report that has been open for this long is highlighted. */
 const overdueMs = 3_600_000;
 
+type Action = "answer" | "ban" | "takedown";
+
 /** Reports is the moderation queue. */
 export function Reports({ state }: { state: "open" | "answered" }): JSX.Element {
   const { api } = useSession();
   const [polled, more] = usePages(`reports ${state}`, (cursor) => api.reports(state, cursor));
-  const [action, setAction] = useState<{ kind: "answer" | "ban"; report: Report } | null>(null);
+  const [action, setAction] = useState<{ kind: Action; report: Report } | null>(null);
   const close = () => setAction(null);
   const tabs = (
     <nav class="segments" aria-label="Report state">
@@ -32,7 +35,7 @@ export function Reports({ state }: { state: "open" | "answered" }): JSX.Element 
     <Screen
       title="Reports"
       lead={
-        state === "open" ? "What users have reported, oldest first. The reporter sees your answer." : "Reports that an operator has answered, newest first."
+        state === "open" ? "What users have reported: danger first, and then the oldest. The reporter sees your answer." : "Reports that an operator has answered, newest first."
       }
       tools={tabs}
     >
@@ -53,26 +56,16 @@ export function Reports({ state }: { state: "open" | "answered" }): JSX.Element 
       </Loaded>
       {more}
       {action?.kind === "answer" && <AnswerDialog report={action.report} close={close} />}
+      {action?.kind === "takedown" && <TakedownDialog report={action.report} close={close} />}
       {action?.kind === "ban" && <BanDialog report={action.report} close={close} />}
     </Screen>
   );
 }
 
-function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "ban") => void }): JSX.Element {
+function ReportCard({ report, act }: { report: Report; act: (kind: Action) => void }): JSX.Element {
   const { clock } = useSession();
   const id = useId();
   const overdue = report.open && clock.now - Date.parse(report.at) > overdueMs;
-  const room = (
-    <>
-      <a class="report-room" href={`#/rooms/${report.room}`}>
-        <bdi>{report.title || report.room}</bdi>
-      </a>
-      <span class="sub">
-        Hosted by <bdi translate={false}>{report.hostName || report.host}</bdi>
-        {report.roomState && ` · ${report.roomState}`}
-      </span>
-    </>
-  );
   return (
     <article class="panel report" aria-labelledby={id}>
       <div class="panel-head">
@@ -80,6 +73,7 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
           <bdi>{report.reason}</bdi>
         </h2>
         <div class="tools">
+          {report.danger && <Badge tone="bad">Someone is in danger</Badge>}
           {report.related > 0 && <Badge tone="warn">{plural(report.related, "related report")}</Badge>}
           {report.banned && <Badge tone="bad">{report.user ? "User" : "Host"} is banned</Badge>}
           <Badge tone={overdue ? "warn" : "idle"}>
@@ -87,14 +81,9 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
           </Badge>
         </div>
       </div>
-      <Facts
-        items={{
-          [report.user ? "Reported user" : "Reported room"]: report.user ? <User id={report.user} name={report.name} /> : room,
-          "In the room": report.user && room,
-          "Reported by": <User id={report.by} name={report.byName} />,
-        }}
-      />
+      <Subject report={report} />
       {report.note && <blockquote dir="auto">{report.note}</blockquote>}
+      <EvidencePanel report={report} />
       {report.closedAt && (
         <p>
           <span class="sub">
@@ -112,6 +101,11 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
             Inspect the room
           </a>
         )}
+        {report.subject === "replay" && (
+          <button type="button" class="plain danger-words" onClick={() => act("takedown")}>
+            Take the replay down…
+          </button>
+        )}
         {report.user && !report.banned && (
           <button type="button" class="plain danger-words" onClick={() => act("ban")}>
             <span>
@@ -121,6 +115,45 @@ function ReportCard({ report, act }: { report: Report; act: (kind: "answer" | "b
         )}
       </div>
     </article>
+  );
+}
+
+function Subject({ report }: { report: Report }): JSX.Element {
+  const room = report.room && (
+    <>
+      <a class="report-room" href={report.subject === "replay" ? `/r/${report.room}` : `#/rooms/${report.room}`}>
+        <bdi>{report.title || report.room}</bdi>
+      </a>
+      <span class="sub">
+        Hosted by <bdi translate={false}>{report.hostName || report.host}</bdi>
+        {report.roomState && ` · ${report.roomState}`}
+      </span>
+    </>
+  );
+  const label = { replay: "Reported replay", host: "Reported host page", user: "Reported user", room: "Reported room" };
+  return (
+    <Facts
+      items={{
+        [label[report.subject ?? (report.user ? "user" : "room")]]: report.user ? <User id={report.user} name={report.name} /> : room,
+        "In the room": report.user && room,
+        "Reported by": report.by === "anonymous" ? "A visitor, who receives no answer" : <User id={report.by} name={report.byName} />,
+      }}
+    />
+  );
+}
+
+function TakedownDialog({ report, close }: { report: Report; close: () => void }): JSX.Element {
+  const { api } = useSession();
+  const [reason, setReason] = useState(report.reason);
+  const run = async () => {
+    await api.takeDown(report.room, reason.trim());
+    return "The replay was deleted.";
+  };
+  return (
+    <ActionDialog title="Take the replay down?" confirm="Delete the replay" danger run={run} close={close}>
+      <p class="soft">This permanently deletes the recording on every node. Download it first if you may need it.</p>
+      <Field label="Reason, for the audit log" value={reason} change={setReason} />
+    </ActionDialog>
   );
 }
 
@@ -176,4 +209,4 @@ function BanDialog({ report, close }: { report: Report; close: () => void }): JS
   );
 }
 
-export const banEffect = "The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor.";
+export const banEffect = "The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor. They see the reason.";

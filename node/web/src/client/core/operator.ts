@@ -140,7 +140,11 @@ export interface Report {
   /** The number of other reports about the same user or room. */
   related: number;
   closedAt?: string;
+  subject?: "replay" | "host";
+  danger?: boolean;
 }
+
+export type Evidence = Schema<"Evidence">;
 
 export type Ban = Schema<"Ban">;
 
@@ -207,6 +211,10 @@ export class OperatorApi {
   reports = (state: "open" | "answered", cursor: string): Promise<Page<Report>> =>
     this.#page("/reports", "reports", { state, order: state === "open" ? "oldest" : "newest", cursor });
   answer = (report: string, answer: string): Promise<void> => this.#call("POST", `/reports/${segment(report)}/ack`, { answer });
+  evidence = (report: Report): Promise<Evidence> => this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence`);
+  evidenceAudio = (report: Report, clip: string): Promise<Blob> =>
+    this.#callInRegion(report.room, "GET", `/reports/${segment(report.id)}/evidence/${segment(clip)}`);
+  takeDown = (room: string, reason: string): Promise<void> => this.#callRoom(room, "POST", "/takedown", { reason });
   bans = (cursor: string): Promise<Page<Ban>> => this.#page("/bans", "bans", { cursor });
   ban = (user: string, reason: string): Promise<void> => this.#call("PUT", `/bans/${segment(user)}`, { reason });
   unban = (user: string): Promise<void> => this.#call("DELETE", `/bans/${segment(user)}`);
@@ -225,9 +233,13 @@ export class OperatorApi {
     return { items: body[field] as T[], next: (body["nextCursor"] as string | undefined) ?? "" };
   }
 
-  /** callRoom makes a request about a room. If the room is restricted to other regions, it repeats the request at a core node there. */
-  async #callRoom<T>(room: string, method: string, path: string, body?: unknown): Promise<T> {
-    const call = () => this.#call<T>(method, `/rooms/${segment(room)}${path}`, body, timeoutMs, this.#roomBases.get(room));
+  #callRoom<T>(room: string, method: string, path: string, body?: unknown): Promise<T> {
+    return this.#callInRegion(room, method, `/rooms/${segment(room)}${path}`, body);
+  }
+
+  /** callInRegion makes a request about a room. If the room is restricted to other regions, it repeats the request at a core node there. */
+  async #callInRegion<T>(room: string, method: string, path: string, body?: unknown): Promise<T> {
+    const call = () => this.#call<T>(method, path, body, timeoutMs, this.#roomBases.get(room));
     try {
       return await call();
     } catch (error) {
@@ -249,6 +261,7 @@ export class OperatorApi {
     });
     if (response.ok) {
       this.#options.clock.observe(response.headers.get("Date"));
+      if (response.headers.get("Content-Type") === "audio/ogg") return (await response.blob()) as T;
       return (response.status === 204 ? undefined : await response.json()) as T;
     }
     const problem = await readProblem(response);

@@ -1,0 +1,171 @@
+package evidence
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/control/people"
+	"rotunda/control/room"
+)
+
+const (
+	// copies is the number of nodes that store a report's evidence.
+	copies = 2
+	// snapshotTimeout limits the reads for a snapshot. It is shorter than peerTimeout, so that a slow log costs no audio.
+	snapshotTimeout = 2 * time.Second
+	// eventsMax is how many moderation events a snapshot keeps.
+	eventsMax = 50
+)
+
+// order asks a node to store the evidence of a report.
+type order struct {
+	User      rotunda.UserID `json:"user"`
+	Name      string         `json:"name,omitempty"`      // of User in the room
+	Seq       uint64         `json:"seq,omitempty"`       // of the room
+	WholeRoom bool           `json:"wholeRoom,omitempty"` // the report is about the room or its replay, and User is its host
+	Audio     bool           `json:"audio,omitempty"`
+	Moderator bool           `json:"moderator,omitempty"` // the reporter is the host or a co-host
+}
+
+// keep has two nodes store the evidence of a new report. state is nil if the report has no room. The report stands even if that fails.
+func (s *service) keep(ctx context.Context, state *room.State, r people.Report) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*peerTimeout)
+	defer cancel()
+	o := order{User: cmp.Or(r.User, r.Host), Name: r.Name, Seq: r.Seq, WholeRoom: r.User == ""}
+	if state != nil {
+		o.Name, o.Audio = cmp.Or(state.NameOf(o.User), o.Name), r.User != "" && !r.Anonymous
+		o.Moderator = r.By == state.Host || state.Role(r.By).Rank() >= rotunda.Cohost.Rank()
+	}
+	q := query{Room: r.Room, Report: s.host.People.QueuedID(ctx, r), Keep: &o}
+	if s.Allow(s.repeats, fmt.Sprint(q.Report, o.Moderator)) != nil {
+		return // an equal report has just captured the same moment
+	}
+	if !o.Moderator { // a flood of reports must not delay a moderator's
+		if !acquire(ctx, s.captures) {
+			s.host.Logger.Warn("too many reports at once; one has no evidence", "report", q.Report)
+			return
+		}
+		defer func() { <-s.captures }()
+	}
+	stored := 0
+	for nodes := s.holders(state, q.Report); stored < copies && len(nodes) > 0 && ctx.Err() == nil; {
+		n := min(copies-stored, len(nodes))
+		responses, _ := s.ask(ctx, nodes[:n], q)
+		stored, nodes = stored+len(responses), nodes[n:]
+	}
+	if stored == 0 {
+		s.host.Logger.Warn("no node has stored the evidence of a report", "report", q.Report)
+	}
+}
+
+func acquire(ctx context.Context, slots chan struct{}) bool {
+	select {
+	case slots <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// holders returns the nodes that may store a report's evidence, best first. The home and the standby have the audio.
+func (s *service) holders(state *room.State, report string) []rotunda.NodeID {
+	var fence rotunda.Fence
+	if state != nil {
+		fence = state.Fence
+	}
+	rank := func(id rotunda.NodeID) uint32 {
+		if state != nil && (id == state.Home || id == state.Standby.Node) {
+			return 0
+		}
+		h := fnv.New32a()
+		_, _ = h.Write([]byte(string(id) + report)) // writing to a hash never fails
+		return h.Sum32() | 1
+	}
+	up, _ := s.cores(fence)
+	slices.SortFunc(up, func(a, b rotunda.NodeID) int { return cmp.Compare(rank(a), rank(b)) })
+	return up
+}
+
+// capture stores the evidence of a report on this node.
+func (s *service) capture(ctx context.Context, q query) (err error) {
+	o := q.Keep
+	c := capture{record: record{Report: q.Report, Room: q.Room, User: o.User, At: s.host.Mesh.Now()}}
+	if o.Audio {
+		erased, _ := s.host.People.Forgotten(o.User)
+		audio, err := s.host.Rooms.LastWords(q.Room, o.User, erased)
+		if err != nil {
+			s.host.Logger.Warn("cannot encode the audio of a report", "report", q.Report, "error", err)
+		}
+		c.ogg, c.clip = audio.Ogg, clip{At: c.At, From: audio.From.UTC(), Until: audio.Until.UTC(), Moderator: o.Moderator}
+	}
+	if _, known := s.store.get(q.Report); !known {
+		var snap snapshot
+		snap, c.avatar = s.snapshot(ctx, q.Room, *o)
+		if c.snapshot, err = json.Marshal(snap); err != nil {
+			return err
+		}
+	}
+	return s.store.add(c)
+}
+
+// snapshot reads a user's profile and picture, and the moderation events that concern the report.
+func (s *service) snapshot(ctx context.Context, id rotunda.RoomID, o order) (snap snapshot, avatar []byte) {
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
+	defer cancel()
+	var eventsErr error
+	var reading sync.WaitGroup
+	if id != "" {
+		reading.Go(func() { snap.Events, eventsErr = s.events(ctx, id, o) })
+	}
+	err := s.host.People.Load(ctx, o.User)
+	p, _ := s.host.People.Profile(o.User)
+	if p.Avatar != "" && s.host.Avatars != nil {
+		avatar, err = s.host.Avatars.Get(ctx, p.Avatar)
+	}
+	reading.Wait()
+	snap.Name, snap.NameInRoom, snap.Bio, snap.Incomplete = p.Name, o.Name, p.Bio, err != nil || eventsErr != nil
+	return snap, avatar
+}
+
+// events returns the last moderation events before a report. If the report is about a user, it returns only those that involve them.
+func (s *service) events(ctx context.Context, id rotunda.RoomID, o order) (all []evidenceEvent, err error) {
+	if !acquire(ctx, s.snapshots) {
+		return nil, ctx.Err()
+	}
+	defer func() { <-s.snapshots }()
+	state, err := s.host.Control.Get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	for after := uint64(0); after < o.Seq; {
+		page, err := s.host.Control.Record(ctx, id, after)
+		if err != nil || len(page) == 0 {
+			return all, err
+		}
+		for _, e := range page {
+			if after = e.Seq; o.WholeRoom || e.User == o.User || e.By == o.User || slices.Contains(e.Users, o.User) {
+				all = append(all, eventOf(state, e))
+			}
+		}
+		all = all[max(0, len(all)-eventsMax):]
+	}
+	return all, nil
+}
+
+func eventOf(s *room.State, e room.Event) evidenceEvent {
+	out := evidenceEvent{
+		Seq: e.Seq, At: e.At, Type: e.Type, By: e.By, ByName: s.NameOf(e.By), User: e.User, Name: cmp.Or(e.Name, s.NameOf(e.User)),
+		Role: e.Role, Ban: e.Ban, Reason: e.Reason,
+	}
+	if e.Details != nil {
+		out.Title = e.Details.Title
+	}
+	return out
+}
