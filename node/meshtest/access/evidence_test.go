@@ -136,7 +136,7 @@ func testEvidenceWithAudio(t *testing.T) {
 	}
 	var at []int64 // the start, the mute, the unmute and the removal
 	for _, step := range []func(){
-		func() { s.do(s.ada, "POST /start", "") }, func() { s.do(s.ada, "PUT"+mute, "") }, func() { s.do(s.eve, "DELETE"+mute, "") },
+		func() { s.do(s.ada, "POST /start", "") }, func() { s.do(s.ada, "POST"+mute, "") }, func() { s.do(s.eve, "DELETE"+mute, "") },
 		func() { s.do(s.ada, "DELETE /participants/"+s.eve.ID(), `{"ban":true,"reason":"Shouting."}`) },
 	} {
 		at = append(at, time.Since(s.began).Milliseconds())
