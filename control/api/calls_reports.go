@@ -126,7 +126,7 @@ func (b NoticeBody) Report(subject people.Subject) people.Report {
 func (a *Router) NoticeOperation(op Operation) Operation {
 	op = a.ReportOperation(op)
 	op.Tag, op.NeedsToken, op.AcceptsToken, op.IgnoresBadToken = "Reports", false, true, true
-	op.Errors = append([]int{http.StatusNotFound}, op.Errors...)
+	op.Errors, op.Rate = append([]int{http.StatusNotFound}, op.Errors...), nil // the rate depends on the token
 	op.About += "Sends a report to the mesh operator. A token is optional, but only a reporter with a token can read the answer. " +
 		"Without one, the limit of 20 open reports applies to the caller's address."
 	return op
@@ -135,6 +135,13 @@ func (a *Router) NoticeOperation(op Operation) Operation {
 // FileNotice is like FileReport, for a caller who may have no token. s is nil if the report concerns no room.
 func (a *Router) FileNotice(ctx context.Context, s *room.State, r people.Report) (*BodyOf[Report], error) {
 	c, ok := OptionalClaims(ctx)
+	limiter, caller := a.limits.reports, "user "+string(c.User)
+	if !ok {
+		limiter, caller = a.limits.notices, AddressOf(ctx)
+	}
+	if err := a.Allow(limiter, caller); err != nil {
+		return nil, err
+	}
 	if !ok { // 16 bits of the address's keyed hash are enough for a limit, and too few to identify the reporter
 		c.User = people.TokenlessPrefix
 		if a.cfg.Log != nil {

@@ -39,6 +39,7 @@ type limiters struct {
 
 	// removals and departures limit the requests that no budget stops: per caller, and for the guests of one address.
 	removals, departures *Limiter
+	notices              *Limiter // reports without a token, per address
 
 	told, toldInAll *Limiter // lines of the log about refusals, per address and together
 }
@@ -88,6 +89,7 @@ func (l Limits) validate() error {
 
 func newLimiters(l Limits) limiters {
 	b := limiters{told: newBuckets(Rate{0.1, 5}, bucketsMax), toldInAll: newBuckets(Rate{2, 100}, bucketsMax)}
+	b.notices = newBuckets(Rate{0.2, 50}, bucketsMax)
 	b.removals, b.departures = newBuckets(Rate{0.05, 100}, bucketsMax), newBuckets(Rate{0.1, 10_000}, bucketsMax)
 	for _, r := range b.rates(&l) {
 		*r.by = newBuckets(*r.rate, bucketsMax)

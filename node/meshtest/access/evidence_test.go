@@ -169,11 +169,13 @@ func testEvidenceWithAudio(t *testing.T) {
 	}
 
 	s.eve.Expect(204, "DELETE", "/v1/profile", "")
+	returned := s.m.Restart(s.m.Nth(0)) // it has missed the erasure
+	s.m.AwaitMembership()
 	s.olga.Expect(404, "GET", clip, "")
 	if e := s.evidence(report); !e.Erased || e.Snapshot != nil || e.Avatar != "" || len(e.Clips) > 0 {
 		t.Errorf("after the erasure, the evidence is %+v", e)
 	}
-	for _, n := range []*meshtest.Node{s.m.Nth(1), s.m.Restart(s.m.Nth(0))} {
+	for _, n := range []*meshtest.Node{s.m.Nth(1), returned} {
 		s.m.AwaitEvery(time.Second, "the erased evidence is deleted", func() bool { return !holds(t, n, "STAMP") && !holds(t, n, "First bio") })
 	}
 }

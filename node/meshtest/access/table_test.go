@@ -98,7 +98,7 @@ func hostRoute(route string) bool {
 func phasesOf(route string) []string {
 	reads, aboutRoom := strings.HasPrefix(route, "GET "), strings.Contains(route+accessQueries[route], "{room}") || strings.Contains(route, "~")
 	switch {
-	case hostRoute(route):
+	case hostRoute(route), strings.Contains(route, "~/replay/"), route == "POST /v1/operator/rooms/{room}/takedown":
 		return []string{"live", "ended"}
 	case reads && (strings.Contains(route, "~/recording") || strings.Contains(route, "/feeds/") || strings.Contains(route, "/embed/")):
 		return []string{"live", "ended", "owner-only"}

@@ -35,7 +35,9 @@ export function Reports({ state }: { state: "open" | "answered" }): JSX.Element 
     <Screen
       title="Reports"
       lead={
-        state === "open" ? "What users have reported: danger first, and then the oldest. The reporter sees your answer." : "Reports that an operator has answered, newest first."
+        state === "open"
+          ? "What users have reported: danger first, and then the oldest. The reporter sees your answer."
+          : "Reports that an operator has answered, newest first."
       }
       tools={tabs}
     >
@@ -209,4 +211,5 @@ function BanDialog({ report, close }: { report: Report; close: () => void }): JS
   );
 }
 
-export const banEffect = "The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor. They see the reason.";
+export const banEffect =
+  "The user is disconnected from every room and cannot join again until you lift the ban. Rooms that they host pass to a successor. They see the reason.";
