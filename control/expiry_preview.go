@@ -33,7 +33,7 @@ func (c *Control) WouldExpire(ctx context.Context, next Retention) (loss expiry.
 		})
 	}
 	if longest.Keep != next.Keep || longest.Record != next.Record {
-		err = errors.Join(err, c.eachCompacted(ctx, func(s *room.State) {
+		err = errors.Join(err, c.eachEndedState(ctx, func(s *room.State) {
 			old, due := before.Erasure(s)
 			if erase, ok := after.Erasure(s); ok && (!due || old.Record && !erase.Record) {
 				loss.Rooms++
@@ -64,15 +64,15 @@ func (c *Control) eachEnded(ctx context.Context, visit func(*Summary)) (failure 
 	return errors.Join(failure, err)
 }
 
-// eachCompacted visits the rooms whose latest snapshot says that they have ended. It continues after a room that it cannot read.
-func (c *Control) eachCompacted(ctx context.Context, visit func(*room.State)) (failure error) {
+// eachEndedState visits the states of the ended rooms. It continues after a room that it cannot read.
+func (c *Control) eachEndedState(ctx context.Context, visit func(*room.State)) (failure error) {
 	for after := rotunda.RoomID(""); ; {
 		ids, err := c.cfg.Log.Rooms(ctx, after)
 		if err != nil || len(ids) == 0 {
 			return errors.Join(failure, err)
 		}
 		for _, after = range ids {
-			if s, err := c.compactedEnd(ctx, after); ctx.Err() != nil {
+			if s, err := c.endedState(ctx, after); ctx.Err() != nil {
 				return ctx.Err()
 			} else if err != nil {
 				failure = err
@@ -81,4 +81,13 @@ func (c *Control) eachCompacted(ctx context.Context, visit func(*room.State)) (f
 			}
 		}
 	}
+}
+
+// endedState returns the state of a room, or nil if the room has not ended. A room stays in the directory until it has been compacted.
+func (c *Control) endedState(ctx context.Context, id rotunda.RoomID) (*room.State, error) {
+	s, err := c.compactedEnd(ctx, id)
+	if listed, ok := c.Room(id); s != nil || err != nil || !ok || listed.State != room.Ended {
+		return s, err
+	}
+	return c.Sync(ctx, id)
 }

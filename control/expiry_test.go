@@ -28,6 +28,10 @@ func TestLeapDestroysNoRoom(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		time.Sleep(finalizeAfter / 2)
+		if got := n.WouldExpire(t.Context(), Retention{Keep: time.Second}); got != (expiry.Loss{Rooms: 1}) {
+			t.Errorf("before the room is compacted, a shorter period would expire %+v, want one room", got)
+		}
 		time.Sleep(2 * finalizeAfter)
 		if got := n.WouldExpire(t.Context(), Retention{Keep: time.Minute}); got != (expiry.Loss{Rooms: 1}) {
 			t.Errorf("a shorter period would expire %+v, want one room", got)
