@@ -130,7 +130,8 @@ func (d *Drainer) submit(o order) {
 func (d *Drainer) receive(by nodecert.Peer, o order) {
 	switch age := time.Since(o.Given); {
 	case o.Node != d.cfg.Node:
-	case o.Given.Before(d.began): // for the previous process; the mesh repeats recent floods to a node that joins
+	case age > time.Since(d.began):
+		// The order is for the previous process, and the mesh has repeated it. Unlike the time of the start, the uptime is right after a clock is corrected.
 	case age.Abs() > orderLife:
 		d.cfg.Logger.Warn("ignoring a drain order: it is too old, or the nodes' clocks differ", "by", by.ID, "age", age)
 	default:

@@ -94,6 +94,12 @@ func New(now time.Time, self rotunda.NodeID, saved State) *Tracker {
 		self: self, nodes: map[rotunda.NodeID]Node{}, departed: map[rotunda.NodeID]Departure{}, started: now, answers: map[rotunda.NodeID]bool{},
 	}
 	for _, n := range saved.Nodes {
+		if n.Seen.After(now) { // the clock was ahead, which must not delay the detection of a failure
+			n.Seen = now
+		}
+		if n.MissingSince.After(now) && !n.Confirmed {
+			n.MissingSince = now
+		}
 		t.put(n)
 	}
 	for _, d := range saved.Departures {

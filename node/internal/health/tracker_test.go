@@ -326,3 +326,13 @@ func TestFullReportSuppressesTheOthers(t *testing.T) {
 		t.Errorf("the next report begins with %s after %d nodes", next.Nodes[0].ID, len(first.Nodes))
 	}
 }
+
+func TestRestartWithAnEarlierClock(t *testing.T) {
+	o := newObserver("a", "b", "c")
+	o.now = o.now.Add(-2 * time.Hour)
+	o.restart(t, "a", "b")
+	o.run(absentGrace + confirmAfter + time.Second)
+	if c := o.nodes["c"]; !c.missing() || !c.Confirmed {
+		t.Errorf("a node that has not returned is %+v, want it confirmed as missing", c)
+	}
+}
