@@ -3,7 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda/internal/textfile"
+	"rotunda/node/client/api"
 	"rotunda/node/client/console"
 	"rotunda/node/client/operate"
 	"rotunda/node/config"
@@ -47,7 +50,7 @@ func newConfig(t *terminal) *cobra.Command {
 			for i, c := range o.History {
 				o.History[i].Before, o.History[i].After = c.Before.Redacted(), c.After.Redacted()
 			}
-			return run(ctx, m, o, args, asJSON)
+			return asUsageError(run(ctx, m, o, args, asJSON))
 		})
 		sub.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 		return sub
@@ -55,7 +58,7 @@ func newConfig(t *terminal) *cobra.Command {
 	change := func(use, short string, args cobra.PositionalArgs, run func(context.Context, operate.Mesh, []string) error) *cobra.Command {
 		sub := t.meshCommand(&cobra.Command{Use: use, Short: short, Args: args}, func(ctx context.Context, m operate.Mesh, args []string) error {
 			m.AcceptLoss = yes
-			return run(ctx, m, args)
+			return asUsageError(run(ctx, m, args))
 		})
 		sub.Flags().BoolVar(&yes, "yes", false, "accept that the change expires recordings or rooms")
 		return sub
@@ -69,6 +72,15 @@ func newConfig(t *terminal) *cobra.Command {
 		change("undo [VERSION]", "Revert the latest change, or the given version", cobra.MaximumNArgs(1), configUndo),
 	)
 	return c
+}
+
+// asUsageError reports an invalid setting in the same way, whether this command or the node has found it. Problems in an edited file keep their excerpts.
+func asUsageError(err error) error {
+	problems, invalid := errors.AsType[config.Problems](err)
+	if invalid && !slices.ContainsFunc(problems, func(p config.Problem) bool { return p.Line > 0 }) || api.HasStatus(err, http.StatusBadRequest) {
+		return usagef("%v", err)
+	}
+	return err
 }
 
 // cleanKey accepts a key in any letter case, and with the dashes of its flag.

@@ -28,10 +28,13 @@ func (t *terminal) meshCommand(c *cobra.Command, run func(context.Context, opera
 			return explain(m.Admin, err)
 		}
 		err := run(c.Context(), m, args)
-		if err != nil && c.Context().Err() != nil {
-			return errors.New("interrupted: repeat the command to finish it, and name the version if it was an undo")
+		switch {
+		case err == nil || c.Context().Err() == nil:
+			return err
+		case c.Name() == "undo": // without a version, it could undo one more change
+			return errors.New("interrupted: repeat the command with the version to finish it")
 		}
-		return err
+		return errors.New("interrupted: repeat the command to finish it")
 	}
 	return c
 }

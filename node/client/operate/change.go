@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"rotunda/control/expiry"
 	"rotunda/node/client/api"
@@ -85,7 +86,7 @@ func (m Mesh) checkExpiry(ctx context.Context, before, changes config.Values) er
 	case err != nil || loss.None():
 		return err
 	default:
-		m.printf("This change expires %s. Recordings are hidden at the next restart, and everything is deleted a day later. "+
+		m.printf("This change expires %s. Recordings are hidden at the next restart, and the expired data is deleted a day later. "+
 			"Until then, `rotunda config undo` and a restart bring it back.", loss)
 	}
 	if !m.AcceptLoss {
@@ -121,7 +122,10 @@ func (m Mesh) change(ctx context.Context, c settings.Command, before, changes co
 
 // DescribeDefault says what applies to a key that is not set.
 func DescribeDefault(key string) string {
-	return fmt.Sprintf("%s is not set, so the default applies: %s.", key, cmp.Or(config.Config{}.WithDefaults().Values()[key], "see docs/reference/config.md"))
+	c := config.Config{}.WithDefaults()
+	c.Backup.Keep, c.Recording.Keep = c.Backup.Kept(), config.Span(fmt.Sprintf("%dd", c.Retention().Replays.Period/(24*time.Hour)))
+	defaults := c.Values().With(config.Values{"rooms.keep": "forever", "rooms.keep_record": "forever"})
+	return fmt.Sprintf("%s is not set, so the default applies: %s.", key, cmp.Or(defaults[key], "see docs/reference/config.md"))
 }
 
 // Describe says how far a node has applied a version.

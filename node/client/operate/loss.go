@@ -44,6 +44,8 @@ func (m Mesh) holdings(ctx context.Context) (h holdings, err error) {
 type loss struct {
 	lines      []string
 	recordings bool // whole recordings would be lost, so the operator must confirm
+	audio      bool // some of the lines are about recordings
+	backups    bool // one of them is about backups
 }
 
 // lossOf returns what the mesh would lose with n. remaining are the running core nodes that stay.
@@ -87,7 +89,8 @@ func (h holdings) lossOf(n Node, remaining []Node, drains bool) (l loss) {
 	add(unreadable, "has the only copy of any recording of these rooms, because they are restricted to regions without another running core node")
 	add(partly, "may have audio that the other copies of these recordings lack")
 	add(unchecked, "may have the only copy of a recording of these restricted rooms, which `rotunda recordings list` shows on a node in their region")
-	if slices.Contains(h.BackupHolders, n.ID) {
+	l.audio = len(l.lines) > 0
+	if l.backups = slices.Contains(h.BackupHolders, n.ID); l.backups {
 		l.lines = append(l.lines, fmt.Sprintf("%s has the only scheduled backups, in %s, unless the nodes share that directory. Another node will write a new one.",
 			n.ID, h.BackupDir))
 	}

@@ -69,17 +69,23 @@ func removable(nodes []Node, o settings.Overview, ids []rotunda.NodeID) (targets
 		ids = append(slices.DeleteFunc(slices.Clone(ids), func(id rotunda.NodeID) bool { return id == o.Self.ID }), o.Self.ID)
 	}
 	stays := slices.ContainsFunc(nodes, func(n Node) bool { return !slices.Contains(ids, n.ID) && n.permanentCore() && n.State == rotunda.Alive })
+	var cores []rotunda.NodeID
 	for _, id := range slices.Backward(ids) {
 		n, err := target(nodes, o, id)
 		if err != nil {
 			return nil, err
 		}
-		if n.permanentCore() && !stays {
-			return nil, fmt.Errorf("%s is the last running core node: invite another one first", id)
+		if targets = slices.Insert(targets, 0, n); n.permanentCore() && !slices.Contains(cores, id) {
+			cores = append(cores, id)
 		}
-		targets = slices.Insert(targets, 0, n)
 	}
-	return targets, nil
+	switch {
+	case stays || len(cores) == 0:
+		return targets, nil
+	case len(cores) == 1:
+		return nil, fmt.Errorf("%s is the last running core node: invite another one first", cores[0])
+	}
+	return nil, errors.New("this would remove every running core node: keep one, or invite another one first")
 }
 
 // removed reports whether an earlier command has removed the node.
@@ -110,10 +116,12 @@ func (m Mesh) remove(ctx context.Context, id rotunda.NodeID, deadline time.Durat
 		m.cancelRemoval(ctx, n, drained)
 		return err
 	}
-	if len(lost.lines) > 0 {
-		m.printf("Removed %s. Disable its service. Its disk still has keys of the mesh, so erase it, but first copy what is listed above.", id)
-	} else {
-		m.printf("Removed %s. Disable its service, and erase its disk, which still has keys of the mesh.", id)
+	m.printf("Removed %s. Disable its service, and erase its disk, which still has keys of the mesh.", id)
+	if lost.backups {
+		m.printf("Copy the backups before you erase the disk.")
+	}
+	if lost.audio {
+		m.printf("The mesh has lost any recorded audio that only %s had.", id)
 	}
 	if left := slices.DeleteFunc(nodes, func(o Node) bool { return o.ID == id || !o.permanentCore() || !o.State.Up() }); n.Control && len(left) == 2 {
 		m.printf(twoVoters)

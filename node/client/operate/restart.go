@@ -95,11 +95,14 @@ func (m Mesh) awaitVoters(ctx context.Context, o settings.Overview, n Node, abse
 
 func (m Mesh) restart(ctx context.Context, n Node) error {
 	var before settings.Status
+	waiting := m.waitingFor(n.ID)
 	err := poll(ctx, applyTimeout, func() (pending string) {
 		var err error
 		if before, err = m.order(ctx, n.ID, settings.Order{}); err != nil {
+			waiting("answer")
 			return err.Error()
 		} else if before.Mode == settings.Older {
+			waiting("finish starting")
 			return "it is starting, or runs an earlier release that must be restarted on its machine"
 		}
 		return ""
@@ -122,16 +125,38 @@ func (m Mesh) restart(ctx context.Context, n Node) error {
 
 // awaitRestart waits until a node that began at a time has started again, and the mesh can send it clients.
 func (m Mesh) awaitRestart(ctx context.Context, id rotunda.NodeID, began time.Time) (status settings.Status, err error) {
+	waiting := m.waitingFor(id)
 	err = poll(ctx, stepTimeout, func() string {
-		if member, err := m.member(ctx, id); err != nil || member.State != rotunda.Alive || member.Unreachable {
+		if member, err := m.member(ctx, id); member.State == rotunda.Draining {
+			waiting("move its clients to other nodes")
+			return "it is still draining; see its log"
+		} else if err != nil || member.State != rotunda.Alive || member.Unreachable {
+			waiting("return to the mesh")
 			return "it has not returned; see its log"
 		}
 		ask, cancel := context.WithTimeout(ctx, 2*time.Second) // it may be stopping
 		defer cancel()
 		if status, _ = m.order(ask, id, settings.Order{}); !status.Ready || status.Began.Equal(began) {
+			waiting("become ready")
 			return "it has not become ready; run `rotunda health --ready` on it"
 		}
 		return ""
 	})
 	return status, err
+}
+
+// quietWait is how long a step of a restart may take before the command says what it waits for.
+const quietWait = 3 * time.Second
+
+// waitingFor returns a function to call at each poll with the step that a node has not finished. It prints a step once, after quietWait.
+func (m Mesh) waitingFor(id rotunda.NodeID) func(step string) {
+	since, printed := map[string]time.Time{}, map[string]bool{}
+	return func(step string) {
+		if since[step].IsZero() {
+			since[step] = time.Now()
+		} else if time.Since(since[step]) >= quietWait && !printed[step] {
+			printed[step] = true
+			m.printf("Waiting for %s to %s.", id, step)
+		}
+	}
 }

@@ -40,6 +40,11 @@ func (m Mesh) rotate(ctx context.Context, kinds []settings.Kind, compromised boo
 	if o, err = m.do(ctx, settings.Command{Rotate: &settings.Rotation{Kinds: kinds, Compromised: compromised}}); err != nil {
 		return err
 	}
+	if o.Rotation != nil {
+		if others := slices.DeleteFunc(slices.Clone(o.Rotation.Kinds), func(k settings.Kind) bool { return slices.Contains(kinds, k) }); len(others) > 0 {
+			m.printf("A rotation of the %s was interrupted, so this command finishes that too.", describeKeys(others))
+		}
+	}
 	if revoke && o.Rotation != nil && !slices.Contains(o.Rotation.Kinds, settings.Token) {
 		o.Rotation.TokensRevoked = true
 	} else if revoke && o.Rotation == nil {

@@ -200,7 +200,7 @@ func TestRemovedCoreReturnsAsAnEdge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startSite(t, 2, 0)
 		first, other := s.cores[0], s.cores[1]
-		wantErrorText(t, first.Operate().Remove(t.Context(), time.Minute, first.ID, other.ID), "core-0 is the last running core node")
+		wantErrorText(t, first.Operate().Remove(t.Context(), time.Minute, first.ID, other.ID), "would remove every running core node")
 		noError(t, first.Operate().Remove(t.Context(), time.Minute, other.ID))
 		noError(t, errors.Join(other.Wait(), os.RemoveAll(other.Data)))
 		other.Accept(first.Node(), true)
