@@ -34,6 +34,7 @@ type Frame struct {
 	Timestamp uint32 // sampling instant, 48 kHz ticks, wraps (RFC 3550 §5.1)
 	Origin    int64  // microseconds since 1970: for a microphone, when it was spoken, on the room's timeline; else when the origin sent it
 	Level     uint8  // audio level, 0 (loudest) to 127 (silence), in -dBov (RFC 6464 §3)
+	Loudness  uint8  // of a microphone's frame that is subject to the loudness ceiling, as node/audio/ceiling encodes it; else 0
 	Hops      uint8  // links crossed so far
 	TooLate   bool   // a microphone's frame that arrived too late to be played live, and is only recorded
 	Stamp     Stamp  // of a program's frame that has sources

@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"math"
+
 	"rotunda"
 	"rotunda/internal/fields"
 )
@@ -10,17 +12,18 @@ const (
 	fieldTooLate     = 1
 	fieldStampTime   = 2
 	fieldStampSource = 3
+	fieldLoudness    = 4
 )
 
 const (
 	// fieldsFlag is set in the level's byte if the frame has fields.
 	fieldsFlag = 0x80
 	// fieldsMax is the longest output of appendFields.
-	fieldsMax = 1 + 2 + 3 + 3 + rotunda.UnknownMax
+	fieldsMax = 1 + 2 + 3 + 3 + 3 + rotunda.UnknownMax
 )
 
 func hasFields(f *rotunda.Frame) bool {
-	return f.TooLate || f.Stamp.Valid || len(f.Unknown.Bytes()) > 0
+	return f.TooLate || f.Loudness != 0 || f.Stamp.Valid || len(f.Unknown.Bytes()) > 0
 }
 
 // appendFields appends the length of a frame's fields, and the fields.
@@ -31,6 +34,7 @@ func appendFields(b []byte, f *rotunda.Frame) []byte {
 		b = fields.AppendUint(b, fieldStampTime, uint64(f.Stamp.Units)+1)
 		b = fields.AppendUint(b, fieldStampSource, uint64(f.Stamp.Source))
 	}
+	b = fields.AppendUint(b, fieldLoudness, uint64(f.Loudness))
 	b = append(b, f.Unknown.Bytes()...)
 	b[start] = byte(len(b) - start - 1)
 	return b
@@ -55,6 +59,8 @@ func parseFields(b []byte, f *rotunda.Frame) (rest []byte, err error) {
 			time = field.Uint
 		case fieldStampSource:
 			source = field.Uint
+		case fieldLoudness:
+			f.Loudness = uint8(min(field.Uint, math.MaxUint8))
 		default:
 			f.Unknown.Add(b[:len(b)-len(next)])
 		}

@@ -16,15 +16,17 @@ func frameWith(fields string) string {
 
 func TestFrameFields(t *testing.T) {
 	for name, c := range map[string]struct {
-		in, out string // out is what a relay sends, if that differs
-		tooLate bool
-		stamp   rotunda.Stamp
+		in, out  string // out is what a relay sends, if that differs
+		tooLate  bool
+		loudness uint8
+		stamp    rotunda.Stamp
 	}{
 		"too late":       {in: "02 0801", tooLate: true},
 		"earliest stamp": {in: "02 1001", stamp: rotunda.Stamp{Valid: true}},
 		"latest stamp":   {in: "05 10c801 1801", stamp: rotunda.Stamp{Valid: true, Source: 1, Units: 199}},
-		"unknown":        {in: "08 2007 0801 2a026869", out: "08 0801 2007 2a026869", tooLate: true},
-		"long unknown":   {in: "12 2a0e 0000000000000000000000000000 2007", out: "02 2007"},
+		"loudness":       {in: "03 20c801", loudness: 200},
+		"unknown":        {in: "08 3007 0801 2a026869", out: "08 0801 3007 2a026869", tooLate: true},
+		"long unknown":   {in: "12 2a0e 0000000000000000000000000000 3007", out: "02 3007"},
 	} {
 		in, want := unhex(t, frameWith(c.in)), unhex(t, frameWith(c.in))
 		if c.out != "" {
@@ -39,7 +41,7 @@ func TestFrameFields(t *testing.T) {
 			}
 			out, size = wire.AppendFrame(out[:0], 5, &f), wire.FrameSize(5, &f)
 		})
-		if f.TooLate != c.tooLate || f.Stamp != c.stamp || f.Level != goldenFrame.Level {
+		if f.TooLate != c.tooLate || f.Loudness != c.loudness || f.Stamp != c.stamp || f.Level != goldenFrame.Level {
 			t.Errorf("%s: parsed %+v", name, f)
 		}
 		if !bytes.Equal(out, want) || size != len(want) || allocations != 0 {

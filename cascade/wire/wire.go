@@ -32,6 +32,7 @@
 //	1       too late: 1
 //	2       the stamp's time in rotunda.StampUnit, plus 1
 //	3       the stamp's index into the sources
+//	4       the loudness of a speaker who is subject to the ceiling
 //
 // Type 2 lists pairs of an alias and a sequence number (varints). Type 3 is a Report: the condition (1), the cutoff (2), and the
 // five totals (varints). Type 4 is a flood message as on the control stream, without its length.

@@ -13,7 +13,7 @@ const (
 // OldFrame returns f without fields. A frame that is too late gets the source 0, and a stamp lowers Origin by less than a millisecond.
 func OldFrame(f *rotunda.Frame) rotunda.Frame {
 	old := *f
-	old.TooLate, old.Stamp, old.Unknown = false, rotunda.Stamp{}, rotunda.Unknown{}
+	old.TooLate, old.Loudness, old.Stamp, old.Unknown = false, 0, rotunda.Stamp{}, rotunda.Unknown{}
 	switch {
 	case f.TooLate:
 		old.Sources = rotunda.SourcesOf(0)

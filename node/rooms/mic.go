@@ -15,6 +15,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
+	"rotunda/node/audio/ceiling"
 	"rotunda/node/audio/opus"
 	"rotunda/node/media/ingest"
 	"rotunda/node/media/whip"
@@ -46,7 +47,8 @@ type mic struct {
 	now       time.Time            // when the gate was last called
 	last      time.Time            // when a packet was last forwarded
 	gate      ingest.Gate
-	timer     *time.Timer // calls gate.Tick; nil until a packet has to wait
+	timer     *time.Timer    // calls gate.Tick; nil until a packet has to wait
+	meter     *ceiling.Meter // nil unless the gate is open and the loudness ceiling applies
 	uplink    uplinkMeter
 	refused   bool // the session is being closed, because its audio is unusable
 	session   micSession
@@ -124,6 +126,9 @@ func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
 		origin = m.timeline.at(m.now).Add(spoken.Sub(m.now))
 	}
 	f.Origin, m.last = rotunda.Micros(origin), m.now
+	if m.meter != nil {
+		m.meter.Measure(f)
+	}
 	m.uplink.frame(f)
 	switch {
 	case m.liveAt.IsZero() || !spoken.Before(m.liveAt) && !m.now.Before(m.liveAt):
@@ -172,6 +177,11 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 			return err
 		}
 		m.stream = g.Stream
+	}
+	if !g.Open || !g.Ceiling {
+		m.meter = nil
+	} else if m.meter == nil {
+		m.meter = new(ceiling.Meter)
 	}
 	m.forwards.Store(g.Open)
 	if g.Open {

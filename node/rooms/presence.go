@@ -169,6 +169,7 @@ type housekeeping struct {
 
 	players    *[]*player // the players at the last report; server.mu guards this field and those below
 	state      *room.State
+	limited    []rotunda.SSRC
 	nextReport time.Time // when the next report is due even without changes
 }
 
@@ -234,6 +235,9 @@ func (r *server) report(now time.Time) {
 		return
 	}
 	a, list := &r.housekeeping, r.audience.players.load()
+	if limited := r.limitedSpeakers(now); !slices.Equal(limited, a.limited) {
+		a.limited, a.nextReport = limited, now
+	}
 	if !r.present.dirty.Swap(false) && list == a.players && r.state == a.state && now.Before(a.nextReport) {
 		return
 	}
@@ -264,7 +268,7 @@ func (r *server) report(now time.Time) {
 
 // roomCounts returns the fields of this node's summary that roomPresence.update does not set. The caller holds r.mu.
 func (r *server) roomCounts(unlisted func(rotunda.UserID) bool) presence.Summary {
-	s := presence.Summary{Questions: int(r.present.questions.Load()), Counts: r.counts, PoorUplinks: r.poorUplinks()}
+	s := presence.Summary{Questions: int(r.present.questions.Load()), Counts: r.counts, PoorUplinks: r.poorUplinks(), Limited: r.housekeeping.limited}
 	if r.state.Phase == room.Scheduled {
 		s.Waiting = r.present.countFollowers(unlisted)
 	}

@@ -14,7 +14,7 @@ const countsEvery = 2 * time.Second
 
 // viewFields lists the JSON fields that followers receive, in order. The first countFields of them are counts.
 var (
-	viewFields  = [...]string{"listeners", "joined", "waiting", "questions", "reactions", "roster", "names", "profiles", "reactedBy", "poorUplinks"}
+	viewFields  = [...]string{"listeners", "joined", "waiting", "questions", "reactions", "roster", "names", "profiles", "reactedBy", "poorUplinks", "limited"}
 	countFields = 4
 )
 
@@ -28,11 +28,12 @@ func newPresenceView(sum presence.Summary, names map[rotunda.UserID]string, prof
 	if names == nil {
 		names = map[rotunda.UserID]string{}
 	}
-	poor := append([]rotunda.SSRC{}, sum.PoorUplinks...)
+	poor, limited := append([]rotunda.SSRC{}, sum.PoorUplinks...), append([]rotunda.SSRC{}, sum.Limited...)
 	if sum.Reactions == nil {
 		sum.Reactions = map[string]int{}
 	}
-	for i, field := range []any{sum.Listeners, sum.Joined, sum.Waiting, sum.Questions, sum.Reactions, sum.Roster, names, profiles, sum.ReactedBy(), poor} {
+	values := []any{sum.Listeners, sum.Joined, sum.Waiting, sum.Questions, sum.Reactions, sum.Roster, names, profiles, sum.ReactedBy(), poor, limited}
+	for i, field := range values {
 		b, err := json.Marshal(field)
 		if err != nil {
 			panic(err) // strings and numbers always encode
@@ -58,10 +59,10 @@ func (s presenceView) diff(before presenceView) (change json.RawMessage, counts 
 	return append(change, '}'), counts
 }
 
-// full returns a JSON object of all fields. It omits waiting, questions, names, profiles, reactedBy and poorUplinks if they are empty.
+// full returns a JSON object of all fields. It omits waiting, questions, names, profiles, reactedBy, poorUplinks and limited if they are empty.
 func (s presenceView) full() json.RawMessage {
 	var without presenceView
-	for i, none := range map[int]string{2: "0", 3: "0", 6: "{}", 7: "0", 8: "{}", 9: "[]"} {
+	for i, none := range map[int]string{2: "0", 3: "0", 6: "{}", 7: "0", 8: "{}", 9: "[]", 10: "[]"} {
 		if s[i] == none {
 			without[i] = none
 		}

@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
+	"rotunda/node/audio/ceiling"
 	"rotunda/node/media/egress"
 	"rotunda/node/rooms/desired"
 )
@@ -21,14 +22,15 @@ const (
 )
 
 // pulls keeps subscriptions to a changing set of microphones. When a speaker moves to another session, it pulls both
-// until the new one delivers frames, and joins them into one stream. Its owner serializes the calls.
+// until the new one delivers frames, and joins them into one stream. It also applies the loudness ceiling. Its owner serializes the calls.
 type pulls struct {
 	mesh    *cascade.Mesh
 	options []cascade.Option // options of each subscription
 	logger  *slog.Logger
 	sink    speakerSink
 	have    map[rotunda.StreamID]*pulled
-	old     []*pulled // being replaced by another session
+	old     []*pulled     // being replaced by another session
+	ceiling ceiling.Group // safe for concurrent use
 }
 
 // setSpare sets whether a full link may drop the current speakers' streams before any room.
@@ -192,9 +194,13 @@ func (ps *pulls) pull(w desired.Pull) *pulled {
 		p.voice = ps.join(w)
 	}
 	sink, voice, epoch := ps.sink, p.voice, w.Stream.Epoch // the closure stays within a cache line
+	limiter := ps.ceiling.NewLimiter(w.SSRC, w.Language)
 	sub, err := ps.mesh.Subscribe(w.Stream, w.Origin, func(f *rotunda.Frame) {
 		now := time.Now()
-		if sink.recordFrame(now, p, f); !f.TooLate {
+		if sink.recordFrame(now, p, f); f.TooLate {
+			return
+		}
+		if f = limiter.Limit(now, f); f != nil {
 			voice.take(now, epoch, f)
 		}
 	}, ps.options...)

@@ -272,7 +272,7 @@ func desiredRoom(s *room.State) desired.Room {
 			v.Backstage = append(v.Backstage, p.User)
 		}
 		if p.Live && s.CanSpeak(p.User) {
-			speaker := desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted}
+			speaker := desired.Speaker{User: p.User, SSRC: p.SSRC, Node: p.Node, Epoch: p.Epoch, Muted: p.Muted, Ceiling: s.HasCeiling(p.User)}
 			if v.Live { // backstage, interpreters take part in the sound check like other speakers
 				speaker.Language = s.Interprets(p.User)
 			}

@@ -1,7 +1,5 @@
 package loudness
 
-import "rotunda/node/audio/pcm"
-
 const (
 	meterFrames  = 4 * framesPerSecond // a Meter remembers this many frames
 	relativeGate = 0.1                 // frames more than 10 dB below the mean do not count, as in BS.1770
@@ -10,21 +8,17 @@ const (
 // Meter measures the loudness of the last 4 s of audio that it was given. Unlike a [Tracker], it does not detect speech,
 // so it also measures music. Callers leave out pauses.
 type Meter struct {
-	shelf, highPass biquad               // K-weighting
-	powers          [meterFrames]float32 // a ring
-	frames          int                  // number of calls of Add
+	weighting Weighting
+	powers    [meterFrames]float32 // a ring
+	frames    int                  // number of calls of Add
 }
 
 // NewMeter returns a Meter for mono audio at 48 kHz.
-func NewMeter() *Meter {
-	m := new(Meter)
-	m.shelf, m.highPass = kWeighting(pcm.Rate)
-	return m
-}
+func NewMeter() *Meter { return new(Meter) }
 
 // Add measures the next 20 ms of audio. The samples must be finite.
 func (m *Meter) Add(frame []float32) {
-	m.powers[m.frames%meterFrames] = float32(weightedPower(&m.shelf, &m.highPass, frame))
+	m.powers[m.frames%meterFrames] = float32(m.weighting.Power(frame, 1))
 	m.frames++
 }
 
@@ -44,13 +38,4 @@ func (m *Meter) meanAbove(gate float64) float64 {
 		}
 	}
 	return sum / float64(max(n, 1))
-}
-
-// weightedPower passes a frame through the K-weighting filters and returns its mean square.
-func weightedPower(shelf, highPass *biquad, frame []float32) (power float64) {
-	for _, x := range frame {
-		y := highPass.step(shelf.step(float64(x)))
-		power += y * y
-	}
-	return power / float64(len(frame))
 }

@@ -41,12 +41,12 @@ const (
 // Tracker measures the loudness of the speech in a mono signal and computes the gain that levels it. The gain starts at
 // 0 dB and changes only during speech. A frame is speech if it is well above the noise floor and has a pitch.
 type Tracker struct {
-	shelf, highPass biquad // K-weighting
-	pitch           pitchDetector
-	levels          []float64 // dB; the latest frames that are not digital silence
-	powers          []float64 // the latest speech frames
-	run             int       // number of consecutive voiced frames
-	gain            float64
+	weighting Weighting
+	pitch     pitchDetector
+	levels    []float64 // dB; the latest frames that are not digital silence
+	powers    []float64 // the latest speech frames
+	run       int       // number of consecutive voiced frames
+	gain      float64
 }
 
 // Analysis describes one frame.
@@ -59,13 +59,13 @@ type Analysis struct {
 // NewTracker returns a Tracker for a sample rate of at least 8000 Hz.
 func NewTracker(rate int) *Tracker {
 	t := &Tracker{pitch: newPitchDetector(rate)}
-	t.shelf, t.highPass = kWeighting(float64(rate))
+	t.weighting.shelf, t.weighting.highPass = kWeighting(float64(rate))
 	return t
 }
 
 // Add analyses the next 20 ms of audio. The samples must be finite.
 func (t *Tracker) Add(frame []float32) Analysis {
-	power := weightedPower(&t.shelf, &t.highPass, frame)
+	power := t.weighting.Power(frame, 1)
 	t.pitch.add(frame)
 	level, aboveFloor := lufs(power), 0.0
 	if level > silence {

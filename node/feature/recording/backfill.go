@@ -6,6 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/node/audio/ceiling"
 	"rotunda/node/audio/opus/packet"
 	"rotunda/node/feature/recording/segment"
 )
@@ -56,6 +57,9 @@ func (t *Recorder) setAudible(now, from time.Time, s *room.State) {
 		if c.session = 0; p.Live {
 			c.session = p.Epoch
 		}
+		if c.loudness = 0; s.HasCeiling(p.User) {
+			c.loudness = ceiling.Unmeasured
+		}
 		c.setAllowed(from.UnixMicro(), true)
 	}
 }
@@ -70,6 +74,7 @@ type speakerCoverage struct {
 	coverage
 	user               rotunda.UserID
 	withdrawn, removed time.Time
+	loudness           uint8 // of the uploaded packets
 }
 
 // backfill answers a request. The packets that it accepts become a segment of their own.
@@ -95,7 +100,9 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) backfillResponse {
 		if last = slot; r.Stored == 0 {
 			v.Begun = origin
 		}
-		v.block.Add(&segment.Packet{Seq: rotunda.Seq(slot), Timestamp: uint32(slot) * rotunda.FrameTicks, Origin: origin, Level: p.Level, Payload: p.Data})
+		v.block.Add(&segment.Packet{
+			Seq: rotunda.Seq(slot), Timestamp: uint32(slot) * rotunda.FrameTicks, Origin: origin, Level: p.Level, Loudness: c.loudness, Payload: p.Data,
+		})
 		c.upload(period{origin, origin + frame})
 		r.Stored++
 	}

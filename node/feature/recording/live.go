@@ -27,7 +27,7 @@ func (l liveRecorder) Record(now time.Time, s *room.State) rooms.FrameSink {
 	since := recorder.consentTimes(now, stage.Consenting)
 	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {
 		track := segment.Track{SSRC: from.SSRC, Epoch: from.Stream.Epoch}
-		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Payload: f.Payload}
+		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Loudness: f.Loudness, Payload: f.Payload}
 		if from.Language == "" {
 			recorder.ObserveFloor(now, track, &packet) // interpreters also hear speech that is not recorded
 		}

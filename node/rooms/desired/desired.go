@@ -41,6 +41,7 @@ type Speaker struct {
 	Epoch rotunda.Epoch  // of the session: a newer one takes the place of an older
 	Muted bool
 
+	Ceiling  bool   // the loudness ceiling applies
 	Language string // the channel of an interpreter; empty: the floor
 }
 
@@ -105,9 +106,10 @@ type Duties struct {
 
 // Gate is what becomes of one microphone session.
 type Gate struct {
-	Stream rotunda.StreamID
-	SSRC   rotunda.SSRC
-	Open   bool // its packets pass
+	Stream  rotunda.StreamID
+	SSRC    rotunda.SSRC
+	Open    bool // its packets pass
+	Ceiling bool // its frames are measured for the loudness ceiling
 }
 
 // Mixes is the stream that this node offers as home or as standby; ok is false where it is neither.
@@ -149,7 +151,7 @@ func Of(r Room, l Local) Duties {
 	for _, m := range l.Mics {
 		switch s, ok := find(speakers, m.User); {
 		case ok && s.Node == l.Node && s.Epoch == m.Epoch:
-			d.Mics[m.User] = Gate{Stream: r.stream(s), SSRC: s.SSRC, Open: !s.Muted}
+			d.Mics[m.User] = Gate{Stream: r.stream(s), SSRC: s.SSRC, Open: !s.Muted, Ceiling: s.Ceiling}
 		case ok && s.Epoch > m.Epoch && !s.Muted:
 			d.Replaced = append(d.Replaced, m)
 		default:

@@ -23,6 +23,7 @@ const (
 	fieldPoorUplink = 8
 	fieldReactor    = 9
 	fieldPerson     = 10
+	fieldLimited    = 11
 )
 
 // Encode returns the summary in at most SizeMax bytes. It shortens names, and omits invalid entries and those that do not fit.
@@ -46,6 +47,9 @@ func (s Summary) Encode() []byte {
 	}
 	for _, ssrc := range s.PoorUplinks {
 		keep(fields.AppendUint(b, fieldPoorUplink, uint64(ssrc)))
+	}
+	for _, ssrc := range s.Limited {
+		keep(fields.AppendUint(b, fieldLimited, uint64(ssrc)))
 	}
 	for _, r := range s.Reactors {
 		if r.User.Valid() == nil && validKind(r.Emoji) {
@@ -110,6 +114,9 @@ func (s *Summary) set(f fields.Field) bool {
 		return ok
 	case fieldPoorUplink:
 		s.PoorUplinks = append(s.PoorUplinks, rotunda.SSRC(f.Uint))
+		return f.Uint > 0 && f.Uint <= math.MaxUint32
+	case fieldLimited:
+		s.Limited = append(s.Limited, rotunda.SSRC(f.Uint))
 		return f.Uint > 0 && f.Uint <= math.MaxUint32
 	case fieldReactor:
 		text, _, ok := parseEntry(f.Bytes)

@@ -37,6 +37,7 @@ const (
 	RosterMax      = 24      // users in a sample
 	KindsMax       = 16      // different reactions, and different named counts
 	PoorUplinksMax = 32      // speakers with a poor connection
+	LimitedMax     = 16      // speakers who are too loud
 	ReactorsMax    = 3       // users who are named for their reactions
 	CountMax       = 1 << 30 // anything counted
 	kindMax        = 32      // bytes of an emoji or of a count's name
@@ -52,8 +53,9 @@ type Summary struct {
 	Reactions   map[string]int `json:"reactions"` // of the last seconds, by emoji; nil: none
 	Counts      map[string]int `json:"-"`         // the features' named counts, which no client receives
 	PoorUplinks []rotunda.SSRC `json:"poorUplinks"`
-	Reactors    []Reactor      `json:"-"`      // see ReactedBy
-	Roster      []Person       `json:"roster"` // a sample of those who are there, in no order that means anything
+	Limited     []rotunda.SSRC `json:"limited"` // speakers whom the loudness ceiling turns down
+	Reactors    []Reactor      `json:"-"`       // see ReactedBy
+	Roster      []Person       `json:"roster"`  // a sample of those who are there, in no order that means anything
 }
 
 // Reactor is a user's recent reaction.
@@ -118,6 +120,7 @@ func Merge(parts ...Summary) Summary {
 			sum.Counts = addTo(sum.Counts, name, n)
 		}
 		sum.PoorUplinks = append(sum.PoorUplinks, p.PoorUplinks...)
+		sum.Limited = append(sum.Limited, p.Limited...)
 		sum.Reactors = append(sum.Reactors, p.Reactors...)
 		for _, one := range p.Roster {
 			if known, ok := people[one.User]; !ok || compare(one, known) < 0 {
@@ -126,11 +129,16 @@ func Merge(parts ...Summary) Summary {
 		}
 	}
 	sum.Reactions, sum.Counts, sum.Reactors = bounded(sum.Reactions), bounded(sum.Counts), BoundReactors(sum.Reactors)
-	slices.Sort(sum.PoorUplinks)
-	sum.PoorUplinks = slices.Compact(sum.PoorUplinks)
-	sum.PoorUplinks = sum.PoorUplinks[:min(len(sum.PoorUplinks), PoorUplinksMax)]
+	sum.PoorUplinks, sum.Limited = firstSpeakers(sum.PoorUplinks, PoorUplinksMax), firstSpeakers(sum.Limited, LimitedMax)
 	sum.Roster = Sample(slices.Collect(maps.Values(people)))
 	return sum
+}
+
+// firstSpeakers sorts speakers in place, and returns the first n distinct ones.
+func firstSpeakers(speakers []rotunda.SSRC, n int) []rotunda.SSRC {
+	slices.Sort(speakers)
+	speakers = slices.Compact(speakers)
+	return speakers[:min(len(speakers), n)]
 }
 
 func add(a, b int) int { return min(max(a, 0)+max(b, 0), CountMax) }

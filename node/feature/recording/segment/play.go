@@ -28,7 +28,7 @@ const Interpreter rotunda.SSRC = 0
 // have no frames. To mix only the end of a span, which is faster, a caller may raise s.From; the encoded bytes then differ
 // from those of a full mix.
 func (s Span) Mix(codecs mix.Codecs, out Sink) (err error) {
-	packets := reframe(between(s.packets, s.From.Add(-lookback), s.Until.Add(mixTail)))
+	packets := limit(reframe(between(s.packets, s.From.Add(-lookback), s.Until.Add(mixTail))))
 	if len(packets) == 0 {
 		return nil
 	}

@@ -11,6 +11,8 @@
 //	block   length of what follows (4), packets sealed with AES-256-GCM: the nonce is the random bytes and the block's number (4), the header is
 //	        authenticated with each
 //	packet  sequence number, timestamp and time as differences from the previous packet (varints), level (1), length (uvarint), payload
+//	trailer optional, after a block's packets: nine bytes 0xff and one 0x7f, then each packet's loudness (1). Release 0.6.0 stops
+//	        reading the block there, because that is not a valid varint
 //
 // The package does no I/O and reads no clock. Nothing in it is safe for concurrent use.
 package segment
@@ -23,6 +25,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"rotunda"
 )
@@ -31,8 +34,9 @@ const (
 	// KeySize is the length of a speaker's key and SaltSize the length of a segment's random salt, in bytes.
 	KeySize, SaltSize = 32, 8
 
-	magic      = "rotunda voice 1\n"
-	headerSize = len(magic) + SaltSize + 4 + 8
+	magic       = "rotunda voice 1\n"
+	headerSize  = len(magic) + SaltSize + 4 + 8
+	trailerMark = "\xff\xff\xff\xff\xff\xff\xff\xff\xff\x7f"
 	// blockMax is the size of the largest block that Read accepts, in bytes. It is about twenty times the size of one
 	// second of the largest packets.
 	blockMax = 1 << 20
@@ -47,6 +51,7 @@ type Packet struct {
 	Timestamp uint32
 	Origin    int64 // when it was spoken, in microseconds since 1970; earlier releases stored when it arrived
 	Level     uint8 // -dBov
+	Loudness  uint8 // see rotunda.Frame
 	Payload   []byte
 }
 
@@ -62,8 +67,9 @@ const Backfill rotunda.Epoch = math.MaxUint32
 
 // Block holds packets that are encrypted together. The zero value is an empty block.
 type Block struct {
-	last  Packet // the previous packet, without its payload
-	plain []byte
+	last     Packet // the previous packet, without its payload
+	plain    []byte
+	loudness []byte // of each packet
 }
 
 // Writer encodes one segment. Create it with NewWriter.
@@ -100,7 +106,7 @@ func (b *Block) Add(p *Packet) {
 	plain = binary.AppendVarint(plain, p.Origin-b.last.Origin)
 	plain = append(plain, p.Level)
 	plain = binary.AppendUvarint(plain, uint64(len(p.Payload)))
-	b.plain = append(plain, p.Payload...)
+	b.plain, b.loudness = append(plain, p.Payload...), append(b.loudness, p.Loudness)
 	b.last = Packet{Seq: p.Seq, Timestamp: p.Timestamp, Origin: p.Origin}
 }
 
@@ -113,8 +119,12 @@ func (w *Writer) Seal(dst []byte, b *Block) []byte {
 	if w.number == 0 {
 		dst = append(dst, w.header...)
 	}
-	dst = binary.BigEndian.AppendUint32(dst, uint32(len(b.plain)+w.seal.Overhead()))
-	dst = w.seal.Seal(dst, nonce(w.header, w.number), b.plain, w.header)
+	plain := b.plain
+	if slices.ContainsFunc(b.loudness, func(l uint8) bool { return l != 0 }) {
+		plain = slices.Concat(plain, []byte(trailerMark), b.loudness)
+	}
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(plain)+w.seal.Overhead()))
+	dst = w.seal.Seal(dst, nonce(w.header, w.number), plain, w.header)
 	w.number++
 	return dst
 }
@@ -155,7 +165,13 @@ func Read(key [KeySize]byte, data []byte) (v Track, packets []Packet, err error)
 // block. The block is authenticated, so such data can only come from another writer that has the key.
 func unpack(packets []Packet, b []byte) []Packet {
 	var last Packet
-	for len(b) > 0 {
+	for first := len(packets); len(b) > 0; {
+		if trailer, ok := bytes.CutPrefix(b, []byte(trailerMark)); ok {
+			for i := range min(len(trailer), len(packets)-first) {
+				packets[first+i].Loudness = trailer[i]
+			}
+			return packets
+		}
 		var diff [3]int64
 		for i := range diff {
 			d, n := binary.Varint(b)

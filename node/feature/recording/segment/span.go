@@ -132,12 +132,12 @@ func (s *Spans) read(until Ticks) {
 		}
 	}
 	if len(s.pending) > before {
-		// Nodes may label copies of a packet differently. The same copy must be kept whichever was read first.
+		// Nodes may label copies of a packet differently, and release 0.6.0 omits the loudness. The same copy must be kept whichever was read first.
 		slices.SortFunc(s.pending, func(a, b trackPacket) int {
 			if order := byTime(a, b); order != 0 {
 				return order
 			}
-			return cmp.Compare(b.label, a.label)
+			return cmp.Or(cmp.Compare(b.label, a.label), cmp.Compare(b.Loudness, a.Loudness))
 		})
 		s.pending = slices.CompactFunc(s.pending, func(a, b trackPacket) bool { return byTime(a, b) == 0 })
 	}
@@ -221,6 +221,9 @@ func (s Span) Digest() uint64 {
 		b = binary.BigEndian.AppendUint32(b[:0], uint32(p.SSRC))
 		for _, n := range [...]uint64{uint64(p.Epoch), uint64(p.Seq), uint64(p.Origin), uint64(p.at)} {
 			b = binary.BigEndian.AppendUint64(b, n)
+		}
+		if p.Loudness != 0 {
+			b = append(b, 0, p.Loudness)
 		}
 		h.Write(append(b, p.label.Language()...))
 	}
