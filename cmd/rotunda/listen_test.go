@@ -18,8 +18,8 @@ import (
 	"rotunda/node/client/sink"
 )
 
-// toneAmplitude is that of speak --tone.
-const toneAmplitude = 0.5
+// toneAmplitude is that of a guest's speak --tone 880, which the loudness ceiling lowers from 0.5.
+const toneAmplitude = 0.15
 
 // What is said in one region is what is heard in another; and whoever asks to speak waits for the host.
 func TestSpeakAndListen(t *testing.T) {
@@ -72,8 +72,8 @@ func TestSpeakAndListen(t *testing.T) {
 	if len(rewound) > 22*pcm.Rate {
 		t.Errorf("--rewind 20s wrote %d s, want at most 22 s", len(rewound)/pcm.Rate)
 	}
-	if loudest := loudestTone(got, 880); loudest < toneAmplitude/2 {
-		t.Errorf("the guest's tone is heard at %.2f, was said at %v", loudest, toneAmplitude)
+	if loudest := loudestTone(got, 880); loudest < toneAmplitude*.8 || loudest > 2*toneAmplitude {
+		t.Errorf("the guest's tone is heard at %.2f, want about %v", loudest, toneAmplitude)
 	}
 }
 

@@ -155,9 +155,10 @@ func (u *User) session(id rotunda.RoomID, endpoint string) rtc.ClientConfig {
 }
 
 const (
-	toneAmplitude = 0.3
-	// audibleLevel is the audio level, in -dBov, up to which a frame counts as audio. The tone's level is 13.
-	audibleLevel = 30
+	// toneAmplitude keeps a tone of up to 2 kHz below the loudness ceiling, so that every speaker's packets are forwarded unchanged.
+	toneAmplitude = 0.12
+	// audibleLevel is the audio level, in -dBov, up to which a frame counts as audio. The tone's level is 21.
+	audibleLevel = 38
 )
 
 // JoinStage makes u ask to speak, and host approve.

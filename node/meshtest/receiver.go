@@ -95,11 +95,11 @@ func (e *Receiver) HasTone(hertz float64, others ...float64) bool {
 	}
 	last := e.samples[len(e.samples)-pcm.Rate/2:]
 	for _, o := range others {
-		if pcm.ToneAmplitude(last, o) > 0.02 {
+		if pcm.ToneAmplitude(last, o) > 0.008 {
 			return false
 		}
 	}
-	return pcm.ToneAmplitude(last, hertz) > 0.15
+	return pcm.ToneAmplitude(last, hertz) > 0.06
 }
 
 // Amplitude returns the tone's amplitude in the last half second.

@@ -176,7 +176,7 @@ func (s *Socket) AwaitTones(tag string, want ...float64) {
 		x := s.Audio[tag]
 		return len(x) >= SocketRate/5 && !slices.ContainsFunc([]float64{440, 1000, 1500}, func(hertz float64) bool {
 			amplitude := SocketAmplitude(x[len(x)-SocketRate/5:], hertz)
-			return slices.Contains(want, hertz) && amplitude < 0.15 || !slices.Contains(want, hertz) && amplitude > 0.02
+			return slices.Contains(want, hertz) && amplitude < 0.06 || !slices.Contains(want, hertz) && amplitude > 0.008
 		})
 	})
 }
@@ -187,7 +187,7 @@ func (s *Socket) ReceivedTone(hertz float64) bool {
 	defer s.mu.Unlock()
 	for _, x := range s.Audio {
 		for window := range slices.Chunk(x, SocketRate/10) {
-			if len(window) == SocketRate/10 && SocketAmplitude(window, hertz) > 0.1 {
+			if len(window) == SocketRate/10 && SocketAmplitude(window, hertz) > 0.04 {
 				return true
 			}
 		}
@@ -198,7 +198,7 @@ func (s *Socket) ReceivedTone(hertz float64) bool {
 // PCMTone returns a tone as PCM at SocketRate.
 func PCMTone(hertz float64, d time.Duration) (b []byte) {
 	x := make([]float32, d*SocketRate/time.Second)
-	(&pcm.Tone{Hertz: hertz * pcm.Rate / SocketRate, Amplitude: 0.3}).Fill(x)
+	(&pcm.Tone{Hertz: hertz * pcm.Rate / SocketRate, Amplitude: toneAmplitude}).Fill(x)
 	for _, v := range x {
 		b = binary.LittleEndian.AppendUint16(b, uint16(pcm.ToInt16(v)))
 	}

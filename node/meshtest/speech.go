@@ -25,7 +25,7 @@ var SweepPackets = sync.OnceValues(func() (packets [][]byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	tone := pcm.Tone{Hertz: 300, Amplitude: 0.3}
+	tone := pcm.Tone{Hertz: 300, Amplitude: toneAmplitude}
 	samples, packet := make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
 	for range 4 * time.Second / rotunda.FrameDuration {
 		tone.Hertz += 3

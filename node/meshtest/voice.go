@@ -39,8 +39,8 @@ const (
 	symbolCount     = int(VoiceLength / rotunda.FrameDuration)
 	toneCount       = 10
 	uniqueTones     = 5
-	symbolAmplitude = 0.15
-	symbolLevel     = 19 // in -dBov
+	symbolAmplitude = 0.1 // below the loudness ceiling
+	symbolLevel     = 23  // in -dBov
 )
 
 // melody has the tone of each symbol. A tone differs from the three before it.

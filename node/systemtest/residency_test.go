@@ -82,7 +82,7 @@ func TestRoomKeptInRegions(t *testing.T) {
 	dan := m.Nth(2).Guest("Dan")
 	m.Await("what was said can be heard again inside", func() bool {
 		status, heard, _ := dan.Rewind(made.ID, "seconds=10")
-		return status == http.StatusOK && len(heard) > pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-pcm.Rate/2:], tone) > 0.2
+		return status == http.StatusOK && len(heard) > pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-pcm.Rate/2:], tone) > 0.08
 	})
 	m.Await("somebody stands by, inside", func() bool {
 		s, err := m.Nth(1).Parts().Control.Get(t.Context(), rotunda.RoomID(made.ID))

@@ -105,8 +105,7 @@ func TestLoudSpeakersStayBelowTheCeiling(t *testing.T) {
 				packets[rng.IntN(len(packets))] = nil
 			}
 		}
-		r := play(packets)
-		if t.Logf("%s: %.1f", name, r.loudest); r.loudest > -14 || r.loudest < -24 || len(r.limited) != 1 {
+		if r := play(packets); r.loudest > -14 || r.loudest < -24 || len(r.limited) != 1 {
 			t.Errorf("seed %d, %s: %.1f LUFS, and %v are reported; want -24 to -14 LUFS, and the speaker", seed, name, r.loudest, r.limited)
 		}
 	}

@@ -27,11 +27,11 @@ var (
 	passPower, hardPower = powerOf(-14.5), powerOf(-14.25)
 	// targetPower is the loudness of one limited speaker.
 	targetPower = powerOf(-17)
-	// framePower is the limit for a single frame, so that a blast cannot use up its window before it is limited.
-	framePower = powerOf(-4)
+	// A frame above shoutPower is louder than speech. It passes only if it could be concealed twice, and if even the sum of all
+	// speakers then stays below passPower. So a blast cannot use up its window before it is limited.
+	shoutPower = powerOf(-7)
 	// crowdPower is the limit for the sum of all speakers. Two voices that are each below the ceiling never reach it.
-	// A frame above shoutPower may not even raise the sum above passPower.
-	crowdPower, shoutPower = powerOf(-11), powerOf(-8)
+	crowdPower = powerOf(-11)
 	// quietPower is the loudness below which other speakers never cause a voice to be limited. Five such voices reach the ceiling.
 	quietPower = powerOf(-21)
 )
@@ -128,12 +128,12 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 
 // tooLoud decides from the power of a frame, of its speaker's window and of the other speakers' windows.
 func tooLoud(frame, own, others float64) bool {
-	return own > passPower || frame > framePower || frame > shoutPower && own+others > passPower || own > quietPower && own+others > crowdPower
+	return own > passPower || frame > shoutPower && own+others+2*frame/windowFrames > passPower || own > quietPower && own+others > crowdPower
 }
 
 // admitLate reports whether a reordered frame fits in all its windows. It cannot be played between re-encoded frames.
 func (s *limiterState) admitLate(index int64, power float64) bool {
-	if s.gain > 0 || power > framePower || s.newest-index > historyFrames-coverFrames {
+	if s.gain > 0 || power > shoutPower || s.newest-index > historyFrames-coverFrames {
 		return false
 	}
 	added := max(0, power-float64(*s.in.at(index)))
@@ -165,7 +165,7 @@ func (s *limiterState) attenuate(f *rotunda.Frame, power float64, speakers int) 
 
 // budget returns the highest power of the newest frame that leaves some for the rest of each window that contains it.
 func (s *limiterState) budget() float64 {
-	left, most := hardPower*windowFrames, framePower
+	left, most := hardPower*windowFrames, shoutPower
 	for before := range int64(coverFrames) {
 		left -= float64(*s.out.at(s.newest - before))
 		most = min(most, left/max(1, float64(coverFrames-before)/burstFrames))

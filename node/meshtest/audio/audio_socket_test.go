@@ -204,7 +204,7 @@ func testTapWithoutSocket(t *testing.T, m *meshtest.Mesh) {
 	tap, err := m.Nth(2).Parts().Rooms.OpenTap(t.Context(), rooms.TapRequest{
 		Room: rotunda.RoomID(room), Format: audiosocket.Format{Encoding: audiosocket.PCM16, Rate: meshtest.SocketRate}, Receive: audiosocket.ReceiveSpeakers,
 		Sink: func(c *audiosocket.Chunk) {
-			if string(c.User) == ada.ID() && meshtest.SocketAmplitude(meshtest.PCMSamples(c.Payload), 440) > 0.2 {
+			if string(c.User) == ada.ID() && meshtest.SocketAmplitude(meshtest.PCMSamples(c.Payload), 440) > 0.08 {
 				heard.Store(true)
 			}
 		},

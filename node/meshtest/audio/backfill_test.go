@@ -44,7 +44,7 @@ func toneLength(t *testing.T, file string, hertz int) (length time.Duration) {
 	audio, err := opus.DecodeFile(strings.NewReader(file), 300*pcm.Rate)
 	noError(t, err)
 	for window := range slices.Chunk(audio, pcm.Rate/10) {
-		if pcm.ToneAmplitude(window, float64(hertz)) > 0.03 {
+		if pcm.ToneAmplitude(window, float64(hertz)) > 0.012 {
 			length += 100 * time.Millisecond
 		}
 	}

@@ -98,7 +98,7 @@ func checkOnlyPublic(t *testing.T, path string, samples []float32) {
 		secret = max(secret, pcm.ToneAmplitude(samples[i:i+window], secretTone))
 		public = max(public, pcm.ToneAmplitude(samples[i:i+window], publicTone))
 	}
-	if secret > 0.05 || public < 0.1 {
+	if secret > 0.02 || public < 0.04 {
 		t.Errorf("%s: the backstage tone has amplitude %.3f and the live tone %.3f, want only the live tone", path, secret, public)
 	}
 }
@@ -155,12 +155,12 @@ func testBackstageGoesLive(t *testing.T, m *meshtest.Mesh) {
 	var rewound []float32
 	m.AwaitEvery(time.Second, "rewind has the live tone", func() bool {
 		_, rewound, _ = cyd.AtNth(0).Rewind(room, "seconds=60")
-		return len(rewound) > pcm.Rate && pcm.ToneAmplitude(rewound[len(rewound)-pcm.Rate/25:], publicTone) > 0.1
+		return len(rewound) > pcm.Rate && pcm.ToneAmplitude(rewound[len(rewound)-pcm.Rate/25:], publicTone) > 0.04
 	})
 	checkOnlyPublic(t, "rewind", rewound)
 	m.Await("the listener hears the live tone", func() bool {
 		samples := heard()
-		return pcm.ToneAmplitude(samples[max(0, len(samples)-pcm.Rate/25):], publicTone) > 0.1
+		return pcm.ToneAmplitude(samples[max(0, len(samples)-pcm.Rate/25):], publicTone) > 0.04
 	})
 	checkOnlyPublic(t, "WHEP", heard())
 

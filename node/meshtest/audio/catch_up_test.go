@@ -93,7 +93,7 @@ func TestCatchUpAfterALongOutage(t *testing.T) {
 			t.Errorf("the backlog took %v, want about four times real time", took)
 		}
 		for at := pcm.Rate; at+pcm.Rate <= len(got.audio); at += pcm.Rate {
-			if a := pcm.ToneAmplitude(got.audio[at:at+pcm.Rate], 440); a < 0.05 {
+			if a := pcm.ToneAmplitude(got.audio[at:at+pcm.Rate], 440); a < 0.02 {
 				t.Fatalf("second %d has the amplitude %.3f", at/pcm.Rate, a)
 			}
 		}

@@ -27,12 +27,12 @@ func isChannel(samples []float32, want float64) bool {
 		return false
 	}
 	for _, hertz := range []float64{originalHertz, spanishHertz, partnerHertz, frenchHertz} {
-		low, high := 0.0, 0.02
+		low, high := 0.0, 0.008
 		switch hertz {
 		case want:
-			low, high = 0.15, math.Inf(1)
+			low, high = 0.06, math.Inf(1)
 		case originalHertz:
-			low, high = 0.025, 0.075
+			low, high = 0.01, 0.03
 		}
 		if got := pcm.ToneAmplitude(samples[len(samples)-pcm.Rate/10:], hertz); got < low || got > high {
 			return false

@@ -33,7 +33,7 @@ func testRewindARoom(t *testing.T, m *meshtest.Mesh) {
 		var status int
 		status, heard, until = bob.Rewind(room, "seconds=30")
 		time.Sleep(300 * time.Millisecond)
-		return status == http.StatusOK && len(heard) > 3*pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-2*pcm.Rate:], 440) > 0.2
+		return status == http.StatusOK && len(heard) > 3*pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-2*pcm.Rate:], 440) > 0.08
 	})
 	status, some, later := bob.Rewind(room, "since="+url.QueryEscape(until))
 	if status != http.StatusOK {
@@ -62,7 +62,7 @@ func testRewindARoom(t *testing.T, m *meshtest.Mesh) {
 	m.Await("Dan is on the tape", func() bool {
 		_, heard, _ := bob.Rewind(room, "seconds=5")
 		time.Sleep(200 * time.Millisecond)
-		return len(heard) > pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-pcm.Rate/2:], 1000) > 0.1
+		return len(heard) > pcm.Rate && pcm.ToneAmplitude(heard[len(heard)-pcm.Rate/2:], 1000) > 0.04
 	})
 	ada.Do("DELETE", "/rooms/"+room+"/participants/"+dan.ID(), map[string]any{"ban": true}, nil, http.StatusOK)
 	stop()
@@ -73,7 +73,7 @@ func testRewindARoom(t *testing.T, m *meshtest.Mesh) {
 			return false
 		}
 		for at := 0; at+pcm.Rate/10 <= len(heard); at += pcm.Rate / 10 {
-			if pcm.ToneAmplitude(heard[at:at+pcm.Rate/10], 1000) > 0.02 {
+			if pcm.ToneAmplitude(heard[at:at+pcm.Rate/10], 1000) > 0.008 {
 				return false
 			}
 		}

@@ -103,7 +103,7 @@ func testPlainHTTP(t *testing.T, m *meshtest.Mesh) {
 	noError(t, err)
 	var heard []float32
 	out := make([]float32, opus.SamplesMax)
-	for len(heard) < pcm.Rate || pcm.ToneAmplitude(heard[len(heard)-pcm.Rate/2:], 440) < 0.2 {
+	for len(heard) < pcm.Rate || pcm.ToneAmplitude(heard[len(heard)-pcm.Rate/2:], 440) < 0.08 {
 		if len(heard) > 20*pcm.Rate {
 			t.Fatal("twenty seconds without the tone")
 		}

@@ -175,7 +175,7 @@ func meterChannel(t *testing.T, u *meshtest.User, room rotunda.RoomID, language 
 		if err != nil {
 			return
 		}
-		if a := pcm.ToneAmplitude(samples[:n], float64(hertz)); a > 0.02 && a*a/2 > 0.8*pcm.Power(samples[:n]) {
+		if a := pcm.ToneAmplitude(samples[:n], float64(hertz)); a > 0.008 && a*a/2 > 0.8*pcm.Power(samples[:n]) {
 			meter.Receive(r)
 		}
 	})

@@ -172,7 +172,7 @@ func TestLogAway(t *testing.T) {
 			return m.Nth(2).Metric(`rotunda_ingest_dropped_total{reason="muted"}`) > dropped+25
 		})
 		for name, e := range map[string]*meshtest.Receiver{"Dan": danEar, "Fay": fayEar} {
-			if a := e.Amplitude(bobTone); a > 0.02 {
+			if a := e.Amplitude(bobTone); a > 0.008 {
 				t.Errorf("%s hears Bob again, at %.3f", name, a)
 			}
 			m.Await("Ada is heard", func() bool { return e.HasTone(adaTone, bobTone) })

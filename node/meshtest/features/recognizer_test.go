@@ -61,7 +61,7 @@ func (f *fakeRecognizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	text := "via " + strings.TrimPrefix(r.URL.Path, "/")
 	for word, pitch := range map[string]float64{"public": publicPitch, "secret": secretPitch} {
 		for window := range slices.Chunk(audio.Samples, meshtest.SocketRate/10) {
-			if len(window) == meshtest.SocketRate/10 && meshtest.SocketAmplitude(window, pitch) > 0.15 {
+			if len(window) == meshtest.SocketRate/10 && meshtest.SocketAmplitude(window, pitch) > 0.06 {
 				text = word + " " + text
 				break
 			}
@@ -97,7 +97,7 @@ func utterance(t *testing.T, pitch float64) (packets [][]byte) {
 	tone, samples, packet := pcm.Tone{Hertz: pitch}, make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
 	for i := range 70 {
 		if tone.Amplitude = 0.003; i >= 45 {
-			tone.Amplitude = 0.3
+			tone.Amplitude = 0.12
 		}
 		tone.Fill(samples)
 		n, err := enc.Encode(samples, packet)

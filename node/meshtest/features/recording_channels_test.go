@@ -30,7 +30,7 @@ func recordedTones(p *meshtest.User, path string) (found []float64) {
 	for _, hertz := range []float64{440, 700, 1000, 1500} {
 		tenths := 0
 		for rest := audio; len(rest) >= pcm.Rate/10; rest = rest[pcm.Rate/10:] {
-			if pcm.ToneAmplitude(rest[:pcm.Rate/10], hertz) > .03 {
+			if pcm.ToneAmplitude(rest[:pcm.Rate/10], hertz) > 0.012 {
 				tenths++
 			}
 		}

@@ -49,7 +49,7 @@ func decodeSlip(t *testing.T, file string) (seconds float64, found bool) {
 	_, err = binary.Decode(raw, binary.LittleEndian, audio)
 	noError(t, err)
 	for rest := audio; len(rest) >= opus.FrameSamples; rest = rest[opus.FrameSamples:] {
-		found = found || pcm.ToneAmplitude(rest[:opus.FrameSamples], slipHertz) > .02
+		found = found || pcm.ToneAmplitude(rest[:opus.FrameSamples], slipHertz) > 0.008
 	}
 	return float64(len(audio)) / pcm.Rate, found
 }

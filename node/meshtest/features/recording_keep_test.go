@@ -191,7 +191,7 @@ func wantEpisodeTones(t *testing.T, u *meshtest.User, id rotunda.RoomID, withBob
 		t.Fatalf("status %d, %d samples, %v; want at least 2 s", r.Status, len(audio), err)
 	}
 	part := audio[len(audio)/2:][:pcm.Rate/10]
-	if ada, bob := pcm.ToneAmplitude(part, 440), pcm.ToneAmplitude(part, 700); ada < .02 || (bob > .02) != withBob {
+	if ada, bob := pcm.ToneAmplitude(part, 440), pcm.ToneAmplitude(part, 700); ada < 0.008 || (bob > 0.008) != withBob {
 		t.Errorf("Ada's amplitude is %.3f and Bob's %.3f; want Bob: %v", ada, bob, withBob)
 	}
 }
