@@ -41,7 +41,7 @@ type toneDetector struct {
 func (d *toneDetector) frame(amplitude float64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	on := amplitude > 0.08
+	on := amplitude > 0.032
 	if on {
 		d.last = time.Now()
 	}
@@ -110,7 +110,7 @@ func TestAudioSocketTiming(t *testing.T) {
 func encodeBurst(t *testing.T) (packets [][]byte, levels []uint8) {
 	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	noError(t, err)
-	tone := pcm.Tone{Hertz: burstTone, Amplitude: 0.3}
+	tone := pcm.Tone{Hertz: burstTone, Amplitude: 0.12}
 	for i := range 2 * burstFrames {
 		samples, b := make([]float32, rotunda.FrameTicks), make([]byte, rotunda.PayloadMax)
 		if i < burstFrames {
