@@ -143,7 +143,7 @@ func blast(pub *rtc.Publisher, rng *rand.Rand, kind int, length time.Duration, o
 	}
 }
 
-// loudRoom is a recorded room with five callers and an interpreter, at a core node and an edge. Its home has no clients.
+// loudRoom is a recorded room with five callers and an interpreter, at a core node and an edge.
 type loudRoom struct {
 	m                    *meshtest.Mesh
 	id                   rotunda.RoomID
@@ -194,7 +194,7 @@ func TestLoudnessCeiling(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newLoudRoom(t)
 		room := string(r.id)
-		r.host.OpenMicrophone(r.id)
+		r.host.AtNth(0).OpenMicrophone(r.id)
 		r.host.AwaitSpeaker(r.id, r.host)
 		live := map[string]func() []float32{
 			"startListening at a core node": hearTracks(r.atCore, r.id, 1), "startListening at an edge": hearTracks(r.atEdge, r.id, 1),
@@ -217,7 +217,11 @@ func TestLoudnessCeiling(t *testing.T) {
 		want := fmt.Sprintf(`"limited":[%d]`, r.host.View(r.id).Participants[r.callers[0].User].SSRC)
 		feed.Until("the first caller is limited", func(_, data string) bool { return strings.Contains(data, want) })
 		time.Sleep(time.Until(began.Add(time.Duration(together) * time.Second)))
-		r.m.Drain(home)
+		r.host.OpenMicrophone(r.id) // the room follows its host
+		time.Sleep(2 * time.Second)
+		if r.host.Home(r.id) == home {
+			t.Error("the home has not moved during the blast")
+		}
 		callers.Wait()
 
 		heard := map[string][]float32{
