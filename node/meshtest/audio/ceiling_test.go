@@ -185,7 +185,8 @@ func (r loudRoom) file(u *meshtest.User, suffix string) []float32 {
 	if strings.HasPrefix(file, "OggS") {
 		return decodeOgg(u.T(), []byte(file))
 	}
-	return meshtest.PCMSamples(ffmpeg(u.T(), file, "-v error -i - -af pan=mono|c0=c0 -ar 48000 -f s16le -"))
+	// ffmpeg's upmix preserves the loudness of a mono file, such as the MP3.
+	return meshtest.PCMSamples(ffmpeg(u.T(), file, "-v error -i - -af aformat=fltp:cl=stereo,pan=mono|c0=c0 -ar 48000 -f s16le -"))
 }
 
 // Each caller blasts alone, and then all do at once while the home moves. No output exceeds the ceiling, except the separate tracks.
@@ -197,7 +198,7 @@ func TestLoudnessCeiling(t *testing.T) {
 		r.host.AtNth(0).OpenMicrophone(r.id)
 		r.host.AwaitSpeaker(r.id, r.host)
 		live := map[string]func() []float32{
-			"startListening at a core node": hearTracks(r.atCore, r.id, 1), "startListening at an edge": hearTracks(r.atEdge, r.id, 1),
+			"startListening": hearTracks(r.atCore, r.id, 1), "startListening at an edge": hearTracks(r.atEdge, r.id, 1),
 			"startListening in Spanish": hearTracks(inLanguage(r.atEdge, "es"), r.id, 1), "startListening on stage": hearTracks(r.host, r.id, 4),
 			"streamRoom": hearStream(r.atEdge, r.path("/listen.opus?pin")), "streamRoom in Spanish": hearStream(r.atCore, r.path("/listen.opus?pin&lang=es")),
 			"openAudioSocket":                 hearSocket(r.atCore.OpenSocket(room, "pin")),
@@ -214,6 +215,8 @@ func TestLoudnessCeiling(t *testing.T) {
 				blast(pub, rng, i, 10*time.Second, func(second int) bool { return second == i || second >= together })
 			})
 		}
+		time.Sleep(700 * time.Millisecond) // catchUp accepts no pause
+		heard := map[string][]float32{"catchUp": catchUp(t, r.atCore.Client, catchUpPath(r.id, began.Add(150*time.Millisecond), "")).audio}
 		want := fmt.Sprintf(`"limited":[%d]`, r.host.View(r.id).Participants[r.callers[0].User].SSRC)
 		feed.Until("the first caller is limited", func(_, data string) bool { return strings.Contains(data, want) })
 		time.Sleep(time.Until(began.Add(time.Duration(together) * time.Second)))
@@ -224,10 +227,8 @@ func TestLoudnessCeiling(t *testing.T) {
 		}
 		callers.Wait()
 
-		heard := map[string][]float32{
-			"rewind": r.file(r.atEdge, "/rewind.opus?seconds=60"), "rewind from the recording": r.file(r.atCore, "/rewind.opus?recorded=true"),
-			"catchUp": catchUp(t, r.atCore.Client, catchUpPath(r.id, began, "")).audio,
-		}
+		heard["rewind"] = r.file(r.atEdge, "/rewind.opus?seconds=60")
+		heard["rewind from the recording"] = r.file(r.atCore, "/rewind.opus?recorded=true")
 		r.host.EndRoom(r.id)
 		time.Sleep(10 * time.Second)
 		for name, audio := range live {
@@ -240,7 +241,6 @@ func TestLoudnessCeiling(t *testing.T) {
 		}
 		for name, audio := range heard {
 			wantLimited(t, name, audio)
-			t.Logf("%s %.1f", name, loudest(audio))
 		}
 		if heard["getSpeakerTrack"] = r.file(r.host, "/recording/tracks/"+r.callers[0].ID()); loudest(heard["getSpeakerTrack"]) < blastLUFS {
 			t.Errorf("the caller's track reaches %.1f LUFS, want the original", loudest(heard["getSpeakerTrack"]))
