@@ -129,10 +129,9 @@ func hearSocket(s *meshtest.Socket) func() []float32 {
 	}
 }
 
-// blast sends a loud signal with false levels during the seconds for which on is true. It returns after the given time.
-func blast(pub *rtc.Publisher, rng *rand.Rand, kind int, length time.Duration, on func(second int) bool) {
+// blast sends a loud signal that claims a level, during the seconds for which on is true. It returns after the given time.
+func blast(pub *rtc.Publisher, rng *rand.Rand, kind int, level uint8, length time.Duration, on func(second int) bool) {
 	_, packets := ceilingtest.Blast(rng, kind, 50)
-	level := []uint8{0, 45, pcm.Silence}[rng.IntN(3)]
 	for i := range int(length / rotunda.FrameDuration) {
 		payload := opus.Silence()
 		if on(i / len(packets)) {
@@ -211,9 +210,9 @@ func TestLoudnessCeiling(t *testing.T) {
 		var callers sync.WaitGroup
 		for i, pub := range r.microphones {
 			rng := r.m.Rand(fmt.Sprint("blast", i))
-			callers.Go(func() {
-				blast(pub, rng, i, 10*time.Second, func(second int) bool { return second == i || second >= together })
-			})
+			falseLevel := []uint8{0, 45, pcm.Silence}[rng.IntN(3)]
+			on := func(second int) bool { return second == i || second >= together }
+			callers.Go(func() { blast(pub, rng, i, falseLevel, 10*time.Second, on) })
 		}
 		time.Sleep(700 * time.Millisecond) // catchUp accepts no pause
 		heard := map[string][]float32{"catchUp": catchUp(t, r.atCore.Client, catchUpPath(r.id, began.Add(150*time.Millisecond), "")).audio}
@@ -272,7 +271,7 @@ func TestLoudnessCeilingCanBeLifted(t *testing.T) {
 			{"PUT", bobs + "/role", `{"role":"cohost"}`, false},
 		} {
 			ada.Expect(http.StatusOK, step.method, api.RoomPath(id, step.path), step.body)
-			blast(pub, m.Rand("blast"), 0, time.Second, func(int) bool { return true })
+			blast(pub, m.Rand("blast"), 0, 8, time.Second, func(int) bool { return true })
 			if got := loudest(listener.LastSecond()[pcm.Rate/2:]); step.limited && got > ceilingLUFS || !step.limited && got < blastLUFS {
 				t.Errorf("after %+v, the listener receives %.1f LUFS", step, got)
 			}
