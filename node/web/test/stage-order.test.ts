@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Places } from "../src/client/core/stage-order.ts";
-import { arrange, empty, frontMax, keepOrder } from "../src/client/core/stage-order.ts";
+import { arrange, empty, frontMax, hasLeft, keepOrder } from "../src/client/core/stage-order.ts";
 
 const people = (n: number) => Array.from({ length: n }, (_, i) => `p${i}`);
 
@@ -89,4 +89,13 @@ test("newcomers move no one, and neither do leavers while the list is in use", (
   assert.deepEqual(keepOrder(users("abc"), users("dcb"), false), users("bcd"));
   assert.deepEqual(keepOrder(users("abc"), users("dcb"), true), users("abc"));
   assert.deepEqual(keepOrder(users("abc"), users("edcb"), true), users("abce"));
+});
+
+test("the stage hides a speaker who has been away for 30 s, unless they may still be heard", () => {
+  const at = "2030-01-01T00:00:00Z";
+  const speaker = { name: "Bob", role: "speaker", muted: true, ssrc: 1, live: false, away: at } as const;
+  const after = (seconds: number, change = {}) => hasLeft({ ...speaker, ...change }, Date.parse(at) + seconds * 1000);
+  assert.deepEqual([after(29), after(30)], [false, true]);
+  assert.deepEqual([after(59, { lost: at }), after(60, { lost: at })], [false, true]);
+  assert.deepEqual([after(99, { away: null }), after(99, { live: true }), after(99, { role: "cohost" })], [false, false, false]);
 });

@@ -135,3 +135,11 @@ test("times and numbers are written as where their reader lives", async () => {
 test("no node and no mesh is spoken of on the page", () => {
   for (const [path, message] of messages(en)) assert.doesNotMatch(message, /\b(nodes?|mesh)\b/i, path);
 });
+
+test("a ban from the mesh is explained with its reason, and only with a contact that is safe to link", async () => {
+  await speak("en", []);
+  const explained = async (ban: object) => explain(await readProblem(new Response(JSON.stringify({ type: "x:banned-everywhere", ban }), { status: 403 })));
+  const banned = "You are banned from this service";
+  assert.equal(await explained({ reason: "Spam", contact: "mailto:a@example.org" }), `${banned} · Reason: Spam · To appeal, contact a@example.org`);
+  assert.equal(await explained({ contact: "javascript:alert(1)" }), banned);
+});

@@ -1,3 +1,5 @@
+import type { Participant } from "./view.ts";
+
 /**
  * The number of positions at the front of the stage, which fill two rows on a phone. A stage with at most this many
  * people is never reordered.
@@ -65,6 +67,17 @@ export function arrange(before: Places, { people, speaking, now, still }: Snapsh
     .sort((a, b) => (last(a) < last(b) ? -1 : last(a) > last(b) ? 1 : 0))[0];
   if (promoted === undefined || demoted === undefined) return next;
   return { order: order.map((user) => (user === promoted ? demoted : user === demoted ? promoted : user)), speech, moved: now };
+}
+
+/** How long a speaker whose connection has timed out is shown as reconnecting. */
+export const reconnectMs = 60_000;
+/** How long a speaker who is away keeps their position. It is enough to reload the page. */
+const awayMs = 30_000;
+
+/** hasLeft reports whether a speaker has been away for so long that the stage hides them. They keep their role. now is the node's time. */
+export function hasLeft({ role, live, away, lost }: Participant, now: number): boolean {
+  const reconnecting = now - Date.parse(lost ?? "") < reconnectMs;
+  return role === "speaker" && !live && !reconnecting && now - Date.parse(away ?? "") >= awayMs;
 }
 
 /** keepOrder updates a list so that newcomers move no one. If still is true, those who have left keep their places. */

@@ -193,6 +193,7 @@ export default {
     askWithNote: "Ask to speak with a note",
     roomMissed: { one: "The room missed about a second of your speech.", other: "The room missed about {n} seconds of your speech." },
     speak: "Start speaking",
+    awaySpeakers: "Speakers who are away",
   },
 
   admission: {

@@ -1,11 +1,11 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useLayoutEffect, useReducer, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useReducer, useRef, useState } from "preact/hooks";
 import { assignment } from "../../client/core/interpretation.ts";
-import { arrange, empty, frontMax } from "../../client/core/stage-order.ts";
+import { arrange, empty, frontMax, hasLeft, reconnectMs } from "../../client/core/stage-order.ts";
 import type { Participant, View } from "../../client/core/view.ts";
 import { moderates, stage } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
-import { text } from "../../text/text.ts";
+import { count, text } from "../../text/text.ts";
 import { Avatar, BotTag } from "../shared/avatar.tsx";
 import { Dome } from "../shared/dome.tsx";
 import { useApp, useNow, useStore } from "../shared/hooks.ts";
@@ -36,7 +36,11 @@ export function Stage({ session, view, choose, children }: Props): JSX.Element {
   const unrecorded = (person: OnStage) => view.recording?.on === true && !isRecorded(view, person.user) && concerns(person);
   const list = useRef<HTMLUListElement>(null);
   useRings(session.loudness, view, list);
-  const people = useArranged(stage(view).filter(({ user }) => !assignment(view, user)), speaking, list);
+  const everyone = stage(view).filter(({ user }) => !assignment(view, user));
+  const now = useNow(everyone.some(({ away }) => away) ? 5_000 : reconnectMs);
+  const left = everyone.filter((each) => each.user !== session.me && hasLeft(each, now));
+  const [expanded, expand] = useState(false);
+  const people = useArranged(expanded ? everyone : everyone.filter((each) => !left.includes(each)), speaking, list);
   return (
     <section class="stage" aria-labelledby="on-stage">
       <Dome lit={speaking.length > 0} />
@@ -58,6 +62,12 @@ export function Stage({ session, view, choose, children }: Props): JSX.Element {
           </li>
         ))}
       </ul>
+      {left.length > 0 && (
+        <button type="button" class="link soft away-speakers" aria-expanded={expanded} onClick={() => expand(!expanded)}>
+          {text.room.awaySpeakers}
+          <span class="count">{count(left.length)}</span>
+        </button>
+      )}
       {children}
       <Floats session={session} />
     </section>
@@ -105,9 +115,6 @@ function useArranged(people: readonly OnStage[], speaking: readonly number[], li
 function spots(list: HTMLElement | null): Map<HTMLElement, { x: number; y: number }> {
   return new Map([...(list?.children ?? [])].map((element) => [element as HTMLElement, { x: (element as HTMLElement).offsetLeft, y: (element as HTMLElement).offsetTop }]));
 }
-
-/** How long a speaker whose connection has timed out is shown as reconnecting. */
-const reconnectMs = 60_000;
 
 interface TileProps {
   person: OnStage;
