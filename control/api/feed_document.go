@@ -40,7 +40,8 @@ func (a *API) feedResponse() *huma.Response {
 				"poorUplinks lists the ssrc of each speaker whose connection is poor, "+
 				"and limited that of each speaker whom the loudness ceiling has turned down in the last 3 s."), false, "presence"),
 		event("PresenceChange", "Changes in presence, sent with brief=true. The first event is complete.",
-			object("A subset of {listeners, joined, waiting, questions, reactions, roster, names, profiles, reactedBy, poorUplinks, limited}."), false, "presence_change"),
+			object("A subset of {listeners, joined, waiting, questions, reactions, roster, names, profiles, reactedBy, poorUplinks, limited}."),
+			false, "presence_change"),
 		event("Queue", "The length of the speaker queue, sent with brief=true.", of(reflect.TypeFor[waitBody](), "WaitBody"), false, "queue"),
 		event("Move", "This node is draining. Reconnect to another node.", of(reflect.TypeFor[edgesBody](), "EdgesBody"), false, "move"),
 		event("Leaving", "This node is shutting down and may restart. Reconnect to it or to another node without waiting for further events.", object("{}."), false, "leaving"),

@@ -50,7 +50,7 @@ func conversations(ctx context.Context, root string) ([]figure, error) {
 		return nil, err
 	}
 	return []figure{
-		compareWithMonologues("conversations", "≤ 1.9 × monologues", results[1], results[0]),
+		compareWithMonologues("conversations", "≤ 2.05 × monologues", results[1], results[0]),
 		compareWithMonologues("conversations with a noisy microphone", "–", results[2], results[0]),
 	}, nil
 }

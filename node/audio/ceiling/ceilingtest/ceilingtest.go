@@ -67,7 +67,10 @@ func Encode(config opus.EncoderConfig, audio []float32) (packets [][]byte, err e
 // ITU-R BS.1770, and shares no code with the meter that it checks.
 func Loudest(stereo []float32) float64 {
 	const window = 2 * pcm.Rate * 4 / 10
-	stages := [2][5]float64{{1.53512485958697, -2.69169618940638, 1.19839281085285, -1.69065929318241, .73248077421585}, {1, -2, 1, -1.99004745483398, .99007225036621}}
+	stages := [2][5]float64{
+		{1.53512485958697, -2.69169618940638, 1.19839281085285, -1.69065929318241, .73248077421585},
+		{1, -2, 1, -1.99004745483398, .99007225036621},
+	}
 	var states [2][2][2]float64
 	var sum, most float64
 	squares := make([]float64, window)
