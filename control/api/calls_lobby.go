@@ -39,6 +39,8 @@ type (
 	listedRoom struct {
 		room.Summary
 		Listeners *int `json:"listeners,omitempty" example:"120" doc:"The approximate number of listeners across the mesh. Omitted if this node has no count."`
+
+		Lookalike bool `json:"lookalike,omitempty" example:"true" doc:"Whether hostName looks like the name of another host, who has an older public room."`
 	}
 	listBody struct {
 		Rooms      []listedRoom `json:"rooms" nullable:"false" doc:"The rooms on this page."`
@@ -109,6 +111,10 @@ func (a *API) listRooms(ctx context.Context, in *listCall) (*listResponse, error
 		}
 	}
 	out.Body.Rooms = listed(q, rooms, counts.listeners)
+	similar := lobby.Lookalikes(rooms, a.cfg.Control.List(room.Live), a.cfg.Control.List(room.Scheduled))
+	for i, e := range rooms {
+		out.Body.Rooms[i].Lookalike = similar[e.ID]
+	}
 	out.Link = in.nextLink(out.Body.NextCursor)
 	if out.ETag = out.Body.etag(); out.ETag == in.IfNoneMatch {
 		return &listResponse{Status: http.StatusNotModified, ETag: out.ETag}, nil

@@ -60,6 +60,8 @@ type Attendee struct {
 	Name   string
 	Avatar string // path of the picture; empty: none
 	Bot    bool   // the token has the claim "bot"
+
+	GuestSince time.Time // see room.Actor
 }
 
 // RosterQuery asks for those after After, at most Limit, whose name or words about themselves hold Search, in any case.
@@ -101,5 +103,5 @@ func encodeAside(event string, data json.RawMessage) []byte {
 // attendee is a person as Presence gets to know them.
 func (a *API) attendee(c token.Claims) Attendee {
 	p, _ := a.cfg.People.Profile(c.User)
-	return Attendee{User: c.User, Name: c.Name, Avatar: personOf(c.User, p).Avatar, Bot: c.Bot}
+	return Attendee{User: c.User, Name: c.Name, Avatar: personOf(c.User, p).Avatar, Bot: c.Bot, GuestSince: c.GuestCreated()}
 }

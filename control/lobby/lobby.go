@@ -24,6 +24,7 @@ type Entry struct {
 	start    int64  // start time, or creation time if not started, in Unix milliseconds
 	language string // primary language, such as "pt" for pt-BR; empty if unset
 	words    string // title, host name and tags, normalized for search
+	skeleton string // of the host's name, unless the room has ended
 }
 
 // NewEntry returns the entry for a room. The argument before is the room's previous entry, or nil. NewEntry reuses the
@@ -34,6 +35,9 @@ func NewEntry(s room.Summary, before *Entry) *Entry {
 		e.words = before.words
 	} else {
 		e.words = sanitize.Fold(strings.Join(append([]string{s.Title, s.HostName}, s.Tags...), "\n"))
+	}
+	if s.State != room.Ended {
+		e.skeleton = sanitize.Skeleton(s.HostName)
 	}
 	return e
 }

@@ -99,6 +99,9 @@ func TestRandomRooms(t *testing.T) {
 					t.Fatalf("seed %d: %+v by %+v: after %+v: %v", seed, cmd, actor, e, err)
 				}
 			}
+			if s.Phase != Ended && !s.silenceDue().IsZero() {
+				t.Fatalf("seed %d: %+v by %+v leaves a silenced user unmuted", seed, cmd, actor)
+			}
 			due := s.Deadline()
 			if _, ticked := cmd.(Tick); ticked && !due.IsZero() && !due.After(now) {
 				t.Fatalf("seed %d: at %v a tick leaves something to do at %v", seed, now, due)
@@ -317,6 +320,9 @@ func (d dice) command(s *State) (Actor, Command) {
 	if d(12) == 0 {
 		l := oneOf(d, "es", "es", "FR")
 		return a, oneOf[Command](d, AddLanguage{l}, AddLanguage{l}, RemoveLanguage{l}, AssignInterpreter{u, l}, AssignInterpreter{u, l}, AssignInterpreter{u, l}, RemoveInterpreter{u})
+	}
+	if d(25) == 0 {
+		return a, oneOf[Command](d, Mute{User: u, Hold: true}, Unsilence{u}, Unsilence{u}, Exempt{u, d(2) == 0}, StartRaid{}, EndRaid{}, EndRaid{}, EndRaid{})
 	}
 	switch d(20) {
 	case 0, 1, 2:

@@ -58,6 +58,7 @@ func TestEverythingFitsTheLog(t *testing.T) {
 	}
 	do(Actor{System: true}, Speaking{Node: s.Home, Talk: talk, Heard: true, Listeners: 1 << 30})
 	do(host, MuteAll{})
+	do(host, StartRaid{})
 	do(host, Warn{User: longUser(1), Reason: widest(NoteMax)})
 	do(Actor{User: longUser(1)}, Report{User: longUser(0), Reason: widest(NoteMax), Note: widest(ReportNoteMax)})
 	do(host, ProposePin{URL: "https://example.org/" + strings.Repeat("x", URLMax-20), Note: widest(NoteMax)})

@@ -28,6 +28,9 @@ func Skeleton(name string) string {
 	return Fold(name) // the name has only symbols, such as emoji
 }
 
+// tatweel stretches an Arabic word without changing it.
+const tatweel = '\u0640'
+
 var asciiSkeletons = sync.OnceValue(func() *[utf8.RuneSelf]string {
 	var table [utf8.RuneSelf]string
 	for r := range rune(utf8.RuneSelf) {
@@ -39,6 +42,9 @@ var asciiSkeletons = sync.OnceValue(func() *[utf8.RuneSelf]string {
 // runeSkeleton maps r both before and after lowering its case, because the confusables of the two cases differ.
 func runeSkeleton(r rune) string {
 	s := confusables.Skeleton(string(r))
+	if upper := confusables.Skeleton(string(unicode.ToUpper(r))); s[0] >= utf8.RuneSelf && len(upper) == 1 { // only the capital of Cyrillic в looks Latin
+		s = upper
+	}
 	if !unicode.IsSymbol(r) || unicode.Is(unicode.Other_Alphabetic, r) { // ™ must not become letters, but Ⓐ must
 		s = confusables.Skeleton(norm.NFKD.String(s))
 	}
@@ -46,7 +52,7 @@ func runeSkeleton(r rune) string {
 		switch {
 		case r == 'i': // I is confusable with l, and case is ignored
 			return 'l'
-		case unicode.In(r, unicode.Inherited, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point):
+		case r == tatweel, unicode.In(r, unicode.Inherited, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point):
 			return -1
 		case unicode.In(r, unicode.L, unicode.N, unicode.M):
 			return r

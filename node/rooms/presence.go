@@ -313,7 +313,7 @@ func (r *server) presentUsers(players []rotunda.UserID) map[rotunda.UserID]bool 
 }
 
 // inside returns a map from each user on this node to whether that user counts as in the room. If the room is not live,
-// no user does. If it is locked, only users who are listening or would be admitted do; following the room's events is
+// no user does. If it is locked or raided, only users who are listening or would be admitted do; following the room's events is
 // not enough. The caller holds r.mu.
 func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
 	here := r.presentUsers(players)
@@ -322,13 +322,15 @@ func (r *server) inside(players []rotunda.UserID) map[rotunda.UserID]bool {
 		for u := range here {
 			here[u] = false
 		}
-	case r.state.Locked():
+	case r.state.Locked() || r.state.Raided():
+		guests := r.present.guestsSince()
 		listening := map[rotunda.UserID]bool{}
 		for _, u := range players {
 			listening[u] = true
 		}
 		for u := range here {
-			here[u] = listening[u] || r.state.Admitted(u, r.present.presentSince(u)) == nil
+			since := r.present.presentSince(u)
+			here[u] = listening[u] || r.state.Admitted(u, since) == nil && r.state.CheckRaid(u, guests[u], since) == nil
 		}
 	}
 	return here

@@ -173,6 +173,17 @@ func (c *roomPresence) currentView() (now presenceView, changed <-chan struct{})
 	return c.view, c.changed
 }
 
+// guestsSince returns when the identities of the users who follow the room's events were created. The time is zero for all but guests.
+func (c *roomPresence) guestsSince() map[rotunda.UserID]time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	since := make(map[rotunda.UserID]time.Time, len(c.followers))
+	for a := range c.followers {
+		since[a.User] = a.GuestSince
+	}
+	return since
+}
+
 // attend registers a client that follows the room's events, until leave is called.
 func (c *roomPresence) attend(who api.Attendee) (leave func()) {
 	a := &who

@@ -67,8 +67,8 @@ func (r *server) candidates(state *room.State, listening []presence.Named) iter.
 			if p.User == "" || said.Hidden || r.present.unconnected.failing(p.User) || state != nil && state.Role(p.User).OnStage() {
 				continue
 			}
-			if state != nil && state.Locked() && !r.present.inside(p.User) {
-				continue // outside the locked room
+			if state != nil && (state.Locked() || state.Raided()) && !r.present.inside(p.User) {
+				continue // a lock or a raid keeps the user out
 			}
 			one := presence.Candidate{User: p.User, Name: p.Name, About: said.Bio}
 			if said.Name != "" {

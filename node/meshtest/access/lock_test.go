@@ -48,6 +48,43 @@ func testOutsideALockedRoom(t *testing.T, m *meshtest.Mesh) {
 	until(host, "Cyd is there when it is open", bob, cyd)
 }
 
+// During a raid, another node refuses a new guest's audio and does not list them. A guest who came earlier stays.
+func testRaidKeepsNewGuestsOut(t *testing.T, m *meshtest.Mesh) {
+	ada, bob, eve := m.Nth(1).Guest("Ada"), m.Nth(0).Guest("Bob"), m.Nth(0).Guest("Eve")
+	id := ada.CreateTitledRoom("Raided")
+	lists := func(feed meshtest.Feed, n int) {
+		t.Helper()
+		feed.Until("the roster has the admitted guests", func(event, data string) bool {
+			var s presence.Summary
+			return event == "presence" && json.Unmarshal([]byte(data), &s) == nil && len(s.Roster) == n
+		})
+	}
+	raid := func(method string) {
+		t.Helper()
+		ada.Do(method, "/rooms/"+id+"/raid", nil, nil, http.StatusOK)
+		m.Await("the guests' node has the change", func() bool {
+			s, err := m.Nth(0).Parts().Control.Get(t.Context(), rotunda.RoomID(id))
+			return err == nil && s.Raided() == (method == "PUT")
+		})
+	}
+	lists(bob.FollowEvents(id), 1)
+	raid("PUT")
+	feed := eve.FollowEvents(id)
+	lists(feed, 1)
+	var refusal *rtc.HTTPError
+	config := rtc.ClientConfig{Network: m.Network(), URL: eve.WHEPURL(id), Token: eve.Token()}
+	if _, err := rtc.DialPlayer(t.Context(), config, func(rtc.Received) {}); !errors.As(err, &refusal) || refusal.Status != http.StatusForbidden {
+		t.Errorf("a new guest listens: %v, want 403", err)
+	}
+	bob.Receive(id, 1)
+	if got, _ := ada.Roster(id, "", 50); slices.Contains(got, eve.ID()) || !slices.Contains(got, bob.ID()) {
+		t.Errorf("the roster is %v, want it with %s and without %s", got, bob.ID(), eve.ID())
+	}
+	raid("DELETE")
+	lists(feed, 2)
+	eve.Receive(id, 1)
+}
+
 // Who was in a room when it was locked goes on at another node, with what their own gave them; nobody else does, and not after the next lock.
 func testBackIntoALockedRoom(t *testing.T, m *meshtest.Mesh) {
 	ada, bob, eve := m.Nth(1).Guest("Ada"), m.Nth(0).Guest("Bob"), m.Nth(0).Guest("Eve")

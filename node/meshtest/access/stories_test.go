@@ -9,10 +9,11 @@ import (
 
 func TestAccessStories(t *testing.T) {
 	meshtest.RunStories(t, meshtest.ThreeNodes(operator.Feature()), meshtest.Stories{
-		"BannedEverywhere":     testBannedEverywhere,
-		"ScrapersGiveNoOrders": testScrapersGiveNoOrders,
-		"OutsideALockedRoom":   testOutsideALockedRoom,
-		"BackIntoALockedRoom":  testBackIntoALockedRoom,
-		"InJustBeforeTheLock":  testInJustBeforeTheLock,
+		"BannedEverywhere":      testBannedEverywhere,
+		"ScrapersGiveNoOrders":  testScrapersGiveNoOrders,
+		"RaidKeepsNewGuestsOut": testRaidKeepsNewGuestsOut,
+		"OutsideALockedRoom":    testOutsideALockedRoom,
+		"BackIntoALockedRoom":   testBackIntoALockedRoom,
+		"InJustBeforeTheLock":   testInJustBeforeTheLock,
 	})
 }

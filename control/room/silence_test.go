@@ -1,0 +1,150 @@
+package room
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"rotunda"
+)
+
+func castScene(t *testing.T) *scene {
+	s := newScene(t, Create{Title: "Tides", Node: "n1"})
+	s.State = cast(t)
+	s.now = s.State.CreatedAt.Add(time.Minute)
+	return s
+}
+
+func TestSilenceHolds(t *testing.T) {
+	s := castScene(t)
+	s.do("cole", Mute{User: "sue"}, EventMuted)
+	s.do("sue", Unmute{User: "sue"}, EventUnmuted)
+	s.do("sue", SetRole{"sue", rotunda.Listener}, EventRole)
+	s.do("cole", Mute{User: "sue", Hold: true}, EventMuted)
+	s.do("sue", Request{}, EventRequested)
+	s.do("ada", Approve{"sue"}, EventApproved)
+	s.refuses("sue", Unmute{User: "sue"}, ErrSilenced)
+	checkSnapshot(t, s.State)
+	s.do("cole", Unsilence{"sue"}, EventUnsilenced)
+	s.do("sue", Unmute{User: "sue"}, EventUnmuted)
+
+	s.do("ada", Mute{User: "cole", Hold: true}, EventMuted)
+	s.refuses("cole", Unsilence{"cole"}, ErrSilenced)
+	s.refuses("carl", Unsilence{"cole"}, ErrForbidden)
+	s.refuses("node", Mute{User: "ada", Hold: true}, ErrConflict)
+	s.refuses("ada", Mute{User: "lou", Hold: true}, ErrConflict)
+
+	s.State.Apply(Event{Seq: s.State.Seq + 1, Type: EventUnmuted, User: "cole"}) // as a node of 0.6.0 would write
+	s.do("node", Tick{}, EventMutedAll)
+	s.do("ada", SetRole{"cole", rotunda.Host}, EventRole)
+	s.do("cole", Unmute{User: "cole"}, EventUnmuted)
+}
+
+func TestSilencedSpeakerDoesNotBecomeHost(t *testing.T) {
+	s := castScene(t)
+	s.do("ada", Mute{User: "sue", Hold: true}, EventMuted)
+	for _, p := range s.State.successors() {
+		if p.User == "sue" {
+			t.Error("a silenced speaker may succeed the host")
+		}
+	}
+	st := withStandIn(t, rotunda.Speaker)
+	if _, err := st.s.Decide(st.now, Actor{User: st.s.Host}, Mute{User: st.s.Owner(), Hold: true}); !errors.Is(err, ErrForbidden) {
+		t.Errorf("a stand-in silences the owner: %v", err)
+	}
+}
+
+func TestRaid(t *testing.T) {
+	s := castScene(t)
+	s.do("ada", Mute{User: "sam", Hold: true}, EventMuted)
+	policy := s.State.Details.Policy
+	s.do("cole", StartRaid{}, EventMutedAll, EventRaidStarted)
+	s.refuses("sue", Unmute{User: "sue"}, ErrSilenced)
+	s.refuses("lou", Request{}, ErrForbidden)
+	s.refuses("lou", TakeLink{linkKey}, ErrForbidden)
+	s.do("ada", Rotate{}, EventRotationStarted)
+	s.do("ada", SetRole{"carl", rotunda.Speaker}, EventRole, EventMutedAll)
+	s.do("ada", Unsilence{"carl"}, EventUnsilenced)
+	s.do("carl", Unmute{User: "carl"}, EventUnmuted)
+	checkSnapshot(t, s.State)
+
+	began := s.State.RaidSince
+	recent, old := began.Add(-time.Minute), began.Add(-time.Hour)
+	for name, c := range map[string]struct {
+		user              rotunda.UserID
+		guestSince, since time.Time
+		want              error
+	}{
+		"new guest":               {"lou", recent, time.Time{}, ErrLocked},
+		"new guest who came late": {"lou", recent, began.Add(time.Second), ErrLocked},
+		"new guest in the room":   {"lou", recent, recent, nil},
+		"new guest in the queue":  {"lee", recent, time.Time{}, nil},
+		"established guest":       {"lou", old, time.Time{}, nil},
+		"account":                 {"lou", time.Time{}, time.Time{}, nil},
+	} {
+		if err := s.State.CheckRaid(c.user, c.guestSince, c.since); !errors.Is(err, c.want) {
+			t.Errorf("%s: %v, want %v", name, err, c.want)
+		}
+	}
+	if err := s.State.CheckParticipation(began.Add(time.Hour), Actor{User: "lou", GuestSince: recent}); !errors.Is(err, ErrNewGuest) {
+		t.Errorf("a new guest takes part after waiting: %v", err)
+	}
+
+	s.do("ada", EndRaid{}, EventRaidEnded, EventTurn)
+	s.do("sue", Unmute{User: "sue"}, EventUnmuted)
+	s.refuses("sam", Unmute{User: "sam"}, ErrSilenced)
+	if diff := cmp.Diff(policy, s.State.Details.Policy); diff != "" {
+		t.Errorf("the raid changed the policy:\n%s", diff)
+	}
+}
+
+func TestHasCeiling(t *testing.T) {
+	s := castScene(t)
+	want := func(users map[rotunda.UserID]bool) {
+		t.Helper()
+		for u, limited := range users {
+			if s.State.HasCeiling(u) != limited {
+				t.Errorf("HasCeiling(%s) = %t", u, !limited)
+			}
+		}
+	}
+	s.do("cole", Exempt{"sue", true}, EventExempted)
+	want(map[rotunda.UserID]bool{"ada": false, "cole": false, "sue": false, "sam": true, "lou": true})
+	s.do("sue", SetRole{"sue", rotunda.Listener}, EventRole)
+	want(map[rotunda.UserID]bool{"sue": true})
+	s.refuses("ada", Edit{Policy: PolicyEdit{Ceiling: new(Ceiling("loud"))}}, ErrInvalid)
+	s.do("ada", Edit{Policy: PolicyEdit{Ceiling: new(CeilingOff)}}, EventEdited)
+	want(map[rotunda.UserID]bool{"sam": false})
+}
+
+func TestOwnerIsNoLookalikeOfAStandIn(t *testing.T) {
+	s := withStandIn(t, rotunda.Speaker).s
+	s.change(s.Host, func(p *Participant) { p.Name = s.NameOf(s.Owner()) })
+	if stage := s.View().Participants; !stage[s.Host].Lookalike || stage[s.Owner()].Lookalike {
+		t.Errorf("the stage is %+v, want only the stand-in marked", stage)
+	}
+}
+
+func TestBanHintsOutlastAnOccurrence(t *testing.T) {
+	st := newSeriesTest(t, "room", Weekly, Create{})
+	host := Actor{User: st.s.Host}
+	st.do(Actor{User: "eve", Name: "Eve", Network: "campus"}, Request{})
+	st.do(host, Remove{User: "eve", Ban: true})
+	st.do(host, End{})
+	creator, create, ok, err := st.s.NextOccurrence(st.now, nil)
+	if !ok || err != nil {
+		t.Fatal(ok, err)
+	}
+	st.s, create.Node = New("next"), "n1"
+	st.do(creator, create)
+	created := st.now.Add(time.Minute)
+	st.now = st.now.Add(time.Hour)
+	st.do(Actor{User: "patient", Name: "EVE", Network: "campus", GuestSince: created}, Request{})
+	st.do(Actor{User: "regular", Name: "Eve", Network: "campus", GuestSince: created.Add(-time.Hour)}, Request{})
+	queue := st.s.ViewFor(host.User).Requests
+	if p, r := queue["patient"], queue["regular"]; !p.BannedName || !p.BannedNetwork || r.BannedName || r.BannedNetwork {
+		t.Errorf("the queue is %+v, want only the identity from after the ban marked", queue)
+	}
+}
