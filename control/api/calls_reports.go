@@ -178,7 +178,10 @@ func (a *Router) FileReport(ctx context.Context, s *room.State, r people.Report)
 	c := ClaimsOf(ctx)
 	if r.By = c.User; s == nil {
 		r.ByName = c.Name
-	} else if r.Room, r.Host, r.Seq = s.ID, s.Host, s.Seq; !s.ID.Fenced() { // reports are stored in every region, so they must not copy a restricted room's content
+	} else {
+		r.Room, r.Host, r.Seq = s.ID, s.Host, s.Seq
+	}
+	if s != nil && !s.ID.Fenced() { // reports are stored in every region, so they must not copy a restricted room's content
 		r.Title, r.HostName, r.ByName, r.Name = s.Details.Title, s.NameOf(s.Host), c.Name, cmp.Or(r.Name, a.nameInRoom(ctx, s, r.User))
 	}
 	if r, err = a.cfg.People.Report(ctx, r); err != nil {

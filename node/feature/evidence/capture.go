@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
+	"path"
 	"slices"
 	"sync"
 	"time"
@@ -28,6 +29,7 @@ const (
 type order struct {
 	User      rotunda.UserID `json:"user"`
 	Name      string         `json:"name,omitempty"`      // of User in the room
+	Avatar    people.Hash    `json:"avatar,omitempty"`    // of User on stage
 	Seq       uint64         `json:"seq,omitempty"`       // of the room
 	WholeRoom bool           `json:"wholeRoom,omitempty"` // the report is about the room or its replay, and User is its host
 	Audio     bool           `json:"audio,omitempty"`
@@ -42,6 +44,9 @@ func (s *service) keep(ctx context.Context, state *room.State, r people.Report) 
 	if state != nil {
 		o.Name, o.Audio = cmp.Or(state.NameOf(o.User), o.Name), r.User != "" && !r.Anonymous
 		o.Moderator = r.By == state.Host || state.Role(r.By).Rank() >= rotunda.Cohost.Rank()
+		if p, _ := state.Participant(o.User); p.Avatar != nil && *p.Avatar != "" {
+			o.Avatar = people.Hash(path.Base(*p.Avatar))
+		}
 	}
 	q := query{Room: r.Room, Report: s.host.People.QueuedID(ctx, r), Keep: &o}
 	if s.Allow(s.repeats, fmt.Sprint(q.Report, o.Moderator)) != nil {
@@ -126,8 +131,10 @@ func (s *service) snapshot(ctx context.Context, id rotunda.RoomID, o order) (sna
 	}
 	err := s.host.People.Load(ctx, o.User)
 	p, _ := s.host.People.Profile(o.User)
-	if p.Avatar != "" && s.host.Avatars != nil {
-		avatar, err = s.host.Avatars.Get(ctx, p.Avatar)
+	for _, h := range []people.Hash{o.Avatar, p.Avatar} { // the stage keeps showing the picture with which the user came
+		if h != "" && avatar == nil && s.host.Avatars != nil {
+			avatar, err = s.host.Avatars.Get(ctx, h)
+		}
 	}
 	reading.Wait()
 	snap.Name, snap.NameInRoom, snap.Bio, snap.Incomplete = p.Name, o.Name, p.Bio, err != nil || eventsErr != nil
@@ -161,8 +168,8 @@ func (s *service) events(ctx context.Context, id rotunda.RoomID, o order) (all [
 
 func eventOf(s *room.State, e room.Event) evidenceEvent {
 	out := evidenceEvent{
-		Seq: e.Seq, At: e.At, Type: e.Type, By: e.By, ByName: s.NameOf(e.By), User: e.User, Name: cmp.Or(e.Name, s.NameOf(e.User)),
-		Role: e.Role, Ban: e.Ban, Reason: e.Reason,
+		Seq: e.Seq, At: e.At, Type: e.Type, By: e.By, ByName: cmp.Or(e.ByName, s.NameOf(e.By)),
+		User: e.User, Name: cmp.Or(e.Name, s.NameOf(e.User)), Role: e.Role, Ban: e.Ban, Reason: e.Reason,
 	}
 	if e.Details != nil {
 		out.Title = e.Details.Title

@@ -102,8 +102,8 @@ func (a *routes) register() {
 	}, a.listBans)
 	api.Register(a, api.Operation{
 		ID: "banEverywhere", Method: http.MethodPut, Path: root + "/bans/{user}", Tag: tag, Summary: "Ban a user from the mesh",
-		About: "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, and rooms that they host pass to a successor. " +
-			"The user can read the reason.",
+		About: "Every node rejects all of the user's tokens. The user's sessions end, they leave every stage and queue, " +
+			"and rooms that they host pass to a successor. The user can read the reason.",
 		NeedsToken: true, Status: http.StatusNoContent, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.OperatorTokens, Audit: api.AuditChange,
 	}, func(ctx context.Context, in *banCall) (*api.EmptyResponse, error) {
