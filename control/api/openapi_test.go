@@ -164,6 +164,8 @@ func checkResponses(t *testing.T, where, method string, op map[string]any) {
 	changes := method != "get" && !strings.Contains(where, "/v1/guests") && !strings.Contains(where, "/v1/sign-in") && !strings.Contains(where, "/whep")
 	changes = changes && !strings.HasSuffix(where, "/closedcaption")   // its credential is the key in the URL
 	changes = changes && !strings.HasSuffix(where, "/recording/plays") // replays have anonymous listeners
+
+	changes = changes && !strings.HasSuffix(where, "/replay/reports") && !strings.HasSuffix(where, "/hosts/{user}/reports") // anyone can report public content
 	security, secured := op["security"].([]any)
 	needed := len(security) == 1 // else without a token too
 	if !secured || changes && !needed || (len(security) > 0) != (at(op, "responses", "401") != nil) {
