@@ -100,6 +100,24 @@ func TestRaid(t *testing.T) {
 	}
 }
 
+// The log may accept an unmute while another node decides offline.
+func TestSilenceAndRaidOffline(t *testing.T) {
+	for _, cmd := range []Command{Mute{User: "sue", Hold: true}, StartRaid{}} {
+		s := castScene(t)
+		s.do("ada", MuteAll{}, EventMutedAll)
+		offline, err := s.Restrict(s.now, who("cole"), cmd)
+		if err != nil || len(offline) != 1 {
+			t.Fatalf("%T: %v, %v", cmd, offline, err)
+		}
+		offline[0].ID = "decision-0"
+		s.do("sue", Unmute{User: "sue"}, EventUnmuted)
+		adopted := s.State.Adopt(offline)
+		if fold(s.State, adopted); !s.State.Muted("sue") || !s.State.Silenced("sue") || adopted[0].ByName != "cole" {
+			t.Errorf("%T: adopted as %+v", cmd, adopted)
+		}
+	}
+}
+
 func TestHasCeiling(t *testing.T) {
 	s := castScene(t)
 	want := func(users map[rotunda.UserID]bool) {

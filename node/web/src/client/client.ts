@@ -104,6 +104,10 @@ export interface Person {
   poorConnection: boolean;
   /** Whether the participant is a bot. */
   bot: boolean;
+  /** Whether the person cannot unmute until a moderator allows it. */
+  silenced: boolean;
+  /** Whether the person's name looks like that of a host or co-host. Show a warning next to it. */
+  lookalike: boolean;
 }
 
 /** Channel is an interpretation channel. */
