@@ -97,7 +97,7 @@ func (c *Clock) Horizon() Horizon {
 	return h
 }
 
-// Leap returns how far the wall clock has leapt ahead, or 0. A leap counts until it is corrected or has lasted for Grace.
+// Leap returns how far the wall clock has jumped ahead, or 0. A leap counts until it is corrected or has lasted for Grace.
 func (c *Clock) Leap() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,7 +115,7 @@ func (c *Clock) Problem() string {
 	if leap > 2*Grace {
 		size = english.Count(int(leap.Round(24*time.Hour).Hours()/24), "day")
 	}
-	return fmt.Sprintf("this node's clock has leapt %s ahead: if it is wrong, correct it within a day, before the data that seems expired is deleted", size)
+	return fmt.Sprintf("this node's clock has jumped %s ahead: if it is wrong, correct it within a day, before the data that seems expired is deleted", size)
 }
 
 // read takes a reading, detects leaps, and drops the readings that are no longer needed. The caller holds c.mu.
@@ -135,7 +135,7 @@ func (c *Clock) read() reading {
 }
 
 func (c *Clock) addLeap(step time.Duration) {
-	c.cfg.Logger.Warn("the clock has leapt; data that expires because of that is kept for a day", "by", step.Round(time.Second))
+	c.cfg.Logger.Warn("the clock has jumped; data that expires because of that is kept for a day", "by", step.Round(time.Second))
 	if c.leap, c.leapedAt = c.leap+step, c.latest.Uptime; c.leap.Abs() < leapMin {
 		c.leap = 0
 	}

@@ -66,7 +66,7 @@ func (s *State) consentedKeep() (shortest Seconds) {
 	return shortest
 }
 
-// retainedFrom returns when a room's retention period starts. A room seems to end before its creation if the clock leapt back.
+// retainedFrom returns when a room's retention period starts. A room seems to end before its creation if the clock jumped back.
 func retainedFrom(created, ended time.Time) time.Time {
 	if ended.Before(created) {
 		return created
