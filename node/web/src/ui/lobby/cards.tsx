@@ -145,7 +145,7 @@ export function Cards({ rooms }: { rooms: readonly Summary[] }): JSX.Element {
 
 /** Lookalike marks a room whose host's name resembles that of another host. */
 function Lookalike({ room }: { room: Summary }): JSX.Element | null {
-  return "lookalike" in room && room.lookalike ? <span class="caution">{text.moderation.lookalike}</span> : null;
+  return room.lookalike ? <span class="caution">{text.moderation.lookalike}</span> : null;
 }
 
 function Tags({ tags }: { tags: string[] | undefined }): JSX.Element | null {
