@@ -52,6 +52,10 @@ export interface Person {
     poorConnection: boolean;
     /** Whether the participant is a bot. */
     bot: boolean;
+    /** Whether the person cannot unmute until a moderator allows it. */
+    silenced: boolean;
+    /** Whether the person's name looks like that of a host or co-host. Show a warning next to it. */
+    lookalike: boolean;
 }
 /** Channel is an interpretation channel. */
 export interface Channel {
@@ -240,6 +244,8 @@ export declare class Problem extends Error {
     cores: readonly string[];
     /** When a spent storage budget allows the request again, in ms since 1970. It is 0 for other problems. */
     retryAt: number;
+    /** It is set if the user is banned from the mesh. */
+    ban: Ban | undefined;
     constructor(status: number, message: string, slug?: string, bases?: readonly string[], regions?: readonly string[], after?: number, reason?: string, code?: string);
     /** full reports whether the node lives and has no place now: who waits gets in. */
     get full(): boolean;
@@ -333,11 +339,6 @@ export declare class RoomApi {
     extendTurn: (by: number) => Promise<void>;
     stopRotation: () => Promise<void>;
     react: (emoji: string) => Promise<void>;
-    /** report tells the operator about a person, or about the room where user is null. */
-    report: (user: string | null, reason: string, note: string) => Promise<{
-        id: string;
-        room: string;
-    }>;
     /** participants answers one page of who is in the room and whose name or bio holds the search. */
     participants(search: string, cursor: string): Promise<{
         people: Present[];
@@ -435,6 +436,7 @@ export interface View {
         reactions?: "everyone" | "stage" | "nobody";
         turnSeconds?: number;
         quality?: AudioQuality;
+        loudnessCeiling?: "on" | "off";
     } & AudiencePolicy;
     askers?: string[];
     startsAt?: string | null;
@@ -446,6 +448,9 @@ export interface View {
     place?: number;
     rulesVersion?: number;
     locked?: boolean;
+    raid?: {
+        since: string;
+    };
     heldUntil?: string | null;
     rotation?: Rotation;
     refreshed?: {
@@ -697,6 +702,11 @@ export interface CaptionOptions {
      */
     languages?: readonly string[];
 }
+/** Ban is the operator's reason for a ban from the mesh, and an https: or mailto: URL for an appeal. Either may be "". */
+export interface Ban {
+    reason: string;
+    contact: string;
+}
 /** Call asks the node at base, or the one that is used now. */
 export type Call = (method: string, path: string, body?: unknown, base?: string, etag?: string) => Promise<Response>;
 /** The scheduled or live occurrence that follows an ended room. pending is true while it is being created. */
@@ -733,6 +743,8 @@ export interface Decision {
     user?: string;
     users?: string[];
     name?: string;
+    byName?: string;
+    hold?: boolean;
     role?: Role;
     ban?: boolean;
     title?: string;
@@ -755,6 +767,10 @@ export interface Participant {
     lost?: string;
     away?: string | null;
     bot?: boolean;
+    avatar?: string;
+    silenced?: boolean;
+    exempt?: boolean;
+    lookalike?: boolean;
 }
 /** Somebody who asks to speak. */
 export interface SpeakRequest {
@@ -764,6 +780,10 @@ export interface SpeakRequest {
     note?: string;
     bot?: boolean;
     newGuest?: boolean;
+    avatar?: string;
+    lookalike?: boolean;
+    bannedName?: boolean;
+    bannedNetwork?: boolean;
 }
 /** Somebody who was removed. */
 export interface Removal {
@@ -917,6 +937,7 @@ export interface RoomDetails {
         requests?: Asking;
         turnSeconds?: number;
         quality?: AudioQuality;
+        loudnessCeiling?: "on" | "off";
     } & AudiencePolicy;
     regions?: string[];
     visibility?: Visibility;

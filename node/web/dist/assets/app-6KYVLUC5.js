@@ -1,0 +1,1 @@
+import"./chunk-EFLX6REC.js";

@@ -1,1 +1,0 @@
-import{Ma as n}from"./chunk-R3TUWWBN.js";function i({icon:o,label:e,disabled:t=!1,onClick:l}){return n("button",{type:"button",class:"plain",disabled:t,onClick:l,children:[o,e]})}export{i as a};

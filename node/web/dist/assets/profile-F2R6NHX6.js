@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-6GDGP3C2.js";import"./chunk-WWHUSAB6.js";import"./chunk-ENJW26XI.js";import"./chunk-LFE2VMLY.js";import"./chunk-XSUJNN3L.js";import"./chunk-DR33P3HX.js";import"./chunk-342ZZRY4.js";import"./chunk-3GGZNT4L.js";import"./chunk-H4HIF7UY.js";import"./chunk-R3TUWWBN.js";export{a as ProfileSheet};
