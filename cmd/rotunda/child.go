@@ -112,7 +112,7 @@ func (c *child) ready(ctx context.Context, admin string, members int) error {
 }
 
 // sharedSections are the sections of the configuration that are the same on all nodes.
-var sharedSections = []string{"PUSH", "CAPTIONS", "LIMITS", "ROOMS"}
+var sharedSections = []string{"PUSH", "CAPTIONS", "LIMITS", "ROOMS", "REPORTS", "BRANDING"}
 
 // childEnvironment is the environment without what would override the configuration that `up` wrote.
 func childEnvironment(environ []string, colour bool) []string {
