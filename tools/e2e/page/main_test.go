@@ -28,8 +28,8 @@ var long = []string{
 	"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox", "TestPagePlaysATab",
 	// TestFirefox, and the same stories in Chromium.
 	"TestConsoleInFirefox", "TestFirefoxResumesAfterOutage", "TestFirefoxWithoutCookies", "TestPageComfortNoiseInFirefox", "TestWebKit",
-	// TestConsoleModeration and TestConsoleSignIn.
-	"TestPageConsoleWithSixtyNodes", "TestConsoleReportScreens", "TestConsoleRooms", "TestConsoleNodes",
+	// TestBadEvening and TestConsoleSignIn.
+	"TestConsoleModeration", "TestPageConsoleWithSixtyNodes", "TestConsoleReportScreens", "TestConsoleRooms", "TestConsoleNodes",
 	// TestPageResumesAfterOutage, node/media/httpstream and node/meshtest/audio.
 	"TestPageCatchUpWithoutMediaSource", "TestEmbeddedPlayerReportsAndCatchesUp", "TestPageHTTPPlayerAfterPause", "TestPageAudioMatchesDirectCall",
 	"TestPageCatchUpAfterOutage", "TestPageCatchesUpOnAnIPhone",
