@@ -14,11 +14,11 @@ const rosterLookupTimeout = time.Second
 
 // nameInRoom returns the name under which a user takes part in a room, or "" if it is unknown.
 func (a *Router) nameInRoom(ctx context.Context, s *room.State, u rotunda.UserID) string {
-	if p, _ := a.profileOf(ctx, u); p.Name != "" || u == "" {
-		return p.Name
-	}
-	if name := s.NameOf(u); name != "" || a.cfg.Presence == nil || s.Phase != room.Live {
+	if name := s.NameOf(u); name != "" || u == "" { // the user may have changed their profile since
 		return name
+	}
+	if p, _ := a.profileOf(ctx, u); p.Name != "" || a.cfg.Presence == nil || s.Phase != room.Live {
+		return p.Name
 	}
 	ctx, cancel := context.WithTimeout(ctx, rosterLookupTimeout)
 	defer cancel()
