@@ -201,5 +201,9 @@ func (wr *writer) decideBatch(f *follower, cmds []*pendingCommand) (results []co
 // decideCommand decides a command by this node's clock and settings.
 func (wr *writer) decideCommand(s *room.State, a room.Actor, cmd room.Command) ([]room.Event, error) {
 	a.RecordingKeep = wr.cfg.Retention.Replays.Period
-	return s.Decide(wr.cfg.Now(), a, cmd)
+	now := wr.cfg.Now()
+	if _, edits := cmd.(room.EditRecording); edits && wr.cfg.Expiry != nil { // unpublishing starts a retention period
+		now = wr.cfg.Expiry.Stamp(now)
+	}
+	return s.Decide(now, a, cmd)
 }

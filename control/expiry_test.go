@@ -47,3 +47,28 @@ func TestLeapDestroysNoRoom(t *testing.T) {
 		}
 	})
 }
+
+// A room that ends while the clock is far behind keeps its retention period.
+func TestBackwardJumpShortensNoPeriod(t *testing.T) {
+	bubble(t, func(t *testing.T, log *faulty) {
+		var jump atomic.Int64
+		now := func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
+		keep := Retention{Keep: 30 * expiry.Grace, Replays: room.Retention{Period: 30 * expiry.Grace}}
+		clock := expiry.Open(expiry.Config{
+			Wall: now, Retention: keep, File: filepath.Join(t.TempDir(), "clock.json"), Disk: new(atomicfile.Disk), Logger: slog.New(slog.DiscardHandler),
+		})
+		opened := time.Now()
+		time.Sleep(expiry.Grace)
+		n := startWith(t, Config{Log: log, Node: "n1", Now: now, Retention: keep, Expiry: clock})
+		id := n.create("Tides")
+		jump.Store(int64(-60 * expiry.Grace))
+		n.do(id, ada, room.End{})
+		if got := clock.Stamp(now()); !got.Equal(opened) {
+			t.Errorf("a replay would be unpublished at %v, want the clock's stored reading, %v", got, opened)
+		}
+		jump.Store(0)
+		if _, due := clock.Horizon().Erasure(n.get(id)); due || n.get(id).RecordingExpired(now(), keep.Replays) {
+			t.Errorf("the room or its recording has expired; its period starts at %v", n.get(id).RetainedFrom())
+		}
+	})
+}

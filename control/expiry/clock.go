@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -95,6 +96,17 @@ func (c *Clock) Horizon() Horizon {
 		h.Time = time.Time{}
 	}
 	return h
+}
+
+// Stamp returns the time at which a retention period starts that begins now. That is now, unless the clock has jumped back to before
+// all stored readings. A jump that was stored lowers the horizon instead.
+func (c *Clock) Stamp(now time.Time) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if earliest := slices.MinFunc(c.readings, func(a, b reading) int { return a.Time.Compare(b.Time) }).Time; earliest.Sub(now) >= leapMin {
+		return earliest
+	}
+	return now
 }
 
 // Leap returns how far the wall clock has jumped ahead, or 0. A leap counts until it is corrected or has lasted for Grace.

@@ -57,7 +57,7 @@ func (h Horizon) RecordingExpired(s *room.State) bool { return s.RecordingExpire
 
 // Erasure returns the command that erases what has expired of an ended room, and false if there is nothing left to erase.
 func (h Horizon) Erasure(s *room.State) (room.Erase, bool) {
-	over := func(keep time.Duration) bool { return keep > 0 && h.Passed(s.EndedAt.Add(keep)) }
+	over := func(keep time.Duration) bool { return keep > 0 && h.Passed(s.RetainedFrom().Add(keep)) }
 	if over(h.Record) {
 		return room.Erase{}, !s.FullyErased()
 	}

@@ -66,17 +66,20 @@ func (s *State) consentedKeep() (shortest Seconds) {
 	return shortest
 }
 
-// retainedFrom returns when a room's retention period starts. A room seems to end before its creation if the clock jumped back.
-func retainedFrom(created, ended time.Time) time.Time {
-	if ended.Before(created) {
-		return created
-	}
-	return ended
+// latest returns the latest of a room's times. A room seems to end before its creation or its start if the clock jumped back.
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
+
+// RetainedFrom returns when the retention periods of an ended room start.
+func (s *State) RetainedFrom() time.Time { return latest(s.CreatedAt, s.StartedAt, s.EndedAt) }
+
+// RetainedFrom is like [State.RetainedFrom].
+func (s *Summary) RetainedFrom() time.Time {
+	return latest(s.CreatedAt, *cmp.Or(s.StartedAt, &s.CreatedAt), *cmp.Or(s.EndedAt, &s.CreatedAt))
 }
 
 // RecordingExpiry returns when the room's recording expires, assuming that the room ends now if it is still open.
 func (s *State) RecordingExpiry(now time.Time, r Retention) time.Time {
-	return r.within(s.consentedKeep()).Expiry(now, retainedFrom(s.CreatedAt, cmp.Or(s.EndedAt, now)), s.Recording.Kept)
+	return r.within(s.consentedKeep()).Expiry(now, latest(s.RetainedFrom(), cmp.Or(s.EndedAt, now)), s.Recording.Kept)
 }
 
 // RecordingExpired reports whether the room has ended and its recording, if any, has expired. An expired recording is hidden.
@@ -87,7 +90,7 @@ func (s *State) RecordingExpired(now time.Time, r Retention) bool {
 
 // RecordingExpired is like [State.RecordingExpired].
 func (s *Summary) RecordingExpired(now time.Time, r Retention) bool {
-	return s.EndedAt != nil && now.After(r.within(s.ConsentedKeep).Expiry(now, retainedFrom(s.CreatedAt, *s.EndedAt), s.Kept))
+	return s.EndedAt != nil && now.After(r.within(s.ConsentedKeep).Expiry(now, s.RetainedFrom(), s.Kept))
 }
 
 // KeepRecording keeps a published replay until it is unpublished. It counts as the actor's consent to that, unless the actor is

@@ -49,7 +49,7 @@ func (s *Service) Report(ctx context.Context, state *room.State) (Report, error)
 	if err != nil {
 		return Report{}, err
 	}
-	r := Report{Expires: state.EndedAt.Add(Retention)}
+	r := Report{Expires: state.RetainedFrom().Add(Retention)}
 	r.Attendees, r.Truncated = merge.Result()
 	return r, nil
 }
@@ -81,7 +81,7 @@ func (s *Service) settled(ctx context.Context, id rotunda.RoomID) bool {
 // Prune deletes what an ended room may no longer keep: all rows if it was erased or its report has expired, and otherwise
 // the entries of users who have deleted their profile. Report omits such data even before it is deleted.
 func (s *Service) Prune(ctx context.Context, state *room.State) error {
-	all := !state.KeepsAttendance() || s.cfg.Horizon().Passed(state.EndedAt.Add(Retention))
+	all := !state.KeepsAttendance() || s.cfg.Horizon().Passed(state.RetainedFrom().Add(Retention))
 	if _, latest := s.cfg.Forgotten(""); !state.Setup.Attendance || !all && !latest.After(state.StartedAt) {
 		return nil
 	}

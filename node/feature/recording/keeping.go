@@ -96,7 +96,7 @@ func (a *routes) keepingOf(ctx context.Context, id rotunda.RoomID) (s *room.Stat
 		return s, keepingBody{Obstacle: obstacleOff}, nil
 	}
 	if retention.Max > 0 {
-		b.Until = new(s.EndedAt.Add(retention.Max))
+		b.Until = new(s.RetainedFrom().Add(retention.Max))
 	}
 	owner, _ := s.RecordingOwner()
 	// Unpublishing starts a new retention period. If those replays did not count here, keeping them in turn would evade the limit.
