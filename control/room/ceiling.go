@@ -22,10 +22,10 @@ func (c Ceiling) check() error {
 	return nil
 }
 
-// HasCeiling reports whether u's loudness is limited. That includes a user who is not on stage.
+// HasCeiling reports whether u's loudness is limited. That includes a user who is not on stage, and a speaker who stands in for the host.
 func (s *State) HasCeiling(u rotunda.UserID) bool {
 	p := s.stage[u]
-	return s.Details.Policy.Ceiling != CeilingOff && p.Role.Rank() < rotunda.Cohost.Rank() && !p.Exempt
+	return s.Details.Policy.Ceiling != CeilingOff && (p.Role.Rank() < rotunda.Cohost.Rank() || s.Temporary(u)) && !p.Exempt
 }
 
 // Exempt exempts User from the loudness ceiling until they leave the stage, or ends their exemption.

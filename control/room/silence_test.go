@@ -137,6 +137,20 @@ func TestHasCeiling(t *testing.T) {
 	want(map[rotunda.UserID]bool{"sam": false})
 }
 
+func TestStandInKeepsTheCeilingOfTheEarlierRole(t *testing.T) {
+	for role, limited := range map[rotunda.Role]bool{rotunda.Speaker: true, rotunda.Cohost: false} {
+		st := withStandIn(t, role)
+		if st.s.HasCeiling(st.s.Host) != limited {
+			t.Errorf("HasCeiling of a former %v = %t", role, !limited)
+		}
+		for _, cmd := range []Command{Exempt{st.s.Host, true}, Edit{Policy: PolicyEdit{Ceiling: new(CeilingOff)}}} {
+			if _, err := st.s.Decide(st.now, Actor{User: st.s.Host}, cmd); errors.Is(err, ErrForbidden) != limited {
+				t.Errorf("%s by a former %v: %v", cmd.Name(), role, err)
+			}
+		}
+	}
+}
+
 func TestOwnerIsNoLookalikeOfAStandIn(t *testing.T) {
 	s := withStandIn(t, rotunda.Speaker).s
 	s.change(s.Host, func(p *Participant) { p.Name = s.NameOf(s.Owner()) })

@@ -122,7 +122,9 @@ func (s *State) lastingRole(cmd Command) rotunda.Role {
 	case RemovePoll:
 		cohost = !slices.Contains(s.Polls.Temporary, c.ID)
 	case Edit:
-		cohost = c.rewrites(s.Details)
+		cohost = c.rewrites(s.Details) || c.Policy.Ceiling != nil && *c.Policy.Ceiling == CeilingOff && s.Details.Policy.Ceiling != CeilingOff
+	case Exempt: // the replay keeps the loudness
+		cohost = c.On
 	case Unban:
 		cohost = s.removed[c.User].By != s.Host
 	case ProposePin, ApprovePin: // pins become chapters
