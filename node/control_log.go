@@ -241,7 +241,7 @@ func (n *Node) watchLogRisk(ctx context.Context) error {
 	for pause := riskGrace; len(n.cfg.Log.Control) > 0 && wait.Sleep(ctx, pause); pause = time.Second {
 		voters := n.logVoters()
 		risk := health.LogRisk(voters, n.members.List())
-		n.metrics.LogAtRisk.Set(metrics.Bool(risk != "")) // the alert is about missing nodes
+		n.metrics.LogAtRisk.Set(metrics.Bool(risk != ""))               // the alert is about missing nodes
 		if cfg := n.withControl(n.cfg); risk == "" && cfg.IsControl() { // other nodes may count a voter too few or too many
 			risk = health.SizeRisk(voters)
 		}
