@@ -143,11 +143,8 @@ func (a *Router) FileNotice(ctx context.Context, s *room.State, r people.Report)
 		return nil, err
 	}
 	if !ok { // 16 bits of the address's keyed hash are enough for a limit, and too few to identify the reporter
-		c.User = people.TokenlessPrefix
-		if a.cfg.Log != nil {
-			address := a.payer(ctx, c, "").Address
-			c.User += rotunda.UserID(address[:min(len(address), 4)])
-		}
+		sum := a.keys.Load().derivedSigner().Digest("reporter", caller)
+		c.User = rotunda.UserID(fmt.Sprintf("%s%x", people.TokenlessPrefix, sum[:2]))
 	}
 	ctx, err := a.Meter(context.WithValue(ctx, claimsKey{}, c), Reserved, c, "")
 	if err != nil {

@@ -96,3 +96,24 @@ func TestLostFacts(t *testing.T) {
 		t.Errorf("%d facts were lost, want 6; still missing: %v; withdrawals: %v", len(lost), again, restored.Forgotten)
 	}
 }
+
+func TestReportsWithoutATokenLeaveRoomForGuests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Config{Log: new(eventlog.Memory)})
+		go s.Run(t.Context())
+		<-s.Ready()
+		s.stream.Update(func(r *logstate.Replica[State]) {
+			for i := range noticesMax - 1 {
+				r.State.Reports[fmt.Sprint(i)] = Report{By: rotunda.UserID(fmt.Sprint(TokenlessPrefix, i)), At: time.Now()}
+			}
+		})
+		for _, c := range []struct {
+			by   rotunda.UserID
+			want error
+		}{{TokenlessPrefix + "a", nil}, {TokenlessPrefix + "b", ErrFull}, {"g_ada", nil}} {
+			if _, err := s.Report(t.Context(), Report{By: c.by, Reason: "Spam", Note: string(c.by)}); !errors.Is(err, c.want) {
+				t.Errorf("a report by %s: %v, want %v", c.by, err, c.want)
+			}
+		}
+	})
+}

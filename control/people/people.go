@@ -49,7 +49,8 @@ const (
 	emailMax        = 254    // bytes (RFC 5321 §4.5.3.1.3)
 	reportsMax      = 10_000 // open ones, and as many answered ones
 	guestReportsMax = reportsMax / 2
-	openMax         = 20 // open reports of one reporter
+	noticesMax      = guestReportsMax / 5 // of the guests' reports, those without a token
+	openMax         = 20                  // open reports of one reporter
 	revokedMax      = 100_000
 	bannedMax       = 100_000
 	signOutsMax     = 100_000 // in the stream, each for guests and for accounts; operators can add as many again

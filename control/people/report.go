@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"rotunda"
@@ -51,6 +52,8 @@ func (s *Store) admitReport(st *State, by rotunda.UserID) error {
 		return fmt.Errorf("open reports: %w", ErrFull)
 	case isGuest(by) && open.guests >= guestReportsMax:
 		return fmt.Errorf("open reports by guests: %w", ErrFull)
+	case strings.HasPrefix(string(by), TokenlessPrefix) && open.notices >= noticesMax:
+		return fmt.Errorf("open reports without a token: %w", ErrFull)
 	}
 	return nil
 }

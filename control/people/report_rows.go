@@ -105,8 +105,8 @@ func (c *reportCache) eachOpen(st *State, visit func(openReport)) {
 }
 
 type openCount struct {
-	all, guests, urgent int
-	oldest              time.Time
+	all, guests, notices, urgent int
+	oldest                       time.Time
 }
 
 func (c *reportCache) count(st *State) (n openCount) {
@@ -116,6 +116,9 @@ func (c *reportCache) count(st *State) (n openCount) {
 		}
 		if isGuest(r.by) {
 			n.guests++
+		}
+		if strings.HasPrefix(string(r.by), TokenlessPrefix) {
+			n.notices++
 		}
 		if strings.HasPrefix(r.id, dangerMark) {
 			n.urgent++

@@ -8,6 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/api"
+	"rotunda/control/room"
 	"rotunda/node/media/egress"
 )
 
@@ -16,6 +17,8 @@ const (
 	lastWordsLife = 5 * time.Minute
 	// lastWordsMax is how many speakers a node buffers. Each takes about 350 kB, and at most egress.RingBytesMax.
 	lastWordsMax = 512
+	// lastWordsPerRoom is a room's share of them. A further speaker replaces the one who has been silent for longest.
+	lastWordsPerRoom = room.StageMax
 )
 
 // lastWords buffers the last minute of each speaker in the live rooms whose home or standby this node is. The buffers belong to
@@ -75,10 +78,24 @@ func (w *lastWords) buffer(now time.Time, s roomSpeaker) *speakerBuffer {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.speakers[s] == nil && len(w.speakers) < lastWordsMax {
+	if w.speakers[s] == nil && w.makeSpace(s.room) {
 		w.speakers[s] = &speakerBuffer{last: now, audio: rewindBuffer{charged: true}}
 	}
 	return w.speakers[s]
+}
+
+// makeSpace reports whether a room can have another buffer, and frees one if the room has used its share. The caller holds w.mu.
+func (w *lastWords) makeSpace(id rotunda.RoomID) bool {
+	var own []roomSpeaker
+	for s := range w.speakers {
+		if s.room == id {
+			own = append(own, s)
+		}
+	}
+	if len(own) >= lastWordsPerRoom {
+		delete(w.speakers, slices.MinFunc(own, func(a, b roomSpeaker) int { return w.speakers[a].newest().Compare(w.speakers[b].newest()) }))
+	}
+	return len(w.speakers) < lastWordsMax
 }
 
 func (b *speakerBuffer) newest() time.Time {
