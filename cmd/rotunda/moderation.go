@@ -142,7 +142,9 @@ func newReportsList(t *terminal) *cobra.Command {
 			if r.Merged > 0 {
 				from += fmt.Sprintf(" and %d more", r.Merged)
 			}
-			if r.Danger {
+			if r.Danger && strings.EqualFold(r.Reason, "danger") {
+				r.Reason = "DANGER"
+			} else if r.Danger {
 				r.Reason = "DANGER: " + r.Reason
 			}
 			return []string{r.ID, timestamp(r.At), from, r.subject(), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}

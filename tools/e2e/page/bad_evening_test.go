@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 
 	"rotunda/tools/e2e"
 )
@@ -96,7 +97,14 @@ func TestBadEvening(t *testing.T) {
 	for _, words := range []string{"You are banned from this service", "Reason: Harassment", "appeals@example.org"} {
 		banned.sees(words)
 	}
+	banned.until("sees no note that repeats the ban", `!document.querySelector(".note")`, time.Second)
 	banned.screen("evening-banned")
+
+	// He returns as a new guest during a raid, and learns why he cannot join.
+	host.Call("PUT", path+"/raid", "", http.StatusOK, nil)
+	banned.open(node + "/r/" + room + "#token=" + e2e.NewCaller(t, node, "Mal").Token)
+	banned.press("Start listening")
+	banned.sees("The host has paused entry for new guests.")
 }
 
 // judges opens the only report in the console, checks its evidence of a blast, and bans the reported user.
@@ -110,9 +118,10 @@ func (p *page) judges(name, note string) {
 		p.sees(name + " " + event)
 	}
 	p.picture("evening-evidence")
-	p.run(`(addEventListener("playing", () => (window.testPlayed = true), true), true)`)
+	p.run(`(addEventListener("playing", (e) => (window.testPlayer = e.target.getBoundingClientRect()), true), true)`)
 	p.clickOn(`//section[@aria-label="Evidence"]//button[starts-with(normalize-space(.), "Play")]`)
-	p.until("has played the clip", `window.testPlayed === true`, e2e.Patience)
+	p.until("has played the clip", `window.testPlayer !== undefined`, e2e.Patience)
+	p.until("has seen the player's controls", `testPlayer.width >= 200 && testPlayer.height >= 30`, e2e.Patience)
 	p.press("Ban " + name)
 	p.confirm("Ban and answer")
 	p.sees("No open reports")

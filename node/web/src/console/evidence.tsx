@@ -72,13 +72,18 @@ function Details({ report, evidence }: { report: Report; evidence: Evidence }): 
   );
 }
 
+function actionOf({ type, ban, role }: Event): string {
+  if (type === "created") return "created the room";
+  if (ban) return "banned";
+  return type.replaceAll("_", " ") + (role ? ` (${role})` : "");
+}
+
 function EventLine({ event }: { event: Event }): JSX.Element {
   const subject = event.name || event.user || event.title;
-  const what = (event.ban ? "banned" : event.type.replaceAll("_", " ")) + (event.role ? ` (${event.role})` : "");
   return (
     <li>
-      <time dateTime={event.at}>{timeOfDay(event.at)}</time> {subject && <bdi translate={false}>{subject}</bdi>} <strong>{what}</strong>
-      {event.by && (
+      <time dateTime={event.at}>{timeOfDay(event.at)}</time> {subject && <bdi translate={false}>{subject}</bdi>} <strong>{actionOf(event)}</strong>
+      {event.by && event.by !== event.user && (
         <>
           {" by "}
           <bdi translate={false} title={event.by}>

@@ -103,7 +103,7 @@ function ReportCard({ report, act }: { report: Report; act: (kind: Action) => vo
             Inspect the room
           </a>
         )}
-        {report.subject === "replay" && (
+        {report.subject === "replay" && report.open && (
           <button type="button" class="plain danger-words" onClick={() => act("takedown")}>
             Take the replay down…
           </button>
@@ -144,17 +144,25 @@ function Subject({ report }: { report: Report }): JSX.Element {
   );
 }
 
+/** TakedownDialog deletes the reported replay and answers the report. */
 function TakedownDialog({ report, close }: { report: Report; close: () => void }): JSX.Element {
   const { api } = useSession();
   const [reason, setReason] = useState(report.reason);
+  const [answer, setAnswer] = useState("Thank you. We have taken this replay down.");
   const run = async () => {
     await api.takeDown(report.room, reason.trim());
-    return "The replay was deleted.";
+    try {
+      await api.answer(report.id, answer.trim());
+    } catch (error) {
+      throw new Problem(0, `The replay was deleted, but the report is still open. ${explain(error)}`);
+    }
+    return "The replay was deleted, and the report was answered.";
   };
   return (
     <ActionDialog title="Take the replay down?" confirm="Delete the replay" danger run={run} close={close}>
-      <p class="soft">This permanently deletes the recording on every node. Download it first if you may need it.</p>
+      <p class="soft">This permanently deletes the recording on every node, and closes the report. Download it first if you may need it.</p>
       <Field label="Reason, for the audit log" value={reason} change={setReason} />
+      <Field label="Answer to the reporter" value={answer} change={setAnswer} />
     </ActionDialog>
   );
 }

@@ -33,17 +33,21 @@ export function contactOf({ contact }: Ban): string {
   return contact.replace(/^(mailto:|https:\/\/)/, "");
 }
 
+/** explainBan returns the message for a ban from the mesh. */
+export function explainBan(ban: Ban): string {
+  const parts = [text.gone.bannedService, ban.reason && text.gone.reason({ reason: ban.reason }), ban.contact && `${text.gone.appeal} ${contactOf(ban)}`];
+  return parts.filter(Boolean).join(" · ");
+}
+
 /** refusal returns the message for a node's problem type. */
-function refusal({ slug, code, retryAt, ban }: Problem): string {
+function refusal({ slug, code, retryAt, ban, message }: Problem): string {
   const say = text.refused;
-  if (ban) {
-    const parts = [text.gone.bannedService, ban.reason && text.gone.reason({ reason: ban.reason }), ban.contact && `${text.gone.appeal} ${contactOf(ban)}`];
-    return parts.filter(Boolean).join(" · ");
-  }
+  if (ban) return explainBan(ban);
   switch (slug) {
     case "invalid":
       return code === "too-long" ? say.long : code === "blank" ? say.blank : text.trouble.unknown;
-    case "forbidden":
+    case "forbidden": // a raid has no problem type of its own
+      return message.includes("cannot join during a raid") ? say.raid : say.forbidden;
     case "operator-only":
     case "wrong-room":
     case "may-not-create":

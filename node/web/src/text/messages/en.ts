@@ -636,6 +636,7 @@ export default {
     link: "The link points to the room “{room}”.",
     unavailable: "Changes cannot be saved right now. Live rooms continue. Try again in a few minutes.",
     newGuest: "New guests must wait a while before they can take part in this room.",
+    raid: "The host has paused entry for new guests. Try again later.",
     account: "Sign in to take part in this room.",
   },
 

@@ -8,10 +8,13 @@ import { useLimited } from "../room/limited.ts";
 import type { Sheet } from "../room/menu.tsx";
 import { useApp, useBusy } from "../shared/hooks.ts";
 
+/** The dock has space for this many loud speakers on a phone. The stage marks all of them. */
+const loudMax = 2;
+
 /** Alerts are a moderator's urgent lines in the dock: who is too loud, and raid protection with its undo. */
 export function Alerts({ session, view, open }: { session: Session; view: View; open: (sheet: Sheet) => void }): JSX.Element {
   const [busy, run] = useBusy();
-  const loud = stage(view).filter(useLimited(session));
+  const loud = stage(view).filter(useLimited(session)).slice(0, loudMax);
   return (
     <>
       {view.raid && (
@@ -22,20 +25,20 @@ export function Alerts({ session, view, open }: { session: Session; view: View; 
           </button>
         </p>
       )}
-      {loud.map(({ user, name }) => (
-        <Loud key={user} name={name} choose={() => open({ is: "person", person: { user, name } })} />
+      {loud.map(({ user, name, lookalike = false }) => (
+        <Loud key={user} name={name} lookalike={lookalike} choose={() => open({ is: "person", person: { user, name } })} />
       ))}
     </>
   );
 }
 
-function Loud({ name, choose }: { name: string; choose: () => void }): JSX.Element {
+function Loud({ name, lookalike, choose }: { name: string; lookalike: boolean; choose: () => void }): JSX.Element {
   const app = useApp();
   const words = text.moderation.isLoud({ name });
   useEffect(() => app.say(words), []);
   return (
     <button type="button" class="danger too-loud" onClick={choose}>
-      {words}
+      {words} {lookalike && <span class="caution">{text.moderation.lookalike}</span>}
     </button>
   );
 }

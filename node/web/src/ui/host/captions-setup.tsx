@@ -8,6 +8,7 @@ import { text } from "../../text/text.ts";
 import { spoken } from "./details.tsx";
 import { Dialog } from "../shared/dialog.tsx";
 import { useBusy } from "../shared/hooks.ts";
+import { lastingRole } from "../shared/ownership.ts";
 import { RevokedNote } from "./revoked-note.tsx";
 import { Link } from "../room/share.tsx";
 
@@ -85,13 +86,15 @@ function Recognizer({ session, view }: { session: Session; view: View }): JSX.El
 }
 
 /** CaptionURL shows a new URL only until the sheet closes, because another host may replace it without notice. */
-function CaptionURL({ session, view }: { session: Session; view: View }): JSX.Element {
+function CaptionURL({ session, view }: { session: Session; view: View }): JSX.Element | null {
   const [url, setURL] = useState("");
   const [busy, run] = useBusy();
   const exists = view.captions?.url === true;
   useEffect(() => {
     if (!exists) setURL("");
   }, [exists]);
+  const mayCreate = !view.recording || lastingRole(session) !== "speaker";
+  if (!mayCreate && !exists) return null;
   const create = () => void run(async () => setURL((await session.api.send<{ url: string }>("POST", "/captions/url")).url));
   return (
     <div class="share-link">
@@ -100,7 +103,7 @@ function CaptionURL({ session, view }: { session: Session; view: View }): JSX.El
       <p class="soft fine">{text.captions.urlLead}</p>
       {exists && <p class="soft fine">{text.captions.once}</p>}
       <div class="actions start">
-        {url === "" && (
+        {url === "" && mayCreate && (
           <button type="button" class="plain" disabled={busy} onClick={create}>
             {text.captions.create}
           </button>

@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 import { linkOf } from "../../client/core/place.ts";
 import type { View } from "../../client/core/view.ts";
+import { asking } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { text } from "../../text/text.ts";
 import { useSend } from "../room/share.tsx";
@@ -17,7 +18,8 @@ export function Invite({ session, view }: { session: Session; view: View }): JSX
   const copy = useCopy();
   const send = useSend();
   const url = view.visibility === "private" ? invitation : linkOf(origin, view.id);
-  if (view.state !== "live" || view.locked || listeners > 0 || Object.keys(view.participants).length > 1 || url === "") return null;
+  const alone = listeners === 0 && Object.keys(view.participants).length <= 1 && asking(view) === 0;
+  if (view.state !== "live" || view.locked || !alone || url === "") return null;
   const sends = "share" in navigator;
   return (
     <div class="invite">

@@ -83,12 +83,14 @@ export function RoomSettings(props: StatusProps): JSX.Element {
       <Action {...props} icon={<Megaphone />} label={text.host.refresh} work={() => session.api.refresh()} />
       {newcomers > 0 && <p class="soft fine">{text.host.joined({ n: newcomers })}</p>}
       <QualityField {...props} />
-      <SavedSwitch
-        label={text.moderation.ceiling}
-        lead={text.moderation.ceilingLead}
-        checked={view.policy?.loudnessCeiling !== "off"}
-        save={(on) => session.api.edit({ policy: { loudnessCeiling: on ? "on" : "off" } })}
-      />
+      {(view.policy?.loudnessCeiling === "off" || lastingRole(session) !== "speaker") && (
+        <SavedSwitch
+          label={text.moderation.ceiling}
+          lead={text.moderation.ceilingLead}
+          checked={view.policy?.loudnessCeiling !== "off"}
+          save={(on) => session.api.edit({ policy: { loudnessCeiling: on ? "on" : "off" } })}
+        />
+      )}
     </div>
   );
 }

@@ -50,7 +50,7 @@ function Silence({ session, person, close, silenced }: Props & { silenced: boole
         {lifts ? <Mic /> : <Lock />}
         {lifts ? text.moderation.release : text.moderation.silence}
       </button>
-      <p class="soft fine">{text.moderation.silenceLead}</p>
+      {!lifts && <p class="soft fine">{text.moderation.silenceLead}</p>}
     </div>
   );
 }

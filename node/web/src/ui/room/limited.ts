@@ -6,7 +6,7 @@ import { useStore } from "../shared/store.ts";
 /** How long a speaker stays marked after the limiting ends, so that a moderator can find the source of a short burst. */
 const lingerMs = 10_000;
 
-/** useLimited returns a function that reports whether the loudness ceiling has recently turned down a speaker who is still unmuted. */
+/** useLimited returns a function that reports whether the loudness ceiling has recently turned down a speaker who is still connected and unmuted. */
 export function useLimited(session: Session): (person: Participant) => boolean {
   const { limited } = useStore(session.presence);
   const [recent, setRecent] = useState<ReadonlyArray<readonly number[]>>([]);
@@ -17,5 +17,5 @@ export function useLimited(session: Session): (person: Participant) => boolean {
     },
     [limited.join()],
   );
-  return ({ ssrc, muted, exempt }) => !muted && !exempt && [limited, ...recent].some((list) => list.includes(ssrc));
+  return ({ ssrc, muted, exempt, live, away, lost }) => live && !away && !lost && !muted && !exempt && [limited, ...recent].some((list) => list.includes(ssrc));
 }

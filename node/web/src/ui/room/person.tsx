@@ -43,6 +43,7 @@ export function PersonSheet({ session, view, person, report, close }: { session:
   const listed = view.participants[person.user] ?? request;
   const commands = joined && !self && moderates(session.role) && outranks(session.role, role);
   const sanctions = commands && <Sanctions session={session} view={view} person={person} removable={mayDemote(session, view, person.user)} close={close} />;
+  const exempt = view.participants[person.user]?.exempt === true;
   const follow = role === "host" || followed || (onStage(role) && !bot);
   return (
     <Dialog title={<bdi translate={false}>{person.name}</bdi>} close={close}>
@@ -70,12 +71,12 @@ export function PersonSheet({ session, view, person, report, close }: { session:
       </div>
       {commands && <Commands session={session} view={view} person={person} role={role} close={close} />}
       {!onStage(role) && sanctions}
-      {commands && role === "speaker" && view.policy?.loudnessCeiling !== "off" && (
+      {commands && role === "speaker" && view.policy?.loudnessCeiling !== "off" && (exempt || lastingRole(session) !== "speaker") && (
         <SavedSwitch
           label={text.moderation.exempt}
           lead={text.moderation.exemptLead}
-          checked={view.participants[person.user]?.exempt === true}
-          save={(exempt) => session.api.send(exempt ? "PUT" : "DELETE", `/participants/${encodeURIComponent(person.user)}/exemption`)}
+          checked={exempt}
+          save={(on) => session.api.send(on ? "PUT" : "DELETE", `/participants/${encodeURIComponent(person.user)}/exemption`)}
         />
       )}
       {follow && <FollowButton host={person.user} name={person.name} speaker={role !== "host"} />}

@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Phase } from "../../client/core/line.ts";
 import { crowded, positionOf } from "../../client/core/line.ts";
 import type { News } from "../../client/core/news.ts";
@@ -10,7 +10,7 @@ import type { View } from "../../client/core/view.ts";
 import { asking, moderates, onStage, pins } from "../../client/core/view.ts";
 import type { Session } from "../../client/room/session.ts";
 import { attachMediaSession, attachWakeLock } from "../../client/room/system-controls.ts";
-import { contactOf } from "../../text/explain.ts";
+import { contactOf, explainBan } from "../../text/explain.ts";
 import { tell } from "../../text/tell.ts";
 import { list, text, when } from "../../text/text.ts";
 import { About } from "../shared/about.tsx";
@@ -109,6 +109,12 @@ export function Room({ room }: { room: string }): JSX.Element {
 
 /** MeshBan tells a user whom the operator has banned why, and where to appeal. */
 function MeshBan({ ban, voice }: { ban: Ban; voice: ComponentChildren }): JSX.Element {
+  const app = useApp();
+  const words = explainBan(ban);
+  const repeated = useStore(app.state).notes.some((note) => note.text === words); // each refused request adds this note
+  useLayoutEffect(() => {
+    if (repeated) app.clear();
+  });
   const appeal = ban.contact && (
     <p class="about">
       {text.gone.appeal}{" "}
