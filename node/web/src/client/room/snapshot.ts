@@ -17,17 +17,19 @@ export function snapshotOf(session: Session, { poorDownlink, identifying }: { po
   const { listeners, reactions, poorUplinks } = session.presence.value;
   const { phase } = session;
   const voice = voiceOf(session);
-  const people = Object.entries(view?.participants ?? {}).map(([user, { name, role, muted, live, ssrc, bot = false, silenced = false, lookalike = false }]) => ({
-    user,
-    name,
-    role,
-    muted: muted || !live,
-    bot,
-    silenced,
-    lookalike,
-    speaking: speaking.includes(ssrc),
-    poorConnection: poorUplinks.includes(ssrc),
-  }));
+  const people = Object.entries(view?.participants ?? {}).map(
+    ([user, { name, role, muted, live, ssrc, bot = false, silenced = false, lookalike = false }]) => ({
+      user,
+      name,
+      role,
+      muted: muted || !live,
+      bot,
+      silenced,
+      lookalike,
+      speaking: speaking.includes(ssrc),
+      poorConnection: poorUplinks.includes(ssrc),
+    }),
+  );
   const me = people.find(({ user }) => user === session.me);
   const poor = poorDownlink || delayed || me?.poorConnection;
   return {
