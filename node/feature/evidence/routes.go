@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/control/people"
@@ -154,10 +155,10 @@ func (s *service) playEvidence(ctx context.Context, in *clipCall) (api.Stream, e
 	if err != nil {
 		return nil, err
 	}
-	return func(w http.ResponseWriter, _ *http.Request) error {
+	return s.Download(nil, access.Download, nil, func(w http.ResponseWriter, _ *http.Request) error {
 		w.Header().Set("Content-Type", "audio/ogg")
 		w.Header().Set("Content-Length", strconv.Itoa(len(found[0].Ogg)))
 		_, _ = w.Write(found[0].Ogg) // an error means that the client has disconnected
 		return nil
-	}, nil
+	}), nil
 }

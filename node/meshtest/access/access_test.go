@@ -60,7 +60,7 @@ func (h *holder) id() rotunda.UserID { return h.Client.User }
 type scene struct {
 	host, cohost, operator *meshtest.User
 	live, replay           rotunda.RoomID
-	captionPath            string
+	captionPath, clipPath  string
 	holders                []*holder
 }
 
@@ -181,7 +181,7 @@ var losses = []loss{
 
 // newScene starts a mesh, and gives every credential to a client of the host's node and to one on another continent.
 func newScene(t *testing.T) *scene {
-	m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) { c.Recording.Allowed = true }}, "us-east", "ap-south")
+	m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) { c.Recording.Allowed, c.Reports.Audio = true, true }}, "us-east", "ap-south")
 	m.AddEdge("eu-west")
 	near := m.Node("us-east")
 	s := &scene{host: near.Guest("ada"), cohost: near.Guest("cleo"), operator: near.Operator("olga")}
@@ -225,7 +225,17 @@ func newScene(t *testing.T) *scene {
 	}
 	time.Sleep(5 * time.Second)
 	s.host.EndRoom(s.replay)
+	s.reportHost()
 	return s
+}
+
+// reportHost files a report, and notes the path of its audio.
+func (s *scene) reportHost() {
+	var report struct{ ID string }
+	var kept evidence
+	s.cohost.Do("POST", "/rooms/"+string(s.live)+"/reports", map[string]any{"user": s.host.ID(), "reason": "Noise"}, &report, http.StatusCreated)
+	s.operator.Do("GET", "/operator/reports/"+report.ID+"/evidence", nil, &kept, http.StatusOK)
+	s.clipPath = evidencePath(report.ID) + "/" + kept.Clips[0].ID
 }
 
 // prepare issues the credentials of a room, and starts its audio and its recording.

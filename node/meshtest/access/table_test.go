@@ -188,7 +188,9 @@ func TestAccess(t *testing.T) {
 		for _, v := range visibilities {
 			live, ended, called := map[string]string{}, map[string]string{}, routes
 			if v == "unlisted" && meshtest.Scale(!*updateAccess, false) { // only ROTUNDA_THOROUGH checks that writes behave as in a public room
-				live, ended, called = maps.Clone(rows[[2]string{"live", "public"}]), maps.Clone(rows[[2]string{"ended", "public"}]), reads
+				live, ended = maps.Clone(rows[[2]string{"live", "public"}]), maps.Clone(rows[[2]string{"ended", "public"}])
+				// An unlisted room gives its host no page, so the writes to that page do differ.
+				called = slices.DeleteFunc(slices.Clone(routes), func(route string) bool { return !slices.Contains(reads, route) && !hostRoute(route) })
 			}
 			maps.Copy(live, accessRows(m, called, v, "live", newAccessRoom(m, v, "live", false)))
 			rows[[2]string{"live", v}] = live

@@ -126,6 +126,10 @@ var transports = []transport{
 	{name: "separate track", kind: access.Download, operations: []string{"getSpeakerTrack"}, place: replay, accepts: only(backEnd), prepare: func(_ *testing.T, h *holder) dialer {
 		return h.download(h.Client, api.RoomPath(h.scene.replay, "/recording/tracks/"+string(h.scene.host.User)))
 	}},
+	{
+		name: "evidence", kind: access.Download, operations: []string{"playEvidence"}, place: noRoom, accepts: only(operatorRole),
+		prepare: func(_ *testing.T, h *holder) dialer { return h.download(h.Client, h.scene.clipPath) },
+	},
 	{name: "caption URL", accepts: only(captionURL), prepare: func(_ *testing.T, h *holder) dialer {
 		return func(ctx context.Context) (func() bool, error) { // it has no connection, so a refused post counts as its end
 			post := func() error {
@@ -216,7 +220,11 @@ func (h *holder) download(c *api.Client, path string) dialer {
 		if q.Close = true; c.Token() != "" {
 			q.Header.Set("Authorization", "Bearer "+c.Token())
 		}
-		res, err := (&http.Client{Transport: network.Transport(h.slow)}).Do(q) // an edge redirects
+		follow := func(next *http.Request, _ []*http.Request) error { // an edge redirects, and clients repeat their token
+			next.Header = q.Header.Clone()
+			return nil
+		}
+		res, err := (&http.Client{Transport: network.Transport(h.slow), CheckRedirect: follow}).Do(q)
 		if err != nil {
 			return nil, err
 		}
