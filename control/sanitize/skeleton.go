@@ -2,7 +2,6 @@ package sanitize
 
 import (
 	"strings"
-	"sync"
 	"unicode"
 	"unicode/utf8"
 
@@ -14,10 +13,9 @@ import (
 // accents, spaces, punctuation and symbols. It is empty only for a blank name, and is not meant for display.
 func Skeleton(name string) string {
 	var b strings.Builder
-	ascii := asciiSkeletons()
 	for _, r := range norm.NFD.String(name) {
 		if r < utf8.RuneSelf {
-			b.WriteString(ascii[r])
+			b.WriteString(asciiSkeletons[r])
 		} else {
 			b.WriteString(runeSkeleton(r))
 		}
@@ -31,13 +29,12 @@ func Skeleton(name string) string {
 // tatweel stretches an Arabic word without changing it.
 const tatweel = '\u0640'
 
-var asciiSkeletons = sync.OnceValue(func() *[utf8.RuneSelf]string {
-	var table [utf8.RuneSelf]string
+var asciiSkeletons = func() (table [utf8.RuneSelf]string) {
 	for r := range rune(utf8.RuneSelf) {
 		table[r] = runeSkeleton(r)
 	}
-	return &table
-})
+	return table
+}()
 
 // runeSkeleton maps r both before and after lowering its case, because the confusables of the two cases differ.
 func runeSkeleton(r rune) string {

@@ -44,6 +44,7 @@ func TestServeChecksTheCaller(t *testing.T) {
 		Playback:       "yyy yyy --- ---",
 		Settings:       "yyy yyy --- ---",
 		LogSection:     "yyy yyy --- ---",
+		Evidence:       "yyy yy- --- ---",
 		{Version: 99}:  "--- --- --- ---",
 	}
 	yes, no := func(rotunda.RoomID) bool { return true }, func(rotunda.RoomID) bool { return false }
