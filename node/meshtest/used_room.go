@@ -25,7 +25,7 @@ type UsedRoom struct {
 
 // storingFeatures lists what UseEveryFeature covers. A feature that stores nothing has the value false.
 var storingFeatures = map[string]bool{
-	"operator": true, "webhooks": true, "push": true, "attendance": true, "transcripts": true, "recordings": true, "questions": true,
+	"operator": true, "webhooks": true, "push": true, "attendance": true, "transcripts": true, "recordings": true, "questions": true, "evidence": true,
 	"captions": false, "bots": false, "playback": false,
 }
 

@@ -128,7 +128,7 @@ func TestDeletedDataLeavesAllStorage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := meshtest.StartNodesWith(t, 3, meshtest.AllowRecording, node.Features()...)
 		r := meshtest.UseEveryFeature(t, m)
-		const attachment, report = "/attachment-", "_people/report/"
+		const attachment, report, evidence = "/attachment-", "_people/report/", "/evidence/"
 		awaitOnly(m, "Marker two.", attachment)
 		if copies := placesOf(m, "Marker two."); len(copies) != 2 {
 			t.Errorf("the finished transcript is in %q, want the disks of two nodes", copies)
@@ -152,16 +152,22 @@ func TestDeletedDataLeavesAllStorage(t *testing.T) {
 
 		r.Bob.Do("DELETE", "/profile", nil, nil, http.StatusNoContent)
 		expect("[Ada: Marker corrected.]")
-		for _, gone := range []string{"BobMarker sails.", "BobMarker speaks.", "BobMarker wonders.", strings.TrimPrefix(r.Avatar, "/avatars/")} {
+		for _, gone := range []string{"BobMarker sails.", "BobMarker speaks.", "BobMarker wonders."} {
 			awaitOnly(m, gone)
 		}
+		avatar := strings.TrimPrefix(r.Avatar, "/avatars/")
+		awaitOnly(m, avatar, string(r.ID)) // a room keeps the hashes of its speakers' pictures, but no picture
 		time.Sleep(10 * time.Minute) // until the history of push jobs is deleted
 		awaitOnly(m, "s/ada/bob")
-		awaitOnly(m, "BobMarker", string(r.ID)) // a room keeps the names of its speakers
+		awaitOnly(m, "BobMarker", string(r.ID), evidence) // a room keeps the names of its speakers, and so do the events in a report's evidence
+		if copies := slices.DeleteFunc(placesOf(m, "BobMarker"), func(p string) bool { return !strings.Contains(p, evidence) }); len(copies) != 2 {
+			t.Errorf("the evidence of the room's report is in %q, want the disks of two nodes", copies)
+		}
 
 		r.Ada.Do("DELETE", r.Path, nil, nil, http.StatusNoContent)
-		awaitOnly(m, "BobMarker")
-		awaitOnly(m, "Marker", report) // a report keeps the room's title
+		awaitOnly(m, avatar)
+		awaitOnly(m, "BobMarker", evidence)
+		awaitOnly(m, "Marker", report, evidence) // a report keeps the room's title
 		awaitOnly(m, "/recordings/"+string(r.ID))
 	})
 }
