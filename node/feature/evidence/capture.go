@@ -169,7 +169,7 @@ func (s *service) events(ctx context.Context, id rotunda.RoomID, o order) (all [
 func eventOf(s *room.State, e room.Event) evidenceEvent {
 	out := evidenceEvent{
 		Seq: e.Seq, At: e.At, Type: e.Type, By: e.By, ByName: cmp.Or(e.ByName, s.NameOf(e.By)),
-		User: e.User, Name: cmp.Or(e.Name, s.NameOf(e.User)), Role: e.Role, Ban: e.Ban, Reason: e.Reason,
+		User: e.User, Name: cmp.Or(e.Name, s.NameOf(e.User)), Role: e.Role, Ban: e.Ban, Hold: e.Hold, Reason: e.Reason,
 	}
 	if e.Details != nil {
 		out.Title = e.Details.Title

@@ -47,6 +47,7 @@ type (
 		Name   string         `json:"name,omitempty" example:"Eve" doc:"That user's name."`
 		Role   rotunda.Role   `json:"role,omitempty" example:"cohost" doc:"The affected user's new role."`
 		Ban    bool           `json:"ban,omitempty" example:"true" doc:"Whether the user was banned."`
+		Hold   bool           `json:"hold,omitempty" example:"true" doc:"Whether a mute also silenced the user."`
 		Title  string         `json:"title,omitempty" example:"Tides" doc:"The room's new title."`
 		Reason string         `json:"reason,omitempty" example:"Shouting." doc:"The reason."`
 	}

@@ -114,7 +114,7 @@ func (p *page) judges(name, note string) {
 	p.sees(note)
 	p.unbroken()
 	p.press("Show the evidence")
-	for _, event := range []string{"approved by Ada", "muted by Ada", "banned by Ada: Noise"} {
+	for _, event := range []string{"approved by Ada", "silenced by Ada", "banned by Ada: Noise"} {
 		p.sees(name + " " + event)
 	}
 	p.picture("evening-evidence")

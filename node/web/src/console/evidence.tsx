@@ -72,9 +72,10 @@ function Details({ report, evidence }: { report: Report; evidence: Evidence }): 
   );
 }
 
-function actionOf({ type, ban, role }: Event): string {
+function actionOf({ type, ban, hold, role }: Event): string {
   if (type === "created") return "created the room";
   if (ban) return "banned";
+  if (hold) return "silenced";
   return type.replaceAll("_", " ") + (role ? ` (${role})` : "");
 }
 
