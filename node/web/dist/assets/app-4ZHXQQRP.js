@@ -1,0 +1,1 @@
+import"./chunk-DO2LPQBM.js";

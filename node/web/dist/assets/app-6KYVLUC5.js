@@ -1,1 +1,0 @@
-import"./chunk-EFLX6REC.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-3KVFM5OW.js";import"./chunk-KCZFH34L.js";import"./chunk-LFE2VMLY.js";import"./chunk-H5JZUNVO.js";import"./chunk-45GZNPWE.js";import"./chunk-3VHONHQT.js";import"./chunk-RLSPGCXH.js";import"./chunk-OV7FDWJS.js";import"./chunk-H4HIF7UY.js";import"./chunk-EFLX6REC.js";export{a as ProfileSheet};

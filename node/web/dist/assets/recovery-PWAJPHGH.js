@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-3VHONHQT.js";import"./chunk-RLSPGCXH.js";import"./chunk-H4HIF7UY.js";import"./chunk-EFLX6REC.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
