@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -421,10 +422,9 @@ func TestDeliveryAfterRestore(t *testing.T) {
 // An endpoint that was down when a room was erased is notified of the erasure but receives none of the room's content.
 func TestErasedContentIsNotDelivered(t *testing.T) {
 	m := newMesh(t)
-	var unavailable atomic.Bool
-	unavailable.Store(true)
-	r := receive(t, func(int) int {
-		if unavailable.Load() {
+	refused := math.MaxInt // how many requests the endpoint refuses; guarded by r.mu
+	r := receive(t, func(seen int) int {
+		if seen <= refused {
 			return http.StatusBadGateway
 		}
 		return http.StatusOK
@@ -441,16 +441,15 @@ func TestErasedContentIsNotDelivered(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.mu.Lock()
-	r.bodies = nil
+	refused = r.seen + 1 // a retry that began before the erasure may be in flight
 	r.mu.Unlock()
-	unavailable.Store(false)
 	if err := n.Replay(t.Context(), id, "", 0); err != nil {
 		t.Fatal(err)
 	}
 	n.until(t, id, func(s webhook.Status) bool { return s.State == "ok" && s.Waiting == 0 })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if all := strings.Join(r.bodies, "\n"); r.types["snapshot"] != 1 || len(r.accepted[string(a)]) != 1 || strings.Contains(all, "Tides") {
+	if all := strings.Join(r.bodies[refused:], "\n"); r.types["snapshot"] != 1 || len(r.accepted[string(a)]) != 1 || strings.Contains(all, "Tides") {
 		t.Errorf("got types %v and bodies %s, want one snapshot without the title", r.types, all)
 	}
 }
