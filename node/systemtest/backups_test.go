@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"rotunda/control/auth/token"
@@ -112,7 +113,7 @@ func awaitEveryFeature(r meshtest.UsedRoom) (read func() map[string]string) {
 		for path, p := range reads {
 			m.Await(path+" is served", func() bool {
 				status, body := p.Try("GET", path, nil, "")
-				all[path] = string(body)
+				all[path] = strings.Replace(string(body), `"mp3Ready":true,`, "", 1) // it describes the node's cache, which is not backed up
 				return status == http.StatusOK
 			})
 		}
