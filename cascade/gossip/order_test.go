@@ -33,7 +33,9 @@ type restart struct {
 
 func TestANodeReturnsWithAnEarlierClock(t *testing.T) {
 	t.Parallel()
-	for _, r := range []restart{{}, {downtime: time.Minute}, {killed: true}, {killed: true, downtime: time.Minute}, {newKey: true}, {killed: true, newKey: true}} {
+	for _, r := range []restart{
+		{}, {downtime: time.Minute}, {killed: true}, {killed: true, downtime: time.Minute}, {newKey: true}, {killed: true, newKey: true},
+	} {
 		t.Run(fmt.Sprintf("%+v", r), func(t *testing.T) { synctest.Test(t, r.test) })
 	}
 }

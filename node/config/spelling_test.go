@@ -23,8 +23,9 @@ func TestStoredSpellings(t *testing.T) {
 func TestRedacted(t *testing.T) {
 	for value, want := range map[string]string{
 		`[{"url": "https://ada:p@ss@host/a@b", "proxy": "http://token@proxy"}]`: `[{"url": "https://ada:xxxxx@host/a@b", "proxy": "http://xxxxx@proxy"}]`,
-		"https://example.org:8443/@ada":                                         "https://example.org:8443/@ada", "mailto:ops@example.org": "mailto:ops@example.org",
-		`[{"proxy": "ada:pass@proxy:3128"}]`: `[{"proxy": "ada:xxxxx@proxy:3128"}]`,
+		"https://example.org:8443/@ada":                                         "https://example.org:8443/@ada",
+		"mailto:ops@example.org":                                                "mailto:ops@example.org",
+		`[{"proxy": "ada:pass@proxy:3128"}]`:                                    `[{"proxy": "ada:xxxxx@proxy:3128"}]`,
 	} {
 		if got := (Values{"k": value}).Redacted()["k"]; got != want || IsRedacted(got) != (value != want) {
 			t.Errorf("%s: got %s, want %s", value, got, want)

@@ -91,7 +91,8 @@ func (h holdings) lossOf(n Node, remaining []Node, drains bool) (l loss) {
 	add(unchecked, "may have the only copy of a recording of these restricted rooms, which `rotunda recordings list` shows on a node in their region")
 	l.audio = len(l.lines) > 0
 	if l.backups = slices.Contains(h.BackupHolders, n.ID); l.backups {
-		l.lines = append(l.lines, fmt.Sprintf("%s has the only scheduled backups, in %s, unless the nodes share that directory. Another node will write a new one.",
+		l.lines = append(l.lines, fmt.Sprintf(
+			"%s has the only scheduled backups, in %s, unless the nodes share that directory. Another node will write a new one.",
 			n.ID, h.BackupDir))
 	}
 	l.recordings = len(only)+len(unreadable) > 0

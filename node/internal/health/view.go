@@ -91,7 +91,8 @@ func SizeRisk(voters []rotunda.NodeID) string {
 	if len(voters) != 2 {
 		return ""
 	}
-	return fmt.Sprintf("the control log has two voters, and stops if %s or %s fails: add a third core node, or remove one", slices.Min(voters), slices.Max(voters))
+	return fmt.Sprintf("the control log has two voters, and stops if %s or %s fails: add a third core node, or remove one",
+		slices.Min(voters), slices.Max(voters))
 }
 
 // ControlNodes returns the members that store the control log.

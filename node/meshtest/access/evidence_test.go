@@ -229,6 +229,7 @@ func TestReportsWithoutAToken(t *testing.T) {
 		m.Await("the answer ends the alert", func() bool { return m.Nth(1).Metric("rotunda_reports_danger") == 0 })
 
 		olga.Expect(204, "PUT", "/v1/operator/bans/"+owner.ID(), `{"reason":"Threats."}`)
-		meshtest.WantText(t, "the refusal", owner.Expect(403, "GET", "/v1/reports", ""), true, `"ban":{"reason":"Threats.","contact":"mailto:help@example.org"}`)
+		meshtest.WantText(t, "the refusal", owner.Expect(403, "GET", "/v1/reports", ""), true,
+			`"ban":{"reason":"Threats.","contact":"mailto:help@example.org"}`)
 	})
 }

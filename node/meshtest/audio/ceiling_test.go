@@ -60,7 +60,8 @@ func audioOperations(u *meshtest.User) (ids []string) {
 		for _, o := range operations {
 			for status, r := range o.Responses {
 				types := strings.Join(slices.Collect(maps.Keys(r.Content)), " ")
-				plays := strings.Contains(types, "audio/") || strings.Contains(types, ".packets") || strings.Contains(types, "/sdp") && !strings.Contains(path, "whip")
+				plays := strings.Contains(types, "audio/") || strings.Contains(types, ".packets") ||
+					strings.Contains(types, "/sdp") && !strings.Contains(path, "whip")
 				if plays || status == "101" {
 					ids = append(ids, o.OperationID)
 				}

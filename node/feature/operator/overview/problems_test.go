@@ -33,7 +33,9 @@ func TestDiagnose(t *testing.T) {
 	}{
 		"older, departed and short-lived": {change: func(m *MeshOverview, _ *Backlog) {
 			m.Nodes[1].State, m.Nodes[2].Answer = rotunda.Left, Unsupported
-			m.Nodes[3].Certificates[0] = NodeCertificate{Kind: "node", Issued: now.Add(-time.Hour), Expires: now.Add(23 * time.Hour), WarnFrom: now.Add(19 * time.Hour)}
+			m.Nodes[3].Certificates[0] = NodeCertificate{
+				Kind: "node", Issued: now.Add(-time.Hour), Expires: now.Add(23 * time.Hour), WarnFrom: now.Add(19 * time.Hour),
+			}
 		}},
 		"dead node": {
 			func(m *MeshOverview, _ *Backlog) { m.Nodes[1].State = rotunda.Dead },
