@@ -239,7 +239,7 @@ func TestDeletion(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			m, n := ended(t)
 			old := m.state(n).Clone()
-			old.EndedAt = old.EndedAt.Add(-Retention)
+			old.CreatedAt, old.StartedAt, old.EndedAt = old.CreatedAt.Add(-Retention), old.StartedAt.Add(-Retention), old.EndedAt.Add(-Retention)
 			if _, err := n.Report(t.Context(), old); !errors.Is(err, ErrNotKept) {
 				t.Errorf("Report: %v, want ErrNotKept", err)
 			}
