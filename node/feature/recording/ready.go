@@ -177,7 +177,7 @@ func (a announcer) prepare(ctx context.Context, s room.Summary) error {
 	if err != nil {
 		return err
 	}
-	outlines := outlines{a.host, a.store}
+	outlines := outlines(a)
 	f, err := a.store.File(ctx, s.ID, "")
 	if errors.Is(err, ErrNone) && a.store.builder.stillWanted(ctx, s.ID, a.store.disk.cacheStem(s.ID, r)) == nil {
 		return cmp.Or(outlines.put(ctx, s.ID, outline{Audio: r.audioVersion()}), err)
