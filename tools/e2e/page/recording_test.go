@@ -205,8 +205,9 @@ func (p *page) withdrawalToken() (token string) {
 // recordingDuration returns the duration in seconds of the audio that a page plays.
 func recordingDuration(p *page) float64 {
 	p.t.Helper()
-	p.until("has the recording", `document.querySelector(".replay audio")?.duration > 2`, e2e.Patience)
-	return evalNumber(p, `document.querySelector(".replay audio").duration`)
+	// The duration is read only once, because it is NaN again while the player reloads its file after an edit.
+	p.until("has the recording", `(window.testDuration = document.querySelector(".replay audio")?.duration) > 2`, e2e.Patience)
+	return evalNumber(p, `window.testDuration`)
 }
 
 // recordingStart returns the wall-clock time at which the recording starts, in milliseconds.
