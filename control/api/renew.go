@@ -20,7 +20,7 @@ const (
 	renewBefore = 10 * time.Minute
 	// renewedMax is the maximum total lifetime of a token, including all renewals.
 	renewedMax = 24 * time.Hour
-	// overtime is how long a host can continue a room after a token that cannot be renewed has expired.
+	// overtime extends a host's access to a room after a non-renewable token expires.
 	overtime = 24 * time.Hour
 	// renewTimeout limits the wait for the room's state.
 	renewTimeout = 5 * time.Second

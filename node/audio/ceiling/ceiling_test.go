@@ -24,7 +24,7 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// result is what a listener receives of some speakers.
+// result holds the audio that a listener receives from some speakers.
 type result struct {
 	loudest, late float64 // of the sum, in LUFS; late ignores the first 400 ms
 	changed       []int   // frames of each speaker that were replaced or dropped

@@ -58,7 +58,7 @@ func (m Mesh) restartAll(ctx context.Context, ids []rotunda.NodeID) error {
 	return nil
 }
 
-// returnTimeout is how long a voter that has stopped or has lost the log may take to return.
+// returnTimeout limits the wait for a voter that has stopped or has lost the log.
 const returnTimeout = 30 * time.Second
 
 // awaitVoters waits for the end of n's drain, if it has one. If n is a voter, it also waits for the other voters, which a service manager or an

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// queueSlots is how many jobs a queue runs at a time. It is small, which leaves CPU time for live rooms.
+	// queueSlots is the number of concurrent jobs in a queue. It is small, to leave CPU time for live rooms.
 	queueSlots = 2
 	// A queue holds up to hostJobsMax jobs of one host, and queueJobsMax in total. Both include the running jobs.
 	hostJobsMax, queueJobsMax = 16, 256
