@@ -17,7 +17,7 @@ func TestDelayedBackstageAudioStaysBackstage(t *testing.T) {
 		live := backstage
 		live.Epoch++
 		for _, stream := range []rotunda.StreamID{backstage, live} {
-			must(t, m.apply(desired.Gate{Stream: stream, Open: true}, a.cfg.Mesh.Publish))
+			must(t, m.apply(desired.Gate{Stream: stream, Open: true}, nil, a.cfg.Mesh.Publish))
 		}
 		var heard []byte
 		sub, err := a.cfg.Mesh.Subscribe(live, self, func(f *rotunda.Frame) { heard = append(heard, f.Payload[1]) })

@@ -85,7 +85,11 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 		lastWords: r.cfg.lastWords, users: map[rotunda.SSRC]rotunda.UserID{}, talk: map[rotunda.UserID]time.Duration{},
 	}
 	h.timer = r.clocks.newTimer(h.step)
-	h.mixer = mix.New(mix.Options{}, opus.Codecs(), h)
+	codecs := opus.Codecs()
+	codecs.Cached = func(speaker rotunda.SSRC, packet []byte, loudness uint8, pcm []float32) (predicted, ok bool) {
+		return r.decoded.get(h.users[speaker], packet, loudness, pcm) // the mixer's caller holds h.mixMu
+	}
+	h.mixer = mix.New(mix.Options{}, codecs, h)
 	h.pulls = pulls{mesh: r.cfg.Mesh, options: r.options, logger: r.cfg.Logger, sink: h}
 	pub.OnWanted(func() { h.timer.schedule(time.Now()) })
 	return h, nil

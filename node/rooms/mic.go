@@ -49,6 +49,7 @@ type mic struct {
 	gate      ingest.Gate
 	timer     *time.Timer    // calls gate.Tick; nil until a packet has to wait
 	meter     *ceiling.Meter // nil unless the gate is open and the loudness ceiling applies
+	decoded   *decodedCache  // the room's; set with meter
 	uplink    uplinkMeter
 	refused   bool // the session is being closed, because its audio is unusable
 	session   micSession
@@ -127,7 +128,7 @@ func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
 	}
 	f.Origin, m.last = rotunda.Micros(origin), m.now
 	if m.meter != nil {
-		m.meter.Measure(f)
+		m.measure(f)
 	}
 	m.uplink.frame(f)
 	switch {
@@ -139,6 +140,16 @@ func (m *mic) Frame(f *rotunda.Frame, spoken time.Time) {
 	if m.backstage != nil && m.now.Sub(m.liveAt) >= backstageLinger {
 		m.backstage.Close()
 		m.backstage = nil
+	}
+}
+
+// measure sets the loudness of a frame, and offers its audio to the mixer. The caller holds m.mu.
+func (m *mic) measure(f *rotunda.Frame) {
+	if m.meter.Measure(f); m.backstage != nil {
+		m.meter.Interrupt() // the decoder's state can still hold audio from backstage
+	}
+	if samples, predicted := m.meter.Audio(); samples != nil {
+		m.decoded.put(m.user, f, samples, predicted)
 	}
 }
 
@@ -169,7 +180,7 @@ func (m *mic) lastForwarded() time.Time {
 
 // apply opens or closes the gate as g specifies. The first call also publishes the session's stream. The stream
 // changes once if the session was backstage when the room went live, and whenever the user's language changes.
-func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
+func (m *mic) apply(g desired.Gate, decoded *decodedCache, publish func(rotunda.StreamID) (*cascade.Publication, error)) (err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.pub == nil {
@@ -181,7 +192,7 @@ func (m *mic) apply(g desired.Gate, publish func(rotunda.StreamID) (*cascade.Pub
 	if !g.Open || !g.Ceiling {
 		m.meter = nil
 	} else if m.meter == nil {
-		m.meter = new(ceiling.Meter)
+		m.meter, m.decoded = new(ceiling.Meter), decoded
 	}
 	m.forwards.Store(g.Open)
 	if g.Open {

@@ -40,6 +40,7 @@ type server struct {
 	present  *roomPresence
 	loaded   chan struct{} // closed when state or loadErr is set
 	tally    tally
+	decoded  decodedCache
 
 	mu             sync.Mutex // guards what follows
 	state          *room.State
@@ -236,7 +237,7 @@ func (r *server) reconcile() {
 	d := desired.Of(view, local)
 
 	for user, gate := range d.Mics {
-		if err := r.mics[user].apply(gate, r.cfg.Mesh.Publish); err != nil {
+		if err := r.mics[user].apply(gate, &r.decoded, r.cfg.Mesh.Publish); err != nil {
 			r.cfg.Logger.Error("cannot publish a microphone stream", "room", r.id, "user", user, "error", err)
 		}
 	}

@@ -73,7 +73,7 @@ func (a *attenuator) replace(f *rotunda.Frame, gain, powerMax float64) (power fl
 	if n, err := a.decoder.Decode(f.Payload, x); err != nil || n != len(x) {
 		return 0, false
 	}
-	if math.IsNaN(pcm.Power(x)) || math.IsInf(pcm.Power(x), 0) { // it would stay in the decoder's state
+	if p := pcm.Power(x); math.IsNaN(p) || math.IsInf(p, 0) { // it would stay in the decoder's state
 		a.stop()
 		return 0, false
 	}

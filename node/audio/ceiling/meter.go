@@ -17,6 +17,8 @@ const (
 	levelError, falseFrames, levelFloor = 12, 3, 60
 	// distrustFrames is for how many frames the measured level then replaces the sender's.
 	distrustFrames = 500
+	// settleFrames is for how many frames a loss or a reordering affects the decoder's output.
+	settleFrames = 6
 )
 
 // A Meter measures one stream of 20 ms frames. The zero value is ready to use, and allocates a decoder for the first frame.
@@ -28,10 +30,15 @@ type Meter struct {
 	power    float64 // of the last frame
 	wrong    int     // consecutive frames with a wrong level
 	distrust int     // remaining frames whose level is replaced
+	settling int     // remaining frames whose audio Audio does not return
+	decoded  bool    // samples hold the last frame
 }
 
 // Measure sets f.Loudness, and corrects f.Level if the sender reports false levels. A frame that cannot be decoded counts as the loudest.
 func (m *Meter) Measure(f *rotunda.Frame) {
+	if m.decoded = false; m.newest != 0 && f.Seq != m.newest+1 {
+		m.Interrupt()
+	}
 	info, err := packet.Parse(f.Payload)
 	if err == nil && info.Empty && m.power < pausePower { // after a loud frame, decoders would continue its audio
 		f.Loudness, m.newest = loudnessOf(0), max(m.newest, f.Seq)
@@ -50,8 +57,21 @@ func (m *Meter) Measure(f *rotunda.Frame) {
 		m.decoder = nil
 	} else if !info.Empty {
 		m.correctLevel(f)
+		m.decoded, m.settling = m.settling == 0, max(0, m.settling-1)
 	}
 }
+
+// Audio returns the samples of the last frame, which are valid until the next call of Measure, and whether they were predicted from
+// earlier pitch periods. It returns nil unless the stream is mono and its recent frames came in order.
+func (m *Meter) Audio() (samples []float32, predicted bool) {
+	if !m.decoded || len(m.samples) != frameSamples {
+		return nil, false
+	}
+	return m.samples, m.decoder.Predicted()
+}
+
+// Interrupt makes Audio return nil until the frames so far no longer affect the decoder.
+func (m *Meter) Interrupt() { m.decoded, m.settling = false, settleFrames }
 
 // prepare creates a decoder with enough channels.
 func (m *Meter) prepare(stereo bool) error {

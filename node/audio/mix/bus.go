@@ -25,6 +25,7 @@ type track struct {
 	decoded  rotunda.Seq // the number after the last packet that the decoder has received
 	slot     int64       // of samples
 	samples  block
+	unvoiced bool            // samples are not predicted from earlier pitch periods
 	gain     float32         // at the end of samples
 	meter    *loudness.Meter // nil until ducking needs it
 }
@@ -95,24 +96,23 @@ func (m *Mixer) addTrack(s *speaker, slot int64) {
 	if s.current != nil {
 		done = done[:len(done)-1]
 	}
-	m.prepare(t, s.last().stereo)
-	for i := max(0, len(done)-primeFrames); i < len(done); i++ {
-		// After an empty packet, a decoder would fade the next syllable in.
-		if in := &done[i]; in.seq >= t.decoded && len(in.payload) > 2 && (in.level < silentLevel || in.paused || i == len(done)-1) {
-			m.decode(t, in, nil)
-		}
-	}
 	if !follows {
 		if t.gain = 0; m.forwarding == s {
+			if len(done) == 0 || !m.loadCached(s, &done[len(done)-1]) {
+				m.prime(s, done)
+			}
 			t.gain = 1
 			copy(b.sum[:], t.samples[:])
 		}
 	}
-	var next *input
-	if s.missing() > 0 && s.head().index+s.offset == slot+1 {
-		next = s.head()
+	if !m.loadCached(s, s.current) {
+		var next *input
+		if s.missing() > 0 && s.head().index+s.offset == slot+1 {
+			next = s.head()
+		}
+		m.prime(s, done)
+		m.decode(t, s.current, next)
 	}
-	m.decode(t, s.current, next)
 	m.measureLoudness(s)
 	gain, over := m.gainOf(s), len(t.samples)
 	if t.gain == 0 {
@@ -129,15 +129,34 @@ func (m *Mixer) unmix(s *speaker) {
 	}
 }
 
-// prepare gives a track a decoder with enough channels.
-func (m *Mixer) prepare(t *track, stereo bool) {
-	channels := 1
-	if stereo {
+// loadCached sets the samples of a speaker's track from Codecs.Cached, and reports whether it had the frame. The frame may be nil.
+func (m *Mixer) loadCached(s *speaker, in *input) bool {
+	if m.codecs.Cached == nil || in == nil || in.measured == 0 {
+		return false
+	}
+	predicted, ok := m.codecs.Cached(s.ssrc, in.payload, in.measured, s.track.samples[:window])
+	if ok {
+		s.track.unvoiced = !predicted
+		upmix(&s.track.samples)
+	}
+	return ok
+}
+
+// prime gives a speaker's track a decoder with enough channels, and passes it the last of the given frames that it has not received.
+func (m *Mixer) prime(s *speaker, done []input) {
+	t, channels := s.track, 1
+	if s.last().stereo {
 		channels = 2
 	}
 	if t.decoder == nil || t.channels < channels {
 		if decoder, err := m.codecs.NewDecoder(channels); err == nil {
 			t.decoder, t.channels = decoder, channels
+		}
+	}
+	for i := max(0, len(done)-primeFrames); i < len(done); i++ {
+		// After an empty packet, a decoder would fade the next syllable in.
+		if in := &done[i]; in.seq >= t.decoded && len(in.payload) > 2 && (in.level < silentLevel || in.paused || i == len(done)-1) {
+			m.decode(t, in, nil)
 		}
 	}
 }
@@ -158,11 +177,16 @@ func (m *Mixer) decode(t *track, in, next *input) {
 	}
 	if err != nil || n != window || !(pcm.Power(x) < 1e4) { // NaN would stay in the encoder's state
 		m.stats.CodecFailures++
-		t.decoder, t.samples = nil, block{}
-	} else if t.channels == 1 {
-		for i, v := range slices.Backward(x) {
-			t.samples[2*i], t.samples[2*i+1] = v, v
-		}
+		t.decoder, t.samples, t.unvoiced = nil, block{}, false
+	} else if t.unvoiced = !t.decoder.Predicted(); t.channels == 1 {
+		upmix(&t.samples)
+	}
+}
+
+// upmix copies the mono audio at the start of a block to both channels.
+func upmix(b *block) {
+	for i, v := range slices.Backward(b[:window]) {
+		b[2*i], b[2*i+1] = v, v
 	}
 }
 

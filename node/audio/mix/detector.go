@@ -35,7 +35,7 @@ func (d *Detector) Speaking(f *rotunda.Frame) bool {
 // classify adds a frame, and returns what its header and level say.
 func (d *Detector) classify(f *rotunda.Frame, info packet.Info) input {
 	level := min(f.Level, pcm.Silence)
-	in := input{seq: f.Seq, origin: f.Origin, level: level, stereo: info.Stereo, celt: info.Mode == packet.CELT, payload: f.Payload}
+	in := input{seq: f.Seq, origin: f.Origin, level: level, measured: f.Loudness, stereo: info.Stereo, celt: info.Mode == packet.CELT, payload: f.Payload}
 	// DTX updates its comfort noise with single packets. One that is much louder than the previous one is the start of a word.
 	in.paused = info.Empty || d.afterEmpty && level > noiseLevel && (level > voiceLevel || level+belowNoise > d.level)
 	if d.afterEmpty = info.Empty; !info.Empty {

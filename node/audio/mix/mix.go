@@ -35,6 +35,8 @@ type Encoder interface {
 type Codecs struct {
 	NewDecoder func(channels int) (Decoder, error)
 	NewEncoder func(channels, bitrate int) (Encoder, error)
+	// Cached fills pcm with the mono audio of a speaker's packet, if that was just decoded to measure its rotunda.Frame.Loudness. It may be nil.
+	Cached func(speaker rotunda.SSRC, packet []byte, loudness uint8, pcm []float32) (predicted, ok bool)
 }
 
 // Options holds a mixer's bitrates in bit/s. The zero value is the default.

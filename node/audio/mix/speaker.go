@@ -18,11 +18,12 @@ const (
 
 // input is a speaker's frame.
 type input struct {
-	seq     rotunda.Seq
-	index   int64 // its position in the speaker's stream, in frames
-	origin  int64 // rotunda.Frame.Origin
-	payload []byte
-	level   uint8
+	seq      rotunda.Seq
+	index    int64 // its position in the speaker's stream, in frames
+	origin   int64 // rotunda.Frame.Origin
+	payload  []byte
+	level    uint8
+	measured uint8 // rotunda.Frame.Loudness
 
 	voice, paused           bool // paused: it is part of DTX
 	stereo, celt, oversized bool
