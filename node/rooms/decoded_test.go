@@ -20,7 +20,7 @@ func mixMeasured(t *testing.T, cached bool) (audio []float32, stats mix.Stats) {
 	mics := []*mic{{user: "ada", meter: new(ceiling.Meter), decoded: &cache}, {user: "bob", meter: new(ceiling.Meter), decoded: &cache}}
 	codecs := opus.Codecs()
 	if cached {
-		codecs.Cached = func(speaker rotunda.SSRC, packet []byte, loudness uint8, samples []float32) (predicted, ok bool) {
+		codecs.Cached = func(speaker rotunda.SSRC, packet []byte, loudness uint8, samples []float32) (pitch int, ok bool) {
 			return cache.get(mics[speaker-1].user, packet, loudness, samples)
 		}
 	}
@@ -71,7 +71,7 @@ func TestDecodedCacheMatchesUserPacketAndLoudness(t *testing.T) {
 	t.Parallel()
 	var cache decodedCache
 	packet, samples := []byte{1, 2, 3}, make([]float32, 1)
-	cache.put("ada", &rotunda.Frame{Payload: packet, Loudness: 200}, []float32{.5}, false)
+	cache.put("ada", &rotunda.Frame{Payload: packet, Loudness: 200}, []float32{.5}, 0)
 	_, quieter := cache.get("ada", packet, 100, samples)
 	_, otherUser := cache.get("bob", packet, 200, samples)
 	_, otherPacket := cache.get("ada", packet[:2], 200, samples)

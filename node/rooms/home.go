@@ -86,7 +86,7 @@ func (r *server) openHome(stream rotunda.StreamID, active bool) (*home, error) {
 	}
 	h.timer = r.clocks.newTimer(h.step)
 	codecs := opus.Codecs()
-	codecs.Cached = func(speaker rotunda.SSRC, packet []byte, loudness uint8, pcm []float32) (predicted, ok bool) {
+	codecs.Cached = func(speaker rotunda.SSRC, packet []byte, loudness uint8, pcm []float32) (pitch int, ok bool) {
 		return r.decoded.get(h.users[speaker], packet, loudness, pcm) // the mixer's caller holds h.mixMu
 	}
 	h.mixer = mix.New(mix.Options{}, codecs, h)

@@ -148,8 +148,8 @@ func (m *mic) measure(f *rotunda.Frame) {
 	if m.meter.Measure(f); m.backstage != nil {
 		m.meter.Interrupt() // the decoder's state can still hold audio from backstage
 	}
-	if samples, predicted := m.meter.Audio(); samples != nil {
-		m.decoded.put(m.user, f, samples, predicted)
+	if samples, pitch := m.meter.Audio(); samples != nil {
+		m.decoded.put(m.user, f, samples, pitch)
 	}
 }
 

@@ -61,13 +61,13 @@ func (m *Meter) Measure(f *rotunda.Frame) {
 	}
 }
 
-// Audio returns the samples of the last frame, which are valid until the next call of Measure, and whether they were predicted from
-// earlier pitch periods. It returns nil unless the stream is mono and its recent frames came in order.
-func (m *Meter) Audio() (samples []float32, predicted bool) {
+// Audio returns the samples of the last frame, which are valid until the next call of Measure, and their pitch period.
+// It returns nil unless the stream is mono and its recent frames came in order.
+func (m *Meter) Audio() (samples []float32, pitch int) {
 	if !m.decoded || len(m.samples) != frameSamples {
-		return nil, false
+		return nil, 0
 	}
-	return m.samples, m.decoder.Predicted()
+	return m.samples, m.decoder.Pitch()
 }
 
 // Interrupt makes Audio return nil until the frames so far no longer affect the decoder.

@@ -1,6 +1,7 @@
 package mix
 
 import (
+	"cmp"
 	"slices"
 
 	"rotunda"
@@ -13,6 +14,8 @@ const (
 	stereoMin = 32_000
 	// stereoFor is for how many slots the mix stays in stereo after a stereo frame, because a change replaces the encoder.
 	stereoFor = 250
+	// lowPeriod is the pitch period, in samples, from which a voice is low: 140 Hz.
+	lowPeriod = pcm.Rate / 140
 )
 
 // block is one slot of interleaved stereo.
@@ -26,8 +29,21 @@ type track struct {
 	slot     int64       // of samples
 	samples  block
 	unvoiced bool            // samples are not predicted from earlier pitch periods
+	period   int             // the voice's mean pitch period in samples; 0 if it is unknown
 	gain     float32         // at the end of samples
 	meter    *loudness.Meter // nil until ducking needs it
+}
+
+// setPitch records the pitch period of the track's samples.
+func (t *track) setPitch(period int) {
+	if t.unvoiced = period == 0; !t.unvoiced {
+		t.period = (7*cmp.Or(t.period, period) + period) / 8
+	}
+}
+
+// mayBeHigh reports whether a speaker adds music to the mix, or a voice that is not known to be low.
+func mayBeHigh(s *speaker) bool {
+	return s.heard && (s.last().celt || s.track == nil || s.track.period < lowPeriod)
 }
 
 // bus sums and encodes the tracks.
@@ -134,9 +150,9 @@ func (m *Mixer) loadCached(s *speaker, in *input) bool {
 	if m.codecs.Cached == nil || in == nil || in.measured == 0 {
 		return false
 	}
-	predicted, ok := m.codecs.Cached(s.ssrc, in.payload, in.measured, s.track.samples[:window])
+	pitch, ok := m.codecs.Cached(s.ssrc, in.payload, in.measured, s.track.samples[:window])
 	if ok {
-		s.track.unvoiced = !predicted
+		s.track.setPitch(pitch)
 		upmix(&s.track.samples)
 	}
 	return ok
@@ -178,7 +194,7 @@ func (m *Mixer) decode(t *track, in, next *input) {
 	if err != nil || n != window || !(pcm.Power(x) < 1e4) { // NaN would stay in the encoder's state
 		m.stats.CodecFailures++
 		t.decoder, t.samples, t.unvoiced = nil, block{}, false
-	} else if t.unvoiced = !t.decoder.Predicted(); t.channels == 1 {
+	} else if t.setPitch(t.decoder.Pitch()); t.channels == 1 {
 		upmix(&t.samples)
 	}
 }
@@ -215,6 +231,7 @@ func (m *Mixer) encode() (packet []byte, level uint8) {
 		x = downmix(&b.input, &b.input)
 	}
 	b.encoder.Independent(b.independent)
+	b.encoder.LowVoices(b.channels == 1 && !slices.ContainsFunc(m.speakers, mayBeHigh))
 	n, err := b.encoder.Encode(x, b.packet[:])
 	if err != nil || n <= 0 {
 		m.stats.CodecFailures++

@@ -16,9 +16,10 @@ type fuzzCodec struct{ err *error }
 
 func (c fuzzCodec) Decode([]byte, []float32) (int, error)     { return window, *c.err }
 func (c fuzzCodec) DecodeLost([]byte, []float32) (int, error) { return window, *c.err }
-func (fuzzCodec) Predicted() bool                             { return false }
+func (fuzzCodec) Pitch() int                                  { return 0 }
 func (c fuzzCodec) Conceal([]float32) (int, error)            { return window, *c.err }
 func (c fuzzCodec) Encode(_ []float32, b []byte) (int, error) { return copy(b, silence), *c.err }
+func (fuzzCodec) LowVoices(bool)                              {}
 func (fuzzCodec) Independent(bool)                            {}
 func (fuzzCodec) Delay() int                                  { return 120 }
 

@@ -21,13 +21,14 @@ type Decoder interface {
 	Decode(packet []byte, pcm []float32) (samples int, err error)
 	DecodeLost(next []byte, pcm []float32) (samples int, err error) // fills pcm with the packet before next
 	Conceal(pcm []float32) (samples int, err error)                 // fills pcm
-	Predicted() bool                                                // whether the last packet was predicted from the pitch periods before it
+	Pitch() int                                                     // the pitch period of the last packet in samples, or 0 if it was not predicted from earlier periods
 }
 
 // Encoder encodes 20 ms at a time.
 type Encoder interface {
 	Encode(pcm []float32, packet []byte) (length int, err error)
 	Independent(yes bool) // makes packets that do not depend on earlier ones
+	LowVoices(yes bool)   // says that the audio has only low voices, which are cheaper to encode
 	Delay() int           // the samples by which the decoded audio lags behind the input
 }
 
@@ -36,7 +37,7 @@ type Codecs struct {
 	NewDecoder func(channels int) (Decoder, error)
 	NewEncoder func(channels, bitrate int) (Encoder, error)
 	// Cached fills pcm with the mono audio of a speaker's packet, if that was just decoded to measure its rotunda.Frame.Loudness. It may be nil.
-	Cached func(speaker rotunda.SSRC, packet []byte, loudness uint8, pcm []float32) (predicted, ok bool)
+	Cached func(speaker rotunda.SSRC, packet []byte, loudness uint8, pcm []float32) (pitch int, ok bool)
 }
 
 // Options holds a mixer's bitrates in bit/s. The zero value is the default.

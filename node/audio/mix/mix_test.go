@@ -96,6 +96,7 @@ func (r *recorder) Encode(x []float32, b []byte) (int, error) {
 	return copy(b, []byte{15 << 3, 1}), nil
 }
 
+func (r *recorder) LowVoices(bool)   {}
 func (r *recorder) Independent(bool) {}
 func (r *recorder) Delay() int       { return 120 }
 
@@ -107,7 +108,7 @@ func (h *hum) Decode(_ []byte, x []float32) (int, error) {
 	return frame, nil
 }
 func (h *hum) DecodeLost(_ []byte, x []float32) (int, error) { return h.Conceal(x) }
-func (*hum) Predicted() bool                                 { return true }
+func (*hum) Pitch() int                                      { return 240 }
 func (h *hum) Conceal(x []float32) (int, error)              { h.Fill(x); return len(x), nil }
 
 // Ten people shout at full scale: nothing clips, and the level stands still.

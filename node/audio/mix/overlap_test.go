@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/node/audio/conversation"
 	"rotunda/node/audio/mix"
+	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 )
 
@@ -194,5 +195,44 @@ func TestCrosstalkStaysMixed(t *testing.T) {
 	bob := talker{ssrc: 2, audio: slices.Repeat(remark, 5)}
 	if share := play(t, length, mix.Options{}, ada, bob).forwardedShare(t, 2*time.Second, ada, bob); share > 0 {
 		t.Errorf("%.0f %% of the frames are forwarded, want none", 100*share)
+	}
+}
+
+// lowVoiceCounter counts the frames that are encoded as low voices.
+type lowVoiceCounter struct {
+	mix.Encoder
+	frames *uint64
+}
+
+func (c lowVoiceCounter) LowVoices(yes bool) {
+	if c.Encoder.LowVoices(yes); yes {
+		*c.frames++
+	}
+}
+
+// The encoder keeps its pitch filter while any voice in the mix is high.
+func TestOnlyLowVoicesAreEncodedCheaply(t *testing.T) {
+	t.Parallel()
+	const length = time.Second
+	vowel := func(hertz float64) []float32 {
+		x := make([]float32, pcm.Rate)
+		for harmonic := 1.; harmonic <= 8; harmonic++ {
+			for i, v := range tone(harmonic*hertz, .1/harmonic, length) {
+				x[i] += v
+			}
+		}
+		return x
+	}
+	for second, want := range map[float64]bool{120: true, 210: false} {
+		var low uint64
+		codecs := opus.Codecs()
+		codecs.NewEncoder = func(channels, bitrate int) (mix.Encoder, error) {
+			encoder, err := opus.Codecs().NewEncoder(channels, bitrate)
+			return lowVoiceCounter{encoder, &low}, err
+		}
+		h := playOn(t, tap(mix.Options{}, codecs), length, talker{ssrc: 1, audio: vowel(100)}, talker{ssrc: 2, audio: vowel(second)})
+		if mixed := h.mixer.Stats().Mixed; mixed < 45 || want && low < mixed-5 || !want && low > 2 {
+			t.Errorf("100 and %v Hz: %d of %d frames were encoded as low voices", second, low, mixed)
+		}
 	}
 }

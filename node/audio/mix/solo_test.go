@@ -266,6 +266,7 @@ type deaf struct{}
 
 func (deaf) Encode(_ []float32, b []byte) (int, error) { return copy(b, []byte{15 << 3, 1}), nil }
 func (deaf) Delay() int                                { return 120 }
+func (deaf) LowVoices(bool)                            {}
 func (deaf) Independent(bool)                          {}
 
 // Whatever people and paths do: numbers follow one another but for packets that were lost, time runs on, nobody is named who is not on stage, no packet is

@@ -170,6 +170,16 @@ func (e *Encoder) Independent(yes bool) {
 	e.enc.SetPredictionDisabled(yes)
 }
 
+// LowVoices sets whether the audio has only low voices. From 64 kbit/s, CELT encodes those as well without its pitch filter and its
+// time-frequency analysis, which take 40 % of its time.
+func (e *Encoder) LowVoices(yes bool) {
+	complexity := e.config.Complexity
+	if yes && e.config.Application == LowDelay && e.config.Bitrate >= 64_000 {
+		complexity = 1
+	}
+	_ = e.enc.SetComplexity(complexity) // both values are valid
+}
+
 // Delay returns the number of samples by which the decoded audio lags behind the input.
 func (e *Encoder) Delay() int { return e.enc.Lookahead() }
 
@@ -263,5 +273,5 @@ func (d *Decoder) Conceal(pcm []float32) (int, error) {
 	return n, nil
 }
 
-// Predicted reports whether the last packet used the pitch periods before it: a voiced SILK frame, or CELT with its pitch filter.
-func (d *Decoder) Predicted() bool { return d.dec.Pitch() != 0 }
+// Pitch returns the pitch period of the last packet in samples, if it is a voiced SILK frame or CELT with its pitch filter. Otherwise it returns 0.
+func (d *Decoder) Pitch() int { return d.dec.Pitch() }
