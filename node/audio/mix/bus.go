@@ -231,7 +231,7 @@ func (m *Mixer) encode() (packet []byte, level uint8) {
 		x = downmix(&b.input, &b.input)
 	}
 	b.encoder.Independent(b.independent)
-	b.encoder.LowVoices(b.channels == 1 && !slices.ContainsFunc(m.speakers, mayBeHigh))
+	b.encoder.LowVoices(b.channels == 1 && m.overlap < crosstalk && !slices.ContainsFunc(m.speakers, mayBeHigh))
 	n, err := b.encoder.Encode(x, b.packet[:])
 	if err != nil || n <= 0 {
 		m.stats.CodecFailures++

@@ -20,11 +20,9 @@ const (
 	restMax = 200
 
 	// A listener's decoder loses its state where the mix ends and SILK packets resume. So a voice that has been alone for
-	// aloneMin slots is forwarded again at a packet gapDepth dB below its peak, or else after aloneMax slots.
-	// An unvoiced packet needs little of that state, so unvoicedDepth is enough for it. After unvoicedAfter slots, its level is ignored.
-	aloneMin, unvoicedAfter, aloneMax, gapDepth, unvoicedDepth = 2, 8, 50, 25, 6
-	// Stereo music has no gaps, and is forwarded again after musicAfter slots.
-	musicAfter = 8
+	// aloneMin slots is forwarded again at an unvoiced packet, which needs little of that state, at a packet gapDepth dB
+	// below its peak, or else after aloneMax slots.
+	aloneMin, aloneMax, gapDepth = 8, 50, 25
 	// Crosstalk stays mixed, because each switch is slightly audible. It begins when more slots have overlapped than a remark has.
 	// That count falls by overlapFall in each other slot.
 	crosstalk, overlapMax, overlapFall = 30, 40, .25
@@ -193,21 +191,13 @@ func (m *Mixer) forwards(lead *speaker) bool {
 		return true
 	case m.alone < aloneMin:
 		return false
-	case in.celt && in.stereo:
-		return m.alone >= musicAfter
-	case !lead.speaking(in.index):
+	case in.celt && in.stereo || !lead.speaking(in.index):
 		return true
 	case m.overlap >= crosstalk:
 		return false
 	}
-	depth := float64(gapDepth)
-	if t := lead.track; !in.celt && t != nil && t.unvoiced {
-		if m.alone >= unvoicedAfter {
-			return true
-		}
-		depth = unvoicedDepth
-	}
-	return !in.voice || in.loudness() <= lead.loud-depth || m.alone >= aloneMax
+	unvoiced := !in.celt && lead.track != nil && lead.track.unvoiced
+	return unvoiced || !in.voice || in.loudness() <= lead.loud-gapDepth || m.alone >= aloneMax
 }
 
 // extendRun numbers the lead's frame. It leaves a gap for the frames that are missing before it.

@@ -130,6 +130,9 @@ type replayEncoder struct {
 	r *Replay
 }
 
+// LowVoices does nothing, because a replay is encoded only once.
+func (replayEncoder) LowVoices(bool) {}
+
 func (e replayEncoder) Encode(samples []float32, packet []byte) (int, error) {
 	if e.r.skipsCodecs() {
 		return copy(packet, silence), nil

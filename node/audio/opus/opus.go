@@ -170,7 +170,7 @@ func (e *Encoder) Independent(yes bool) {
 	e.enc.SetPredictionDisabled(yes)
 }
 
-// LowVoices sets whether the audio has only low voices. From 64 kbit/s, CELT encodes those as well without its pitch filter and its
+// LowVoices sets whether the audio has only low voices. From 64 kbit/s, CELT encodes those nearly as well without its pitch filter and its
 // time-frequency analysis, which take 40 % of its time.
 func (e *Encoder) LowVoices(yes bool) {
 	complexity := e.config.Complexity
