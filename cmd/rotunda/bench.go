@@ -49,6 +49,7 @@ listeners. By default all speakers talk at once. --talk chooses a realistic load
 unless --speakers is set:
   conversation  the speakers take turns of 8 s with 300 ms of overlap, and each of the others
                 interjects for 0.5 s every 12 s
+  lively        the same with turns of 4 s, and interjections of 0.25 s every 6 s
   monologue     one speaker talks, and the others have open, silent microphones
 The speech is synthetic unless --speech names WAV files. Use a --duration of 24s to cover every turn.
 

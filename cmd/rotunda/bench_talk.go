@@ -23,7 +23,7 @@ type talkOptions struct {
 }
 
 func (o *talkOptions) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.kind, "talk", "", "how the speakers of a room talk: conversation or monologue (default: all at once)")
+	c.Flags().StringVar(&o.kind, "talk", "", "how the speakers of a room talk: conversation, lively or monologue (default: all at once)")
 	c.Flags().BoolVar(&o.noise, "noise", false, "add steady background noise to one microphone per room, with --talk")
 	c.Flags().StringSliceVar(&o.speech, "speech", nil, "WAV files with the speech to send, with --talk (default: synthetic speech)")
 }
@@ -39,8 +39,8 @@ func (o talkOptions) voices(speakers int) ([][]bench.SpeechPacket, error) {
 		return [][]bench.SpeechPacket{voice}, err
 	case kind == "":
 		return nil, usagef("--noise and --speech require --talk")
-	case kind != "conversation" && kind != "monologue":
-		return nil, usagef("invalid --talk %q: must be conversation or monologue", o.kind)
+	case kind != "conversation" && kind != "lively" && kind != "monologue":
+		return nil, usagef("invalid --talk %q: must be conversation, lively or monologue", o.kind)
 	case speakers < 1 || speakers > conversation.SpeakersMax:
 		return nil, usagef("invalid --speakers %d: --talk needs 1 to %d", speakers, conversation.SpeakersMax)
 	}
@@ -48,7 +48,7 @@ func (o talkOptions) voices(speakers int) ([][]bench.SpeechPacket, error) {
 	if err != nil {
 		return nil, err
 	}
-	return bench.Voices(conversation.Scene{Speakers: speakers, Monologue: kind == "monologue", Noise: o.noise}, speech)
+	return bench.Voices(conversation.Scene{Speakers: speakers, Monologue: kind == "monologue", Lively: kind == "lively", Noise: o.noise}, speech)
 }
 
 // readSpeech joins WAV files into one signal at 48 kHz. Without files it returns synthetic speech.

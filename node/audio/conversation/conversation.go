@@ -1,7 +1,6 @@
 // Package conversation builds the microphone signals of a small stage, for load tests and for tests of the mixer.
 //
-// The floor passes to the next speaker every 8 s, with 300 ms of overlap. Each of the others interjects for 0.5 s every
-// 12 s. With three speakers, two talk at once 12 % of the time. The package is pure.
+// The floor passes to the next speaker at fixed intervals, with 300 ms of overlap, and each of the others interjects. The package is pure.
 package conversation
 
 import (
@@ -13,11 +12,17 @@ import (
 
 // Durations, in samples.
 const (
-	turn           = 8 * pcm.Rate
-	overlap        = 3 * pcm.Rate / 10
-	interjection   = pcm.Rate / 2
-	interjectEvery = 12 * pcm.Rate
-	fade           = pcm.Rate / 100
+	overlap = 3 * pcm.Rate / 10
+	fade    = pcm.Rate / 100
+)
+
+// pace holds the durations of a scene, in samples.
+type pace struct{ turn, interjection, interjectEvery, firstInterjection int }
+
+var (
+	calm = pace{8 * pcm.Rate, pcm.Rate / 2, 12 * pcm.Rate, 2 * pcm.Rate}
+	// With three speakers who read LibriVox recordings, pauses included, two are audible at once 12 % of the time.
+	lively = pace{4 * pcm.Rate, pcm.Rate / 4, 6 * pcm.Rate, 3 * pcm.Rate / 2}
 )
 
 // Levels, in -dBov.
@@ -35,15 +40,20 @@ const SpeakersMax = 8
 type Scene struct {
 	Speakers  int  // 1 to SpeakersMax
 	Monologue bool // the first speaker talks all the time, and the others are silent
+	Lively    bool // turns and interjections are half as long and twice as frequent
 	Noise     bool // the last microphone has steady background noise at NoisyRoom
 }
 
 // Tracks returns one signal per speaker, at 48 kHz. The signals have the same length and can be played in a loop.
 // The speakers read from speech, which must not be empty and is repeated as needed.
 func (s Scene) Tracks(speech []float32) [][]float32 {
-	length := s.Speakers * turn
-	for length%interjectEvery != 0 {
-		length += s.Speakers * turn
+	p := calm
+	if s.Lively {
+		p = lively
+	}
+	length := s.Speakers * calm.turn
+	for length%calm.interjectEvery != 0 {
+		length += s.Speakers * calm.turn
 	}
 	tracks := make([][]float32, s.Speakers)
 	for i := range tracks {
@@ -57,14 +67,14 @@ func (s Scene) Tracks(speech []float32) [][]float32 {
 		say(tracks[0], 0, length, speech, 0)
 		return tracks
 	}
-	for at := 0; at < length; at += turn {
-		say(tracks[at/turn%s.Speakers], at, turn+overlap, speech, at)
+	for at := 0; at < length; at += p.turn {
+		say(tracks[at/p.turn%s.Speakers], at, p.turn+overlap, speech, at)
 	}
-	words := loudest(speech)
+	words := loudest(speech, p.interjection)
 	for i, track := range tracks {
-		for at := i*interjectEvery/s.Speakers + 2*pcm.Rate; at < length; at += interjectEvery {
-			if at/turn%s.Speakers != i {
-				say(track, at, interjection, speech, words)
+		for at := i*p.interjectEvery/s.Speakers + p.firstInterjection; at < length; at += p.interjectEvery {
+			if at/p.turn%s.Speakers != i {
+				say(track, at, p.interjection, speech, words)
 			}
 		}
 	}
@@ -79,8 +89,8 @@ func say(track []float32, at, n int, speech []float32, from int) {
 	}
 }
 
-// loudest returns where the loudest half second of speech starts, so that an interjection is never a pause.
-func loudest(speech []float32) int {
+// loudest returns where the loudest part of speech with an interjection's length starts, so that an interjection is never a pause.
+func loudest(speech []float32, interjection int) int {
 	var powers []float64
 	for part := range slices.Chunk(speech, interjection) {
 		powers = append(powers, pcm.Power(part)*float64(len(part)))

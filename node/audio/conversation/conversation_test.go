@@ -33,6 +33,7 @@ func TestWhoTalks(t *testing.T) {
 	}{
 		{conversation.Scene{Speakers: 3}, .88, .12},
 		{conversation.Scene{Speakers: 3, Noise: true}, .88, .12},
+		{conversation.Scene{Speakers: 3, Lively: true}, .84, .16},
 		{conversation.Scene{Speakers: 3, Monologue: true}, 1, 0},
 		{conversation.Scene{Speakers: 1}, 1, 0},
 	} {
