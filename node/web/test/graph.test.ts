@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { TestContext } from "node:test";
 import { describe, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import type { Report } from "../src/client/graph/denoiser.ts";
 import { pollMs } from "../src/client/graph/graph.ts";
 import type { Sound } from "../src/client/media/capture.ts";
 import { Input } from "../src/client/media/input.ts";
@@ -33,8 +34,9 @@ class Track extends EventTarget {
 class Browser {
   readonly tracks: Track[] = [];
   readonly recent = new Float32Array(32768);
-  report: ((event: { data: number }) => void) | undefined;
+  report: ((event: { data: Report }) => void) | undefined;
   modelWorks = true;
+  noisy = true; // as the model's thread reports
   download: "works" | "fails" | "hangs" = "works";
   downloads = 0;
   userAgent = "X11";
@@ -83,7 +85,11 @@ async function start(t: TestContext, sound: Sound, quirks: Partial<Browser> = {}
     MediaStream: inert(),
     AudioContext: new Proxy(Object, { construct: () => inert(browser.context) }),
     AudioWorkletNode: new Proxy(Object, {
-      construct: () => inert({ port: inert({ addEventListener: (_: string, listener: never) => (browser.report = listener) }) }),
+      construct: () => {
+        const port = Object.assign(new EventTarget(), { start: inert(), postMessage: inert() });
+        browser.report = ({ data }) => port.dispatchEvent(new MessageEvent("message", { data }));
+        return inert({ port });
+      },
     }),
     NOISE_MODEL: "model",
     NOISE_THREAD: "worklet",
@@ -99,7 +105,7 @@ async function start(t: TestContext, sound: Sound, quirks: Partial<Browser> = {}
       browser.recent.copyWithin(0, 960).set(frameOf(signal, n, 48000), browser.recent.length - 960);
       browser.context.currentTime += browser.speed / 50;
       now += 20;
-      if (browser.modelWorks) browser.report?.({ data: 1000 * browser.context.currentTime });
+      if (browser.modelWorks) browser.report?.({ data: { samples: 48000 * browser.context.currentTime, noisy: browser.noisy, delayed: false } });
       if ((n + 1) % browser.framesPerPoll >= 1) continue;
       t.mock.timers.tick(pollMs);
       await setImmediate();
@@ -124,6 +130,23 @@ describe("the noise filter", () => {
     await play(6, pause);
     workers[1]!.dispatchEvent(new Event("error"));
     await play(2, pause);
+    assert.equal(path(), "raw graph");
+  });
+
+  test("is bypassed in a quiet room, without the browser's filter, and starts in mid-speech", async (t) => {
+    const { input, play, path } = await start(t, usual, { noisy: false });
+    await play(1, pause);
+    await play(3, speech());
+    assert.equal(path(), "raw track");
+    browser.noisy = true;
+    await play(0.7, speech());
+    assert.equal(path(), "raw graph");
+    browser.noisy = false;
+    await play(3, speech());
+    assert.equal(path(), "raw graph");
+    await play(1, pause);
+    assert.equal(path(), "raw track");
+    input.graph?.pin();
     assert.equal(path(), "raw graph");
   });
 

@@ -3,11 +3,10 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { modelDelay, modelRate, NoiseBlend } from "../src/client/core/noise-blend.ts";
+import { blockSize as block, modelDelay, modelRate, NoiseBlend } from "../src/client/core/noise-blend.ts";
 import { Denoiser } from "../src/client/graph/denoiser.ts";
 import { frameOf } from "./signal.ts";
 
-const block = 128;
 const signal = (sample: (i: number) => number) => new Float32Array(modelRate).map((_, i) => sample(i));
 const tone = (hertz: number, i: number) => (i < 0 ? 0 : 0.05) * Math.sin((2 * Math.PI * hertz * i) / modelRate);
 const decibels = (samples: Float32Array) => 10 * Math.log10(samples.subarray(modelRate / 2).reduce((sum, x) => sum + x * x, 0));
@@ -15,7 +14,7 @@ const decibels = (samples: Float32Array) => 10 * Math.log10(samples.subarray(mod
 const error = (output: Float32Array, want: (i: number) => number) => decibels(output.map((x, i) => x - want(i - modelDelay))) - decibels(signal(want));
 
 function blend(input: Float32Array, filtered: Float32Array): Float32Array {
-  const [output, blender] = [new Float32Array(input.length), new NoiseBlend(block)];
+  const [output, blender] = [new Float32Array(input.length), new NoiseBlend()];
   for (let i = 0; i < input.length; i += block) blender.process(input.subarray(i, i + block), filtered.subarray(i, i + block), output.subarray(i, i + block));
   return output;
 }
@@ -38,10 +37,34 @@ test("a broken model does not silence the speaker", () => {
 test("the real model removes hiss, and has the expected delay", async () => {
   const denoiser = new Denoiser(Uint8Array.from(readFileSync("dist/client/v1-noise.wasm")).buffer, () => undefined);
   while (!denoiser.started()) await setImmediate();
+  denoiser.controls.filter = true;
   const hiss = frameOf({ noise: -35 }, 0, 50 * modelRate);
   const filtered = hiss.slice();
   denoiser.process(filtered);
   assert.ok(decibels(filtered) < decibels(hiss) - 20);
-  const correlation = (lag: number) => filtered.subarray(lag + block).reduce((sum, x, i) => sum + x * hiss[i]!, 0);
+  const correlation = (lag: number) => filtered.subarray(modelRate / 2).reduce((sum, x, i) => sum + x * hiss[modelRate / 2 + i - lag]!, 0);
   for (const off of [-block, -2, 2, block]) assert.ok(correlation(modelDelay) > correlation(modelDelay + off), `the delay is off by ${off}`);
 });
+
+for (const chunk of [block, 480]) {
+  test(`chunks of ${chunk} samples pass without delay, and the model fades in without a click and out only in a pause`, async () => {
+    let delayed = false;
+    const denoiser = new Denoiser(Uint8Array.from(readFileSync("dist/client/v1-noise.wasm")).buffer, (report) => (delayed = report.delayed));
+    while (!denoiser.started()) await setImmediate();
+    const run = (input: Float32Array) => {
+      const output = input.slice();
+      for (let i = 0; i < output.length; i += chunk) denoiser.process(output.subarray(i, i + chunk));
+      return output;
+    };
+    const input = signal((i) => tone(200, i)).subarray(0, 19_200);
+    assert.deepEqual(run(input), input);
+    denoiser.controls.filter = true;
+    assert.ok(run(input).every((x, i, all) => i === 0 || Math.abs(x - all[i - 1]!) < 0.003));
+    denoiser.controls.filter = false;
+    run(input);
+    assert.ok(delayed);
+    run(input.map((x) => x / 100));
+    assert.ok(!delayed);
+    assert.deepEqual(run(input), input);
+  });
+}

@@ -3,6 +3,8 @@ import { highPass, lowPass } from "./biquad.ts";
 
 /** The model's sample rate. It also accepts audio at 44.1 kHz, as a slightly higher voice. */
 export const modelRate = 48_000;
+/** The number of samples that the model accepts at once. */
+export const blockSize = 128;
 /** The delay of the model's output in samples, which is 32 ms. */
 export const modelDelay = 1530;
 
@@ -30,24 +32,21 @@ const trebleTaps = Float64Array.from({ length: 2 * halfTaps }, (_, tap) => {
 export class NoiseBlend {
   /** missing is the number of input samples with a signal since the model last had a valid output. */
   missing = 0;
+  /** removed is the power that the model took out of the last block, from 0.2 to 4 kHz. */
+  removed = 0;
 
-  readonly #history: Float64Array; // the input, up to the end of the current block
+  readonly #history = new Float64Array(halfTaps + modelDelay + blockSize); // the input, up to the end of the current block
   readonly #noiseBand: [Filter, Filter] = [highPass(200, Math.SQRT1_2, modelRate), lowPass(4_000, Math.SQRT1_2, modelRate)];
   readonly #topOctave: [Filter, Filter] = [steepHighPass(), steepHighPass()];
   readonly #power = { noise: 0, speech: 0, topBefore: 0, topAfter: 0 };
-  readonly #treble: Float32Array;
+  readonly #treble = new Float32Array(blockSize);
   #share = 0; // of the filtered signal in the output
   #trebleGain = 0;
-
-  /** blockSize must be a multiple of four. */
-  constructor(blockSize: number) {
-    this.#history = new Float64Array(halfTaps + modelDelay + blockSize);
-    this.#treble = new Float32Array(blockSize);
-  }
 
   /** process writes one block. filtered is the model's output, which lags input by modelDelay. */
   process(input: Float32Array, filtered: Float32Array, output: Float32Array): void {
     this.#delay(input, output);
+    this.removed = 0;
     const before = meanSquare(output);
     const after = meanSquare(filtered);
     if (!(after > 0 && after < 4)) {
@@ -77,10 +76,11 @@ export class NoiseBlend {
     const power = this.#power;
     for (let i = 0; i < delayed.length; i++) {
       const low = delayed[i]! - this.#treble[i]!;
-      power.noise += (this.#noiseBand[0](this.#noiseBand[1](low - filtered[i]!)) ** 2 - power.noise) / (noiseTime * modelRate);
+      this.removed += this.#noiseBand[0](this.#noiseBand[1](low - filtered[i]!)) ** 2 / blockSize;
       power.topBefore += (this.#topOctave[0](low) ** 2 - power.topBefore) / (trebleTime * modelRate);
       power.topAfter += (this.#topOctave[1](filtered[i]!) ** 2 - power.topAfter) / (trebleTime * modelRate);
     }
+    power.noise += ((this.removed - power.noise) * blockSize) / (noiseTime * modelRate);
     if (speech > power.speech / 30) power.speech += ((speech - power.speech) * delayed.length) / (speechTime * modelRate);
     const below = 10 * Math.log10((power.speech + silence) / (power.noise + silence));
     this.#share = Math.max(0, Math.min(1, (cleanBelow - below) / (cleanBelow - noisyBelow)));

@@ -1,14 +1,13 @@
 // A speaker's audio graph. It loads on demand, and the public client serves it as /client/v1-leveller.js.
+import { Bypass } from "../core/bypass.ts";
 import { meter } from "../core/level.ts";
-import { appendLatest, Tracker } from "../core/loudness.ts";
+import { appendLatest, target, Tracker } from "../core/loudness.ts";
 import { Pace } from "../core/pace.ts";
 import { isFirefox } from "../media/platform.ts";
 import { NoiseFilter } from "./noise-filter.ts";
 import { Tap } from "./tap.ts";
 
 export const pollMs = 50;
-/** The leveller becomes active below the first gain and inactive above the second, in dB. */
-const [activeBelow, inactiveAbove] = [-2, -0.5];
 /** After pauseFrames without speech, a change of tracks is inaudible. After restFrames, the user has probably finished a sentence. */
 const [pauseFrames, restFrames] = [10, 35];
 /** The wait before the model is tried again. It doubles each time. */
@@ -22,19 +21,19 @@ const [floorReadings, floorMargin, floorCut] = [40, 0.15, 0.3];
  *     track ─ leveller, or noise filter with the leveller's gain ─ voice ─┬─ mono output
  *     unmuted copy ─ meter                                  played audio ─┴─ stereo output
  *
- * The leveller only attenuates, because the browser's gain control already raises a quiet speaker. Web Audio adds delay and can
- * stop, so the graph has an output only while it is needed and works. Otherwise the caller sends the microphone's own track.
+ * The leveller only attenuates, because the browser's gain control already raises a quiet speaker. Web Audio and the model add delay
+ * and can stop, so the graph has an output only while it is needed and works. Otherwise the caller sends the microphone's own track.
  */
 export class Graph {
   readonly context: AudioContext;
   output: MediaStreamTrack | undefined;
-  /** filtering reports whether the model filters the microphone. It is undefined until the model's first start or failure. */
-  filtering: boolean | undefined;
+  /** hasModel reports whether the model is ready to remove noise, even if it is bypassed. It is undefined until the model's first start or failure. */
+  hasModel: boolean | undefined;
   /** running reports whether the audio thread works. */
   running = false;
 
   readonly #changed: () => void;
-  readonly #nodes: Record<"input" | "leveller" | "bypass" | "voice", GainNode>;
+  readonly #nodes: Record<"input" | "leveller" | "direct" | "voice", GainNode>;
   readonly #mono: MediaStreamAudioDestinationNode;
   readonly #meter: AnalyserNode;
   readonly #metered = new Float32Array(1024);
@@ -49,19 +48,21 @@ export class Graph {
   #loading = false;
   #wanted = { model: false, level: false };
   #retry = { at: 0, afterMs: retryMs };
-  #levelling = false;
+  #bypass = new Bypass();
+  #pinned = false;
+  #polled = 0; // the time of the last poll
   #sinceSpeech = Infinity; // frames
 
-  /** The constructor throws if the browser has no Web Audio. changed is called when output, filtering or mixing changes. */
+  /** The constructor throws if the browser has no Web Audio. changed is called when output, hasModel or mixing changes. */
   constructor(changed: () => void) {
     // A Bluetooth headset's rate can be 16 kHz. At any rate but the device's, Firefox uses a second audio thread, whose output its echo canceller does not see.
     const context = (this.context = new AudioContext({ latencyHint: "balanced", ...(!isFirefox() && { sampleRate: 48_000 }) }));
     const gain = () => context.createGain();
-    const { input, leveller, bypass, voice } = (this.#nodes = { input: gain(), leveller: gain(), bypass: gain(), voice: gain() });
+    const { input, leveller, direct, voice } = (this.#nodes = { input: gain(), leveller: gain(), direct: gain(), voice: gain() });
     this.#changed = changed;
     this.#mono = context.createMediaStreamDestination();
     this.#mono.channelCount = 1;
-    input.connect(leveller).connect(bypass).connect(voice).connect(this.#mono);
+    input.connect(leveller).connect(direct).connect(voice).connect(this.#mono);
     this.#meter = context.createAnalyser();
     this.#meter.fftSize = this.#metered.length;
     this.#tap = new Tap(context, input);
@@ -110,6 +111,12 @@ export class Graph {
     };
   }
 
+  /** pin ends the bypass of the model permanently, so that the output stays the same track. */
+  pin(): void {
+    this.#pinned = true;
+    this.#poll();
+  }
+
   get mixing(): boolean {
     return !!this.#stereo;
   }
@@ -124,7 +131,7 @@ export class Graph {
     this.#meter.getFloatTimeDomainData(this.#metered);
     const level = meter(this.#metered);
     appendLatest(this.#levels, level, floorReadings);
-    return this.filtering && level < Math.min(...this.#levels) + floorMargin ? Math.max(0, level - floorCut) : level;
+    return this.hasModel && level < Math.min(...this.#levels) + floorMargin ? Math.max(0, level - floorCut) : level;
   }
 
   /** silent reports whether the last call to level saw digital silence. A working microphone has noise even in a quiet room. */
@@ -143,36 +150,46 @@ export class Graph {
   }
 
   readonly #poll = (): void => {
-    const { context, output, filtering } = this;
-    this.#pace.observe(performance.now(), context.currentTime * 1000);
+    const { context, output, hasModel } = this;
+    this.#polled = performance.now();
+    this.#pace.observe(this.#polled, context.currentTime * 1000);
     this.running = context.state === "running" && this.#pace.keepsUp;
     for (const frame of this.#tap.frames()) this.#sinceSpeech = this.#tracker.add(frame) ? 0 : this.#sinceSpeech + 1;
     const gain = this.#wanted.level ? Math.min(0, this.#tracker.gain) : 0;
-    this.#pollFilter(10 ** (gain / 20));
-    if (this.filtering !== filtering) this.#nodes.bypass.gain.value = this.filtering ? 0 : 1;
+    this.#pollFilter();
+    if (this.hasModel !== hasModel) this.#nodes.direct.gain.value = this.hasModel ? 0 : 1;
     if (this.running) this.#nodes.leveller.gain.setTargetAtTime(10 ** (gain / 20), context.currentTime, 0.05);
-    if (!this.running || !this.#wanted.level) this.#levelling = false;
-    else if (this.#sinceSpeech >= pauseFrames) this.#levelling = gain < (this.#levelling ? inactiveAbove : activeBelow);
+    this.#pollBypass(gain);
     this.output = this.#chooseOutput();
-    if (this.output !== output || this.filtering !== filtering) this.#changed();
+    if (this.output !== output || this.hasModel !== hasModel) this.#changed();
   };
 
   #chooseOutput(): MediaStreamTrack | undefined {
     if (this.#stereo && this.running) return trackOf(this.#stereo);
-    if (this.filtering) return this.#filter?.thread.track ?? trackOf(this.#mono);
-    return this.#levelling ? trackOf(this.#mono) : undefined;
+    if (!this.#bypass.processed && !(this.#pinned && this.hasModel)) return undefined;
+    return (this.hasModel && this.#filter?.thread.track) || trackOf(this.#mono);
   }
 
-  /** pollFilter starts the model in a pause, and stops it at once if it does not work. */
-  #pollFilter(gain: number): void {
+  /** pollBypass decides whether the microphone is processed. gain is in dB. */
+  #pollBypass(gain: number): void {
+    const filter = this.hasModel ? this.#filter : undefined;
+    const { noisy = false, delayed = false } = filter?.report ?? {};
+    if (filter || (this.running && this.#wanted.level)) this.#bypass.update(this.#polled, { pause: this.#sinceSpeech >= pauseFrames, gain, noisy, delayed });
+    else this.#bypass = new Bypass();
+    const sent = this.#bypass.settled || this.#pinned || this.mixing;
+    filter?.control({ gain: sent ? 10 ** (gain / 20) : 1, speech: target - this.#tracker.gain, filter: this.#bypass.filter || this.#pinned });
+  }
+
+  /** pollFilter connects the model's thread in a pause, and stops it at once if it does not work. */
+  #pollFilter(): void {
     if (!this.#microphone) return;
     const { track, sources } = this.#microphone;
     if (!this.#wanted.model || this.#filter?.accepts(track) === false) return this.#stopFilter();
     if (!this.#filter) return void this.#loadFilter(track);
     const awake = this.context.state === "running";
     // To end the browser's filter, the microphone is captured again, which needs a longer pause.
-    if (!this.filtering && this.running && this.#sinceSpeech >= (track.getSettings().noiseSuppression ? restFrames : pauseFrames)) this.filtering = true;
-    if (this.filtering && !(awake && this.#filter.run(track, sources[0]!, gain))) this.#retryLater();
+    if (!this.hasModel && this.running && this.#sinceSpeech >= (track.getSettings().noiseSuppression ? restFrames : pauseFrames)) this.hasModel = true;
+    if (this.hasModel && !(awake && this.#filter.run(track, sources[0]!))) this.#retryLater();
   }
 
   async #loadFilter(track: MediaStreamTrack): Promise<void> {
@@ -180,6 +197,8 @@ export class Graph {
     this.#loading = true;
     try {
       this.#filter = await NoiseFilter.load(this.context, track);
+      // A hidden page's timer is too slow to react to noise.
+      this.#filter.thread.port.addEventListener("message", () => this.hasModel && performance.now() - this.#polled > 2 * pollMs && this.#poll());
       if (this.#wanted.model) this.#filter.thread.output.connect(this.#nodes.voice);
       else this.#stopFilter();
     } catch {
@@ -190,9 +209,10 @@ export class Graph {
   }
 
   #stopFilter(): void {
+    if (this.hasModel) this.#bypass = new Bypass();
     this.#filter?.close();
     this.#filter = undefined;
-    this.filtering = false;
+    this.hasModel = false;
   }
 
   #retryLater(): void {

@@ -6,13 +6,12 @@ export interface Processor {
 }
 
 const scope = globalThis as {
-  sampleRate?: number;
   AudioWorkletProcessor?: new () => { port: MessagePort };
   registerProcessor?: (name: string, processor: new () => Processor) => void;
 };
 
 /** worklet has the browser's own definitions, which a worker lacks. */
-export const worklet = { rate: scope.sampleRate, Base: scope.AudioWorkletProcessor, register: scope.registerProcessor?.bind(scope) };
+export const worklet = { Base: scope.AudioWorkletProcessor, register: scope.registerProcessor?.bind(scope) };
 export let Model: new (options: { processorOptions: { wasmBinary: ArrayBuffer; maxChannels: number } }) => Processor;
 
 Object.defineProperty(scope, "sampleRate", { value: modelRate });

@@ -1,5 +1,6 @@
 import { modelRate } from "../core/noise-blend.ts";
 import { Pace } from "../core/pace.ts";
+import type { Controls, Report } from "./denoiser.ts";
 import type { Command } from "./noise-thread.ts";
 
 // build.mjs defines these paths. The files come from where the client itself does, and never from an edge.
@@ -13,6 +14,8 @@ const startMs = 15_000;
 
 interface Thread {
   port: Pick<MessagePort, "postMessage"> & EventTarget;
+  /** rate is the sample rate at which the thread runs. */
+  rate: number;
   output: AudioNode;
   /** track is the output too, if it does not pass through Web Audio. */
   track?: MediaStreamTrack;
@@ -26,10 +29,11 @@ interface Thread {
  */
 export class NoiseFilter {
   readonly thread: Thread;
+  /** report is the thread's latest report. */
+  report: Report = { samples: 0, noisy: false, delayed: false };
 
   #pace = new Pace();
-  #clock = 0;
-  #gain = 1;
+  #controls = ""; // as last sent
   #microphone: MediaStreamTrack | undefined;
 
   /** load rejects if the model cannot be fetched or started, or if the page's Content Security Policy forbids it. */
@@ -54,15 +58,20 @@ export class NoiseFilter {
     return !this.thread.track || suitsWorker(microphone);
   }
 
-  /** run must be called at each poll. It filters the microphone, and reports whether the thread keeps up. */
-  run(microphone: MediaStreamTrack, source: AudioNode, gain: number): boolean {
+  /** run must be called at each poll. It connects the microphone, and reports whether the thread keeps up. */
+  run(microphone: MediaStreamTrack, source: AudioNode): boolean {
     if (microphone !== this.#microphone) {
       this.thread.read((this.#microphone = microphone), source);
       this.#pace = new Pace();
     }
-    if (gain !== this.#gain) this.thread.port.postMessage({ gain: (this.#gain = gain) } satisfies Command);
-    this.#pace.observe(performance.now(), this.#clock);
+    this.#pace.observe(performance.now(), (1000 * this.report.samples) / this.thread.rate);
     return this.#pace.keepsUp;
+  }
+
+  control(controls: Controls): void {
+    const text = JSON.stringify(controls);
+    if (text !== this.#controls) this.thread.port.postMessage({ controls } satisfies Command);
+    this.#controls = text;
   }
 
   close(): void {
@@ -81,7 +90,7 @@ export class NoiseFilter {
       const timer = setTimeout(() => fail("TimeoutError"), startMs);
       port.addEventListener("error", () => fail("OperationError"));
       port.addEventListener("message", (event) => {
-        this.#clock = (event as MessageEvent<number>).data;
+        this.report = (event as MessageEvent<Report>).data;
         clearTimeout(timer);
         resolve(this);
       });
@@ -110,6 +119,7 @@ async function openWorker(context: AudioContext, url: URL): Promise<Thread> {
   port.postMessage({ writable } satisfies Command, [writable]);
   return {
     port,
+    rate: modelRate,
     track,
     output: context.createMediaStreamSource(new MediaStream([track])),
     read(microphone) {
@@ -129,5 +139,11 @@ async function openWorklet(context: AudioContext, url: URL): Promise<Thread> {
   const output = new AudioWorkletNode(context, "noise-filter", { channelCount: 1, channelCountMode: "explicit", outputChannelCount: [1] });
   const { port } = output;
   port.start();
-  return { port, output, read: (_, source) => source.connect(output), close: () => port.postMessage({ close: true } satisfies Command) };
+  return {
+    port,
+    rate: context.sampleRate,
+    output,
+    read: (_, source) => source.connect(output),
+    close: () => port.postMessage({ close: true } satisfies Command),
+  };
 }

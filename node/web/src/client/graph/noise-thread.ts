@@ -1,12 +1,13 @@
 // The noise filter's thread, which is a worker or a worklet. Nodes serve it as /client/v1-noise.js.
 import { modelRate } from "../core/noise-blend.ts";
+import type { Controls } from "./denoiser.ts";
 import { Denoiser } from "./denoiser.ts";
 import { worklet } from "./model-scope.ts";
 
-/** Command is a message to the thread. Only a worker gets the streams. The thread reports the milliseconds that it has filtered. */
+/** Command is a message to the thread. Only a worker gets the streams. The thread answers with the Denoiser's reports. */
 export interface Command {
   model?: ArrayBuffer;
-  gain?: number;
+  controls?: Controls;
   close?: boolean;
   readable?: ReadableStream<AudioData>;
   writable?: WritableStream<AudioData>;
@@ -19,9 +20,9 @@ function serveWorklet(Base: NonNullable<typeof worklet.Base>): void {
 
     constructor() {
       super();
-      this.port.onmessage = ({ data: { model, gain, close } }: MessageEvent<Command>) => {
-        if (model) this.#denoiser = new Denoiser(model, (samples) => this.port.postMessage((1000 * samples) / worklet.rate!));
-        if (gain && this.#denoiser) this.#denoiser.gain = gain;
+      this.port.onmessage = ({ data: { model, controls, close } }: MessageEvent<Command>) => {
+        if (model) this.#denoiser = new Denoiser(model, (report) => this.port.postMessage(report));
+        if (controls && this.#denoiser) this.#denoiser.controls = controls;
         if (close) this.#closed = true;
       };
     }
@@ -49,12 +50,12 @@ function serveWorker(): void {
     return writer.write(new AudioData({ format: "f32-planar", numberOfChannels: 1, numberOfFrames, sampleRate, timestamp, data }));
   };
   const start = (): unknown => denoiser.started() || setTimeout(start, 5);
-  onmessage = ({ data: { model, gain, readable, writable } }: MessageEvent<Command>) => {
+  onmessage = ({ data: { model, controls, readable, writable } }: MessageEvent<Command>) => {
     if (writable) writer = writable.getWriter();
-    if (gain) denoiser.gain = gain;
+    if (controls) denoiser.controls = controls;
     readable?.pipeTo(new WritableStream({ write })).catch(() => undefined); // as above
     if (!model) return;
-    denoiser = new Denoiser(model, (samples) => postMessage((1000 * samples) / modelRate));
+    denoiser = new Denoiser(model, (report) => postMessage(report));
     start();
   };
 }

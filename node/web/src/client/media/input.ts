@@ -16,7 +16,7 @@ export interface InputEvents {
   interrupted: (is: boolean) => void;
 }
 
-/** Input is a captured microphone with its audio graph. It works without the graph, and uses the browser's noise filter whenever the model does not run. */
+/** Input is a captured microphone with its audio graph. It works without the graph, and uses the browser's noise filter whenever the model is unavailable. */
 export class Input {
   /** track is disabled while the user is muted. Everything that is sent of the microphone derives from it. */
   track: MediaStreamTrack | undefined;
@@ -95,7 +95,7 @@ export class Input {
 
   #processing(sound: Sound): { echoCancellation: boolean; autoGainControl: boolean; noiseSuppression: boolean } {
     const { filters, music } = sound;
-    const model = usesModel(sound) && (this.graph?.filtering ?? this.#patient);
+    const model = usesModel(sound) && (this.graph?.hasModel ?? this.#patient);
     return { echoCancellation: filters.echo && !music, autoGainControl: filters.gain && !music, noiseSuppression: filters.noise && !music && !model };
   }
 

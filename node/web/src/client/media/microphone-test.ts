@@ -41,10 +41,11 @@ export async function testMicrophone(options: Options): Promise<TestResult> {
     await input.loaded;
     const { graph } = input;
     if (!graph) throw new TypeError("the audio graph did not load");
-    for (const end = performance.now() + loadMs; graph.filtering === undefined && performance.now() < end && !signal.aborted;) await sleep(progressMs, signal);
-    if (!graph.filtering) await input.open(withoutModel); // the track must not change during the test
+    for (const end = performance.now() + loadMs; graph.hasModel === undefined && performance.now() < end && !signal.aborted;) await sleep(progressMs, signal);
+    if (!graph.hasModel) await input.open(withoutModel); // the track must not change during the test
+    graph.pin();
     input.setMuted(false);
-    const recorders = [record(input.sent!), graph.filtering ? record(input.track!) : undefined] as const;
+    const recorders = [record(input.sent!), graph.hasModel ? record(input.track!) : undefined] as const;
     for (const end = performance.now() + testMs; performance.now() < end && !signal.aborted; await sleep(progressMs, signal)) {
       progress(graph.level(), end - performance.now());
     }
