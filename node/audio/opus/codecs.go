@@ -18,3 +18,9 @@ func Codecs() mix.Codecs {
 		},
 	}
 }
+
+// FileConfig returns the settings for a played file, which also suit music. The packets are small enough to be forwarded
+// without re-encoding while there is only one speaker.
+func FileConfig(channels int) EncoderConfig {
+	return EncoderConfig{Application: Music, Bitrate: channels * 40_000, LossPercent: -1, Stereo: channels == 2}
+}

@@ -1,7 +1,6 @@
 package opus
 
 import (
-	"errors"
 	"math"
 	"slices"
 
@@ -13,6 +12,8 @@ import (
 const (
 	// These are the bitrates of a fade for each channel.
 	fadeBitrateCELT, fadeBitrateSILK = 128_000, 32_000
+	// fadeBytesMax is the size limit of a fade's packets. In stereo, a sudden sound can take more than PacketMax bytes.
+	fadeBytesMax = 1 + packet.FrameBytesMax
 	// fadePriming is how many frames the encoder receives before a fade.
 	fadePriming = 5
 )
@@ -27,17 +28,14 @@ func newFadeEncoder(stream gopus.TOC, channels int) (*Encoder, error) {
 	config := EncoderConfig{Application: LowDelay, Bitrate: channels * fadeBitrateCELT, LossPercent: -1, Stereo: stream.Stereo}
 	if stream.Mode == gopus.ModeSILK {
 		config.Application, config.Bitrate = Music, channels*fadeBitrateSILK // the high-pass filter of Voice would shift the phase
+		config.silkOnly, config.silkBandwidth = true, stream.Bandwidth
 	}
 	enc, err := NewEncoder(config)
 	if err != nil {
 		return nil, err
 	}
-	if enc.Independent(true); stream.Mode == gopus.ModeSILK {
-		err = enc.tune(func(enc *gopus.Encoder) error {
-			return errors.Join(enc.SetMode(gopus.EncoderModeSILK), enc.SetBandwidth(stream.Bandwidth))
-		})
-	}
-	return enc, err
+	enc.Independent(true)
+	return enc, nil
 }
 
 // FadeOut returns a packet of 20 ms that replaces next and fades its audio to silence. before holds the preceding packets of the
@@ -75,7 +73,7 @@ func FadeOut(before [][]byte, next []byte) ([]byte, error) {
 	}
 	// Skipping the encoder's delay aligns the result with the previous packet, whose end overlaps it.
 	audio = append(audio, make([]float32, 2*frame)...)[channels*enc.Delay():]
-	out := make([]byte, PacketMax)
+	out := make([]byte, fadeBytesMax)
 	for i := range fadePriming + 1 {
 		if n, err = enc.Encode(audio[i*frame:][:frame], out); err != nil {
 			return nil, err

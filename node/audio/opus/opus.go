@@ -38,8 +38,8 @@ type Application uint8
 
 // The applications. The zero value is Voice.
 const (
-	Voice    Application = iota // speech: SILK or hybrid, with in-band error correction
-	Music                       // anything: CELT mostly
+	Voice    Application = iota // speech: SILK or hybrid, with in-band error correction; at most wideband in stereo
+	Music                       // anything: CELT mostly; in stereo CELT only, which has no error correction
 	LowDelay                    // CELT only, with a delay of 2.5 ms
 )
 
@@ -51,6 +51,9 @@ type EncoderConfig struct {
 	LossPercent int  // expected loss that the in-band error correction is sized for, 1 to 100; 0 means 10, negative: none
 	DTX         bool // during silence make packets of at most two bytes, which need not be sent
 	Stereo      bool // the audio has two channels, a sample of each in turn
+
+	silkOnly      bool            // every packet is SILK
+	silkBandwidth gopus.Bandwidth // the bandwidth of those packets, at most wideband
 }
 
 func (c EncoderConfig) filled() EncoderConfig {
@@ -87,7 +90,7 @@ type Encoder struct {
 	// These fields are the settings for a replacement of enc.
 	config      EncoderConfig
 	independent bool
-	tuning      func(*gopus.Encoder) error // may be nil
+	spread      int // the number of channels that Spread has chosen, or 0
 }
 
 // NewEncoder makes an encoder; the error is that of Validate.
@@ -119,23 +122,27 @@ func (e *Encoder) open() error {
 	enc.SetDTX(c.DTX)
 	enc.SetFEC(c.LossPercent > 0)
 	if err := errors.Join(enc.SetBitrate(c.Bitrate), enc.SetComplexity(c.Complexity), enc.SetPacketLoss(max(0, c.LossPercent)),
-		enc.SetFrameSize(FrameSamples)); err != nil {
+		enc.SetFrameSize(FrameSamples), c.restrictModes(enc), e.applySpread(enc)); err != nil {
 		return fmt.Errorf("opus encoder: %v", err)
 	}
 	enc.SetPredictionDisabled(e.independent)
-	if e.enc, e.size = enc, channels*FrameSamples; e.tuning != nil {
-		return e.tune(e.tuning)
-	}
+	e.enc, e.size = enc, channels*FrameSamples
 	return nil
 }
 
-// tune applies settings that EncoderConfig does not have. A replacement receives those of the last call.
-func (e *Encoder) tune(tuning func(*gopus.Encoder) error) error {
-	if err := tuning(e.enc); err != nil {
-		return fmt.Errorf("opus encoder: %v", err)
+// restrictModes sets the modes that enc may choose. A stereo encoder must never use hybrid mode, in which gopus 0.1.2 writes invalid packets:
+// it codes two CELT channels in a packet that is marked as mono, and it misplaces the error correction in one that is marked as stereo.
+// Hybrid mode is SILK above wideband, so excluding either SILK or those bandwidths rules it out at every bitrate and for every signal.
+func (c EncoderConfig) restrictModes(enc *gopus.Encoder) error {
+	switch {
+	case c.silkOnly:
+		return errors.Join(enc.SetMode(gopus.EncoderModeSILK), enc.SetBandwidth(min(c.silkBandwidth, gopus.BandwidthWideband)))
+	case !c.Stereo || c.Application == LowDelay:
+		return nil
+	case c.Application == Music:
+		return enc.SetMode(gopus.EncoderModeCELT)
 	}
-	e.tuning = tuning
-	return nil
+	return enc.SetMaxBandwidth(gopus.BandwidthWideband)
 }
 
 // replaceOnPanic turns a panic into an error and replaces the codec, whose state is then unknown. It must be deferred.
@@ -183,15 +190,23 @@ func (e *Encoder) LowVoices(yes bool) {
 // Delay returns the number of samples by which the decoded audio lags behind the input.
 func (e *Encoder) Delay() int { return e.enc.Lookahead() }
 
-// Spread has an encoder of two channels spend a packet's bytes on both, at the bitrate it was made for, or on one at half of that.
+// Spread sets whether a stereo encoder codes both channels at its configured bitrate, or their downmix at half of that.
 func (e *Encoder) Spread(both bool) error {
-	channels, bitrate := 1, e.config.Bitrate/2
-	if both {
-		channels, bitrate = 2, e.config.Bitrate
+	if !e.config.Stereo {
+		return errors.New("opus encoder: Spread needs a stereo encoder")
 	}
-	return e.tune(func(enc *gopus.Encoder) error {
-		return errors.Join(enc.SetForceChannels(channels), enc.SetBitrate(bitrate))
-	})
+	if e.spread = 1; both {
+		e.spread = 2
+	}
+	return e.applySpread(e.enc)
+}
+
+// applySpread applies the last call of Spread to enc.
+func (e *Encoder) applySpread(enc *gopus.Encoder) error {
+	if e.spread == 0 {
+		return nil
+	}
+	return errors.Join(enc.SetForceChannels(e.spread), enc.SetBitrate(e.config.Bitrate*e.spread/2))
 }
 
 // Decoder makes 48 kHz mono audio of one speaker's Opus packets, stereo ones included. It holds 217 kB.

@@ -16,6 +16,11 @@ const (
 	flushGapMax = rotunda.ClockRate
 )
 
+// reframedConfig returns the settings of a re-encoded stream.
+func reframedConfig(channels int) EncoderConfig {
+	return EncoderConfig{Application: Music, Bitrate: channels * reframedBitrate, LossPercent: -1, Stereo: channels == 2}
+}
+
 // A Reframer converts one stream of Opus packets to packets of 20 ms and at most PacketMax bytes, and measures their levels.
 // It splits packets without loss where it can. It re-encodes other frame lengths, larger frames, stereo that has audio on
 // only one side, which it moves to the center, and stereo with an inverted channel, which it corrects. The zero value is ready
@@ -136,8 +141,7 @@ func (r *Reframer) encode(samples []float32, out func(int64, []byte, uint8)) (er
 			input = mono
 		}
 		if r.enc == nil || r.enc.size != len(input) {
-			config := EncoderConfig{Application: Music, Bitrate: reframedBitrate * len(input) / FrameSamples, LossPercent: -1, Stereo: r.stereo}
-			if r.enc, err = NewEncoder(config); err != nil {
+			if r.enc, err = NewEncoder(reframedConfig(len(input) / FrameSamples)); err != nil {
 				return err
 			}
 		}

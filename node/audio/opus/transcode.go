@@ -1,10 +1,6 @@
 package opus
 
-import (
-	"errors"
-
-	"github.com/thesyncim/gopus"
-)
+import "github.com/thesyncim/gopus"
 
 const (
 	// lowBitrate is the bitrate of a Transcoder's output. In packets of 60 ms, it takes 21 kbit/s with all headers.
@@ -28,13 +24,10 @@ func NewTranscoder() (*Transcoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	enc, err := NewEncoder(EncoderConfig{Bitrate: lowBitrate, Complexity: lowComplexity, LossPercent: -1})
+	enc, err := NewEncoder(EncoderConfig{
+		Bitrate: lowBitrate, Complexity: lowComplexity, LossPercent: -1, silkOnly: true, silkBandwidth: gopus.BandwidthWideband,
+	})
 	if err != nil {
-		return nil, err
-	}
-	if err := enc.tune(func(enc *gopus.Encoder) error {
-		return errors.Join(enc.SetMode(gopus.EncoderModeSILK), enc.SetBandwidth(gopus.BandwidthWideband))
-	}); err != nil {
 		return nil, err
 	}
 	return &Transcoder{dec: dec, enc: enc}, nil

@@ -17,10 +17,6 @@ import (
 	"rotunda/node/audio/pcm"
 )
 
-// fileEncoding is used for files that need encoding, and also suits music. Its packets are small enough to be forwarded
-// without re-encoding while there is only one speaker.
-var fileEncoding = opus.EncoderConfig{Application: opus.Music, Bitrate: 40000, LossPercent: -1}
-
 // openFile opens a file, a named pipe, or stdin ("-"). The input is streamed, so it need not be complete yet.
 func openFile(ctx context.Context, o Options) (Source, error) {
 	type opened struct {
@@ -203,7 +199,7 @@ func newWAV(r io.Reader, level bool) (Source, error) {
 	if in.Stereo() {
 		return newStereoWAV(s)
 	}
-	return newEncoded(fileEncoding, s.fill)
+	return newEncoded(opus.FileConfig(1), s.fill)
 }
 
 // readsPerSecond is the number of reads per second of WAV audio. Short reads keep the delay of a live pipe low.
@@ -248,9 +244,7 @@ type stereoWAV struct {
 
 func newStereoWAV(s monoWAV) (Source, error) {
 	p := &stereoWAV{monoWAV: s, right: pcm.NewResampler(s.in.Rate(), pcm.Rate)}
-	encoding := fileEncoding
-	encoding.Stereo, encoding.Bitrate = true, 2*fileEncoding.Bitrate
-	e, err := newEncoded(encoding, p.fill)
+	e, err := newEncoded(opus.FileConfig(2), p.fill)
 	if err != nil {
 		return nil, err
 	}
@@ -313,7 +307,7 @@ func newOggOpus(r io.Reader, level bool) (Source, error) {
 		return newLevelled((&decodedOgg{in: in}).fill)
 	}
 	p := &oggOpus{in: in}
-	p.reencoder, err = newEncoded(fileEncoding, func(out []float32) (int, error) {
+	p.reencoder, err = newEncoded(opus.FileConfig(1), func(out []float32) (int, error) {
 		n := copy(out, p.ready)
 		p.ready = p.ready[:copy(p.ready, p.ready[n:])]
 		return n, nil

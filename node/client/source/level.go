@@ -20,7 +20,7 @@ type levelled struct {
 // newLevelled levels and encodes the samples that fill produces.
 func newLevelled(fill func(out []float32) (int, error)) (Source, error) {
 	l := &levelled{in: fill, leveller: loudness.NewLeveller(), skip: loudness.Lookahead}
-	return newEncoded(fileEncoding, l.fill)
+	return newEncoded(opus.FileConfig(1), l.fill)
 }
 
 // fill produces one frame.
