@@ -24,8 +24,8 @@ var long = []string{
 	"TestPageReviewsSpeechFromAnOutage", "TestPageReportsASilentMicrophone", "TestPageHostChecksHerAudio",
 	// node/feature/operator, node/feature/playback and node/meshtest/features.
 	"TestOverloadedNodeIsNamed",
-	// TestPagePlaysAFile, graph.test.ts and noise-blend.test.ts.
-	"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox", "TestPagePlaysATab",
+	// TestPagePlaysAFile, graph.test.ts, bypass.test.ts and noise-blend.test.ts.
+	"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestNoiseFilterOnPhones", "TestKitchenShowInFirefox", "TestPagePlaysATab",
 	// TestFirefox, and the same stories in Chromium.
 	"TestConsoleInFirefox", "TestFirefoxResumesAfterOutage", "TestFirefoxWithoutCookies", "TestPageComfortNoiseInFirefox", "TestWebKit",
 	// TestBadEvening and TestConsoleSignIn.
@@ -52,7 +52,7 @@ var long = []string{
 }
 
 // alone lists the tests of the noise filter's model, which a busy machine turns off, and of tab capture, which drops samples on one.
-var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestKitchenShowInFirefox", "TestPagePlaysATab"}
+var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestNoiseFilterOnPhones", "TestKitchenShowInFirefox", "TestPagePlaysATab"}
 
 func TestMain(m *testing.M) {
 	defer closeShared()

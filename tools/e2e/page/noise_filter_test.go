@@ -99,6 +99,7 @@ func TestNoiseFilterNeverSilencesASpeaker(t *testing.T) {
 	ada.block(nil)
 	ada.until("loads the model later", `!browserFilters()`, 2*e2e.Patience)
 	k.await(t, listener, "with the model", modelDepth)
+	k.checkSwitches(t, listener, ada.holds, func(name string) { ada.press(name) })
 
 	ada.press("Microphone settings")
 	ada.press("Mute myself and test")
@@ -191,6 +192,7 @@ func TestKitchenShowInFirefox(t *testing.T) {
 	}
 	steps("visit; press Go on stage; press Turn on microphone; press Unmute; prioritize")
 	k.await(t, listener, "with the model", modelDepth)
+	k.checkSwitches(t, listener, func(expression string) { fay.do("holds " + expression) }, func(name string) { fay.do("press " + name) })
 	steps("press More; press Play audio; upload " + musicFile(t))
 	awaitAudio(t, listener, 2, "the music below the voice", duckedMusic)
 	steps("press Mute")

@@ -13,7 +13,7 @@ const gainStep = 20 / modelRate;
 /** The crossfade between the input and the model's output takes 10 ms. */
 const fadeStep = 100 / modelRate;
 
-/** Controls is what the page sets. */
+/** Controls holds the page's settings for a Denoiser. */
 export interface Controls {
   /** gain is the leveller's factor. */
   gain: number;
