@@ -34,19 +34,22 @@ test("a broken model does not silence the speaker", () => {
   for (const value of [0, NaN, Infinity]) assert.ok(error(blend(signal(voice), new Float32Array(modelRate).fill(value)), voice) < -100);
 });
 
-test("the real model removes hiss, and has the expected delay", async () => {
-  const denoiser = new Denoiser(Uint8Array.from(readFileSync("dist/client/v1-noise.wasm")).buffer, () => undefined);
-  while (!denoiser.started()) await setImmediate();
-  denoiser.controls.filter = true;
-  const hiss = frameOf({ noise: -35 }, 0, 50 * modelRate);
-  const filtered = hiss.slice();
-  denoiser.process(filtered);
-  assert.ok(decibels(filtered) < decibels(hiss) - 20);
-  const correlation = (lag: number) => filtered.subarray(modelRate / 2).reduce((sum, x, i) => sum + x * hiss[modelRate / 2 + i - lag]!, 0);
-  for (const off of [-block, -2, 2, block]) assert.ok(correlation(modelDelay) > correlation(modelDelay + off), `the delay is off by ${off}`);
-});
+for (const [chunk, wait] of [
+  [block, 640],
+  [480, 672],
+] as const) {
+  test(`the real model removes hiss, and has the least delay for chunks of ${chunk} samples`, async () => {
+    const denoiser = new Denoiser(Uint8Array.from(readFileSync("dist/client/v1-noise.wasm")).buffer, () => undefined);
+    while (!denoiser.started()) await setImmediate();
+    denoiser.controls.filter = true;
+    const hiss = frameOf({ noise: -35 }, 0, 50 * modelRate);
+    const filtered = hiss.slice();
+    for (let i = 0; i < filtered.length; i += chunk) denoiser.process(filtered.subarray(i, i + chunk));
+    assert.ok(decibels(filtered) < decibels(hiss) - 20);
+    const correlation = (lag: number) => filtered.subarray(modelRate / 2).reduce((sum, x, i) => sum + x * hiss[modelRate / 2 + i - wait - lag]!, 0);
+    for (const off of [-block, -32, -2, 2, 32, block]) assert.ok(correlation(modelDelay) > correlation(modelDelay + off), `the delay is off by ${off}`);
+  });
 
-for (const chunk of [block, 480]) {
   test(`chunks of ${chunk} samples pass without delay, and the model fades in without a click and out only in a pause`, async () => {
     let delayed = false;
     const denoiser = new Denoiser(Uint8Array.from(readFileSync("dist/client/v1-noise.wasm")).buffer, (report) => (delayed = report.delayed));

@@ -5,8 +5,8 @@ import { highPass, lowPass } from "./biquad.ts";
 export const modelRate = 48_000;
 /** The number of samples that the model accepts at once. */
 export const blockSize = 128;
-/** The delay of the model's output in samples, which is 32 ms. */
-export const modelDelay = 1530;
+/** The delay of the model's output in samples, without the wait for a whole frame. */
+export const modelDelay = 890;
 
 /** The model's output ends at this frequency. */
 const crossover = 7_700;

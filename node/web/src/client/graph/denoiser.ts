@@ -2,12 +2,12 @@ import { blockSize, modelRate, NoiseBlend } from "../core/noise-blend.ts";
 import { NoiseDetector } from "../core/noise-detector.ts";
 import { target } from "../core/loudness.ts";
 import type { Processor } from "./model-scope.ts";
-import { Model } from "./model-scope.ts";
+import { frameSize, Model, runFrame } from "./model-scope.ts";
 import "@sapphi-red/web-noise-suppressor/gtcrnWorklet.js";
 
 /** After this many samples, the model holds no earlier audio. */
 const flushed = modelRate / 10;
-const reportEvery = 16 * blockSize;
+const reportEvery = 3 * frameSize;
 /** The gain follows its target within about 50 ms. */
 const gainStep = 20 / modelRate;
 /** The crossfade between the input and the model's output takes 10 ms. */
@@ -40,11 +40,10 @@ export class Denoiser {
   readonly #report: (report: Report) => void;
   readonly #blend = new NoiseBlend();
   readonly #detector = new NoiseDetector();
-  readonly #input = new Float32Array(blockSize);
-  readonly #filtered = new Float32Array(blockSize);
-  readonly #output = new Float32Array(blockSize);
+  readonly #input = new Float32Array(frameSize);
+  readonly #output = new Float32Array(2 * frameSize); // the last two complete frames
   #started = false;
-  #buffers = false; // the input does not arrive in whole blocks
+  #lag = 0; // the most samples that have had to wait for the rest of their frame
   #samples = 0;
   #silent = 0;
   #warm = 0; // samples since the model was last idle
@@ -61,51 +60,50 @@ export class Denoiser {
   /** started reports whether the model has started, which the library shows only by its output. */
   started(): boolean {
     if (this.#started) return true;
-    this.#model.process([[this.#input.fill(1e-5)]], [[this.#filtered]]);
-    this.#started = this.#filtered.some(Boolean);
+    this.#started = runFrame(this.#model, this.#input.fill(1e-5)).some(Boolean);
     if (this.#started) this.#sendReport();
     return this.#started;
   }
 
-  /** process filters samples in place. Unless they arrive in whole blocks, the model's output is delayed by one more block. */
+  /** process filters samples in place. */
   process(samples: Float32Array): void {
-    this.#buffers ||= samples.length % blockSize !== 0;
-    for (let from = 0; from < samples.length;) {
-      const at = this.#samples % blockSize;
-      const part = samples.subarray(from, from + blockSize - at);
-      this.#input.set(part, at);
-      this.#samples += part.length;
-      from += part.length;
-      if (this.#buffers) this.#write(part, at);
-      if (at + part.length === blockSize) this.#processBlock();
-      if (!this.#buffers) this.#write(part, at);
+    for (let from = 0; from < samples.length; from += frameSize) {
+      const chunk = samples.subarray(from, from + frameSize);
+      for (let i = 0; i < chunk.length; i++) {
+        this.#input[this.#samples++ % frameSize] = chunk[i]!;
+        if (this.#samples % frameSize === 0) this.#processFrame();
+      }
+      this.#lag = Math.max(this.#lag, this.#samples % frameSize);
+      this.#write(chunk);
     }
   }
 
-  /** write mixes the model's output into part, which begins at that position of a block. */
-  #write(part: Float32Array, at: number): void {
+  /** write mixes the model's output into the latest chunk of the input. */
+  #write(chunk: Float32Array): void {
     const step = this.#delayed ? fadeStep : -fadeStep;
-    for (let i = 0; i < part.length; i++) {
+    const start = this.#output.length + (this.#samples % frameSize) - this.#lag - chunk.length;
+    for (let i = 0; i < chunk.length; i++) {
       this.#share = Math.max(0, Math.min(1, this.#share + step));
       this.#gain += (this.controls.gain - this.#gain) * gainStep;
-      part[i] = (part[i]! + this.#share * (this.#output[at + i]! - part[i]!)) * this.#gain;
+      chunk[i] = (chunk[i]! + this.#share * (this.#output[start + i]! - chunk[i]!)) * this.#gain;
     }
   }
 
-  #processBlock(): void {
+  #processFrame(): void {
     const { filter, speech } = this.controls;
     const needed = filter || this.#delayed || this.#share > 0 || this.#detector.needsModel;
-    this.#silent = this.#input.some(Boolean) ? 0 : this.#silent + blockSize;
-    const runs = needed && this.#silent <= flushed;
-    if (runs) {
-      this.#model.process([[this.#input]], [[this.#filtered]]);
-      this.#blend.process(this.#input, this.#filtered, this.#output);
-    } else this.#output.fill(0);
-    this.#warm = needed ? this.#warm + (runs ? blockSize : 0) : 0;
+    this.#silent = this.#input.some(Boolean) ? 0 : this.#silent + frameSize;
+    const filtered = needed && this.#silent <= flushed ? runFrame(this.#model, this.#input) : undefined;
+    this.#warm = needed ? this.#warm + (filtered ? frameSize : 0) : 0;
     const warm = this.#warm > flushed;
+    const output = this.#output.copyWithin(0, frameSize).subarray(frameSize).fill(0);
     this.#detector.speech = speech;
-    this.#detector.add(this.#input, runs && warm ? this.#blend.removed : 0);
-    // Fading in repeats 32 ms, and fading out skips them.
+    for (let at = 0; at < frameSize; at += blockSize) {
+      const block = (frame: Float32Array) => frame.subarray(at, at + blockSize);
+      if (filtered) this.#blend.process(block(this.#input), block(filtered), block(output));
+      this.#detector.add(block(this.#input), filtered && warm ? this.#blend.removed : 0);
+    }
+    // Fading in repeats the model's delay, and fading out skips it.
     this.#delayed = filter ? warm : this.#delayed && !this.#detector.quiet;
     if (this.#samples % reportEvery === 0 && this.#blend.missing < flushed) this.#sendReport();
   }
