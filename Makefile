@@ -85,7 +85,7 @@ bench: build ## Run the benchmarks and update docs/internals/performance.md
 # PESQ is a directory whose bin/python has pesq and scipy. If it does not, micromamba installs conda-forge's builds there.
 PESQ ?= $(CACHE)/pesq
 .PHONY: sound
-sound: build packages interop ## Measure speech quality in real browsers (20 minutes, as root); use an idle machine
+sound: build packages interop ## Measure speech quality and delay in real browsers (25 minutes, as root); use an idle machine
 	@test -x '$(PESQ)/bin/python' || micromamba create -q -y -p '$(PESQ)' -c conda-forge pesq scipy
 	cd tools && $(GO) build -o ../bin/emulink ./sound/emulink
 	'$(PESQ)/bin/python' -B tools/sound/measure.py

@@ -26,6 +26,10 @@ def levelled(x: Audio) -> Audio:
     return (x - x.mean()) * LEVEL / x.std()
 
 
+def read_sentences() -> list[Audio]:
+    return [levelled(read(f)) for f in sorted(glob.glob(os.environ.get("SPEECH", f"{DATA}/librivox/*.wav")))]
+
+
 def wideband(x: Audio) -> Audio:
     return signal.resample_poly(x, 1, 3, window=signal.firwin(361, 7700, fs=RATE, window=("kaiser", 10)))
 
@@ -62,7 +66,7 @@ class Script:
     """Consecutive scenes: alone, turns, interject, crosstalk, typing, fan or treble. Positions count samples at 16 kHz."""
 
     def __init__(self, scenes: list[str]) -> None:
-        sentences = [levelled(read(f)) for f in sorted(glob.glob(os.environ.get("SPEECH", f"{DATA}/librivox/*.wav")))]
+        sentences = read_sentences()
         if not sentences or sum(len(s) + RATE // 5 for s in sentences) > SCENE:
             raise SystemExit("SPEECH must match audio files with at most 25 s of speech in all")
         other = np.concatenate([read(f) for f in sorted(glob.glob(f"{DATA}/cards/*.wav"))])
