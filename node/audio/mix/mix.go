@@ -187,7 +187,7 @@ func (m *Mixer) Next() time.Time {
 }
 
 // Urgent reports whether audio waits for the next Tick. Otherwise that Tick may be a few milliseconds late.
-func (m *Mixer) Urgent() bool { return m.wake != never || m.held.mixed }
+func (m *Mixer) Urgent() bool { return m.wake != never || m.held.mixed || m.ends() }
 
 // Stats returns the counts so far.
 func (m *Mixer) Stats() Stats { return m.stats }

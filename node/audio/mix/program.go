@@ -292,6 +292,11 @@ func (m *Mixer) expects() bool {
 	return slices.ContainsFunc(m.speakers, func(s *speaker) bool { return s.awaited })
 }
 
+// ends reports whether the last frames before a pause wait for their time. If they left late, listeners would enlarge their jitter buffers.
+func (m *Mixer) ends() bool {
+	return (m.held.pending || m.forwarding == nil && m.tail > 0) && !m.expects()
+}
+
 // idleAt returns when the program needs a frame even if none arrives.
 func (m *Mixer) idleAt() time.Duration {
 	switch h, expects := &m.held, m.expects(); {
@@ -326,7 +331,7 @@ func (m *Mixer) idle() {
 		return
 	}
 	slot := slots(m.now)
-	if m.lead != nil { // as late as a held frame, because listeners measure their jitter on this one too
+	if m.lead != nil || len(m.speakers) > 1 { // as late as a held frame, because listeners measure their jitter on this one too
 		slot--
 	}
 	if m.now-h.since >= stoppedAfter {

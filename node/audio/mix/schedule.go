@@ -174,6 +174,7 @@ func (m *Mixer) forwardsOnly(s *speaker) bool {
 func (m *Mixer) place(s *speaker) bool {
 	in, least, offset := s.head(), s.path.offset(), s.offset
 	pauses := !s.speaking(in.index)
+	catchesUp := pauses && s == m.lead && s.delay > 0 // the stall or the overlap that delayed the speaker is over
 	if pauses {
 		want, early := least, int64(tolerance)
 		if l := m.lead; l != nil && l != s && l.awaited { // arrive before the lead's frames, so that those need not wait
@@ -182,17 +183,18 @@ func (m *Mixer) place(s *speaker) bool {
 		if s != m.lead && in.index-s.spoke > turnPause {
 			early = 0
 		}
-		if offset < want-early || offset > want+early+slots(s.path.jitter()) {
+		if catchesUp || offset < want-early || offset > want+early+slots(s.path.jitter()) {
 			offset = want
 		}
 	}
-	if in.voice || !pauses { // late speech is delayed, never dropped
+	beginsDTX := in.paused && m.forwarding == s && !s.last().paused // without this packet, browsers take the pause for loss
+	if in.voice || !pauses || beginsDTX {                           // late speech is delayed, never dropped
 		offset = max(offset, m.cursor-in.index)
 	}
 	if in.voice && pauses { // a shortened pause still separates the words, even if the sender omitted its packets (DTX)
 		offset = max(offset, s.spokeSlot+hangover+1-in.index)
 	}
-	if offset != s.offset {
+	if offset != s.offset || catchesUp {
 		s.offset, s.delay = offset, offset-least
 	}
 	return in.index+offset >= m.cursor
