@@ -52,7 +52,9 @@ var long = []string{
 }
 
 // alone lists the tests of the noise filter's model, which a busy machine turns off, and of tab capture, which drops samples on one.
-var alone = []string{"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestNoiseFilterOnPhones", "TestKitchenShowInFirefox", "TestPagePlaysATab"}
+var alone = []string{
+	"TestNoiseFilterNeverSilencesASpeaker", "TestNoiseFilterInAnApp", "TestNoiseFilterOnPhones", "TestKitchenShowInFirefox", "TestPagePlaysATab",
+}
 
 func TestMain(m *testing.M) {
 	defer closeShared()

@@ -1,1 +1,0 @@
-import"./chunk-DO2LPQBM.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-LWLA6FWE.js";import"./chunk-G2PFCGEU.js";import"./chunk-LFE2VMLY.js";import"./chunk-IJEAC7TD.js";import"./chunk-PCYRVP7G.js";import"./chunk-5OMXY4VB.js";import"./chunk-RFX7W3V4.js";import"./chunk-W2SVVRA2.js";import"./chunk-H4HIF7UY.js";import"./chunk-DO2LPQBM.js";export{a as ProfileSheet};

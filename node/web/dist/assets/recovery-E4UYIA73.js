@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-5OMXY4VB.js";import"./chunk-RFX7W3V4.js";import"./chunk-H4HIF7UY.js";import"./chunk-DO2LPQBM.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
