@@ -29,7 +29,7 @@ test("the model starts after the switch, and ends before it", () => {
   );
 });
 
-test("noise waits half a second for a pause", () => follow([{ noisy: true }, "own"], [{}, "own"], [{}, "processed"], [{}, "filtered"]));
+test("noise waits only briefly for a pause", () => follow([{ noisy: true }, "own"], [{}, "processed"], [{}, "filtered"]));
 
 test("the leveller always waits for a pause, and has hysteresis", () => {
   follow(
@@ -81,8 +81,8 @@ for (const [name, noise] of Object.entries({ fan, keys })) {
 test("a long vowel or clicks that the model keeps are not noise, and rarely run it", () => {
   const detector = new NoiseDetector();
   play(detector, 4, vowel);
-  play(detector, 10, keys);
-  assert.ok(play(detector, 20, keys) < 0.2);
+  play(detector, 12, keys);
+  assert.ok(play(detector, 20, keys) < 0.25);
   assert.ok(!detector.noisy);
 });
 

@@ -1,7 +1,7 @@
 /** The leveller is needed below the first gain, and no longer above the second, in dB. */
 const [loudBelow, fineAbove] = [-2, -0.5];
 /** How long noise waits for a pause, in ms. */
-const patienceMs = 500;
+const patienceMs = 100;
 
 /** Needs describes a microphone at one moment. */
 export interface Needs {

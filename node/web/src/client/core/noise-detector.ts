@@ -11,13 +11,13 @@ const frameBlocks = 8;
 const shortFloor = { level: ratio(-22), frames: Math.round(blocks(1.2) / frameBlocks) };
 const longFloor = { level: ratio(-28), frames: Math.round(blocks(5) / frameBlocks) };
 /** A click is a peak above 5 kHz. It exceeds the 13 ms before it and the time from 13 to 27 ms after it by these factors. */
-const [clickLevel, clickRise, clickFall] = [ratio(-28), 10, 3];
+const [clickLevel, clickRise, clickFall] = [ratio(-28), 10, 1];
 /** This many clicks within clickWindow may be typing. */
-const [clickCount, clickWindow] = [3, blocks(1.5)];
+const [clickCount, clickWindow] = [2, blocks(0.5)];
 /** Speech can look like either, so a probe with the model must confirm the noise: it removes at least this share of the speech's power. */
 const [removedLevel, removedTime] = [ratio(-24), blocks(0.5)];
 /** Probes may run the model for probeShare of the time, and for probeBurst at once. */
-const [probeLength, probeShare, probeBurst] = [blocks(1), 0.15, blocks(8)];
+const [probeLength, probeShare, probeBurst] = [blocks(0.5), 0.2, blocks(8)];
 /** All thresholds are lower by this factor while there is noise. */
 const hysteresis = ratio(-3);
 /** Noise counts as present for this long after it ends. The time doubles whenever it returns. */
