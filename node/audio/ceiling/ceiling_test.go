@@ -140,6 +140,16 @@ func TestSpeakersJustBelowTheCeilingCannotAddUp(t *testing.T) {
 	}
 }
 
+// Each frame of the first caller is too quiet for a shout, so only the second caller's blast shows that the window must not be used up.
+func TestCallerBesideABlastCannotUseUpTheWindow(t *testing.T) {
+	x := make([]float32, pcm.Rate)
+	(&pcm.Tone{Hertz: 500, Amplitude: .4}).Fill(x[pcm.Rate/2:])
+	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 50)
+	if r := play(must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x)), blast); r.loudest > -14 {
+		t.Errorf("got %+v, want at most -14 LUFS", r)
+	}
+}
+
 func TestSpeechIsUntouched(t *testing.T) {
 	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 150)
 	if r := play(speech(1, -15), speech(2, -15)); slices.Max(r.changed) > 0 || len(r.limited) > 0 {
