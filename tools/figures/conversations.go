@@ -21,7 +21,7 @@ const (
 )
 
 // conversations compares the CPU time of conversations with that of monologues. RUNS sets the number of rounds. If BASELINE is the
-// absolute path of another binary, each round also gives it the lively conversations.
+// absolute path of another binary, each round also runs the lively load against it.
 func conversations(ctx context.Context, root string) ([]figure, error) {
 	runs, err := number("RUNS", 3)
 	if err != nil {

@@ -140,13 +140,37 @@ func TestSpeakersJustBelowTheCeilingCannotAddUp(t *testing.T) {
 	}
 }
 
-// Each frame of the first caller is too quiet for a shout, so only the second caller's blast shows that the window must not be used up.
+// The first caller's frames are below shoutPower, so they are limited early only because the second caller is.
 func TestCallerBesideABlastCannotUseUpTheWindow(t *testing.T) {
 	x := make([]float32, pcm.Rate)
 	(&pcm.Tone{Hertz: 500, Amplitude: .4}).Fill(x[pcm.Rate/2:])
 	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 50)
 	if r := play(must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x)), blast); r.loudest > -14 {
 		t.Errorf("got %+v, want at most -14 LUFS", r)
+	}
+}
+
+// Peaks that are limited as a precaution are not reported, and the precaution ends 30 s after a shout.
+func TestPrecautionEnds(t *testing.T) {
+	var group ceiling.Group
+	limiter, start := group.NewLimiter(1, ""), time.Unix(1e9, 0)
+	x := make([]float32, 2*pcm.Rate)
+	(&pcm.Tone{Hertz: 500, Amplitude: .4}).Fill(x[:3*rotunda.FrameTicks])
+	peak := measured(must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x)))
+	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 50)
+	var changed, reported time.Duration
+	for i, original := range slices.Concat(measured(blast), slices.Repeat(peak, 20)) {
+		f, at := *original, time.Duration(i)*rotunda.FrameDuration
+		f.Timestamp = uint32(i * rotunda.FrameTicks)
+		if limiter.Limit(start.Add(at), &f) != &f {
+			changed = at
+		}
+		if len(group.Limited(start.Add(at))) > 0 {
+			reported = at
+		}
+	}
+	if changed < 28*time.Second || changed > 34*time.Second || reported > 5*time.Second {
+		t.Errorf("frames were changed until %v and reported until %v, want about 31 s and 4 s", changed, reported)
 	}
 }
 

@@ -1,6 +1,7 @@
 package ceiling
 
 import (
+	"cmp"
 	"time"
 
 	"rotunda"
@@ -17,8 +18,8 @@ const (
 	burstFrames    = 4  // one frame may use the remaining budget of this many
 )
 
-// waryFor is how long a limiter stays wary after its speaker was too loud.
-const waryFor = 30 * time.Second
+// strictFor is how long a lower threshold applies to a speaker who was too loud.
+const strictFor = 30 * time.Second
 
 const (
 	gainRise   = 1.07 // of the power, per frame: 15 dB/s
@@ -33,8 +34,8 @@ var (
 	// A frame above shoutPower is louder than speech. It passes only if it could be concealed twice, and if even the sum of all
 	// speakers then stays below passPower. So a blast cannot use up its window before it is limited.
 	shoutPower = powerOf(-7)
-	// waryPower is like shoutPower for a wary limiter, which also leaves room for the other speakers by keeping the sum below targetPower.
-	waryPower = powerOf(-10)
+	// A frame above loudPower is either a peak of loud speech or the start of a weak blast.
+	loudPower = powerOf(-10)
 	// crowdPower is the limit for the sum of all speakers. Two voices that are each below the ceiling never reach it.
 	crowdPower = powerOf(-11)
 	// quietPower is the loudness below which other speakers never cause a voice to be limited. Five such voices reach the ceiling.
@@ -109,10 +110,10 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 	own := s.in.window(index)
 	others, limited := l.group.others(v)
 	switch calm := index - s.exceeded; {
-	case tooLoud(power, own, others, limited > 0 || now.Sub(v.exceeded) < waryFor):
-		if s.exceeded, v.exceeded = index, now; s.gain == 0 {
-			s.gain = 1
-		}
+	case tooLoud(power, own, others):
+		s.exceeded, v.exceeded, s.gain = index, now, cmp.Or(s.gain, 1)
+	case mayStartBlast(power, own+others, limited > 0, now.Sub(v.exceeded) < strictFor): // this is not reported, and does not extend strictFor
+		s.exceeded, s.gain = index, cmp.Or(s.gain, 1)
 	case calm >= 2*holdFrames || calm >= holdFrames && power < pausePower:
 		s.gain = 0
 		s.attenuator.stop()
@@ -132,10 +133,15 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 }
 
 // tooLoud decides from the power of a frame, of its speaker's window and of the other speakers' windows.
-// A limiter is wary while another speaker is limited, and for a while after its own speaker was too loud.
-func tooLoud(frame, own, others float64, wary bool) bool {
-	return own > passPower || frame > shoutPower && own+others+2*frame/windowFrames > passPower ||
-		wary && frame > waryPower && own+others+2*frame/windowFrames > targetPower || own > quietPower && own+others > crowdPower
+func tooLoud(frame, own, others float64) bool {
+	return own > passPower || frame > shoutPower && own+others+2*frame/windowFrames > passPower || own > quietPower && own+others > crowdPower
+}
+
+// mayStartBlast reports whether a frame below shoutPower is limited as a precaution, because another speaker is limited or its own
+// speaker was recently too loud. sum is the power of all speakers' windows.
+func mayStartBlast(frame, sum float64, anotherLimited, recentlyLoud bool) bool {
+	sum += 2 * frame / windowFrames
+	return frame > loudPower && (anotherLimited && sum > passPower || recentlyLoud && sum > targetPower)
 }
 
 // admitLate reports whether a reordered frame fits in all its windows. It cannot be played between re-encoded frames.

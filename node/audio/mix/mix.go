@@ -28,7 +28,7 @@ type Decoder interface {
 type Encoder interface {
 	Encode(pcm []float32, packet []byte) (length int, err error)
 	Independent(yes bool) // makes packets that do not depend on earlier ones
-	LowVoices(yes bool)   // says that the audio has only low voices, which are cheaper to encode
+	LowVoices(yes bool)   // selects cheaper encoding for low-pitched voices
 	Delay() int           // the samples by which the decoded audio lags behind the input
 }
 

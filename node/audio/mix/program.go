@@ -292,7 +292,7 @@ func (m *Mixer) expects() bool {
 	return slices.ContainsFunc(m.speakers, func(s *speaker) bool { return s.awaited })
 }
 
-// ends reports whether the last frames before a pause wait for their time. If they left late, listeners would enlarge their jitter buffers.
+// ends reports whether the last frames before a pause are still queued. If they left late, listeners would enlarge their jitter buffers.
 func (m *Mixer) ends() bool {
 	return (m.held.pending || m.forwarding == nil && m.tail > 0) && !m.expects()
 }
