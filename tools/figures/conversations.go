@@ -31,8 +31,11 @@ func conversations(ctx context.Context, root string) ([]figure, error) {
 	for range runs {
 		_, err := pinned(ctx, root, func(ctx context.Context, _ string, m *mesh) ([]figure, error) {
 			return nil, errors.Join(converse(ctx, root, m, &monologues, "monologue"), converse(ctx, root, m, &calm, "conversation"),
-				converse(ctx, root, m, &noisy, "conversation", "--noise"), converse(ctx, root, m, &lively, "lively"))
+				converse(ctx, root, m, &noisy, "conversation", "--noise"))
 		})
+		if err == nil {
+			err = converseWith(ctx, root, filepath.Join(root, "bin", "rotunda"), &lively)
+		}
 		if binary := os.Getenv("BASELINE"); err == nil && binary != "" {
 			err = converseWith(ctx, root, binary, &baseline)
 		}
@@ -70,7 +73,7 @@ func converse(ctx context.Context, root string, m *mesh, results *[]bench.Result
 	return nil
 }
 
-// converseWith runs the lively conversations on a node of another binary, and appends the result.
+// converseWith runs the lively conversations on a new node of a binary, and appends the result.
 func converseWith(ctx context.Context, root, binary string, results *[]bench.Result) error {
 	other, err := os.MkdirTemp("", "figures")
 	if err != nil {
