@@ -7,19 +7,18 @@ import { blockSize, modelRate } from "../src/client/core/noise-blend.ts";
 import { NoiseDetector } from "../src/client/core/noise-detector.ts";
 import { frameOf } from "./signal.ts";
 
-/** follow applies each change for one update, 250 ms apart, and checks the result. */
+/** follow applies each change for one update, and checks the result. */
 function follow(...steps: Array<[Partial<Needs>, "own" | "processed" | "filtered"]>): void {
   const [bypass, needs] = [new Bypass(), { pause: false, gain: 0, noisy: false, delayed: false }];
   for (const [i, [change, want]] of steps.entries()) {
-    bypass.update(250 * i, Object.assign(needs, change));
+    bypass.update(Object.assign(needs, change));
     assert.equal(bypass.filter ? "filtered" : bypass.processed ? "processed" : "own", want, `step ${i}`);
   }
 }
 
 test("the model starts after the switch, and ends before it", () => {
   follow(
-    [{ noisy: true }, "own"],
-    [{ pause: true }, "processed"],
+    [{ noisy: true, pause: true }, "processed"],
     [{ pause: false }, "filtered"],
     [{ noisy: false, delayed: true }, "filtered"],
     [{ pause: true }, "processed"],
@@ -29,7 +28,7 @@ test("the model starts after the switch, and ends before it", () => {
   );
 });
 
-test("noise waits only briefly for a pause", () => follow([{ noisy: true }, "own"], [{}, "processed"], [{}, "filtered"]));
+test("noise does not wait for a pause", () => follow([{}, "own"], [{ noisy: true }, "processed"], [{}, "filtered"]));
 
 test("the leveller always waits for a pause, and has hysteresis", () => {
   follow(
@@ -77,6 +76,15 @@ for (const [name, noise] of Object.entries({ fan, keys })) {
     }
   });
 }
+
+test("one click starts the model, and the second confirms typing", () => {
+  const detector = new NoiseDetector();
+  play(detector, 1, room);
+  play(detector, 0.2, keys, 2e-3);
+  assert.ok(detector.needsModel && !detector.noisy);
+  play(detector, 0.04, keys, 2e-3);
+  assert.ok(detector.noisy);
+});
 
 test("a long vowel or clicks that the model keeps are not noise, and rarely run it", () => {
   const detector = new NoiseDetector();

@@ -30,6 +30,15 @@ test("noisy speech loses the noise and keeps its treble", () => {
   assert.ok(error(blend(noisy, modelled), voice) < -30);
 });
 
+test("noise in the top octave lowers what the model leaves there, and not the voice below it", () => {
+  const change = (hertz: number) => {
+    const [noisy, kept] = [signal((i) => tone(hertz, i) + 4 * tone(3_500, i) + 4 * tone(6_500, i)), signal((i) => tone(hertz, i - modelDelay))];
+    return decibels(blend(noisy, kept)) - decibels(kept);
+  };
+  assert.ok(Math.abs(change(300)) < 0.2);
+  assert.ok(change(6_000) < -5 && change(6_000) > -7);
+});
+
 test("a broken model does not silence the speaker", () => {
   for (const value of [0, NaN, Infinity]) assert.ok(error(blend(signal(voice), new Float32Array(modelRate).fill(value)), voice) < -100);
 });

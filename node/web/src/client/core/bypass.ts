@@ -1,7 +1,5 @@
 /** The leveller is needed below the first gain, and no longer above the second, in dB. */
 const [loudBelow, fineAbove] = [-2, -0.5];
-/** How long noise waits for a pause, in ms. */
-const patienceMs = 100;
 
 /** Needs describes a microphone at one moment. */
 export interface Needs {
@@ -16,7 +14,7 @@ export interface Needs {
 
 /**
  * Bypass chooses between the microphone's own track and the processed one, for both the leveller and the noise filter. It switches in a
- * pause, unless noise has waited too long for one. The model fades in after the switch and out before it, so both tracks carry the same audio then.
+ * pause, except that noise does not wait for one. The model fades in after the switch and out before it, so both tracks carry the same audio then.
  */
 export class Bypass {
   /** processed reports whether to send the processed track. */
@@ -26,22 +24,19 @@ export class Bypass {
 
   #loud = false;
   #filter = false;
-  #noisySince: number | undefined;
 
   /** filter reports whether the processed track should carry the model's output. */
   get filter(): boolean {
     return this.#filter && this.settled;
   }
 
-  /** update takes the time in milliseconds. */
-  update(now: number, { pause, gain, noisy, delayed }: Needs): void {
+  update({ pause, gain, noisy, delayed }: Needs): void {
     const before = this.processed;
-    this.#noisySince = noisy ? (this.#noisySince ?? now) : undefined;
     if (pause) {
       this.#loud = gain < (this.#loud ? fineAbove : loudBelow);
       this.processed = this.#loud || noisy || delayed || this.#filter;
       this.#filter = noisy;
-    } else if (now - (this.#noisySince ?? now) >= patienceMs) this.processed = this.#filter = true;
+    } else if (noisy) this.processed = this.#filter = true;
     this.settled = before && this.processed;
   }
 }

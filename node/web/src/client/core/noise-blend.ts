@@ -15,6 +15,10 @@ const halfTaps = 24;
 const [cleanBelow, noisyBelow] = [26, 20];
 /** Time constants in seconds. */
 const [noiseTime, speechTime, trebleTime] = [0.5, 3, 0.006];
+/** A shelf lowers the noise that the model leaves above shelfFrom Hz. Its gain is the share of the top octave that the model keeps, and at least shelfMin. */
+const [shelfFrom, shelfMin] = [3_000, 0.3];
+const shelfTangent = Math.tan((Math.PI * shelfFrom) / modelRate);
+const shelfStep = shelfTangent / (1 + shelfTangent);
 /** Below this power, the input is digital silence. */
 const silence = 1e-12;
 
@@ -38,10 +42,12 @@ export class NoiseBlend {
   readonly #history = new Float64Array(halfTaps + modelDelay + blockSize); // the input, up to the end of the current block
   readonly #noiseBand: [Filter, Filter] = [highPass(200, Math.SQRT1_2, modelRate), lowPass(4_000, Math.SQRT1_2, modelRate)];
   readonly #topOctave: [Filter, Filter] = [steepHighPass(), steepHighPass()];
-  readonly #power = { noise: 0, speech: 0, topBefore: 0, topAfter: 0 };
+  readonly #power = { noise: 0, speech: 0, topBefore: 0, topAfter: 0, slowBefore: 0, slowAfter: 0 };
   readonly #treble = new Float32Array(blockSize);
   #share = 0; // of the filtered signal in the output
   #trebleGain = 0;
+  #shelfGain = 1;
+  #shelfState = 0;
 
   /** process writes one block. filtered is the model's output, which lags input by modelDelay. */
   process(input: Float32Array, filtered: Float32Array, output: Float32Array): void {
@@ -56,12 +62,22 @@ export class NoiseBlend {
     this.missing = 0;
     const share = this.#share;
     const trebleGain = this.#trebleGain;
+    const shelfGain = this.#shelfGain;
     if (before > silence) this.#adapt(output, filtered, after);
     for (let i = 0; i < output.length; i++) {
       const ramp = (i + 1) / output.length;
       const restored = filtered[i]! + this.#treble[i]! * (trebleGain + ramp * (this.#trebleGain - trebleGain));
-      output[i]! += (restored - output[i]!) * (share + ramp * (this.#share - share));
+      const shelved = this.#shelve(restored, shelfGain + ramp * (this.#shelfGain - shelfGain));
+      output[i]! += (shelved - output[i]!) * (share + ramp * (this.#share - share));
     }
+  }
+
+  /** shelve is a first-order high shelf. */
+  #shelve(sample: number, gain: number): number {
+    const step = (sample - this.#shelfState) * shelfStep;
+    const low = this.#shelfState + step;
+    this.#shelfState = low + step;
+    return low + gain * (sample - low);
   }
 
   /** delay aligns the input with the model's output, and extracts its treble. */
@@ -85,6 +101,9 @@ export class NoiseBlend {
     const below = 10 * Math.log10((power.speech + silence) / (power.noise + silence));
     this.#share = Math.max(0, Math.min(1, (cleanBelow - below) / (cleanBelow - noisyBelow)));
     this.#trebleGain = Math.min(1, power.topAfter / (power.topBefore + silence));
+    power.slowBefore += ((power.topBefore - power.slowBefore) * blockSize) / (noiseTime * modelRate);
+    power.slowAfter += ((power.topAfter - power.slowAfter) * blockSize) / (noiseTime * modelRate);
+    this.#shelfGain = Math.max(shelfMin, Math.min(1, power.slowAfter / (power.slowBefore + silence)));
   }
 }
 

@@ -103,7 +103,9 @@ export class NoiseDetector {
   #confirm(suspected: boolean, removed: number, reference: number): boolean {
     this.#removed += (removed - this.#removed) / removedTime;
     this.#credit = Math.min(probeBurst, this.#credit + probeShare);
-    if (suspected && !this.needsModel && this.#credit >= probeLength) {
+    // One click starts a probe too, so that the model is ready for the second. Half of the credit is reserved for stronger signs.
+    const early = this.#clicks.at(-1) === this.#now && this.#credit >= probeBurst / 2;
+    if ((suspected || early) && !this.needsModel && this.#credit >= probeLength) {
       this.#credit -= probeLength;
       this.#probeUntil = this.#now + probeLength;
     }

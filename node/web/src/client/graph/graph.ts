@@ -174,7 +174,7 @@ export class Graph {
   #pollBypass(gain: number): void {
     const filter = this.hasModel ? this.#filter : undefined;
     const { noisy = false, delayed = false } = filter?.report ?? {};
-    if (filter || (this.running && this.#wanted.level)) this.#bypass.update(this.#polled, { pause: this.#sinceSpeech >= pauseFrames, gain, noisy, delayed });
+    if (filter || (this.running && this.#wanted.level)) this.#bypass.update({ pause: this.#sinceSpeech >= pauseFrames, gain, noisy, delayed });
     else this.#bypass = new Bypass();
     const sent = this.#bypass.settled || this.#pinned || this.mixing;
     filter?.control({ gain: sent ? 10 ** (gain / 20) : 1, speech: target - this.#tracker.gain, filter: this.#bypass.filter || this.#pinned });
