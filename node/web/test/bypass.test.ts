@@ -28,7 +28,7 @@ test("the model starts after the switch, and ends before it", () => {
   );
 });
 
-test("noise does not wait for a pause", () => follow([{}, "own"], [{ noisy: true }, "processed"], [{}, "filtered"]));
+test("noise switches the track without a pause", () => follow([{}, "own"], [{ noisy: true }, "processed"], [{}, "filtered"]));
 
 test("the leveller always waits for a pause, and has hysteresis", () => {
   follow(
@@ -40,6 +40,16 @@ test("the leveller always waits for a pause, and has hysteresis", () => {
     [{ gain: 0 }, "own"],
     [{ gain: -1 }, "own"],
   );
+});
+
+test("a loud speaker stays levelled if the model fails", () => {
+  for (const gain of [-9, 0]) {
+    const bypass = new Bypass();
+    bypass.update({ pause: true, gain, noisy: true, delayed: true });
+    bypass.dropFilter();
+    bypass.update({ pause: false, gain, noisy: false, delayed: false });
+    assert.deepEqual([bypass.processed, bypass.filter], [gain < 0, false]);
+  }
 });
 
 const hiss = frameOf({ noise: 0 }, 0, 50 * modelRate);
@@ -76,6 +86,25 @@ for (const [name, noise] of Object.entries({ fan, keys })) {
     }
   });
 }
+
+test("a fan is found across mutes, as with push to talk", () => {
+  const detector = new NoiseDetector();
+  for (let turn = 0; turn < 2; turn++) {
+    play(detector, 1, () => 0);
+    play(detector, 1, fan, 2e-4);
+  }
+  assert.ok(detector.noisy);
+});
+
+test("the hold is short again after two quiet minutes", () => {
+  const detector = new NoiseDetector();
+  for (const quiet of [135, 12]) {
+    play(detector, 2, keys, 2e-4);
+    assert.ok(detector.noisy);
+    play(detector, quiet, room);
+    assert.ok(!detector.noisy);
+  }
+});
 
 test("one click starts the model, and the second confirms typing", () => {
   const detector = new NoiseDetector();

@@ -14,7 +14,7 @@ export interface Needs {
 
 /**
  * Bypass chooses between the microphone's own track and the processed one, for both the leveller and the noise filter. It switches in a
- * pause, except that noise does not wait for one. The model fades in after the switch and out before it, so both tracks carry the same audio then.
+ * pause, or at once if there is noise. The model fades in after the switch and out before it, so both tracks carry the same audio then.
  */
 export class Bypass {
   /** processed reports whether to send the processed track. */
@@ -28,6 +28,12 @@ export class Bypass {
   /** filter reports whether the processed track should carry the model's output. */
   get filter(): boolean {
     return this.#filter && this.settled;
+  }
+
+  /** dropFilter ends the use of the model at once. A loud speaker stays levelled. */
+  dropFilter(): void {
+    this.#filter = false;
+    this.processed = this.#loud;
   }
 
   update({ pause, gain, noisy, delayed }: Needs): void {

@@ -7,7 +7,7 @@ const ratio = (decibels: number): number => 10 ** (decibels / 10);
 
 /** The noise floor is the minimum power of frames of this many blocks. */
 const frameBlocks = 8;
-/** Levels are relative to the speech. A floor above the first may be a fan or a phrase without a gap. No speech stays above the second for so long. */
+/** Levels are relative to the speech. A fan or a phrase without a gap can exceed shortFloor. Only noise exceeds longFloor. */
 const shortFloor = { level: ratio(-22), frames: Math.round(blocks(1.2) / frameBlocks) };
 const longFloor = { level: ratio(-28), frames: Math.round(blocks(5) / frameBlocks) };
 /** A click is a peak above 5 kHz. It exceeds the 13 ms before it and the time from 13 to 27 ms after it by these factors. */
@@ -20,14 +20,14 @@ const [removedLevel, removedTime] = [ratio(-24), blocks(0.5)];
 const [probeLength, probeShare, probeBurst] = [blocks(0.5), 0.2, blocks(8)];
 /** All thresholds are lower by this factor while there is noise. */
 const hysteresis = ratio(-3);
-/** Noise counts as present for this long after it ends. The time doubles whenever it returns. */
-const [holdMin, holdMax] = [blocks(10), blocks(80)];
-/** A longer digital silence is a mute, which says nothing about the room. */
+/** Noise counts as present for this long after it ends. The time doubles whenever it returns within holdReset. */
+const [holdMin, holdMax, holdReset] = [blocks(10), blocks(80), blocks(120)];
+/** A longer digital silence is treated as a mute and ignored. */
 const muteAfter = blocks(0.5);
 /** Audio below this level, relative to the speech, can be skipped without loss. */
 const quietLevel = ratio(-20);
 
-/** NoiseDetector decides whether a microphone needs the model. It uses three second-order filters, and runs the model only to confirm a suspicion. */
+/** NoiseDetector decides whether a microphone needs the model. It uses three second-order filters, and runs the model only to confirm possible noise. */
 export class NoiseDetector {
   /** speech is the loudness of the user's speech in LUFS. */
   speech = target;
@@ -58,7 +58,7 @@ export class NoiseDetector {
 
   /** quiet reports whether the last 60 ms had no speech. */
   get quiet(): boolean {
-    return Math.max(this.#power, ...this.#frames.slice(-3)) < quietLevel * ratio(this.speech);
+    return this.#silent > muteAfter || Math.max(this.#power, ...this.#frames.slice(-3)) < quietLevel * ratio(this.speech);
   }
 
   /** add analyses the next block. removed is the power that the model took out of it, or 0 if the model did not run. */
@@ -70,14 +70,21 @@ export class NoiseDetector {
       treble += second(first(block[i]!)) ** 2 / blockSize;
     }
     this.#silent = band < 1e-14 ? this.#silent + 1 : 0;
+    if (this.#silent === muteAfter + 1) this.#dropSilence();
     if (this.#silent > muteAfter) return;
     this.#now++;
     const reference = ratio(this.speech) * (this.noisy ? hysteresis : 1);
     this.#addToFloor(band, reference);
     const suspected = this.#typing(treble, reference) || this.#floor.short;
     if (!this.#confirm(suspected, removed, reference) && !this.#floor.long) return;
-    if (!this.noisy) this.#hold = Math.min(holdMax, 2 * this.#hold);
+    if (!this.noisy) this.#hold = this.#now - this.#noisyUntil > holdReset ? holdMin : Math.min(holdMax, 2 * this.#hold);
     this.#noisyUntil = this.#now + this.#hold;
+  }
+
+  /** dropSilence removes the start of a mute from the floor, including the frames in which the audio faded. */
+  #dropSilence(): void {
+    this.#frames.splice(-Math.ceil(muteAfter / frameBlocks) - 2);
+    this.#now -= this.#now % frameBlocks;
   }
 
   #addToFloor(power: number, reference: number): void {

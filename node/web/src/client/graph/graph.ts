@@ -111,7 +111,7 @@ export class Graph {
     };
   }
 
-  /** pin ends the bypass of the model permanently, so that the output stays the same track. */
+  /** pin ends the bypass of the model permanently, so that the output stays the same track. It then also lacks noise that the detector would miss. */
   pin(): void {
     this.#pinned = true;
     this.#poll();
@@ -209,7 +209,7 @@ export class Graph {
   }
 
   #stopFilter(): void {
-    if (this.hasModel) this.#bypass = new Bypass();
+    if (this.hasModel) this.#bypass.dropFilter();
     this.#filter?.close();
     this.#filter = undefined;
     this.hasModel = false;
