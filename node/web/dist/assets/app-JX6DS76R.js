@@ -1,0 +1,1 @@
+import"./chunk-LPXGYID4.js";
