@@ -21,7 +21,7 @@ type Decoder interface {
 	Decode(packet []byte, pcm []float32) (samples int, err error)
 	DecodeLost(next []byte, pcm []float32) (samples int, err error) // fills pcm with the packet before next
 	Conceal(pcm []float32) (samples int, err error)                 // fills pcm
-	Pitch() int                                                     // the pitch period of the last packet in samples, or 0 if it was not predicted from earlier periods
+	Pitch() int                                                     // the pitch period of the last packet in samples, or 0 if it has none
 }
 
 // Encoder encodes 20 ms at a time.
