@@ -362,6 +362,9 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 		if e.suspect || !g.large() {
 			token(g.changed)
 		}
+		if e.suspect && !g.large() {
+			g.resolveSuspicion(e.address)
+		}
 		e.pinged, e.member.Coordinate, e.suspect, e.rtt = at, c, false, smoothRTT(e.rtt, rtt)
 	}
 	if err == nil && !e.edge { // even if it is older than the last one: the peer's clock may have been stepped back

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -19,6 +20,16 @@ func (g *Gossip) Rejoin(id rotunda.NodeID) {
 	case g.rejoins <- id:
 	default: // the queue is full, so drop the request; the caller retries later
 	}
+}
+
+// resolveSuspicion exchanges state with a suspect that has answered a ping. If this node has missed the member's last announcement,
+// the member ignores the suspicion as outdated, and memberlist would declare it dead. In a large mesh, others forward that announcement.
+func (g *Gossip) resolveSuspicion(address netip.AddrPort) {
+	g.later(func() {
+		if ml := g.memberlist.Load(); ml != nil {
+			_, _ = ml.Join([]string{address.String()}) // after a failure, the suspicion stands
+		}
+	})
 }
 
 // CheckTCP opens a TCP connection to a member's gossip address and closes it. The error shows whether the host refused
