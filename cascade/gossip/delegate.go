@@ -55,6 +55,7 @@ type entry struct {
 	movedAt  time.Time     // when memberlist last changed its state while moved was set
 	dialled  time.Time     // when rejoin was last called for it
 
+	unresolved   bool      // it was suspected, and no state exchange with it has succeeded since
 	pending      record    // raw, parsed
 	waitingSince time.Time // when its first record arrived
 	requested    time.Time // when its certificate was last requested from a member
@@ -285,7 +286,7 @@ func (g *Gossip) suspected(id rotunda.NodeID) {
 		return
 	}
 	if e := g.entries[id]; e != nil && !e.gone && time.Since(e.movedAt) > probeMax { // an earlier probe went to the old address
-		e.suspect = true
+		e.suspect, e.unresolved = true, true
 		token(g.changed)
 	}
 }
@@ -361,9 +362,6 @@ func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payl
 	if err == nil && at >= e.pinged {
 		if e.suspect || !g.large() {
 			token(g.changed)
-		}
-		if e.suspect && !g.large() {
-			g.resolveSuspicion(e.address)
 		}
 		e.pinged, e.member.Coordinate, e.suspect, e.rtt = at, c, false, smoothRTT(e.rtt, rtt)
 	}

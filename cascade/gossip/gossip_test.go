@@ -19,6 +19,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/nodecert/certtest"
+	"rotunda/internal/network/memnet"
 	"rotunda/metrics"
 )
 
@@ -27,6 +28,7 @@ var key = []byte("0123456789abcdef0123456789abcdef")
 // node is one member on real loopback sockets.
 type node struct {
 	*gossip.Gossip
+	host    *memnet.Host // nil on a real network
 	metrics *metrics.Set
 	stop    func()
 }
@@ -53,7 +55,7 @@ func start(t *testing.T, n gossip.Node, seeds ...string) *node {
 		}
 	}
 	t.Cleanup(stop)
-	return &node{g, n.Metrics, stop}
+	return &node{g, nil, n.Metrics, stop}
 }
 
 func member(ca *certtest.CA, region rotunda.Region, id rotunda.NodeID) gossip.Node {

@@ -49,6 +49,7 @@ func (g *Gossip) loop(ctx context.Context, ml *memberlist.Memberlist) error {
 			g.tick(now, elapsed%minorEvery == 0)
 			g.forget(now)
 			g.followMoved(ml, now)
+			g.resolveSuspicion(ml)
 			g.refresh(ml, now)
 			g.ask(ml, now)
 			g.count()

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"net/netip"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -22,14 +21,27 @@ func (g *Gossip) Rejoin(id rotunda.NodeID) {
 	}
 }
 
-// resolveSuspicion exchanges state with a suspect that has answered a ping. If this node has missed the member's last announcement,
-// the member ignores the suspicion as outdated, and memberlist would declare it dead. In a large mesh, others forward that announcement.
-func (g *Gossip) resolveSuspicion(address netip.AddrPort) {
-	g.later(func() {
-		if ml := g.memberlist.Load(); ml != nil {
-			_, _ = ml.Join([]string{address.String()}) // after a failure, the suspicion stands
+// resolveSuspicion exchanges state with one suspected member. If this node has missed that member's last announcement, the member
+// ignores the suspicion as outdated, and memberlist would declare it dead. In a large mesh, others forward the announcement.
+func (g *Gossip) resolveSuspicion(ml *memberlist.Memberlist) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.large() {
+		return
+	}
+	for _, e := range g.entries { // in random order
+		if e.unresolved = e.unresolved && !e.gone; e.unresolved {
+			address := e.address.String()
+			g.later(func() {
+				if _, err := ml.Join([]string{address}); err == nil {
+					g.mu.Lock()
+					defer g.mu.Unlock()
+					e.unresolved = false
+				}
+			})
+			return
 		}
-	})
+	}
 }
 
 // CheckTCP opens a TCP connection to a member's gossip address and closes it. The error shows whether the host refused

@@ -39,7 +39,7 @@ func startOn(t *testing.T, world *memnet.Net, ip string, n gossip.Node, seeds ..
 		crash()
 		run.Wait()
 	})
-	return &node{Gossip: g}, crash
+	return &node{Gossip: g, host: host}, crash
 }
 
 // A node that restarts at another address is alive as soon as its first record arrives, and stays alive when its old
@@ -76,4 +76,27 @@ func returnAtAnotherAddress(t *testing.T, downtime time.Duration) {
 	until(t, "b is alive at the new address", a.sees("b", rotunda.Alive))
 	crash()
 	until(t, "b is dead", a.sees("b", rotunda.Dead))
+}
+
+// The outage loses an announcement and a probe of each node. Each then ignores the other's suspicion, which has an old incarnation.
+func TestShortOutageKillsNobody(t *testing.T) {
+	t.Parallel()
+	for begins := 12 * time.Second; begins < 16*time.Second; begins += 250 * time.Millisecond {
+		t.Run(begins.String(), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				world, ca := newWorld(t), certtest.NewCA()
+				a, _ := startOn(t, world, "10.0.0.1", member(ca, "eu", "a"))
+				b, _ := startOn(t, world, "10.0.0.2", member(ca, "us", "b"), a.Address())
+				time.Sleep(begins)
+				heal := a.host.Cut(b.host)
+				time.Sleep(2 * time.Second)
+				heal()
+				for range 200 {
+					if time.Sleep(50 * time.Millisecond); a.sees("b", rotunda.Dead)() || b.sees("a", rotunda.Dead)() {
+						t.Fatal("a node is listed as dead")
+					}
+				}
+			})
+		})
+	}
 }
