@@ -96,7 +96,9 @@ func exchange(ctx context.Context, n network.Network, address, path string, secu
 	if err != nil {
 		return out, &RefusedError{reason: "not an address like 192.0.2.7:" + config.JoinPort}
 	}
-	resp, err := (&http.Transport{DialContext: network.DialContext(n, network.DialOptions{}), TLSClientConfig: secure, DisableKeepAlives: true}).RoundTrip(q)
+	transport := &http.Transport{DialContext: network.DialContext(n, network.DialOptions{}), TLSClientConfig: secure, DisableKeepAlives: true}
+	defer transport.CloseIdleConnections() // this also cancels a pending dial, which outlives its request
+	resp, err := transport.RoundTrip(q)
 	if err != nil {
 		return out, err
 	}
