@@ -18,7 +18,7 @@ const (
 	burstFrames    = 4  // one frame may use the remaining budget of this many
 )
 
-// strictFor is how long a lower threshold applies to a speaker who was too loud.
+// strictFor is the duration of the lower threshold after a speaker exceeds the ceiling.
 const strictFor = 30 * time.Second
 
 const (
