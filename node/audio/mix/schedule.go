@@ -167,7 +167,9 @@ func (m *Mixer) ready(s *speaker, full bool) *input {
 
 // forwardsOnly reports whether s is forwarded and no other voice waits. The listeners' buffers then deal with reordering.
 func (m *Mixer) forwardsOnly(s *speaker) bool {
-	return m.forwarding == s && !slices.ContainsFunc(m.speakers, func(o *speaker) bool { return o != s && o.head() != nil && o.head().voice })
+	return m.forwarding == s && !slices.ContainsFunc(m.speakers, func(o *speaker) bool {
+		return o != s && o.head() != nil && (o.head().voice || o.speaking(o.head().index)) // even a silent frame would take the missing one's slot
+	})
 }
 
 // place sets the offset for the speaker's head. It reports false if the head is part of a pause that has to be shortened.

@@ -106,6 +106,7 @@ func TestProgramIsTheSumOfItsSources(t *testing.T) {
 	}
 	seed.Each(t, 4, 200, check)
 	t.Run("loss while the remark is queued", func(t *testing.T) { check(t, 11) })
+	t.Run("reordering just after the remark", func(t *testing.T) { check(t, 138) })
 	t.Run("loud packet a second after the remark", func(t *testing.T) { check(t, 57) })
 }
 
