@@ -231,7 +231,7 @@ func TestOnlyLowVoicesAreEncodedCheaply(t *testing.T) {
 			return lowVoiceCounter{encoder, &low}, err
 		}
 		h := playOn(t, tap(mix.Options{}, codecs), length, talker{ssrc: 1, audio: vowel(100)}, talker{ssrc: 2, audio: vowel(second)})
-		if mixed := h.mixer.Stats().Mixed; mixed < 45 || want && (low < 25 || low > 30) || !want && low > 2 {
+		if mixed := h.mixer.Stats().Mixed; mixed < 45 || want && (low < 35 || low > 40) || !want && low > 2 {
 			t.Errorf("100 and %v Hz: %d of %d frames were encoded as low voices", second, low, mixed)
 		}
 	}

@@ -22,10 +22,12 @@ const (
 	// A listener's decoder loses its state where the mix ends and SILK packets resume. So a voice that has been alone for
 	// aloneMin slots is forwarded again at an unvoiced packet, which needs little of that state, at a packet gapDepth dB
 	// below its peak, or else after aloneMax slots.
-	aloneMin, aloneMax, gapDepth = 8, 50, 25
-	// Crosstalk stays mixed, because each switch is slightly audible. It begins when more slots have overlapped than a remark has.
-	// That count falls by overlapFall in each other slot.
-	crosstalk, overlapMax, overlapFall = 30, 40, .25
+	aloneMin, aloneMax, gapDepth = 2, 50, 25
+	// aloneSure replaces aloneMin while another voice may only be late, and in music, which has no gaps to hide a needless switch.
+	aloneSure = 8
+	// Crosstalk stays mixed, because each switch is slightly audible. It begins when more slots have overlapped than in a remark
+	// and a change of turn together. That count falls by overlapFall in each other slot.
+	crosstalk, overlapMax, overlapFall = 40, 50, .25
 
 	// The standby takes over after 240 ms without a frame during speech, and after 640 ms in silence. A silent program has a
 	// frame every refreshEvery, as DTX has.
@@ -189,7 +191,7 @@ func (m *Mixer) forwards(lead *speaker) bool {
 		return false
 	case !m.held.mixed || m.overloaded || in.paused:
 		return true
-	case m.alone < aloneMin:
+	case m.alone < aloneMin, m.alone < aloneSure && (in.celt || slices.ContainsFunc(m.speakers, m.isLate)):
 		return false
 	case in.celt && in.stereo || !lead.speaking(in.index):
 		return true
@@ -198,6 +200,11 @@ func (m *Mixer) forwards(lead *speaker) bool {
 	}
 	unvoiced := !in.celt && lead.track != nil && lead.track.unvoiced
 	return unvoiced || !in.voice || in.loudness() <= lead.loud-gapDepth || m.alone >= aloneMax
+}
+
+// isLate reports whether a speaker's frames have stopped in mid-speech, without a packet that announces a pause.
+func (m *Mixer) isLate(s *speaker) bool {
+	return s.current == nil && s.speaking(m.cursor-1-s.offset) && !s.last().paused
 }
 
 // extendRun numbers the lead's frame. It leaves a gap for the frames that are missing before it.
