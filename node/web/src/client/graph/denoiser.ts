@@ -7,6 +7,8 @@ import "@sapphi-red/web-noise-suppressor/gtcrnWorklet.js";
 
 /** After this many samples, the model holds no earlier audio. */
 const flushed = modelRate / 10;
+/** A new model also removes speech until it has processed this many samples. */
+const adapted = modelRate / 2;
 const reportEvery = 3 * frameSize;
 /** The gain follows its target within about 50 ms. */
 const gainStep = 20 / modelRate;
@@ -47,6 +49,7 @@ export class Denoiser {
   #samples = 0;
   #silent = 0;
   #warm = 0; // samples since the model was last idle
+  #processed = 0; // samples since the model started
   #delayed = false;
   #share = 0; // of the model's output
   #gain = 1;
@@ -91,17 +94,18 @@ export class Denoiser {
 
   #processFrame(): void {
     const { filter, speech } = this.controls;
-    const needed = filter || this.#delayed || this.#share > 0 || this.#detector.needsModel;
+    const needed = filter || this.#delayed || this.#share > 0 || this.#detector.needsModel || this.#processed < adapted;
     this.#silent = this.#input.some(Boolean) ? 0 : this.#silent + frameSize;
     const filtered = needed && this.#silent <= flushed ? runFrame(this.#model, this.#input) : undefined;
     this.#warm = needed ? this.#warm + (filtered ? frameSize : 0) : 0;
+    this.#processed += filtered && this.#silent === 0 ? frameSize : 0;
     const warm = this.#warm > flushed;
     const output = this.#output.copyWithin(0, frameSize).subarray(frameSize).fill(0);
     this.#detector.speech = speech;
     for (let at = 0; at < frameSize; at += blockSize) {
       const block = (frame: Float32Array) => frame.subarray(at, at + blockSize);
       if (filtered) this.#blend.process(block(this.#input), block(filtered), block(output));
-      this.#detector.add(block(this.#input), filtered && warm ? this.#blend.removed : 0);
+      this.#detector.add(block(this.#input), filtered && warm && this.#processed >= adapted ? this.#blend.removed : 0);
     }
     // Fading in repeats the model's delay, and fading out skips it.
     this.#delayed = filter ? warm : this.#delayed && !this.#detector.quiet;
