@@ -20,38 +20,27 @@ const (
 	librivox = "/usr/share/pocketsphinx/test/data/librivox/*.wav"
 )
 
-// conversations compares the CPU time of conversations with that of monologues. RUNS sets the number of rounds. If BASELINE is the
-// absolute path of another binary, each round also runs the lively load against it.
+// conversations compares the CPU time of conversations with that of monologues. RUNS sets the number of rounds.
 func conversations(ctx context.Context, root string) ([]figure, error) {
 	runs, err := number("RUNS", 3)
 	if err != nil {
 		return nil, err
 	}
-	var monologues, calm, lively, noisy, baseline []bench.Result
+	var monologues, calm, lively, noisy []bench.Result
 	for range runs {
 		_, err := pinned(ctx, root, func(ctx context.Context, _ string, m *mesh) ([]figure, error) {
 			return nil, errors.Join(converse(ctx, root, m, &monologues, "monologue"), converse(ctx, root, m, &calm, "conversation"),
-				converse(ctx, root, m, &noisy, "conversation", "--noise"))
+				converse(ctx, root, m, &lively, "lively"), converse(ctx, root, m, &noisy, "conversation", "--noise"))
 		})
-		if err == nil {
-			err = converseWith(ctx, root, filepath.Join(root, "bin", "rotunda"), &lively)
-		}
-		if binary := os.Getenv("BASELINE"); err == nil && binary != "" {
-			err = converseWith(ctx, root, binary, &baseline)
-		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	figures := []figure{
+	return []figure{
 		compare("conversations", "≤ 2.05 × monologues", calm, "monologues", monologues),
 		compare("lively conversations", "–", lively, "monologues", monologues),
 		compare("conversations with a noisy microphone", "–", noisy, "monologues", monologues),
-	}
-	if baseline != nil {
-		figures = append(figures, compare("lively conversations against the baseline", "≤ 0.8 × release 0.6.0", lively, "the baseline", baseline))
-	}
-	return figures, nil
+	}, nil
 }
 
 // converse runs one load with a value of --talk and further flags, and appends its result.
@@ -73,20 +62,39 @@ func converse(ctx context.Context, root string, m *mesh, results *[]bench.Result
 	return nil
 }
 
-// converseWith runs the lively conversations on a new node of a binary, and appends the result.
-func converseWith(ctx context.Context, root, binary string, results *[]bench.Result) error {
+// againstBaseline compares the lively conversations with those of the binary whose absolute path is BASELINE. Both nodes run at once
+// on one core, so a change in the machine's speed affects them equally.
+func againstBaseline(ctx context.Context, root string) ([]figure, error) {
+	runs, err := number("RUNS", 5)
+	if err != nil {
+		return nil, err
+	}
+	binary := os.Getenv("BASELINE")
+	if !filepath.IsAbs(binary) {
+		return nil, errors.New("set BASELINE to the absolute path of another binary")
+	}
 	other, err := os.MkdirTemp("", "figures")
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer os.RemoveAll(other)
 	if err := errors.Join(os.Mkdir(filepath.Join(other, "bin"), 0o700), os.Symlink(binary, filepath.Join(other, "bin", "rotunda"))); err != nil {
-		return err
+		return nil, err
 	}
-	_, err = pinned(ctx, other, func(ctx context.Context, _ string, m *mesh) ([]figure, error) {
-		return nil, converse(ctx, root, m, results, "lively")
-	})
-	return err
+	var lively, baseline []bench.Result
+	for range runs {
+		_, err := pinned(ctx, root, func(ctx context.Context, _ string, ours *mesh) ([]figure, error) {
+			return pinned(ctx, other, func(ctx context.Context, _ string, theirs *mesh) ([]figure, error) {
+				done := make(chan error)
+				go func() { done <- converse(ctx, root, theirs, &baseline, "lively") }()
+				return nil, errors.Join(converse(ctx, root, ours, &lively, "lively"), <-done)
+			})
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return []figure{compare("lively conversations against the baseline", "≤ 0.8 × release 0.6.0", lively, "the baseline", baseline)}, nil
 }
 
 // compare reports the median CPU share of a load, and its median ratio to a reference in the same round.
@@ -98,6 +106,7 @@ func compare(name, goal string, load []bench.Result, referenceName string, refer
 		ratios, lost = append(ratios, share(r)/share(reference[i])), lost+r.Lost
 	}
 	slices.Sort(ratios)
+	fmt.Fprintf(os.Stderr, "figures: %s: ratios %.2f\n", name, ratios)
 	return figure{
 		fmt.Sprintf("%d %s: CPU", conversationRooms, name),
 		fmt.Sprintf("%.1f %% of a core (%.2f × %s)", middle(load, share), ratios[len(ratios)/2], referenceName), goal,

@@ -86,6 +86,7 @@ var manualGroups = []group{
 var extraGroups = []group{
 	{"edges", inMesh(atEdges, "--regions", "eu-west", "--edges", "eu-west,us-east,ap-south")}, {"large", largeRooms}, {"votes", votes},
 	{"plain-hands", plainHands}, {"finish", roomEnd}, {"reactions", reactions}, {"benchmarks", benchmarks}, {"soak", soak},
+	{"baseline", againstBaseline},
 }
 
 func selectGroups(names []string) (selected []group, err error) {
