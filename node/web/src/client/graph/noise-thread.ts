@@ -28,10 +28,11 @@ function serveWorklet(Base: NonNullable<typeof worklet.Base>): void {
     }
 
     process(inputs: Float32Array[][], outputs: Float32Array[][]): boolean {
+      if (this.#closed) return false; // Firefox keeps calling while an input is connected
       const output = outputs[0]?.[0];
       output?.fill(0).set(inputs[0]?.[0] ?? []);
       if (output && this.#denoiser?.started()) this.#denoiser.process(output);
-      return !this.#closed;
+      return true;
     }
   }
   worklet.register?.("noise-filter", Processor);
