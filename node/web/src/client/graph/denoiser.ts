@@ -100,7 +100,8 @@ export class Denoiser {
     this.#warm = needed ? this.#warm + (filtered ? frameSize : 0) : 0;
     this.#processed += filtered && this.#silent === 0 ? frameSize : 0;
     const warm = this.#warm > flushed;
-    const output = this.#output.copyWithin(0, frameSize).subarray(frameSize).fill(0);
+    this.#output.copyWithin(0, frameSize).fill(0, frameSize);
+    const output = this.#output.subarray(frameSize); // Firefox 153 miscompiles uses of the result of subarray().fill()
     this.#detector.speech = speech;
     for (let at = 0; at < frameSize; at += blockSize) {
       const block = (frame: Float32Array) => frame.subarray(at, at + blockSize);
