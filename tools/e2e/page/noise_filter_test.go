@@ -172,11 +172,12 @@ func (p *page) hide() {
 
 func TestKitchenShowInFirefox(t *testing.T) {
 	k, node, card := newKitchen(t), e2e.StartMeshOf(t, e2e.BuiltBinary(t), e2e.Regions[:1]).URLs[0], startSoundCard(t)
+	card.take(1) // the script needs the recorder to be connected
 	microphone := exec.CommandContext(t.Context(), "sh", "-ec", `pactl load-module module-null-sink sink_name=voice rate=48000 norewinds=1
 		pactl load-module module-remap-source master=voice.monitor source_name=microphone; pactl set-default-source microphone
 		pactl move-source-output 0 card.monitor # the recorder has followed the default source
 		exec paplay -d voice "$0"`, generate(t, "loop.wav", "amovie="+k.file+",aloop=60:192000"))
-	microphone.Env = append(os.Environ(), card.env)
+	microphone.Env, microphone.Stderr = append(os.Environ(), card.env), os.Stderr
 	if err := microphone.Start(); err != nil {
 		t.Fatal(err)
 	}
