@@ -23,25 +23,25 @@ build: ## Build bin/rotunda, a static binary that includes the web client
 run: build ## Start a mesh of three regions on this machine
 	bin/rotunda up $(UPFLAGS)
 
-WEB_PACKAGES := node/web/node_modules/.package-lock.json
-$(WEB_PACKAGES): node/web/package.json node/web/package-lock.json
+WEB_PACKAGES := client/web/node_modules/.package-lock.json
+$(WEB_PACKAGES): client/web/package.json client/web/package-lock.json
 	@echo "Fetching the npm packages of the web client. This takes about half a minute."
-	cd node/web && $(NPM) ci --no-audit --no-fund --loglevel=error
+	cd client/web && $(NPM) ci --no-audit --no-fund --loglevel=error
 	@touch $@
 
 DEV_BUNDLE := $(CURDIR)/bin/web-dev
 dev: $(WEB_PACKAGES) ## Like run, but rebuild the web client whenever a source file is saved
-	$(GO) build -ldflags '$(LDFLAGS) -X "rotunda/node/web.devDir=$(DEV_BUNDLE)"' -o bin/rotunda-dev ./cmd/rotunda
-	node node/web/dev.mjs '$(DEV_BUNDLE)' bin/rotunda-dev up $(UPFLAGS)
+	$(GO) build -ldflags '$(LDFLAGS) -X "rotunda/node/webserver/webapp.devDir=$(DEV_BUNDLE)"' -o bin/rotunda-dev ./cmd/rotunda
+	node client/web/dev.mjs '$(DEV_BUNDLE)' bin/rotunda-dev up $(UPFLAGS)
 
-web: $(WEB_PACKAGES) ## Rebuild the committed web bundle, node/web/dist
-	cd node/web && $(NPM) run --silent build
+web: $(WEB_PACKAGES) ## Rebuild the committed web bundle, client/web/dist
+	cd client/web && $(NPM) run --silent build
 
 # This stamp file records that the committed bundle matches its sources.
 WEB_CHECKED := bin/web-checked
-$(WEB_CHECKED): $(WEB_PACKAGES) $(shell find node/web -name node_modules -prune -o -print)
-	@d=$$(mktemp -d); trap 'rm -r $$d' EXIT; node node/web/build.mjs $$d && \
-	  { diff -rq $$d node/web/dist || { echo "node/web/dist is stale. Run 'make web' and commit the result."; exit 1; }; }
+$(WEB_CHECKED): $(WEB_PACKAGES) $(shell find client/web -name node_modules -prune -o -print)
+	@d=$$(mktemp -d); trap 'rm -r $$d' EXIT; node client/web/build.mjs $$d && \
+	  { diff -rq $$d client/web/dist || { echo "client/web/dist is stale. Run 'make web' and commit the result."; exit 1; }; }
 	@mkdir -p bin && touch $@
 
 release: $(WEB_CHECKED) ## Build reproducible archives, packages, SBOMs and checksums in dist/
@@ -75,7 +75,7 @@ fmt: ## Format the Go code
 	gofmt -w $$(git ls-files '*.go')
 
 clean: ## Remove build output, npm packages and test artefacts
-	rm -rf bin dist node/web/node_modules tools/interop/node_modules tools/site/node_modules examples/react/node_modules artefacts
+	rm -rf bin dist client/web/node_modules tools/interop/node_modules tools/site/node_modules examples/react/node_modules artefacts
 
 include tools/test.mk
 

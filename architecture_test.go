@@ -21,10 +21,10 @@ import (
 var homes = map[string][]string{
 	"filippo.io/age":                          {"node/backup"},
 	"github.com/bluenviron/mediacommon/v2":    {"node/audio/mp4"},
-	"github.com/coder/websocket":              {"docs/examples/bot", "node/client/captioner", "node/media/audiosocket", "node/meshtest", "node/recognize"},
+	"github.com/coder/websocket":              {"docs/examples/bot", "client/captioner", "node/media/audiosocket", "node/meshtest", "node/recognize"},
 	"github.com/coreos/go-oidc/v3":            {"control/auth/oidc"},
 	"github.com/danielgtaylor/huma/v2":        {"control/api"},
-	"github.com/go-fonts/dejavu":              {"node/web/preview"},
+	"github.com/go-fonts/dejavu":              {"node/webserver/preview"},
 	"github.com/goccy/go-yaml":                {"node/config"},
 	"github.com/golang-jwt/jwt/v5":            {"control/auth/token"},
 	"github.com/hajimehoshi/go-mp3":           {"node/audio/demux"},
@@ -35,7 +35,7 @@ var homes = map[string][]string{
 	"github.com/lmittmann/tint":               {"cmd/rotunda"},
 	"github.com/minio/minio-go/v7":            {"node/bucket"},
 	"github.com/oschwald/maxminddb-golang/v2": {"node/internal/geo"},
-	"github.com/pion/":                        {"node/client/rtc", "node/client/bench"},
+	"github.com/pion/":                        {"client/rtc", "client/bench"},
 	"github.com/pion/dtls/v3":                 {"node/media"},
 	"github.com/pion/logging":                 {"node/media", "node/media/turn"},
 	"github.com/pion/sdp/v3":                  {"node/media"},
@@ -48,12 +48,12 @@ var homes = map[string][]string{
 	"go.etcd.io/":                             {"control/eventlog/etcd"},
 	"go.uber.org/zap":                         {"control/eventlog/etcd"},
 	"golang.org/x/crypto/acme":                {"node/identity/acme"},
-	"golang.org/x/image":                      {"control/people", "node/web/brand", "node/web/preview"},
+	"golang.org/x/image":                      {"control/people", "node/webserver/brand", "node/webserver/preview"},
 	"golang.org/x/net/dns/dnsmessage":         {"internal/network"},
 	"golang.org/x/net/ipv4":                   {"cascade/link"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
-	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/web"},
+	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/webserver/webapp"},
 	"golang.org/x/sys/unix":                   {"cascade/link", "internal/hugepage", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
 	"github.com/mtibben/confusables":          {"control/sanitize"},
@@ -74,9 +74,9 @@ var testOnly = []string{
 var pure = []string{
 	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "internal/zoneinfo", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
 	"node/feature/playback/quality", "internal/fields",
-	"cascade/congestion", "cascade/parity", "node/internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
+	"cascade/congestion", "cascade/parity", "internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/media/uplink", "node/internal/voters",
-	"node/media/audiosocket/pacer", "node/media/ingest", "node/media/waitlist", "node/audio/conversation", "node/audio/demux", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "node/client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "node/client/liveness", "node/client/nearest", "sim", "sim/chart",
+	"node/media/audiosocket/pacer", "node/media/ingest", "node/media/waitlist", "node/audio/conversation", "node/audio/demux", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "client/liveness", "client/nearest", "sim", "sim/chart",
 }
 
 // impure names what a pure package may not import or call.
@@ -264,7 +264,7 @@ func TestWhoMayImportWhom(t *testing.T) {
 				if !slices.Contains(pure, dep) {
 					t.Errorf("%s imports %s: a simulated world is made of what is pure", f.name, ip)
 				}
-			} else if !hasPrefix(f.dir, "node") && !hasPrefix(f.dir, "cmd") && hasPrefix(dep, "node") {
+			} else if !hasPrefix(f.dir, "node") && !hasPrefix(f.dir, "cmd") && !hasPrefix(f.dir, "client") && hasPrefix(dep, "node") {
 				t.Errorf("%s imports %s: node stands above it", f.name, ip)
 			}
 			if hasPrefix(dep, "sim") && !hasPrefix(f.dir, "sim") && !hasPrefix(f.dir, "cmd") && f.dir != "node/meshtest" {

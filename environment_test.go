@@ -15,11 +15,11 @@ var ambient = map[string][]string{
 		"Listen", "ListenConfig", "ListenPacket", "ListenTCP", "ListenUDP", "LookupAddr", "LookupHost", "LookupIP",
 		"ResolveIPAddr", "ResolveTCPAddr", "ResolveUDPAddr", "Resolver",
 	},
-	"net/http":                      {"DefaultClient", "DefaultTransport", "Get", "Head", "ListenAndServe", "ListenAndServeTLS", "Post", "PostForm", "ProxyFromEnvironment"},
-	"crypto/tls":                    {"Dial", "DialWithDialer", "Dialer", "Listen"},
-	"rotunda/internal/network":      {"System"},
-	"rotunda/node/internal/cputime": {"CPU"},
-	"rotunda/node/internal/timer":   {"New"},
+	"net/http":                    {"DefaultClient", "DefaultTransport", "Get", "Head", "ListenAndServe", "ListenAndServeTLS", "Post", "PostForm", "ProxyFromEnvironment"},
+	"crypto/tls":                  {"Dial", "DialWithDialer", "Dialer", "Listen"},
+	"rotunda/internal/network":    {"System"},
+	"rotunda/internal/cputime":    {"CPU"},
+	"rotunda/node/internal/timer": {"New"},
 }
 
 // dialFields maps the types of package http to the field without which they dial on the machine's network.
@@ -29,7 +29,6 @@ var dialFields = map[string]string{"Client": "Transport", "Transport": "DialCont
 var ambientAllowed = map[string]string{
 	"node/env":                   "defines the real environment",
 	"node/check.go":              "checks a configuration for a command, without a node",
-	"node/client":                "is not part of a node",
 	"node/join/offline.go":       "runs in a command, before a node exists",
 	"node/media/socket_linux.go": "is the fast path for kernel sockets",
 	"node/rooms/clock.go":        "has the default for Config.NewTimer",

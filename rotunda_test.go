@@ -90,7 +90,7 @@ func TestRoleOrder(t *testing.T) {
 	}
 }
 
-// Links as chats, mails and thumbs change them. The page has the same table: node/web/test/core.test.ts.
+// Links as chats, mails and thumbs change them. The page has the same table: client/web/test/core.test.ts.
 func TestRoomOfALink(t *testing.T) {
 	const id = "k3v9q7m2x4ab"
 	for _, path := range []string{

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/health"
 	"rotunda/internal/problem"
 	"rotunda/internal/wait"
 	"rotunda/node/drain"
-	"rotunda/node/internal/health"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"rotunda/node/client/nearest"
+	"rotunda/client/nearest"
 )
 
 // NearestOptions configure Nearest. The simulated mesh has nodes in all RegionsMax regions.

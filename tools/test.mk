@@ -38,7 +38,7 @@ TEST = $(ROOMY) $(GO) test -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $
 realtime = $(ROOMY) tools/realtime-test '$(1)' '$(patsubst rotunda/%,./%,$(2))' -test.parallel 4 $(TIMEOUT)
 
 # These packages have tests that depend on the real clock. The longest come first.
-REALTIME := $(addprefix rotunda/,node/rooms node/media node/client/bench cascade/gossip node/client/probe node/client/rtc node/media/turn)
+REALTIME := $(addprefix rotunda/,node/rooms node/media client/bench cascade/gossip client/probe client/rtc node/media/turn)
 # These packages run etcd or whole nodes in real time. `make test` leaves them to CI.
 NODES := $(addprefix rotunda/,cmd/rotunda control/eventlog/etcd node/systemtest node/logadmin)
 # The other packages' results do not depend on the machine's speed. The meshes take longest, so they start first.
@@ -82,7 +82,7 @@ lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, staticcheck, and the
 	$(GO) vet -tags pocketsphinx ./...
 	bin/staticcheck -tags pocketsphinx ./...
 	cd tools && $(GO) vet -tags drill ./... && ../bin/staticcheck ./...
-	cd node/web && $(NPM) run --silent check
+	cd client/web && $(NPM) run --silent check
 
 bin/staticcheck: tools/go.mod
 	cd tools && $(GO) build -o ../bin/staticcheck honnef.co/go/tools/cmd/staticcheck
@@ -95,7 +95,7 @@ test-go:
 	@$(TEST) $(if $(LONG),,$(SKIP_LONG)) $(VIRTUAL)
 
 test-web: $(WEB_CHECKED)
-	cd node/web && $(NPM) test --silent
+	cd client/web && $(NPM) test --silent
 
 test-realtime:
 	@$(call realtime,,$(REALTIME)) $(if $(LONG),,$(SKIP_LONG))

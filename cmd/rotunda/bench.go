@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda/node/client/api"
-	"rotunda/node/client/bench"
+	"rotunda/client/api"
+	"rotunda/client/bench"
 )
 
 type benchOptions struct {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda/client/bench"
 	"rotunda/node/audio/conversation"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/bench"
 )
 
 // speechSamplesMax limits the speech that bench reads, in total and per file: five minutes at 48 kHz.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"rotunda"
+	"rotunda/client/bench"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/bench"
 )
 
 func TestBenchRejectsBadTalkOptions(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda/client/api"
+	"rotunda/client/captioner"
 	"rotunda/control/caption"
 	"rotunda/control/sanitize"
 	"rotunda/internal/textfile"
-	"rotunda/node/client/api"
-	"rotunda/node/client/captioner"
 	"rotunda/node/recognize"
 )
 

@@ -17,10 +17,10 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/client/api"
 	"rotunda/control/caption"
 	"rotunda/control/room"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
 )
 
 func TestCaptionUsage(t *testing.T) {

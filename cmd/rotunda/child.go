@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 )
 
 // How long `up` waits for its nodes.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rotunda/client/api"
+	"rotunda/client/console"
+	"rotunda/client/operate"
 	"rotunda/internal/textfile"
-	"rotunda/node/client/api"
-	"rotunda/node/client/console"
-	"rotunda/node/client/operate"
 	"rotunda/node/config"
 	"rotunda/node/settings"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 )
 
 const (

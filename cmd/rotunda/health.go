@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/console"
 	"rotunda/internal/dependency"
 	"rotunda/internal/problem"
-	"rotunda/node/client/api"
-	"rotunda/node/client/console"
 )
 
 // healthWithin bounds the question: who asks every few seconds does not want answers to queue.

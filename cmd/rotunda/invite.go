@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/internal/wait"
-	"rotunda/node/client/api"
 	"rotunda/node/hostlink"
 	"rotunda/node/join"
 )

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
-	"rotunda/node/client/sink"
+	"rotunda/client/api"
+	"rotunda/client/participant"
+	"rotunda/client/sink"
 )
 
 type listenOptions struct {

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/sink"
 	"rotunda/control/room"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
-	"rotunda/node/client/sink"
 )
 
 // toneAmplitude is that of a guest's speak --tone 880, which the loudness ceiling lowers from 0.5.

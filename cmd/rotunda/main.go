@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
 	"rotunda/node/settings"

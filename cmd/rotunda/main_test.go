@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
-	"rotunda/node/client/api"
 	"rotunda/node/identity"
 )
 

@@ -15,11 +15,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/console"
 	"rotunda/control/room"
 	"rotunda/internal/english"
 	"rotunda/internal/problem"
-	"rotunda/node/client/api"
-	"rotunda/node/client/console"
 )
 
 // adminDefault is where a node's admin endpoints are unless it is told otherwise.

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/console"
 	"rotunda/control/audit"
-	"rotunda/node/client/api"
-	"rotunda/node/client/console"
 )
 
 // textWidth is the width to which tables cut titles and users' texts. --json prints them in full.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/node/client/operate"
+	"rotunda/client/operate"
 	"rotunda/node/settings"
 )
 

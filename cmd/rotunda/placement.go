@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"rotunda/node/client/participant"
+	"rotunda/client/participant"
 )
 
 const pinUsage = "stay on the link's node: do not move to a nearer one or fail over"

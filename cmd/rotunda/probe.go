@@ -17,12 +17,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/console"
+	"rotunda/client/probe"
 	"rotunda/control/auth/token"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
-	"rotunda/node/client/api"
-	"rotunda/node/client/console"
-	"rotunda/node/client/probe"
 	"rotunda/node/identity"
 )
 

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/sink"
+	"rotunda/client/sink"
 )
 
 // writeWebCertificate makes a self-signed certificate for this machine as web.crt and web.key in dir, and adds it to roots.crt.

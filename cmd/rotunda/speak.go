@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
-	"rotunda/node/client/source"
+	"rotunda/client/api"
+	"rotunda/client/participant"
+	"rotunda/client/source"
 )
 
 type speakOptions struct {

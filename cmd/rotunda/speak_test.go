@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"rotunda"
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 )
 
 // A speaker with a token in the link, or with the speaker link, needs no approval from a host.

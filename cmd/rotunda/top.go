@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/console"
 	"rotunda/control/room"
-	"rotunda/node/client/api"
-	"rotunda/node/client/console"
 	"rotunda/node/feature/playback/quality"
 	"rotunda/node/rooms/trace"
 )

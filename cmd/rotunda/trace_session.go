@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"rotunda/node/client/console"
+	"rotunda/client/console"
 	"rotunda/node/feature/playback/quality"
 )
 

@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/room"
-	"rotunda/node/client/api"
 	"rotunda/node/identity"
 )
 

@@ -3,7 +3,7 @@ package config
 import (
 	"regexp"
 
-	"rotunda/node/web/brand"
+	"rotunda/node/webserver/brand"
 )
 
 // Branding replaces the product's name, logo and accent colour in the page, link previews, podcast feeds and the

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"rotunda/internal/textfile"
-	"rotunda/node/web/brand"
+	"rotunda/node/webserver/brand"
 )
 
 // EdgeFiles returns the files of v.ForEdge as an edge gets them. stored holds the files of v by name. A file that has a problem is empty.

@@ -11,8 +11,8 @@ import (
 
 	"rotunda/control/atomicfile"
 	"rotunda/control/eventlog"
+	"rotunda/internal/cputime"
 	"rotunda/internal/network"
-	"rotunda/node/internal/cputime"
 	"rotunda/node/internal/disk"
 	"rotunda/node/internal/quota"
 	"rotunda/node/internal/timer"

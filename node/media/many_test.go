@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/node/client/rtc"
+	"rotunda/client/rtc"
 	"rotunda/node/media"
 	"rotunda/node/media/stun"
 )

@@ -16,9 +16,9 @@ import (
 	"go.uber.org/goleak"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/internal/timing"
 	"rotunda/metrics"
-	"rotunda/node/client/rtc"
 	"rotunda/node/media"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/ingest"

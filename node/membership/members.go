@@ -26,9 +26,9 @@ import (
 	"rotunda/cascade/nodecert"
 	"rotunda/control/atomicfile"
 	"rotunda/control/audit"
+	"rotunda/internal/health"
 	"rotunda/metrics"
 	"rotunda/node/internal/floods"
-	"rotunda/node/internal/health"
 	"rotunda/node/internal/httpserver"
 )
 

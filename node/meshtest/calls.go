@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 )
 
 // SetQuality changes a room's audio quality, and checks the status of the response.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
-	"rotunda/node/client/sink"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
+	"rotunda/client/sink"
 )
 
 // MutePath returns the path of u's mute in a room.

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/control/room"
 	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 	"rotunda/node/env"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/control/eventlog"
-	"rotunda/node/client/rtc"
 )
 
 const (

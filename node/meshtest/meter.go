@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 )
 
 // Play opens a WHEP session that lasts until the test ends, and calls receive with each packet. query is empty or starts

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
 	"rotunda/node"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 )
 

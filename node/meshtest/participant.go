@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
-	"rotunda/node/client/sink"
+	"rotunda/client/api"
+	"rotunda/client/participant"
+	"rotunda/client/sink"
 )
 
 // Participant is a running client of `rotunda speak` or `rotunda listen`. If it ends with an error that the test does not

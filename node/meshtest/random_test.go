@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/control/eventlog"
 	"rotunda/internal/seed"
 	"rotunda/internal/wait"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 )
 
 // Users act at random nodes while random faults come and go. The history must satisfy invariants 1, 2 and 4 of

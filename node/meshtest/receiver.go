@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/rtc"
 )
 
 // Receiver is a listener's session that decodes the audio it receives.

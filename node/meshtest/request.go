@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/room"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
 )
 
 // Response is a complete HTTP response.

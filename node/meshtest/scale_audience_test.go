@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/control/auth/token"
-	"rotunda/node/client/rtc"
 )
 
 // audience is a room with one speaker, and a WHEP listener at each node.

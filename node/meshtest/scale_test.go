@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/sim"
 )

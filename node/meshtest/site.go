@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/operate"
 	"rotunda/control/auth/token"
 	"rotunda/internal/network/memnet"
 	"rotunda/node"
 	"rotunda/node/backup"
-	"rotunda/node/client/operate"
 	"rotunda/node/drain"
 	"rotunda/node/identity"
 	"rotunda/node/join"

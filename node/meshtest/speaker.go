@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/internal/network/memnet"
 	"rotunda/internal/wait"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/rtc"
 )
 
 // PacketLengths lists the packet lengths that libopus produces.

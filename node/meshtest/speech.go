@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/participant"
+	"rotunda/client/sink"
+	"rotunda/client/source"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/participant"
-	"rotunda/node/client/sink"
-	"rotunda/node/client/source"
 )
 
 // SweepPackets returns four seconds of a rising tone, in which every packet is different.

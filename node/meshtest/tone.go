@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/rtc"
+	"rotunda/client/source"
 	"rotunda/node/audio/opus"
-	"rotunda/node/client/rtc"
-	"rotunda/node/client/source"
 )
 
 // HostTone creates a room in which u sends a tone, unmuted.

@@ -8,7 +8,7 @@ import (
 	"rotunda"
 	"rotunda/cascade/plan"
 	"rotunda/control/room"
-	"rotunda/node/internal/health"
+	"rotunda/internal/health"
 	"rotunda/node/rooms/desired"
 )
 

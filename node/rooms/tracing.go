@@ -9,7 +9,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/control/room"
-	"rotunda/node/internal/health"
+	"rotunda/internal/health"
 	"rotunda/node/media"
 	"rotunda/node/rooms/presence"
 	"rotunda/node/rooms/trace"

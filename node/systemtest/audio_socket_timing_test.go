@@ -12,14 +12,14 @@ import (
 	"github.com/coder/websocket"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/control/auth/token"
+	"rotunda/internal/cputime"
 	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/feature/bots"
-	"rotunda/node/internal/cputime"
 	"rotunda/node/meshtest"
 )
 

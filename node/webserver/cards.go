@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
-	"rotunda/node/web/preview"
+	"rotunda/node/webserver/preview"
 )
 
 // Replays describes recordings in link previews and embeds.

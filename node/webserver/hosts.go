@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"rotunda/control/api"
-	"rotunda/node/web"
-	"rotunda/node/web/preview"
+	"rotunda/node/webserver/preview"
+	"rotunda/node/webserver/webapp"
 )
 
 // addHostPages adds the routes of hosts' pages and their link previews. pages is the web client's handler.
@@ -15,7 +15,7 @@ func (s *server) addHostPages(cards *preview.Server, pages http.Handler) {
 	a := s.API
 	page := func(w http.ResponseWriter, r *http.Request) {
 		if c, ok := hostCard(r.Context(), a, r.PathValue("user")); ok {
-			r = web.WithHead(r, cards.HostTags(c))
+			r = webapp.WithHead(r, cards.HostTags(c))
 		}
 		pages.ServeHTTP(w, r)
 	}

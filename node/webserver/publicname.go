@@ -12,7 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"rotunda/internal/peercall"
-	"rotunda/node/web"
+	"rotunda/node/webserver/webapp"
 )
 
 const (
@@ -34,7 +34,7 @@ func ServeAsset(_ context.Context, request []byte) []byte {
 	if json.Unmarshal(request, &r) != nil {
 		return nil
 	}
-	return web.Asset(r.Name)
+	return webapp.Asset(r.Name)
 }
 
 // fetchAsset asks one peer of each other version for a file of its web bundle.
@@ -64,7 +64,7 @@ func (s *server) withPeerAssets(next http.Handler) http.Handler {
 		return next
 	}
 	limit := rate.NewLimiter(assetRate, assetBurst)
-	return web.WithPeerAssets(next, func(ctx context.Context, name string) []byte { return s.fetchAsset(ctx, limit, name) })
+	return webapp.WithPeerAssets(next, func(ctx context.Context, name string) []byte { return s.fetchAsset(ctx, limit, name) })
 }
 
 // sessionBase returns the prefix of the URL of a media session that r opens. A session exists on one node only, so its URL

@@ -32,10 +32,10 @@ import (
 	"rotunda/node/media"
 	"rotunda/node/media/whip"
 	"rotunda/node/rooms"
-	"rotunda/node/web"
-	"rotunda/node/web/brand"
-	"rotunda/node/web/embedding"
-	"rotunda/node/web/preview"
+	"rotunda/node/webserver/brand"
+	"rotunda/node/webserver/embedding"
+	"rotunda/node/webserver/preview"
+	"rotunda/node/webserver/webapp"
 )
 
 // Config configures a Server. Every field is required unless its comment says otherwise.
@@ -116,7 +116,7 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		Look:     func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 		Admitted: func(id rotunda.RoomID) (preview.Preview, bool) { return s.admittedCardOf(ctx, id) },
 	}}
-	pages := web.Handler(branding, func(id rotunda.RoomID, query url.Values) string {
+	pages := webapp.Handler(branding, func(id rotunda.RoomID, query url.Values) string {
 		return cards.Tags(id, query) + embeds.Discovery(id, query)
 	})
 	s.addPage("", "/", api.ProxyOrServe, s.withPeerAssets(pages).ServeHTTP)

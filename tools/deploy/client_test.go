@@ -15,7 +15,7 @@ func TestClientPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tools, err := filepath.Abs(filepath.Join(repository, "node", "web", "node_modules", ".bin"))
+	tools, err := filepath.Abs(filepath.Join(repository, "client", "web", "node_modules", ".bin"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,7 +63,7 @@ func (r release) modules(binary string) ([]module, error) {
 			filepath.Join(strings.TrimSpace(string(cache)), filepath.FromSlash(escaped)+"@"+d.Version)})
 	}
 	for _, name := range pagePackages {
-		folder := filepath.Join(r.root, "node/web/node_modules", name)
+		folder := filepath.Join(r.root, "client/web/node_modules", name)
 		b, err := os.ReadFile(filepath.Join(folder, "package.json"))
 		if err != nil {
 			return nil, err
@@ -112,7 +112,7 @@ func (r release) licences(binary string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	model, err := os.ReadFile(filepath.Join(r.root, "node/web/dist/client/v1-noise-licences.txt"))
+	model, err := os.ReadFile(filepath.Join(r.root, "client/web/dist/client/v1-noise-licences.txt"))
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"rotunda/node/client/rtc"
+	"rotunda/client/rtc"
 )
 
 // At returns the same user at another node.

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rotunda/node/client/bench"
-	"rotunda/node/client/rtc"
+	"rotunda/client/bench"
+	"rotunda/client/rtc"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rotunda/node/client/bench"
+	"rotunda/client/bench"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"rotunda/node/client/bench"
+	"rotunda/client/bench"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/bench"
-	"rotunda/node/client/rtc"
+	"rotunda/client/bench"
+	"rotunda/client/rtc"
 )
 
 // The size of what is measured: a machine of two cores carries it.

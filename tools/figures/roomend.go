@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"rotunda/node/client/bench"
+	"rotunda/client/bench"
 )
 
 // roomEndListeners is the number of listeners, spread over three nodes. roomEndWatch is how long the nodes are observed after

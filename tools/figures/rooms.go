@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"rotunda/node/client/bench"
+	"rotunda/client/bench"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"rotunda/node/client/bench"
+	"rotunda/client/bench"
 )
 
 // soakListeners is half of what a core of an older machine carries with packets of 20 ms.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/bench"
+	"rotunda/client/rtc"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/bench"
-	"rotunda/node/client/rtc"
 )
 
 const (

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"rotunda/node/client/bench"
+	"rotunda/client/bench"
 )
 
 const (

@@ -39,7 +39,7 @@ export default function configure(/** @type {EleventyConfig} */ eleventy) {
   }
   eleventy.addPassthroughCopy({
     assets: "assets",
-    "../../node/web/public/favicon.svg": "assets/favicon.svg",
+    "../../client/web/public/favicon.svg": "assets/favicon.svg",
     "node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js": "assets/mermaid.js",
     "node_modules/@mermaid-js/tiny/LICENSE": "assets/mermaid-license.txt",
     "node_modules/highlight.js/styles/github.css": "assets/code-light.css",

@@ -12,7 +12,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/feature/recording/podcast"
-	"rotunda/node/web/preview"
+	"rotunda/node/webserver/preview"
 )
 
 // The layout of the frames that encodeMP3 writes: MPEG-1 Layer III, mono, 48 kHz, 96 kbit/s, without a checksum.

@@ -10,7 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/feature"
-	"rotunda/node/web/preview"
+	"rotunda/node/webserver/preview"
 )
 
 const (

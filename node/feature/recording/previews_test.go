@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/node/web/preview"
+	"rotunda/node/webserver/preview"
 )
 
 func TestPassageLength(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
-	"rotunda/node/web/preview"
+	"rotunda/node/webserver/preview"
 )
 
 const (

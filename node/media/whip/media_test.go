@@ -13,8 +13,8 @@ import (
 	"go.uber.org/goleak"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/metrics"
-	"rotunda/node/client/rtc"
 	"rotunda/node/media"
 	"rotunda/node/media/egress"
 	"rotunda/node/media/ingest"

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

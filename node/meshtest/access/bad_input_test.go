@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
 	"rotunda/node/identity"
 	"rotunda/node/meshtest"
 )

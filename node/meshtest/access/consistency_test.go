@@ -17,10 +17,10 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/meshtest"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/rtc"
+	"rotunda/client/rtc"
 	"rotunda/node/media/whip"
 	"rotunda/node/meshtest"
 )

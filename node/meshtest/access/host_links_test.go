@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/config"
 	"rotunda/node/hostlink"
 	"rotunda/node/identity"

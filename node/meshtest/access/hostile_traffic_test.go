@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/whip"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
-	"rotunda/node/client/whip"
 	"rotunda/node/meshtest"
 )
 

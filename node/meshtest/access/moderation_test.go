@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/node/meshtest"
 )
 

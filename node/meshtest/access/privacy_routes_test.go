@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/internal/network"
-	"rotunda/node/client/rtc"
 	"rotunda/node/meshtest"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
+	"rotunda/client/api"
+	"rotunda/client/participant"
 	"rotunda/node/meshtest"
 )
 

@@ -12,9 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
 	"rotunda/node/meshtest"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rotunda/cascade/nodecert"
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/meshtest"

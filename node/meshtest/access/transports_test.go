@@ -13,10 +13,10 @@ import (
 	"github.com/coder/websocket"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/control/access"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 	"rotunda/node/meshtest"
 )
 

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/rtc"
 	"rotunda/node/feature/recording"
 	"rotunda/node/meshtest"
 )

@@ -9,8 +9,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/plan"
-	"rotunda/node/client/rtc"
-	"rotunda/node/client/sink"
+	"rotunda/client/rtc"
+	"rotunda/client/sink"
 	"rotunda/node/meshtest"
 )
 

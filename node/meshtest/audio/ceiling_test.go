@@ -16,11 +16,11 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/node/audio/ceiling/ceilingtest"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/feature"
 	"rotunda/node/feature/bots"

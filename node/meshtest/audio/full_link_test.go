@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/rtc"
 	"rotunda/internal/network/memnet"
-	"rotunda/node/client/rtc"
 	"rotunda/node/meshtest"
 )
 

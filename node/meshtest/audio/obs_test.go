@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 	"rotunda/node/meshtest"
 )
 

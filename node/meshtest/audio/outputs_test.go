@@ -15,11 +15,11 @@ import (
 	"github.com/coder/websocket"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/internal/network"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 	"rotunda/node/rooms"

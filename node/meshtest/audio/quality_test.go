@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

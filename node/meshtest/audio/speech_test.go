@@ -11,11 +11,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda/client/api"
+	"rotunda/client/participant"
+	"rotunda/client/sink"
+	"rotunda/client/source"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
-	"rotunda/node/client/sink"
-	"rotunda/node/client/source"
 	"rotunda/node/meshtest"
 )
 

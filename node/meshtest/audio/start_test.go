@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/node/meshtest"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/node/audio/opus"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 	"rotunda/node/rooms"

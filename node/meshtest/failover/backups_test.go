@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/node/backup"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/feature/recording"
 	"rotunda/node/join"

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/participant"
+	"rotunda/client/participant"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

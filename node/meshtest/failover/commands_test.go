@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda/client/api"
 	"rotunda/node/backup"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 	"rotunda/node/settings"

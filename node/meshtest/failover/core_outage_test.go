@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda/client/api"
+	"rotunda/client/participant"
 	"rotunda/control/auth/token"
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/meshtest"

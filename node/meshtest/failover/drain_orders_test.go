@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/rtc"
+	"rotunda/client/rtc"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
 	"rotunda/node/meshtest"

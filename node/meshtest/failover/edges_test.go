@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/feature/recording/segment"
 	"rotunda/node/meshtest"

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"rotunda/node/client/rtc"
+	"rotunda/client/rtc"
 	"rotunda/node/meshtest"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda/client/api"
 	"rotunda/internal/network/memnet"
-	"rotunda/node/client/api"
 	"rotunda/node/meshtest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/config"
 	"rotunda/node/identity"
 	"rotunda/node/meshtest"

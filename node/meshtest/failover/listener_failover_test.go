@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/meshtest"
 )
 

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/internal/health"
 	"rotunda/node"
 	"rotunda/node/config"
 	"rotunda/node/drain"
-	"rotunda/node/internal/health"
 	"rotunda/node/meshtest"
 )
 

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"rotunda/node/client/api"
-	"rotunda/node/client/operate"
+	"rotunda/client/api"
+	"rotunda/client/operate"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 	"rotunda/node/settings"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/meshtest"
 )
 

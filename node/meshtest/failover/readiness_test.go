@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/participant"
+	"rotunda/client/participant"
 	"rotunda/node/meshtest"
 )
 

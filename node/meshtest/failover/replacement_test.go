@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/node"
 	"rotunda/node/backup"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 	"rotunda/node/settings"

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/eventlog"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/meshtest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/client/api"
+	"rotunda/client/api"
 	"rotunda/node/identity"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/client/rtc"
+	"rotunda/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/rtc"
 	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
-	"rotunda/node/client/api"
-	"rotunda/node/client/rtc"
 	"rotunda/node/config"
 	"rotunda/node/feature/playback/quality"
 	"rotunda/node/meshtest"

@@ -17,9 +17,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/delivery/webpush"
 	"rotunda/control/eventlog"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/feature/push"
 	"rotunda/node/meshtest"

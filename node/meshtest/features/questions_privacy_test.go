@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"rotunda/client/api"
 	"rotunda/control/eventlog"
 	"rotunda/internal/network"
-	"rotunda/node/client/api"
 	"rotunda/node/meshtest"
 )
 

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
-	"rotunda/node/client/api"
 	"rotunda/node/meshtest"
 )
 

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"rotunda/client/api"
+	"rotunda/client/participant"
+	"rotunda/client/source"
 	"rotunda/internal/dependency"
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
-	"rotunda/node/client/source"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

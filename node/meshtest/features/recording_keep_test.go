@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/expiry"
 	"rotunda/node"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

@@ -15,11 +15,11 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/participant"
+	"rotunda/client/source"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
-	"rotunda/node/client/participant"
-	"rotunda/node/client/source"
 	"rotunda/node/feature/recording/segment"
 	"rotunda/node/meshtest"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
-	"rotunda/node/client/api"
 	"rotunda/node/feature/captions"
 	"rotunda/node/feature/questions"
 	"rotunda/node/feature/recording"

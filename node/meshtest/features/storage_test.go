@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/client/api"
 	"rotunda/internal/dependency"
 	"rotunda/node"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/client/api"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
 )

@@ -32,7 +32,7 @@ func (p *page) accessible(screen, rules string) {
 	p.t.Helper()
 	p.keepsNames(screen)
 	if there, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool](`"axe" in window`)); err != nil || !there {
-		code, err := os.ReadFile(filepath.Join(e2e.Root(p.t), "node", "web", "node_modules", "axe-core", "axe.min.js"))
+		code, err := os.ReadFile(filepath.Join(e2e.Root(p.t), "client", "web", "node_modules", "axe-core", "axe.min.js"))
 		if err != nil {
 			p.t.Fatalf("axe-core is not there: run `make web` (%v)", err)
 		}

@@ -3,7 +3,7 @@ package page
 import (
 	"testing"
 
-	"rotunda/node/client/rtc"
+	"rotunda/client/rtc"
 	"rotunda/tools/e2e"
 )
 

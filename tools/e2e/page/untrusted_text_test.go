@@ -76,7 +76,7 @@ func TestPageUntrustedText(t *testing.T) {
 // fitsPhases checks that what a room's bar says of the connection fits, in every language: most of it is seen for moments only.
 func (p *page) fitsPhases() {
 	p.t.Helper()
-	files, err := filepath.Glob(filepath.Join(e2e.Root(p.t), "node", "web", "src", "text", "messages", "*.json"))
+	files, err := filepath.Glob(filepath.Join(e2e.Root(p.t), "client", "web", "src", "text", "messages", "*.json"))
 	if err != nil || len(files) < 6 {
 		p.t.Fatalf("%d languages (%v)", len(files), err)
 	}

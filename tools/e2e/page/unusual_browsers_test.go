@@ -24,7 +24,7 @@ var oldestScript struct {
 func oldestBrowser(t *testing.T) string {
 	t.Helper()
 	oldestScript.Do(func() {
-		oldestScript.text, oldestScript.err = exec.Command("node", filepath.Join(e2e.Root(t), "node", "web", "browsers.mjs"), "--remove").Output()
+		oldestScript.text, oldestScript.err = exec.Command("node", filepath.Join(e2e.Root(t), "client", "web", "browsers.mjs"), "--remove").Output()
 	})
 	if oldestScript.err != nil {
 		t.Fatalf("list the newer APIs: %v", oldestScript.err)

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"rotunda/client/rtc"
 	"rotunda/internal/timing"
-	"rotunda/node/client/rtc"
 	"rotunda/tools/e2e"
 )
 

@@ -1,0 +1,31 @@
+// <rotunda-room src="https://…/r/…"> is a custom element that shows the embedded player (node/webserver/embedding) in an
+// iframe.
+import { isPrivate, placeOf } from "./client/core/place.ts";
+
+class RotundaRoom extends HTMLElement {
+  static readonly observedAttributes = ["src", "media-session"];
+
+  attributeChangedCallback(): void {
+    const link = new URL(this.getAttribute("src") ?? "", location.href);
+    const { room, invitation, token } = placeOf(link.href);
+    if (room === null) {
+      this.replaceChildren(); // not a room link
+      return;
+    }
+    const frame = document.createElement("iframe");
+    const parameters = new URLSearchParams(isPrivate(room) ? { ...(invitation && { key: invitation }), ...(token && { token }) } : {});
+    if (this.getAttribute("media-session") === "false") parameters.set("media-session", "false");
+    for (const name of ["lang", "t", "end"]) {
+      const value = link.searchParams.get(name);
+      if (value) parameters.set(name, value);
+    }
+    const query = parameters.toString();
+    frame.src = `${link.origin}/embed/${room}${query && `?${query}`}`;
+    frame.title = this.title || "Live audio room";
+    frame.allow = "autoplay";
+    frame.style.cssText = "border: 0; inline-size: 100%; max-inline-size: 480px; block-size: 190px";
+    this.replaceChildren(frame);
+  }
+}
+
+customElements.define("rotunda-room", RotundaRoom);
