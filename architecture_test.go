@@ -47,7 +47,7 @@ var homes = map[string][]string{
 	"github.com/thesyncim/gopus":              {"node/audio/opus"},
 	"go.etcd.io/":                             {"control/eventlog/etcd"},
 	"go.uber.org/zap":                         {"control/eventlog/etcd"},
-	"golang.org/x/crypto/acme":                {"node/identity/acme"},
+	"golang.org/x/crypto/acme":                {"node/pki/acme"},
 	"golang.org/x/image":                      {"control/people", "node/webserver/brand", "node/webserver/preview"},
 	"golang.org/x/net/dns/dnsmessage":         {"internal/network"},
 	"golang.org/x/net/ipv4":                   {"cascade/link"},

@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
@@ -26,7 +26,7 @@ func (m *Mesh) DialUplink(ctx context.Context, core rotunda.Member) (*link.Uplin
 	if core.Edge {
 		return nil, fmt.Errorf("%s is an edge", core.ID)
 	}
-	return m.endpoint.DialUplink(ctx, core.Addresses.Cascade, nodecert.Identity{Region: core.Region, ID: core.ID})
+	return m.endpoint.DialUplink(ctx, core.Addresses.Cascade, peerauth.Identity{Region: core.Region, ID: core.ID})
 }
 
 // OnUplink makes f accept the streams that edges open to this node. f must not block for long.

@@ -12,7 +12,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 )
 
 // A node in one region publishes a stream, and a node in another region subscribes to it.

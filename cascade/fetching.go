@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // QuestionMax and FetchedMax are the longest question of a Fetch and the longest answer to it, in octets.
@@ -27,16 +27,16 @@ func (m *Mesh) Fetch(ctx context.Context, node rotunda.NodeID, question []byte) 
 		return nil, fmt.Errorf("%s is not a peer of this node", node)
 	}
 	n := members[i]
-	return m.endpoint.Fetch(ctx, n.Addresses.Cascade, nodecert.Identity{Region: n.Region, ID: n.ID}, question)
+	return m.endpoint.Fetch(ctx, n.Addresses.Cascade, peerauth.Identity{Region: n.Region, ID: n.ID}, question)
 }
 
 // OnFetch has f answer what other nodes ask by Fetch: at most FetchedMax octets, empty where there is nothing to say. from has
 // proved to be that node. f may be called concurrently, by a few at once; it must return soon after ctx ends.
-func (m *Mesh) OnFetch(f func(ctx context.Context, from nodecert.Peer, question []byte) []byte) {
+func (m *Mesh) OnFetch(f func(ctx context.Context, from peerauth.Peer, question []byte) []byte) {
 	m.onFetch.Store(&f)
 }
 
-func (m *Mesh) answerFetch(ctx context.Context, from nodecert.Peer, question []byte) []byte {
+func (m *Mesh) answerFetch(ctx context.Context, from peerauth.Peer, question []byte) []byte {
 	if f := m.onFetch.Load(); f != nil {
 		return (*f)(ctx, from, question)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/gossip"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
 	"rotunda/metrics"

@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // FindDuplicate returns a *gossip.DuplicateError if another running node has this node's ID. It may be called before
@@ -31,7 +31,7 @@ func (m *Mesh) DropExpired(now time.Time, refresh time.Duration) map[rotunda.Nod
 	var unproven []*link.Link
 	m.mu.Lock()
 	for id, p := range m.peers {
-		if _, renewed := valid[id]; p.link != nil && !renewed && nodecert.IsAutoscaledID(id) {
+		if _, renewed := valid[id]; p.link != nil && !renewed && peerauth.IsAutoscaledID(id) {
 			unproven = append(unproven, p.link)
 		}
 	}

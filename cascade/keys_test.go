@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 )
 
 // until waits for what comes about by itself.

@@ -29,7 +29,7 @@ import (
 	"rotunda/cascade/flood"
 	"rotunda/cascade/gossip"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/cascade/plan"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/wire"
@@ -47,7 +47,7 @@ type Mesh struct {
 	delayed  []*delayedConn
 	wake     chan struct{} // capacity 1; a token when there is something to plan or to dial. Never closed
 	regions  atomic.Pointer[map[netip.AddrPort]rotunda.Region]
-	onFetch  atomic.Pointer[func(context.Context, nodecert.Peer, []byte) []byte]
+	onFetch  atomic.Pointer[func(context.Context, peerauth.Peer, []byte) []byte]
 	onUplink atomic.Pointer[func(*link.UplinkStream)]
 	revoked  atomic.Pointer[[]rotunda.NodeID] // sorted
 
@@ -121,7 +121,7 @@ func (m *Mesh) open() (err error) {
 		gossipConfig.Network = delayedNetwork{network.OrSystem(gossipConfig.Network), m}
 	}
 	m.endpoint, err = link.New(link.Config{
-		Conn: conn, Self: nodecert.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
+		Conn: conn, Self: peerauth.Identity{Region: self.Region, ID: self.ID}, Certificate: m.cfg.Certificate, Roots: m.cfg.Roots,
 		Known: m.known, Answer: m.answerFetch, Uplinked: m.acceptUplink, Revoked: m.Revoked, Network: m.cfg.Gossip.Network, Metrics: m.metrics,
 		Watchdog: m.cfg.Watchdog, CutoffChanged: m.rerank, Newest: func(id rotunda.NodeID) *x509.Certificate { return m.gossip.Certificate(id) },
 	})

@@ -18,7 +18,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/plan"
 	"rotunda/metrics"
 )

@@ -8,7 +8,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/cascade/relay"
 	"rotunda/cascade/retry"
 	"rotunda/cascade/wire"
@@ -126,7 +126,7 @@ func (m *Mesh) connect(ctx context.Context, id rotunda.NodeID) (*link.Link, erro
 	members := m.members
 	m.mu.Unlock()
 	if n, ok := findMember(members, id); ok {
-		return m.endpoint.Dial(ctx, n.Addresses.Cascade, nodecert.Identity{Region: n.Region, ID: n.ID})
+		return m.endpoint.Dial(ctx, n.Addresses.Cascade, peerauth.Identity{Region: n.Region, ID: n.ID})
 	}
 	return nil, errors.New("not a member")
 }

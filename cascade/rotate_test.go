@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 )
 
 // follow has a node show a certificate of ca and believe roots.

@@ -21,7 +21,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/gossip"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/internal/network/memnet"
 	"rotunda/internal/seed"
 	"rotunda/metrics"

@@ -2,7 +2,7 @@ package node
 
 import (
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
@@ -12,7 +12,7 @@ import (
 // announce implements control.Neighbours.Announce.
 func (n *Node) announce(a control.Announcement) error { return n.floods.Send(floods.Entries, a) }
 
-func (n *Node) receiveAnnouncement(by nodecert.Peer, a control.Announcement) {
+func (n *Node) receiveAnnouncement(by peerauth.Peer, a control.Announcement) {
 	if n.opts.IgnoreAnnouncements == nil || !n.opts.IgnoreAnnouncements() {
 		n.services.Load().control.ReceiveAnnouncement(by.ID, a)
 	}

@@ -15,11 +15,11 @@ import (
 	"rotunda/node/backup"
 	"rotunda/node/config"
 	"rotunda/node/feature"
-	"rotunda/node/identity"
-	"rotunda/node/identity/acme"
 	"rotunda/node/internal/candidates"
 	"rotunda/node/internal/fdlimit"
 	"rotunda/node/join"
+	"rotunda/node/pki"
+	"rotunda/node/pki/acme"
 	"rotunda/node/webserver"
 )
 
@@ -66,7 +66,7 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 		_, err := webserver.OpenRelays(relays)
 		fail(key, err)
 	}
-	if id, err := identity.FilesOf(cfg).LoadExpired(time.Now()); err == nil && id.Edge() {
+	if id, err := pki.FilesOf(cfg).LoadExpired(time.Now()); err == nil && id.Edge() {
 		problems = append(problems, cfg.EdgeProblems()...)
 	} else if err == nil && cfg.TLS.Region != "" {
 		_, err := id.LoadRegionKeys(cfg.TLS.Region, time.Now())
@@ -79,9 +79,9 @@ func CheckFiles(cfg config.Config) (problems config.Problems) {
 func checkKeys(cfg config.Config) (problems config.Problems) {
 	fail := func(key string, err error) { problems = append(problems, config.ProblemOf(key, err)...) }
 	if cfg.TLS.CA != "" && cfg.TLS.Cert != "" && cfg.TLS.Key != "" {
-		load := identity.FilesOf(cfg).Load
+		load := pki.FilesOf(cfg).Load
 		if cfg.Renews() { // the node renews an expired certificate when it starts
-			load = identity.FilesOf(cfg).LoadExpired
+			load = pki.FilesOf(cfg).LoadExpired
 		}
 		id, err := load(time.Now())
 		if err == nil && (id.ID != cfg.ID || id.Region != cfg.Region) {
@@ -90,7 +90,7 @@ func checkKeys(cfg config.Config) (problems config.Problems) {
 		fail("tls.cert", err)
 	}
 	if cfg.Gossip.KeyFile != "" {
-		_, err := identity.LoadGossipKeys(cfg.Gossip.KeyFile)
+		_, err := pki.LoadGossipKeys(cfg.Gossip.KeyFile)
 		fail("gossip.key_file", err)
 	}
 	if cfg.Tokens.SigningKey != "" {
@@ -110,7 +110,7 @@ func checkKeys(cfg config.Config) (problems config.Problems) {
 
 // Warnings returns warnings about settings that are valid but probably unintended.
 func Warnings(cfg config.Config) []string {
-	if id, err := identity.FilesOf(cfg).LoadExpired(time.Now()); err == nil && id.Edge() {
+	if id, err := pki.FilesOf(cfg).LoadExpired(time.Now()); err == nil && id.Edge() {
 		cfg.Gossip.Seeds = nil // an edge has seeds but no log, which is a mistake only on a core node
 	}
 	return cfg.Warnings()

@@ -9,16 +9,16 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // CheckFiles names the configuration key of each file that would prevent a start.
 func TestCheckFiles(t *testing.T) {
 	dir := t.TempDir()
-	a, err := identity.CreateAuthority(dir, "test", time.Now())
+	a, err := pki.CreateAuthority(dir, "test", time.Now())
 	must(t, err)
 	for id, region := range map[rotunda.NodeID]rotunda.Region{"a": "eu", "b": "us"} {
-		_, err = a.CreateNode(dir, identity.NodeRequest{ID: id, Region: region}, time.Now())
+		_, err = a.CreateNode(dir, pki.NodeRequest{ID: id, Region: region}, time.Now())
 		must(t, err)
 	}
 	in := func(name string) string { return filepath.Join(dir, name) }

@@ -20,9 +20,9 @@ import (
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/feature"
-	"rotunda/node/identity"
 	"rotunda/node/logadmin"
 	"rotunda/node/membership"
+	"rotunda/node/pki"
 )
 
 // logStart holds what a node learns while it opens the control log.
@@ -111,7 +111,7 @@ func (n *Node) logConfigOf(cfg config.Config) etcd.Config {
 		Name: string(cfg.ID), DataDir: filepath.Join(cfg.Data, "log"), AutoStreams: []rotunda.RoomID{audit.Stream, residency.Chain},
 		Join: cfg.Log.Join, ListenPeer: cfg.Log.ListenPeer, ListenClient: cfg.Log.ListenClient,
 		Endpoints: cfg.Log.Endpoints, Logger: n.logger,
-		TLS:    etcd.TLS{CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, Newest: identity.FilesOf(cfg).Newest},
+		TLS:    etcd.TLS{CA: cfg.TLS.CA, Cert: cfg.TLS.Cert, Key: cfg.TLS.Key, Newest: pki.FilesOf(cfg).Newest},
 		OnWait: func(why string) { n.logStart.waits.Store(&why) }, MayCreate: n.peers.BootstrapBlocker, Restricted: n.joins.LogAccess(),
 	}
 	if len(c.Endpoints) > 0 {
@@ -141,7 +141,7 @@ func (n *Node) logConfigOf(cfg config.Config) etcd.Config {
 // externalEtcd returns the endpoints of the operator's etcd cluster and the TLS files for connecting to it.
 func externalEtcd(cfg config.Config) ([]string, etcd.TLS) {
 	files := etcd.TLS{CA: cmp.Or(cfg.Log.CA, cfg.TLS.CA), Cert: cmp.Or(cfg.Log.Cert, cfg.TLS.Cert), Key: cmp.Or(cfg.Log.Key, cfg.TLS.Key)}
-	files.Newest = identity.FilesOf(cfg).Newest
+	files.Newest = pki.FilesOf(cfg).Newest
 	endpoints := slices.Clone(cfg.Log.Endpoints)
 	for i, e := range endpoints {
 		e = strings.TrimSuffix(e, "/") // as etcd prints its addresses

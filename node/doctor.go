@@ -12,11 +12,11 @@ import (
 
 	"rotunda/internal/dependency"
 	"rotunda/internal/wait"
-	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/internal/disk"
 	"rotunda/node/internal/portcheck"
+	"rotunda/node/tlsreload"
 )
 
 // Probes returns a probe for each outside service that a valid configuration names, for the node's public ports, and for its machine.
@@ -29,7 +29,7 @@ func Probes(cfg config.Config, e env.Env) (probes []dependency.Probe) {
 	if cfg.OIDC.Issuer != "" {
 		probes = append(probes, signInProbe(cfg, e))
 	}
-	probes = append(probes, certs.Probes(cfg, e.Network)...)
+	probes = append(probes, tlsreload.Probes(cfg, e.Network)...)
 	for _, d := range Features() {
 		if d.Probes != nil {
 			probes = append(probes, d.Probes(cfg, e)...)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/api"
 	"rotunda/control/audit"
 	"rotunda/internal/peercall"
@@ -36,7 +36,7 @@ func (n *Node) edgeServes(edge rotunda.NodeID, id rotunda.RoomID) bool {
 }
 
 // callerOf describes the sender of a peer call.
-func (n *Node) callerOf(ctx context.Context, s *services, from nodecert.Peer) peercall.Caller {
+func (n *Node) callerOf(ctx context.Context, s *services, from peerauth.Peer) peercall.Caller {
 	return peercall.Caller{
 		Edge:   from.Edge,
 		Serves: func(id rotunda.RoomID) bool { return n.edgeServes(from.ID, id) },

@@ -11,10 +11,10 @@ import (
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
-	"rotunda/node/certs"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
+	"rotunda/node/tlsreload"
 )
 
 // expiryLogEvery is how often the log repeats the warnings about expiries.
@@ -28,16 +28,16 @@ func RenewExpired(ctx context.Context, cfg config.Config, n network.Network, log
 }
 
 // Expiries returns the ends of the certificates in a configuration's files.
-func Expiries(cfg config.Config) []certs.Expiry {
-	id, err := identity.FilesOf(cfg).LoadExpired(time.Now())
+func Expiries(cfg config.Config) []tlsreload.Expiry {
+	id, err := pki.FilesOf(cfg).LoadExpired(time.Now())
 	if err != nil {
 		return nil
 	}
-	return certs.Expiries(cfg, id)
+	return tlsreload.Expiries(cfg, id)
 }
 
 // ExpiryProbes returns an advisory probe for each expiry that needs the operator's attention.
-func ExpiryProbes(all []certs.Expiry) (probes []dependency.Probe) {
+func ExpiryProbes(all []tlsreload.Expiry) (probes []dependency.Probe) {
 	for _, e := range all {
 		if warning := e.Warning(time.Now()); warning != "" {
 			probes = append(probes, dependency.Probe{Kind: dependency.Expiry, Name: e.Kind, Advisory: true, Try: func(context.Context) (string, error) {
@@ -66,8 +66,8 @@ func (n *Node) refreshExpiries() {
 
 // expiryWarnings returns the warnings about expiries, except for the given kinds.
 func (n *Node) expiryWarnings(except ...string) []string {
-	all := slices.DeleteFunc(slices.Clone(*n.expiries.Load()), func(e certs.Expiry) bool { return slices.Contains(except, e.Kind) })
-	return certs.Warnings(all, time.Now())
+	all := slices.DeleteFunc(slices.Clone(*n.expiries.Load()), func(e tlsreload.Expiry) bool { return slices.Contains(except, e.Kind) })
+	return tlsreload.Warnings(all, time.Now())
 }
 
 // watchCertificates reloads the certificate files when they change, and reports their expiry, until ctx ends.

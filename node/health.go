@@ -15,11 +15,11 @@ import (
 	"rotunda/internal/problem"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
-	"rotunda/node/certs"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
 	"rotunda/node/internal/httpserver"
 	"rotunda/node/membership"
+	"rotunda/node/tlsreload"
 )
 
 // exportProblemsEvery is how often rotunda_problems is updated.
@@ -45,8 +45,10 @@ func (n *Node) registerProblems() {
 	})
 	l.RegisterOne(problem.Clock, n.leapProblem)
 	l.Register(problem.HTTPS, n.certs.Missing)
-	l.Register(problem.Certificate, func() []string { return n.expiryWarnings(certs.KindCA, certs.KindIssuer, certs.KindJoinToken) })
-	l.Register(problem.Expiry, func() []string { return n.expiryWarnings(certs.KindNode, certs.KindWeb) })
+	l.Register(problem.Certificate, func() []string {
+		return n.expiryWarnings(tlsreload.KindCA, tlsreload.KindIssuer, tlsreload.KindJoinToken)
+	})
+	l.Register(problem.Expiry, func() []string { return n.expiryWarnings(tlsreload.KindNode, tlsreload.KindWeb) })
 	l.Register(problem.Maintenance, func() (texts []string) {
 		for _, f := range n.jobs.Failing() {
 			texts = append(texts, f.String())

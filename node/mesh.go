@@ -10,15 +10,15 @@ import (
 	"rotunda/cascade/gossip"
 	"rotunda/control/room"
 	"rotunda/node/edge"
-	"rotunda/node/identity"
 	"rotunda/node/internal/floods"
 	"rotunda/node/membership"
+	"rotunda/node/pki"
 	"rotunda/node/rooms"
 )
 
 // openMesh opens the cascade and gossip, and creates what tracks the other nodes.
 func (n *Node) openMesh() error {
-	gossipKeys, err := identity.LoadGossipKeys(n.cfg.Gossip.KeyFile)
+	gossipKeys, err := pki.LoadGossipKeys(n.cfg.Gossip.KeyFile)
 	if err != nil {
 		return err
 	}

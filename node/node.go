@@ -32,7 +32,6 @@ import (
 	"rotunda/internal/wait"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
-	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/drain"
 	"rotunda/node/edge"
@@ -46,6 +45,7 @@ import (
 	"rotunda/node/media"
 	"rotunda/node/membership"
 	meshsettings "rotunda/node/settings"
+	"rotunda/node/tlsreload"
 )
 
 // Options holds what a node needs besides its configuration.
@@ -84,7 +84,7 @@ type Node struct {
 	began   time.Time
 	ready   chan struct{} // closed when the node serves rooms
 
-	certs        *certs.Store
+	certs        *tlsreload.Store
 	isEdge       bool // according to the certificate at startup
 	regionKeys   regionKeys
 	sockets      sockets
@@ -117,7 +117,7 @@ type Node struct {
 	services  atomic.Pointer[services] // nil until the control log is open
 
 	control        atomic.Pointer[[]config.ControlNode] // the members of a growing log; nil until they have been read
-	expiries       atomic.Pointer[[]certs.Expiry]
+	expiries       atomic.Pointer[[]tlsreload.Expiry]
 	logDistance    atomic.Pointer[logDistance]
 	backupWarnings atomic.Pointer[[]string]
 }
@@ -138,7 +138,7 @@ func New(cfg config.Config, opts Options) (*Node, error) {
 	n.jobs, n.dependencies = jobstatus.New(n.logAvailable), new(dependency.Board)
 	n.metrics.SetDependencies(n.dependencies)
 	var err error
-	if n.certs, err = certs.Open(cfg, n.env.Network, n.dependencies, n.metrics, n.logger); err != nil {
+	if n.certs, err = tlsreload.Open(cfg, n.env.Network, n.dependencies, n.metrics, n.logger); err != nil {
 		return nil, err
 	}
 	n.isEdge = n.certs.Identity().Edge()

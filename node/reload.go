@@ -15,8 +15,8 @@ import (
 	"rotunda/node/config"
 	"rotunda/node/edge"
 	"rotunda/node/feature"
-	"rotunda/node/identity"
 	"rotunda/node/internal/geo"
+	"rotunda/node/pki"
 	"rotunda/node/rooms"
 )
 
@@ -52,7 +52,7 @@ func (n *Node) Reload(cfg config.Config) error {
 	if id.Edge() != n.isEdge {
 		return errors.New("tls.cert: a node must restart to change between edge and core node")
 	}
-	gossipKeys, err := identity.LoadGossipKeys(cfg.Gossip.KeyFile)
+	gossipKeys, err := pki.LoadGossipKeys(cfg.Gossip.KeyFile)
 	if err != nil {
 		return fmt.Errorf("gossip.key_file: %w", err)
 	}
@@ -76,7 +76,7 @@ func (n *Node) Reload(cfg config.Config) error {
 }
 
 // apply starts to use what Reload has read and checked.
-func (n *Node) apply(id *identity.Node, gossipKeys [][]byte, next *settings) error {
+func (n *Node) apply(id *pki.Node, gossipKeys [][]byte, next *settings) error {
 	if err := n.reloadRegionKeys(id, next.cfg); err != nil {
 		return fmt.Errorf("tls.region: %w", err)
 	}
@@ -158,7 +158,7 @@ func loadKeys(cfg config.Tokens) (keys, error) {
 	var k keys
 	public := map[string]ed25519.PublicKey{}
 	if cfg.SigningKey != "" {
-		kid, private, err := identity.LoadSigningKey(cfg.SigningKey)
+		kid, private, err := pki.LoadSigningKey(cfg.SigningKey)
 		if err != nil {
 			return k, err
 		}
@@ -168,14 +168,14 @@ func loadKeys(cfg config.Tokens) (keys, error) {
 		}
 	}
 	for _, file := range cfg.Verify {
-		kid, key, err := identity.LoadVerifyKey(file)
+		kid, key, err := pki.LoadVerifyKey(file)
 		if err != nil {
 			return k, err
 		}
 		public[kid] = key
 	}
 	for _, file := range slices.Concat(cfg.Verify, []string{cfg.SigningKey}) {
-		further, err := identity.LoadFurtherKeys(file)
+		further, err := pki.LoadFurtherKeys(file)
 		if err != nil && file != "" {
 			return k, err
 		}

@@ -11,7 +11,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/residency"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // regionKeyRetry is the delay between attempts to write the region's key to the log.
@@ -19,8 +19,8 @@ const regionKeyRetry = 2 * time.Second
 
 // regionKeys holds the current keys of this node's region.
 type regionKeys struct {
-	mu      sync.Mutex          // guards the fields below
-	file    identity.RegionKeys // empty if this node serves no restricted rooms
+	mu      sync.Mutex     // guards the fields below
+	file    pki.RegionKeys // empty if this node serves no restricted rooms
 	prove   residency.Prover
 	ring    *residency.Ring // nil until the log is open
 	changed chan struct{}   // created with ring; capacity 1; never closed
@@ -28,7 +28,7 @@ type regionKeys struct {
 
 // reloadRegionKeys reads tls.region, and from now on trusts only the region keys that id's CAs have certified. The first key is published
 // in the background. After an error, nothing has changed. Setting or clearing tls.region needs a restart.
-func (n *Node) reloadRegionKeys(id *identity.Node, cfg config.Config) (err error) {
+func (n *Node) reloadRegionKeys(id *pki.Node, cfg config.Config) (err error) {
 	k := &n.regionKeys
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/api"
@@ -207,7 +207,7 @@ func (n *Node) publish(s *services) error {
 	calls[peercall.RoomEntries], calls[peercall.Settings] = s.control.ServeEntries, n.shared.ServeOrder
 	calls[peercall.WebCertificate], calls[peercall.WebAsset] = n.certs.ServeACME, webserver.ServeAsset
 	calls[peercall.LogSection] = n.peers.ServeSection
-	n.mesh.OnFetch(func(ctx context.Context, from nodecert.Peer, request []byte) []byte {
+	n.mesh.OnFetch(func(ctx context.Context, from peerauth.Peer, request []byte) []byte {
 		return calls.Serve(ctx, n.callerOf(ctx, s, from), request)
 	})
 	n.floods.ReceiveSealed(floods.OfflineDecision, s.control.ReceiveDecision)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 )
 
 // A node whose clock is behind its peer's reports the skew and uses the peer's time until the peer leaves.

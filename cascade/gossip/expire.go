@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // DropExpired removes the autoscaled members whose certificates have expired, and returns the expiry times of the other
@@ -15,7 +15,7 @@ func (g *Gossip) DropExpired(now time.Time, refresh time.Duration) map[rotunda.N
 	chains := map[rotunda.NodeID][][]byte{}
 	g.mu.Lock()
 	for id, e := range g.entries {
-		if e.key != nil && nodecert.IsAutoscaledID(id) {
+		if e.key != nil && peerauth.IsAutoscaledID(id) {
 			chains[id] = e.chain
 		}
 	}

@@ -40,7 +40,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/clock"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/internal/network"
 	"rotunda/metrics"
 )
@@ -377,20 +377,20 @@ func theirs(c rotunda.Coordinate) *coordinate.Coordinate {
 }
 
 // verifyChain checks certificates that came by gossip.
-func (g *Gossip) verifyChain(der [][]byte) (nodecert.Peer, crypto.PublicKey, error) {
-	chain, err := nodecert.Parse(der)
+func (g *Gossip) verifyChain(der [][]byte) (peerauth.Peer, crypto.PublicKey, error) {
+	chain, err := peerauth.Parse(der)
 	if err != nil {
-		return nodecert.Peer{}, nil, err
+		return peerauth.Peer{}, nil, err
 	}
 	g.mu.Lock()
 	roots := g.roots
 	g.mu.Unlock()
-	id, err := nodecert.Verify(chain, roots, time.Now(), x509.ExtKeyUsageClientAuth)
+	id, err := peerauth.Verify(chain, roots, time.Now(), x509.ExtKeyUsageClientAuth)
 	if err != nil {
-		return nodecert.Peer{}, nil, err
+		return peerauth.Peer{}, nil, err
 	}
 	if g.revoked != nil && g.revoked(id.ID) {
-		return nodecert.Peer{}, nil, fmt.Errorf("%w: %s is revoked", nodecert.ErrNotMember, id)
+		return peerauth.Peer{}, nil, fmt.Errorf("%w: %s is revoked", peerauth.ErrNotMember, id)
 	}
-	return nodecert.Peer{Identity: id, Edge: nodecert.IsEdge(chain[0])}, chain[0].PublicKey, nil
+	return peerauth.Peer{Identity: id, Edge: peerauth.IsEdge(chain[0])}, chain[0].PublicKey, nil
 }

@@ -18,7 +18,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/gossip"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/internal/network/memnet"
 	"rotunda/metrics"
 )

@@ -18,7 +18,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rotunda"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/internal/fields"
 )
 

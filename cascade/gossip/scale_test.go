@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/internal/network/memnet"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/wire"
 	"rotunda/internal/network/memnet"
 )
@@ -25,7 +25,7 @@ func dualStackPair(t *testing.T, delay time.Duration) (*memnet.Host, func() *lin
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, err := link.New(link.Config{Conn: conn, Self: nodecert.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Network: h})
+		e, err := link.New(link.Config{Conn: conn, Self: peerauth.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Network: h})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +37,7 @@ func dualStackPair(t *testing.T, delay time.Duration) (*memnet.Host, func() *lin
 	accepted := make(chan *link.Link, 4)
 	go b.Run(t.Context(), func(l *link.Link) { accepted <- l })
 	return host, func() *link.Link {
-		l, err := a.Dial(t.Context(), "b:1", nodecert.Identity{Region: "eu", ID: "b"})
+		l, err := a.Dial(t.Context(), "b:1", peerauth.Identity{Region: "eu", ID: "b"})
 		if err != nil {
 			t.Fatal(err)
 		}

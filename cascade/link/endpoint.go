@@ -30,7 +30,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/internal/network"
 	"rotunda/internal/watchdog"
 	"rotunda/metrics"
@@ -47,7 +47,7 @@ const (
 )
 
 // ErrNotMember is wrapped when the other end did not prove to be the node it should be.
-var ErrNotMember = nodecert.ErrNotMember
+var ErrNotMember = peerauth.ErrNotMember
 
 const (
 	// handshakeMax is how long the peer may be silent during a handshake: several round trips to the far side of the
@@ -63,7 +63,7 @@ const (
 // Config configures an Endpoint. Only the first four fields are required.
 type Config struct {
 	Conn        net.PacketConn // owned by the endpoint
-	Self        nodecert.Identity
+	Self        peerauth.Identity
 	Certificate tls.Certificate
 	Roots       *x509.CertPool
 	// Known reports whether a member is reached at the address. Handshakes from elsewhere pay a round trip to prove that
@@ -71,7 +71,7 @@ type Config struct {
 	Known func(netip.AddrPort) bool
 	// Answer answers a Fetch of the node from with at most FetchedMax octets; empty: it has nothing to say. It may be called
 	// concurrently and returns soon after ctx ends; nil: fetches are refused.
-	Answer func(ctx context.Context, from nodecert.Peer, question []byte) []byte
+	Answer func(ctx context.Context, from peerauth.Peer, question []byte) []byte
 	// Uplinked receives each stream that an edge opens on its uplink. If it is nil, uplinks are refused.
 	Uplinked func(*UplinkStream)
 	// CutoffChanged is called when Status.Cutoff of a link changes. It must not block, and may be nil.
@@ -131,11 +131,11 @@ type proof struct {
 // SetIdentity has the handshakes that follow show another certificate of this node, and believe by other roots. Links that are
 // up go on, whatever Believes says of them now. On an error nothing has changed.
 func (e *Endpoint) SetIdentity(certificate tls.Certificate, roots *x509.CertPool) error {
-	chain, err := nodecert.Parse(certificate.Certificate)
+	chain, err := peerauth.Parse(certificate.Certificate)
 	if err != nil {
 		return err
 	}
-	id, err := nodecert.Verify(chain, roots, time.Now(), x509.ExtKeyUsageClientAuth)
+	id, err := peerauth.Verify(chain, roots, time.Now(), x509.ExtKeyUsageClientAuth)
 	if err != nil {
 		return fmt.Errorf("own certificate: %w", err)
 	}
@@ -155,7 +155,7 @@ func (e *Endpoint) AcceptsUntilExpiry(l *Link) bool {
 }
 
 func (e *Endpoint) accepts(l *Link, at time.Time) bool {
-	_, err := nodecert.Verify(l.conn.ConnectionState().TLS.PeerCertificates, e.proof.Load().roots, at, l.usage())
+	_, err := peerauth.Verify(l.conn.ConnectionState().TLS.PeerCertificates, e.proof.Load().roots, at, l.usage())
 	return err == nil && !e.cfg.Revoked(l.Peer.ID)
 }
 
@@ -256,7 +256,7 @@ func (e *Endpoint) Close() error {
 }
 
 // Dial connects to the node want at address (host:port); any other node there is an error that wraps ErrNotMember.
-func (e *Endpoint) Dial(ctx context.Context, address string, want nodecert.Identity) (*Link, error) {
+func (e *Endpoint) Dial(ctx context.Context, address string, want peerauth.Identity) (*Link, error) {
 	conn, err := e.dial(ctx, address, e.clientTLS(want), quicConfig(-1))
 	if err != nil {
 		return nil, fmt.Errorf("dial %s at %s: %w", want, address, err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // ALPNFetch is the protocol of a fetch: a question to one node and its answer, on a connection of its own that ends with it, so
@@ -33,7 +33,7 @@ var ErrFetch = errors.New("fetch")
 
 // Fetch asks the node want, at address, a question of 1 to QuestionMax octets and returns its answer. It returns when ctx ends
 // at the latest; any other node there is an error that wraps ErrNotMember.
-func (e *Endpoint) Fetch(ctx context.Context, address string, want nodecert.Identity, question []byte) ([]byte, error) {
+func (e *Endpoint) Fetch(ctx context.Context, address string, want peerauth.Identity, question []byte) ([]byte, error) {
 	if len(question) < 1 || len(question) > QuestionMax {
 		return nil, fmt.Errorf("%w: request has %d bytes, want 1 to %d", ErrFetch, len(question), QuestionMax)
 	}
@@ -90,7 +90,7 @@ func (e *Endpoint) answer(ctx context.Context, conn *quic.Conn) {
 }
 
 func (e *Endpoint) answerOne(ctx context.Context, conn *quic.Conn) error {
-	id, err := nodecert.PeerOf(conn.ConnectionState().TLS.PeerCertificates[0]) // verified in the handshake
+	id, err := peerauth.PeerOf(conn.ConnectionState().TLS.PeerCertificates[0]) // verified in the handshake
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (e *Endpoint) answerOne(ctx context.Context, conn *quic.Conn) error {
 }
 
 // fetchTLS is for a fetch from the node want.
-func (e *Endpoint) fetchTLS(want nodecert.Identity) *tls.Config {
+func (e *Endpoint) fetchTLS(want peerauth.Identity) *tls.Config {
 	c := e.clientTLS(want)
 	c.NextProtos = []string{ALPNFetch}
 	return c

@@ -16,8 +16,8 @@ import (
 	"github.com/quic-go/quic-go/testutils/simnet"
 
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth"
+	"rotunda/cascade/peerauth/certtest"
 )
 
 // simulated returns three nodes on a network in virtual time: two of one mesh, and a stranger. Fetches have time limits of seconds, which a busy
@@ -43,7 +43,7 @@ func TestFetch(t *testing.T) { synctest.Test(t, fetch) }
 func fetch(t *testing.T) {
 	a, b, foreign := simulated(t)
 	large := bytes.Repeat([]byte("0123456789abcdef"), link.FetchedMax/16)
-	b.answers(func(_ context.Context, from nodecert.Identity, q []byte) []byte {
+	b.answers(func(_ context.Context, from peerauth.Identity, q []byte) []byte {
 		switch string(q) {
 		case "who am I":
 			return []byte(from.String())
@@ -64,7 +64,7 @@ func fetch(t *testing.T) {
 			t.Errorf("a question of %d octets: %v, want ErrFetch", n, err)
 		}
 	}
-	if _, err := a.Fetch(t.Context(), b.address, nodecert.Identity{Region: "eu", ID: "c"}, []byte("all")); !errors.Is(err, link.ErrNotMember) {
+	if _, err := a.Fetch(t.Context(), b.address, peerauth.Identity{Region: "eu", ID: "c"}, []byte("all")); !errors.Is(err, link.ErrNotMember) {
 		t.Errorf("another node than was meant: %v, want ErrNotMember", err)
 	}
 	if _, err := foreign.Fetch(t.Context(), b.address, b.id, []byte("all")); err == nil {
@@ -83,7 +83,7 @@ func fetchesAreBounded(t *testing.T) {
 	a, b, _ := simulated(t)
 	const most = 8
 	entered := make(chan struct{}, most)
-	b.answers(func(ctx context.Context, _ nodecert.Identity, _ []byte) []byte {
+	b.answers(func(ctx context.Context, _ peerauth.Identity, _ []byte) []byte {
 		entered <- struct{}{}
 		<-ctx.Done()
 		return nil
@@ -105,7 +105,7 @@ func fetchesAreBounded(t *testing.T) {
 	}
 	stop()
 	asking.Wait()
-	b.answers(func(context.Context, nodecert.Identity, []byte) []byte { return []byte("here") })
+	b.answers(func(context.Context, peerauth.Identity, []byte) []byte { return []byte("here") })
 	for deadline := time.Now().Add(time.Minute); ; {
 		got, err := a.Fetch(t.Context(), b.address, b.id, []byte("quick"))
 		if err == nil && string(got) == "here" {
@@ -121,7 +121,7 @@ func fetchesAreBounded(t *testing.T) {
 func TestFetchersThatMisbehave(t *testing.T) {
 	ca := certtest.NewCA()
 	b := newNode(t, ca, "b")
-	b.answers(func(context.Context, nodecert.Identity, []byte) []byte { t.Error("it is asked"); return nil })
+	b.answers(func(context.Context, peerauth.Identity, []byte) []byte { t.Error("it is asked"); return nil })
 	for name, question := range map[string][]byte{"nothing": {}, "too much": make([]byte, link.QuestionMax+1)} {
 		conn, err := quic.DialAddr(t.Context(), b.address, &tls.Config{Certificates: []tls.Certificate{ca.Node("eu", "x")}, NextProtos: []string{link.ALPNFetch}, InsecureSkipVerify: true}, &quic.Config{EnableDatagrams: true})
 		if err != nil {

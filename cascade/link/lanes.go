@@ -11,7 +11,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"golang.org/x/sync/errgroup"
 
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/metrics"
 )
 
@@ -113,7 +113,7 @@ func (s *links) join(conn *quic.Conn) {
 // joins reports whether a link takes the lane. The lock is held until it has, so that nothing joins a link that has ended.
 func (s *links) joins(conn *quic.Conn) bool {
 	tls := conn.ConnectionState().TLS
-	id, err := nodecert.Named(tls.PeerCertificates[0]) // verified in the handshake
+	id, err := peerauth.Named(tls.PeerCertificates[0]) // verified in the handshake
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.byName[tls.ServerName]

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/cascade/wire"
 	"rotunda/internal/compat060"
 	"rotunda/internal/watchdog"
@@ -69,7 +69,7 @@ type Handler interface {
 
 // Link is one connection to a peer.
 type Link struct {
-	Peer    nodecert.Identity
+	Peer    peerauth.Identity
 	Edge    bool // the peer is an edge
 	Dialled bool // by this node
 
@@ -105,10 +105,10 @@ type Link struct {
 
 func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 	chain := conn.ConnectionState().TLS.PeerCertificates
-	var id nodecert.Identity
+	var id peerauth.Identity
 	err := fmt.Errorf("%w: none shown", ErrNotMember)
 	if len(chain) > 0 {
-		id, err = nodecert.Named(chain[0]) // verified in the handshake
+		id, err = peerauth.Named(chain[0]) // verified in the handshake
 	}
 	if err != nil {
 		conn.CloseWithError(code(ErrProtocol), "")
@@ -121,7 +121,7 @@ func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 		return nil, err
 	}
 	l := &Link{
-		Peer: id, Edge: nodecert.IsEdge(chain[0]), Dialled: dialled, e: e, conn: conn, ring: newRing(e.cfg.Metrics.CascadeDropped), closing: make(chan error, 1),
+		Peer: id, Edge: peerauth.IsEdge(chain[0]), Dialled: dialled, e: e, conn: conn, ring: newRing(e.cfg.Metrics.CascadeDropped), closing: make(chan error, 1),
 		protection: protection, name: name, joined: make(chan *quic.Conn, lanesMax), wanted: make(chan struct{}, dialsMax), grown: make(chan *quic.Conn),
 	}
 	l.signals.wake, l.beats = make(chan struct{}, 1), make(chan beat, 1)
@@ -134,7 +134,7 @@ func (e *Endpoint) newLink(conn *quic.Conn, dialled bool) (*Link, error) {
 }
 
 // usage is what the peer has shown its certificate for.
-func (l *Link) usage() nodecert.Usage {
+func (l *Link) usage() peerauth.Usage {
 	if l.Dialled {
 		return x509.ExtKeyUsageServerAuth
 	}

@@ -19,8 +19,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/wire"
 	"rotunda/metrics"
 )
@@ -28,15 +28,15 @@ import (
 // node is one end on a real loopback socket.
 type node struct {
 	*link.Endpoint
-	id      nodecert.Identity
+	id      peerauth.Identity
 	address string
 	metrics *metrics.Set
 	links   chan *link.Link // accepted
-	answer  atomic.Pointer[func(context.Context, nodecert.Identity, []byte) []byte]
+	answer  atomic.Pointer[func(context.Context, peerauth.Identity, []byte) []byte]
 }
 
 // answers has n answer fetches.
-func (n *node) answers(f func(ctx context.Context, from nodecert.Identity, question []byte) []byte) {
+func (n *node) answers(f func(ctx context.Context, from peerauth.Identity, question []byte) []byte) {
 	n.answer.Store(&f)
 }
 
@@ -52,10 +52,10 @@ func newNode(t testing.TB, ca *certtest.CA, id rotunda.NodeID) *node {
 func newNodeOn(t testing.TB, ca *certtest.CA, id rotunda.NodeID, conn net.PacketConn) *node {
 	t.Helper()
 	var err error
-	n := &node{id: nodecert.Identity{Region: "eu", ID: id}, address: conn.LocalAddr().String(), metrics: metrics.New("", ""), links: make(chan *link.Link, 16)}
+	n := &node{id: peerauth.Identity{Region: "eu", ID: id}, address: conn.LocalAddr().String(), metrics: metrics.New("", ""), links: make(chan *link.Link, 16)}
 	n.Endpoint, err = link.New(link.Config{
 		Conn: conn, Self: n.id, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Metrics: n.metrics,
-		Answer: func(ctx context.Context, from nodecert.Peer, q []byte) []byte {
+		Answer: func(ctx context.Context, from peerauth.Peer, q []byte) []byte {
 			return (*n.answer.Load())(ctx, from.Identity, q)
 		},
 	})
@@ -190,7 +190,7 @@ func TestFramesAndMessagesOverLoopback(t *testing.T) {
 func TestStrangersGetNoLink(t *testing.T) {
 	ca := certtest.NewCA()
 	b := newNode(t, ca, "b")
-	good := nodecert.Identity{Region: "eu", ID: "x"}
+	good := peerauth.Identity{Region: "eu", ID: "x"}
 	refused := 0.0
 	for name, c := range map[string]struct {
 		cert []tls.Certificate
@@ -221,10 +221,10 @@ func TestStrangersGetNoLink(t *testing.T) {
 	a := newNode(t, ca, "a")
 	for name, c := range map[string]struct {
 		address string
-		want    nodecert.Identity
+		want    peerauth.Identity
 	}{
-		"another node answers":   {b.address, nodecert.Identity{Region: "eu", ID: "c"}},
-		"another region answers": {b.address, nodecert.Identity{Region: "us", ID: "b"}},
+		"another node answers":   {b.address, peerauth.Identity{Region: "eu", ID: "c"}},
+		"another region answers": {b.address, peerauth.Identity{Region: "us", ID: "b"}},
 		"a stranger answers":     {foreign.address, foreign.id},
 	} {
 		if _, err := a.Dial(context.Background(), c.address, c.want); !errors.Is(err, link.ErrNotMember) {

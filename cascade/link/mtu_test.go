@@ -11,8 +11,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/wire"
 )
 
@@ -37,7 +37,7 @@ func TestLinksGoThroughTunnels(t *testing.T) {
 		ca := certtest.NewCA()
 		end := func(id rotunda.NodeID, ip string) *link.Endpoint {
 			conn := network.NewEndpoint(&net.UDPAddr{IP: net.ParseIP(ip).To4(), Port: 1}, simnet.NodeBiDiLinkSettings{Latency: 10 * time.Millisecond})
-			e, err := link.New(link.Config{Conn: conn, Self: nodecert.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots()})
+			e, err := link.New(link.Config{Conn: conn, Self: peerauth.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots()})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -48,7 +48,7 @@ func TestLinksGoThroughTunnels(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		accepted, done := make(chan *link.Link, 1), make(chan error, 3)
 		go func() { done <- b.Run(ctx, func(l *link.Link) { accepted <- l }) }()
-		la, err := a.Dial(ctx, "1.0.0.2:1", nodecert.Identity{Region: "eu", ID: "b"})
+		la, err := a.Dial(ctx, "1.0.0.2:1", peerauth.Identity{Region: "eu", ID: "b"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/wire"
 )
 

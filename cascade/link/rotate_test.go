@@ -5,7 +5,7 @@ import (
 	"crypto/x509"
 	"testing"
 
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth/certtest"
 )
 
 // A link goes on while its ends go over to another authority, the next one begins with the new certificates, and who has an old

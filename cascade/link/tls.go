@@ -11,7 +11,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // ALPN is the protocol that links speak (RFC 7301).
@@ -56,14 +56,14 @@ func (e *Endpoint) serverTLS() *tls.Config {
 }
 
 // laneTLS is for a lane of the link with that name to the node want.
-func (e *Endpoint) laneTLS(want nodecert.Identity, name string) *tls.Config {
+func (e *Endpoint) laneTLS(want peerauth.Identity, name string) *tls.Config {
 	c := e.clientTLS(want)
 	c.NextProtos, c.ServerName = []string{ALPNLane}, name
 	return c
 }
 
 // clientTLS admits the one node that was dialled.
-func (e *Endpoint) clientTLS(want nodecert.Identity) *tls.Config {
+func (e *Endpoint) clientTLS(want peerauth.Identity) *tls.Config {
 	c := e.tlsConfig()
 	c.InsecureSkipVerify = true // node certificates name nodes, not hosts: VerifyConnection checks all of it
 	c.VerifyConnection = func(s tls.ConnectionState) error {
@@ -77,8 +77,8 @@ func (e *Endpoint) clientTLS(want nodecert.Identity) *tls.Config {
 	return c
 }
 
-func (e *Endpoint) verify(s tls.ConnectionState, usage nodecert.Usage) (nodecert.Identity, error) {
-	id, err := nodecert.Verify(s.PeerCertificates, e.proof.Load().roots, time.Now(), usage)
+func (e *Endpoint) verify(s tls.ConnectionState, usage peerauth.Usage) (peerauth.Identity, error) {
+	id, err := peerauth.Verify(s.PeerCertificates, e.proof.Load().roots, time.Now(), usage)
 	if err == nil && id.ID == e.cfg.Self.ID {
 		err = fmt.Errorf("%w: the peer presented this node's identity", ErrNotMember)
 	}

@@ -15,8 +15,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth"
+	"rotunda/cascade/peerauth/certtest"
 	"rotunda/cascade/wire"
 	"rotunda/internal/network/memnet"
 	"rotunda/internal/seed"
@@ -292,7 +292,7 @@ func (c trial) start(t *testing.T, ear *tally) (g *rig, stop func()) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, err := link.New(link.Config{Conn: conn, Self: nodecert.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Metrics: m})
+		e, err := link.New(link.Config{Conn: conn, Self: peerauth.Identity{Region: "eu", ID: id}, Certificate: ca.Node("eu", id), Roots: ca.Roots(), Metrics: m})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -306,7 +306,7 @@ func (c trial) start(t *testing.T, ear *tally) (g *rig, stop func()) {
 	accepted := make(chan *link.Link, 1)
 	running.Go(func() { _ = b.Run(ctx, func(l *link.Link) { accepted <- l }) })
 	var err error
-	if g.sender, err = a.Dial(ctx, netip.AddrPortFrom(receiverIP, 1).String(), nodecert.Identity{Region: "eu", ID: "b"}); err != nil {
+	if g.sender, err = a.Dial(ctx, netip.AddrPortFrom(receiverIP, 1).String(), peerauth.Identity{Region: "eu", ID: "b"}); err != nil {
 		t.Fatal(err)
 	}
 	g.receiver = <-accepted

@@ -12,7 +12,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // ALPNUplink is the protocol of an uplink: a connection from an edge to a core node, on which the edge opens a stream for each
@@ -32,11 +32,11 @@ const (
 // Uplink is an edge's connection to a core node.
 type Uplink struct {
 	conn *quic.Conn
-	core nodecert.Peer
+	core peerauth.Peer
 }
 
 // DialUplink connects to the core node want. If that node's certificate is an edge's, the error wraps ErrNotMember.
-func (e *Endpoint) DialUplink(ctx context.Context, address string, want nodecert.Identity) (*Uplink, error) {
+func (e *Endpoint) DialUplink(ctx context.Context, address string, want peerauth.Identity) (*Uplink, error) {
 	secure, config := e.clientTLS(want), quicConfig(-1)
 	secure.NextProtos = []string{ALPNUplink}
 	config.KeepAlivePeriod = idleMax / 2 // the only traffic of an uplink that is not watched
@@ -45,11 +45,11 @@ func (e *Endpoint) DialUplink(ctx context.Context, address string, want nodecert
 	if err != nil {
 		return nil, fmt.Errorf("dial %s at %s: %w", want, address, err)
 	}
-	if nodecert.IsEdge(conn.ConnectionState().TLS.PeerCertificates[0]) {
+	if peerauth.IsEdge(conn.ConnectionState().TLS.PeerCertificates[0]) {
 		conn.CloseWithError(code(ErrProtocol), "")
 		return nil, fmt.Errorf("%w: %s is an edge", ErrNotMember, want)
 	}
-	return &Uplink{conn, nodecert.Peer{Identity: want}}, nil
+	return &Uplink{conn, peerauth.Peer{Identity: want}}, nil
 }
 
 // Open opens a stream.
@@ -101,11 +101,11 @@ func (u *Uplink) Close() { u.conn.CloseWithError(0, "") }
 type UplinkStream struct {
 	stream *quic.Stream
 	conn   *quic.Conn
-	peer   nodecert.Peer
+	peer   peerauth.Peer
 }
 
 // Peer returns the node at the other end.
-func (s *UplinkStream) Peer() nodecert.Peer { return s.peer }
+func (s *UplinkStream) Peer() peerauth.Peer { return s.peer }
 
 func (s *UplinkStream) Read(p []byte) (int, error)         { return s.stream.Read(p) }
 func (s *UplinkStream) Write(p []byte) (int, error)        { return s.stream.Write(p) }
@@ -128,7 +128,7 @@ func (e *Endpoint) serveUplink(ctx context.Context, conn *quic.Conn) {
 	defer e.countSent(conn)
 	defer conn.CloseWithError(0, "")
 	chain := conn.ConnectionState().TLS.PeerCertificates
-	peer, err := nodecert.PeerOf(chain[0]) // verified in the handshake
+	peer, err := peerauth.PeerOf(chain[0]) // verified in the handshake
 	if err != nil || !peer.Edge {
 		return
 	}

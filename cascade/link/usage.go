@@ -3,7 +3,7 @@ package link
 import (
 	"github.com/quic-go/quic-go"
 
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/metrics"
 )
 
@@ -14,7 +14,7 @@ type sentMeter struct {
 	counted uint64
 }
 
-func (e *Endpoint) meter(peer nodecert.Identity) sentMeter {
+func (e *Endpoint) meter(peer peerauth.Identity) sentMeter {
 	return sentMeter{counter: e.cfg.Metrics.PeerBytes(string(peer.Region))}
 }
 
@@ -28,7 +28,7 @@ func (m *sentMeter) sample(total uint64) {
 
 // countSent counts all bytes of a short-lived connection. Call it once, when the connection is no longer used.
 func (e *Endpoint) countSent(conn *quic.Conn) {
-	if peer, err := nodecert.Named(conn.ConnectionState().TLS.PeerCertificates[0]); err == nil { // verified in the handshake
+	if peer, err := peerauth.Named(conn.ConnectionState().TLS.PeerCertificates[0]); err == nil { // verified in the handshake
 		m := e.meter(peer)
 		m.sample(conn.ConnectionStats().BytesSent)
 	}

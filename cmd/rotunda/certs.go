@@ -12,7 +12,7 @@ import (
 	"rotunda"
 	"rotunda/node/backup"
 	"rotunda/node/feature/webhook"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 func newCerts(t *terminal) *cobra.Command {
@@ -43,7 +43,7 @@ follow docs/operate/manual-setup.md:
 	}
 	var dir string
 	initialise := newCertsInit(t, &dir)
-	var r identity.NodeRequest
+	var r pki.NodeRequest
 	var region, authority string
 	node := &cobra.Command{
 		Use:   "node NAME --region REGION [--host HOST]…",
@@ -54,7 +54,7 @@ follow docs/operate/manual-setup.md:
 			if err := r.Valid(); err != nil {
 				return usageError{err}
 			}
-			a, err := identity.LoadAuthority(cmp.Or(authority, dir))
+			a, err := pki.LoadAuthority(cmp.Or(authority, dir))
 			if err != nil {
 				return fmt.Errorf("cannot load the CA (create one with `rotunda certs init`): %w", err)
 			}
@@ -70,7 +70,7 @@ follow docs/operate/manual-setup.md:
 	node.Flags().StringVar(&region, "region", "", "region of the node (required)")
 	node.Flags().StringSliceVar(&r.Hosts, "host", nil, "host name or IP address at which other nodes reach this node's control log; repeatable")
 	node.Flags().BoolVar(&r.Edge, "edge", false, "make the node an edge, which holds no secrets of the mesh")
-	node.Flags().DurationVar(&r.Life, "life", identity.NodeLife, "validity period of the certificate")
+	node.Flags().DurationVar(&r.Life, "life", pki.NodeLife, "validity period of the certificate")
 	_ = node.MarkFlagRequired("region") // fails for a flag that does not exist
 	key := newCertsRegion(t, &dir)
 	for _, c := range []*cobra.Command{initialise, node, key} {
@@ -88,13 +88,13 @@ func newCertsInit(t *terminal, dir *string) *cobra.Command {
 		Short: "Create the certificate authority: ca.crt and ca.key",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			a, err := identity.CreateAuthority(*dir, mesh, time.Now())
+			a, err := pki.CreateAuthority(*dir, mesh, time.Now())
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(t.out, "%s  %s\n", filepath.Join(*dir, identity.AuthorityCert), a.Fingerprint())
+			fmt.Fprintf(t.out, "%s  %s\n", filepath.Join(*dir, pki.AuthorityCert), a.Fingerprint())
 			fmt.Fprintf(t.err, "Anyone with %s can add nodes to the mesh. Move it off this machine once the nodes have their certificates.\n",
-				filepath.Join(*dir, identity.AuthorityKey))
+				filepath.Join(*dir, pki.AuthorityKey))
 			return nil
 		},
 	}
@@ -118,14 +118,14 @@ new rooms, and the others decrypt existing rooms.`,
 			if err := errors.Join(id.Valid(), region.Valid()); err != nil {
 				return usageError{err}
 			}
-			a, err := identity.LoadAuthority(*dir)
+			a, err := pki.LoadAuthority(*dir)
 			if err != nil {
 				return fmt.Errorf("cannot load the CA (create one with `rotunda certs init`): %w", err)
 			}
 			if err := a.CreateRegion(*dir, id, region, time.Now()); err != nil {
 				return err
 			}
-			fmt.Fprintln(t.out, filepath.Join(*dir, args[0]+identity.RegionSuffix))
+			fmt.Fprintln(t.out, filepath.Join(*dir, args[0]+pki.RegionSuffix))
 			return nil
 		},
 	}
@@ -153,7 +153,7 @@ Existing files are never overwritten.`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			in := func(name string) string { return filepath.Join(dir, name) }
 			if len(args) == 1 && args[0] == "gossip" {
-				fingerprint, err := identity.CreateGossipKey(in("gossip.key"))
+				fingerprint, err := pki.CreateGossipKey(in("gossip.key"))
 				if err != nil {
 					return err
 				}
@@ -163,7 +163,7 @@ Existing files are never overwritten.`,
 			if len(args) == 1 && args[0] == "backup" {
 				secret, public, err := backup.NewKey()
 				if err == nil {
-					err = identity.CreateSecret(in("backup.key"), secret)
+					err = pki.CreateSecret(in("backup.key"), secret)
 				}
 				if err == nil {
 					fmt.Fprintf(t.out, "%s  %s\n", in("backup.key"), public)
@@ -175,13 +175,13 @@ Existing files are never overwritten.`,
 				if args[0] != "webhook" {
 					secret, public = webhook.NewPrivateSecret()
 				}
-				if err := identity.CreateSecret(in("webhook.secret"), secret); err != nil {
+				if err := pki.CreateSecret(in("webhook.secret"), secret); err != nil {
 					return err
 				}
 				fmt.Fprintf(t.out, "%s  %s\n", in("webhook.secret"), public)
 				return nil
 			}
-			id, err := identity.CreateSigningKey(in("token.key"), in("token.pub"))
+			id, err := pki.CreateSigningKey(in("token.key"), in("token.pub"))
 			if err != nil {
 				return err
 			}

@@ -13,10 +13,10 @@ import (
 	"rotunda/internal/dependency"
 	"rotunda/internal/english"
 	"rotunda/node"
-	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/join"
+	"rotunda/node/tlsreload"
 )
 
 func newDoctor(t *terminal) *cobra.Command {
@@ -55,7 +55,7 @@ soon. The exit status is 1 if any service fails. See docs/operate/dependencies.m
 }
 
 // expiries returns the ends of a node's certificates, and of the join tokens if the node is running.
-func expiries(ctx context.Context, cfg config.Config) []certs.Expiry {
+func expiries(ctx context.Context, cfg config.Config) []tlsreload.Expiry {
 	var tokens []join.Info
 	if cfg.Admits() {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)

@@ -18,8 +18,8 @@ import (
 	"rotunda"
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 const (
@@ -33,7 +33,7 @@ const (
 
 type joinOptions struct {
 	config, dir, at, listen string
-	request                 identity.NodeRequest
+	request                 pki.NodeRequest
 	region, page            string
 	within                  time.Duration
 }
@@ -74,7 +74,7 @@ The exit status is 0 if the machine joined, and 1 if the token expired first.`,
 	c.Flags().StringVar(&o.at, "at", "", "host:port at which the new machine reaches this one (default: host of --config, port "+joinPort+")")
 	c.Flags().StringVar(&o.listen, "listen", "", "address to listen on (default: all interfaces, on the port of --at)")
 	c.Flags().DurationVar(&o.within, "within", joinTokenTTL, "validity period of the token")
-	c.Flags().DurationVar(&o.request.Life, "life", identity.NodeLife, "validity period of the certificate")
+	c.Flags().DurationVar(&o.request.Life, "life", pki.NodeLife, "validity period of the certificate")
 	for _, needed := range []string{"region", "host", "config"} {
 		_ = c.MarkFlagRequired(needed) // fails only if the flag does not exist
 	}
@@ -83,7 +83,7 @@ The exit status is 0 if the machine joined, and 1 if the token expired first.`,
 
 // joinToken prints a join token, waits for a machine to present it, and sends that machine its files.
 func joinToken(ctx context.Context, t *terminal, o joinOptions) error {
-	a, err := identity.LoadAuthority(o.dir)
+	a, err := pki.LoadAuthority(o.dir)
 	if err != nil {
 		return fmt.Errorf("cannot load the CA from --dir: %w", err)
 	}
@@ -172,12 +172,12 @@ The node's private key is generated on this machine and never leaves it. Existin
 
 // redeemJoinToken redeems a join token and writes the node's files to dir.
 func redeemJoinToken(ctx context.Context, t *terminal, token, dir string) error {
-	for _, name := range []string{joinedConfig, identity.AuthorityCert} { // check first: the token works only once
+	for _, name := range []string{joinedConfig, pki.AuthorityCert} { // check first: the token works only once
 		if _, err := os.Lstat(filepath.Join(dir, name)); !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%s: %s already exists and will not be overwritten", dir, name)
 		}
 	}
-	key, request, err := identity.NewRequest()
+	key, request, err := pki.NewRequest()
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func redeemJoinToken(ctx context.Context, t *terminal, token, dir string) error 
 		return err
 	}
 	p.Files[p.Node+".key"] = key
-	if err := identity.Install(dir, p.Files); err != nil {
+	if err := pki.Install(dir, p.Files); err != nil {
 		return err
 	}
 	file := filepath.Join(dir, joinedConfig)

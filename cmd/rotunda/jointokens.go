@@ -15,8 +15,8 @@ import (
 	"rotunda"
 	"rotunda/node/config"
 	"rotunda/node/hostlink"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 func newJoinTokens(t *terminal) *cobra.Command {
@@ -147,7 +147,7 @@ the region's permanent nodes and list it in autoscale.issuers. The CA key can th
 			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
 				return usageError{err}
 			}
-			a, err := identity.LoadAuthority(cmp.Or(authority, dir))
+			a, err := pki.LoadAuthority(cmp.Or(authority, dir))
 			if err != nil {
 				return fmt.Errorf("cannot load the CA (create one with `rotunda certs init`): %w", err)
 			}
@@ -155,7 +155,7 @@ the region's permanent nodes and list it in autoscale.issuers. The CA key can th
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(t.out, "%s  %s\n", filepath.Join(dir, region+identity.IssuerSuffix), fingerprint)
+			fmt.Fprintf(t.out, "%s  %s\n", filepath.Join(dir, region+pki.IssuerSuffix), fingerprint)
 			return nil
 		},
 	}

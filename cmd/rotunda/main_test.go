@@ -15,7 +15,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/control/auth/token"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // beRotunda makes the test binary the command itself: `up` starts its own executable again for each node.
@@ -191,11 +191,11 @@ webhooks: [{url: "https://example.org/hooks", secret_files: [webhook.secret]}]
 func TestToken(t *testing.T) {
 	dir := t.TempDir()
 	key := filepath.Join(dir, "token.key")
-	kid, err := identity.CreateSigningKey(key, filepath.Join(dir, "token.pub"))
+	kid, err := pki.CreateSigningKey(key, filepath.Join(dir, "token.pub"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, public, err := identity.LoadVerifyKey(filepath.Join(dir, "token.pub"))
+	_, public, err := pki.LoadVerifyKey(filepath.Join(dir, "token.pub"))
 	if err != nil {
 		t.Fatal(err)
 	}

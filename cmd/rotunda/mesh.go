@@ -14,7 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // regionsMax is how many nodes `up` starts at most: each is a process.
@@ -140,24 +140,24 @@ func (m *localMesh) in(names ...string) string {
 func (m *localMesh) configFile(i int) string { return m.in(string(m.ids[i]), "node.yaml") }
 
 func (m *localMesh) makeFiles() error {
-	authority, err := identity.LoadAuthority(m.folder)
+	authority, err := pki.LoadAuthority(m.folder)
 	if errors.Is(err, fs.ErrNotExist) {
-		authority, err = identity.CreateAuthority(m.folder, "rotunda up", time.Now())
+		authority, err = pki.CreateAuthority(m.folder, "rotunda up", time.Now())
 	}
 	if err != nil {
 		return err
 	}
-	if _, err := identity.CreateGossipKey(m.in("gossip.key")); err != nil && !errors.Is(err, fs.ErrExist) {
+	if _, err := pki.CreateGossipKey(m.in("gossip.key")); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if _, err := identity.CreateSigningKey(m.in("token.key"), m.in("token.pub")); err != nil && !errors.Is(err, fs.ErrExist) {
+	if _, err := pki.CreateSigningKey(m.in("token.key"), m.in("token.pub")); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	for i, id := range m.ids {
 		if err := m.dropExpiring(string(id), time.Now()); err != nil {
 			return err
 		}
-		request := identity.NodeRequest{ID: id, Region: m.regions[i], Hosts: []string{loopback, "localhost"}, Edge: m.isEdge(i)}
+		request := pki.NodeRequest{ID: id, Region: m.regions[i], Hosts: []string{loopback, "localhost"}, Edge: m.isEdge(i)}
 		if _, err := authority.CreateNode(m.in(string(id)), request, time.Now()); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
@@ -179,14 +179,14 @@ const renewWithin = 60 * 24 * time.Hour
 // dropExpiring removes a node's certificate and keys from its folder where the certificate has run out or soon will: `up` made them, and makes new
 // ones. The certificate goes last, so that a run that is cut short here is made up for by the next one.
 func (m *localMesh) dropExpiring(id string, now time.Time) error {
-	end, err := identity.Expiry(m.in(id, id+".crt"))
+	end, err := pki.Expiry(m.in(id, id+".crt"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil || end.Sub(now) > renewWithin {
 		return err
 	}
-	for _, suffix := range []string{identity.RegionSuffix, ".key", ".crt"} {
+	for _, suffix := range []string{pki.RegionSuffix, ".key", ".crt"} {
 		if err := os.Remove(m.in(id, id+suffix)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -205,7 +205,7 @@ func (m *localMesh) config(i int) config.Config {
 		Gossip:    config.Gossip{Listen: address(loopback, p.Gossip), KeyFile: "../gossip.key", Label: "rotunda-up"},
 		Log:       config.Log{Control: m.control()},
 		Admin:     config.Admin{Listen: address(loopback, p.Admin)},
-		TLS:       config.TLS{CA: "../" + identity.AuthorityCert, Cert: string(id) + ".crt", Key: string(id) + ".key", Region: string(id) + identity.RegionSuffix},
+		TLS:       config.TLS{CA: "../" + pki.AuthorityCert, Cert: string(id) + ".crt", Key: string(id) + ".key", Region: string(id) + pki.RegionSuffix},
 		Tokens:    config.Tokens{SigningKey: "../token.key", Guests: true},
 		Recording: config.Recording{Allowed: true},
 	}

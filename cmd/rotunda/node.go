@@ -17,12 +17,12 @@ import (
 	"rotunda/internal/hugepage"
 	"rotunda/internal/logqueue"
 	"rotunda/node"
-	"rotunda/node/certs"
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
 	"rotunda/node/env"
 	"rotunda/node/join"
 	"rotunda/node/settings"
+	"rotunda/node/tlsreload"
 )
 
 // nodeVerb is the verb that runs a node. SIGHUP does not end it.
@@ -229,7 +229,7 @@ func (t *terminal) good(ctx context.Context, cfg config.Config) error {
 		return logErr
 	}
 	fmt.Fprintf(t.out, "good: node %s in %s, page at %s\n", cfg.ID, cfg.Region, cfg.HTTP.URL)
-	for _, warning := range append(node.Warnings(cfg), certs.Warnings(expiries(ctx, cfg), time.Now())...) {
+	for _, warning := range append(node.Warnings(cfg), tlsreload.Warnings(expiries(ctx, cfg), time.Now())...) {
 		fmt.Fprintf(t.err, "warning: %s\n", warning)
 	}
 	for _, err := range []error{node.CheckMedia(ctx, cfg), node.CheckSignIn(ctx, cfg), node.CheckPage(cfg), node.CheckDescriptors(cfg), node.CheckBranding(cfg), logErr} {

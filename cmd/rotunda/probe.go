@@ -23,7 +23,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 type probeOptions struct {
@@ -121,7 +121,7 @@ func (o probeOptions) config(urls []string) (cfg probe.Config, err error) {
 
 // signProbeTokens signs short-lived tokens. It reads the key each time, so the key can be rotated while the probe runs.
 func signProbeTokens(keyFile string) (tokens probe.Tokens, err error) {
-	kid, private, err := identity.LoadSigningKey(keyFile)
+	kid, private, err := pki.LoadSigningKey(keyFile)
 	if err != nil {
 		return tokens, fmt.Errorf("--key: %w", err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // ttlMax keeps a token from outliving what its holder may do: what lasts longer belongs to the operator's own log-in.
@@ -98,7 +98,7 @@ func signingKey(file string, chosen bool) string {
 
 // signToken signs claims with the key in a file. The token is valid from now for ttl.
 func signToken(keyFile string, claims token.Claims, ttl time.Duration) (string, error) {
-	kid, private, err := identity.LoadSigningKey(keyFile)
+	kid, private, err := pki.LoadSigningKey(keyFile)
 	if err != nil {
 		return "", fmt.Errorf("cannot load the signing key (create one with `rotunda keygen`): %w", err)
 	}

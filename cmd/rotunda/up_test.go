@@ -24,7 +24,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/control/room"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // patience is how long a test waits for what real processes do in a second.
@@ -351,12 +351,12 @@ func TestMeshPlan(t *testing.T) {
 
 // A mesh that was made a year ago starts: `up` makes the certificates anew that it made.
 func TestUpRenewsItsCertificates(t *testing.T) {
-	dir, ago := t.TempDir(), time.Now().Add(-identity.NodeLife)
-	a, err := identity.CreateAuthority(dir, "rotunda up", ago)
+	dir, ago := t.TempDir(), time.Now().Add(-pki.NodeLife)
+	a, err := pki.CreateAuthority(dir, "rotunda up", ago)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.CreateNode(filepath.Join(dir, "us-east-1"), identity.NodeRequest{ID: "us-east-1", Region: "us-east"}, ago); err != nil {
+	if _, err := a.CreateNode(filepath.Join(dir, "us-east-1"), pki.NodeRequest{ID: "us-east-1", Region: "us-east"}, ago); err != nil {
 		t.Fatal(err)
 	}
 	var ends []time.Time
@@ -368,7 +368,7 @@ func TestUpRenewsItsCertificates(t *testing.T) {
 		if status, _, stderr := call(t, "node", "--check", "--config", m.configFile(0)); status != exitDone {
 			t.Fatal(stderr)
 		}
-		end, err := identity.Expiry(m.in("us-east-1", "us-east-1.crt"))
+		end, err := pki.Expiry(m.in("us-east-1", "us-east-1.crt"))
 		if err != nil {
 			t.Fatal(err)
 		}

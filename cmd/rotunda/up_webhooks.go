@@ -14,7 +14,7 @@ import (
 	"rotunda/internal/wait"
 	"rotunda/node/config"
 	"rotunda/node/feature/webhook"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // localNetworks are the private networks that an endpoint given with --webhook may be in.
@@ -50,7 +50,7 @@ func newUpWebhooks(folder string, urls []string) (w upWebhooks, err error) {
 		}
 		w.endpoints = append(w.endpoints, endpoint)
 	}
-	if err := identity.CreateSecret(secretFile, webhook.NewSecret()); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := pki.CreateSecret(secretFile, webhook.NewSecret()); err != nil && !errors.Is(err, fs.ErrExist) {
 		return w, err
 	}
 	w.secret, err = textfile.Line(secretFile)

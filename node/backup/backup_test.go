@@ -24,8 +24,8 @@ import (
 	"rotunda/control/eventlog/eventlogtest"
 	"rotunda/internal/network/memnet"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 func must[T any](v T, err error) T {
@@ -285,7 +285,7 @@ func TestRestoreAtAnotherAddress(t *testing.T) {
 	r.Host = "192.0.2.2"
 	must(restore(t, r, b.Bytes()))
 	cfg := must(source.Load())
-	must(0, must(identity.FilesOf(cfg).Load(time.Now())).Certificate.Leaf.VerifyHostname(r.Host))
+	must(0, must(pki.FilesOf(cfg).Load(time.Now())).Certificate.Leaf.VerifyHostname(r.Host))
 	if inviter := string(must(os.ReadFile(filepath.Join(source.Dir(), inviterFile)))); inviter != `{"host":"192.0.2.2"}` {
 		t.Errorf("%s has %s", inviterFile, inviter)
 	}

@@ -15,8 +15,8 @@ import (
 
 	"rotunda/internal/network"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 // Generated files that repeat a node's host.
@@ -82,21 +82,21 @@ func (s *Staged) changeHost(old, host string) error {
 		inviter["host"] = host
 		files[inviterFile], _ = json.Marshal(inviter) // it was decoded from JSON
 	}
-	_, err := identity.Replace(dir, files)
+	_, err := pki.Replace(dir, files)
 	return errors.Join(err, os.RemoveAll(s.path(DataPrefix, renewedCert)))
 }
 
 // certify returns a certificate like the one among the generated files in dir, with host instead of old.
 func certify(dir, old, host string) ([]byte, error) {
 	in := func(name string) string { return filepath.Join(dir, name) }
-	node, err1 := identity.Files{CA: in(config.AutoscaledCA), Cert: in(config.AutoscaledCert), Key: in(config.AutoscaledKey)}.LoadExpired(time.Now())
-	ca, err2 := identity.LoadAuthorityKey(in(config.AutoscaledCA), in(config.AutoscaledCAKey))
+	node, err1 := pki.Files{CA: in(config.AutoscaledCA), Cert: in(config.AutoscaledCert), Key: in(config.AutoscaledKey)}.LoadExpired(time.Now())
+	ca, err2 := pki.LoadAuthorityKey(in(config.AutoscaledCA), in(config.AutoscaledCAKey))
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, err
 	}
 	leaf := node.Certificate.Leaf
 	names := slices.DeleteFunc(slices.Clone(leaf.DNSNames), func(name string) bool { return name == old || name == host })
-	request := identity.NodeRequest{ID: node.ID, Region: node.Region, Hosts: append([]string{host}, names...), Life: node.Lifetime()}
+	request := pki.NodeRequest{ID: node.ID, Region: node.Region, Hosts: append([]string{host}, names...), Life: node.Lifetime()}
 	if err := request.Valid(); err != nil {
 		return nil, err
 	}

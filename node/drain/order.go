@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/audit"
 	"rotunda/node/internal/floods"
 	"rotunda/node/membership"
@@ -127,7 +127,7 @@ func (d *Drainer) submit(o order) {
 }
 
 // receive accepts an order that another node has flooded. Any node of the mesh may send one (ADR 7).
-func (d *Drainer) receive(by nodecert.Peer, o order) {
+func (d *Drainer) receive(by peerauth.Peer, o order) {
 	switch age := time.Since(o.Given); {
 	case o.Node != d.cfg.Node:
 	case age > time.Since(d.began):

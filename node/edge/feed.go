@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/eventlog"
@@ -99,7 +99,7 @@ func (g *Gateway) Serves(edge rotunda.NodeID, id rotunda.RoomID) bool {
 }
 
 // subscribe checks that an edge may read a room, and sends it the room's changes from now on.
-func (g *Gateway) subscribe(ctx context.Context, edge nodecert.Peer, id rotunda.RoomID, tickets [][]byte) (err error) {
+func (g *Gateway) subscribe(ctx context.Context, edge peerauth.Peer, id rotunda.RoomID, tickets [][]byte) (err error) {
 	if id.Valid() != nil || strings.HasPrefix(string(id), "_") { // the other streams of the log begin with an underscore
 		return fmt.Errorf("%.70q is not a room: %w", id, room.ErrForbidden)
 	}

@@ -16,15 +16,15 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/link"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/node/env"
-	"rotunda/node/identity"
 	"rotunda/node/internal/httpserver"
+	"rotunda/node/pki"
 )
 
 const (
@@ -42,7 +42,7 @@ type GatewayConfig struct {
 	Control  *control.Control
 	People   *people.Store
 	API      *api.API
-	Identity func() *identity.Node
+	Identity func() *pki.Node
 	Logger   *slog.Logger
 }
 
@@ -71,7 +71,7 @@ func NewGateway(cfg GatewayConfig) *Gateway {
 
 type peerKey struct{}
 
-func peerOf(ctx context.Context) nodecert.Peer { return ctx.Value(peerKey{}).(nodecert.Peer) }
+func peerOf(ctx context.Context) peerauth.Peer { return ctx.Value(peerKey{}).(peerauth.Peer) }
 
 // Serve serves edges until ctx ends. public is the handler of this node's public port.
 func (g *Gateway) Serve(ctx context.Context, public http.Handler) error {
@@ -87,10 +87,10 @@ func (g *Gateway) Serve(ctx context.Context, public http.Handler) error {
 	handle(g, mux, "snapshots", g.snapshots)
 	handle(g, mux, "admit", g.admit)
 	handle(g, mux, "command", g.command)
-	handle(g, mux, "renew", func(ctx context.Context, _ nodecert.Peer, token string) (string, error) {
+	handle(g, mux, "renew", func(ctx context.Context, _ peerauth.Peer, token string) (string, error) {
 		return g.cfg.API.RenewForEdge(ctx, token)
 	})
-	handle(g, mux, "rows", func(ctx context.Context, _ nodecert.Peer, keys []string) ([]eventlog.Row, error) {
+	handle(g, mux, "rows", func(ctx context.Context, _ peerauth.Peer, keys []string) ([]eventlog.Row, error) {
 		return g.cfg.People.RowsForEdge(ctx, keys)
 	})
 	server := httpserver.New(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -139,7 +139,7 @@ func (l *streamListener) Close() error   { l.once.Do(func() { close(l.closed) })
 func (l *streamListener) Addr() net.Addr { return &net.UDPAddr{} }
 
 // handle adds a call to mux.
-func handle[Q, R any](g *Gateway, mux *http.ServeMux, name string, do func(context.Context, nodecert.Peer, Q) (R, error)) {
+func handle[Q, R any](g *Gateway, mux *http.ServeMux, name string, do func(context.Context, peerauth.Peer, Q) (R, error)) {
 	mux.HandleFunc("POST /"+name, func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), g.cfg.Control.Timeout(callTimeout))
 		defer cancel()
@@ -183,7 +183,7 @@ func (w withoutCookies) Write(p []byte) (int, error) {
 
 func (w withoutCookies) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (g *Gateway) read(ctx context.Context, edge nodecert.Peer, q roomRequest) (r readResult, err error) {
+func (g *Gateway) read(ctx context.Context, edge peerauth.Peer, q roomRequest) (r readResult, err error) {
 	if err := g.subscribe(ctx, edge, q.Room, q.Tickets); err != nil {
 		return r, err
 	}
@@ -191,7 +191,7 @@ func (g *Gateway) read(ctx context.Context, edge nodecert.Peer, q roomRequest) (
 	return r, err
 }
 
-func (g *Gateway) snapshots(ctx context.Context, edge nodecert.Peer, q roomRequest) ([]eventlog.Snapshot, error) {
+func (g *Gateway) snapshots(ctx context.Context, edge peerauth.Peer, q roomRequest) ([]eventlog.Snapshot, error) {
 	if err := g.subscribe(ctx, edge, q.Room, q.Tickets); err != nil {
 		return nil, err
 	}
@@ -199,7 +199,7 @@ func (g *Gateway) snapshots(ctx context.Context, edge nodecert.Peer, q roomReque
 }
 
 // command executes an edge's command, and returns the room's sequence number after it.
-func (g *Gateway) command(ctx context.Context, edge nodecert.Peer, q commandRequest) (uint64, error) {
+func (g *Gateway) command(ctx context.Context, edge peerauth.Peer, q commandRequest) (uint64, error) {
 	cmd, err := q.Decode()
 	if err != nil {
 		return 0, err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/eventlog"
@@ -36,7 +36,7 @@ type ticket struct {
 }
 
 // admit checks a client's credentials, and returns a ticket for the edge.
-func (g *Gateway) admit(ctx context.Context, edge nodecert.Peer, v api.EdgeVisit) (a admission, err error) {
+func (g *Gateway) admit(ctx context.Context, edge peerauth.Peer, v api.EdgeVisit) (a admission, err error) {
 	h, s, err := g.cfg.API.AdmitAtEdge(ctx, v)
 	if err != nil {
 		return a, err
@@ -50,17 +50,17 @@ func (g *Gateway) admit(ctx context.Context, edge nodecert.Peer, v api.EdgeVisit
 	}
 	message, err := json.Marshal(ticket{edge.ID, v.Room, h, time.Now()})
 	if err == nil {
-		a.Ticket, err = nodecert.Seal(g.cfg.Identity().Certificate, ticketContext, message)
+		a.Ticket, err = peerauth.Seal(g.cfg.Identity().Certificate, ticketContext, message)
 	}
 	a.Key = g.cfg.Control.RoomKey(v.Room)
 	return a, err
 }
 
 // validHolder returns the client of the first ticket that lets an edge read a room now.
-func (g *Gateway) validHolder(ctx context.Context, edge nodecert.Peer, id rotunda.RoomID, tickets [][]byte) (access.Holder, error) {
+func (g *Gateway) validHolder(ctx context.Context, edge peerauth.Peer, id rotunda.RoomID, tickets [][]byte) (access.Holder, error) {
 	for _, sealed := range tickets[:min(len(tickets), ticketsMax)] {
 		var t ticket
-		signer, message, err := nodecert.Open(g.cfg.Identity().Roots, time.Now(), ticketContext, sealed)
+		signer, message, err := peerauth.Open(g.cfg.Identity().Roots, time.Now(), ticketContext, sealed)
 		if err != nil || signer.Edge || g.cfg.Mesh.Revoked(signer.ID) || json.Unmarshal(message, &t) != nil || t.Edge != edge.ID || t.Room != id {
 			continue
 		}

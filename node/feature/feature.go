@@ -24,7 +24,6 @@ import (
 	"rotunda/internal/peercall"
 	"rotunda/internal/problem"
 	"rotunda/metrics"
-	"rotunda/node/certs"
 	"rotunda/node/config"
 	"rotunda/node/drain"
 	"rotunda/node/env"
@@ -33,6 +32,7 @@ import (
 	"rotunda/node/logadmin"
 	"rotunda/node/membership"
 	"rotunda/node/rooms"
+	"rotunda/node/tlsreload"
 )
 
 // Definition describes a feature before the node has started.
@@ -163,7 +163,7 @@ type LogMember struct {
 // Status describes the node's process for operators.
 type Status struct {
 	Began        time.Time
-	Certificates []certs.Leaf
+	Certificates []tlsreload.Leaf
 	Dependencies []dependency.Status
 	Problems     []problem.Problem
 	Ended        []problem.Past // in the last hour

@@ -13,8 +13,8 @@ import (
 
 	"rotunda"
 	"rotunda/control/audit"
-	"rotunda/node/identity"
 	"rotunda/node/internal/httpserver"
+	"rotunda/node/pki"
 )
 
 // CreatedToken is the response to POST /v1/join-tokens.
@@ -141,7 +141,7 @@ func (s *Service) issuerWarning(region rotunda.Region, now time.Time) string {
 		return ""
 	}
 	for _, file := range s.cfg.Config.Autoscale.Issuers {
-		if issuer, err := identity.LoadIssuer(file, s.cfg.Identity().Roots, now); err == nil && issuer.Region == region {
+		if issuer, err := pki.LoadIssuer(file, s.cfg.Identity().Roots, now); err == nil && issuer.Region == region {
 			return ""
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 const (
@@ -70,12 +70,12 @@ func (c *Client) ConfigFile() string { return c.path(config.AutoscaledConfig) }
 
 func (c *Client) path(name string) string { return filepath.Join(c.Dir, name) }
 
-func (c *Client) files() identity.Files {
-	return identity.Files{CA: c.path(config.AutoscaledCA), Cert: c.path(config.AutoscaledCert), Key: c.path(config.AutoscaledKey)}
+func (c *Client) files() pki.Files {
+	return pki.Files{CA: c.path(config.AutoscaledCA), Cert: c.path(config.AutoscaledCert), Key: c.path(config.AutoscaledKey)}
 }
 
 // stored returns the identity in c.Dir, or nil if there is none that is valid.
-func (c *Client) stored() *identity.Node {
+func (c *Client) stored() *pki.Node {
 	n, err := c.files().Load(time.Now())
 	if err != nil {
 		return nil
@@ -160,7 +160,7 @@ func (c *Client) refresh(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, &RefusedError{reason: err.Error()}
 	}
-	request, err := identity.RequestFor(c.path(config.AutoscaledKey))
+	request, err := pki.RequestFor(c.path(config.AutoscaledKey))
 	if err != nil {
 		return false, &RefusedError{reason: err.Error()}
 	}
@@ -181,7 +181,7 @@ func (c *Client) refresh(ctx context.Context) (changed bool, err error) {
 }
 
 // keyRegion returns the region of n if a file has a valid residency key for it, and "" otherwise.
-func keyRegion(n *identity.Node, file string) rotunda.Region {
+func keyRegion(n *pki.Node, file string) rotunda.Region {
 	if n == nil {
 		return ""
 	}
@@ -194,7 +194,7 @@ func keyRegion(n *identity.Node, file string) rotunda.Region {
 // install writes the files that differ from those in c.Dir and removes the obsolete ones. The certificate is written
 // last, so a valid certificate implies that the other files exist. The residency key stays unless the node has changed
 // its region, because a server in another region cannot send it.
-func (c *Client) install(files map[string][]byte, old *identity.Node) (changed bool, err error) {
+func (c *Client) install(files map[string][]byte, old *pki.Node) (changed bool, err error) {
 	key, err := os.ReadFile(c.path(config.AutoscaledKey))
 	if err != nil {
 		return false, err
@@ -206,14 +206,14 @@ func (c *Client) install(files map[string][]byte, old *identity.Node) (changed b
 	}
 	delete(files, config.AutoscaledCert)
 	delete(files, config.AutoscaledKey)
-	if stored, err := os.ReadFile(c.path(config.AutoscaledRegion)); err == nil && identity.SamePrivateKeys(stored, files[config.AutoscaledRegion]) {
+	if stored, err := os.ReadFile(c.path(config.AutoscaledRegion)); err == nil && pki.SamePrivateKeys(stored, files[config.AutoscaledRegion]) {
 		files[config.AutoscaledRegion] = stored // only the signatures differ
 	}
-	if changed, err = identity.Replace(c.Dir, files); err != nil {
+	if changed, err = pki.Replace(c.Dir, files); err != nil {
 		return changed, err
 	}
 	if old == nil || due(old.Certificate, fresh, time.Now()) {
-		if _, err := identity.Replace(c.Dir, map[string][]byte{config.AutoscaledCert: chain}); err != nil {
+		if _, err := pki.Replace(c.Dir, map[string][]byte{config.AutoscaledCert: chain}); err != nil {
 			return changed, err
 		}
 		changed = true

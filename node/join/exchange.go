@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/internal/network"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 const (
@@ -60,7 +60,7 @@ type RefusedError struct {
 func (e *RefusedError) Error() string { return e.reason }
 
 // clientTLS accepts only a permanent core node of the mesh: one signed by the token's CA, or by a CA that the node trusts. own is nil for a new node.
-func clientTLS(t token, own *identity.Node) *tls.Config {
+func clientTLS(t token, own *pki.Node) *tls.Config {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true} // VerifyConnection verifies the chain
 	if own != nil {
 		cfg.Certificates = []tls.Certificate{own.Certificate}
@@ -75,10 +75,10 @@ func clientTLS(t token, own *identity.Node) *tls.Config {
 		} else if own == nil {
 			return errors.New("the server's CA does not match the token: check the address, and create a new token if the CA was replaced")
 		}
-		if nodecert.Issued(chain) || nodecert.IsEdge(chain[0]) {
+		if peerauth.Issued(chain) || peerauth.IsEdge(chain[0]) {
 			return errors.New("the server is an autoscaled node or an edge")
 		}
-		_, err := nodecert.Verify(chain, roots, time.Now(), x509.ExtKeyUsageServerAuth)
+		_, err := peerauth.Verify(chain, roots, time.Now(), x509.ExtKeyUsageServerAuth)
 		return err
 	}
 	return cfg

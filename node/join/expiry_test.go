@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/node/certs"
+	"rotunda/node/tlsreload"
 )
 
 func TestTokenWarnings(t *testing.T) {
@@ -22,7 +22,7 @@ func TestTokenWarnings(t *testing.T) {
 		"long ago": {[]Info{pool}, 400, 0}, "replaced": {[]Info{pool, newer}, 340, 0},
 		"unneeded": {[]Info{revoked, invitation}, 340, 0},
 	} {
-		if now := start.Add(c.day * day); len(certs.Warnings(TokenExpiries(c.tokens, now), now)) != c.warns {
+		if now := start.Add(c.day * day); len(tlsreload.Warnings(TokenExpiries(c.tokens, now), now)) != c.warns {
 			t.Errorf("%s: got %v, want %d warnings", name, TokenExpiries(c.tokens, now), c.warns)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"strings"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 const (
@@ -33,8 +33,8 @@ func (s *Server) invite(r *http.Request) (joinResponse, error) {
 	if err != nil {
 		return joinResponse{}, err
 	}
-	key := string(nodecert.AutoscaledID(csr.RawSubjectPublicKeyInfo))
-	node, err := describe(in, r.RemoteAddr, identity.NodeRequest{ID: chooseID(in, info.Region, key), Region: info.Region, Edge: !info.Trusted})
+	key := string(peerauth.AutoscaledID(csr.RawSubjectPublicKeyInfo))
+	node, err := describe(in, r.RemoteAddr, pki.NodeRequest{ID: chooseID(in, info.Region, key), Region: info.Region, Edge: !info.Trusted})
 	if err != nil {
 		return joinResponse{}, err
 	}
@@ -52,7 +52,7 @@ func (s *Server) invite(r *http.Request) (joinResponse, error) {
 	if err := s.tryNode(r.Context(), in, node); err != nil {
 		return joinResponse{}, refuse(http.StatusConflict, err)
 	}
-	request := identity.NodeRequest{ID: node.ID, Region: node.Region, Life: cfg.TLS.Life(), Edge: node.Edge}
+	request := pki.NodeRequest{ID: node.ID, Region: node.Region, Life: cfg.TLS.Life(), Edge: node.Edge}
 	if !node.Edge { // the names authenticate a server of the control log
 		request.Hosts = []string{node.Host}
 	}
@@ -74,7 +74,7 @@ func (s *Server) addSettings(ctx context.Context, files map[string][]byte) error
 	if s.Settings == nil {
 		return nil
 	}
-	text, err := s.Settings.Admit(ctx, identity.ParseCertificates(files[config.AutoscaledCert])[0], files[config.AutoscaledWebCert] != nil)
+	text, err := s.Settings.Admit(ctx, pki.ParseCertificates(files[config.AutoscaledCert])[0], files[config.AutoscaledWebCert] != nil)
 	if text != nil {
 		files[SettingsFile] = text
 	}
@@ -88,7 +88,7 @@ func chooseID(in joinRequest, region rotunda.Region, key string) rotunda.NodeID 
 }
 
 // describe returns the permanent node that sent a request from a source address.
-func describe(in joinRequest, source string, id identity.NodeRequest) (config.AutoscaledNode, error) {
+func describe(in joinRequest, source string, id pki.NodeRequest) (config.AutoscaledNode, error) {
 	node, err := locate(cmp.Or(in.Host, in.Domain), source, id.Region)
 	node.ID, node.Domain, node.Edge, node.Permanent, node.HasRegionKey = id.ID, in.Domain, id.Edge, true, in.KeyRegion == id.Region
 	if in.Domain != "" {
@@ -114,7 +114,7 @@ func (s *Server) checkInvitation(info Info, id rotunda.NodeID, key string) error
 	var why string
 	m, known := s.Member(id)
 	switch {
-	case nodecert.IsAutoscaledID(id):
+	case peerauth.IsAutoscaledID(id):
 		why = "has the form of an autoscaled node's"
 	case s.Revoked(id):
 		why = "has been revoked"

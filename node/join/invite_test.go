@@ -14,14 +14,14 @@ import (
 	"rotunda"
 	"rotunda/internal/network"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // newInviter returns a fixture whose node has the CA's key.
 func newInviter(t *testing.T) *fixture {
 	f := newFixture(t, "")
 	cfg := *f.cfg.Load()
-	cfg.TLS.CAKey, cfg.Autoscale.Issuers = filepath.Join(f.dir, identity.AuthorityKey), nil
+	cfg.TLS.CAKey, cfg.Autoscale.Issuers = filepath.Join(f.dir, pki.AuthorityKey), nil
 	f.cfg.Store(&cfg)
 	return f
 }
@@ -51,9 +51,9 @@ func TestInvitationWorksOnce(t *testing.T) {
 	a, first := Application{Invitation: f.invitation(true), Domain: "iad.example.org"}, f.machine()
 	wantJoin(t, first, a, "")
 	cfg := must(config.Load(first.path(config.AutoscaledConfig), nil, nil))
-	id := must(identity.FilesOf(cfg).Load(time.Now()))
+	id := must(pki.FilesOf(cfg).Load(time.Now()))
 	must(id.LoadRegionKeys(cfg.TLS.Region, time.Now()))
-	must(identity.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey))
+	must(pki.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey))
 	if id.ID != "iad" || id.Region != "us" || id.Edge() || id.Autoscaled() || cfg.HTTP.URL != "https://iad.example.org" || cfg.Tokens.SigningKey == "" {
 		t.Errorf("got the node %+v with %+v", id, cfg)
 	}
@@ -81,8 +81,8 @@ func TestEdgeInvitationYieldsNoCoreNode(t *testing.T) {
 	must(edge.Refresh(t.Context(), cfg))
 	cfg.TLS.RenewAt = []string{f.address}
 	f.ahead.Store(int64(time.Minute))
-	must(0, (&Renewer{Logger: slog.New(slog.DiscardHandler)}).renew(t.Context(), cfg, must(identity.FilesOf(cfg).Load(time.Now()))))
-	id := must(identity.FilesOf(cfg).Load(time.Now()))
+	must(0, (&Renewer{Logger: slog.New(slog.DiscardHandler)}).renew(t.Context(), cfg, must(pki.FilesOf(cfg).Load(time.Now()))))
+	id := must(pki.FilesOf(cfg).Load(time.Now()))
 	if leaf := id.Certificate.Leaf; !id.Edge() || len(leaf.IPAddresses)+len(leaf.DNSNames) > 0 || len(cfg.EdgeProblems()) > 0 {
 		t.Errorf("edge: %t, names: %v %v, problems: %v", id.Edge(), leaf.IPAddresses, leaf.DNSNames, cfg.EdgeProblems())
 	}

@@ -14,7 +14,7 @@ import (
 	"rotunda"
 	"rotunda/internal/network"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // inviterFile records an invited node's Inviter.
@@ -47,7 +47,7 @@ func (c *Invited) path(name string) string { return filepath.Join(c.Dir, name) }
 
 // Join uses an invitation. After an error it can be called again, with the same directory.
 func (c *Invited) Join(ctx context.Context, a Application) error {
-	request, err := identity.RequestFor(c.path(config.AutoscaledKey))
+	request, err := pki.RequestFor(c.path(config.AutoscaledKey))
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (c *Invited) Join(ctx context.Context, a Application) error {
 		if err := tryPorts(ctx, c.Network, plan.Ports, ""); err != nil {
 			return fmt.Errorf("cannot reach %v: open the firewall", err)
 		}
-		if _, err := identity.Replace(c.Dir, map[string][]byte{config.AutoscaledConfig: plan.Files[config.AutoscaledConfig]}); err != nil {
+		if _, err := pki.Replace(c.Dir, map[string][]byte{config.AutoscaledConfig: plan.Files[config.AutoscaledConfig]}); err != nil {
 			return err
 		}
 		var stop func()
@@ -94,10 +94,10 @@ func (c *Invited) install(files map[string][]byte, from inviter) error {
 	from.Host = cmp.Or(from.Host, given.Host)
 	text, err := json.Marshal(from)
 	if err == nil {
-		_, err = identity.Replace(c.Dir, map[string][]byte{inviterFile: text})
+		_, err = pki.Replace(c.Dir, map[string][]byte{inviterFile: text})
 	}
 	if err == nil {
-		_, err = identity.Replace(c.Dir, map[string][]byte{config.AutoscaledCert: cert})
+		_, err = pki.Replace(c.Dir, map[string][]byte{config.AutoscaledCert: cert})
 	}
 	return err
 }
@@ -111,10 +111,10 @@ func (c *Invited) replace(files map[string][]byte) (changed bool, err error) {
 	for _, own := range []string{config.AutoscaledCert, config.AutoscaledKey, config.AutoscaledConfig, inviterFile} {
 		delete(files, own)
 	}
-	if changed, err = identity.Replace(c.Dir, files); err != nil {
+	if changed, err = pki.Replace(c.Dir, files); err != nil {
 		return changed, err
 	}
-	also, err := identity.Replace(c.Dir, settings)
+	also, err := pki.Replace(c.Dir, settings)
 	return changed || also, err
 }
 
@@ -128,7 +128,7 @@ func (c *Invited) Refresh(ctx context.Context, cfg config.Config) (changed bool,
 	if err = cmp.Or(err, json.Unmarshal(text, &from)); err != nil {
 		return false, err
 	}
-	own, err := identity.FilesOf(cfg).LoadExpired(time.Now())
+	own, err := pki.FilesOf(cfg).LoadExpired(time.Now())
 	if err != nil {
 		return false, err
 	}

@@ -18,14 +18,14 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // fixture is a permanent node in region eu that has the issuers of eu and us.
 type fixture struct {
 	t       *testing.T
 	dir     string
-	self    *identity.Node
+	self    *pki.Node
 	log     *eventlog.Memory
 	cfg     atomic.Pointer[config.Config]
 	address string
@@ -42,19 +42,19 @@ func must[T any](v T, err error) T {
 func newFixture(t *testing.T, autoscale string) *fixture {
 	f := &fixture{t: t, dir: t.TempDir(), log: &eventlog.Memory{}}
 	in := func(name string) string { return filepath.Join(f.dir, name) }
-	ca := must(identity.CreateAuthority(f.dir, "test", time.Now()))
-	must(ca.CreateNode(f.dir, identity.NodeRequest{ID: "fra-1", Region: "eu"}, time.Now()))
-	must(ca.CreateIssuer(f.dir, "eu", identity.NodeLife, time.Now()))
-	must(ca.CreateIssuer(f.dir, "us", identity.NodeLife, time.Now()))
-	must(identity.CreateGossipKey(in("gossip.key")))
-	must(identity.CreateSigningKey(in("token.key"), in("token.pub")))
+	ca := must(pki.CreateAuthority(f.dir, "test", time.Now()))
+	must(ca.CreateNode(f.dir, pki.NodeRequest{ID: "fra-1", Region: "eu"}, time.Now()))
+	must(ca.CreateIssuer(f.dir, "eu", pki.NodeLife, time.Now()))
+	must(ca.CreateIssuer(f.dir, "us", pki.NodeLife, time.Now()))
+	must(pki.CreateGossipKey(in("gossip.key")))
+	must(pki.CreateSigningKey(in("token.key"), in("token.pub")))
 	must(0, os.WriteFile(in("node.yaml"), []byte(`{id: fra-1, region: eu, host: 192.0.2.7, admin: {listen: "192.0.2.7:9090"},
 gossip: {key_file: gossip.key, label: test}, log: {control: [{id: fra-1, client: "192.0.2.7:2379"}]}, tokens: {signing_key: token.key},
 tls: {ca: ca.crt, cert: fra-1.crt, key: fra-1.key, region: fra-1.region}, autoscale: {issuers: [eu.issuer, us.issuer], `+autoscale+`}}`), 0o600))
 	cfg := must(config.Load(in("node.yaml"), nil, nil))
-	f.self = must(identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()))
+	f.self = must(pki.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now()))
 	f.cfg.Store(&cfg)
-	s := NewServer(func() (config.Config, *identity.Node) { return *f.cfg.Load(), f.self }, slog.New(slog.DiscardHandler))
+	s := NewServer(func() (config.Config, *pki.Node) { return *f.cfg.Load(), f.self }, slog.New(slog.DiscardHandler))
 	s.SetTokens(NewTokens(f.log))
 	s.now = func() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }
 	web := httptest.NewUnstartedServer(s)
@@ -153,7 +153,7 @@ func TestExpiryRenewalAndRevocation(t *testing.T) {
 	wantRefresh(t, c, "")
 
 	must(0, os.Remove(filepath.Join(f.dir, "gossip.key")))
-	must(identity.CreateGossipKey(filepath.Join(f.dir, "gossip.key")))
+	must(pki.CreateGossipKey(filepath.Join(f.dir, "gossip.key")))
 	if changed, err := c.refresh(t.Context()); !changed || err != nil || c.stored().ID != first.ID {
 		t.Errorf("refresh after a key rotation = %v, %v", changed, err)
 	}

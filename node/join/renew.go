@@ -15,7 +15,7 @@ import (
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 const (
@@ -39,7 +39,7 @@ type Renewer struct {
 func (r *Renewer) Run(ctx context.Context) error {
 	for pause := time.Duration(0); wait.Sleep(ctx, pause); {
 		cfg := r.Config()
-		n, err := identity.FilesOf(cfg).LoadExpired(time.Now())
+		n, err := pki.FilesOf(cfg).LoadExpired(time.Now())
 		if pause = time.Minute; err != nil || n.Autoscaled() { // the node reports unusable files when it reloads them
 			continue
 		}
@@ -58,7 +58,7 @@ func (r *Renewer) Run(ctx context.Context) error {
 // to renew, because the other nodes may be starting too. It leaves all other problems of the files to the caller.
 func (r *Renewer) RenewExpired(ctx context.Context) error {
 	cfg := r.Config()
-	n, err := identity.FilesOf(cfg).LoadExpired(time.Now())
+	n, err := pki.FilesOf(cfg).LoadExpired(time.Now())
 	if err != nil || n.Autoscaled() || time.Until(n.NotAfter()) > min(n.Lifetime()/10, time.Minute) {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (r *Renewer) RenewExpired(ctx context.Context) error {
 	}
 }
 
-func (r *Renewer) renew(ctx context.Context, cfg config.Config, n *identity.Node) error {
+func (r *Renewer) renew(ctx context.Context, cfg config.Config, n *pki.Node) error {
 	renewed, err := r.obtain(ctx, cfg, n)
 	if err != nil {
 		return err
@@ -89,7 +89,7 @@ func (r *Renewer) renew(ctx context.Context, cfg config.Config, n *identity.Node
 		return errors.New("the server sent no certificate")
 	}
 	cert, err := x509.ParseCertificate(block.Bytes)
-	if err == nil && (cert.CheckSignatureFrom(n.Root) != nil || !identity.Renews(cert, n.Certificate.Leaf)) {
+	if err == nil && (cert.CheckSignatureFrom(n.Root) != nil || !pki.Renews(cert, n.Certificate.Leaf)) {
 		err = errors.New("the new certificate does not extend the current one: check the CA's expiry and tls.cert_life")
 	}
 	if err == nil {
@@ -102,9 +102,9 @@ func (r *Renewer) renew(ctx context.Context, cfg config.Config, n *identity.Node
 }
 
 // obtain returns a renewed certificate in PEM.
-func (r *Renewer) obtain(ctx context.Context, cfg config.Config, n *identity.Node) ([]byte, error) {
+func (r *Renewer) obtain(ctx context.Context, cfg config.Config, n *pki.Node) ([]byte, error) {
 	if cfg.TLS.CAKey != "" {
-		ca, err := identity.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey)
+		ca, err := pki.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey)
 		if err != nil {
 			return nil, err
 		}
@@ -140,13 +140,13 @@ func (s *Server) renew(r *http.Request) (joinResponse, error) {
 }
 
 // recognize identifies a permanent node by its client certificate, which may have expired. The handshake has proved that it has the key.
-func (s *Server) recognize(r *http.Request) (*identity.Authority, identity.NodeRequest, error) {
+func (s *Server) recognize(r *http.Request) (*pki.Authority, pki.NodeRequest, error) {
 	ca, err := s.authority()
 	if err != nil {
-		return nil, identity.NodeRequest{}, err
+		return nil, pki.NodeRequest{}, err
 	}
 	if r.TLS == nil || len(r.TLS.PeerCertificates) == 0 {
-		return nil, identity.NodeRequest{}, errNoCertificate
+		return nil, pki.NodeRequest{}, errNoCertificate
 	}
 	node, err := ca.Recognize(r.TLS.PeerCertificates[0])
 	if err == nil && s.Settings != nil {

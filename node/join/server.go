@@ -20,11 +20,11 @@ import (
 	"golang.org/x/time/rate"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/eventlog"
 	"rotunda/internal/network"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 const (
@@ -45,7 +45,7 @@ type Server struct {
 	Settings Settings        // may be nil
 
 	tokens   atomic.Pointer[Tokens]
-	current  func() (config.Config, *identity.Node)
+	current  func() (config.Config, *pki.Node)
 	logger   *slog.Logger
 	unknowns *rate.Limiter
 	now      func() time.Time
@@ -56,14 +56,14 @@ type Server struct {
 
 // createdIssuer is an issuer that exists only in memory.
 type createdIssuer struct {
-	*identity.Issuer
+	*pki.Issuer
 	ca      string // fingerprint
 	replace time.Time
 }
 
 // NewServer returns a Server for the node whose latest configuration and identity current returns. It reads the issuers
 // and the keys from their files for each request. Until SetTokens is called, it only renews the certificates of permanent nodes.
-func NewServer(current func() (config.Config, *identity.Node), logger *slog.Logger) *Server {
+func NewServer(current func() (config.Config, *pki.Node), logger *slog.Logger) *Server {
 	return &Server{
 		Revoked: func(rotunda.NodeID) bool { return false }, Member: func(rotunda.NodeID) (rotunda.Member, bool) { return rotunda.Member{}, false },
 		current: current, logger: logger, unknowns: rate.NewLimiter(unknownRate, unknownRate), now: time.Now, issuers: map[rotunda.Region]createdIssuer{},
@@ -136,7 +136,7 @@ func (s *Server) readRequest(r *http.Request, permanent bool) (in joinRequest, i
 	if info.Permanent != permanent {
 		return in, info, nil, refuse(http.StatusForbidden, errors.New("the token is for another kind of node"))
 	}
-	if csr, err = identity.ParseRequest(in.Request); err != nil {
+	if csr, err = pki.ParseRequest(in.Request); err != nil {
 		return in, info, nil, refuse(http.StatusBadRequest, err)
 	}
 	return in, info, csr, nil
@@ -150,12 +150,12 @@ func (s *Server) checkRevoked(id rotunda.NodeID) error {
 }
 
 // authority loads the CA from tls.ca_key.
-func (s *Server) authority() (*identity.Authority, error) {
+func (s *Server) authority() (*pki.Authority, error) {
 	cfg, self := s.current()
 	if cfg.TLS.CAKey == "" {
 		return nil, refuse(http.StatusForbidden, fmt.Errorf("node %s has no tls.ca_key", self.ID))
 	}
-	return identity.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey)
+	return pki.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey)
 }
 
 // join serves joinPath: the files of an autoscaled node.
@@ -180,7 +180,7 @@ func (s *Server) join(r *http.Request) (joinResponse, error) {
 	if err != nil {
 		return joinResponse{}, refuse(http.StatusBadRequest, err)
 	}
-	if err := s.checkRevoked(nodecert.AutoscaledID(csr.RawSubjectPublicKeyInfo)); err != nil {
+	if err := s.checkRevoked(peerauth.AutoscaledID(csr.RawSubjectPublicKeyInfo)); err != nil {
 		return joinResponse{}, err
 	}
 	node.Edge, node.HasRegionKey = !info.Trusted, in.KeyRegion == info.Region
@@ -215,7 +215,7 @@ func (s *Server) filesFor(cfg config.Config, node config.AutoscaledNode) (map[st
 		node.RegionKey, _ = ca.RegionKey(node.Region, s.now()) // a CA from another tool has none
 	}
 	if cfg.Tokens.SigningKey != "" && (node.Edge || !node.Permanent && !cfg.Tokens.Guests && cfg.OIDC.Issuer == "") {
-		public, err := identity.PublicKeysPEM(cfg.Tokens.SigningKey)
+		public, err := pki.PublicKeysPEM(cfg.Tokens.SigningKey)
 		if err != nil {
 			return nil, err
 		}
@@ -260,14 +260,14 @@ func (s *Server) authenticate(ctx context.Context, text string) (Info, error) {
 
 // renews reports whether the client has a certificate for the requested key that was issued under this token. It may have expired.
 func renews(state *tls.ConnectionState, roots *x509.CertPool, csr *x509.CertificateRequest, info Info, now time.Time) bool {
-	if state == nil || !nodecert.Issued(state.PeerCertificates) {
+	if state == nil || !peerauth.Issued(state.PeerCertificates) {
 		return false
 	}
 	leaf := state.PeerCertificates[0]
 	if now.After(leaf.NotAfter) {
 		now = leaf.NotAfter
 	}
-	id, err := nodecert.Verify(state.PeerCertificates, roots, now, x509.ExtKeyUsageClientAuth)
+	id, err := peerauth.Verify(state.PeerCertificates, roots, now, x509.ExtKeyUsageClientAuth)
 	return err == nil && id.Region == info.Region && leaf.Subject.SerialNumber == info.ID && bytes.Equal(leaf.RawSubjectPublicKeyInfo, csr.RawSubjectPublicKeyInfo)
 }
 
@@ -284,15 +284,15 @@ func locate(host, source string, region rotunda.Region) (config.AutoscaledNode, 
 	if n.Host == "" {
 		n.Host = n.IP.String()
 	}
-	return n, identity.NodeRequest{ID: "edge", Region: region, Hosts: []string{n.Host}}.Valid()
+	return n, pki.NodeRequest{ID: "edge", Region: region, Hosts: []string{n.Host}}.Valid()
 }
 
 // issuer returns the first valid issuer for a region in autoscale.issuers, or else one from the CA's key.
-func (s *Server) issuer(region rotunda.Region, now time.Time) (*identity.Issuer, error) {
+func (s *Server) issuer(region rotunda.Region, now time.Time) (*pki.Issuer, error) {
 	cfg, self := s.current()
 	errs := []error{fmt.Errorf("node %s has no issuer for region %s in autoscale.issuers", self.ID, region)}
 	for _, file := range cfg.Autoscale.Issuers {
-		issuer, err := identity.LoadIssuer(file, self.Roots, now)
+		issuer, err := pki.LoadIssuer(file, self.Roots, now)
 		if err == nil && issuer.Region == region {
 			return issuer, nil
 		}

@@ -17,7 +17,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
@@ -25,8 +25,8 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/internal/httpserver"
+	"rotunda/node/pki"
 )
 
 const (
@@ -43,7 +43,7 @@ const (
 type Config struct {
 	Config   config.Config        // the configuration at startup
 	Latest   func() config.Config // returns the configuration of the last reload
-	Identity func() *identity.Node
+	Identity func() *pki.Node
 	Mesh     *cascade.Mesh
 	Members  func() []rotunda.Member // including those that are missing
 	Network  network.Network
@@ -66,7 +66,7 @@ type Service struct {
 // New returns a Service. Call Run to start it, and Admit when the node is ready.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, changed: make(chan struct{}, 1)}
-	s.server = NewServer(func() (config.Config, *identity.Node) { return cfg.Latest(), cfg.Identity() }, cfg.Logger)
+	s.server = NewServer(func() (config.Config, *pki.Node) { return cfg.Latest(), cfg.Identity() }, cfg.Logger)
 	s.server.Revoked, s.server.Member, s.server.Network = cfg.Revoked, s.member, cfg.Network
 	return s
 }
@@ -148,15 +148,15 @@ func CheckIssuers(cfg config.Config) (problems config.Problems) {
 		}
 	}
 	if cfg.TLS.CAKey != "" && cfg.TLS.CA != "" {
-		_, err := identity.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey)
+		_, err := pki.LoadAuthorityKey(cfg.TLS.CA, cfg.TLS.CAKey)
 		problems = append(problems, config.ProblemOf("tls.ca_key", err)...)
 	}
 	for i, file := range cfg.Autoscale.Issuers {
-		id, err := identity.FilesOf(cfg).LoadExpired(time.Now())
+		id, err := pki.FilesOf(cfg).LoadExpired(time.Now())
 		if err != nil {
 			break // reported for tls.cert
 		}
-		_, err = identity.LoadIssuer(file, id.Roots, time.Now())
+		_, err = pki.LoadIssuer(file, id.Roots, time.Now())
 		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 			continue // an expired issuer must not keep a permanent node from starting
 		}
@@ -195,7 +195,7 @@ func (s *Service) dropExpired(ctx context.Context) error {
 // with which it was opened only if its node has announced a renewed one through gossip.
 func (s *Service) LogAccess() etcd.Restricted {
 	return etcd.Restricted{ReadOnly: []rotunda.RoomID{Stream}, Admit: func(chain []*x509.Certificate) error {
-		id, err := nodecert.CheckIssued(chain)
+		id, err := peerauth.CheckIssued(chain)
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // A connection to the control log outlives its certificate only while gossip has a renewed one.
@@ -50,14 +50,14 @@ func issue(t *testing.T, life time.Duration) (id rotunda.NodeID, chain []*x509.C
 		}
 	}
 	dir, now, roots := t.TempDir(), time.Now(), x509.NewCertPool()
-	ca, err := identity.CreateAuthority(dir, "test", now)
+	ca, err := pki.CreateAuthority(dir, "test", now)
 	must(err)
 	_, err = ca.CreateIssuer(dir, "eu", time.Hour, now)
 	must(err)
 	root, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	must(err)
 	roots.AppendCertsFromPEM(root)
-	issuer, err := identity.LoadIssuer(filepath.Join(dir, "eu"+identity.IssuerSuffix), roots, now)
+	issuer, err := pki.LoadIssuer(filepath.Join(dir, "eu"+pki.IssuerSuffix), roots, now)
 	must(err)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(err)

@@ -11,7 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/internal/network"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 const (
@@ -72,7 +72,7 @@ func (s *Server) serveSettings(r *http.Request) (joinResponse, error) {
 }
 
 // FetchSettings returns a node's SettingsFile, or nil if it has not changed. The server must have the public key pin, unless that is nil.
-func FetchSettings(ctx context.Context, n network.Network, address string, pin []byte, own *identity.Node, q SettingsRequest) ([]byte, error) {
+func FetchSettings(ctx context.Context, n network.Network, address string, pin []byte, own *pki.Node, q SettingsRequest) ([]byte, error) {
 	secure := clientTLS(token{}, own)
 	if pin != nil {
 		secure.VerifyConnection = func(s tls.ConnectionState) error {

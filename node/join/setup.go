@@ -12,7 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 const (
@@ -92,7 +92,7 @@ func CleanDomain(text string) (string, error) {
 	name := strings.ToLower(strings.TrimSpace(text))
 	name = strings.TrimSuffix(strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(name, "https://"), "http://"), "/"), ".")
 	numeric := strings.Trim(name, "0123456789.") == ""
-	if (identity.NodeRequest{ID: "node", Region: "region", Hosts: []string{name}}).Valid() != nil || !strings.Contains(name, ".") || numeric {
+	if (pki.NodeRequest{ID: "node", Region: "region", Hosts: []string{name}}).Valid() != nil || !strings.Contains(name, ".") || numeric {
 		return "", fmt.Errorf("%.80q is not a domain name such as live.example.org, in ASCII and without a port; without one, use `rotunda up`", text)
 	}
 	return name, nil
@@ -107,11 +107,11 @@ func (s Source) First(domain string, now time.Time) error {
 		HTTP: config.HTTP{Listen: ":443", URL: "https://" + domain}, ACME: config.ACME{Hosts: []string{domain}},
 		Gossip: config.Gossip{KeyFile: "gossip.key", Label: fmt.Sprintf("%.64s", domain)}, Log: config.Log{Grow: len(given.Log.Endpoints) == 0},
 		TLS: config.TLS{
-			CA: identity.AuthorityCert, CAKey: identity.AuthorityKey, Cert: config.AutoscaledCert, Key: config.AutoscaledKey, Region: config.AutoscaledRegion,
+			CA: pki.AuthorityCert, CAKey: pki.AuthorityKey, Cert: config.AutoscaledCert, Key: config.AutoscaledKey, Region: config.AutoscaledRegion,
 		},
 		Tokens: config.Tokens{SigningKey: "token.key", Guests: true, CreateRooms: "scope"},
 	}
-	request := identity.NodeRequest{ID: cfg.ID, Region: cfg.Region, Hosts: []string{cfg.Host}, Life: given.TLS.Life()}
+	request := pki.NodeRequest{ID: cfg.ID, Region: cfg.Region, Hosts: []string{cfg.Host}, Life: given.TLS.Life()}
 	if err := request.Valid(); err != nil {
 		return err
 	}
@@ -125,19 +125,19 @@ func (s Source) First(domain string, now time.Time) error {
 	return errors.Join(os.RemoveAll(dir), os.Rename(next, dir)) // dir can hold only the key of a failed join
 }
 
-func generate(dir string, cfg config.Config, request identity.NodeRequest, now time.Time) error {
+func generate(dir string, cfg config.Config, request pki.NodeRequest, now time.Time) error {
 	in := func(name string) string { return filepath.Join(dir, name) }
-	ca, err := identity.CreateLastingAuthority(dir, cfg.Gossip.Label, now)
+	ca, err := pki.CreateLastingAuthority(dir, cfg.Gossip.Label, now)
 	if err != nil {
 		return err
 	}
-	_, err1 := identity.CreateGossipKey(in(cfg.Gossip.KeyFile))
-	_, err2 := identity.CreateSigningKey(in(cfg.Tokens.SigningKey), in("token.pub"))
-	pem, err3 := identity.RequestFor(in(cfg.TLS.Key))
+	_, err1 := pki.CreateGossipKey(in(cfg.Gossip.KeyFile))
+	_, err2 := pki.CreateSigningKey(in(cfg.Tokens.SigningKey), in("token.pub"))
+	pem, err3 := pki.RequestFor(in(cfg.TLS.Key))
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	csr, err := identity.ParseRequest(pem)
+	csr, err := pki.ParseRequest(pem)
 	if err != nil {
 		return err
 	}
@@ -147,5 +147,5 @@ func generate(dir string, cfg config.Config, request identity.NodeRequest, now t
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
-	return identity.Install(dir, map[string][]byte{cfg.TLS.Cert: cert, cfg.TLS.Region: region, config.AutoscaledConfig: text})
+	return pki.Install(dir, map[string][]byte{cfg.TLS.Cert: cert, cfg.TLS.Region: region, config.AutoscaledConfig: text})
 }

@@ -23,7 +23,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/atomicfile"
 	"rotunda/control/audit"
 	"rotunda/internal/health"
@@ -151,7 +151,7 @@ var ErrNotRevocable = errors.New("the node cannot be revoked")
 func (m *Members) CheckRevocable(id rotunda.NodeID) error {
 	list := m.List()
 	switch i := slices.IndexFunc(list, func(n rotunda.Member) bool { return n.ID == id }); {
-	case nodecert.IsAutoscaledID(id) || i >= 0 && list[i].Edge:
+	case peerauth.IsAutoscaledID(id) || i >= 0 && list[i].Edge:
 		return nil
 	case i < 0:
 		return fmt.Errorf("revoke %.70q: %w", id, ErrUnknownNode)
@@ -265,7 +265,7 @@ func (m *Members) reportMissing(now time.Time) {
 }
 
 // merge applies another node's report.
-func (m *Members) merge(_ nodecert.Peer, report health.State) {
+func (m *Members) merge(_ peerauth.Peer, report health.State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.tracker.Merge(report) {

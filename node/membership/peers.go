@@ -13,7 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/internal/compat060"
 	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
@@ -149,7 +149,7 @@ func (p *Peers) withInfo(members []rotunda.Member) []rotunda.Member {
 
 // Run publishes this node's state and reports nodes with a different log, until ctx ends.
 func (p *Peers) Run(ctx context.Context) error {
-	floods.Receive(p.cfg.Floods, floods.Announcement, func(by nodecert.Peer, a compat060.Announcement) { p.old.Record(by.ID, a, time.Now()) })
+	floods.Receive(p.cfg.Floods, floods.Announcement, func(by peerauth.Peer, a compat060.Announcement) { p.old.Record(by.ID, a, time.Now()) })
 	var info rotunda.NodeInfo
 	for splits := 0; ; { // consecutive checks that found another log
 		log := p.cfg.Log()

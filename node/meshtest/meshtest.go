@@ -45,10 +45,10 @@ import (
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/feature"
-	"rotunda/node/identity"
 	"rotunda/node/internal/memlog"
 	"rotunda/node/internal/quota"
 	"rotunda/node/internal/timer"
+	"rotunda/node/pki"
 	"rotunda/sim"
 )
 
@@ -64,7 +64,7 @@ type Mesh struct {
 	t     *testing.T
 	opts  Options
 	dir   string // certificates, keys and the nodes' data directories
-	ca    *identity.Authority
+	ca    *pki.Authority
 	net   *memnet.Net
 	log   *memlog.Log
 	nodes []*Node
@@ -167,11 +167,11 @@ func newMesh(t *testing.T, opts Options, logRegion rotunda.Region) *Mesh {
 	}
 	m.net = memnet.New(memnet.Config{Delay: m.delay, Drop: m.drop})
 	var err error
-	m.ca, err = identity.CreateAuthority(m.dir, "test", time.Now())
+	m.ca, err = pki.CreateAuthority(m.dir, "test", time.Now())
 	m.check(err)
-	_, err = identity.CreateGossipKey(m.path("gossip.key"))
+	_, err = pki.CreateGossipKey(m.path("gossip.key"))
 	m.check(err)
-	_, err = identity.CreateSigningKey(m.path("token.key"), m.path("token.pub"))
+	_, err = pki.CreateSigningKey(m.path("token.key"), m.path("token.pub"))
 	m.check(err)
 	t.Cleanup(m.stop)
 	return m
@@ -220,7 +220,7 @@ func (m *Mesh) addNode(region rotunda.Region, edge bool) *Node {
 	if m.opts.System {
 		hosts = []string{"127.0.0.1"}
 	}
-	_, err := m.ca.CreateNode(m.dir, identity.NodeRequest{ID: id, Region: region, Hosts: hosts, Edge: edge, Life: m.opts.CertLife}, time.Now())
+	_, err := m.ca.CreateNode(m.dir, pki.NodeRequest{ID: id, Region: region, Hosts: hosts, Edge: edge, Life: m.opts.CertLife}, time.Now())
 	m.check(err)
 	n := m.startNode(id, region, &machine{host: m.AddHost(string(id), region), edge: edge})
 	m.nodes = append(m.nodes, n)

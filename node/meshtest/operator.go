@@ -7,7 +7,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // Operator returns a user with an operator token, on a machine in n's region.
@@ -44,7 +44,7 @@ func (m *Mesh) mint(claims token.Claims) string {
 // Signer returns a signer with the mesh's token key.
 func (m *Mesh) Signer() *token.Signer {
 	m.t.Helper()
-	id, key, err := identity.LoadSigningKey(m.path("token.key"))
+	id, key, err := pki.LoadSigningKey(m.path("token.key"))
 	m.check(err)
 	signer, err := token.NewSigner(id, key)
 	m.check(err)

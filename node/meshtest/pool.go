@@ -12,8 +12,8 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 // PoolRegion is the region of an EdgePool's edges.
@@ -33,12 +33,12 @@ func StartEdgePool(t *testing.T, certLife time.Duration) *EdgePool {
 	p := &EdgePool{t: t}
 	p.Mesh = StartWith(t, Options{Configure: func(c *config.Config) {
 		dir := filepath.Dir(c.TLS.CA)
-		ca, err := identity.LoadAuthority(dir)
+		ca, err := pki.LoadAuthority(dir)
 		noError(t, err)
 		_, err = ca.CreateIssuer(dir, PoolRegion, 365*24*time.Hour, time.Now())
 		noError(t, err)
 		noError(t, os.Remove(filepath.Join(dir, "ca.key"))) // it stays offline
-		c.Autoscale = config.Autoscale{Issuers: []string{filepath.Join(dir, PoolRegion+identity.IssuerSuffix)}, CertLife: certLife}
+		c.Autoscale = config.Autoscale{Issuers: []string{filepath.Join(dir, PoolRegion+pki.IssuerSuffix)}, CertLife: certLife}
 		c.Gossip.Advertise = "192.0.2.1:7946" // the first host; memberlist would resolve a seed's name outside the virtual network
 		c.Gossip.Seeds = []string{c.Gossip.Advertise}
 		p.Config = *c

@@ -19,8 +19,8 @@ import (
 	"rotunda/node"
 	"rotunda/node/backup"
 	"rotunda/node/drain"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 	"rotunda/node/settings"
 )
 
@@ -169,7 +169,7 @@ func (s *Server) Wait() error {
 func (s *Server) SignIn(user rotunda.UserID) *User {
 	m := s.mesh
 	m.t.Helper()
-	id, key, err := identity.LoadSigningKey(s.Node().cfg.Tokens.SigningKey)
+	id, key, err := pki.LoadSigningKey(s.Node().cfg.Tokens.SigningKey)
 	m.check(err)
 	signer, err := token.NewSigner(id, key)
 	m.check(err)

@@ -26,11 +26,11 @@ import (
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
-	"rotunda/node/identity"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/internal/timer"
 	"rotunda/node/media"
 	"rotunda/node/media/ingest"
+	"rotunda/node/pki"
 )
 
 // testNode runs the rooms of a single-node mesh, with an in-memory log.
@@ -108,14 +108,14 @@ func startNodeOn(t *testing.T, host network.Network, newTimer func() *timer.Alar
 	return a
 }
 
-func certificate(t *testing.T) *identity.Node {
+func certificate(t *testing.T) *pki.Node {
 	t.Helper()
 	dir := t.TempDir()
-	ca, err := identity.CreateAuthority(dir, "test", time.Now())
+	ca, err := pki.CreateAuthority(dir, "test", time.Now())
 	must(t, err)
-	_, err = ca.CreateNode(dir, identity.NodeRequest{ID: self, Region: "us-east", Hosts: []string{"127.0.0.1"}}, time.Now())
+	_, err = ca.CreateNode(dir, pki.NodeRequest{ID: self, Region: "us-east", Hosts: []string{"127.0.0.1"}}, time.Now())
 	must(t, err)
-	id, err := identity.LoadNode(filepath.Join(dir, "ca.crt"), filepath.Join(dir, string(self)+".crt"), filepath.Join(dir, string(self)+".key"), time.Now())
+	id, err := pki.LoadNode(filepath.Join(dir, "ca.crt"), filepath.Join(dir, string(self)+".crt"), filepath.Join(dir, string(self)+".key"), time.Now())
 	must(t, err)
 	return id
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/audit"
 	"rotunda/node/config"
 	"rotunda/node/internal/httpserver"
@@ -136,7 +136,7 @@ func (s *Service) command(r *http.Request, c Command) error {
 // revoke closes the links of compromised nodes. For an autoscaled node, it also revokes the tokens with which it may have joined.
 func (s *Service) revoke(ctx context.Context, nodes []Node) (err error) {
 	for _, n := range nodes {
-		if nodecert.IsAutoscaledID(n.ID) && s.state.Load().Rotation != nil {
+		if peerauth.IsAutoscaledID(n.ID) && s.state.Load().Rotation != nil {
 			err = errors.Join(err, s.cfg.Joins.RevokeTokens(ctx, func(t join.Info) bool { return !t.Permanent && t.Region == n.Region }))
 		}
 		if !s.cfg.Mesh.Revoked(n.ID) {

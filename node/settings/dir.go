@@ -14,8 +14,8 @@ import (
 
 	"rotunda/internal/network"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 // localFile holds what a node records about its own use of the settings.
@@ -76,7 +76,7 @@ func (d *Dir) file(name string) string {
 func (d *Dir) read(name string) ([]byte, error) { return os.ReadFile(d.file(name)) }
 
 func (d *Dir) write(name string, content []byte) (changed bool, err error) {
-	return identity.Replace(d.path, map[string][]byte{name: content})
+	return pki.Replace(d.path, map[string][]byte{name: content})
 }
 
 func (d *Dir) writeJSON(name string, v any) error {
@@ -162,7 +162,7 @@ func (d *Dir) CatchUp(ctx context.Context, n network.Network, logger *slog.Logge
 	}
 	err := d.Render() // a crash may have interrupted it
 	cfg, _ := d.source.Load()
-	own, unusable := identity.FilesOf(cfg).LoadExpired(time.Now())
+	own, unusable := pki.FilesOf(cfg).LoadExpired(time.Now())
 	if unusable != nil {
 		return err // the caller reports the problems of the configuration
 	}

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/internal/network"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 // serversMax limits the core nodes that a node asks for the settings, and its seeds.
@@ -24,7 +24,7 @@ const serversMax = 12
 
 // fetch asks the servers concurrently, and returns the first version that is newer than have, which may be nil. It returns an error if none of
 // them answers. A server without a Key is authenticated by the CA.
-func fetch(ctx context.Context, n network.Network, own *identity.Node, cfg config.Config, have *State, servers []Node) (*State, error) {
+func fetch(ctx context.Context, n network.Network, own *pki.Node, cfg config.Config, have *State, servers []Node) (*State, error) {
 	q := join.SettingsRequest{Wildcard: filepath.Base(cfg.HTTP.Cert) == config.AutoscaledWebCert}
 	if have != nil {
 		q.Have = have.Time
@@ -73,7 +73,7 @@ func (s *Service) Check(leaf *x509.Certificate) error {
 	if state == nil {
 		return nil
 	}
-	if n := find(state.Nodes, withKey(leaf.RawSubjectPublicKeyInfo)); n != nil && n.Edge != nodecert.IsEdge(leaf) {
+	if n := find(state.Nodes, withKey(leaf.RawSubjectPublicKeyInfo)); n != nil && n.Edge != peerauth.IsEdge(leaf) {
 		return errors.New("the certificate has another role than its node")
 	}
 	return state.check(leaf.RawSubjectPublicKeyInfo)
@@ -112,7 +112,7 @@ func (s *Service) Serve(ctx context.Context, leaf *x509.Certificate, q join.Sett
 // checkUnlisted returns an error unless a certificate is enough to add its node.
 func (s *State) checkUnlisted(n Node, leaf *x509.Certificate) error {
 	taken := func(o Node) bool { return o.ID == n.ID && !withKey(n.Key)(o) }
-	if leaf.IsCA || !identity.Signed(s.Keys[CA][0].Public, leaf) || find(slices.Concat(s.Nodes, s.Removed), taken) != nil {
+	if leaf.IsCA || !pki.Signed(s.Keys[CA][0].Public, leaf) || find(slices.Concat(s.Nodes, s.Removed), taken) != nil {
 		return errors.New("the mesh does not know this node's key")
 	}
 	return s.check(n.Key)
@@ -141,7 +141,7 @@ func (s *State) copyFor(leaf *x509.Certificate, wildcard bool) (text []byte, err
 	n, out := find(s.Nodes, withKey(leaf.RawSubjectPublicKeyInfo)), s
 	if n.Edge {
 		out = s.forEdge(*n, wildcard)
-		if out.Certificate, err = s.certify(identity.NodeRequest{ID: n.ID, Region: n.Region, Edge: true}, leaf, time.Now()); err != nil {
+		if out.Certificate, err = s.certify(pki.NodeRequest{ID: n.ID, Region: n.Region, Edge: true}, leaf, time.Now()); err != nil {
 			return nil, err
 		}
 	}

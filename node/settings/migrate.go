@@ -15,8 +15,8 @@ import (
 	"rotunda"
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 // Before versioned settings, each node copied the configuration of its inviter. Nodes still do so until their mesh has a first version,
@@ -55,7 +55,7 @@ func (d *Dir) first(cfg config.Config, include func(key, value string) bool) (*S
 	generated, err1 := d.generated()
 	own, err2 := d.own()
 	keys, err3 := readKeys(cfg)
-	id, err4 := identity.FilesOf(cfg).LoadExpired(time.Now())
+	id, err4 := pki.FilesOf(cfg).LoadExpired(time.Now())
 	if err := cmp.Or(err1, err2, err3, err4); err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func readKeys(cfg config.Config) (_ map[Kind][]Key, err error) {
 		err = errors.Join(err, failure)
 		return append(bytes.TrimSpace(text), '\n')
 	}
-	public, err := identity.PublicKeysPEM(cfg.Tokens.SigningKey)
+	public, err := pki.PublicKeysPEM(cfg.Tokens.SigningKey)
 	keys := map[Kind][]Key{
 		Token: {{Private: read(cfg.Tokens.SigningKey), Public: public}}, Gossip: {{Private: read(cfg.Gossip.KeyFile)}},
 		CA: {{Private: read(cfg.TLS.CAKey), Public: read(cfg.TLS.CA)}},

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // The names of the files that render writes, besides those in package config.
@@ -36,7 +36,7 @@ func (d *Dir) render(now time.Time) (changed bool, err error) {
 	if generated["http.cert"] == config.AutoscaledWebCert && len(key) > 0 { // an edge's copy lacks a key that it must not have
 		files[config.AutoscaledWebCert], files[config.AutoscaledWebKey] = cert, key
 	}
-	if changed, err = identity.Replace(d.path, files); err != nil {
+	if changed, err = pki.Replace(d.path, files); err != nil {
 		return changed, err
 	}
 	d.choose(generated)
@@ -150,7 +150,7 @@ func (d *Dir) try(generated, shared config.Values, file string, environ []string
 func (d *Dir) validate(next *State, changes config.Values) error {
 	generated, err1 := d.generated()
 	own, err2 := d.own()
-	_, err3 := identity.Replace(d.path, next.filesOf(changes))
+	_, err3 := pki.Replace(d.path, next.filesOf(changes))
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
@@ -205,13 +205,13 @@ func (d *Dir) keyFiles(now time.Time) (map[string][]byte, error) {
 	for _, k := range slices.SortedFunc(slices.Values(s.Keys[CA]), func(a, b Key) int { return bytes.Compare(a.Public, b.Public) }) {
 		files[config.AutoscaledCA] = append(files[config.AutoscaledCA], k.Public...)
 	}
-	leaf, err := identity.ReadCertificate(d.file(config.AutoscaledCert))
+	leaf, err := pki.ReadCertificate(d.file(config.AutoscaledCert))
 	if err != nil {
 		return nil, err
 	}
 	ca, token := s.Keys[CA][0], s.Keys[Token][0]
 	if s.isEdgeCopy() {
-		if files[config.AutoscaledTokenKey] = token.Public; s.Certificate != nil && !identity.Signed(ca.Public, leaf) {
+		if files[config.AutoscaledTokenKey] = token.Public; s.Certificate != nil && !pki.Signed(ca.Public, leaf) {
 			files[config.AutoscaledCert] = s.Certificate
 		}
 		return files, nil
@@ -222,30 +222,30 @@ func (d *Dir) keyFiles(now time.Time) (map[string][]byte, error) {
 			files[tokenFile] = slices.Concat(files[tokenFile], k.Public)
 		}
 	}
-	if !identity.Signed(ca.Public, leaf) {
-		if files[config.AutoscaledCert], err = s.certify(identity.RequestOf(leaf), leaf, now); err != nil {
+	if !pki.Signed(ca.Public, leaf) {
+		if files[config.AutoscaledCert], err = s.certify(pki.RequestOf(leaf), leaf, now); err != nil {
 			return nil, err
 		}
 	} else if now.Before(leaf.NotBefore) { // the clock was ahead when it was issued
-		r := identity.RequestOf(leaf)
+		r := pki.RequestOf(leaf)
 		r.Life = leaf.NotAfter.Sub(now) // it stays valid if the clock is wrong now
 		if files[config.AutoscaledCert], err = s.certify(r, leaf, now); err != nil {
 			return nil, err
 		}
 	}
-	id, err := nodecert.Named(leaf)
+	id, err := peerauth.Named(leaf)
 	if err != nil {
 		return nil, err
 	}
 	regionKeys, err := s.regionKeys(id.Region, now)
-	if current, _ := d.read(config.AutoscaledRegion); err == nil && !identity.SamePrivateKeys(current, regionKeys) { // a CA from another tool has none
+	if current, _ := d.read(config.AutoscaledRegion); err == nil && !pki.SamePrivateKeys(current, regionKeys) { // a CA from another tool has none
 		files[config.AutoscaledRegion] = regionKeys
 	}
 	return files, nil
 }
 
 // certify returns a certificate from the current CA for the key of leaf.
-func (s *State) certify(r identity.NodeRequest, leaf *x509.Certificate, now time.Time) ([]byte, error) {
+func (s *State) certify(r pki.NodeRequest, leaf *x509.Certificate, now time.Time) ([]byte, error) {
 	ca, err := s.Keys[CA][0].authority()
 	if err != nil {
 		return nil, err

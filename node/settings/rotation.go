@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // Kind names one of the mesh's keys.
@@ -78,7 +78,7 @@ func (s *State) rotate(kinds []Kind, compromised bool) (Change, error) {
 		return c, nil
 	case r != nil && subset(kinds, r.Kinds) && (r.Compromised || !compromised):
 		return Change{}, nil
-	case slices.Contains(kinds, CA) && len(s.Retired[CA]) >= identity.RegionKeysMax/2: // the rest is reserved for emergencies
+	case slices.Contains(kinds, CA) && len(s.Retired[CA]) >= pki.RegionKeysMax/2: // the rest is reserved for emergencies
 		return Change{}, refusef("the CA has already been replaced %d times", len(s.Retired[CA]))
 	}
 	s.restartRotation(kinds, compromised)
@@ -167,7 +167,7 @@ func (s *State) retire(kind Kind, keys []Key, compromised bool) {
 	all := slices.Concat(keys, s.Retired[kind])
 	switch {
 	case kind == CA:
-		s.Retired[CA] = all[:min(len(all), identity.RegionKeysMax*3/4)]
+		s.Retired[CA] = all[:min(len(all), pki.RegionKeysMax*3/4)]
 	case kind == Token && compromised:
 		delete(s.Retired, Token)
 		s.Values = s.withoutKeys(s.Values, all)
@@ -222,15 +222,15 @@ func (s *State) exclude(nodes []Node) (c Change) {
 func createKey(kind Kind, mesh string, now time.Time) (k Key, err error) {
 	switch kind {
 	case CA:
-		k.Private, k.Public, err = identity.NewLastingAuthority(mesh, now)
+		k.Private, k.Public, err = pki.NewLastingAuthority(mesh, now)
 	case Token:
-		k.Private, k.Public, err = identity.NewSigningKey()
+		k.Private, k.Public, err = pki.NewSigningKey()
 	default:
-		k.Private = identity.NewGossipKey()
+		k.Private = pki.NewGossipKey()
 	}
 	return k, err
 }
 
-func (k Key) authority() (*identity.Authority, error) {
-	return identity.ParseAuthority(k.Public, k.Private)
+func (k Key) authority() (*pki.Authority, error) {
+	return pki.ParseAuthority(k.Public, k.Private)
 }

@@ -17,8 +17,8 @@ import (
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 const (
@@ -46,7 +46,7 @@ type Config struct {
 	Process
 	Config   config.Config        // the configuration at startup
 	Latest   func() config.Config // returns the configuration of the last reload
-	Identity func() *identity.Node
+	Identity func() *pki.Node
 	Mesh     *cascade.Mesh
 	Joins    *join.Service
 	Network  network.Network

@@ -20,8 +20,8 @@ import (
 
 	"rotunda"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
+	"rotunda/node/pki"
 )
 
 func must[T any](v T, err error) T {
@@ -148,7 +148,7 @@ func TestOldTokenKeys(t *testing.T) {
 	want := func(when string, after time.Duration, keys int) {
 		t.Helper()
 		must(d.render(time.Now().Add(after)))
-		if got := len(must(identity.LoadFurtherKeys(d.file(tokenFile)))) + len(must(d.source.Load()).Tokens.Verify); got != keys {
+		if got := len(must(pki.LoadFurtherKeys(d.file(tokenFile)))) + len(must(d.source.Load()).Tokens.Verify); got != keys {
 			t.Errorf("%s: the node accepts %d other keys, want %d", when, got, keys)
 		}
 	}
@@ -188,7 +188,7 @@ func TestCompromiseDiscardsTheSharedCertificate(t *testing.T) {
 	d := newDir(t)
 	d.edit(setting(config.Values{"http.public_url": "https://live.example.org", "acme.hosts": "live.example.org"}, nil))
 	cache := d.file("../acme/ca")
-	must(identity.Replace(cache, map[string][]byte{"fra.example.org": nil, "live.example.org": nil}))
+	must(pki.Replace(cache, map[string][]byte{"fra.example.org": nil, "live.example.org": nil}))
 	for i, compromised := range []bool{false, true} {
 		d.rotate(compromised, CA)
 		if left := must(os.ReadDir(cache)); len(left) != 2-i || left[0].Name() != "fra.example.org" {
@@ -273,7 +273,7 @@ func TestFirstStartWithAClockThatIsAhead(t *testing.T) {
 		if ahead > 24*time.Hour { // the node needs a new certificate
 			must(d.render(corrected))
 		}
-		id, err := identity.FilesOf(cfg).Load(corrected)
+		id, err := pki.FilesOf(cfg).Load(corrected)
 		if err == nil {
 			_, err = id.LoadRegionKeys(cfg.TLS.Region, corrected)
 		}

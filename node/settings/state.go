@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/node/config"
 )
 
@@ -75,8 +75,8 @@ type Node struct {
 func (n Node) Fingerprint() string { return fmt.Sprintf("%.12x", sha256.Sum256(n.Key)) }
 
 func nodeOf(leaf *x509.Certificate, now time.Time) (Node, error) {
-	id, err := nodecert.Named(leaf)
-	return Node{ID: id.ID, Region: id.Region, Edge: nodecert.IsEdge(leaf), Key: leaf.RawSubjectPublicKeyInfo, Added: now.UTC()}, err
+	id, err := peerauth.Named(leaf)
+	return Node{ID: id.ID, Region: id.Region, Edge: peerauth.IsEdge(leaf), Key: leaf.RawSubjectPublicKeyInfo, Added: now.UTC()}, err
 }
 
 // Change describes a version.

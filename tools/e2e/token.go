@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda/control/auth/token"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // KeyFile is that of the key that signs the mesh's tokens.
@@ -30,7 +30,7 @@ func (m *Mesh) KeyFile(t *testing.T) (file string) {
 // Mint makes a token with the mesh's own key.
 func (m *Mesh) Mint(t *testing.T, c token.Claims) string {
 	t.Helper()
-	kid, key, err := identity.LoadSigningKey(m.KeyFile(t))
+	kid, key, err := pki.LoadSigningKey(m.KeyFile(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,9 +10,9 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/control/outbox"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // The kinds of messages. The numbers are part of the protocol and must never change.
@@ -46,17 +46,17 @@ func Kinds() uint8 { return uint8(len(signingContexts) - 1) }
 // Floods sends and receives signed messages.
 type Floods struct {
 	Mesh     *cascade.Mesh
-	Identity func() *identity.Node // returns the node's current certificate and CAs
+	Identity func() *pki.Node // returns the node's current certificate and CAs
 	Logger   *slog.Logger
 }
 
 func (f Floods) seal(kind uint8, message []byte) ([]byte, error) {
-	return nodecert.Seal(f.Identity().Certificate, signingContexts[kind], message)
+	return peerauth.Seal(f.Identity().Certificate, signingContexts[kind], message)
 }
 
 // open verifies that a message was signed by a node that may send its kind, and returns that node.
-func (f Floods) open(kind uint8, sealed []byte) (nodecert.Peer, []byte, error) {
-	by, message, err := nodecert.Open(f.Identity().Roots, time.Now(), signingContexts[kind], sealed)
+func (f Floods) open(kind uint8, sealed []byte) (peerauth.Peer, []byte, error) {
+	by, message, err := peerauth.Open(f.Identity().Roots, time.Now(), signingContexts[kind], sealed)
 	if err == nil && (by.Edge && !FromEdge(kind) || f.Mesh.Revoked(by.ID)) {
 		return by, nil, fmt.Errorf("%s may not send this message", by.ID)
 	}
@@ -77,7 +77,7 @@ func (f Floods) Send(kind uint8, v any) error {
 }
 
 // Receive registers the handler for the messages that other nodes pass to Send. The handler must not block.
-func Receive[T any](f Floods, kind uint8, handle func(by nodecert.Peer, v T)) {
+func Receive[T any](f Floods, kind uint8, handle func(by peerauth.Peer, v T)) {
 	f.ReceiveSealed(kind, func(sealed []byte) error {
 		by, message, err := f.open(kind, sealed)
 		if err != nil {

@@ -19,8 +19,8 @@ import (
 	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/internal/network"
-	"rotunda/node/identity"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 // The default UDP ports of a node.
@@ -53,7 +53,7 @@ func TestBadInput(t *testing.T) {
 // signClaims signs a token with the token.key in dir. The token expires after life, which may be negative.
 func signClaims(t *testing.T, dir string, life time.Duration, c token.Claims) string {
 	t.Helper()
-	id, key, err := identity.LoadSigningKey(filepath.Join(dir, "token.key"))
+	id, key, err := pki.LoadSigningKey(filepath.Join(dir, "token.key"))
 	noError(t, err)
 	signer, err := token.NewSigner(id, key)
 	noError(t, err)
@@ -67,7 +67,7 @@ func signClaims(t *testing.T, dir string, life time.Duration, c token.Claims) st
 func sendBadRequests(t *testing.T, m *meshtest.Mesh, host *meshtest.User, id rotunda.RoomID) {
 	const sdp, js, offer = "application/sdp", "application/json", "v=0\r\no=- 1 1 IN IP4 0.0.0.0\r\ns=-\r\nt=0 0\r\n"
 	untrusted := t.TempDir()
-	_, err := identity.CreateSigningKey(filepath.Join(untrusted, "token.key"), filepath.Join(untrusted, "token.pub"))
+	_, err := pki.CreateSigningKey(filepath.Join(untrusted, "token.key"), filepath.Join(untrusted, "token.pub"))
 	noError(t, err)
 	forged := signClaims(t, untrusted, time.Hour, token.Claims{User: "eve"})
 	expired := signClaims(t, m.Dir(), -time.Hour, token.Claims{User: "eve"})

@@ -13,8 +13,8 @@ import (
 	"rotunda/client/api"
 	"rotunda/node/config"
 	"rotunda/node/hostlink"
-	"rotunda/node/identity"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 func inviteHost(t *testing.T, n *meshtest.Node, name, life string) (link hostlink.Status, host *meshtest.User) {
@@ -91,7 +91,7 @@ func TestHostLinkStates(t *testing.T) {
 
 		cfg := n.Config()
 		cfg.Tokens.SigningKey, cfg.Tokens.Verify = filepath.Join(m.Dir(), "next.key"), []string{filepath.Join(m.Dir(), "token.pub")}
-		_, err := identity.CreateSigningKey(cfg.Tokens.SigningKey, filepath.Join(m.Dir(), "next.pub"))
+		_, err := pki.CreateSigningKey(cfg.Tokens.SigningKey, filepath.Join(m.Dir(), "next.pub"))
 		noError(t, errors.Join(err, n.ReloadWith(cfg)))
 		wantLinkState(t, n, old, "active")
 		fresh, _ := inviteHost(t, n, "Bob", "1h")

@@ -27,9 +27,9 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/network"
 	"rotunda/internal/peercall"
-	"rotunda/node/identity"
 	"rotunda/node/internal/floods"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 const secretTitle = "Merger with Contoso"
@@ -37,7 +37,7 @@ const secretTitle = "Merger with Contoso"
 // thief is a program that has an edge's files, and follows none of the rules.
 type thief struct {
 	t      *testing.T
-	id     *identity.Node
+	id     *pki.Node
 	mesh   *cascade.Mesh
 	core   rotunda.Member
 	uplink *http.Client
@@ -60,9 +60,9 @@ func stealEdge(t *testing.T, p *meshtest.EdgePool) (*thief, []byte) {
 		return err
 	}))
 	th, host := &thief{t: t}, p.AddHost("thief", meshtest.PoolRegion)
-	th.id, err = identity.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
+	th.id, err = pki.LoadNode(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key, time.Now())
 	noError(t, err)
-	keys, err := identity.LoadGossipKeys(cfg.Gossip.KeyFile)
+	keys, err := pki.LoadGossipKeys(cfg.Gossip.KeyFile)
 	noError(t, err)
 	conn, err := host.ListenPacket(":7443")
 	noError(t, err)
@@ -140,7 +140,7 @@ func TestStolenEdge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := meshtest.StartEdgePool(t, 0)
 		th, disk := stealEdge(t, p)
-		for _, name := range []string{"token.key", string(p.Permanent.ID) + ".region", string(p.Permanent.ID) + ".key", meshtest.PoolRegion + identity.IssuerSuffix} {
+		for _, name := range []string{"token.key", string(p.Permanent.ID) + ".region", string(p.Permanent.ID) + ".key", meshtest.PoolRegion + pki.IssuerSuffix} {
 			secret, err := os.ReadFile(filepath.Join(p.Dir(), name))
 			if noError(t, err); bytes.Contains(disk, bytes.Split(secret, []byte("\n"))[1]) {
 				t.Errorf("the edge has %s", name)
@@ -277,7 +277,7 @@ func (th *thief) tryRoutes(id rotunda.RoomID, host *meshtest.User) {
 
 // tryFloods signs a message of every kind. It has the fields of a drain order.
 func (th *thief) tryFloods(p *meshtest.EdgePool) {
-	sender := floods.Floods{Mesh: th.mesh, Identity: func() *identity.Node { return th.id }}
+	sender := floods.Floods{Mesh: th.mesh, Identity: func() *pki.Node { return th.id }}
 	order := map[string]any{"node": th.core.ID, "given": time.Now(), "until": time.Now().Add(time.Second), "log": "another", "keeps": true, "at": 1}
 	for kind := range floods.Kinds() {
 		noError(th.t, sender.Send(kind+1, order))

@@ -60,7 +60,7 @@ func publicRoutes(m *meshtest.Mesh) []string {
 	var files []string
 	noError(t, filepath.WalkDir("../..", func(file string, d fs.DirEntry, err error) error {
 		// These register no route of a node, or have a mux of their own.
-		if slices.Contains([]string{"identity", "media", "meshtest", "webserver/embedding", "webserver/preview", "webserver/webapp"}, strings.TrimPrefix(file, "../../")) {
+		if slices.Contains([]string{"media", "meshtest", "pki", "webserver/embedding", "webserver/preview", "webserver/webapp"}, strings.TrimPrefix(file, "../../")) {
 			return fs.SkipDir
 		}
 		if strings.HasSuffix(file, ".go") {

@@ -9,12 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/client/api"
 	"rotunda/control/auth/token"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 const privateRoom = `{"title":"Closed","visibility":"private"}`
@@ -31,9 +31,9 @@ func TestEdgeProofsAreLimited(t *testing.T) {
 		_, body := th.send("POST", "/admit", fmt.Sprintf(`{"room":%q,"token":%q,"address":"192.0.2.99:1"}`, id, ada.Token()), http.Header{})
 		var admitted struct{ Result struct{ Ticket []byte } }
 		noError(t, json.Unmarshal([]byte(body), &admitted))
-		core, err := identity.LoadNode(p.Config.TLS.CA, p.Config.TLS.Cert, p.Config.TLS.Key, time.Now())
+		core, err := pki.LoadNode(p.Config.TLS.CA, p.Config.TLS.Cert, p.Config.TLS.Key, time.Now())
 		noError(t, err)
-		_, issued, err := nodecert.Open(core.Roots, time.Now(), purpose, admitted.Result.Ticket)
+		_, issued, err := peerauth.Open(core.Roots, time.Now(), purpose, admitted.Result.Ticket)
 		noError(t, err)
 		for _, c := range []struct {
 			field string
@@ -46,7 +46,7 @@ func TestEdgeProofsAreLimited(t *testing.T) {
 			}
 			ticket[c.field] = c.value
 			message, _ := json.Marshal(ticket)
-			sealed, err := nodecert.Seal(core.Certificate, purpose, message)
+			sealed, err := peerauth.Seal(core.Certificate, purpose, message)
 			noError(t, err)
 			request, _ := json.Marshal(map[string]any{"room": id, "tickets": [][]byte{sealed}})
 			if _, body := th.send("POST", "/read", string(request), http.Header{}); strings.Contains(body, `"entries"`) != c.valid {
@@ -55,7 +55,7 @@ func TestEdgeProofsAreLimited(t *testing.T) {
 		}
 
 		public := ada.CreateRoom()
-		keyID, key, err := identity.LoadSigningKey(p.Config.Tokens.SigningKey)
+		keyID, key, err := pki.LoadSigningKey(p.Config.Tokens.SigningKey)
 		noError(t, err)
 		signer, err := token.NewSigner(keyID, key)
 		noError(t, err)

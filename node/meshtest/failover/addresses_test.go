@@ -11,8 +11,8 @@ import (
 
 	"rotunda/internal/network/memnet"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 // wantStableMembers checks that all nodes list each other as alive for 15 seconds.
@@ -168,7 +168,7 @@ func TestWrongGossipSettingIsNamed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		otherKey := filepath.Join(t.TempDir(), "gossip.key")
-		_, err := identity.CreateGossipKey(otherKey)
+		_, err := pki.CreateGossipKey(otherKey)
 		noError(t, err)
 		m := meshtest.StartWith(t, meshtest.Options{Configure: func(c *config.Config) {
 			switch c.Region {

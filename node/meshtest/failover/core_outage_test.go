@@ -12,8 +12,8 @@ import (
 	"rotunda/client/participant"
 	"rotunda/control/auth/token"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 func TestLostEdgesDoNotIsolateCoreNodes(t *testing.T) {
@@ -147,7 +147,7 @@ func TestEdgeGetsKeysAndLimitsFromItsCoreNode(t *testing.T) {
 		events := api.RoomPath(core.Guest("ada").CreateRoom(), "/events")
 		old := edge.WithToken("old", token.Claims{User: "old", Expires: time.Now().Add(time.Hour)})
 		newKey = filepath.Join(t.TempDir(), "token.key")
-		_, err := identity.CreateSigningKey(newKey, newKey+".pub")
+		_, err := pki.CreateSigningKey(newKey, newKey+".pub")
 		noError(t, err)
 		check := func(name string) {
 			time.Sleep(time.Second)

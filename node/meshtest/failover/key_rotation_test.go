@@ -10,8 +10,8 @@ import (
 
 	"rotunda/client/api"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 // keyRotation is a mesh whose keys are replaced while it runs.
@@ -67,13 +67,13 @@ func TestKeyRotationLosesNoFrame(t *testing.T) {
 		listener := meshtest.ListenToOgg(eu.Guest("listener"), room, 0)
 		noError(t, os.Mkdir(r.path("next"), 0o700))
 
-		_, err := identity.CreateGossipKey(r.path("next/gossip.key"))
+		_, err := pki.CreateGossipKey(r.path("next/gossip.key"))
 		noError(t, err)
 		for _, file := range []string{r.concat("gossip.key", "next/gossip.key"), r.concat("next/gossip.key", "gossip.key"), r.path("next/gossip.key")} {
 			r.apply(func(c *config.Config) { c.Gossip.KeyFile = file })
 		}
 
-		_, err = identity.CreateSigningKey(r.path("next/token.key"), r.path("next/token.pub"))
+		_, err = pki.CreateSigningKey(r.path("next/token.key"), r.path("next/token.pub"))
 		noError(t, err)
 		r.apply(func(c *config.Config) { c.Tokens.Verify = []string{r.path("token.pub"), r.path("next/token.pub")} })
 		r.apply(func(c *config.Config) { c.Tokens.SigningKey = r.path("next/token.key") })
@@ -84,10 +84,10 @@ func TestKeyRotationLosesNoFrame(t *testing.T) {
 			t.Errorf("a token of the removed key gets %v, want 401", err)
 		}
 
-		ca, err := identity.CreateAuthority(r.path("next"), "test", time.Now())
+		ca, err := pki.CreateAuthority(r.path("next"), "test", time.Now())
 		noError(t, err)
 		for _, n := range r.Nodes() {
-			_, err := ca.CreateNode(r.path("next"), identity.NodeRequest{ID: n.ID, Region: n.Region, Hosts: []string{string(n.ID)}}, time.Now())
+			_, err := ca.CreateNode(r.path("next"), pki.NodeRequest{ID: n.ID, Region: n.Region, Hosts: []string{string(n.ID)}}, time.Now())
 			noError(t, err)
 		}
 		both := r.concat("ca.crt", "next/ca.crt")

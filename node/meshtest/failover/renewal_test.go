@@ -12,9 +12,9 @@ import (
 	"rotunda"
 	"rotunda/node"
 	"rotunda/node/config"
-	"rotunda/node/identity"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 )
 
 const shortLife = 30 * time.Second
@@ -29,7 +29,7 @@ func startRenewingMesh(t *testing.T, regions ...rotunda.Region) renewingMesh {
 	m := renewingMesh{configs: map[rotunda.NodeID]config.Config{}}
 	m.Mesh = meshtest.StartWith(t, meshtest.Options{CertLife: shortLife, Configure: func(c *config.Config) {
 		if c.Region == regions[0] {
-			c.TLS.CAKey, c.TLS.CertLife, c.Autoscale.CertLife = filepath.Join(filepath.Dir(c.TLS.CA), identity.AuthorityKey), shortLife, shortLife
+			c.TLS.CAKey, c.TLS.CertLife, c.Autoscale.CertLife = filepath.Join(filepath.Dir(c.TLS.CA), pki.AuthorityKey), shortLife, shortLife
 			c.Gossip.Advertise = "192.0.2.1:7946" // memberlist would resolve a seed's name outside the virtual network
 		}
 		m.configs[c.ID] = c.WithDefaults()

@@ -13,9 +13,9 @@ import (
 
 	"rotunda"
 	"rotunda/client/api"
-	"rotunda/node/identity"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
+	"rotunda/node/pki"
 	"rotunda/node/settings"
 )
 
@@ -39,7 +39,7 @@ func TestCompromisedCoreIsShutOut(t *testing.T) {
 			t.Helper()
 			for _, id := range identities {
 				for _, core := range s.cores {
-					leaf, err := identity.ReadCertificate(core.Path("node.crt"))
+					leaf, err := pki.ReadCertificate(core.Path("node.crt"))
 					noError(t, err)
 					got, err := join.FetchSettings(ctx, thief.Host(), core.Node().Config().JoinAddress(), leaf.RawSubjectPublicKeyInfo, id, join.SettingsRequest{})
 					if got != nil || err == nil {
@@ -149,15 +149,15 @@ func TestCompromisedTokenKey(t *testing.T) {
 }
 
 // stolenIdentities returns the stolen node's identity, a new one, and one with the name of a remaining node.
-func stolenIdentities(t *testing.T, thief *meshtest.Server) (all []*identity.Node) {
-	ca, err := identity.LoadAuthority(thief.Path(""))
+func stolenIdentities(t *testing.T, thief *meshtest.Server) (all []*pki.Node) {
+	ca, err := pki.LoadAuthority(thief.Path(""))
 	noError(t, err)
 	for _, name := range []string{"node", "forged", "core-1"} {
 		if name != "node" {
-			_, err := ca.CreateNode(thief.Path(""), identity.NodeRequest{ID: rotunda.NodeID(name), Region: "ap-south"}, time.Now())
+			_, err := ca.CreateNode(thief.Path(""), pki.NodeRequest{ID: rotunda.NodeID(name), Region: "ap-south"}, time.Now())
 			noError(t, err)
 		}
-		id, err := identity.LoadNode(thief.Path("ca.crt"), thief.Path(name+".crt"), thief.Path(name+".key"), time.Now())
+		id, err := pki.LoadNode(thief.Path("ca.crt"), thief.Path(name+".crt"), thief.Path(name+".key"), time.Now())
 		noError(t, err)
 		all = append(all, id)
 	}

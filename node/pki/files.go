@@ -1,4 +1,4 @@
-package identity
+package pki
 
 import (
 	"bytes"
@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 	"rotunda/node/config"
 )
 
@@ -50,7 +50,7 @@ func (f Files) load(now time.Time, mayBeExpired bool) (*Node, error) {
 		return nil, fmt.Errorf("%s with %s: %v", f.Cert, f.Key, err)
 	}
 	n := &Node{Certificate: f.newest(pair, now), Roots: x509.NewCertPool()}
-	certs, err := nodecert.Parse(n.Certificate.Certificate)
+	certs, err := peerauth.Parse(n.Certificate.Certificate)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", f.Cert, err)
 	}
@@ -59,7 +59,7 @@ func (f Files) load(now time.Time, mayBeExpired bool) (*Node, error) {
 			n.Root = root
 		}
 	}
-	if nodecert.Issued(certs) {
+	if peerauth.Issued(certs) {
 		n.issuer = certs[1]
 	} else if _, _, err := nodeName(pair.Leaf); err != nil { // for its more specific message
 		return nil, fmt.Errorf("%s: %w", f.Cert, err)
@@ -67,9 +67,9 @@ func (f Files) load(now time.Time, mayBeExpired bool) (*Node, error) {
 	if mayBeExpired {
 		now = earliest(now, n.NotAfter())
 	}
-	id, err := nodecert.Verify(certs, n.Roots, now, x509.ExtKeyUsageAny)
+	id, err := peerauth.Verify(certs, n.Roots, now, x509.ExtKeyUsageAny)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s", f.Cert, strings.TrimPrefix(err.Error(), nodecert.ErrNotMember.Error()+": "))
+		return nil, fmt.Errorf("%s: %s", f.Cert, strings.TrimPrefix(err.Error(), peerauth.ErrNotMember.Error()+": "))
 	}
 	n.Region, n.ID = id.Region, id.ID
 	return n, nil
@@ -91,9 +91,9 @@ func (f Files) newest(pair tls.Certificate, now time.Time) tls.Certificate {
 
 // Renews reports whether renewed has the key, the name, the role and the CA of old, and expires later. It verifies no signature.
 func Renews(renewed, old *x509.Certificate) bool {
-	a, errA := nodecert.Named(renewed)
-	b, errB := nodecert.Named(old)
-	return errA == nil && errB == nil && a == b && nodecert.IsEdge(renewed) == nodecert.IsEdge(old) && renewed.NotAfter.After(old.NotAfter) &&
+	a, errA := peerauth.Named(renewed)
+	b, errB := peerauth.Named(old)
+	return errA == nil && errB == nil && a == b && peerauth.IsEdge(renewed) == peerauth.IsEdge(old) && renewed.NotAfter.After(old.NotAfter) &&
 		bytes.Equal(renewed.RawSubjectPublicKeyInfo, old.RawSubjectPublicKeyInfo) && bytes.Equal(renewed.AuthorityKeyId, old.AuthorityKeyId)
 }
 

@@ -1,10 +1,10 @@
-// Package identity makes and reads what a node proves itself with: the mesh's certificate authority, node certificates,
+// Package pki makes and reads what a node proves itself with: the mesh's certificate authority, node certificates,
 // the Ed25519 keys that sign tokens, and the gossip key.
 //
 // The invariants: no function but Replace overwrites a file (a key that is gone cannot be had back), private files are readable by
 // their owner alone, and by the group where the folder hands on its own, and no error or printed text contains a secret; what may be shown of a key is its fingerprint.
 // The functions keep no state and may be called concurrently.
-package identity
+package pki
 
 import (
 	"crypto"

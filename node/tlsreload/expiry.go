@@ -1,4 +1,4 @@
-package certs
+package tlsreload
 
 import (
 	"crypto/x509"
@@ -7,7 +7,7 @@ import (
 
 	"rotunda/internal/textfile"
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 // The kinds of things that expire, as in rotunda_cert_expiry_timestamp_seconds.
@@ -58,11 +58,11 @@ func Warnings(all []Expiry, now time.Time) (warnings []string) {
 }
 
 // Expiries reads the certificate files of a configuration, and skips those that are unusable. id is the node's current identity.
-func Expiries(cfg config.Config, id *identity.Node) []Expiry {
+func Expiries(cfg config.Config, id *pki.Node) []Expiry {
 	ca := id.Root.NotAfter
 	all := []Expiry{nodeExpiry(cfg, id), {KindCA, "the CA certificate (tls.ca)", ca, ca.Add(-WarnBefore), "replace the CA"}}
 	for _, file := range cfg.Autoscale.Issuers {
-		if end, err := identity.IssuerExpiry(file); err == nil {
+		if end, err := pki.IssuerExpiry(file); err == nil {
 			all = append(all, Expiry{KindIssuer, "the issuer " + file, end, end.Add(-WarnBefore), "replace it with `rotunda certs issuer`"})
 		}
 	}
@@ -75,7 +75,7 @@ func Expiries(cfg config.Config, id *identity.Node) []Expiry {
 }
 
 // nodeExpiry reports a certificate that renews itself only when its renewal is overdue.
-func nodeExpiry(cfg config.Config, id *identity.Node) Expiry {
+func nodeExpiry(cfg config.Config, id *pki.Node) Expiry {
 	e := Expiry{KindNode, "the node's certificate (tls.cert)", id.RenewBy(), id.RenewBy().Add(-WarnBefore), "set tls.ca_key on a core node to renew it"}
 	switch {
 	case id.Autoscaled():

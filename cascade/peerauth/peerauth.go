@@ -1,8 +1,8 @@
-// Package nodecert says which node a certificate belongs to. A node certificate has exactly one URI SAN,
+// Package peerauth says which node a certificate belongs to. A node certificate has exactly one URI SAN,
 // spiffe://rotunda/node/<region>/<id>, and chains to the mesh's roots; nothing else in it (common name, DNS names,
 // addresses) names a node. An autoscaled node's certificate comes from the issuer of its region; see CheckIssued. All
 // functions may be called concurrently.
-package nodecert
+package peerauth
 
 import (
 	"crypto/x509"

@@ -1,4 +1,4 @@
-package identity
+package pki
 
 import (
 	"crypto"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // This file has the operations of a CA whose key is on a running node (tls.ca_key).
@@ -73,7 +73,7 @@ var ErrOtherCA = errors.New("the certificate is not a permanent node's from this
 // Recognize returns the request for a certificate like old, which may have expired. A certificate from another trusted CA is not
 // recognized, so that replacing the CA excludes a compromised node.
 func (a *Authority) Recognize(old *x509.Certificate) (NodeRequest, error) {
-	if _, err := nodecert.Named(old); err != nil || old.IsCA || old.CheckSignatureFrom(a.cert) != nil {
+	if _, err := peerauth.Named(old); err != nil || old.IsCA || old.CheckSignatureFrom(a.cert) != nil {
 		return NodeRequest{}, ErrOtherCA
 	}
 	return RequestOf(old), nil
@@ -81,8 +81,8 @@ func (a *Authority) Recognize(old *x509.Certificate) (NodeRequest, error) {
 
 // RequestOf returns the request for a certificate like old, whoever has signed it.
 func RequestOf(old *x509.Certificate) NodeRequest {
-	id, _ := nodecert.Named(old) // the request is then invalid
-	r := NodeRequest{ID: id.ID, Region: id.Region, Hosts: slices.Clone(old.DNSNames), Edge: nodecert.IsEdge(old)}
+	id, _ := peerauth.Named(old) // the request is then invalid
+	r := NodeRequest{ID: id.ID, Region: id.Region, Hosts: slices.Clone(old.DNSNames), Edge: peerauth.IsEdge(old)}
 	for _, ip := range old.IPAddresses {
 		r.Hosts = append(r.Hosts, ip.String())
 	}

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // CA is a certificate authority.
@@ -47,14 +47,14 @@ func (ca *CA) Roots() *x509.CertPool {
 
 // Node makes an Ed25519 certificate for a node.
 func (ca *CA) Node(region rotunda.Region, id rotunda.NodeID) tls.Certificate {
-	return ca.Named(nodecert.Identity{Region: region, ID: id}.URI())
+	return ca.Named(peerauth.Identity{Region: region, ID: id}.URI())
 }
 
 // NodeP256 makes an ECDSA P-256 certificate for a node.
 func (ca *CA) NodeP256(region rotunda.Region, id rotunda.NodeID) tls.Certificate {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	must(err)
-	return ca.issue(key, nodecert.Identity{Region: region, ID: id}.URI())
+	return ca.issue(key, peerauth.Identity{Region: region, ID: id}.URI())
 }
 
 // Named makes a certificate with any URI SANs.

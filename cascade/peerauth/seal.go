@@ -1,4 +1,4 @@
-package nodecert
+package peerauth
 
 import (
 	"crypto"

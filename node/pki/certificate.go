@@ -1,4 +1,4 @@
-package identity
+package pki
 
 import (
 	"cmp"
@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // Names of the files in a certificate folder.
@@ -212,11 +212,11 @@ func roleExtensions(edge bool) []pkix.Extension {
 	if !edge {
 		return nil
 	}
-	return []pkix.Extension{nodecert.EdgeExtension()}
+	return []pkix.Extension{peerauth.EdgeExtension()}
 }
 
 // Edge reports whether the node's certificate makes it an edge.
-func (n *Node) Edge() bool { return nodecert.IsEdge(n.Certificate.Leaf) }
+func (n *Node) Edge() bool { return peerauth.IsEdge(n.Certificate.Leaf) }
 
 // NodeURI is the name of a node in its certificate, the only URI in it: spiffe://rotunda/node/<region>/<id>.
 func NodeURI(region rotunda.Region, id rotunda.NodeID) *url.URL {

@@ -1,4 +1,4 @@
-package identity
+package pki
 
 import (
 	"crypto"
@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // IssuerSuffix ends the name of the file with the key and certificate of a region's issuer.
@@ -59,7 +59,7 @@ func (a *Authority) NewIssuer(region rotunda.Region, life time.Duration, now tim
 	if err != nil {
 		return nil, err
 	}
-	uri, err := url.Parse(nodecert.IssuerURI(region))
+	uri, err := url.Parse(peerauth.IssuerURI(region))
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func LoadIssuer(path string, roots *x509.CertPool, now time.Time) (*Issuer, erro
 	if err != nil {
 		return nil, fmt.Errorf("%s is not an issuer from `rotunda certs issuer`: %v", path, err)
 	}
-	region, named := nodecert.IssuerRegion(pair.Leaf)
+	region, named := peerauth.IssuerRegion(pair.Leaf)
 	key, signs := pair.PrivateKey.(crypto.Signer)
 	if !named || !signs {
 		return nil, fmt.Errorf("%s is not an issuer from `rotunda certs issuer`", path)
@@ -116,7 +116,7 @@ func (i *Issuer) Issue(request *x509.CertificateRequest, tokenID string, edge bo
 	if err != nil {
 		return "", nil, err
 	}
-	id := nodecert.AutoscaledID(public)
+	id := peerauth.AutoscaledID(public)
 	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		Subject:   pkix.Name{Organization: []string{"rotunda"}, CommonName: string(id), SerialNumber: tokenID},
 		NotBefore: now.Add(-clockSkew), NotAfter: earliest(now.Add(life), i.cert.NotAfter), URIs: []*url.URL{NodeURI(i.Region, id)},

@@ -1,4 +1,4 @@
-package identity
+package pki
 
 import (
 	"crypto/ecdsa"
@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // Links, gossip and sealed messages accept an issuer's certificate only for its region and for the ID of the key.
@@ -36,7 +36,7 @@ func TestIssuerLimits(t *testing.T) {
 	check(err)
 	public, err := x509.MarshalPKIXPublicKey(key.Public())
 	check(err)
-	own := nodecert.AutoscaledID(public)
+	own := peerauth.AutoscaledID(public)
 	for _, tc := range []struct {
 		name   string
 		region rotunda.Region
@@ -49,7 +49,7 @@ func TestIssuerLimits(t *testing.T) {
 		{"valid", "eu", own, time.Hour, 0, roots, true},
 		{"another region", "us", own, time.Hour, 0, roots, false},
 		{"a permanent node's ID", "eu", "fra-1", time.Hour, 0, roots, false},
-		{"another autoscaled node's ID", "eu", nodecert.AutoscaledID(nil), time.Hour, 0, roots, false},
+		{"another autoscaled node's ID", "eu", peerauth.AutoscaledID(nil), time.Hour, 0, roots, false},
 		{"expired", "eu", own, time.Hour, 2 * time.Hour, roots, false},
 		{"expired issuer", "eu", own, 48 * time.Hour, 25 * time.Hour, roots, false},
 		{"another CA", "eu", own, time.Hour, 0, x509.NewCertPool(), false},
@@ -58,13 +58,13 @@ func TestIssuerLimits(t *testing.T) {
 			NotBefore: now.Add(-time.Minute), NotAfter: now.Add(tc.life), URIs: []*url.URL{NodeURI(tc.region, tc.id)},
 		}, issuer.cert, key.Public(), issuer.key)
 		check(err)
-		sealed, err := nodecert.Seal(tls.Certificate{Certificate: [][]byte{der, issuer.cert.Raw}, PrivateKey: key}, "test", []byte("message"))
+		sealed, err := peerauth.Seal(tls.Certificate{Certificate: [][]byte{der, issuer.cert.Raw}, PrivateKey: key}, "test", []byte("message"))
 		check(err)
-		if id, _, err := nodecert.Open(tc.roots, now.Add(tc.after), "test", sealed); (err == nil) != tc.ok {
+		if id, _, err := peerauth.Open(tc.roots, now.Add(tc.after), "test", sealed); (err == nil) != tc.ok {
 			t.Errorf("%s: Open = %v, %v", tc.name, id, err)
 		}
 	}
-	if id, err := nodecert.Verify([]*x509.Certificate{issuer.cert}, roots, now, x509.ExtKeyUsageClientAuth); err == nil {
+	if id, err := peerauth.Verify([]*x509.Certificate{issuer.cert}, roots, now, x509.ExtKeyUsageClientAuth); err == nil {
 		t.Errorf("the issuer's own certificate is accepted as %s", id)
 	}
 	ca.cert.MaxPathLenZero = false

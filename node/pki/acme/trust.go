@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // clockSkew is how far the CA's clock may be ahead of this node's. Some CAs do not backdate their certificates.
@@ -22,7 +22,7 @@ func (m *Manager) checkPeerCertificate(h *hostState, c *tls.Certificate, from ro
 	if c.Leaf.NotBefore.After(now.Add(clockSkew)) {
 		return fmt.Errorf("the certificate is not valid before %s", c.Leaf.NotBefore.Format(time.RFC3339))
 	}
-	if !nodecert.IsAutoscaledID(from) {
+	if !peerauth.IsAutoscaledID(from) {
 		return nil
 	}
 	options := x509.VerifyOptions{DNSName: h.host, CurrentTime: now, Intermediates: x509.NewCertPool()}

@@ -1,4 +1,4 @@
-package certs
+package tlsreload
 
 import (
 	"path/filepath"
@@ -7,21 +7,21 @@ import (
 	"time"
 
 	"rotunda/node/config"
-	"rotunda/node/identity"
+	"rotunda/node/pki"
 )
 
 func TestWarnings(t *testing.T) {
 	const day = 24 * time.Hour
 	dir, now := t.TempDir(), time.Now()
 	in := func(name string) string { return filepath.Join(dir, name) }
-	a, err := identity.CreateAuthority(dir, "test", now)
+	a, err := pki.CreateAuthority(dir, "test", now)
 	must(t, err)
-	_, err = a.CreateNode(dir, identity.NodeRequest{ID: "a", Region: "eu", Life: 40 * day}, now)
+	_, err = a.CreateNode(dir, pki.NodeRequest{ID: "a", Region: "eu", Life: 40 * day}, now)
 	must(t, err)
 	_, err = a.CreateIssuer(dir, "eu", 100*day, now)
 	must(t, err)
 	offline := config.Config{Data: dir, TLS: config.TLS{CA: in("ca.crt"), Cert: in("a.crt"), Key: in("a.key")}}
-	id, err := identity.FilesOf(offline).Load(now)
+	id, err := pki.FilesOf(offline).Load(now)
 	must(t, err)
 	renewing, others := offline, offline
 	renewing.TLS.CAKey = in("ca.key")
@@ -37,7 +37,7 @@ func TestWarnings(t *testing.T) {
 		{renewing, 31 * day, []string{"renewal is overdue"}},
 		{others, 35 * day, []string{"(tls.cert) expires", "(http.cert) expires"}},
 		{others, 71 * day, []string{"(tls.cert) expired", "eu.issuer expires", "(http.cert) expired"}},
-		{offline, identity.AuthorityLife - 29*day, []string{"(tls.cert) expired", "(tls.ca) expires"}},
+		{offline, pki.AuthorityLife - 29*day, []string{"(tls.cert) expired", "(tls.ca) expires"}},
 	} {
 		got := Warnings(Expiries(c.cfg, id), now.Add(c.after))
 		for i, text := range c.want {

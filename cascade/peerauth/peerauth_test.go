@@ -1,4 +1,4 @@
-package nodecert_test
+package peerauth_test
 
 import (
 	"crypto/x509"
@@ -7,20 +7,20 @@ import (
 	"testing"
 	"time"
 
-	"rotunda/cascade/nodecert"
-	"rotunda/cascade/nodecert/certtest"
+	"rotunda/cascade/peerauth"
+	"rotunda/cascade/peerauth/certtest"
 )
 
 func TestVerify(t *testing.T) {
 	ca, foreign := certtest.NewCA(), certtest.NewCA()
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	good := nodecert.Identity{Region: "eu-west", ID: "eu-west-1"}
+	good := peerauth.Identity{Region: "eu-west", ID: "eu-west-1"}
 	long := strings.Repeat("x", 64)
 	for name, c := range map[string]struct {
 		uris  []string
 		ca    *certtest.CA
 		now   time.Time
-		usage nodecert.Usage
+		usage peerauth.Usage
 		ok    bool
 	}{
 		"good":           {[]string{good.URI()}, ca, now, x509.ExtKeyUsageClientAuth, true},
@@ -40,19 +40,19 @@ func TestVerify(t *testing.T) {
 		"upper case":     {[]string{"spiffe://rotunda/node/EU-west/eu-west-1"}, ca, now, x509.ExtKeyUsageClientAuth, false},
 		"long id":        {[]string{"spiffe://rotunda/node/eu-west/" + long}, ca, now, x509.ExtKeyUsageClientAuth, false},
 	} {
-		chain, err := nodecert.Parse(c.ca.Named(c.uris...).Certificate)
+		chain, err := peerauth.Parse(c.ca.Named(c.uris...).Certificate)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := nodecert.Verify(chain, ca.Roots(), c.now, c.usage)
+		got, err := peerauth.Verify(chain, ca.Roots(), c.now, c.usage)
 		if c.ok && (err != nil || got != good) {
 			t.Errorf("%s: %v, %v; want %v", name, got, err, good)
 		}
-		if !c.ok && !errors.Is(err, nodecert.ErrNotMember) {
+		if !c.ok && !errors.Is(err, peerauth.ErrNotMember) {
 			t.Errorf("%s: %v, %v; want ErrNotMember", name, got, err)
 		}
 	}
-	if _, err := nodecert.Verify(nil, ca.Roots(), now, x509.ExtKeyUsageClientAuth); !errors.Is(err, nodecert.ErrNotMember) {
+	if _, err := peerauth.Verify(nil, ca.Roots(), now, x509.ExtKeyUsageClientAuth); !errors.Is(err, peerauth.ErrNotMember) {
 		t.Errorf("empty chain: %v, want ErrNotMember", err)
 	}
 }

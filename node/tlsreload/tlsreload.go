@@ -1,8 +1,8 @@
-// Package certs holds the certificates of a running node: the one that it shows to other nodes, and those of its web port.
+// Package tlsreload holds the certificates of a running node: the one that it shows to other nodes, and those of its web port.
 // It replaces them without a restart.
 //
 // Read methods may be called concurrently. The caller serializes the methods that load or apply certificates.
-package certs
+package tlsreload
 
 import (
 	"context"
@@ -23,9 +23,9 @@ import (
 	"rotunda/internal/textfile"
 	"rotunda/metrics"
 	"rotunda/node/config"
-	"rotunda/node/identity"
-	"rotunda/node/identity/acme"
 	"rotunda/node/internal/filewatch"
+	"rotunda/node/pki"
+	"rotunda/node/pki/acme"
 )
 
 // Store holds a node's certificates.
@@ -36,7 +36,7 @@ type Store struct {
 	mesh    *cascade.Mesh // set by Attach
 	acme    *acme.Manager // nil unless acme.hosts is set
 
-	identity       atomic.Pointer[identity.Node]
+	identity       atomic.Pointer[pki.Node]
 	webCertificate atomic.Pointer[tls.Certificate] // of http.cert; nil if that is not set
 
 	webFiles, meshFiles filewatch.Watcher
@@ -45,7 +45,7 @@ type Store struct {
 // Open reads the certificates that cfg names. Call Attach before the node runs.
 func Open(cfg config.Config, n network.Network, board *dependency.Board, m *metrics.Set, logger *slog.Logger) (*Store, error) {
 	s := &Store{cfg: cfg, metrics: m, logger: logger}
-	id, err := identity.FilesOf(cfg).Load(time.Now())
+	id, err := pki.FilesOf(cfg).Load(time.Now())
 	if err != nil {
 		return nil, err
 	}
@@ -66,11 +66,11 @@ func Open(cfg config.Config, n network.Network, board *dependency.Board, m *metr
 func (s *Store) Attach(mesh *cascade.Mesh) { s.mesh = mesh }
 
 // Identity returns this node's certificate and the CAs of the mesh.
-func (s *Store) Identity() *identity.Node { return s.identity.Load() }
+func (s *Store) Identity() *pki.Node { return s.identity.Load() }
 
 // LoadIdentity reads the node's certificate and checks that it is for this node.
-func (s *Store) LoadIdentity(files config.TLS) (*identity.Node, error) {
-	id, err := identity.Files{CA: files.CA, Cert: files.Cert, Key: files.Key, Renewed: s.cfg.RenewedCert()}.Load(time.Now())
+func (s *Store) LoadIdentity(files config.TLS) (*pki.Node, error) {
+	id, err := pki.Files{CA: files.CA, Cert: files.Cert, Key: files.Key, Renewed: s.cfg.RenewedCert()}.Load(time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
@@ -81,7 +81,7 @@ func (s *Store) LoadIdentity(files config.TLS) (*identity.Node, error) {
 }
 
 // ApplyIdentity uses a certificate and its CAs for new connections to other nodes.
-func (s *Store) ApplyIdentity(id *identity.Node) error {
+func (s *Store) ApplyIdentity(id *pki.Node) error {
 	if err := s.mesh.SetIdentity(id.Certificate, id.Roots); err != nil {
 		return fmt.Errorf("tls: %w", err)
 	}

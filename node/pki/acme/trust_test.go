@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/cascade/nodecert"
+	"rotunda/cascade/peerauth"
 )
 
 // issue returns a certificate for sharedName that ca has signed, or a self-signed CA certificate if ca is nil.
@@ -39,7 +39,7 @@ func issue(t *testing.T, ca *tls.Certificate, notBefore time.Time) *tls.Certific
 }
 
 func TestAdoptChecksTrust(t *testing.T) {
-	now, autoscaled := time.Now(), nodecert.AutoscaledID([]byte("key"))
+	now, autoscaled := time.Now(), peerauth.AutoscaledID([]byte("key"))
 	ca, other := issue(t, nil, now.Add(-day)), issue(t, nil, now.Add(-day))
 	roots := x509.NewCertPool()
 	roots.AddCert(ca.Leaf)
