@@ -113,24 +113,6 @@ func (n NodeID) Valid() error { return check("node", string(n), 63, isLabelByte)
 // Valid reports whether the name may be used; a non-nil error wraps ErrBadID.
 func (r Region) Valid() error { return check("region", string(r), 63, isLabelByte) }
 
-// RoomOf is the room that the path of a link leads to; ok is false where it is no room's, like /r/{room}/card.png. Chats and thumbs
-// change links: capitals, and signs in front of the id and behind it, do not count. Ids are made in lower case, with a letter or digit
-// at the end.
-func RoomOf(path string) (r RoomID, ok bool) {
-	if len(path) < len("/r/") || !strings.EqualFold(path[:len("/r/")], "/r/") {
-		return "", false
-	}
-	other := func(r rune) bool { return r >= unicode.MaxASCII || !isRoomByte(byte(r)) }
-	id, rest := strings.TrimLeftFunc(path[len("/r/"):], other), ""
-	if end := strings.IndexFunc(id, other); end >= 0 {
-		id, rest = id[:end], id[end:]
-	}
-	if len(rest) > 1 && rest[0] == '/' && isRoomByte(rest[1]) {
-		return "", false
-	}
-	return RoomID(strings.ToLower(strings.TrimRight(id, "-_"))), true
-}
-
 // Valid reports whether the track is a named one, or a well-formed channel or microphone; a non-nil error wraps ErrBadID.
 func (t Track) Valid() error {
 	if t == Program || t == Presence || t == Captions {

@@ -74,7 +74,7 @@ CHANGED = $(filter $(shell { git diff --name-only $(SINCE); git ls-files --other
 check: ## Check formatting, vet, and test the architecture and the changed Go packages
 	@unformatted=$$(gofmt -l $$(find . -name node_modules -prune -o -name '*.go' -print)); test -z "$$unformatted" || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 	$(GO) vet ./...
-	@$(TEST) -p 1 -short $(SKIP_LONG) . $(CHANGED)
+	@$(TEST) -p 1 -short $(SKIP_LONG) ./internal/repocheck $(CHANGED)
 	@set -- $(filter $(RACED),$(CHANGED)); test $$# = 0 || $(RACE) -p 1 $(RACE_SHORT) "$$@"
 
 lint: bin/staticcheck $(WEB_PACKAGES) ## Run gofmt, go vet, staticcheck, and the web client's linters and type checker

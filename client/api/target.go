@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/internal/network"
+	"rotunda/internal/roomlink"
 )
 
 // Target is a parsed link. The web client parses links in the same way (client/web/src/client/core/place.ts).
@@ -24,21 +25,21 @@ type Target struct {
 }
 
 // ParseLink parses a node's address or a room's link: /r/{room}, ?token=… or #token=…, #speak=…, #key=…, ?pin. It accepts
-// links that a mail filter has changed (see [rotunda.CutFragment]). Errors do not quote the fragment.
+// links that a mail filter has changed (see [roomlink.CutFragment]). Errors do not quote the fragment.
 func ParseLink(link string) (Target, error) {
-	link, fragment := rotunda.CutFragment(strings.TrimSpace(link))
+	link, fragment := roomlink.CutFragment(strings.TrimSpace(link))
 	u, err := url.Parse(link)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return Target{}, fmt.Errorf("%q is not a room's link or a node's address: expected a URL like http://127.0.0.1:8080/r/k3v9", link)
 	}
 	p := Target{Base: u.Scheme + "://" + u.Host}
 	p.Pin = u.Query().Has("pin") && u.Query().Get("pin") != "0" && u.Query().Get("pin") != "false"
-	p.Token = cmp.Or(fragment.Get("token"), rotunda.TrimKey(u.Query().Get("token")))
-	p.Invitation = cmp.Or(fragment.Get("key"), rotunda.TrimKey(u.Query().Get("key")))
+	p.Token = cmp.Or(fragment.Get("token"), roomlink.TrimKey(u.Query().Get("token")))
+	p.Invitation = cmp.Or(fragment.Get("key"), roomlink.TrimKey(u.Query().Get("key")))
 	if key := fragment.Get("speak"); len(key) >= room.LinkKeyMin && len(key) <= room.LinkKeyMax {
 		p.Key = key
 	}
-	if id, ok := rotunda.RoomOf(u.Path); ok && id.Valid() == nil {
+	if id, ok := roomlink.RoomOf(u.Path); ok && id.Valid() == nil {
 		p.Room = id
 		return p, nil
 	}

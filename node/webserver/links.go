@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"rotunda"
+	"rotunda/internal/roomlink"
 )
 
 // repairLinks redirects requests for a page whose fragment a mail filter has percent-encoded, such as /r/ROOM%23key=KEY.
@@ -53,7 +53,7 @@ func repairedLink(r *http.Request) (string, bool) {
 	if fragment, ok := transferFragment(r.URL.RequestURI()); ok {
 		return "/transfer#" + fragment, true
 	}
-	rest, params := rotunda.CutFragment(r.URL.RequestURI())
+	rest, params := roomlink.CutFragment(r.URL.RequestURI())
 	if len(params) == 0 {
 		return "", false
 	}
@@ -65,7 +65,7 @@ func repairedLink(r *http.Request) (string, bool) {
 	if isEmbed {
 		to.Path = "/r/" + embedded
 	}
-	switch id, isRoom := rotunda.RoomOf(to.Path); {
+	switch id, isRoom := roomlink.RoomOf(to.Path); {
 	case to.Path == "/" || isRoom && id == "":
 		to.Path = "/"
 	case strings.EqualFold(strings.TrimSuffix(to.Path, "/"), "/console"):

@@ -22,6 +22,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/internal/roomlink"
 	"rotunda/node/webserver/brand"
 	"rotunda/node/webserver/preview"
 )
@@ -161,7 +162,7 @@ func (s Server) Describe(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	id, _ := rotunda.RoomOf(link.Path)
+	id, _ := roomlink.RoomOf(link.Path)
 	c, ok := s.find(r, id)
 	if !ok || id == "" || id.Private() {
 		http.NotFound(w, r)

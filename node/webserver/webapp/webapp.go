@@ -23,6 +23,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/web"
+	"rotunda/internal/roomlink"
 	"rotunda/node/webserver/brand"
 )
 
@@ -137,7 +138,7 @@ func newHandler(files fs.FS, b brand.Brand, tags func(rotunda.RoomID, url.Values
 		servePage(w, r, a)
 	}
 	link := func(w http.ResponseWriter, r *http.Request) {
-		id, ok := rotunda.RoomOf(r.URL.Path)
+		id, ok := roomlink.RoomOf(r.URL.Path)
 		switch {
 		case !ok:
 			guard(w)

@@ -1,4 +1,4 @@
-package rotunda_test
+package repocheck
 
 import (
 	"io/fs"
@@ -21,6 +21,7 @@ var (
 
 // TestDocumentationLinks checks the relative links and anchors in Markdown files, and the pages that source files name.
 func TestDocumentationLinks(t *testing.T) {
+	t.Chdir(root)
 	err := filepath.WalkDir(".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -1,4 +1,5 @@
-package rotunda_test
+// Package repocheck checks the repository itself: its import rules, its size limits and the links in its docs.
+package repocheck
 
 import (
 	"go/ast"
@@ -15,6 +16,9 @@ import (
 )
 
 // This file checks the dependency rules of docs/internals/packages.md.
+
+// root is the repository's root, in which the tests run.
+const root = "../.."
 
 // homes says which packages may import a foreign library. A library that is not listed may be imported by nobody: add it
 // here and to that page's table, with the reason. Tests may import their package's libraries and testOnly.
@@ -72,7 +76,7 @@ var testOnly = []string{
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "internal/zoneinfo", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
+	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "internal/roomlink", "internal/zoneinfo", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
 	"node/feature/playback/quality", "internal/fields",
 	"cascade/congestion", "cascade/parity", "internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/media/uplink", "node/internal/voters",
@@ -100,6 +104,7 @@ type source struct {
 
 func load(t *testing.T) ([]source, *token.FileSet) {
 	t.Helper()
+	t.Chdir(root)
 	files, err := parsed()
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package rotunda_test
+package repocheck
 
 import (
 	"go/ast"
@@ -9,11 +9,11 @@ import (
 
 // A long test that was renamed would slow down `make test` unnoticed.
 func TestLongTestsExist(t *testing.T) {
+	files, _ := load(t)
 	list, err := os.ReadFile("tools/long-tests.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, _ := load(t)
 	declared := map[string]bool{}
 	for _, f := range files {
 		for _, d := range f.file.Decls {

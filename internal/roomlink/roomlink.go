@@ -1,9 +1,13 @@
-package rotunda
+// Package roomlink reads the room and the keys from a link that a chat or a mail filter may have changed.
+package roomlink
 
 import (
 	"net/url"
 	"regexp"
 	"strings"
+	"unicode"
+
+	"rotunda"
 )
 
 // escapesMax is how many layers of percent-encoding CutFragment removes from a fragment.
@@ -15,6 +19,24 @@ var (
 	// appendedQuery matches a query that was appended to a link after its fragment.
 	appendedQuery = regexp.MustCompile(`\?[\w-]+=.*`)
 )
+
+// RoomOf is the room that the path of a link leads to; ok is false where it is no room's, like /r/{room}/card.png. Chats and thumbs
+// change links: capitals, and signs in front of the id and behind it, do not count. Ids are made in lower case, with a letter or digit
+// at the end.
+func RoomOf(path string) (r rotunda.RoomID, ok bool) {
+	if len(path) < len("/r/") || !strings.EqualFold(path[:len("/r/")], "/r/") {
+		return "", false
+	}
+	other := func(r rune) bool { return r >= unicode.MaxASCII || !isRoomByte(byte(r)) }
+	id, rest := strings.TrimLeftFunc(path[len("/r/"):], other), ""
+	if end := strings.IndexFunc(id, other); end >= 0 {
+		id, rest = id[:end], id[end:]
+	}
+	if len(rest) > 1 && rest[0] == '/' && isRoomByte(rest[1]) {
+		return "", false
+	}
+	return rotunda.RoomID(strings.ToLower(strings.TrimRight(id, "-_"))), true
+}
 
 // CutFragment splits a link, or the target of an HTTP request, into the parameters key, speak and token of its fragment
 // and the link without the fragment. It undoes what mail filters do to links: they percent-encode the fragment once or
@@ -57,4 +79,9 @@ func TrimKey(value string) string {
 	return strings.TrimRightFunc(value, func(r rune) bool {
 		return r > 0x7f || !isRoomByte(byte(r)) && r != '=' && r != '+' && r != '/'
 	})
+}
+
+// isRoomByte reports whether a room's ID may contain c.
+func isRoomByte(c byte) bool {
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_'
 }

@@ -1,4 +1,4 @@
-package rotunda_test
+package repocheck
 
 import (
 	"go/ast"
