@@ -48,6 +48,23 @@ func TestPrerequisites(t *testing.T) {
 	}
 }
 
+// In a container job on GitHub, root runs the tests in a checkout that belongs to the user 1001.
+func TestApartWritesToAnotherUsersCheckout(t *testing.T) {
+	script, err := filepath.Abs("../apart")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := exec.CommandContext(t.Context(), script, "mkdir", "artefacts")
+	if c.Dir = t.TempDir(); os.Getuid() == 0 { // other users can only have their own checkout
+		if err := os.Chown(c.Dir, 1001, 1001); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, out)
+	}
+}
+
 func TestStages(t *testing.T) {
 	programs := map[string]string{"date": "echo 0", "make": `test "$2" != bad`}
 	for stages, want := range map[string]string{
