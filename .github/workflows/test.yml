@@ -21,16 +21,16 @@ jobs:
       image: buildpack-deps:bookworm
       options: --privileged --init --shm-size 2g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases from the history
           persist-credentials: false
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v6
         with:
           go-version: "1.26" # go-version-file would select the exact version in go.mod
           check-latest: true
           cache: false # its key ignores the source, so the build cache would never be updated
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: |
             ~/go/pkg/mod
@@ -40,12 +40,12 @@ jobs:
             ~/.npm
           key: build-${{ hashFiles('**/go.sum') }}-${{ github.sha }}
           restore-keys: build-${{ hashFiles('**/go.sum') }}-
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 22
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: e2e-logs
