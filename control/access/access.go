@@ -8,6 +8,7 @@
 package access
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -161,4 +162,28 @@ func (l *Lease) Lost(c control.Change) error {
 		return nil
 	}
 	return l.check(c.State)
+}
+
+// Actor is the person of a token, as one who acts in room. The error wraps token.ErrWrongRoom. An operator's token makes
+// nobody more than they are in the room: see api.OperatorActor.
+func Actor(c token.Claims, id rotunda.RoomID) (room.Actor, error) {
+	if err := c.For(id); err != nil {
+		return room.Actor{}, err
+	}
+	return room.Actor{
+		User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage(), GuestSince: c.GuestCreated(), Token: c.Raw,
+	}, nil
+}
+
+type visitorKey struct{}
+
+// WithVisitor returns the context of a request that a private room has admitted with the credentials v.
+func WithVisitor(ctx context.Context, v room.Visitor) context.Context {
+	return context.WithValue(ctx, visitorKey{}, v)
+}
+
+// VisitorOf returns the credentials with which a private room has admitted a request. For any other room, it returns the zero value.
+func VisitorOf(ctx context.Context) room.Visitor {
+	v, _ := ctx.Value(visitorKey{}).(room.Visitor)
+	return v
 }

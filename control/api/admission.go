@@ -56,14 +56,6 @@ type admission struct {
 	runsRoom   bool // the caller is on stage, or is an operator or the room's back end
 }
 
-// VisitorOf returns the credentials with which a private room has admitted a request. For any other room, it returns the zero value.
-func VisitorOf(ctx context.Context) room.Visitor {
-	if x := exchangeOf(ctx); x != nil {
-		return x.admitted.Visitor
-	}
-	return room.Visitor{}
-}
-
 // admit checks whether credentials give access to a private room, on a state that is at least as new as the call. The returned
 // context records that the log has been read. The caller must have applied the rate limit of the client's address.
 //

@@ -32,6 +32,7 @@ import (
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/budget"
+	"rotunda/control/live"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/metrics"
@@ -73,10 +74,10 @@ type Config struct {
 	Lost func() []rotunda.Member
 
 	Pictures *people.Gallery // nil: nobody has a picture
-	Presence Presence        // nil: listeners are not counted, and reactions go nowhere
+	Presence live.Presence   // nil: listeners are not counted, and reactions go nowhere
 
-	Replay Replay     // nil: nothing can be heard again
-	Audit  *audit.Log // nil: operators' actions go only to Logger
+	Replay live.Replay // nil: nothing can be heard again
+	Audit  *audit.Log  // nil: operators' actions go only to Logger
 
 	Log    Log            // nil: the log is never full
 	Ledger *budget.Ledger // needs Log; nil: callers have no storage budgets

@@ -9,25 +9,9 @@ import (
 
 	"rotunda"
 	"rotunda/control/access"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
-
-// Reader is a client that requests a live room's buffered audio or captions.
-type Reader struct {
-	access.Holder
-	Pass    string // from the event "stay"; may be empty
-	Session string // its WHEP session at this node; catching up requires it once the room has ended
-}
-
-// CatchUpQuery selects the audio that a listener has missed.
-type CatchUpQuery struct {
-	Reader
-	Since    time.Time // by this node's clock
-	Language string    // the interpretation channel; empty: the floor
-}
-
-// CatchUp writes a catch-up stream with send, until ctx ends or send fails. It must be called exactly once.
-type CatchUp func(ctx context.Context, send func([]byte) error)
 
 const (
 	// CatchUpType is the media type of a catch-up stream.
@@ -81,7 +65,8 @@ func (a *API) catchUp(ctx context.Context, in *catchUpCall) (Stream, error) {
 		if err := a.Allow(a.limits.rewinds, caller); err != nil {
 			return err
 		}
-		return a.serveCatchUp(w, r, id, CatchUpQuery{Reader: Reader{HolderOf(ctx), in.Pass, in.Session}, Since: in.Since, Language: language})
+		reader := live.Reader{Holder: HolderOf(ctx), Pass: in.Pass, Session: in.Session}
+		return a.serveCatchUp(w, r, id, live.CatchUpQuery{Reader: reader, Since: in.Since, Language: language})
 	}), nil
 }
 
@@ -102,7 +87,7 @@ func (a *API) mayCatchUp(s *room.State, u rotunda.UserID, pass string) error {
 	return nil
 }
 
-func (a *API) serveCatchUp(w http.ResponseWriter, r *http.Request, id rotunda.RoomID, q CatchUpQuery) error {
+func (a *API) serveCatchUp(w http.ResponseWriter, r *http.Request, id rotunda.RoomID, q live.CatchUpQuery) error {
 	if a.cfg.Replay == nil {
 		return ErrNothingKept
 	}

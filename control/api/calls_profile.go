@@ -140,15 +140,7 @@ func assign[T any](to *T, from *T) {
 
 // personOf is what everybody may know of a person.
 func personOf(u rotunda.UserID, p people.Profile) Person {
-	return Person{User: u, Name: p.Name, Bio: p.Bio, Avatar: PicturePath(p.Avatar)}
-}
-
-// PicturePath is where every node has a picture; empty for none.
-func PicturePath(h people.Hash) string {
-	if h == "" {
-		return ""
-	}
-	return "/v1/avatars/" + string(h)
+	return Person{User: u, Name: p.Name, Bio: p.Bio, Avatar: people.PicturePath(p.Avatar)}
 }
 
 func (a accounts) listPeople(ctx context.Context, in *peopleCall) (*BodyOf[peopleBody], error) {

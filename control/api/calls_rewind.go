@@ -12,33 +12,9 @@ import (
 
 	"rotunda"
 	"rotunda/control/access"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
-
-// Replay is the last minute of the rooms' programs, as far as this node has heard them. Its methods may be called concurrently.
-type Replay interface {
-	// Rewind returns what the query asks for as an Ogg Opus file; no file where there is nothing. Call release when it has been
-	// written. An error wraps ErrOverloaded.
-	Rewind(ctx context.Context, id rotunda.RoomID, q RewindQuery) (r Rewound, release func(), err error)
-	// CatchUp opens a catch-up stream. An error wraps ErrNothingKept, ErrOverloaded or room.ErrEnded.
-	CatchUp(ctx context.Context, id rotunda.RoomID, q CatchUpQuery) (CatchUp, error)
-}
-
-// RewindQuery asks for what was heard since an instant, or for the last seconds where that is zero.
-type RewindQuery struct {
-	Reader
-	Since time.Time     // by the clock that sender reports tie to the room's sound
-	Last  time.Duration // by this node's
-
-	Recorded bool   // of the room's recording, from Since on; zero: from its beginning
-	Language string // the interpretation channel; empty: the floor
-}
-
-// Rewound is part of a program.
-type Rewound struct {
-	Ogg         []byte    // nil: nothing was heard
-	From, Until time.Time // when the sound of the first and the last packet entered the program
-}
 
 // rewindWriteMax is how long the reader may take for all of it: 64 kbit/s and more.
 const rewindWriteMax = 60 * time.Second
@@ -108,14 +84,14 @@ func (a *API) rewind(ctx context.Context, in *rewindCall) (Stream, error) {
 		return nil, err
 	}
 	return a.Download(s, access.Rewind, playable, func(w http.ResponseWriter, r *http.Request) error {
-		return a.serveRewind(w, r, id, RewindQuery{
-			Reader: Reader{Holder: HolderOf(ctx), Pass: in.Pass},
+		return a.serveRewind(w, r, id, live.RewindQuery{
+			Reader: live.Reader{Holder: HolderOf(ctx), Pass: in.Pass},
 			Since:  in.Since, Last: time.Duration(in.Seconds) * time.Second, Recorded: in.Recorded, Language: language,
 		})
 	}), nil
 }
 
-func (a *API) serveRewind(w http.ResponseWriter, r *http.Request, id rotunda.RoomID, q RewindQuery) error {
+func (a *API) serveRewind(w http.ResponseWriter, r *http.Request, id rotunda.RoomID, q live.RewindQuery) error {
 	if a.cfg.Replay == nil {
 		return ErrNothingKept
 	}

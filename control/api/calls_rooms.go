@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/audit"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
@@ -241,7 +242,7 @@ func (a *API) registerRoomFeed() {
 
 func (a *API) createRoom(ctx context.Context, in *BodyOf[createBody]) (*createAnswer, error) {
 	c, b := ClaimsOf(ctx), in.Body
-	actor, err := Actor(c, "") // a token of one room is not good for making others
+	actor, err := access.Actor(c, "") // a token of one room is not good for making others
 	if err != nil {
 		return nil, err
 	}

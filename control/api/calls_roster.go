@@ -9,6 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/auth/token"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
 )
@@ -69,9 +70,9 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 	if err != nil {
 		return nil, err
 	}
-	below := RosterPage{Complete: true}
+	below := live.RosterPage{Complete: true}
 	if in.Role == rotunda.Listener || in.Role == rotunda.NoRole && ctx.Value(claimsKey{}) != nil {
-		if below, err = a.listeners(ctx, s, RosterQuery{After: rotunda.UserID(after.ID), Search: in.Query, Limit: in.Limit}); err != nil {
+		if below, err = a.listeners(ctx, s, live.RosterQuery{After: rotunda.UserID(after.ID), Search: in.Query, Limit: in.Limit}); err != nil {
 			return nil, err
 		}
 	}
@@ -109,7 +110,7 @@ func (a *API) listParticipants(ctx context.Context, in *rosterCall) (*rosterAnsw
 }
 
 // loadProfiles caches the profiles of a room's stage and of some listeners.
-func (a *API) loadProfiles(ctx context.Context, s *room.State, listeners []RosterPerson) {
+func (a *API) loadProfiles(ctx context.Context, s *room.State, listeners []live.RosterPerson) {
 	var users []rotunda.UserID
 	for _, p := range s.Stage() {
 		users = append(users, p.User)
@@ -130,7 +131,7 @@ func (a *API) onStage(s *room.State, in *rosterCall) []rosterEntry {
 		}
 		people = append(people, rosterEntry{
 			User: p.User, Name: p.Name, Role: p.Role, Muted: p.Muted, SSRC: p.SSRC, Live: p.Live, Node: p.Node, Since: p.Since,
-			Bio: said.Bio, Avatar: *cmp.Or(p.Avatar, new(PicturePath(said.Avatar))), Bot: s.IsBot(p.User),
+			Bio: said.Bio, Avatar: *cmp.Or(p.Avatar, new(personOf(p.User, said).Avatar)), Bot: s.IsBot(p.User),
 		})
 	}
 	return people
@@ -138,25 +139,25 @@ func (a *API) onStage(s *room.State, in *rosterCall) []rosterEntry {
 
 // listeners asks the mesh for a page of those who are not on stage, for somebody who may be among them. Errors: ErrNoToken,
 // token.ErrWrongRoom, those of room.State.Admitted, errTooMany.
-func (a *API) listeners(ctx context.Context, s *room.State, q RosterQuery) (RosterPage, error) {
+func (a *API) listeners(ctx context.Context, s *room.State, q live.RosterQuery) (live.RosterPage, error) {
 	c, ok := ctx.Value(claimsKey{}).(token.Claims)
 	if !ok {
-		return RosterPage{}, ErrNoToken
+		return live.RosterPage{}, ErrNoToken
 	}
 	if err := c.For(s.ID); err != nil {
-		return RosterPage{}, err
+		return live.RosterPage{}, err
 	}
 	if a.cfg.Presence == nil || s.Phase != room.Live {
-		return RosterPage{Complete: true}, nil
+		return live.RosterPage{Complete: true}, nil
 	}
 	if a.cfg.Control.Barred(s.Owner(), c.User) {
-		return RosterPage{}, room.ErrBanned
+		return live.RosterPage{}, room.ErrBanned
 	}
 	if err := a.admitted(s, c); err != nil {
-		return RosterPage{}, err
+		return live.RosterPage{}, err
 	}
 	if err := allow(a.limits.rosters, a.cfg.Now(), "user "+string(c.User)); err != nil {
-		return RosterPage{}, err
+		return live.RosterPage{}, err
 	}
 	return a.cfg.Presence.Roster(ctx, s.ID, q)
 }

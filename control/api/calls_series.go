@@ -95,7 +95,7 @@ func (a *API) revealsOccurrence(ctx context.Context, from, next *room.State) boo
 	case c.Administers(from.ID), c.User == next.Host && c.For(next.ID) == nil:
 		return true
 	case next.ID.Private():
-		v := room.Visitor{Proof: VisitorOf(ctx).Proof}
+		v := room.Visitor{Proof: access.VisitorOf(ctx).Proof}
 		if c.User != "" {
 			v = visitorWith(c, next.ID, v.Proof)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
 
@@ -199,8 +200,8 @@ func (a *API) react(ctx context.Context, in *RoomAnd[reactionBody]) (*EmptyRespo
 		return nil, err
 	}
 	switch {
-	case !slices.Contains(Reactions, in.Body.Emoji):
-		return nil, fmt.Errorf("emoji: %w: not one of %v", room.ErrInvalid, Reactions)
+	case !slices.Contains(live.Reactions, in.Body.Emoji):
+		return nil, fmt.Errorf("emoji: %w: not one of %v", room.ErrInvalid, live.Reactions)
 	case actor.Barred || s.Banned(c.User):
 		return nil, room.ErrBanned
 	case s.Phase == room.Ended:

@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
 )
@@ -88,7 +89,7 @@ func (a *Router) checkDownload(ctx context.Context, raw string) (token.Claims, e
 // MintDownloadToken returns a token that gives the caller access to the files of a room's recording. It reuses the caller's
 // jti, so revoking the caller's token also revokes it. In a private room, it ends with whatever admitted the caller.
 func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifetime time.Duration) (raw string, expires time.Time, err error) {
-	caller, v := ClaimsOf(ctx), VisitorOf(ctx)
+	caller, v := ClaimsOf(ctx), access.VisitorOf(ctx)
 	c := token.Claims{
 		User: caller.User, Room: id, Role: caller.Role, Manage: caller.Administers(id), ID: caller.ID, Issued: caller.Issued,
 		Expires: a.derivedExpiry(caller, lifetime), FromOperator: caller.Operator,

@@ -10,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/live"
 )
 
 const (
@@ -24,13 +25,6 @@ const (
 	isolatedLoadTimeout = time.Second
 )
 
-// Departure specifies which clients of a room must move to the other side of a network partition.
-type Departure struct {
-	To        []rotunda.Member
-	Listeners bool                    // whether all clients that are not on stage must move
-	Stage     map[rotunda.UserID]bool // has a key for each user on stage; the value is true if the user must move
-}
-
 // Evacuator generates the move events that send clients to the other side of a network partition. It is not safe for
 // concurrent use.
 type Evacuator struct {
@@ -44,7 +38,7 @@ func (a *API) NewEvacuator() *Evacuator { return &Evacuator{a: a} }
 // Due returns the move events to send now. For a listener, the event repeats every moveRepeatInterval. If a client no
 // longer has to move and is still connected recallAfter its last move event, it evidently could not reach the other
 // nodes. It then gets a move event that points back to this node.
-func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]Departure) Moves {
+func (e *Evacuator) Due(now time.Time, rooms map[rotunda.RoomID]live.Departure) Moves {
 	if len(rooms)+len(e.sent) == 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/control/live"
 )
 
 // recordedStream is a fake event stream that records what is written to it.
@@ -46,8 +47,8 @@ func TestEvacuator(t *testing.T) {
 		{16 * time.Second, false, false, "listener>self"},
 		{time.Minute, false, false, ""},
 	} {
-		d := Departure{To: []rotunda.Member{lost}, Listeners: step.listeners, Stage: map[rotunda.UserID]bool{"host": step.host}}
-		e.Due(began.Add(step.at), map[rotunda.RoomID]Departure{"cut": d}).Send(t.Context(), 0)
+		d := live.Departure{To: []rotunda.Member{lost}, Listeners: step.listeners, Stage: map[rotunda.UserID]bool{"host": step.host}}
+		e.Due(began.Add(step.at), map[rotunda.RoomID]live.Departure{"cut": d}).Send(t.Context(), 0)
 		var got []string
 		for user, feed := range feeds {
 			for _, event := range feed.events {

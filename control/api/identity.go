@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -85,7 +86,7 @@ func (a *Router) avatarOf(ctx context.Context, u rotunda.UserID) *string {
 		return nil
 	}
 	p, _ := a.cfg.People.Profile(u)
-	return new(PicturePath(p.Avatar))
+	return new(people.PicturePath(p.Avatar))
 }
 
 // networkOf returns the value of room.Actor.Network for a request. Its key is derived from the token key, which is not in the control log.
@@ -173,21 +174,10 @@ func (a *Router) tokenRefused(r *http.Request, err error) {
 	}
 }
 
-// Actor is the person of a token, as one who acts in room. The error wraps token.ErrWrongRoom. An operator's token makes
-// nobody more than they are in the room: see OperatorActor.
-func Actor(c token.Claims, id rotunda.RoomID) (room.Actor, error) {
-	if err := c.For(id); err != nil {
-		return room.Actor{}, err
-	}
-	return room.Actor{
-		User: c.User, Name: c.Name, Role: c.Role, Bot: c.Bot, Grant: c.Room != "" && c.Role.OnStage(), GuestSince: c.GuestCreated(), Token: c.Raw,
-	}, nil
-}
-
 // RoomActor is the person of a token in a room, which it returns as this node knows it. Errors: token.ErrWrongRoom, those of
 // Control.Get.
 func (a *Router) RoomActor(ctx context.Context, c token.Claims, id rotunda.RoomID) (room.Actor, *room.State, error) {
-	who, err := Actor(c, id)
+	who, err := access.Actor(c, id)
 	if err != nil {
 		return who, nil, err
 	}

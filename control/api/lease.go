@@ -17,7 +17,7 @@ const lastEventGrace = 250 * time.Millisecond
 // HolderOf returns the credentials of the request that ctx belongs to.
 func HolderOf(ctx context.Context) access.Holder {
 	c, _ := OptionalClaims(ctx)
-	return access.Holder{Claims: c, Visitor: VisitorOf(ctx)}
+	return access.Holder{Claims: c, Visitor: access.VisitorOf(ctx)}
 }
 
 // openSeat registers an event stream, and counts it against the limits. end must end the stream.

@@ -11,6 +11,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 )
 
@@ -207,7 +208,7 @@ func (x *exchange) checkAdmission() error {
 	if err != nil {
 		return x.elsewhereOr(err)
 	}
-	x.admitted, x.r = admitted, x.r.WithContext(ctx)
+	x.admitted, x.r = admitted, x.r.WithContext(access.WithVisitor(ctx, admitted.Visitor))
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/eventlog"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
 
@@ -22,12 +23,12 @@ type crowd struct {
 	changed   chan struct{}
 	reactions []string
 	here      map[rotunda.UserID]int
-	attended  []Attendee
+	attended  []live.Attendee
 	since     map[rotunda.UserID]time.Time
-	listening []RosterPerson // by user id
-	missing   bool           // a node does not answer
+	listening []live.RosterPerson // by user id
+	missing   bool                // a node does not answer
 	turnout   map[rotunda.RoomID]int
-	asked     []RosterQuery
+	asked     []live.RosterQuery
 }
 
 func newCrowd() *crowd { return &crowd{changed: make(chan struct{}), here: map[rotunda.UserID]int{}} }
@@ -82,7 +83,7 @@ func (c *crowd) Changes(ctx context.Context, id rotunda.RoomID, fn func(json.Raw
 	return c.Follow(ctx, id, fn)
 }
 
-func (c *crowd) Attend(_ rotunda.RoomID, who Attendee) (leave func()) {
+func (c *crowd) Attend(_ rotunda.RoomID, who live.Attendee) (leave func()) {
 	add := func(n int) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -102,11 +103,11 @@ func (c *crowd) Since(_ rotunda.RoomID, user rotunda.UserID) time.Time {
 }
 
 // Roster gives pages that are shorter than they might be.
-func (c *crowd) Roster(_ context.Context, _ rotunda.RoomID, q RosterQuery) (RosterPage, error) {
+func (c *crowd) Roster(_ context.Context, _ rotunda.RoomID, q live.RosterQuery) (live.RosterPage, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.asked = append(c.asked, q)
-	page := RosterPage{Complete: !c.missing}
+	page := live.RosterPage{Complete: !c.missing}
 	for _, p := range c.listening {
 		switch {
 		case p.User <= q.After || !strings.Contains(strings.ToLower(p.Name), strings.ToLower(q.Search)):

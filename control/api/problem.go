@@ -16,6 +16,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/budget"
 	"rotunda/control/delivery"
+	"rotunda/control/live"
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/control/sanitize"
@@ -109,11 +110,11 @@ var (
 	// ErrNoToken: the request carries no bearer token.
 	ErrNoToken = errors.New("no bearer token")
 	// ErrOverloaded: this node takes no more of the kind; another may.
-	ErrOverloaded = errors.New("node full")
+	ErrOverloaded = live.ErrOverloaded
 	// ErrErased means that the room was erased.
 	ErrErased = errors.New("the room was erased")
 	// ErrNothingKept means that the requested audio does not exist.
-	ErrNothingKept = errors.New("no audio is available")
+	ErrNothingKept = live.ErrNothingKept
 	// ErrNoPath means that no route has the request's path.
 	ErrNoPath = errors.New("no such path")
 	// ErrTooLarge means that the request's body exceeds its limit.
@@ -195,8 +196,8 @@ var rules = []rule{
 	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},
 	{err: errTooMany, status: 429, slug: "rate-limited", title: "Too many requests"},
 	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams for this address or user", retry: 10 * time.Second},
-	{err: ErrSocketQuota, status: 429, slug: "too-many-streams", title: "Too many audio sockets for this address or user", tell: true, retry: 10 * time.Second},
-	{err: ErrSocketLimit, status: 503, slug: "overloaded", title: "This node is full; try another", tell: true, retry: 5 * time.Second},
+	{err: live.ErrSocketQuota, status: 429, slug: "too-many-streams", title: "Too many audio sockets for this address or user", tell: true, retry: 10 * time.Second},
+	{err: live.ErrSocketLimit, status: 503, slug: "overloaded", title: "This node is full; try another", tell: true, retry: 5 * time.Second},
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},
 	{err: control.ErrUnavailable, status: 503, slug: "log-unavailable", title: "The control log is unavailable; nothing was changed", retry: 2 * time.Second},
 	{err: oidc.ErrUnavailable, status: 503, slug: "sign-in-unavailable", title: "The identity provider is unavailable", retry: 5 * time.Second},

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
 
@@ -22,7 +23,7 @@ func (a *Router) nameInRoom(ctx context.Context, s *room.State, u rotunda.UserID
 	}
 	ctx, cancel := context.WithTimeout(ctx, rosterLookupTimeout)
 	defer cancel()
-	listeners, _ := a.cfg.Presence.Roster(ctx, s.ID, RosterQuery{After: previousID(u), Limit: 1}) // after an error, the report has no name
+	listeners, _ := a.cfg.Presence.Roster(ctx, s.ID, live.RosterQuery{After: previousID(u), Limit: 1}) // after an error, the report has no name
 	if len(listeners.People) == 0 || listeners.People[0].User != u {
 		return ""
 	}

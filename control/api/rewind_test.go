@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/control/live"
 	model "rotunda/control/room"
 )
 
@@ -17,21 +18,21 @@ import (
 type taped struct {
 	file  []byte
 	full  bool
-	asked []RewindQuery
+	asked []live.RewindQuery
 	held  int
 }
 
-func (r *taped) Rewind(_ context.Context, _ rotunda.RoomID, q RewindQuery) (Rewound, func(), error) {
+func (r *taped) Rewind(_ context.Context, _ rotunda.RoomID, q live.RewindQuery) (live.Rewound, func(), error) {
 	r.asked = append(r.asked, q)
 	if r.full {
-		return Rewound{}, nil, fmt.Errorf("too many: %w", ErrOverloaded)
+		return live.Rewound{}, nil, fmt.Errorf("too many: %w", ErrOverloaded)
 	}
 	r.held++
 	at := time.UnixMicro(1_700_000_000_020_000)
-	return Rewound{Ogg: r.file, From: at, Until: at.Add(time.Second)}, func() { r.held-- }, nil
+	return live.Rewound{Ogg: r.file, From: at, Until: at.Add(time.Second)}, func() { r.held-- }, nil
 }
 
-func (r *taped) CatchUp(context.Context, rotunda.RoomID, CatchUpQuery) (CatchUp, error) {
+func (r *taped) CatchUp(context.Context, rotunda.RoomID, live.CatchUpQuery) (live.CatchUp, error) {
 	return func(_ context.Context, send func([]byte) error) { _ = send(r.file) }, nil
 }
 
@@ -63,7 +64,7 @@ func TestRewind(t *testing.T) {
 	n.do(room, "ada", model.EditRecording{Access: new(model.AccessPrivate)})
 	n.want(200, "GET", path+"?recorded=true", ada, "")
 	n.wantProblem(404, "nothing-kept", "GET", path+"?recorded=true", bearer(t, "fay", nil))
-	want := []RewindQuery{
+	want := []live.RewindQuery{
 		{Last: 15 * time.Second}, {Last: time.Minute}, {Since: time.UnixMicro(1_700_000_001_020_000), Last: 15 * time.Second}, {Last: 15 * time.Second, Recorded: true}, {Last: 15 * time.Second, Recorded: true},
 	}
 	for i, q := range tape.asked {

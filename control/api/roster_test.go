@@ -11,6 +11,7 @@ import (
 	"rotunda"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
+	"rotunda/control/live"
 )
 
 // listed walks through all pages of a roster and returns who is on them, as "user role", and in how many pages.
@@ -41,11 +42,11 @@ func TestRoster(t *testing.T) {
 	n.want(200, "POST", room+"/requests/bob/approve", ada, "")
 	n.want(200, "PATCH", "/v1/profile", bearer(t, "l03", nil), `{"hidden":true}`)
 	n.want(200, "PATCH", "/v1/profile", bearer(t, "l05", nil), `{"name":"Lea","bio":"Walks."}`)
-	p.listening = []RosterPerson{{"ada", "ADA"}, {"bob", "BOB"}}
+	p.listening = []live.RosterPerson{{User: "ada", Name: "ADA"}, {User: "bob", Name: "BOB"}}
 	want := []string{"ada host", "bob speaker"}
 	for i := range 12 {
 		u := fmt.Sprintf("l%02d", i)
-		p.listening = append(p.listening, RosterPerson{rotunda.UserID(u), "Listener"})
+		p.listening = append(p.listening, live.RosterPerson{User: rotunda.UserID(u), Name: "Listener"})
 		if i != 3 {
 			want = append(want, u+" listener")
 		}
@@ -77,7 +78,7 @@ func TestRoster(t *testing.T) {
 		t.Errorf("the mesh is asked %v for those on stage", p.asked)
 	}
 	n.want(200, "GET", room+"/participants?role=listener&q=list&limit=7", bob, "")
-	if len(p.asked) != 1 || p.asked[0] != (RosterQuery{Search: "list", Limit: 7}) {
+	if len(p.asked) != 1 || p.asked[0] != (live.RosterQuery{Search: "list", Limit: 7}) {
 		t.Errorf("the mesh is asked %v", p.asked)
 	}
 	a := n.want(200, "GET", room+"/participants?role=listener&limit=2", bob, "")

@@ -2,19 +2,11 @@ package api
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"net/http"
 	"strings"
 
 	"rotunda"
-)
-
-// Errors of the audio socket's sessions.
-var (
-	// ErrSocketLimit means that the node is full, and ErrSocketQuota that one user or address has too many sockets.
-	ErrSocketLimit = errors.New("too many audio sockets")
-	ErrSocketQuota = errors.New("too many audio sockets for this user or address")
 )
 
 // OtherNodes returns the base URLs of the other nodes that accept sessions of a room, best first.

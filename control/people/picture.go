@@ -133,3 +133,11 @@ func MediaType(picture []byte) string {
 	}
 	return "image/png"
 }
+
+// PicturePath is where every node has a picture; empty for none.
+func PicturePath(h Hash) string {
+	if h == "" {
+		return ""
+	}
+	return "/v1/avatars/" + string(h)
+}

@@ -302,7 +302,7 @@ func moveSockets(ctx context.Context, s *Services, within time.Duration) {
 	first, sockets := rand.N(1<<16), s.Rooms.Sockets()
 	paceMoves(ctx, len(sockets), within, func(i int) {
 		room := sockets[i].Room()
-		sockets[i].Reconnect(audiosocket.URL(s.API.Elsewhere(first+i, room, sockets[i].Targets()), room))
+		sockets[i].Reconnect(audiosocket.URL(s.API.Elsewhere(first+i, room, api.TargetsFor(sockets[i].Claims())), room))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/plan"
+	"rotunda/control/api"
 	"rotunda/node/media/audiosocket"
 )
 
@@ -48,7 +49,7 @@ func (d *Drainer) Evacuate(ctx context.Context, monitor *cascade.Monitor) error 
 		e := s.Rooms.Evacuate()
 		d.audible.Store(e.Audible)
 		for socket, exits := range e.Sockets {
-			if to := s.API.Exits(exits, socket.Targets()); len(to) > 0 {
+			if to := s.API.Exits(exits, api.TargetsFor(socket.Claims())); len(to) > 0 {
 				socket.Reconnect(audiosocket.URL(to[0], socket.Room()))
 			}
 		}

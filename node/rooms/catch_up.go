@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/media"
 	"rotunda/node/media/egress"
@@ -33,15 +33,15 @@ type absentees struct {
 	until    time.Time            // when the server is released; zero if it is not retained
 }
 
-// CatchUp implements api.Replay.
-func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q api.CatchUpQuery) (api.CatchUp, error) {
+// CatchUp implements live.Replay.
+func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q live.CatchUpQuery) (live.CatchUp, error) {
 	r := rs.peek(id)
 	if r == nil {
-		return nil, api.ErrNothingKept
+		return nil, live.ErrNothingKept
 	}
 	d := r.audience.delivery(q.Language)
 	if d == nil || !d.rewind.keeps() {
-		return nil, api.ErrNothingKept
+		return nil, live.ErrNothingKept
 	}
 	s, err := rs.cfg.Control.Get(ctx, id)
 	if err != nil {
@@ -52,7 +52,7 @@ func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q api.CatchUpQu
 	}
 	if rs.rewinds.streams.Add(1) > catchUpsMax {
 		rs.rewinds.streams.Add(-1)
-		return nil, fmt.Errorf("limit of %d catch-up streams reached: %w", catchUpsMax, api.ErrOverloaded)
+		return nil, fmt.Errorf("limit of %d catch-up streams reached: %w", catchUpsMax, live.ErrOverloaded)
 	}
 	return func(ctx context.Context, send func([]byte) error) {
 		defer rs.rewinds.streams.Add(-1)

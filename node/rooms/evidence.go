@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/media/egress"
 )
@@ -106,18 +106,18 @@ func (b *speakerBuffer) newest() time.Time {
 
 // LastWords returns the last minute that a speaker sent to a room's audience, as it was before the loudness ceiling. It omits what
 // arrived before since. The result has no file if this node has no such audio.
-func (rs *Rooms) LastWords(id rotunda.RoomID, user rotunda.UserID, since time.Time) (api.Rewound, error) {
+func (rs *Rooms) LastWords(id rotunda.RoomID, user rotunda.UserID, since time.Time) (live.Rewound, error) {
 	w := rs.cfg.lastWords
 	if w == nil {
-		return api.Rewound{}, nil
+		return live.Rewound{}, nil
 	}
 	w.mu.RLock()
 	b := w.speakers[roomSpeaker{id, user}]
 	w.mu.RUnlock()
 	if b == nil || time.Since(b.newest()) > lastWordsLife {
-		return api.Rewound{}, nil
+		return live.Rewound{}, nil
 	}
-	kept := b.audio.replay(b.newest(), api.RewindQuery{Last: egress.RewindMax})
+	kept := b.audio.replay(b.newest(), live.RewindQuery{Last: egress.RewindMax})
 	return encodeRewind(slices.DeleteFunc(kept, func(k egress.Kept) bool { return k.At.Before(since) }))
 }
 

@@ -7,7 +7,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/access"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/media/httpstream"
 )
@@ -61,7 +61,7 @@ func (rs *Rooms) Listen(ctx context.Context, id rotunda.RoomID, o StreamOptions,
 	sockets, _ := rs.sockets.counts()
 	if most := rs.cfg.Players(); int(rs.sessions.players.Add(1))+sockets > most {
 		rs.sessions.players.Add(-1)
-		return nil, fmt.Errorf("limit of %d players reached: %w", most, api.ErrOverloaded)
+		return nil, fmt.Errorf("limit of %d players reached: %w", most, live.ErrOverloaded)
 	}
 	r := rs.hold(id)
 	s, err := rs.joinStream(ctx, r, o, q)
@@ -92,7 +92,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 		return nil, err
 	}
 	s := broadcast.Player()
-	s.Since = r.audioHorizon(state, api.Reader{Holder: q.Holder})
+	s.Since = r.audioHorizon(state, live.Reader{Holder: q.Holder})
 	p := newPlayer("", "", s, d)
 	if !q.Visitor.Inspecting {
 		p.bearer = bearer{q.Claims.User, q.Claims.Name}

@@ -11,7 +11,6 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/access"
-	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
@@ -23,7 +22,7 @@ import (
 // openMic opens a session that sends audio, if the log lets the user speak. The log assigns the session's epoch once it
 // is connected. Until then, and while the user is muted, its packets are dropped.
 func (rs *Rooms) openMic(ctx context.Context, r *server, q whip.Request) (whip.Session, string, error) {
-	actor, err := api.Actor(q.Claims, r.id)
+	actor, err := access.Actor(q.Claims, r.id)
 	if err != nil {
 		return nil, "", err
 	}

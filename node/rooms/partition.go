@@ -9,7 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/plan"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/media/whip"
 	"rotunda/node/rooms/desired"
@@ -19,7 +19,7 @@ import (
 const claimPollEvery = 20 * time.Millisecond
 
 // IsolatedError is the error for a session that is refused because this node is cut off from the room's speakers. It
-// wraps whip.ErrBusy and api.ErrOverloaded.
+// wraps whip.ErrBusy and live.ErrOverloaded.
 type IsolatedError struct {
 	Exits []rotunda.Member // the nodes to try instead; never empty
 }
@@ -28,7 +28,7 @@ func (e *IsolatedError) Error() string {
 	return fmt.Sprintf("this node is cut off from %d other nodes", len(e.Exits))
 }
 
-func (e *IsolatedError) Unwrap() []error { return []error{whip.ErrBusy, api.ErrOverloaded} }
+func (e *IsolatedError) Unwrap() []error { return []error{whip.ErrBusy, live.ErrOverloaded} }
 
 // partition returns the node's view of the members that it cannot reach.
 func (c *Config) partition() plan.Partition {
@@ -98,7 +98,7 @@ func (r *server) checkCore(ctx context.Context) error {
 
 // Evacuation lists the clients that must leave this node because of a partition.
 type Evacuation struct {
-	Rooms   map[rotunda.RoomID]api.Departure
+	Rooms   map[rotunda.RoomID]live.Departure
 	Sockets map[*Socket][]rotunda.Member // the sockets of users on stage, with the nodes that they should move to
 	Audible bool                         // an unmuted speaker is connected to this node
 }
@@ -114,7 +114,7 @@ func (rs *Rooms) Evacuate() Evacuation {
 	rs.mu.Lock()
 	servers := slices.Collect(maps.Values(rs.served))
 	rs.mu.Unlock()
-	e := Evacuation{Rooms: map[rotunda.RoomID]api.Departure{}, Sockets: map[*Socket][]rotunda.Member{}}
+	e := Evacuation{Rooms: map[rotunda.RoomID]live.Departure{}, Sockets: map[*Socket][]rotunda.Member{}}
 	for _, r := range servers {
 		r.evacuate(&e)
 	}
@@ -138,7 +138,7 @@ func (r *server) evacuate(e *Evacuation) {
 	for u := range r.mics {
 		e.Audible = e.Audible || r.state.Audible(u)
 	}
-	d := api.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
+	d := live.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
 	feeds, asks := r.present.presentUsers(nil), false
 	for _, p := range r.state.Stage() {
 		var sockets []*Socket

@@ -14,7 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/rooms/presence"
 )
@@ -38,7 +38,7 @@ const (
 	unknownNodeAfter = time.Minute
 )
 
-var _ api.Presence = (*Rooms)(nil)
+var _ live.Presence = (*Rooms)(nil)
 
 // Listeners returns the room's listener count across the mesh. ok is false if this node does not know it yet.
 func (rs *Rooms) Listeners(id rotunda.RoomID) (n int, ok bool) {
@@ -127,7 +127,7 @@ func (rs *Rooms) React(id rotunda.RoomID, u rotunda.UserID, emoji string) {
 }
 
 // Attend registers a client that follows the room's events, until leave is called.
-func (rs *Rooms) Attend(id rotunda.RoomID, who api.Attendee) (leave func()) {
+func (rs *Rooms) Attend(id rotunda.RoomID, who live.Attendee) (leave func()) {
 	r := rs.hold(id)
 	gone := r.present.attend(who)
 	removeBot := r.addIfBot(who.Bot, who.User, who.Name)

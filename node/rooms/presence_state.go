@@ -12,7 +12,8 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/control/api"
+	"rotunda/control/live"
+	"rotunda/control/people"
 	"rotunda/node/rooms/presence"
 )
 
@@ -47,7 +48,7 @@ type roomPresence struct {
 	bots        localBots
 
 	mu         sync.Mutex // guards what follows; not held during calls into the mesh
-	followers  map[*api.Attendee]struct{}
+	followers  map[*live.Attendee]struct{}
 	stays      map[rotunda.UserID]stay
 	left       map[rotunda.UserID]time.Time // when absent users left
 	refreshed  time.Time
@@ -69,7 +70,7 @@ type roomPresence struct {
 
 func newRoomPresence(room *server) *roomPresence {
 	return &roomPresence{
-		room: room, followers: map[*api.Attendee]struct{}{}, stays: map[rotunda.UserID]stay{},
+		room: room, followers: map[*live.Attendee]struct{}{}, stays: map[rotunda.UserID]stay{},
 		left: map[rotunda.UserID]time.Time{}, reactions: map[int64]presence.Summary{}, changed: make(chan struct{}),
 	}
 }
@@ -185,7 +186,7 @@ func (c *roomPresence) guestsSince() map[rotunda.UserID]time.Time {
 }
 
 // attend registers a client that follows the room's events, until leave is called.
-func (c *roomPresence) attend(who api.Attendee) (leave func()) {
+func (c *roomPresence) attend(who live.Attendee) (leave func()) {
 	a := &who
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -364,7 +365,7 @@ func (c *roomPresence) roster(unlisted func(rotunda.UserID) bool) []presence.Per
 		if profile, known := c.room.cfg.Profile(a.User); !profile.Hidden && !unlisted(a.User) {
 			p := presence.Person{User: a.User, Name: cmp.Or(profile.Name, a.Name), Avatar: a.Avatar}
 			if known {
-				p.Avatar = api.PicturePath(profile.Avatar)
+				p.Avatar = people.PicturePath(profile.Avatar)
 			}
 			sample.Add(p)
 		}

@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/node/rooms/presence"
 )
 
 // A busy room with bad audio and all reactions still reports its questions.
 func TestBusyRoomReportsEverything(t *testing.T) {
 	parts := [][]byte{presence.Summary{Questions: 5}.Encode()}
-	for i, emoji := range api.Reactions {
+	for i, emoji := range live.Reactions {
 		part := presence.Summary{
 			Listeners: 1000, Reactions: map[string]int{emoji: 50}, Counts: map[string]int{fmt.Sprint("cause ", i): 3},
 			PoorUplinks: []rotunda.SSRC{rotunda.SSRC(4e9 + i), rotunda.SSRC(3e9 + i)}, Reactors: []presence.Reactor{{User: "eve", Emoji: emoji}},

@@ -6,7 +6,7 @@ import (
 
 	"rotunda"
 	"rotunda/control/access"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
 
@@ -27,14 +27,14 @@ type reader struct {
 }
 
 // ReadCaptions shows a client in the room until leave is called. It returns the time before which lines must be withheld.
-func (rs *Rooms) ReadCaptions(s *room.State, c api.Reader) (horizon time.Time, leave func()) {
+func (rs *Rooms) ReadCaptions(s *room.State, c live.Reader) (horizon time.Time, leave func()) {
 	r := rs.hold(s.ID)
 	defer rs.release(r)
 	return r.horizon(s, c), r.addReader(c, false)
 }
 
 // horizon returns the time since which a client has been allowed to listen. Everything that is served from a buffer starts there.
-func (r *server) horizon(s *room.State, c api.Reader) time.Time {
+func (r *server) horizon(s *room.State, c live.Reader) time.Time {
 	stay := room.Stay{Since: r.present.presentSince(c.Claims.User), Until: time.Now()}
 	if stay.Since.IsZero() {
 		r.mu.Lock()
@@ -46,12 +46,12 @@ func (r *server) horizon(s *room.State, c api.Reader) time.Time {
 }
 
 // audioHorizon is like horizon, for the times at which packets arrived.
-func (r *server) audioHorizon(s *room.State, c api.Reader) time.Time {
+func (r *server) audioHorizon(s *room.State, c live.Reader) time.Time {
 	return r.horizon(s, c).Add(inFlight)
 }
 
 // addReader adds a client to the room's list of listeners and its attendance, until leave is called.
-func (r *server) addReader(c api.Reader, counted bool) (leave func()) {
+func (r *server) addReader(c live.Reader, counted bool) (leave func()) {
 	if !counted && (c.Claims.User == "" || c.Claims.Caption || c.Claims.Administers(r.id)) {
 		return func() {}
 	}
@@ -75,7 +75,7 @@ func (r *server) addReader(c api.Reader, counted bool) (leave func()) {
 }
 
 // addDownloader is like addReader for a client that has fetched a file. It stays until the file has played or it loses access.
-func (r *server) addDownloader(s *room.State, c api.Reader, counted bool, length time.Duration) error {
+func (r *server) addDownloader(s *room.State, c live.Reader, counted bool, length time.Duration) error {
 	lease, err := r.cfg.Access.Open(s, access.Request{Holder: c.Holder, Transport: access.Rewind, Until: time.Now().Add(length + readerMin)})
 	if err == nil {
 		leave := r.addReader(c, counted)

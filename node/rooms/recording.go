@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/rooms/desired"
 )
@@ -27,7 +27,7 @@ type Recorder interface {
 	// Full reports whether a node has no space for recordings.
 	Full(node rotunda.NodeID) bool
 	// Rewind returns a part of a room's recording, for a listener who plays the room from its start.
-	Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (api.Rewound, error)
+	Rewind(ctx context.Context, id rotunda.RoomID, q live.RewindQuery) (live.Rewound, error)
 }
 
 // A FrameSink receives every frame of every speaker. It may store a frame only if storable is set, which means that the

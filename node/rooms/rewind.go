@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/node/audio/opus"
 	"rotunda/node/media/egress"
 )
@@ -30,25 +30,25 @@ type rewinds struct {
 	encoding sync.Mutex   // serializes encoding, to leave CPU time for live audio
 }
 
-var _ api.Replay = (*Rooms)(nil)
+var _ live.Replay = (*Rooms)(nil)
 
 // Rewind returns an Ogg Opus file of a room's last minute, or of a part of its recording. The caller must call release
 // after sending it.
-func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (r api.Rewound, release func(), err error) {
+func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q live.RewindQuery) (r live.Rewound, release func(), err error) {
 	none := func() {}
 	if q.Recorded && rs.cfg.recorder == nil || !q.Recorded && rs.peek(id) == nil { // any node can fetch a recording from its holders
-		return api.Rewound{}, none, nil
+		return live.Rewound{}, none, nil
 	}
 	s, err := rs.cfg.Control.Get(ctx, id)
 	if err != nil {
-		return api.Rewound{}, none, err
+		return live.Rewound{}, none, err
 	}
 	server := rs.hold(id)
 	defer rs.release(server)
 	release = func() { rs.rewinds.open.Add(-1) }
 	if rs.rewinds.open.Add(1) > rewindsMax {
 		release()
-		return api.Rewound{}, none, fmt.Errorf("limit of %d concurrent rewinds reached: %w", rewindsMax, api.ErrOverloaded)
+		return live.Rewound{}, none, fmt.Errorf("limit of %d concurrent rewinds reached: %w", rewindsMax, live.ErrOverloaded)
 	}
 	if q.Recorded {
 		r, err = rs.cfg.recorder.Rewind(ctx, id, q)
@@ -60,39 +60,39 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuer
 	}
 	if err != nil || r.Ogg == nil {
 		release()
-		return api.Rewound{}, none, err
+		return live.Rewound{}, none, err
 	}
 	return r, release, nil
 }
 
 // encode encodes a rewind buffer from the horizon on as a file, one request at a time.
-func (r *rewinds) encode(ctx context.Context, t *rewindBuffer, q api.RewindQuery, horizon time.Time) (api.Rewound, error) {
+func (r *rewinds) encode(ctx context.Context, t *rewindBuffer, q live.RewindQuery, horizon time.Time) (live.Rewound, error) {
 	r.encoding.Lock()
 	defer r.encoding.Unlock()
 	if ctx.Err() != nil {
-		return api.Rewound{}, nil
+		return live.Rewound{}, nil
 	}
 	return encodeRewind(slices.DeleteFunc(t.replay(time.Now(), q), func(k egress.Kept) bool { return k.At.Before(horizon) }))
 }
 
 // encodeRewind encodes buffered packets as Ogg Opus.
-func encodeRewind(kept []egress.Kept) (api.Rewound, error) {
+func encodeRewind(kept []egress.Kept) (live.Rewound, error) {
 	if len(kept) == 0 {
-		return api.Rewound{}, nil
+		return live.Rewound{}, nil
 	}
-	r := api.Rewound{From: time.UnixMicro(kept[0].Origin), Until: time.UnixMicro(kept[len(kept)-1].Origin)}
+	r := live.Rewound{From: time.UnixMicro(kept[0].Origin), Until: time.UnixMicro(kept[len(kept)-1].Origin)}
 	var b bytes.Buffer
 	w, err := opus.NewWriter(&b)
 	if err != nil {
-		return api.Rewound{}, err
+		return live.Rewound{}, err
 	}
 	for _, k := range egress.Replay(kept) {
 		if err := w.Write(k.Timestamp, k.Payload); err != nil && err != opus.ErrCorrupt { // skip corrupt packets from other nodes
-			return api.Rewound{}, err
+			return live.Rewound{}, err
 		}
 	}
 	if err := w.Close(); err != nil {
-		return api.Rewound{}, err
+		return live.Rewound{}, err
 	}
 	r.Ogg = b.Bytes()
 	return r, nil
@@ -158,7 +158,7 @@ func (t *rewindBuffer) expire(now time.Time, over bool) {
 }
 
 // replay returns the packets that match the query, in order of arrival.
-func (t *rewindBuffer) replay(now time.Time, q api.RewindQuery) (kept []egress.Kept) {
+func (t *rewindBuffer) replay(now time.Time, q live.RewindQuery) (kept []egress.Kept) {
 	since := now.Add(-egress.RewindMax)
 	if q.Since.IsZero() {
 		since = now.Add(-min(q.Last, egress.RewindMax))

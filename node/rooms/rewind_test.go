@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/node/media/egress"
 )
 
@@ -22,7 +22,7 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 	for i := range buffers {
 		buffers[i].budget = &available
 		buffers[i].push(now, &p)
-		if got := len(buffers[i].replay(now, api.RewindQuery{Last: time.Second})); got != map[bool]int{true: 1, false: 0}[i < 2] {
+		if got := len(buffers[i].replay(now, live.RewindQuery{Last: time.Second})); got != map[bool]int{true: 1, false: 0}[i < 2] {
 			t.Errorf("buffer %d has %d packets, want 1 in the first two buffers and 0 in the third", i, got)
 		}
 	}
@@ -36,7 +36,7 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 		t.Errorf("%d rings are available, want 2", available.Load())
 	}
 	buffers[2].push(now, &p)
-	if len(buffers[2].replay(now, api.RewindQuery{Last: time.Second})) != 1 {
+	if len(buffers[2].replay(now, live.RewindQuery{Last: time.Second})) != 1 {
 		t.Error("a released ring is not reused")
 	}
 }
@@ -47,7 +47,7 @@ func TestRewindsAreBounded(t *testing.T) {
 	rs := startNode(t)
 	r := rs.open("Again")
 	rs.rewinds.open.Store(rewindsMax)
-	if _, _, err := rs.Rewind(t.Context(), r.id, api.RewindQuery{Last: time.Second}); !errors.Is(err, api.ErrOverloaded) {
+	if _, _, err := rs.Rewind(t.Context(), r.id, live.RewindQuery{Last: time.Second}); !errors.Is(err, live.ErrOverloaded) {
 		t.Errorf("a rewind above the limit returns %v, want ErrOverloaded", err)
 	}
 	if rs.rewinds.open.Load() != rewindsMax {
@@ -67,7 +67,7 @@ func BenchmarkRewind(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		r, err := encodeRewind(buffer.replay(now, api.RewindQuery{Last: egress.RewindMax}))
+		r, err := encodeRewind(buffer.replay(now, live.RewindQuery{Last: egress.RewindMax}))
 		if err != nil || len(r.Ogg) < 3000*80 {
 			b.Fatal(err, len(r.Ogg))
 		}

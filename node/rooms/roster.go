@@ -9,7 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/rooms/presence"
 	"rotunda/node/rooms/trace"
@@ -117,23 +117,23 @@ func (rs *Rooms) Since(id rotunda.RoomID, user rotunda.UserID) time.Time {
 }
 
 // Roster returns one page of the listeners in the whole mesh.
-func (rs *Rooms) Roster(ctx context.Context, id rotunda.RoomID, q api.RosterQuery) (api.RosterPage, error) {
+func (rs *Rooms) Roster(ctx context.Context, id rotunda.RoomID, q live.RosterQuery) (live.RosterPage, error) {
 	r := rs.hold(id)
 	defer rs.release(r)
 	ctx, cancel := context.WithTimeout(ctx, cascade.AskFor)
 	defer cancel()
 	if _, err := r.current(ctx); err != nil {
-		return api.RosterPage{}, err
+		return live.RosterPage{}, err
 	}
 	list := presence.List{After: q.After, Search: q.Search, Limit: q.Limit}
 	answer, complete := r.query(ctx, list.Encode())
 	page, err := presence.DecodePage(answer)
 	if err != nil { // no answer, or a malformed one
-		return api.RosterPage{}, nil
+		return live.RosterPage{}, nil
 	}
-	out := api.RosterPage{More: page.More, Complete: complete}
+	out := live.RosterPage{More: page.More, Complete: complete}
 	for _, p := range page.People {
-		out.People = append(out.People, api.RosterPerson{User: p.User, Name: p.Name})
+		out.People = append(out.People, live.RosterPerson{User: p.User, Name: p.Name})
 	}
 	return out, nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/rooms/presence"
 )
@@ -18,7 +18,7 @@ func serverWithFollowers(first, n int) *server {
 	}
 	r.present = newRoomPresence(r)
 	for i := first; i < first+n; i++ {
-		r.present.attend(api.Attendee{User: rotunda.UserID(fmt.Sprintf("g_%08x", uint32(i)*2654435761)), Name: fmt.Sprint("Guest ", i)})
+		r.present.attend(live.Attendee{User: rotunda.UserID(fmt.Sprintf("g_%08x", uint32(i)*2654435761)), Name: fmt.Sprint("Guest ", i)})
 	}
 	return r
 }

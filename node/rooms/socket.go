@@ -13,8 +13,9 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/api"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/media/audiosocket"
 	"rotunda/node/media/whip"
@@ -74,7 +75,7 @@ func (rs *Rooms) OpenSocket(ctx context.Context, q SocketRequest) (*Socket, erro
 	if q.Room.Valid() != nil {
 		return nil, control.ErrUnknownRoom
 	}
-	actor, err := api.Actor(q.Claims, q.Room)
+	actor, err := access.Actor(q.Claims, q.Room)
 	if err != nil {
 		return nil, err
 	}
@@ -120,16 +121,16 @@ func (rs *Rooms) reserveSocket(s *Socket) error {
 	defer set.mu.Unlock()
 	switch {
 	case set.reserved+int(rs.sessions.players.Load()) >= players:
-		return fmt.Errorf("%w: limits.players allows %d HTTP streams and audio sockets", api.ErrSocketLimit, players)
+		return fmt.Errorf("%w: limits.players allows %d HTTP streams and audio sockets", live.ErrSocketLimit, players)
 	case needsCodec && set.transcoded >= limits.Transcoded:
-		return fmt.Errorf("%w: limits.transcoded_sockets allows %d that need a codec; use another node, or listen with encoding=opus", api.ErrSocketLimit, limits.Transcoded)
+		return fmt.Errorf("%w: limits.transcoded_sockets allows %d that need a codec; use another node, or listen with encoding=opus", live.ErrSocketLimit, limits.Transcoded)
 	case s.request.Options.Speak && int(rs.sessions.speakers.Load()) >= limits.Speakers:
-		return fmt.Errorf("%w: limits.speakers allows %d microphones", api.ErrSocketLimit, limits.Speakers)
+		return fmt.Errorf("%w: limits.speakers allows %d microphones", live.ErrSocketLimit, limits.Speakers)
 	}
 	quotas := socketQuotas(s.request, limits)
 	for _, q := range quotas {
 		if set.byQuota[q.key] >= q.limit {
-			return fmt.Errorf("%w: the limit is %d %s", api.ErrSocketQuota, q.limit, q.key.kind)
+			return fmt.Errorf("%w: the limit is %d %s", live.ErrSocketQuota, q.limit, q.key.kind)
 		}
 	}
 	s.quotas = quotas
@@ -203,8 +204,8 @@ func (s *Socket) ID() string { return s.session.ID() }
 // Room returns the socket's room.
 func (s *Socket) Room() rotunda.RoomID { return s.request.Room }
 
-// Targets returns the nodes to which the socket's client may be sent.
-func (s *Socket) Targets() api.Targets { return api.TargetsFor(s.request.Claims) }
+// Claims returns the claims of the token that opened the socket.
+func (s *Socket) Claims() token.Claims { return s.request.Claims }
 
 // Reconnect asks the client to move to the socket at url.
 func (s *Socket) Reconnect(url string) { s.session.Reconnect(url) }

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"rotunda"
-	"rotunda/control/api"
 	"rotunda/control/auth/token"
+	"rotunda/control/live"
 	"rotunda/node/media/audiosocket"
 )
 
@@ -40,8 +40,8 @@ func TestSocketQuotas(t *testing.T) {
 			}}
 			if err := rs.reserveSocket(s); err == nil {
 				open = append(open, s)
-			} else if !errors.Is(err, api.ErrSocketQuota) {
-				t.Fatalf("%s: error %v, want %v", c.name, err, api.ErrSocketQuota)
+			} else if !errors.Is(err, live.ErrSocketQuota) {
+				t.Fatalf("%s: error %v, want %v", c.name, err, live.ErrSocketQuota)
 			}
 		}
 		for _, s := range open {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/node/rooms/presence"
 )
 
@@ -20,7 +20,7 @@ func (c connecting) Connected() <-chan struct{} { return c.up }
 
 func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
 	r := serverWithFollowers(0, 0)
-	r.present.attend(api.Attendee{User: "bob", Name: "Bob"})
+	r.present.attend(live.Attendee{User: "bob", Name: "Bob"})
 	session := connecting{up: make(chan struct{})}
 	players := []*player{newPlayer("bob", "Bob", session, r.audience.floor)}
 	now := time.Now()

@@ -14,6 +14,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
 
@@ -63,7 +64,7 @@ func (a *routes) streamCaptions(w http.ResponseWriter, r *http.Request, in *capt
 	}
 	reader.opened = s.Seq
 	return a.ServeEvents(w, r, s, access.Captions, func(ctx context.Context, lease *access.Lease, write func([]byte) error) {
-		horizon, leave := a.service.host.Rooms.ReadCaptions(s, api.Reader{Holder: api.HolderOf(r.Context()), Pass: in.Pass})
+		horizon, leave := a.service.host.Rooms.ReadCaptions(s, live.Reader{Holder: api.HolderOf(r.Context()), Pass: in.Pass})
 		defer leave()
 		reader.lease, reader.write, reader.horizon = lease, write, horizon
 		_ = a.service.follow(ctx, s.ID, reader.send) // the client reconnects unless it received the end event

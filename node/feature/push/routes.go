@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/delivery/webpush"
 	"rotunda/control/room"
@@ -186,5 +187,5 @@ func (a *routes) addReminder(ctx context.Context, u rotunda.UserID, in *remindCa
 	if a.cfg.Access.Banned(s, u) {
 		return Following{}, room.ErrBanned
 	}
-	return a.notifier.Remind(ctx, c, api.VisitorOf(ctx), s, subscription)
+	return a.notifier.Remind(ctx, c, access.VisitorOf(ctx), s, subscription)
 }
