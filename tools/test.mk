@@ -202,8 +202,9 @@ push-bench: build packages interop ## Notify FOLLOWERS followers through a mock 
 SEAWEEDFS ?= $(CURDIR)/bin/seaweedfs
 test-seaweedfs: ## Run the object storage tests against SeaweedFS, with and without versioning, in both URL styles
 	@test -x '$(SEAWEEDFS)/bin/weed' || micromamba create -q -y -p '$(SEAWEEDFS)' -c conda-forge seaweedfs
-	@$(GO) test -vet=off -c -o bin/recordings.test ./node/feature/recording
-	cd node/feature/recording && PATH='$(SEAWEEDFS)/bin':"$$PATH" ../../../tools/apart ../../../tools/seaweedfs ../../../bin/recordings.test -test.v -test.run '^TestBucket'
+	@$(GO) test -vet=off -c -o bin/recordings.test ./node/feature/recording/store
+	cd node/feature/recording/store && PATH='$(SEAWEEDFS)/bin':"$$PATH" \
+	  '$(CURDIR)/tools/apart' '$(CURDIR)/tools/seaweedfs' '$(CURDIR)/bin/recordings.test' -test.v -test.run '^TestBucket'
 
 # KUBERNETES is a directory whose bin/ contains etcd, Kubernetes and Helm. If it does not, micromamba installs conda-forge's builds there.
 KUBERNETES ?= $(CURDIR)/bin/kubernetes

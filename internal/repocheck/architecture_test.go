@@ -57,7 +57,7 @@ var homes = map[string][]string{
 	"golang.org/x/net/ipv4":                   {"cascade/link"},
 	"golang.org/x/oauth2":                     {"control/auth/oidc"},
 	"golang.org/x/sync/errgroup":              {"*"},
-	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/webserver/webapp"},
+	"golang.org/x/sync/singleflight":          {"control/people", "node/feature/recording", "node/feature/recording/store", "node/webserver/webapp"},
 	"golang.org/x/sys/unix":                   {"cascade/link", "internal/hugepage", "node/internal/timer", "node/media"},
 	"golang.org/x/text/encoding/unicode":      {"internal/textfile"},
 	"github.com/mtibben/confusables":          {"control/sanitize"},

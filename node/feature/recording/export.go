@@ -16,6 +16,7 @@ import (
 	"rotunda/node/audio/mp4"
 	"rotunda/node/audio/opus"
 	"rotunda/node/feature/recording/podcast"
+	"rotunda/node/feature/recording/store"
 )
 
 const (
@@ -62,55 +63,44 @@ func tagsOf(s *room.State, index RecordedIndex) podcast.Tags {
 // export returns a file with tags. Ogg and MP3 files are cached without their tags, so that a rename builds nothing. An MP4 file is
 // remuxed instead, because its tags are in a header that is too large to hold in memory for each download.
 func (l library) export(ctx context.Context, s *room.State, language string, tags podcast.Tags, format AudioFormat) (RecordedFile, error) {
-	b := l.store.builder
 	switch {
 	case format == FormatOpus:
-		opened, err := b.file(ctx, s.ID, language)
-		f, err := b.download(s.ID, opened, err)
+		f, err := l.store.Download(ctx, s.ID, language)
 		if err != nil {
-			return f, err
+			return RecordedFile{}, err
 		}
 		head, replaces, err := tags.OggHead(f.File)
 		if err != nil {
 			return RecordedFile{}, errors.Join(err, f.File.Close())
 		}
-		return f.withHead(head, replaces), nil
+		return withHead(f, head, replaces), nil
 	case format == FormatM4A:
-		remux := func(dst io.Writer, src *os.File) error {
+		remux := func(_ context.Context, dst io.Writer, src *os.File) error {
 			tagged := podcast.NewMP4Tagger(dst, tags)
 			return errors.Join(mp4.Write(tagged, src), tagged.Close())
 		}
-		opened, err := b.derived(ctx, s.ID, language, derivation{fmt.Sprintf("%d m4a %q", exportVersion, tags), b.queueOf(language), remux})
-		return b.download(s.ID, opened, err)
+		f, err := l.store.Derived(ctx, s.ID, language, store.Derivation{Name: fmt.Sprintf("%d m4a %q", exportVersion, tags), Write: remux})
+		return RecordedFile{CachedFile: f}, err
 	case format == FormatMP3 && mp3Encoder(ctx) != "":
-		opened, err := b.derived(ctx, s.ID, language, l.mp3(ctx))
-		f, err := b.download(s.ID, opened, err)
-		return f.withHead(tags.ID3(), 0), err
+		f, err := l.store.Derived(ctx, s.ID, language, mp3(ctx))
+		return withHead(f, tags.ID3(), 0), err
 	}
 	return RecordedFile{}, errors.ErrUnsupported
 }
 
 // mp3 describes a recording's MP3 frames.
-func (l library) mp3(ctx context.Context) derivation {
-	b := l.store.builder
-	return derivation{fmt.Sprintf("%d mp3 %q", exportVersion, mp3Encoder(ctx)), &b.encodings, func(dst io.Writer, src *os.File) error {
-		// Keep encoding if the request is canceled, so that the store can cache the file for the next request. Stop with the node.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), encodeTimeout)
+func mp3(ctx context.Context) store.Derivation {
+	encode := func(ctx context.Context, dst io.Writer, src *os.File) error {
+		ctx, cancel := context.WithTimeout(ctx, encodeTimeout)
 		defer cancel()
-		go func() {
-			select {
-			case <-b.stopped:
-				cancel()
-			case <-ctx.Done():
-			}
-		}()
 		return encodeMP3(ctx, dst, src)
-	}}
+	}
+	return store.Derivation{Name: fmt.Sprintf("%d mp3 %q", exportVersion, mp3Encoder(ctx)), Slow: true, Write: encode}
 }
 
 // HasMP3 implements files.
 func (l library) HasMP3(ctx context.Context, s *room.State, language string) bool {
-	return l.store.builder.hasDerived(ctx, s.ID, language, l.mp3(ctx))
+	return l.store.HasDerived(ctx, s.ID, language, mp3(ctx))
 }
 
 // prepareMP3 queues the encoding of a room's MP3 file, if this node can make one and has not cached it.
@@ -118,11 +108,7 @@ func (l library) prepareMP3(ctx context.Context, id rotunda.RoomID) error {
 	if mp3Encoder(ctx) == "" {
 		return nil
 	}
-	f, _, err := l.store.builder.startDerived(ctx, id, "", l.mp3(ctx))
-	if f != nil {
-		return f.Close()
-	}
-	return err
+	return l.store.Prepare(ctx, id, mp3(ctx))
 }
 
 // mp3Size returns the size of the frames that encodeMP3 writes for audio of the given length.

@@ -1,3 +1,5 @@
+// Package recording is the feature that records rooms. It connects the store (package store) to live rooms, the control log
+// and the mesh, and serves recordings as replays, downloads with tags, and podcast feeds.
 package recording
 
 import (
@@ -19,10 +21,12 @@ import (
 	"rotunda/internal/peercall"
 	"rotunda/metrics"
 	"rotunda/node/audio/opus"
+	"rotunda/node/bucket"
 	"rotunda/node/config"
 	"rotunda/node/drain"
 	"rotunda/node/env"
 	"rotunda/node/feature"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/webserver"
 )
 
@@ -59,32 +63,36 @@ func probes(cfg config.Config, e env.Env) []dependency.Probe {
 func remoteRoutes(r *api.Router) { new(routes).extension().Routes(r) }
 
 func open(h *feature.Host) (feature.Feature, error) {
-	store, err := openStore(h)
+	b, err := h.Config.Recording.OpenBucket(h.Env.Network)
 	if err != nil {
 		return feature.Feature{}, err
 	}
-	h.Rooms.SetRecorder(liveRecorder{store, h.Mesh.Now})
-	files, copies := library{store: store}, copies{h, store}
+	st, err := openStore(h, b)
+	if err != nil {
+		return feature.Feature{}, err
+	}
+	h.Rooms.SetRecorder(liveRecorder{st, h.Mesh.Now})
+	files, copies := library{st}, copies{h, st}
 	a := &routes{
-		files: files, feeds: newFeeds(h, store), locate: copies.locate, checkSpace: func() error { return checkSpace(h, store) },
-		recorders: roomRecorders{store, h.Mesh.Now}, now: h.Expiry.Now,
+		files: files, feeds: newFeeds(h, st), locate: copies.locate, checkSpace: func() error { return checkSpace(h, st, b) },
+		store: st, meshNow: h.Mesh.Now, now: h.Expiry.Now,
 		offer:   api.RecordingOffer{Allowed: h.Config.Recording.Allowed, Keep: h.Retention()},
-		keeping: keepConfig{h.Config.Recording.PublishedBytes(), store.size}, plays: newPlayCounter(h),
+		keeping: keepConfig{h.Config.Recording.PublishedBytes(), st.Size}, plays: newPlayCounter(h),
 	}
 	return feature.Feature{
 		API:    a.extension(),
 		Admin:  map[string]http.HandlerFunc{"GET /v1/recordings": h.OnceStarted(copies.list)},
-		Calls:  peercall.Table{peercall.Recordings: store.Serve},
+		Calls:  peercall.Table{peercall.Recordings: st.Serve},
 		BackUp: copies.backUp,
 		Prune:  maintain(h, a.plays),
 		Run: func(ctx context.Context) error {
 			g, ctx := errgroup.WithContext(ctx)
-			g.Go(func() error { return store.Run(ctx) })
-			g.Go(func() error { return announcer{h, store}.run(ctx) })
+			g.Go(func() error { return st.Run(ctx) })
+			g.Go(func() error { return announcer{h, st}.run(ctx) })
 			g.Go(func() error { return a.plays.run(ctx) })
 			return g.Wait()
 		},
-		Provides: provided{a, store.attachments, copies, newPreviews(h, files)},
+		Provides: provided{a, attachments{st}, copies, newPreviews(h, files)},
 	}, nil
 }
 
@@ -96,18 +104,22 @@ type provided struct {
 	webserver.Replays
 }
 
-func openStore(h *feature.Host) (store *Store, err error) {
+// attachments implements feature.Attachments.
+type attachments struct{ *store.Store }
+
+func (a attachments) Attachment(ctx context.Context, id rotunda.RoomID, atLeast int64) (feature.Attachment, error) {
+	found, err := a.Store.Attachment(ctx, id, atLeast)
+	return feature.Attachment(found), err
+}
+
+func openStore(h *feature.Host, b *bucket.Bucket) (st *store.Store, err error) {
 	cfg, self := h.Config.Recording, h.Config.ID
-	b, err := cfg.OpenBucket(h.Env.Network)
-	if err != nil {
-		return nil, err
-	}
 	log := logView{
 		node: self, control: h.Control, forgotten: h.People.Forgotten, tasks: h.Tasks, logger: h.Logger,
 		keep: h.Retention(), now: h.Expiry.Now, horizon: h.Expiry.Horizon,
 	}
 	down, dir := downSince{}, filepath.Join(h.Config.Data, "recordings")
-	return New(Config{
+	return store.New(store.Config{
 		Node: self, Dir: dir, Max: cfg.Bytes(), Codecs: opus.Codecs(), Jobs: h.Jobs, Logger: h.Logger,
 		Dependencies: h.Dependencies, Bucket: b, BucketRegion: rotunda.Region(cfg.StoreResidency),
 		Version: log.version, Room: log.room, RestoreWithdrawal: log.restoreWithdrawal, Copied: log.addCopy, Removed: h.Node.Removed,
@@ -117,21 +129,21 @@ func openStore(h *feature.Host) (store *Store, err error) {
 		Space:      h.Env.Disks.Space,
 		Unwritable: func() bool { return unwritable(h.Dependencies, h.Config.Data, dir) },
 		Failed: func(id rotunda.RoomID, _ error) {
-			if !recordableElsewhere(h, store, id) {
+			if !recordableElsewhere(h, st, id) {
 				h.Metrics.Unrecorded.Inc()
 				log.stop(id)
 			}
 		},
-		Peers: func(id rotunda.RoomID, r Room) []rotunda.NodeID {
+		Peers: func(id rotunda.RoomID, r store.Room) []rotunda.NodeID {
 			all := replicaCandidates(id, []rotunda.NodeID{self}, r.Residency.Within(h.Mesh.Cores()))
-			return slices.Concat(slices.DeleteFunc(slices.Clone(all), store.Full), slices.DeleteFunc(all, func(n rotunda.NodeID) bool { return !store.Full(n) }))
+			return slices.Concat(slices.DeleteFunc(slices.Clone(all), st.Full), slices.DeleteFunc(all, func(n rotunda.NodeID) bool { return !st.Full(n) }))
 		},
-		Replacement: func(id rotunda.RoomID, r Room) rotunda.NodeID {
-			holders := slices.DeleteFunc(append(r.Others, self), store.Full) // a full holder cannot complete its copy
-			holders = slices.DeleteFunc(holders, h.Node.Removed)             // it cannot return, so its replacement does not wait
-			return down.replacement(time.Now(), id, holders, store.withSpace(r.Residency.Within(h.Mesh.Cores())))
+		Replacement: func(id rotunda.RoomID, r store.Room) rotunda.NodeID {
+			holders := slices.DeleteFunc(append(r.Others, self), st.Full) // a full holder cannot complete its copy
+			holders = slices.DeleteFunc(holders, h.Node.Removed)          // it cannot return, so its replacement does not wait
+			return down.replacement(time.Now(), id, holders, st.WithSpace(r.Residency.Within(h.Mesh.Cores())))
 		},
-		Used: func(bytes int64) { exportStats(h.Metrics, bytes, store.Stats()) },
+		Used: func(bytes int64) { exportStats(h.Metrics, bytes, st.Stats()) },
 	})
 }
 
@@ -146,7 +158,7 @@ func unwritable(board *dependency.Board, data, recordings string) bool {
 }
 
 // recordableElsewhere reports whether another node records a room that this node cannot, or can be chosen to record it.
-func recordableElsewhere(h *feature.Host, store *Store, id rotunda.RoomID) bool {
+func recordableElsewhere(h *feature.Host, st *store.Store, id rotunda.RoomID) bool {
 	s, listed := h.Control.Room(id)
 	residency, known := h.Control.Fence(id)
 	cores := residency.Within(h.Mesh.Cores())
@@ -155,17 +167,17 @@ func recordableElsewhere(h *feature.Host, store *Store, id rotunda.RoomID) bool 
 		return false
 	}
 	// The home alone decides, because it chooses the standby, and nodes receive notices at different times.
-	return s.Home != h.Config.ID || slices.ContainsFunc(store.withSpace(cores), func(m rotunda.Member) bool {
+	return s.Home != h.Config.ID || slices.ContainsFunc(st.WithSpace(cores), func(m rotunda.Member) bool {
 		return m.ID != h.Config.ID && (m.State == rotunda.Alive || m.State.Up() && m.ID == s.Standby)
 	})
 }
 
 // checkSpace returns errNoSpace if no node and no bucket can take a new recording.
-func checkSpace(h *feature.Host, store *Store) error {
-	if store.cfg.Bucket != nil && !h.Dependencies.Status(dependency.Bucket, store.cfg.Bucket.String()).Failing() {
+func checkSpace(h *feature.Host, st *store.Store, b *bucket.Bucket) error {
+	if b != nil && !h.Dependencies.Status(dependency.Bucket, b.String()).Failing() {
 		return nil
 	}
-	if slices.ContainsFunc(store.withSpace(h.Mesh.Cores()), func(m rotunda.Member) bool { return m.State.Up() }) {
+	if slices.ContainsFunc(st.WithSpace(h.Mesh.Cores()), func(m rotunda.Member) bool { return m.State.Up() }) {
 		return nil
 	}
 	return errNoSpace
@@ -186,7 +198,7 @@ func callHolder(ctx context.Context, mesh *cascade.Mesh, node rotunda.NodeID, re
 	return mesh.Fetch(ctx, node, request)
 }
 
-func exportStats(m *metrics.Set, bytes int64, stats Stats) {
+func exportStats(m *metrics.Set, bytes int64, stats store.Stats) {
 	m.Recorded.Set(float64(bytes))
 	m.RecordingsAtRisk.Set(float64(stats.UnderReplicated))
 	m.RecordingsUnknown.Set(float64(stats.Unknown))

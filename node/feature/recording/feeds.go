@@ -24,6 +24,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/feature"
 	"rotunda/node/feature/recording/podcast"
+	"rotunda/node/feature/recording/store"
 )
 
 const (
@@ -48,9 +49,9 @@ type feeds struct {
 	loads    singleflight.Group // keyed by user
 }
 
-func newFeeds(h *feature.Host, store *Store) *feeds {
+func newFeeds(h *feature.Host, s *store.Store) *feeds {
 	cache, _ := lru.New[rotunda.UserID, feed](feedsMax) // fails only for a size below 1
-	return &feeds{host: h, outlines: outlines{h, store}, cache: cache}
+	return &feeds{host: h, outlines: outlines{h, s}, cache: cache}
 }
 
 type feed struct {
@@ -156,7 +157,7 @@ func (f *feeds) buildShow(ctx context.Context, user rotunda.UserID, rooms []*lob
 		}
 		reads.Wait()
 		for i, err := range errs {
-			if errors.Is(err, ErrNone) || errors.Is(err, control.ErrUnknownRoom) {
+			if errors.Is(err, store.ErrNone) || errors.Is(err, control.ErrUnknownRoom) {
 				continue
 			}
 			if err != nil {
@@ -182,9 +183,9 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 	}
 	// Check the publisher in the room's state, because the room summaries that older versions wrote do not name one.
 	if s.Publisher() != user || s.Phase != room.Ended {
-		return e, ErrNone
+		return e, store.ErrNone
 	}
-	r, err := f.outlines.store.builder.playable(ctx, id)
+	r, err := f.outlines.store.Playable(ctx, id)
 	if err != nil {
 		return e, err
 	}
@@ -193,9 +194,9 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 	case err != nil:
 		return e, err
 	case known && o.Length == 0:
-		return e, ErrNone
+		return e, store.ErrNone
 	case !known && !s.Recording.Ready && o.Length == 0 && time.Since(s.EndedAt) < readyWindow:
-		return e, ErrNone // it has never been listed, and may have no audio
+		return e, store.ErrNone // it has never been listed, and may have no audio
 	}
 	if known {
 		e.Tags = tagsOf(s, o.index())
@@ -204,7 +205,7 @@ func (f *feeds) episode(ctx context.Context, id rotunda.RoomID, user rotunda.Use
 	}
 	e.Room, e.Length, e.Description, e.Transcripts = id, o.Length, s.ReplayDescription(), f.transcriptLanguages(ctx, s)
 	// The name has the room's own title, which a rename of the replay does not change.
-	e.File = strings.TrimSuffix(podcast.Tags{Title: s.Details.Title, Date: e.Date}.URLName(id)+"-"+r.audioVersion(), "-")
+	e.File = strings.TrimSuffix(podcast.Tags{Title: s.Details.Title, Date: e.Date}.URLName(id)+"-"+r.AudioVersion(), "-")
 	if !o.Complete {
 		e.File, e.Description = e.File+"-partial", strings.TrimSpace(incompleteNotice+"\n\n"+e.Description)
 	}

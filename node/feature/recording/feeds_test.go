@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/xml"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"net/http"
@@ -22,17 +23,29 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/timing"
 	"rotunda/node/audio/opus"
+	"rotunda/node/audio/pcm"
 	"rotunda/node/env"
 	"rotunda/node/feature"
 	"rotunda/node/feature/featuretest"
 	"rotunda/node/feature/recording/segment"
+	"rotunda/node/feature/recording/store"
 )
+
+var began = time.Date(2026, 3, 4, 5, 6, 7, 0, time.UTC)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // station serves feeds and downloads from a real store and log.
 type station struct {
 	*testing.T
 	node   *featuretest.Node
-	store  *Store
+	dir    string // of the store
+	store  *store.Store
 	routes *routes
 }
 
@@ -45,12 +58,10 @@ type tableLog struct {
 func (l tableLog) Table(id rotunda.RoomID) eventlog.Table { return l.memory.Table(id) }
 
 func newStation(t *testing.T) *station {
-	st, log := &station{T: t}, new(eventlog.Memory)
+	st, log := &station{T: t, dir: t.TempDir()}, new(eventlog.Memory)
 	h := &feature.Host{Log: tableLog{memory: log}, Logger: slog.New(slog.DiscardHandler)}
 	h.Config.Tokens.Guests = true
-	var err error
-	st.store, err = New(Config{Node: "a", Dir: t.TempDir(), Max: 1 << 30, Codecs: opus.Codecs(), Logger: h.Logger, Room: st.room})
-	must(t, err)
+	st.store = st.open()
 	st.routes = &routes{files: library{st.store}, feeds: newFeeds(h, st.store), plays: newPlayCounter(h)}
 	st.routes.offer = api.RecordingOffer{Allowed: true, Keep: room.Retention{Period: time.Hour}}
 	st.node = featuretest.NewNode(t, "a", log, func(c *api.Config) {
@@ -61,12 +72,32 @@ func newStation(t *testing.T) *station {
 	return st
 }
 
-func (st *station) room(ctx context.Context, id rotunda.RoomID) (Room, error) {
+func (st *station) open() *store.Store {
+	s, err := store.New(store.Config{Node: "a", Dir: st.dir, Max: 1 << 40, Codecs: opus.Codecs(), Logger: slog.New(slog.DiscardHandler), Room: st.room})
+	must(st.T, err)
+	return s
+}
+
+// stop makes a store write its buffered packets and cancel its builds.
+func (st *station) stop(s *store.Store) {
+	ctx, cancel := context.WithCancel(st.Context())
+	cancel()
+	must(st.T, s.Run(ctx))
+}
+
+// cached returns the paths of the files that the store has built.
+func (st *station) cached() []string {
+	paths, err := filepath.Glob(filepath.Join(st.dir, "*", "recording-*"))
+	must(st.T, err)
+	return paths
+}
+
+func (st *station) room(ctx context.Context, id rotunda.RoomID) (store.Room, error) {
 	s, err := st.node.Control.Get(ctx, id)
 	if err != nil {
-		return Room{}, err
+		return store.Room{}, err
 	}
-	return Room{Speakers: map[rotunda.SSRC]bool{1: true}, Ended: true, Owner: s.Recording.Owner, TrimStart: s.Recording.Edit.Begins}, nil
+	return store.Room{Speakers: map[rotunda.SSRC]bool{1: true}, Ended: true, Owner: s.Recording.Owner, TrimStart: s.Recording.Edit.Begins}, nil
 }
 
 // publish publishes a room without audio whose length is known to the log, as release 0.6.0 left it.
@@ -87,21 +118,30 @@ func (st *station) do(id rotunda.RoomID, by room.Actor, cmd room.Command) {
 
 // record stores the same audio in each room. The rooms share its files.
 func (st *station) record(length time.Duration, rooms ...rotunda.RoomID) {
-	d, track := st.store.disk, segment.Track{SSRC: 1, Epoch: 1}
-	key, err := d.makeKey(d.speakerDir(rooms[0], 1))
+	enc, err := opus.NewEncoder(opus.EncoderConfig{})
 	must(st.T, err)
-	packets := make([]*segment.Packet, length/rotunda.FrameDuration)
-	for n := range packets {
-		origin := began.Add(time.Duration(n) * rotunda.FrameDuration).UnixMicro()
-		packets[n] = &segment.Packet{Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: origin, Level: 14, Payload: payloads()[n%50]}
+	tone, samples, payload := pcm.Tone{Hertz: 450, Amplitude: .3}, make([]float32, rotunda.FrameTicks), make([]byte, opus.PacketMax)
+	tone.Fill(samples)
+	size, err := enc.Encode(samples, payload)
+	must(st.T, err)
+	const perSegment = 1500 // fits in a recorder's buffer
+	for first, frames := 0, int(length/rotunda.FrameDuration); first < frames; first += perSegment {
+		writer := st.open()
+		for n := first; n < min(first+perSegment, frames); n++ {
+			at := began.Add(time.Duration(n) * rotunda.FrameDuration)
+			writer.Recorder(rooms[0]).Add(at, segment.Track{SSRC: 1, Epoch: 1}, &segment.Packet{
+				Seq: rotunda.Seq(n + 1), Timestamp: uint32(n * rotunda.FrameTicks), Origin: at.UnixMicro(), Level: 14, Payload: payload[:size],
+			})
+		}
+		st.stop(writer)
 	}
-	for minute := range slices.Chunk(packets, 3000) {
-		must(st.T, d.seal(rooms[0], segmentInfo{Track: track, Begun: minute[0].Origin}, key, minute))
-	}
+	speakerDir := func(id rotunda.RoomID) string { return filepath.Join(st.dir, string(id), "1") }
+	written, err := os.ReadDir(speakerDir(rooms[0]))
+	must(st.T, err)
 	for _, id := range rooms[1:] {
-		must(st.T, os.MkdirAll(d.speakerDir(id, 1), fs.ModePerm))
-		for _, name := range names(d.speakerDir(rooms[0], 1), "") {
-			must(st.T, os.Link(filepath.Join(d.speakerDir(rooms[0], 1), name), filepath.Join(d.speakerDir(id, 1), name)))
+		must(st.T, os.MkdirAll(speakerDir(id), fs.ModePerm))
+		for _, f := range written {
+			must(st.T, os.Link(filepath.Join(speakerDir(rooms[0]), f.Name()), filepath.Join(speakerDir(id), f.Name())))
 		}
 	}
 }
@@ -166,16 +206,18 @@ func TestHundredEpisodesDelayNobody(t *testing.T) {
 	if took := time.Since(start); took > time.Second {
 		timing.Errorf(t, "the feed took %v, want at most 1 s", took)
 	}
-	if len(items) != episodesMax || items[0].Seconds != 3600 || st.store.disk.cached.Load() != 0 {
-		t.Fatalf("the feed has %d episodes and built %d bytes, want %d of an hour and no build", len(items), st.store.disk.cached.Load(), episodesMax)
+	if len(items) != episodesMax || items[0].Seconds != 3600 || len(st.cached()) != 0 {
+		t.Fatalf("the feed has %d episodes and built %v, want %d of an hour and no build", len(items), st.cached(), episodesMax)
 	}
 
 	// None of Ada's jobs ends before the test does, so a request that waited for one would never return.
-	b, release := st.store.builder, make(chan struct{})
-	for _, q := range []*buildQueue{&b.replays, &b.channels, &b.encodings} {
-		_, _, err := q.submit("ada", "endless", func() (string, error) { <-release; return "", nil })
-		must(t, err)
+	short := st.publish("ada", time.Second)
+	st.record(time.Second, short)
+	endless := func(ctx context.Context, _ io.Writer, _ *os.File) error { <-ctx.Done(); return ctx.Err() }
+	for _, slow := range []bool{true, false} {
+		must(t, st.store.Prepare(t.Context(), short, store.Derivation{Name: "endless", Slow: slow, Write: endless}))
 	}
+	const hostJobsMax = 16 // see docs/reference/guarantees.md
 	statuses := make(chan int, len(items))
 	for _, item := range items {
 		go func() { statuses <- st.request(t.Context(), "GET", item.File.URL).Code }()
@@ -188,8 +230,7 @@ func TestHundredEpisodesDelayNobody(t *testing.T) {
 	for _, name := range []string{"a.opus", "a.m4a", "a.mp3"} {
 		st.get("/v1/rooms/" + string(other) + "/recording/files/" + name)
 	}
-	close(b.stopped)
-	close(release)
+	st.stop(st.store)
 	for range hostJobsMax - 1 {
 		<-statuses
 	}
@@ -210,13 +251,13 @@ func TestEpisodeFollowsItsAudio(t *testing.T) {
 		return url
 	}
 	first := episode()
-	cached := st.store.disk.cached.Load()
+	cached := st.cached()
 	st.do(id, room.Actor{User: "ada"}, room.EditRecording{Title: new("Spring floods")})
 	if renamed := episode(); renamed != first || !strings.HasSuffix(first, "-"+string(id)+".mp3") {
 		t.Errorf("a rename changed the URL %s to %s", first, renamed)
 	}
 	for _, url := range []string{first, strings.TrimSuffix(first, ".mp3") + ".opus"} {
-		if !strings.Contains(st.get(url).Body.String(), "Spring floods") || st.store.disk.cached.Load() != cached {
+		if !strings.Contains(st.get(url).Body.String(), "Spring floods") || !slices.Equal(st.cached(), cached) {
 			t.Errorf("%s: want the new title without another build", url)
 		}
 	}
@@ -226,8 +267,10 @@ func TestEpisodeFollowsItsAudio(t *testing.T) {
 	}
 	st.get(first)
 	before := st.feed("ada")
-	st.store.disk.evict(st.store.disk.cachedFiles(time.Now().Add(time.Hour)), 1<<30)
-	if after := st.feed("ada"); !slices.Equal(before, after) || st.store.disk.cached.Load() != 0 {
+	for _, path := range st.cached() {
+		must(t, os.Remove(path))
+	}
+	if after := st.feed("ada"); !slices.Equal(before, after) || len(st.cached()) != 0 {
 		t.Errorf("with an empty cache the feed has %v, want %v", after, before)
 	}
 }

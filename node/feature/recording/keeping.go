@@ -124,43 +124,6 @@ func (a *routes) expiry(s *room.State) time.Time {
 	return s.RecordingExpiry(a.cfg.Now().Truncate(time.Hour), a.offer.Keep)
 }
 
-// size returns the bytes of one copy of a room's speech. Holders record overlapping segments, so it takes the largest
-// total that any of them has for each speaker.
-func (s *Store) size(ctx context.Context, id rotunda.RoomID) (total int64, err error) {
-	r, err := s.catalog.room(ctx, id)
-	if err != nil {
-		return 0, err
-	}
-	v, err := s.surveyor.survey(ctx, id, r, fastLimits)
-	if err != nil {
-		return 0, err
-	}
-	copies := [][]segmentInfo{v.valid(v.own)}
-	for _, l := range v.peers {
-		copies = append(copies, v.valid(l))
-	}
-	if v.empty() { // otherwise the listings include the uploaded segments
-		for _, o := range v.bucket.objects {
-			copies[0] = append(copies[0], o.segmentInfo)
-		}
-	}
-	largest := map[rotunda.SSRC]int64{}
-	for _, segments := range copies {
-		sums := map[rotunda.SSRC]int64{}
-		for _, p := range speech(segments) {
-			sums[p.SSRC] += p.Size
-			largest[p.SSRC] = max(largest[p.SSRC], sums[p.SSRC])
-		}
-	}
-	for _, bytes := range largest {
-		total += bytes
-	}
-	if total == 0 && v.incomplete() {
-		return 0, ErrUnavailable
-	}
-	return total, nil
-}
-
 // extendProfile keeps a guest's profile from expiring while they have a kept replay, because their feed shows it.
 func extendProfile(ctx context.Context, h *feature.Host, s *room.State) error {
 	now, user := h.Mesh.Now(), s.Publisher()

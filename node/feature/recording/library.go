@@ -1,17 +1,18 @@
 package recording
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/control/room"
+	"rotunda/node/feature/recording/podcast"
+	"rotunda/node/feature/recording/store"
 )
 
 // errUnfinished means that a recording was requested before its room has ended.
@@ -29,12 +30,12 @@ type files interface {
 	Index(ctx context.Context, id rotunda.RoomID, language string) (RecordedIndex, error)
 	// Speakers returns the speakers who have a separate track. An interpreter maps to a language, and others to "".
 	Speakers(ctx context.Context, id rotunda.RoomID) (map[rotunda.SSRC]string, error)
-	// Track returns a speaker's separate track and a name for the file. The error wraps errNoTrack if the user has none.
+	// Track returns a speaker's separate track and a name for the file. The error wraps ErrNoTrack if the user has none.
 	Track(ctx context.Context, s *room.State, user rotunda.UserID) (f RecordedFile, name string, err error)
 }
 
 // library implements files with a Store.
-type library struct{ store *Store }
+type library struct{ store *store.Store }
 
 // AudioFormat is a file format of recordings. Its value is the file name extension.
 type AudioFormat string
@@ -48,20 +49,16 @@ const (
 
 // RecordedFile is an open recording. The caller closes File.
 type RecordedFile struct {
-	File *os.File
-	// ETag identifies the content and is the same on every node. The API adds the quotes if they are missing.
-	ETag string
-	// Complete is false if segments may be missing because a node or the object store was unreachable.
-	Complete bool
+	store.CachedFile
 
 	head     []byte // the tags, which are sent instead of the first bytes of File
 	replaces int64  // the number of those bytes
 }
 
 // withHead returns the file with head in place of its first bytes.
-func (f RecordedFile) withHead(head []byte, replaces int64) RecordedFile {
-	f.head, f.replaces, f.ETag = head, replaces, digest(f.ETag)+digest(f.ETag, string(head))
-	return f
+func withHead(f store.CachedFile, head []byte, replaces int64) RecordedFile {
+	f.ETag = store.Digest(f.ETag) + store.Digest(f.ETag, string(head))
+	return RecordedFile{f, head, replaces}
 }
 
 // content returns the bytes that a client receives.
@@ -146,40 +143,36 @@ func (i RecordedIndex) Chapters(all []room.Chapter) (in []RecordedChapter) {
 
 // RecordedIndex describes the content of a recording file.
 type RecordedIndex struct {
-	Index
+	store.Index
 	Complete bool // as in RecordedFile
 }
 
-// recordedFile describes a file that the store has opened.
-func recordedFile(f *os.File, err error) (RecordedFile, error) {
-	if errors.Is(err, fs.ErrNotExist) { // deleted while it was being opened
-		err = ErrNone
-	}
-	if err != nil {
-		return RecordedFile{}, err
-	}
-	etag, complete := Describe(f)
-	return RecordedFile{File: f, ETag: etag, Complete: complete}, nil
+// Speakers implements files.
+func (l library) Speakers(ctx context.Context, id rotunda.RoomID) (map[rotunda.SSRC]string, error) {
+	return l.store.Speakers(ctx, id)
 }
 
-// download returns a file for a user to keep. It fails if the file lacks segments that could not be read just now, because
-// podcast apps do not download an episode twice.
-func (b *builder) download(id rotunda.RoomID, opened *os.File, err error) (RecordedFile, error) {
-	f, err := recordedFile(opened, err)
-	if err == nil && !f.Complete && b.withholds(id) {
-		f.File.Close()
-		return RecordedFile{}, fmt.Errorf("some segments cannot be read: %w", ErrUnavailable)
+// Track implements files.
+func (l library) Track(ctx context.Context, s *room.State, user rotunda.UserID) (RecordedFile, string, error) {
+	consent, ok := s.Consents()[user]
+	if !ok || s.SSRC(user) == 0 {
+		return RecordedFile{}, "", store.ErrNoTrack
 	}
-	return f, err
+	tags := podcast.Tags{Title: s.ReplayTitle(), Author: cmp.Or(consent.Name, string(user)), Date: s.EndedAt.UTC()}
+	name := tags.TrackName(s.ID)
+	for other, c := range s.Consents() {
+		namesake := podcast.Tags{Title: tags.Title, Author: cmp.Or(c.Name, string(other)), Date: tags.Date}
+		if other != user && namesake.TrackName(s.ID) == name {
+			name = fmt.Sprint(name, "-", s.SSRC(user))
+			break
+		}
+	}
+	f, err := l.store.Track(ctx, s.ID, s.SSRC(user), tags)
+	return RecordedFile{CachedFile: f}, name + string(FormatOpus), err
 }
 
 // Index implements files.
 func (l library) Index(ctx context.Context, id rotunda.RoomID, language string) (RecordedIndex, error) {
-	f, err := recordedFile(l.store.File(ctx, id, language))
-	if err != nil {
-		return RecordedIndex{}, err
-	}
-	defer f.File.Close()
-	index, _, err := IndexOf(f.File)
-	return RecordedIndex{index, f.Complete}, err
+	index, complete, err := l.store.Index(ctx, id, language)
+	return RecordedIndex{index, complete}, err
 }

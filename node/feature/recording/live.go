@@ -9,13 +9,14 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/feature/recording/segment"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/rooms"
 	"rotunda/node/rooms/desired"
 )
 
 // liveRecorder implements rooms.Recorder with a Store.
 type liveRecorder struct {
-	store *Store
+	store *store.Store
 	now   func() time.Time
 }
 
@@ -23,8 +24,8 @@ type liveRecorder struct {
 func (l liveRecorder) Record(now time.Time, s *room.State) rooms.FrameSink {
 	recorder, stage := l.store.Recorder(s.ID), recordingStage(l.now(), s)
 	recorder.SetStage(stage)
-	recorder.setAudible(now, now.Add(max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now()))), s)
-	since := recorder.consentTimes(now, stage.Consenting)
+	recorder.SetAudible(now, now.Add(max(0, s.Recording.Since.Add(rooms.RecordAfter).Sub(l.now()))), s)
+	since := recorder.ConsentTimes(now, stage.Consenting)
 	return func(now time.Time, from *desired.Pull, f *rotunda.Frame, storable bool) {
 		track := segment.Track{SSRC: from.SSRC, Epoch: from.Stream.Epoch}
 		packet := segment.Packet{Seq: f.Seq, Timestamp: f.Timestamp, Origin: f.Origin, Level: f.Level, Loudness: f.Loudness, Payload: f.Payload}
@@ -41,26 +42,6 @@ func (l liveRecorder) Record(now time.Time, s *room.State) rooms.FrameSink {
 	}
 }
 
-// consentSlack allows for the path from a speaker's node, and for the difference between the nodes' clocks.
-const consentSlack = 500 * time.Millisecond
-
-// consentTimes returns the earliest Origin that may be stored for each consenting speaker. It keeps out audio that was spoken
-// before a consent and delayed until after it. The result must not be changed.
-func (t *Recorder) consentTimes(now time.Time, consenting map[rotunda.SSRC]bool) map[rotunda.SSRC]int64 {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	times := map[rotunda.SSRC]int64{}
-	for ssrc := range consenting {
-		since, known := t.consented[ssrc]
-		if !known && t.consented != nil {
-			since = now.Add(-consentSlack).UnixMicro()
-		}
-		times[ssrc] = since
-	}
-	t.consented = times
-	return times
-}
-
 // Observe implements rooms.Recorder.
 func (l liveRecorder) Observe(s *room.State) { l.store.Observe(s.ID, s.Recording.Withdrawn) }
 
@@ -73,7 +54,7 @@ func (l liveRecorder) Full(node rotunda.NodeID) bool { return l.store.Full(node)
 // Rewind implements rooms.Recorder.
 func (l liveRecorder) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (api.Rewound, error) {
 	e, err := l.store.Since(ctx, id, q.Language, q.Since)
-	if errors.Is(err, ErrNone) {
+	if errors.Is(err, store.ErrNone) {
 		return api.Rewound{}, nil
 	}
 	return api.Rewound(e), err
@@ -86,8 +67,8 @@ const recorderLateAfter = 5 * time.Second
 const consentRecent = 2 * time.Minute
 
 // recordingStage describes a room that is being recorded to its recorder.
-func recordingStage(now time.Time, s *room.State) Stage {
-	stage := Stage{
+func recordingStage(now time.Time, s *room.State) store.Stage {
+	stage := store.Stage{
 		Consenting: recordable(s), Withdrawn: s.Recording.Withdrawn,
 		Interpreted: len(s.Interpretation.Languages) > 0,
 	}

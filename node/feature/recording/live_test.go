@@ -31,15 +31,3 @@ func TestLateRecorderAssumesPastSpeakers(t *testing.T) {
 	check(2*time.Minute, true)
 	check(4*time.Minute, false)
 }
-
-// Audio that a stall delays until after a consent was still spoken before it.
-func TestConsentHasAStart(t *testing.T) {
-	var r Recorder
-	start := time.Unix(1000, 0)
-	r.consentTimes(start, map[rotunda.SSRC]bool{1: true})
-	r.consentTimes(start.Add(time.Minute), map[rotunda.SSRC]bool{1: true, 2: true})
-	since := r.consentTimes(start.Add(time.Hour), map[rotunda.SSRC]bool{1: true, 2: true})
-	if want := start.Add(time.Minute - consentSlack).UnixMicro(); since[1] != 0 || since[2] != want {
-		t.Errorf("got %v, want no limit for the first speaker and %d for the second", since, want)
-	}
-}

@@ -13,7 +13,9 @@ import (
 	"rotunda/control"
 	"rotunda/control/expiry"
 	"rotunda/control/room"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/internal/tasks"
+	"rotunda/node/rooms"
 )
 
 // logView reads and writes what the control log holds about recordings.
@@ -48,24 +50,24 @@ func (l logView) addCopy(ctx context.Context, id rotunda.RoomID) error {
 
 // room implements Config.Room. If the log does not contain the room, it is marked as unknown rather than deleted,
 // so that the store keeps its audio. The log may merely be empty, or restored from an older backup.
-func (l logView) room(ctx context.Context, id rotunda.RoomID) (r Room, err error) {
+func (l logView) room(ctx context.Context, id rotunda.RoomID) (r store.Room, err error) {
 	s, err := l.control.Get(ctx, id)
 	if err == nil && s.RecordingExpired(l.now(), l.keep) { // this node may have missed that the replay is kept
 		s, err = l.control.Sync(ctx, id)
 	}
 	switch {
 	case errors.Is(err, control.ErrUnknownRoom):
-		return Room{Unknown: true}, nil
+		return store.Room{Unknown: true}, nil
 	case err != nil:
 		return r, err
 	case !s.Erased.At.IsZero():
-		return Room{Delete: Erased}, nil
+		return store.Room{Delete: store.Erased}, nil
 	case !s.Recording.DeletedAt.IsZero():
-		return Room{Delete: Dropped}, nil
+		return store.Room{Delete: store.Dropped}, nil
 	case l.horizon().RecordingExpired(s):
-		return Room{Delete: Expired}, nil
+		return store.Room{Delete: store.Expired}, nil
 	case s.Recording.Since.IsZero():
-		return Room{Unknown: true}, nil
+		return store.Room{Unknown: true}, nil
 	}
 	r.Speakers, r.ConsentedAt, r.Withdrawn = recordable(s), map[rotunda.SSRC]time.Time{}, map[rotunda.SSRC]time.Time{}
 	maps.Copy(r.Withdrawn, s.Recording.Withdrawn)
@@ -82,7 +84,7 @@ func (l logView) room(ctx context.Context, id rotunda.RoomID) (r Room, err error
 	}
 	r.Owner, _ = s.RecordingOwner()
 	r.Expired = s.RecordingExpired(l.now(), l.keep)
-	r.Recoveries, r.Dropped = s.Recording.Recoveries, s.Recording.Edit.Dropped
+	r.Recoveries, r.RecordAfter, r.Dropped = s.Recording.Recoveries, rooms.RecordAfter, s.Recording.Edit.Dropped
 	r.TrimStart, r.TrimEnd, r.Cuts = s.Recording.Edit.Begins, s.Recording.Edit.Ends, s.Recording.Edit.Cuts
 	r.Residency, r.Premix, r.Ended = s.Fence, s.Phase == room.Live && s.Home == l.node, s.Phase == room.Ended
 	r.Others = slices.DeleteFunc(slices.Clone(s.Recording.Nodes), func(n rotunda.NodeID) bool { return n == l.node })

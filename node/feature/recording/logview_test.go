@@ -24,6 +24,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/rooms/desired"
 )
@@ -32,7 +33,7 @@ import (
 type loggedNode struct {
 	t         *testing.T
 	log       logView
-	store     *Store
+	store     *store.Store
 	forgotten sync.Map // when each user deleted their profile
 }
 
@@ -54,12 +55,12 @@ func startLoggedNode(t *testing.T, events *eventlog.Memory, dir string) *loggedN
 		return at, latest
 	}
 	var err error
-	n.store, err = New(Config{
+	n.store, err = store.New(store.Config{
 		Node: "n1", Dir: dir, Max: 1 << 30, Codecs: opus.Codecs(), Logger: logger, Used: func(int64) {},
 		Version: n.log.version, Room: n.log.room, RestoreWithdrawal: n.log.restoreWithdrawal, Copied: n.log.addCopy,
 		Failed:      func(_ rotunda.RoomID, err error) { t.Error(err) },
-		Peers:       func(rotunda.RoomID, Room) []rotunda.NodeID { return nil },
-		Replacement: func(rotunda.RoomID, Room) rotunda.NodeID { return "" },
+		Peers:       func(rotunda.RoomID, store.Room) []rotunda.NodeID { return nil },
+		Replacement: func(rotunda.RoomID, store.Room) rotunda.NodeID { return "" },
 	})
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -130,7 +131,7 @@ func (n *loggedNode) wantSpeakers(id rotunda.RoomID, want ...rotunda.UserID) {
 	n.t.Helper()
 	n.store.Compare(n.t.Context())
 	var got []rotunda.UserID
-	if f, err := n.store.File(n.t.Context(), id, ""); !errors.Is(err, ErrNone) {
+	if f, err := n.store.File(n.t.Context(), id, ""); !errors.Is(err, store.ErrNone) {
 		must(n.t, err)
 		defer f.Close()
 		audio, err := opus.DecodeFile(f, 60*pcm.Rate)
@@ -194,7 +195,8 @@ func TestWithdrawalSurvivesLogRestore(t *testing.T) {
 		original, err1 := before.log.room(t.Context(), id)
 		repeated, err2 := after.log.room(t.Context(), id)
 		must(t, errors.Join(err1, err2))
-		if len(original.Withdrawn) != 1 || !maps.Equal(timesOf(repeated.Withdrawn), timesOf(original.Withdrawn)) {
+		sameTime := func(a, b time.Time) bool { return a.UnixMicro() == b.UnixMicro() }
+		if len(original.Withdrawn) != 1 || !maps.EqualFunc(repeated.Withdrawn, original.Withdrawn, sameTime) {
 			t.Errorf("the withdrawal has the time %v, want its original time %v", repeated.Withdrawn, original.Withdrawn)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/feature/recording/podcast"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/webserver/preview"
 )
 
@@ -42,7 +43,7 @@ func (a *routes) sendPassage(w http.ResponseWriter, r *http.Request, s *room.Sta
 	if err != nil {
 		return err
 	}
-	f.ETag = digest(f.ETag, from, tags.Length)
+	f.ETag = store.Digest(f.ETag, from, tags.Length)
 	name = fmt.Sprintf("%s-%v%s", strings.TrimSuffix(name, string(FormatMP3)), from.Truncate(time.Second), FormatMP3)
 	a.sendContent(w, r, f, content, FormatMP3, "inline", name)
 	return nil

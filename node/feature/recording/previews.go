@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/feature"
+	"rotunda/node/feature/recording/store"
 	"rotunda/node/webserver/preview"
 )
 
@@ -28,9 +29,9 @@ type previews struct {
 }
 
 type cachedReplay struct {
-	seq      uint64 // of the room; every edit and withdrawal increases it
-	final    bool   // false if a later load may return more
-	timeline Index  // only Began, Length and Skips; zero until the file is built
+	seq      uint64      // of the room; every edit and withdrawal increases it
+	final    bool        // false if a later load may return more
+	timeline store.Index // only Began, Length and Skips; zero until the file is built
 	preview.Replay
 }
 
@@ -64,7 +65,7 @@ func (p *previews) Measure(id rotunda.RoomID, passage preview.Passage) (time.Dur
 }
 
 // passageLength returns the playing time of a passage, which excludes removed silence and anything outside the file.
-func passageLength(index Index, passage preview.Passage) time.Duration {
+func passageLength(index store.Index, passage preview.Passage) time.Duration {
 	file := RecordedIndex{Index: index}
 	return max(0, min(file.Position(passage.End), file.Length)-file.Position(passage.Start))
 }
@@ -78,11 +79,11 @@ func (p *previews) load(ctx context.Context, id rotunda.RoomID) cachedReplay {
 		return cachedReplay{final: err == nil}
 	}
 	index, err := p.files.Index(ctx, id, "")
-	if errors.Is(err, ErrNone) {
+	if errors.Is(err, store.ErrNone) {
 		return cachedReplay{} // no audio; the last segments may still be on their way
 	}
 	return cachedReplay{
-		final: err == nil && index.Complete, timeline: Index{Began: index.Began, Length: index.Length, Skips: index.Skips},
+		final: err == nil && index.Complete, timeline: store.Index{Began: index.Began, Length: index.Length, Skips: index.Skips},
 		Replay: preview.Replay{Playable: true, Length: index.Length},
 	}
 }

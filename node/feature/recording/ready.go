@@ -12,6 +12,7 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/feature"
+	"rotunda/node/feature/recording/store"
 )
 
 const (
@@ -43,7 +44,7 @@ type readyAttempt struct {
 // after a trim or a withdrawal, and has the MP3 file of a published replay encoded before podcast apps request it.
 type announcer struct {
 	host  *feature.Host
-	store *Store
+	store *store.Store
 }
 
 // readyWork is the announcer's progress. Only the goroutine of run uses it.
@@ -94,7 +95,7 @@ func (a announcer) finish(w readyWork, s room.Summary, err error) {
 	now := a.host.Mesh.Now()
 	attempt := readyAttempt{retry: now.Add(max(readyScanEvery, now.Sub(*s.EndedAt)/4)), seq: s.Seq}
 	switch {
-	case errors.Is(err, ErrNone):
+	case errors.Is(err, store.ErrNone):
 		attempt.emptyAt = s.Seq
 	case err != nil:
 		a.host.Logger.Info("a recording is not ready; will retry", "room", s.ID, "error", err)
@@ -142,7 +143,7 @@ func (a announcer) due(w readyWork) (due []room.Summary) {
 // builders returns the nodes that may build a recording. It omits those that have no space, unless that applies to all.
 func (a announcer) builders(residency rotunda.Fence) []rotunda.Member {
 	all := residency.Within(a.host.Mesh.Cores())
-	if able := a.store.withSpace(all); slices.ContainsFunc(able, func(m rotunda.Member) bool { return m.State == rotunda.Alive }) {
+	if able := a.store.WithSpace(all); slices.ContainsFunc(able, func(m rotunda.Member) bool { return m.State == rotunda.Alive }) {
 		return able
 	}
 	return all
@@ -173,20 +174,20 @@ func (a announcer) prepare(ctx context.Context, s room.Summary) error {
 	if err != nil {
 		return err
 	}
-	r, err := a.store.builder.playable(ctx, s.ID)
+	r, err := a.store.Playable(ctx, s.ID)
 	if err != nil {
 		return err
 	}
 	outlines := outlines(a)
 	f, err := a.store.File(ctx, s.ID, "")
-	if errors.Is(err, ErrNone) && a.store.builder.stillWanted(ctx, s.ID, a.store.disk.cacheStem(s.ID, r)) == nil {
-		return cmp.Or(outlines.put(ctx, s.ID, outline{Audio: r.audioVersion()}), err)
+	if errors.Is(err, store.ErrNone) && a.store.Unchanged(ctx, s.ID, r) {
+		return cmp.Or(outlines.put(ctx, s.ID, outline{Audio: r.AudioVersion()}), err)
 	}
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	_, complete := Describe(f)
+	_, complete := store.Describe(f)
 	// The outline is stored before the event, which makes nodes write the feed again.
 	if complete || allowIncomplete || s.RecordingReady {
 		if _, _, err := outlines.get(ctx, s.ID, r); err != nil {
@@ -196,7 +197,7 @@ func (a announcer) prepare(ctx context.Context, s room.Summary) error {
 	if !complete && !allowIncomplete {
 		return errors.New("a node that stores part of it is unreachable or still recording")
 	}
-	index, _, err := IndexOf(f)
+	index, _, err := store.IndexOf(f)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/control/caption"
 	"rotunda/control/room"
+	"rotunda/node/feature/recording/store"
 )
 
 // routes serves the feature's part of the API. Router and cfg are set when the API is created.
@@ -26,9 +27,10 @@ type routes struct {
 	locate func(context.Context) []Location
 	offer  api.RecordingOffer
 
-	recorders roomRecorders
-	keeping   keepConfig
-	plays     *playCounter
+	store   *store.Store
+	meshNow func() time.Time
+	keeping keepConfig
+	plays   *playCounter
 
 	checkSpace func() error     // may be nil
 	now        func() time.Time // by which recordings expire; nil: the API's clock
@@ -50,7 +52,7 @@ func (a *routes) extension() api.Extension {
 		Problems: []api.ProblemType{
 			{Err: errUnfinished, Status: http.StatusConflict, Type: "not-over", Title: "The recording is available after the room ends", Before: "full"},
 			{
-				Err: ErrUnavailable, Status: http.StatusServiceUnavailable, Type: "recording-unavailable", Title: "The recording is temporarily unavailable",
+				Err: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Type: "recording-unavailable", Title: "The recording is temporarily unavailable",
 				RetryAfter: 30 * time.Second, Before: "log-unavailable",
 			},
 		},
@@ -266,7 +268,7 @@ func (a *routes) Timeline(ctx context.Context, s *room.State) (position func(tim
 // recordingError converts an error from a.files into one that tells the client why the recording is unavailable.
 func (a *routes) recordingError(s *room.State, err error) error {
 	switch edition := s.Recording.Edit; {
-	case !errors.Is(err, ErrNone):
+	case !errors.Is(err, store.ErrNone):
 		return fmt.Errorf("recording: %w", err)
 	case s.RecordingExpired(a.now(), a.offer.Keep):
 		return errExpired
@@ -374,7 +376,7 @@ func consentingUsers(s *room.State) map[rotunda.SSRC]rotunda.UserID {
 }
 
 // turnsOf adds the speaker's user ID and name to each turn. It omits the turns of speakers who have no consent on record.
-func turnsOf(s *room.State, turns []Turn) []recordingTurn {
+func turnsOf(s *room.State, turns []store.Turn) []recordingTurn {
 	users := consentingUsers(s)
 	all := []recordingTurn{}
 	for _, t := range turns {

@@ -4,12 +4,13 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"sync"
+	"slices"
 	"time"
 
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/control/room"
+	"rotunda/node/feature/recording/store"
 )
 
 // backfillBodyMax holds the largest request that the schema allows, with indentation.
@@ -19,7 +20,7 @@ type (
 	backfillCall struct {
 		Room string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
 		Body struct {
-			Packets []uploadedPacket `json:"packets,omitempty" maxItems:"200" nullable:"false" doc:"The audio, in order of time."`
+			Packets []store.UploadedPacket `json:"packets,omitempty" maxItems:"200" nullable:"false" doc:"The audio, in order of time."`
 		}
 	}
 	backfillBody struct {
@@ -62,38 +63,57 @@ func (a *routes) backfill(ctx context.Context, in *backfillCall) (*api.BodyOf[ba
 	if _, removed := s.Removed(who.User); removed && s.Role(who.User) == rotunda.Listener {
 		return nil, fmt.Errorf("a removed user cannot upload audio: %w", room.ErrForbidden)
 	}
-	r := a.recorders.backfill(ctx, s, backfillRequest{SSRC: s.SSRC(who.User), Packets: in.Body.Packets})
+	r := a.store.Backfill(ctx, s, s.SSRC(who.User), in.Body.Packets)
 	if !r.Recording {
-		return nil, ErrUnavailable
+		return nil, store.ErrUnavailable
 	}
-	body.Now, body.Stored = a.recorders.now().Add(-time.Since(arrived)).UnixMilli(), r.Stored
+	body.Now, body.Stored = a.meshNow().Add(-time.Since(arrived)).UnixMilli(), r.Stored
 	for _, p := range r.Missing {
 		body.Missing = append(body.Missing, missingPeriod{p.From / 1000, p.Until / 1000})
 	}
 	return &api.BodyOf[backfillBody]{Body: body}, nil
 }
 
-// roomRecorders reaches the nodes that record a room.
-type roomRecorders struct {
-	store *Store
-	now   func() time.Time // the mesh's clock
+// uploadID is the format of a passage's ID.
+const uploadID = "%d-%d-%d"
+
+type recordingUpload struct {
+	ID      string         `json:"id" doc:"Identifies the passage in an edit." example:"7-1795435262020-1795435270000"`
+	User    rotunda.UserID `json:"user" doc:"The speaker's user ID." example:"g_7h2k9m4p"`
+	Name    string         `json:"name,omitempty" doc:"The speaker's display name. Omitted if unknown." example:"Ada"`
+	From    float64        `json:"from" doc:"Seconds from the beginning of the file." example:"61.4"`
+	Length  float64        `json:"length" doc:"The passage's length in seconds." example:"7.98"`
+	Dropped bool           `json:"dropped" doc:"Whether the owner has left it out." example:"false"`
 }
 
-// backfill sends a request to the room's home and its standby. It returns the home's response, or the standby's if the home does not record.
-func (r roomRecorders) backfill(ctx context.Context, s *room.State, q backfillRequest) backfillResponse {
-	var responses [2]backfillResponse
-	var calls sync.WaitGroup
-	for i, node := range []rotunda.NodeID{s.Home, s.Standby.Node} {
-		if node == r.store.cfg.Node {
-			responses[i] = r.store.recorders.backfill(s.ID, q)
-		} else if node != "" {
-			// After an error, the response says that the node does not record.
-			calls.Go(func() { _ = r.store.surveyor.callJSON(ctx, node, request{Room: s.ID, Backfill: &q}, &responses[i]) })
+// ownUploads returns the uploaded passages that trims and cuts have left, if the caller may edit the recording.
+func ownUploads(ctx context.Context, s *room.State, index RecordedIndex) (all []recordingUpload) {
+	if !mayEdit(ctx, s) {
+		return nil
+	}
+	edit, users := s.Recording.Edit, consentingUsers(s)
+	for _, u := range index.Uploads {
+		user, from, until := users[u.SSRC], time.UnixMilli(u.From), time.UnixMilli(u.Until)
+		if user == "" || !until.After(edit.Begins) || !edit.Ends.IsZero() && !from.Before(edit.Ends) || edit.Cuts.Cover(from, until) {
+			continue
+		}
+		all = append(all, recordingUpload{
+			ID: fmt.Sprintf(uploadID, u.SSRC, u.From, u.Until), User: user, Name: s.Consents()[user].Name,
+			From: min(index.Position(from), index.Length).Seconds(), Length: until.Sub(from).Seconds(),
+			Dropped: slices.ContainsFunc(edit.Dropped, func(d room.Upload) bool { return d.SSRC == u.SSRC && d.From <= u.From && u.Until <= d.Until }),
+		})
+	}
+	return all
+}
+
+// parseUploads converts IDs to passages. A malformed ID becomes an empty passage, which room.EditRecording refuses.
+func parseUploads(ids []string) []room.Upload {
+	all := make([]room.Upload, len(ids))
+	for i, id := range ids {
+		var u room.Upload
+		if _, err := fmt.Sscanf(id, uploadID, &u.SSRC, &u.From, &u.Until); err == nil && id == fmt.Sprintf(uploadID, u.SSRC, u.From, u.Until) {
+			all[i] = u
 		}
 	}
-	calls.Wait()
-	if responses[0].Recording {
-		return responses[0]
-	}
-	return responses[1]
+	return all
 }

@@ -3,6 +3,7 @@ package recording
 import (
 	"crypto/ed25519"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -18,25 +19,26 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/node/feature/featuretest"
+	"rotunda/node/feature/recording/store"
 )
 
 // recordedRoom starts a node with a live room that the user ada is recording. It returns the node, its fake recording
 // store and the room's path.
-func recordedRoom(t *testing.T, edit func(*api.Config)) (n *featuretest.Node, store *fakeRecordings, path string) {
+func recordedRoom(t *testing.T, edit func(*api.Config)) (n *featuretest.Node, fake *fakeRecordings, path string) {
 	t.Helper()
-	store = &fakeRecordings{file: filepath.Join(t.TempDir(), "recording.opus")}
-	if err := os.WriteFile(store.file, []byte("audio"), 0o600); err != nil {
+	fake = &fakeRecordings{file: filepath.Join(t.TempDir(), "recording.opus")}
+	if err := os.WriteFile(fake.file, []byte("audio"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n = featuretest.NewNode(t, "us-east-1", new(eventlog.Memory), func(c *api.Config) {
-		store.serve(c, true)
+		fake.serve(c, true)
 		if edit != nil {
 			edit(c)
 		}
 	})
 	path = n.Room(apitest.Bearer(t, "ada", nil))
 	n.Want(200, "POST", path+"/recording", apitest.Bearer(t, "ada", nil), "")
-	return n, store, path
+	return n, fake, path
 }
 
 func roomID(path string) rotunda.RoomID {
@@ -143,7 +145,7 @@ func TestDownloadToken(t *testing.T) {
 }
 
 func TestRecordingFiles(t *testing.T) {
-	n, store, path := recordedRoom(t, nil)
+	n, fake, path := recordedRoom(t, nil)
 	n.Want(200, "POST", path+"/end", apitest.Bearer(t, "ada", nil), "")
 	for _, file := range []string{".opus", ".m4a", ".vtt", "/files/talk.opus"} {
 		n.Want(200, "GET", path+"/recording"+file+"?_=1&fbclid=x", "", "")
@@ -153,11 +155,11 @@ func TestRecordingFiles(t *testing.T) {
 	if h.Get("Content-Disposition") != `inline; filename="Ebbe & Flut.opus"; filename*=utf-8''Ebbe%20&%20Fl%C3%BCt.opus` || h.Get("ETag") != `"abc"` || h.Get("Last-Modified") != "" {
 		t.Errorf("got headers %v, want the file name and ETag, and no Last-Modified", h)
 	}
-	store.file = ""
+	fake.file = ""
 	if a := n.Want(404, "GET", path+"/recording.opus", "", ""); !strings.Contains(a.Raw, "no speaker who agreed") {
 		t.Errorf("without consent: got %s, want an explanation that no speaker agreed", a.Raw)
 	}
-	store.err = ErrUnavailable
+	fake.err = store.ErrUnavailable
 	if a := n.Want(503, "GET", path+"/recording.opus", "", ""); a.Header.Get("Retry-After") == "" {
 		t.Errorf("503 without Retry-After: %v", a.Header)
 	}
@@ -165,7 +167,8 @@ func TestRecordingFiles(t *testing.T) {
 
 func TestChaptersAccountForSkips(t *testing.T) {
 	began := time.Unix(1e9, 0)
-	index := RecordedIndex{Index: Index{Began: began, Length: time.Minute, Skips: []Skip{{10 * time.Second, 180 * time.Second}, {40 * time.Second, time.Minute}}}}
+	skips := []store.Skip{{At: 10 * time.Second, Length: 180 * time.Second}, {At: 40 * time.Second, Length: time.Minute}}
+	index := RecordedIndex{Index: store.Index{Began: began, Length: time.Minute, Skips: skips}}
 	var all []room.Chapter
 	for _, s := range []time.Duration{-5, 5, 50, 100, 200, 290, 400} {
 		all = append(all, room.Chapter{At: began.Add(s * time.Second), Title: fmt.Sprint(int(s))})
@@ -219,5 +222,25 @@ func TestDownloadTokenEndsWithOperatorToken(t *testing.T) {
 	c, err := apitest.Keyring(t).CheckDownload(time.Now(), n.Want(201, "POST", path+"/recording/download-token", olga, "").Body["token"].(string))
 	if err != nil || !c.Expires.Equal(expires) {
 		t.Errorf("the download token expires at %v, %v; want %v", c.Expires, err, expires)
+	}
+}
+
+func TestOnlyTheOwnerGetsTracks(t *testing.T) {
+	n, _, path := recordedRoom(t, nil)
+	ada, list, file := apitest.Bearer(t, "ada", nil), path+"/recording/tracks", path+"/recording/tracks/ada"
+	n.Want(409, "GET", list, ada, "")
+	n.Want(200, "POST", path+"/end", ada, "")
+	n.Want(401, "GET", list, "", "")
+	n.Want(401, "GET", file, "", "")
+	backEnd := apitest.Bearer(t, "backend", func(c *token.Claims) { c.Room, c.Manage = roomID(path), true })
+	for bearer, status := range map[string]int{ada: http.StatusOK, backEnd: http.StatusOK, apitest.Bearer(t, "bob", nil): http.StatusForbidden, apitest.Operator(t): http.StatusForbidden} {
+		n.Want(status, "GET", list, bearer, "")
+		n.Want(status, "GET", file, bearer, "")
+		link := n.Want(201, "POST", path+"/recording/download-token", bearer, "").Body["token"].(string)
+		n.Want(401, "GET", list, link, "")
+		h := n.Want(status, "GET", file+"?token="+link, "", "").Header
+		if got := h.Get("Content-Disposition"); status == http.StatusOK && !strings.HasPrefix(got, "attachment; filename") {
+			t.Errorf("Content-Disposition = %q, want an attachment", got)
+		}
 	}
 }

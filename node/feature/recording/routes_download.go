@@ -8,6 +8,7 @@ import (
 	"mime"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -196,4 +197,9 @@ func contentDisposition(disposition, name string) string {
 		return format(name)
 	}
 	return format(plain) + strings.TrimPrefix(format(name), disposition)
+}
+
+// cutSince reports whether audio was cut between two states of a room.
+func cutSince(before, after *room.State) bool {
+	return slices.ContainsFunc(after.Recording.Edit.Cuts, func(c room.Cut) bool { return !before.Recording.Edit.Cuts.Cover(c.From, c.Until) })
 }

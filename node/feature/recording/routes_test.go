@@ -16,6 +16,7 @@ import (
 	"rotunda/control/eventlog"
 	"rotunda/control/room"
 	"rotunda/node/feature/featuretest"
+	"rotunda/node/feature/recording/store"
 )
 
 // fakeRecordings implements files. It serves the same file for every room.
@@ -24,7 +25,7 @@ type fakeRecordings struct {
 	ada  rotunda.SSRC
 
 	began time.Time
-	skips []Skip
+	skips []store.Skip
 	err   error
 }
 
@@ -33,16 +34,16 @@ func (s *fakeRecordings) Export(_ context.Context, _ *room.State, _ string, form
 	case s.err != nil:
 		return RecordedFile{}, "", s.err
 	case s.file == "":
-		return RecordedFile{}, "", ErrNone
+		return RecordedFile{}, "", store.ErrNone
 	}
 	f, err := os.Open(s.file)
-	return RecordedFile{File: f, ETag: "abc", Complete: true}, "Ebbe & Flüt" + string(format), err
+	return RecordedFile{CachedFile: store.CachedFile{File: f, ETag: "abc", Complete: true}}, "Ebbe & Flüt" + string(format), err
 }
 
 func (s *fakeRecordings) HasMP3(context.Context, *room.State, string) bool { return false }
 
 func (s *fakeRecordings) Index(context.Context, rotunda.RoomID, string) (RecordedIndex, error) {
-	return RecordedIndex{Index: Index{Began: s.began, Skips: s.skips, Length: time.Minute, Turns: []Turn{
+	return RecordedIndex{Index: store.Index{Began: s.began, Skips: s.skips, Length: time.Minute, Turns: []store.Turn{
 		{SSRC: s.ada, From: time.Second, Until: 2500 * time.Millisecond}, {SSRC: s.ada + 1, Until: time.Second},
 	}}}, nil
 }

@@ -13,6 +13,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
+	"rotunda/node/feature/recording/store"
 )
 
 func (a *routes) registerTracks() {
@@ -103,7 +104,7 @@ func (a *routes) downloadTrack(ctx context.Context, in *speakerTrackCall) (api.S
 	rule := untilWithdrawal(s, func(now *room.State) error { return a.mayDownloadTracks(now, who) })
 	return a.Download(s, access.Download, rule, func(w http.ResponseWriter, r *http.Request) error {
 		f, name, err := a.files.Track(r.Context(), s, rotunda.UserID(in.User))
-		if errors.Is(err, errNoTrack) {
+		if errors.Is(err, store.ErrNoTrack) {
 			return fmt.Errorf("%w: %w", api.ErrNothingKept, err)
 		}
 		if err != nil {

@@ -1,0 +1,235 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/cascade"
+	"rotunda/internal/peercall"
+	"rotunda/node/feature/recording/segment"
+)
+
+const (
+	// batchMax is how many segments one request may name, so that the request stays within the size limit of an RPC.
+	batchMax = 500
+	// batchLabelsMax limits the bytes of labels in one request, for the same reason.
+	batchLabelsMax = 32 << 10
+)
+
+// request is a query to another node about a room. If After is set, the response is one page of a listing. If Segments is set,
+// the response contains the key, the length (4 bytes, big-endian) and the data of each segment. A length of zero means
+// that the segment cannot be read.
+type request struct {
+	Recording int            `json:"recording"` // see peercall.Recordings; added fields do not change it
+	Room      rotunda.RoomID `json:"room"`
+	Segments  []segmentInfo  `json:"pieces,omitempty"`
+	After     *segmentInfo   `json:"after,omitempty"`     // where the page begins (see listing.page)
+	Copy      bool           `json:"copy,omitempty"`      // replicate the room; the response is empty
+	Inventory bool           `json:"inventory,omitempty"` // list all rooms; the response is an Inventory
+	Full      rotunda.NodeID `json:"full,omitempty"`      // the caller, which has no space for recordings; the response is empty
+
+	Attachment *attachmentRequest `json:"attachment,omitempty"`
+	Backfill   *backfillRequest   `json:"backfill,omitempty"`
+}
+
+// listing describes the segments and the state that one node stores for a room.
+type listing struct {
+	Segments []segmentInfo
+	State    state
+	Open     bool // the holder is still recording
+	More     bool // another page follows
+
+	Attachment int64 // the committed version of the attachment if the holder has its file, and otherwise 0
+}
+
+// wireListing is the encoding of a listing. Labeled segments have a separate field.
+type wireListing struct {
+	Floor    []segmentInfo `json:"pieces"`
+	Channels []segmentInfo `json:"channels,omitempty"`
+	State    state         `json:"state"`
+	Open     bool          `json:"open,omitempty"`
+	More     bool          `json:"more,omitempty"`
+
+	Attachment int64 `json:"attachment,omitempty"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (l listing) MarshalJSON() ([]byte, error) {
+	floor, channels := splitByLabel(l.Segments)
+	return json.Marshal(wireListing{floor, channels, l.State, l.Open, l.More, l.Attachment})
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *listing) UnmarshalJSON(b []byte) error {
+	var w wireListing
+	err := json.Unmarshal(b, &w)
+	*l = listing{append(w.Floor, w.Channels...), w.State, w.Open, w.More, w.Attachment}
+	return err
+}
+
+var errResponse = errors.New("invalid response about a recording")
+
+// Serve is the handler for [peercall.Recordings], which other nodes call through [Config.Call].
+func (s *Store) Serve(ctx context.Context, message []byte) (response []byte) {
+	var q request
+	if json.Unmarshal(message, &q) != nil {
+		return nil
+	}
+	switch {
+	case q.Full.Valid() == nil:
+		s.full.add(q.Full, time.Now())
+	case q.Inventory:
+		response, _ = json.Marshal(s.disk.inventory()) // numbers and strings always encode
+	case q.Room.Valid() != nil:
+	case q.Attachment != nil:
+		response = s.attachments.serve(ctx, q.Room, *q.Attachment)
+	case q.Backfill != nil:
+		response, _ = json.Marshal(s.recorders.backfill(q.Room, *q.Backfill))
+	case q.Copy:
+		s.replicator.queueCopy(q.Room)
+	case q.After != nil:
+		all, err := s.surveyor.listing(q.Room)
+		if page, ok := all.page(*q.After); ok && err == nil {
+			response, _ = json.Marshal(page)
+		}
+	default:
+		for _, p := range q.Segments[:min(len(q.Segments), batchMax)] {
+			key, sealed, err := s.surveyor.load(ctx, q.Room, p)
+			if err != nil {
+				sealed = nil
+			}
+			if len(response)+len(key)+4+len(sealed) > cascade.FetchedMax {
+				break
+			}
+			response = binary.BigEndian.AppendUint32(append(response, key[:]...), uint32(len(sealed)))
+			response = append(response, sealed...)
+		}
+	}
+	return response
+}
+
+// listing describes what this node stores for a room. It reads the state before it lists the segments. In the opposite
+// order, a withdrawal between the two steps would make the deleted segments look as if they were recorded after it.
+func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
+	held, err := sv.disk.readState(id)
+	if err != nil {
+		return listing{}, err
+	}
+	held.Overflow = held.Overflow || sv.disk.overflowed.get(id)
+	t, open := sv.recorders.get(id)
+	open = open || t != nil && t.uploading()
+	segments, err := sv.recorders.listSegments(id)
+	return listing{Segments: segments, State: held, Open: open, Attachment: sv.disk.heldAttachment(id, held)}, err
+}
+
+func (sv *surveyor) call(ctx context.Context, node rotunda.NodeID, q request) ([]byte, error) {
+	q.Recording = peercall.Recordings.Recording
+	b, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	return sv.cfg.Call(ctx, node, b)
+}
+
+// callJSON sends a request and decodes the response.
+func (sv *surveyor) callJSON(ctx context.Context, node rotunda.NodeID, q request, into any) error {
+	response, err := sv.call(ctx, node, q)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(response, into); err != nil {
+		return fmt.Errorf("%w: %w", errResponse, err)
+	}
+	return nil
+}
+
+// fetchLimits limits requests to other holders.
+type fetchLimits struct {
+	batchBytes  int64         // bytes of segments in one response
+	listTimeout time.Duration // timeout for a listing
+}
+
+// slowLimits applies to building a file, which can wait for slow holders. fastLimits applies when a user is waiting, as
+// for rewinding a live room.
+var slowLimits, fastLimits = fetchLimits{cascade.FetchedMax, time.Minute}, fetchLimits{cascade.FetchedMax / 8, 2 * time.Second}
+
+// fetcher reads a peer's segments in batches.
+type fetcher struct {
+	call       func([]segmentInfo) ([]byte, error)
+	batchBytes int64         // maximum size of a batch
+	pending    []segmentInfo // not fetched yet, earliest first
+	fetched    map[segmentInfo]sealedSegment
+}
+
+type sealedSegment struct {
+	key    [segment.KeySize]byte
+	sealed []byte
+}
+
+func (sv *surveyor) newFetcher(ctx context.Context, id rotunda.RoomID, node rotunda.NodeID, segments []segmentInfo, limits fetchLimits) *fetcher {
+	return &fetcher{
+		call: func(batch []segmentInfo) ([]byte, error) {
+			return sv.call(ctx, node, request{Room: id, Segments: batch})
+		},
+		batchBytes: limits.batchBytes,
+		pending:    slices.SortedStableFunc(slices.Values(segments), func(a, b segmentInfo) int { return cmp.Compare(a.Begun, b.Begun) }),
+		fetched:    map[segmentInfo]sealedSegment{},
+	}
+}
+
+// read returns a segment. If necessary, it fetches the segment together with those that follow it.
+func (f *fetcher) read(p segmentInfo) (key [segment.KeySize]byte, sealed []byte, err error) {
+	if _, ok := f.fetched[p]; !ok {
+		if err := f.fetch(p); err != nil {
+			return key, nil, err
+		}
+	}
+	g := f.fetched[p]
+	delete(f.fetched, p)
+	if len(g.sealed) == 0 {
+		return key, nil, errors.New("the holder cannot read the segment")
+	}
+	return g.key, g.sealed, nil
+}
+
+func (f *fetcher) fetch(first segmentInfo) error {
+	batch := []segmentInfo{first} // if first is no longer pending, it is being read again and is fetched alone
+	if from := slices.Index(f.pending, first); from >= 0 {
+		until, left, labels := from, f.batchBytes, 0
+		for until < len(f.pending) && until-from < batchMax && labels < batchLabelsMax {
+			labels += len(f.pending[until].Label)
+			if left -= segment.KeySize + 4 + f.pending[until].Size; left < 0 && until > from {
+				break
+			}
+			until++
+		}
+		batch = slices.Clone(f.pending[from:until])
+		f.pending = slices.Delete(f.pending, from, until)
+	}
+	response, err := f.call(batch)
+	if err != nil {
+		return err
+	}
+	for _, p := range batch {
+		var g sealedSegment
+		if len(response) < len(g.key)+4 {
+			break
+		}
+		copy(g.key[:], response)
+		length := int64(binary.BigEndian.Uint32(response[len(g.key):]))
+		response = response[len(g.key)+4:]
+		if length > int64(len(response)) {
+			return fmt.Errorf("%w: %d bytes of a segment of %d", errResponse, len(response), length)
+		}
+		g.sealed, response = response[:length], response[length:]
+		f.fetched[p] = g
+	}
+	return nil
+}

@@ -1,0 +1,328 @@
+package store
+
+import (
+	"cmp"
+	"crypto/rand"
+	"errors"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"rotunda"
+	"rotunda/node/feature/recording/segment"
+)
+
+const (
+	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
+	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
+	// waitingMax is how many bytes of one track may be buffered while the disk is slow. It holds a minute of audio at
+	// the usual bitrate and a few seconds at the highest.
+	waitingMax = 256 << 10
+	// retryFor is how long writes may fail before the recording is reported as failed. Until then no packet is lost.
+	retryFor = 15 * time.Second
+	// abandonAfter is how long writes may fail before the buffered packets are discarded.
+	abandonAfter = 10 * time.Minute
+
+	keyName = "key"
+)
+
+var errSlow = errors.New("the disk is too slow")
+
+// Recorder records one room. It may be used concurrently, and Add never waits for the disk.
+type Recorder struct {
+	cfg     *Config
+	disk    *disk
+	id      rotunda.RoomID
+	started time.Time
+	stopped bool // Stop was called; guarded by recorderSet.mu
+
+	attribution attribution
+
+	writing    sync.Mutex // held during writes, and guards failing and diskFailed; taken before mu
+	failing    time.Time  // when writes started to fail; zero if the last ones succeeded
+	diskFailed time.Time  // when a write last failed
+
+	mu        sync.Mutex // guards what follows
+	segments  map[labeledTrack]*openSegment
+	closing   []*openSegment                    // segments that accept no more packets and are not completely written
+	failed    error                             // why packets are discarded
+	transient bool                              // the failure is temporary: a successful write clears failed
+	reported  time.Time                         // when Config.Failed was last called
+	origin    int64                             // the last packet's Origin
+	arrived   time.Time                         // when that packet was added
+	consented map[rotunda.SSRC]int64            // see ConsentTimes
+	coverage  map[rotunda.SSRC]*speakerCoverage // of the speakers who may upload missing audio
+	lead      time.Duration                     // of the room's timeline over the local clock
+
+	mayOverflow bool               // the room may be stored in the bucket
+	overflow    []*overflowSegment // oldest first
+	writeFailed bool               // the latest round of writes has failed
+}
+
+// labeledTrack identifies an open segment. An interpreter's track continues in another segment when its label changes.
+type labeledTrack struct {
+	segment.Track
+	label segment.Label
+}
+
+// openSegment is a segment that is being written.
+type openSegment struct {
+	segmentInfo
+	block segment.Block // packets since the last write
+	since time.Time
+	last  time.Time // arrival of the last packet
+
+	// The recorder's writing mutex guards the rest.
+	blocks    []segment.Block // not encrypted yet
+	unwritten []byte          // encrypted but not written; already counted in disk.used
+	partial   segment.Block   // the packets of unwritten
+	overflows bool            // the remaining blocks bypass the disk
+	sealing   *segment.Writer // nil until the file is created
+	file      *os.File
+}
+
+// Add records a copy of a floor speaker's packet that arrived at now.
+func (t *Recorder) Add(now time.Time, id segment.Track, p *segment.Packet) {
+	t.add(now, labeledTrack{Track: id}, p)
+}
+
+func (t *Recorder) add(now time.Time, id labeledTrack, p *segment.Packet) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed != nil {
+		return
+	}
+	v := t.segments[id]
+	if v != nil && p.Origin-v.Begun > (segment.SegmentMax-time.Second).Microseconds() { // the clock was stepped forward
+		t.closing, v = append(t.closing, v), nil
+	}
+	if v == nil {
+		v = &openSegment{segmentInfo: segmentInfo{Track: id.Track, Label: id.label, Begun: p.Origin}, since: now}
+		t.segments[id] = v
+	}
+	v.block.Add(p)
+	if c := t.coverage[id.SSRC]; c != nil {
+		c.arrive(probedPacket{p.Origin, id.Epoch, p.Seq})
+	}
+	v.last, t.origin, t.arrived = now, p.Origin, now
+	if v.block.Size() > waitingMax {
+		t.failed = errSlow
+	}
+}
+
+// now converts a local time to the clock that stamped the packets (Packet.Origin). It reports false before the first
+// packet.
+func (t *Recorder) now(now time.Time) (time.Time, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return time.UnixMicro(t.origin).Add(now.Sub(t.arrived)), !t.arrived.IsZero()
+}
+
+// write writes the buffered packets and closes finished segments, or all segments if over is set. It reports whether
+// nothing is left to write.
+func (t *Recorder) write(now time.Time, over bool) (done bool) {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	overflows := t.overflows(now)
+	closing, open := t.collect(now, over, overflows)
+	abandon := !t.failing.IsZero() && now.Sub(t.failing) >= abandonAfter
+	var failure error
+	finished := map[*openSegment]bool{}
+	for i, v := range slices.Concat(closing, open) {
+		var err error
+		if v.overflows = v.overflows || overflows; !v.overflows {
+			err = t.flush(v)
+		} else if i < len(closing) {
+			t.queueOverflow(now, v)
+		}
+		if errors.Is(err, ErrFull) {
+			failure = err
+		}
+		failure = cmp.Or(failure, err)
+		if i < len(closing) && (err == nil || abandon || errors.Is(err, ErrFull)) {
+			finished[v] = true
+			failure = cmp.Or(failure, t.close(v))
+		}
+	}
+	t.mu.Lock()
+	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool { return finished[v] })
+	t.checkOverflow(now)
+	done = len(t.closing)+len(t.overflow) == 0
+	t.mu.Unlock()
+	if len(closing)+len(open) > 0 {
+		t.noteResult(now, failure)
+	}
+	return done
+}
+
+// collect hands the buffered packets to the writer, and returns the segments that are finished and those that stay open.
+func (t *Recorder) collect(now time.Time, over, overflows bool) (closing, open []*openSegment) {
+	duration := segmentDuration
+	if overflows {
+		duration = overflowDuration
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, v := range t.segments {
+		if over || t.failed != nil || now.Sub(v.since) >= duration || now.Sub(v.last) >= segmentIdleTimeout {
+			delete(t.segments, id)
+			t.closing = append(t.closing, v)
+		} else {
+			open = append(open, v)
+		}
+	}
+	for _, v := range slices.Concat(t.closing, open) {
+		if v.block.Size() > 0 {
+			v.blocks, v.block = append(v.blocks, v.block), segment.Block{}
+		}
+	}
+	return slices.Clone(t.closing), open
+}
+
+// noteResult updates the state of the recording after a round of writes. The caller holds t.writing.
+func (t *Recorder) noteResult(now time.Time, err error) {
+	full := errors.Is(err, ErrFull)
+	switch {
+	case err == nil && !t.failing.IsZero():
+		t.cfg.Logger.Info("writes to a recording have recovered", "room", t.id, "after", now.Sub(t.failing).Round(time.Second))
+		t.failing = time.Time{}
+	case err != nil && !full && t.failing.IsZero():
+		t.cfg.Logger.Warn("cannot write a recording; buffering and retrying", "room", t.id, "error", err)
+		t.failing = now
+	}
+	if err != nil {
+		t.diskFailed = now
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.writeFailed = err != nil
+	switch {
+	case full:
+		t.failed, t.transient = err, false
+	case err == nil && t.transient:
+		t.failed, t.transient, t.reported = nil, false, time.Time{}
+	case err != nil && t.failed == nil && now.Sub(t.failing) >= retryFor:
+		t.failed, t.transient = err, true
+	}
+}
+
+// noteSpace fails the recording if the disk is low and the bucket is no alternative. Otherwise it resumes a failed recording that
+// has no writes left to retry, because the room may have continued on other nodes.
+func (t *Recorder) noteSpace(now time.Time, low, atLimit bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	undecided := t.cfg.Bucket != nil && now.Sub(t.started) < 2*uploadEvery // the uploader may not have seen the room yet
+	switch {
+	case low && !t.mayOverflow && !undecided:
+		t.failed = cmp.Or(t.failed, errDiskLow)
+	case t.failed != nil && t.failed != errNoStorage && len(t.segments)+len(t.closing) == 0 && (t.mayOverflow || !low && !atLimit):
+		t.cfg.Logger.Info("recording of a room resumes on this node", "room", t.id)
+		t.failed, t.transient, t.writeFailed, t.reported = nil, false, false, time.Time{}
+	}
+}
+
+// troubled reports whether the recording has failed, or its writes are being retried.
+func (t *Recorder) troubled() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.failed != nil || t.writeFailed
+}
+
+// flush appends a segment's blocks to its file. After an error other than ErrFull, the next call continues at the byte
+// where this one stopped. The caller holds t.writing.
+func (t *Recorder) flush(v *openSegment) error {
+	for len(v.unwritten) > 0 || len(v.blocks) > 0 {
+		if v.sealing == nil {
+			if err := t.create(v); err != nil {
+				return err
+			}
+		}
+		if len(v.unwritten) == 0 {
+			sealed := v.sealing.Seal(nil, &v.blocks[0])
+			if err := t.disk.reserve(len(sealed)); err != nil {
+				v.blocks = nil
+				return err
+			}
+			v.unwritten, v.partial, v.blocks = sealed, v.blocks[0], v.blocks[1:]
+		}
+		n, err := v.file.Write(v.unwritten)
+		if v.unwritten = v.unwritten[n:]; err != nil {
+			return err
+		}
+	}
+	v.blocks, v.unwritten, v.partial = nil, nil, segment.Block{}
+	return nil
+}
+
+// create creates a segment's file. The caller holds t.writing.
+func (t *Recorder) create(v *openSegment) error {
+	d := t.disk
+	key, err := d.makeKey(d.speakerDir(t.id, v.SSRC))
+	if err != nil {
+		return err
+	}
+	// A segment copied from another node may already have this name. If so, lower Begun until the name is unused.
+	for name := v.segmentInfo; ; name.Begun-- {
+		v.file, err = os.OpenFile(d.path(t.id, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if !errors.Is(err, fs.ErrExist) {
+			break
+		}
+	}
+	if err != nil {
+		return err
+	}
+	var salt [segment.SaltSize]byte
+	rand.Read(salt[:])
+	v.sealing = segment.NewWriter(key, salt, v.Track)
+	return nil
+}
+
+// close closes a segment's file and discards what is not written. The caller holds t.writing.
+func (t *Recorder) close(v *openSegment) error {
+	t.disk.release(len(v.unwritten))
+	if v.file == nil {
+		return nil
+	}
+	return v.file.Close()
+}
+
+// drop discards the open segments of a speaker and of their interpretation. The caller holds t.writing.
+func (t *Recorder) drop(ssrc rotunda.SSRC) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id, v := range t.segments {
+		if v.involves(ssrc) {
+			delete(t.segments, id)
+			t.closing = append(t.closing, v)
+		}
+	}
+	t.overflow = slices.DeleteFunc(t.overflow, func(o *overflowSegment) bool { return o.involves(ssrc) })
+	t.closing = slices.DeleteFunc(t.closing, func(v *openSegment) bool {
+		if v.involves(ssrc) {
+			_ = t.close(v) // the file is about to be deleted
+		}
+		return v.involves(ssrc)
+	})
+}
+
+// consentSlack allows for the path from a speaker's node, and for the difference between the nodes' clocks.
+const consentSlack = 500 * time.Millisecond
+
+// ConsentTimes returns the earliest Origin that may be stored for each consenting speaker. It keeps out audio that was spoken
+// before a consent and delayed until after it. The result must not be changed.
+func (t *Recorder) ConsentTimes(now time.Time, consenting map[rotunda.SSRC]bool) map[rotunda.SSRC]int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	times := map[rotunda.SSRC]int64{}
+	for ssrc := range consenting {
+		since, known := t.consented[ssrc]
+		if !known && t.consented != nil {
+			since = now.Add(-consentSlack).UnixMicro()
+		}
+		times[ssrc] = since
+	}
+	t.consented = times
+	return times
+}
