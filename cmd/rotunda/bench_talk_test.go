@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
 	"path/filepath"
@@ -10,7 +9,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/bench"
-	"rotunda/node/audio/pcm"
+	"rotunda/cmd/rotunda/internal/up"
 )
 
 func TestBenchRejectsBadTalkOptions(t *testing.T) {
@@ -32,29 +31,15 @@ func TestBenchRejectsBadTalkOptions(t *testing.T) {
 	}
 }
 
-func TestSpeechFilesAreResampledAndJoined(t *testing.T) {
-	var wav bytes.Buffer
-	if err := pcm.WriteWAV(&wav, 16000, make([]float32, 1600)); err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "speech.wav")
-	if err := os.WriteFile(file, wav.Bytes(), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if speech, err := readSpeech([]string{file, file}); err != nil || len(speech) != pcm.Rate/5 {
-		t.Errorf("got %d samples and error %v, want %d samples", len(speech), err, pcm.Rate/5)
-	}
-}
-
 // A node that was started with --domain does not let guests create rooms.
 func TestBenchCreatesRoomsWithAToken(t *testing.T) {
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"eu-west"}, 0, false, false)
+	m, err := up.NewLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"eu-west"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	start(t, "node", "--config", m.configFile(0), "--tokens-create-rooms", "scope").stderr.waitFor(t, `\bready\b`)
-	args := []string{"bench", m.url(0), "--rooms", "30", "--listeners", "1", "--duration", "1s", "--raw=false", "--json"}
+	start(t, "node", "--config", m.ConfigFile(0), "--tokens-create-rooms", "scope").stderr.waitFor(t, `\bready\b`)
+	args := []string{"bench", m.URL(0), "--rooms", "30", "--listeners", "1", "--duration", "1s", "--raw=false", "--json"}
 	if status, _, stderr := call(t, args...); status != 1 || strings.Count(stderr, "--assign-host") != 1 {
 		t.Errorf("without a token: got status %d and %q, want one error that names the token", status, stderr)
 	}

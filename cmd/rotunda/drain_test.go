@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"rotunda"
+	"rotunda/cmd/rotunda/internal/up"
 )
 
 // When a node is drained through its own admin address, the command succeeds once that address stops responding.
@@ -14,13 +15,13 @@ func TestDrainAtItsOwnAddress(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
+	m, err := up.NewLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	node, _, log := process(t, dir, "node", "--config", m.configFile(0))
+	node, _, log := process(t, dir, "node", "--config", m.ConfigFile(0))
 	log.waitFor(t, `"msg":"ready"`)
-	admin := strings.TrimPrefix(m.admin(0), "http://")
+	admin := strings.TrimPrefix(m.Admin(0), "http://")
 	if status, _, stderr := call(t, "drain", "eu-west-1", "--admin", admin); status != exitFailed || !strings.Contains(stderr, "no node") {
 		t.Errorf("drain of an unknown node: %d %s", status, stderr)
 	}

@@ -1,11 +1,12 @@
 // Command rotunda is the whole of Rotunda in one file: the node, a mesh for trying it on one machine, the operator's tools,
-// and a speaker and a listener for the terminal. Each verb has a file of its own; run is what main and the tests call.
+// and a speaker and a listener for the terminal. The commands are in the packages under internal, grouped as in the help.
 //
 // The invariant: what the user asked for goes to stdout, everything else to stderr; the exit status is 0 when it was done,
 // 1 when it failed while running, and 2 when it was asked for in a wrong way.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,11 +14,22 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"runtime/debug"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
+	"rotunda"
+	"rotunda/cascade/link"
+	"rotunda/cascade/wire"
 	"rotunda/client/api"
+	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/cmd/rotunda/internal/keys"
+	"rotunda/cmd/rotunda/internal/operate"
+	"rotunda/cmd/rotunda/internal/serve"
+	"rotunda/cmd/rotunda/internal/talk"
+	"rotunda/cmd/rotunda/internal/up"
+	"rotunda/node"
 	"rotunda/node/config"
 	nodedrain "rotunda/node/drain"
 	"rotunda/node/settings"
@@ -34,23 +46,17 @@ const (
 	exitRemoved = 78
 )
 
-// signalError is the cause of a context that a signal has canceled.
-type signalError struct{ signal os.Signal }
-
-func (e signalError) Error() string { return e.signal.String() + " signal received" }
-func (signalError) Unwrap() error   { return context.Canceled }
-
 // A node restarts from the main thread, because only that thread has the parent-death signal of `rotunda up`.
 func init() {
-	if len(os.Args) > 1 && os.Args[1] == nodeVerb {
+	if len(os.Args) > 1 && os.Args[1] == serve.NodeVerb {
 		runtime.LockOSThread()
 	}
 }
 
 func main() {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	reloads := len(os.Args) > 1 && os.Args[1] == nodeVerb // it reads its configuration again
-	if !reloads && !signal.Ignored(syscall.SIGHUP) {      // nohup wants us to live on
+	reloads := len(os.Args) > 1 && os.Args[1] == serve.NodeVerb // it reads its configuration again
+	if !reloads && !signal.Ignored(syscall.SIGHUP) {            // nohup wants us to live on
 		signals = append(signals, syscall.SIGHUP)
 	}
 	ctx, stop := context.WithCancelCause(context.Background())
@@ -59,18 +65,18 @@ func main() {
 	go func() {
 		first := <-received
 		signal.Stop(received) // a second signal ends the process at once
-		stop(signalError{first})
+		stop(cli.SignalError{Signal: first})
 	}()
 	status := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	if status == exitRestart {
-		execInstalled()
+		serve.ExecInstalled()
 	}
 	os.Exit(status)
 }
 
 // run does what args ask for until it is done or ctx ends, and returns the exit status.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	t := newTerminal(stdin, stdout, stderr)
+	t := cli.NewTerminal(stdin, stdout, stderr)
 	root := newRoot(t)
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
@@ -84,37 +90,22 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 	case errors.Is(err, nodedrain.ErrRestart):
 		return exitRestart
 	case errors.As(err, &problems):
-		if t.errIsTerminal {
-			fmt.Fprintln(t.err, problems.Explain())
+		if t.ErrIsTerminal {
+			fmt.Fprintln(t.Err, problems.Explain())
 		} else {
-			fmt.Fprintln(t.err, problems)
+			fmt.Fprintln(t.Err, problems)
 		}
 		return exitUsage
-	case !t.began || errors.As(err, new(usageError)) || errors.As(err, new(api.TokenError)): // cobra refuses what it does not understand before a verb begins
-		fmt.Fprintf(t.err, "rotunda: %v\n", err)
-		fmt.Fprintln(t.err, "rotunda: run `rotunda help` for a list of commands, or `rotunda COMMAND --help` for usage")
+	case !t.Began || errors.As(err, new(cli.UsageError)) || errors.As(err, new(api.TokenError)): // cobra refuses what it does not understand before a verb begins
+		fmt.Fprintf(t.Err, "rotunda: %v\n", err)
+		fmt.Fprintln(t.Err, "rotunda: run `rotunda help` for a list of commands, or `rotunda COMMAND --help` for usage")
 		return exitUsage
 	}
-	fmt.Fprintf(t.err, "rotunda: %v\n", err)
+	fmt.Fprintf(t.Err, "rotunda: %v\n", err)
 	if errors.Is(err, settings.ErrRemoved) {
 		return exitRemoved
 	}
 	return exitFailed
-}
-
-// usageError is a mistake in what was asked for, as opposed to a failure in doing it.
-type usageError struct{ error }
-
-func (e usageError) Unwrap() error { return e.error }
-
-func usagef(format string, a ...any) error { return usageError{fmt.Errorf(format, a...)} }
-
-// oneArgument wants the one that the command's line of use names.
-func oneArgument(c *cobra.Command, args []string) error {
-	if len(args) == 1 {
-		return nil
-	}
-	return usagef("want `%s`, got %d arguments", c.UseLine(), len(args))
 }
 
 const completionHelp = `Generate a shell completion script for commands, flags, live rooms and nodes.
@@ -125,7 +116,7 @@ const completionHelp = `Generate a shell completion script for commands, flags, 
 
 Run "rotunda completion SHELL --help" to see how to load it in every new shell.`
 
-func newRoot(t *terminal) *cobra.Command {
+func newRoot(t *cli.Terminal) *cobra.Command {
 	version := build().Version
 	root := &cobra.Command{
 		Use:   "rotunda",
@@ -152,16 +143,16 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			if err := errors.Join(normalizeFlags(c.Flags()), c.ValidateRequiredFlags(), c.ValidateFlagGroups()); err != nil { // cobra itself would look later
-				return usageError{err}
+			if err := errors.Join(cli.NormalizeFlags(c.Flags()), c.ValidateRequiredFlags(), c.ValidateFlagGroups()); err != nil { // cobra itself would look later
+				return cli.UsageError{Err: err}
 			}
-			t.began = true
+			t.Began = true
 			return nil
 		},
 	}
-	root.SetOut(t.out)
-	root.SetErr(t.err)
-	root.SetIn(t.in)
+	root.SetOut(t.Out)
+	root.SetErr(t.Err)
+	root.SetIn(t.In)
 	root.AddGroup(
 		&cobra.Group{ID: "run", Title: "Run:"}, &cobra.Group{ID: "hear", Title: "Speak and listen:"},
 		&cobra.Group{ID: "operate", Title: "Operate a mesh:"}, &cobra.Group{ID: "keys", Title: "Keys and tokens:"},
@@ -172,10 +163,12 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 			root.AddCommand(v)
 		}
 	}
-	add("run", newUp(t), newNode(t), newInvite(t), newConfig(t), newRestart(t), newRemove(t), newConsole(t), newBackup(t), newRestore(t))
-	add("hear", newSpeak(t), newListen(t), newCaption(t))
-	add("operate", newMembers(t), newRooms(t), newReports(t), newBans(t), newBudgets(t), newAudit(t), newRecordings(t), newTop(t), newTrace(t), newDrain(t), newHealth(t), newDoctor(t), newProbe(t), newWebhooks(t), newLog(t), newVerify(t), newBench(t), newSim(t), newVersion(t))
-	add("keys", newRotate(t), newCerts(t), newKeygen(t), newToken(t), newJoinTokens(t))
+	add("run", serve.Commands(t, build())...)
+	add("run", up.NewCommand(t), keys.NewInvite(t))
+	add("hear", talk.Commands(t)...)
+	add("operate", operate.Commands(t)...)
+	add("operate", serve.NewDoctor(t), newVersion(t))
+	add("keys", keys.Commands(t)...)
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()
@@ -188,4 +181,60 @@ The exit status is 0 on success, 1 on a runtime error, and 2 on invalid usage or
 		}
 	}
 	return root
+}
+
+// versions is what a binary is and speaks.
+type versions struct {
+	Version  string `json:"version"`
+	Revision string `json:"revision"` // commit
+	Go       string `json:"go"`
+	OS       string `json:"os"`
+	Arch     string `json:"arch"`
+	Links    struct {
+		ALPN     string `json:"alpn"`
+		Revision uint8  `json:"revision"` // of the messages between nodes
+		Oldest   uint8  `json:"oldest"`   // that a peer may speak
+	} `json:"links"`
+}
+
+func newVersion(t *cli.Terminal) *cobra.Command {
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "version",
+		Short: "Print the version, commit and protocol revision",
+		Long: `Print the version, the commit, and the revision of the protocol between nodes. Two nodes are compatible if
+each one's revision is at least the oldest revision that the other supports.
+
+  rotunda version
+  rotunda version --json`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			v := versions{Version: rotunda.Version(), Revision: build().Revision, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
+			v.Links.ALPN, v.Links.Revision, v.Links.Oldest = link.ALPN, wire.Revision, wire.RevisionMin
+			if asJSON {
+				return t.PrintJSON(v)
+			}
+			fmt.Fprintf(t.Out, "rotunda %s (%s, %s, %s/%s)\n", v.Version, v.Revision, v.Go, v.OS, v.Arch)
+			fmt.Fprintf(t.Out, "links   %s, revision %d, supports %d and later\n", v.Links.ALPN, v.Links.Revision, v.Links.Oldest)
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return c
+}
+
+// linkedRevision is set by the Makefile with -X. Other builds have the commit in their build information, if at all.
+var linkedRevision string
+
+// build returns what this binary was built from.
+func build() node.Build {
+	b := node.Build{Version: rotunda.Version(), Revision: cmp.Or(linkedRevision, node.UnknownRevision)}
+	if info, ok := debug.ReadBuildInfo(); ok && linkedRevision == "" {
+		for _, s := range info.Settings {
+			if s.Key == "vcs.revision" {
+				b.Revision = fmt.Sprintf("%.12s", s.Value)
+			}
+		}
+	}
+	return b
 }

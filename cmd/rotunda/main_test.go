@@ -14,6 +14,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/api"
+	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/auth/token"
 	"rotunda/node/pki"
 )
@@ -127,7 +128,7 @@ func TestExitStatus(t *testing.T) {
 
 // Every verb says what it is for, and verbs with arguments show an example.
 func TestHelp(t *testing.T) {
-	for _, verb := range newRoot(newTerminal(nil, nil, nil)).Commands() {
+	for _, verb := range newRoot(cli.NewTerminal(nil, nil, nil)).Commands() {
 		if verb.Short == "" || verb.GroupID == "" {
 			t.Errorf("%s: no short text or no group", verb.Name())
 		}
@@ -233,16 +234,6 @@ func TestToken(t *testing.T) {
 		if status, stdout, _ := call(t, append([]string{"token", "--key", key}, bad...)...); status != exitUsage || stdout != "" {
 			t.Errorf("%v: status %d, %q, want %d and nothing", bad, status, stdout, exitUsage)
 		}
-	}
-}
-
-func TestTablesCannotMoveTheCursor(t *testing.T) {
-	var out bytes.Buffer
-	if err := newTerminal(nil, &out, nil).printTable([][]string{{"A", "B"}, {"evil\x1b[2J\r\u202e", "x"}}); err != nil {
-		t.Fatal(err)
-	}
-	if want := "A           B\nevil\ufffd[2J\ufffd\ufffd  x\n"; out.String() != want {
-		t.Errorf("table %q, want %q", out.String(), want)
 	}
 }
 

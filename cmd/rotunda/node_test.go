@@ -17,7 +17,8 @@ func TestHelpExampleIsValid(t *testing.T) {
 			t.Fatalf("%s: %s", args, stderr)
 		}
 	}
-	_, example, _ := strings.Cut(nodeHelp, "  id: ")
+	_, help, _ := call(t, "node", "--help")
+	_, example, _ := strings.Cut(help, "  id: ")
 	example, _, found := strings.Cut("  id: "+example, "\n\n")
 	file := filepath.Join(dir, "node.yaml")
 	if err := os.WriteFile(file, []byte(strings.ReplaceAll("\n"+example, "\n  ", "\n")), 0o600); err != nil || !found {

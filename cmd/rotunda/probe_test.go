@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -63,18 +62,5 @@ func TestProbe(t *testing.T) {
 	text := fetchText(t, node.admin+"/v1/targets")
 	if err := json.Unmarshal([]byte(text), &groups); err != nil || len(groups) != 1 || "http://"+groups[0].Targets[0] != node.admin || groups[0].Labels["region"] != "us-east" {
 		t.Errorf("targets = %s, %v; want %s in us-east", text, err, node.admin)
-	}
-}
-
-func TestProbeTokensFile(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "tokens")
-	for text, want := range map[string]string{"\ufeffa.b.c\r\nd.e.f\r\n": "a.b.c d.e.f", "a.b.c\n": "", "": ""} {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		tokens, err := readProbeTokens(file)
-		if got := strings.TrimSpace(tokens.Speaker + " " + tokens.Listener); got != want || (err != nil) != (want == "") {
-			t.Errorf("readProbeTokens(%q) = %q, %v; want %q", text, got, err, want)
-		}
 	}
 }

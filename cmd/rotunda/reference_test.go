@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 
+	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/cmd/rotunda/internal/serve"
 	"rotunda/node/config"
 )
 
@@ -28,7 +30,7 @@ func writeCommand(b *strings.Builder, c *cobra.Command, heading string) {
 	} else {
 		writeHelp(b, c.Long)
 	}
-	if c.CommandPath() == "rotunda "+nodeVerb {
+	if c.CommandPath() == "rotunda "+serve.NodeVerb {
 		for _, k := range config.Keys() {
 			c.Flags().Lookup(k.Flag).Hidden = true
 		}
@@ -73,7 +75,7 @@ func writeHelp(b *strings.Builder, help string) {
 
 // The reference page matches the help of the commands.
 func TestReference(t *testing.T) {
-	root := newRoot(newTerminal(nil, nil, nil))
+	root := newRoot(cli.NewTerminal(nil, nil, nil))
 	var b strings.Builder
 	b.WriteString("# Command line\n\n<!-- Generated from cmd/rotunda by \"make reference\". Do not edit. -->\n\n")
 	writeHelp(&b, root.Long)

@@ -22,6 +22,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/sink"
+	"rotunda/cmd/rotunda/internal/up"
 )
 
 // writeWebCertificate makes a self-signed certificate for this machine as web.crt and web.key in dir, and adds it to roots.crt.
@@ -67,13 +68,13 @@ func process(t *testing.T, dir string, args ...string) (cmd *exec.Cmd, stdout, s
 	stdout, stderr = newTranscript(), newTranscript()
 	cmd = exec.Command(exe, args...)
 	cmd.Env = append(os.Environ(), "SSL_CERT_FILE="+filepath.Join(dir, "roots.crt"))
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = stdout, stderr, childAttributes(), outputWithin
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr, cmd.WaitDelay = stdout, stderr, up.ChildAttributes(), time.Second
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // it may be gone already
-		time.AfterFunc(stopWithin, func() { _ = cmd.Process.Kill() })
+		time.AfterFunc(5*time.Second, func() { _ = cmd.Process.Kill() })
 		_ = cmd.Wait()
 		if t.Failed() {
 			t.Logf("%v\nstdout %s\nstderr %s", args, stdout, withoutEtcd(stderr.String()))
@@ -100,27 +101,27 @@ func TestReload(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
+	m, err := up.NewLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	writeWebCertificate(t, dir, 1)
 	write := func(level, more string) {
 		t.Helper()
-		c := m.config(0)
-		c.HTTP.URL, c.HTTP.Cert, c.HTTP.Key = strings.Replace(m.url(0), "http:", "https:", 1), "../web.crt", "../web.key"
+		c := m.Config(0)
+		c.HTTP.URL, c.HTTP.Cert, c.HTTP.Key = strings.Replace(m.URL(0), "http:", "https:", 1), "../web.crt", "../web.key"
 		c.LogLevel = level
 		text, err := c.YAML()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(m.configFile(0), append(text, more...), 0o600); err != nil {
+		if err := os.WriteFile(m.ConfigFile(0), append(text, more...), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	write("info", "")
-	base := strings.Replace(m.url(0), "http:", "https:", 1)
-	node, _, log := process(t, dir, "node", "--config", m.configFile(0))
+	base := strings.Replace(m.URL(0), "http:", "https:", 1)
+	node, _, log := process(t, dir, "node", "--config", m.ConfigFile(0))
 	log.waitFor(t, `"msg":"ready"`)
 	hangup := func() {
 		t.Helper()
@@ -160,7 +161,7 @@ func TestReload(t *testing.T) {
 	log.waitFor(t, `node.yaml:\d+:\d+: data_: unknown key`)
 	log.waitFor(t, `node.yaml:\d+:\d+: nonsense: unknown key`)
 	var series bytes.Buffer
-	answer, err := http.Get(m.admin(0) + "/metrics")
+	answer, err := http.Get(m.Admin(0) + "/metrics")
 	if err != nil {
 		t.Fatal(err)
 	}

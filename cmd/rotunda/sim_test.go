@@ -12,12 +12,16 @@ import (
 
 func TestSim(t *testing.T) {
 	status, out, errs := call(t, "sim", "--seed", "17", "--json")
-	var a, b simSummary
+	var a struct {
+		Seeds  int
+		Played uint64
+		Hash   string
+	}
 	if err := json.Unmarshal([]byte(out), &a); err != nil || status != exitDone || a.Seeds != 1 || len(a.Hash) != 16 || a.Played == 0 {
 		t.Fatalf("status %d, %v, %q, %q", status, err, out, errs)
 	}
-	if _, out, _ := call(t, "sim", "--seed", "17", "--json"); json.Unmarshal([]byte(out), &b) != nil || b != a {
-		t.Errorf("the same seed again: %+v and %+v", a, b)
+	if _, again, _ := call(t, "sim", "--seed", "17", "--json"); again != out {
+		t.Errorf("the same seed again: %s and %s", out, again)
 	}
 	if status, out, _ := call(t, "sim", "--seeds", "3"); status != exitDone || !strings.Contains(out, "3 worlds") || !strings.Contains(out, "hash ") {
 		t.Errorf("status %d, %q", status, out)
@@ -26,19 +30,6 @@ func TestSim(t *testing.T) {
 		if status, _, errs := call(t, append([]string{"sim"}, strings.Fields(args)...)...); status != exitUsage {
 			t.Errorf("%s: status %d, %q", args, status, errs)
 		}
-	}
-}
-
-// A broken rule is told with its story, and how to see it again.
-func TestSimTellsWhatBroke(t *testing.T) {
-	var out strings.Builder
-	o := simOptions{Config: sim.Config{Nodes: 5}}
-	err := tellSimulated(newTerminal(nil, &out, nil), o, simSummary{Seeds: 4, Broken: 1, Failure: &sim.Result{Seed: 20, Broken: "it broke", Story: []string{"and so it came"}}})
-	if err == nil || !strings.Contains(err.Error(), "rotunda sim --seed 20 --nodes 5 --faults=false") || !strings.Contains(err.Error(), "it broke") {
-		t.Errorf("error %v", err)
-	}
-	if !strings.Contains(out.String(), "and so it came") {
-		t.Errorf("printed %q", out.String())
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"os"
@@ -23,8 +22,9 @@ import (
 
 	"rotunda"
 	"rotunda/client/api"
+	"rotunda/cmd/rotunda/internal/sockets"
+	"rotunda/cmd/rotunda/internal/up"
 	"rotunda/control/room"
-	"rotunda/node/pki"
 )
 
 // patience is how long a test waits for what real processes do in a second.
@@ -309,7 +309,7 @@ func TestUpKeepsData(t *testing.T) {
 
 // With --wan a decision takes as long as it does in the world: to be kept it must reach a second region and come back.
 func TestUpDelaysTheLog(t *testing.T) {
-	if !processesAreKnown {
+	if !sockets.Supported {
 		t.Skip("not on this system")
 	}
 	t.Parallel()
@@ -317,7 +317,7 @@ func TestUpDelaysTheLog(t *testing.T) {
 	least := time.Hour
 	for i, a := range regions {
 		for _, b := range regions[:i] {
-			d, _ := oneWay(a, b)
+			d, _ := up.OneWay(a, b)
 			least = min(least, 2*d)
 		}
 	}
@@ -333,104 +333,6 @@ func TestUpDelaysTheLog(t *testing.T) {
 		}
 		if took := time.Since(began); took < least {
 			t.Errorf("a decision took %v; no two of these regions are less than %v apart", took, least)
-		}
-	}
-}
-
-func TestMeshPlan(t *testing.T) {
-	got := fmt.Sprint(nodeIDs([]rotunda.Region{"us-east", "eu-west", "us-east"}))
-	if want := "[us-east-1 eu-west-1 us-east-2]"; got != want {
-		t.Errorf("nodeIDs = %s, want %s", got, want)
-	}
-	for n, want := range map[int]int{1: 1, 2: 1, 3: 3, 4: 3, 5: 5, 12: 5} {
-		if got := controlNodes(n); got != want {
-			t.Errorf("controlNodes(%d) = %d, want %d", n, got, want)
-		}
-	}
-}
-
-// A mesh that was made a year ago starts: `up` makes the certificates anew that it made.
-func TestUpRenewsItsCertificates(t *testing.T) {
-	dir, ago := t.TempDir(), time.Now().Add(-pki.NodeLife)
-	a, err := pki.CreateAuthority(dir, "rotunda up", ago)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := a.CreateNode(filepath.Join(dir, "us-east-1"), pki.NodeRequest{ID: "us-east-1", Region: "us-east"}, ago); err != nil {
-		t.Fatal(err)
-	}
-	var ends []time.Time
-	for range 2 {
-		m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if status, _, stderr := call(t, "node", "--check", "--config", m.configFile(0)); status != exitDone {
-			t.Fatal(stderr)
-		}
-		end, err := pki.Expiry(m.in("us-east-1", "us-east-1.crt"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		ends = append(ends, end)
-	}
-	if !ends[0].Equal(ends[1]) {
-		t.Errorf("a certificate that is good until %v is made anew at the next start", ends[0])
-	}
-}
-
-// Whoever says localhost has the mesh of 127.0.0.1: its media is also where Firefox sends to.
-func TestUpOnLocalhost(t *testing.T) {
-	for _, host := range []string{loopback, "localhost"} {
-		m, err := newLocalMesh(t.TempDir(), host+":0", []rotunda.Region{"us-east"}, 0, false, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		c := m.config(0)
-		if port := m.ports[0]; c.HTTP.Listen != address(loopback, port.HTTP) || c.Media.Listen != address("", port.Media) || c.Host != loopback {
-			t.Errorf("%s: the page listens at %s, media at %s, host is %q", host, c.HTTP.Listen, c.Media.Listen, c.Host)
-		}
-		if !strings.Contains(mediaNotice(c), "all interfaces") {
-			t.Errorf("%s: the output does not explain the open media port", host)
-		}
-	}
-}
-
-// Every configuration that `up` writes is one that a node takes, and says what the mesh is to be.
-func TestMeshConfigurations(t *testing.T) {
-	for _, tc := range []struct {
-		regions string
-		wan     bool
-	}{{"us-east", false}, {"us-east,eu-west", true}, {"us-east,eu-west,ap-south", false}, {"us-east,eu-west,ap-south,us-east,sa-east,af-south", true}} {
-		regions, err := parseRegions(strings.Split(tc.regions, ","), tc.wan)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m, err := newLocalMesh(t.TempDir(), "127.0.0.1:0", regions, 0, tc.wan, false)
-		if err != nil {
-			t.Fatal(err)
-		}
-		sockets := map[string]bool{}
-		for i := range m.ids {
-			if status, _, stderr := call(t, "node", "--check", "--config", m.configFile(i)); status != exitDone {
-				t.Errorf("%s: node %s: %s", tc.regions, m.ids[i], stderr)
-			}
-			c := m.config(i)
-			for _, s := range []string{
-				"tcp " + c.HTTP.Listen, "udp " + c.Media.Listen, "udp " + c.Cascade.Listen, "udp " + c.Gossip.Listen, "tcp " + c.Gossip.Listen,
-				"tcp " + c.Admin.Listen, "tcp " + c.Log.ListenPeer, "tcp " + c.Log.ListenClient,
-			} {
-				if sockets[s] && s != "tcp " {
-					t.Errorf("%s: %s twice", tc.regions, s)
-				}
-				sockets[s] = true
-			}
-			if len(c.Gossip.Seeds) != len(m.ids)-1 {
-				t.Errorf("%s: seeds %v", tc.regions, c.Gossip.Seeds)
-			}
-			if got := len(c.WAN) > 0; got != tc.wan {
-				t.Errorf("%s: delays %v", tc.regions, c.WAN)
-			}
 		}
 	}
 }

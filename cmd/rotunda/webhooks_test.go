@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cmd/rotunda/internal/up"
 	"rotunda/internal/seed"
 	"rotunda/node/feature/webhook"
 )
@@ -28,7 +29,7 @@ func TestWebhooksFromATerminal(t *testing.T) {
 		t.Skip("starts real processes")
 	}
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
+	m, err := up.NewLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,9 +44,9 @@ func TestWebhooksFromATerminal(t *testing.T) {
 		w.WriteHeader(int(status.Load()))
 	}))
 	defer endpoint.Close()
-	_, _, log := process(t, dir, "node", "--config", m.configFile(0), "--webhooks", fmt.Sprintf("[{url: '%s', secret_files: [%s], networks: 127.0.0.1}]", endpoint.URL, secret))
+	_, _, log := process(t, dir, "node", "--config", m.ConfigFile(0), "--webhooks", fmt.Sprintf("[{url: '%s', secret_files: [%s], networks: 127.0.0.1}]", endpoint.URL, secret))
 	log.waitFor(t, `"msg":"ready"`)
-	admin := strings.TrimPrefix(m.admin(0), "http://")
+	admin := strings.TrimPrefix(m.Admin(0), "http://")
 
 	code, stdout, stderr := call(t, "webhooks", "list", "--admin", admin)
 	lines := strings.Split(stdout, "\n")
@@ -76,7 +77,7 @@ func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 	}
 	random := rand.New(rand.NewPCG(seed.Fixed(t, testSeed), 0))
 	dir := t.TempDir()
-	m, err := newLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east", "eu-west", "ap-south"}, 0, false, false)
+	m, err := up.NewLocalMesh(dir, "127.0.0.1:0", []rotunda.Region{"us-east", "eu-west", "ap-south"}, 0, false, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +115,7 @@ func TestWebhooksSurviveNodeCrashes(t *testing.T) {
 	hooks := fmt.Sprintf("[{url: '%s', secret_files: [%s], networks: 127.0.0.1}]", endpoint.URL, secret)
 	nodes := make([]*exec.Cmd, 3)
 	start := func(i int) *transcript {
-		cmd, _, log := process(t, dir, "node", "--config", m.configFile(i), "--webhooks", hooks)
+		cmd, _, log := process(t, dir, "node", "--config", m.ConfigFile(i), "--webhooks", hooks)
 		nodes[i] = cmd
 		return log
 	}
@@ -166,10 +167,10 @@ type retryingClient struct {
 	token string
 }
 
-func newRetryingClient(t *testing.T, m *localMesh) *retryingClient {
+func newRetryingClient(t *testing.T, m *up.LocalMesh) *retryingClient {
 	a := &retryingClient{t: t}
-	for i := range m.ids {
-		a.bases = append(a.bases, m.url(i))
+	for i := range m.Len() {
+		a.bases = append(a.bases, m.URL(i))
 	}
 	a.token = a.want("POST", "/v1/guests", `{"name":"Ada"}`)["token"].(string)
 	return a

@@ -36,7 +36,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/memberlist":         {"cascade/gossip"},
 	"github.com/hashicorp/serf":               {"cascade/gossip"},
 	"github.com/klauspost/reedsolomon":        {"cascade/parity"},
-	"github.com/lmittmann/tint":               {"cmd/rotunda"},
+	"github.com/lmittmann/tint":               {"cmd/rotunda/internal/cli"},
 	"github.com/minio/minio-go/v7":            {"node/bucket"},
 	"github.com/oschwald/maxminddb-golang/v2": {"node/internal/geo"},
 	"github.com/pion/":                        {"client/rtc", "client/bench"},
@@ -47,7 +47,7 @@ var homes = map[string][]string{
 	"github.com/pires/go-proxyproto":          {"node/internal/proxyprotocol"},
 	"github.com/prometheus/client_golang":     {"metrics"},
 	"github.com/quic-go/quic-go":              {"cascade/link"},
-	"github.com/spf13/":                       {"cmd/rotunda"},
+	"github.com/spf13/":                       commands,
 	"github.com/thesyncim/gopus":              {"node/audio/opus"},
 	"go.etcd.io/":                             {"control/eventlog/etcd"},
 	"go.uber.org/zap":                         {"control/eventlog/etcd"},
@@ -65,6 +65,12 @@ var homes = map[string][]string{
 	"golang.org/x/time/rate":                  {"*"},
 	"google.golang.org/protobuf":              {"internal/fields"},
 	"google.golang.org/grpc":                  {"control/eventlog/etcd"},
+}
+
+// commands are the packages that define the command line.
+var commands = []string{
+	"cmd/rotunda", "cmd/rotunda/internal/cli", "cmd/rotunda/internal/keys", "cmd/rotunda/internal/operate", "cmd/rotunda/internal/serve",
+	"cmd/rotunda/internal/talk", "cmd/rotunda/internal/up",
 }
 
 // testOnly may be imported by any test and by nothing else. The simulated network is quic-go's own.
@@ -185,7 +191,7 @@ func TestForeignLibrariesStayHome(t *testing.T) {
 func TestForeignTypesStayOutOfSignatures(t *testing.T) {
 	files, fset := load(t)
 	for _, f := range files {
-		if f.test || f.dir == "cmd/rotunda" || f.dir == "node/meshtest" { // only tests import meshtest
+		if f.test || slices.Contains(commands, f.dir) || f.dir == "node/meshtest" { // only tests import meshtest
 			continue
 		}
 		report := func(where string, n ast.Node) {
@@ -262,7 +268,7 @@ func TestWhoMayImportWhom(t *testing.T) {
 			if fault := featureRule(f, dep); fault != "" {
 				t.Errorf("%s imports %s: %s", f.name, ip, fault)
 			}
-			if hasPrefix(dep, "cmd") {
+			if hasPrefix(dep, "cmd") && !hasPrefix(f.dir, "cmd") {
 				t.Errorf("%s imports a command", f.name)
 			}
 			if hasPrefix(f.dir, "sim") {

@@ -1,0 +1,161 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rotunda"
+	"rotunda/client/api"
+	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/internal/wait"
+	"rotunda/node/hostlink"
+	"rotunda/node/join"
+)
+
+// inviteWait limits the wait for a starting node.
+const inviteWait = 20 * time.Second
+
+// NewInvite returns "rotunda invite", which the help lists under "Run".
+func NewInvite(t *cli.Terminal) *cobra.Command {
+	var admin, region, host, life, note string
+	var edge, pool, asJSON bool
+	c := &cobra.Command{
+		Use:   "invite (--region REGION | --host NAME)",
+		Short: "Invite a machine to join the mesh, or a colleague to host rooms",
+		Long: `Print the command with which another machine joins the mesh, or a link for hosting rooms. Run this on a core node.
+
+  rotunda invite --region us-east          # one core node
+  rotunda invite --region us-east --edge   # one permanent edge
+  rotunda invite --region us-east --pool   # any number of autoscaled edges
+  rotunda invite --host "Ada Lovelace"     # a colleague who may create rooms
+
+An invitation for one node works once, and for an hour. A core node receives all keys of the mesh, so treat its
+invitation like a password. An edge receives no signing key, and cannot become a core node. A pool's token works
+for a year; see docs/operate/autoscaling.md.
+
+A link for hosting works for 30 days, and does not open the console. Links with the same name belong to the same user.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if c.Flags().Changed("host") {
+				return inviteHost(c.Context(), t, cli.AdminOf(admin), hostlink.Request{Host: host, Life: cmp.Or(life, "30d"), Note: note}, asJSON)
+			}
+			region = strings.ToLower(region)
+			d, err := parseLife(cmp.Or(life, map[bool]string{false: "1h", true: "1y"}[pool]))
+			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
+				return cli.UsageError{Err: err}
+			}
+			var created join.CreatedToken
+			at, request := cli.AdminOf(admin), map[string]any{"region": region, "life": d.String(), "note": note, "trusted": !edge && !pool, "permanent": !pool}
+			if err := postWhenStarted(c.Context(), at, "/v1/join-tokens", request, &created); err != nil {
+				return cli.Explain(at, err)
+			}
+			if created.Invitation == "" {
+				return fmt.Errorf("the node at %s is too old for invitations: upgrade it, and run `rotunda invite revoke %s`", at.Base, created.ID)
+			}
+			return printInvitation(t, created, asJSON)
+		},
+	}
+	c.Flags().StringVar(&region, "region", "", "region of the new node")
+	c.Flags().StringVar(&host, "host", "", "print a link with which the person of this name can host rooms")
+	c.Flags().BoolVar(&edge, "edge", false, "invite an edge instead of a core node")
+	c.Flags().BoolVar(&pool, "pool", false, "create a reusable token for autoscaled edges")
+	c.Flags().StringVar(&life, "life", "", "validity period, such as 15m, 90d or 1y (default: 1h; 1y with --pool; 30d with --host)")
+	c.Flags().StringVar(&note, "note", "", "description to show in the list")
+	c.MarkFlagsOneRequired("region", "host")
+	for _, forNodes := range []string{"region", "edge", "pool"} {
+		c.MarkFlagsMutuallyExclusive("host", forNodes)
+	}
+	cli.AdminFlags(c, &admin, &asJSON)
+	c.AddCommand(newInviteList(t), newJoinTokensRevoke(t))
+	return c
+}
+
+func printInvitation(t *cli.Terminal, created join.CreatedToken, asJSON bool) error {
+	if created.Warning != "" {
+		fmt.Fprintf(t.Err, "warning: %s\n", created.Warning)
+	}
+	until := created.Expires.UTC().Format(time.RFC3339)
+	switch {
+	case asJSON:
+		return t.PrintJSON(created)
+	case created.Permanent:
+		fmt.Fprintf(t.Err, "Run this on the new %s node before %s. Replace NAME with that machine's domain name.\n", cli.RoleName(!created.Trusted), until)
+		fmt.Fprintf(t.Out, "rotunda node --join %s --domain NAME --service\n", created.Invitation)
+	default:
+		fmt.Fprintf(t.Err, "Run this on each machine of the pool. Token %s admits them until %s, and cannot be shown again.\n", created.ID, until)
+		fmt.Fprintf(t.Out, "rotunda node --join %s\n", created.Invitation)
+	}
+	return nil
+}
+
+// postWhenStarted sends a POST request, and repeats it while the node is starting.
+func postWhenStarted(ctx context.Context, at *api.Client, path string, request, into any) error {
+	for end := time.Now().Add(inviteWait); ; {
+		err := at.Call(ctx, http.MethodPost, path, request, into)
+		if !api.HasStatus(err, http.StatusServiceUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, 250*time.Millisecond) {
+			return err
+		}
+	}
+}
+
+// inviteHost creates a link for hosting and prints it. request.Life has the format of --life.
+func inviteHost(ctx context.Context, t *cli.Terminal, at *api.Client, request hostlink.Request, asJSON bool) error {
+	life, err := parseLife(request.Life)
+	if err != nil {
+		return cli.UsageError{Err: err}
+	}
+	request.Life = life.String()
+	var link hostlink.Status
+	switch err := postWhenStarted(ctx, at, "/v1/host-links", request, &link); {
+	case api.HasStatus(err, http.StatusNotFound):
+		return fmt.Errorf("the node at %s is too old for --host: upgrade it", at.Base)
+	case err != nil:
+		return cli.Explain(at, err)
+	case asJSON:
+		return t.PrintJSON(link)
+	}
+	fmt.Fprintf(t.Err, "Send this link only to %s. It works until %s, and cannot be shown again.\nTo revoke it, run `rotunda invite revoke %s`.\n",
+		link.Host, link.Expires.Format(time.RFC3339), link.ID)
+	return t.PrintLines([]string{link.URL})
+}
+
+func newInviteList(t *cli.Terminal) *cobra.Command {
+	var admin string
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "list",
+		Short: "List the tokens and the links for hosting, without their secrets",
+		Args:  cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			var tokens []join.Info
+			if err := cli.FromAdmin(c.Context(), admin, "/v1/join-tokens", &tokens); err != nil {
+				return err
+			}
+			var links []hostlink.Status // earlier releases do not have the route
+			if err := cli.FromAdmin(c.Context(), admin, "/v1/host-links", &links); err != nil && !api.HasStatus(err, http.StatusNotFound) {
+				return err
+			}
+			all, rows := []any{}, [][]string{joinTokenHeader()}
+			for _, i := range tokens {
+				all, rows = append(all, i), append(rows, joinTokenRow(i))
+			}
+			for _, l := range links {
+				note := strings.TrimSuffix(l.Host+": "+l.Note, ": ")
+				all, rows = append(all, l), append(rows, []string{l.ID, "-", l.State, l.Expires.Format(time.RFC3339), "host", note})
+			}
+			if asJSON {
+				return t.PrintJSON(all)
+			}
+			return t.PrintTable(rows)
+		},
+	}
+	cli.AdminFlags(c, &admin, &asJSON)
+	return c
+}

@@ -1,0 +1,358 @@
+package operate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rotunda"
+	"rotunda/client/api"
+	"rotunda/client/console"
+	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/control/audit"
+)
+
+// textWidth is the width to which tables cut titles and users' texts. --json prints them in full.
+const textWidth = 60
+
+// moderator is a client of the moderation routes on a node's admin port.
+type moderator struct {
+	t      *cli.Terminal
+	admin  string
+	asJSON bool
+}
+
+func newModerator(t *cli.Terminal, c *cobra.Command) *moderator {
+	m := &moderator{t: t}
+	cli.AdminFlags(c, &m.admin, &m.asJSON)
+	return m
+}
+
+// moderate sends a request. With --json it prints the response as it is; otherwise it decodes it and calls show.
+func moderate[T any](ctx context.Context, m *moderator, method, route string, body map[string]string, show func(T) error) error {
+	request, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	response, err := cli.AskAdmin(ctx, m.admin, method, "/v1/moderation/"+route, bytes.NewReader(request))
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound && e.Message == "" {
+		return fmt.Errorf("%s does not support this command: set --admin to the admin address of a node with the current version", m.admin)
+	}
+	if err != nil {
+		return err
+	}
+	defer response.Close()
+	var raw json.RawMessage
+	if err := json.NewDecoder(response).Decode(&raw); err != nil {
+		return fmt.Errorf("%s did not respond with JSON; set --admin to a node's admin address: %w", m.admin, err)
+	}
+	if m.asJSON {
+		return m.t.PrintJSON(raw)
+	}
+	var out T
+	if err := json.Unmarshal(raw, &out); err != nil {
+		return err
+	}
+	return show(out)
+}
+
+// listModerated prints a list as a table. If the list is empty, it also prints the note to stderr.
+func listModerated[T any](ctx context.Context, m *moderator, route, note string, header []string, row func(T) []string) error {
+	return moderate(ctx, m, http.MethodGet, route, nil, func(all []T) error {
+		rows := [][]string{header}
+		for _, one := range all {
+			rows = append(rows, row(one))
+		}
+		err := m.t.PrintTable(rows)
+		if len(all) == 0 {
+			fmt.Fprintln(m.t.Err, note)
+		}
+		return err
+	})
+}
+
+// named returns "Name (id)", or whichever of the two is known.
+func named[T ~string](name string, id T) string {
+	if name == "" || id == "" {
+		return cmp.Or(name, string(id), "-")
+	}
+	return console.Printable(fmt.Sprintf("%s (%s)", brief(name), id))
+}
+
+// brief puts a text on one line and cuts it to textWidth.
+func brief(text string) string {
+	return console.Cut(strings.Join(strings.Fields(text), " "), textWidth)
+}
+
+func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+type abuseReport struct {
+	Merged                                        int
+	Danger                                        bool
+	Subject                                       string
+	ID, Reason, Note, Answer                      string
+	At                                            time.Time
+	Room                                          rotunda.RoomID
+	By, User, Host, AnsweredBy                    rotunda.UserID
+	ByName, Name, HostName, AnsweredByName, Title string
+}
+
+// subject describes whom or what the report is about.
+func (r abuseReport) subject() string {
+	switch {
+	case r.Subject == "host":
+		return "page of " + named(r.Name, r.User)
+	case r.Subject == "replay":
+		return "replay of " + named(r.HostName, r.Host)
+	case r.User == "":
+		return "room of " + named(r.HostName, r.Host)
+	}
+	return named(r.Name, r.User)
+}
+
+func newReports(t *cli.Terminal) *cobra.Command {
+	c := newReportsList(t)
+	c.Use, c.Short, c.Long = "reports", "List and answer abuse reports", `List and answer the reports that users send about rooms and other users.
+
+  rotunda reports                   # list the open reports, oldest first
+  rotunda reports list --answered
+  rotunda reports list --json       # include the full notes
+  rotunda reports answer REPORT "We have banned this user."`
+	c.AddCommand(newReportsList(t), newReportsAnswer(t))
+	return c
+}
+
+func newReportsList(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List the open or the answered reports", Args: cobra.NoArgs}
+	m := newModerator(t, c)
+	answered := c.Flags().Bool("answered", false, "list the answered reports instead of the open ones")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		header := []string{"REPORT", "TIME", "FROM", "ABOUT", "ROOM", "REASON"}
+		row := func(r abuseReport) []string {
+			from := named(r.ByName, r.By)
+			if r.Merged > 0 {
+				from += fmt.Sprintf(" and %d more", r.Merged)
+			}
+			if r.Danger && strings.EqualFold(r.Reason, "danger") {
+				r.Reason = "DANGER"
+			} else if r.Danger {
+				r.Reason = "DANGER: " + r.Reason
+			}
+			return []string{r.ID, timestamp(r.At), from, r.subject(), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}
+		}
+		if !*answered {
+			return listModerated(c.Context(), m, "reports", "There are no open reports.", header, row)
+		}
+		return listModerated(c.Context(), m, "reports?state=answered", "There are no answered reports.", append(header, "ANSWERED BY", "ANSWER"), func(r abuseReport) []string {
+			return append(row(r), named(r.AnsweredByName, r.AnsweredBy), brief(r.Answer))
+		})
+	}
+	return c
+}
+
+func newReportsAnswer(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "answer REPORT [TEXT]",
+		Short: "Close a report, with an answer for the reporter",
+		Long: `Close a report. The reporter sees TEXT, which can have up to 280 characters. Answering again replaces the answer.
+
+  rotunda reports answer REPORT "We have banned this user."`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 0 || args[0] == "" {
+				return cli.Usagef("specify a report ID; `rotunda reports` lists them")
+			}
+			return nil
+		},
+	}
+	m := newModerator(t, c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		body := map[string]string{"answer": strings.Join(args[1:], " ")}
+		return moderate(c.Context(), m, http.MethodPost, "reports/"+url.PathEscape(args[0])+"/answer", body, func(r abuseReport) error {
+			_, err := fmt.Fprintf(t.Out, "answered the report from %s about %s\n", named(r.ByName, r.By), r.subject())
+			return err
+		})
+	}
+	return c
+}
+
+type ban struct {
+	User, By             rotunda.UserID
+	Name, ByName, Reason string
+	At                   time.Time
+}
+
+func newBans(t *cli.Terminal) *cobra.Command {
+	c := newBansList(t)
+	c.Use, c.Short, c.Long = "bans", "List, add and lift mesh-wide bans", `List, add and lift mesh-wide bans. Every node rejects a banned user's tokens. The user's sessions end, and
+the rooms that they host pass to a successor. A ban also works while the control log is unavailable.
+
+  rotunda bans
+  rotunda bans add USER --reason Spam
+  rotunda bans lift USER`
+	add := newBanChange(t, &cobra.Command{Use: "add USER", Short: "Ban a user from the mesh"}, http.MethodPut, "banned %s\n")
+	add.Flags().String("reason", "", "reason for the ban, which the user sees; at most 280 characters")
+	lift := newBanChange(t, &cobra.Command{Use: "lift USER", Short: "Lift a user's ban"}, http.MethodDelete, "lifted the ban of %s\n")
+	c.AddCommand(newBansList(t), add, lift)
+	return c
+}
+
+func newBansList(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List the banned users", Args: cobra.NoArgs}
+	m := newModerator(t, c)
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		return listModerated(c.Context(), m, "bans", "There are no bans.", []string{"USER", "NAME", "TIME", "BY", "REASON"}, func(b ban) []string {
+			return []string{string(b.User), cmp.Or(b.Name, "-"), timestamp(b.At), named(b.ByName, b.By), brief(b.Reason)}
+		})
+	}
+	return c
+}
+
+func newBanChange(t *cli.Terminal, c *cobra.Command, method, done string) *cobra.Command {
+	m := newModerator(t, c)
+	c.Args, c.RunE = cli.OneArgument, func(c *cobra.Command, args []string) error {
+		if err := rotunda.UserID(args[0]).Valid(); err != nil {
+			return cli.Usagef("%v; USER is a user ID as in `rotunda reports`, not a name", err)
+		}
+		reason, _ := c.Flags().GetString("reason") // lift has no such flag
+		return moderate(c.Context(), m, method, "bans/"+url.PathEscape(args[0]), map[string]string{"reason": reason}, func(b ban) error {
+			_, err := fmt.Fprintf(t.Out, done, named(b.Name, b.User))
+			if method == http.MethodPut && b.Name == "" {
+				fmt.Fprintf(t.Err, "warning: no name is known for %[1]s. If the ID is mistyped, run `rotunda bans lift %[1]s`.\n", b.User)
+			}
+			return err
+		})
+	}
+	return c
+}
+
+func newRoomsTakedown(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "takedown ROOM",
+		Short: "Take a replay down",
+		Long: `Permanently delete the recording of an ended room on every node. ROOM is the room's ID or link.
+
+  rotunda rooms takedown k3v9q7m2x4ab --reason "This replay breaks our terms."`,
+		Args: cli.OneArgument,
+	}
+	m := newModerator(t, c)
+	reason := c.Flags().String("reason", "", "reason, stored in the audit log")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		id, err := roomArgument(args[0])
+		if err != nil {
+			return err
+		}
+		return moderate(c.Context(), m, http.MethodPost, "rooms/"+string(id)+"/takedown", map[string]string{"reason": *reason}, func(struct{}) error {
+			_, err := fmt.Fprintf(t.Out, "deleted the replay of %s\n", id)
+			return err
+		})
+	}
+	return c
+}
+
+func newRoomsEnd(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "end ROOM",
+		Short: "End a room",
+		Long: `End a room and disconnect its participants. ROOM is the room's ID or link. An ended room cannot be restarted.
+The command also works while the control log is unavailable.
+
+  rotunda rooms end k3v9q7m2x4ab --reason "This room breaks our terms."`,
+		Args: cli.OneArgument,
+	}
+	m := newModerator(t, c)
+	reason := c.Flags().String("reason", "", "reason, stored in the room's moderation record")
+	c.ValidArgsFunction = cli.CompleteRooms(&m.admin)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		id, err := roomArgument(args[0])
+		if err != nil {
+			return err
+		}
+		return moderate(c.Context(), m, http.MethodPost, "rooms/"+string(id)+"/end", map[string]string{"reason": *reason}, func(r struct{ Pending, AlreadyEnded bool }) error {
+			if r.Pending {
+				fmt.Fprintln(t.Err, "The control log is unavailable. The end is in effect, and is written to the log when it returns.")
+			}
+			if r.AlreadyEnded {
+				_, err := fmt.Fprintf(t.Out, "%s has already ended\n", id)
+				return err
+			}
+			_, err := fmt.Fprintf(t.Out, "ended %s\n", id)
+			return err
+		})
+	}
+	return c
+}
+
+// roomArgument returns the room that an ID or a link names.
+func roomArgument(arg string) (rotunda.RoomID, error) {
+	if link, err := url.Parse(arg); err == nil && strings.Contains(link.Path, "/r/") {
+		arg = path.Base(link.Path)
+	}
+	if err := rotunda.RoomID(arg).Valid(); err != nil {
+		return "", cli.Usagef("%v; `rotunda rooms` lists the rooms", err)
+	}
+	return rotunda.RoomID(arg), nil
+}
+
+func newAudit(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "audit",
+		Short: "List the actions of operators",
+		Long: fmt.Sprintf(`List the actions of operators on all nodes, newest first. The audit log keeps up to %d entries.
+
+An action through the console or the API shows its operator. An action through a command shows "admin port" and
+the caller's address, because that port does not authenticate its callers.
+
+  rotunda audit
+  rotunda audit --by olga --limit 0 --json`, audit.EntriesMax),
+		Args: cobra.NoArgs,
+	}
+	m := newModerator(t, c)
+	by := c.Flags().String("by", "", "list only the actions of this operator, or admin-port for those of commands")
+	room := c.Flags().String("room", "", "list only the actions that affect this room")
+	user := c.Flags().String("user", "", "list only the actions that affect this user")
+	limit := c.Flags().Uint("limit", 50, "maximum number of entries, or 0 for all")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		query := url.Values{"by": {*by}, "user": {*user}, "limit": {fmt.Sprint(*limit)}}
+		if *room != "" {
+			id, err := roomArgument(*room)
+			if err != nil {
+				return err
+			}
+			query.Set("room", string(id))
+		}
+		return listModerated(c.Context(), m, "audit?"+query.Encode(), "There are no such entries.", []string{"TIME", "BY", "NODE", "ACTION", "TARGET", "DETAIL"}, auditRow)
+	}
+	return c
+}
+
+func auditRow(e audit.Entry) []string {
+	by := named(e.ByName, e.By)
+	if e.Via == audit.ViaAdmin {
+		by = named("admin port", e.Address)
+	}
+	target := e.Target
+	if e.User != "" {
+		target += " " + named(e.UserName, e.User)
+	}
+	if e.Room != "" {
+		target += " room " + string(e.Room)
+	}
+	detail := brief(e.Detail)
+	if e.Unconfirmed {
+		detail += " [unconfirmed]"
+	}
+	if e.Pending {
+		detail += " [pending]"
+	}
+	return []string{timestamp(e.At), by, string(e.Node), e.Action, cmp.Or(strings.TrimSpace(target), "-"), strings.TrimSpace(detail)}
+}

@@ -1,0 +1,14 @@
+//go:build !linux
+
+package sockets
+
+import "net/netip"
+
+// Supported reports whether OwnerOf and ListenerOf work on this system.
+const Supported = false
+
+// OwnerOf returns 0.
+func OwnerOf(_, _ netip.AddrPort, _ []int) int { return 0 }
+
+// ListenerOf returns 0.
+func ListenerOf(netip.AddrPort) int { return 0 }

@@ -1,6 +1,0 @@
-//go:build !unix
-
-package main
-
-// adopt does nothing, because nodes run as a service only on Linux.
-func adopt(string, bool, ...string) error { return nil }

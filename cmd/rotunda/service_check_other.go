@@ -1,8 +1,0 @@
-//go:build !linux
-
-package main
-
-import "rotunda/node/join"
-
-// checkAsService does nothing, because nodes run as a service only on Linux.
-func checkAsService(join.Source) error { return nil }
