@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/api"
+	"rotunda/control/live"
 	"rotunda/control/room"
 	"rotunda/node/feature/recording/segment"
 	"rotunda/node/feature/recording/store"
@@ -52,12 +52,12 @@ func (l liveRecorder) Stop(id rotunda.RoomID) { l.store.Stop(id) }
 func (l liveRecorder) Full(node rotunda.NodeID) bool { return l.store.Full(node) }
 
 // Rewind implements rooms.Recorder.
-func (l liveRecorder) Rewind(ctx context.Context, id rotunda.RoomID, q api.RewindQuery) (api.Rewound, error) {
+func (l liveRecorder) Rewind(ctx context.Context, id rotunda.RoomID, q live.RewindQuery) (live.Rewound, error) {
 	e, err := l.store.Since(ctx, id, q.Language, q.Since)
 	if errors.Is(err, store.ErrNone) {
-		return api.Rewound{}, nil
+		return live.Rewound{}, nil
 	}
-	return api.Rewound(e), err
+	return live.Rewound(e), err
 }
 
 // recorderLateAfter is how long after the announcement a recorder may start without counting as having missed speech.

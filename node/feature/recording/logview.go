@@ -30,7 +30,7 @@ type logView struct {
 	logger    *slog.Logger
 }
 
-// version implements Config.Version. The result changes when the room's log grows, when the recording expires or its grace
+// version implements store.Config.Version. The result changes when the room's log grows, when the recording expires or its grace
 // ends, and when any user deletes their profile. For a room that is no longer listed, it changes every minute.
 func (l logView) version(id rotunda.RoomID) string {
 	_, forgotten := l.forgotten("")
@@ -42,13 +42,13 @@ func (l logView) version(id rotunda.RoomID) string {
 	return fmt.Sprint(s.Seq, s.RecordingExpired(l.now(), l.keep), s.RecordingExpired(h.Time, h.Replays), forgotten)
 }
 
-// addCopy implements Config.Copied.
+// addCopy implements store.Config.Copied.
 func (l logView) addCopy(ctx context.Context, id rotunda.RoomID) error {
 	_, err := l.control.Do(ctx, id, room.Actor{System: true}, room.AddRecordingCopy{Node: l.node})
 	return err
 }
 
-// room implements Config.Room. If the log does not contain the room, it is marked as unknown rather than deleted,
+// room implements store.Config.Room. If the log does not contain the room, it is marked as unknown rather than deleted,
 // so that the store keeps its audio. The log may merely be empty, or restored from an older backup.
 func (l logView) room(ctx context.Context, id rotunda.RoomID) (r store.Room, err error) {
 	s, err := l.control.Get(ctx, id)

@@ -28,7 +28,7 @@ type routes struct {
 	offer  api.RecordingOffer
 
 	store   *store.Store
-	meshNow func() time.Time
+	meshNow func() time.Time // the mesh's clock
 	keeping keepConfig
 	plays   *playCounter
 

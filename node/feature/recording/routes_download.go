@@ -166,7 +166,7 @@ func (a *routes) sendContent(w http.ResponseWriter, r *http.Request, f RecordedF
 	h := w.Header()
 	h.Set("Content-Type", contentTypes[format])
 	h.Set("Content-Disposition", contentDisposition(disposition, name))
-	h.Set("ETag", `"`+strings.Trim(f.ETag, `"`)+`"`)
+	h.Set("ETag", `"`+f.ETag+`"`)
 	if !f.Complete {
 		h.Set("Cache-Control", "no-store")
 	}

@@ -19,8 +19,8 @@ type CachedFile struct {
 	Complete bool
 }
 
-// describe describes a file that the store has opened.
-func describe(f *os.File, err error) (CachedFile, error) {
+// cachedFile describes a file that the store has opened.
+func cachedFile(f *os.File, err error) (CachedFile, error) {
 	if errors.Is(err, fs.ErrNotExist) { // deleted while it was being opened
 		err = ErrNone
 	}
@@ -40,7 +40,7 @@ func (s *Store) Download(ctx context.Context, id rotunda.RoomID, language string
 
 // download applies the rule of Store.Download to a file that was just opened.
 func (b *builder) download(id rotunda.RoomID, opened *os.File, err error) (CachedFile, error) {
-	f, err := describe(opened, err)
+	f, err := cachedFile(opened, err)
 	if err == nil && !f.Complete && b.withholds(id) {
 		f.File.Close()
 		return CachedFile{}, fmt.Errorf("some segments cannot be read: %w", ErrUnavailable)
@@ -50,7 +50,7 @@ func (b *builder) download(id rotunda.RoomID, opened *os.File, err error) (Cache
 
 // Index returns the index of the result of File, and whether that file is complete. Its errors are those of File.
 func (s *Store) Index(ctx context.Context, id rotunda.RoomID, language string) (index Index, complete bool, err error) {
-	f, err := describe(s.File(ctx, id, language))
+	f, err := cachedFile(s.File(ctx, id, language))
 	if err != nil {
 		return index, false, err
 	}

@@ -32,14 +32,9 @@ type Excerpt struct {
 // while the room is live. Long pauses are shortened. language selects a channel, as in File.
 // Errors: ErrNone, and those of Config.Room.
 func (s *Store) Since(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
-	return s.builder.excerpt(ctx, id, language, since)
-}
-
-// excerpt implements Store.Since.
-func (b *builder) excerpt(ctx context.Context, id rotunda.RoomID, language string, since time.Time) (Excerpt, error) {
 	// Concurrent requests share one build, because listeners who join together request the same excerpt.
-	e, err, _ := b.excerpts.Do(fmt.Sprintf("%s %s since %d", id, language, since.UnixMicro()), func() (any, error) {
-		return b.since(context.WithoutCancel(ctx), id, language, since)
+	e, err, _ := s.builder.excerpts.Do(fmt.Sprintf("%s %s since %d", id, language, since.UnixMicro()), func() (any, error) {
+		return s.builder.since(context.WithoutCancel(ctx), id, language, since)
 	})
 	if err != nil {
 		return Excerpt{}, err

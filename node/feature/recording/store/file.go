@@ -264,7 +264,7 @@ func (b *builder) cache(id rotunda.RoomID, write func(io.Writer) error, place fu
 type reserveGuard struct{ disk *disk }
 
 func (g reserveGuard) Write(b []byte) (int, error) {
-	if free, total := g.disk.diskSpace(g.disk.cfg.Dir); free < min(reserveMax, total/10)/2 {
+	if free, total := g.disk.diskSpace(g.disk.cfg.Dir); free < reserveOf(total)/2 {
 		return 0, fmt.Errorf("%w: %w", ErrUnavailable, errDiskLow)
 	}
 	return len(b), nil

@@ -40,29 +40,19 @@ func (d *disk) inventory() Inventory {
 
 // Inventory returns what a node holds on its disk.
 func (s *Store) Inventory(ctx context.Context, node rotunda.NodeID) (all Inventory, err error) {
-	return s.surveyor.inventory(ctx, node)
-}
-
-// inventory implements Store.Inventory.
-func (sv *surveyor) inventory(ctx context.Context, node rotunda.NodeID) (all Inventory, err error) {
-	if node == sv.cfg.Node {
-		return sv.disk.inventory(), nil
+	if node == s.cfg.Node {
+		return s.disk.inventory(), nil
 	}
-	err = sv.callJSON(ctx, node, request{Inventory: true}, &all)
+	err = s.surveyor.callJSON(ctx, node, request{Inventory: true}, &all)
 	return all, err
 }
 
 // Locate lists the recordings on the given nodes and in the bucket, and those of the given rooms.
 func (s *Store) Locate(ctx context.Context, nodes []rotunda.NodeID, rooms []rotunda.RoomID) []Location {
-	return s.surveyor.locateAll(ctx, nodes, rooms)
-}
-
-// locateAll implements Store.Locate.
-func (sv *surveyor) locateAll(ctx context.Context, nodes []rotunda.NodeID, rooms []rotunda.RoomID) []Location {
 	inventories := make([]Inventory, len(nodes))
 	var requests sync.WaitGroup
 	for i, node := range nodes {
-		requests.Go(func() { inventories[i], _ = sv.inventory(ctx, node) }) // locate reports unreachable holders
+		requests.Go(func() { inventories[i], _ = s.Inventory(ctx, node) }) // locate reports unreachable holders
 	}
 	found := map[rotunda.RoomID]*Location{}
 	at := func(id rotunda.RoomID) *Location {
@@ -74,9 +64,9 @@ func (sv *surveyor) locateAll(ctx context.Context, nodes []rotunda.NodeID, rooms
 	for _, id := range rooms {
 		at(id)
 	}
-	if sv.cfg.Bucket != nil {
+	if s.cfg.Bucket != nil {
 		listCtx, cancel := context.WithTimeout(ctx, 2*fastLimits.listTimeout)
-		folders, _ := sv.cfg.Bucket.Folders(listCtx) // on failure, locate still checks the rooms found elsewhere
+		folders, _ := s.cfg.Bucket.Folders(listCtx) // on failure, locate still checks the rooms found elsewhere
 		cancel()
 		for _, folder := range folders {
 			if id := rotunda.RoomID(folder); id.Valid() == nil {
@@ -98,7 +88,7 @@ func (sv *surveyor) locateAll(ctx context.Context, nodes []rotunda.NodeID, rooms
 		slots <- struct{}{}
 		requests.Go(func() {
 			defer func() { <-slots }()
-			l.State = sv.locate(ctx, l)
+			l.State = s.surveyor.locate(ctx, l)
 			slices.Sort(l.Nodes)
 		})
 	}

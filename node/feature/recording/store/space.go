@@ -71,14 +71,16 @@ func (d *disk) removeCached(id rotunda.RoomID, keep string) error {
 // reserveMax). The result is negative if more than that is free.
 func (d *disk) shortage(reserves int64) int64 {
 	free, total := d.diskSpace(d.cfg.Dir)
-	return reserves*min(reserveMax, total/10) - free
+	return reserves*reserveOf(total) - free
 }
 
 // reserved returns the bytes that are left free for the control log.
 func (d *disk) reserved() int64 {
 	_, total := d.diskSpace(d.cfg.Dir)
-	return min(reserveMax, total/10)
+	return reserveOf(total)
 }
+
+func reserveOf(diskSize int64) int64 { return min(reserveMax, diskSize/10) }
 
 // freeSpace evicts cached files, then segments that are in the bucket. While the disk is still nearly full, it fails the recorders
 // that cannot use the bucket instead.

@@ -3,7 +3,7 @@
 //
 // Each room has a directory, with a subdirectory for each speaker that holds a key and the segments encrypted with it
 // (package segment). The room's home and standby both record. The node that builds the file fetches the other holders'
-// segments. docs/operate/recording-storage.md describes the formats.
+// segments. docs/internals/recording-timeline.md describes the formats.
 //
 // The package uses these terms:
 //
