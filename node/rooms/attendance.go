@@ -26,7 +26,7 @@ func (rs *Rooms) Attendees() map[rotunda.RoomID]map[rotunda.UserID]string {
 
 func (r *server) attendees() map[rotunda.UserID]string {
 	r.mu.Lock()
-	s, players := r.state, r.audience.players.load()
+	s, players := r.state, r.receivers.players.load()
 	if s == nil || s.Phase != room.Live || !s.KeepsAttendance() {
 		r.mu.Unlock()
 		return nil

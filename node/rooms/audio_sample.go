@@ -62,7 +62,7 @@ func (r *server) sampleAudio(now time.Time) (a AudioSample, ok bool) {
 	if r.state == nil || r.state.Phase != room.Live {
 		return a, false
 	}
-	for _, d := range *r.audience.deliveries.Load() {
+	for _, d := range *r.receivers.deliveries.Load() {
 		subscribed := (d.listeners > 0 || d.kept()) && !r.unmixed
 		d.mu.Lock()
 		if a.Listeners += d.listeners; subscribed && d.sampled.subscribed { // the first second of a subscription is incomplete

@@ -39,7 +39,7 @@ func (rs *Rooms) CatchUp(ctx context.Context, id rotunda.RoomID, q live.CatchUpQ
 	if r == nil {
 		return nil, live.ErrNothingKept
 	}
-	d := r.audience.delivery(q.Language)
+	d := r.receivers.delivery(q.Language)
 	if d == nil || !d.rewind.keeps() {
 		return nil, live.ErrNothingKept
 	}

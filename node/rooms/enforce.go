@@ -225,7 +225,7 @@ const historyAge = time.Minute
 func (r *server) enforce(was *room.State, c control.Change) {
 	var before []*watch
 	mics := map[rotunda.UserID]*mic{}
-	players := r.audience.users()
+	players := r.receivers.users()
 	for d, decided := range restricted(was, c) {
 		decided = decided.Add(r.clockAhead()) // from the mesh's time to this node's clock
 		m := r.mics[d.user]

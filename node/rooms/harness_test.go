@@ -201,7 +201,7 @@ func (a *testNode) speak(r *server, u rotunda.UserID, hertz float64) {
 // listen adds a player to the room.
 func (a *testNode) listen(r *server, u rotunda.UserID) *player {
 	a.t.Helper()
-	p := newPlayer(u, string(u), discard{}, r.audience.floor)
+	p := newPlayer(u, string(u), discard{}, r.receivers.floor)
 	must(a.t, r.join(p, requestOf(a.t.Context(), access.WHEP, token.Claims{User: u})))
 	return p
 }

@@ -14,7 +14,7 @@ func (rs *Rooms) BufferAtHomes() {
 	servers := slices.Collect(maps.Values(rs.served))
 	rs.mu.Unlock()
 	for _, r := range servers {
-		d := r.audience.floor
+		d := r.receivers.floor
 		r.mu.Lock()
 		wanted := r.state != nil && !r.closed && r.state.Phase == room.Live && r.state.Home == rs.cfg.Node && d.listeners == 0
 		r.mu.Unlock()

@@ -37,7 +37,7 @@ func TestReplacedHomeAppliesMutes(t *testing.T) {
 		return !slices.ContainsFunc(people, func(u rotunda.UserID) bool { return !r.home.mixer.Has(r.state.SSRC(u)) })
 	})
 	a.listen(r, "dan")
-	a.eventually("the program arrives", func() bool { e, _ := r.audience.last(); return e != 0 })
+	a.eventually("the program arrives", func() bool { e, _ := r.receivers.last(); return e != 0 })
 	r.mu.Lock() // blocks reconcile, so that the replaced home is not closed
 	defer r.mu.Unlock()
 	old := r.home
@@ -198,13 +198,13 @@ func TestNodeReportsUnassignedEpoch(t *testing.T) {
 	a.listen(r, "bob")
 	a.speak(r, "ada", 440)
 	heard := func(from rotunda.Epoch) func() bool {
-		return func() bool { e, by := r.audience.last(); return e >= from && by == self }
+		return func() bool { e, by := r.receivers.last(); return e >= from && by == self }
 	}
 	a.eventually("Bob hears Ada", heard(1))
 	before := a.do(r, "", room.StandBy{Node: "elsewhere", By: self})
 	a.do(r, "", room.StandBy{By: self})
 	unknown := before.Standby.Epoch
-	r.audience.floor.frame(&desired.Pull{Stream: rotunda.StreamID{Track: rotunda.Program, Epoch: unknown}, Origin: "elsewhere"}, &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
+	r.receivers.floor.frame(&desired.Pull{Stream: rotunda.StreamID{Track: rotunda.Program, Epoch: unknown}, Origin: "elsewhere"}, &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
 	if heard(unknown)() {
 		t.Fatal("setup failed: the other program was not accepted")
 	}
@@ -222,13 +222,13 @@ func TestSteppingDownWaitsForTheProgram(t *testing.T) {
 		a.speak(r, "ada", 1000)
 		a.speak(r, "bob", 440)
 		bob := a.listen(r, "bob")
-		if bob.hears() != desired.Stage || r.audience.floor.programReady(time.Now()) {
+		if bob.hears() != desired.Stage || r.receivers.floor.programReady(time.Now()) {
 			t.Fatal("the program arrives although the node has no listener")
 		}
 		began := time.Now()
 		a.do(r, "ada", room.SetRole{User: "bob", Role: rotunda.Listener})
 		a.eventually("Bob switches to the program", func() bool { return bob.hears() != desired.Stage })
-		if took, ready := time.Since(began), r.audience.floor.programReady(time.Now()); !ready || took >= lingerMax {
+		if took, ready := time.Since(began), r.receivers.floor.programReady(time.Now()); !ready || took >= lingerMax {
 			t.Errorf("Bob switched after %v (program ready: %t), want a ready program within %v", took, ready, lingerMax)
 		}
 	})

@@ -15,7 +15,7 @@ func (rs *Rooms) EachListener(id rotunda.RoomID, fn func(user rotunda.UserID, se
 	if r == nil {
 		return
 	}
-	for _, p := range *r.audience.players.load() { // joined does not change after a player is listed
+	for _, p := range *r.receivers.players.load() { // joined does not change after a player is listed
 		if s, ok := p.session.(*media.Session); ok {
 			fn(p.user, s.ID(), p.joined)
 		} else if p.tap == nil {

@@ -59,7 +59,7 @@ func (r *server) strands(side desired.Side) bool {
 	if !side.Isolated || r.resumesSoon() {
 		return false
 	}
-	here := r.presentUsers(r.audience.users())
+	here := r.presentUsers(r.receivers.users())
 	attended := slices.ContainsFunc(r.state.Stage(), func(p room.Participant) bool { return here[p.User] })
 	return side.Strands(desiredRoom(r.state), attended)
 }
@@ -159,7 +159,7 @@ func (r *server) evacuate(e *Evacuation) {
 	if !d.Listeners {
 		return
 	}
-	for _, p := range *r.audience.players.load() {
+	for _, p := range *r.receivers.players.load() {
 		if (!feeds[p.user] || p.tap != nil) && !r.state.CanSpeak(p.user) && !p.internal() {
 			p.session.Close()
 		}
@@ -168,7 +168,7 @@ func (r *server) evacuate(e *Evacuation) {
 
 // socketsOf returns a user's audio sockets.
 func (r *server) socketsOf(u rotunda.UserID) (sockets []*Socket) {
-	for _, p := range *r.audience.players.load() {
+	for _, p := range *r.receivers.players.load() {
 		if p.user == u && p.tap != nil && p.tap.socket != nil {
 			sockets = append(sockets, p.tap.socket)
 		}

@@ -185,7 +185,7 @@ func (r *server) housekeep(now time.Time) time.Time {
 	r.syncBots(now)
 	r.exchangeTally(now)
 	r.enforced.settle(now)
-	for _, d := range *r.audience.deliveries.Load() {
+	for _, d := range *r.receivers.deliveries.Load() {
 		d.rewind.expire(now, false)
 	}
 	if !now.Before(a.nextCompare) && r.cfg.Control.Available() && !a.submitting.Load() {
@@ -234,7 +234,7 @@ func (r *server) report(now time.Time) {
 	if r.state == nil {
 		return
 	}
-	a, list := &r.housekeeping, r.audience.players.load()
+	a, list := &r.housekeeping, r.receivers.players.load()
 	if limited := r.limitedSpeakers(now); !slices.Equal(limited, a.limited) {
 		a.limited, a.nextReport = limited, now
 	}
@@ -354,7 +354,7 @@ func (r *server) stageCommands(now time.Time, n *stageTracker) []room.Command {
 		return nil
 	}
 	var cmds []room.Command
-	here, away, dead := r.presentUsers(r.audience.users()), map[rotunda.UserID]time.Time{}, map[rotunda.NodeID]time.Time{}
+	here, away, dead := r.presentUsers(r.receivers.users()), map[rotunda.UserID]time.Time{}, map[rotunda.NodeID]time.Time{}
 	nodes, live := map[rotunda.NodeID]bool{}, r.state.Phase == room.Live
 	if live {
 		nodes[r.state.Home] = true

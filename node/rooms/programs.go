@@ -28,7 +28,7 @@ func (rs *Rooms) newDelivery(r *server, language string) *delivery {
 // room.ErrNoChannel.
 func (rs *Rooms) deliveryFor(ctx context.Context, r *server, requested string) (*delivery, error) {
 	if requested == "" {
-		return r.audience.floor, nil
+		return r.receivers.floor, nil
 	}
 	var language string
 	if _, err := r.decide(ctx, func(state *room.State) (err error) {
@@ -39,10 +39,10 @@ func (rs *Rooms) deliveryFor(ctx context.Context, r *server, requested string) (
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	d := r.audience.delivery(language)
+	d := r.receivers.delivery(language)
 	if d == nil {
 		d = rs.newDelivery(r, language)
-		r.audience.deliveries.Store(with(r.audience.deliveries.Load(), d))
+		r.receivers.deliveries.Store(with(r.receivers.deliveries.Load(), d))
 	}
 	return d, nil
 }
@@ -50,7 +50,7 @@ func (rs *Rooms) deliveryFor(ctx context.Context, r *server, requested string) (
 // subscribePrograms subscribes to the programs that local listeners need, and releases the state of removed channels
 // that have no sessions. The parameter floor lists the streams of the original audio. The caller holds r.mu.
 func (r *server) subscribePrograms(view desired.Room, floor []desired.Pull, lingering []*player) {
-	a := r.audience
+	a := r.receivers
 	for _, d := range *a.deliveries.Load() {
 		if d.listeners > 0 || d.kept() || slices.ContainsFunc(lingering, func(p *player) bool { return p.delivery == d }) {
 			r.subscribeProgram(d, view.InLanguage(floor, d.language))
@@ -109,7 +109,7 @@ func (r *server) subscribeProgram(d *delivery, want []desired.Pull) {
 // arrives, or after lingerMax.
 func (r *server) lingering(view desired.Room) (players []*player) {
 	now := time.Now()
-	for _, p := range *r.audience.stage.Load() {
+	for _, p := range *r.receivers.stage.Load() {
 		d := p.delivery
 		if !view.Live || p.hearingIn(view) != desired.Mixed || d.programReady(now) || !p.lingers(now) {
 			continue

@@ -49,7 +49,7 @@ func (r *server) measureReception() (listeners, choppy int) {
 	if r.state == nil || r.state.Phase != room.Live {
 		return 0, 0
 	}
-	for _, d := range *r.audience.deliveries.Load() {
+	for _, d := range *r.receivers.deliveries.Load() {
 		d.mu.Lock()
 		if listeners += d.listeners; d.gaps.advance() && r.wait.listeners == 0 {
 			choppy += d.listeners

@@ -52,7 +52,7 @@ func (rs *Rooms) Rewind(ctx context.Context, id rotunda.RoomID, q live.RewindQue
 	}
 	if q.Recorded {
 		r, err = rs.cfg.recorder.Rewind(ctx, id, q)
-	} else if d := server.audience.delivery(q.Language); d != nil {
+	} else if d := server.receivers.delivery(q.Language); d != nil {
 		r, err = rs.rewinds.encode(ctx, &d.rewind, q, server.audioHorizon(s, q.Reader))
 	}
 	if err == nil && r.Ogg != nil {
@@ -101,7 +101,7 @@ func encodeRewind(kept []egress.Kept) (live.Rewound, error) {
 // withholdFromRewind deletes a removed speaker's audio from the rewind buffers. It also deletes the buffered
 // interpretation, which may repeat that speaker's words. The caller holds r.mu.
 func (r *server) withholdFromRewind(now time.Time, ssrc rotunda.SSRC) {
-	for _, d := range *r.audience.deliveries.Load() {
+	for _, d := range *r.receivers.deliveries.Load() {
 		d.rewind.withhold(now, ssrc)
 		for u, language := range r.state.Interpretation.Interpreters {
 			if language == d.language {

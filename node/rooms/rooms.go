@@ -147,13 +147,13 @@ func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]time.Time{}, leaving: map[*home]struct{}{},
 		suspended: map[*mic]time.Time{}, enforced: enforcement{metrics: rs.cfg.Metrics, outcomes: rs.cfg.Outcomes},
 	}
-	r.audience = newAudience(rs.newDelivery(r, ""))
+	r.receivers = newReceivers(rs.newDelivery(r, ""))
 	r.life, r.end = context.WithCancel(context.Background())
 	r.timer = rs.chores.newTimer(r.housekeep)
 	r.present = newRoomPresence(r)
-	r.audience.taps.tasks, r.audience.taps.metrics, r.audience.taps.watchdog = rs.cfg.Tasks, rs.cfg.Metrics, rs.cfg.Watchdog
+	r.receivers.taps.tasks, r.receivers.taps.metrics, r.receivers.taps.watchdog = rs.cfg.Tasks, rs.cfg.Metrics, rs.cfg.Watchdog
 	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
-	r.stage = pulls{mesh: rs.cfg.Mesh, logger: rs.cfg.Logger, sink: stageSink{r.audience}}
+	r.stage = pulls{mesh: rs.cfg.Mesh, logger: rs.cfg.Logger, sink: stageSink{r.receivers}}
 	return r
 }
 

@@ -42,7 +42,7 @@ func (r *server) answer(question []byte) []byte {
 // listening lists the local users who receive audio or follow the events. A user may appear more than once.
 func (r *server) listening() []presence.Named {
 	var all []presence.Named
-	for _, p := range *r.audience.players.load() {
+	for _, p := range *r.receivers.players.load() {
 		all = append(all, presence.Named{User: cmp.Or(p.user, p.bearer.user), Name: cmp.Or(p.name, p.bearer.name)})
 	}
 	r.mu.Lock()
@@ -85,7 +85,7 @@ func (r *server) candidates(state *room.State, listening []presence.Named) iter.
 func (r *server) localUsers() iter.Seq[rotunda.UserID] {
 	return func(yield func(rotunda.UserID) bool) {
 		r.mu.Lock()
-		here := r.presentUsers(r.audience.users())
+		here := r.presentUsers(r.receivers.users())
 		r.mu.Unlock()
 		for u := range here {
 			if !yield(u) {

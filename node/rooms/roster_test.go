@@ -14,7 +14,7 @@ import (
 // serverWithFollowers returns a room with n followers of its events, numbered from first.
 func serverWithFollowers(first, n int) *server {
 	r := &server{
-		id: "r", cfg: &Config{Node: "us-1", Profile: noProfile}, audience: newAudience(&delivery{}), state: room.New("r"),
+		id: "r", cfg: &Config{Node: "us-1", Profile: noProfile}, receivers: newReceivers(&delivery{}), state: room.New("r"),
 	}
 	r.present = newRoomPresence(r)
 	for i := first; i < first+n; i++ {

@@ -23,7 +23,7 @@ import (
 // either, it applies the desired state: it enables and disables microphones, subscribes to streams, and starts or stops
 // mixing.
 //
-// mu serializes decisions. The media path never takes it: mic.WritePacket, delivery.frame, audience.voice and home have
+// mu serializes decisions. The media path never takes it: mic.WritePacket, delivery.frame, receivers.voice and home have
 // their own locks.
 type server struct {
 	// Every frame reads these three fields, so they share a cache line.
@@ -36,11 +36,11 @@ type server struct {
 	clocks  clocks
 	options []cascade.Option // subscription options for the program and the microphones; set with the first state
 
-	audience *audience
-	present  *roomPresence
-	loaded   chan struct{} // closed when state or loadErr is set
-	tally    tally
-	decoded  decodedCache
+	receivers *receivers
+	present   *roomPresence
+	loaded    chan struct{} // closed when state or loadErr is set
+	tally     tally
+	decoded   decodedCache
 
 	mu             sync.Mutex // guards what follows
 	state          *room.State
@@ -213,7 +213,7 @@ func (r *server) reconcile() {
 	r.dropBackstageStreams(view)
 	r.silence(view)
 	local := desired.Local{Node: r.cfg.Node, Taken: r.takeoverEpoch}
-	for _, p := range *r.audience.players.load() {
+	for _, p := range *r.receivers.players.load() {
 		if p.wantsMix() {
 			local.Players = append(local.Players, p.user)
 		} else if p.tap.receive == audiosocket.ReceiveSpeakers {
@@ -223,7 +223,7 @@ func (r *server) reconcile() {
 			local.StageLanguages = append(local.StageLanguages, l)
 		}
 	}
-	if slices.ContainsFunc(*r.audience.deliveries.Load(), (*delivery).kept) {
+	if slices.ContainsFunc(*r.receivers.deliveries.Load(), (*delivery).kept) {
 		local.Players = append(local.Players, "") // an absent listener
 	}
 	for _, m := range r.mics {
@@ -242,9 +242,9 @@ func (r *server) reconcile() {
 		}
 	}
 	r.replace(d)
-	for _, p := range *r.audience.players.load() {
+	for _, p := range *r.receivers.players.load() {
 		if !slices.Contains(lingering, p) {
-			r.audience.set(p, p.hearingIn(view))
+			r.receivers.set(p, p.hearingIn(view))
 		}
 		if p.tap != nil {
 			r.updateTap(p)
@@ -309,9 +309,9 @@ func (r *server) mix(d desired.Duties) {
 		r.home = h
 	}
 	r.record()
-	r.audience.floor.fan.Mixes(d.Talkers())
+	r.receivers.floor.fan.Mixes(d.Talkers())
 	encoding := r.cfg.Quality.Encoding(r.state.Details.Policy.Quality)
-	for _, d := range *r.audience.deliveries.Load() {
+	for _, d := range *r.receivers.deliveries.Load() {
 		d.fan.SetFramesMin(encoding.Frames)
 	}
 	if r.home != nil {
@@ -331,10 +331,10 @@ func (r *server) shutDown() {
 	for _, m := range slices.Concat(slices.Collect(maps.Values(r.mics)), r.oldMics, slices.Collect(maps.Keys(r.suspended))) {
 		m.end()
 	}
-	for _, p := range *r.audience.players.load() {
+	for _, p := range *r.receivers.players.load() {
 		p.session.Close()
 	}
-	for _, d := range *r.audience.deliveries.Load() {
+	for _, d := range *r.receivers.deliveries.Load() {
 		r.subscribeProgram(d, nil)
 		d.rewind.expire(time.Now(), true)
 	}

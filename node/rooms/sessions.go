@@ -200,7 +200,7 @@ func (r *server) addPlayer(p *player, inspecting bool) error {
 		r.hideBackstageFrom(p.user)
 	}
 	p.setHearing(p.hearingIn(r.view()))
-	if r.audience.add(p) {
+	if r.receivers.add(p) {
 		r.reconcile()
 	}
 	return nil
@@ -213,7 +213,7 @@ func (r *server) leave(p *player) {
 	if p.tap != nil {
 		r.routeTap(p.tap, tap.Source{})
 	}
-	if r.audience.remove(p) {
+	if r.receivers.remove(p) {
 		r.reconcile()
 	}
 }

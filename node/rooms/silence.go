@@ -83,12 +83,12 @@ func (rs *Rooms) lastingPartition() plan.Partition {
 func (r *server) measureSilence(now time.Time, partition plan.Partition) (silent int, home rotunda.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	listeners, lastAudio := r.audience.waiting(r.wait.measured)
+	listeners, lastAudio := r.receivers.waiting(r.wait.measured)
 	switch {
 	case r.state == nil || r.state.Phase != room.Live:
 		listeners = 0
 	case r.unmixed, partition.Isolated:
-		if stranded := strandedListeners(desiredRoom(r.state), partition, r.audience.users()); stranded > 0 {
+		if stranded := strandedListeners(desiredRoom(r.state), partition, r.receivers.users()); stranded > 0 {
 			listeners, lastAudio = stranded, time.Time{}
 		} else if r.unmixed {
 			lastAudio = now
@@ -99,7 +99,7 @@ func (r *server) measureSilence(now time.Time, partition plan.Partition) (silent
 		return 0, ""
 	}
 	r.cfg.Metrics.Silence.Add(added.Seconds() * float64(listeners))
-	for _, p := range *r.audience.players.load() {
+	for _, p := range *r.receivers.players.load() {
 		if !p.silentJoin && p.joined.After(p.delivery.lastFrame()) && p.hears() == desired.Mixed {
 			p.silentJoin = true
 			r.cfg.Metrics.SilentJoins.Inc()
@@ -135,7 +135,7 @@ func (r *server) silentListeners() (listeners int, waited time.Duration) {
 
 // waiting returns the number of listeners whose program has had no frame after since. If there are none, it returns when
 // the last frame of any program arrived. The caller holds server.mu.
-func (a *audience) waiting(since time.Time) (listeners int, lastFrame time.Time) {
+func (a *receivers) waiting(since time.Time) (listeners int, lastFrame time.Time) {
 	for _, d := range *a.deliveries.Load() {
 		if arrived := d.lastFrame(); !arrived.After(since) {
 			listeners += d.listeners

@@ -76,7 +76,7 @@ func TestQuietRoomIsNoOutage(t *testing.T) {
 		if silent, _ := a.MeasureSilence(measured); silent != 0 {
 			t.Fatalf("%d silent listeners", silent)
 		}
-		a.eventually("another frame arrives", func() bool { return r.audience.floor.lastFrame().After(measured) })
+		a.eventually("another frame arrives", func() bool { return r.receivers.floor.lastFrame().After(measured) })
 	}
 }
 
@@ -108,7 +108,7 @@ func TestJoinWithoutAudioIsCounted(t *testing.T) {
 
 func TestWorkingFloorDoesNotHideSilentChannel(t *testing.T) {
 	measured := time.Unix(1e9, 0)
-	a := newAudience(&delivery{listeners: 5, arrived: measured.Add(time.Second)})
+	a := newReceivers(&delivery{listeners: 5, arrived: measured.Add(time.Second)})
 	a.deliveries.Store(with(a.deliveries.Load(), &delivery{language: "es", listeners: 2, arrived: measured.Add(-time.Second)}))
 	if listeners, last := a.waiting(measured); listeners != 2 || last.After(measured) {
 		t.Errorf("waiting = %d, %v; want the channel's 2 listeners and no new frame", listeners, last)

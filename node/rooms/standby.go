@@ -206,7 +206,7 @@ func (r *server) reportEpoch() {
 			if !unknown {
 				return
 			}
-			epoch, origin := r.audience.last()
+			epoch, origin := r.receivers.last()
 			r.cfg.Logger.Warn("receiving a program whose epoch the log has not assigned", "room", r.id, "home", origin, "epoch", epoch)
 			_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, room.TakeHome{Node: origin, Epoch: epoch})
 			if errors.Is(err, room.ErrConflict) || errors.Is(err, control.ErrUnknownRoom) {
@@ -218,7 +218,7 @@ func (r *server) reportEpoch() {
 
 // epochUnassigned reports whether this node receives an epoch that the log has not assigned. The caller holds r.mu.
 func (r *server) epochUnassigned() bool {
-	epoch, _ := r.audience.last()
+	epoch, _ := r.receivers.last()
 	return r.state != nil && desiredRoom(r.state).Unknown(epoch)
 }
 

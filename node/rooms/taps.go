@@ -106,7 +106,7 @@ func (rs *Rooms) openTap(ctx context.Context, q TapRequest, socket *Socket) (*Ta
 			q.Sink(c)
 		}
 	}}
-	p := newPlayer(t.user, q.Claims.Name, tapOutput{t}, r.audience.floor)
+	p := newPlayer(t.user, q.Claims.Name, tapOutput{t}, r.receivers.floor)
 	p.tap = t
 	transport := access.Socket
 	if p.internal() {
@@ -179,6 +179,6 @@ func (r *server) updateTap(p *player) {
 func (r *server) routeTap(t *Tap, from tap.Source) {
 	if from != t.source {
 		t.source = from
-		r.audience.taps.route(&t.output, from)
+		r.receivers.taps.route(&t.output, from)
 	}
 }

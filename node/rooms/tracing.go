@@ -62,7 +62,7 @@ func (r *server) localTrace() trace.Part {
 	var rtts []time.Duration
 	var lost float64
 	reports := 0
-	players := *r.audience.players.load()
+	players := *r.receivers.players.load()
 	p.Listeners, p.Channels = len(players), r.channelListeners(players)
 	silent, waited := r.silentListeners()
 	p.Silent, p.SilentFor = silent, waited.Round(time.Second).Seconds()

@@ -22,7 +22,7 @@ func TestAUserWhoNeverConnectsIsNotListed(t *testing.T) {
 	r := serverWithFollowers(0, 0)
 	r.present.attend(live.Attendee{User: "bob", Name: "Bob"})
 	session := connecting{up: make(chan struct{})}
-	players := []*player{newPlayer("bob", "Bob", session, r.audience.floor)}
+	players := []*player{newPlayer("bob", "Bob", session, r.receivers.floor)}
 	now := time.Now()
 	want := func(when string, counted, listed int) {
 		t.Helper()

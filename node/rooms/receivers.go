@@ -9,9 +9,9 @@ import (
 	"rotunda/node/rooms/desired"
 )
 
-// audience holds the players on this node that receive one room's audio. The media path reads the
+// receivers holds the players on this node that receive one room's audio. The media path reads the
 // copy-on-write lists without a lock.
-type audience struct {
+type receivers struct {
 	floor      *delivery
 	deliveries atomic.Pointer[[]*delivery] // the floor and the requested channels; copy-on-write
 	players    playerList
@@ -19,8 +19,8 @@ type audience struct {
 	taps       *tapWorker                // the floor's
 }
 
-func newAudience(floor *delivery) *audience {
-	a := &audience{floor: floor, taps: &floor.taps}
+func newReceivers(floor *delivery) *receivers {
+	a := &receivers{floor: floor, taps: &floor.taps}
 	a.deliveries.Store(&[]*delivery{floor})
 	a.stage.Store(&[]*player{})
 	return a
@@ -43,7 +43,7 @@ func without[T comparable](list *[]T, p T) *[]T {
 }
 
 // add, remove and set require server.mu. add and remove report whether this node may now need other streams.
-func (a *audience) add(p *player) (changed bool) {
+func (a *receivers) add(p *player) (changed bool) {
 	if all := a.deliveries.Load(); !slices.Contains(*all, p.delivery) { // it was dropped while the session was opened
 		a.deliveries.Store(with(all, p.delivery))
 	}
@@ -58,7 +58,7 @@ func (a *audience) add(p *player) (changed bool) {
 	return changed || p.tap != nil
 }
 
-func (a *audience) remove(p *player) (changed bool) {
+func (a *receivers) remove(p *player) (changed bool) {
 	if !a.players.remove(p) {
 		return false
 	}
@@ -71,12 +71,12 @@ func (a *audience) remove(p *player) (changed bool) {
 }
 
 // hasStagePlayer reports whether a player of d receives the stage as a mix.
-func (a *audience) hasStagePlayer(d *delivery) bool {
+func (a *receivers) hasStagePlayer(d *delivery) bool {
 	return slices.ContainsFunc(*a.stage.Load(), func(p *player) bool { return p.delivery == d && p.wantsMix() })
 }
 
 // delivery returns the delivery of a language, or nil if no session has requested it. "" selects the floor.
-func (a *audience) delivery(language string) *delivery {
+func (a *receivers) delivery(language string) *delivery {
 	for _, d := range *a.deliveries.Load() {
 		if d.language == language {
 			return d
@@ -87,7 +87,7 @@ func (a *audience) delivery(language string) *delivery {
 
 // last returns the highest epoch that any delivery has received, and the node that sent it. The epoch is 0 before the
 // first frame.
-func (a *audience) last() (epoch rotunda.Epoch, origin rotunda.NodeID) {
+func (a *receivers) last() (epoch rotunda.Epoch, origin rotunda.NodeID) {
 	for _, d := range *a.deliveries.Load() {
 		d.mu.Lock()
 		if d.epoch > epoch {
@@ -99,7 +99,7 @@ func (a *audience) last() (epoch rotunda.Epoch, origin rotunda.NodeID) {
 }
 
 // set sets what a player receives.
-func (a *audience) set(p *player, h desired.Hearing) {
+func (a *receivers) set(p *player, h desired.Hearing) {
 	switch {
 	case !p.setHearing(h):
 	case h == desired.Stage:
@@ -111,7 +111,7 @@ func (a *audience) set(p *player, h desired.Hearing) {
 	}
 }
 
-func (a *audience) users() []rotunda.UserID {
+func (a *receivers) users() []rotunda.UserID {
 	players := *a.players.load()
 	users := make([]rotunda.UserID, 0, len(players))
 	for _, p := range players {
@@ -121,7 +121,7 @@ func (a *audience) users() []rotunda.UserID {
 }
 
 // voice receives the frames of another speaker.
-func (a *audience) voice(now time.Time, v voice, f *rotunda.Frame) {
+func (a *receivers) voice(now time.Time, v voice, f *rotunda.Frame) {
 	for _, p := range *a.stage.Load() {
 		p.voice(now, v, f)
 	}
@@ -131,7 +131,7 @@ func (a *audience) voice(now time.Time, v voice, f *rotunda.Frame) {
 	a.floor.enforced.voice(now, v.ssrc)
 }
 
-func (a *audience) voiceGone(v voice) {
+func (a *receivers) voiceGone(v voice) {
 	for _, p := range *a.stage.Load() {
 		p.voiceGone(v)
 	}
@@ -139,13 +139,13 @@ func (a *audience) voiceGone(v voice) {
 }
 
 // stageSink passes the speakers' own streams to the players who receive them.
-type stageSink struct{ audience *audience }
+type stageSink struct{ receivers *receivers }
 
 func (s stageSink) add(desired.Pull)      {}
-func (s stageSink) remove(p desired.Pull) { s.audience.voiceGone(voiceOf(p)) }
+func (s stageSink) remove(p desired.Pull) { s.receivers.voiceGone(voiceOf(p)) }
 
 func (s stageSink) frame(now time.Time, p *desired.Pull, f *rotunda.Frame) {
-	s.audience.voice(now, voiceOf(*p), f)
+	s.receivers.voice(now, voiceOf(*p), f)
 }
 
 func (s stageSink) recordFrame(time.Time, *pulled, *rotunda.Frame) {}
