@@ -14,6 +14,7 @@ import (
 	"rotunda/node/membership"
 	"rotunda/node/pki"
 	"rotunda/node/rooms"
+	"rotunda/node/rooms/audience"
 )
 
 // openMesh opens the cascade and gossip, and creates what tracks the other nodes.
@@ -39,7 +40,7 @@ func (n *Node) openMesh() error {
 			Label: n.cfg.Gossip.Label, Seeds: n.cfg.Gossip.Seeds, MoreSeeds: func() []string { return n.settings.Load().cfg.Gossip.Seeds },
 			Hold: n.unique.Cleared(),
 		},
-		Delay: delay, Sum: rooms.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
+		Delay: delay, Sum: audience.MergeAggregates, Join: rooms.JoinAnswers, Answer: n.answerAsRelay, Fence: n.residencyOf,
 		Core: n.coreOfEdge, Serves: n.edgeServes, EdgeFloods: floods.ToEdges(), FloodsFromEdges: []uint8{floods.Announcement},
 		Watchdog: &n.watchdog, Metrics: n.metrics, Logger: n.logger,
 	})

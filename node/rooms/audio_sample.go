@@ -46,11 +46,11 @@ func (rs *Rooms) SampleAudio(now time.Time) (samples map[rotunda.RoomID]AudioSam
 	samples = map[rotunda.RoomID]AudioSample{}
 	for _, r := range servers {
 		if a, ok := r.sampleAudio(now); ok {
-			sum, _, _ := r.present.newest()
+			sum, _ := r.audience.Summary()
 			a.PoorUplink, a.Counts = len(sum.PoorUplinks) > 0, sum.Counts
 			samples[r.id] = a
 		} else {
-			r.setCounts(nil)
+			r.audience.SetCounts(nil)
 		}
 	}
 	return samples, rs.cfg.Media.Struggles(now)

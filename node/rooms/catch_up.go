@@ -116,7 +116,7 @@ func (r *server) wasListening(session string) bool {
 
 // keepProgram keeps the room served and a program subscribed for a while, even without listeners. It reports whether the room has ended.
 func (r *server) keepProgram(d *delivery, length time.Duration) (ended bool) {
-	release := r.retain()
+	release := r.Retain()
 	r.mu.Lock()
 	until, subscribed := time.Now().Add(length), d.listeners > 0 || d.kept()
 	if until.After(d.keptUntil) {

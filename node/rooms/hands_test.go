@@ -5,13 +5,15 @@ import (
 
 	"rotunda/control"
 	"rotunda/control/room"
+	"rotunda/node/rooms/audience"
 )
 
-// A raised or lowered hand reaches the features, but causes no work for each session. This server has no audience, so such work
+// A raised or lowered hand reaches the features, but causes no work for each session. This server has no receivers, so such work
 // would panic.
 func TestHandsDoNotTouchSessions(t *testing.T) {
 	var observed *room.State
 	r := &server{state: room.New("k3v9q7m2x4ab"), cfg: &Config{observers: []func(*Room, *room.State){func(_ *Room, s *room.State) { observed = s }}}}
+	r.audience = audience.New(r.id, nil, r)
 	for _, kind := range []room.EventType{room.EventRequested, room.EventWithdrawn} {
 		c := control.Change{Before: r.state, State: r.state.Clone(), Event: room.Event{Type: kind, User: "bob", Seq: r.state.Seq + 1}}
 		c.State.Apply(c.Event)

@@ -31,6 +31,7 @@ import (
 	"rotunda/node/media"
 	"rotunda/node/media/ingest"
 	"rotunda/node/pki"
+	"rotunda/node/rooms/audience"
 )
 
 // testNode runs the rooms of a single-node mesh, with an in-memory log.
@@ -76,7 +77,7 @@ func startNodeOn(t *testing.T, host network.Network, newTimer func() *timer.Alar
 	id := certificate(t)
 	mesh, err := cascade.New(cascade.Config{
 		Self: rotunda.Member{ID: id.ID, Region: id.Region, Capability: rotunda.CapabilityCurrent}, Certificate: id.Certificate, Roots: id.Roots, Conn: links,
-		Gossip: gossip.Config{Listen: "127.0.0.1:0", Network: host}, Sum: MergeAggregates, Join: JoinAnswers, Metrics: set,
+		Gossip: gossip.Config{Listen: "127.0.0.1:0", Network: host}, Sum: audience.MergeAggregates, Join: JoinAnswers, Metrics: set,
 	})
 	must(t, err)
 	mediaConn, err := host.ListenPacket("127.0.0.1:0")

@@ -21,7 +21,7 @@ func (rs *Rooms) BufferAtHomes() {
 		if !wanted || d.rewind.budget == nil || d.rewind.budget.Load() < rewindRoomsMax/2 {
 			continue
 		}
-		if sum, _, _ := r.present.newest(); sum.Listeners > 0 {
+		if sum, _ := r.audience.Summary(); sum.Listeners > 0 {
 			r.keepProgram(d, keepForStream)
 		}
 	}

@@ -7,8 +7,10 @@ import (
 	"rotunda"
 )
 
-// limitedSpeakers returns the sorted speakers whom this node has recently limited, in the program or on stage. The caller holds r.mu.
+// limitedSpeakers returns the sorted speakers whom this node has recently limited, in the program or on stage.
 func (r *server) limitedSpeakers(now time.Time) []rotunda.SSRC {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	speakers := r.stage.ceiling.Limited(now)
 	if r.home != nil {
 		speakers = append(speakers, r.home.pulls.ceiling.Limited(now)...)

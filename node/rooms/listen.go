@@ -101,7 +101,7 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	if err := r.join(p, q); err != nil {
 		return nil, err
 	}
-	removeBot := r.addIfBot(p.bot && p.bearer != bearer{}, q.Claims.User, q.Claims.Name)
+	removeBot := r.audience.AddIfBot(p.bot && p.bearer != bearer{}, q.Claims.User, q.Claims.Name)
 	if !rs.cfg.Tasks.Start(func(context.Context) {
 		<-s.Done()
 		rs.sessions.players.Add(-1)

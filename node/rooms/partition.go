@@ -59,7 +59,7 @@ func (r *server) strands(side desired.Side) bool {
 	if !side.Isolated || r.resumesSoon() {
 		return false
 	}
-	here := r.presentUsers(r.receivers.users())
+	here := r.presentUsers()
 	attended := slices.ContainsFunc(r.state.Stage(), func(p room.Participant) bool { return here[p.User] })
 	return side.Strands(desiredRoom(r.state), attended)
 }
@@ -139,13 +139,13 @@ func (r *server) evacuate(e *Evacuation) {
 		e.Audible = e.Audible || r.state.Audible(u)
 	}
 	d := live.Departure{To: side.Exits(), Listeners: r.strands(side), Stage: map[rotunda.UserID]bool{}}
-	feeds, asks := r.present.presentUsers(nil), false
+	feeds, asks := r.audience.PresentUsers(nil), false
 	for _, p := range r.state.Stage() {
 		var sockets []*Socket
 		if r.cfg.AwaitCore == nil || side.Confirmed { // a bot that leaves an edge for a dead node could not speak here again
 			sockets = r.socketsOf(p.User)
 		}
-		ask := (feeds[p.User] || len(sockets) > 0) && !slices.Contains(r.askedToMove, p.User) && side.AsksToMove(r.present.presentSince(p.User))
+		ask := (feeds[p.User] || len(sockets) > 0) && !slices.Contains(r.askedToMove, p.User) && side.AsksToMove(r.audience.Since(p.User))
 		if d.Stage[p.User] = ask; ask {
 			r.askedToMove, asks = append(r.askedToMove, p.User), true
 			for _, s := range sockets {

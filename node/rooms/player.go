@@ -118,3 +118,17 @@ type voice struct {
 	epoch    rotunda.Epoch
 	language string // of an interpreter; empty: the floor
 }
+
+// connected reports whether a player can receive audio. An HTTP stream always can.
+func (p *player) connected() bool {
+	s, ok := p.session.(interface{ Connected() <-chan struct{} })
+	if !ok {
+		return true
+	}
+	select {
+	case <-s.Connected():
+		return true
+	default:
+		return false
+	}
+}

@@ -25,12 +25,18 @@ func TestSocketsAreListedAsBots(t *testing.T) {
 		t.Helper()
 		a.eventually(fmt.Sprintf("the access is %q", want), func() bool { return a.accessOf(r.id, "bot") == want })
 	}
-	closeVoices, err := r.connectSocket(t.Context(), "bot", "Scribe", true)
+	idle := func() bool {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		return r.refs == 2 // the test's reference and the home's
+	}
+	a.eventually("the node holds the room as its home", idle)
+	closeVoices, err := r.audience.ConnectSocket(t.Context(), "bot", "Scribe", true)
 	must(t, err)
 	if got := a.accessOf(r.id, "bot"); got != room.BotVoices {
 		t.Fatalf("a socket was admitted for separate voices while the log says %q", got)
 	}
-	closeMix, err := r.connectSocket(t.Context(), "bot", "Scribe", false)
+	closeMix, err := r.audience.ConnectSocket(t.Context(), "bot", "Scribe", false)
 	must(t, err)
 
 	// Another node wrongly takes this one for dead.
@@ -41,23 +47,19 @@ func TestSocketsAreListedAsBots(t *testing.T) {
 	wait(room.BotConnected)
 	closeMix()
 	wait(room.BotDisconnected)
-	a.eventually("the bots no longer hold the room", func() bool {
-		r.present.bots.mu.Lock()
-		defer r.present.bots.mu.Unlock()
-		return r.present.bots.release == nil
-	})
+	a.eventually("the bots no longer hold the room", idle)
 }
 
 func TestSocketIsRefusedIfItCannotBeListed(t *testing.T) {
 	a := startNode(t)
 	r := a.open("Bots")
 	for i := range room.BotsMax {
-		_, err := r.connectSocket(t.Context(), rotunda.UserID(fmt.Sprint("bot", i)), "", false)
+		_, err := r.audience.ConnectSocket(t.Context(), rotunda.UserID(fmt.Sprint("bot", i)), "", false)
 		must(t, err)
 	}
 	a.eventually("all bots are listed", func() bool { return len(a.State(r.id).BotsAt(self)) == room.BotsMax })
 	for _, separateVoices := range []bool{false, true} {
-		if _, err := r.connectSocket(t.Context(), "another", "", separateVoices); !errors.Is(err, room.ErrFull) {
+		if _, err := r.audience.ConnectSocket(t.Context(), "another", "", separateVoices); !errors.Is(err, room.ErrFull) {
 			t.Errorf("separateVoices %t: error %v, want %v", separateVoices, err, room.ErrFull)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"rotunda/control/access"
 	"rotunda/control/live"
 	"rotunda/control/room"
+	"rotunda/node/rooms/audience"
+	"rotunda/node/rooms/presence"
 )
 
 // inFlight covers audio that was spoken before a client's horizon and reached this node after it.
@@ -35,7 +37,7 @@ func (rs *Rooms) ReadCaptions(s *room.State, c live.Reader) (horizon time.Time, 
 
 // horizon returns the time since which a client has been allowed to listen. Everything that is served from a buffer starts there.
 func (r *server) horizon(s *room.State, c live.Reader) time.Time {
-	stay := room.Stay{Since: r.present.presentSince(c.Claims.User), Until: time.Now()}
+	stay := room.Stay{Since: r.audience.Since(c.Claims.User), Until: time.Now()}
 	if stay.Since.IsZero() {
 		r.mu.Lock()
 		stay = r.absent.sessions[c.Session]
@@ -56,19 +58,19 @@ func (r *server) addReader(c live.Reader, counted bool) (leave func()) {
 		return func() {}
 	}
 	one := &reader{c.Claims.User, c.Claims.Name, c.Session, counted}
-	release, removeBot := r.retain(), r.addIfBot(c.Claims.Bot, one.user, one.name)
+	release, removeBot := r.Retain(), r.audience.AddIfBot(c.Claims.Bot, one.user, one.name)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.readers == nil {
 		r.readers = map[*reader]struct{}{}
 	}
 	r.readers[one] = struct{}{}
-	r.present.dirty.Store(true)
+	r.audience.SessionsChanged()
 	return sync.OnceFunc(func() {
 		r.mu.Lock()
 		delete(r.readers, one)
 		r.mu.Unlock()
-		r.present.dirty.Store(true)
+		r.audience.SessionsChanged()
 		removeBot()
 		release()
 	})
@@ -84,13 +86,11 @@ func (r *server) addDownloader(s *room.State, c live.Reader, counted bool, lengt
 	return err
 }
 
-// readingUsers returns the users of all readers, and those that add to the listener count. The caller holds r.mu.
-func (r *server) readingUsers() (all, counted []rotunda.UserID) {
+// copyReaders returns the readers for the audience. The caller holds r.mu.
+func (r *server) copyReaders() (all []audience.Reader) {
 	for one := range r.readers {
-		all = append(all, one.user)
-		if _, plays := r.whepSessions[one.session]; one.counted && (one.user != "" || !plays) {
-			counted = append(counted, one.user)
-		}
+		_, plays := r.whepSessions[one.session]
+		all = append(all, audience.Reader{Named: presence.Named{User: one.user, Name: one.name}, Counted: one.counted && (one.user != "" || !plays)})
 	}
-	return all, counted
+	return all
 }

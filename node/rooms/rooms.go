@@ -1,5 +1,5 @@
 // Package rooms runs this node's part of each room. It follows the room's log, holds the local sessions, and
-// publishes, subscribes to and mixes the streams that package desired asks for.
+// publishes, subscribes to and mixes the streams that package desired asks for. Package audience keeps presence and counts.
 //
 // All work that a Rooms starts ends before Config.Tasks stops. The methods of Rooms are safe for concurrent use.
 //
@@ -22,7 +22,7 @@
 //	media.shard.mu                         the send queue
 //
 // cascade.Mesh.mu may be taken under any lock down to home.mixMu, and is released before subscribers are called.
-// The locks of observers (see Rooms.Observe) are taken under server.mu and never for a frame.
+// The locks of observers (see Rooms.Observe) and of package audience may be taken under server.mu and never for a frame.
 // clock.mu, timeline.mu, rewindBuffer.mu, tapWorker.mu and the locks of a SpeechFunc, the recorder and the HTTP broadcast are innermost.
 //
 // A frame callback must therefore not block, take server.mu or home.mu, or close its own subscription. It starts a
@@ -53,6 +53,7 @@ import (
 	"rotunda/node/internal/tasks"
 	"rotunda/node/internal/timer"
 	"rotunda/node/media"
+	"rotunda/node/rooms/audience"
 	"rotunda/node/rooms/failover"
 	"rotunda/node/rooms/presence"
 )
@@ -98,9 +99,10 @@ type Config struct {
 
 // Rooms holds the rooms that this node serves: those in which it has a session, and those whose home or standby it is.
 type Rooms struct {
-	cfg    *Config
-	clocks clocks // for mixing
-	chores clocks // for housekeeping, which takes milliseconds in a large room
+	cfg         *Config
+	audienceCfg audience.Config
+	clocks      clocks // for mixing
+	chores      clocks // for housekeeping, which takes milliseconds in a large room
 
 	mu      sync.Mutex // guards what follows, and refs of every server
 	served  map[rotunda.RoomID]*server
@@ -109,7 +111,7 @@ type Rooms struct {
 
 	rings    atomic.Int32 // how many more rewind buffers may be allocated
 	rewinds  rewinds
-	counts   listenerCounts
+	counts   audience.ListenerCounts
 	sessions struct{ listeners, speakers, players atomic.Int32 }
 	sockets  socketSet
 	degraded atomic.Bool // at the last call of Evacuate, a member or the log was unreachable
@@ -117,9 +119,12 @@ type Rooms struct {
 
 // New returns a Rooms that serves no room yet.
 func New(cfg Config) *Rooms {
-	cfg.HandsEvery = cmp.Or(cfg.HandsEvery, presence.HandsEvery)
 	rs := &Rooms{
 		cfg: &cfg, clocks: newClocks(), chores: clocks{{yields: true}}, served: map[rotunda.RoomID]*server{}, homes: map[rotunda.RoomID]bool{}, lookups: map[rotunda.RoomID]time.Time{},
+	}
+	rs.audienceCfg = audience.Config{
+		Node: cfg.Node, Control: cfg.Control, Mesh: cfg.Mesh, Tasks: cfg.Tasks, Profile: cfg.Profile, Logger: cfg.Logger,
+		HandsEvery: cmp.Or(cfg.HandsEvery, presence.HandsEvery),
 	}
 	rs.sockets.open, rs.sockets.byQuota = map[*Socket]struct{}{}, map[quotaKey]int{}
 	rs.rings.Store(rewindRoomsMax)
@@ -143,16 +148,15 @@ func (rs *Rooms) hold(id rotunda.RoomID) *server {
 
 func (rs *Rooms) newServer(id rotunda.RoomID) *server {
 	r := &server{
-		id: id, cfg: rs.cfg, clocks: rs.clocks, timeline: timeline{mesh: rs.cfg.Mesh},
+		id: id, rooms: rs, cfg: rs.cfg, clocks: rs.clocks, timeline: timeline{mesh: rs.cfg.Mesh},
 		loaded: make(chan struct{}), mics: map[rotunda.UserID]*mic{}, hadMic: map[rotunda.UserID]time.Time{}, leaving: map[*home]struct{}{},
 		suspended: map[*mic]time.Time{}, enforced: enforcement{metrics: rs.cfg.Metrics, outcomes: rs.cfg.Outcomes},
 	}
 	r.receivers = newReceivers(rs.newDelivery(r, ""))
 	r.life, r.end = context.WithCancel(context.Background())
 	r.timer = rs.chores.newTimer(r.housekeep)
-	r.present = newRoomPresence(r)
+	r.audience = audience.New(id, &rs.audienceCfg, r)
 	r.receivers.taps.tasks, r.receivers.taps.metrics, r.receivers.taps.watchdog = rs.cfg.Tasks, rs.cfg.Metrics, rs.cfg.Watchdog
-	r.retain = func() func() { held := rs.hold(id); return func() { rs.release(held) } }
 	r.stage = pulls{mesh: rs.cfg.Mesh, logger: rs.cfg.Logger, sink: stageSink{r.receivers}}
 	return r
 }
@@ -313,4 +317,22 @@ func (rs *Rooms) syncHomes() {
 			rs.release(r)
 		}
 	}
+}
+
+// peek returns the server of a room that this node already serves, or nil.
+func (rs *Rooms) peek(id rotunda.RoomID) *server {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	return rs.served[id]
+}
+
+// State returns the local state of a room that this node serves, or nil.
+func (rs *Rooms) State(id rotunda.RoomID) *room.State {
+	r := rs.peek(id)
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.state
 }

@@ -15,6 +15,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/wait"
 	"rotunda/node/media/audiosocket"
+	"rotunda/node/rooms/audience"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
 )
@@ -32,14 +33,14 @@ type server struct {
 	enforced enforcement
 
 	id      rotunda.RoomID
+	rooms   *Rooms
 	cfg     *Config
 	clocks  clocks
 	options []cascade.Option // subscription options for the program and the microphones; set with the first state
 
 	receivers *receivers
-	present   *roomPresence
+	audience  *audience.Room
 	loaded    chan struct{} // closed when state or loadErr is set
-	tally     tally
 	decoded   decodedCache
 
 	mu             sync.Mutex // guards what follows
@@ -62,11 +63,8 @@ type server struct {
 	wait           silence                      // how long the listeners have waited for the program
 	absent         absentees
 	readers        map[*reader]struct{}
-	counts         map[string]int         // see Rooms.SetCounts
 	whepSessions   map[string]whepSession // by ID
 	closed         bool                   // shutDown has run
-
-	retain func() (release func()) // increments this server's reference count
 
 	timer        *roomTimer // calls housekeep
 	housekeeping housekeeping
@@ -76,12 +74,18 @@ type server struct {
 	end  context.CancelFunc
 }
 
+// Retain increments the server's reference count until release is called.
+func (r *server) Retain() (release func()) {
+	held := r.rooms.hold(r.id)
+	return func() { r.rooms.release(held) }
+}
+
 // run starts following the room's log and returns immediately, so that an idle room needs no goroutine. When the last
 // hold on the room is released or ctx ends, the room is shut down and done is called.
 func (r *server) run(ctx context.Context, done func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(r.life, cancel)
-	r.timer.schedule(time.Now().Add(reportEvery))
+	r.timer.schedule(time.Now().Add(audience.TickEvery))
 	r.follow(ctx, 0, &wait.Backoff{Min: followRetry, Max: followRetryMax}, func() {
 		stop()
 		cancel()
@@ -203,6 +207,7 @@ func (r *server) advance(s *room.State) {
 		return
 	}
 	r.state = s
+	r.audience.SetState(s)
 }
 
 // reconcile computes the desired state from the log and the sessions, and applies it. The caller holds r.mu.
@@ -254,7 +259,7 @@ func (r *server) reconcile() {
 	r.stage.set(d.Stage)
 	r.mix(d)
 	r.notifyObservers()
-	r.present.setHome(r.presenceRoot())
+	r.audience.UpdateRoot()
 	r.reportEpoch()
 }
 
@@ -339,7 +344,7 @@ func (r *server) shutDown() {
 		d.rewind.expire(time.Now(), true)
 	}
 	r.stage.set(nil)
-	r.present.setHome("")
+	r.audience.Close()
 	r.cfg.Mesh.Silence(r.id, nil)
 	if r.home != nil {
 		r.home.close()

@@ -81,9 +81,9 @@ func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass st
 			return room.ErrBanned
 		}
 		if u != "" && state.Passes(u, pass) {
-			r.present.backdateStay(u, state.LockedAt)
+			r.audience.BackdateStay(u, state.LockedAt)
 		}
-		since := r.present.presentSince(u)
+		since := r.audience.Since(u)
 		return cmp.Or(state.Admitted(u, since), state.CheckRaid(u, a.guestSince, since))
 	})
 	if err != nil {
@@ -95,7 +95,7 @@ func (rs *Rooms) admit(ctx context.Context, r *server, u rotunda.UserID, pass st
 		}
 	}
 	if u != "" && !a.held {
-		r.present.arrive(u)
+		r.audience.Arrive(u)
 	}
 	return nil
 }
@@ -159,7 +159,7 @@ func (rs *Rooms) seat(r *server, p *player, s *media.Session, q access.Request) 
 		return err
 	}
 	rs.sessions.listeners.Add(1)
-	removeBot := r.addIfBot(q.Claims.Bot, p.user, p.name)
+	removeBot := r.audience.AddIfBot(q.Claims.Bot, p.user, p.name)
 	annotation := r.trackSession(s.ID(), p.user)
 	s.AfterDone(func() {
 		rs.sessions.listeners.Add(-1)
@@ -187,12 +187,14 @@ func (r *server) join(p *player, q access.Request) (err error) {
 	return err
 }
 
-// addPlayer adds a player to the room's audience. The room's lock does not apply to a player that is inspecting.
+// addPlayer adds a player to the receivers. The room's lock does not apply to a player that is inspecting.
 func (r *server) addPlayer(p *player, inspecting bool) error {
+	since := r.audience.Since(p.user) // before r.mu, because it may wait for a presence report
+	defer r.audience.SessionsChanged()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// Check admission again, because the room may have been locked since admit checked it.
-	if err := r.state.Admitted(p.user, r.present.presentSince(p.user)); err != nil && !(inspecting && errors.Is(err, room.ErrLocked)) {
+	if err := r.state.Admitted(p.user, since); err != nil && !(inspecting && errors.Is(err, room.ErrLocked)) {
 		return err
 	}
 	p.joined = time.Now()
@@ -208,6 +210,7 @@ func (r *server) addPlayer(p *player, inspecting bool) error {
 
 func (r *server) leave(p *player) {
 	p.lease.Close()
+	defer r.audience.SessionsChanged()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if p.tap != nil {

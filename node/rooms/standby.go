@@ -287,7 +287,7 @@ func (r *server) verifyHome(h *home, handOver bool) {
 // background until the log has that epoch or a higher one, or rejects the takeover.
 func (r *server) claim(epoch rotunda.Epoch) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer r.retain()()
+		defer r.Retain()()
 		r.mu.Lock()
 		r.takeoverEpoch = epoch
 		r.mu.Unlock()

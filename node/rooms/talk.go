@@ -27,7 +27,7 @@ const finalTalkTimeout = time.Minute
 // times, so it retries for up to finalTalkTimeout.
 func (r *server) reportFinalTalk(h *home) {
 	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer r.retain()()
+		defer r.Retain()()
 		ctx, cancel := context.WithTimeout(ctx, finalTalkTimeout)
 		defer cancel()
 		for {
@@ -51,13 +51,13 @@ func (r *server) submitTalk(ctx context.Context, h *home) error {
 	defer h.reporting.Unlock()
 	talk := h.takeTalk()
 	r.mu.Lock()
-	report := room.Speaking{Node: r.state.Home, Talk: talk, Peak: r.present.highest(), Totals: r.tally.totals()}
+	report := room.Speaking{Node: r.state.Home, Talk: talk, Peak: r.audience.Peak(), Totals: r.audience.Totals()}
 	due := len(talk) > 0 || r.state.LacksPeak(report.Peak)
 	r.mu.Unlock()
 	if !due {
 		return nil
 	}
-	if sum, known, _ := r.present.newest(); known != nil && report.Node == r.cfg.Node {
+	if sum, known := r.audience.Summary(); known && report.Node == r.cfg.Node {
 		report.Heard, report.Listeners = true, sum.Listeners
 	}
 	_, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, report)

@@ -134,7 +134,7 @@ func (rs *Rooms) admitTap(ctx context.Context, r *server, q TapRequest) (disconn
 	if err := rs.admit(ctx, r, q.Claims.User, q.Pass, admission{listens: true, guestSince: q.Claims.GuestCreated()}); err != nil {
 		return nil, err
 	}
-	return r.connectSocket(ctx, q.Claims.User, q.Claims.Name, q.Receive == audiosocket.ReceiveSpeakers)
+	return r.audience.ConnectSocket(ctx, q.Claims.User, q.Claims.Name, q.Receive == audiosocket.ReceiveSpeakers)
 }
 
 // internal reports whether the player is a tap of the node itself.

@@ -11,6 +11,7 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/health"
 	"rotunda/node/media"
+	"rotunda/node/rooms/audience"
 	"rotunda/node/rooms/presence"
 	"rotunda/node/rooms/trace"
 )
@@ -24,27 +25,12 @@ const (
 	joinTreeTimeout = time.Second
 )
 
-// MergeAggregates merges a room's presence aggregates as they travel up the tree.
-func MergeAggregates(parts [][]byte) []byte {
-	var sums []presence.Summary
-	for _, p := range parts {
-		// A malformed part is skipped, so the total lacks only the counts from that part.
-		if s, err := presence.Decode(p); err == nil {
-			sums = append(sums, s)
-		}
-	}
-	return presence.Merge(sums...).Encode()
-}
-
 // JoinAnswers merges several answers to one query.
 func JoinAnswers(question []byte, parts [][]byte) (answer []byte, ok bool) {
 	if len(question) > 0 && question[0] == trace.Kind {
 		return trace.Join(question, parts)
 	}
-	if len(question) > 0 && question[0] == presence.TallyKind {
-		return presence.JoinTallies(parts)
-	}
-	return presence.Join(question, parts)
+	return audience.JoinAnswers(question, parts)
 }
 
 // RelayAnswer answers a trace query for a room whose streams this node relays but which it does not serve. It returns
@@ -54,6 +40,14 @@ func RelayAnswer(node rotunda.NodeID, region rotunda.Region, mesh *cascade.Mesh,
 		return nil
 	}
 	return trace.Own(trace.Part{Node: node, Region: region, Streams: streamsOf(mesh.Trace(id))}).Encode()
+}
+
+// Answer implements audience.Server. It answers a trace query.
+func (r *server) Answer(question []byte) (answer []byte, ok bool) {
+	if _, err := trace.Asked(question); err != nil {
+		return nil, false
+	}
+	return trace.Own(r.localTrace()).Encode(), true
 }
 
 // localTrace returns this node's part of the room's trace.
@@ -100,11 +94,12 @@ func (r *server) channelListeners(players []*player) map[string]int {
 	for _, language := range r.state.Interpretation.Languages {
 		var users []rotunda.UserID
 		for _, p := range players {
-			if p.delivery.language == language && p.connected() && !p.bot && !r.listedAsBot(p.user) && !r.state.Role(p.user).OnStage() {
+			_, listedAsBot := r.state.Bot(p.user)
+			if p.delivery.language == language && p.connected() && !p.bot && !listedAsBot && !r.state.Role(p.user).OnStage() {
 				users = append(users, p.user)
 			}
 		}
-		counts[language] = distinct(users)
+		counts[language] = presence.Distinct(users)
 	}
 	return counts
 }
@@ -153,12 +148,14 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 		out.Complete = true
 		return out, nil
 	}
-	r.awaitTree(ctx)
+	joining, stop := context.WithTimeout(ctx, joinTreeTimeout)
+	r.audience.AwaitSummary(joining)
+	stop()
 	var after rotunda.NodeID
 	all := map[rotunda.NodeID]trace.Part{r.cfg.Node: r.localTrace()}
 	out.Complete = true
 	for range tracePages {
-		answer, complete := r.query(ctx, trace.Question(after))
+		answer, complete := r.audience.Query(ctx, trace.Question(after))
 		page, err := trace.Decode(answer)
 		out.Complete = out.Complete && complete && err == nil
 		for _, p := range page.Parts {
@@ -174,7 +171,7 @@ func (rs *Rooms) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, erro
 			out.Channels[i].Listeners += p.Channels[c.Language]
 		}
 	}
-	if sum, known, _ := r.present.newest(); known != nil {
+	if sum, known := r.audience.Summary(); known {
 		out.Listeners = &sum.Listeners
 	}
 	slices.SortFunc(out.Nodes, func(a, b trace.Part) int { return cmp.Compare(a.Node, b.Node) })
@@ -193,23 +190,6 @@ func failedNodes(members []rotunda.Member, answered map[rotunda.NodeID]trace.Par
 		}
 	}
 	return failed
-}
-
-// awaitTree waits until this node has joined the room's distribution tree, at most for joinTreeTimeout.
-func (r *server) awaitTree(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, joinTreeTimeout)
-	defer cancel()
-	for {
-		_, sum, changed := r.present.newest()
-		if sum != nil {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-		}
-	}
 }
 
 func newRoomTrace(s *room.State) trace.Room {

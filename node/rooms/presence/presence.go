@@ -256,3 +256,15 @@ func (p *parser) text(lenMax int) string {
 	p.b = p.b[n:]
 	return s
 }
+
+// Distinct counts each user once, and each anonymous listener separately.
+func Distinct(users []rotunda.UserID) int {
+	n, seen := 0, map[rotunda.UserID]bool{}
+	for _, u := range users {
+		if u == "" || !seen[u] {
+			n++
+		}
+		seen[u] = true
+	}
+	return n
+}

@@ -1,4 +1,4 @@
-package rooms
+package audience
 
 import (
 	"encoding/json"

@@ -1,7 +1,6 @@
-package rooms
+package audience
 
 import (
-	"sync"
 	"time"
 
 	"rotunda"
@@ -17,23 +16,8 @@ const (
 	retryGapMax = 20 * time.Second
 )
 
-// connected reports whether a player can receive audio. An HTTP stream always can.
-func (p *player) connected() bool {
-	s, ok := p.session.(interface{ Connected() <-chan struct{} })
-	if !ok {
-		return true
-	}
-	select {
-	case <-s.Connected():
-		return true
-	default:
-		return false
-	}
-}
-
 // unconnected tracks the users who keep opening media sessions that do not connect. The zero value is empty.
 type unconnected struct {
-	mu    sync.Mutex // guards users; no other lock is taken while it is held
 	users map[rotunda.UserID]attempts
 }
 
@@ -42,34 +26,32 @@ type attempts struct{ first, last time.Time }
 
 // update records which of a room's players are connected. It returns the users of the connected players, and whether
 // any player is still connecting. It ignores bots.
-func (u *unconnected) update(now time.Time, players []*player) (connected []rotunda.UserID, waiting bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
+func (u *unconnected) update(now time.Time, players []Player) (connected []rotunda.UserID, waiting bool) {
 	for user, a := range u.users {
 		if now.Sub(a.last) > retryGapMax {
 			delete(u.users, user)
 		}
 	}
 	for _, p := range players {
-		if p.bot {
+		if p.Bot {
 			continue
 		}
-		if p.connected() {
-			connected = append(connected, p.user)
+		if p.Connected {
+			connected = append(connected, p.User)
 			continue
 		}
 		waiting = true
-		if p.user == "" {
+		if p.User == "" {
 			continue
 		}
 		if u.users == nil {
 			u.users = map[rotunda.UserID]attempts{}
 		}
-		a, known := u.users[p.user]
+		a, known := u.users[p.User]
 		if a.last = now; !known {
 			a.first = now
 		}
-		u.users[p.user] = a
+		u.users[p.User] = a
 	}
 	for _, user := range connected {
 		delete(u.users, user)
@@ -79,8 +61,6 @@ func (u *unconnected) update(now time.Time, players []*player) (connected []rotu
 
 // failing reports whether a user has tried to connect for longer than unconnectedMax.
 func (u *unconnected) failing(user rotunda.UserID) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
 	a := u.users[user]
 	return a.last.Sub(a.first) > unconnectedMax
 }

@@ -1,4 +1,4 @@
-package rooms
+package audience
 
 import (
 	"context"
@@ -78,16 +78,14 @@ func TestPresenceView(t *testing.T) {
 // Reactions still reach them immediately.
 func TestChangesSendOnlyDeltas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &server{id: "k3", refs: 1}
-		r.present = newRoomPresence(r)
-		rs := &Rooms{served: map[rotunda.RoomID]*server{"k3": r}}
+		r := roomWithFollowers(0, 0)
 		sum := presence.Summary{Listeners: 3000, Reactions: map[string]int{}, Roster: []presence.Person{{User: "ada", Name: "Ada"}}}
 		ctx, cancel := context.WithCancel(t.Context())
 		var sent []string
 		var at []time.Duration
 		began, done := time.Now(), make(chan error, 1)
 		go func() {
-			done <- rs.Changes(ctx, "k3", func(change json.RawMessage) error {
+			done <- r.Changes(ctx, func(change json.RawMessage) error {
 				sent, at = append(sent, string(change)), append(at, time.Since(began))
 				return nil
 			})
@@ -97,7 +95,7 @@ func TestChangesSendOnlyDeltas(t *testing.T) {
 				sum.Reactions = map[string]int{"👏": 1}
 			}
 			sum.Listeners++
-			r.present.receive(sum.Encode())
+			r.receive(sum.Encode())
 			time.Sleep(100 * time.Millisecond)
 		}
 		cancel()

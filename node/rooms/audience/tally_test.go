@@ -1,4 +1,4 @@
-package rooms
+package audience
 
 import (
 	"testing"
@@ -10,17 +10,12 @@ import (
 
 // Only users who are listening now, and who arrived after the last refresh, count as newcomers.
 func TestNewcomers(t *testing.T) {
-	c, now := serverWithFollowers(0, 0).present, time.Now()
-	var refreshed time.Time
+	r, now := roomWithFollowers(0, 1), time.Now() // the follower does not listen
 	check := func(what string, want int, listening ...rotunda.UserID) {
 		t.Helper()
 		now = now.Add(time.Minute)
-		here := map[rotunda.UserID]bool{"previewer": true}
-		for _, u := range listening {
-			here[u] = true
-		}
-		part, _ := c.update(now, listening, func(rotunda.UserID) bool { return false }, here, refreshed, presence.Summary{})
-		if sum, err := presence.Decode(part); err != nil || sum.Joined != want {
+		own, _ := r.summarize(now, playing(listening...))
+		if sum, err := presence.Decode(own.Encode()); err != nil || sum.Joined != want {
 			t.Errorf("%s: Joined = %d, %v; want %d", what, sum.Joined, err, want)
 		}
 	}
@@ -28,14 +23,16 @@ func TestNewcomers(t *testing.T) {
 	check("one leaves", 1, "bob")
 	check("she stays away", 1, "bob")
 	check("she returns", 2, "bob", "cyd")
-	refreshed = now
+	refreshed := r.state.Load().Clone()
+	refreshed.Refreshed.At = now
+	r.SetState(refreshed)
 	check("the room is refreshed", 0, "bob", "cyd")
 	check("another arrives", 1, "bob", "cyd", "dan")
 }
 
 // The home's question carries its tally, so a node that becomes the home later knows the earlier users.
 func TestTallySurvivesTheHome(t *testing.T) {
-	home, other := serverWithFollowers(0, 0), serverWithFollowers(0, 0)
+	home, other := roomWithFollowers(0, 0), roomWithFollowers(0, 0)
 	home.tally.attend([]rotunda.UserID{"bob", "cyd"})
 	home.tally.react("bob")
 	other.tally.attend([]rotunda.UserID{"cyd", "dan"})
@@ -44,8 +41,8 @@ func TestTallySurvivesTheHome(t *testing.T) {
 	if !ok || !home.tally.merge(answer) {
 		t.Fatalf("the answer %x is not a tally", answer)
 	}
-	for _, r := range []*server{home, other} {
-		if got := r.tally.totals(); got.Attended != 3 || got.Reacted != 1 {
+	for _, r := range []*Room{home, other} {
+		if got := r.Totals(); got.Attended != 3 || got.Reacted != 1 {
 			t.Errorf("totals = %+v, want 3 attended and 1 reacted", got)
 		}
 	}

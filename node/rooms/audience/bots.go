@@ -1,4 +1,4 @@
-package rooms
+package audience
 
 import (
 	"context"
@@ -34,7 +34,7 @@ type botSession struct {
 type localBots struct {
 	writing atomic.Bool // syncBots is writing to the log
 
-	mu       sync.Mutex // guards what follows; taken after server.mu and before Rooms.mu
+	mu       sync.Mutex // guards what follows
 	sessions map[*botSession]struct{}
 	compared *room.State // the state that last matched sessions; nil after a change to sessions
 	release  func()      // drops the reference that keeps the server running until the log is up to date; may be nil
@@ -42,25 +42,22 @@ type localBots struct {
 	failedAt time.Time   // when a write last had an unknown outcome
 }
 
-// connectSocket lists a user who opens an audio socket as a bot, until disconnect is called. Call it after the user has
-// been admitted and before the socket receives audio. The caller holds the room but not r.mu.
+// ConnectSocket lists a user who opens an audio socket as a bot, until disconnect is called. Call it after the user has
+// been admitted and before the socket receives audio. The caller holds the room, which is loaded.
 //
 // With separateVoices, it returns only once the log lists the bot, so that no bot receives separate voices unannounced.
 // It then fails while the log is unavailable, unless the bot is listed already. The error wraps room.ErrFull if the room
 // has too many bots.
-func (r *server) connectSocket(ctx context.Context, user rotunda.UserID, name string, separateVoices bool) (disconnect func(), err error) {
-	state, err := r.current(ctx)
-	if err != nil {
-		return nil, err
-	}
-	cmd := room.SetBot{User: user, Called: name, Node: r.cfg.Node, Access: room.BotConnected}
+func (a *Room) ConnectSocket(ctx context.Context, user rotunda.UserID, name string, separateVoices bool) (disconnect func(), err error) {
+	state := a.state.Load()
+	cmd := room.SetBot{User: user, Called: name, Node: a.cfg.Node, Access: room.BotConnected}
 	if separateVoices {
 		cmd.Access = room.BotVoices
 	}
 	if _, err := state.Decide(time.Now(), room.Actor{System: true}, cmd); err != nil {
 		return nil, err
 	}
-	disconnect = r.addBot(user, name, cmd.Access)
+	disconnect = a.addBot(user, name, cmd.Access)
 	if !separateVoices {
 		return disconnect, nil
 	}
@@ -71,39 +68,32 @@ func (r *server) connectSocket(ctx context.Context, user rotunda.UserID, name st
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if err := r.writeBot(ctx, cmd); err != nil && (!bot.SeparateVoices() || errors.Is(err, room.ErrConflict)) {
+	if err := a.writeBot(ctx, cmd); err != nil && (!bot.SeparateVoices() || errors.Is(err, room.ErrConflict)) {
 		disconnect()
 		return nil, fmt.Errorf("cannot notify the room that a bot receives separate voices: %w", err)
 	}
 	return disconnect, nil
 }
 
-// listedAsBot reports whether the room's log lists u as a connected bot. Such a user is no listener, even in a session
-// that is not a bot's. The caller holds r.mu.
-func (r *server) listedAsBot(u rotunda.UserID) bool {
-	_, listed := r.state.Bot(u)
-	return listed
-}
-
-// addIfBot calls addBot for a listener or follower if their token has the claim "bot".
-func (r *server) addIfBot(bot bool, user rotunda.UserID, name string) (remove func()) {
+// AddIfBot calls addBot for a listener or follower if their token has the claim "bot".
+func (a *Room) AddIfBot(bot bool, user rotunda.UserID, name string) (remove func()) {
 	if !bot {
 		return func() {}
 	}
-	return r.addBot(user, name, room.BotConnected)
+	return a.addBot(user, name, room.BotConnected)
 }
 
 // addBot registers a bot's connection until remove is called. The next syncBots writes it to the log. The caller holds
 // the room.
-func (r *server) addBot(user rotunda.UserID, name string, access room.BotAccess) (remove func()) {
-	b, s := &r.present.bots, &botSession{user, name, access}
+func (a *Room) addBot(user rotunda.UserID, name string, access room.BotAccess) (remove func()) {
+	b, s := &a.bots, &botSession{user, name, access}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.sessions == nil {
 		b.sessions = map[*botSession]struct{}{}
 	}
 	if b.release == nil {
-		b.release = r.retain()
+		b.release = a.server.Retain()
 	}
 	b.sessions[s], b.compared = struct{}{}, nil
 	return func() {
@@ -115,9 +105,9 @@ func (r *server) addBot(user rotunda.UserID, name string, access room.BotAccess)
 }
 
 // writeBot writes one command to the log.
-func (r *server) writeBot(ctx context.Context, cmd room.SetBot) error {
-	state, err := r.cfg.Control.Do(ctx, r.id, room.Actor{System: true}, cmd)
-	b := &r.present.bots
+func (a *Room) writeBot(ctx context.Context, cmd room.SetBot) error {
+	state, err := a.cfg.Control.Do(ctx, a.id, room.Actor{System: true}, cmd)
+	b := &a.bots
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
@@ -131,27 +121,19 @@ func (r *server) writeBot(ctx context.Context, cmd room.SetBot) error {
 
 // syncBots brings this node's entries in the log's list of bots up to date, in the background. This also restores entries
 // that another node removed because it took this node for dead.
-func (r *server) syncBots(now time.Time) {
-	b := &r.present.bots
-	if b.writing.Load() || !r.cfg.Control.Available() {
+func (a *Room) syncBots(now time.Time) {
+	b := &a.bots
+	if b.writing.Load() || !a.cfg.Control.Available() {
 		return
 	}
-	r.mu.Lock()
-	state := r.state
-	r.mu.Unlock()
-	if state == nil {
-		return
-	}
-	cmds := b.commands(now, state, r.cfg.Node)
+	cmds := b.commands(now, a.state.Load(), a.cfg.Node)
 	if len(cmds) == 0 {
 		return
 	}
-	b.writing.Store(true)
-	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer b.writing.Store(false)
+	a.start(&b.writing, func(ctx context.Context) {
 		for _, cmd := range cmds {
-			if err := r.writeBot(ctx, cmd); err != nil { // the next call tries again
-				r.cfg.Logger.Debug("cannot write a bot's connection to the log", "room", r.id, "user", cmd.User, "error", err)
+			if err := a.writeBot(ctx, cmd); err != nil { // the next call tries again
+				a.cfg.Logger.Debug("cannot write a bot's connection to the log", "room", a.id, "user", cmd.User, "error", err)
 				return
 			}
 		}

@@ -1,4 +1,4 @@
-package rooms
+package audience
 
 import (
 	"fmt"
@@ -6,30 +6,16 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/control/live"
-	"rotunda/control/room"
 	"rotunda/node/rooms/presence"
 )
 
-// serverWithFollowers returns a room with n followers of its events, numbered from first.
-func serverWithFollowers(first, n int) *server {
-	r := &server{
-		id: "r", cfg: &Config{Node: "us-1", Profile: noProfile}, receivers: newReceivers(&delivery{}), state: room.New("r"),
-	}
-	r.present = newRoomPresence(r)
-	for i := first; i < first+n; i++ {
-		r.present.attend(live.Attendee{User: rotunda.UserID(fmt.Sprintf("g_%08x", uint32(i)*2654435761)), Name: fmt.Sprint("Guest ", i)})
-	}
-	return r
-}
-
 // A user who joins in the millisecond in which the room is locked counts as inside.
 func TestJoinInMillisecondOfLock(t *testing.T) {
-	r := serverWithFollowers(0, 1)
+	r := roomWithFollowers(0, 1)
 	u := rotunda.UserID("g_00000000")
 	locked := time.Now().UTC().Truncate(time.Millisecond) // the log's precision
-	r.present.stays = map[rotunda.UserID]stay{u: {since: locked.Add(999 * time.Microsecond)}}
-	if since := r.present.presentSince(u); since.After(locked) {
+	r.stays = map[rotunda.UserID]stay{u: {since: locked.Add(999 * time.Microsecond)}}
+	if since := r.Since(u); since.After(locked) {
 		t.Errorf("the user counts as outside: %v is after %v", since, locked)
 	}
 }
@@ -38,9 +24,9 @@ func TestJoinInMillisecondOfLock(t *testing.T) {
 // budget is 200 ms for the first page and 300 ms for a search.
 func BenchmarkRoster(b *testing.B) {
 	for _, nodes := range []int{1, 100} {
-		var all []*server
+		var all []*Room
 		for i := range nodes {
-			all = append(all, serverWithFollowers(i*100_000/nodes, 100_000/nodes))
+			all = append(all, roomWithFollowers(i*100_000/nodes, 100_000/nodes))
 		}
 		for _, q := range []presence.List{{Limit: 50}, {Limit: 50, Search: "guest 99"}, {Limit: 50, After: "g_f"}} {
 			b.Run(fmt.Sprintf("nodes=%d/search=%q/after=%q", nodes, q.Search, q.After), func(b *testing.B) {

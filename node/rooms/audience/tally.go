@@ -1,4 +1,4 @@
-package rooms
+package audience
 
 import (
 	"bytes"
@@ -32,7 +32,7 @@ type tally struct {
 
 	exchanging atomic.Bool
 
-	// The fields below are owned by the room's timer.
+	// The fields below are owned by Tick.
 	checked, sentAt time.Time
 	sent            []byte          // the last tally that was sent
 	presence        <-chan struct{} // identifies the presence view at that time
@@ -70,49 +70,40 @@ func (t *tally) merge(b []byte) bool {
 	return true
 }
 
-func (t *tally) totals() room.Totals {
-	all := t.current()
+// Totals returns how many distinct users have attended the room and reacted in it, according to this node's tally.
+func (a *Room) Totals() room.Totals {
+	all := a.tally.current()
 	return room.Totals{Attended: all.Attended.Count(), Reacted: all.Reacted.Count()}
 }
 
-// Totals returns how many distinct users have attended a room and reacted in it. It waits up to finalTallyTimeout for the
-// other nodes' latest tallies. The result is zero if this node does not serve the room.
-func (rs *Rooms) Totals(id rotunda.RoomID) room.Totals {
-	r := rs.peek(id)
-	if r == nil {
-		return room.Totals{}
-	}
-	ctx, cancel := context.WithTimeout(r.life, finalTallyTimeout)
+// FinalTotals is like Totals, but first waits up to finalTallyTimeout for the other nodes' latest tallies.
+func (a *Room) FinalTotals(ctx context.Context) room.Totals {
+	ctx, cancel := context.WithTimeout(ctx, finalTallyTimeout)
 	defer cancel()
-	answer, _ := r.query(ctx, r.tally.current().Encode())
-	r.tally.merge(answer)
-	return r.tally.totals()
+	answer, _ := a.Query(ctx, a.tally.current().Encode())
+	a.tally.merge(answer)
+	return a.Totals()
 }
 
 // exchangeTally starts an exchange of tallies if this node is the room's home and one is due.
-func (r *server) exchangeTally(now time.Time) {
-	t := &r.tally
+func (a *Room) exchangeTally(now time.Time) {
+	t := &a.tally
 	if now.Sub(t.checked) < tallyEvery || t.exchanging.Load() {
 		return
 	}
 	first := t.checked.IsZero()
 	t.checked = now
-	r.mu.Lock()
-	home := r.present.origin == r.cfg.Node
-	r.mu.Unlock()
-	if first || !home {
+	if root, _ := a.tree.current(); first || root != a.cfg.Node {
 		return
 	}
-	sum, _, view := r.present.newest()
+	sum, _, view := a.newest()
 	question := t.current().Encode()
 	if view == t.presence && bytes.Equal(question, t.sent) && (sum.Listeners == 0 || now.Sub(t.sentAt) < tallyIdleEvery) {
 		return
 	}
 	t.sent, t.sentAt, t.presence = question, now, view
-	t.exchanging.Store(true)
-	r.cfg.Tasks.Start(func(ctx context.Context) {
-		defer t.exchanging.Store(false)
-		answer, _ := r.query(ctx, question) // a later exchange reaches the nodes that did not reply
+	a.start(&t.exchanging, func(ctx context.Context) {
+		answer, _ := a.Query(ctx, question) // a later exchange reaches the nodes that did not reply
 		t.merge(answer)
 	})
 }

@@ -1,4 +1,4 @@
-package rooms
+package audience
 
 import (
 	"context"
@@ -23,10 +23,10 @@ const (
 	countExpiryRounds = 3 * fullReportRounds
 )
 
-// listenerCounts holds the approximate listener count of each live room in the mesh. Each room's home floods the count
+// ListenerCounts holds the approximate listener count of each live room in the mesh. Each room's home floods the count
 // to all nodes. It does not flood the count of a room that is restricted to certain regions, because even the ID of
-// such a room must stay within those regions.
-type listenerCounts struct {
+// such a room must stay within those regions. The zero value is empty.
+type ListenerCounts struct {
 	mu      sync.Mutex // guards the fields below
 	reports map[rotunda.RoomID]countReport
 	cached  map[rotunda.RoomID]int // immutable snapshot of reports for callers; nil when stale
@@ -40,7 +40,7 @@ type countReport struct {
 }
 
 // record stores a report.
-func (t *listenerCounts) record(reported presence.ListenerCounts) {
+func (t *ListenerCounts) record(reported presence.ListenerCounts) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.reports == nil {
@@ -55,7 +55,7 @@ func (t *listenerCounts) record(reported presence.ListenerCounts) {
 }
 
 // next begins a round and drops old reports.
-func (t *listenerCounts) next() (round int) {
+func (t *ListenerCounts) next() (round int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.round++
@@ -68,7 +68,8 @@ func (t *listenerCounts) next() (round int) {
 	return t.round
 }
 
-func (t *listenerCounts) snapshot() map[rotunda.RoomID]int {
+// Snapshot returns the counts. The caller must not modify the result.
+func (t *ListenerCounts) Snapshot() map[rotunda.RoomID]int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.cached == nil {
@@ -80,31 +81,29 @@ func (t *listenerCounts) snapshot() map[rotunda.RoomID]int {
 	return t.cached
 }
 
-// Turnout returns the approximate listener count of each live room in the mesh.
-func (rs *Rooms) Turnout() map[rotunda.RoomID]int { return rs.counts.snapshot() }
-
-// ExchangeListenerCounts exchanges listener counts with all nodes until ctx ends.
-func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
+// Exchange exchanges listener counts with all nodes until ctx ends, in floods of the given kind. rooms returns the rooms that this
+// node serves, each with whether this node reports its count.
+func (t *ListenerCounts) Exchange(ctx context.Context, mesh *cascade.Mesh, kind uint8, rooms func() map[*Room]bool) {
 	reported := presence.ListenerCounts{}
-	rs.cfg.Mesh.OnFlood(rs.cfg.ListenerCountsKind, func(_ rotunda.NodeID, b []byte) {
+	mesh.OnFlood(kind, func(_ rotunda.NodeID, b []byte) {
 		// A message in an unknown format is ignored. That is harmless, because the counts only order room lists.
-		if t, err := presence.DecodeListenerCounts(b); err == nil {
-			rs.counts.record(t)
+		if counts, err := presence.DecodeListenerCounts(b); err == nil {
+			t.record(counts)
 		}
 	})
 	for {
-		every := listenerCountsEvery + time.Duration(len(rs.cfg.Mesh.Members()))*listenerCountsPerNode
+		every := listenerCountsEvery + time.Duration(len(mesh.Members()))*listenerCountsPerNode
 		select {
 		case <-ctx.Done():
-			return nil
+			return
 		case <-time.After(every + rand.N(every/10)): // jitter keeps nodes from all reporting at once
 		}
-		if rs.counts.next()%fullReportRounds == 0 {
+		if t.next()%fullReportRounds == 0 {
 			clear(reported)
 		}
-		rs.cfg.Mesh.SetAudiences(rs.audiences())
-		own := rs.ownListenerCounts()
-		rs.counts.record(own)
+		all, own := countListeners(rooms())
+		mesh.SetAudiences(all)
+		t.record(own)
 		changed := presence.ListenerCounts{}
 		for id, n := range own {
 			if before, known := reported[id]; !id.Fenced() && (!known || before != n) {
@@ -112,7 +111,7 @@ func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
 			}
 		}
 		for _, b := range changed.Encode(time.Now().UnixMilli(), cascade.FloodMax) {
-			if rs.cfg.Mesh.Flood(rs.cfg.ListenerCountsKind, b) != nil {
+			if mesh.Flood(kind, b) != nil {
 				clear(reported) // the flood was refused: resend all counts next round
 				break
 			}
@@ -121,36 +120,15 @@ func (rs *Rooms) ExchangeListenerCounts(ctx context.Context) error {
 	}
 }
 
-// ownListenerCounts returns the listener counts of the rooms whose home is this node. Edges send no counts, so the
-// standby reports in place of a home that is an edge.
-func (rs *Rooms) ownListenerCounts() presence.ListenerCounts {
-	edges := map[rotunda.NodeID]bool{}
-	for _, m := range rs.cfg.Mesh.Members() {
-		edges[m.ID] = m.Edge
-	}
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	own := presence.ListenerCounts{}
-	for id, home := range rs.homes {
-		s, _ := rs.cfg.Control.Room(id)
-		if r := rs.served[id]; r != nil && (home || edges[s.Home]) {
-			if sum, b, _ := r.present.newest(); b != nil {
-				own[id] = presence.RoundCount(sum.Listeners)
+// countListeners returns the listener counts, in the whole mesh, of all rooms, and the rounded counts of those that this node reports.
+func countListeners(rooms map[*Room]bool) (all map[rotunda.RoomID]int, own presence.ListenerCounts) {
+	all, own = make(map[rotunda.RoomID]int, len(rooms)), presence.ListenerCounts{}
+	for a, reports := range rooms {
+		if sum, known := a.Summary(); known {
+			if all[a.id] = sum.Listeners; reports {
+				own[a.id] = presence.RoundCount(sum.Listeners)
 			}
 		}
 	}
-	return own
-}
-
-// audiences returns the listener counts, in the whole mesh, of the rooms that this node serves.
-func (rs *Rooms) audiences() map[rotunda.RoomID]int {
-	rs.mu.Lock()
-	defer rs.mu.Unlock()
-	counts := make(map[rotunda.RoomID]int, len(rs.served))
-	for id, r := range rs.served {
-		if sum, b, _ := r.present.newest(); b != nil {
-			counts[id] = sum.Listeners
-		}
-	}
-	return counts
+	return all, own
 }

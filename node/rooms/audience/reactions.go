@@ -1,0 +1,43 @@
+package audience
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"rotunda"
+	"rotunda/node/rooms/presence"
+)
+
+const (
+	// reactionWindow is how long a reaction is counted. Reactions expire in buckets of reactionStep.
+	reactionWindow = 2 * time.Second
+	reactionStep   = 500 * time.Millisecond
+)
+
+// React counts a user's reaction.
+func (a *Room) React(u rotunda.UserID, emoji string) {
+	a.tally.react(u)
+	step := time.Now().UnixNano() / int64(reactionStep)
+	profile, _ := a.cfg.Profile(u)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	bucket := a.reactions[step]
+	if bucket.Reactions == nil {
+		bucket.Reactions = map[string]int{}
+	}
+	bucket.Reactions[emoji]++
+	if u != "" && !profile.Hidden {
+		bucket.Reactors = presence.BoundReactors(append(bucket.Reactors, presence.Reactor{User: u, Emoji: emoji}))
+	}
+	a.reactions[step] = bucket
+	a.dirty.Store(true)
+}
+
+// recent sums the reactions of the last reactionWindow. The caller holds a.mu.
+func (a *Room) recent(now time.Time) presence.Summary {
+	maps.DeleteFunc(a.reactions, func(step int64, _ presence.Summary) bool {
+		return now.UnixNano()/int64(reactionStep)-step > int64(reactionWindow/reactionStep)
+	})
+	return presence.Merge(slices.Collect(maps.Values(a.reactions))...)
+}
