@@ -2,8 +2,8 @@ package rooms
 
 import (
 	"context"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"rotunda"
@@ -19,16 +19,15 @@ import (
 type delivery struct {
 	// Every frame reads the fields from here to packet, so they share cache lines.
 	metrics  *metrics.Set
-	fan      *media.Room // for WebRTC sessions
 	enforced *enforcement
-	streamed atomic.Bool // whether a plain HTTP player has ever joined
 
-	mu       sync.Mutex     // guards the fields up to newer
-	track    rotunda.Track  // of the last frame
-	epoch    rotunda.Epoch  // of the last frame
-	since    time.Time      // when the program started to arrive; zero while it does not
-	arrived  time.Time      // when the last frame arrived
-	program  egress.Program // makes one packet for all players
+	mu       sync.Mutex      // guards the fields up to newer
+	outputs  []programOutput // in the order of their registration
+	track    rotunda.Track   // of the last frame
+	epoch    rotunda.Epoch   // of the last frame
+	since    time.Time       // when the program started to arrive; zero while it does not
+	arrived  time.Time       // when the last frame arrived
+	program  egress.Program  // makes one packet for all players
 	handover egress.Handover[*desired.Pull]
 	packet   egress.Packet  // the current packet, kept here to avoid an allocation
 	wanted   rotunda.Track  // the track of the current subscriptions
@@ -37,19 +36,35 @@ type delivery struct {
 	sampled  programSample
 	newer    chan struct{} // closed and replaced when the track or the epoch changes
 
+	// These two outputs are registered from the start, and the room also calls them directly.
+	fan    *media.Room // for WebRTC sessions
 	rewind rewindBuffer
-	taps   tapWorker // runs only for the floor
 
-	language string                // empty: the floor
-	plain    *httpstream.Broadcast // for plain HTTP players
-	unpadded *httpstream.Broadcast // for those that ask for no padding
-	onNewer  func(rotunda.Epoch)   // called with each new epoch; must not block
+	language string              // empty: the floor
+	onNewer  func(rotunda.Epoch) // called with each new epoch; must not block
 
 	// These fields are guarded by server.mu.
 	listeners int       // players that receive the program rather than the stage
 	programs  []*pulled // subscriptions to the program and its possible successor
 	keptUntil time.Time // until when the program stays subscribed without listeners
 	awaited   bool      // a task is waiting for the program to become ready
+
+	broadcasts map[bool]*httpstream.Broadcast // for HTTP players, by StreamOptions.Unpadded; see server.broadcast
+}
+
+// A programOutput receives the packets of a program. Program runs on the media path with delivery.mu held, so it must not
+// block or call the delivery. The packet is valid only during the call, and must not be changed.
+type programOutput interface {
+	Program(now time.Time, p *egress.Packet)
+}
+
+// addOutput registers an output for the life of the delivery. It does nothing if the output is registered already.
+func (d *delivery) addOutput(o programOutput) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !slices.Contains(d.outputs, o) {
+		d.outputs = append(d.outputs, o)
+	}
 }
 
 // expect makes the delivery switch to a track when that track's first frame arrives.
@@ -69,7 +84,7 @@ func (d *delivery) frame(from *desired.Pull, f *rotunda.Frame) {
 	}
 }
 
-// send passes a frame to all listeners. due determines its timestamp if it begins an epoch. The caller holds d.mu.
+// send passes a frame to all outputs. due determines its timestamp if it begins an epoch. The caller holds d.mu.
 func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame) {
 	track, epoch := from.Stream.Track, from.Stream.Epoch
 	switches := track != d.track
@@ -102,13 +117,9 @@ func (d *delivery) send(now, due time.Time, from *desired.Pull, f *rotunda.Frame
 		d.gaps[0] += gap
 		d.sampled.gaps += gap
 	}
-	d.fan.Program(now, &d.packet)
-	d.rewind.push(now, &d.packet)
-	if d.streamed.Load() {
-		d.plain.Program(now, &d.packet)
-		d.unpadded.Program(now, &d.packet)
+	for _, o := range d.outputs {
+		o.Program(now, &d.packet)
 	}
-	d.taps.program(now, &d.packet)
 	d.enforced.mixed(now, &f.Sources)
 }
 

@@ -65,7 +65,7 @@ func (w *lastWords) push(now time.Time, p *pulled, f *rotunda.Frame) {
 	}
 	b.last, b.timestamp = now, f.Timestamp+b.offset
 	packet := egress.Packet{Timestamp: b.timestamp, Origin: now.UnixMicro(), Payload: f.Payload, Sources: rotunda.SourcesOf(p.SSRC)}
-	b.audio.push(now, &packet)
+	b.audio.Program(now, &packet)
 }
 
 // buffer returns a speaker's buffer, or nil if the node has too many.

@@ -82,16 +82,11 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 	if err != nil {
 		return nil, err
 	}
-	d.streamed.Store(true)
-	broadcast := d.plain
-	if o.Unpadded {
-		broadcast = d.unpadded
-	}
 	state, err := r.current(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := broadcast.Player()
+	s := r.broadcast(d, o.Unpadded).Player()
 	s.Since = r.audioHorizon(state, live.Reader{Holder: q.Holder})
 	p := newPlayer("", "", s, d)
 	if !q.Visitor.Inspecting {
@@ -112,4 +107,25 @@ func (rs *Rooms) joinStream(ctx context.Context, r *server, o StreamOptions, q a
 		s.Close()
 	}
 	return s, nil
+}
+
+// broadcast returns the padded or unpadded HTTP broadcast of a program. The first call creates it and registers it as an output.
+func (r *server) broadcast(d *delivery, unpadded bool) *httpstream.Broadcast {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if b := d.broadcasts[unpadded]; b != nil {
+		return b
+	}
+	create := httpstream.New
+	if unpadded {
+		create = httpstream.NewUnpadded
+	}
+	b := create(r.cfg.Metrics)
+	b.Watchdog = r.cfg.Watchdog
+	if d.broadcasts == nil {
+		d.broadcasts = map[bool]*httpstream.Broadcast{}
+	}
+	d.broadcasts[unpadded] = b
+	d.addOutput(b)
+	return b
 }

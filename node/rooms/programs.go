@@ -9,18 +9,18 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/node/media/egress"
-	"rotunda/node/media/httpstream"
 	"rotunda/node/rooms/desired"
 	"rotunda/node/rooms/failover"
 )
 
 func (rs *Rooms) newDelivery(r *server, language string) *delivery {
 	d := &delivery{
-		language: language, metrics: rs.cfg.Metrics, fan: rs.cfg.Media.Room(), plain: httpstream.New(rs.cfg.Metrics), unpadded: httpstream.NewUnpadded(rs.cfg.Metrics),
+		language: language, metrics: rs.cfg.Metrics, fan: rs.cfg.Media.Room(),
 		enforced: &r.enforced, rewind: rewindBuffer{budget: &rs.rings}, onNewer: r.epochChanged,
 		program: *egress.NewProgram(uint16(rand.Uint32()), rand.Uint32()), newer: make(chan struct{}),
 	}
-	d.plain.Watchdog, d.unpadded.Watchdog = rs.cfg.Watchdog, rs.cfg.Watchdog
+	d.addOutput(d.fan) // first, because WebRTC listeners have the lowest latency
+	d.addOutput(&d.rewind)
 	return d
 }
 

@@ -16,11 +16,11 @@ type receivers struct {
 	deliveries atomic.Pointer[[]*delivery] // the floor and the requested channels; copy-on-write
 	players    playerList
 	stage      atomic.Pointer[[]*player] // the players that receive the stage; copy-on-write
-	taps       *tapWorker                // the floor's
+	taps       tapWorker
 }
 
 func newReceivers(floor *delivery) *receivers {
-	a := &receivers{floor: floor, taps: &floor.taps}
+	a := &receivers{floor: floor, taps: tapWorker{floor: floor}}
 	a.deliveries.Store(&[]*delivery{floor})
 	a.stage.Store(&[]*player{})
 	return a

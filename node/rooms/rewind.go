@@ -120,8 +120,8 @@ type rewindBuffer struct {
 	ring    egress.Ring
 }
 
-// push stores a packet that is sent to the listeners.
-func (t *rewindBuffer) push(now time.Time, p *egress.Packet) {
+// Program stores a packet that is sent to the listeners.
+func (t *rewindBuffer) Program(now time.Time, p *egress.Packet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.charged {

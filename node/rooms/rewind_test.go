@@ -21,7 +21,7 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 	buffers := make([]rewindBuffer, 3)
 	for i := range buffers {
 		buffers[i].budget = &available
-		buffers[i].push(now, &p)
+		buffers[i].Program(now, &p)
 		if got := len(buffers[i].replay(now, live.RewindQuery{Last: time.Second})); got != map[bool]int{true: 1, false: 0}[i < 2] {
 			t.Errorf("buffer %d has %d packets, want 1 in the first two buffers and 0 in the third", i, got)
 		}
@@ -35,7 +35,7 @@ func TestRewindBuffersAreBounded(t *testing.T) {
 	if available.Load() != 2 {
 		t.Errorf("%d rings are available, want 2", available.Load())
 	}
-	buffers[2].push(now, &p)
+	buffers[2].Program(now, &p)
 	if len(buffers[2].replay(now, live.RewindQuery{Last: time.Second})) != 1 {
 		t.Error("a released ring is not reused")
 	}
@@ -63,7 +63,7 @@ func BenchmarkRewind(b *testing.B) {
 	now := time.Unix(1_700_000_000, 0)
 	for i := range 3000 {
 		now = now.Add(rotunda.FrameDuration)
-		buffer.push(now, &egress.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78}, fmt.Sprintf("%79d", i)...)})
+		buffer.Program(now, &egress.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78}, fmt.Sprintf("%79d", i)...)})
 	}
 	b.ReportAllocs()
 	for b.Loop() {

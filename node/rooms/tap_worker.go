@@ -21,6 +21,7 @@ const tapQueueMax = 500
 // tapWorker runs a room's tap.Router on a goroutine of its own, so that decoding never delays the fan-out. The media path
 // only copies frames into a queue. The goroutine runs while the router has outputs.
 type tapWorker struct {
+	floor    *delivery // the source of the program
 	tasks    *tasks.Tasks
 	metrics  *metrics.Set
 	watchdog *watchdog.Watchdog
@@ -43,12 +44,13 @@ func (w *tapWorker) route(o *tap.Output, from tap.Source) {
 	w.enqueue(func(r *tap.Router) { r.Route(now, o, from) })
 	w.mu.Unlock()
 	if start {
+		w.floor.addOutput(w)
 		w.tasks.Start(w.run)
 	}
 }
 
-// program queues a packet of the program.
-func (w *tapWorker) program(now time.Time, p *egress.Packet) {
+// Program queues a packet of the program.
+func (w *tapWorker) Program(now time.Time, p *egress.Packet) {
 	if !w.running.Load() {
 		return
 	}
