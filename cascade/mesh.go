@@ -1,10 +1,13 @@
-// Package cascade carries streams of frames between the nodes of the mesh: publish a stream here, subscribe to it
-// anywhere. It owns the routing table (relay), the links and gossip, and wires them; decisions are in the pure packages
-// wire, plan and relay.
+// Package cascade carries streams of frames between the nodes of the mesh. One node publishes a stream, and any node can
+// subscribe to it. The package connects the routing table, the links and gossip. Decisions are in pure packages such as
+// plan and relay.
 //
-// The invariant: a subscription lives until it is closed. Whatever fails on the way, it goes on looking for a path to the
-// origin, and while there is one, frames come, each once. Frames wait for nothing but the network: no lock is held while a
-// sink runs, no queue blocks, and nothing is allocated per frame.
+// A subscription lives until it is closed, and looks for another path to the origin after any failure. It receives each frame
+// at most once. Frames can be lost or reordered: a full queue drops frames instead of blocking. Forwarding a frame does not allocate.
+//
+// A sink runs on the goroutine that read or published the frame. Its Subscription.mu is held, and so is link.Link.frame if the
+// frame came from another node; Mesh.mu is not. A sink may therefore write to a Publication, but it must not close its own
+// subscription, and it must not block, which would delay every stream of the link.
 //
 // All exported methods may be called concurrently.
 package cascade

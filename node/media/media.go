@@ -1,13 +1,14 @@
-// Package media serves all WebRTC listeners and speakers on the node's single media socket. It implements only what
-// they need, so that one core can serve ten thousand listeners: ICE-lite, DTLS-SRTP, and one Opus track per listener or
-// a few per speaker. Each packet of a room's program is built once. For each listener the server writes a header and
-// encrypts the payload into a batch, which goes to the kernel in one system call.
+// Package media serves the node's WebRTC listeners and speakers, on one UDP socket or over TCP. It implements only what
+// they need: ICE-lite, DTLS-SRTP, and one Opus track per listener or a few per speaker. Each packet of a room's program is
+// built once. For each listener the server writes a header and encrypts the payload into a batch, which goes to Linux in one
+// system call. The kernel's cost per packet limits a core to several thousand listeners; docs/internals/performance.md has the measurement.
 //
 // # Ownership
 //
 // A Server has one shard per core. Each session belongs to one shard, and only that shard numbers, encrypts and sends
-// its media. One goroutine reads the socket, and passes speakers' packets to a worker for each core. A session has
-// goroutines only during its DTLS handshake; after that it is a few kilobytes of state. Sending a packet does not allocate.
+// its media. One goroutine reads the socket. With several cores, it passes the packets of speakers beyond the first
+// inlineSpeakers to a worker for each core. A session over UDP has goroutines only during its DTLS handshake. A connection
+// over TCP or the embedded TURN server has two. Sending a packet does not allocate.
 //
 // # Invariants
 //
