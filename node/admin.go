@@ -2,95 +2,51 @@ package node
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/http"
-	"net/http/pprof"
-	"slices"
 
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/audit"
+	"rotunda/node/admin"
 	"rotunda/node/internal/httpserver"
-	"rotunda/node/internal/portcheck"
 	"rotunda/node/media"
+	"rotunda/node/rooms/trace"
 )
 
 // serveAdmin serves the admin port from the node's start until ctx ends, and the metrics port if there is one.
 func (n *Node) serveAdmin(ctx context.Context) error {
-	mux := n.monitoringRoutes()
-	n.members.AdminRoutes(mux, n.auditAdmin)
-	n.drain.AdminRoutes(mux, n.Started, n.auditAdmin)
-	n.joins.AdminRoutes(mux)
-	n.shared.AdminRoutes(mux)
-	mux.HandleFunc("POST /v1/members/{node}/revoke", httpserver.When(n.Started, n.revokeNode))
-	mux.HandleFunc("GET /v1/rooms", n.listRooms)
-	mux.HandleFunc("POST /v1/backup", httpserver.When(n.Started, n.serveBackup))
-	mux.HandleFunc(portcheck.Route, func(w http.ResponseWriter, _ *http.Request) {
-		httpserver.JSON(w, http.StatusOK, portcheck.Access{Username: media.PortCheckUser, Password: n.media.PortCheckPassword()})
-	})
-	mux.HandleFunc("GET /v1/rooms/{room}/trace", httpserver.When(n.Started, n.traceRoom))
-	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	core := n.adminCore()
 	serve := func(l net.Listener, h http.Handler) func(context.Context) error {
 		s := httpserver.New(h, n.cfg.HTTP.IdleTimeout, n.logger)
 		return func(ctx context.Context) error { return httpserver.Run(ctx, s, func() error { return s.Serve(l) }) }
 	}
-	// A web page that is open on this machine must not be able to send an operator's commands.
-	admin := serve(n.sockets.admin, http.NewCrossOriginProtection().Handler(n.limitOnEdge(mux, n.withServiceRoutes(mux))))
+	port := serve(n.sockets.admin, core.Handler(func() *http.ServeMux {
+		if s := n.services.Load(); s != nil && !s.logClosed.Load() {
+			return s.admin
+		}
+		return nil
+	}))
 	if n.sockets.metrics == nil {
-		return admin(ctx)
+		return port(ctx)
 	}
-	return runAll(ctx, admin, serve(n.sockets.metrics, n.monitoringRoutes()))
+	return runAll(ctx, port, serve(n.sockets.metrics, core.MonitoringHandler()))
 }
 
-// monitoringRoutes returns the routes for scrapers and probes. They change nothing and reveal nothing about rooms or users.
-func (n *Node) monitoringRoutes() *http.ServeMux {
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", n.metrics.Handler())
-	mux.HandleFunc("GET /v1/targets", n.peers.ServeTargets)
-	mux.HandleFunc("GET /healthz", n.healthz)
-	mux.HandleFunc("GET /readyz", n.readyz)
-	return mux
+func (n *Node) adminCore() *admin.Core {
+	return &admin.Core{
+		Node: adminNode{n}, Edge: n.isEdge, Metrics: n.metrics.Handler(), Members: n.members, Peers: n.peers, Drain: n.drain, Joins: n.joins,
+		Settings: n.shared, Audit: n.auditAdmin,
+	}
 }
 
 // serviceAdminRoutes returns the routes of the control log and of the features.
 func (n *Node) serviceAdminRoutes(s *services) *http.ServeMux {
-	mux := http.NewServeMux()
-	if s.logAdmin != nil {
-		s.logAdmin.Routes(mux)
+	routes := &admin.Services{
+		Started: n.Started, Control: s.control, Links: n.hostLinks(s), Log: s.logAdmin, Holdings: n.holdings, Features: s.features.Admin(), Audit: n.auditAdmin,
 	}
-	mux.HandleFunc("GET /v1/holdings", httpserver.When(n.Started, n.serveHoldings))
-	n.hostLinks(s).AdminRoutes(mux, n.Started)
-	mux.HandleFunc("POST /v1/expiry/preview", httpserver.When(n.Started, s.previewExpiry))
-	for pattern, h := range s.features.Admin() {
-		mux.HandleFunc(pattern, h)
-	}
-	return mux
-}
-
-// withServiceRoutes passes the paths that mux lacks to the services. While they are not open, the response is 503.
-func (n *Node) withServiceRoutes(mux *http.ServeMux) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch s := n.services.Load(); {
-		case hasPath(mux, r):
-			mux.ServeHTTP(w, r)
-		case s == nil || s.logClosed.Load():
-			httpserver.Error(w, http.StatusServiceUnavailable, errors.New("the control log is not open yet"))
-		default:
-			s.admin.ServeHTTP(w, r)
-		}
-	})
-}
-
-// hasPath reports whether mux serves the path of r with any method of the admin port.
-func hasPath(mux *http.ServeMux, r *http.Request) bool {
-	return slices.ContainsFunc([]string{http.MethodGet, http.MethodPost, http.MethodDelete}, func(method string) bool {
-		_, pattern := mux.Handler(&http.Request{Method: method, Host: r.Host, URL: r.URL})
-		return pattern != ""
-	})
+	return routes.Mux()
 }
 
 // auditAdmin records an action that came through the admin port.
@@ -104,27 +60,15 @@ func (n *Node) auditAdmin(r *http.Request, e audit.Entry) {
 	api.RecordAdmin(r, log, n.logger, e)
 }
 
-func (n *Node) listRooms(w http.ResponseWriter, _ *http.Request) {
-	if !n.Started() {
-		httpserver.JSON(w, http.StatusServiceUnavailable, map[string]any{"ready": false})
-		return
-	}
-	httpserver.JSON(w, http.StatusOK, n.services.Load().control.RoomsWithOverlay())
+// adminNode implements admin.Node.
+type adminNode struct{ *Node }
+
+func (n adminNode) PortAccess() admin.PortAccess {
+	return admin.PortAccess{Username: media.PortCheckUser, Password: n.media.PortCheckPassword()}
 }
 
-// traceRoom serves the command "rotunda trace".
-func (n *Node) traceRoom(w http.ResponseWriter, r *http.Request) {
-	id := rotunda.RoomID(r.PathValue("room"))
-	if err := id.Valid(); err != nil {
-		httpserver.Error(w, http.StatusBadRequest, err)
-		return
-	}
-	switch t, err := n.services.Load().rooms.Trace(r.Context(), id); {
-	case errors.Is(err, control.ErrUnknownRoom):
-		httpserver.Error(w, http.StatusNotFound, err)
-	case err != nil:
-		httpserver.Error(w, http.StatusServiceUnavailable, err)
-	default:
-		httpserver.JSON(w, http.StatusOK, t)
-	}
+func (n adminNode) Rooms() []control.Summary { return n.services.Load().control.RoomsWithOverlay() }
+
+func (n adminNode) Trace(ctx context.Context, id rotunda.RoomID) (trace.Room, error) {
+	return n.services.Load().rooms.Trace(ctx, id)
 }

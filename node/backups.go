@@ -13,7 +13,6 @@ import (
 	"rotunda/node/backup"
 	"rotunda/node/config"
 	"rotunda/node/internal/disk"
-	"rotunda/node/internal/httpserver"
 )
 
 // describeBackup returns the description of a backup of this node.
@@ -45,11 +44,10 @@ func (n *Node) writeData(ctx context.Context, w *backup.Writer) error {
 	return s.features.BackUp(ctx, w)
 }
 
-// serveBackup serves "rotunda backup". The response has no keys, because the admin port does not authenticate. The command reads them itself.
-func (n *Node) serveBackup(w http.ResponseWriter, r *http.Request) {
-	if s := n.services.Load(); s == nil || s.logAdmin == nil {
-		httpserver.Error(w, http.StatusServiceUnavailable, errors.New("the control log is not open yet"))
-		return
+// BackUp implements admin.Node.
+func (n adminNode) BackUp(w http.ResponseWriter, r *http.Request) bool {
+	if n.services.Load().logAdmin == nil {
+		return false
 	}
 	w.Header().Set("Content-Type", "application/x-tar")
 	archive, err := backup.NewWriter(w, n.describeBackup(), nil)
@@ -64,6 +62,7 @@ func (n *Node) serveBackup(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		n.auditAdmin(r, audit.Entry{Action: "backUp", Target: string(n.cfg.ID)})
 	}
+	return true
 }
 
 // runBackups imports the avatars of a restore, and then writes the scheduled backups until ctx ends.

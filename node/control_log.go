@@ -162,8 +162,8 @@ func (n *Node) openLogAdmin(s *services) *logadmin.Admin {
 	cfg := n.logConfig()
 	return &logadmin.Admin{
 		Node: n.cfg.ID, Dir: n.cfg.Data, External: len(n.cfg.Log.Endpoints) > 0, Log: log, Config: cfg, Control: s.control,
-		AutoStreams: slices.Concat(cfg.AutoStreams, s.features.AutoStreams()), Audit: n.auditAdmin,
-		People: s.people, Avatars: s.avatars, Tasks: n.tasks, Logger: n.logger,
+		AutoStreams: slices.Concat(cfg.AutoStreams, s.features.AutoStreams()),
+		People:      s.people, Avatars: s.avatars, Tasks: n.tasks, Logger: n.logger,
 	}
 }
 

@@ -9,13 +9,9 @@ import (
 
 	"rotunda"
 	"rotunda/cascade/peerauth"
-	"rotunda/control/api"
-	"rotunda/control/audit"
 	"rotunda/internal/peercall"
 	"rotunda/internal/wait"
 	"rotunda/node/edge"
-	"rotunda/node/internal/httpserver"
-	"rotunda/node/membership"
 )
 
 // revocationsEvery is how often a node checks whether a node has been revoked.
@@ -113,43 +109,4 @@ func (n *Node) RevokeNode(ctx context.Context, by rotunda.UserID, id rotunda.Nod
 		return err
 	}
 	return n.services.Load().people.RevokeNode(ctx, by, id)
-}
-
-// revokeNode serves the command "rotunda members revoke".
-func (n *Node) revokeNode(w http.ResponseWriter, r *http.Request) {
-	id := rotunda.NodeID(r.PathValue("node"))
-	if err := n.RevokeNode(r.Context(), api.AdminUser, id); err != nil {
-		httpserver.Error(w, revocationStatus(err), err)
-		return
-	}
-	n.auditAdmin(r, audit.Entry{Action: "revokeNode", Target: string(id)})
-	w.WriteHeader(http.StatusNoContent)
-}
-
-func revocationStatus(err error) int {
-	switch {
-	case errors.Is(err, membership.ErrUnknownNode):
-		return http.StatusNotFound
-	case errors.Is(err, membership.ErrNotRevocable):
-		return http.StatusConflict
-	}
-	return http.StatusServiceUnavailable
-}
-
-// errEdgeAdmin refuses the admin routes that need the control log.
-var errEdgeAdmin = errors.New("this node is an edge: use the admin address of a core node")
-
-// limitOnEdge refuses the admin requests that an edge cannot serve. It allows the reads of mux, and a drain of the edge itself.
-func (n *Node) limitOnEdge(mux *http.ServeMux, next http.Handler) http.Handler {
-	if !n.isEdge {
-		return next
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		reads := r.Method == http.MethodGet && hasPath(mux, r) && r.URL.Path != "/v1/join-tokens"
-		if reads || r.URL.Path == "/v1/drain" {
-			next.ServeHTTP(w, r)
-		} else {
-			httpserver.Error(w, http.StatusForbidden, errEdgeAdmin)
-		}
-	})
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -15,9 +14,9 @@ import (
 	"rotunda/internal/problem"
 	"rotunda/internal/wait"
 	"rotunda/metrics"
+	"rotunda/node/admin"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
-	"rotunda/node/internal/httpserver"
 	"rotunda/node/membership"
 	"rotunda/node/tlsreload"
 )
@@ -106,41 +105,30 @@ func (n *Node) exportProblems(ctx context.Context) error {
 	return nil
 }
 
-// readyz reports to the operator whether new clients should be sent to this node, and if not, why.
-func (n *Node) readyz(w http.ResponseWriter, _ *http.Request) {
-	respond := func(w http.ResponseWriter, status int, body map[string]any) {
-		body["node"] = n.cfg.ID
-		httpserver.JSON(w, status, body)
+// Readiness implements admin.Node.
+func (n adminNode) Readiness() admin.Readiness {
+	cause, description := n.unready(time.Now())
+	if cause == "" {
+		c := n.condition()
+		return admin.Readiness{Node: n.cfg.ID, Ready: true, Problems: c.Problems, Degraded: c.Degraded, Unhealthy: c.Unhealthy, LosingAudio: c.LosingAudio}
 	}
-	if cause, description := n.unready(time.Now()); cause != "" {
-		if gossip := n.mesh.GossipProblem(); !strings.Contains(description, gossip) {
-			description += "; " + gossip
-		}
-		body := map[string]any{"ready": false, "reason": description}
-		if problems := n.problems.All(); len(problems) > 0 {
-			body["problems"] = problems
-		}
-		if until, _ := n.drain.Deadline(); cause == causeDraining {
-			body["until"] = until
-		}
-		respond(w, http.StatusServiceUnavailable, body)
-		return
+	if gossip := n.mesh.GossipProblem(); !strings.Contains(description, gossip) {
+		description += "; " + gossip
 	}
-	respond(w, http.StatusOK, n.withProblems(map[string]any{"ready": true}))
+	r := admin.Readiness{Node: n.cfg.ID, Reason: description, Problems: n.problems.All()}
+	if until, _ := n.drain.Deadline(); cause == causeDraining {
+		r.Until = &until
+	}
+	return r
 }
 
-// withProblems adds the node's problems to the body of a health check.
-func (n *Node) withProblems(body map[string]any) map[string]any {
-	if problems := n.problems.All(); len(problems) > 0 {
-		body["problems"], body["degraded"] = problems, strings.Join(problem.Texts(problems), "; ")
+// condition returns the fields that both health checks report for a working node.
+func (n *Node) condition() admin.Liveness {
+	problems := n.problems.All()
+	return admin.Liveness{
+		Problems: problems, Degraded: strings.Join(problem.Texts(problems), "; "), Unhealthy: n.verdict.Load().failure != "",
+		LosingAudio: n.mesh.LinksLoseAudio() || n.media.Uplink().Losing, // the fault may be elsewhere, so this node stays in service
 	}
-	if n.verdict.Load().failure != "" {
-		body["unhealthy"] = true
-	}
-	if n.mesh.LinksLoseAudio() || n.media.Uplink().Losing { // the fault may be elsewhere, so this node stays in service
-		body["losingAudio"] = true
-	}
-	return body
 }
 
 // logUnavailableCause returns why the control log is unavailable, in parentheses, or "" if that is unknown.
@@ -172,14 +160,14 @@ func (n *Node) Stalled() string {
 	return ""
 }
 
-// healthz fails if the node needs a restart. Otherwise it reports any problems, and the status of the dependencies.
-func (n *Node) healthz(w http.ResponseWriter, _ *http.Request) {
+// Liveness implements admin.Node.
+func (n adminNode) Liveness() admin.Liveness {
 	if why := n.Stalled(); why != "" {
-		httpserver.JSON(w, http.StatusServiceUnavailable, map[string]any{"ok": false, "reason": why})
-		return
+		return admin.Liveness{Reason: why}
 	}
-	body := map[string]any{"ok": true, "dependencies": append([]dependency.Status{}, n.dependencies.All()...)}
-	httpserver.JSON(w, http.StatusOK, n.withProblems(body))
+	l := n.condition()
+	l.OK, l.Dependencies = true, append([]dependency.Status{}, n.dependencies.All()...)
+	return l
 }
 
 // Status implements feature.Node.

@@ -23,7 +23,7 @@ type Parts struct {
 	Members    *membership.Members
 	Drain      *drain.Drainer
 	Watchdog   *watchdog.Watchdog
-	Monitoring func() *http.ServeMux // returns the routes for scrapers and probes
+	Monitoring func() http.Handler // returns the routes for scrapers and probes
 	Log        env.Log
 	Ledger     *budget.Ledger
 	Control    *control.Control
@@ -37,7 +37,7 @@ type Parts struct {
 func (n *Node) Parts() Parts {
 	s := n.services.Load()
 	return Parts{
-		Env: n.env, Mesh: n.mesh, Members: n.members, Drain: n.drain, Watchdog: &n.watchdog, Monitoring: n.monitoringRoutes,
+		Env: n.env, Mesh: n.mesh, Members: n.members, Drain: n.drain, Watchdog: &n.watchdog, Monitoring: n.adminCore().MonitoringHandler,
 		Log: s.log, Ledger: s.ledger, Control: s.control, Rooms: s.rooms, API: s.api, Features: s.features, Core: n.coreOfEdge(),
 	}
 }

@@ -88,7 +88,7 @@ func (s *services) removeBanned(ctx context.Context) error {
 // hostLinks returns the links of `rotunda invite --host`.
 func (n *Node) hostLinks(s *services) hostlink.Links {
 	return hostlink.Links{
-		Rows: s.log.Table(hostlink.Table), People: s.people, PublicURL: n.cfg.HTTP.Public(), Audit: n.auditAdmin,
+		Rows: s.log.Table(hostlink.Table), People: s.people, PublicURL: n.cfg.HTTP.Public(),
 		Keys: func() (*token.Signer, []string) { k := n.settings.Load().keys; return k.signer, k.ids },
 	}
 }

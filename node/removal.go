@@ -1,25 +1,21 @@
 package node
 
 import (
+	"context"
 	"errors"
-	"net/http"
 
 	"rotunda/control/eventlog"
+	"rotunda/node/admin"
 	"rotunda/node/backup"
-	"rotunda/node/internal/httpserver"
 	"rotunda/node/join"
 )
 
-// serveHoldings reports what "rotunda remove" must know besides the list of recordings.
-func (n *Node) serveHoldings(w http.ResponseWriter, r *http.Request) {
+// holdings implements admin.Services.Holdings.
+func (n *Node) holdings(ctx context.Context) (admin.Holdings, error) {
 	s, cfg := n.services.Load(), n.settings.Load().cfg
-	restricted, err := s.control.RestrictedElsewhere(r.Context())
-	holders, failure := backup.Holders(r.Context(), s.log.Table(backup.Stream), cfg)
-	if err = errors.Join(err, failure); err != nil {
-		httpserver.Error(w, http.StatusServiceUnavailable, err)
-		return
-	}
-	httpserver.JSON(w, http.StatusOK, map[string]any{"restricted": restricted, "backupDir": cfg.Backup.To, "backupHolders": holders})
+	restricted, err := s.control.RestrictedElsewhere(ctx)
+	holders, failure := backup.Holders(ctx, s.log.Table(backup.Stream), cfg)
+	return admin.Holdings{BackupDir: cfg.Backup.To, BackupHolders: holders, Restricted: restricted}, errors.Join(err, failure)
 }
 
 // lockTable returns the table with the lock of the operators' commands, or nil while the log is not open.

@@ -12,8 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"rotunda/client/api"
-	"rotunda/control/expiry"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/settings"
 )
@@ -79,9 +78,8 @@ func (m Mesh) checkExpiry(ctx context.Context, before, changes config.Values) er
 	if old.Retention() == next.Retention() {
 		return nil
 	}
-	var loss expiry.Loss
-	switch err := m.call(ctx, http.MethodPost, "/v1/expiry/preview", next.Retention(), &loss); {
-	case api.HasStatus(err, http.StatusNotFound):
+	switch loss, err := call(ctx, m, admin.PreviewExpiry, next.Retention()); {
+	case admin.HasStatus(err, http.StatusNotFound):
 		m.printf("This node runs an earlier release. It cannot say what this change expires, and deletes that without a grace period.")
 	case err != nil || loss.None():
 		return err

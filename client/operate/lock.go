@@ -9,16 +9,13 @@ import (
 	"sync"
 	"time"
 
-	"rotunda/client/api"
 	"rotunda/internal/wait"
+	"rotunda/node/admin"
 	"rotunda/node/settings"
 )
 
-const (
-	lockPath = "/v1/lock"
-	// cleanupTimeout limits each step with which a failed or interrupted command undoes its work.
-	cleanupTimeout = 10 * time.Second
-)
+// cleanupTimeout limits each step with which a failed or interrupted command undoes its work.
+const cleanupTimeout = 10 * time.Second
 
 // errLockLost ends a command whose lock another one has taken.
 var errLockLost = errors.New("another command has taken over")
@@ -29,7 +26,7 @@ func (m Mesh) Exclusive(ctx context.Context, what string, urgent bool, run func(
 	defer func() { // also if acquire fails, because only the response may have been lost
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
-		_ = m.send(ctx, http.MethodDelete, lockPath, settings.Lock{ID: lock.ID}, nil) // otherwise it expires
+		_, _ = send(ctx, m, admin.Unlock, settings.Lock{ID: lock.ID}) // otherwise it expires
 	}()
 	if err := m.acquire(ctx, lock); err != nil {
 		return err
@@ -40,7 +37,7 @@ func (m Mesh) Exclusive(ctx context.Context, what string, urgent bool, run func(
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
 		for wait.Sleep(done, settings.LockRenewal) { // a renewal is not canceled, so that it cannot overtake the release
-			if err := m.send(context.WithoutCancel(ctx), http.MethodPost, lockPath, lock, nil); api.HasStatus(err, http.StatusConflict) {
+			if _, err := send(context.WithoutCancel(ctx), m, admin.Lock, lock); admin.HasStatus(err, http.StatusConflict) {
 				if !urgent { // a compromised node could otherwise interrupt its own exclusion
 					stop(fmt.Errorf("%w (%w): repeat this one afterwards", errLockLost, err))
 				}
@@ -61,17 +58,17 @@ func (m Mesh) Exclusive(ctx context.Context, what string, urgent bool, run func(
 func (m Mesh) acquire(ctx context.Context, lock settings.Lock) error {
 	var announced string
 	for end := time.Now().Add(retryFor); ; {
-		switch err := m.send(ctx, http.MethodPost, lockPath, lock, nil); {
-		case err == nil, api.HasStatus(err, http.StatusNotFound): // an earlier release has no lock
+		switch _, err := send(ctx, m, admin.Lock, lock); {
+		case err == nil, admin.HasStatus(err, http.StatusNotFound): // an earlier release has no lock
 			return nil
-		case api.HasStatus(err, http.StatusConflict):
+		case admin.HasStatus(err, http.StatusConflict):
 			if end = time.Now().Add(stepTimeout); announced != err.Error() { // that command may restart this node
 				announced = err.Error()
 				m.printf("Waiting, because %v.", err)
 			}
 		case ctx.Err() != nil:
 		case !time.Now().After(end):
-		case api.HasStatus(err, http.StatusServiceUnavailable):
+		case admin.HasStatus(err, http.StatusServiceUnavailable):
 			m.printf("warning: cannot check whether another operator is changing the mesh: %v", err)
 			return nil
 		default:

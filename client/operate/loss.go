@@ -9,33 +9,22 @@ import (
 	"strings"
 
 	"rotunda"
-	"rotunda/client/api"
+	"rotunda/node/admin"
 	"rotunda/node/settings"
 )
 
 // holdings says where the data is that a removal could lose.
 type holdings struct {
-	Recordings    []location                       `json:"-"`
-	Restricted    map[rotunda.RoomID]rotunda.Fence `json:"restricted"` // the rooms that the command's node cannot read
-	BackupDir     string                           `json:"backupDir"`
-	BackupHolders []rotunda.NodeID                 `json:"backupHolders"`
-}
-
-// location is a row of "rotunda recordings list".
-type location struct {
-	Room        rotunda.RoomID   `json:"room"`
-	State       string           `json:"state"`
-	Nodes       []rotunda.NodeID `json:"nodes"`
-	Unreachable []rotunda.NodeID `json:"unreachable"`
-	Bucket      bool             `json:"bucket"`
-	Regions     rotunda.Fence    `json:"regions"`
+	admin.Holdings
+	Recordings []admin.Recording
 }
 
 func (m Mesh) holdings(ctx context.Context) (h holdings, err error) {
-	for path, out := range map[string]any{"/v1/holdings": &h, "/v1/recordings": &h.Recordings} {
-		if err := m.call(ctx, http.MethodGet, path, nil, out); err != nil && !api.HasStatus(err, http.StatusNotFound) { // an earlier release lacks the first
-			return h, fmt.Errorf("cannot check for recordings without another copy: %w", err)
-		}
+	if h.Holdings, err = call(ctx, m, admin.NodeHoldings, admin.None{}); err == nil || admin.HasStatus(err, http.StatusNotFound) { // an earlier release lacks it
+		h.Recordings, err = call(ctx, m, admin.Recordings, admin.None{})
+	}
+	if err != nil && !admin.HasStatus(err, http.StatusNotFound) {
+		return h, fmt.Errorf("cannot check for recordings without another copy: %w", err)
 	}
 	return h, nil
 }

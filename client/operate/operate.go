@@ -5,23 +5,20 @@
 package operate
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"rotunda"
-	"rotunda/client/api"
 	"rotunda/internal/wait"
+	"rotunda/node/admin"
 	"rotunda/node/settings"
 )
 
@@ -38,7 +35,7 @@ const (
 
 // Mesh is a mesh as one of its core nodes sees it.
 type Mesh struct {
-	Admin    *api.Client
+	Admin    admin.Client
 	Progress io.Writer
 	// AcceptLoss lets Remove retire a node that has the only copy of a recording, and lets a setting expire recordings or rooms.
 	AcceptLoss bool
@@ -46,30 +43,18 @@ type Mesh struct {
 
 func (m Mesh) printf(format string, a ...any) { fmt.Fprintf(m.Progress, format+"\n", a...) }
 
-// send sends one request. in and out may be nil.
-func (m Mesh) send(ctx context.Context, method, path string, in, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	body, err := json.Marshal(in)
-	if err != nil {
-		return err
-	}
-	response, err := m.Admin.Send(ctx, method, path, bytes.NewReader(body), "application/json")
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if out == nil {
-		return nil
-	}
-	return json.NewDecoder(response.Body).Decode(out)
+// send sends one request.
+func send[In, Out any](ctx context.Context, m Mesh, route admin.Route[In, Out], in In) (Out, error) {
+	m.Admin.Timeout = stepTimeout
+	return route.Call(ctx, m.Admin, in)
 }
 
 // call is like send, but retries while the node is unavailable.
-func (m Mesh) call(ctx context.Context, method, path string, in, out any) error {
+func call[In, Out any](ctx context.Context, m Mesh, route admin.Route[In, Out], in In) (Out, error) {
 	for end := time.Now().Add(retryFor); ; {
-		if err := m.send(ctx, method, path, in, out); !api.HasStatus(err, http.StatusServiceUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, pollEvery) {
-			return err
+		out, err := send(ctx, m, route, in)
+		if !admin.HasStatus(err, http.StatusServiceUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, pollEvery) {
+			return out, err
 		}
 	}
 }
@@ -90,7 +75,7 @@ func poll(ctx context.Context, timeout time.Duration, pending func() string) err
 
 // Stored returns the node's copy of the settings. It does not need the control log.
 func (m Mesh) Stored(ctx context.Context) (o settings.Overview, err error) {
-	if err = m.call(ctx, http.MethodGet, "/v1/settings", nil, &o); api.HasStatus(err, http.StatusNotFound) {
+	if o, err = call(ctx, m, admin.Settings, admin.None{}); admin.HasStatus(err, http.StatusNotFound) {
 		err = fmt.Errorf("it runs an earlier release, so upgrade and restart it first: %w", err)
 	}
 	return o, err
@@ -101,18 +86,12 @@ func (m Mesh) Newest(ctx context.Context) (settings.Overview, error) {
 	return m.do(ctx, settings.Command{})
 }
 
-func (m Mesh) do(ctx context.Context, c settings.Command) (o settings.Overview, err error) {
-	err = m.call(ctx, http.MethodPost, "/v1/settings", c, &o)
-	return o, err
+func (m Mesh) do(ctx context.Context, c settings.Command) (settings.Overview, error) {
+	return call(ctx, m, admin.ChangeSettings, c)
 }
 
-func memberPath(id rotunda.NodeID, rest string) string {
-	return "/v1/members/" + url.PathEscape(string(id)) + rest
-}
-
-func (m Mesh) order(ctx context.Context, id rotunda.NodeID, o settings.Order) (s settings.Status, err error) {
-	err = m.send(ctx, http.MethodPost, memberPath(id, "/order"), o, &s)
-	return s, err
+func (m Mesh) order(ctx context.Context, id rotunda.NodeID, o settings.Order) (settings.Status, error) {
+	return send(ctx, m, admin.OrderNode.At(string(id)), o)
 }
 
 // Node is a node of the mesh, running or not.
@@ -124,8 +103,7 @@ type Node struct {
 
 // nodes returns the members and the listed nodes, the permanent core nodes first.
 func (m Mesh) nodes(ctx context.Context, o settings.Overview) (all []Node, err error) {
-	var members []rotunda.Member
-	err = m.call(ctx, http.MethodGet, "/v1/members", nil, &members)
+	members, err := call(ctx, m, admin.Members, admin.None{})
 	for _, member := range members {
 		all = append(all, Node{Member: member})
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/client/api"
+	"rotunda/node/admin"
 	"rotunda/node/settings"
 )
 
@@ -53,7 +53,7 @@ func (m Mesh) Remove(ctx context.Context, deadline time.Duration, ids ...rotunda
 // current returns the newest settings and the nodes.
 func (m Mesh) current(ctx context.Context) (settings.Overview, []Node, error) {
 	o, err := m.Newest(ctx)
-	if api.HasStatus(err, http.StatusConflict) { // the mesh has no versioned settings
+	if admin.HasStatus(err, http.StatusConflict) { // the mesh has no versioned settings
 		o, err = m.Stored(ctx)
 	}
 	if err != nil {
@@ -141,7 +141,7 @@ func (m Mesh) cancelRemoval(ctx context.Context, n Node, drained bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if drained {
-		_ = m.send(ctx, http.MethodDelete, "/v1/drain", map[string]any{"node": n.ID}, nil) // it may have stopped
+		_, _ = send(ctx, m, admin.CancelDrain, admin.DrainRequest{Node: n.ID}) // it may have stopped
 	}
 	if n.permanentCore() && n.Fingerprint != "" {
 		if _, err := m.do(ctx, settings.Command{Stay: n.ID}); err != nil {
@@ -185,14 +185,15 @@ func (m Mesh) release(ctx context.Context, n Node, urgent bool) error {
 		}
 	}
 	m.printf("Taking %s out of the control log.", n.ID)
-	return m.call(ctx, http.MethodDelete, memberPath(n.ID, "/vote"), nil, nil)
+	_, err := call(ctx, m, admin.ReleaseVote.At(string(n.ID)), admin.None{})
+	return err
 }
 
 // drain moves a node's clients and recordings away, and waits until it has stopped.
 func (m Mesh) drain(ctx context.Context, id rotunda.NodeID, self bool, deadline time.Duration) error {
 	m.printf("Moving the clients and recordings of %s to other nodes.", id)
-	request := map[string]any{"node": id, "deadline": deadline.String(), "force": m.AcceptLoss, "remove": true}
-	if err := m.call(ctx, http.MethodPost, "/v1/drain", request, nil); err != nil {
+	request := admin.DrainRequest{Node: id, Deadline: deadline.String(), Force: m.AcceptLoss, Remove: true}
+	if _, err := call(ctx, m, admin.Drain, request); err != nil {
 		if member, failure := m.member(ctx, id); failure != nil || member.State.Up() {
 			return err
 		}
@@ -226,8 +227,8 @@ func (m Mesh) forget(ctx context.Context, n Node) error {
 			return err
 		}
 	}
-	err := m.call(ctx, http.MethodDelete, memberPath(n.ID, ""), nil, nil)
-	if api.HasStatus(err, http.StatusNotFound) || api.HasStatus(err, http.StatusConflict) { // the node is not listed as missing
+	_, err := call(ctx, m, admin.ForgetNode.At(string(n.ID)), admin.None{})
+	if admin.HasStatus(err, http.StatusNotFound) || admin.HasStatus(err, http.StatusConflict) { // the node is not listed as missing
 		return nil
 	}
 	return err

@@ -80,18 +80,18 @@ type Services struct {
 type Drainer struct {
 	cfg      Config
 	began    time.Time
-	orders   chan order               // capacity 1; holds the newest order. Never closed
+	orders   chan Order               // capacity 1; holds the newest order. Never closed
 	services atomic.Pointer[Services] // nil until Attach is called
 	audible  atomic.Bool
 
 	mu             sync.Mutex // guards what follows
-	current        order      // zero unless the node is draining
+	current        Order      // zero unless the node is draining
 	pending, stuck int        // see Step
 }
 
 // New returns a Drainer that accepts orders. It carries them out once Run is called.
 func New(cfg Config) *Drainer {
-	return &Drainer{cfg: cfg, began: time.Now(), orders: make(chan order, 1)}
+	return &Drainer{cfg: cfg, began: time.Now(), orders: make(chan Order, 1)}
 }
 
 // Attach gives the Drainer access to the node's services. Call it before Run, and before the node is ready.
@@ -113,13 +113,13 @@ func (d *Drainer) Draining() bool {
 // Removing reports whether "rotunda remove" has ordered the drain.
 func (d *Drainer) Removing() bool { return d.active().Remove }
 
-func (d *Drainer) active() order {
+func (d *Drainer) active() Order {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.current
 }
 
-func (d *Drainer) set(o order) {
+func (d *Drainer) set(o Order) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.current = o
@@ -188,7 +188,7 @@ func (d *Drainer) Run(ctx context.Context) error {
 		} else if stops {
 			return ErrDrained
 		}
-		d.set(order{})
+		d.set(Order{})
 		d.setRecordings(0, 0)
 		d.cfg.Mesh.SetDraining(false)
 		s.API.Stay()

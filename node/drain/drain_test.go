@@ -32,7 +32,7 @@ func TestSoleRecordingPreventsAStop(t *testing.T) {
 		{want: true}, {pending: 1, awaited: 1}, {stuck: 1, awaited: 1}, {stuck: 1, force: true, want: true}, {pending: 1, force: true, want: true, awaited: 1},
 	} {
 		d := New(Config{Logger: slog.New(slog.DiscardHandler)})
-		d.set(order{Until: time.Now(), Force: c.force})
+		d.set(Order{Until: time.Now(), Force: c.force})
 		d.setRecordings(c.pending, c.stuck)
 		if _, awaited, _ := d.recordings(); d.mayStop() != c.want || awaited != c.awaited {
 			t.Errorf("%+v: mayStop = %t and %d recordings are awaited", c, d.mayStop(), awaited)

@@ -17,7 +17,7 @@ import (
 const (
 	// DefaultDeadline is how long a draining node waits for its last sessions, unless the order says otherwise.
 	DefaultDeadline = time.Minute
-	deadlineMax     = 24 * time.Hour
+	DeadlineMax     = 24 * time.Hour
 	// TerminateTimeout is the default limit of the drain of a permanent node after SIGTERM.
 	TerminateTimeout = 20 * time.Second
 	// orderLife is the greatest age of an order from another node. It allows for clock skew, and prevents replays.
@@ -48,8 +48,8 @@ func (r Request) Entry() audit.Entry {
 	return e
 }
 
-// order is an accepted Request, as it is sent to its node.
-type order struct {
+// Order is an accepted Request, as it is sent to its node.
+type Order struct {
 	Node   rotunda.NodeID `json:"node"`
 	Until  time.Time      `json:"until"` // zero cancels the drain
 	Given  time.Time      `json:"given"`
@@ -70,27 +70,28 @@ func (e orderError) Unwrap() error { return e.kind }
 // Order checks a request and sends it to its node, which may be this one. It calls accepted between the two, because an
 // empty node stops at once. Refusals wrap membership.ErrUnknownNode or ErrRefused.
 func (d *Drainer) Order(ctx context.Context, r Request, accepted func()) error {
-	_, err := d.order(ctx, r, accepted)
+	_, err := d.Submit(ctx, r, accepted)
 	return err
 }
 
-func (d *Drainer) order(ctx context.Context, r Request, accepted func()) (order, error) {
+// Submit is like Order, and also returns what it has sent.
+func (d *Drainer) Submit(ctx context.Context, r Request, accepted func()) (Order, error) {
 	members, s := d.cfg.Members.List(), d.services.Load()
 	i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == r.Node })
 	switch {
 	case i < 0:
-		return order{}, orderError{fmt.Errorf("no node %q in the mesh", r.Node), membership.ErrUnknownNode}
+		return Order{}, orderError{fmt.Errorf("no node %q in the mesh", r.Node), membership.ErrUnknownNode}
 	case r.Node != d.cfg.Node && d.cfg.Floods.Identity().Edge():
-		return order{}, orderError{fmt.Errorf("the edge %s can drain only itself: use a core node", d.cfg.Node), ErrRefused}
+		return Order{}, orderError{fmt.Errorf("the edge %s can drain only itself: use a core node", d.cfg.Node), ErrRefused}
 	case r.Node != d.cfg.Node && !members[i].State.Up():
-		return order{}, orderError{fmt.Errorf("node %s is %s", r.Node, members[i].State), ErrRefused}
+		return Order{}, orderError{fmt.Errorf("node %s is %s", r.Node, members[i].State), ErrRefused}
 	case !r.Cancel && !r.Force && s != nil && s.Holder != nil:
 		if err := s.Holder.CheckDrain(ctx, r.Node, members); err != nil {
-			return order{}, orderError{err, ErrRefused}
+			return Order{}, orderError{err, ErrRefused}
 		}
 	}
 	accepted()
-	o := order{Node: r.Node, Given: time.Now(), Force: r.Force, Remove: r.Remove}
+	o := Order{Node: r.Node, Given: time.Now(), Force: r.Force, Remove: r.Remove}
 	if !r.Cancel {
 		o.Until = o.Given.Add(r.Deadline)
 	}
@@ -104,18 +105,18 @@ func (d *Drainer) order(ctx context.Context, r Request, accepted func()) (order,
 // Leave drains this node with force, and stops it shortly after the timeout at the latest. With keepDisk, it hands over no recordings.
 func (d *Drainer) Leave(timeout time.Duration, keepDisk bool) {
 	now := time.Now()
-	d.submit(order{Node: d.cfg.Node, Given: now, Until: now.Add(timeout), Force: true, signal: true, keepDisk: keepDisk})
+	d.submit(Order{Node: d.cfg.Node, Given: now, Until: now.Add(timeout), Force: true, signal: true, keepDisk: keepDisk})
 }
 
 // Restart is like Leave with keepDisk, and makes Run return ErrRestart. It does nothing during another drain.
 func (d *Drainer) Restart() {
 	if now := time.Now(); !d.Draining() {
-		d.submit(order{Node: d.cfg.Node, Given: now, Until: now.Add(TerminateTimeout), Force: true, signal: true, keepDisk: true, restart: true})
+		d.submit(Order{Node: d.cfg.Node, Given: now, Until: now.Add(TerminateTimeout), Force: true, signal: true, keepDisk: true, restart: true})
 	}
 }
 
 // submit passes an order to Run. It replaces an order that Run has not read yet.
-func (d *Drainer) submit(o order) {
+func (d *Drainer) submit(o Order) {
 	select {
 	case <-d.orders:
 	default:
@@ -127,7 +128,7 @@ func (d *Drainer) submit(o order) {
 }
 
 // receive accepts an order that another node has flooded. Any node of the mesh may send one (ADR 7).
-func (d *Drainer) receive(by peerauth.Peer, o order) {
+func (d *Drainer) receive(by peerauth.Peer, o Order) {
 	switch age := time.Since(o.Given); {
 	case o.Node != d.cfg.Node:
 	case age > time.Since(d.began):

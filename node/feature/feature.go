@@ -24,10 +24,10 @@ import (
 	"rotunda/internal/peercall"
 	"rotunda/internal/problem"
 	"rotunda/metrics"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/drain"
 	"rotunda/node/env"
-	"rotunda/node/internal/httpserver"
 	"rotunda/node/internal/tasks"
 	"rotunda/node/logadmin"
 	"rotunda/node/membership"
@@ -59,8 +59,8 @@ type Feature struct {
 	// API holds the feature's operations and problem types. They must not depend on the configuration: a feature that is
 	// switched off still registers its routes, and refuses the requests.
 	API api.Extension
-	// Admin maps patterns of the admin port, which does not authenticate its callers, to handlers.
-	Admin map[string]http.HandlerFunc
+	// Admin holds the handlers of the feature's routes on the admin port, which does not authenticate its callers.
+	Admin []admin.Handler
 	// Calls answers requests from other nodes.
 	Calls peercall.Table
 
@@ -174,8 +174,3 @@ func (h *Host) Retention() room.Retention { return h.Config.Retention().Replays 
 
 // AuditAdmin records an action that came through the admin port.
 func (h *Host) AuditAdmin(r *http.Request, e audit.Entry) { api.RecordAdmin(r, h.Audit, h.Logger, e) }
-
-// OnceStarted wraps a handler of the admin port, so that it responds with 503 while the node starts.
-func (h *Host) OnceStarted(next http.HandlerFunc) http.HandlerFunc {
-	return httpserver.When(h.Node.Started, next)
-}

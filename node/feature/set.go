@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -14,6 +13,7 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/internal/peercall"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 )
 
@@ -65,8 +65,11 @@ func (s Set) API() (all []api.Extension) {
 }
 
 // Admin returns the handlers of the admin port.
-func (s Set) Admin() map[string]http.HandlerFunc {
-	return merge(s, func(f Feature) map[string]http.HandlerFunc { return f.Admin })
+func (s Set) Admin() (all []admin.Handler) {
+	for _, f := range s {
+		all = append(all, f.Admin...)
+	}
+	return all
 }
 
 // Calls returns the handlers of requests from other nodes.

@@ -14,14 +14,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"rotunda"
 	"rotunda/control/api"
-	"rotunda/control/audit"
 	"rotunda/control/auth/token"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
@@ -43,8 +41,8 @@ const (
 )
 
 var (
-	errInvalid = errors.New("invalid request")
-	errUnknown = errors.New("unknown link for hosting")
+	ErrInvalid = errors.New("invalid request")
+	ErrUnknown = errors.New("unknown link for hosting")
 )
 
 // Link describes a link for hosting.
@@ -82,8 +80,7 @@ type Links struct {
 	People    *people.Store
 	PublicURL string
 	// Keys returns the node's signer, which may be nil, and the IDs of the keys that it accepts.
-	Keys  func() (*token.Signer, []string)
-	Audit func(*http.Request, audit.Entry)
+	Keys func() (*token.Signer, []string)
 }
 
 // userOf derives a user's ID from their name, so that a new link gives access to the same rooms and recordings.
@@ -99,26 +96,26 @@ func (r Request) link(now time.Time) (Link, error) {
 	life, lifeErr := time.ParseDuration(r.Life)
 	switch {
 	case nameErr != nil || name == "":
-		return Link{}, fmt.Errorf("%w: the host's name must have 1 to %d characters", errInvalid, sanitize.NameMax)
+		return Link{}, fmt.Errorf("%w: the host's name must have 1 to %d characters", ErrInvalid, sanitize.NameMax)
 	case noteErr != nil:
-		return Link{}, fmt.Errorf("%w: the note must have at most %d characters", errInvalid, noteMax)
+		return Link{}, fmt.Errorf("%w: the note must have at most %d characters", ErrInvalid, noteMax)
 	case lifeErr != nil || life < time.Minute || life > lifeMax:
-		return Link{}, fmt.Errorf("%w: a link for hosting is valid for at least a minute and at most 90 days", errInvalid)
+		return Link{}, fmt.Errorf("%w: a link for hosting is valid for at least a minute and at most 90 days", ErrInvalid)
 	}
 	now = now.UTC().Truncate(time.Second)
 	return Link{Host: name, User: userOf(name), Note: note, Created: now, Expires: now.Add(life.Truncate(time.Second))}, nil
 }
 
-func (s Links) create(ctx context.Context, r Request) (Status, error) {
+func (s Links) Create(ctx context.Context, r Request) (Status, error) {
 	l, err := r.link(time.Now())
 	signer, _ := s.Keys()
 	switch {
 	case err != nil:
 		return Status{}, err
 	case signer == nil:
-		return Status{}, fmt.Errorf("%w: this node has no tokens.signing_key", errInvalid)
+		return Status{}, fmt.Errorf("%w: this node has no tokens.signing_key", ErrInvalid)
 	case s.People.Banned(l.User):
-		return Status{}, fmt.Errorf("%w: %s is banned: run `rotunda bans lift %s`", errInvalid, l.Host, l.User)
+		return Status{}, fmt.Errorf("%w: %s is banned: run `rotunda bans lift %s`", ErrInvalid, l.Host, l.User)
 	}
 	l.ID, l.KeyID = IDPrefix+strings.ToLower(rand.Text()[:12]), signer.KeyID()
 	signed, err1 := signer.Mint(l.claims())
@@ -153,7 +150,7 @@ func (s Links) read(ctx context.Context) (links []Link, stale []string, err erro
 	return links, stale, err
 }
 
-func (s Links) list(ctx context.Context) ([]Status, error) {
+func (s Links) List(ctx context.Context) ([]Status, error) {
 	links, _, err := s.read(ctx)
 	if err != nil {
 		return nil, err
@@ -185,12 +182,12 @@ func (s Links) state(ctx context.Context, l Link) (string, error) {
 	return "active", nil
 }
 
-// revoke revokes a link's token, and the tokens that were derived from it. Revoking a link twice is not an error.
-func (s Links) revoke(ctx context.Context, id string) (Link, error) {
+// Revoke revokes a link's token, and the tokens that were derived from it. Revoking a link twice is not an error.
+func (s Links) Revoke(ctx context.Context, id string) (Link, error) {
 	links, _, err := s.read(ctx)
 	i := slices.IndexFunc(links, func(l Link) bool { return l.ID == id })
 	if i < 0 {
-		return Link{}, cmp.Or(err, errUnknown)
+		return Link{}, cmp.Or(err, ErrUnknown)
 	}
 	return links[i], s.People.Revoke(ctx, api.AdminUser, id, links[i].Expires.Add(keepExpired))
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"rotunda"
 	"rotunda/cascade"
 	"rotunda/cascade/peerauth"
-	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/internal/network"
@@ -48,7 +46,6 @@ type Config struct {
 	Members  func() []rotunda.Member // including those that are missing
 	Network  network.Network
 	Revoked  func(rotunda.NodeID) bool
-	Audit    func(*http.Request, audit.Entry)
 	Metrics  *metrics.Set
 	Logger   *slog.Logger
 }

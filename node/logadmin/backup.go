@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -21,37 +20,13 @@ import (
 const (
 	// backupTries is how often a backup starts, if etcd compacts the log while it is being read.
 	backupTries = 3
-	// restoreMax limits a backup that is uploaded for a restore, in bytes. It allows for a full database and millions of avatars.
-	restoreMax = 64 << 30
 	// restoreTimeout is how long the log has to respond before a restore begins.
 	restoreTimeout = 5 * time.Second
 )
 
-// backUp serves the backup of the log.
-func (a *Admin) backUp(w http.ResponseWriter, r *http.Request) error {
-	sent := &startedWriter{Writer: w}
-	w.Header().Set("Content-Type", "application/octet-stream")
-	err := a.writeBackup(r.Context(), sent, func(count string) { w.Header().Set(MissingAvatarsHeader, count) })
-	if err != nil && sent.started {
-		panic(http.ErrAbortHandler) // a partial backup must not look complete
-	}
-	return err
-}
-
-// startedWriter records whether anything has been written.
-type startedWriter struct {
-	io.Writer
-	started bool
-}
-
-func (w *startedWriter) Write(b []byte) (int, error) {
-	w.started = true
-	return w.Writer.Write(b)
-}
-
 // WriteBackup writes a backup of the log to w. It returns the value of MissingAvatarsHeader.
 func (a *Admin) WriteBackup(ctx context.Context, w io.Writer) (missingAvatars string, err error) {
-	err = a.writeBackup(ctx, w, func(count string) { missingAvatars = count })
+	err = a.SpoolBackup(ctx, w, func(count string) { missingAvatars = count })
 	return missingAvatars, err
 }
 
@@ -61,9 +36,9 @@ func (a *Admin) StreamBackup(ctx context.Context, w io.Writer) (missingAvatars s
 	return missingAvatars, err
 }
 
-// writeBackup writes the whole backup to disk before it sends any of it. Otherwise a slow client could still be reading when
-// etcd compacts the revision of the backup.
-func (a *Admin) writeBackup(ctx context.Context, w io.Writer, missingAvatars func(count string)) error {
+// SpoolBackup writes the whole backup to disk before it sends any of it. Otherwise a slow client could still be reading when
+// etcd compacts the revision of the backup. It passes the value of MissingAvatarsHeader to missingAvatars.
+func (a *Admin) SpoolBackup(ctx context.Context, w io.Writer, missingAvatars func(count string)) error {
 	file, remove, err := spool(a.Dir)
 	if err != nil {
 		return err
@@ -95,25 +70,26 @@ func (a *Admin) writeBackup(ctx context.Context, w io.Writer, missingAvatars fun
 	return err
 }
 
-// restore receives the whole backup first, so that it can be checked before anything is written.
-func (a *Admin) restore(w http.ResponseWriter, r *http.Request) error {
-	ctx, cancel := context.WithTimeout(r.Context(), restoreTimeout)
+// Restore restores a backup, and returns lines that say what it has skipped, or "". It receives the whole backup first, so that it can be checked
+// before anything is written.
+func (a *Admin) Restore(ctx context.Context, backup io.Reader, record func(audit.Entry)) (string, error) {
+	ping, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
-	if _, err := a.Log.Ping(ctx); err != nil {
-		return err
+	if _, err := a.Log.Ping(ping); err != nil {
+		return "", err
 	}
 	file, remove, err := spool(a.Dir)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer remove()
-	if _, err := io.Copy(file, http.MaxBytesReader(w, r.Body, restoreMax)); err != nil {
-		return err
+	if _, err := io.Copy(file, backup); err != nil {
+		return "", err
 	}
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return err
+		return "", err
 	}
-	skipped, err := a.Log.Restore(r.Context(), file, a.AutoStreams...)
+	skipped, err := a.Log.Restore(ctx, file, a.AutoStreams...)
 	outcome := "restored"
 	switch {
 	case errors.Is(err, etcd.ErrNothingMissing): // the nodes have already restored the rooms from their own copies
@@ -121,22 +97,20 @@ func (a *Admin) restore(w http.ResponseWriter, r *http.Request) error {
 			outcome = "nothing was restored: the log already contains every room in the backup"
 		}
 	case err != nil:
-		return err
+		return "", err
 	default:
-		a.Audit(r, audit.Entry{Action: "restoreLog"})
+		record(audit.Entry{Action: "restoreLog"})
 	}
-	a.loadBans(r.Context())
-	a.eraseAgain(r.Context())
+	a.loadBans(ctx)
+	a.eraseAgain(ctx)
 	notes := describeSkipped(skipped)
-	if err := a.restoreAvatars(r.Context(), file); err != nil {
+	if err := a.restoreAvatars(ctx, file); err != nil {
 		notes = append(notes, fmt.Sprintf("skipped some avatars; repeat the command to restore them: %v", err))
 	}
 	if err == nil && len(notes) == 0 {
-		w.WriteHeader(http.StatusNoContent)
-		return nil
+		return "", nil
 	}
-	_, err = io.WriteString(w, strings.Join(append([]string{outcome}, notes...), "\n"))
-	return err
+	return strings.Join(append([]string{outcome}, notes...), "\n"), nil
 }
 
 // loadBans puts the restored bans and revocations into effect at this node before the restore is reported as complete.

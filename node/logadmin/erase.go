@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"rotunda"
@@ -14,7 +13,6 @@ import (
 	"rotunda/control/people"
 	"rotunda/control/room"
 	"rotunda/internal/wait"
-	"rotunda/node/internal/httpserver"
 )
 
 // Selection selects the rooms that match all of its criteria. At least one is required.
@@ -48,27 +46,22 @@ type Erased struct {
 	Unreadable int `json:"unreadable"` // rooms that are restricted to other regions, so this node cannot match them
 }
 
-var errNoCriteria = errors.New("select rooms by host or by time")
+// ErrNoCriteria is the error for an empty Selection.
+var ErrNoCriteria = errors.New("select rooms by host or by time")
 
-// erase erases the selected rooms. It loads every room of the log, because most ended rooms are not in the directory.
-func (a *Admin) erase(w http.ResponseWriter, r *http.Request) error {
-	var s Selection
-	if !httpserver.Decode(w, r, &s) {
-		return nil
-	}
+// Erase erases the selected rooms. It loads every room of the log, because most ended rooms are not in the directory.
+func (a *Admin) Erase(ctx context.Context, s Selection, record func(audit.Entry)) (done Erased, err error) {
 	if s.Host == "" && s.From.IsZero() && s.To.IsZero() {
-		return errNoCriteria
+		return done, ErrNoCriteria
 	}
-	var done Erased
-	err := a.eachRoom(r.Context(), func(id rotunda.RoomID) error { return a.eraseIfSelected(r.Context(), id, s, &done) })
+	err = a.eachRoom(ctx, func(id rotunda.RoomID) error { return a.eraseIfSelected(ctx, id, s, &done) })
 	if s.Confirm && done.Rooms > 0 {
-		a.Audit(r, audit.Entry{Action: "eraseRooms", User: s.Host, Detail: fmt.Sprintf("%d rooms%s", done.Rooms, s.period())})
+		record(audit.Entry{Action: "eraseRooms", User: s.Host, Detail: fmt.Sprintf("%d rooms%s", done.Rooms, s.period())})
 	}
 	if err != nil {
-		return fmt.Errorf("stopped after %d matching rooms; repeat the command: %w", done.Rooms, err)
+		return done, fmt.Errorf("stopped after %d matching rooms; repeat the command: %w", done.Rooms, err)
 	}
-	httpserver.JSON(w, http.StatusOK, done)
-	return nil
+	return done, nil
 }
 
 func (a *Admin) eachRoom(ctx context.Context, visit func(rotunda.RoomID) error) error {

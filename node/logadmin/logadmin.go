@@ -1,21 +1,17 @@
-// Package logadmin serves the admin port's routes for the control log: its members, verification and repair, space and
-// compaction, bulk erasure, backup and restore. A backup, a restore or a verification takes time in proportion to the log's size, and ends when the
-// caller disconnects.
+// Package logadmin administers the control log: its members, verification and repair, space and compaction, bulk erasure, backup and restore.
+// A backup, a restore or a verification takes time in proportion to the log's size, and ends with its context.
+//
+// A method with the parameter record passes it the audit entries of its changes.
 package logadmin
 
 import (
 	"context"
-	"errors"
 	"log/slog"
-	"net/http"
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/audit"
-	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/people"
-	"rotunda/node/internal/httpserver"
 	"rotunda/node/internal/tasks"
 )
 
@@ -33,56 +29,6 @@ type Admin struct {
 	Logger   *slog.Logger
 	// AutoStreams lists the streams that nodes write even in a mesh without users. A restore may replace them.
 	AutoStreams []rotunda.RoomID
-	Audit       func(*http.Request, audit.Entry)
-}
-
-// handler responds to a request, or returns an error before it has responded.
-type handler func(http.ResponseWriter, *http.Request) error
-
-// Routes adds the routes below /v1/log to mux.
-func (a *Admin) Routes(mux *http.ServeMux) {
-	for pattern, do := range map[string]handler{
-		"GET /v1/log/members":           a.listMembers,
-		"POST /v1/log/members":          a.embeddedOnly(a.addMember),
-		"DELETE /v1/log/members/{name}": a.embeddedOnly(a.removeMember),
-		"GET /v1/log/verify":            a.verify,
-		"POST /v1/log/verify":           a.repair,
-		"POST /v1/log/compact":          a.compact,
-		"GET /v1/log/space":             a.space,
-		"POST /v1/log/erase":            a.erase,
-		"GET /v1/log/backup":            a.backUp,
-		"POST /v1/log/restore":          a.restore,
-	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-			if err := do(w, r); err != nil {
-				httpserver.Error(w, statusOf(err), err)
-			}
-		})
-	}
-}
-
-var errExternal = errors.New("the control log is in your own etcd cluster (log.endpoints): change its members with etcdctl")
-
-func statusOf(err error) int {
-	switch {
-	case errors.Is(err, etcd.ErrUnknownMember):
-		return http.StatusNotFound
-	case errors.Is(err, etcd.ErrNotEmpty), errors.Is(err, etcd.ErrStandalone), errors.Is(err, etcd.ErrNotControlNode), errors.Is(err, errExternal):
-		return http.StatusConflict
-	case errors.Is(err, etcd.ErrBackup), errors.Is(err, errNoCriteria):
-		return http.StatusUnprocessableEntity
-	case errors.Is(err, eventlog.ErrUnavailable):
-		return http.StatusServiceUnavailable
-	}
-	return http.StatusInternalServerError
-}
-
-// embeddedOnly refuses the request if the log is the operator's own etcd cluster.
-func (a *Admin) embeddedOnly(next handler) handler {
-	if a.External {
-		return func(http.ResponseWriter, *http.Request) error { return errExternal }
-	}
-	return next
 }
 
 // Compacted is the result of a compaction, in bytes: the size of the node's database before and after it, and its quota.
@@ -92,14 +38,13 @@ type Compacted struct {
 	Most   int64 `json:"most"`
 }
 
-func (a *Admin) compact(w http.ResponseWriter, r *http.Request) error {
-	before, after, err := a.Log.Compact(r.Context())
+// Compact compacts this node's database.
+func (a *Admin) Compact(ctx context.Context) (Compacted, error) {
+	before, after, err := a.Log.Compact(ctx)
 	if err != nil {
-		return err
+		return Compacted{}, err
 	}
-	a.Audit(r, audit.Entry{Action: "compactLog", Target: string(a.Node)})
-	httpserver.JSON(w, http.StatusOK, Compacted{before, after, a.Log.Space().Quota})
-	return nil
+	return Compacted{before, after, a.Log.Space().Quota}, nil
 }
 
 // Member is the state of one server of the log.
@@ -119,33 +64,4 @@ func (a *Admin) Members(ctx context.Context) []Member {
 		members = append(members, Member{Name: m.Name, Peer: m.Peer, Learner: m.Learner, Answers: m.Answers, Leader: m.Leader, Bytes: m.Bytes})
 	}
 	return members
-}
-
-func (a *Admin) listMembers(w http.ResponseWriter, r *http.Request) error {
-	httpserver.JSON(w, http.StatusOK, a.Members(r.Context()))
-	return nil
-}
-
-func (a *Admin) addMember(w http.ResponseWriter, r *http.Request) error {
-	var member struct {
-		Peer string `json:"peer"`
-	}
-	if !httpserver.Decode(w, r, &member) {
-		return nil
-	}
-	if err := a.Log.AddMember(r.Context(), member.Peer); err != nil {
-		return err
-	}
-	a.Audit(r, audit.Entry{Action: "addLogMember", Target: member.Peer})
-	w.WriteHeader(http.StatusNoContent)
-	return nil
-}
-
-func (a *Admin) removeMember(w http.ResponseWriter, r *http.Request) error {
-	if err := a.Log.RemoveMember(r.Context(), r.PathValue("name")); err != nil {
-		return err
-	}
-	a.Audit(r, audit.Entry{Action: "removeLogMember", Target: r.PathValue("name")})
-	w.WriteHeader(http.StatusNoContent)
-	return nil
 }

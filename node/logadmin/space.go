@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/node/internal/httpserver"
 )
 
 // largestMax is the length of the lists of the largest rooms and hosts.
@@ -89,12 +87,4 @@ func (a *Admin) Space(ctx context.Context) (Space, error) {
 	}
 	space.Hosts = largest(hosts, largestMax)
 	return space, err
-}
-
-func (a *Admin) space(w http.ResponseWriter, r *http.Request) error {
-	space, err := a.Space(r.Context())
-	if err == nil {
-		httpserver.JSON(w, http.StatusOK, space)
-	}
-	return err
 }

@@ -2,9 +2,7 @@ package logadmin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"net/http"
 	"strings"
 	"time"
 
@@ -37,24 +35,25 @@ func VerdictOf(r eventlog.Report) Verdict {
 	return v
 }
 
-func (a *Admin) verify(w http.ResponseWriter, r *http.Request) error {
-	return a.streamVerdicts(w, r, VerdictOf)
+// Verify calls emit for each stream as it is verified. It returns an error if the log cannot be read to its end.
+func (a *Admin) Verify(ctx context.Context, emit func(Verdict) error) error {
+	return a.verdicts(ctx, emit, VerdictOf)
 }
 
-// repair is like verify, and also repairs the damaged streams of which this node has a copy.
-func (a *Admin) repair(w http.ResponseWriter, r *http.Request) error {
-	return a.streamVerdicts(w, r, func(report eventlog.Report) Verdict {
+// Repair is like Verify, and also repairs the damaged streams of which this node has a copy.
+func (a *Admin) Repair(ctx context.Context, record func(audit.Entry), emit func(Verdict) error) error {
+	return a.verdicts(ctx, emit, func(report eventlog.Report) Verdict {
 		if report.Err == nil {
 			return VerdictOf(report)
 		}
-		names, err := a.Control.Repair(r.Context(), report.Room)
-		again, unread := eventlog.Verify(r.Context(), a.Log, report.Room)
+		names, err := a.Control.Repair(ctx, report.Room)
+		again, unread := eventlog.Verify(ctx, a.Log, report.Room)
 		if unread != nil {
 			again = report
 		}
 		v := VerdictOf(again)
 		if v.Mended = names; len(names) > 0 {
-			a.Audit(r, audit.Entry{Action: "repairLog", Target: string(report.Room), Detail: strings.Join(names, ", ")})
+			record(audit.Entry{Action: "repairLog", Target: string(report.Room), Detail: strings.Join(names, ", ")})
 		}
 		if err != nil && v.Error != "" {
 			v.Error += "; repair failed: " + err.Error()
@@ -63,25 +62,17 @@ func (a *Admin) repair(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// streamVerdicts writes one line of JSON for each stream as it is verified. It aborts the response if the log cannot be
-// read to its end.
-func (a *Admin) streamVerdicts(w http.ResponseWriter, r *http.Request, judge func(eventlog.Report) Verdict) error {
-	ctx, stop := context.WithCancel(r.Context())
+func (a *Admin) verdicts(ctx context.Context, emit func(Verdict) error, judge func(eventlog.Report) Verdict) error {
+	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	late := time.AfterFunc(verifyTimeout, stop)
 	defer late.Stop()
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	out, streams := json.NewEncoder(w), 0
 	err := eventlog.VerifyAll(ctx, a.Log, func(report eventlog.Report) error {
 		late.Reset(verifyTimeout)
-		streams++
-		return out.Encode(judge(report))
+		return emit(judge(report))
 	})
-	switch {
-	case err == nil, errors.Is(err, eventlog.ErrBroken):
+	if errors.Is(err, eventlog.ErrBroken) { // the verdicts describe the damage
 		return nil
-	case streams == 0:
-		return err
 	}
-	panic(http.ErrAbortHandler)
+	return err
 }

@@ -14,7 +14,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,11 +24,9 @@ import (
 	"rotunda/cascade"
 	"rotunda/cascade/peerauth"
 	"rotunda/control/atomicfile"
-	"rotunda/control/audit"
 	"rotunda/internal/health"
 	"rotunda/metrics"
 	"rotunda/node/internal/floods"
-	"rotunda/node/internal/httpserver"
 )
 
 const (
@@ -157,22 +154,6 @@ func (m *Members) CheckRevocable(id rotunda.NodeID) error {
 		return fmt.Errorf("revoke %.70q: %w", id, ErrUnknownNode)
 	}
 	return fmt.Errorf("%w: %s is a permanent core node, which only a new CA excludes: run `rotunda remove %[2]s --compromised`", ErrNotRevocable, id)
-}
-
-// AdminRoutes adds the routes that list and forget nodes to the admin port.
-func (m *Members) AdminRoutes(mux *http.ServeMux, record func(*http.Request, audit.Entry)) {
-	mux.HandleFunc("GET /v1/members", func(w http.ResponseWriter, _ *http.Request) { httpserver.JSON(w, http.StatusOK, m.List()) })
-	mux.HandleFunc("DELETE /v1/members/{node}", func(w http.ResponseWriter, q *http.Request) {
-		switch err := m.Forget(rotunda.NodeID(q.PathValue("node"))); {
-		case errors.Is(err, ErrUnknownNode):
-			httpserver.Error(w, http.StatusNotFound, err)
-		case err != nil:
-			httpserver.Error(w, http.StatusConflict, err)
-		default:
-			record(q, audit.Entry{Action: "forgetNode", Target: q.PathValue("node")})
-			w.WriteHeader(http.StatusNoContent)
-		}
-	})
 }
 
 // Run reports missing nodes and saves the known ones until ctx ends. It calls publish with the current view every second,

@@ -2,16 +2,15 @@ package membership
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
 	"time"
 
 	"rotunda"
-	"rotunda/node/internal/httpserver"
 )
 
 // GET /v1/targets lists the mesh's nodes for Prometheus's HTTP service discovery. Each node includes the address of its
@@ -36,8 +35,8 @@ func (p *Peers) rememberScrapes(members []rotunda.Member, list func() []rotunda.
 	}
 }
 
-// targetGroup is an entry of the response, in the format of Prometheus's http_sd_configs.
-type targetGroup struct {
+// TargetGroup is an entry of the response, in the format of Prometheus's http_sd_configs.
+type TargetGroup struct {
 	Targets []string          `json:"targets"`
 	Labels  map[string]string `json:"labels"`
 }
@@ -48,8 +47,8 @@ type targetGroup struct {
 // A loopback address is useful only to a scraper on the same machine, so it is listed only if local is set and the
 // member shares this node's host. Otherwise the member is listed under its own host, where the scrape fails visibly
 // instead of reaching some other process on the scraper's machine.
-func scrapeTargets(self rotunda.Member, members []rotunda.Member, local bool) []targetGroup {
-	groups := []targetGroup{}
+func scrapeTargets(self rotunda.Member, members []rotunda.Member, local bool) []TargetGroup {
+	groups := []TargetGroup{}
 	for _, m := range members {
 		host, source := memberHost(m), "announced"
 		if m.State == rotunda.Left || host == "" {
@@ -65,12 +64,12 @@ func scrapeTargets(self rotunda.Member, members []rotunda.Member, local bool) []
 		case !ip.IsUnspecified():
 			host = ip.String()
 		}
-		groups = append(groups, targetGroup{
+		groups = append(groups, TargetGroup{
 			Targets: []string{net.JoinHostPort(host, strconv.Itoa(int(at.Port())))},
 			Labels:  map[string]string{"node": string(m.ID), "region": string(m.Region), "__meta_rotunda_address": source},
 		})
 	}
-	slices.SortFunc(groups, func(a, b targetGroup) int { return cmp.Compare(a.Labels["node"], b.Labels["node"]) })
+	slices.SortFunc(groups, func(a, b TargetGroup) int { return cmp.Compare(a.Labels["node"], b.Labels["node"]) })
 	return groups
 }
 
@@ -85,8 +84,8 @@ func isLoopback(host string) bool {
 	return host == "localhost" || err == nil && ip.Unmap().IsLoopback()
 }
 
-// ServeTargets serves GET /v1/targets.
-func (p *Peers) ServeTargets(w http.ResponseWriter, r *http.Request) {
+// Targets returns the nodes for a scraper at the given host. It fails while this node is joining the mesh.
+func (p *Peers) Targets(scraper string) ([]TargetGroup, error) {
 	members := p.withInfo(slices.Clone(p.cfg.Members.List()))
 	p.mu.Lock()
 	for i, m := range members {
@@ -98,9 +97,7 @@ func (p *Peers) ServeTargets(w http.ResponseWriter, r *http.Request) {
 		return m.State.Up() && m.Info.Metrics == ""
 	})
 	if joining && time.Since(p.began) < joiningMax {
-		httpserver.JSON(w, http.StatusServiceUnavailable, map[string]string{"error": "the node is still joining the mesh"})
-		return
+		return nil, errors.New("the node is still joining the mesh")
 	}
-	client, _, _ := net.SplitHostPort(r.RemoteAddr)
-	httpserver.JSON(w, http.StatusOK, scrapeTargets(p.cfg.Self, members, isLoopback(client)))
+	return scrapeTargets(p.cfg.Self, members, isLoopback(scraper)), nil
 }

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"rotunda"
-	"rotunda/client/api"
 	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
 	"rotunda/node"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 )
 
@@ -36,11 +37,19 @@ func (n *Node) LogReads() int { return int(n.connection.Reads.Load()) }
 func (n *Node) Host() *memnet.Host { return n.host }
 
 // Admin returns a client of n's admin port. It runs on n's machine, so partitions do not affect it.
-func (n *Node) Admin() *api.Client {
-	_, admin := n.node.Addresses()
+func (n *Node) Admin() admin.Client {
+	_, address := n.node.Addresses()
 	transport := network.Transport(n.network())
 	transport.DisableKeepAlives, transport.DisableCompression = true, true
-	return api.New("http://"+admin.String(), &http.Client{Transport: transport})
+	return admin.Client{Base: "http://" + address.String(), HTTP: &http.Client{Transport: transport}, Timeout: 15 * time.Second}
+}
+
+// CallAdmin calls a route of n's admin port, and fails the test if that returns an error.
+func CallAdmin[In, Out any](n *Node, route admin.Route[In, Out], in In) Out {
+	n.mesh.t.Helper()
+	out, err := route.Call(n.mesh.t.Context(), n.Admin(), in)
+	n.mesh.check(err)
+	return out
 }
 
 // Metric returns the value of a series, such as `rotunda_ingest_dropped_total{reason="muted"}`. It fails the test if n
@@ -64,10 +73,8 @@ func (n *Node) Metric(series string) float64 {
 
 // CountAlive returns how many nodes are alive according to n, including n.
 func (n *Node) CountAlive() int {
-	m := n.mesh
-	m.t.Helper()
-	var members []rotunda.Member
-	m.check(n.Admin().Call(m.t.Context(), http.MethodGet, "/v1/members", nil, &members))
+	n.mesh.t.Helper()
+	members := CallAdmin(n, admin.Members, admin.None{})
 	return len(slices.DeleteFunc(members, func(member rotunda.Member) bool { return member.State != rotunda.Alive }))
 }
 
@@ -94,7 +101,7 @@ func (n *Node) Parts() node.Parts { return n.node.Parts() }
 // AdminRequest sends a request to n's admin port. body may be nil, and header lists names and values in turn.
 func (n *Node) AdminRequest(method, path string, body io.Reader, header ...string) (status int, response []byte) {
 	n.mesh.t.Helper()
-	r := n.mesh.request(n.network(), method, n.Admin().URL(path), body, header)
+	r := n.mesh.request(n.network(), method, n.Admin().Base+path, body, header)
 	return r.Status, []byte(r.Body)
 }
 

@@ -1,8 +1,6 @@
 package meshtest
 
 import (
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/join"
 	"rotunda/node/pki"
@@ -47,24 +46,16 @@ func StartEdgePool(t *testing.T, certLife time.Duration) *EdgePool {
 	return p
 }
 
-func (p *EdgePool) Admin(method, path string, body, into any) {
-	p.t.Helper()
-	noError(p.t, p.Permanent.Admin().Call(p.t.Context(), method, path, body, into))
-}
-
 // CreateToken creates a join token for the pool.
-func (p *EdgePool) CreateToken(life string) (created join.CreatedToken) {
+func (p *EdgePool) CreateToken(life string) join.CreatedToken {
 	p.t.Helper()
-	p.Admin(http.MethodPost, "/v1/join-tokens", map[string]string{"region": PoolRegion, "life": life}, &created)
-	return created
+	return CallAdmin(p.Permanent, admin.CreateJoinToken, join.TokenRequest{Region: PoolRegion, Life: life})
 }
 
 // Member returns the permanent node's entry for the address of n, or the zero Member.
 func (p *EdgePool) Member(n *Process) rotunda.Member {
 	p.t.Helper()
-	var all []rotunda.Member
-	p.Admin(http.MethodGet, "/v1/members", nil, &all)
-	for _, m := range all {
+	for _, m := range CallAdmin(p.Permanent, admin.Members, admin.None{}) {
 		if m.Addresses.Gossip == n.Host().IP().String()+":7946" {
 			return m
 		}
@@ -77,7 +68,7 @@ func (p *EdgePool) AwaitServing(n *Process) {
 	p.t.Helper()
 	n.AwaitReady()
 	p.Await(string(n.ID)+" is listed", func() bool { m := p.Member(n); return m.ID == n.ID && m.State == rotunda.Alive && !m.Health.NotReady })
-	noError(p.t, n.Admin().Call(p.t.Context(), http.MethodGet, "/readyz", nil, nil))
+	CallAdmin(n.Node, admin.Readyz, admin.None{})
 }
 
 // WantAllLeft checks that the nodes are reported as having left, and not in a metric that triggers an alert.
@@ -91,10 +82,7 @@ func (p *EdgePool) WantAllLeft(edges []*Process) {
 	if got := p.Permanent.Metric(`rotunda_members{region="eu-west",state="left"}`); int(got) != len(edges) {
 		t.Errorf("the metrics count %v nodes that left, want %d", got, len(edges))
 	}
-	res, err := p.Permanent.Admin().Send(t.Context(), http.MethodGet, "/metrics", nil, "text/plain")
-	noError(t, err)
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
+	text, err := admin.Metrics.Raw(t.Context(), p.Permanent.Admin(), admin.None{})
 	noError(t, err)
 	if lost := regexp.MustCompile(`(?m)^rotunda_(peer_missing|peer_unreachable|members\{.*state="dead").* [1-9].*`).Find(text); lost != nil {
 		t.Errorf("the metrics report a lost node: %s", lost)

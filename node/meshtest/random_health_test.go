@@ -3,12 +3,12 @@ package meshtest
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"rotunda"
+	"rotunda/node/admin"
 )
 
 const (
@@ -29,8 +29,7 @@ func problems(m *Mesh) (found []string) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(m.t.Context(), 300*time.Millisecond) // a frozen node does not answer
-		var health struct{ Degraded string }
-		if err := n.Admin().Call(ctx, http.MethodGet, "/readyz", nil, &health); err != nil || health.Degraded != "" {
+		if health, err := admin.Readyz.Call(ctx, n.Admin(), admin.None{}); err != nil || health.Degraded != "" {
 			found = append(found, fmt.Sprintf("%s: %s (%v)", n.ID, health.Degraded, err))
 		}
 		cancel()

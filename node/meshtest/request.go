@@ -41,7 +41,7 @@ func (u *User) Expect(status int, method, path, body string) string {
 // AdminGet requests a path at n's admin port.
 func (n *Node) AdminGet(path string) Response {
 	n.mesh.t.Helper()
-	return n.mesh.request(n.network(), http.MethodGet, n.Admin().URL(path), nil, nil)
+	return n.mesh.request(n.network(), http.MethodGet, n.Admin().Base+path, nil, nil)
 }
 
 // request sends a request on a new connection. An empty value removes a header.

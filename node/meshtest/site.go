@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"net/http"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -17,6 +16,7 @@ import (
 	"rotunda/control/auth/token"
 	"rotunda/internal/network/memnet"
 	"rotunda/node"
+	"rotunda/node/admin"
 	"rotunda/node/backup"
 	"rotunda/node/drain"
 	"rotunda/node/join"
@@ -73,9 +73,7 @@ func (s *Server) Found() *Server {
 func (s *Server) Accept(from *Node, edge bool) {
 	m := s.mesh
 	m.t.Helper()
-	var created join.CreatedToken
-	request := map[string]any{"region": s.region, "life": "1h", "trusted": !edge, "permanent": true}
-	m.check(from.Admin().Call(m.t.Context(), http.MethodPost, "/v1/join-tokens", request, &created))
+	created := CallAdmin(from, admin.CreateJoinToken, join.TokenRequest{Region: s.region, Life: "1h", Trusted: !edge, Permanent: true})
 	invitation, err := join.ParseInvitation(created.Invitation)
 	m.check(err)
 	m.check((&join.Invited{Dir: s.Source().Dir(), Network: s.host}).Join(m.t.Context(), join.Application{Invitation: invitation, ID: s.ID}))

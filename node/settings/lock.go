@@ -10,7 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control/eventlog"
 	"rotunda/internal/wait"
-	"rotunda/node/internal/httpserver"
+	"rotunda/node/join"
 )
 
 const (
@@ -35,11 +35,11 @@ type sighting struct {
 	at      time.Time
 }
 
-// lock takes or renews the lock, or releases it. It returns a refusal if another command holds it.
-func (s *Service) lock(ctx context.Context, want Lock, release bool) error {
+// Lock takes or renews the lock, or releases it. It returns a refusal if another command holds it.
+func (s *Service) Lock(ctx context.Context, want Lock, release bool) error {
 	table := s.cfg.LockTable()
 	if table == nil {
-		return httpserver.ErrStarting
+		return join.ErrStarting
 	}
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
@@ -84,7 +84,7 @@ func (s *Service) cancelAbandonedRemovals(ctx context.Context) {
 			since = time.Now()
 			continue
 		}
-		if time.Since(since) < LockTimeout || s.lock(ctx, own, false) != nil { // the command of an earlier release takes no lock
+		if time.Since(since) < LockTimeout || s.Lock(ctx, own, false) != nil { // the command of an earlier release takes no lock
 			continue
 		}
 		_, err := s.update(ctx, func(next *State) (Change, error) {
@@ -93,7 +93,7 @@ func (s *Service) cancelAbandonedRemovals(ctx context.Context) {
 			}
 			return Change{}, nil
 		})
-		if err = errors.Join(err, s.lock(ctx, own, true)); err != nil && ctx.Err() == nil {
+		if err = errors.Join(err, s.Lock(ctx, own, true)); err != nil && ctx.Err() == nil {
 			s.cfg.Logger.Warn("cannot cancel an abandoned removal yet", "error", err)
 		}
 	}

@@ -121,7 +121,7 @@ func (s *Service) checkOrphaned(ctx context.Context) error {
 		if m.Ephemeral || !m.State.Up() {
 			continue
 		}
-		switch status, err := s.order(ctx, m.ID, Order{}); {
+		switch status, err := s.Order(ctx, m.ID, Order{}); {
 		case err != nil:
 			return fmt.Errorf("%s: %w", m.ID, err)
 		case status.Mode == Older:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,7 +11,6 @@ import (
 
 	"rotunda"
 	"rotunda/cascade"
-	"rotunda/control/audit"
 	"rotunda/control/eventlog"
 	"rotunda/internal/network"
 	"rotunda/internal/wait"
@@ -53,7 +51,6 @@ type Config struct {
 	Started  <-chan struct{}
 	Ready    func() bool // reports whether the node serves clients and can use the log
 	Restart  func()      // begins a drain, after which the node starts again
-	Audit    func(*http.Request, audit.Entry)
 	Logger   *slog.Logger
 
 	LockTable      func() eventlog.Table // returns nil while the log is not open

@@ -179,8 +179,8 @@ func (s *Service) ServeOrder(_ context.Context, request []byte) []byte {
 	return response
 }
 
-// order sends an order to a node, which may be this one.
-func (s *Service) order(ctx context.Context, id rotunda.NodeID, o Order) (Status, error) {
+// Order sends an order to a node, which may be this one.
+func (s *Service) Order(ctx context.Context, id rotunda.NodeID, o Order) (Status, error) {
 	if id == s.id {
 		return s.follow(o), nil
 	}

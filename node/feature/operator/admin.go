@@ -1,11 +1,8 @@
 package operator
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -15,14 +12,61 @@ import (
 	"rotunda/control/budget"
 	"rotunda/control/people"
 	"rotunda/control/room"
-	"rotunda/node/internal/httpserver"
+	"rotunda/internal/problem"
+	"rotunda/node/admin"
 )
 
-// adminBody is the union of the request bodies on the admin port.
-type adminBody struct {
-	Answer string `json:"answer"`
-	Reason string `json:"reason"`
+// The routes of the moderation commands on the admin port.
+var (
+	AdminProblems    = declare[admin.None, map[rotunda.NodeID][]problem.Problem]("GET /v1/problems")
+	AdminReports     = declare[ReportsQuery, []QueuedReport]("GET /v1/moderation/reports")
+	AdminAnswer      = declare[AnswerRequest, QueuedReport]("POST /v1/moderation/reports/{report}/answer")
+	AdminBans        = declare[admin.None, []Ban]("GET /v1/moderation/bans")
+	AdminBan         = declare[ReasonRequest, BanResult]("PUT /v1/moderation/bans/{user}")
+	AdminUnban       = declare[admin.None, BanResult]("DELETE /v1/moderation/bans/{user}")
+	AdminEndRoom     = declare[ReasonRequest, EndResult]("POST /v1/moderation/rooms/{room}/end")
+	AdminTakeDown    = declare[ReasonRequest, TakedownResult]("POST /v1/moderation/rooms/{room}/takedown")
+	AdminBudgets     = declare[admin.None, []budget.Status]("GET /v1/moderation/budgets")
+	AdminResetBudget = declare[admin.None, budget.Status]("DELETE /v1/moderation/budgets/{budget}")
+	AdminAudit       = declare[AuditQuery, []AuditEntry]("GET /v1/moderation/audit")
+)
+
+func declare[In, Out any](pattern string) admin.Route[In, Out] {
+	return admin.Declare[In, Out](admin.Spec{Pattern: pattern, NeedsStart: true, BodyMax: api.BodyMax, BodyOptional: true})
 }
+
+// The requests and responses of those routes.
+type (
+	ReportsQuery struct {
+		State string `query:"state"` // "answered"; any other value selects the open reports
+	}
+	AuditQuery struct {
+		By    string `query:"by"`
+		Room  string `query:"room"`
+		User  string `query:"user"`
+		Limit string `query:"limit"` // a positive number; any other value means no limit
+	}
+	AnswerRequest struct {
+		Answer string `json:"answer"`
+	}
+	ReasonRequest struct {
+		Reason string `json:"reason"`
+	}
+	BanResult struct {
+		Banned bool           `json:"banned"`
+		Name   string         `json:"name"`
+		User   rotunda.UserID `json:"user"`
+	}
+	EndResult struct {
+		AlreadyEnded bool           `json:"alreadyEnded"`
+		Pending      bool           `json:"pending"` // the control log does not have the decision yet
+		Room         rotunda.RoomID `json:"room"`
+		State        room.Phase     `json:"state"`
+	}
+	TakedownResult struct {
+		Room rotunda.RoomID `json:"room"`
+	}
+)
 
 // missingError is [people.ErrUnknown] with a message for a terminal.
 type missingError string
@@ -38,85 +82,83 @@ func describeMissing(err error, text string) error {
 	return err
 }
 
-// adminRoutes returns the feature's routes on the admin port. Lists are plain JSON arrays and errors are
-// {"error": "…"}, like everything else on that port.
-func (a *routes) adminRoutes() map[string]http.HandlerFunc {
-	all := map[string]http.HandlerFunc{}
-	handle := func(pattern string, do func(context.Context, *http.Request, adminBody) (any, error)) {
-		all[pattern] = a.host.OnceStarted(api.Identified(a.serveAdmin(do)).ServeHTTP)
+func (a *routes) adminHandlers() []admin.Handler {
+	all := []admin.Handler{
+		AdminProblems.Handle(func(r *http.Request, _ admin.None) (map[rotunda.NodeID][]problem.Problem, error) {
+			return a.collector.problems(r.Context())
+		}),
+		AdminReports.Handle(func(r *http.Request, q ReportsQuery) ([]QueuedReport, error) {
+			reports, err := a.reports(r.Context(), q.State != "answered")
+			return a.queued(r.Context(), reports), err
+		}),
+		AdminAnswer.Handle(func(r *http.Request, in AnswerRequest) (QueuedReport, error) {
+			id := r.PathValue("report")
+			report, err := a.answer(r.Context(), strings.ToUpper(id), in.Answer)
+			return report, describeMissing(err, "report "+id+" does not exist")
+		}),
+		AdminBans.Handle(func(r *http.Request, _ admin.None) ([]Ban, error) {
+			return a.bansOf(r.Context(), a.cfg.People.Bans()), nil
+		}),
+		AdminBan.Handle(func(r *http.Request, in ReasonRequest) (BanResult, error) {
+			user := rotunda.UserID(r.PathValue("user"))
+			if err := user.Valid(); err != nil {
+				return BanResult{}, fmt.Errorf("%w: %v", room.ErrInvalid, err)
+			}
+			err := a.ban(r.Context(), user, in.Reason)
+			return BanResult{User: user, Name: a.names(r.Context(), user).of(user), Banned: true}, err
+		}),
+		AdminUnban.Handle(func(r *http.Request, _ admin.None) (BanResult, error) {
+			user := rotunda.UserID(r.PathValue("user"))
+			err := describeMissing(a.unban(r.Context(), user), string(user)+" is not banned")
+			return BanResult{User: user, Name: a.names(r.Context(), user).of(user)}, err
+		}),
+		AdminEndRoom.Handle(func(r *http.Request, in ReasonRequest) (EndResult, error) {
+			id := rotunda.RoomID(r.PathValue("room"))
+			before, _ := a.cfg.Control.Find(r.Context(), id)
+			already := before.State == room.Ended || a.cfg.Control.EndPending(id)
+			err := a.endRoom(r.Context(), id, in.Reason)
+			return EndResult{Room: id, State: room.Ended, Pending: a.cfg.Control.EndPending(id), AlreadyEnded: already}, err
+		}),
+		AdminTakeDown.Handle(func(r *http.Request, in ReasonRequest) (TakedownResult, error) {
+			id := rotunda.RoomID(r.PathValue("room"))
+			return TakedownResult{Room: id}, a.takeDown(r.Context(), id, in.Reason)
+		}),
+		AdminBudgets.Handle(func(*http.Request, admin.None) ([]budget.Status, error) { return a.cfg.Ledger.Spent(), nil }),
+		AdminResetBudget.Handle(func(r *http.Request, _ admin.None) (budget.Status, error) {
+			name := budget.Name(r.PathValue("budget"))
+			err := a.resetBudget(r.Context(), name)
+			return a.cfg.Ledger.Status(name), err
+		}),
+		AdminAudit.Handle(func(_ *http.Request, q AuditQuery) ([]AuditEntry, error) {
+			entries := a.auditEntries(auditCall{By: q.By, Room: q.Room, User: q.User})
+			if limit, err := strconv.Atoi(q.Limit); err == nil && limit > 0 {
+				entries = entries[:min(len(entries), limit)]
+			}
+			return entries, nil
+		}),
 	}
-	handle("GET /v1/problems", func(ctx context.Context, _ *http.Request, _ adminBody) (any, error) { return a.collector.problems(ctx) })
-	handle("GET /v1/moderation/reports", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
-		reports, err := a.reports(ctx, r.URL.Query().Get("state") != "answered")
-		return a.queued(ctx, reports), err
-	})
-	handle("POST /v1/moderation/reports/{report}/answer", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
-		id := r.PathValue("report")
-		report, err := a.answer(ctx, strings.ToUpper(id), b.Answer)
-		return report, describeMissing(err, "report "+id+" does not exist")
-	})
-	handle("GET /v1/moderation/bans", func(ctx context.Context, _ *http.Request, _ adminBody) (any, error) {
-		return a.bansOf(ctx, a.cfg.People.Bans()), nil
-	})
-	handle("PUT /v1/moderation/bans/{user}", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
-		user := rotunda.UserID(r.PathValue("user"))
-		if err := user.Valid(); err != nil {
-			return nil, fmt.Errorf("%w: %v", room.ErrInvalid, err)
-		}
-		err := a.ban(ctx, user, b.Reason)
-		return map[string]any{"user": user, "name": a.names(ctx, user).of(user), "banned": true}, err
-	})
-	handle("DELETE /v1/moderation/bans/{user}", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
-		user := rotunda.UserID(r.PathValue("user"))
-		err := describeMissing(a.unban(ctx, user), string(user)+" is not banned")
-		return map[string]any{"user": user, "name": a.names(ctx, user).of(user), "banned": false}, err
-	})
-	handle("POST /v1/moderation/rooms/{room}/end", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
-		id := rotunda.RoomID(r.PathValue("room"))
-		before, _ := a.cfg.Control.Find(ctx, id)
-		already := before.State == room.Ended || a.cfg.Control.EndPending(id)
-		err := a.endRoom(ctx, id, b.Reason)
-		return map[string]any{"room": id, "state": room.Ended, "pending": a.cfg.Control.EndPending(id), "alreadyEnded": already}, err
-	})
-	handle("POST /v1/moderation/rooms/{room}/takedown", func(ctx context.Context, r *http.Request, b adminBody) (any, error) {
-		id := rotunda.RoomID(r.PathValue("room"))
-		return map[string]any{"room": id}, a.takeDown(ctx, id, b.Reason)
-	})
-	handle("GET /v1/moderation/budgets", func(context.Context, *http.Request, adminBody) (any, error) { return a.cfg.Ledger.Spent(), nil })
-	handle("DELETE /v1/moderation/budgets/{budget}", func(ctx context.Context, r *http.Request, _ adminBody) (any, error) {
-		name := budget.Name(r.PathValue("budget"))
-		err := a.resetBudget(ctx, name)
-		return a.cfg.Ledger.Status(name), err
-	})
-	handle("GET /v1/moderation/audit", func(_ context.Context, r *http.Request, _ adminBody) (any, error) {
-		q := r.URL.Query()
-		entries := a.auditEntries(auditCall{By: q.Get("by"), Room: q.Get("room"), User: q.Get("user")})
-		if limit, err := strconv.Atoi(q.Get("limit")); err == nil && limit > 0 {
-			entries = entries[:min(len(entries), limit)]
-		}
-		return entries, nil
-	})
+	for i := range all {
+		all[i].Serve = a.asOperator(all[i].Serve)
+	}
 	return all
 }
 
-func (a *routes) serveAdmin(do func(context.Context, *http.Request, adminBody) (any, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		var in adminBody
-		var out any
-		err := json.NewDecoder(io.LimitReader(r.Body, api.BodyMax)).Decode(&in)
-		if err == nil || errors.Is(err, io.EOF) {
-			out, err = do(api.AdminContext(r), r, in)
-		} else {
-			err = fmt.Errorf("%w: body: %v", room.ErrInvalid, err)
-		}
+// asOperator lets next use the code of the operator API. It provides a request ID and an operator's claims, and converts that API's errors.
+func (a *routes) asOperator(next admin.Serve) admin.Serve {
+	return func(w http.ResponseWriter, r *http.Request) (err error) {
+		api.Identified(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			err = next(w, r.WithContext(api.AdminContext(r)))
+		})).ServeHTTP(w, r)
 		if err == nil {
-			httpserver.JSON(w, http.StatusOK, out)
-			return
+			return nil
+		}
+		if admin.HasStatus(err, http.StatusBadRequest) { // the request could not be decoded
+			err = fmt.Errorf("%w: body: %v", room.ErrInvalid, err)
 		}
 		status, text := a.AdminError(err)
 		if errors.As(err, new(missingError)) {
 			text = err.Error()
 		}
-		httpserver.Error(w, status, errors.New(text))
+		return &admin.Error{Status: status, Text: text}
 	}
 }

@@ -18,9 +18,10 @@ type (
 		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
 		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
-	auditEntry audit.Entry
+	// AuditEntry is an action of an operator.
+	AuditEntry audit.Entry
 	auditBody  struct {
-		Entries    []auditEntry `json:"entries" nullable:"false" doc:"The entries, newest first."`
+		Entries    []AuditEntry `json:"entries" nullable:"false" doc:"The entries, newest first."`
 		NextCursor string       `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
 )
@@ -31,15 +32,15 @@ func (a *routes) registerAudit() {
 		About: "Lists the most recent actions of operators on any node, including those that came through an admin port.",
 		Edge:  api.Proxy, Tokens: api.OperatorTokens, Audit: api.NotAudited,
 	}, func(_ context.Context, in *auditCall) (*api.PageOf[auditBody], error) {
-		some, next, err := api.Page(a.auditEntries(*in), func(e auditEntry) api.Place { return api.Place{Rank: -e.At.UnixMicro(), ID: e.ID} }, in.Cursor, in.Limit)
+		some, next, err := api.Page(a.auditEntries(*in), func(e AuditEntry) api.Place { return api.Place{Rank: -e.At.UnixMicro(), ID: e.ID} }, in.Cursor, in.Limit)
 		link := api.NextLink("/v1/operator/audit", map[string]string{"by": in.By, "room": in.Room, "user": in.User}, in.Limit, next)
 		return &api.PageOf[auditBody]{Link: link, Body: auditBody{Entries: some, NextCursor: next}}, err
 	})
 }
 
 // auditEntries returns the entries that match a query's filters, newest first.
-func (a *routes) auditEntries(q auditCall) []auditEntry {
-	all := []auditEntry{}
+func (a *routes) auditEntries(q auditCall) []AuditEntry {
+	all := []AuditEntry{}
 	if a.cfg.Audit == nil {
 		return all
 	}
@@ -50,9 +51,9 @@ func (a *routes) auditEntries(q auditCall) []auditEntry {
 			by = api.AdminUser
 		}
 		if matches(q.By, string(by)) && matches(q.Room, string(e.Room)) && matches(q.User, string(e.User)) {
-			all = append(all, auditEntry(e))
+			all = append(all, AuditEntry(e))
 		}
 	}
-	slices.SortStableFunc(all, func(x, y auditEntry) int { return cmp.Or(y.At.Compare(x.At), cmp.Compare(x.ID, y.ID)) }) // the order of cursors
+	slices.SortStableFunc(all, func(x, y AuditEntry) int { return cmp.Or(y.At.Compare(x.At), cmp.Compare(x.ID, y.ID)) }) // the order of cursors
 	return all
 }

@@ -50,7 +50,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	if h.Edge { // it only reports to the consoles of core nodes
 		return feature.Feature{API: api.Extension{Routes: a.extension().Routes, Remote: true}, Calls: calls, Run: joins.run}, nil
 	}
-	return feature.Feature{API: a.extension(), Admin: a.adminRoutes(), Calls: calls, Run: joins.run}, nil
+	return feature.Feature{API: a.extension(), Admin: a.adminHandlers(), Calls: calls, Run: joins.run}, nil
 }
 
 func (a *routes) extension() api.Extension {

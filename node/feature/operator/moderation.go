@@ -25,7 +25,8 @@ type (
 		Limit  int    `query:"limit" minimum:"1" maximum:"100" default:"50" example:"50" doc:"The maximum number of results."`
 		Cursor string `query:"cursor" maxLength:"128" doc:"The nextCursor value from the previous page."`
 	}
-	queuedReport struct {
+	// QueuedReport is a report as operators see it.
+	QueuedReport struct {
 		api.Report
 		By         rotunda.UserID `json:"by" example:"g_2m4p7h9k" doc:"The reporting user, or anonymous if they had no token."`
 		Name       string         `json:"name,omitempty" example:"Eve" doc:"The reported user's name at the time of the report."`
@@ -45,7 +46,7 @@ type (
 		Merged         int              `json:"merged,omitempty" example:"40" doc:"How many other users sent the same report, up to 10,000. They receive its answer too."`
 	}
 	queueBody struct {
-		Reports    []queuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest. Open reports of danger precede all others."`
+		Reports    []QueuedReport `json:"reports" nullable:"false" doc:"The reports, oldest first unless order is newest. Open reports of danger precede all others."`
 		Total      int            `json:"total" example:"3" doc:"The number of reports on all pages."`
 		Oldest     float64        `json:"oldestSeconds" example:"93.5" doc:"The age of the oldest open report, or 0 if none is open."`
 		NextCursor string         `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
@@ -57,7 +58,8 @@ type (
 		Report string `path:"report" maxLength:"64" example:"4PT7VJ2X" doc:"The report's id."`
 		Body   *ackBody
 	}
-	ban struct {
+	// Ban is a ban from the whole mesh.
+	Ban struct {
 		User   rotunda.UserID `json:"user" example:"g_7h2k9m4p" doc:"The banned user."`
 		At     time.Time      `json:"at" example:"2026-11-23T12:09:00Z" doc:"When the ban started."`
 		By     rotunda.UserID `json:"by" example:"olga" doc:"The operator who banned the user, or admin-port."`
@@ -66,7 +68,7 @@ type (
 		ByName string         `json:"byName,omitempty" example:"Olga" doc:"The operator's name, if known."`
 	}
 	bansBody struct {
-		Bans       []ban  `json:"bans" nullable:"false" doc:"The bans, sorted by user ID."`
+		Bans       []Ban  `json:"bans" nullable:"false" doc:"The bans, sorted by user ID."`
 		NextCursor string `json:"nextCursor,omitempty" doc:"The cursor for the next page. Omitted on the last page."`
 	}
 	userCall struct {
@@ -143,7 +145,7 @@ func (a *routes) reports(ctx context.Context, open bool) ([]people.Report, error
 }
 
 // queued adds names and context to reports.
-func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedReport {
+func (a *routes) queued(ctx context.Context, reports []people.Report) []QueuedReport {
 	type subject struct {
 		user rotunda.UserID
 		room rotunda.RoomID
@@ -158,7 +160,7 @@ func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedRe
 	for _, r := range reports {
 		users = append(users, r.By, r.User, r.Host, r.AnsweredBy)
 	}
-	names, out := a.names(ctx, users...), []queuedReport{}
+	names, out := a.names(ctx, users...), []QueuedReport{}
 	counts, banned := map[subject]int{}, map[rotunda.UserID]bool{}
 	for _, r := range names.reports {
 		counts[subjectOf(r)]++
@@ -178,7 +180,7 @@ func (a *routes) queued(ctx context.Context, reports []people.Report) []queuedRe
 		if strings.HasPrefix(string(r.By), people.TokenlessPrefix) { // the rest is derived from their address
 			r.By = "anonymous"
 		}
-		out = append(out, queuedReport{
+		out = append(out, QueuedReport{
 			Report: api.ReportOf(r), By: r.By, ByName: nameOf(r.By, r.ByName), Name: nameOf(r.User, r.Name), Title: cmp.Or(r.Title, s.Title),
 			Host: r.Host, HostName: nameOf(r.Host, r.HostName), Seq: r.Seq, AnsweredBy: r.AnsweredBy, AnsweredByName: names.of(r.AnsweredBy),
 			RoomState: s.State, Visibility: s.Visibility, Regions: fence, Banned: banned[cmp.Or(r.User, r.Host)],
@@ -228,15 +230,15 @@ func (a *routes) listReports(ctx context.Context, in *queueCall) (*api.PageOf[qu
 	return out, nil
 }
 
-func (a *routes) answerReport(ctx context.Context, in *ackCall) (*api.BodyOf[queuedReport], error) {
+func (a *routes) answerReport(ctx context.Context, in *ackCall) (*api.BodyOf[QueuedReport], error) {
 	r, err := a.answer(ctx, in.Report, cmp.Or(in.Body, &ackBody{}).Answer)
-	return &api.BodyOf[queuedReport]{Body: r}, err
+	return &api.BodyOf[QueuedReport]{Body: r}, err
 }
 
-func (a *routes) answer(ctx context.Context, id, answer string) (queuedReport, error) {
+func (a *routes) answer(ctx context.Context, id, answer string) (QueuedReport, error) {
 	r, err := a.cfg.People.Answer(ctx, api.ClaimsOf(ctx).User, id, answer)
 	if err := a.Audited(ctx, audit.Entry{Action: "answerReport", Target: id, Room: r.Room, User: r.User, UserName: r.Name, Detail: answer}, err); err != nil {
-		return queuedReport{}, err
+		return QueuedReport{}, err
 	}
 	return a.queued(ctx, []people.Report{r})[0], nil
 }
@@ -250,14 +252,14 @@ func (a *routes) listBans(ctx context.Context, in *api.PageCall) (*api.PageOf[ba
 }
 
 // bansOf adds names to bans.
-func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []ban {
+func (a *routes) bansOf(ctx context.Context, bans []people.BannedUser) []Ban {
 	var users []rotunda.UserID
 	for _, b := range bans {
 		users = append(users, b.User, b.By)
 	}
-	names, out := a.names(ctx, users...), []ban{}
+	names, out := a.names(ctx, users...), []Ban{}
 	for _, b := range bans {
-		out = append(out, ban{User: b.User, Name: names.of(b.User), At: b.At, By: b.By, ByName: names.of(b.By), Reason: b.Reason})
+		out = append(out, Ban{User: b.User, Name: names.of(b.User), At: b.At, By: b.By, ByName: names.of(b.By), Reason: b.Reason})
 	}
 	return out
 }

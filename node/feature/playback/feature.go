@@ -7,7 +7,6 @@ package playback
 import (
 	"errors"
 	"hash/maphash"
-	"net/http"
 	"reflect"
 	"sync"
 	"sync/atomic"
@@ -70,7 +69,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 		Calls: peercall.Table{peercall.Playback: s.servePeer}, Reload: s.reload, Run: s.run, Provides: feature.Listening(s),
 	}
 	if !h.Edge {
-		f.Admin = map[string]http.HandlerFunc{"GET /v1/sessions/{code}": h.OnceStarted(s.serveSession)}
+		f.Admin = s.adminHandlers()
 	}
 	return f, nil
 }

@@ -3,7 +3,6 @@ package playback
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/feature/playback/quality"
-	"rotunda/node/internal/httpserver"
 )
 
 type (
@@ -197,16 +195,4 @@ func (s *service) find(ctx context.Context, text string) (quality.ListenerSessio
 		return quality.ListenerSession{}, fmt.Errorf("%w, but these nodes did not respond: %v", errUnknownCode, silent)
 	}
 	return quality.ListenerSession{}, fmt.Errorf("%w; a node keeps sessions for a day or until it restarts, so try the nodes' logs", errUnknownCode)
-}
-
-// serveSession serves the command "rotunda trace CODE".
-func (s *service) serveSession(w http.ResponseWriter, r *http.Request) {
-	switch found, err := s.find(r.Context(), r.PathValue("code")); {
-	case errors.Is(err, errCode):
-		httpserver.Error(w, http.StatusBadRequest, err)
-	case err != nil:
-		httpserver.Error(w, http.StatusNotFound, err)
-	default:
-		httpserver.JSON(w, http.StatusOK, found)
-	}
 }

@@ -12,10 +12,10 @@ import (
 	"rotunda"
 	"rotunda/control/room"
 	"rotunda/internal/english"
+	"rotunda/node/admin"
 	"rotunda/node/drain"
 	"rotunda/node/feature"
 	"rotunda/node/feature/recording/store"
-	"rotunda/node/internal/httpserver"
 )
 
 // Location is an entry in the admin port's list of recordings.
@@ -54,8 +54,12 @@ func (c copies) locate(ctx context.Context) []Location {
 }
 
 // list serves the command "rotunda recordings list".
-func (c copies) list(w http.ResponseWriter, r *http.Request) {
-	httpserver.JSON(w, http.StatusOK, c.locate(r.Context()))
+func (c copies) list(r *http.Request, _ admin.None) ([]admin.Recording, error) {
+	all := []admin.Recording{}
+	for _, l := range c.locate(r.Context()) {
+		all = append(all, admin.Recording(l))
+	}
+	return all, nil
 }
 
 // CheckDrain implements drain.Holder. It returns an error if a node holds recordings and there is neither a bucket nor

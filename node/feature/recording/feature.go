@@ -5,7 +5,6 @@ package recording
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"rotunda/internal/dependency"
 	"rotunda/internal/peercall"
 	"rotunda/metrics"
+	"rotunda/node/admin"
 	"rotunda/node/audio/opus"
 	"rotunda/node/bucket"
 	"rotunda/node/config"
@@ -81,7 +81,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	}
 	return feature.Feature{
 		API:    a.extension(),
-		Admin:  map[string]http.HandlerFunc{"GET /v1/recordings": h.OnceStarted(copies.list)},
+		Admin:  []admin.Handler{admin.Recordings.Handle(copies.list)},
 		Calls:  peercall.Table{peercall.Recordings: st.Serve},
 		BackUp: copies.backUp,
 		Prune:  maintain(h, a.plays),

@@ -7,51 +7,45 @@ import (
 	"rotunda"
 	"rotunda/control/audit"
 	"rotunda/control/delivery"
-	"rotunda/node/internal/httpserver"
+	"rotunda/node/admin"
 )
 
-// admin serves the routes of the command "rotunda webhooks".
-type admin struct {
-	hooks *Hooks
-	audit func(*http.Request, audit.Entry)
+// The routes of the command "rotunda webhooks".
+var (
+	AdminList   = admin.Declare[admin.None, []Status](admin.Spec{Pattern: "GET /v1/webhooks"})
+	AdminTest   = admin.Declare[admin.None, Tried](admin.Spec{Pattern: "POST /v1/webhooks/{id}/test", Status: adminStatus})
+	AdminReplay = admin.Declare[ReplayRequest, ReplayResult](admin.Spec{Pattern: "POST /v1/webhooks/{id}/replay", Status: adminStatus})
+)
+
+// ReplayRequest holds the arguments of Hooks.Replay.
+type ReplayRequest struct {
+	Room  rotunda.RoomID `json:"room"`
+	After uint64         `json:"after"`
 }
 
-func (a admin) routes() map[string]http.HandlerFunc {
-	return map[string]http.HandlerFunc{
-		"GET /v1/webhooks":              a.list,
-		"POST /v1/webhooks/{id}/test":   a.test,
-		"POST /v1/webhooks/{id}/replay": a.replay,
-	}
+// ReplayResult is the response of AdminReplay.
+type ReplayResult struct {
+	OK bool `json:"ok"`
 }
 
-func (a admin) list(w http.ResponseWriter, _ *http.Request) {
-	httpserver.JSON(w, http.StatusOK, a.hooks.List())
-}
-
-func (a admin) test(w http.ResponseWriter, r *http.Request) {
-	result, err := a.hooks.Test(r.Context(), r.PathValue("id"))
-	if err != nil {
-		httpserver.Error(w, adminStatus(err), err)
-		return
+func (h *Hooks) adminHandlers(record admin.Audit) []admin.Handler {
+	return []admin.Handler{
+		AdminList.Handle(func(*http.Request, admin.None) ([]Status, error) { return h.List(), nil }),
+		AdminTest.Handle(func(r *http.Request, _ admin.None) (Tried, error) {
+			result, err := h.Test(r.Context(), r.PathValue("id"))
+			if err == nil {
+				record(r, audit.Entry{Action: "testWebhook", Target: r.PathValue("id")})
+			}
+			return result, err
+		}),
+		AdminReplay.Handle(func(r *http.Request, in ReplayRequest) (ReplayResult, error) {
+			err := h.Replay(r.Context(), r.PathValue("id"), in.Room, in.After)
+			if err == nil {
+				record(r, audit.Entry{Action: "replayWebhook", Target: r.PathValue("id"), Room: in.Room})
+			}
+			return ReplayResult{OK: true}, err
+		}),
 	}
-	a.audit(r, audit.Entry{Action: "testWebhook", Target: r.PathValue("id")})
-	httpserver.JSON(w, http.StatusOK, result)
-}
-
-func (a admin) replay(w http.ResponseWriter, r *http.Request) {
-	var in struct {
-		Room  rotunda.RoomID `json:"room"`
-		After uint64         `json:"after"`
-	}
-	if !httpserver.Decode(w, r, &in) {
-		return
-	}
-	if err := a.hooks.Replay(r.Context(), r.PathValue("id"), in.Room, in.After); err != nil {
-		httpserver.Error(w, adminStatus(err), err)
-		return
-	}
-	a.audit(r, audit.Entry{Action: "replayWebhook", Target: r.PathValue("id"), Room: in.Room})
-	httpserver.JSON(w, http.StatusOK, map[string]bool{"ok": true})
 }
 
 func adminStatus(err error) int {

@@ -31,7 +31,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	})
 	return feature.Feature{
 		API:         hooks.extension(),
-		Admin:       admin{hooks, h.AuditAdmin}.routes(),
+		Admin:       hooks.adminHandlers(h.AuditAdmin),
 		Streams:     map[rotunda.RoomID]control.RepairFunc{Stream: hooks.Repair},
 		AutoStreams: []rotunda.RoomID{Stream},
 		Pending:     hooks.DeliveryPending,

@@ -1,5 +1,5 @@
-// Package httpserver holds what a node's HTTP ports share: the limits of their servers, an orderly shutdown, and the plain
-// JSON responses of the admin port.
+// Package httpserver holds what a node's HTTP ports share: the limits of their servers, an orderly shutdown, and plain
+// JSON responses.
 package httpserver
 
 import (
@@ -7,7 +7,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"log"
 	"log/slog"
 	"net"
@@ -20,8 +19,6 @@ const (
 	headerTimeout = 5 * time.Second
 	headerMax     = 64 << 10 // authenticating proxies add large tokens and cookies
 	stopTimeout   = 3 * time.Second
-	// bodyMax limits the JSON body of a request to the admin port, in bytes.
-	bodyMax = 4 << 10
 )
 
 // New returns a server that closes idle connections after the given time.
@@ -70,32 +67,4 @@ func JSON(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
-}
-
-// Error responds with the whole text of an error, so it is only for operators.
-func Error(w http.ResponseWriter, status int, err error) {
-	JSON(w, status, map[string]string{"error": err.Error()})
-}
-
-// Decode reads a small JSON body into v. If that fails, it responds with 400 and returns false.
-func Decode(w http.ResponseWriter, r *http.Request, v any) bool {
-	err := json.NewDecoder(io.LimitReader(r.Body, bodyMax)).Decode(v)
-	if err != nil {
-		Error(w, http.StatusBadRequest, err)
-	}
-	return err == nil
-}
-
-// ErrStarting is the response to a request that arrives before the node can serve it.
-var ErrStarting = errors.New("the node is starting")
-
-// When returns a handler that calls next if started returns true, and otherwise responds with ErrStarting.
-func When(started func() bool, next http.HandlerFunc) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if !started() {
-			Error(w, http.StatusServiceUnavailable, ErrStarting)
-			return
-		}
-		next(w, r)
-	}
 }

@@ -19,26 +19,17 @@ import (
 
 	"rotunda/internal/dependency"
 	"rotunda/internal/network"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/internal/candidates"
 	"rotunda/node/media/stun"
 )
 
 const (
-	// Route is the pattern of the admin port that returns an Access.
-	Route = "GET " + path
-	path  = "/v1/port-check"
-
 	timeout = 3 * time.Second
 	// tries is the number of datagrams that are sent within the timeout.
 	tries = 6
 )
-
-// Access holds the credentials of a STUN request that a node's media port answers without a session.
-type Access struct {
-	Username string `json:"username"`
-	Password string `json:"password"`
-}
 
 type checker struct {
 	cfg config.Config
@@ -72,13 +63,13 @@ func (c checker) getJSON(ctx context.Context, address string, into any) error {
 	return nil
 }
 
-// running asks the node for its Access, and reports whether it responds.
-func (c checker) running(ctx context.Context) (a Access, ok bool) {
+// running asks the node for the credentials of its media port, and reports whether it responds.
+func (c checker) running(ctx context.Context) (a admin.PortAccess, ok bool) {
 	address := c.cfg.Admin.Listen
 	if host, port, err := net.SplitHostPort(address); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
 		address = net.JoinHostPort("127.0.0.1", port)
 	}
-	err := c.getJSON(ctx, "http://"+address+path, &a)
+	err := c.getJSON(ctx, "http://"+address+admin.PortCheck.Path(), &a)
 	return a, err == nil && a.Password != ""
 }
 
@@ -126,7 +117,7 @@ func (c checker) media(ctx context.Context) (string, error) {
 		if err != nil {
 			return "", cannotListen("media.listen", err)
 		}
-		access = Access{Username: "check", Password: rand.Text()}
+		access = admin.PortAccess{Username: "check", Password: rand.Text()}
 		var answering sync.WaitGroup
 		defer answering.Wait()
 		defer conn.Close()
@@ -144,7 +135,7 @@ func (c checker) media(ctx context.Context) (string, error) {
 }
 
 // answer responds to the authentic requests that conn receives, until it is closed.
-func answer(conn net.PacketConn, a Access) {
+func answer(conn net.PacketConn, a admin.PortAccess) {
 	for b := make([]byte, 1500); ; {
 		n, from, err := conn.ReadFrom(b)
 		if err != nil {
@@ -157,7 +148,7 @@ func answer(conn net.PacketConn, a Access) {
 }
 
 // request returns nil when a STUN request to an address has been answered.
-func (c checker) request(to netip.AddrPort, a Access) error {
+func (c checker) request(to netip.AddrPort, a admin.PortAccess) error {
 	conn, err := c.net.ListenPacket(":0")
 	if err != nil {
 		return err

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"rotunda/client/api"
+	"rotunda/node/admin"
 	"rotunda/node/config"
+	"rotunda/node/feature/operator"
 	"rotunda/node/hostlink"
 	"rotunda/node/meshtest"
 	"rotunda/node/pki"
@@ -19,15 +21,14 @@ import (
 
 func inviteHost(t *testing.T, n *meshtest.Node, name, life string) (link hostlink.Status, host *meshtest.User) {
 	t.Helper()
-	noError(t, n.Admin().Call(t.Context(), "POST", "/v1/host-links", hostlink.Request{Host: name, Life: life}, &link))
+	link = meshtest.CallAdmin(n, admin.CreateHostLink, hostlink.Request{Host: name, Life: life})
 	return link, n.Bearer(strings.TrimPrefix(link.URL, n.URL+"/#token="))
 }
 
 // wantLinkState checks a link's state in the list, and that it can create a room only if it is active.
 func wantLinkState(t *testing.T, n *meshtest.Node, link hostlink.Status, state string) {
 	t.Helper()
-	var all []hostlink.Status
-	noError(t, n.Admin().Call(t.Context(), "GET", "/v1/host-links", nil, &all))
+	all := meshtest.CallAdmin(n, admin.HostLinks, admin.None{})
 	if !slices.Contains(all, hostlink.Status{Link: link.Link, State: state}) {
 		t.Errorf("got %+v, want %s to be %s", all, link.ID, state)
 	}
@@ -56,7 +57,7 @@ func TestHostLinkIsRevokedEverywhere(t *testing.T) {
 		m.Await("Ada speaks", func() bool { return edge.Parts().Rooms.Sessions().Speakers == 1 })
 
 		for range 2 {
-			noError(t, eu.Admin().Call(t.Context(), "DELETE", "/v1/host-links/"+link.ID, nil, nil))
+			meshtest.CallAdmin(eu, admin.RevokeHostLink.At(link.ID), admin.None{})
 		}
 		time.Sleep(time.Second) // the bound for closing connections
 		if edge.Parts().Rooms.Sessions().Speakers != 0 {
@@ -76,7 +77,7 @@ func TestHostLinkStates(t *testing.T) {
 		short, _ := inviteHost(t, n, "Ada", "1m")
 		banned, _ := inviteHost(t, n, "Eve", "1h")
 		old, _ := inviteHost(t, n, "李雷", "2160h")
-		noError(t, n.Admin().Call(t.Context(), "PUT", "/v1/moderation/bans/"+string(banned.User), nil, nil))
+		meshtest.CallAdmin(n, operator.AdminBan.At(string(banned.User)), operator.ReasonRequest{})
 		time.Sleep(2 * time.Minute)
 		wantLinkState(t, n, short, "expired")
 		wantLinkState(t, n, banned, "banned")

@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -21,6 +20,7 @@ import (
 	"rotunda"
 	"rotunda/control/api"
 	"rotunda/node"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/feature"
 	"rotunda/node/meshtest"
@@ -47,7 +47,12 @@ const accessHeader = `# Who gets what from every route of a node's public port. 
 # token that it accepts, and its audit action. A route without a method serves all methods that have no route of their own.
 `
 
-// publicRoutes returns the routes of the public port, and the patterns that the node and its features register on other ports.
+// unlistedAdminRoutes have no row in testdata/access.txt. TestAdminPort checks that the public port lacks them too.
+var unlistedAdminRoutes = []admin.Spec{
+	admin.Settings.Spec, admin.ChangeSettings.Spec, admin.OrderNode.Spec, admin.ReleaseVote.Spec, admin.Lock.Spec, admin.Unlock.Spec, admin.PortCheck.Spec,
+}
+
+// publicRoutes returns the routes of the public port, of the admin port and of the gateway for edges.
 func publicRoutes(m *meshtest.Mesh) []string {
 	t := m.T()
 	routes := map[string]bool{"GET /v1/rooms (search)": true}
@@ -57,27 +62,15 @@ func publicRoutes(m *meshtest.Mesh) []string {
 		}
 		routes[strings.TrimSuffix(op.Pattern(), "{$}")] = true
 	}
-	var files []string
-	noError(t, filepath.WalkDir("../..", func(file string, d fs.DirEntry, err error) error {
-		// These register no route of a node, or have a mux of their own.
-		if slices.Contains([]string{"media", "meshtest", "pki", "webserver/embedding", "webserver/preview", "webserver/webapp"}, strings.TrimPrefix(file, "../../")) {
-			return fs.SkipDir
+	for _, spec := range admin.Table() {
+		if !slices.ContainsFunc(unlistedAdminRoutes, func(s admin.Spec) bool { return s.Pattern == spec.Pattern }) {
+			routes[spec.Pattern] = true
 		}
-		if strings.HasSuffix(file, ".go") {
-			files = append(files, file)
-		}
-		return err
-	}))
-	registered := regexp.MustCompile(`(?m)(?:\.Handle(?:Func)?\(|handle\(|http\.Handler(?:Func)?\{|^\s+)"([A-Z]+ )?(/[^"]*)"[,:]`)
-	for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
-		source, err := os.ReadFile(file)
-		noError(t, err)
-		for _, match := range registered.FindAllStringSubmatch(string(source), -1) {
-			if match[1] == "" {
-				match[1] = "GET "
-			}
-			routes[match[1]+match[2]] = true
-		}
+	}
+	gateway, err := os.ReadFile("../../edge/gateway.go")
+	noError(t, err)
+	for _, match := range regexp.MustCompile(`\.Handle(?:Func)?\("([A-Z]+ /[^"]*)",`).FindAllStringSubmatch(string(gateway), -1) {
+		routes[match[1]] = true
 	}
 	var all []string
 	for route := range maps.Keys(routes) {

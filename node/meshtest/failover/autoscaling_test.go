@@ -3,7 +3,6 @@ package failover_test
 import (
 	"fmt"
 	"io/fs"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda/node/join"
+	"rotunda/node/admin"
 	"rotunda/node/meshtest"
 )
 
@@ -99,7 +98,7 @@ func TestAutoscaledNodesRenewAndAreRevoked(t *testing.T) {
 			}
 		}
 
-		p.Admin(http.MethodDelete, "/v1/join-tokens/"+token.ID, nil, nil)
+		meshtest.CallAdmin(p.Permanent, admin.RevokeJoinToken.At(token.ID), admin.None{})
 		if wantErrorText(t, renewing.Wait(), "was revoked"); renewing.Logged("msg=empty") == 0 {
 			t.Error("the node did not drain")
 		}
@@ -107,8 +106,7 @@ func TestAutoscaledNodesRenewAndAreRevoked(t *testing.T) {
 			_, err = vm.Enroll(p.Permanent, token.Token)
 			wantErrorText(t, err, "was revoked")
 		}
-		var list []join.Info
-		p.Admin(http.MethodGet, "/v1/join-tokens", nil, &list)
+		list := meshtest.CallAdmin(p.Permanent, admin.JoinTokens, admin.None{})
 		states := map[string]string{}
 		for _, info := range list {
 			states[info.ID] = info.State(time.Now())

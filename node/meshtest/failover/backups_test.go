@@ -11,9 +11,9 @@ import (
 
 	"rotunda"
 	"rotunda/client/api"
+	"rotunda/node/admin"
 	"rotunda/node/backup"
 	"rotunda/node/config"
-	"rotunda/node/feature/recording"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
 )
@@ -96,8 +96,7 @@ func TestRemovalLeavesTwoCopies(t *testing.T) {
 		s := &story{site: startSite(t, 3, 0)}
 		s.record(s.cores[0].SignIn("ada"))
 		holders := func() []rotunda.NodeID {
-			var all []recording.Location
-			noError(t, s.cores[1].Node().Admin().Call(t.Context(), "GET", "/v1/recordings", nil, &all))
+			all := meshtest.CallAdmin(s.cores[1].Node(), admin.Recordings, admin.None{})
 			if len(all) != 1 {
 				return nil
 			}

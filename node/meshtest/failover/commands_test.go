@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rotunda/client/api"
+	"rotunda/node/admin"
 	"rotunda/node/backup"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
@@ -76,7 +77,7 @@ func TestUnfinishedRemovalLeavesNothingBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := startSite(t, 2, 0), t.Context()
 		first, other := s.cores[0], s.cores[1]
-		m, admin := first.Operate(), first.Node().Admin()
+		m := first.Operate()
 		wantErrorText(t, m.Remove(ctx, time.Minute, other.ID, "misspelled"), "no node")
 
 		// This speaker does not move, so the drain lasts until the operator interrupts it.
@@ -90,9 +91,9 @@ func TestUnfinishedRemovalLeavesNothingBehind(t *testing.T) {
 		s.awaitAlive(0)
 
 		// A command is killed after its first steps, and another operator drains the node.
-		noError(t, admin.Call(ctx, "POST", "/v1/lock", settings.Lock{ID: "killed", What: "remove"}, nil))
-		noError(t, admin.Call(ctx, "POST", "/v1/settings", settings.Command{Leave: other.ID}, nil))
-		noError(t, admin.Call(ctx, "POST", "/v1/drain", map[string]any{"node": other.ID, "deadline": "1s"}, nil))
+		meshtest.CallAdmin(first.Node(), admin.Lock, settings.Lock{ID: "killed", What: "remove"})
+		meshtest.CallAdmin(first.Node(), admin.ChangeSettings, settings.Command{Leave: other.ID})
+		meshtest.CallAdmin(first.Node(), admin.Drain, admin.DrainRequest{Node: other.ID, Deadline: "1s"})
 		noError(t, other.Wait())
 		noError(t, other.Boot())
 		time.Sleep(2*settings.LockTimeout + 3*settings.LockRenewal)

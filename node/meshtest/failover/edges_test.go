@@ -18,6 +18,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/control/auth/token"
+	"rotunda/node/admin"
 	"rotunda/node/audio/opus"
 	"rotunda/node/audio/pcm"
 	"rotunda/node/config"
@@ -303,7 +304,7 @@ func TestRevokeAMissingEdge(t *testing.T) {
 		m.Kill(m.far)
 		us := m.Restart(m.us)
 		for range 2 {
-			noError(t, us.Admin().Call(t.Context(), "POST", "/v1/members/"+string(m.far.ID)+"/revoke", nil, nil))
+			meshtest.CallAdmin(us, admin.RevokeNode.At(string(m.far.ID)), admin.None{})
 			time.Sleep(2 * time.Second)
 		}
 		for _, n := range []*meshtest.Node{us, m.eu, m.near} {

@@ -2,7 +2,6 @@ package failover_test
 
 import (
 	"log/slog"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"rotunda"
 	"rotunda/node"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
@@ -44,8 +44,7 @@ func TestCertificatesRenewWithoutALostFrame(t *testing.T) {
 		m := startRenewingMesh(t, "eu-west", "us-east", "ap-south")
 		m.AddEdge("sa-east")
 		m.AddEdge("au-east")
-		var token join.CreatedToken
-		noError(t, m.Node("eu-west").Admin().Call(t.Context(), http.MethodPost, "/v1/join-tokens", map[string]string{"region": "us-west", "life": "1h"}, &token))
+		token := meshtest.CallAdmin(m.Node("eu-west"), admin.CreateJoinToken, join.TokenRequest{Region: "us-west", Life: "1h"})
 		pooled := m.AddInstance("pooled", "us-west").Join(m.Node("eu-west"), token.Invitation)
 		pooled.AwaitReady()
 		nodes := append(m.Nodes(), pooled.Node)
@@ -82,7 +81,7 @@ func TestNodesRenewAfterTheirCertificatesHaveExpired(t *testing.T) {
 		m.AddEdge("au-east")
 		time.Sleep(shortLife)
 		m.Stop(revoked)
-		noError(t, m.Node("eu-west").Admin().Call(t.Context(), http.MethodPost, "/v1/members/"+string(revoked.ID)+"/revoke", nil, nil))
+		meshtest.CallAdmin(m.Node("eu-west"), admin.RevokeNode.At(string(revoked.ID)), admin.None{})
 		for _, n := range m.Nodes() {
 			m.Stop(n)
 		}

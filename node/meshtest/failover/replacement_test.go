@@ -16,6 +16,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/node"
+	"rotunda/node/admin"
 	"rotunda/node/backup"
 	"rotunda/node/config"
 	"rotunda/node/meshtest"
@@ -168,8 +169,7 @@ func (s *story) replace(i int, dies bool) {
 }
 
 func (s *story) stateAt(at *meshtest.Server, id rotunda.NodeID) rotunda.MemberState {
-	var members []rotunda.Member
-	noError(s.t, at.Node().Admin().Call(s.t.Context(), "GET", "/v1/members", nil, &members))
+	members := meshtest.CallAdmin(at.Node(), admin.Members, admin.None{})
 	if i := slices.IndexFunc(members, func(m rotunda.Member) bool { return m.ID == id }); i >= 0 {
 		return members[i].State
 	}

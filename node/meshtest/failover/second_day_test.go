@@ -15,6 +15,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/control/eventlog"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
@@ -138,8 +139,7 @@ func TestRotationReachesEveryKindOfNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := startSite(t, 3, 2), t.Context()
-		var token join.CreatedToken
-		noError(t, s.cores[0].Node().Admin().Call(ctx, "POST", "/v1/join-tokens", map[string]string{"region": "us-west", "life": "24h"}, &token))
+		token := meshtest.CallAdmin(s.cores[0].Node(), admin.CreateJoinToken, join.TokenRequest{Region: "us-west", Life: "24h"})
 		pooled := s.AddInstance("pooled", "us-west").Join(s.cores[0].Node(), token.Invitation)
 		pooled.AwaitReady()
 		ada := s.cores[1].Node().Guest("ada")

@@ -13,6 +13,7 @@ import (
 
 	"rotunda"
 	"rotunda/client/api"
+	"rotunda/node/admin"
 	"rotunda/node/join"
 	"rotunda/node/meshtest"
 	"rotunda/node/pki"
@@ -32,8 +33,7 @@ func TestCompromisedCoreIsShutOut(t *testing.T) {
 			noError(t, os.WriteFile(thief.Path(name), []byte(fileOf(t, stolen, name)), 0o600))
 		}
 		ada := stolen.Node().Guest("ada")
-		var unused join.CreatedToken
-		noError(t, stolen.Node().Admin().Call(ctx, "POST", "/v1/join-tokens", map[string]any{"region": "us-west", "life": "1h", "trusted": true}, &unused))
+		unused := meshtest.CallAdmin(stolen.Node(), admin.CreateJoinToken, join.TokenRequest{Region: "us-west", Life: "1h", Trusted: true})
 		identities := stolenIdentities(t, thief)
 		wantNothing := func() {
 			t.Helper()
@@ -86,8 +86,7 @@ func TestCompromisedCoreIsShutOut(t *testing.T) {
 			n.Node().Bearer(ada.Token()).Expect(http.StatusUnauthorized, "POST", "/v1/rooms", `{"title":"Old"}`)
 			n.Node().Guest("new at " + string(n.ID)).CreateRoom()
 		}
-		var tokens []join.Info
-		noError(t, first.Node().Admin().Call(ctx, "GET", "/v1/join-tokens", nil, &tokens))
+		tokens := meshtest.CallAdmin(first.Node(), admin.JoinTokens, admin.None{})
 		if !slices.ContainsFunc(tokens, func(i join.Info) bool { return i.ID == unused.ID && !i.Revoked.IsZero() }) {
 			t.Errorf("the thief's token is not revoked: %+v", tokens)
 		}

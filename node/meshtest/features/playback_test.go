@@ -16,7 +16,9 @@ import (
 	"rotunda/client/rtc"
 	"rotunda/internal/network"
 	"rotunda/internal/network/memnet"
+	"rotunda/node/admin"
 	"rotunda/node/config"
+	"rotunda/node/feature/playback"
 	"rotunda/node/feature/playback/quality"
 	"rotunda/node/meshtest"
 )
@@ -83,8 +85,7 @@ func TestPlaybackVerdictNamesTheCause(t *testing.T) {
 		bob.Expect(http.StatusForbidden, "GET", api.RoomPath(id, "/playback"), "")
 		ada.EndRoom(id)
 		time.Sleep(10 * time.Minute)
-		var s quality.ListenerSession
-		noError(t, m.Node("eu-west").Admin().Call(t.Context(), "GET", "/v1/sessions/k7qm2x9f", nil, &s))
+		s := meshtest.CallAdmin(m.Node("eu-west"), playback.AdminSession.At("k7qm2x9f"), admin.None{})
 		if len(s.Problems) != 3 || s.Problems[2].Cause != quality.Cascade || s.Room != id || s.Stays[0].Node != edge.ID {
 			t.Errorf("the session is %+v", s)
 		}

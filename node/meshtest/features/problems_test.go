@@ -1,6 +1,7 @@
 package features_test
 
 import (
+	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -8,8 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rotunda"
 	"rotunda/internal/problem"
+	"rotunda/node/admin"
+	"rotunda/node/feature/operator"
 	"rotunda/node/feature/operator/overview"
 	"rotunda/node/meshtest"
 )
@@ -23,8 +25,7 @@ func TestProblemIsShownEverywhere(t *testing.T) {
 		const series = `rotunda_problems{kind="dependency"}`
 		edge.SetDisk(1<<20, nil)
 		time.Sleep(2 * time.Minute)
-		var byNode map[rotunda.NodeID][]problem.Problem
-		noError(t, core.Admin().Call(t.Context(), "GET", "/v1/problems", nil, &byNode))
+		byNode := meshtest.CallAdmin(core, operator.AdminProblems, admin.None{})
 		if len(byNode) != 2 || len(byNode[core.ID]) != 0 || len(byNode[edge.ID]) != 1 || edge.Metric(series) != 1 {
 			t.Fatalf("got %v and the metric %v, want one problem, at the edge", byNode, edge.Metric(series))
 		}
@@ -34,7 +35,7 @@ func TestProblemIsShownEverywhere(t *testing.T) {
 				Degraded string
 				Problems []problem.Problem
 			}
-			noError(t, edge.Admin().Call(t.Context(), "GET", path, nil, &got))
+			noError(t, json.Unmarshal([]byte(edge.AdminGet(path).Body), &got))
 			if got.Degraded != text || !slices.Equal(got.Problems, byNode[edge.ID]) {
 				t.Errorf("%s: got %+v, want %q", path, got, text)
 			}

@@ -14,6 +14,7 @@ import (
 	"rotunda"
 	"rotunda/client/api"
 	"rotunda/client/operate"
+	adminport "rotunda/node/admin"
 )
 
 // AdminDefault is where a node's admin endpoints are unless it is told otherwise.
@@ -77,7 +78,7 @@ func Explain(c *api.Client, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, new(*api.Error)): // there is a node, and it says why
+	case errors.As(err, new(*api.Error)), errors.As(err, new(*adminport.Error)): // there is a node, and it says why
 		return fmt.Errorf("the node at %s: %w", c.Base, err)
 	}
 	return fmt.Errorf("%w; set --admin to a node's admin address (admin.listen in its configuration; `rotunda up` prints it)", err)
@@ -103,9 +104,9 @@ func (t *Terminal) MeshCommand(c *cobra.Command, run func(context.Context, opera
 		c.ValidArgsFunction = CompleteNodes(admin)
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		m := operate.Mesh{Admin: AdminOf(*admin), Progress: t.Out}
+		m := operate.Mesh{Admin: adminport.NewClient(*admin), Progress: t.Out}
 		if _, err := m.Stored(c.Context()); err != nil {
-			return Explain(m.Admin, err)
+			return Explain(AdminOf(*admin), err)
 		}
 		err := run(c.Context(), m, args)
 		switch {

@@ -15,11 +15,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda/client/api"
 	"rotunda/client/console"
 	"rotunda/client/operate"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/internal/textfile"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/settings"
 )
@@ -83,7 +83,7 @@ func newConfig(t *cli.Terminal) *cobra.Command {
 // asUsageError reports an invalid setting in the same way, whether this command or the node has found it. Problems in an edited file keep their excerpts.
 func asUsageError(err error) error {
 	problems, invalid := errors.AsType[config.Problems](err)
-	if invalid && !slices.ContainsFunc(problems, func(p config.Problem) bool { return p.Line > 0 }) || api.HasStatus(err, http.StatusBadRequest) {
+	if invalid && !slices.ContainsFunc(problems, func(p config.Problem) bool { return p.Line > 0 }) || admin.HasStatus(err, http.StatusBadRequest) {
 		return cli.Usagef("%v", err)
 	}
 	return err

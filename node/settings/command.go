@@ -2,10 +2,7 @@ package settings
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +11,6 @@ import (
 	"rotunda/cascade/peerauth"
 	"rotunda/control/audit"
 	"rotunda/node/config"
-	"rotunda/node/internal/httpserver"
 	"rotunda/node/join"
 )
 
@@ -48,51 +44,19 @@ type Command struct {
 	Trust   []Node `json:"trust,omitempty"`
 }
 
-// AdminRoutes adds the routes that package operate uses.
-func (s *Service) AdminRoutes(mux *http.ServeMux) {
-	handle(mux, "GET /v1/settings", func(*http.Request, struct{}) (any, error) { return s.overview(), nil })
-	handle(mux, "POST /v1/settings", func(r *http.Request, c Command) (any, error) {
-		err := s.command(r, c)
-		return s.overview(), err
-	})
-	handle(mux, "POST /v1/members/{node}/order", func(r *http.Request, o Order) (any, error) {
-		if !o.Restart.IsZero() {
-			s.cfg.Audit(r, audit.Entry{Action: "restartNode", Target: r.PathValue("node")})
-		}
-		return s.order(r.Context(), rotunda.NodeID(r.PathValue("node")), o)
-	})
-	handle(mux, "POST /v1/lock", func(r *http.Request, l Lock) (any, error) { return struct{}{}, s.lock(r.Context(), l, false) })
-	handle(mux, "DELETE /v1/lock", func(r *http.Request, l Lock) (any, error) { return struct{}{}, s.lock(r.Context(), l, true) })
-	handle(mux, "DELETE /v1/members/{node}/vote", func(r *http.Request, _ struct{}) (any, error) {
-		if !s.started() {
-			return nil, httpserver.ErrStarting
-		}
-		return struct{}{}, s.cfg.ReleaseVote(r.Context(), rotunda.NodeID(r.PathValue("node")))
-	})
+// Refused reports whether repeating the request cannot cure err.
+func Refused(err error) bool { return errors.As(err, new(refusal)) }
+
+// ReleaseVote removes a node from the voters of the control log.
+func (s *Service) ReleaseVote(ctx context.Context, id rotunda.NodeID) error {
+	if !s.started() {
+		return join.ErrStarting
+	}
+	return s.cfg.ReleaseVote(ctx, id)
 }
 
-// handle adds a route with a JSON request. The status 503 means that the client may retry.
-func handle[T any](mux *http.ServeMux, pattern string, serve func(*http.Request, T) (any, error)) {
-	mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		var in T
-		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 2*SizeMax)).Decode(&in); err != nil && !errors.Is(err, io.EOF) {
-			httpserver.Error(w, http.StatusBadRequest, err)
-			return
-		}
-		switch out, err := serve(r, in); {
-		case err == nil:
-			httpserver.JSON(w, http.StatusOK, out)
-		case errors.As(err, new(config.Problems)):
-			httpserver.Error(w, http.StatusBadRequest, err)
-		case errors.As(err, new(refusal)):
-			httpserver.Error(w, http.StatusConflict, err)
-		default:
-			httpserver.Error(w, http.StatusServiceUnavailable, err)
-		}
-	})
-}
-
-func (s *Service) overview() (o Overview) {
+// Overview returns this node's copy of the settings.
+func (s *Service) Overview() (o Overview) {
 	o.Self, _ = nodeOf(s.cfg.Identity().Certificate.Leaf, time.Time{}) // the node has verified its certificate
 	if state := s.state.Load(); state != nil {
 		o.Applied, o.Values, o.Nodes, o.Removed, o.History, o.Rotation = state.applied(), state.Values, state.Nodes, state.Removed, state.History, state.Rotation
@@ -100,15 +64,15 @@ func (s *Service) overview() (o Overview) {
 	return o
 }
 
-func (s *Service) command(r *http.Request, c Command) error {
-	ctx := r.Context()
+// Execute carries out a command, and passes the audit entry of a change to record.
+func (s *Service) Execute(ctx context.Context, c Command, record func(audit.Entry)) error {
 	switch {
 	case s.cfg.Pool != nil:
 		return refusef("an autoscaled node cannot change the settings: use a permanent core node")
 	case s.cfg.Dir == nil:
 		return errUnversioned
 	case !s.started() || s.table.Load() == nil:
-		return httpserver.ErrStarting
+		return join.ErrStarting
 	case s.state.Load() == nil:
 		if err := s.syncUnversioned(ctx, true); err != nil {
 			return err
@@ -128,7 +92,7 @@ func (s *Service) command(r *http.Request, c Command) error {
 		return err
 	}
 	if change.What != "" {
-		s.cfg.Audit(r, audit.Entry{Action: "changeSettings", Detail: strings.TrimSpace(change.What + " " + strings.Join(change.After.Keys(), ", "))})
+		record(audit.Entry{Action: "changeSettings", Detail: strings.TrimSpace(change.What + " " + strings.Join(change.After.Keys(), ", "))})
 	}
 	return s.revoke(ctx, c.Exclude)
 }

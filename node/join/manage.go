@@ -3,21 +3,18 @@ package join
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 	"unicode"
 
 	"rotunda"
 	"rotunda/control/audit"
-	"rotunda/node/internal/httpserver"
 	"rotunda/node/pki"
 )
 
-// CreatedToken is the response to POST /v1/join-tokens.
+// CreatedToken is a new token, with its secret.
 type CreatedToken struct {
 	Info
 	Token string `json:"token"`
@@ -27,61 +24,75 @@ type CreatedToken struct {
 	Warning string `json:"warning,omitempty"`
 }
 
-// AdminRoutes adds the routes for join tokens to mux. POST takes {"region": "…", "life": "720h", "note": "…", "trusted": false, "permanent": false}.
-func (s *Service) AdminRoutes(mux *http.ServeMux) {
-	handle := func(pattern string, f func(*http.Request, *Tokens) (any, error)) {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, q *http.Request) {
-			tokens := s.tokens.Load()
-			if tokens == nil {
-				httpserver.Error(w, http.StatusServiceUnavailable, httpserver.ErrStarting)
-				return
-			}
-			if q.Method != http.MethodGet && s.cfg.Identity().Autoscaled() {
-				httpserver.Error(w, http.StatusForbidden, errors.New("an autoscaled node cannot create or revoke join tokens: use a permanent node"))
-				return
-			}
-			ctx, cancel := context.WithTimeout(q.Context(), ExchangeTimeout)
-			defer cancel()
-			switch body, err := f(q.WithContext(ctx), tokens); {
-			case err == nil:
-				if q.Method != http.MethodGet {
-					s.tokensChanged()
-				}
-				httpserver.JSON(w, http.StatusOK, body)
-			case errors.Is(err, ErrUnknownToken):
-				httpserver.Error(w, http.StatusNotFound, err)
-			case errors.Is(err, errTokenRequest):
-				httpserver.Error(w, http.StatusBadRequest, err)
-			default:
-				httpserver.Error(w, http.StatusServiceUnavailable, err)
-			}
-		})
-	}
-	handle("GET /v1/join-tokens", func(q *http.Request, t *Tokens) (any, error) { return t.List(q.Context()) })
-	handle("POST /v1/join-tokens", s.createToken)
-	handle("DELETE /v1/join-tokens/{id}", func(q *http.Request, t *Tokens) (any, error) {
-		err := t.Revoke(q.Context(), q.PathValue("id"), time.Now())
-		if err == nil {
-			s.cfg.Audit(q, audit.Entry{Action: "revokeJoinToken", Target: q.PathValue("id")})
-		}
-		return struct{}{}, err
-	})
+// TokenRequest asks for a new join token.
+type TokenRequest struct {
+	Region    rotunda.Region `json:"region"`
+	Life      string         `json:"life"` // such as 720h
+	Note      string         `json:"note"`
+	Trusted   bool           `json:"trusted"`
+	Permanent bool           `json:"permanent"`
 }
 
-var errTokenRequest = errors.New("invalid request")
+// Errors of the operator's requests.
+var (
+	ErrStarting     = errors.New("the node is starting")
+	ErrAutoscaled   = errors.New("an autoscaled node cannot create or revoke join tokens: use a permanent node")
+	ErrTokenRequest = errors.New("invalid request")
+)
 
-func (s *Service) createToken(q *http.Request, tokens *Tokens) (any, error) {
-	var in struct {
-		Region     rotunda.Region
-		Life, Note string
-		Trusted    bool
-		Permanent  bool
+// ListTokens returns the join tokens, without their secrets.
+func (s *Service) ListTokens(ctx context.Context) ([]Info, error) {
+	tokens := s.tokens.Load()
+	if tokens == nil {
+		return nil, ErrStarting
 	}
-	err := json.NewDecoder(http.MaxBytesReader(nil, q.Body, 4<<10)).Decode(&in)
-	life, lifeErr := time.ParseDuration(in.Life)
+	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout)
+	defer cancel()
+	return tokens.List(ctx)
+}
+
+// ManagesTokens returns an error unless this node can create and revoke join tokens now.
+func (s *Service) ManagesTokens() error {
 	switch {
-	case err != nil:
-	case lifeErr != nil || life <= 0 || life > tokenLifeMax:
+	case s.tokens.Load() == nil:
+		return ErrStarting
+	case s.cfg.Identity().Autoscaled():
+		return ErrAutoscaled
+	}
+	return nil
+}
+
+func (s *Service) changeTokens(ctx context.Context, change func(context.Context, *Tokens) error) error {
+	if err := s.ManagesTokens(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout)
+	defer cancel()
+	err := change(ctx, s.tokens.Load())
+	if err == nil {
+		s.tokensChanged()
+	}
+	return err
+}
+
+// RevokeToken revokes a join token.
+func (s *Service) RevokeToken(ctx context.Context, id string) error {
+	return s.changeTokens(ctx, func(ctx context.Context, tokens *Tokens) error { return tokens.Revoke(ctx, id, time.Now()) })
+}
+
+// CreateToken creates a join token, and passes its audit entry to record.
+func (s *Service) CreateToken(ctx context.Context, in TokenRequest, record func(audit.Entry)) (created CreatedToken, err error) {
+	err = s.changeTokens(ctx, func(ctx context.Context, tokens *Tokens) (err error) {
+		created, err = s.createToken(ctx, tokens, in, record)
+		return err
+	})
+	return created, err
+}
+
+func (s *Service) createToken(ctx context.Context, tokens *Tokens, in TokenRequest, record func(audit.Entry)) (CreatedToken, error) {
+	life, err := time.ParseDuration(in.Life)
+	switch {
+	case err != nil || life <= 0 || life > tokenLifeMax:
 		err = fmt.Errorf("life %.40q must be a positive duration of at most ten years, such as 720h", in.Life)
 	case len(in.Note) > tokenNoteMax || strings.ContainsFunc(in.Note, unicode.IsControl):
 		err = fmt.Errorf("the note must be one line of at most %d bytes", tokenNoteMax)
@@ -91,13 +102,13 @@ func (s *Service) createToken(q *http.Request, tokens *Tokens) (any, error) {
 		err = in.Region.Valid()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %v", errTokenRequest, err)
+		return CreatedToken{}, fmt.Errorf("%w: %v", ErrTokenRequest, err)
 	}
 	now := time.Now()
 	info := Info{Region: in.Region, Note: in.Note, Trusted: in.Trusted, Permanent: in.Permanent, Created: now, Expires: now.Add(life)}
-	text, info, err := tokens.Create(q.Context(), info, s.cfg.Identity().Root)
+	text, info, err := tokens.Create(ctx, info, s.cfg.Identity().Root)
 	if err != nil {
-		return nil, err
+		return CreatedToken{}, err
 	}
 	detail := fmt.Sprintf("region %s, valid for %s", in.Region, formatLife(life))
 	if in.Trusted {
@@ -106,7 +117,7 @@ func (s *Service) createToken(q *http.Request, tokens *Tokens) (any, error) {
 	if in.Permanent {
 		detail += ", for one permanent node"
 	}
-	s.cfg.Audit(q, audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
+	record(audit.Entry{Action: "createJoinToken", Target: info.ID, Detail: detail})
 	invitation, err := ParseInvitation(text)
 	invitation.Permanent, invitation.Addresses = in.Permanent, []string{s.cfg.Config.JoinAddress()}
 	if others := s.CoreAddresses(); !in.Permanent { // a pool outlives this node

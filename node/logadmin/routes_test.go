@@ -1,8 +1,11 @@
-package logadmin
+package logadmin_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
+	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -20,6 +23,8 @@ import (
 	"rotunda/control/eventlog/etcd"
 	"rotunda/control/people"
 	"rotunda/control/room"
+	"rotunda/node/admin"
+	"rotunda/node/logadmin"
 )
 
 // One host's rooms fill the log to its quota. The documented commands free the space while the node keeps running.
@@ -35,8 +40,7 @@ func TestFullLogIsFreedWithoutARestart(t *testing.T) {
 	running.Go(func() { _ = users.Run(ctx) })
 	t.Cleanup(func() { stop(); running.Wait(); must(t, log.Close()) })
 	<-users.Ready()
-	mux := http.NewServeMux()
-	(&Admin{Log: log, Control: rooms, People: users, Logger: slog.New(slog.DiscardHandler), Audit: func(*http.Request, audit.Entry) {}}).Routes(mux)
+	mux := routesOf(&logadmin.Admin{Log: log, Control: rooms, People: users, Logger: slog.New(slog.DiscardHandler)})
 	admin := func(method, path, body string) string {
 		t.Helper()
 		w := httptest.NewRecorder()
@@ -91,5 +95,60 @@ func TestFullLogIsFreedWithoutARestart(t *testing.T) {
 	}
 	if err := create(room.Actor{User: "ada", Name: "Ada"}); err != nil {
 		t.Errorf("create a room afterwards: %v", err)
+	}
+}
+
+// A backup is whole, however slowly it is read, and although the log drops old decisions meanwhile.
+func TestBackupOverASlowLine(t *testing.T) {
+	t.Parallel()
+	open := func() *etcd.Log {
+		log, err := etcd.Open(t.Context(), etcd.Config{Name: "one", DataDir: t.TempDir()})
+		must(t, err)
+		t.Cleanup(func() { must(t, log.Close()) })
+		return log
+	}
+	log := open()
+	server := httptest.NewServer(routesOf(&logadmin.Admin{Dir: t.TempDir(), Log: log}))
+	defer server.Close()
+	var end eventlog.Position
+	write := func() {
+		t.Helper()
+		var b eventlog.Batch
+		for i := range 10 {
+			b.Records = append(b.Records, eventlog.Record{ID: fmt.Sprint(end.Seq, "-", i), Data: make([]byte, eventlog.DataMax)})
+		}
+		b.After = end
+		var err error
+		end, err = log.Append(t.Context(), "long", b)
+		must(t, err)
+	}
+	for range 40 { // 25 MiB: more than the connection's buffers take
+		write()
+	}
+	want := end
+	answer, err := http.Get(server.URL + "/v1/log/backup")
+	must(t, err)
+	defer answer.Body.Close()
+	write()
+	_, _, err = log.Compact(t.Context())
+	must(t, err)
+	backup, err := io.ReadAll(answer.Body)
+	must(t, err)
+	back := open()
+	_, err = back.Restore(t.Context(), bytes.NewReader(backup))
+	must(t, err)
+	if got, err := back.Head(t.Context(), "long"); err != nil || got != want {
+		t.Errorf("the backup ends at %v, %v, want %v", got, err, want)
+	}
+}
+
+func routesOf(log *logadmin.Admin) http.Handler {
+	return (&admin.Services{Log: log, Audit: func(*http.Request, audit.Entry) {}}).Mux()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -1,0 +1,148 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"reflect"
+	"strings"
+	"time"
+)
+
+// errorMax limits the body of an error response that the client reads, in bytes.
+const errorMax = 64 << 10
+
+// Client is a node's admin address. Pass it to the methods of a Route.
+type Client struct {
+	Base string // the URL, without a trailing slash
+	HTTP *http.Client
+	// Timeout limits Route.Call and Route.Raw unless it is zero. Only its context limits Route.Open.
+	Timeout time.Duration
+}
+
+// NewClient returns a client without a timeout. address is a URL, or a host and a port.
+func NewClient(address string) Client {
+	if !strings.Contains(address, "://") {
+		address = "http://" + address
+	}
+	return Client{Base: strings.TrimRight(address, "/"), HTTP: &http.Client{}}
+}
+
+// At returns the route with values for the wildcards of its path, in order.
+func (route Route[In, Out]) At(values ...string) Route[In, Out] {
+	route.values = values
+	return route
+}
+
+// Call sends a request and decodes the response. An error response is returned as an *Error.
+func (route Route[In, Out]) Call(ctx context.Context, c Client, in In) (out Out, err error) {
+	body, err := route.Raw(ctx, c, in)
+	if _, ignored := any(out).(None); err == nil && !ignored && json.Unmarshal(body, &out) != nil {
+		path, _ := route.path() // Raw has checked it
+		err = fmt.Errorf("%s%s did not return JSON, so it may not be a Rotunda node", c.Base, path)
+	}
+	return out, err
+}
+
+// Raw is like Call, but returns the body as it is, with the fields that only a newer node knows.
+func (route Route[In, Out]) Raw(ctx context.Context, c Client, in In) ([]byte, error) {
+	if c.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.Timeout)
+		defer cancel()
+	}
+	res, err := route.Open(ctx, c, in)
+	if err != nil {
+		return nil, err
+	}
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", c.Base, err)
+	}
+	return body, nil
+}
+
+// Open is like Call, but returns the response. The caller must close its body.
+func (route Route[In, Out]) Open(ctx context.Context, c Client, in In) (*http.Response, error) {
+	req, err := route.request(ctx, c.Base, in)
+	if err != nil {
+		return nil, err
+	}
+	res, err := c.HTTP.Do(req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		err = fmt.Errorf("no node answers at %s: %w", c.Base, failed.Err) // the url.Error would repeat the address
+	}
+	if err != nil {
+		return nil, err
+	}
+	if res.StatusCode < http.StatusMultipleChoices {
+		return res, nil
+	}
+	defer res.Body.Close()
+	refusal := &Error{Status: res.StatusCode}
+	refusal.Body, _ = io.ReadAll(io.LimitReader(res.Body, errorMax)) // the status is useful without it
+	_ = json.Unmarshal(refusal.Body, refusal)                        // if it is not JSON, there is no text
+	return nil, refusal
+}
+
+func (route Route[In, Out]) request(ctx context.Context, base string, in In) (*http.Request, error) {
+	path, err := route.path()
+	if err != nil {
+		return nil, err
+	}
+	var body io.Reader
+	switch in := any(in).(type) {
+	case None:
+	case io.Reader:
+		body = in
+	default:
+		if route.Method() == http.MethodGet {
+			path += queryOf(in)
+			break
+		}
+		data, err := json.Marshal(in)
+		if err != nil {
+			return nil, err
+		}
+		body = bytes.NewReader(data)
+	}
+	req, err := http.NewRequestWithContext(ctx, route.Method(), base+path, body)
+	if err == nil && body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	return req, err
+}
+
+// path returns the route's path with the values of At.
+func (route Route[In, Out]) path() (string, error) {
+	segments, values := strings.Split(route.Path(), "/"), route.values
+	if want := strings.Count(route.Path(), "{"); len(values) != want {
+		return "", fmt.Errorf("%s needs %d path values, but has %d", route.Pattern, want, len(values))
+	}
+	for i, segment := range segments {
+		if strings.HasPrefix(segment, "{") {
+			segments[i], values = url.PathEscape(values[0]), values[1:]
+		}
+	}
+	return strings.Join(segments, "/"), nil
+}
+
+// queryOf returns the fields of a struct that are not empty as a query with its question mark, or "" if there are none.
+func queryOf(in any) string {
+	query := url.Values{}
+	for field, value := range reflect.ValueOf(in).Fields() {
+		if value.String() != "" {
+			query.Set(field.Tag.Get("query"), value.String())
+		}
+	}
+	if len(query) == 0 {
+		return ""
+	}
+	return "?" + query.Encode()
+}
