@@ -5,35 +5,85 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/client/api"
 	"rotunda/client/operate"
-	adminport "rotunda/node/admin"
+	"rotunda/node/admin"
 )
 
-// AdminDefault is where a node's admin endpoints are unless it is told otherwise.
+// AdminDefault is the default admin address of a node.
 const AdminDefault = "127.0.0.1:9090"
 
+// callTimeout limits a request that a node answers at once.
+const callTimeout = 15 * time.Second
+
 // AdminFlags adds --admin and --json.
-func AdminFlags(c *cobra.Command, admin *string, asJSON *bool) {
-	c.Flags().StringVar(admin, "admin", AdminDefault, "admin address of a core node")
+func AdminFlags(c *cobra.Command, addr *string, asJSON *bool) {
+	c.Flags().StringVar(addr, "admin", AdminDefault, "admin address of a core node")
 	c.Flags().BoolVar(asJSON, "json", false, "print JSON")
 }
 
-// Listing has c show what a node's admin address lists at path: a row for each, or all of it as JSON.
-func Listing[T any](t *Terminal, c *cobra.Command, path string, header []string, row func(T) []string) *cobra.Command {
-	var admin string
+// Call calls a route of the node at addr, with a timeout. Its errors are ready to print.
+func Call[In, Out any](ctx context.Context, addr string, route admin.Route[In, Out], in In) (Out, error) {
+	c := admin.NewClient(addr)
+	c.Timeout = callTimeout
+	out, err := route.Call(ctx, c, in)
+	return out, Explain(addr, err)
+}
+
+// Get is like Call, for a route without input.
+func Get[Out any](ctx context.Context, addr string, route admin.Route[admin.None, Out]) (Out, error) {
+	return Call(ctx, addr, route, admin.None{})
+}
+
+// Await is like Call, but waits until the node has finished or ctx ends.
+func Await[In, Out any](ctx context.Context, addr string, route admin.Route[In, Out], in In) (Out, error) {
+	out, err := route.Call(ctx, admin.NewClient(addr), in)
+	return out, Explain(addr, err)
+}
+
+// Open is like Await, but returns the response. The caller must close its body.
+func Open[In, Out any](ctx context.Context, addr string, route admin.Route[In, Out], in In) (*http.Response, error) {
+	res, err := route.Open(ctx, admin.NewClient(addr), in)
+	return res, Explain(addr, err)
+}
+
+// Explain adds the node's address to an error response, and a hint about --admin to any other error.
+func Explain(addr string, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.As(err, new(*admin.Error)):
+		return fmt.Errorf("the node at %s: %w", admin.NewClient(addr).Base, err)
+	}
+	return fmt.Errorf("%w; set --admin to a node's admin address (admin.listen in its configuration; `rotunda up` prints it)", err)
+}
+
+// NodeAt returns the ID of the node at addr, even if it is not ready.
+func NodeAt(ctx context.Context, addr string) (rotunda.NodeID, error) {
+	ready, err := Get(ctx, addr, admin.Readyz)
+	if refused, ok := errors.AsType[*admin.Error](err); ok && json.Unmarshal(refused.Body, &ready) == nil {
+		err = nil
+	}
+	if err == nil && ready.Node.Valid() != nil {
+		err = fmt.Errorf("the node at %s did not report its ID", addr)
+	}
+	return ready.Node, err
+}
+
+// Listing makes c print the list that a route returns, as a table or as JSON.
+func Listing[T any](t *Terminal, c *cobra.Command, route admin.Route[admin.None, []T], header []string, row func(T) []string) *cobra.Command {
+	var addr string
 	var asJSON bool
 	c.Args = cobra.NoArgs
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		var all []T
-		if err := FromAdmin(c.Context(), admin, path, &all); err != nil {
+		all, err := Get(c.Context(), addr, route)
+		if err != nil {
 			return err
 		}
 		if asJSON {
@@ -45,68 +95,20 @@ func Listing[T any](t *Terminal, c *cobra.Command, path string, header []string,
 		}
 		return t.PrintTable(rows)
 	}
-	AdminFlags(c, &admin, &asJSON)
+	AdminFlags(c, &addr, &asJSON)
 	return c
-}
-
-// AdminOf is a client of a node's admin address, which asks nobody who they are.
-func AdminOf(address string) *api.Client {
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	return api.New(strings.TrimRight(address, "/"), &http.Client{})
-}
-
-// FromAdmin fetches JSON from a node's admin address.
-func FromAdmin(ctx context.Context, address, path string, into any) error {
-	c := AdminOf(address)
-	return Explain(c, c.Call(ctx, http.MethodGet, path, nil, into))
-}
-
-// AskAdmin asks a node's admin address and returns the answer's body, to be closed: it may be long.
-func AskAdmin(ctx context.Context, address, method, path string, body io.Reader) (io.ReadCloser, error) {
-	c := AdminOf(address)
-	res, err := c.Send(ctx, method, path, body, "application/json")
-	if err != nil {
-		return nil, Explain(c, err)
-	}
-	return res.Body, nil
-}
-
-// Explain says of an admin address's error what to do about it.
-func Explain(c *api.Client, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, new(*api.Error)), errors.As(err, new(*adminport.Error)): // there is a node, and it says why
-		return fmt.Errorf("the node at %s: %w", c.Base, err)
-	}
-	return fmt.Errorf("%w; set --admin to a node's admin address (admin.listen in its configuration; `rotunda up` prints it)", err)
-}
-
-// NodeAt is the id of the node whose admin address that is, ready or not.
-func NodeAt(ctx context.Context, admin string) (rotunda.NodeID, error) {
-	var said struct{ Node rotunda.NodeID }
-	err := FromAdmin(ctx, admin, "/readyz", &said)
-	if refused, ok := errors.AsType[*api.Error](err); ok && json.Unmarshal(refused.Body, &said) == nil {
-		err = nil
-	}
-	if err == nil && said.Node.Valid() != nil {
-		err = fmt.Errorf("the node at %s did not report its ID", admin)
-	}
-	return said.Node, err
 }
 
 // MeshCommand completes a command that uses package operate.
 func (t *Terminal) MeshCommand(c *cobra.Command, run func(context.Context, operate.Mesh, []string) error) *cobra.Command {
-	admin := c.Flags().String("admin", AdminDefault, "admin address of a core node")
+	addr := c.Flags().String("admin", AdminDefault, "admin address of a core node")
 	if strings.Contains(c.Use, "NODE") {
-		c.ValidArgsFunction = CompleteNodes(admin)
+		c.ValidArgsFunction = CompleteNodes(addr)
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		m := operate.Mesh{Admin: adminport.NewClient(*admin), Progress: t.Out}
+		m := operate.Mesh{Admin: admin.NewClient(*addr), Progress: t.Out}
 		if _, err := m.Stored(c.Context()); err != nil {
-			return Explain(AdminOf(*admin), err)
+			return Explain(*addr, err)
 		}
 		err := run(c.Context(), m, args)
 		switch {

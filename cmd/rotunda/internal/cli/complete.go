@@ -6,19 +6,18 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda"
 	"rotunda/control/room"
+	"rotunda/node/admin"
 )
 
 // completeFor is how long a shell waits for a node when it completes a word.
 const completeFor = 2 * time.Second
 
 // CompleteRooms offers the live rooms of the mesh, with their titles.
-func CompleteRooms(admin *string) cobra.CompletionFunc {
+func CompleteRooms(addr *string) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, _ string) (words []cobra.Completion, _ cobra.ShellCompDirective) {
-		var rooms []room.Summary
-		if len(args) == 0 && askForCompletion(c, *admin, "/v1/rooms", &rooms) {
-			for _, r := range rooms {
+		if len(args) == 0 {
+			for _, r := range listForCompletion(c, *addr, admin.Rooms) {
 				if r.State == room.Live {
 					words = append(words, cobra.CompletionWithDesc(string(r.ID), r.Title))
 				}
@@ -29,11 +28,10 @@ func CompleteRooms(admin *string) cobra.CompletionFunc {
 }
 
 // CompleteNodes offers the nodes of the mesh that are up, with their regions.
-func CompleteNodes(admin *string) cobra.CompletionFunc {
+func CompleteNodes(addr *string) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, _ string) (words []cobra.Completion, _ cobra.ShellCompDirective) {
-		var members []rotunda.Member
-		if len(args) == 0 && askForCompletion(c, *admin, "/v1/members", &members) {
-			for _, m := range members {
+		if len(args) == 0 {
+			for _, m := range listForCompletion(c, *addr, admin.Members) {
 				if m.State.Up() {
 					words = append(words, cobra.CompletionWithDesc(string(m.ID), string(m.Region)+", "+string(m.State)))
 				}
@@ -43,13 +41,17 @@ func CompleteNodes(admin *string) cobra.CompletionFunc {
 	}
 }
 
-// askForCompletion reports whether the node answered; there is nobody to tell why not.
-func askForCompletion(c *cobra.Command, admin, path string, into any) bool {
+// listForCompletion returns the list of a route, or nil after an error, which a shell could not show.
+func listForCompletion[T any](c *cobra.Command, addr string, route admin.Route[admin.None, []T]) []T {
 	ctx := c.Context()
 	if ctx == nil {
 		ctx = context.Background()
 	}
 	ctx, cancel := context.WithTimeout(ctx, completeFor)
 	defer cancel()
-	return FromAdmin(ctx, admin, path, into) == nil
+	all, err := Get(ctx, addr, route)
+	if err != nil {
+		return nil
+	}
+	return all
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/client/api"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/internal/wait"
+	"rotunda/node/admin"
 	"rotunda/node/hostlink"
 	"rotunda/node/join"
 )
@@ -24,7 +24,7 @@ const inviteWait = 20 * time.Second
 
 // NewInvite returns "rotunda invite", which the help lists under "Run".
 func NewInvite(t *cli.Terminal) *cobra.Command {
-	var admin, region, host, life, note string
+	var addr, region, host, life, note string
 	var edge, pool, asJSON bool
 	c := &cobra.Command{
 		Use:   "invite (--region REGION | --host NAME)",
@@ -44,20 +44,21 @@ A link for hosting works for 30 days, and does not open the console. Links with 
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("host") {
-				return inviteHost(c.Context(), t, cli.AdminOf(admin), hostlink.Request{Host: host, Life: cmp.Or(life, "30d"), Note: note}, asJSON)
+				return inviteHost(c.Context(), t, addr, hostlink.Request{Host: host, Life: cmp.Or(life, "30d"), Note: note}, asJSON)
 			}
 			region = strings.ToLower(region)
 			d, err := parseLife(cmp.Or(life, map[bool]string{false: "1h", true: "1y"}[pool]))
 			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
 				return cli.UsageError{Err: err}
 			}
-			var created join.CreatedToken
-			at, request := cli.AdminOf(admin), map[string]any{"region": region, "life": d.String(), "note": note, "trusted": !edge && !pool, "permanent": !pool}
-			if err := postWhenStarted(c.Context(), at, "/v1/join-tokens", request, &created); err != nil {
-				return cli.Explain(at, err)
+			request := join.TokenRequest{Region: rotunda.Region(region), Life: d.String(), Note: note, Trusted: !edge && !pool, Permanent: !pool}
+			created, err := callWhenStarted(c.Context(), addr, admin.CreateJoinToken, request)
+			if err != nil {
+				return err
 			}
 			if created.Invitation == "" {
-				return fmt.Errorf("the node at %s is too old for invitations: upgrade it, and run `rotunda invite revoke %s`", at.Base, created.ID)
+				return fmt.Errorf("the node at %s is too old for invitations: upgrade it, and run `rotunda invite revoke %s`",
+					admin.NewClient(addr).Base, created.ID)
 			}
 			return printInvitation(t, created, asJSON)
 		},
@@ -72,7 +73,7 @@ A link for hosting works for 30 days, and does not open the console. Links with 
 	for _, forNodes := range []string{"region", "edge", "pool"} {
 		c.MarkFlagsMutuallyExclusive("host", forNodes)
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	c.AddCommand(newInviteList(t), newJoinTokensRevoke(t))
 	return c
 }
@@ -95,29 +96,29 @@ func printInvitation(t *cli.Terminal, created join.CreatedToken, asJSON bool) er
 	return nil
 }
 
-// postWhenStarted sends a POST request, and repeats it while the node is starting.
-func postWhenStarted(ctx context.Context, at *api.Client, path string, request, into any) error {
+// callWhenStarted calls a route, and repeats the call while the node is starting.
+func callWhenStarted[In, Out any](ctx context.Context, addr string, route admin.Route[In, Out], in In) (Out, error) {
 	for end := time.Now().Add(inviteWait); ; {
-		err := at.Call(ctx, http.MethodPost, path, request, into)
-		if !api.HasStatus(err, http.StatusServiceUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, 250*time.Millisecond) {
-			return err
+		out, err := cli.Call(ctx, addr, route, in)
+		if !admin.HasStatus(err, http.StatusServiceUnavailable) || time.Now().After(end) || !wait.Sleep(ctx, 250*time.Millisecond) {
+			return out, err
 		}
 	}
 }
 
 // inviteHost creates a link for hosting and prints it. request.Life has the format of --life.
-func inviteHost(ctx context.Context, t *cli.Terminal, at *api.Client, request hostlink.Request, asJSON bool) error {
+func inviteHost(ctx context.Context, t *cli.Terminal, addr string, request hostlink.Request, asJSON bool) error {
 	life, err := parseLife(request.Life)
 	if err != nil {
 		return cli.UsageError{Err: err}
 	}
 	request.Life = life.String()
-	var link hostlink.Status
-	switch err := postWhenStarted(ctx, at, "/v1/host-links", request, &link); {
-	case api.HasStatus(err, http.StatusNotFound):
-		return fmt.Errorf("the node at %s is too old for --host: upgrade it", at.Base)
+	link, err := callWhenStarted(ctx, addr, admin.CreateHostLink, request)
+	switch {
+	case admin.HasStatus(err, http.StatusNotFound):
+		return fmt.Errorf("the node at %s is too old for --host: upgrade it", admin.NewClient(addr).Base)
 	case err != nil:
-		return cli.Explain(at, err)
+		return err
 	case asJSON:
 		return t.PrintJSON(link)
 	}
@@ -127,19 +128,19 @@ func inviteHost(ctx context.Context, t *cli.Terminal, at *api.Client, request ho
 }
 
 func newInviteList(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "list",
 		Short: "List the tokens and the links for hosting, without their secrets",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			var tokens []join.Info
-			if err := cli.FromAdmin(c.Context(), admin, "/v1/join-tokens", &tokens); err != nil {
+			tokens, err := cli.Get(c.Context(), addr, admin.JoinTokens)
+			if err != nil {
 				return err
 			}
-			var links []hostlink.Status // earlier releases do not have the route
-			if err := cli.FromAdmin(c.Context(), admin, "/v1/host-links", &links); err != nil && !api.HasStatus(err, http.StatusNotFound) {
+			links, err := cli.Get(c.Context(), addr, admin.HostLinks) // earlier releases do not have the route
+			if err != nil && !admin.HasStatus(err, http.StatusNotFound) {
 				return err
 			}
 			all, rows := []any{}, [][]string{joinTokenHeader()}
@@ -156,6 +157,6 @@ func newInviteList(t *cli.Terminal) *cobra.Command {
 			return t.PrintTable(rows)
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	return c
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"path/filepath"
 	"strings"
 	"time"
@@ -14,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/hostlink"
 	"rotunda/node/join"
@@ -40,7 +39,7 @@ version 0.3.0, admits core nodes and gives access to all of them. Keep both kind
 
 func newJoinTokensList(t *cli.Terminal) *cobra.Command {
 	list := &cobra.Command{Use: "list", Short: "List the tokens, without their secrets"}
-	return cli.Listing(t, list, "/v1/join-tokens", joinTokenHeader(), joinTokenRow)
+	return cli.Listing(t, list, admin.JoinTokens, joinTokenHeader(), joinTokenRow)
 }
 
 func joinTokenHeader() []string { return []string{"ID", "REGION", "STATE", "EXPIRES", "KIND", "NOTE"} }
@@ -56,7 +55,7 @@ func joinTokenRow(i join.Info) []string {
 }
 
 func newJoinTokensCreate(t *cli.Terminal) *cobra.Command {
-	var admin, region, life, note string
+	var addr, region, life, note string
 	var asJSON, trusted bool
 	c := &cobra.Command{
 		Use:   "create --region REGION",
@@ -67,9 +66,9 @@ func newJoinTokensCreate(t *cli.Terminal) *cobra.Command {
 			if err = errors.Join(err, rotunda.Region(region).Valid()); err != nil {
 				return cli.UsageError{Err: err}
 			}
-			var created join.CreatedToken
-			at, request := cli.AdminOf(admin), map[string]any{"region": region, "life": d.String(), "note": note, "trusted": trusted}
-			if err := cli.Explain(at, at.Call(c.Context(), http.MethodPost, "/v1/join-tokens", request, &created)); err != nil {
+			request := join.TokenRequest{Region: rotunda.Region(region), Life: d.String(), Note: note, Trusted: trusted}
+			created, err := cli.Call(c.Context(), addr, admin.CreateJoinToken, request)
+			if err != nil {
 				return err
 			}
 			if created.Warning != "" {
@@ -89,7 +88,7 @@ func newJoinTokensCreate(t *cli.Terminal) *cobra.Command {
 	c.Flags().BoolVar(&trusted, "trusted", false, "admit core nodes, which get the mesh's secrets and can write to the control log")
 	c.Flags().StringVar(&note, "note", "", "description to show in the list")
 	_ = c.MarkFlagRequired("region") // fails only if the flag does not exist
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	return c
 }
 
@@ -106,7 +105,7 @@ func parseLife(text string) (time.Duration, error) {
 }
 
 func newJoinTokensRevoke(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	c := &cobra.Command{
 		Use:   "revoke ID",
 		Short: "Revoke a link for hosting, or a token and the nodes that use it",
@@ -120,18 +119,18 @@ A link for hosting stops working at once, also in browsers that have already ope
 			if strings.HasPrefix(args[0], "rotunda-") || strings.Contains(args[0], "token=") {
 				return cli.Usagef("specify the token's ID, not the token; `rotunda invite list` shows the IDs")
 			}
-			at, path, id := cli.AdminOf(admin), "/v1/join-tokens/", strings.ToLower(strings.TrimSpace(args[0]))
+			route, id := admin.RevokeJoinToken, strings.ToLower(strings.TrimSpace(args[0]))
 			if strings.HasPrefix(id, hostlink.IDPrefix) {
-				path = "/v1/host-links/"
+				route = admin.RevokeHostLink
 			}
-			if err := cli.Explain(at, at.Call(c.Context(), http.MethodDelete, path+url.PathEscape(id), nil, &struct{}{})); err != nil {
+			if _, err := cli.Call(c.Context(), addr, route.At(id), admin.None{}); err != nil {
 				return err
 			}
 			fmt.Fprintf(t.Out, "revoked %s\n", args[0])
 			return nil
 		},
 	}
-	c.Flags().StringVar(&admin, "admin", cli.AdminDefault, "admin address of a permanent node")
+	c.Flags().StringVar(&addr, "admin", cli.AdminDefault, "admin address of a permanent node")
 	return c
 }
 

@@ -18,7 +18,10 @@ import (
 	"rotunda/client/bench"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/cmd/rotunda/internal/sockets"
+	"rotunda/node/admin"
 )
+
+func init() { register(newBench) }
 
 type benchOptions struct {
 	bench.Config
@@ -151,7 +154,7 @@ func runBench(ctx context.Context, t *cli.Terminal, link string, o benchOptions)
 		o.Server.PID = localServer(endpoint)
 	}
 	if o.admin != "" {
-		o.Server.Metrics = "http://" + o.admin + "/metrics"
+		o.Server.Metrics = "http://" + o.admin + admin.Metrics.Path()
 	}
 	if t.ErrIsTerminal {
 		o.Progress = func(p bench.Progress) { fmt.Fprintf(t.Err, "\r\x1b[K%s", progressLine(p)) }

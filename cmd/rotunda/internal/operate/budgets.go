@@ -2,14 +2,16 @@ package operate
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 
 	"github.com/spf13/cobra"
 
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/budget"
+	"rotunda/node/admin"
+	"rotunda/node/feature/operator"
 )
+
+func init() { register(newBudgets) }
 
 func newBudgets(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{
@@ -24,7 +26,8 @@ A budget is named guest:USER, account:USER, address:HASH or room:ID.
 	}
 	m := newModerator(t, c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return listModerated(c.Context(), m, "budgets", "No budget is spent.", []string{"BUDGET", "USED", "SIZE", "SPENT UNTIL"}, func(s budget.Status) []string {
+		header := []string{"BUDGET", "USED", "SIZE", "SPENT UNTIL"}
+		return listModerated(c.Context(), m, operator.AdminBudgets, admin.None{}, "No budget is spent.", header, func(s budget.Status) []string {
 			return []string{string(s.Name), binarySize(s.Used), binarySize(s.Limit), timestamp(s.RetryAt)}
 		})
 	}
@@ -45,7 +48,7 @@ func newBudgetsReset(t *cli.Terminal) *cobra.Command {
 	}
 	m := newModerator(t, c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		return moderate(c.Context(), m, http.MethodDelete, "budgets/"+url.PathEscape(args[0]), nil, func(s budget.Status) error {
+		return moderate(c.Context(), m, operator.AdminResetBudget.At(args[0]), admin.None{}, func(s budget.Status) error {
 			_, err := fmt.Fprintf(t.Out, "reset the budget %s\n", s.Name)
 			return err
 		})

@@ -1,12 +1,9 @@
 package operate
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"time"
@@ -15,7 +12,11 @@ import (
 
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/node/admin"
+	"rotunda/node/logadmin"
 )
+
+func init() { register(newDrain) }
 
 const (
 	// drainPoll is how often the mesh is asked how far it is.
@@ -99,22 +100,14 @@ type drained struct {
 }
 
 func drain(ctx context.Context, t *cli.Terminal, o drainOptions) error {
-	order, err := json.Marshal(map[string]any{"node": o.node, "deadline": o.deadline.String(), "force": o.force})
-	if err != nil {
-		return err
-	}
-	method := http.MethodPost
+	route := admin.Drain
 	if o.undo {
-		method = http.MethodDelete
+		route = admin.CancelDrain
 	} else {
 		warnOfLogOutage(ctx, t, o)
 	}
 	began := time.Now()
-	body, err := cli.AskAdmin(ctx, o.admin, method, "/v1/drain", bytes.NewReader(order))
-	if err != nil {
-		return err
-	}
-	if err := body.Close(); err != nil {
+	if _, err := cli.Await(ctx, o.admin, route, admin.DrainRequest{Node: o.node, Deadline: o.deadline.String(), Force: o.force}); err != nil {
 		return err
 	}
 	if o.undo {
@@ -156,13 +149,13 @@ func interruptDrain(ctx context.Context, t *cli.Terminal, o drainOptions) error 
 func warnOfLogOutage(ctx context.Context, t *cli.Terminal, o drainOptions) {
 	ctx, cancel := context.WithTimeout(ctx, healthWithin)
 	defer cancel()
-	var members []logMember
-	if cli.FromAdmin(ctx, o.admin, "/v1/log/members", &members) != nil {
+	members, err := cli.Get(ctx, o.admin, admin.LogMembers)
+	if err != nil {
 		return // a drain does not need the control log
 	}
-	drained := func(m logMember) bool { return m.Name == string(o.node) }
-	voters := slices.DeleteFunc(members, func(m logMember) bool { return m.Learner })
-	stay := slices.DeleteFunc(slices.Clone(voters), func(m logMember) bool { return drained(m) || m.Answers != nil && !*m.Answers })
+	drained := func(m logadmin.Member) bool { return m.Name == string(o.node) }
+	voters := slices.DeleteFunc(members, func(m logadmin.Member) bool { return m.Learner })
+	stay := slices.DeleteFunc(slices.Clone(voters), func(m logadmin.Member) bool { return drained(m) || m.Answers != nil && !*m.Answers })
 	if len(voters) > 1 && len(stay) <= len(voters)/2 && slices.ContainsFunc(voters, drained) {
 		fmt.Fprintf(t.Err, "warning: the control log stops with %s, because only %d of its %d nodes remain. Ctrl-C cancels the drain.\n",
 			o.node, len(stay), len(voters))
@@ -201,8 +194,8 @@ func watchDrain(ctx context.Context, t *cli.Terminal, o drainOptions, until time
 }
 
 func memberOf(ctx context.Context, o drainOptions) (m rotunda.Member, known bool, err error) {
-	var members []rotunda.Member
-	if err := cli.FromAdmin(ctx, o.admin, "/v1/members", &members); err != nil {
+	members, err := cli.Get(ctx, o.admin, admin.Members)
+	if err != nil {
 		return m, false, err
 	}
 	for _, m := range members {

@@ -10,19 +10,20 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rotunda"
-	"rotunda/client/api"
 	"rotunda/client/console"
 	"rotunda/cmd/rotunda/internal/cli"
-	"rotunda/internal/dependency"
 	"rotunda/internal/problem"
+	"rotunda/node/admin"
+	"rotunda/node/feature/operator"
 )
+
+func init() { register(newHealth) }
 
 // healthWithin bounds the question: who asks every few seconds does not want answers to queue.
 const healthWithin = 3 * time.Second
 
 func newHealth(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var ready, all bool
 	c := &cobra.Command{
 		Use:   "health [--ready | --dependencies]",
@@ -42,21 +43,8 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(c.Context(), healthWithin)
 			defer cancel()
-			path, failure := "/healthz", "needs a restart"
-			if ready {
-				path, failure = "/readyz", "is not ready"
-			}
-			var said struct {
-				Reason, Degraded string
-				Unhealthy        bool
-				LosingAudio      bool
-				Dependencies     []dependency.Status
-			}
-			err := cli.FromAdmin(ctx, admin, path, &said)
-			var refused *api.Error
+			said, err := checkHealth(ctx, addr, ready)
 			switch {
-			case errors.As(err, &refused) && refused.Status == http.StatusServiceUnavailable && refused.Reason != "":
-				return fmt.Errorf("the node at %s %s: %s", admin, failure, refused.Reason)
 			case err != nil:
 				return err
 			case said.Unhealthy:
@@ -76,37 +64,47 @@ The exit status is 0 if the check passes. Otherwise it is 1 and the reason is pr
 			return nil
 		},
 	}
-	c.Flags().StringVar(&admin, "admin", cli.AdminDefault, "admin address of the node")
+	c.Flags().StringVar(&addr, "admin", cli.AdminDefault, "admin address of the node")
 	c.Flags().BoolVar(&ready, "ready", false, "check readiness instead of liveness")
 	c.Flags().BoolVar(&all, "dependencies", false, "also print the last success and the last error of each outside service")
 	c.MarkFlagsMutuallyExclusive("ready", "dependencies")
 	return c
 }
 
-// readiness is the response of /readyz on the admin port.
-type readiness struct {
-	Node             rotunda.NodeID
-	Reason, Degraded string
-	Problems         []problem.Problem
+// checkHealth returns a node's liveness, or its readiness in the same form. A failed check is an error with the node's reason.
+func checkHealth(ctx context.Context, addr string, ready bool) (report admin.Liveness, err error) {
+	failure := "needs a restart"
+	if ready {
+		var r admin.Readiness
+		r, err = cli.Get(ctx, addr, admin.Readyz)
+		report, failure = admin.Liveness{Degraded: r.Degraded, LosingAudio: r.LosingAudio, Unhealthy: r.Unhealthy}, "is not ready"
+	} else {
+		report, err = cli.Get(ctx, addr, admin.Healthz)
+	}
+	refused, ok := errors.AsType[*admin.Error](err)
+	if ok && refused.Status == http.StatusServiceUnavailable && json.Unmarshal(refused.Body, &report) == nil && report.Reason != "" {
+		err = fmt.Errorf("the node at %s %s: %s", addr, failure, report.Reason)
+	}
+	return report, err
 }
 
 // readinessOf returns a node's readiness. It is not an error if the node is not ready.
-func readinessOf(ctx context.Context, admin string) (ready readiness, err error) {
-	err = cli.FromAdmin(ctx, admin, "/readyz", &ready)
-	if refused, ok := errors.AsType[*api.Error](err); ok && refused.Status == http.StatusServiceUnavailable {
+func readinessOf(ctx context.Context, addr string) (admin.Readiness, error) {
+	ready, err := cli.Get(ctx, addr, admin.Readyz)
+	if refused, ok := errors.AsType[*admin.Error](err); ok && refused.Status == http.StatusServiceUnavailable {
 		err = json.Unmarshal(refused.Body, &ready)
 	}
 	return ready, err
 }
 
 // reportsOf returns the problems of the nodes that answer. An edge, a starting node and an earlier release know only their own.
-func reportsOf(ctx context.Context, admin string) (reports console.Reports) {
+func reportsOf(ctx context.Context, addr string) console.Reports {
 	ctx, cancel := context.WithTimeout(ctx, 2*healthWithin)
 	defer cancel()
-	if cli.FromAdmin(ctx, admin, "/v1/problems", &reports) == nil {
+	if reports, err := cli.Get(ctx, addr, operator.AdminProblems); err == nil {
 		return reports
 	}
-	own, err := readinessOf(ctx, admin)
+	own, err := readinessOf(ctx, addr)
 	if err != nil {
 		return nil
 	}

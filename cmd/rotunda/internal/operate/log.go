@@ -1,16 +1,12 @@
 package operate
 
 import (
-	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -20,11 +16,14 @@ import (
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/eventlog"
 	"rotunda/control/eventlog/etcd"
+	"rotunda/node/admin"
 	"rotunda/node/logadmin"
 )
 
+func init() { register(newLog, newVerify) }
+
 func newVerify(t *cli.Terminal) *cobra.Command {
-	var admin, data string
+	var addr, data string
 	var asJSON, mend bool
 	c := &cobra.Command{
 		Use:   "verify [--admin ADDRESS [--mend] | --data DIR]",
@@ -46,7 +45,7 @@ latest events. --mend makes the node repair them immediately. A repair never ove
 			if data != "" {
 				err = verifyFolder(c.Context(), data, take)
 			} else {
-				err = verifyNode(c.Context(), admin, mend, take)
+				err = verifyNode(c.Context(), addr, mend, take)
 			}
 			if err != nil {
 				return err
@@ -66,7 +65,7 @@ latest events. --mend makes the node repair them immediately. A repair never ove
 			return nil
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	c.Flags().StringVar(&data, "data", "", "data directory of a stopped node")
 	c.Flags().BoolVar(&mend, "mend", false, "repair damage from the node's own copy")
 	c.MarkFlagsMutuallyExclusive("admin", "data")
@@ -105,17 +104,17 @@ func verifyFolder(ctx context.Context, data string, take func(logadmin.Verdict) 
 	return err
 }
 
-func verifyNode(ctx context.Context, admin string, mend bool, take func(logadmin.Verdict) error) error {
-	method := http.MethodGet
+func verifyNode(ctx context.Context, addr string, mend bool, take func(logadmin.Verdict) error) error {
+	route := admin.VerifyLog
 	if mend {
-		method = http.MethodPost
+		route = admin.RepairLog
 	}
-	body, err := cli.AskAdmin(ctx, admin, method, "/v1/log/verify", nil)
+	res, err := cli.Open(ctx, addr, route, admin.None{})
 	if err != nil {
 		return err
 	}
-	defer body.Close()
-	lines := json.NewDecoder(bufio.NewReader(body))
+	defer res.Body.Close()
+	lines := json.NewDecoder(res.Body)
 	for {
 		var v logadmin.Verdict
 		switch err := lines.Decode(&v); {
@@ -151,7 +150,7 @@ and start it with an empty data directory.`,
 }
 
 func newLogCompact(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "compact",
@@ -163,13 +162,8 @@ The node stores no events during the copy, which takes a few seconds per gigabyt
 keep working, so run it on one control node at a time.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			body, err := cli.AskAdmin(c.Context(), admin, http.MethodPost, "/v1/log/compact", nil)
+			done, err := cli.Await(c.Context(), addr, admin.CompactLog, admin.None{})
 			if err != nil {
-				return err
-			}
-			defer body.Close()
-			var done logadmin.Compacted
-			if err := json.NewDecoder(body).Decode(&done); err != nil {
 				return err
 			}
 			if asJSON {
@@ -179,21 +173,20 @@ keep working, so run it on one control node at a time.`,
 			return nil
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	return c
 }
 
 func newLogBackup(t *cli.Terminal) *cobra.Command {
-	var admin, out string
+	var addr, out string
 	c := &cobra.Command{
 		Use:   "backup --out FILE",
 		Short: "Back up the control log and the avatars while the mesh is running",
 		Args:  cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			node := cli.AdminOf(admin)
-			res, err := node.Send(c.Context(), http.MethodGet, "/v1/log/backup", nil, "")
+			res, err := cli.Open(c.Context(), addr, admin.BackUpLog, admin.None{})
 			if err != nil {
-				return cli.Explain(node, err)
+				return err
 			}
 			body := res.Body
 			defer body.Close()
@@ -214,7 +207,7 @@ func newLogBackup(t *cli.Terminal) *cobra.Command {
 			return nil
 		},
 	}
-	adminFlag(c, &admin)
+	adminFlag(c, &addr)
 	c.Flags().StringVar(&out, "out", "", "new file to write, or - for stdout")
 	c.MarkFlagRequired("out")
 	return c
@@ -238,7 +231,7 @@ func writeNew(name string, r io.Reader) (n int64, err error) {
 }
 
 func newLogRestore(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	c := &cobra.Command{
 		Use:   "restore FILE|-",
 		Short: "Restore a backup into an empty log and verify it",
@@ -258,12 +251,12 @@ back any newer events that it still has. The command lists the parts of the back
 				defer f.Close()
 				from, name = f, args[0]
 			}
-			body, err := cli.AskAdmin(c.Context(), admin, http.MethodPost, "/v1/log/restore", from)
+			res, err := cli.Open(c.Context(), addr, admin.RestoreLog, from)
 			if err != nil {
 				return err
 			}
-			defer body.Close()
-			said, err := io.ReadAll(io.LimitReader(body, 1<<20))
+			defer res.Body.Close()
+			said, err := io.ReadAll(io.LimitReader(res.Body, 1<<20))
 			if err != nil {
 				return err
 			}
@@ -271,22 +264,12 @@ back any newer events that it still has. The command lists the parts of the back
 			return nil
 		},
 	}
-	adminFlag(c, &admin)
+	adminFlag(c, &addr)
 	return c
 }
 
-// logMember is a row of "log members". Older nodes do not report the optional fields.
-type logMember struct {
-	Name    string `json:"name"`
-	Peer    string `json:"peer"`
-	Learner bool   `json:"learner"`
-	Answers *bool  `json:"answers,omitempty"`
-	Leader  *bool  `json:"leader,omitempty"`
-	Bytes   int64  `json:"bytes,omitempty"`
-}
-
 func newLogMembers(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "members",
@@ -295,8 +278,8 @@ func newLogMembers(t *cli.Terminal) *cobra.Command {
 while a majority of the voting members is running and has elected a leader. The command also works without one.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			var members []logMember
-			if err := cli.FromAdmin(c.Context(), admin, "/v1/log/members", &members); err != nil {
+			members, err := cli.Get(c.Context(), addr, admin.LogMembers)
+			if err != nil {
 				return err
 			}
 			if asJSON {
@@ -305,11 +288,11 @@ while a majority of the voting members is running and has elected a leader. The 
 			return printLogMembers(t, members)
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	return c
 }
 
-func printLogMembers(t *cli.Terminal, members []logMember) error {
+func printLogMembers(t *cli.Terminal, members []logadmin.Member) error {
 	yesNo := func(b *bool) string {
 		switch {
 		case b == nil:
@@ -340,7 +323,7 @@ func printLogMembers(t *cli.Terminal, members []logMember) error {
 }
 
 func newLogAdd(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	c := &cobra.Command{
 		Use:   "add PEER",
 		Short: "Register a new control node before it starts",
@@ -350,41 +333,35 @@ This is rarely needed: a node that is listed in its own log.control and starts w
 registers itself.`,
 		Args: cli.OneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
-			member, err := json.Marshal(map[string]string{"peer": args[0]})
-			if err != nil {
-				return err
-			}
-			body, err := cli.AskAdmin(c.Context(), admin, http.MethodPost, "/v1/log/members", bytes.NewReader(member))
-			if err != nil {
+			if _, err := cli.Await(c.Context(), addr, admin.AddLogMember, admin.LogPeer{Peer: args[0]}); err != nil {
 				return err
 			}
 			fmt.Fprintf(t.Out, "%s may join; start it now, and add one node at a time\n", args[0])
-			return body.Close()
+			return nil
 		},
 	}
-	adminFlag(c, &admin)
+	adminFlag(c, &addr)
 	return c
 }
 
 func newLogRemove(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	c := &cobra.Command{
 		Use:   "remove NODE",
 		Short: "Remove a running or dead node from the control nodes",
 		Args:  cli.OneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
-			body, err := cli.AskAdmin(c.Context(), admin, http.MethodDelete, "/v1/log/members/"+url.PathEscape(args[0]), nil)
-			if err != nil {
+			if _, err := cli.Await(c.Context(), addr, admin.RemoveLogMember.At(args[0]), admin.None{}); err != nil {
 				return err
 			}
 			fmt.Fprintf(t.Out, "%s is no longer a control node; unless log.grow is set, remove it from log.control on every node\n", args[0])
-			return body.Close()
+			return nil
 		},
 	}
-	adminFlag(c, &admin)
+	adminFlag(c, &addr)
 	return c
 }
 
-func adminFlag(c *cobra.Command, admin *string) {
-	c.Flags().StringVar(admin, "admin", cli.AdminDefault, "admin address of any control node")
+func adminFlag(c *cobra.Command, addr *string) {
+	c.Flags().StringVar(addr, "admin", cli.AdminDefault, "admin address of any control node")
 }

@@ -1,11 +1,8 @@
 package operate
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
@@ -13,11 +10,12 @@ import (
 
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/node/admin"
 	"rotunda/node/logadmin"
 )
 
 func newLogSpace(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "space",
@@ -26,13 +24,8 @@ func newLogSpace(t *cli.Terminal) *cobra.Command {
 open rooms and those that the lobby still lists. The command reads the whole log, and works at any node.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			body, err := cli.AskAdmin(c.Context(), admin, http.MethodGet, "/v1/log/space", nil)
+			space, err := cli.Await(c.Context(), addr, admin.LogSpace, admin.None{})
 			if err != nil {
-				return err
-			}
-			defer body.Close()
-			var space logadmin.Space
-			if err := json.NewDecoder(body).Decode(&space); err != nil {
 				return err
 			}
 			if asJSON {
@@ -41,7 +34,7 @@ open rooms and those that the lobby still lists. The command reads the whole log
 			return printSpace(t, space)
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	return c
 }
 
@@ -83,7 +76,7 @@ func binarySize(n int64) string {
 }
 
 func newLogErase(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var host, from, to []string
 	var asJSON, yes bool
 	c := &cobra.Command{
@@ -103,17 +96,8 @@ TIME is a date, which means midnight UTC, or a time as in RFC 3339. It refers to
 				return cli.UsageError{Err: err}
 			}
 			s.Confirm = yes
-			request, err := json.Marshal(s)
+			done, err := cli.Await(c.Context(), addr, admin.EraseRooms, s)
 			if err != nil {
-				return err
-			}
-			body, err := cli.AskAdmin(c.Context(), admin, http.MethodPost, "/v1/log/erase", bytes.NewReader(request))
-			if err != nil {
-				return err
-			}
-			defer body.Close()
-			var done logadmin.Erased
-			if err := json.NewDecoder(body).Decode(&done); err != nil {
 				return err
 			}
 			if asJSON {
@@ -123,7 +107,7 @@ TIME is a date, which means midnight UTC, or a time as in RFC 3339. It refers to
 			return nil
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	c.Flags().StringArrayVar(&host, "host", nil, "select the rooms of this `user`")
 	c.Flags().StringArrayVar(&from, "from", nil, "select rooms that were created at or after this `time`")
 	c.Flags().StringArrayVar(&to, "to", nil, "select rooms that were created before this `time`")

@@ -13,10 +13,13 @@ import (
 	"rotunda/control/room"
 	"rotunda/internal/english"
 	"rotunda/internal/problem"
+	"rotunda/node/admin"
 )
 
+func init() { register(newMembers, newRooms) }
+
 func newMembers(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "members",
@@ -29,12 +32,13 @@ their problems. Each node's problems follow the table, as "rotunda health" print
   rotunda members --admin 127.0.0.1:9090 --json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			var members []reportedMember
-			if err := cli.FromAdmin(c.Context(), admin, "/v1/members", &members); err != nil {
+			known, err := cli.Get(c.Context(), addr, admin.Members)
+			if err != nil {
 				return err
 			}
-			reports, running := reportsOf(c.Context(), admin), console.Reports{}
-			for i, m := range members {
+			members, reports, running := make([]reportedMember, len(known)), reportsOf(c.Context(), addr), console.Reports{}
+			for i, m := range known {
+				members[i].Member = m
 				if m.State.Up() { // a report can be a few seconds old
 					members[i].Problems, running[m.ID] = reports[m.ID], reports[m.ID]
 				}
@@ -45,7 +49,7 @@ their problems. Each node's problems follow the table, as "rotunda health" print
 			return printMembers(t, members, running)
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	c.AddCommand(newMembersForget(t), newMembersRevoke(t))
 	return c
 }
@@ -89,7 +93,7 @@ func newRooms(t *cli.Terminal) *cobra.Command {
   rotunda rooms end ROOM`,
 	}
 	c.AddCommand(newRoomsEnd(t), newRoomsTakedown(t))
-	return cli.Listing(t, c, "/v1/rooms", []string{"ROOM", "STATE", "HOME", "HOST", "ON STAGE", "TITLE"}, func(r room.Summary) []string {
+	return cli.Listing(t, c, admin.Rooms, []string{"ROOM", "STATE", "HOME", "HOST", "ON STAGE", "TITLE"}, func(r room.Summary) []string {
 		return []string{string(r.ID), string(r.State), string(r.Home), cmp.Or(r.HostName, string(r.Host)), fmt.Sprint(r.Speakers), r.Title}
 	})
 }

@@ -3,18 +3,17 @@ package operate
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/node/admin"
 )
 
 func newMembersForget(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	c := &cobra.Command{
 		Use:   "forget NODE...",
 		Short: "Remove missing nodes that will not return",
@@ -32,18 +31,16 @@ node can rejoin at any time. To retire a node, run "rotunda remove NODE" instead
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			for _, id := range args {
-				body, err := cli.AskAdmin(c.Context(), admin, http.MethodDelete, "/v1/members/"+url.PathEscape(id), nil)
-				if err != nil {
+				if _, err := cli.Await(c.Context(), addr, admin.ForgetNode.At(id), admin.None{}); err != nil {
 					return err
 				}
-				body.Close()
 				fmt.Fprintf(t.Out, "forgot %s\n", id)
 			}
-			warnOfControlNodes(c.Context(), t, admin, args)
+			warnOfControlNodes(c.Context(), t, addr, args)
 			return nil
 		},
 	}
-	c.Flags().StringVar(&admin, "admin", cli.AdminDefault, "admin address of any node")
+	c.Flags().StringVar(&addr, "admin", cli.AdminDefault, "admin address of any node")
 	return c
 }
 
@@ -51,11 +48,11 @@ node can rejoin at any time. To retire a node, run "rotunda remove NODE" instead
 const logMembersTimeout = 10 * time.Second
 
 // warnOfControlNodes prints a warning for each forgotten node that is still a member of the control log.
-func warnOfControlNodes(ctx context.Context, t *cli.Terminal, admin string, forgotten []string) {
+func warnOfControlNodes(ctx context.Context, t *cli.Terminal, addr string, forgotten []string) {
 	ctx, cancel := context.WithTimeout(ctx, logMembersTimeout)
 	defer cancel()
-	var members []logMember
-	if cli.FromAdmin(ctx, admin, "/v1/log/members", &members) != nil {
+	members, err := cli.Get(ctx, addr, admin.LogMembers)
+	if err != nil {
 		return // forgetting a node does not require the control log
 	}
 	for _, m := range members {

@@ -2,16 +2,15 @@ package operate
 
 import (
 	"fmt"
-	"net/http"
-	"net/url"
 
 	"github.com/spf13/cobra"
 
 	"rotunda/cmd/rotunda/internal/cli"
+	"rotunda/node/admin"
 )
 
 func newMembersRevoke(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	c := &cobra.Command{
 		Use:   "revoke NODE",
 		Short: "Exclude an edge or an autoscaled node permanently",
@@ -23,14 +22,13 @@ again. The other nodes of its pool keep running.
 The node's join token stays valid. If the machine was stolen, replace the token too; see docs/operate/edges.md.`,
 		Args: cli.OneArgument,
 		RunE: func(c *cobra.Command, args []string) error {
-			body, err := cli.AskAdmin(c.Context(), admin, http.MethodPost, "/v1/members/"+url.PathEscape(args[0])+"/revoke", nil)
-			if err != nil {
+			if _, err := cli.Await(c.Context(), addr, admin.RevokeNode.At(args[0]), admin.None{}); err != nil {
 				return err
 			}
 			fmt.Fprintf(t.Out, "revoked %s\n", args[0])
-			return body.Close()
+			return nil
 		},
 	}
-	c.Flags().StringVar(&admin, "admin", cli.AdminDefault, "admin address of a core node")
+	c.Flags().StringVar(&addr, "admin", cli.AdminDefault, "admin address of a core node")
 	return c
 }

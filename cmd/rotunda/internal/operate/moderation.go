@@ -1,7 +1,6 @@
 package operate
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -16,11 +15,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"rotunda"
-	"rotunda/client/api"
 	"rotunda/client/console"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/audit"
+	"rotunda/node/admin"
+	"rotunda/node/feature/operator"
 )
+
+func init() { register(newReports, newBans, newAudit) }
 
 // textWidth is the width to which tables cut titles and users' texts. --json prints them in full.
 const textWidth = 60
@@ -39,27 +41,23 @@ func newModerator(t *cli.Terminal, c *cobra.Command) *moderator {
 }
 
 // moderate sends a request. With --json it prints the response as it is; otherwise it decodes it and calls show.
-func moderate[T any](ctx context.Context, m *moderator, method, route string, body map[string]string, show func(T) error) error {
-	request, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	response, err := cli.AskAdmin(ctx, m.admin, method, "/v1/moderation/"+route, bytes.NewReader(request))
-	if e, ok := errors.AsType[*api.Error](err); ok && e.Status == http.StatusNotFound && e.Message == "" {
+func moderate[In, Out any](ctx context.Context, m *moderator, route admin.Route[In, Out], in In, show func(Out) error) error {
+	res, err := cli.Open(ctx, m.admin, route, in)
+	if e, ok := errors.AsType[*admin.Error](err); ok && e.Status == http.StatusNotFound && e.Text == "" {
 		return fmt.Errorf("%s does not support this command: set --admin to the admin address of a node with the current version", m.admin)
 	}
 	if err != nil {
 		return err
 	}
-	defer response.Close()
+	defer res.Body.Close()
 	var raw json.RawMessage
-	if err := json.NewDecoder(response).Decode(&raw); err != nil {
+	if err := json.NewDecoder(res.Body).Decode(&raw); err != nil {
 		return fmt.Errorf("%s did not respond with JSON; set --admin to a node's admin address: %w", m.admin, err)
 	}
 	if m.asJSON {
 		return m.t.PrintJSON(raw)
 	}
-	var out T
+	var out Out
 	if err := json.Unmarshal(raw, &out); err != nil {
 		return err
 	}
@@ -67,8 +65,8 @@ func moderate[T any](ctx context.Context, m *moderator, method, route string, bo
 }
 
 // listModerated prints a list as a table. If the list is empty, it also prints the note to stderr.
-func listModerated[T any](ctx context.Context, m *moderator, route, note string, header []string, row func(T) []string) error {
-	return moderate(ctx, m, http.MethodGet, route, nil, func(all []T) error {
+func listModerated[In, T any](ctx context.Context, m *moderator, route admin.Route[In, []T], in In, note string, header []string, row func(T) []string) error {
+	return moderate(ctx, m, route, in, func(all []T) error {
 		rows := [][]string{header}
 		for _, one := range all {
 			rows = append(rows, row(one))
@@ -96,19 +94,8 @@ func brief(text string) string {
 
 func timestamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-type abuseReport struct {
-	Merged                                        int
-	Danger                                        bool
-	Subject                                       string
-	ID, Reason, Note, Answer                      string
-	At                                            time.Time
-	Room                                          rotunda.RoomID
-	By, User, Host, AnsweredBy                    rotunda.UserID
-	ByName, Name, HostName, AnsweredByName, Title string
-}
-
-// subject describes whom or what the report is about.
-func (r abuseReport) subject() string {
+// subjectOf describes whom or what a report is about.
+func subjectOf(r operator.QueuedReport) string {
 	switch {
 	case r.Subject == "host":
 		return "page of " + named(r.Name, r.User)
@@ -138,7 +125,7 @@ func newReportsList(t *cli.Terminal) *cobra.Command {
 	answered := c.Flags().Bool("answered", false, "list the answered reports instead of the open ones")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		header := []string{"REPORT", "TIME", "FROM", "ABOUT", "ROOM", "REASON"}
-		row := func(r abuseReport) []string {
+		row := func(r operator.QueuedReport) []string {
 			from := named(r.ByName, r.By)
 			if r.Merged > 0 {
 				from += fmt.Sprintf(" and %d more", r.Merged)
@@ -148,12 +135,13 @@ func newReportsList(t *cli.Terminal) *cobra.Command {
 			} else if r.Danger {
 				r.Reason = "DANGER: " + r.Reason
 			}
-			return []string{r.ID, timestamp(r.At), from, r.subject(), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}
+			return []string{r.ID, timestamp(r.At), from, subjectOf(r), named(r.Title, r.Room), brief(strings.TrimSuffix(r.Reason+": "+r.Note, ": "))}
 		}
 		if !*answered {
-			return listModerated(c.Context(), m, "reports", "There are no open reports.", header, row)
+			return listModerated(c.Context(), m, operator.AdminReports, operator.ReportsQuery{}, "There are no open reports.", header, row)
 		}
-		return listModerated(c.Context(), m, "reports?state=answered", "There are no answered reports.", append(header, "ANSWERED BY", "ANSWER"), func(r abuseReport) []string {
+		query, header := operator.ReportsQuery{State: "answered"}, append(header, "ANSWERED BY", "ANSWER")
+		return listModerated(c.Context(), m, operator.AdminReports, query, "There are no answered reports.", header, func(r operator.QueuedReport) []string {
 			return append(row(r), named(r.AnsweredByName, r.AnsweredBy), brief(r.Answer))
 		})
 	}
@@ -176,19 +164,13 @@ func newReportsAnswer(t *cli.Terminal) *cobra.Command {
 	}
 	m := newModerator(t, c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		body := map[string]string{"answer": strings.Join(args[1:], " ")}
-		return moderate(c.Context(), m, http.MethodPost, "reports/"+url.PathEscape(args[0])+"/answer", body, func(r abuseReport) error {
-			_, err := fmt.Fprintf(t.Out, "answered the report from %s about %s\n", named(r.ByName, r.By), r.subject())
+		request := operator.AnswerRequest{Answer: strings.Join(args[1:], " ")}
+		return moderate(c.Context(), m, operator.AdminAnswer.At(args[0]), request, func(r operator.QueuedReport) error {
+			_, err := fmt.Fprintf(t.Out, "answered the report from %s about %s\n", named(r.ByName, r.By), subjectOf(r))
 			return err
 		})
 	}
 	return c
-}
-
-type ban struct {
-	User, By             rotunda.UserID
-	Name, ByName, Reason string
-	At                   time.Time
 }
 
 func newBans(t *cli.Terminal) *cobra.Command {
@@ -199,10 +181,7 @@ the rooms that they host pass to a successor. A ban also works while the control
   rotunda bans
   rotunda bans add USER --reason Spam
   rotunda bans lift USER`
-	add := newBanChange(t, &cobra.Command{Use: "add USER", Short: "Ban a user from the mesh"}, http.MethodPut, "banned %s\n")
-	add.Flags().String("reason", "", "reason for the ban, which the user sees; at most 280 characters")
-	lift := newBanChange(t, &cobra.Command{Use: "lift USER", Short: "Lift a user's ban"}, http.MethodDelete, "lifted the ban of %s\n")
-	c.AddCommand(newBansList(t), add, lift)
+	c.AddCommand(newBansList(t), newBansAdd(t), newBansLift(t))
 	return c
 }
 
@@ -210,29 +189,51 @@ func newBansList(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the banned users", Args: cobra.NoArgs}
 	m := newModerator(t, c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return listModerated(c.Context(), m, "bans", "There are no bans.", []string{"USER", "NAME", "TIME", "BY", "REASON"}, func(b ban) []string {
+		header := []string{"USER", "NAME", "TIME", "BY", "REASON"}
+		return listModerated(c.Context(), m, operator.AdminBans, admin.None{}, "There are no bans.", header, func(b operator.Ban) []string {
 			return []string{string(b.User), cmp.Or(b.Name, "-"), timestamp(b.At), named(b.ByName, b.By), brief(b.Reason)}
 		})
 	}
 	return c
 }
 
-func newBanChange(t *cli.Terminal, c *cobra.Command, method, done string) *cobra.Command {
+func newBansAdd(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{Use: "add USER", Short: "Ban a user from the mesh", Args: requireUserID}
 	m := newModerator(t, c)
-	c.Args, c.RunE = cli.OneArgument, func(c *cobra.Command, args []string) error {
-		if err := rotunda.UserID(args[0]).Valid(); err != nil {
-			return cli.Usagef("%v; USER is a user ID as in `rotunda reports`, not a name", err)
-		}
-		reason, _ := c.Flags().GetString("reason") // lift has no such flag
-		return moderate(c.Context(), m, method, "bans/"+url.PathEscape(args[0]), map[string]string{"reason": reason}, func(b ban) error {
-			_, err := fmt.Fprintf(t.Out, done, named(b.Name, b.User))
-			if method == http.MethodPut && b.Name == "" {
+	reason := c.Flags().String("reason", "", "reason for the ban, which the user sees; at most 280 characters")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		return moderate(c.Context(), m, operator.AdminBan.At(args[0]), operator.ReasonRequest{Reason: *reason}, func(b operator.BanResult) error {
+			_, err := fmt.Fprintf(t.Out, "banned %s\n", named(b.Name, b.User))
+			if b.Name == "" {
 				fmt.Fprintf(t.Err, "warning: no name is known for %[1]s. If the ID is mistyped, run `rotunda bans lift %[1]s`.\n", b.User)
 			}
 			return err
 		})
 	}
 	return c
+}
+
+func newBansLift(t *cli.Terminal) *cobra.Command {
+	c := &cobra.Command{Use: "lift USER", Short: "Lift a user's ban", Args: requireUserID}
+	m := newModerator(t, c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		return moderate(c.Context(), m, operator.AdminUnban.At(args[0]), admin.None{}, func(b operator.BanResult) error {
+			_, err := fmt.Fprintf(t.Out, "lifted the ban of %s\n", named(b.Name, b.User))
+			return err
+		})
+	}
+	return c
+}
+
+// requireUserID requires exactly one argument, a user ID.
+func requireUserID(c *cobra.Command, args []string) error {
+	if err := cli.OneArgument(c, args); err != nil {
+		return err
+	}
+	if err := rotunda.UserID(args[0]).Valid(); err != nil {
+		return cli.Usagef("%v; USER is a user ID as in `rotunda reports`, not a name", err)
+	}
+	return nil
 }
 
 func newRoomsTakedown(t *cli.Terminal) *cobra.Command {
@@ -251,7 +252,7 @@ func newRoomsTakedown(t *cli.Terminal) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return moderate(c.Context(), m, http.MethodPost, "rooms/"+string(id)+"/takedown", map[string]string{"reason": *reason}, func(struct{}) error {
+		return moderate(c.Context(), m, operator.AdminTakeDown.At(string(id)), operator.ReasonRequest{Reason: *reason}, func(operator.TakedownResult) error {
 			_, err := fmt.Fprintf(t.Out, "deleted the replay of %s\n", id)
 			return err
 		})
@@ -277,7 +278,7 @@ The command also works while the control log is unavailable.
 		if err != nil {
 			return err
 		}
-		return moderate(c.Context(), m, http.MethodPost, "rooms/"+string(id)+"/end", map[string]string{"reason": *reason}, func(r struct{ Pending, AlreadyEnded bool }) error {
+		return moderate(c.Context(), m, operator.AdminEndRoom.At(string(id)), operator.ReasonRequest{Reason: *reason}, func(r operator.EndResult) error {
 			if r.Pending {
 				fmt.Fprintln(t.Err, "The control log is unavailable. The end is in effect, and is written to the log when it returns.")
 			}
@@ -322,20 +323,21 @@ the caller's address, because that port does not authenticate its callers.
 	user := c.Flags().String("user", "", "list only the actions that affect this user")
 	limit := c.Flags().Uint("limit", 50, "maximum number of entries, or 0 for all")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		query := url.Values{"by": {*by}, "user": {*user}, "limit": {fmt.Sprint(*limit)}}
+		query := operator.AuditQuery{By: *by, User: *user, Limit: fmt.Sprint(*limit)}
 		if *room != "" {
 			id, err := roomArgument(*room)
 			if err != nil {
 				return err
 			}
-			query.Set("room", string(id))
+			query.Room = string(id)
 		}
-		return listModerated(c.Context(), m, "audit?"+query.Encode(), "There are no such entries.", []string{"TIME", "BY", "NODE", "ACTION", "TARGET", "DETAIL"}, auditRow)
+		header := []string{"TIME", "BY", "NODE", "ACTION", "TARGET", "DETAIL"}
+		return listModerated(c.Context(), m, operator.AdminAudit, query, "There are no such entries.", header, auditRow)
 	}
 	return c
 }
 
-func auditRow(e audit.Entry) []string {
+func auditRow(e operator.AuditEntry) []string {
 	by := named(e.ByName, e.By)
 	if e.Via == audit.ViaAdmin {
 		by = named("admin port", e.Address)

@@ -27,6 +27,8 @@ import (
 	"rotunda/node/pki"
 )
 
+func init() { register(newProbe) }
+
 type probeOptions struct {
 	listen, key, tokens string
 	regions             []string

@@ -9,8 +9,10 @@ import (
 
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
-	"rotunda/node/feature/recording"
+	"rotunda/node/admin"
 )
+
+func init() { register(newRecordings) }
 
 func newRecordings(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{
@@ -46,7 +48,7 @@ The states are:
 		}
 		return cmp.Or(strings.Join(names, ","), "-")
 	}
-	c.AddCommand(cli.Listing(t, list, "/v1/recordings", []string{"ROOM", "STATE", "SIZE", "BUCKET", "NODES", "UNREACHABLE"}, func(l recording.Location) []string {
+	c.AddCommand(cli.Listing(t, list, admin.Recordings, []string{"ROOM", "STATE", "SIZE", "BUCKET", "NODES", "UNREACHABLE"}, func(l admin.Recording) []string {
 		inBucket := "no"
 		if l.Bucket {
 			inBucket = "yes"

@@ -13,6 +13,8 @@ import (
 	"rotunda/sim"
 )
 
+func init() { register(newSim) }
+
 // simShow is how often progress is shown on a terminal.
 const simShow = 200 * time.Millisecond
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
 	"strings"
@@ -21,9 +20,12 @@ import (
 	"rotunda/client/console"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/room"
+	"rotunda/node/admin"
 	"rotunda/node/feature/playback/quality"
 	"rotunda/node/rooms/trace"
 )
+
+func init() { register(newTop, newTrace) }
 
 const (
 	// tracedMax is how many live rooms top asks the nodes about each time, and tracesAtOnce how many of them together.
@@ -43,7 +45,7 @@ const (
 )
 
 func newTop(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON, once bool
 	var every time.Duration
 	c := &cobra.Command{
@@ -70,7 +72,7 @@ AGE and LOST cover the first ` + fmt.Sprint(tracedMax) + ` live rooms. Use "rotu
 			if every < topMin {
 				return cli.Usagef("--every %v is less than %v", every, topMin)
 			}
-			look := func(ctx context.Context) (console.Top, error) { return lookAtMesh(ctx, admin) }
+			look := func(ctx context.Context) (console.Top, error) { return lookAtMesh(ctx, addr) }
 			switch {
 			case asJSON:
 				return watch(c.Context(), t, every, once, look, func(top console.Top) error { return t.PrintJSON(top) })
@@ -82,7 +84,7 @@ AGE and LOST cover the first ` + fmt.Sprint(tracedMax) + ` live rooms. Use "rotu
 			return screen(c.Context(), t, every, look)
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	c.Flags().BoolVar(&once, "once", false, "print one snapshot and exit")
 	c.Flags().DurationVar(&every, "every", 2*time.Second, "refresh interval")
 	return c
@@ -196,17 +198,17 @@ func draw(t *cli.Terminal, top console.Top, trouble string) error {
 }
 
 // lookAtMesh asks one node for all that top shows.
-func lookAtMesh(ctx context.Context, admin string) (console.Top, error) {
-	ready, err := readinessOf(ctx, admin)
+func lookAtMesh(ctx context.Context, addr string) (console.Top, error) {
+	ready, err := readinessOf(ctx, addr)
 	if err != nil {
 		return console.Top{}, err
 	}
-	var members []rotunda.Member
-	if err := cli.FromAdmin(ctx, admin, "/v1/members", &members); err != nil {
+	members, err := cli.Get(ctx, addr, admin.Members)
+	if err != nil {
 		return console.Top{}, err
 	}
-	var all []room.Summary
-	if err := cli.FromAdmin(ctx, admin, "/v1/rooms", &all); err != nil && !api.HasStatus(err, http.StatusServiceUnavailable) {
+	all, err := cli.Get(ctx, addr, admin.Rooms)
+	if err != nil && !admin.HasStatus(err, http.StatusServiceUnavailable) {
 		return console.Top{}, err
 	}
 	var live []console.RoomRow
@@ -218,15 +220,15 @@ func lookAtMesh(ctx context.Context, admin string) (console.Top, error) {
 		}
 	}
 	reports := make(chan console.Reports, 1) // like the traces, they may wait for an unreachable node
-	go func() { reports <- reportsOf(ctx, admin) }()
-	top := console.Sum(time.Now(), ready.Node, members, live, tracesOf(ctx, admin, live))
+	go func() { reports <- reportsOf(ctx, addr) }()
+	top := console.Sum(time.Now(), ready.Node, members, live, tracesOf(ctx, addr, live))
 	top.Ready = cmp.Or(ready.Reason, ready.Degraded)
 	top.SetReports(<-reports)
 	return top, nil
 }
 
 // tracesOf asks about the first few rooms; those that cannot be traced just now are left out.
-func tracesOf(ctx context.Context, admin string, live []console.RoomRow) (traces []trace.Room) {
+func tracesOf(ctx context.Context, addr string, live []console.RoomRow) (traces []trace.Room) {
 	live = live[:min(len(live), tracedMax)]
 	found := make([]*trace.Room, len(live))
 	slots := make(chan struct{}, tracesAtOnce)
@@ -235,8 +237,7 @@ func tracesOf(ctx context.Context, admin string, live []console.RoomRow) (traces
 		g.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
-			var one trace.Room
-			if cli.FromAdmin(ctx, admin, tracePath(r.Room), &one) == nil {
+			if one, err := cli.Get(ctx, addr, admin.TraceRoom.At(string(r.Room))); err == nil {
 				found[i] = &one
 			}
 		})
@@ -250,10 +251,8 @@ func tracesOf(ctx context.Context, admin string, live []console.RoomRow) (traces
 	return traces
 }
 
-func tracePath(id rotunda.RoomID) string { return "/v1/rooms/" + url.PathEscape(string(id)) + "/trace" }
-
 func newTrace(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "trace ROOM|CODE",
@@ -284,7 +283,7 @@ Columns:
 			}
 			return nil
 		},
-		ValidArgsFunction: cli.CompleteRooms(&admin),
+		ValidArgsFunction: cli.CompleteRooms(&addr),
 		RunE: func(c *cobra.Command, args []string) error {
 			id := rotunda.RoomID(args[0])
 			if strings.Contains(args[0], "://") {
@@ -296,20 +295,19 @@ Columns:
 			}
 			code, isCode := quality.ParseCode(args[0])
 			if isCode && (id.Valid() != nil || code == args[0]) {
-				return traceSession(c.Context(), t, admin, code, asJSON)
+				return traceSession(c.Context(), t, addr, code, asJSON)
 			}
 			if err := id.Valid(); err != nil {
 				return cli.UsageError{Err: err}
 			}
-			var r trace.Room
-			err := cli.FromAdmin(c.Context(), admin, tracePath(id), &r)
+			r, err := cli.Get(c.Context(), addr, admin.TraceRoom.At(string(id)))
 			switch {
-			case api.HasStatus(err, http.StatusNotFound) && isCode:
-				if err := traceSession(c.Context(), t, admin, code, asJSON); !api.HasStatus(err, http.StatusNotFound) {
+			case admin.HasStatus(err, http.StatusNotFound) && isCode:
+				if err := traceSession(c.Context(), t, addr, code, asJSON); !admin.HasStatus(err, http.StatusNotFound) {
 					return err
 				}
 				return errors.New("there is no room " + string(id) + " in this mesh, and no session with the code " + code + ": `rotunda rooms` lists the rooms")
-			case api.HasStatus(err, http.StatusNotFound):
+			case admin.HasStatus(err, http.StatusNotFound):
 				return errors.New("there is no room " + string(id) + " in this mesh: `rotunda rooms` lists them")
 			case err != nil:
 				return err
@@ -319,6 +317,6 @@ Columns:
 			return t.PrintLines(console.Trace(r, t.Width()))
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	return c
 }

@@ -3,19 +3,18 @@ package operate
 import (
 	"context"
 	"fmt"
-	"net/url"
 	"strconv"
 	"time"
 
 	"rotunda/client/console"
 	"rotunda/cmd/rotunda/internal/cli"
-	"rotunda/node/feature/playback/quality"
+	"rotunda/node/feature/playback"
 )
 
 // traceSession prints the listener's session that has a code.
-func traceSession(ctx context.Context, t *cli.Terminal, admin, code string, asJSON bool) error {
-	var s quality.ListenerSession
-	if err := cli.FromAdmin(ctx, admin, "/v1/sessions/"+url.PathEscape(code), &s); err != nil {
+func traceSession(ctx context.Context, t *cli.Terminal, addr, code string, asJSON bool) error {
+	s, err := cli.Get(ctx, addr, playback.AdminSession.At(code))
+	if err != nil {
 		return err
 	}
 	if asJSON {

@@ -1,13 +1,9 @@
 package operate
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
-	"net/url"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,8 +11,11 @@ import (
 	"rotunda"
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/control/delivery"
+	"rotunda/node/admin"
 	"rotunda/node/feature/webhook"
 )
+
+func init() { register(newWebhooks) }
 
 func newWebhooks(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{
@@ -36,7 +35,7 @@ in the configuration (webhooks) and to those created through the API (/v1/operat
 
 func newWebhooksList(t *cli.Terminal) *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the endpoints and their delivery status"}
-	return cli.Listing(t, c, "/v1/webhooks", []string{"ID", "STATE", "WAITING", "SENDER", "URL", "REASON"}, func(s webhook.Status) []string {
+	return cli.Listing(t, c, webhook.AdminList, []string{"ID", "STATE", "WAITING", "SENDER", "URL", "REASON"}, func(s webhook.Status) []string {
 		return []string{s.ID, s.State, fmt.Sprint(s.Waiting), cmp.Or(string(s.Sender), "-"), s.URL, s.Reason}
 	})
 }
@@ -50,14 +49,14 @@ func requireEndpointID(_ *cobra.Command, args []string) error {
 }
 
 func newWebhooksTest(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "test ID",
 		Short: "Send one signed test message to an endpoint",
 		Args:  requireEndpointID,
 		RunE: func(c *cobra.Command, args []string) error {
-			tried, err := testWebhook(c.Context(), admin, args[0])
+			tried, err := testWebhook(c.Context(), addr, args[0])
 			if err != nil {
 				return err
 			}
@@ -75,26 +74,20 @@ func newWebhooksTest(t *cli.Terminal) *cobra.Command {
 			return nil
 		},
 	}
-	cli.AdminFlags(c, &admin, &asJSON)
+	cli.AdminFlags(c, &addr, &asJSON)
 	return c
 }
 
 // testWebhook makes a node send a test message. It waits longer than the node waits for the endpoint, so that the
 // endpoint's timeout is not reported as a problem with the admin address.
-func testWebhook(ctx context.Context, admin, id string) (tried webhook.Tried, err error) {
+func testWebhook(ctx context.Context, addr, id string) (webhook.Tried, error) {
 	ctx, cancel := context.WithTimeout(ctx, delivery.ResponseTimeout+15*time.Second)
 	defer cancel()
-	res, err := cli.AskAdmin(ctx, admin, http.MethodPost, "/v1/webhooks/"+url.PathEscape(id)+"/test", nil)
-	if err != nil {
-		return tried, err
-	}
-	defer res.Close()
-	err = json.NewDecoder(res).Decode(&tried)
-	return tried, err
+	return cli.Await(ctx, addr, webhook.AdminTest.At(id), admin.None{})
 }
 
 func newWebhooksReplay(t *cli.Terminal) *cobra.Command {
-	var admin, of string
+	var addr, of string
 	var after uint64
 	c := &cobra.Command{
 		Use:   "replay ID [--room ROOM [--after SEQ]]",
@@ -111,20 +104,15 @@ the room's full state instead.
 			if of == "" && after > 0 {
 				return cli.Usagef("--after requires --room")
 			}
-			body, err := json.Marshal(map[string]any{"room": rotunda.RoomID(of), "after": after})
-			if err != nil {
+			request := webhook.ReplayRequest{Room: rotunda.RoomID(of), After: after}
+			if _, err := cli.Await(c.Context(), addr, webhook.AdminReplay.At(args[0]), request); err != nil {
 				return err
 			}
-			res, err := cli.AskAdmin(c.Context(), admin, http.MethodPost, "/v1/webhooks/"+url.PathEscape(args[0])+"/replay", bytes.NewReader(body))
-			if err != nil {
-				return err
-			}
-			defer res.Close()
 			fmt.Fprintln(t.Out, "delivery starts within a second; run `rotunda webhooks list` to see its progress")
 			return nil
 		},
 	}
-	c.Flags().StringVar(&admin, "admin", cli.AdminDefault, "admin address of a core node")
+	c.Flags().StringVar(&addr, "admin", cli.AdminDefault, "admin address of a core node")
 	c.Flags().StringVar(&of, "room", "", "resend the events of this room")
 	c.Flags().Uint64Var(&after, "after", 0, "resend only the events after this sequence number")
 	return c

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/internal/english"
 	"rotunda/internal/textfile"
+	"rotunda/node/admin"
 	"rotunda/node/backup"
 	"rotunda/node/config"
 	"rotunda/node/join"
@@ -26,7 +26,7 @@ import (
 var errIncomplete = errors.New("some data is missing; the rest is usable")
 
 func newBackup(t *cli.Terminal) *cobra.Command {
-	var admin string
+	var addr string
 	var recipients []string
 	c := &cobra.Command{
 		Use:   "backup FILE|-",
@@ -44,27 +44,27 @@ be included. See docs/operate/upgrade-and-backup.md for scheduled backups.`,
 			if err := backup.CheckRecipients(recipients); err != nil {
 				return cli.Usagef("--recipient: %v", err)
 			}
-			return backUp(c.Context(), t, admin, args[0], recipients)
+			return backUp(c.Context(), t, addr, args[0], recipients)
 		},
 	}
-	c.Flags().StringVar(&admin, "admin", cli.AdminDefault, "admin address of the node on this machine")
+	c.Flags().StringVar(&addr, "admin", cli.AdminDefault, "admin address of the node on this machine")
 	c.Flags().StringArrayVar(&recipients, "recipient", nil, "encrypt to this age public `KEY`; may be repeated")
 	return c
 }
 
-func backUp(ctx context.Context, t *cli.Terminal, admin, file string, recipients []string) error {
+func backUp(ctx context.Context, t *cli.Terminal, addr, file string, recipients []string) error {
 	if _, err := os.Lstat(file); err == nil && file != "-" {
 		return fmt.Errorf("%s already exists and will not be overwritten", file)
 	}
-	body, err := cli.AskAdmin(ctx, admin, http.MethodPost, "/v1/backup", nil)
+	res, err := cli.Open(ctx, addr, admin.BackUp, admin.None{})
 	if err != nil {
 		return err
 	}
-	defer body.Close()
+	defer res.Body.Close()
 	var summary backup.Summary
 	var encrypted bool
 	write := func(out io.Writer) (err error) {
-		summary, encrypted, err = backup.Complete(out, body, recipients)
+		summary, encrypted, err = backup.Complete(out, res.Body, recipients)
 		return err
 	}
 	if file == "-" {

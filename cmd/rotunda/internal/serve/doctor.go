@@ -14,6 +14,7 @@ import (
 	"rotunda/internal/dependency"
 	"rotunda/internal/english"
 	"rotunda/node"
+	"rotunda/node/admin"
 	"rotunda/node/config"
 	"rotunda/node/env"
 	"rotunda/node/join"
@@ -62,7 +63,7 @@ func expiries(ctx context.Context, cfg config.Config) []tlsreload.Expiry {
 	if cfg.Admits() {
 		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 		defer cancel()
-		_ = cli.FromAdmin(ctx, cfg.Admin.Listen, "/v1/join-tokens", &tokens) // the node may be stopped
+		tokens, _ = cli.Get(ctx, cfg.Admin.Listen, admin.JoinTokens) // the node may be stopped
 	}
 	return append(node.Expiries(cfg), join.TokenExpiries(tokens, time.Now())...)
 }

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"rotunda"
-	"rotunda/client/api"
+	"rotunda/node/admin"
 )
 
 // How long `up` waits for its nodes.
@@ -87,12 +87,13 @@ func (c *child) how() string {
 }
 
 // ready waits until the node whose admin address this is can serve, and knows all the members of its mesh.
-func (c *child) ready(ctx context.Context, admin string, members int) error {
+func (c *child) ready(ctx context.Context, addr string, members int) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("node %s was not ready within %v", c.id, readyWithin))
 	defer cancel()
 	look := time.NewTicker(readyEvery)
 	defer look.Stop()
-	node := api.New(admin, &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}})
+	node := admin.NewClient(addr)
+	node.HTTP = &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	for {
 		select {
 		case <-ctx.Done():
@@ -101,8 +102,11 @@ func (c *child) ready(ctx context.Context, admin string, members int) error {
 			return fmt.Errorf("node %s %s before it was ready", c.id, c.how())
 		case <-look.C:
 		}
-		var known []rotunda.Member
-		if node.Call(ctx, http.MethodGet, "/readyz", nil, nil) != nil || node.Call(ctx, http.MethodGet, "/v1/members", nil, &known) != nil {
+		if _, err := admin.Readyz.Call(ctx, node, admin.None{}); err != nil {
+			continue
+		}
+		known, err := admin.Members.Call(ctx, node, admin.None{})
+		if err != nil {
 			continue
 		}
 		if up := slices.DeleteFunc(known, func(m rotunda.Member) bool { return !m.State.Up() }); len(up) >= members {

@@ -68,15 +68,15 @@ func (w upWebhooks) environment() ([]string, error) {
 }
 
 // wait waits until every endpoint has a sender, because events before that are not delivered.
-func (w upWebhooks) wait(ctx context.Context, admin string) error {
+func (w upWebhooks) wait(ctx context.Context, addr string) error {
 	if len(w.endpoints) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, readyWithin, fmt.Errorf("webhook delivery did not start within %v", readyWithin))
 	defer cancel()
 	for {
-		var all []webhook.Status
-		if cli.FromAdmin(ctx, admin, "/v1/webhooks", &all) == nil && !slices.ContainsFunc(all, func(s webhook.Status) bool { return s.State == "new" }) {
+		all, err := cli.Get(ctx, addr, webhook.AdminList)
+		if err == nil && !slices.ContainsFunc(all, func(s webhook.Status) bool { return s.State == "new" }) {
 			return nil
 		}
 		if !wait.Sleep(ctx, readyEvery) {
@@ -86,13 +86,13 @@ func (w upWebhooks) wait(ctx context.Context, admin string) error {
 }
 
 // print describes the endpoints. It prints nothing if there are none.
-func (w upWebhooks) print(t *cli.Terminal, admin string) {
+func (w upWebhooks) print(t *cli.Terminal, addr string) {
 	if len(w.endpoints) == 0 {
 		return
 	}
 	for _, e := range w.endpoints {
 		id := webhook.Target{URL: e.URL}.ID()
-		fmt.Fprintf(t.Out, "Webhooks go to %s. Send a test message:\n\n  rotunda webhooks test %s --admin %s\n\n", webhook.Origin(e.URL), id, admin)
+		fmt.Fprintf(t.Out, "Webhooks go to %s. Send a test message:\n\n  rotunda webhooks test %s --admin %s\n\n", webhook.Origin(e.URL), id, addr)
 	}
 	if w.secret != "" {
 		fmt.Fprintf(t.Out, "Verify the signatures with this secret:\n\n  WEBHOOK_SECRET=%s\n\n", w.secret)
