@@ -16,6 +16,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/access"
 	"rotunda/control/api"
+	"rotunda/control/api/routes"
 	"rotunda/control/audit"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/budget"
@@ -183,7 +184,8 @@ func (n *Node) openAPI(s *services, stopping <-chan struct{}) (err error) {
 		PrivateAtCore: n.cfg.Rooms.PrivateAt == "core",
 		Creator:       api.Creator(n.cfg.Tokens.CreateRooms), Visibility: room.Visibility(n.cfg.Rooms.Visibility), Quality: n.quality(),
 		PublicURL: n.cfg.HTTP.PublicURL, Address: api.Behind(n.cfg.HTTP.Proxies()), Stopping: stopping,
-		Log: s.log, Ledger: s.ledger, Extensions: s.features.API(), Metrics: n.metrics, Logger: n.logger,
+		Log: s.log, Ledger: s.ledger, Metrics: n.metrics, Logger: n.logger,
+		Extensions: append([]api.Extension{routes.Extension()}, s.features.API()...),
 	})
 	n.openGateway(s)
 	s.logAdmin = n.openLogAdmin(s)

@@ -187,3 +187,16 @@ func VisitorOf(ctx context.Context) room.Visitor {
 	v, _ := ctx.Value(visitorKey{}).(room.Visitor)
 	return v
 }
+
+// ReaderOf is as whom the holder of a token reads the room: themselves, or nobody in particular where the token is for
+// another room, or for less than they are in this one. A token's role is a maximum for reading too.
+func ReaderOf(c token.Claims, s *room.State) rotunda.UserID {
+	if c.Manages(s.ID) {
+		return room.ManagerReader
+	}
+	chair := rotunda.Cohost.Rank()
+	if c.For(s.ID) != nil || c.Role != rotunda.NoRole && c.Role.Rank() < chair && s.Role(c.User).Rank() >= chair {
+		return ""
+	}
+	return c.User
+}

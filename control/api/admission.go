@@ -16,38 +16,6 @@ import (
 // KeyParameter is the query parameter that carries the key of a private room's invitation link.
 const KeyParameter = "key"
 
-type (
-	// AdmissionFields holds the request fields that control who may enter a private room. The type is exported because
-	// the OpenAPI schema omits unexported embedded types.
-	AdmissionFields struct {
-		SignedIn *bool             `json:"signedIn,omitempty" example:"false" doc:"Admit every user who is not a guest: those who signed in, and holders of your back end's tokens that name no room."`
-		Members  *[]rotunda.UserID `json:"members,omitempty" nullable:"false" maxItems:"200" example:"[]" doc:"Admit these users. Replaces the list."`
-		Key      *string           `json:"key,omitempty" maxLength:"64" pattern:"^[A-Za-z0-9_-]*$" example:"" doc:"Admit holders of the invitation link /r/{room}#key=KEY. Choose 20 to 64 random characters. A new key replaces the old one, and an empty key revokes the link."`
-	}
-	admissionBody struct {
-		Visibility *room.Visibility `json:"visibility,omitempty" enum:"public,unlisted,private" example:"unlisted" doc:"A room can switch between public and unlisted. It can be made private only at creation, and then stays private."`
-		AdmissionFields
-	}
-)
-
-func (f *AdmissionFields) command(v *room.Visibility) room.SetAdmission {
-	if f == nil {
-		return room.SetAdmission{Visibility: v}
-	}
-	return room.SetAdmission{Visibility: v, SignedIn: f.SignedIn, Members: f.Members, Key: f.Key}
-}
-
-func (a *API) registerAdmission() {
-	Command(a, Operation{
-		ID: "setAdmission", Storage: Reserved, Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms", Summary: "Change who can find and enter a room",
-		About: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
-			"works after the room has ended.", OperatorMay: true,
-		Edge: Proxy, Tokens: RoomTokens, Audit: AuditModeration,
-	}, func(in *RoomAnd[admissionBody]) (string, room.Command) {
-		return in.Room, in.Body.command(in.Body.Visibility)
-	})
-}
-
 // admission identifies a caller whom a private room has admitted.
 type admission struct {
 	access.Holder
@@ -69,7 +37,7 @@ func (a *Router) admit(ctx context.Context, op *Operation, id rotunda.RoomID, wi
 			return ctx, in, nil
 		}
 	}
-	ctx, stale := a.sync(ctx, id)
+	ctx, stale := a.Sync(ctx, id)
 	if stale != nil && !errors.Is(stale, control.ErrUnavailable) && !errors.Is(stale, control.ErrUnknownRoom) {
 		return ctx, admission{}, stale
 	}
@@ -88,7 +56,7 @@ func (a *Router) admitLocally(ctx context.Context, op *Operation, id rotunda.Roo
 		if err != nil {
 			return in, err
 		}
-		if in.Visitor = visitorWith(c, id, in.Visitor.Proof); c.For(id) == nil {
+		if in.Visitor = VisitorWith(c, id, in.Visitor.Proof); c.For(id) == nil {
 			in.Claims = c
 		}
 	}
@@ -108,16 +76,16 @@ func (a *Router) admitLocally(ctx context.Context, op *Operation, id rotunda.Roo
 	return in, a.cfg.Access.Admits(s, in.Holder)
 }
 
-// visitorWith returns the credentials that a token and the proof of a link's key grant in a room. A token for another room
+// VisitorWith returns the credentials that a token and the proof of a link's key grant in a room. A token for another room
 // grants none. A download token grants only what its holder had when it was issued.
-func visitorWith(c token.Claims, id rotunda.RoomID, proof string) room.Visitor {
+func VisitorWith(c token.Claims, id rotunda.RoomID, proof string) room.Visitor {
 	if c.For(id) != nil {
 		return room.Visitor{Proof: proof}
 	}
 	if c.Via != "" && c.Via != token.ViaUser {
 		proof = c.Via
 	}
-	return room.Visitor{User: c.User, SignedIn: !isGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
+	return room.Visitor{User: c.User, SignedIn: !IsGuest(c.User), Ticket: c.Room == id && c.Via == "" || c.Operator, Proof: proof}
 }
 
 // withoutKey removes the invitation key from the query. The pipeline has already read it, and operations reject parameters

@@ -1,14 +1,15 @@
-// Package api holds the table of a node's public routes (operation.go, table.go), the pipeline that every request passes
-// (pipeline.go), and the core's operations. An operation decodes a request, passes its command to package control, and maps the error.
+// Package api is the framework of a node's public HTTP API: the table of routes (operation.go, table.go), the pipeline that every
+// request passes (pipeline.go), the errors (problem.go) and the OpenAPI document. Routes are added through an Extension. Package routes
+// has those of the core, and each feature has its own. Package feed writes the event streams, and package ranking orders the nodes to which
+// clients are sent.
 //
-// What holds for every call: bodies are JSON of at most 64 KiB without unknown or repeated members; whatever changes
-// something needs a bearer token and is counted against a rate; errors are RFC 9457 problems out of one table
-// (problem.go); a room that does not exist, a malformed id and a wrong one get the same answer. Reading needs no token: a
-// room's id is its secret.
+// Each route declares in its Operation which tokens it accepts, whether it requires one, what an edge does with it, and how it is audited.
+// A public or unlisted room can be read without a token. A private room requires a token or an invitation key that admits the caller, and
+// responds to a request without either as if it did not exist. Some reads always require a token, such as that of the moderation log.
+// Some writes require none, such as creating a guest.
 //
-// The event feed (stream.go) sends a snapshot and then each change as an RFC 7396 merge patch, with the log's sequence
-// number as its id. A reader is never waited for longer than two seconds. What never was in the log (counts, reactions)
-// comes between them without an id.
+// Every API call counts against a rate limit of its address. A JSON body is limited to BodyMax unless its route sets another limit, and must
+// have no unknown or repeated members. Errors are RFC 9457 problems from one table.
 //
 // New starts no goroutine. An API may be used concurrently.
 package api
@@ -82,7 +83,7 @@ type Config struct {
 	Log    Log            // nil: the log is never full
 	Ledger *budget.Ledger // needs Log; nil: callers have no storage budgets
 
-	Extensions []Extension // the routes and problem types of the node's features
+	Extensions []Extension // the routes and problem types of the core (package routes) and of the features
 
 	GuestLife time.Duration // how long the tokens given out here are good; 0: 12 h
 	Limits    Limits
@@ -150,14 +151,10 @@ func New(cfg Config) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &API{Router: router, feeds: &feeds{byRoom: map[rotunda.RoomID]*feed{}}, groups: &groups{byRoom: map[rotunda.RoomID]*group{}}}
-	a.routes()
+	a := &API{Router: router}
+	a.registerAll()
 	return a, nil
 }
-
-// CloseStreams ends all event streams and lets no new one begin, so that the server can shut down: readers resume on another
-// node. Hand it to http.Server.RegisterOnShutdown.
-func (a *Router) CloseStreams() { a.seats.close() }
 
 type claimsKey struct{}
 
@@ -170,13 +167,10 @@ func ClaimsOf(ctx context.Context) token.Claims {
 	return c
 }
 
-// API is the HTTP API of one node: a Router, and the routes of the core.
+// API is the HTTP API of one node: a Router with the routes of all extensions.
 type API struct {
 	*Router
-	feeds        *feeds
-	groups       *groups
-	countHistory countHistory
-	sweptBans    map[rotunda.UserID]string // the bans that scheduled rooms were checked for; owned by RemoveBanned
+	sweptBans map[rotunda.UserID]string // the bans that scheduled rooms were checked for; owned by RemoveBanned
 }
 
 // OptionalClaims returns the claims of the request's token, on a route that does not require one.

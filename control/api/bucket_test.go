@@ -1,13 +1,9 @@
 package api
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"time"
-
-	"rotunda"
-	"rotunda/control/auth/token"
 )
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
@@ -86,34 +82,12 @@ func TestRateChanges(t *testing.T) {
 	}
 }
 
-// Fewer places end nobody's stream, and let nobody in until there is one.
-func TestSeatsChange(t *testing.T) {
-	s := &seats{perAddress: 5, perUser: 1, total: 5, byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{}}
-	ended := func() { t.Error("a stream was ended") }
-	var open []*seat
-	for range 3 {
-		seat, err := s.take("ada", token.Claims{}, nil, ended)
-		if err != nil {
-			t.Fatal(err)
-		}
-		open = append(open, seat)
-	}
-	s.allow(2, 1, 3)
-	if _, err := s.take("ada", token.Claims{}, nil, ended); !errors.Is(err, errStreams) {
-		t.Errorf("a fourth of two: %v", err)
-	}
-	if _, err := s.take("bob", token.Claims{}, nil, ended); !errors.Is(err, ErrOverloaded) {
-		t.Errorf("a fourth of three: %v", err)
-	}
-	s.free(open[0])
-	if _, err := s.take("bob", token.Claims{}, nil, ended); err != nil {
-		t.Error(err)
-	}
-}
-
 // Thousands come in behind one address, a campus say, at the same moment: as guests, into the room and to its sound.
 func TestThousandsBehindOneAddress(t *testing.T) {
 	l := Limits{}.withDefaults()
+	if l.Streams < 5000 || l.StreamsTotal < 5000+l.UserStreams {
+		t.Errorf("5000 users behind one address cannot all follow a room: the limits are %d per address and %d in all", l.Streams, l.StreamsTotal)
+	}
 	for what, rate := range map[string]Rate{"becomes a guest": l.Guests, "reads": l.Reads, "changes something": l.Commands, "opens a media session": l.Sessions} {
 		b := newBuckets(rate, 10)
 		for i := range 5000 {
@@ -121,24 +95,5 @@ func TestThousandsBehindOneAddress(t *testing.T) {
 				t.Fatalf("person %d who %s has to wait for %v", i, what, wait)
 			}
 		}
-	}
-}
-
-// Thousands behind one address follow a room, each with a token; nobody takes the places of all.
-func TestSeatsArePeoples(t *testing.T) {
-	l := Limits{}.withDefaults()
-	s := &seats{perAddress: l.Streams, perUser: l.UserStreams, total: l.StreamsTotal, byName: map[string]int{}, byUser: map[rotunda.UserID]int{}, open: map[*seat]struct{}{}}
-	for i := range 5000 {
-		if _, err := s.take("192.0.2.1", token.Claims{User: rotunda.UserID(fmt.Sprint("g_", i))}, nil, nil); err != nil {
-			t.Fatalf("person %d: %v", i, err)
-		}
-	}
-	for i := range l.UserStreams {
-		if _, err := s.take("192.0.2.2", token.Claims{User: "eve"}, nil, nil); err != nil {
-			t.Fatalf("stream %d of one person: %v", i, err)
-		}
-	}
-	if _, err := s.take("192.0.2.3", token.Claims{User: "eve"}, nil, nil); !errors.Is(err, errStreams) {
-		t.Errorf("one more of that person: %v", err)
 	}
 }

@@ -53,9 +53,9 @@ type synced struct{ err error }
 
 type syncedKey struct{ room rotunda.RoomID }
 
-// sync brings a room and the mesh's bans and revocations up to date with the log. It records the result in the returned
+// Sync brings a room and the mesh's bans and revocations up to date with the log. It records the result in the returned
 // context, so that a request reads the log at most once. It returns the errors of control.Control.Sync.
-func (a *Router) sync(ctx context.Context, id rotunda.RoomID) (context.Context, error) {
+func (a *Router) Sync(ctx context.Context, id rotunda.RoomID) (context.Context, error) {
 	if result, ok := ctx.Value(syncedKey{id}).(synced); ok {
 		return ctx, result.err
 	}

@@ -25,7 +25,7 @@ var errWithdrawalOnly = fmt.Errorf("%w: it can only withdraw consent to a record
 // IsWithdrawalToken reports whether c holds the claims of a withdrawal token. Older versions issued withdrawal tokens
 // as JWTs: a guest's listener token for one room, without iat. No other token has that combination of claims.
 func IsWithdrawalToken(c token.Claims) bool {
-	return isGuest(c.User) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == WithdrawalPrefix
+	return IsGuest(c.User) && c.Room != "" && c.Role == rotunda.Listener && c.Issued.IsZero() || c.ID == WithdrawalPrefix
 }
 
 // checkWithdrawal is checkBearer for the route that withdraws consent. It also accepts withdrawal tokens, and users who are
@@ -34,7 +34,7 @@ func (a *Router) checkWithdrawal(ctx context.Context, id rotunda.RoomID, raw str
 	if rest, ok := strings.CutPrefix(raw, WithdrawalPrefix); ok {
 		return a.checkWithdrawalKey(ctx, id, rest)
 	}
-	c, err := a.keys.Load().keyring.CheckInRoom(a.cfg.Now(), raw)
+	c, err := a.keys.Load().Keyring.CheckInRoom(a.cfg.Now(), raw)
 	if err != nil {
 		return token.Claims{}, err
 	}
@@ -76,9 +76,9 @@ func (a *Router) derivedExpiry(caller token.Claims, lifetime time.Duration) time
 
 // checkDownload returns the claims of a download token. The error wraps token.ErrInvalid for any other token.
 func (a *Router) checkDownload(ctx context.Context, raw string) (token.Claims, error) {
-	c, err := a.keys.Load().keyring.CheckDownload(a.cfg.Now(), raw)
+	c, err := a.keys.Load().Keyring.CheckDownload(a.cfg.Now(), raw)
 	if errors.Is(err, token.ErrInvalid) {
-		c, err = a.keys.Load().local.keyring.CheckDownload(a.cfg.Now(), raw)
+		c, err = a.keys.Load().local.Keyring.CheckDownload(a.cfg.Now(), raw)
 	}
 	if err != nil {
 		return token.Claims{}, err
@@ -97,7 +97,7 @@ func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifet
 	if id.Private() && !v.Ticket {
 		c.Via = cmp.Or(v.Proof, token.ViaUser)
 	}
-	k, err := a.keysFor(caller)
+	k, err := a.KeysFor(caller)
 	if err != nil {
 		return "", time.Time{}, err
 	}
@@ -109,7 +109,7 @@ func (a *Router) MintDownloadToken(ctx context.Context, id rotunda.RoomID, lifet
 // the operator's token also revokes it.
 func (a *Router) MintListenTicket(operator token.Claims, id rotunda.RoomID, lifetime time.Duration) (raw string, expires time.Time, err error) {
 	c := token.Claims{User: operator.User, Room: id, ID: operator.ID, Issued: operator.Issued, Expires: a.derivedExpiry(operator, lifetime)}
-	k, err := a.keysFor(operator)
+	k, err := a.KeysFor(operator)
 	if err != nil {
 		return "", time.Time{}, err
 	}
@@ -119,9 +119,9 @@ func (a *Router) MintListenTicket(operator token.Claims, id rotunda.RoomID, life
 
 // CheckListenTicket returns the claims of a listening ticket, and when the operator's token expires.
 func (a *Router) CheckListenTicket(raw string) (c token.Claims, until time.Time, err error) {
-	c, until, err = a.keys.Load().keyring.CheckListen(a.cfg.Now(), raw)
+	c, until, err = a.keys.Load().Keyring.CheckListen(a.cfg.Now(), raw)
 	if errors.Is(err, token.ErrInvalid) {
-		return a.keys.Load().local.keyring.CheckListen(a.cfg.Now(), raw)
+		return a.keys.Load().local.Keyring.CheckListen(a.cfg.Now(), raw)
 	}
 	return c, until, err
 }

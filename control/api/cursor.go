@@ -23,20 +23,20 @@ func (p Place) Compare(o Place) int {
 // cursorIDMax is the longest id in a cursor: that of a room or user.
 const cursorIDMax = 64
 
-// cursor is the place as clients carry it: opaque to them, and not a secret.
-func (p Place) cursor() string {
+// Cursor is the place as clients carry it: opaque to them, and not a secret.
+func (p Place) Cursor() string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(p.Rank))
 	return base64.RawURLEncoding.EncodeToString(append(b, p.ID...))
 }
 
-// parseCursor reads a cursor; ok is false for none. An error wraps errCursor.
-func parseCursor(s string) (p Place, ok bool, err error) {
+// ParseCursor reads a cursor; ok is false for none. An error wraps ErrCursor.
+func ParseCursor(s string) (p Place, ok bool, err error) {
 	if s == "" {
 		return Place{}, false, nil
 	}
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
-	if err != nil || len(b) < 9 || len(b) > 8+cursorIDMax || Place.cursor(Place{int64(binary.BigEndian.Uint64(b)), string(b[8:])}) != s {
-		return Place{}, false, fmt.Errorf("cursor: %w", errCursor)
+	if err != nil || len(b) < 9 || len(b) > 8+cursorIDMax || Place.Cursor(Place{int64(binary.BigEndian.Uint64(b)), string(b[8:])}) != s {
+		return Place{}, false, fmt.Errorf("cursor: %w", ErrCursor)
 	}
 	return Place{int64(binary.BigEndian.Uint64(b)), string(b[8:])}, true, nil
 }
@@ -44,7 +44,7 @@ func parseCursor(s string) (p Place, ok bool, err error) {
 // Page cuts one page out of items, which are in the order of where: those after the cursor, at most limit, and the cursor
 // of the next page ("" on the last).
 func Page[T any](items []T, where func(T) Place, cursor string, limit int) (some []T, next string, err error) {
-	after, ok, err := parseCursor(cursor)
+	after, ok, err := ParseCursor(cursor)
 	if err != nil {
 		return nil, "", err
 	}
@@ -54,7 +54,7 @@ func Page[T any](items []T, where func(T) Place, cursor string, limit int) (some
 	if len(items) <= limit {
 		return items, "", nil
 	}
-	return items[:limit], where(items[limit-1]).cursor(), nil
+	return items[:limit], where(items[limit-1]).Cursor(), nil
 }
 
 // PageOf is an answer that has a page of a longer list.

@@ -12,7 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 )
 
-// Extension holds a feature's additions to the API. Every field may be empty.
+// Extension holds the core's or a feature's additions to the API. Every field may be empty.
 type Extension struct {
 	// Routes adds the feature's routes to the table.
 	Routes func(*Router)
@@ -68,13 +68,35 @@ type Content struct {
 	Description string
 	Types       []string // media types
 	Binary      bool
+	NoSchema    bool     // the media types are listed without a schema
+	Headers     []Header // of a response
 	// Event is the type of each event's data, if the body is an event stream. EventDescription describes it.
 	Event            reflect.Type
 	EventDescription string
+
+	events func(huma.Registry) *huma.Schema // describes an event stream that has several types of event
+}
+
+// Header documents a response header whose value is a string.
+type Header struct{ Name, Format, About string }
+
+// response returns the OpenAPI form of a response.
+func (a *Router) response(c Content) *huma.Response {
+	r := &huma.Response{Description: c.Description, Content: a.mediaTypes(c)}
+	for _, h := range c.Headers {
+		if r.Headers == nil {
+			r.Headers = map[string]*huma.Header{}
+		}
+		r.Headers[h.Name] = &huma.Header{Schema: &huma.Schema{Type: huma.TypeString, Format: h.Format}, Description: h.About}
+	}
+	return r
 }
 
 // mediaTypes returns the OpenAPI form of c.
 func (a *Router) mediaTypes(c Content) map[string]*huma.MediaType {
+	if c.events != nil {
+		return map[string]*huma.MediaType{"text/event-stream": {Schema: c.events(a.huma.OpenAPI().Components.Schemas)}}
+	}
 	if c.Event != nil {
 		event := a.huma.OpenAPI().Components.Schemas.Schema(c.Event, true, "")
 		return map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{Type: huma.TypeArray, Description: c.EventDescription, Items: event}}}
@@ -84,6 +106,8 @@ func (a *Router) mediaTypes(c Content) map[string]*huma.MediaType {
 		schema := &huma.Schema{Type: huma.TypeString}
 		if c.Binary {
 			schema.Format = "binary"
+		} else if c.NoSchema {
+			schema = nil
 		}
 		if all == nil {
 			all = map[string]*huma.MediaType{}

@@ -10,6 +10,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/access"
+	"rotunda/control/api/ranking"
 	"rotunda/control/room"
 )
 
@@ -145,7 +146,7 @@ const presenceProofMax = time.Hour
 // ProvesPresence reports whether raw is a token of a user for a room that was valid at the given time. A session outlives its
 // token, so the token may have expired since.
 func (a *Router) ProvesPresence(id rotunda.RoomID, u rotunda.UserID, raw string, at time.Time) bool {
-	c, err := a.keys.Load().keyring.CheckInRoom(at, raw)
+	c, err := a.keys.Load().Keyring.CheckInRoom(at, raw)
 	return err == nil && a.cfg.Now().Sub(c.Expires) < presenceProofMax && c.User == u && c.For(id) == nil && a.cfg.People.Refused(c) == nil
 }
 
@@ -157,8 +158,8 @@ func (a *Router) RefuseWithoutCore(w http.ResponseWriter, r *http.Request) {
 
 // SendTo sends the client of a request about a room to another node.
 func (a *Router) SendTo(w http.ResponseWriter, r *http.Request, to rotunda.Member) {
-	self, _ := a.view()
-	if edges := inTurn(self, []rotunda.Member{to}, 0); len(edges) > 0 {
+	self, _ := a.View()
+	if edges := ranking.InTurn(self, []rotunda.Member{to}, 0); len(edges) > 0 {
 		redirectElsewhere(w, r, edges, exchangeOf(r.Context()).route.Kind.isMedia())
 	} else {
 		a.RefuseWithoutCore(w, r)

@@ -46,7 +46,7 @@ func (a *Router) checkBearer(ctx context.Context, raw string) (token.Claims, err
 	if strings.HasPrefix(raw, WithdrawalPrefix) {
 		return token.Claims{}, errWithdrawalOnly
 	}
-	c, err := a.keys.Load().keyring.CheckInRoom(a.cfg.Now(), raw)
+	c, err := a.keys.Load().Keyring.CheckInRoom(a.cfg.Now(), raw)
 	if err != nil {
 		return token.Claims{}, err
 	}
@@ -67,21 +67,21 @@ func (a *Router) checkBearer(ctx context.Context, raw string) (token.Claims, err
 	return c, nil
 }
 
-// profileOf returns a user's profile, and waits for it if it is not cached. If it cannot be read, the user has none.
-func (a *Router) profileOf(ctx context.Context, u rotunda.UserID) (people.Profile, bool) {
+// ProfileOf returns a user's profile, and waits for it if it is not cached. If it cannot be read, the user has none.
+func (a *Router) ProfileOf(ctx context.Context, u rotunda.UserID) (people.Profile, bool) {
 	_ = a.cfg.People.Load(ctx, u) // requests must work while the log is unavailable
 	return a.cfg.People.Profile(u)
 }
 
 // withProfileName replaces the name in c with that of the user's profile, if it has one.
 func (a *Router) withProfileName(ctx context.Context, c token.Claims) token.Claims {
-	p, _ := a.profileOf(ctx, c.User)
+	p, _ := a.ProfileOf(ctx, c.User)
 	c.Name = cmp.Or(p.Name, c.Name)
 	return c
 }
 
-// avatarOf returns the value of room.Actor.Avatar for a user.
-func (a *Router) avatarOf(ctx context.Context, u rotunda.UserID) *string {
+// AvatarOf returns the value of room.Actor.Avatar for a user.
+func (a *Router) AvatarOf(ctx context.Context, u rotunda.UserID) *string {
 	if a.cfg.People.Load(ctx, u) != nil {
 		return nil
 	}
@@ -109,7 +109,7 @@ func (a *Router) describeActor(ctx context.Context, s *room.State, actor *room.A
 			return
 		}
 	}
-	actor.Avatar, actor.Network = a.avatarOf(ctx, actor.User), a.networkOf(ctx, s)
+	actor.Avatar, actor.Network = a.AvatarOf(ctx, actor.User), a.networkOf(ctx, s)
 }
 
 // credentials holds the unverified credentials of a request.
@@ -151,7 +151,7 @@ func isPlaceholder(raw string) bool {
 func (a *Router) isOwnCredential(value string) bool {
 	scheme, raw, _ := strings.Cut(value, " ")
 	return strings.EqualFold(scheme, "Bearer") &&
-		(a.keys.Load().keyring.Knows(raw) || strings.HasPrefix(raw, WithdrawalPrefix) || isPlaceholder(raw) || !token.Foreign(strings.TrimSpace(raw)))
+		(a.keys.Load().Keyring.Knows(raw) || strings.HasPrefix(raw, WithdrawalPrefix) || isPlaceholder(raw) || !token.Foreign(strings.TrimSpace(raw)))
 }
 
 // Purpose names the special-purpose token that a route accepts besides ordinary ones.
@@ -189,19 +189,29 @@ func (a *Router) RoomActor(ctx context.Context, c token.Claims, id rotunda.RoomI
 	return who, s, nil
 }
 
-// ReaderOf is as whom the holder of a token reads the room: themselves, or nobody in particular where the token is for
-// another room, or for less than they are in this one. A token's role is a maximum for reading too.
-func ReaderOf(c token.Claims, s *room.State) rotunda.UserID {
-	if c.Manages(s.ID) {
-		return room.ManagerReader
-	}
-	chair := rotunda.Cohost.Rank()
-	if c.For(s.ID) != nil || c.Role != rotunda.NoRole && c.Role.Rank() < chair && s.Role(c.User).Rank() >= chair {
-		return ""
-	}
-	return c.User
-}
-
 // OperatorActor is the actor of an operator: the mesh itself. Only the few
 // commands that they have use it (Operation.OperatorMay), and all of them restrict or end.
 func OperatorActor() room.Actor { return room.Actor{System: true} }
+
+// ReaderOf returns the user as whom the holder of a token reads a room. See access.ReaderOf.
+func ReaderOf(c token.Claims, s *room.State) rotunda.UserID { return access.ReaderOf(c, s) }
+
+// allow returns an error unless a route that accepts t accepts the token c, in a request about the given room.
+func (t Tokens) allow(c token.Claims, id rotunda.RoomID) error {
+	switch {
+	case c.Only != "" && c.Only != id:
+		return token.ErrWrongRoom
+	case t == OperatorTokens && !c.Operator:
+		return errOperator
+	case c.Only == "", t == MediaTokens, t == RoomTokens && !c.MediaOnly:
+		return nil
+	}
+	return errNeedsUserToken
+}
+
+// IgnoredToken describes the token of a request without claims, on a route with IgnoresBadToken. presented reports whether there was one,
+// placeholder whether it was a word such as "undefined", and err is why the request has no claims.
+func IgnoredToken(ctx context.Context) (presented, placeholder bool, err error) {
+	x := exchangeOf(ctx)
+	return x.credentials.presented, isPlaceholder(x.credentials.token), cmp.Or(x.tokenErr, ErrNoToken)
+}

@@ -10,36 +10,10 @@ import (
 	"rotunda/control/room"
 )
 
-// lastEventGrace is how long an event stream stays open after a change of its room has ended its access. The stream
-// normally ends itself sooner, once it has sent that change.
-const lastEventGrace = 250 * time.Millisecond
-
 // HolderOf returns the credentials of the request that ctx belongs to.
 func HolderOf(ctx context.Context) access.Holder {
 	c, _ := OptionalClaims(ctx)
 	return access.Holder{Claims: c, Visitor: access.VisitorOf(ctx)}
-}
-
-// openSeat registers an event stream, and counts it against the limits. end must end the stream.
-func (a *Router) openSeat(r *http.Request, s *room.State, t access.Transport, end func()) (*seat, error) {
-	h := HolderOf(r.Context())
-	lease, err := a.cfg.Access.Open(s, access.Request{Holder: h, Transport: t})
-	if err != nil {
-		return nil, err
-	}
-	place, err := a.seats.take(a.ClientAddress(r), h.Claims, lease, end)
-	if err != nil {
-		lease.Close()
-		return nil, err
-	}
-	lease.Bind(func(loss access.Loss) {
-		if loss.Change.State == nil {
-			a.seats.end(place)
-			return
-		}
-		time.AfterFunc(lastEventGrace, func() { a.seats.end(place) })
-	})
-	return place, nil
 }
 
 // Download returns a Stream that registers the caller's access to a room and then runs serve. If the caller loses access,

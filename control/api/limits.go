@@ -33,9 +33,11 @@ type Limits struct {
 	Budgets Budgets
 }
 
-// limiters are the buckets that the limits ask for.
-type limiters struct {
-	guests, reads, commands, userCommands, rooms, pictures, reports, reactions, rosters, signIns, rewinds, sessions *Limiter
+// Limiters holds the limiters of the rates in Limits. SetLimits changes their rates.
+type Limiters struct {
+	Guests, Rooms, Pictures, Reports, Reactions, Rosters, SignIns, Rewinds *Limiter
+
+	reads, commands, userCommands, sessions *Limiter // the pipeline applies these
 
 	// removals and departures limit the requests that no budget stops: per caller, and for the guests of one address.
 	removals, departures *Limiter
@@ -53,19 +55,19 @@ type limited struct {
 }
 
 // rates lists the limits that are rates, with the buckets that keep to them.
-func (b *limiters) rates(l *Limits) []limited {
+func (b *Limiters) rates(l *Limits) []limited {
 	return []limited{
-		{"Guests", &l.Guests, Rate{100, 10000}, &b.guests}, {"Reads", &l.Reads, Rate{2000, 40000}, &b.reads},
+		{"Guests", &l.Guests, Rate{100, 10000}, &b.Guests}, {"Reads", &l.Reads, Rate{2000, 40000}, &b.reads},
 		{"Commands", &l.Commands, Rate{1000, 20000}, &b.commands}, {"UserCommands", &l.UserCommands, Rate{20, 100}, &b.userCommands},
-		{"Rooms", &l.Rooms, Rate{1, 50}, &b.rooms}, {"Pictures", &l.Pictures, Rate{0.2, 5}, &b.pictures},
-		{"Reports", &l.Reports, Rate{0.05, 10}, &b.reports}, {"Reactions", &l.Reactions, Rate{4, 12}, &b.reactions},
-		{"Rosters", &l.Rosters, Rate{5, 30}, &b.rosters}, {"SignIns", &l.SignIns, Rate{20, 2000}, &b.signIns},
-		{"Rewinds", &l.Rewinds, Rate{0.5, 10}, &b.rewinds}, {"Sessions", &l.Sessions, Rate{500, 5000}, &b.sessions},
+		{"Rooms", &l.Rooms, Rate{1, 50}, &b.Rooms}, {"Pictures", &l.Pictures, Rate{0.2, 5}, &b.Pictures},
+		{"Reports", &l.Reports, Rate{0.05, 10}, &b.Reports}, {"Reactions", &l.Reactions, Rate{4, 12}, &b.Reactions},
+		{"Rosters", &l.Rosters, Rate{5, 30}, &b.Rosters}, {"SignIns", &l.SignIns, Rate{20, 2000}, &b.SignIns},
+		{"Rewinds", &l.Rewinds, Rate{0.5, 10}, &b.Rewinds}, {"Sessions", &l.Sessions, Rate{500, 5000}, &b.sessions},
 	}
 }
 
 func (l Limits) withDefaults() Limits {
-	for _, r := range new(limiters).rates(&l) {
+	for _, r := range new(Limiters).rates(&l) {
 		*r.rate = cmp.Or(*r.rate, r.usual)
 	}
 	l.Streams, l.UserStreams, l.StreamsTotal = cmp.Or(l.Streams, 8192), cmp.Or(l.UserStreams, 256), cmp.Or(l.StreamsTotal, 16384)
@@ -76,7 +78,7 @@ func (l Limits) withDefaults() Limits {
 // validate reports every problem at once.
 func (l Limits) validate() error {
 	var errs []error
-	for _, r := range new(limiters).rates(&l) {
+	for _, r := range new(Limiters).rates(&l) {
 		if !(r.rate.PerSecond > 0) || r.rate.Burst < 1 {
 			errs = append(errs, fmt.Errorf("limits: %s: both values must be above 0", r.name))
 		}
@@ -87,8 +89,8 @@ func (l Limits) validate() error {
 	return errors.Join(errs...)
 }
 
-func newLimiters(l Limits) limiters {
-	b := limiters{told: newBuckets(Rate{0.1, 5}, bucketsMax), toldInAll: newBuckets(Rate{2, 100}, bucketsMax)}
+func newLimiters(l Limits) Limiters {
+	b := Limiters{told: newBuckets(Rate{0.1, 5}, bucketsMax), toldInAll: newBuckets(Rate{2, 100}, bucketsMax)}
 	b.notices = newBuckets(Rate{0.2, 50}, bucketsMax)
 	b.removals, b.departures = newBuckets(Rate{0.05, 100}, bucketsMax), newBuckets(Rate{0.1, 10_000}, bucketsMax)
 	for _, r := range b.rates(&l) {
@@ -96,6 +98,9 @@ func newLimiters(l Limits) limiters {
 	}
 	return b
 }
+
+// Limiters returns the limiters that routes apply.
+func (a *Router) Limiters() Limiters { return a.limits }
 
 // SetLimits replaces the limits. Who has done more than the new ones allow, or has a stream too many, keeps what they have. It may be called
 // concurrently.
@@ -108,7 +113,7 @@ func (a *Router) SetLimits(l Limits) error {
 		(*r.by).setRate(*r.rate)
 	}
 	a.setBudgets(l.Budgets)
-	a.seats.allow(l.Streams, l.UserStreams, l.StreamsTotal)
+	a.feeds.SetLimits(l.Streams, l.UserStreams, l.StreamsTotal)
 	return nil
 }
 
@@ -135,8 +140,8 @@ func AddressOf(ctx context.Context) string {
 
 type hostKey struct{}
 
-// hostOf is the name that a request went to, with its port, after it passed the gate.
-func hostOf(ctx context.Context) string {
+// HostOf is the name that a request went to, with its port, after it passed the gate.
+func HostOf(ctx context.Context) string {
 	s, _ := ctx.Value(hostKey{}).(string)
 	return s
 }

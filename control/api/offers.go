@@ -1,21 +1,20 @@
 package api
 
 import (
-	"errors"
+	"context"
 	"fmt"
 
+	"rotunda/control/people"
 	"rotunda/control/room"
 )
 
 // Some core routes depend on what the node's features support.
 
-var errNoAttendance = errors.New("this node does not support attendance")
-
-// offers lists the optional room settings that a feature has declared. Without a feature, the core refuses them.
-type offers struct {
-	recording  *RecordingOffer
-	attendance bool
-	evidence   EvidenceOffer
+// Offers lists the optional room settings that a feature has declared. Without a feature, the core refuses them.
+type Offers struct {
+	Recording  *RecordingOffer
+	Attendance bool
+	Evidence   EvidenceOffer
 }
 
 // RecordingOffer describes the node's recording to the core's routes.
@@ -30,40 +29,32 @@ func (o *RecordingOffer) KeepsPublished() bool {
 }
 
 // OfferRecording declares that rooms can have recordings. Call it from Extension.Routes.
-func (a *Router) OfferRecording(o RecordingOffer) { a.offers.recording = &o }
+func (a *Router) OfferRecording(o RecordingOffer) { a.offers.Recording = &o }
 
 // OfferAttendance declares that rooms can keep attendance. Call it from Extension.Routes.
-func (a *Router) OfferAttendance() { a.offers.attendance = true }
+func (a *Router) OfferAttendance() { a.offers.Attendance = true }
+
+// Offers returns what the features have declared. It is complete once New has returned.
+func (a *Router) Offers() Offers { return a.offers }
 
 // CheckRecording returns an error if hosts may not record.
 func (a *Router) CheckRecording() error {
-	if o := a.offers.recording; o == nil || !o.Allowed {
+	if o := a.offers.Recording; o == nil || !o.Allowed {
 		return errRecording
 	}
 	return nil
 }
 
-// recordingKeep returns how long recordings are retained, or zero if there are none.
-func (o offers) recordingKeep() room.Retention {
-	if o.recording == nil {
+// RecordingKeep returns how long recordings are retained, or zero if there are none.
+func (o Offers) RecordingKeep() room.Retention {
+	if o.Recording == nil {
 		return room.Retention{}
 	}
-	return o.recording.Keep
+	return o.Recording.Keep
 }
 
-// checkOptions returns an error if a new room asks for something that this node cannot provide.
-func (a *API) checkOptions(b createBody) error {
-	if err := a.CheckRecording(); err != nil && b.Record {
-		return err
-	}
-	if b.Attendance && !a.offers.attendance {
-		return errNoAttendance
-	}
-	return a.checkPolicy(b.Policy.edit())
-}
-
-// checkPolicy returns an error if e sets a quality that the operator does not allow.
-func (a *Router) checkPolicy(e room.PolicyEdit) error {
+// CheckPolicy returns an error if e sets a quality that the operator does not allow.
+func (a *Router) CheckPolicy(e room.PolicyEdit) error {
 	if e.Quality != nil {
 		if ceiling := a.cfg.Quality.Ceiling(); e.Quality.Above(ceiling) {
 			return fmt.Errorf("policy.quality: %w: the operator allows at most %s", room.ErrInvalid, ceiling)
@@ -72,10 +63,12 @@ func (a *Router) checkPolicy(e room.PolicyEdit) error {
 	return nil
 }
 
-// qualityEdit translates a request's quality into a policy's, where the default is the empty value.
-func qualityEdit(q *room.Quality) *room.Quality {
-	if q != nil && *q == "default" {
-		return new(room.Quality)
-	}
-	return q
+// EvidenceOffer describes how the node keeps the evidence of reports.
+type EvidenceOffer struct {
+	Audio bool // the evidence includes the reported speaker's last minute
+	// Keep is called after a report was stored. s is nil if the report concerns no room.
+	Keep func(ctx context.Context, s *room.State, r people.Report)
 }
+
+// OfferEvidence declares that reports have evidence. Call it from Extension.Routes.
+func (a *Router) OfferEvidence(o EvidenceOffer) { a.offers.Evidence = o }

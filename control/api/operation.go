@@ -5,8 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-
-	"github.com/danielgtaylor/huma/v2"
 )
 
 // Operation describes a route of the public port, for the pipeline and for the OpenAPI document.
@@ -32,10 +30,12 @@ type Operation struct {
 	IgnoresBadToken     bool    // with AcceptsToken: a refused token counts as none
 	Purpose             Purpose // the special-purpose token that the route also accepts; 0: none
 	IgnoresUnknownQuery bool
-	SkipsProfile        bool        // the request does not use the caller's name, so it does not wait for their profile
-	Crowd               bool        // a whole audience may call it at once; see Router.AwaitTurn
-	Consistency         Consistency // how new the state of the room in the path must be
-	Storage             Storage     // how the request counts against the storage budgets
+	// PerAddress makes a write that needs no token honour Idempotency-Key, for each address. Once also documents the header.
+	PerAddress, Once bool
+	SkipsProfile     bool        // the request does not use the caller's name, so it does not wait for their profile
+	Crowd            bool        // a whole audience may call it at once; see Router.AwaitTurn
+	Consistency      Consistency // how new the state of the room in the path must be
+	Storage          Storage     // how the request counts against the storage budgets
 	// Rate applies in addition to the limits of all routes. It counts per user, or per address if no token is needed.
 	Rate *Limiter
 
@@ -48,10 +48,6 @@ type Operation struct {
 	Errors    []int           // error statuses besides those that follow from the other fields
 	Request   *Content        // the body of a POST request, if the handler reads it itself
 	Responses map[int]Content // by status, the responses that are not JSON
-
-	once       bool                      // Idempotency-Key applies without a token, per address
-	perAddress bool                      // Rate applies per address, without a token
-	more       map[string]*huma.Response // responses that Responses cannot describe
 }
 
 // Variant is the policy for the requests to a route that match a condition.

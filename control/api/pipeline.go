@@ -244,7 +244,7 @@ func (x *exchange) awaitConsistency() error {
 		}
 	}
 	if level := x.route.Consistency; level == Strict || level == Preferred && x.cfg.Control.ProbeError() == nil {
-		ctx, err := x.sync(x.r.Context(), x.room)
+		ctx, err := x.Sync(x.r.Context(), x.room)
 		if level == Strict && errors.Is(err, control.ErrUnavailable) { // the handler reports other errors itself
 			return err
 		}
@@ -311,9 +311,12 @@ func (x *exchange) handle() error {
 	if rt.Kind.isCall() {
 		r = withoutKey(r)
 	}
-	if x.writes() && (rt.NeedsToken || rt.once || rt.perAddress) {
+	if x.writes() && (rt.NeedsToken || rt.Once || rt.PerAddress) {
 		return x.once(x.w, r, once{x.caller(), cmp.Or(rt.BodyMax, BodyMax)}, x.metered(rt.Operation, rt.handler))
 	}
 	rt.handler(x.w, r)
 	return nil
 }
+
+// CookiesOf returns the cookies of the request that ctx belongs to.
+func CookiesOf(ctx context.Context) []*http.Cookie { return exchangeOf(ctx).r.Cookies() }

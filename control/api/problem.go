@@ -12,6 +12,8 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/api/feed"
+	"rotunda/control/api/ranking"
 	"rotunda/control/auth/oidc"
 	"rotunda/control/auth/token"
 	"rotunda/control/budget"
@@ -28,12 +30,12 @@ const problemPrefix = "urn:rotunda:problem:"
 // problem is an error as the API tells it (RFC 9457). It is an error itself: WriteProblem passes it on as it is. The
 // decoder in front of the handlers finds its exported methods by name.
 type problem struct {
-	Type   string         `json:"type" format:"uri" example:"urn:rotunda:problem:forbidden" doc:"A stable, machine-readable identifier of the error."`
-	Title  string         `json:"title" example:"You may not do that here" doc:"A human-readable summary of the error type."`
-	Status int            `json:"status" example:"403" doc:"The HTTP status code."`
-	Detail string         `json:"detail,omitempty" example:"approve as listener: not allowed" doc:"An explanation of this occurrence of the error."`
-	Errors []fieldProblem `json:"errors,omitempty" doc:"Validation errors for individual parts of the request."`
-	Edges  []edgeEntry    `json:"edges,omitempty" doc:"For the type elsewhere: the nodes to try instead, best first."`
+	Type   string              `json:"type" format:"uri" example:"urn:rotunda:problem:forbidden" doc:"A stable, machine-readable identifier of the error."`
+	Title  string              `json:"title" example:"You may not do that here" doc:"A human-readable summary of the error type."`
+	Status int                 `json:"status" example:"403" doc:"The HTTP status code."`
+	Detail string              `json:"detail,omitempty" example:"approve as listener: not allowed" doc:"An explanation of this occurrence of the error."`
+	Errors []fieldProblem      `json:"errors,omitempty" doc:"Validation errors for individual parts of the request."`
+	Edges  []ranking.EdgeEntry `json:"edges,omitempty" doc:"For the type elsewhere: the nodes to try instead, best first."`
 	// Regions is no secret of the room: any node of the mesh can read it in the log (ADR 19).
 	Regions []rotunda.Region `json:"regions,omitempty" nullable:"false" doc:"For the types elsewhere and regions-away: the regions that the room is restricted to."`
 	Reason  string           `json:"reason,omitempty" example:"Third time." doc:"For the type banned: the host's reason, if one was given."`
@@ -119,21 +121,16 @@ var (
 	ErrNoPath = errors.New("no such path")
 	// ErrTooLarge means that the request's body exceeds its limit.
 	ErrTooLarge = errors.New("body too large")
+	// ErrCursor means that a pagination cursor or an event ID is malformed.
+	ErrCursor = errors.New("invalid cursor")
 
-	errGuests      = errors.New("guests are not allowed")
-	errSignIn      = errors.New("sign-in is not configured")
-	errNotSignedIn = errors.New("this browser has no pending sign-in")
 	errRecording   = errors.New("recording is disabled on this mesh")
-	errPictures    = errors.New("avatars are disabled on this node")
-	errCreator     = errors.New("a token with the room:create scope is required")
 	errOperator    = errors.New("an operator token is required")
 	errTooMany     = errors.New("too many requests")
-	errStreams     = errors.New("too many event streams")
 	errKeyRunning  = errors.New("a request with this idempotency key is in progress")
 	errKeyMismatch = errors.New("key was used for another request")
 	errKey         = errors.New("malformed idempotency key")
 	errMethod      = errors.New("method not allowed")
-	errCursor      = errors.New("invalid cursor")
 	errBody        = bodyError{}
 	errOutside     = new(control.Outside)
 )
@@ -156,15 +153,9 @@ var rules = []rule{
 	{err: people.ErrRevoked, status: 401, slug: "revoked-token", title: "The token has been revoked"},
 	{err: people.ErrBanned, status: 403, slug: "banned-everywhere", title: "You are banned from this mesh"},
 	{err: errOperator, status: 403, slug: "operator-only", title: "An operator token is required"},
-	{err: errSignIn, status: 403, slug: "sign-in-off", title: "Sign-in is not configured"},
-	{err: errNotSignedIn, status: 403, slug: "not-signed-in", title: "This browser has no pending sign-in"},
 	{err: oidc.ErrRefused, status: 403, slug: "sign-in-refused", title: "Sign-in failed; start again"},
 	{err: errRecording, status: 403, slug: "recording-off", title: "Recording is disabled"},
-	{err: errNoAttendance, status: 503, slug: "upgrading", title: "Attendance is available once every node of the mesh is upgraded", retry: 5 * time.Second},
-	{err: errPictures, status: 403, slug: "pictures-off", title: "Avatars are disabled"},
 	{err: token.ErrWrongRoom, status: 403, slug: "wrong-room", title: "The token is for another room"},
-	{err: errCreator, status: 403, slug: "may-not-create", title: "You are not allowed to create rooms"},
-	{err: errGuests, status: 403, slug: "guests-off", title: "Guest access is disabled"},
 	{err: room.ErrBanned, status: 403, slug: "banned", title: "You are banned from this room"},
 	{err: room.ErrAccountRequired, status: 403, slug: "account-required", title: "Only signed-in users can take part in this room"},
 	{err: room.ErrNewGuest, status: 403, slug: "new-guest", title: "New guests cannot take part in this room yet", tell: true},
@@ -191,11 +182,11 @@ var rules = []rule{
 	{err: ErrTooLarge, status: 413, slug: "body-too-large", title: "The body is too large", tell: true},
 	{err: room.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: people.ErrInvalid, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
-	{err: errCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
+	{err: ErrCursor, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKey, status: 422, slug: "invalid", title: "The request is not valid", tell: true},
 	{err: errKeyMismatch, status: 422, slug: "idempotency-mismatch", title: "This idempotency key was used for a different request"},
 	{err: errTooMany, status: 429, slug: "rate-limited", title: "Too many requests"},
-	{err: errStreams, status: 429, slug: "too-many-streams", title: "Too many event streams for this address or user", retry: 10 * time.Second},
+	{err: feed.ErrTooManyStreams, status: 429, slug: "too-many-streams", title: "Too many event streams for this address or user", retry: 10 * time.Second},
 	{err: live.ErrSocketQuota, status: 429, slug: "too-many-streams", title: "Too many audio sockets for this address or user", tell: true, retry: 10 * time.Second},
 	{err: live.ErrSocketLimit, status: 503, slug: "overloaded", title: "This node is full; try another", tell: true, retry: 5 * time.Second},
 	{err: ErrOverloaded, status: 503, slug: "overloaded", title: "This node is full; try another", retry: 5 * time.Second},

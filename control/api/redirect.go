@@ -12,6 +12,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
+	"rotunda/control/api/ranking"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
 )
@@ -35,7 +36,8 @@ const (
 	AllNodes  Targets = true
 )
 
-func (t Targets) among(members []rotunda.Member) []rotunda.Member {
+// Among returns a copy of members without the nodes that t excludes.
+func (t Targets) Among(members []rotunda.Member) []rotunda.Member {
 	return slices.DeleteFunc(slices.Clone(members), func(m rotunda.Member) bool { return m.Edge && t == CoreNodes })
 }
 
@@ -59,7 +61,7 @@ func TargetsOf(ctx context.Context) Targets {
 		tokens = append(tokens, c.token)
 	}
 	for _, raw := range tokens {
-		if c, err := x.keys.Load().keyring.CheckInRoom(x.cfg.Now(), raw); err != nil || TargetsFor(c) == CoreNodes {
+		if c, err := x.keys.Load().Keyring.CheckInRoom(x.cfg.Now(), raw); err != nil || TargetsFor(c) == CoreNodes {
 			return CoreNodes
 		}
 	}
@@ -73,13 +75,13 @@ func (x *exchange) redirectInto(regions rotunda.Fence) error {
 	if len(p.Edges) == 0 || x.r.Header.Get("Origin") != "" || x.r.Header.Get("Sec-Fetch-Mode") != "" {
 		return p
 	}
-	writeRedirect(x.w, x.r, urlsOf(p.Edges), x.r.URL)
+	writeRedirect(x.w, x.r, ranking.URLs(p.Edges), x.r.URL)
 	return errAnswered
 }
 
 // outside returns the problem for a room that is restricted to the regions of f.
 func (a *Router) outside(ctx context.Context, f rotunda.Fence) *problem {
-	edges := a.elsewhereIn(f, rand.Int(), TargetsOf(ctx))
+	edges := a.ElsewhereIn(f, rand.Int(), TargetsOf(ctx))
 	if len(edges) == 0 {
 		p := rule{slug: "regions-away", title: "No node in this room's regions is reachable", retry: awayRetry}.problem(http.StatusServiceUnavailable)
 		p.Regions = f
@@ -111,7 +113,7 @@ func (x *exchange) elsewhereOr(err error) error {
 }
 
 // redirectTo sends the client to the given nodes, and returns errAnswered. It returns nil if there are none.
-func (x *exchange) redirectTo(nodes []edgeEntry) error {
+func (x *exchange) redirectTo(nodes []ranking.EdgeEntry) error {
 	if len(nodes) == 0 {
 		return nil
 	}
@@ -121,14 +123,14 @@ func (x *exchange) redirectTo(nodes []edgeEntry) error {
 
 // redirectElsewhere responds to a request for a room that this node cannot serve. Media players and other non-browser clients
 // are redirected, media requests at most once. All other requests get a 503 error that lists the nodes to try.
-func redirectElsewhere(w http.ResponseWriter, r *http.Request, nodes []edgeEntry, media bool) {
+func redirectElsewhere(w http.ResponseWriter, r *http.Request, nodes []ranking.EdgeEntry, media bool) {
 	if query := r.URL.Query(); !query.Has(redirectedParam) && r.Header.Get("Origin") == "" && (media || r.Header.Get("Sec-Fetch-Mode") == "") {
 		to := *r.URL
 		if media {
 			query.Set(redirectedParam, "")
 			to.RawQuery = query.Encode()
 		}
-		writeRedirect(w, r, urlsOf(nodes), &to)
+		writeRedirect(w, r, ranking.URLs(nodes), &to)
 		return
 	}
 	p := rule{slug: "elsewhere", title: "This node is cut off from the room; use another node", retry: time.Second}.problem(http.StatusServiceUnavailable)
@@ -162,4 +164,25 @@ func writeRedirect(w http.ResponseWriter, r *http.Request, bases []string, to *u
 	w.Header().Set("Location", redirectBase(bases[0], r)+to.RequestURI())
 	AddAlternatives(w.Header(), bases[1:])
 	w.WriteHeader(http.StatusTemporaryRedirect)
+}
+
+// AddAlternatives adds the base URLs of more nodes to a redirect, for clients that cannot reach its target.
+func AddAlternatives(h http.Header, bases []string) {
+	for _, base := range bases {
+		h.Add("Link", "<"+base+`>; rel="alternate"`)
+	}
+}
+
+// webSocketURL changes the scheme of a node's base URL to ws or wss.
+func webSocketURL(base string) string {
+	return "ws" + strings.TrimPrefix(strings.TrimSuffix(base, "/"), "http")
+}
+
+// redirectBase returns a node's base URL for the Location header of a response to r. Some WebSocket libraries follow only
+// redirects to ws and wss URLs.
+func redirectBase(base string, r *http.Request) string {
+	if strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
+		return webSocketURL(base)
+	}
+	return base
 }

@@ -15,7 +15,8 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
-	"rotunda"
+	"rotunda/control/api/feed"
+	"rotunda/control/live"
 	"rotunda/control/room"
 )
 
@@ -31,9 +32,8 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 		DefaultStatus: op.Status, MaxBodyBytes: int64(cmp.Or(op.BodyMax, BodyMax)) + 1, BodyReadTimeout: bodyTime, RejectUnknownQueryParameters: !op.IgnoresUnknownQuery,
 		Responses: a.refusals(op, reflect.TypeFor[I]()),
 	}
-	maps.Copy(h.Responses, op.more)
 	for status, c := range op.Responses {
-		h.Responses[strconv.Itoa(status)] = &huma.Response{Description: c.Description, Content: a.mediaTypes(c)}
+		h.Responses[strconv.Itoa(status)] = a.response(c)
 	}
 	switch {
 	case op.NeedsToken:
@@ -43,7 +43,7 @@ func Register[I, O any](to Registrar, op Operation, handle func(context.Context,
 	default:
 		h.Security = []map[string][]string{} // said, not left open: nothing is needed
 	}
-	if (op.NeedsToken || op.once) && op.Method != http.MethodGet {
+	if (op.NeedsToken || op.Once) && op.Method != http.MethodGet {
 		h.Parameters = []*huma.Param{idempotencyKey}
 	}
 	if strings.Contains(op.Path, "{room}") {
@@ -75,60 +75,12 @@ var idempotencyKey = &huma.Param{
 	Example: "0b0c1f6e-5a5e-4a0e-9d0c-1f6e5a5e4a0e",
 }
 
-// roomBody is a room as one reader sees it.
-type roomBody struct {
-	room.View
-	Listeners *int `json:"listeners,omitempty" example:"120" doc:"The number of listeners across the mesh, if known."`
-}
-
-// RoomResponse is a room after a command, or as it is.
-type RoomResponse struct {
-	ETag string `header:"ETag" example:"\"17\"" doc:"The room's sequence number. Send it in the header Rotunda-After to read this state or a newer one at any node."`
-	Body roomBody
-}
-
-func (a *Router) roomBody(s *room.State, reader room.Reader) roomBody {
-	b := roomBody{View: s.ViewAs(reader)}
-	if a.cfg.Presence != nil && s.Phase == room.Live {
-		if n, ok := a.cfg.Presence.Listeners(s.ID); ok {
-			b.Listeners = &n
-		}
-	}
-	return b
-}
-
-// ETag returns the entity tag of a room's state. Clients send it in AfterHeader to read their own writes.
-func ETag(s *room.State) string { return `"` + strconv.FormatUint(s.Seq, 10) + `"` }
-
-// Command adds a call that is one command about a room. It answers with the room after it.
-func Command[I any](to Registrar, op Operation, decode func(*I) (id string, cmd room.Command)) {
-	a := to.router()
-	op.NeedsToken = true
-	op.Errors = append(op.Errors, http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
-	Register(a, op, func(ctx context.Context, in *I) (*RoomResponse, error) {
-		if op.Check != nil {
-			if err := op.Check(); err != nil {
-				return nil, err
-			}
-		}
-		name, cmd := decode(in)
-		id := rotunda.RoomID(name)
-		s, err := a.execute(ctx, &op, id, cmd)
-		if err != nil {
-			return nil, err
-		}
-		short, ok := any(in).(interface{ brief() bool })
-		to := room.Reader{User: ReaderOf(ClaimsOf(ctx), s), Brief: ok && short.brief()}
-		return a.RoomResponse(s, to), nil
-	})
-}
-
-// routes registers all calls.
-func (a *API) routes() {
+// registerAll adds the routes of all extensions, and completes the OpenAPI document.
+func (a *Router) registerAll() {
 	names := map[reflect.Type]string{
-		reflect.TypeFor[roomBody](): "Room", reflect.TypeFor[room.ViewParticipant](): "Participant", reflect.TypeFor[listedRoom](): "RoomSummary",
-		reflect.TypeFor[room.ViewRequest](): "SpeakRequest", reflect.TypeFor[room.ViewRemoval](): "Removal", reflect.TypeFor[*roomBody](): "Room",
-		reflect.TypeFor[allRoomsChange](): "RoomChange", reflect.TypeFor[allRoomsSnapshot](): "RoomWhole",
+		reflect.TypeFor[live.View](): "Room", reflect.TypeFor[room.ViewParticipant](): "Participant",
+		reflect.TypeFor[room.ViewRequest](): "SpeakRequest", reflect.TypeFor[room.ViewRemoval](): "Removal", reflect.TypeFor[*live.View](): "Room",
+		reflect.TypeFor[feed.AllRoomsChange](): "RoomChange", reflect.TypeFor[feed.AllRoomsSnapshot](): "RoomWhole",
 	}
 	for _, e := range a.cfg.Extensions {
 		maps.Copy(names, e.SchemaNames)
@@ -146,22 +98,13 @@ func (a *API) routes() {
 		DefaultFormat: "application/json",
 		Transformers:  []huma.Transformer{asProblem},
 	})
-	a.registerRooms()
-	a.registerPeople()
-	a.registerStage()
-	accounts{a.Router}.register()
-	a.registerHosts()
-	a.registerReports()
-	a.registerAllRooms()
-	a.registerMesh()
-	a.registerRoomTokens()
 	a.registerFallbacks()
 	a.documentMedia()
 	for _, e := range a.cfg.Extensions {
 		if e.Remote {
 			a.addRemote(e.Routes)
 		} else if e.Routes != nil {
-			e.Routes(a.Router)
+			e.Routes(a)
 		}
 		if e.Callbacks != nil {
 			a.huma.OpenAPI().Extensions = map[string]any{"webhooks": e.Callbacks}
@@ -223,10 +166,10 @@ func (a *Router) refusals(op Operation, in reflect.Type) map[string]*huma.Respon
 	if _, raw := in.FieldByName("RawBody"); raw {
 		codes = append(codes, http.StatusBadRequest, http.StatusRequestTimeout, http.StatusRequestEntityTooLarge)
 	}
-	if (op.NeedsToken || op.once) && op.Method != http.MethodGet { // a request with the same key may be running
+	if (op.NeedsToken || op.Once) && op.Method != http.MethodGet { // a request with the same key may be running
 		codes = append(codes, http.StatusConflict)
 	}
-	if in.NumField() > 0 || op.NeedsToken || op.once {
+	if in.NumField() > 0 || op.NeedsToken || op.Once {
 		codes = append(codes, http.StatusUnprocessableEntity)
 	}
 	schema := a.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[problem](), true, "Problem")

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -33,8 +32,8 @@ const (
 // renewal. The operator scope is never renewed: an operator who signed in continues as an ordinary user, and other
 // operator tokens expire.
 type renewal struct {
-	api  *API
-	to   writer
+	api  *Router
+	to   func(token string) error
 	room rotunda.RoomID
 
 	mu      sync.Mutex // guards the rest
@@ -43,20 +42,20 @@ type renewal struct {
 	stopped bool
 }
 
-// renew starts renewing a reader's token. The caller must stop the returned renewal.
-func (a *API) renew(to writer, id rotunda.RoomID, who token.Claims) *renewal {
+// renew starts renewing a reader's token. The caller must call stop.
+func (a *Router) renew(id rotunda.RoomID, who token.Claims, to func(token string) error) (stop func()) {
 	r := &renewal{api: a, to: to, room: id, claims: who}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.schedule()
-	return r
+	return r.stop
 }
 
 // schedule schedules the next renewal, if the token is renewable. The caller holds r.mu.
 func (r *renewal) schedule() {
 	c, now := r.claims, r.api.cfg.Now()
 	_, renewable := renewed(c, now)
-	if !renewable && !mayGetOvertime(c) || r.stopped || r.api.keys.Load().signer == nil && r.api.cfg.RenewAtCore == nil {
+	if !renewable && !mayGetOvertime(c) || r.stopped || r.api.keys.Load().Signer == nil && r.api.cfg.RenewAtCore == nil {
 		return
 	}
 	early := renewBefore
@@ -83,10 +82,10 @@ func mayGetOvertime(c token.Claims) bool {
 	return c.Create && !c.Operator && !c.AssignHost && c.Room == "" && c.Only == ""
 }
 
-// renewToken returns the token that replaces c in a room, which may be empty, and its claims. It returns "" and c if there is none.
+// RenewToken returns the token that replaces c in a room, which may be empty, and its claims. It returns "" and c if there is none.
 //
 // If a host's token cannot be renewed while they are needed in the room, it is replaced once by a token for that room only.
-func (a *Router) renewToken(ctx context.Context, c token.Claims, id rotunda.RoomID) (string, token.Claims, error) {
+func (a *Router) RenewToken(ctx context.Context, c token.Claims, id rotunda.RoomID) (string, token.Claims, error) {
 	fresh, ok := renewed(c, a.cfg.Now())
 	if !ok && id != "" && mayGetOvertime(c) && a.cfg.Now().Before(c.Expires) {
 		s, err := a.cfg.Control.Get(ctx, id)
@@ -94,12 +93,12 @@ func (a *Router) renewToken(ctx context.Context, c token.Claims, id rotunda.Room
 		fresh = c
 		fresh.Room, fresh.Create, fresh.Expires = id, false, c.Expires.Add(overtime)
 	}
-	k, err := a.keysFor(c)
-	if err != nil || !ok || k.signer == nil {
+	k, err := a.KeysFor(c)
+	if err != nil || !ok || k.Signer == nil {
 		return "", c, err
 	}
-	fresh.KeyID = k.signer.KeyID()
-	raw, err := k.signer.Mint(fresh)
+	fresh.KeyID = k.Signer.KeyID()
+	raw, err := k.Signer.Mint(fresh)
 	return raw, fresh, err
 }
 
@@ -109,7 +108,7 @@ func (a *Router) RenewForEdge(ctx context.Context, raw string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	raw, _, err = a.renewToken(ctx, c, "")
+	raw, _, err = a.RenewToken(ctx, c, "")
 	return raw, err
 }
 
@@ -130,7 +129,7 @@ func (r *renewal) send() {
 		r.timer = time.AfterFunc(renewRetry, r.send)
 	case err != nil:
 		r.api.cfg.Logger.Error("failed to renew a token", "user", c.User, "error", err)
-	case raw != "" && r.to.write(fmt.Appendf(nil, "event: token\ndata: {\"token\":%q}\n\n", raw)) == nil:
+	case raw != "" && r.to(raw) == nil:
 		r.claims = fresh
 		r.schedule()
 	}
@@ -141,10 +140,10 @@ func (r *renewal) mint(c token.Claims) (raw string, fresh token.Claims, err erro
 	if r.api.cfg.RenewAtCore == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), renewTimeout)
 		defer cancel()
-		return r.api.renewToken(ctx, c, r.room)
+		return r.api.RenewToken(ctx, c, r.room)
 	}
 	if raw, err = r.api.cfg.RenewAtCore(c.User, c.Raw); err == nil && raw != "" {
-		fresh, err = r.api.keys.Load().keyring.Check(r.api.cfg.Now(), raw)
+		fresh, err = r.api.keys.Load().Keyring.Check(r.api.cfg.Now(), raw)
 		fresh.Raw = raw
 	}
 	return raw, fresh, err

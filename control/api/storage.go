@@ -60,7 +60,7 @@ func (b Budgets) hostRooms(c token.Claims) int {
 	switch {
 	case b.UserRooms != 0:
 		return b.UserRooms
-	case isGuest(c.User):
+	case IsGuest(c.User):
 		return 1000
 	case c.Create || c.Manage || c.AssignHost:
 		return b.MeshRooms
@@ -89,7 +89,8 @@ const GuestsPercent, accountsPercent = 75, 85
 // errStorage means that a budget is spent, or that the log is nearly full.
 var errStorage = errors.New("limit reached")
 
-func isGuest(u rotunda.UserID) bool { return strings.HasPrefix(string(u), guestPrefix) }
+// IsGuest reports whether u is the ID of a guest.
+func IsGuest(u rotunda.UserID) bool { return strings.HasPrefix(string(u), token.GuestPrefix) }
 
 // hasBudget is false for operators and back ends.
 func (a *Router) hasBudget(c token.Claims) bool {
@@ -97,7 +98,7 @@ func (a *Router) hasBudget(c token.Claims) bool {
 }
 
 func (a *Router) payer(ctx context.Context, c token.Claims, id rotunda.RoomID) budget.Caller {
-	p := budget.Caller{User: c.User, Guest: isGuest(c.User), Room: id}
+	p := budget.Caller{User: c.User, Guest: IsGuest(c.User), Room: id}
 	if address := AddressOf(ctx); p.Guest && address != "" {
 		hash := hmac.New(sha256.New, []byte(a.cfg.Log.ID()))
 		hash.Write([]byte(address))
@@ -110,7 +111,7 @@ func (a *Router) payer(ctx context.Context, c token.Claims, id rotunda.RoomID) b
 // id is the room that the request concerns, if any.
 func (a *Router) Meter(ctx context.Context, class Storage, c token.Claims, id rotunda.RoomID) (context.Context, error) {
 	percent := int64(accountsPercent)
-	if isGuest(c.User) {
+	if IsGuest(c.User) {
 		percent = GuestsPercent
 	}
 	if class == Budgeted && !c.Operator && a.cfg.Log != nil && a.cfg.Log.Space().Above(percent) {
@@ -129,7 +130,7 @@ func (a *Router) checkBudgets(ctx context.Context, class Storage, c token.Claims
 	var spent *budget.SpentError
 	switch class {
 	case Personal:
-		if err := allow(a.limits.removals, a.cfg.Now(), "self "+string(c.User)); err != nil || !isGuest(c.User) {
+		if err := allow(a.limits.removals, a.cfg.Now(), "self "+string(c.User)); err != nil || !IsGuest(c.User) {
 			return err
 		}
 		return allow(a.limits.departures, a.cfg.Now(), AddressOf(ctx))
@@ -199,8 +200,8 @@ func (a *Router) paceRemoval(ctx context.Context, id rotunda.RoomID, cmd room.Co
 	return allow(a.limits.removals, a.cfg.Now(), fmt.Sprintf("%t %s", remove.Ban || remove.Everywhere, spent.Name))
 }
 
-// admitRoom checks the limits on open rooms for a new room of the given host. It counts the rooms that this node can read.
-func (a *Router) admitRoom(c token.Claims, host rotunda.UserID) error {
+// AdmitRoom checks the limits on open rooms for a new room of the given host. It counts the rooms that this node can read.
+func (a *Router) AdmitRoom(c token.Claims, host rotunda.UserID) error {
 	if c.Operator {
 		return nil
 	}
@@ -219,7 +220,7 @@ func (a *Router) admitRoom(c token.Claims, host rotunda.UserID) error {
 		return fmt.Errorf("%w: the mesh can have %d scheduled and live rooms (limits.mesh_rooms)", errStorage, b.MeshRooms)
 	case own >= b.hostRooms(c):
 		return fmt.Errorf("%w: a host can have %d scheduled and live rooms (limits.user_rooms)", errStorage, b.hostRooms(c))
-	case isGuest(c.User) && all*100 >= b.MeshRooms*GuestsPercent:
+	case IsGuest(c.User) && all*100 >= b.MeshRooms*GuestsPercent:
 		return fmt.Errorf("%w: guests cannot create rooms while the mesh has %d %% of its %d rooms (limits.mesh_rooms)", errStorage, GuestsPercent, b.MeshRooms)
 	}
 	return nil

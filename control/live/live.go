@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"rotunda"
+	"rotunda/control/room"
 )
 
 // Errors with which a node refuses a session or a request for audio.
@@ -24,4 +25,10 @@ type Departure struct {
 	To        []rotunda.Member
 	Listeners bool                    // whether all clients that are not on stage must move
 	Stage     map[rotunda.UserID]bool // has a key for each user on stage; the value is true if the user must move
+}
+
+// View is a room as one reader sees it.
+type View struct {
+	room.View
+	Listeners *int `json:"listeners,omitempty" example:"120" doc:"The number of listeners across the mesh, if known."`
 }

@@ -2,7 +2,7 @@ package room_test
 
 import (
 	"rotunda/control"
-	"rotunda/control/api"
+	"rotunda/control/api/feed"
 	"rotunda/control/room"
 )
 
@@ -10,6 +10,6 @@ import (
 // file can import it.
 func init() {
 	room.EncodeWebhook = func(before, after *room.State, e room.Event) ([]byte, error) {
-		return api.Message(control.Change{Before: before, State: after, Event: e}, 0)
+		return feed.Message(control.Change{Before: before, State: after, Event: e}, 0)
 	}
 }

@@ -191,7 +191,7 @@ func (d *Drainer) Run(ctx context.Context) error {
 		d.set(Order{})
 		d.setRecordings(0, 0)
 		d.cfg.Mesh.SetDraining(false)
-		s.API.Stay()
+		s.API.Feeds().Stay()
 		d.cfg.Metrics.DrainRemaining.Set(0)
 		if ctx.Err() == nil {
 			d.cfg.Logger.Info("drain canceled")
@@ -288,7 +288,7 @@ func (d *Drainer) moveClients(ctx context.Context, s *Services) {
 		until, _ := d.Deadline()
 		var sockets sync.WaitGroup
 		sockets.Go(func() { moveSockets(ctx, s, time.Until(until)/2) })
-		s.API.Move(ctx, min(time.Duration(d.Remaining().sessions())*moveEach, time.Until(until)/2))
+		s.API.Feeds().Move(ctx, min(time.Duration(d.Remaining().sessions())*moveEach, time.Until(until)/2))
 		sockets.Wait()
 		if !wait.Sleep(ctx, moveAgain) {
 			return

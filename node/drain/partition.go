@@ -32,7 +32,7 @@ func (d *Drainer) Evacuate(ctx context.Context, monitor *cascade.Monitor) error 
 	tick := time.NewTicker(evacuateEvery)
 	defer tick.Stop()
 	var was plan.Partition
-	evacuator := s.API.NewEvacuator()
+	evacuator := s.API.Feeds().NewEvacuator()
 	for {
 		select {
 		case <-ctx.Done():

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"rotunda/control/api"
+	"rotunda/control/api/routes"
 	"rotunda/node/webserver/preview"
 	"rotunda/node/webserver/webapp"
 )
@@ -40,7 +41,7 @@ func (s *server) addHostPages(cards *preview.Server, pages http.Handler) {
 
 // hostCard returns the link preview of a host's page. A user without public rooms has none.
 func hostCard(ctx context.Context, a *api.API, user string) (preview.Preview, bool) {
-	h, ok := a.Host(ctx, strings.TrimSpace(user))
+	h, ok := routes.FindHost(ctx, a.Router, strings.TrimSpace(user))
 	if !ok {
 		return preview.Preview{}, false
 	}

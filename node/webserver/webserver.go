@@ -21,6 +21,7 @@ import (
 	"rotunda/cascade"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/api/routes"
 	"rotunda/control/auth/token"
 	"rotunda/control/people"
 	"rotunda/internal/textfile"
@@ -94,7 +95,7 @@ func Serve(ctx context.Context, cfg Config) error {
 	run := cfg.Attach(public)
 	h := httpserver.New(public, cfg.Node.HTTP.IdleTimeout, cfg.Logger)
 	h.ConnContext, h.ConnState = withConnection, s.connections.changed
-	h.RegisterOnShutdown(cfg.API.CloseStreams)
+	h.RegisterOnShutdown(cfg.API.Feeds().Close)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return run(ctx) })
 	g.Go(func() error { s.waiting.run(ctx); return nil })
@@ -109,7 +110,9 @@ func (s *server) addPages(ctx context.Context, branding brand.Brand) {
 		Brand: branding, URL: cfg.Public(), Logger: s.Logger,
 		Look:    func(id rotunda.RoomID) (preview.Preview, bool) { return s.cardWithReplay(ctx, id) },
 		Measure: func(id rotunda.RoomID, p preview.Passage) (time.Duration, bool) { return s.Replays.Measure(id, p) },
-		Avatar:  func(ctx context.Context, id string) ([]byte, error) { return s.API.Avatar(ctx, people.Hash(id)) },
+		Avatar: func(ctx context.Context, id string) ([]byte, error) {
+			return routes.Avatar(ctx, s.API.Router, people.Hash(id))
+		},
 	})
 	embeds := embedding.Server{Config: embedding.Config{
 		Brand: branding, URL: cfg.Public(), NodeURL: cfg.URL, Pages: cfg.Embed, Replay: s.replayCard,

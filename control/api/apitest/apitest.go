@@ -225,3 +225,49 @@ func At(v any, path ...string) any {
 	}
 	return v
 }
+
+// Member returns a member of a mesh, ms milliseconds from the origin of the coordinates and with the utilization cpu.
+func Member(id string, region rotunda.Region, state rotunda.MemberState, ms, cpu float64) rotunda.Member {
+	m := rotunda.Member{ID: rotunda.NodeID(id), Region: region, State: state, Load: rotunda.Load{Utilization: float32(cpu), Listeners: 7}}
+	m.Addresses.HTTP = "https://" + id + ".example"
+	m.Coordinate.Vec[0] = ms / 1000
+	return m
+}
+
+// MergePatch applies a JSON merge patch (RFC 7396 §2).
+func MergePatch(target, patch any) any {
+	p, ok := patch.(map[string]any)
+	if !ok {
+		return patch
+	}
+	t, ok := target.(map[string]any)
+	out := map[string]any{}
+	if ok {
+		for name, v := range t {
+			out[name] = v
+		}
+	}
+	for name, v := range p {
+		if v == nil {
+			delete(out, name)
+		} else {
+			out[name] = MergePatch(out[name], v)
+		}
+	}
+	return out
+}
+
+// WithoutNull makes absent what is null, in objects; arrays are left as they are.
+func WithoutNull(v any) any {
+	m, ok := v.(map[string]any)
+	if !ok {
+		return v
+	}
+	out := map[string]any{}
+	for name, v := range m {
+		if v != nil {
+			out[name] = WithoutNull(v)
+		}
+	}
+	return out
+}

@@ -8,6 +8,7 @@ import (
 	"rotunda/control"
 	"rotunda/control/api"
 	"rotunda/control/api/apitest"
+	"rotunda/control/api/routes"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 )
@@ -33,6 +34,7 @@ func NewNode(t testing.TB, id rotunda.NodeID, log eventlog.Log, edit func(*api.C
 		Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive},
 	}
 	edit(&cfg)
+	cfg.Extensions = append([]api.Extension{routes.Extension()}, cfg.Extensions...)
 	a, err := api.New(cfg)
 	if err != nil {
 		t.Fatal(err)

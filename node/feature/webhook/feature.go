@@ -8,6 +8,7 @@ import (
 	"rotunda"
 	"rotunda/control"
 	"rotunda/control/api"
+	"rotunda/control/api/feed"
 	"rotunda/internal/english"
 	"rotunda/node/config"
 	"rotunda/node/feature"
@@ -27,7 +28,7 @@ func open(h *feature.Host) (feature.Feature, error) {
 	hooks := New(Config{
 		Log: h.Log, Rooms: h.Control, Node: h.Config.ID, ServesRestricted: len(h.RegionSecrets()) > 0, Members: h.Mesh.Cores,
 		Jobs:    h.Jobs,
-		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: api.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
+		Network: h.Env.Network, Proxy: h.Env.Network.Proxy, Encode: feed.Message, Dependencies: h.Dependencies, Metrics: h.Metrics, Logger: h.Logger,
 	})
 	return feature.Feature{
 		API:         hooks.extension(),

@@ -15,6 +15,7 @@ import (
 
 	"rotunda/control/api"
 	"rotunda/control/api/apitest"
+	"rotunda/control/api/feed"
 	"rotunda/control/eventlog"
 	"rotunda/node/feature/featuretest"
 )
@@ -25,7 +26,7 @@ func TestWebhooksOfTheAPI(t *testing.T) {
 	log := new(eventlog.Memory)
 	var hooks *Hooks
 	n := featuretest.NewNode(t, "n1", log, func(c *api.Config) {
-		hooks = New(Config{Log: log, Rooms: c.Control, Node: "n1", Encode: api.Message})
+		hooks = New(Config{Log: log, Rooms: c.Control, Node: "n1", Encode: feed.Message})
 		c.Extensions = []api.Extension{hooks.extension()}
 	})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -82,7 +83,7 @@ func TestDeliveriesMatchTheirSchema(t *testing.T) {
 	log := new(eventlog.Memory)
 	var hooks *Hooks
 	n := featuretest.NewNode(t, "n1", log, func(c *api.Config) {
-		hooks = New(Config{Log: log, Rooms: c.Control, Node: "n1", Encode: api.Message})
+		hooks = New(Config{Log: log, Rooms: c.Control, Node: "n1", Encode: feed.Message})
 	})
 	target := Target{URL: endpoint.URL, Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}
 	hooks.SetTargets([]Target{target})

@@ -21,7 +21,7 @@ import (
 
 	"rotunda"
 	"rotunda/control"
-	"rotunda/control/api"
+	"rotunda/control/api/feed"
 	"rotunda/control/eventlog"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -81,7 +81,7 @@ func (m *mesh) start(id rotunda.NodeID, targets ...webhook.Target) *node {
 	c := control.New(control.Config{Log: people.Rooms(log), Node: id, CheckpointFile: m.checkpointFile, DeliveryPending: func(ctx context.Context, id rotunda.RoomID, upTo uint64) bool {
 		return hooks.DeliveryPending(ctx, id, upTo)
 	}})
-	cfg := webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: api.Message}
+	cfg := webhook.Config{Log: log, Rooms: c, Node: id, Members: m.members, Encode: feed.Message}
 	if m.configure != nil {
 		m.configure(&cfg)
 	}

@@ -270,14 +270,14 @@ func TestCoreNamesNoFeatureRoute(t *testing.T) {
 		t.Fatal("cannot distinguish feature routes from core routes")
 	}
 	path := regexp.MustCompile(`"(?:[A-Z]+ )?(/[^" ]*)"`)
-	for _, pattern := range []string{"../control/api/*.go", "../control/audit/*.go", "../control/budget/*.go", "edge/*.go", "webserver/*.go"} {
+	for _, pattern := range []string{"../control/api/*.go", "../control/api/*/*.go", "../control/audit/*.go", "../control/budget/*.go", "edge/*.go", "webserver/*.go"} {
 		files, err := filepath.Glob("../../" + pattern)
 		noError(t, err)
 		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
 			source, err := os.ReadFile(file)
 			noError(t, err)
 			for _, match := range path.FindAllStringSubmatch(string(source), -1) {
-				isLink := filepath.Base(file) == "calls_hosts.go" && strings.HasPrefix(match[1], "/feeds/") // in the response about a host
+				isLink := strings.HasSuffix(file, "routes/hosts.go") && strings.HasPrefix(match[1], "/feeds/") // in the response about a host
 				if !isLink && slices.ContainsFunc(strings.Split(match[1], "/"), func(s string) bool { return all[s] && !core[s] }) {
 					t.Errorf("%s names %s, which belongs to a feature; declare the policy in its api.Operation", file, match[1])
 				}

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"rotunda/control"
-	"rotunda/control/api"
+	"rotunda/control/api/feed"
 	"rotunda/control/eventlog"
 	"rotunda/node/feature/webhook"
 	"rotunda/tools/e2e"
@@ -73,7 +73,7 @@ func checkReceiver(t *testing.T, folder, runs, program string) {
 	defer func() { _ = c.Process.Kill(); _ = c.Wait() }()
 
 	log := new(eventlog.Memory)
-	hooks := webhook.New(webhook.Config{Log: log, Rooms: control.New(control.Config{Log: log, Node: "n1"}), Node: "n1", Encode: api.Message})
+	hooks := webhook.New(webhook.Config{Log: log, Rooms: control.New(control.Config{Log: log, Node: "n1"}), Node: "n1", Encode: feed.Message})
 	try := func(secrets ...string) webhook.Tried {
 		t.Helper()
 		to := webhook.Target{URL: fmt.Sprint("http://", at), Networks: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}

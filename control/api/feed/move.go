@@ -1,0 +1,87 @@
+package feed
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"rotunda"
+	"rotunda/control/api/ranking"
+)
+
+// moveAtOnce is how many readers are told to move at a time: a slow one takes up to writeMax.
+const moveAtOnce = 32
+
+// Move tells everybody who reads a room's events here to go on at another node: those who read now spread evenly over the time
+// given, so that the others are not stormed, and those who come later at once. It returns when all have been told, or ctx
+// ends; call it again when the mesh has changed. Where no other node takes sessions nobody is told anything.
+func (a *Server) Move(ctx context.Context, over time.Duration) {
+	a.seats.mu.Lock()
+	a.seats.moving = true
+	var all Moves
+	for s := range a.seats.open {
+		if to, room := s.stream.to, s.stream.room; to != nil {
+			all = append(all, move{to, func(nth int) []byte { return a.encodeMove(nth, room) }})
+		}
+	}
+	a.seats.mu.Unlock()
+	all.Send(ctx, over)
+}
+
+// Moves are move events that have not been sent yet.
+type Moves []move
+
+type move struct {
+	to     writer
+	encode func(nth int) []byte // returns nil if there is no node to go to
+}
+
+// Send spreads the events evenly over the time given. It returns when all are sent or ctx ends.
+func (all Moves) Send(ctx context.Context, over time.Duration) {
+	var g errgroup.Group
+	g.SetLimit(moveAtOnce)
+	defer func() { _ = g.Wait() }() // none returns an error
+	began := time.Now()
+	for i, m := range all {
+		timer := time.NewTimer(time.Until(began.Add(over * time.Duration(i) / time.Duration(len(all)))))
+		select {
+		case <-ctx.Done():
+			timer.Stop()
+			return
+		case <-timer.C:
+		}
+		if b := m.encode(i); b != nil {
+			g.Go(func() error {
+				_ = m.to.write(b) // a reader who is gone has moved already
+				return nil
+			})
+		}
+	}
+}
+
+// Stay undoes Move: nobody who comes is sent away any more.
+func (a *Server) Stay() {
+	a.seats.mu.Lock()
+	defer a.seats.mu.Unlock()
+	a.seats.moving = false
+}
+
+// encodeMove is the event move for the nth reader, without an id: it does not move the reader's place in the log. nil: there is
+// no other node.
+func (a *Server) encodeMove(nth int, room rotunda.RoomID) []byte {
+	return encodeMoveTo(a.cfg.Elsewhere(nth, room))
+}
+
+func encodeMoveTo(edges []ranking.EdgeEntry) []byte {
+	if len(edges) == 0 {
+		return nil
+	}
+	data, err := json.Marshal(ranking.EdgesBody{Edges: edges})
+	if err != nil {
+		return nil // texts and numbers always encode
+	}
+	return slices.Concat([]byte("event: move\ndata: "), data, []byte("\n\n"))
+}

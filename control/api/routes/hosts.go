@@ -1,0 +1,132 @@
+package routes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"hash/fnv"
+	"net/http"
+	"strings"
+
+	"rotunda"
+	"rotunda/control/api"
+	"rotunda/control/auth/token"
+	"rotunda/control/lobby"
+	"rotunda/control/people"
+)
+
+// hostRoomsMax is the maximum number of rooms in each list of a host's page or calendar.
+const hostRoomsMax = 100
+
+type (
+	hostCall struct {
+		User string `path:"user" maxLength:"128" example:"g_7h2k9m4p" doc:"The host's user ID."`
+	}
+	hostCalendarCall struct {
+		User        string `path:"user" maxLength:"128" example:"g_7h2k9m4p" doc:"The host's user ID."`
+		IfNoneMatch string `header:"If-None-Match" example:"\"5f0c6b1d2e3a4958\"" doc:"The ETag of a cached calendar. The response is 304 if it is unchanged."`
+	}
+	hostBody struct {
+		Person
+		Live     []listedRoom `json:"live" nullable:"false" doc:"The live rooms, newest first."`
+		Upcoming []listedRoom `json:"upcoming" nullable:"false" doc:"The scheduled rooms, soonest first."`
+		Replays  []listedRoom `json:"replays" nullable:"false" doc:"The rooms whose recordings the user has published, newest first."`
+		Calendar string       `json:"calendar" format:"uri-reference" example:"/v1/hosts/g_7h2k9m4p/calendar.ics" doc:"The path of the host's calendar."`
+		Podcast  string       `json:"podcast,omitempty" format:"uri-reference" example:"/feeds/g_7h2k9m4p.xml" doc:"The path of the host's podcast feed. Omitted if the mesh has no feeds."`
+	}
+)
+
+// Host is the public information about a user who has public rooms.
+type Host struct {
+	Person Person
+	Avatar people.Hash
+	Rooms  lobby.Host
+}
+
+func (a *routes) registerHosts() {
+	const tag = "Profiles"
+	api.Register(a, api.Operation{
+		ID: "getHost", Method: http.MethodGet, Path: "/v1/hosts/{user}", Tag: tag, Summary: "Get a host's page",
+		About: "Returns a host's profile and up to 100 each of their live rooms, scheduled rooms and replays. Unlisted and private " +
+			"rooms, and rooms that are restricted to regions, are omitted for every caller. A user without public rooms gets the " +
+			"same 404 response as an unknown user.",
+		Errors: []int{http.StatusNotFound},
+		Edge:   api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
+	}, a.getHost)
+	api.RegisterStream(a, api.Operation{
+		ID: "getHostCalendar", IgnoresUnknownQuery: true, Method: http.MethodGet, Path: "/v1/hosts/{user}/calendar.ics", Tag: tag, Summary: "Get a host's calendar",
+		About: "Returns the host's scheduled public rooms as an iCalendar feed (RFC 5545). The calendar of a user without public " +
+			"rooms is empty, so that subscriptions survive a pause.",
+		Errors:    []int{http.StatusNotModified},
+		Responses: map[int]api.Content{http.StatusOK: {Description: "The calendar.", Types: []string{"text/calendar"}, NoSchema: true}},
+		Edge:      api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
+	}, a.getHostCalendar)
+}
+
+// FindHost returns the host that the last segment of a link names. The result ok is false if that user has no public rooms,
+// or is banned from the mesh.
+func FindHost(ctx context.Context, r *api.Router, segment string) (h Host, ok bool) {
+	a := newRoutes(r)
+	user := rotunda.UserID(segment)
+	if lower := strings.ToLower(segment); strings.HasPrefix(lower, token.GuestPrefix) { // chat apps append punctuation to links
+		user = rotunda.UserID(strings.TrimRight(lower, `.,:;!?)]>"'`))
+	}
+	if user.Valid() != nil {
+		return Host{}, false
+	}
+	index, _ := a.cfg.Control.RoomsOf(ctx, user, hostRoomsMax) // during an outage, the page shows the newer rooms
+	if h.Rooms, ok = index.Host(a.asOfNow(lobby.Query{}), user); !ok || a.cfg.People.Banned(user) {
+		return Host{}, false
+	}
+	p, _ := a.ProfileOf(ctx, user)
+	h.Person, h.Avatar = personOf(user, p), p.Avatar
+	h.Person.Name = cmp.Or(p.Name, h.Rooms.Name)
+	return h, true
+}
+
+// Avatar returns the image file of a host's avatar.
+func Avatar(ctx context.Context, r *api.Router, h people.Hash) ([]byte, error) {
+	avatars := r.Config().Pictures
+	if avatars == nil {
+		return nil, errPictures
+	}
+	return avatars.Get(ctx, h)
+}
+
+func firstRooms(rooms []*lobby.Entry) []*lobby.Entry { return rooms[:min(len(rooms), hostRoomsMax)] }
+
+func (a *routes) getHost(ctx context.Context, in *hostCall) (*api.BodyOf[hostBody], error) {
+	h, ok := FindHost(ctx, a.Router, in.User)
+	if !ok {
+		return nil, fmt.Errorf("host: %w", people.ErrUnknown)
+	}
+	q, counts, user := a.asOfNow(lobby.Query{}), a.ListenerCounts(), string(h.Person.User)
+	list := func(rooms []*lobby.Entry) []listedRoom { return listed(q, firstRooms(rooms), counts) }
+	body := hostBody{
+		Person: h.Person, Live: list(h.Rooms.Live), Upcoming: list(h.Rooms.Upcoming), Replays: list(h.Rooms.Replays),
+		Calendar: "/v1/hosts/" + user + "/calendar.ics",
+	}
+	if a.cfg.Guests && a.Offers().Recording != nil {
+		body.Podcast = "/feeds/" + user + ".xml"
+	}
+	return &api.BodyOf[hostBody]{Body: body}, nil
+}
+
+func (a *routes) getHostCalendar(ctx context.Context, in *hostCalendarCall) (api.Stream, error) {
+	h, _ := FindHost(ctx, a.Router, in.User)
+	body := hostCalendar(cmp.Or(a.cfg.PublicURL, a.cfg.Self.Addresses.HTTP), h, a.cfg.Now())
+	sum := fnv.New64a()
+	_, _ = sum.Write(body) // writing to a hash never fails
+	tag := fmt.Sprintf(`"%016x"`, sum.Sum64())
+	return func(w http.ResponseWriter, _ *http.Request) error {
+		w.Header().Set("Cache-Control", "public, max-age=60")
+		w.Header().Set("ETag", tag)
+		if strings.TrimPrefix(in.IfNoneMatch, "W/") == tag {
+			w.WriteHeader(http.StatusNotModified)
+			return nil
+		}
+		w.Header().Set("Content-Type", "text/calendar; charset=utf-8")
+		_, _ = w.Write(body) // an error means that the client has disconnected
+		return nil
+	}, nil
+}
