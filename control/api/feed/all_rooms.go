@@ -90,22 +90,22 @@ func (a *Server) ServeAll(w http.ResponseWriter, r *http.Request, c Client, from
 		streamHeaders(w.Header())
 		return nil
 	}
-	var o *outlet // set once the start position is known, so a client that has the headers misses no event
+	var o *writer // set once the start position is known, so a client that has the headers misses no event
 	err = a.cfg.Control.FollowAll(ctx, from, func(at control.Cursor) error {
 		streamHeaders(w.Header())
 		w.WriteHeader(http.StatusOK)
-		o = newOutlet(w, end)
+		o = newResponseWriter(w, end)
 		b := fmt.Appendf(retry(), "id: %s\n\n", at) // sets the client's last event ID without dispatching an event
 		if a.seats.seatAt(seat, o, "") {
 			b = append(b, a.encodeMove(rand.Int(), "")...)
 		}
-		return o.write(b)
+		return o.send(b)
 	}, func(at control.Cursor, c control.Change) error {
 		data, err := Message(c, 0)
 		if err != nil {
 			return err
 		}
-		return o.write(eventWith(nameOf(c), at.String(), data))
+		return o.send(eventWith(nameOf(c), at.String(), data))
 	})
 	if o == nil {
 		return err

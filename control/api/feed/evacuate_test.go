@@ -12,12 +12,12 @@ import (
 	"rotunda/control/live"
 )
 
-// recordedStream is a fake event stream that records what is written to it.
+// recordedStream is a pipe that records what is written to it.
 type recordedStream struct{ events []string }
 
-func (r *recordedStream) write(b []byte) error {
+func (r *recordedStream) write(b []byte, _ time.Duration) (int, error) {
 	r.events = append(r.events, string(b))
-	return nil
+	return len(b), nil
 }
 
 func TestEvacuator(t *testing.T) {
@@ -33,7 +33,7 @@ func TestEvacuator(t *testing.T) {
 			t.Fatal(err)
 		}
 		feeds[user] = &recordedStream{}
-		a.seats.seatAt(s, feeds[user], id)
+		a.seats.seatAt(s, newWriter(feeds[user], true, nil), id)
 	}
 	e, began := a.NewEvacuator(), time.Unix(2e9, 0)
 	for _, step := range []struct {

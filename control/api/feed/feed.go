@@ -7,6 +7,7 @@
 //
 // Clients in brief mode, which are most of an audience, form a group for each room (group.go). Over HTTP/1, they need no goroutine of their own.
 // Every other client follows the log at its own pace in its request's goroutine, so it can resume from further back.
+// All streams use the same writer (writer.go).
 package feed
 
 import (
@@ -88,10 +89,10 @@ func (a *Server) Serve(w http.ResponseWriter, r *http.Request, c Client, s *room
 	if r.Method == http.MethodHead {
 		return nil
 	}
-	out := newOutlet(w, end)
+	out := newResponseWriter(w, end)
 	defer out.close()
-	if out.write(retry()) == nil {
-		follow(ctx, seat.lease, out.write)
+	if out.send(retry()) == nil {
+		follow(ctx, seat.lease, out.send)
 	}
 	return nil
 }

@@ -55,6 +55,13 @@ type group struct {
 	queueSent    time.Time // time of the last queue event
 }
 
+// reader is one client in a group.
+type reader struct {
+	*seat
+	*writer
+	lastPass string // the last pass sent to the client for rejoining a locked room
+}
+
 // groups holds the group of each room.
 type groups struct {
 	mu     sync.Mutex // guards byRoom and the users of each group
@@ -234,7 +241,7 @@ func (g *group) tick(now time.Time) {
 	defer g.mu.Unlock()
 	g.sendQueue(now)
 	if now.Sub(g.wrote) >= keepaliveEvery {
-		g.broadcast(now, []byte(": keepalive\n\n"))
+		g.broadcast(now, keepaliveComment)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"rotunda/control/api/ranking"
 )
 
-// moveAtOnce is how many readers are told to move at a time: a slow one takes up to writeMax.
+// moveAtOnce is how many readers are told to move at a time: a slow one takes up to directWriteTimeout.
 const moveAtOnce = 32
 
 // Move tells everybody who reads a room's events here to go on at another node: those who read now spread evenly over the time
@@ -35,7 +35,7 @@ func (a *Server) Move(ctx context.Context, over time.Duration) {
 type Moves []move
 
 type move struct {
-	to     writer
+	to     *writer
 	encode func(nth int) []byte // returns nil if there is no node to go to
 }
 

@@ -21,6 +21,10 @@ type responsePipe struct {
 	rc *http.ResponseController
 }
 
+func newResponsePipe(w http.ResponseWriter) pipe {
+	return responsePipe{w, http.NewResponseController(w)}
+}
+
 // write implements pipe. It clears the write deadline afterwards, because HTTP/2 resets an idle stream whose deadline
 // expires.
 func (p responsePipe) write(b []byte, within time.Duration) (int, error) {

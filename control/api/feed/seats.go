@@ -44,7 +44,7 @@ type seat struct {
 
 // stream is by what a reader of a room's events is written to.
 type stream struct {
-	to   writer
+	to   *writer
 	room rotunda.RoomID
 }
 
@@ -118,7 +118,7 @@ func (s *seats) hand(t *seat, end func()) bool {
 }
 
 // seatAt says by what a seat's reader is written to, and reports whether they are to be told to move.
-func (s *seats) seatAt(t *seat, to writer, id rotunda.RoomID) (move bool) {
+func (s *seats) seatAt(t *seat, to *writer, id rotunda.RoomID) (move bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.stream = stream{to, id}

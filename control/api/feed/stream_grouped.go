@@ -15,10 +15,6 @@ import (
 	"rotunda/control/room"
 )
 
-// writer is an open event stream. It is used to send events that do not come from the room's log, such as move and
-// token.
-type writer interface{ write(b []byte) error }
-
 // streamGrouped streams a room's events to a client in brief mode, as a member of the room's group. If the connection
 // can be hijacked, it returns after the initial events. Otherwise it returns when the client leaves. In both cases, the
 // client's stream slot is freed when the client leaves.
@@ -33,7 +29,7 @@ func (a *Server) streamGrouped(ctx context.Context, w http.ResponseWriter, q *ht
 	conn := hijack(w, q)
 	if conn == nil {
 		w.WriteHeader(http.StatusOK)
-		r := &reader{seat: slot, pipe: responsePipe{w, http.NewResponseController(w)}, leave: slot.end}
+		r := &reader{seat: slot, writer: newWriter(newResponsePipe(w), false, slot.end)}
 		defer a.startReader(g, r, slot)()
 		if a.sendInitialEvents(ctx, g, r, slot, after, least) == nil {
 			<-ctx.Done()
@@ -50,15 +46,12 @@ func (a *Server) streamGrouped(ctx context.Context, w http.ResponseWriter, q *ht
 // startReader marks a reader's user as present and starts renewing its token. It retains nothing from the request. The
 // returned function undoes both, and releases the reader, its stream slot and its group.
 func (a *Server) startReader(g *group, r *reader, slot *seat) (cleanup func()) {
-	gone := func() {}
-	if p := a.cfg.Presence; p != nil && r.claims.User != "" && !slot.hidden { // mark the user present before the first event is sent
-		gone = p.Attend(g.id, a.cfg.Attendee(r.claims))
-	}
-	stopRenewal := a.renew(r, g.id, r.claims)
+	gone := a.attend(slot, g.id)
+	stopRenewal := a.renew(r.writer, g.id, r.claims)
 	return func() {
 		stopRenewal()
 		g.remove(r)
-		a.farewell(r)
+		a.farewell(r.writer)
 		r.close()
 		gone()
 		a.seats.free(slot)
@@ -69,7 +62,7 @@ func (a *Server) startReader(g *group, r *reader, slot *seat) (cleanup func()) {
 // newHijackedReader creates a reader for a hijacked connection. The reader's leave function releases everything and closes the connection.
 func (a *Server) newHijackedReader(g *group, conn net.Conn, slot *seat) *reader {
 	_, encrypted := conn.(*tls.Conn)
-	r := &reader{seat: slot, pipe: connPipe{conn}, resumable: !encrypted}
+	r := &reader{seat: slot, writer: newWriter(connPipe{conn}, !encrypted, nil)}
 	var end func()
 	begun := make(chan struct{}) // closed once end is set
 	r.leave = sync.OnceFunc(func() {
@@ -113,15 +106,8 @@ func watch(gone func() *disconnectWatcher, conn net.Conn, r *reader) (forget fun
 
 // sendInitialEvents writes the initial events of a stream and adds r to the group.
 func (a *Server) sendInitialEvents(ctx context.Context, g *group, r *reader, slot *seat, after, least uint64) error {
-	if err := r.write(retry()); err != nil {
+	if err := a.greet(r.writer, slot, g.id); err != nil {
 		return err
-	}
-	if a.seats.seatAt(slot, r, g.id) {
-		if b := a.encodeMove(rand.Int(), g.id); b != nil {
-			if err := r.write(b); err != nil {
-				return err
-			}
-		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
