@@ -143,7 +143,7 @@ func TestTwoNodesDecideAtOnce(t *testing.T) {
 	nodes := []*node{start(t, log, "n1"), start(t, log, "n2")}
 	id := nodes[0].create("Talk")
 	places := 5
-	nodes[0].do(id, ada, room.Edit{Policy: room.PolicyEdit{SpeakersMax: &places}})
+	nodes[0].do(id, ada, room.Edit{Policy: room.PolicyEdit{"speakersMax": places}})
 	var wg sync.WaitGroup
 	for i := range 12 {
 		wg.Go(func() {

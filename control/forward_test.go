@@ -88,7 +88,7 @@ func TestForwardedCommandRefused(t *testing.T) {
 		a, b, _ := m.three()
 		id := a.create("Questions")
 		b.get(id)
-		a.do(id, ada, room.Edit{Policy: room.PolicyEdit{Requests: new(room.Closed)}})
+		a.do(id, ada, room.Edit{Policy: room.PolicyEdit{"requests": room.Closed}})
 		var all sync.WaitGroup
 		for i := range 50 {
 			all.Go(func() {

@@ -217,7 +217,7 @@ func oneHistory(t *testing.T, seed uint64, count map[string]int) {
 	}
 	places := 3
 	maker := &node{Control: New(Config{Log: log.Log, Node: "n0", Now: func() time.Time { return began }}), t: t}
-	id, first, err := maker.Create(t.Context(), ada, room.Create{Title: "Talk", Policy: room.PolicyEdit{SpeakersMax: &places}})
+	id, first, err := maker.Create(t.Context(), ada, room.Create{Title: "Talk", Policy: room.PolicyEdit{"speakersMax": places}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,13 +1,18 @@
 package api
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"net/http"
 	"path"
 	"reflect"
 	"strconv"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"rotunda/control/room"
 )
 
 // document is the OpenAPI document before any call is in it.
@@ -79,9 +84,6 @@ var described = map[string]map[string]property{
 		"order": {"The sort key in the queue. The lowest value is next.", 3, nil}, "note": {"The topic of the request.", "About the second point.", nil},
 	},
 	"Removal": {"at": {"When the user was removed.", "2026-11-23T12:07:00Z", nil}, "ban": {"Whether the user is banned from this room.", true, nil}},
-	"Policy": {
-		"speakersMax": {"The maximum number of users on stage, including the host.", 20, nil}, "requests": {"Who may ask to speak.", "everyone", []any{"everyone", "list", "invited", "closed"}},
-	},
 	"RoomSummary": {
 		"id": {"The room's id.", "k3v9q7m2x4ab", nil}, "seq": {"The sequence number of the room's latest event.", 17, nil}, "state": {"The room's lifecycle state.", "live", phases},
 		"title": {"The room's title.", "What the tide leaves behind", nil}, "mode": {"The policy preset.", "discussion", modes}, "tags": {"The room's tags.", []any{"sea"}, nil},
@@ -268,3 +270,20 @@ func (a *Router) RegisterSession(op Operation, handler http.HandlerFunc, query .
 
 // OpenAPI returns the encoded OpenAPI document. The caller must not modify it.
 func (a *Router) OpenAPI() ([]byte, error) { return a.openapi() }
+
+// policyEditType returns a struct type whose schema describes and validates a room.PolicyEdit in a request.
+func policyEditType() reflect.Type {
+	var fields []reflect.StructField
+	for _, s := range room.Settings() {
+		f := s.Field
+		tag := fmt.Sprintf(`json:"%s,omitempty" example:%q doc:%q`, s.Name, f.Tag.Get("example"), cmp.Or(f.Tag.Get("editDoc"), f.Tag.Get("doc")))
+		if s.Values != nil {
+			tag += fmt.Sprintf(` enum:%q`, strings.TrimSuffix(strings.Join(s.Values, ",")+","+s.Reset, ","))
+		}
+		if f.Type.Kind() == reflect.Int { // the schema has the range of a count, and only the room checks that of a duration
+			tag += fmt.Sprintf(` minimum:"%d" maximum:"%d"`, s.Min, s.Max)
+		}
+		fields = append(fields, reflect.StructField{Name: f.Name, Type: f.Type, Tag: reflect.StructTag(tag)})
+	}
+	return reflect.StructOf(fields)
+}

@@ -55,10 +55,8 @@ func (o Offers) RecordingKeep() room.Retention {
 
 // CheckPolicy returns an error if e sets a quality that the operator does not allow.
 func (a *Router) CheckPolicy(e room.PolicyEdit) error {
-	if e.Quality != nil {
-		if ceiling := a.cfg.Quality.Ceiling(); e.Quality.Above(ceiling) {
-			return fmt.Errorf("policy.quality: %w: the operator allows at most %s", room.ErrInvalid, ceiling)
-		}
+	if ceiling := a.cfg.Quality.Ceiling(); (room.Policy{}).With(e).Quality.Above(ceiling) {
+		return fmt.Errorf("policy.quality: %w: the operator allows at most %s", room.ErrInvalid, ceiling)
 	}
 	return nil
 }

@@ -77,7 +77,9 @@ var idempotencyKey = &huma.Param{
 
 // registerAll adds the routes of all extensions, and completes the OpenAPI document.
 func (a *Router) registerAll() {
+	policyEdit := policyEditType()
 	names := map[reflect.Type]string{
+		policyEdit:                   "PolicyBody",
 		reflect.TypeFor[live.View](): "Room", reflect.TypeFor[room.ViewParticipant](): "Participant",
 		reflect.TypeFor[room.ViewRequest](): "SpeakRequest", reflect.TypeFor[room.ViewRemoval](): "Removal", reflect.TypeFor[*live.View](): "Room",
 		reflect.TypeFor[feed.AllRoomsChange](): "RoomChange", reflect.TypeFor[feed.AllRoomsSnapshot](): "RoomWhole",
@@ -91,6 +93,7 @@ func (a *Router) registerAll() {
 		}
 		return huma.DefaultSchemaNamer(t, hint)
 	})
+	registry.RegisterTypeAlias(reflect.TypeFor[room.PolicyEdit](), policyEdit)
 	format := huma.Format{Marshal: huma.DefaultJSONFormat.Marshal, Unmarshal: decodeStrict}
 	a.huma = humago.New(&a.decoders, huma.Config{
 		OpenAPI:       document(registry),

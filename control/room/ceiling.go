@@ -15,13 +15,6 @@ const (
 	CeilingOff Ceiling = "off"
 )
 
-func (c Ceiling) check() error {
-	if c != "" && c != CeilingOn && c != CeilingOff {
-		return fmt.Errorf("policy.loudnessCeiling: %w: must be on or off", ErrInvalid)
-	}
-	return nil
-}
-
 // HasCeiling reports whether u's loudness is limited. That includes a user who is not on stage, and a speaker who stands in for the host.
 func (s *State) HasCeiling(u rotunda.UserID) bool {
 	p := s.stage[u]

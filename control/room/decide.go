@@ -173,7 +173,7 @@ func (c Create) decide(d *draft) error {
 	mode = cmp.Or(mode, Discussion)
 	details, err := Details{
 		Title: c.Title, Description: c.Description, Rules: c.Rules, Mode: mode, Tags: c.Tags, Language: c.Language,
-		StartsAt: at(c.StartsAt), Askers: c.Askers, Policy: mode.usual().with(c.Policy),
+		StartsAt: at(c.StartsAt), Askers: c.Askers, Policy: mode.usual().With(c.Policy),
 	}.checked()
 	if err != nil {
 		return err
@@ -251,7 +251,7 @@ func (c Edit) decide(d *draft) error {
 		next.Policy = next.Mode.preset(next.Policy)
 	}
 	set(&next.Askers, c.Askers)
-	next.Policy = next.Policy.with(c.Policy)
+	next.Policy = next.Policy.With(c.Policy)
 	if c.StartsAt != nil {
 		if d.Phase != Scheduled {
 			return fmt.Errorf("cannot change startsAt after the room has started: %w", ErrConflict)

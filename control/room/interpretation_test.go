@@ -38,7 +38,7 @@ func TestInterpretersHandOver(t *testing.T) {
 	}
 	do("lou", Accept{}, nil)
 	do("sue", Unmute{User: "sue"}, nil)
-	do("ada", Edit{Policy: PolicyEdit{FloorLock: new(true)}}, nil)
+	do("ada", Edit{Policy: PolicyEdit{"floorLock": true}}, nil)
 	do("ada", MuteAll{}, nil)
 	if s.Muted("sue") {
 		t.Error("the floor lock or MuteAll muted an interpreter")

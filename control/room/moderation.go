@@ -11,7 +11,6 @@ import (
 
 // Bounds of moderation.
 const (
-	warningsMax   = 100   // of one person, as far as the policy counts
 	warnedMax     = 256   // people whose warnings are remembered, the latest ones
 	ReportsMax    = 1_000 // reports from a room
 	ReportedMax   = 5     // reports from one person in a room

@@ -16,8 +16,8 @@ const (
 	ParticipationAccounts    Participation = "accounts"
 )
 
-// The default and the maximum of Policy.NewGuestMinutes.
-const newGuestMinutesDefault, newGuestMinutesMax = 10, 7 * 24 * 60
+// newGuestMinutesDefault applies if Policy.NewGuestMinutes is not set.
+const newGuestMinutesDefault = 10
 
 var (
 	// ErrAccountRequired is the ErrForbidden of a guest in a room that admits only accounts to take part.
@@ -50,24 +50,6 @@ func (s *State) CheckParticipation(now time.Time, a Actor) error {
 		return fmt.Errorf("%w during a raid", ErrNewGuest)
 	case policy == ParticipationEstablished && wait > 0:
 		return fmt.Errorf("%w for another %d min", ErrNewGuest, (wait+time.Minute-1)/time.Minute)
-	}
-	return nil
-}
-
-// checkAudience validates the fields that concern written questions and participation.
-func (p Policy) checkAudience() error {
-	switch p.Participation {
-	case "", ParticipationEveryone, ParticipationEstablished, ParticipationAccounts:
-	default:
-		return fmt.Errorf("policy.participation: %w: must be everyone, established or accounts", ErrInvalid)
-	}
-	switch p.Questions {
-	case "", QuestionsOff, QuestionsManual, QuestionsAutomatic:
-	default:
-		return fmt.Errorf("policy.questions: %w: must be off, manual or automatic", ErrInvalid)
-	}
-	if p.NewGuestMinutes < 0 || p.NewGuestMinutes > newGuestMinutesMax {
-		return fmt.Errorf("policy.newGuestMinutes: %w: 1 to %d", ErrInvalid, newGuestMinutesMax)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package room
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 )
 
@@ -22,13 +21,6 @@ var qualities = []Quality{Economy, Standard, Studio}
 // Above reports whether q is higher than other.
 func (q Quality) Above(other Quality) bool {
 	return slices.Index(qualities, q) > slices.Index(qualities, other)
-}
-
-func (q Quality) check() error {
-	if q != "" && !slices.Contains(qualities, q) {
-		return fmt.Errorf("policy.quality: %w: must be economy, standard or studio", ErrInvalid)
-	}
-	return nil
 }
 
 // QualityLimits holds the operator's settings. The zero value means Standard, and no ceiling.

@@ -132,7 +132,7 @@ func TestParticipation(t *testing.T) {
 		{ParticipationAccounts, 1000 * time.Hour, ErrAccountRequired},
 	} {
 		p, user := newPanel(t), who("gil")
-		p.do(who("ada"), Edit{Policy: PolicyEdit{Participation: &c.policy}}, nil)
+		p.do(who("ada"), Edit{Policy: PolicyEdit{"participation": c.policy}}, nil)
 		if c.age > 0 {
 			user.GuestSince = p.now.Add(time.Second - c.age)
 		}

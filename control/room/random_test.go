@@ -364,8 +364,8 @@ func (d dice) roomCommand(s *State) Command {
 	return oneOf[Command](d,
 		Create{Title: title, Node: d.node()}, Start{}, Edit{Title: &title}, Edit{Mode: &mode}, Edit{Rules: &title}, Edit{Askers: &askers},
 		Edit{Title: &title, TitleScope: TitleOfChapter}, Edit{Title: &title, TitleScope: TitleOfRoom},
-		Edit{Policy: PolicyEdit{SpeakersMax: &places}}, Edit{Policy: PolicyEdit{CohostsMax: &cohosts}}, Edit{Policy: PolicyEdit{FloorLock: &on}},
-		Edit{Policy: PolicyEdit{Requests: &requests}}, Edit{Policy: PolicyEdit{Sanction: &sanction, MuteOnEntry: &on}}, Refresh{Joined: d(9)},
+		Edit{Policy: PolicyEdit{"speakersMax": places}}, Edit{Policy: PolicyEdit{"cohostsMax": cohosts}}, Edit{Policy: PolicyEdit{"floorLock": on}},
+		Edit{Policy: PolicyEdit{"requests": requests}}, Edit{Policy: PolicyEdit{"sanction": sanction, "muteOnEntry": on}}, Refresh{Joined: d(9)},
 		Rotate{Turn: Seconds(10 + d(60))}, Rotate{}, StopRotation{}, SetAdmission{Visibility: new([]Visibility{Public, Unlisted, Private}[d(3)])}, OpenLink{linkKey}, OpenLink{fmt.Sprint(linkKey, d(9))}, CloseLink{},
 	)
 }

@@ -34,7 +34,7 @@ func (st *seriesTest) wantCohosts(want ...rotunda.UserID) {
 }
 
 func TestOccurrenceInheritsCohosts(t *testing.T) {
-	st := newSeriesTest(t, "a", Weekly, Create{Policy: PolicyEdit{CohostsMax: new(10), SpeakersMax: new(20)}})
+	st := newSeriesTest(t, "a", Weekly, Create{Policy: PolicyEdit{"cohostsMax": 10, "speakersMax": 20}})
 	st.do(who("ada"), Start{})
 	st.appoint("ada", rotunda.Cohost, "zoe", "bob", "demoted", "removed", "banned", "substitute")
 	st.appoint("ada", rotunda.Speaker, "demoted", "speaker")
@@ -98,7 +98,7 @@ func TestOccurrenceInheritsTheInvitationLink(t *testing.T) {
 // seriesTest.do checks that the events fit into one append.
 func TestLargestInheritance(t *testing.T) {
 	st := newSeriesTest(t, "pv-a", Weekly, Create{
-		Mode: "rotation", Record: true, Policy: PolicyEdit{CohostsMax: new(30), SpeakersMax: new(40)}, Admission: SetAdmission{Visibility: new(Private)},
+		Mode: "rotation", Record: true, Policy: PolicyEdit{"cohostsMax": 30, "speakersMax": 40}, Admission: SetAdmission{Visibility: new(Private)},
 	})
 	for i := range InheritedCohostsMax + 1 {
 		st.do(Actor{User: rotunda.UserID(fmt.Sprint("cohost", i)), Role: rotunda.Speaker, Grant: true}, Claim{})

@@ -155,7 +155,7 @@ func (st *seriesTest) miss() {
 func TestOccurrenceInheritsSettings(t *testing.T) {
 	st := newSeriesTest(t, rotunda.FencedID("pv-a"), Weekly, Create{
 		Description: "About", Rules: "Be kind", Mode: "qa", Tags: []string{"sea"}, Language: "de", Askers: []rotunda.UserID{"bob"},
-		Policy: PolicyEdit{SpeakersMax: new(7), MuteOnEntry: new(false)}, Fence: rotunda.Fence{"eu"}, Hitless: HitlessOff, External: "class-1",
+		Policy: PolicyEdit{"speakersMax": 7, "muteOnEntry": false}, Fence: rotunda.Fence{"eu"}, Hitless: HitlessOff, External: "class-1",
 		Admission: SetAdmission{Visibility: new(Private), SignedIn: new(true), Members: &[]rotunda.UserID{"bob"}, Key: new(linkKey)},
 	})
 	st.do(who("ada"), Start{})

@@ -132,8 +132,8 @@ func TestHasCeiling(t *testing.T) {
 	want(map[rotunda.UserID]bool{"ada": false, "cole": false, "sue": false, "sam": true, "lou": true})
 	s.do("sue", SetRole{"sue", rotunda.Listener}, EventRole)
 	want(map[rotunda.UserID]bool{"sue": true})
-	s.refuses("ada", Edit{Policy: PolicyEdit{Ceiling: new(Ceiling("loud"))}}, ErrInvalid)
-	s.do("ada", Edit{Policy: PolicyEdit{Ceiling: new(CeilingOff)}}, EventEdited)
+	s.refuses("ada", Edit{Policy: PolicyEdit{"loudnessCeiling": Ceiling("loud")}}, ErrInvalid)
+	s.do("ada", Edit{Policy: PolicyEdit{"loudnessCeiling": CeilingOff}}, EventEdited)
 	want(map[rotunda.UserID]bool{"sam": false})
 }
 
@@ -143,7 +143,7 @@ func TestStandInKeepsTheCeilingOfTheEarlierRole(t *testing.T) {
 		if st.s.HasCeiling(st.s.Host) != limited {
 			t.Errorf("HasCeiling of a former %v = %t", role, !limited)
 		}
-		for _, cmd := range []Command{Exempt{st.s.Host, true}, Edit{Policy: PolicyEdit{Ceiling: new(CeilingOff)}}} {
+		for _, cmd := range []Command{Exempt{st.s.Host, true}, Edit{Policy: PolicyEdit{"loudnessCeiling": CeilingOff}}} {
 			if _, err := st.s.Decide(st.now, Actor{User: st.s.Host}, cmd); errors.Is(err, ErrForbidden) != limited {
 				t.Errorf("%s by a former %v: %v", cmd.Name(), role, err)
 			}

@@ -49,7 +49,7 @@ func TestEverythingFitsTheLog(t *testing.T) {
 		Language: strings.TrimSuffix(strings.Repeat("abcdefgh-", 4), "-"), Node: rotunda.NodeID(strings.Repeat("n", 63)),
 	})
 	places := StageMax
-	do(host, Edit{Policy: PolicyEdit{SpeakersMax: &places}})
+	do(host, Edit{Policy: PolicyEdit{"speakersMax": places}})
 	talk := map[rotunda.UserID]Seconds{}
 	for i := 1; i < StageMax; i++ {
 		do(Actor{User: longUser(i), Name: widest(NameMax), Role: rotunda.Speaker, Grant: true}, Claim{})

@@ -122,7 +122,7 @@ func (s *State) lastingRole(cmd Command) rotunda.Role {
 	case RemovePoll:
 		cohost = !slices.Contains(s.Polls.Temporary, c.ID)
 	case Edit:
-		cohost = c.rewrites(s.Details) || c.Policy.Ceiling != nil && *c.Policy.Ceiling == CeilingOff && s.Details.Policy.Ceiling != CeilingOff
+		cohost = c.rewrites(s.Details) || s.Details.Policy.With(c.Policy).Ceiling == CeilingOff && s.Details.Policy.Ceiling != CeilingOff
 	case Exempt: // the replay keeps the loudness
 		cohost = c.On
 	case Unban:

@@ -218,7 +218,7 @@ func roomCommand(verb, text string, args []string) (Command, bool) {
 	case "policy": // FIELD VALUE, as in JSON
 		return Edit{Policy: policyEdit(first, strings.TrimSpace(strings.TrimPrefix(text, first)))}, true
 	case "places":
-		return Edit{Policy: PolicyEdit{SpeakersMax: &n}}, true
+		return Edit{Policy: PolicyEdit{"speakersMax": n}}, true
 	case "lock":
 		return Lock{}, true
 	case "unlock":
@@ -272,39 +272,17 @@ func roomCommand(verb, text string, args []string) (Command, bool) {
 	return nil, false
 }
 
-func policyEdit(field, value string) (e PolicyEdit) {
-	n, _ := strconv.Atoi(value)
-	seconds, on := Seconds(n), value == "on"
-	switch field {
-	case "speakersMax":
-		e.SpeakersMax = &n
-	case "cohostsMax":
-		e.CohostsMax = &n
-	case "requests":
-		v := Asking(value)
-		e.Requests = &v
-	case "floorLock":
-		e.FloorLock = &on
-	case "muteOnEntry":
-		e.MuteOnEntry = &on
-	case "reactions":
-		v := Reacting(value)
-		e.Reactions = &v
-	case "warningsMax":
-		e.WarningsMax = &n
-	case "sanction":
-		v := Sanction(value)
-		e.Sanction = &v
-	case "turn":
-		e.Turn = &seconds
-	case "hostHold":
-		e.HostHold = &seconds
-	case "holdMax":
-		e.HoldMax = &seconds
-	case "returnMax":
-		e.ReturnMax = &seconds
+func policyEdit(field, value string) PolicyEdit {
+	if slices.Contains([]string{"turn", "hostHold", "holdMax", "returnMax"}, field) {
+		field += "Seconds"
 	}
-	return e
+	if n, err := strconv.Atoi(value); err == nil {
+		return PolicyEdit{field: n}
+	}
+	if value == "on" || value == "off" {
+		return PolicyEdit{field: value == "on"}
+	}
+	return PolicyEdit{field: value}
 }
 
 func refusal(err error) string {

@@ -23,28 +23,6 @@ import (
 
 // Inputs of the calls about rooms. A room's id is not checked by the schema: a malformed one is as unknown as any other.
 type (
-	policyBody struct {
-		SpeakersMax *int           `json:"speakersMax,omitempty" minimum:"1" maximum:"100" example:"20" doc:"The maximum number of users on stage, including the host."`
-		CohostsMax  *int           `json:"cohostsMax,omitempty" minimum:"0" maximum:"100" example:"4" doc:"The maximum number of co-hosts."`
-		Requests    *room.Asking   `json:"requests,omitempty" enum:"everyone,list,invited,closed" example:"everyone" doc:"Who may ask to speak."`
-		FloorLock   *bool          `json:"floorLock,omitempty" example:"false" doc:"Whether only one microphone may be open at a time."`
-		MuteOnEntry *bool          `json:"muteOnEntry,omitempty" example:"false" doc:"Whether microphones start muted when they connect. An unmuted microphone that moves to another node stays unmuted."`
-		Reactions   *room.Reacting `json:"reactions,omitempty" enum:"everyone,stage,nobody" example:"everyone" doc:"Who may react."`
-		WarningsMax *int           `json:"warningsMax,omitempty" minimum:"0" maximum:"100" example:"3" doc:"The number of warnings that triggers the sanction. 0 disables the sanction."`
-		Sanction    *room.Sanction `json:"sanction,omitempty" enum:"mute,remove,ban" example:"remove" doc:"The action taken when a user reaches warningsMax."`
-		Turn        *room.Seconds  `json:"turnSeconds,omitempty" example:"120" doc:"The length of a turn in rotation, in seconds."`
-		HostHold    *room.Seconds  `json:"hostHoldSeconds,omitempty" example:"30" doc:"How long the host can be disconnected before the role passes to a successor, in seconds."`
-		HoldMax     *room.Seconds  `json:"holdMaxSeconds,omitempty" example:"300" doc:"How long the room stays open while no one on stage can become host, in seconds."`
-		ReturnMax   *room.Seconds  `json:"returnMaxSeconds,omitempty" example:"600" doc:"How long a disconnected host can still regain the role by returning, in seconds."`
-		ArriveMax   *room.Seconds  `json:"arriveMaxSeconds,omitempty" example:"3600" doc:"How long a room that has started waits for the first user to connect to the stage, in seconds. Defaults to one hour."`
-
-		Questions       *room.QuestionPolicy `json:"questions,omitempty" enum:"off,manual,automatic" example:"manual" doc:"Whether listeners can write questions, and whether a host must approve them. Defaults to manual in the mode qa, and to off otherwise."`
-		Participation   *room.Participation  `json:"participation,omitempty" enum:"everyone,established,accounts" example:"established" doc:"Who may write questions, vote and ask to speak. established excludes new guests, and accounts excludes all guests. Defaults to everyone."`
-		NewGuestMinutes *int                 `json:"newGuestMinutes,omitempty" minimum:"1" maximum:"10080" example:"10" doc:"For how many minutes a guest's identity counts as new. Defaults to 10."`
-		Quality         *room.Quality        `json:"quality,omitempty" enum:"economy,standard,studio,default" example:"economy" doc:"The audio quality. Set it to default to use the operator's setting. GET /v1/door has that setting and the highest allowed value."`
-
-		Ceiling *room.Ceiling `json:"loudnessCeiling,omitempty" enum:"on,off" example:"off" doc:"Whether speakers below co-host are limited to -14 LUFS."`
-	}
 	createBody struct {
 		Title       string            `json:"title" minLength:"1" maxLength:"480" example:"What the tide leaves behind" doc:"1 to 120 characters."`
 		Description string            `json:"description,omitempty" maxLength:"8000" example:"A walk along the shore, and who lives there." doc:"At most 2,000 characters. Line breaks are allowed."`
@@ -55,7 +33,7 @@ type (
 		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2027-12-24T18:00:00Z" doc:"The scheduled start time, at most two years ahead. If omitted, the room goes live immediately."`
 		Repeat      *repeatBody       `json:"repeat,omitempty" doc:"Makes the room recurring. Requires startsAt."`
 		Askers      []rotunda.UserID  `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"The users who may ask to speak when policy.requests is list."`
-		Policy      *policyBody       `json:"policy,omitempty" doc:"Overrides for the mode's default policy."`
+		Policy      room.PolicyEdit   `json:"policy,omitempty" doc:"Overrides for the mode's default policy."`
 		Regions     []rotunda.Region  `json:"regions,omitempty" nullable:"false" maxItems:"16" doc:"Restricts the room's audio and content to these regions. The list must include this node's region and cannot be changed later. If omitted, the room is unrestricted."`
 		Hitless     room.Hitless      `json:"hitless,omitempty" enum:"program,off" doc:"Redundancy between nodes. program sends audio over two paths, so a node failure causes no audible gap. off uses one path and half the traffic. Cannot be changed later. If omitted, each node uses its own configuration." example:"off"`
 		Visibility  room.Visibility   `json:"visibility,omitempty" enum:"public,unlisted,private" example:"public" doc:"Public rooms are listed. Unlisted rooms are open to everyone who has the link. Private rooms are visible only to admitted users. Defaults to the rooms.visibility setting."`
@@ -75,7 +53,7 @@ type (
 		Language    *string           `json:"language,omitempty" maxLength:"35" example:"en" doc:"A language tag (RFC 5646)."`
 		StartsAt    *time.Time        `json:"startsAt,omitempty" example:"2027-12-24T19:00:00Z" doc:"Can be changed only while the room is scheduled."`
 		Askers      *[]rotunda.UserID `json:"askers,omitempty" nullable:"false" maxItems:"200" example:"[\"g_7h2k9m4p\"]" doc:"Replaces the list of users who may ask to speak."`
-		Policy      *policyBody       `json:"policy,omitempty" doc:"The policy fields to change."`
+		Policy      room.PolicyEdit   `json:"policy,omitempty" doc:"The policy fields to change."`
 	}
 	getCall struct {
 		Room        string `path:"room" example:"k3v9q7m2x4ab" doc:"The room's id."`
@@ -93,18 +71,6 @@ type (
 		Body     live.View
 	}
 )
-
-func (p *policyBody) edit() room.PolicyEdit {
-	if p == nil {
-		return room.PolicyEdit{}
-	}
-	return room.PolicyEdit{
-		SpeakersMax: p.SpeakersMax, CohostsMax: p.CohostsMax, Requests: p.Requests, FloorLock: p.FloorLock, MuteOnEntry: p.MuteOnEntry,
-		Reactions: p.Reactions, WarningsMax: p.WarningsMax, Sanction: p.Sanction, Turn: p.Turn, HostHold: p.HostHold, HoldMax: p.HoldMax,
-		ReturnMax: p.ReturnMax, ArriveMax: p.ArriveMax, Questions: p.Questions, Participation: p.Participation, NewGuestMinutes: p.NewGuestMinutes,
-		Quality: qualityEdit(p.Quality), Ceiling: p.Ceiling,
-	}
-}
 
 // registerLife adds how a room begins, ends and is erased.
 func (a *routes) registerLife() {
@@ -162,7 +128,7 @@ func (a *routes) registerRooms() {
 		b := in.Body
 		return in.Room, room.Edit{
 			Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
-			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(), TitleScope: b.TitleScope,
+			StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy, TitleScope: b.TitleScope,
 		}
 	})
 	api.Command(a, api.Operation{
@@ -217,7 +183,7 @@ func (a *routes) createRoom(ctx context.Context, in *api.BodyOf[createBody]) (*c
 	}
 	id, s, err := a.cfg.Control.Create(ctx, actor, room.Create{
 		Title: b.Title, Description: b.Description, Rules: b.Rules, Mode: b.Mode, Tags: b.Tags, Language: b.Language,
-		StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy.edit(), Node: a.cfg.Self.ID, Fence: slices.Sorted(slices.Values(b.Regions)), Hitless: b.Hitless, External: b.External,
+		StartsAt: b.StartsAt, Askers: b.Askers, Policy: b.Policy, Node: a.cfg.Self.ID, Fence: slices.Sorted(slices.Values(b.Regions)), Hitless: b.Hitless, External: b.External,
 		Admission: b.Admission.command(&visibility), Repeat: b.Repeat.command(), Host: host, Record: b.Record, Attendance: b.Attendance,
 	})
 	if err != nil {
@@ -294,13 +260,5 @@ func (a *routes) checkOptions(b createBody) error {
 	if b.Attendance && !a.Offers().Attendance {
 		return errNoAttendance
 	}
-	return a.CheckPolicy(b.Policy.edit())
-}
-
-// qualityEdit translates a request's quality into a policy's, where the default is the empty value.
-func qualityEdit(q *room.Quality) *room.Quality {
-	if q != nil && *q == "default" {
-		return new(room.Quality)
-	}
-	return q
+	return a.CheckPolicy(b.Policy)
 }
