@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/auth/token"
 	"rotunda/control/live"
 	"rotunda/control/room"
@@ -31,7 +32,7 @@ func Command[I any](to Registrar, op Operation, decode func(*I) (id string, cmd 
 			return nil, err
 		}
 		short, ok := any(in).(interface{ IsBrief() bool })
-		to := room.Reader{User: ReaderOf(ClaimsOf(ctx), s), Brief: ok && short.IsBrief()}
+		to := room.Reader{User: access.ReaderOf(ClaimsOf(ctx), s), Brief: ok && short.IsBrief()}
 		return a.RoomResponse(s, to), nil
 	})
 }

@@ -193,9 +193,6 @@ func (a *Router) RoomActor(ctx context.Context, c token.Claims, id rotunda.RoomI
 // commands that they have use it (Operation.OperatorMay), and all of them restrict or end.
 func OperatorActor() room.Actor { return room.Actor{System: true} }
 
-// ReaderOf returns the user as whom the holder of a token reads a room. See access.ReaderOf.
-func ReaderOf(c token.Claims, s *room.State) rotunda.UserID { return access.ReaderOf(c, s) }
-
 // allow returns an error unless a route that accepts t accepts the token c, in a request about the given room.
 func (t Tokens) allow(c token.Claims, id rotunda.RoomID) error {
 	switch {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/auth/token"
 	"rotunda/control/room"
@@ -75,7 +76,7 @@ func (a *routes) listener(ctx context.Context, in ListenerCall) (c caller, err e
 	} else {
 		err = a.MayListen(c.state, c.claims, in.Pass)
 	}
-	c.host = c.state.Moderates(api.ReaderOf(c.claims, c.state))
+	c.host = c.state.Moderates(access.ReaderOf(c.claims, c.state))
 	if s := c.state; s.Phase == room.Ended && s.Locked() && (s.Recording.Since.IsZero() || s.Recording.Edit.Access == room.AccessPrivate) {
 		c.lockedOut = !c.seesAll() && !s.Passes(c.claims.User, in.Pass) && !s.Role(c.claims.User).OnStage()
 	}
@@ -134,5 +135,5 @@ func (a *routes) execute(ctx context.Context, c caller, cmd room.Command) (*api.
 	if err != nil {
 		return nil, err
 	}
-	return a.RoomResponse(s, room.Reader{User: api.ReaderOf(c.claims, s)}), nil
+	return a.RoomResponse(s, room.Reader{User: access.ReaderOf(c.claims, s)}), nil
 }

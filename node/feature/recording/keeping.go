@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/people"
 	"rotunda/control/room"
@@ -72,7 +73,7 @@ func (a *routes) registerKeeping() {
 		if s, err = a.Execute(ctx, s.ID, room.KeepRecording{Bytes: status.Size}); err != nil {
 			return nil, err
 		}
-		return a.RoomResponse(s, room.Reader{User: api.ReaderOf(api.ClaimsOf(ctx), s)}), nil
+		return a.RoomResponse(s, room.Reader{User: access.ReaderOf(api.ClaimsOf(ctx), s)}), nil
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/room"
 )
@@ -79,7 +80,7 @@ func (a *routes) withdraw(ctx context.Context, in *api.RoomCall) (*api.RoomRespo
 	if err != nil {
 		return nil, err
 	}
-	reader := room.Reader{User: api.ReaderOf(c, s)}
+	reader := room.Reader{User: access.ReaderOf(c, s)}
 	if api.IsWithdrawalToken(c) || a.cfg.Access.Admits(s, api.HolderOf(ctx)) != nil {
 		reader.User = ""
 		if id.Private() {

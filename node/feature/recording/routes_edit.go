@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/control/access"
 	"rotunda/control/api"
 	"rotunda/control/room"
 	"rotunda/node/feature/recording/store"
@@ -15,7 +16,7 @@ func (a *routes) editRecording(ctx context.Context, in *recordingEdit) (*api.Roo
 	if err != nil {
 		return nil, err
 	}
-	return a.RoomResponse(s, room.Reader{User: api.ReaderOf(api.ClaimsOf(ctx), s)}), nil
+	return a.RoomResponse(s, room.Reader{User: access.ReaderOf(api.ClaimsOf(ctx), s)}), nil
 }
 
 // recordingCut is a CutLength in the API.
