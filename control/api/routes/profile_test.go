@@ -244,7 +244,7 @@ func TestTokensTakenBack(t *testing.T) {
 func FuzzAvatar(f *testing.F) {
 	n := newNode(f, "us-east-1", new(eventlog.Memory), func(c *api.Config) {
 		withPictures(f, nil)(c)
-		many := api.Rate{1e9, 1 << 30}
+		many := api.Rate{PerSecond: 1e9, Burst: 1 << 30}
 		c.Limits = api.Limits{Pictures: many, Commands: many, UserCommands: many, Reads: many}
 	})
 	ada := bearer(f, "ada", nil)

@@ -86,7 +86,7 @@ func TestRoster(t *testing.T) {
 	if link := a.header.Get("Link"); !strings.Contains(link, "role=listener") || !strings.Contains(link, `rel="next"`) {
 		t.Errorf("link %q", link)
 	}
-	lea := n.want(200, "GET", room+"/participants?role=listener&cursor="+api.Place{0, "l04"}.Cursor(), bob, "").body["participants"].([]any)[0]
+	lea := n.want(200, "GET", room+"/participants?role=listener&cursor="+api.Place{Rank: 0, ID: "l04"}.Cursor(), bob, "").body["participants"].([]any)[0]
 	if at(lea, "name") != "Lea" || at(lea, "bio") != "Walks." || at(lea, "since") != nil || at(lea, "node") != nil {
 		t.Errorf("somebody who listens is shown as %v", lea)
 	}
@@ -124,7 +124,7 @@ func TestWhoMayListListeners(t *testing.T) {
 		{"banned", "", eve, 403, "banned"},
 		{"new in a locked room", "", bob, 403, "forbidden"},
 		{"in it since before", "", bearer(t, "cyd", nil), 200, ""},
-		{"a cursor of nobody", "?cursor=" + api.Place{0, "a b"}.Cursor(), ada, 422, "invalid"},
+		{"a cursor of nobody", "?cursor=" + api.Place{Rank: 0, ID: "a b"}.Cursor(), ada, 422, "invalid"},
 		{"garbage", "?cursor=x", ada, 422, "invalid"},
 		{"once", "", ada, 200, ""},
 		{"twice", "?q=x", ada, 200, ""},
