@@ -25,14 +25,6 @@ type Client struct {
 	Timeout time.Duration
 }
 
-// NewClient returns a client without a timeout. address is a URL, or a host and a port.
-func NewClient(address string) Client {
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	return Client{Base: strings.TrimRight(address, "/"), HTTP: &http.Client{}}
-}
-
 // At returns the route with values for the wildcards of its path, in order.
 func (route Route[In, Out]) At(values ...string) Route[In, Out] {
 	route.values = values

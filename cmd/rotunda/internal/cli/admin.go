@@ -28,9 +28,17 @@ func AdminFlags(c *cobra.Command, addr *string, asJSON *bool) {
 	c.Flags().BoolVar(asJSON, "json", false, "print JSON")
 }
 
+// AdminClient returns a client without a timeout. addr is a URL, or a host and a port.
+func AdminClient(addr string) admin.Client {
+	if !strings.Contains(addr, "://") {
+		addr = "http://" + addr
+	}
+	return admin.Client{Base: strings.TrimRight(addr, "/"), HTTP: &http.Client{}}
+}
+
 // Call calls a route of the node at addr, with a timeout. Its errors are ready to print.
 func Call[In, Out any](ctx context.Context, addr string, route admin.Route[In, Out], in In) (Out, error) {
-	c := admin.NewClient(addr)
+	c := AdminClient(addr)
 	c.Timeout = callTimeout
 	out, err := route.Call(ctx, c, in)
 	return out, Explain(addr, err)
@@ -43,13 +51,13 @@ func Get[Out any](ctx context.Context, addr string, route admin.Route[admin.None
 
 // Await is like Call, but waits until the node has finished or ctx ends.
 func Await[In, Out any](ctx context.Context, addr string, route admin.Route[In, Out], in In) (Out, error) {
-	out, err := route.Call(ctx, admin.NewClient(addr), in)
+	out, err := route.Call(ctx, AdminClient(addr), in)
 	return out, Explain(addr, err)
 }
 
 // Open is like Await, but returns the response. The caller must close its body.
 func Open[In, Out any](ctx context.Context, addr string, route admin.Route[In, Out], in In) (*http.Response, error) {
-	res, err := route.Open(ctx, admin.NewClient(addr), in)
+	res, err := route.Open(ctx, AdminClient(addr), in)
 	return res, Explain(addr, err)
 }
 
@@ -59,7 +67,7 @@ func Explain(addr string, err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, new(*admin.Error)):
-		return fmt.Errorf("the node at %s: %w", admin.NewClient(addr).Base, err)
+		return fmt.Errorf("the node at %s: %w", AdminClient(addr).Base, err)
 	}
 	return fmt.Errorf("%w; set --admin to a node's admin address (admin.listen in its configuration; `rotunda up` prints it)", err)
 }
@@ -106,7 +114,7 @@ func (t *Terminal) MeshCommand(c *cobra.Command, run func(context.Context, opera
 		c.ValidArgsFunction = CompleteNodes(addr)
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		m := operate.Mesh{Admin: admin.NewClient(*addr), Progress: t.Out}
+		m := operate.Mesh{Admin: AdminClient(*addr), Progress: t.Out}
 		if _, err := m.Stored(c.Context()); err != nil {
 			return Explain(*addr, err)
 		}

@@ -58,7 +58,7 @@ A link for hosting works for 30 days, and does not open the console. Links with 
 			}
 			if created.Invitation == "" {
 				return fmt.Errorf("the node at %s is too old for invitations: upgrade it, and run `rotunda invite revoke %s`",
-					admin.NewClient(addr).Base, created.ID)
+					cli.AdminClient(addr).Base, created.ID)
 			}
 			return printInvitation(t, created, asJSON)
 		},
@@ -116,7 +116,7 @@ func inviteHost(ctx context.Context, t *cli.Terminal, addr string, request hostl
 	link, err := callWhenStarted(ctx, addr, admin.CreateHostLink, request)
 	switch {
 	case admin.HasStatus(err, http.StatusNotFound):
-		return fmt.Errorf("the node at %s is too old for --host: upgrade it", admin.NewClient(addr).Base)
+		return fmt.Errorf("the node at %s is too old for --host: upgrade it", cli.AdminClient(addr).Base)
 	case err != nil:
 		return err
 	case asJSON:

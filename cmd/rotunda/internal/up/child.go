@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"rotunda"
+	"rotunda/cmd/rotunda/internal/cli"
 	"rotunda/node/admin"
 )
 
@@ -92,7 +93,7 @@ func (c *child) ready(ctx context.Context, addr string, members int) error {
 	defer cancel()
 	look := time.NewTicker(readyEvery)
 	defer look.Stop()
-	node := admin.NewClient(addr)
+	node := cli.AdminClient(addr)
 	node.HTTP = &http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	for {
 		select {
