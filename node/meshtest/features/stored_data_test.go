@@ -122,7 +122,7 @@ func awaitOnly(m *meshtest.Mesh, text string, exceptions ...string) {
 	m.T().Errorf("%q is still stored in %q", text, others)
 }
 
-// After each deletion, no stored byte has the deleted text, apart from the exceptions in docs/operate/storage.md.
+// After each deletion, no stored byte has the deleted text, apart from the exceptions in docs/reference/retention.md.
 func TestDeletedDataLeavesAllStorage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
