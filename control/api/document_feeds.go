@@ -37,10 +37,12 @@ func roomEventsSchema(schemas huma.Registry) *huma.Schema {
 		changes = append(changes, string(t))
 	}
 	items := []*huma.Schema{
-		event("Snapshot", "The room's full state. Sent first, and whenever the client has missed too many events.", of(reflect.TypeFor[live.View](), "Room"), true, "snapshot"),
+		event("Snapshot", "The room's full state. Sent first, and whenever the client has missed too many events.",
+			of(reflect.TypeFor[live.View](), "Room"), true, "snapshot"),
 		event("Change", "A change to the room. Apply the patch even if the event name is change or is unknown: such events come from newer nodes.",
 			of(reflect.TypeFor[feed.ChangeBody](), "Change"), true, changes...),
-		event("Reason", "The reason for an action taken against this user while the control log was unavailable.", of(reflect.TypeFor[feed.ToldBody](), "Reason"), false, "reason"),
+		event("Reason", "The reason for an action taken against this user while the control log was unavailable.",
+			of(reflect.TypeFor[feed.ToldBody](), "Reason"), false, "reason"),
 		event("Presence", "Listener counts, the roster and reactions.", object(
 			"{listeners, joined, reactions, roster, names, profiles, reactedBy, poorUplinks, limited}. The last five are omitted when empty. "+
 				"A scheduled room also has waiting, unless it is 0: "+

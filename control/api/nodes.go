@@ -43,6 +43,7 @@ func (a *Router) elsewhere(nth int, room rotunda.RoomID, t Targets) []ranking.Ed
 	return a.ElsewhereIn(f, nth, t && a.TargetsIn(room))
 }
 
+// ElsewhereIn ranks the other nodes in the given regions for the nth client.
 func (a *Router) ElsewhereIn(f rotunda.Fence, nth int, t Targets) []ranking.EdgeEntry {
 	self, members := a.View()
 	others := slices.DeleteFunc(ranking.Candidates(t.Among(f.Within(members))), func(m rotunda.Member) bool { return m.ID == self.ID })

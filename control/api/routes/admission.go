@@ -31,7 +31,8 @@ func (f *AdmissionFields) command(v *room.Visibility) room.SetAdmission {
 
 func (a *routes) registerAdmission() {
 	api.Command(a, api.Operation{
-		ID: "setAdmission", Storage: api.Reserved, Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms", Summary: "Change who can find and enter a room",
+		ID: "setAdmission", Storage: api.Reserved, Method: http.MethodPatch, Path: "/v1/rooms/{room}/admission", Tag: "Rooms",
+		Summary: "Change who can find and enter a room",
 		About: "Omitted fields are unchanged. Listeners who lose access are disconnected. Requires the host or co-host role. Also " +
 			"works after the room has ended.", OperatorMay: true,
 		Edge: api.Proxy, Tokens: api.RoomTokens, Audit: api.AuditModeration,

@@ -100,7 +100,8 @@ func (a *routes) registerGuests() {
 		Edge: api.Proxy, Tokens: api.NoTokens, Audit: api.NotAudited,
 	}, a.signOutGuest)
 	api.Register(a, api.Operation{
-		ID: "createGuestTransfer", Storage: api.Unbudgeted, Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag, Summary: "Start signing in on another device",
+		ID: "createGuestTransfer", Storage: api.Unbudgeted, Method: http.MethodPost, Path: "/v1/guests/transfers", Tag: tag,
+		Summary: "Start signing in on another device",
 		About: "Returns a transfer token that can be redeemed once within ten minutes. The request needs both the guest's bearer " +
 			"token and the browser's cookies.", Status: http.StatusCreated, NeedsToken: true, Errors: api.WriteErrors,
 		Edge: api.Proxy, Tokens: api.UserTokens, Audit: api.NotAudited,

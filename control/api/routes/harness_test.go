@@ -91,7 +91,8 @@ func newNodeOf(t testing.TB, of control.Config, log eventlog.Log, edit func(*api
 	t.Helper()
 	id := of.Node
 	c, store := apitest.Start(t, of, log)
-	cfg := api.Config{Control: c, People: store, Access: apitest.Access(t, c, store), Mesh: members{}, Keyring: apitest.Keyring(t), Signer: signer(t), Guests: true, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
+	cfg := api.Config{Control: c, People: store, Access: apitest.Access(t, c, store), Mesh: members{}, Keyring: apitest.Keyring(t), Signer: signer(t),
+		Guests: true, Self: rotunda.Member{ID: id, Region: "us-east", State: rotunda.Alive}}
 	if edit != nil {
 		edit(&cfg)
 	}
@@ -151,7 +152,8 @@ func inDays(n int) string { return time.Now().UTC().AddDate(0, 0, n).Format(time
 func (n *node) authenticate(raw string) (ctx context.Context, err error) {
 	if n.probe == nil {
 		n.api.Handle(api.Operation{
-			Method: "GET", Path: "/v1/rooms/{room}/probe", Kind: api.Media, Guard: api.Unguarded, NeedsToken: true, Edge: api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
+			Method: "GET", Path: "/v1/rooms/{room}/probe", Kind: api.Media, Guard: api.Unguarded, NeedsToken: true, Edge: api.Serve, Tokens: api.MediaTokens,
+			Audit:  api.NotAudited,
 			Refuse: func(_ http.ResponseWriter, r *http.Request, err error) { n.probe(r.Context(), err) },
 		}, func(_ http.ResponseWriter, r *http.Request) { n.probe(r.Context(), nil) })
 	}

@@ -50,7 +50,11 @@ func TestTimesAndIntegersInBodies(t *testing.T) {
 
 func TestTimesAndIntegersInQueries(t *testing.T) {
 	tape := &taped{file: []byte("OggS")}
-	n, ada := newNode(t, "us-east-1", new(eventlog.Memory), func(c *api.Config) { c.Replay = tape; c.Limits.Rewinds = api.Rate{PerSecond: 100, Burst: 100} }), bearer(t, "ada", nil)
+	n, ada := newNode(t, "us-east-1", new(eventlog.Memory), func(c *api.Config) {
+		c.Replay = tape
+		c.Limits.Rewinds = api.Rate{PerSecond: 100,
+			Burst: 100}
+	}), bearer(t, "ada", nil)
 	path := n.room(ada) + "/rewind.opus?"
 	want := time.Date(2026, 11, 26, 18, 18, 37, 0, time.UTC)
 	for _, since := range []string{"2026-11-26T20:18:37+02:00", "2026-11-26T20:18:37%2B0200", "2026-11-26%2020:18:37%20+0200", "2026-11-26+18:18:37Z", "2026-11-26T17:18:37-01"} {

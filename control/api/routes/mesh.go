@@ -108,7 +108,8 @@ func (a *routes) listEdges(ctx context.Context, in *edgesCall) (*api.BodyOf[rank
 	}
 	self, members := a.View()
 	f, _ := a.cfg.Control.Fence(rotunda.RoomID(in.Room))
-	return &api.BodyOf[ranking.EdgesBody]{Body: ranking.EdgesBody{Edges: ranking.Entries(ranking.Rank(self, ranking.Candidates(a.TargetsIn(rotunda.RoomID(in.Room)).Among(f.Within(members)))))}}, nil
+	candidates := ranking.Candidates(a.TargetsIn(rotunda.RoomID(in.Room)).Among(f.Within(members)))
+	return &api.BodyOf[ranking.EdgesBody]{Body: ranking.EdgesBody{Edges: ranking.Entries(ranking.Rank(self, candidates))}}, nil
 }
 
 func (a *routes) listRegions(ctx context.Context, _ *struct{}) (*api.BodyOf[regionsBody], error) {

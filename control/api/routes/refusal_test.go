@@ -217,7 +217,8 @@ func TestLogAway(t *testing.T) {
 // Any JSON that a stranger sends is answered with 2xx or 4xx, and a room made from it can be read.
 func FuzzAPIJSON(f *testing.F) {
 	n := newNode(f, "us-east-1", new(eventlog.Memory), func(c *api.Config) {
-		c.Limits = api.Limits{Commands: api.Rate{PerSecond: 1e9, Burst: 1e9}, Reads: api.Rate{PerSecond: 1e9, Burst: 1e9}, UserCommands: api.Rate{PerSecond: 1e9, Burst: 1e9}, Rooms: api.Rate{PerSecond: 1e9, Burst: 1e9}, Guests: api.Rate{PerSecond: 1e9, Burst: 1e9},
+		c.Limits = api.Limits{Commands: api.Rate{PerSecond: 1e9, Burst: 1e9}, Reads: api.Rate{PerSecond: 1e9, Burst: 1e9},
+			UserCommands: api.Rate{PerSecond: 1e9, Burst: 1e9}, Rooms: api.Rate{PerSecond: 1e9, Burst: 1e9}, Guests: api.Rate{PerSecond: 1e9, Burst: 1e9},
 			Reactions: api.Rate{PerSecond: 1e9, Burst: 1e9}, Reports: api.Rate{PerSecond: 1e9, Burst: 1e9}, Pictures: api.Rate{PerSecond: 1e9, Burst: 1e9}}
 	})
 	ada := bearer(f, "ada", func(c *token.Claims) { c.Operator = true })

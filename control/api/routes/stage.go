@@ -134,8 +134,9 @@ func (a *routes) registerStage() {
 	api.Register(a, api.Operation{
 		ID: "react", Crowd: true, Storage: api.Unbudgeted, Method: http.MethodPost, Path: "/v1/rooms/{room}/reactions", Tag: "Rooms", Summary: "React",
 		About:      "Reactions are counted, and the totals are sent to everyone a few times a second in the presence event.",
-		NeedsToken: true, Status: http.StatusAccepted, Rate: a.limits.Reactions, Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
-		Edge: api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
+		NeedsToken: true, Status: http.StatusAccepted, Rate: a.limits.Reactions,
+		Errors: []int{http.StatusForbidden, http.StatusConflict, http.StatusServiceUnavailable},
+		Edge:   api.Serve, Tokens: api.MediaTokens, Audit: api.NotAudited,
 	}, a.react)
 	api.Register(a, api.Operation{
 		ID: "getLog", Method: http.MethodGet, Path: "/v1/rooms/{room}/log", Tag: "Rooms", Summary: "Get the moderation log",

@@ -37,7 +37,8 @@ func TestRates(t *testing.T) {
 	now := noon
 	n := newNode(t, "us-east-1", new(eventlog.Memory), func(c *api.Config) {
 		c.Now = func() time.Time { return now }
-		c.Limits = api.Limits{Guests: api.Rate{PerSecond: 1, Burst: 2}, Reads: api.Rate{PerSecond: 1, Burst: 5}, Commands: api.Rate{PerSecond: 1, Burst: 20}, UserCommands: api.Rate{PerSecond: 0.5, Burst: 3}, Rooms: api.Rate{PerSecond: 0.1, Burst: 1}}
+		c.Limits = api.Limits{Guests: api.Rate{PerSecond: 1, Burst: 2}, Reads: api.Rate{PerSecond: 1, Burst: 5}, Commands: api.Rate{PerSecond: 1, Burst: 20},
+			UserCommands: api.Rate{PerSecond: 0.5, Burst: 3}, Rooms: api.Rate{PerSecond: 0.1, Burst: 1}}
 	})
 	refused := func(a answered, retry string) {
 		t.Helper()
