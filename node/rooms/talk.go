@@ -50,8 +50,9 @@ func (r *server) submitTalk(ctx context.Context, h *home) error {
 	h.reporting.Lock()
 	defer h.reporting.Unlock()
 	talk := h.takeTalk()
+	report := room.Speaking{Talk: talk, Peak: r.audience.Peak(), Totals: r.audience.Totals()} // these may wait for a presence report
 	r.mu.Lock()
-	report := room.Speaking{Node: r.state.Home, Talk: talk, Peak: r.audience.Peak(), Totals: r.audience.Totals()}
+	report.Node = r.state.Home
 	due := len(talk) > 0 || r.state.LacksPeak(report.Peak)
 	r.mu.Unlock()
 	if !due {
