@@ -16,7 +16,7 @@
 //	cascade.Subscription.mu   of the presence stream; held while an aggregate is received
 //	Room.mu
 //
-// tally.mu is innermost. localBots.mu is held while Server.Retain and its result are called.
+// tally.mu is innermost. localBots.mu is held while Server.Retain and its result are called, which take the lock of the node's rooms.
 // The server must not hold its lock when it calls Tick, Query, Roster, FinalTotals or ConnectSocket.
 package audience
 

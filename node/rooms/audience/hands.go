@@ -11,7 +11,7 @@ import (
 	"rotunda/node/rooms/presence"
 )
 
-// hands is the state of the search for queued users who have left. It is owned by Tick, and lowered by the running search.
+// hands is the state of the search for queued users who have left. Tick owns it, except that the running search owns the field lowered.
 type hands struct {
 	nextCheck time.Time
 	searching atomic.Bool

@@ -12,7 +12,7 @@
 //   - A generation is the audio of a speaker between two withdrawals, identified by the time of the earlier one.
 //   - A label marks a segment of an interpretation channel, and names the speakers whose withdrawal also deletes it.
 //   - A premix is a part of the program that was mixed while the room was live, to speed up building the file.
-//   - The log is the cluster's control log. Restoring it from a backup can lose recent withdrawals.
+//   - The log is the mesh's control log. Restoring it from a backup can lose recent withdrawals.
 //
 // The invariant: segments are deleted only because of a recorded erasure, withdrawal or expiry, never because a room is
 // unknown or a node is unreachable. A segment that is in the bucket may also be evicted from the disk.
