@@ -44,7 +44,8 @@ func TestWebhooksFromATerminal(t *testing.T) {
 		w.WriteHeader(int(status.Load()))
 	}))
 	defer endpoint.Close()
-	_, _, log := process(t, dir, "node", "--config", m.ConfigFile(0), "--webhooks", fmt.Sprintf("[{url: '%s', secret_files: [%s], networks: 127.0.0.1}]", endpoint.URL, secret))
+	_, _, log := process(t, dir, "node", "--config", m.ConfigFile(0), "--webhooks", fmt.Sprintf("[{url: '%s', secret_files: [%s], networks: 127.0.0.1}]",
+		endpoint.URL, secret))
 	log.waitFor(t, `"msg":"ready"`)
 	admin := strings.TrimPrefix(m.Admin(0), "http://")
 

@@ -82,11 +82,17 @@ var testOnly = []string{
 
 // pure packages have no clock, no randomness, no goroutine, no channel and no input or output.
 var pure = []string{
-	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous", "internal/roomlink", "internal/zoneinfo", "control/api/ranking", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs", "node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview", "control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast", "node/feature/recording/segment", "node/rooms/failover",
+	"", "cascade/ask", "cascade/clock", "cascade/flood", "cascade/wire", "cascade/plan", "cascade/relay", "cascade/retry", "internal/rendezvous",
+	"internal/roomlink", "internal/zoneinfo", "control/api/ranking", "control/delivery/claim", "node/feature/webhook/queue", "node/feature/push/jobs",
+	"node/feature/attendance/ledger", "node/feature/questions/board", "control/caption", "control/lobby", "node/feature/operator/overview",
+	"control/room", "control/auth/token", "control/sanitize", "node/rooms/desired", "node/media/egress", "node/feature/recording/podcast",
+	"node/feature/recording/segment", "node/rooms/failover",
 	"node/feature/playback/quality", "internal/fields",
 	"cascade/congestion", "cascade/parity", "internal/health", "node/internal/prefetch", "node/media/rtp", "node/media/srtp", "node/media/stun",
 	"node/media/uplink", "node/internal/voters",
-	"node/media/audiosocket/pacer", "node/media/ingest", "node/media/waitlist", "node/audio/conversation", "node/audio/demux", "node/audio/jitter", "node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "client/console", "node/audio/pcm", "node/rooms/presence", "node/rooms/trace", "client/liveness", "client/nearest", "sim", "sim/chart",
+	"node/media/audiosocket/pacer", "node/media/ingest", "node/media/waitlist", "node/audio/conversation", "node/audio/demux", "node/audio/jitter",
+	"node/audio/loudness", "node/audio/mix", "node/audio/opus/packet", "node/audio/opus/ogg", "client/console", "node/audio/pcm", "node/rooms/presence",
+	"node/rooms/trace", "client/liveness", "client/nearest", "sim", "sim/chart",
 }
 
 // impure names what a pure package may not import or call.

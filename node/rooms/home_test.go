@@ -204,7 +204,8 @@ func TestNodeReportsUnassignedEpoch(t *testing.T) {
 	before := a.do(r, "", room.StandBy{Node: "elsewhere", By: self})
 	a.do(r, "", room.StandBy{By: self})
 	unknown := before.Standby.Epoch
-	r.receivers.floor.frame(&desired.Pull{Stream: rotunda.StreamID{Track: rotunda.Program, Epoch: unknown}, Origin: "elsewhere"}, &rotunda.Frame{Seq: 1, Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
+	r.receivers.floor.frame(&desired.Pull{Stream: rotunda.StreamID{Track: rotunda.Program, Epoch: unknown}, Origin: "elsewhere"}, &rotunda.Frame{Seq: 1,
+		Payload: []byte{0xf8, 0xff, 0xfe}}) // 20 ms of silence
 	if heard(unknown)() {
 		t.Fatal("setup failed: the other program was not accepted")
 	}

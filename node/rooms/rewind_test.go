@@ -63,7 +63,8 @@ func BenchmarkRewind(b *testing.B) {
 	now := time.Unix(1_700_000_000, 0)
 	for i := range 3000 {
 		now = now.Add(rotunda.FrameDuration)
-		buffer.Program(now, &egress.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78}, fmt.Sprintf("%79d", i)...)})
+		buffer.Program(now, &egress.Packet{Timestamp: uint32(i) * rotunda.FrameTicks, Sources: rotunda.SourcesOf(1), Payload: append([]byte{0x78},
+			fmt.Sprintf("%79d", i)...)})
 	}
 	b.ReportAllocs()
 	for b.Loop() {

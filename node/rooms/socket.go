@@ -123,7 +123,8 @@ func (rs *Rooms) reserveSocket(s *Socket) error {
 	case set.reserved+int(rs.sessions.players.Load()) >= players:
 		return fmt.Errorf("%w: limits.players allows %d HTTP streams and audio sockets", live.ErrSocketLimit, players)
 	case needsCodec && set.transcoded >= limits.Transcoded:
-		return fmt.Errorf("%w: limits.transcoded_sockets allows %d that need a codec; use another node, or listen with encoding=opus", live.ErrSocketLimit, limits.Transcoded)
+		return fmt.Errorf("%w: limits.transcoded_sockets allows %d that need a codec; use another node, or listen with encoding=opus", live.ErrSocketLimit,
+			limits.Transcoded)
 	case s.request.Options.Speak && int(rs.sessions.speakers.Load()) >= limits.Speakers:
 		return fmt.Errorf("%w: limits.speakers allows %d microphones", live.ErrSocketLimit, limits.Speakers)
 	}

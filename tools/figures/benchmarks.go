@@ -24,8 +24,10 @@ var wanted = []struct {
 	{"./cascade/link", "BenchmarkRepair", "x-bare", "cascade: CPU at 10 % packet loss, relative to bare quic-go", "–",
 		"quic-go alone sends the same frames in the same number of datagrams, without repair"},
 	{"./node/media", "BenchmarkFanOut/without-kernel$", "ns/op", "fan-out: one packet to one of 500 listeners, excluding the kernel", "–", "header, encryption and batching, with the keys not in the CPU cache"},
-	{"./node/rooms/audience", `BenchmarkRoster/nodes=100/search=""/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: the first page", "≤ 200 ms", "total CPU time of all nodes"},
-	{"./node/rooms/audience", `BenchmarkRoster/nodes=100/search="guest_99"/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: a search", "≤ 300 ms", "total CPU time of all nodes"},
+	{"./node/rooms/audience", `BenchmarkRoster/nodes=100/search=""/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: the first page",
+		"≤ 200 ms", "total CPU time of all nodes"},
+	{"./node/rooms/audience", `BenchmarkRoster/nodes=100/search="guest_99"/after=""$`, "ms/page", "roster of 100,000 people on 100 nodes: a search",
+		"≤ 300 ms", "total CPU time of all nodes"},
 	{"./control/eventlog/etcd", "BenchmarkAppendAlone", "ns/op", "log: one synced append on a single node", "–", "compare-and-set"},
 	{"./control", "BenchmarkDo", "ns/op", "log: deciding and appending one command on a single node", "–", "with etcd"},
 }

@@ -50,7 +50,8 @@ func TestWhoMayOpenRooms(t *testing.T) {
 		{"scope and a low role", minted(func(c *token.Claims) { c.Create, c.Role = true, rotunda.Cohost }), "forbidden", "forbidden", "forbidden"},
 		{"scope and another room", minted(func(c *token.Claims) { c.Create, c.Room = true, "k3v9" }), "wrong-room", "wrong-room", "wrong-room"},
 	} {
-		for setting, want := range map[api.Creator]string{"": c.everyone, api.CreatorEveryone: c.everyone, api.CreatorAccounts: c.accounts, api.CreatorScope: c.scope} {
+		for setting, want := range map[api.Creator]string{"": c.everyone, api.CreatorEveryone: c.everyone, api.CreatorAccounts: c.accounts,
+			api.CreatorScope: c.scope} {
 			n := nodes[setting]
 			before := len(n.control.Rooms())
 			a := n.ask("POST", "/v1/rooms", c.token(n), `{"title":"Tides"}`)

@@ -135,7 +135,8 @@ func roomTokenChangesNoOtherRoom(t *testing.T) {
 		n.want(403, "DELETE", room+"/repeat", confined, "")
 		n.want(403, "PATCH", room+"/repeat", confined, `{"record":false}`)
 		ban := model.Remove{User: "cyd", Ban: true, Everywhere: true}
-		if _, err := n.api.ExecuteAtEdge(t.Context(), rotunda.RoomID(path.Base(room)), confined, ban); !strings.Contains(fmt.Sprint(err), "would affect other rooms") {
+		if _, err := n.api.ExecuteAtEdge(t.Context(), rotunda.RoomID(path.Base(room)), confined, ban); !strings.Contains(fmt.Sprint(err),
+			"would affect other rooms") {
 			t.Errorf("a ban from all rooms through an edge's uplink: %v, want a refusal", err)
 		}
 		n.want(200, "POST", room+"/end", confined, "")

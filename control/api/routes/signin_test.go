@@ -84,7 +84,8 @@ func TestSignInCalls(t *testing.T) {
 	n.want(403, "POST", "/v1/guests", "", `{"name":"Gil"}`) // sign-in does not open the door to guests
 	for door, at := range map[string]*node{
 		`{"guests":false,"signIn":true,"create":"everyone","visibility":"public","record":false,"quality":"standard","qualityMax":"studio"}`: n,
-		`{"guests":true,"signIn":false,"create":"accounts","visibility":"public","record":false,"quality":"standard","qualityMax":"studio"}`: newNode(t, "us-east-1", new(eventlog.Memory), func(c *api.Config) { c.Creator = api.CreatorAccounts }),
+		`{"guests":true,"signIn":false,"create":"accounts","visibility":"public","record":false,"quality":"standard","qualityMax":"studio"}`: newNode(t,
+			"us-east-1", new(eventlog.Memory), func(c *api.Config) { c.Creator = api.CreatorAccounts }),
 	} {
 		if a := at.want(200, "GET", "/v1/door", "", ""); strings.TrimSpace(a.raw) != door {
 			t.Errorf("the door says %s, want %s", a.raw, door)

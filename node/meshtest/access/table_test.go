@@ -270,7 +270,8 @@ func TestCoreNamesNoFeatureRoute(t *testing.T) {
 		t.Fatal("cannot distinguish feature routes from core routes")
 	}
 	path := regexp.MustCompile(`"(?:[A-Z]+ )?(/[^" ]*)"`)
-	for _, pattern := range []string{"../control/api/*.go", "../control/api/*/*.go", "../control/audit/*.go", "../control/budget/*.go", "edge/*.go", "webserver/*.go"} {
+	for _, pattern := range []string{"../control/api/*.go", "../control/api/*/*.go", "../control/audit/*.go", "../control/budget/*.go", "edge/*.go",
+		"webserver/*.go"} {
 		files, err := filepath.Glob("../../" + pattern)
 		noError(t, err)
 		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {

@@ -19,7 +19,8 @@ func (w *writes) Write(b []byte) (int, error) {
 // logs.
 func TestATableIsWrittenAtOnce(t *testing.T) {
 	var out writes
-	if err := NewTerminal(strings.NewReader(""), &out, io.Discard).PrintTable([][]string{{"NODE", "REGION"}, {"us-east-1", "us-east"}, {"x\x1b[2J", "y"}}); err != nil {
+	if err := NewTerminal(strings.NewReader(""), &out, io.Discard).PrintTable([][]string{{"NODE", "REGION"}, {"us-east-1", "us-east"}, {"x\x1b[2J",
+		"y"}}); err != nil {
 		t.Fatal(err)
 	}
 	if want := "NODE       REGION\nus-east-1  us-east\nx\ufffd[2J      y\n"; len(out) != 1 || out[0] != want {
