@@ -30,6 +30,9 @@ func TestPageScreens(t *testing.T) {
 	ada.screen("host-without-microphone")
 	ada.press("Start speaking")
 	ada.sees("You are live")
+	ada.menu("Room settings")
+	ada.clickOn(`//label[contains(., "Limit loud speakers")]`) // the test's tones are louder than speech, and would be marked in the pictures
+	ada.closes()
 
 	bob.open(mesh.URLs[0] + "/?raw")
 	bob.sees("An evening with old radios")
