@@ -12,12 +12,12 @@ import (
 	"rotunda/control/api/ranking"
 )
 
-// moveAtOnce is how many readers are told to move at a time: a slow one takes up to directWriteTimeout.
+// moveAtOnce limits the concurrent writes of move events. A write to a slow reader takes up to directWriteTimeout.
 const moveAtOnce = 32
 
-// Move tells everybody who reads a room's events here to go on at another node: those who read now spread evenly over the time
-// given, so that the others are not stormed, and those who come later at once. It returns when all have been told, or ctx
-// ends; call it again when the mesh has changed. Where no other node takes sessions nobody is told anything.
+// Move sends a move event to every reader of a room's events. It spreads the events evenly over the time given, so that the other
+// nodes are not overloaded, and later readers get theirs at once. It returns when all are sent or ctx ends. Call it again when the
+// mesh has changed. It sends nothing if no other node accepts sessions.
 func (a *Server) Move(ctx context.Context, over time.Duration) {
 	a.seats.mu.Lock()
 	a.seats.moving = true
@@ -62,7 +62,7 @@ func (all Moves) Send(ctx context.Context, over time.Duration) {
 	}
 }
 
-// Stay undoes Move: nobody who comes is sent away any more.
+// Stay undoes Move, so that new readers no longer receive a move event.
 func (a *Server) Stay() {
 	a.seats.mu.Lock()
 	defer a.seats.mu.Unlock()

@@ -29,7 +29,7 @@ type seats struct {
 	byUser     map[rotunda.UserID]int // of those with a token
 	open       map[*seat]struct{}
 	closed     bool
-	moving     bool // who comes is told to go on elsewhere
+	moving     bool // new readers receive a move event
 }
 
 type seat struct {
@@ -42,7 +42,7 @@ type seat struct {
 	stream stream        // guarded by seats.mu; zero until it has begun
 }
 
-// stream is by what a reader of a room's events is written to.
+// stream is the destination of a reader's events.
 type stream struct {
 	to   *writer
 	room rotunda.RoomID
@@ -117,7 +117,7 @@ func (s *seats) hand(t *seat, end func()) bool {
 	return !t.ended
 }
 
-// seatAt says by what a seat's reader is written to, and reports whether they are to be told to move.
+// seatAt sets a seat's stream, and reports whether its reader must receive a move event.
 func (s *seats) seatAt(t *seat, to *writer, id rotunda.RoomID) (move bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

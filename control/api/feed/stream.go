@@ -119,18 +119,18 @@ func (a *Server) greet(out *writer, place *seat, id rotunda.RoomID) error {
 	return nil
 }
 
-// farewell tells a reader whose stream ends that the node stops, where it does.
+// farewell sends the event leaving at the end of a stream, if the node is stopping.
 func (a *Server) farewell(to *writer) {
 	select {
 	case <-a.cfg.Stopping:
-		_ = to.write([]byte("event: leaving\ndata: {}\n\n")) // who is gone need not know
+		_ = to.write([]byte("event: leaving\ndata: {}\n\n")) // fails only if the client has disconnected
 	default:
 	}
 }
 
-// news is what a reader is told of c: why something was done to them, the change itself, and what lets them into the locked
-// room again, unless stay is that already. It may be empty. last: it is the last that they hear of the room, unless they may
-// come back. errBehind: others are too far ahead.
+// news encodes the events that a reader receives for c: the reason for an action against them, the change itself, and their pass for
+// a locked room unless it equals stay. The result may be empty. last reports that the stream ends after these events. The error
+// is errBehind if the reader has fallen too far behind.
 func (a *Server) news(f *feed, c control.Change, place *seat, stay *string) (b []byte, last bool, err error) {
 	who := place.claims
 	b, behind, err := f.message(c, access.ReaderOf(who, c.State))
@@ -154,7 +154,7 @@ func (a *Server) news(f *feed, c control.Change, place *seat, stay *string) (b [
 	return b, place.lease.Lost(c) != nil, nil
 }
 
-// stays is what lets u into a locked room again at another node; "" for who was not in when it was locked.
+// stays returns the pass that readmits u to a locked room at another node, or "" if u was not in the room when it was locked.
 func (a *Server) stays(s *room.State, u rotunda.UserID) string {
 	if !s.Locked() || u == "" || a.cfg.Presence == nil {
 		return ""
