@@ -1,6 +1,7 @@
 // What the page says about the microphone is what happens to the user's voice, live and in the recording.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { voiceOf } from "../src/client/room/session-state.ts";
 import { speak, text } from "../src/text/text.ts";
 import { World } from "./speaker-world.ts";
 
@@ -152,6 +153,19 @@ test("discarded speech is not uploaded with a later outage", async () => {
   world.session.shown.value.resolveUnsent?.(true);
   await world.pass(1_000);
   assert.deepEqual([world.uploads.length, world.uploads.every(({ spoken }) => spoken > discarded)], [200, true]);
+});
+
+test("speech is offered however briefly the page said that it was kept", async () => {
+  let kept = 0;
+  for (const ms of [1_800, 2_000, 2_200]) {
+    const world = await onAir();
+    let said = false;
+    world.session.shown.subscribe(() => (said ||= voiceOf(world.session) === "kept"));
+    await outage(world, ms);
+    if (said) kept++;
+    assert.equal(world.session.shown.value.unsent > 0, said, `after ${ms} ms`);
+  }
+  assert.ok(kept > 0);
 });
 
 test("without the option to ask, an outage is uploaded whole and on time, also after a gap in the capture", async () => {

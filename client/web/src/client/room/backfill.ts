@@ -28,10 +28,15 @@ type Answer = Schema<"BackfillBody">;
  */
 export async function backfill(session: SessionContext, track: () => MediaStreamTrack | undefined, ask = false): Promise<void> {
   const uploader = new Uploader(session, ask);
-  do {
-    await sleep(checkMs);
-    uploader.check(track());
-  } while (track() || uploader.pending);
+  const unsubscribe = session.shown.subscribe(() => uploader.noteOutage()); // a stall can begin and end between two checks
+  try {
+    do {
+      await sleep(checkMs);
+      uploader.check(track());
+    } while (track() || uploader.pending);
+  } finally {
+    unsubscribe();
+  }
 }
 
 /** Uploader holds the audio of outages. A packet is first kept, then offered if the node lacks it, and then approved or discarded. */
@@ -56,6 +61,12 @@ class Uploader {
     return performance.now() - this.#outage < keptMs || this.#offered.length + this.#approved.length > 0;
   }
 
+  /** noteOutage records the time if audio is being kept because it does not arrive. */
+  noteOutage(): void {
+    const { playing, stalled } = this.#session.shown.value;
+    if (this.#audio.active && (voiceOf(this.#session) === "kept" || (playing && stalled))) this.#outage = performance.now();
+  }
+
   check(track: MediaStreamTrack | undefined): void {
     const { shown, me = "" } = this.#session;
     const { view, gone, stalled, selfMuted, playing, voice, feed } = shown.value;
@@ -67,7 +78,7 @@ class Uploader {
     if (!allowed || slept || (this.#ask && feed.at === "off")) this.#clear();
     this.#audio.follow(allowed ? track : undefined);
     shown.set({ keeping: this.#audio.active });
-    if (voiceOf(this.#session) === "kept" || (playing && stalled && this.#audio.active)) this.#outage = now;
+    this.noteOutage();
     const recent = ({ at }: SentPacket) => now - at < keptMs;
     this.#approved = this.#approved.filter(recent);
     this.#offer(this.#offered.filter(recent));
