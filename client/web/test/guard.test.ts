@@ -91,6 +91,15 @@ describe("guard", () => {
     assert.equal(guard.silentMs, 0, "the time while it was stopped does not count");
   });
 
+  test("a pause of the page while it reads the statistics is not silence", async () => {
+    await pass(1_000, true);
+    now += 50;
+    mock.timers.tick(50);
+    now += 3_000;
+    await settled();
+    assert.equal(guard.silentMs, 50);
+  });
+
   test("a byte count that falls during an outage does not end it", async () => {
     alive = new Set();
     await pass(1_000, true);

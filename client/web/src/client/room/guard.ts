@@ -83,9 +83,10 @@ export class Guard {
   async #look(): Promise<void> {
     if (this.#looking) return;
     this.#looking = true;
+    const asked = this.#options.now(); // before the statistics, so that a pause of the page is not taken for silence
     const now = await this.#options.received().catch(() => undefined);
     this.#looking = false;
-    this.silentMs = this.#came === undefined ? 0 : this.#options.now() - this.#came;
+    this.silentMs = this.#came === undefined ? 0 : asked - this.#came;
     if (!now || this.#timer === undefined) return;
     if (now.session !== this.#last?.session) {
       this.#watch = new Watch(Math.random());
