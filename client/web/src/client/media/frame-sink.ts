@@ -148,6 +148,7 @@ class FileSink implements FrameSink {
     this.#end = last.time + duration(last.payload);
     this.#file = { start, url: URL.createObjectURL(new Blob([webmFile(frames, this.#end - start)], { type: "audio/webm" })) };
     this.#element.src = this.#file.url;
-    this.#element.play().catch(this.#finished);
+    // A pause aborts a pending play. The user can pause only after the first file has started.
+    this.#element.play().catch((error: Error) => (error.name === "AbortError" && start > 0) || this.#finished(error));
   }
 }
