@@ -16,9 +16,10 @@
     return true;
   };
 
-  /** coveringElement returns the element that covers a control's center, or null. */
+  /** coveringElement returns the element that covers a control's center, or null. The control may have disappeared since it was listed. */
   function coveringElement(control) {
     const box = control.getClientRects()[0];
+    if (!box) return null;
     const at = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
     return control.contains(at) ? null : at ?? document.documentElement;
   }
