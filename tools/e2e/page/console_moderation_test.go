@@ -108,7 +108,7 @@ func TestConsoleModeration(t *testing.T) {
 	olga.fill("Answer to the reporter", "Bob is banned. Thank you.")
 	olga.confirm("Ban and answer")
 	olga.sees("No open reports")
-	bob.sees("You cannot rejoin this room")
+	bob.sees("You are banned from this service")
 	cyd.sees("Bob is banned. Thank you.")
 
 	olga.press("Bans")
