@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"rotunda/internal/textfile"
 )
@@ -25,36 +26,49 @@ type Key struct {
 }
 
 // Keys lists every setting, in the order of the Config type.
-func Keys() []Key {
-	var c Config
-	var keys []Key
-	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {
+func Keys() []Key { return slices.Clone(allKeys()) }
+
+var allKeys = sync.OnceValue(func() (keys []Key) {
+	for _, f := range configFields() {
 		flat := strings.ReplaceAll(f.key, ".", "_")
 		keys = append(keys, Key{
-			Name: f.key, Env: envPrefix + strings.ToUpper(flat), Flag: strings.ReplaceAll(flat, "_", "-"), Help: f.tag.Get("help"), Example: f.tag.Get("example"), Reload: f.tag.Get("reload") == "true",
+			Name: f.key, Env: envPrefix + strings.ToUpper(flat), Flag: strings.ReplaceAll(flat, "_", "-"),
+			Help: f.tag.Get("help"), Example: f.tag.Get("example"), Reload: f.tag.Get("reload") == "true",
 		})
 	}
 	return keys
-}
+})
 
 // field is one setting and where its value is kept.
 type field struct {
 	key   string
 	tag   reflect.StructTag
+	index []int // in Config
 	value reflect.Value
 }
 
-// leaves lists the settings below a struct, sections opened.
-func leaves(v reflect.Value, prefix string) []field {
-	var all []field
-	for i := range v.NumField() {
-		f := v.Type().Field(i)
-		key := prefix + f.Tag.Get("yaml")
+// leaves returns the settings of c, in the order of the Config type.
+func leaves(c *Config) []field {
+	all, v := slices.Clone(configFields()), reflect.ValueOf(c).Elem()
+	for i := range all {
+		all[i].value = v.FieldByIndex(all[i].index)
+	}
+	return all
+}
+
+// configFields returns the settings without values. Parsing their tags would take most of the time of each load.
+var configFields = sync.OnceValue(func() []field { return fieldsOf(reflect.TypeFor[Config](), "", nil) })
+
+// fieldsOf returns the settings in a section of Config, including those in its subsections.
+func fieldsOf(section reflect.Type, prefix string, index []int) (all []field) {
+	for i := range section.NumField() {
+		f := section.Field(i)
+		key, at := prefix+f.Tag.Get("yaml"), slices.Concat(index, f.Index)
 		if f.Type.Kind() == reflect.Struct {
-			all = append(all, leaves(v.Field(i), key+".")...)
-			continue
+			all = append(all, fieldsOf(f.Type, key+".", at)...)
+		} else {
+			all = append(all, field{key: key, tag: f.Tag, index: at})
 		}
-		all = append(all, field{key, f.Tag, v.Field(i)})
 	}
 	return all
 }
@@ -78,7 +92,7 @@ type loader struct {
 
 func newLoader(path string) *loader {
 	l := &loader{path: path, fields: map[string]reflect.Value{}, sections: map[string]bool{}, places: map[string]place{}}
-	for _, f := range leaves(reflect.ValueOf(&l.cfg).Elem(), "") {
+	for _, f := range leaves(&l.cfg) {
 		l.fields[f.key] = f.value
 		if section, _, ok := strings.Cut(f.key, "."); ok {
 			l.sections[section] = true
@@ -227,7 +241,7 @@ type file struct {
 
 // files lists the settings that name files, as their tags say.
 func (c *Config) files() (all []file) {
-	for _, f := range leaves(reflect.ValueOf(c).Elem(), "") {
+	for _, f := range leaves(c) {
 		kind := f.tag.Get("file")
 		if kind == "" {
 			continue
@@ -270,7 +284,7 @@ func (c *Config) resolve(folder string) {
 
 // Restart lists the keys that differ between two configurations and that a running node does not take over.
 func Restart(running, fresh Config) []string {
-	was, is := leaves(reflect.ValueOf(&running).Elem(), ""), leaves(reflect.ValueOf(&fresh).Elem(), "")
+	was, is := leaves(&running), leaves(&fresh)
 	var keys []string
 	for i, f := range was {
 		if running.Log.Grow && f.key == "log.control" { // the node has followed the change

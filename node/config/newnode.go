@@ -96,8 +96,8 @@ func (c *Config) sharedFiles() (map[string][]byte, error) {
 // sparse returns c with every setting that has its default value cleared.
 func (c Config) sparse() Config {
 	defaults := Config{}.WithDefaults()
-	is := leaves(reflect.ValueOf(&c).Elem(), "")
-	for i, f := range leaves(reflect.ValueOf(&defaults).Elem(), "") {
+	is := leaves(&c)
+	for i, f := range leaves(&defaults) {
 		if reflect.DeepEqual(f.value.Interface(), is[i].value.Interface()) {
 			is[i].value.SetZero()
 		}

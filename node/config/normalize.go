@@ -1,7 +1,6 @@
 package config
 
 import (
-	"reflect"
 	"strings"
 )
 
@@ -17,7 +16,7 @@ func (c *Config) normalize() {
 	for _, s := range []*string{&c.Cascade.Hitless, &c.Push.Notifications, &c.Playback.Reports} {
 		*s = onOrOff(*s)
 	}
-	for _, f := range leaves(reflect.ValueOf(c).Elem(), "") {
+	for _, f := range leaves(c) {
 		if span, ok := f.value.Addr().Interface().(*Span); ok {
 			if _, err := span.Duration(); err == nil { // an error quotes what the operator wrote
 				*span = Span(compactDuration(string(*span)))

@@ -15,7 +15,7 @@ func Overrides(path string, want Config, names []string) (flags []string, err er
 	l := newLoader(path)
 	l.readFile()
 	keys := Keys()
-	for i, f := range leaves(reflect.ValueOf(&want).Elem(), "") {
+	for i, f := range leaves(&want) {
 		if !slices.Contains(names, f.key) {
 			continue
 		}

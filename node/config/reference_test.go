@@ -156,7 +156,7 @@ and keeps its current configuration.
 `)
 	var c Config
 	section := ""
-	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {
+	for _, f := range leaves(&c) {
 		if name, _, nested := strings.Cut(f.key, "."); nested && name != section {
 			section = name
 			text := strings.Join(strings.Fields(said[name+"."]), " ")
@@ -208,7 +208,7 @@ func TestReferenceDefaults(t *testing.T) {
 	said := comments(t)
 	c := Config{ID: "a", Host: "192.0.2.7", Log: Log{Control: []ControlNode{{ID: "a"}, {ID: "b"}, {ID: "c"}}}}.WithDefaults()
 	checked := 0
-	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {
+	for _, f := range leaves(&c) {
 		_, named, ok := strings.Cut(said[f.key], `Default: "`)
 		end := `"`
 		if strings.HasPrefix(f.key, "limits.") {
@@ -242,7 +242,7 @@ func TestReferenceExamples(t *testing.T) {
 		"/etc/rotunda/ca.key", "node.key",
 		"/etc/rotunda/eu-central.issuer", "node.key", "/etc/rotunda/edge.crt", "node.crt", "/etc/rotunda/edge.key", "node.key", "/etc/rotunda/", "") // the files that folder has made
 	var c Config
-	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {
+	for _, f := range leaves(&c) {
 		if excludes[f.key] {
 			continue
 		}

@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -135,7 +134,10 @@ func (c *Config) checkSecrets(k *checker) {
 const limitMax = 1_000_000
 
 func (c *Config) checkLimits(k *checker) {
-	for _, f := range leaves(reflect.ValueOf(&c.Limits).Elem(), "limits.") {
+	for _, f := range leaves(c) {
+		if !strings.HasPrefix(f.key, "limits.") {
+			continue
+		}
 		switch v := f.value.Interface().(type) {
 		case int:
 			if v < 0 || v > limitMax { // 0 means the default

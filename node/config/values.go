@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/netip"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 )
@@ -106,7 +105,7 @@ func (v Values) Config() (Config, error) {
 // Values returns the settings of c that are not zero.
 func (c Config) Values() Values {
 	v := Values{}
-	for _, f := range leaves(reflect.ValueOf(&c).Elem(), "") {
+	for _, f := range leaves(&c) {
 		if text, err := flagValue(f.value); err == nil && text != "" && !f.value.IsZero() {
 			v[f.key] = text
 		}
