@@ -52,10 +52,10 @@ type asset struct {
 	body      []byte
 	gzipped   func() []byte // compresses it the first time; nil, or the answer is, where that would not help
 	mediaType string
-	etag      string
-	cache     string // Cache-Control
-	policy    string // Content-Security-Policy; "" selects the default of guard
-	shared    bool   // pages of other origins load it
+	etag      func() string // computed on first use, so that a start does not hash the whole bundle
+	cache     string        // Cache-Control
+	policy    string        // Content-Security-Policy; "" selects the default of guard
+	shared    bool          // pages of other origins load it
 }
 
 // Handler serves the embedded client: the page at /, /r/{room}, /u/{user} and /transfer, the operator console at /console, and the files it asks for. A room's link that a chat has changed
@@ -238,10 +238,12 @@ func (a *asset) withHead(more string) *asset {
 	return &asset{body: body, mediaType: a.mediaType, etag: tagOf(body), cache: a.cache, policy: a.policy}
 }
 
-// tagOf is the entity tag of a body.
-func tagOf(body []byte) string {
-	sum := sha256.Sum256(body)
-	return `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
+// tagOf returns a function that returns the entity tag of a body.
+func tagOf(body []byte) func() string {
+	return sync.OnceValue(func() string {
+		sum := sha256.Sum256(body)
+		return `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
+	})
 }
 
 // inlineScript and inlineStyle match the scripts and styles within a page.
@@ -294,10 +296,10 @@ func (a *asset) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	h.Set("Cache-Control", a.cache)
 	h.Set("Vary", "Accept-Encoding")
-	body, tag := a.body, a.etag
+	body, tag := a.body, a.etag()
 	if a.gzipped != nil && acceptsGzip(r.Header.Get("Accept-Encoding")) {
 		if short := a.gzipped(); short != nil {
-			body, tag = short, strings.TrimSuffix(a.etag, `"`)+`-gz"` // a strong tag names the bytes sent (RFC 9110 §8.8.3.3)
+			body, tag = short, strings.TrimSuffix(tag, `"`)+`-gz"` // a strong tag names the bytes sent (RFC 9110 §8.8.3.3)
 			h.Set("Content-Encoding", "gzip")
 		}
 	}
