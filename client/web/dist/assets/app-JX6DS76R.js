@@ -1,1 +1,0 @@
-import"./chunk-LPXGYID4.js";

@@ -1,1 +1,0 @@
-import{e as a}from"./chunk-74TEE7MX.js";import"./chunk-ZOJOBT2I.js";import"./chunk-LFE2VMLY.js";import"./chunk-SWNJUTXI.js";import"./chunk-BNJTH4O5.js";import"./chunk-PPGLNWEG.js";import"./chunk-GT4E3BDK.js";import"./chunk-HJGVCYA3.js";import"./chunk-H4HIF7UY.js";import"./chunk-LPXGYID4.js";export{a as ProfileSheet};

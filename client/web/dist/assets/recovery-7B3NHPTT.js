@@ -1,1 +1,0 @@
-import{l as a,m as b,n as c,o as d}from"./chunk-PPGLNWEG.js";import"./chunk-GT4E3BDK.js";import"./chunk-H4HIF7UY.js";import"./chunk-LPXGYID4.js";export{b as RecoveryOffer,c as RecoverySheet,d as ReplacedLink,a as markUnsaved};
