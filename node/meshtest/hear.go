@@ -43,6 +43,9 @@ func (v Voice) Hear(samples []float32) []Symbol {
 		if first < 0 || symbols[i+matchMin-1].At-symbols[i].At > matchMin*rotunda.FrameDuration {
 			continue
 		}
+		if symbols[i+1].At-symbols[i].At > 3*rotunda.FrameDuration/2 {
+			continue // the first tone may come from the noise that conceals a long gap
+		}
 		for j := range matchMin {
 			symbols[i+j].Number = first + j
 		}
