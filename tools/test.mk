@@ -2,11 +2,13 @@
 
 .PHONY: test thorough check lint test-system test-timing screens fuzz kills push-bench drill test-seaweedfs test-kubernetes \
   prepare prepare-all base-packages packages interop react-example test-go test-web test-realtime test-main-path test-race test-race-realtime \
-  test-tools test-nodes test-deploy test-page test-processes test-compat test-sim vulnerabilities
+  test-tools test-nodes test-deploy test-page test-processes test-compat test-overlapped test-sim vulnerabilities
 
-# The three suites. Their stages run one after another, so that real-time tests have the machine to themselves.
+# The three suites. Their stages run one after another, so that real-time tests do not compete for the CPU.
 TEST_STAGES := test-go test-web test-realtime
-SYSTEM_STAGES := test-tools test-race test-race-realtime test-nodes test-deploy test-processes test-compat test-page
+SYSTEM_STAGES := test-tools test-race-realtime test-overlapped test-page
+# These stages spend about half of their time waiting.
+WAITING_STAGES := test-nodes test-deploy test-processes test-compat
 
 test: ## Run the package tests, the virtual meshes, the web tests and the main path in a browser
 	@tools/stages prepare $(TEST_STAGES) test-main-path
@@ -122,6 +124,10 @@ test-race-realtime:
 	@$(call race_realtime,$(REALTIME)) $(RACE_SHORT)
 	@$(call race_realtime,./control/eventlog/etcd) -test.run '^Test(Cluster|ClosesWhileAsked)$$/^(MutualTLS|LeaderKilled)$$'
 endif
+
+# test-race does not depend on the clock, so it runs at the lowest priority while the other stages wait.
+test-overlapped:
+	@printf '%s\n' 'nice -n 19 tools/stages test-race' 'tools/stages prepare-all $(WAITING_STAGES)' | xargs -P 2 -L 1 env
 
 test-nodes: packages
 	@$(call realtime,-tags pocketsphinx,$(NODES) ./node/recognize)
