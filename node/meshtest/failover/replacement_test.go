@@ -132,6 +132,7 @@ func (s *story) listen() {
 // stopListening checks that the listener has heard everything. Only a failed machine and a compromised key may interrupt a listener.
 func (s *story) stopListening() {
 	s.t.Helper()
+	time.Sleep(time.Until(s.listening.Add(3 * time.Second))) // a listener who has just connected has heard nothing yet
 	took := time.Since(s.listening)
 	if heard := s.listener.Stop(); heard.Missing > 0 || int(heard.Expected) < int((took-2*time.Second)/rotunda.FrameDuration) {
 		s.t.Errorf("after %v, the listener has %+v", took, heard)
