@@ -41,6 +41,9 @@ func (a *attenuator) remember(payload []byte) {
 	a.oldest = (a.oldest + 1) % primeFrames
 }
 
+// before returns the packet that was remembered n calls ago, for n from 1 to primeFrames.
+func (a *attenuator) before(n int) []byte { return a.recent[(a.oldest+primeFrames-n)%primeFrames] }
+
 func (a *attenuator) stop() { a.codecs = nil }
 
 // start creates the codecs, and primes the decoder.

@@ -83,6 +83,10 @@ func measured(packets [][]byte) (frames []*rotunda.Frame) {
 
 // speech returns synthetic speech whose loudest 400 ms have the given loudness.
 func speech(seed uint64, lufs float64) [][]byte {
+	return must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay, Bitrate: 64000}, speechSamples(seed, lufs)))
+}
+
+func speechSamples(seed uint64, lufs float64) []float32 {
 	x := pcm.Speech(seed, 3*pcm.Rate)
 	var stereo []float32
 	for _, v := range x {
@@ -92,7 +96,7 @@ func speech(seed uint64, lufs float64) [][]byte {
 	for i := range x {
 		x[i] *= gain
 	}
-	return must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay, Bitrate: 64000}, x))
+	return x
 }
 
 func TestLoudSpeakersStayBelowTheCeiling(t *testing.T) {
@@ -226,5 +230,43 @@ func TestOnlyFalseLevelsAreCorrected(t *testing.T) {
 		if slices.Min(levels[3:]) != want || slices.Max(levels[3:]) != want {
 			t.Errorf("claimed %d: levels %v, want %d", claimed, levels, want)
 		}
+	}
+}
+
+// A blast that was encoded without the silence before it fades in for a decoder that has received that silence, such as the Meter's.
+// The decoders of a new home, of a new listener and of one who has heard another speaker play it at full volume.
+func TestDecoderThatStartsAtABlast(t *testing.T) {
+	const pause = 25
+	for seed := range uint64(25) {
+		name, blast := ceilingtest.Blast(rand.New(rand.NewPCG(seed, 2)), int(seed), 25)
+		limiter := new(ceiling.Group).NewLimiter(1, "")
+		var played [][]byte
+		for _, f := range measured(slices.Concat(slices.Repeat([][]byte{opus.Silence()}, pause), blast)) {
+			played = append(played, bytes.Clone(limiter.Limit(start, f).Payload))
+		}
+		for first := pause; first < pause+3; first++ {
+			var heard []float32
+			decoder, samples := must(opus.Codecs().NewDecoder(2)), make([]float32, 2*opus.FrameSamples)
+			for _, p := range played[first:] {
+				must(decoder.Decode(p, samples))
+				heard = append(heard, samples...)
+			}
+			if got := ceilingtest.Loudest(heard); got > -14 {
+				t.Errorf("seed %d, %s from its frame %d: %.1f LUFS, want at most -14", seed, name, first-pause, got)
+			}
+		}
+	}
+}
+
+// The precaution against hidden blasts does not affect a voice that has passed a noise gate.
+func TestGatedSpeechIsUntouched(t *testing.T) {
+	x := speechSamples(1, -18)
+	for frame := range slices.Chunk(x, opus.FrameSamples) {
+		if pcm.Power(frame) < 1e-4 {
+			clear(frame)
+		}
+	}
+	if r := play(must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.Voice}, x))); r.changed[0] > 0 {
+		t.Errorf("got %+v, want no change", r)
 	}
 }

@@ -109,11 +109,11 @@ func (l *Limiter) Limit(now time.Time, f *rotunda.Frame) *rotunda.Frame {
 
 	own := s.in.window(index)
 	others, limited := l.group.others(v)
-	switch calm := index - s.exceeded; {
+	switch calm, hidden := index-s.exceeded, s.hiddenPower(f.Payload); {
 	case tooLoud(power, own, others):
 		s.exceeded, v.exceeded, s.gain = index, now, cmp.Or(s.gain, 1)
-	case mayStartBlast(power, own+others, limited > 0, now.Sub(v.exceeded) < strictFor): // this is not reported, and does not extend strictFor
-		s.exceeded, s.gain = index, cmp.Or(s.gain, 1)
+	case hidden > shoutPower, mayStartBlast(max(power, hidden), own+others, limited > 0, now.Sub(v.exceeded) < strictFor):
+		s.exceeded, s.gain = index, cmp.Or(s.gain, 1) // a precaution is not reported, and does not extend strictFor
 	case calm >= 2*holdFrames || calm >= holdFrames && power < pausePower:
 		s.gain = 0
 		s.attenuator.stop()

@@ -218,6 +218,9 @@ type Decoder struct {
 // NewDecoder makes a decoder.
 func NewDecoder() (*Decoder, error) { return newDecoder(1) }
 
+// NewStereoDecoder returns a decoder with two interleaved channels.
+func NewStereoDecoder() (*Decoder, error) { return newDecoder(2) }
+
 // newDecoder returns a decoder with one channel, or with two interleaved ones.
 func newDecoder(channels int) (*Decoder, error) {
 	return newSizedDecoder(channels, 2*packet.FrameBytesMax)
@@ -287,6 +290,9 @@ func (d *Decoder) Conceal(pcm []float32) (int, error) {
 	}
 	return n, nil
 }
+
+// Reset prepares the decoder for another stream.
+func (d *Decoder) Reset() { d.dec.Reset() }
 
 // Pitch returns the pitch period of the last packet in samples, if it is a voiced SILK frame or CELT with its pitch filter. Otherwise it returns 0.
 func (d *Decoder) Pitch() int { return d.dec.Pitch() }
