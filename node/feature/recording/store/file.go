@@ -275,11 +275,11 @@ func (g reserveGuard) Write(b []byte) (int, error) {
 func (b *builder) settledView(ctx context.Context, id rotunda.RoomID, room Room) (*view, error) {
 	for deadline := time.Now().Add(stopWait); ; {
 		v, err := b.surveyor.survey(ctx, id, room, slowLimits)
-		if err != nil || !room.Ended || !v.recording() {
-			return v, err
+		if err != nil {
+			return nil, err
 		}
-		if time.Now().After(deadline) {
-			v.failed.Store(true)
+		if v.open = room.Ended && v.recording(); !v.open || time.Now().After(deadline) {
+			v.findCopies(b.cfg.Node)
 			return v, nil
 		}
 		select {
@@ -333,12 +333,12 @@ func (b *builder) noteIncomplete(id rotunda.RoomID, variant string, v *view, pat
 	if errors.Is(err, ErrNone) {
 		return "", ErrUnavailable
 	}
-	b.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.failed.Load())
+	b.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.open || v.unread())
 	file := incompleteFile{missing: v.missing, retry: time.Now().Add(rebuildPause)}
-	if v.unread.Load() {
+	if v.unread() {
 		file.unread = cmp.Or(b.incomplete.get(id)[variant].unread, time.Now())
 	}
-	if v.failed.Load() {
+	if v.open || v.unread() {
 		file.missing = nil
 	}
 	b.incomplete.update(id, func(old *map[string]incompleteFile) {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -59,6 +60,45 @@ func TestHolderFailsDuringTheBuild(t *testing.T) {
 		(*files)[""] = file
 	})
 	c.expect("a", true, first, second)
+}
+
+// A drained node stops as soon as its copies are confirmed, which is also when their new holders build their files.
+func TestCopiedHolderFailsDuringTheBuild(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		at       rotunda.NodeID
+		failing  []rotunda.NodeID
+		outdated bool // a records more after the copy
+		complete bool
+	}{
+		{name: "the copy is local", at: "b", failing: []rotunda.NodeID{"a"}, complete: true},
+		{name: "a peer has the copy", at: "c", failing: []rotunda.NodeID{"a"}, complete: true},
+		{name: "the copy fails too", at: "c", failing: []rotunda.NodeID{"a", "b"}},
+		{name: "the copy is outdated", at: "c", failing: []rotunda.NodeID{"a"}, outdated: true},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := newCluster(t, "a", "b", "c")
+			want := c.speak(1, "a")
+			c.stores["b"].replicator.copy(t.Context(), testRoom)
+			c.stores["a"].replicator.copy(t.Context(), testRoom)
+			if test.outdated {
+				c.speak(1, "a")
+			}
+			if slices.Contains(test.failing, "b") {
+				want = nil
+			}
+			want = append(want, c.speak(2, test.at)...)
+			c.log.ended = true
+			ask := c.stores[test.at].cfg.Call
+			c.stores[test.at].cfg.Call = func(ctx context.Context, node rotunda.NodeID, message []byte) ([]byte, error) {
+				if slices.Contains(test.failing, node) && bytes.Contains(message, []byte(`"pieces"`)) {
+					return nil, errors.New("stopped after the listing")
+				}
+				return ask(ctx, node, message)
+			}
+			c.expect(test.at, test.complete, want)
+		})
+	}
 }
 
 func TestDrainingAllHolders(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"rotunda"
 	"rotunda/internal/dependency"
@@ -32,8 +32,10 @@ type view struct {
 	known   state            // the withdrawals of the log and of all reachable holders
 	missing []rotunda.NodeID // unreachable holders whose audio has no complete reachable copy
 	lost    []rotunda.NodeID // like missing, for holders that were removed from the mesh; waiting for them cannot help
-	failed  atomic.Bool      // a listed segment could not be fetched, or a holder is still recording
-	unread  atomic.Bool      // a listed segment could not be fetched
+	open    bool             // the room has ended, but a holder is still recording
+
+	copies  map[rotunda.NodeID][]rotunda.NodeID // for each reachable holder, those with a copy of all its segments
+	failing sync.Map                            // the holders from which a listed segment could not be read
 }
 
 // survey lists the room's segments on this node and on the holders in room.Others. It also applies the withdrawals that
@@ -94,6 +96,20 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 	return v, nil
 }
 
+// findCopies fills v.copies. Only builds need that, and it takes long for a long recording.
+func (v *view) findCopies(self rotunda.NodeID) {
+	all := maps.Clone(v.peers)
+	all[self], v.copies = v.own, map[rotunda.NodeID][]rotunda.NodeID{}
+	for node, l := range all {
+		sum := Digest(speech(l.Segments))
+		for other, theirs := range all {
+			if theirs.State.Covers[node] == sum {
+				v.copies[node] = append(v.copies[node], other)
+			}
+		}
+	}
+}
+
 // empty reports whether no reachable node has a segment.
 func (v *view) empty() bool {
 	n := len(v.own.Segments)
@@ -112,8 +128,20 @@ func (v *view) recording() bool {
 	return open
 }
 
-// incomplete reports whether audio may be missing because a holder was unreachable or a read has failed.
-func (v *view) incomplete() bool { return len(v.missing) > 0 || v.failed.Load() }
+// unread reports whether a listed segment could not be read. A holder's failure, as when it stops after a drain, does not
+// count if another holder with a copy of its segments has not failed.
+func (v *view) unread() bool {
+	readable := func(node rotunda.NodeID) bool { _, failed := v.failing.Load(node); return !failed }
+	for node := range v.failing.Range {
+		if !slices.ContainsFunc(v.copies[node.(rotunda.NodeID)], readable) {
+			return true
+		}
+	}
+	return false
+}
+
+// incomplete reports whether audio may be missing because a holder was unreachable, is still recording or could not be read.
+func (v *view) incomplete() bool { return len(v.missing) > 0 || v.open || v.unread() }
 
 // keep removes all segments from the view except the wanted ones.
 func (v *view) keep(wanted func(segmentInfo) bool) {
@@ -131,14 +159,13 @@ func (v *view) valid(l listing) []segmentInfo {
 	return slices.DeleteFunc(slices.Clone(l.Segments), func(p segmentInfo) bool { return v.known.excludes(p, l.State) })
 }
 
-// source returns a segment that is fetched when it is read.
-func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
+// source returns a segment of a holder that is fetched when it is read.
+func (v *view) source(holder rotunda.NodeID, p segmentInfo, load func() (key [segment.KeySize]byte, sealed []byte, err error)) segment.Source {
 	return segment.Source{Track: p.Track, Label: p.Label, Begun: p.Begun, Read: func() ([]segment.Packet, error) {
 		key, sealed, err := load()
 		if err != nil {
 			if p.SSRC != premixSSRC { // an unreadable premix loses no audio, because its span can be mixed again
-				v.failed.Store(true)
-				v.unread.Store(true)
+				v.failing.Store(holder, true)
 			}
 			return nil, err
 		}
@@ -150,7 +177,7 @@ func (v *view) source(p segmentInfo, load func() (key [segment.KeySize]byte, sea
 // ownSources returns this node's valid segments.
 func (sv *surveyor) ownSources(ctx context.Context, id rotunda.RoomID, v *view) (all []segment.Source) {
 	for _, p := range v.valid(v.own) {
-		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return sv.load(ctx, id, p) }))
+		all = append(all, v.source(sv.cfg.Node, p, func() ([segment.KeySize]byte, []byte, error) { return sv.load(ctx, id, p) }))
 	}
 	return all
 }
@@ -172,7 +199,7 @@ func (sv *surveyor) peerSources(ctx context.Context, id rotunda.RoomID, v *view,
 			from = sv.newFetcher(ctx, id, node, same, limits)
 			fetchers[kindOf(p)] = from
 		}
-		all = append(all, v.source(p, func() ([segment.KeySize]byte, []byte, error) { return from.read(p) }))
+		all = append(all, v.source(node, p, func() ([segment.KeySize]byte, []byte, error) { return from.read(p) }))
 	}
 	return all
 }
@@ -198,7 +225,7 @@ func (sv *surveyor) allSources(ctx context.Context, id rotunda.RoomID, v *view, 
 	}
 	for _, o := range v.bucket.objects {
 		if !listed[heldBy{o.node, o.segmentInfo}] && !o.excludedBy(v.known) {
-			all = append(all, v.source(o.segmentInfo, func() ([segment.KeySize]byte, []byte, error) { return sv.download(ctx, o) }))
+			all = append(all, v.source(bucketHolder, o.segmentInfo, func() ([segment.KeySize]byte, []byte, error) { return sv.download(ctx, o) }))
 		}
 	}
 	return all
