@@ -6,15 +6,16 @@
 
 # The three suites. Their stages run one after another, so that real-time tests do not compete for the CPU.
 TEST_STAGES := test-go test-web test-realtime
-SYSTEM_STAGES := test-tools test-race-realtime test-overlapped test-page
-# These stages spend about half of their time waiting.
-WAITING_STAGES := test-nodes test-deploy test-processes test-compat
+SYSTEM_STAGES := test-overlapped test-page
+# test-overlapped runs two groups at once. The first spends about half of its time waiting, and the second does not depend on the clock.
+WAITING_STAGES := test-nodes test-race-realtime test-deploy test-processes test-compat
+BACKGROUND_STAGES := lint test-tools test-race
 
 test: ## Run the package tests, the virtual meshes, the web tests and the main path in a browser
 	@tools/stages prepare $(TEST_STAGES) test-main-path
 
 test-system: ## Run what CI adds: lint, the race detector, browsers, processes and the upgrade from the previous release
-	@tools/stages prepare-all lint $(SYSTEM_STAGES)
+	@tools/stages prepare-all $(SYSTEM_STAGES)
 
 thorough: ## Run the tests of CI with long sweeps, all earlier releases and govulncheck (hours)
 	@ROTUNDA_THOROUGH=1 AGAIN='-count=1 -shuffle=on' tools/stages prepare-all $(TEST_STAGES) $(SYSTEM_STAGES) test-sim test-site vulnerabilities
@@ -125,9 +126,8 @@ test-race-realtime:
 	@$(call race_realtime,./control/eventlog/etcd) -test.run '^Test(Cluster|ClosesWhileAsked)$$/^(MutualTLS|LeaderKilled)$$'
 endif
 
-# test-race does not depend on the clock, so it runs at the lowest priority while the other stages wait.
-test-overlapped:
-	@printf '%s\n' 'nice -n 19 tools/stages test-race' 'tools/stages prepare-all $(WAITING_STAGES)' | xargs -P 2 -L 1 env
+test-overlapped: prepare-all
+	@printf '%s\n' 'nice -n 19 tools/stages packages $(BACKGROUND_STAGES)' 'tools/stages packages $(WAITING_STAGES)' | xargs -P 2 -L 1 env
 
 test-nodes: packages
 	@$(call realtime,-tags pocketsphinx,$(NODES) ./node/recognize)
