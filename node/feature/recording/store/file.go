@@ -333,7 +333,7 @@ func (b *builder) noteIncomplete(id rotunda.RoomID, variant string, v *view, pat
 	if errors.Is(err, ErrNone) {
 		return "", ErrUnavailable
 	}
-	b.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.open || v.unread())
+	b.cfg.Logger.Warn("a recording is incomplete", "room", id, "unreachable", v.missing, "read_failed", v.unread(), "still_recording", v.open)
 	file := incompleteFile{missing: v.missing, retry: time.Now().Add(rebuildPause)}
 	if v.unread() {
 		file.unread = cmp.Or(b.incomplete.get(id)[variant].unread, time.Now())

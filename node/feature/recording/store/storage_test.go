@@ -69,11 +69,13 @@ func TestCopiedHolderFailsDuringTheBuild(t *testing.T) {
 		at       rotunda.NodeID
 		failing  []rotunda.NodeID
 		outdated bool // a records more after the copy
+		damaged  bool // the copy at b
 		complete bool
 	}{
 		{name: "the copy is local", at: "b", failing: []rotunda.NodeID{"a"}, complete: true},
 		{name: "a peer has the copy", at: "c", failing: []rotunda.NodeID{"a"}, complete: true},
 		{name: "the copy fails too", at: "c", failing: []rotunda.NodeID{"a", "b"}},
+		{name: "the copy is damaged", at: "c", failing: []rotunda.NodeID{"a"}, damaged: true},
 		{name: "the copy is outdated", at: "c", failing: []rotunda.NodeID{"a"}, outdated: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -84,17 +86,22 @@ func TestCopiedHolderFailsDuringTheBuild(t *testing.T) {
 			if test.outdated {
 				c.speak(1, "a")
 			}
-			if slices.Contains(test.failing, "b") {
+			if d := c.stores["b"].disk; test.damaged {
+				segments, err := d.scan(testRoom)
+				must(t, err)
+				must(t, os.WriteFile(d.path(testRoom, segments[0].segmentInfo), make([]byte, segments[0].Size), 0o600))
+			}
+			if test.damaged || slices.Contains(test.failing, "b") {
 				want = nil
 			}
 			want = append(want, c.speak(2, test.at)...)
 			c.log.ended = true
-			ask := c.stores[test.at].cfg.Call
+			call := c.stores[test.at].cfg.Call
 			c.stores[test.at].cfg.Call = func(ctx context.Context, node rotunda.NodeID, message []byte) ([]byte, error) {
 				if slices.Contains(test.failing, node) && bytes.Contains(message, []byte(`"pieces"`)) {
 					return nil, errors.New("stopped after the listing")
 				}
-				return ask(ctx, node, message)
+				return call(ctx, node, message)
 			}
 			c.expect(test.at, test.complete, want)
 		})

@@ -34,8 +34,9 @@ type view struct {
 	lost    []rotunda.NodeID // like missing, for holders that were removed from the mesh; waiting for them cannot help
 	open    bool             // the room has ended, but a holder is still recording
 
-	copies  map[rotunda.NodeID][]rotunda.NodeID // for each reachable holder, those with a copy of all its segments
-	failing sync.Map                            // the holders from which a listed segment could not be read
+	copies  map[rotunda.NodeID][]rotunda.NodeID // maps each reachable holder to the holders with a confirmed copy of its segments
+	failing sync.Map                            // the holders from which a listed segment could not be fetched
+	corrupt sync.Map                            // the holders that have returned a damaged segment
 }
 
 // survey lists the room's segments on this node and on the holders in room.Others. It also applies the withdrawals that
@@ -96,7 +97,7 @@ func (sv *surveyor) survey(ctx context.Context, id rotunda.RoomID, room Room, li
 	return v, nil
 }
 
-// findCopies fills v.copies. Only builds need that, and it takes long for a long recording.
+// findCopies fills v.copies. It is slow for long recordings, so survey does not call it.
 func (v *view) findCopies(self rotunda.NodeID) {
 	all := maps.Clone(v.peers)
 	all[self], v.copies = v.own, map[rotunda.NodeID][]rotunda.NodeID{}
@@ -128,10 +129,14 @@ func (v *view) recording() bool {
 	return open
 }
 
-// unread reports whether a listed segment could not be read. A holder's failure, as when it stops after a drain, does not
-// count if another holder with a copy of its segments has not failed.
+// unread reports whether a listed segment could not be read. A holder's failure, as when it stops after a drain, is
+// ignored if every read from another holder with a confirmed copy has succeeded.
 func (v *view) unread() bool {
-	readable := func(node rotunda.NodeID) bool { _, failed := v.failing.Load(node); return !failed }
+	readable := func(node rotunda.NodeID) bool {
+		_, failed := v.failing.Load(node)
+		_, corrupt := v.corrupt.Load(node)
+		return !failed && !corrupt
+	}
 	for node := range v.failing.Range {
 		if !slices.ContainsFunc(v.copies[node.(rotunda.NodeID)], readable) {
 			return true
@@ -170,6 +175,9 @@ func (v *view) source(holder rotunda.NodeID, p segmentInfo, load func() (key [se
 			return nil, err
 		}
 		_, packets, err := segment.Read(key, sealed)
+		if err != nil {
+			v.corrupt.Store(holder, true)
+		}
 		return packets, err
 	}}
 }
