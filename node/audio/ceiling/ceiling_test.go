@@ -154,6 +154,22 @@ func TestCallerBesideABlastCannotUseUpTheWindow(t *testing.T) {
 	}
 }
 
+// The first caller's frames are below loudPower. It is too loud alone, and later starts again together with a blast.
+func TestWeakBlastsShareTheCeilingWhenRepeated(t *testing.T) {
+	_, blast := ceilingtest.Blast(rand.New(rand.NewPCG(1, 1)), 0, 40)
+	for _, amplitude := range []float64{.24, .28, .32} {
+		x := make([]float32, 5*pcm.Rate)
+		(&pcm.Tone{Hertz: 500, Amplitude: amplitude}).Fill(x[:pcm.Rate*4/5])
+		copy(x[pcm.Rate*21/5:], x)
+		weak := must(ceilingtest.Encode(opus.EncoderConfig{Application: opus.LowDelay}, x))
+		strong := slices.Repeat([][]byte{opus.Silence()}, len(weak))
+		copy(strong[len(strong)-len(blast):], blast)
+		if r := play(weak, strong); r.loudest > -14 || len(r.limited) != 2 {
+			t.Errorf("amplitude %v: %+v; want at most -14 LUFS, and both reported", amplitude, r)
+		}
+	}
+}
+
 // Peaks that are limited as a precaution are not reported, and the precaution ends 30 s after a shout.
 func TestPrecautionEnds(t *testing.T) {
 	var group ceiling.Group
@@ -234,7 +250,7 @@ func TestOnlyFalseLevelsAreCorrected(t *testing.T) {
 }
 
 // A blast that was encoded without the silence before it fades in for a decoder that has received that silence, such as the Meter's.
-// The decoders of a new home, of a new listener and of one who has heard another speaker play it at full volume.
+// The decoders of a new home, of a new listener and of a listener who was receiving another speaker play it at full volume.
 func TestDecoderThatStartsAtABlast(t *testing.T) {
 	const pause = 25
 	for seed := range uint64(25) {

@@ -138,10 +138,13 @@ func tooLoud(frame, own, others float64) bool {
 }
 
 // mayStartBlast reports whether a frame below shoutPower is limited as a precaution, because another speaker is limited or its own
-// speaker was recently too loud. sum is the power of all speakers' windows.
+// speaker was recently too loud. Such a speaker cannot add even a weak blast to the others. sum is the power of all speakers' windows.
 func mayStartBlast(frame, sum float64, anotherLimited, recentlyLoud bool) bool {
 	sum += 2 * frame / windowFrames
-	return frame > loudPower && (anotherLimited && sum > passPower || recentlyLoud && sum > targetPower)
+	if frame > loudPower {
+		return anotherLimited && sum > passPower || recentlyLoud && sum > targetPower
+	}
+	return recentlyLoud && frame > passPower && sum > passPower
 }
 
 // admitLate reports whether a reordered frame fits in all its windows. It cannot be played between re-encoded frames.

@@ -8,16 +8,16 @@ import (
 )
 
 // CELT codes the energy of a frame relative to the previous one (RFC 6716 §4.3.2.1). An onset is therefore up to 27 dB louder in a decoder
-// that has not received the pause before it: that of a new home, of a new listener, or of one who has heard another speaker. The
-// error in dB halves with each frame.
+// that has not received the pause before it: that of a new home, of a new listener, or of a listener who was receiving another
+// speaker. The error in dB halves with each frame.
 
 // onsetFrames is the number of frames in which that error is significant.
 const onsetFrames = 3
 
-// clearedPower stands for the state of a decoder after a frame that is too quiet for rotunda.Frame.Loudness.
+// clearedPower is the power assumed for a frame that is too quiet for rotunda.Frame.Loudness to represent.
 var clearedPower = powerOf(-64)
 
-// A probe is a decoder that is shared by all limiters.
+// A probe is a pooled decoder and its output buffer.
 type probe struct {
 	decoder *opus.Decoder
 	samples [2 * frameSamples]float32
@@ -25,8 +25,8 @@ type probe struct {
 
 var probes sync.Pool
 
-// hiddenPower returns the power of the newest frame in a decoder that starts with the rise that the frame belongs to. It returns 0 unless
-// that is much more than was measured. Re-encoded frames do not depend on earlier ones.
+// hiddenPower returns the power of the newest frame in a decoder that starts with the frame's onset. It returns 0 unless that exceeds
+// twice the measured power. It also returns 0 during limiting, because re-encoded frames are independent.
 func (s *limiterState) hiddenPower(payload []byte) float64 {
 	var rising int64
 	for rising <= onsetFrames && s.in.rises(s.newest-rising) {
@@ -46,7 +46,7 @@ func (s *limiterState) hiddenPower(payload []byte) float64 {
 	return 0
 }
 
-// rises reports whether a frame could exceed loudPower in a decoder whose previous frame had that power.
+// rises reports whether a frame could exceed loudPower if the decoder's previous frame had been at loudPower.
 func (h *history) rises(index int64) bool {
 	power, previous := float64(*h.at(index)), float64(*h.at(index - 1))
 	if previous < powers[2] {
