@@ -102,7 +102,7 @@ func (h *Home) Receive(now time.Time, epoch rotunda.Epoch, speech bool) {
 // Congested records that a full link may be dropping the other node's program. That node is alive, and a takeover would not relieve the link.
 func (h *Home) Congested(now time.Time) {
 	if !h.writes {
-		h.watch.Frame(now, false)
+		h.watch.Congested(now)
 	}
 }
 

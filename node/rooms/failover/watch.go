@@ -27,19 +27,28 @@ const (
 
 // Watch detects that a subscribed program has stopped. It is not safe for concurrent use. Call Begin first.
 type Watch struct {
-	last     time.Time // when the last frame arrived, or the watch began
+	arrived  time.Time // when the last frame arrived, or the watch began
+	last     time.Time // when the timeout started
 	checked  time.Time // when Stopped was last called
 	received bool      // a frame has arrived
 	speech   bool      // the last frame contained speech
 	broken   bool      // no path works
 	direct   bool      // a link to the home works
+	dropped  bool      // a full link seems to drop the program
 }
 
 // Begin resets the watch.
-func (w *Watch) Begin(now time.Time) { *w = Watch{last: now, checked: now} }
+func (w *Watch) Begin(now time.Time) { *w = Watch{arrived: now, last: now, checked: now} }
 
 // Frame records the arrival of a frame. speech is whether the frame contains any speaker.
-func (w *Watch) Frame(now time.Time, speech bool) { w.last, w.received, w.speech = now, true, speech }
+func (w *Watch) Frame(now time.Time, speech bool) {
+	w.arrived, w.last, w.received, w.speech, w.dropped = now, now, true, speech, false
+}
+
+// Congested restarts the timeout, because a full link may be dropping the program.
+func (w *Watch) Congested(now time.Time) {
+	w.last, w.received, w.speech, w.dropped = now, true, false, now.Sub(w.arrived) > speechMax
+}
 
 // Path records whether a working path exists.
 func (w *Watch) Path(working bool) { w.broken = !working }
@@ -62,7 +71,7 @@ func (w *Watch) Stopped(now time.Time) bool {
 	switch {
 	case !w.received:
 		limit = firstFrameMax
-	case w.broken:
+	case w.broken && !w.dropped: // a suspect link may still deliver frames, which a dropped program cannot show
 		limit = brokenMax
 	case w.speech && !w.direct:
 		limit = speechMax

@@ -8,7 +8,7 @@ import (
 func TestWatch(t *testing.T) {
 	type step struct {
 		at time.Duration // time of the step
-		do string        // "frame" (speech), "silence", "broken" or "works" (any path), "direct" or "relayed", "stall" or "wake" (this process)
+		do string        // "frame" (speech), "silence", "congested", "broken" or "works" (any path), "direct" or "relayed", "stall" or "wake" (this process)
 	}
 	const ms = time.Millisecond
 	for _, c := range []struct {
@@ -25,6 +25,9 @@ func TestWatch(t *testing.T) {
 		{"the link to the home works", []step{{0, "direct"}, {20 * ms, "frame"}}, 680 * ms},
 		{"the link to the home fails", []step{{0, "direct"}, {20 * ms, "frame"}, {160 * ms, "relayed"}}, 280 * ms},
 		{"the only link fails", []step{{0, "direct"}, {0, "frame"}, {80 * ms, "broken"}}, 180 * ms},
+		{"a congested link fails", []step{{0, "frame"}, {80 * ms, "congested"}, {80 * ms, "broken"}}, 260 * ms},
+		{"a link that drops the program fails", []step{{0, "frame"}, {200 * ms, "congested"}, {400 * ms, "congested"}, {400 * ms, "broken"}}, 1060 * ms},
+		{"the link fails after the program has returned", []step{{0, "broken"}, {800 * ms, "congested"}, {820 * ms, "frame"}}, 1000 * ms},
 		{"no frame ever arrives", []step{{0, "broken"}}, 3020 * ms},
 		{"this process stalled", []step{{0, "frame"}, {120 * ms, "stall"}, {900 * ms, "wake"}}, 1160 * ms},
 	} {
@@ -43,6 +46,8 @@ func TestWatch(t *testing.T) {
 					w.Frame(start.Add(at), s.do == "frame")
 				case "broken", "works":
 					w.Path(s.do == "works")
+				case "congested":
+					w.Congested(start.Add(at))
 				case "direct", "relayed":
 					w.Direct(s.do == "direct")
 				case "stall", "wake":
