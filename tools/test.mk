@@ -4,7 +4,7 @@
   prepare prepare-all base-packages packages interop react-example test-go test-web test-realtime test-main-path test-race test-race-realtime \
   test-tools test-nodes test-deploy test-page test-processes test-compat test-overlapped test-sim vulnerabilities
 
-# The three suites. Their stages run one after another, so that real-time tests do not compete for the CPU.
+# The three suites. Their stages run one after another, so that real-time tests compete only with stages of the lowest priority.
 TEST_STAGES := test-go test-web test-realtime
 SYSTEM_STAGES := test-overlapped test-page
 # test-overlapped runs two groups at once. The first spends about half of its time waiting, and the second does not depend on the clock.
