@@ -89,6 +89,16 @@ func TestAttachmentIsStoredLikeTheAudio(t *testing.T) {
 	c.expectVersions("")
 }
 
+// Commits reach only the holders, so another node would keep a deleted line.
+func TestNodeThatOnlyReadsTheAttachmentStoresNoCopy(t *testing.T) {
+	c := endedCluster(t)
+	c.attach("a", 1, "one")
+	c.expectAttachment("c", 1, "one")
+	c.maintain()
+	c.attach("a", 2, "two")
+	c.expectVersions("a2 b2")
+}
+
 func TestUnreachableAttachmentIsAnError(t *testing.T) {
 	c := endedCluster(t)
 	c.attach("a", 1, "one")

@@ -81,8 +81,10 @@ func (r *replicator) replicateRoom(ctx context.Context, now time.Time, id rotund
 		if err != nil {
 			return err
 		}
-		if err := r.surveyor.copyAttachment(ctx, id, v); err != nil {
-			return err
+		if !room.Unlisted || len(speech(own)) > 0 { // commits are sent only to holders, so no other node may keep a copy
+			if err := r.surveyor.copyAttachment(ctx, id, v); err != nil {
+				return err
+			}
 		}
 		st = r.noteReplicas(now, id, v)
 		safe = needless || overlap(st.replicas, peers)
