@@ -130,12 +130,12 @@ func hearSocket(s *meshtest.Socket) func() []float32 {
 	}
 }
 
-// blast sends a loud signal that claims a level, during the seconds for which on is true. It returns after the given time.
-func blast(pub *rtc.Publisher, rng *rand.Rand, kind int, level uint8, length time.Duration, on func(second int) bool) {
+// blast sends a loud signal that claims a level, at the times for which on is true. It returns after the given time.
+func blast(pub *rtc.Publisher, rng *rand.Rand, kind int, level uint8, length time.Duration, on func(at time.Duration) bool) {
 	_, packets := ceilingtest.Blast(rng, kind, 50)
 	for i := range int(length / rotunda.FrameDuration) {
 		payload := opus.Silence()
-		if on(i / len(packets)) {
+		if on(time.Duration(i) * rotunda.FrameDuration) {
 			payload = packets[i%len(packets)]
 		}
 		_ = pub.Write(payload, rotunda.FrameDuration, level, false) // the checks fail if audio is missing
@@ -207,19 +207,21 @@ func TestLoudnessCeiling(t *testing.T) {
 		}
 		feed, home := r.host.FollowEvents(room), r.host.Home(r.id)
 		time.Sleep(3 * time.Second) // the recording starts
-		began, together := time.Now(), len(r.callers)+1
+		began, together := time.Now(), time.Duration(len(r.callers)+1)*time.Second
 		var callers sync.WaitGroup
 		for i, pub := range r.microphones {
 			rng := r.m.Rand(fmt.Sprint("blast", i))
 			falseLevel := []uint8{0, 45, pcm.Silence}[rng.IntN(3)]
-			on := func(second int) bool { return second == i || second >= together }
+			// A weak blast is a voice below the ceiling until it fills its window, so it is alone only if that window has no other caller.
+			from, until := time.Duration(i)*time.Second+time.Duration(min(i, 1))*400*time.Millisecond, time.Duration(i+1)*time.Second
+			on := func(at time.Duration) bool { return from <= at && at < until || at >= together }
 			callers.Go(func() { blast(pub, rng, i, falseLevel, 10*time.Second, on) })
 		}
 		time.Sleep(700 * time.Millisecond) // catchUp accepts no pause
 		heard := map[string][]float32{"catchUp": catchUp(t, r.atCore.Client, catchUpPath(r.id, began.Add(150*time.Millisecond), "")).audio}
 		want := fmt.Sprintf(`"limited":[%d]`, r.host.View(r.id).Participants[r.callers[0].User].SSRC)
 		feed.Until("the first caller is limited", func(_, data string) bool { return strings.Contains(data, want) })
-		time.Sleep(time.Until(began.Add(time.Duration(together) * time.Second)))
+		time.Sleep(time.Until(began.Add(together)))
 		r.host.OpenMicrophone(r.id) // the room follows its host
 		time.Sleep(2 * time.Second)
 		if r.host.Home(r.id) == home {
@@ -272,7 +274,7 @@ func TestLoudnessCeilingCanBeLifted(t *testing.T) {
 			{"PUT", bobs + "/role", `{"role":"cohost"}`, false},
 		} {
 			ada.Expect(http.StatusOK, step.method, api.RoomPath(id, step.path), step.body)
-			blast(pub, m.Rand("blast"), 0, 8, time.Second, func(int) bool { return true })
+			blast(pub, m.Rand("blast"), 0, 8, time.Second, func(time.Duration) bool { return true })
 			if got := loudest(listener.LastSecond()[pcm.Rate/2:]); step.limited && got > ceilingLUFS || !step.limited && got < blastLUFS {
 				t.Errorf("after %+v, the listener receives %.1f LUFS", step, got)
 			}
