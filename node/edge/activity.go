@@ -11,7 +11,7 @@ import (
 const (
 	// idleAfter is the time after its last request at which an edge without rooms is idle.
 	idleAfter = 30 * time.Second
-	// After the check of an idle uplink has failed, requests look for a new connection every failoverPoll, for at most failoverWait.
+	// After an idle uplink has failed, requests look for a new connection every failoverPoll, for at most failoverWait.
 	failoverPoll, failoverWait = 20 * time.Millisecond, 1500 * time.Millisecond
 )
 
@@ -94,6 +94,6 @@ func (u *Uplink) acquire(ctx context.Context) *connection {
 }
 
 func (u *Uplink) failingOver() bool {
-	failed := u.checkFailedAt.Load()
+	failed := u.idleFailedAt.Load()
 	return failed != nil && time.Since(*failed) < failoverWait
 }

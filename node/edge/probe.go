@@ -35,7 +35,7 @@ func (u *Uplink) monitor(ctx context.Context, c *connection) {
 		if c.activity.checking() {
 			if err := c.echo(ctx, checkTimeout+3*c.link.RoundTrip()); err != nil {
 				if current := u.current.Load(); current == c || current == nil { // otherwise the edge has already moved
-					u.checkFailedAt.Store(new(time.Now()))
+					u.idleFailedAt.Store(new(time.Now()))
 				}
 				c.stop(fmt.Errorf("check the idle uplink: %w", err))
 				return

@@ -51,9 +51,9 @@ type Uplink struct {
 	failed  map[rotunda.NodeID]time.Time // owned by Run
 	tasks   sync.WaitGroup               // the goroutines of Run
 
-	usedAt        atomic.Pointer[time.Time] // when a request last needed the core node
-	proxying      atomic.Int64              // clients' requests in progress
-	checkFailedAt atomic.Pointer[time.Time] // when the check of an idle uplink failed; nil once there is a new connection
+	usedAt       atomic.Pointer[time.Time] // when a request last needed the core node
+	proxying     atomic.Int64              // clients' requests in progress
+	idleFailedAt atomic.Pointer[time.Time] // when an idle uplink or its check failed; nil once there is a new connection
 }
 
 // Receivers take what the feed delivers besides the rooms' logs.
@@ -143,7 +143,7 @@ func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connecti
 	var established <-chan struct{}
 	u.current.Store(c)
 	u.apply(c.first, true, to)
-	u.checkFailedAt.Store(nil) // the waiting requests now see the current bans
+	u.idleFailedAt.Store(nil) // the waiting requests now see the current bans
 	if u.busy() {
 		c.activity.start(false)
 	}
@@ -156,6 +156,9 @@ func (u *Uplink) use(ctx context.Context, c *connection, to Receivers) *connecti
 			if open {
 				u.apply(next, false, to)
 				continue
+			}
+			if !u.busy() {
+				u.idleFailedAt.Store(new(time.Now()))
 			}
 			u.current.Store(nil)
 			u.recordFailure(ctx, c.core.ID, c.err)

@@ -61,3 +61,20 @@ func TestIdleEdgeChecksItsUplink(t *testing.T) {
 		})
 	}
 }
+
+func TestIdleEdgeHoldsARequestWhileItReconnects(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := startEdgeMesh(t)
+		ada := m.near.Guest("ada")
+		time.Sleep(40 * time.Second)
+		m.eu.LinkTo(m.near).Interrupt(time.Minute) // the core node stays a member, so only the timeout reveals the fault
+		for m.near.Parts().Core == m.eu.ID {
+			time.Sleep(time.Millisecond)
+		}
+		if core := m.near.Parts().Core; core != "" {
+			t.Fatalf("the edge has moved to %s without a gap", core)
+		}
+		meshtest.WantAtMost(t, "the request", meshtest.Took(func() { ada.CreateRoom() }), 1500*time.Millisecond)
+	})
+}
