@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,7 +46,8 @@ func acceptIcecast(l net.Listener, file string) <-chan error {
 
 // The recipes work as they are printed. Each destination accepts one connection, so a stream that broke would lack the second tone.
 func TestRestreamsSurviveTheDeathOfANode(t *testing.T) {
-	mesh, dir := e2e.StartMesh(t), t.TempDir()
+	// The nodes share a region. Otherwise the delays of a busy machine could make another one look nearer, and move a restream early.
+	mesh, dir := e2e.StartMeshOf(t, e2e.BuiltBinary(t), slices.Repeat(e2e.Regions[:1], 3)), t.TempDir()
 	ada := e2e.NewCaller(t, mesh.URLs[0], "Ada")
 	room := ada.Room("On air")
 	page, err := os.ReadFile(filepath.Join(e2e.Root(t), "docs/use/restream.md"))
