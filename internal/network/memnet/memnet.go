@@ -1,5 +1,5 @@
 // Package memnet is an in-memory network for tests. It carries UDP and TCP between named hosts, with a one-way
-// delay for each pair, and can drop packets, limit, stall or cut links, and freeze or kill hosts.
+// delay for each pair, and can drop packets, limit, stall or cut links, break DNS, and freeze or kill hosts.
 //
 // A Net starts no goroutines and blocks only on channels and timers, so it works in a testing/synctest bubble if it is
 // created there. It never touches the real network. All methods are safe for concurrent use.
@@ -40,6 +40,7 @@ type Net struct {
 	byName map[string]*Host
 	links  map[linkEnds]*Link
 	conns  map[*conn]struct{} // open ends of TCP connections
+	wrong  []*wrongRecord     // calls of Misdirect that are in effect, oldest first
 }
 
 // New returns a network without hosts.
@@ -53,17 +54,19 @@ type Host struct {
 	ip  netip.Addr
 
 	// The remaining fields are guarded by net.mu.
-	addrs     []netip.Addr  // at most one of each family; IPv6 comes first, as in most resolvers
-	blocks    map[block]int // calls of Block that are in effect
-	dead      bool
-	crashed   bool          // dead, but refuses connections
-	freezes   int           // calls of Freeze that are in effect
-	cuts      map[*Host]int // calls of Cut that are in effect, by the other host
-	sockets   map[uint16]*packetConn
-	listeners map[uint16]*listener
-	traffic   map[Port]Bytes
-	lastPort  uint16
-	window    int // see SetWindow; 0: the default
+	addrs       []netip.Addr  // at most one of each family; IPv6 comes first, as in most resolvers
+	blocks      map[block]int // calls of Block that are in effect
+	dead        bool
+	crashed     bool          // dead, but refuses connections
+	freezes     int           // calls of Freeze that are in effect
+	dnsFailures int           // calls of FailDNS that are in effect
+	dnsSilences int           // calls of SilenceDNS that are in effect
+	cuts        map[*Host]int // calls of Cut that are in effect, by the other host
+	sockets     map[uint16]*packetConn
+	listeners   map[uint16]*listener
+	traffic     map[Port]Bytes
+	lastPort    uint16
+	window      int // see SetWindow; 0: the default
 }
 
 var _ network.Network = (*Host)(nil)
@@ -189,22 +192,6 @@ func (n *Net) resume() {
 	for c := range n.conns {
 		c.resume()
 	}
-}
-
-// LookupIP implements network.Network.
-func (h *Host) LookupIP(_ context.Context, host string) ([]netip.Addr, error) {
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return []netip.Addr{ip}, nil
-	}
-	if host == "localhost" {
-		return []netip.Addr{loopback}, nil
-	}
-	h.net.mu.Lock()
-	defer h.net.mu.Unlock()
-	if named := h.net.byName[host]; named != nil {
-		return slices.Clone(named.addrs), nil
-	}
-	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
 // InterfaceAddrs implements network.Network.
