@@ -50,7 +50,7 @@ func (d *Disk) step(s Step, do func() error) error {
 // Replace writes a file, and the folders above it where there are none. When it has returned without an error the file is on
 // the disk; until then there is either the old one or the new one.
 func (d *Disk) Replace(path string, b []byte) error {
-	if err := d.makeFolder(filepath.Dir(path)); err != nil {
+	if err := d.MakeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
 	return d.replace(path, b)
@@ -64,7 +64,7 @@ func (d *Disk) replace(path string, b []byte) error {
 	if err := d.step(Step{Name: Rename, Path: path}, func() error { return os.Rename(half, path) }); err != nil {
 		return errors.Join(err, ignore(os.Remove(half), fs.ErrNotExist))
 	}
-	return d.syncFolder(filepath.Dir(path))
+	return d.SyncDir(filepath.Dir(path))
 }
 
 // write writes and syncs a file that nobody reads yet.
@@ -79,28 +79,35 @@ func (d *Disk) write(path string, b []byte) error {
 	}
 	err = d.step(Step{Name: Write, Path: path, Data: b}, func() error { _, err := f.Write(b); return err })
 	if err == nil {
-		err = d.step(Step{Name: Sync, Path: path}, f.Sync)
+		err = d.Sync(f)
 	}
 	return errors.Join(err, f.Close())
 }
 
-// makeFolder makes a folder that is there after a crash.
-func (d *Disk) makeFolder(dir string) error {
+// Sync makes the content of a file durable.
+func (d *Disk) Sync(f *os.File) error { return d.step(Step{Name: Sync, Path: f.Name()}, f.Sync) }
+
+// MakeDir creates a directory and its missing parents, and syncs their entries.
+func (d *Disk) MakeDir(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	above := filepath.Dir(dir)
-	if err := d.makeFolder(above); err != nil {
+	if err := d.MakeDir(above); err != nil {
 		return err
 	}
 	err := d.step(Step{Name: MakeFolder, Path: dir}, func() error { return ignore(os.Mkdir(dir, 0o700), fs.ErrExist) })
 	if err != nil {
 		return err
 	}
-	return d.syncFolder(above)
+	if err = d.SyncDir(above); err != nil {
+		_ = os.Remove(dir) // otherwise the next call would find the directory and skip the sync
+	}
+	return err
 }
 
-func (d *Disk) syncFolder(dir string) error {
+// SyncDir makes the creations, renames and removals in a directory durable.
+func (d *Disk) SyncDir(dir string) error {
 	return d.step(Step{Name: SyncFolder, Path: dir}, func() error {
 		f, err := os.Open(dir)
 		if err != nil {

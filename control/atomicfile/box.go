@@ -29,7 +29,7 @@ type Box struct {
 // Box makes the folder where needed and returns what is in it, by name. Files that cannot be read are left where they are
 // and named in the error, beside the items that can.
 func (d *Disk) Box(dir string) (*Box, map[string][]byte, error) {
-	if err := d.makeFolder(dir); err != nil {
+	if err := d.MakeDir(dir); err != nil {
 		return nil, nil, err
 	}
 	entries, err := os.ReadDir(dir)

@@ -116,12 +116,18 @@ func (t *Recorder) backfill(now time.Time, q backfillRequest) BackfillResponse {
 	return r
 }
 
-// backfill answers a request about a room.
+// backfill answers a request about a room, after the accepted packets are synced.
 func (rs *recorderSet) backfill(id rotunda.RoomID, q backfillRequest) BackfillResponse {
-	if t, active := rs.get(id); active {
-		return t.backfill(time.Now(), q)
+	t, active := rs.get(id)
+	if !active {
+		return BackfillResponse{}
 	}
-	return BackfillResponse{}
+	r := t.backfill(time.Now(), q)
+	if r.Stored > 0 { // the client discards its packets after the response
+		t.write(time.Now(), false)
+		r.Recording = !t.troubled()
+	}
+	return r
 }
 
 // Backfill sends a speaker's packets to the room's home and its standby. It returns the home's response, or the standby's if the

@@ -42,13 +42,11 @@ func openDisk(cfg *Config) (*disk, error) {
 	}
 	for _, id := range d.stored() {
 		for _, name := range names(d.dir(id), tempPrefix) {
-			if err := os.Remove(filepath.Join(d.dir(id), name)); err != nil {
-				return nil, err
-			}
+			_ = os.Remove(filepath.Join(d.dir(id), name)) // a read-only disk must not stop the node
 		}
 		used, cached, err := measure(d.dir(id))
 		if err != nil {
-			return nil, err
+			cfg.Logger.Warn("cannot measure a recording", "room", id, "error", err)
 		}
 		d.used.Add(used)
 		d.cached.Add(cached)
@@ -86,7 +84,7 @@ func (d *disk) install(temp, path string) error {
 	}
 	_, n, _ := measure(path)
 	d.cached.Add(n - replaced)
-	return nil
+	return d.files.SyncDir(filepath.Dir(path))
 }
 
 // seal encrypts the packets and writes them as a complete segment.
@@ -95,7 +93,11 @@ func (d *disk) seal(id rotunda.RoomID, p segmentInfo, key [segment.KeySize]byte,
 	if err := d.reserve(len(sealed)); err != nil {
 		return err
 	}
-	return d.files.Replace(d.path(id, p), sealed)
+	err := d.files.Replace(d.path(id, p), sealed)
+	if err != nil {
+		d.release(len(sealed))
+	}
+	return err
 }
 
 // sealPackets returns a complete segment with the packets.

@@ -229,7 +229,7 @@ func openCached(stem string) (*os.File, error) {
 // cache calls write to fill a temporary file, and renames the file to the path that place returns for the hash of its
 // content. If any step fails, it removes the file.
 func (b *builder) cache(id rotunda.RoomID, write func(io.Writer) error, place func(hash string) (string, error)) (string, error) {
-	if err := os.MkdirAll(b.disk.dir(id), 0o700); err != nil {
+	if err := b.disk.files.MakeDir(b.disk.dir(id)); err != nil {
 		return "", err
 	}
 	temp, err := os.CreateTemp(b.disk.dir(id), tempPrefix)
@@ -243,7 +243,7 @@ func (b *builder) cache(id rotunda.RoomID, write func(io.Writer) error, place fu
 	if err := write(out); err != nil {
 		return "", err
 	}
-	if err := errors.Join(out.Flush(), temp.Sync(), temp.Close()); err != nil {
+	if err := errors.Join(out.Flush(), b.disk.files.Sync(temp), temp.Close()); err != nil {
 		return "", err
 	}
 	path, err := place(hex.EncodeToString(hash.Sum(nil)[:16]))

@@ -119,10 +119,3 @@ func (u *uploader) uploadOverflowOf(ctx context.Context, t *Recorder) error {
 	}
 	return nil
 }
-
-// uploading reports whether the recorder has audio that will bypass the disk and is not in the bucket yet.
-func (t *Recorder) uploading() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.overflow) > 0 || t.mayOverflow && len(t.segments)+len(t.closing) > 0
-}

@@ -124,7 +124,9 @@ func (sv *surveyor) listing(id rotunda.RoomID) (listing, error) {
 	}
 	held.Overflow = held.Overflow || sv.disk.overflowed.get(id)
 	t, open := sv.recorders.get(id)
-	open = open || t != nil && t.uploading()
+	if t != nil && !open {
+		open = !t.write(time.Now(), true)
+	}
 	segments, err := sv.recorders.listSegments(id)
 	return listing{Segments: segments, State: held, Open: open, Attachment: sv.disk.heldAttachment(id, held)}, err
 }

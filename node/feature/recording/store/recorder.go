@@ -4,19 +4,24 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"rotunda"
+	"rotunda/internal/wait"
 	"rotunda/node/feature/recording/segment"
 )
 
 const (
 	// A segment is closed after segmentDuration, or earlier if it receives no packet for segmentIdleTimeout.
 	segmentDuration, segmentIdleTimeout = time.Minute, 5 * time.Second
+	// syncEvery is how often an open segment is synced. A power cut loses at most this much, plus writeEvery and the disk's delay.
+	syncEvery = 2 * time.Second
 	// waitingMax is how many bytes of one track may be buffered while the disk is slow. It holds a minute of audio at
 	// the usual bitrate and a few seconds at the highest.
 	waitingMax = 256 << 10
@@ -40,7 +45,7 @@ type Recorder struct {
 
 	attribution attribution
 
-	writing    sync.Mutex // held during writes, and guards failing and diskFailed; taken before mu
+	writing    wait.Mutex // held during writes, and guards failing and diskFailed; taken before mu
 	failing    time.Time  // when writes started to fail; zero if the last ones succeeded
 	diskFailed time.Time  // when a write last failed
 
@@ -81,6 +86,8 @@ type openSegment struct {
 	overflows bool            // the remaining blocks bypass the disk
 	sealing   *segment.Writer // nil until the file is created
 	file      *os.File
+	unsynced  []byte    // written since the last sync
+	synced    time.Time // zero until the file and its directory entry are synced
 }
 
 // Add records a copy of a floor speaker's packet that arrived at now.
@@ -133,7 +140,9 @@ func (t *Recorder) write(now time.Time, over bool) (done bool) {
 	for i, v := range slices.Concat(closing, open) {
 		var err error
 		if v.overflows = v.overflows || overflows; !v.overflows {
-			err = t.flush(v)
+			if err = t.flush(v); err == nil || errors.Is(err, ErrFull) {
+				err = cmp.Or(t.sync(now, v, i < len(closing)), err)
+			}
 		} else if i < len(closing) {
 			t.queueOverflow(now, v)
 		}
@@ -248,11 +257,32 @@ func (t *Recorder) flush(v *openSegment) error {
 			v.unwritten, v.partial, v.blocks = sealed, v.blocks[0], v.blocks[1:]
 		}
 		n, err := v.file.Write(v.unwritten)
-		if v.unwritten = v.unwritten[n:]; err != nil {
+		if v.unsynced, v.unwritten = append(v.unsynced, v.unwritten[:n]...), v.unwritten[n:]; err != nil {
 			return err
 		}
 	}
 	v.blocks, v.unwritten, v.partial = nil, nil, segment.Block{}
+	return nil
+}
+
+// sync makes the written part of a segment durable if that is due, or if the segment is finished. The caller holds t.writing.
+func (t *Recorder) sync(now time.Time, v *openSegment, finished bool) error {
+	if len(v.unsynced) == 0 || !finished && !v.synced.IsZero() && now.Sub(v.synced) < syncEvery {
+		return nil
+	}
+	if err := t.disk.files.Sync(v.file); err != nil {
+		// Linux marks the pages as clean after a failed sync, so they must be written again.
+		if _, seekErr := v.file.Seek(-int64(len(v.unsynced)), io.SeekCurrent); seekErr == nil {
+			v.unwritten, v.unsynced, v.synced = v.unsynced, nil, time.Time{}
+		}
+		return err
+	}
+	if v.synced.IsZero() {
+		if err := t.disk.files.SyncDir(filepath.Dir(v.file.Name())); err != nil {
+			return err
+		}
+	}
+	v.unsynced, v.synced = v.unsynced[:0], now
 	return nil
 }
 

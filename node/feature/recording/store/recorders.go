@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"rotunda"
 )
 
@@ -13,6 +15,7 @@ type recorderSet struct {
 	cfg       *Config
 	disk      *disk
 	observing chan struct{} // signaled when the observed field changes; never closed
+	stopping  chan struct{} // signaled when a recorder is stopped; never closed
 
 	mu        sync.Mutex // guards what follows
 	recorders map[rotunda.RoomID]*Recorder
@@ -21,7 +24,8 @@ type recorderSet struct {
 
 func newRecorderSet(cfg *Config, d *disk) *recorderSet {
 	return &recorderSet{
-		cfg: cfg, disk: d, observing: make(chan struct{}, 1), recorders: map[rotunda.RoomID]*Recorder{}, observed: map[rotunda.RoomID]times{},
+		cfg: cfg, disk: d, observing: make(chan struct{}, 1), stopping: make(chan struct{}, 1),
+		recorders: map[rotunda.RoomID]*Recorder{}, observed: map[rotunda.RoomID]times{},
 	}
 }
 
@@ -60,24 +64,32 @@ func (s *Store) Stop(id rotunda.RoomID) {
 func (rs *recorderSet) stop(id rotunda.RoomID) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	if t := rs.recorders[id]; t != nil {
+	if t := rs.recorders[id]; t != nil && !t.stopped {
 		t.stopped = true
+		signal(rs.stopping)
 	}
 }
 
+// writersMax is how many rooms are written at a time. File systems commit concurrent syncs together.
+const writersMax = 32
+
 // write flushes all recorders. If all is set, it also closes their segments.
 func (rs *recorderSet) write(now time.Time, all bool) {
+	var writers errgroup.Group
+	writers.SetLimit(writersMax)
 	for _, t := range rs.all() {
-		rs.mu.Lock()
-		over := t.stopped
-		rs.mu.Unlock()
-		done := t.write(now, over || all)
-		rs.mu.Lock()
-		if done && over && t.stopped {
-			delete(rs.recorders, t.id)
-		}
-		rs.mu.Unlock()
+		writers.Go(func() error {
+			_, active := rs.get(t.id)
+			done := t.write(now, !active || all)
+			rs.mu.Lock()
+			defer rs.mu.Unlock()
+			if done && !active && t.stopped {
+				delete(rs.recorders, t.id)
+			}
+			return nil
+		})
 	}
+	_ = writers.Wait() // recorders keep their own errors
 }
 
 func (rs *recorderSet) all() (all []*Recorder) {
@@ -125,8 +137,12 @@ func (rs *recorderSet) observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]tim
 		return
 	}
 	rs.observed[id] = now
+	signal(rs.observing)
+}
+
+func signal(c chan<- struct{}) {
 	select {
-	case rs.observing <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -134,8 +150,8 @@ func (rs *recorderSet) observe(id rotunda.RoomID, withdrawn map[rotunda.SSRC]tim
 // listSegments flushes the room's recorder and lists this node's segments that are not empty. The floor's come first,
 // as in a peer's listing, so that both nodes compute the same digest.
 func (rs *recorderSet) listSegments(id rotunda.RoomID) (all []segmentInfo, err error) {
-	if t, _ := rs.get(id); t != nil {
-		t.write(time.Now(), false)
+	if t, active := rs.get(id); t != nil {
+		t.write(time.Now(), !active)
 	}
 	segments, err := rs.disk.scan(id)
 	for _, g := range segments {

@@ -37,8 +37,9 @@ func measure(path string) (used, cached int64, err error) {
 	return used, cached, err
 }
 
-// remove deletes files and directories in order. The caller holds d.changing.
+// remove deletes files and directories in order, and syncs the deletions. The caller holds d.changing.
 func (d *disk) remove(paths ...string) error {
+	parents := map[string]bool{}
 	for _, path := range paths {
 		used, cached, err := measure(path)
 		if err = errors.Join(err, os.RemoveAll(path)); err != nil {
@@ -46,6 +47,12 @@ func (d *disk) remove(paths ...string) error {
 		}
 		d.used.Add(-used)
 		d.cached.Add(-cached)
+		parents[filepath.Dir(path)] = true
+	}
+	for _, dir := range sortedKeys(parents) {
+		if err := ignoreError(fs.ErrNotExist, d.files.SyncDir(dir)); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ import (
 )
 
 const (
-	// writeEvery is how often buffered audio is written. A crash loses at most this much on one node.
+	// writeEvery is how often buffered audio is written. A crash of the process loses at most this much on one node.
 	writeEvery = 500 * time.Millisecond
 	// compareEvery is how often the stored rooms are compared with the log.
 	compareEvery = 15 * time.Second
@@ -189,14 +189,21 @@ func (s *Store) Run(ctx context.Context) error {
 		jobs.Go(func() { s.uploader.run(ctx) })
 		jobs.Go(func() { s.uploader.monitor(ctx) })
 	}
-	repeat(ctx, writeEvery, writeEvery, func() {
+	tick := time.NewTicker(writeEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			s.recorders.write(time.Now(), true)
+			return nil
+		case <-s.recorders.stopping:
+		case <-tick.C:
+		}
 		now := time.Now()
 		s.recorders.write(now, false)
 		s.recorders.reportFailures(now)
 		s.cfg.Used(s.disk.used.Load() + s.disk.cached.Load())
-	})
-	s.recorders.write(time.Now(), true)
-	return nil
+	}
 }
 
 // repeat calls f after the first delay and then with the given pause between calls, until ctx ends.
